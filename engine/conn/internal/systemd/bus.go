@@ -49,11 +49,8 @@ func (b *Bus) ensureConnected(ctx context.Context) (*dbus.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Otherwise systemd does not send a signal when a job has ended.
-	if err := c.Subscribe(); err != nil {
-		c.Close()
-		return nil, err
-	}
+	// It does not subscribe: systemd tells whoever has queued a job of its end, and a subscriber also
+	// gets the state of every unit after each reload.
 	b.client = c
 	return c, nil
 }
