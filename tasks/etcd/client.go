@@ -50,6 +50,7 @@ type access struct {
 	leaving     string        // ID of the member that the task removes; its answers are used only if no other member answers
 	readTimeout time.Duration // for one read
 	elections   *etcdunit.Elections
+	reads       *quorumReads // nil outside a survey
 }
 
 // newAccess reads the certificates and the password that the inventory names.
@@ -183,12 +184,16 @@ func (a *access) createClient(ctx context.Context, endpoint string, l *pooledCli
 	return nil
 }
 
+// window is how many bytes a member may send before they are read: twice what an SSH channel allows.
+// Without a fixed size, gRPC measures the connection with a ping after each answer.
+const window = 4 << 20
+
 func (a *access) dialOptions(endpoint string, l *pooledClient) []grpc.DialOption {
 	options := []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
 		conn, err := a.dial(ctx, addr)
 		l.recordDial(err)
 		return conn, err
-	})}
+	}), grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window)}
 	if strings.HasPrefix(endpoint, "https:") {
 		options = append(options, grpc.WithTransportCredentials(newHandshake(a.tls, a.look.Cluster.TLS, l)))
 	}

@@ -41,7 +41,7 @@ func (a *access) askForLists(ctx context.Context) <-chan listAnswer {
 				s := listAnswer{endpoint: endpoint, linear: linear}
 				s.err = a.readFrom(ctx, endpoint, func(c *client) (err error) {
 					if linear {
-						s.response, err = c.readAgreedList()
+						s.response, err = c.readAgreedList(a.reads)
 					} else {
 						s.response, err = c.MemberList(c.requestCtx, clientv3.WithSerializable())
 					}
@@ -64,8 +64,8 @@ func (a *access) askForLists(ctx context.Context) <-chan listAnswer {
 // readAgreedList reads the member list that a quorum agrees on. Servers before 3.5 answer
 // with the list that they have. So it first makes a linearizable read: once a server
 // answers that, it has every change that was agreed on before.
-func (c *client) readAgreedList() (*clientv3.MemberListResponse, error) {
-	_, err := c.Get(c.requestCtx, "health", clientv3.WithKeysOnly())
+func (c *client) readAgreedList(reads *quorumReads) (*clientv3.MemberListResponse, error) {
+	_, err := reads.read(c)
 	if err != nil && !errors.Is(err, rpctypes.ErrPermissionDenied) {
 		return nil, err
 	}

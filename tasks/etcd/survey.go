@@ -60,7 +60,9 @@ func (a *access) survey(ctx context.Context) world.Cluster {
 // was busy for a moment is not reported as unhealthy, and up to most times without a quorum.
 func (a *access) surveyWithRetries(ctx context.Context, tries, most int) world.Cluster {
 	for try := 1; ; try++ {
-		c, hopeful, late := a.surveyOnce(ctx)
+		once := *a
+		once.reads = &quorumReads{}
+		c, hopeful, late := once.surveyOnce(ctx)
 		b := c.Budget()
 		enough := c.Known && b.Healthy >= b.Quorum && (!late || try >= tries)
 		if enough || !hopeful || try >= most || ctx.Err() != nil {
@@ -251,12 +253,12 @@ func (a *access) askEndpoint(ctx context.Context, endpoint string, m memberlist.
 	var wg sync.WaitGroup
 	var readErr error
 	wg.Go(func() {
-		var opts []clientv3.OpOption
-		if m.Learner {
-			opts = append(opts, clientv3.WithSerializable())
-		}
 		readErr = a.readFrom(ctx, endpoint, func(c *client) (err error) {
-			f.read, err = c.Get(c.requestCtx, "health", append(opts, clientv3.WithKeysOnly())...)
+			if m.Learner {
+				f.read, err = c.Get(c.requestCtx, "health", clientv3.WithKeysOnly(), clientv3.WithSerializable())
+			} else {
+				f.read, err = a.reads.read(c)
+			}
 			return err
 		})
 	})
