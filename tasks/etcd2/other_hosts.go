@@ -5,14 +5,13 @@ import (
 	"errors"
 	"net"
 	"net/url"
-	"path"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // otherHostsTimeout is for checking all other hosts.
@@ -97,7 +96,7 @@ func whyNotAtRest(ctx context.Context, r conn.Reader, unit string) string {
 		return ""
 	case u.NeedDaemonReload:
 		return "systemd has not read the changed files of " + unit
-	case slices.ContainsFunc(u.DropInPaths, func(p string) bool { return path.Base(p) == world.MaskDropin }):
+	case etcdunit.IsMasked(u):
 		return ""
 	}
 	return unit + " is stopped but not masked, so it could start again, for example at the next boot"
