@@ -409,3 +409,23 @@ func TestDigest(t *testing.T) {
 		t.Error("with another callee: got the same digest")
 	}
 }
+
+// A local is kept between evaluations, but never beyond a change of the results that it uses.
+func TestLocalFollowsResults(t *testing.T) {
+	p := bindDemo(t, mustLoad(t, `
+playbook "p" { language = 1 }
+locals {
+  count = task.list.count
+  twice = local.count * 2
+}
+task "etcd_members" "list" {}
+output "twice" { value = local.twice }
+`), hcl.Values{})
+	three, five := cty.NumberIntVal(3), cty.NumberIntVal(5)
+	for _, count := range []cty.Value{cty.UnknownVal(cty.Number), three, three, five, five.Mark(engine.Sensitive), three} {
+		got, found := p.Outputs[0].Value.Eval(&engine.Scope{Tasks: map[string]cty.Value{"list": cty.ObjectVal(map[string]cty.Value{"count": count})}})
+		if want := count.Add(count); found.HasErrors() || got.IsKnown() != want.IsKnown() || want.IsKnown() && !got.RawEquals(want) {
+			t.Errorf("twice %#v: got %#v, %v", count, got, found)
+		}
+	}
+}

@@ -25,6 +25,7 @@ type bindings struct {
 	roots    map[string]cty.Value // host, group, cluster, localhost, run
 
 	locals sync.Map // *syntax.Expr to cty.Value, of constant locals
+	latest sync.Map // *syntax.Expr to evaluatedLocal, of all locals
 
 	mu       sync.Mutex
 	constant map[string]bool // whether a local depends neither on tasks nor on run
@@ -102,15 +103,36 @@ func (v valueSource) localValue(name string) (cty.Value, hcl.Diagnostics) {
 			return val.(cty.Value), nil
 		}
 	}
-	ctx, found := valueSource{bindings: v.bindings, file: x.File, scope: v.scope}.evalContext(v.playbook.usesOf(x).refs)
-	val, more := eval.Evaluate(x.Expression, ctx)
-	found = append(found, more...)
-	if found.HasErrors() {
-		return cty.DynamicVal, found
-	}
-	if kept != nil {
+	val, found := v.evaluateLocal(x)
+	if kept != nil && !found.HasErrors() {
 		kept.Store(x, val)
 	}
+	return val, found
+}
+
+// evaluatedLocal is the value of a local, and what it was computed from: run, and results of tasks.
+type evaluatedLocal struct {
+	from  []cty.Value
+	value cty.Value
+}
+
+// evaluateLocal evaluates a local, unless all that it depends on is as it was the last time.
+func (v valueSource) evaluateLocal(x *syntax.Expr) (cty.Value, hcl.Diagnostics) {
+	uses := v.playbook.usesOf(x)
+	from := []cty.Value{v.RootValue("run")}
+	for _, task := range uses.Tasks() {
+		results, _ := v.NamedValue("task", task) // only locals have findings
+		from = append(from, results)
+	}
+	if last, ok := v.latest.Load(x); ok && slices.EqualFunc(last.(evaluatedLocal).from, from, cty.Value.RawEquals) {
+		return last.(evaluatedLocal).value, nil
+	}
+	ctx, found := valueSource{bindings: v.bindings, file: x.File, scope: v.scope}.evalContext(uses.refs)
+	val, more := eval.Evaluate(x.Expression, ctx)
+	if found = append(found, more...); found.HasErrors() {
+		return cty.DynamicVal, found
+	}
+	v.latest.Store(x, evaluatedLocal{from, val})
 	return val, nil
 }
 
