@@ -123,6 +123,7 @@ func contenders(s setup) ([]contender, error) {
 		s.byHand("bash by hand, one ssh connection, etcdctl", "replace.sh", by...),
 		s.ansible("replace.yml", "hosts.ini", "-e", "survivors=http://"+hostAddress(1)+":2379,http://"+hostAddress(3)+":2379"),
 		{Name: "bare", Title: "the limit: bare Go, no checks ([bare](../" + here + "/bare/main.go))", Argv: append([]string{s.Bare}, by...)},
+		{Name: "leased", Title: "· with a login to the other two hosts, as a lease needs it", Argv: append([]string{s.Bare, "-lease"}, by...)},
 		s.etcdplay("shipped", "etcdplay, the shipped replace-member: learner, promotion, proofs", "inventory.hcl", shipped...),
 	}, nil
 }
@@ -165,7 +166,8 @@ a third of all new members, however they are added and started.
 	b.WriteString(`The limit plans nothing, records nothing and looks at nothing twice. etcdplay
 makes a plan of all of it first, surveys the whole cluster before each change,
 takes the host over from whoever worked on it before, writes two records to disk
-for each task, and reads back what it has done.
+for each task, and reads back what it has done. It logs in to all three hosts for
+its lease, and the hosts of the lab share the processors with it.
 
 `)
 }

@@ -28,7 +28,7 @@ func (c *cluster) measureWeekly(ctx context.Context, s setup) (weekly, error) {
 	}
 	var began map[int]string
 	all := turns{
-		Rounds: s.rounds(5), Log: filepath.Join(s.Lab, "log"),
+		Rounds: s.rounds(9), Log: filepath.Join(s.Lab, "log"),
 		Before: func(ctx context.Context) (err error) {
 			if err = c.calm(ctx, s); err != nil {
 				return err
@@ -88,7 +88,9 @@ func (d *document) weekly(b *strings.Builder) {
 	b.WriteString(`A healthy cluster on the three hosts of the lab. The restart takes one member at a
 time and the leader last, and waits until all are healthy again each time. The check
 shows members, versions, health, alarms, whether all have the same data, and each
-host's free space and certificates. By hand, the scripts do the same.
+host's free space and certificates. By hand, the scripts do the same, but they do not
+check before a restart that each member can start again. etcd itself waits 0, 0.5 or 1 s
+for the connections of its peers when it stops, so rounds differ by seconds.
 
 `)
 	b.WriteString(howMeasured)

@@ -3,11 +3,15 @@
 // etcdplay is measured against. It plans nothing, checks nothing, records
 // nothing and cannot be resumed. Never use it on a cluster that matters.
 //
-//	bare NAME ADDRESS KEY KNOWN_HOSTS SURVIVOR…
+//	bare [-lease] NAME ADDRESS KEY KNOWN_HOSTS SURVIVOR…
+//
+// With -lease it also does the least that keeps other operators off: it logs in to the survivors too,
+// and writes a line there before its first change.
 package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -22,6 +26,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 )
 
@@ -31,19 +36,37 @@ const (
 )
 
 func main() {
-	if len(os.Args) < 6 {
-		fmt.Fprintln(os.Stderr, "usage: bare NAME ADDRESS KEY KNOWN_HOSTS SURVIVOR…")
+	lease := flag.Bool("lease", false, "write a line on the survivors before the first change")
+	flag.Parse()
+	args := flag.Args()
+	if len(args) < 5 {
+		fmt.Fprintln(os.Stderr, "usage: bare [-lease] NAME ADDRESS KEY KNOWN_HOSTS SURVIVOR…")
 		os.Exit(2)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	if err := replace(ctx, os.Args[1], os.Args[2], os.Args[3], os.Args[4], os.Args[5:]); err != nil {
+	var leases errgroup.Group
+	if *lease {
+		for _, survivor := range args[4:] {
+			leases.Go(func() error { return writeLease(survivor, args[2], args[3]) })
+		}
+	}
+	if err := replace(ctx, args[0], args[1], args[2], args[3], args[4:], &leases); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func replace(ctx context.Context, name, address, key, known string, survivors []string) error {
+func writeLease(address, key, known string) error {
+	host, err := dial(address, key, known)
+	if err != nil {
+		return err
+	}
+	defer host.Close()
+	return run(host, "echo bare >/var/tmp/lease", "")
+}
+
+func replace(ctx context.Context, name, address, key, known string, survivors []string, leases *errgroup.Group) error {
 	host, err := dial(address, key, known)
 	if err != nil {
 		return err
@@ -66,6 +89,9 @@ func replace(ctx context.Context, name, address, key, known string, survivors []
 		return err
 	}
 	defer systemd.Close()
+	if err := leases.Wait(); err != nil {
+		return err
+	}
 	if err := job(ctx, systemd.StopUnitContext); err != nil {
 		return err
 	}
@@ -169,11 +195,7 @@ func bus(host *ssh.Client) (*dbus.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := dbus.NewConnection(func() (*godbus.Conn, error) { return raw, nil })
-	if err != nil {
-		return nil, err
-	}
-	return c, c.Subscribe()
+	return dbus.NewConnection(func() (*godbus.Conn, error) { return raw, nil })
 }
 
 func job(ctx context.Context, call func(ctx context.Context, name, mode string, ch chan<- string) (int, error)) error {
