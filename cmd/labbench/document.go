@@ -293,7 +293,7 @@ at most ten times the cost.
 const rerun = "## Again\n\n" +
 	"    make bench-lab\n\n" +
 	"as root on Linux, with ansible-core, mmdebstrap and systemd-container installed;\n" +
-	"it takes less than twenty minutes. `make bench-lab FLAGS='-part replace'` measures one part\n" +
+	"it takes about twenty-five minutes. `make bench-lab FLAGS='-part replace'` measures one part\n" +
 	"and prints it; `bin/bench-lab -help` lists the parts. `LAB_ETCD=3.5` chooses another etcd. The programs that\n" +
 	"are compared lie in [cmd/labbench](../cmd/labbench). It removes\n" +
 	"everything that it made but what is cached for the next time.\n"

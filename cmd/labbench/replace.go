@@ -166,8 +166,8 @@ a third of all new members, however they are added and started.
 	b.WriteString(`The limit plans nothing, records nothing and looks at nothing twice. etcdplay
 makes a plan of all of it first, surveys the whole cluster before each change,
 takes the host over from whoever worked on it before, writes two records to disk
-for each task, and reads back what it has done. It logs in to all three hosts for
-its lease, and the hosts of the lab share the processors with it.
+for each task, and reads back what it has done. The hosts of the lab share the
+processors with it.
 
 `)
 }
