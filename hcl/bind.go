@@ -73,6 +73,7 @@ type binder struct {
 	names   map[string]cty.Value
 	hosts   []engine.HostSpec
 	cluster engine.Cluster
+	digest  string // of what the inventory says about it
 }
 
 // newBinder returns a binder for the cluster of that name in an inventory; "" means its
@@ -87,7 +88,7 @@ func newBinder(inv *inventory.Inventory, name string) (binder, engine.Diagnostic
 	for i := range hosts {
 		cluster.PeerURLs[hosts[i].Name] = hosts[i].Member.PeerURLs
 	}
-	return binder{inv: inv, hosts: hosts, cluster: cluster, names: map[string]cty.Value{
+	return binder{inv: inv, hosts: hosts, cluster: cluster, digest: inv.DigestOf(cluster.Name), names: map[string]cty.Value{
 		"host":      eval.HostsValue(append([]engine.HostSpec{inventory.LocalhostSpec()}, hosts...)),
 		"group":     eval.GroupsValue(inv.GroupHosts(), hosts),
 		"cluster":   eval.ClusterValue(cluster, hosts),
@@ -167,7 +168,7 @@ func (b binder) buildProgram(bound *bindings) *engine.Program {
 		Language:  p.Header.Language,
 		File:      p.File.Name,
 		Digest:    p.digest,
-		Inventory: b.inv.Digest,
+		Inventory: b.digest,
 		Templates: p.loader.templates.Digests(),
 		Changes:   p.Changes(),
 		Cluster:   b.cluster,

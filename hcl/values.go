@@ -26,6 +26,8 @@ type Values struct {
 	Env     []string // like os.Environ; only ETCDPLAY_VAR_name is used
 	Vars    []string // name=value, of --var
 	Cluster string   // of --cluster; "" if the inventory has one only
+	// SecretsLater leaves sensitive variables without a value unknown. Such a program can only be checked.
+	SecretsLater bool
 }
 
 // envPrefix is the prefix of environment variables that set values.
@@ -39,6 +41,11 @@ func (b binder) newAssigner(p *Playbook) *assigner {
 // assignAll reads all sources of values and returns the inputs.
 func (a *assigner) assignAll(v Values) ([]engine.Input, engine.Diagnostics) {
 	p := a.p
+	for _, x := range p.Playbook.Variables {
+		if v.SecretsLater && x.Sensitive && x.Default == cty.NilVal {
+			a.given[x.Name] = engine.Input{Name: x.Name, Value: x.Unknown(), Sensitive: true}
+		}
+	}
 	for _, f := range v.Files {
 		a.assignFile(f)
 	}

@@ -21,7 +21,7 @@ func (r *reader) readApproval(b *hclsyntax.Block) {
 		r.add(diag.BlockLabels, "Wrong labels", headerRangeOf(b), place, "Write approval { ... }, without a name.")
 	}
 	if r.approval.Range.Start.Line > 0 {
-		r.add(diag.DuplicateBlock, "Block given twice", headerRangeOf(b), place, "There is already an approval block at line %d. It applies to all clusters of the inventory.", r.approval.Range.Start.Line)
+		r.add(diag.DuplicateBlock, "Block given twice", headerRangeOf(b), place, "There is already an approval block at %s. It applies to all clusters of the inventory.", r.describeLine(r.approval.Range))
 		return
 	}
 	o := r.readBlock(b, place, approvalFields())

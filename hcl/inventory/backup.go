@@ -65,7 +65,7 @@ func (r *reader) readBackup(b *hclsyntax.Block) {
 	}
 	for _, other := range r.backups {
 		if other.Name == name {
-			r.add(diag.DuplicateName, "Duplicate backup name", headerRangeOf(b), place, "There is already a backup %q at line %d.", name, other.Range.Start.Line)
+			r.add(diag.DuplicateName, "Duplicate backup name", headerRangeOf(b), place, "There is already a backup %q at %s.", name, r.describeLine(other.Range))
 			return
 		}
 	}
@@ -264,7 +264,7 @@ func (r *reader) checkBackups() {
 			key = strings.Join([]string{b.S3.Endpoint, b.S3.Region, b.S3.Bucket, b.S3.Prefix}, " ")
 		}
 		if other := first[key]; other != nil && (b.Directory != "" || b.S3 != nil && b.S3.Bucket != "") {
-			r.add(diag.BadBackup, "Two backups in one place", b.block.headerRange(), place, "The backup %q at line %d has the same place, so each would remove what the other keeps. Remove one of the two, or change its place.", other.Name, other.Range.Start.Line)
+			r.add(diag.BadBackup, "Two backups in one place", b.block.headerRange(), place, "The backup %q at %s has the same place, so each would remove what the other keeps. Remove one of the two, or change its place.", other.Name, r.describeLine(other.Range))
 			continue
 		}
 		first[key] = b

@@ -56,7 +56,7 @@ func (r *reader) readCluster(b *hclsyntax.Block) {
 		return
 	}
 	if c := r.clusterNamed[name]; c != nil {
-		r.add(diag.DuplicateName, "Duplicate cluster name", headerRangeOf(b), place, "There is already a cluster %q at line %d.", name, c.block.headerRange().Start.Line)
+		r.add(diag.DuplicateName, "Duplicate cluster name", headerRangeOf(b), place, "There is already a cluster %q at %s.", name, r.describeLine(*diag.Range(c.block.headerRange())))
 		return
 	}
 	o := r.readBlock(b, place, clusterFields(), "tls", "auth", "server_tls")

@@ -60,12 +60,12 @@ func defaultConnection(kind string) engine.Connection {
 }
 
 func (r *reader) readSharedConnection(b *hclsyntax.Block) {
-	if r.sharedConnection != nil {
+	if r.sharedConnection != nil && r.sharedConnection.at.Filename == r.file.Name {
 		r.add(diag.DuplicateBlock, "Block given twice", headerRangeOf(b), placeOf(b),
 			"There is already a connection for all hosts at line %d. For a single host, write a connection block in its host block.", r.sharedConnection.at.Start.Line)
 		return
 	}
-	r.sharedConnection = r.readConnection(b, placeOf(b), nil)
+	r.sharedConnection = r.readConnection(b, placeOf(b), r.sharedConnection) // that of the main file, if any
 }
 
 // readConnection reads a connection block. Missing arguments are taken from

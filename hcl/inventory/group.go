@@ -25,7 +25,7 @@ func (r *reader) readGroup(b *hclsyntax.Block) {
 	}
 	for _, g := range r.groups {
 		if g.Name == name {
-			r.add(diag.DuplicateName, "Duplicate group name", headerRangeOf(b), place, "There is already a group %q at line %d.", name, g.Range.Start.Line)
+			r.add(diag.DuplicateName, "Duplicate group name", headerRangeOf(b), place, "There is already a group %q at %s.", name, r.describeLine(g.Range))
 			return
 		}
 	}

@@ -56,7 +56,7 @@ func (r *reader) readHost(b *hclsyntax.Block) {
 		return
 	}
 	if h := r.hostNamed[name]; h != nil {
-		r.add(diag.DuplicateName, "Duplicate host name", headerRangeOf(b), place, "There is already a host %q at line %d.", name, h.spec.Range.Start.Line)
+		r.add(diag.DuplicateName, "Duplicate host name", headerRangeOf(b), place, "There is already a host %q at %s.", name, r.describeLine(h.spec.Range))
 		return
 	}
 	o := r.readBlock(b, place, hostFields(), "connection", "member")

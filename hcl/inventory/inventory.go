@@ -20,6 +20,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/syntax"
@@ -31,12 +33,14 @@ const Localhost = "localhost"
 
 // Inventory is the checked contents of an inventory file.
 type Inventory struct {
-	File     string
-	Digest   string // over the tokens, without comments and line breaks
-	Clusters []engine.Cluster
-	Groups   []Group
-	Notices  []engine.Notice
-	Approval engine.ApprovalRule
+	File   string
+	Digest string // over all tokens, without comments and line breaks; see also DigestOf
+	// DigestsAll makes DigestOf return Digest, which plans of earlier versions have.
+	DigestsAll bool
+	Clusters   []engine.Cluster
+	Groups     []Group
+	Notices    []engine.Notice
+	Approval   engine.ApprovalRule
 	// Read says in a few words what Complete has added that differs from the defaults;
 	// "" if nothing does.
 	Read string
@@ -46,6 +50,10 @@ type Inventory struct {
 	clusters  map[string]*cluster // by name
 	memberOf  map[string]string   // the cluster of a host, by the host's name
 	reachedAs *Inventory          // see ReachedAs; nil without any
+
+	main, own *syntax.File                  // one of them may be nil
+	ownerOf   map[string]string             // memberOf without hosts that all clusters need
+	blocksOf  map[string][]*hclsyntax.Block // of the main file, by cluster; "" has those that all share
 }
 
 // Group is a named list of hosts, in the order of the file.
@@ -53,24 +61,6 @@ type Group struct {
 	Name  string
 	Hosts []string
 	Range engine.Range
-}
-
-// Load reads the inventory src. Relative paths in it begin at the directory of
-// path. The diagnostics are complete and in the order of the file. The
-// inventory is nil if, and only if, one of them is an error.
-func Load(path string, src []byte) (*Inventory, engine.Diagnostics) {
-	file, found := syntax.Parse(path, src)
-	if found.HasErrors() {
-		return nil, found
-	}
-	r := &reader{file: file, dir: filepath.Dir(path)}
-	inv := r.read()
-	found = diag.Sort(append(append(found, file.UnusualSpaces()...), r.found...))
-	hideSecrets(found)
-	if found.HasErrors() {
-		return nil, found
-	}
-	return inv, found
 }
 
 // hideSecrets hides the whole line of a hidden finding, also in other findings about it.

@@ -40,8 +40,7 @@ const (
 // readLocals collects all locals and evaluates them, so that a mistake in a
 // local that nothing uses is found too.
 func (r *reader) readLocals() {
-	l := &locals{byName: map[string]*local{}, values: map[string]cty.Value{}}
-	r.locals = l
+	l := r.locals
 	for _, b := range r.file.Body.Blocks {
 		if b.Type != "locals" {
 			continue
@@ -55,7 +54,7 @@ func (r *reader) readLocals() {
 		}
 		for _, a := range sortedAttributes(b.Body) {
 			if other, twice := l.byName[a.Name]; twice {
-				r.add(diag.DuplicateName, "Duplicate local name", a.NameRange, place, "There is already a local %q at line %d.", a.Name, other.attr.NameRange.Start.Line)
+				r.add(diag.DuplicateName, "Duplicate local name", a.NameRange, place, "There is already a local %q at %s.", a.Name, r.describeLine(*diag.Range(other.attr.NameRange)))
 				continue
 			}
 			l.byName[a.Name] = &local{attr: a, place: place}

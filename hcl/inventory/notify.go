@@ -29,7 +29,7 @@ func (r *reader) readNotify(b *hclsyntax.Block) {
 	}
 	for _, other := range r.notices {
 		if other.Name == name {
-			r.add(diag.DuplicateName, "Duplicate notify name", headerRangeOf(b), place, "There is already a notify %q at line %d.", name, other.Range.Start.Line)
+			r.add(diag.DuplicateName, "Duplicate notify name", headerRangeOf(b), place, "There is already a notify %q at %s.", name, r.describeLine(other.Range))
 			return
 		}
 	}

@@ -1,7 +1,9 @@
 package inventory
 
 import (
+	"cmp"
 	"fmt"
+	"path/filepath"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -17,8 +19,11 @@ import (
 // reader reads the blocks of an inventory. It reports invalid parts, leaves
 // them out, and goes on with the rest.
 type reader struct {
-	file      *syntax.File
-	dir       string // directory of the file, where relative paths begin
+	main, own    *syntax.File // see files.go; one of them may be nil
+	needsCluster bool
+
+	file      *syntax.File // that is being read
+	dir       string       // directory of the file, where relative paths begin
 	found     engine.Diagnostics
 	locals    *locals
 	functions map[string]function.Function // by name
@@ -51,14 +56,25 @@ func blockTypes() []string {
 	return []string{"inventory", "connection", "cluster", "host", "group", "backup", "notify", "approval", "locals"}
 }
 
-// read reads all blocks of the file, then checks what concerns several of them.
+// read reads all blocks of the files, then checks what concerns several of them.
 func (r *reader) read() *Inventory {
-	r.locals = &locals{}
+	r.locals = &locals{byName: map[string]*local{}, values: map[string]cty.Value{}}
 	r.clusterNamed, r.hostNamed, r.declaredHosts = map[string]*cluster{}, map[string]*host{}, map[string]bool{}
 	r.functions = eval.Table(nil, "")
-	if !r.readHeader() {
-		return nil
+	for _, file := range []*syntax.File{r.main, r.own} {
+		if file == nil {
+			continue
+		}
+		if r.file, r.dir = file, filepath.Dir(file.Name); !r.readHeader() {
+			return nil
+		}
+		r.readBlocks()
 	}
+	return r.buildInventory()
+}
+
+// readBlocks reads the blocks of one file.
+func (r *reader) readBlocks() {
 	for _, a := range sortedAttributes(r.file.Body) {
 		r.add(diag.UnsupportedArgument, "Unsupported argument", a.NameRange, diag.Place{},
 			"%q is outside of any block. An inventory consists of the blocks inventory, connection, cluster, host, group, backup, notify, approval and locals.", a.Name)
@@ -91,7 +107,6 @@ func (r *reader) read() *Inventory {
 			r.add(diag.UnsupportedBlock, "Unsupported block", b.TypeRange, placeOf(b), "%s", notInInventory(b.Type))
 		}
 	}
-	return r.buildInventory()
 }
 
 func notInInventory(word string) string {
@@ -121,8 +136,11 @@ func (r *reader) readHeader() bool {
 			head = b
 		}
 	}
+	if head == nil && r.file == r.own && r.main != nil {
+		return true
+	}
 	if head == nil {
-		start := hcl.Range{Filename: r.file.Name, Start: hcl.InitialPos, End: hcl.InitialPos}
+		start := startOf(r.file)
 		place := diag.Place{}
 		if len(r.file.Body.Blocks) > 0 {
 			start, place = headerRangeOf(r.file.Body.Blocks[0]), placeOf(r.file.Body.Blocks[0])
@@ -146,9 +164,11 @@ func (r *reader) readHeader() bool {
 // buildInventory checks what concerns several blocks, and returns the
 // inventory.
 func (r *reader) buildInventory() *Inventory {
-	if len(r.clusters) == 0 && !r.found.HasErrors() {
-		at := hcl.Range{Filename: r.file.Name, Start: hcl.InitialPos, End: hcl.InitialPos}
-		r.add(diag.NoCluster, "No cluster", at, diag.Place{}, `An inventory needs at least one cluster. Write cluster "NAME" { members = ["HOST", ...] }.`)
+	if r.own != nil {
+		r.checkOwnFile()
+	}
+	if r.needsCluster && len(r.clusters) == 0 && !r.found.HasErrors() {
+		r.add(diag.NoCluster, "No cluster", startOf(r.file), diag.Place{}, `An inventory needs at least one cluster. Write cluster "NAME" { members = ["HOST", ...] }.`)
 	}
 	memberOf := map[string]string{}
 	for _, c := range r.clusters {
@@ -159,7 +179,13 @@ func (r *reader) buildInventory() *Inventory {
 	}
 	r.checkHosts(memberOf)
 	r.checkBackups()
-	inv := &Inventory{File: r.file.Name, Digest: r.file.Digest, Notices: r.notices, Approval: r.approval, hosts: r.hosts, hostNamed: r.hostNamed, clusters: r.clusterNamed, memberOf: memberOf}
+	inv := &Inventory{
+		File: cmp.Or(r.own, r.main).Name, Digest: digestFiles(r.main, r.own), Notices: r.notices, Approval: r.approval,
+		hosts: r.hosts, hostNamed: r.hostNamed, clusters: r.clusterNamed, memberOf: memberOf, main: r.main, own: r.own,
+	}
+	if r.main != nil && !r.found.HasErrors() {
+		inv.indexBlocks(r.backups)
+	}
 	for _, g := range r.groups {
 		inv.Groups = append(inv.Groups, g.Group)
 	}
