@@ -66,6 +66,11 @@ type file interface {
 
 // Journal is a run's journal, open for writing. It is not safe for concurrent use.
 type Journal struct {
+	// Mirror, if not nil, gets each payload that is on disk here, and returns once a second store
+	// has it for good. An error means that the store may not have it, or has refused it because the
+	// run is no longer this writer's.
+	Mirror func(payload []byte) error
+
 	f       file
 	dir     string
 	seq     uint64
@@ -182,7 +187,7 @@ func InUse(dir string) bool {
 }
 
 // Append writes a record, which must encode to a JSON object, and returns once it is
-// on disk. After an error every further call fails, because it is not known what the
+// on disk and with the Mirror. After an error every further call fails, because it is not known what the
 // disk holds, and another attempt would hide that. There is one exception: when the
 // disk is full for the first time, the reserve is deleted and the write is repeated.
 // A record whose "t" is "end" is the last one; then the reserve is given up.
@@ -200,6 +205,9 @@ func (j *Journal) Append(record any) error {
 	err = j.writeLine(line)
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		err = j.retryWithReserve(line, err)
+	}
+	if err == nil && j.Mirror != nil {
+		err = j.Mirror(bytes.TrimSuffix(payloadOf(line), []byte("\n")))
 	}
 	if err != nil {
 		j.failure = fmt.Errorf("journal: %w", err)

@@ -271,11 +271,12 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 	if err := x.refuseForeignMember(ctx, look); err != nil { // the guard may have waited
 		return cty.NilVal, err
 	}
+	guarded := time.Now()
 	if err := x.recordIntent(state, verdict, budget); err != nil {
 		return cty.NilVal, err
 	}
-	if x.suspensions.countNow() != wakes {
-		// The process was suspended, so what it observed may be out of date.
+	if x.suspensions.countNow() != wakes || x.env.Fleet.Mirror != nil && time.Since(guarded) > slowMirror {
+		// The process was suspended, or has waited for the store, so what it observed may be out of date.
 		if err := x.recordFailure(effectNone, errors.New("the process was suspended before the change was begun"), nil); err != nil {
 			return cty.NilVal, err
 		}

@@ -37,6 +37,8 @@ type Env struct {
 	Kept *engine.Kept
 	// Lease keeps other engines off the cluster while a run changes it. It may be nil.
 	Lease *Lease
+	// Fleet is zero unless the run is a part of a fleet run.
+	Fleet Fleet
 	// Emit receives every event, one at a time, in order.
 	Emit func(Event)
 	// Looking receives what a plan reads: task_start and task_end around each task that
@@ -58,6 +60,8 @@ type Question struct {
 	// "" for an ordinary question. An option that confirms all questions, such as
 	// --yes, must not answer one with such a text.
 	Typed string
+	// Repeats is set if yes runs a task again that may have taken effect.
+	Repeats bool
 }
 
 // Invocation is how a run was started: everything that is needed to build its Program again.

@@ -23,6 +23,7 @@ const (
 	ExitLocked      = 6   // another etcdplay works on this cluster or this run
 	ExitUnreachable = 7   // connection, authentication, host key
 	ExitChanges     = 8   // a plan would change something; only where this was asked for
+	ExitPaused      = 9   // a fleet run waits after its canary
 	ExitInterrupted = 130 // stopped by the operator; can be resumed
 )
 
@@ -103,7 +104,7 @@ func ExitCode(err error) int {
 		return ExitUnknown
 	case errors.Is(err, ErrInterrupted):
 		return ExitInterrupted
-	case errors.As(err, &refusal), errors.Is(err, ErrDrift):
+	case errors.As(err, &refusal), errors.Is(err, ErrDrift), errors.Is(err, ErrLeftBehind):
 		return ExitRefused
 	case errors.Is(err, ErrInput):
 		return ExitInput
@@ -124,3 +125,6 @@ func (o Outcome) ExitCode() int {
 
 // ExitCode is the exit code of the program that made this plan and no more.
 func (p *Plan) ExitCode() int { return ExitCode(p.cause) }
+
+// Err returns why the plan cannot be run; nil if it can.
+func (p *Plan) Err() error { return p.cause }

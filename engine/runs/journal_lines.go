@@ -27,6 +27,8 @@ type runLine struct {
 	Inputs     []inputLine         `json:"inputs,omitempty"`
 	Changes    []engine.SiteChange `json:"changes,omitempty"` // by site playbooks
 	Apart      bool                `json:"apart,omitempty"`   // it changes nothing that another run depends on
+	Fleet      string              `json:"fleet,omitempty"`
+	Mirrored   bool                `json:"mirrored,omitempty"` // see Fleet.Mirror
 	PlanHash   string              `json:"plan_hash,omitempty"`
 	Approvals  []Approval          `json:"approvals,omitempty"` // of that plan
 	Key        []byte              `json:"key"`                 // for the hashes of sensitive inputs

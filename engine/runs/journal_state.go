@@ -121,7 +121,7 @@ func (f *journalState) addLine(p json.RawMessage) error {
 		f.addCutOff(before)
 		f.n, f.stop = f.n+1, nil
 		return decodeLine(p, func(l incarnationLine) {
-			f.processes = append(f.processes, Process{Operation: l.Operation, User: l.User, At: l.At, Ended: l.At})
+			f.processes = append(f.processes, Process{Operation: l.Operation, User: l.User, PID: l.PID, At: l.At, Ended: l.At})
 		})
 	case "phase":
 		return decodeLine(p, f.addPhase)

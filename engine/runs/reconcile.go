@@ -431,7 +431,7 @@ func (x *taskRun) failOpen(ctx context.Context) error {
 // askToRepeat asks the operator whether to run a task again whose effect cannot be seen.
 func (x *taskRun) askToRepeat(ctx context.Context) error {
 	question := fmt.Sprintf("%s was started, but its result was not recorded and cannot be checked. Run it again?", x.address)
-	a, err := x.askOperator(ctx, x.address+" again", Question{Address: x.address, Text: question})
+	a, err := x.askOperator(ctx, x.address+" again", Question{Address: x.address, Text: question, Repeats: true})
 	if errors.Is(err, ErrState) {
 		return err
 	}

@@ -35,6 +35,8 @@ type Record struct {
 	Inputs     []RecordedInput
 	Changes    []engine.SiteChange // by site playbooks, as the run began
 	Apart      bool                // it changes nothing that another run depends on, such as a backup
+	Fleet      string              // ID of the fleet run that it is a part of; "" if none
+	Mirrored   bool                // the folder is only a copy: see RefuseCopy
 	State      RunState
 	Tasks      []RecordedTask // finished ones, in the order in which they ended
 	// History is every task that ended, also failed attempts, attempts that ended with their
@@ -61,6 +63,7 @@ type Record struct {
 type Process struct {
 	Operation string // "run", "resume", "abort"
 	User      string
+	PID       int       // on its own machine
 	At        time.Time // when it began
 	Ended     time.Time // of its last record
 }
@@ -218,7 +221,7 @@ func FindInterrupted(stateDir, cluster string) *Record {
 			continue
 		}
 		looked++
-		if head.Cluster != cluster {
+		if head.Cluster != cluster || head.Mirrored {
 			continue
 		}
 		switch r, err := readRunIn(stateDir, id, readLinesOfEnded); {
@@ -237,6 +240,9 @@ func FindInterrupted(stateDir, cluster string) *Record {
 // killed. The error wraps ErrInput if there is no such run, and ErrState if its journal
 // cannot be read.
 func OpenRun(stateDir, id string) (*Record, error) {
+	if _, err := os.Lstat(runDir(stateDir, id)); err == nil && engine.IsRunID(id) {
+		return readRun(stateDir, id)
+	}
 	ids, err := runIDs(stateDir)
 	if err != nil {
 		return nil, err
@@ -355,6 +361,7 @@ func (f *journalState) newRecord(dir string) (*Record, error) {
 		},
 		Cluster: h.Cluster, Inventory: h.Inventory, Templates: h.Templates, Changes: h.Changes, Apart: h.Apart, Phase: f.phase,
 		Started: h.StartedAt, Ended: f.last, Exposed: f.exposed, Overrides: f.overrides, Contacts: f.allContacts(),
+		Fleet: h.Fleet, Mirrored: h.Mirrored,
 		PlanHash: h.PlanHash, Approvals: h.Approvals, Processes: f.processes, Budgets: f.budgets, Answers: f.asked, Stages: f.stages,
 	}
 	if len(f.processes) > 0 { // the time in the run's ID may be days before, when the plan was made

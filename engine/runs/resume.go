@@ -37,6 +37,9 @@ func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts 
 		o := m.notBegun(err)
 		return &o
 	}
+	if err := r.RefuseCopy(); err != nil && env.Fleet.Mirror == nil {
+		return nil, func() {}, over(err)
+	}
 	lock, err := m.lockCluster(ctx, opts.StateDir, operation)
 	if err != nil {
 		return nil, func() {}, over(err)
@@ -49,7 +52,7 @@ func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts 
 		_ = j.Close() // every record is on disk already
 		lock.release()
 	}
-	m.journal = j
+	m.journal, j.Mirror = j, env.Fleet.Mirror
 	if m.past, err = readLines(payloads); err != nil {
 		return nil, release, over(err)
 	}
@@ -162,7 +165,7 @@ func (r *runner) changedInputs() ([]string, error) {
 			if err != nil {
 				return nil, err
 			}
-			ok = hmac.Equal(seal, l.HMAC)
+			ok = r.past.head.Mirrored || hmac.Equal(seal, l.HMAC)
 		} else if ok {
 			v, err := l.Value.Decode()
 			if err != nil {

@@ -60,18 +60,9 @@ func (r *runner) createRun(ctx context.Context, opts RunOptions) (release func()
 		return func() {}, err
 	}
 	dir := runDir(opts.StateDir, id.ID)
-	ids, newest, err := orderedRuns(opts.StateDir)
+	began, err := r.placeInHistory(opts.StateDir)
 	if err != nil {
 		return lock.release, err
-	}
-	go func() { // the run does not wait for it, and the next one goes on with it
-		for _, past := range ids {
-			journal.GiveUpSpace(runDir(opts.StateDir, past))
-		}
-	}()
-	began := "" // as beganName has it
-	if second, _, _ := strings.Cut(id.ID, "-"); second < newest {
-		began = max(newest, r.began.UTC().Format(engine.IDTime))
 	}
 	killPoint("begin before")
 	r.journal, err = journal.Create(dir)
@@ -97,6 +88,12 @@ func (r *runner) createRun(ctx context.Context, opts RunOptions) (release func()
 		return release, err
 	}
 	head.PlanHash, head.Approvals = opts.PlanHash, opts.Approvals
+	r.journal.Mirror = r.env.Fleet.Mirror
+	if head.Fleet, head.Mirrored = r.env.Fleet.ID, r.env.Fleet.Mirror != nil; head.Mirrored {
+		for i := range head.Inputs {
+			head.Inputs[i].HMAC = nil // with the key beside it, readers of the store could try passwords
+		}
+	}
 	if err := writeCopies(dir, opts.Copies, map[string][]byte{planName: opts.PlanFile, beganName: []byte(began)}); err != nil {
 		return release, engine.Tag(err, ErrState)
 	}
@@ -112,6 +109,24 @@ func (r *runner) createRun(ctx context.Context, opts RunOptions) (release func()
 		return release, r.recordOverride("differences between plan and run")
 	}
 	return release, nil
+}
+
+// placeInHistory returns the content of the run's file beganName, "" if it needs none, and has
+// earlier runs give up their reserve.
+func (r *runner) placeInHistory(stateDir string) (began string, err error) {
+	if r.env.Fleet.ID != "" {
+		return "", nil // its ID is new, and a thousand runs must not each list all others
+	}
+	ids, newest, err := orderedRuns(stateDir)
+	go func() { // the run does not wait for it, and the next one goes on with it
+		for _, past := range ids {
+			journal.GiveUpSpace(runDir(stateDir, past))
+		}
+	}()
+	if second, _, _ := strings.Cut(r.env.Identity.ID, "-"); second < newest {
+		began = max(newest, r.began.UTC().Format(engine.IDTime))
+	}
+	return began, err
 }
 
 // hasNoRecord reports whether the process of the run in dir has ended before its first record, and so

@@ -357,6 +357,9 @@ func (r *runner) newFailure(err error) *Failure {
 	if drift := (*driftError)(nil); errors.As(err, &drift) && drift.final {
 		f.GoOn = ""
 	}
+	if r.env.Fleet.Mirror != nil {
+		f.GoOn = "etcdplay fleet status " + r.env.Fleet.ID
+	}
 	f.Cause = r.scrub.String(f.Cause)
 	return f
 }
