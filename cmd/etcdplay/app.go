@@ -32,6 +32,8 @@ type app struct {
 	// shippedFS holds the playbooks that come with the program; for a resumed run, in the
 	// versions that it started with.
 	shippedFS fs.FS
+	// job is what this process does for a fleet; nil if an operator has started it.
+	job *jobProcess
 }
 
 func newApp(args []string, stdin io.Reader, stdout, stderr io.Writer, env []string) *app {

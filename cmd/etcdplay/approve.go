@@ -167,15 +167,16 @@ func (p *approving) readRule(given string) (known bool, err error) {
 			continue
 		}
 		sources := map[string][]byte{}
-		found, _, err := readInventory(path, sources)
+		found, _, err := readInventory(path, p.plan.Plan.Cluster.Name, sources)
+		isOther := err == nil && found.DigestOf(p.plan.Plan.Cluster.Name) != p.plan.Plan.Inventory && found.Digest != p.plan.Plan.Inventory
 		switch {
 		case err != nil && given != "":
 			return false, err
 		case err != nil:
 			continue
-		case found.Digest != p.plan.Plan.Inventory && given != "":
+		case isOther && given != "":
 			return false, engine.Tag(fmt.Errorf("%s is not the inventory of this plan, or it has changed since the plan was made; then make a new plan", path), runs.ErrInput)
-		case found.Digest != p.plan.Plan.Inventory:
+		case isOther:
 			continue
 		}
 		p.rule = found.Approval

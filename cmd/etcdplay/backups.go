@@ -102,7 +102,7 @@ func (a *app) findBackedUp(t target) (*inventory.Inventory, []engine.Cluster, er
 	if err != nil {
 		return nil, nil, err
 	}
-	inv, _, err := readInventory(path, map[string][]byte{})
+	inv, _, err := readInventory(path, t.cluster, map[string][]byte{})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -115,7 +115,7 @@ func (a *app) addEtcdctlLogin(c *clientFlags) error {
 // another one, and the inventory was not named by a flag.
 func (a *app) targetOfInventory(ctx context.Context, f checkFlags, path string, members []memberAddress) (*checkTarget, error) {
 	named := f.target.inventory != "" || f.target.cluster != ""
-	inv, _, err := readInventory(path, map[string][]byte{}) // the check has findings of its own
+	inv, _, err := readInventory(path, f.target.cluster, map[string][]byte{}) // the check has findings of its own
 	if err != nil {
 		if len(members) > 0 && !named {
 			return nil, nil // the addresses say enough

@@ -18,7 +18,7 @@ import (
 )
 
 func (a *app) demoCommand() *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "replace a failed member of a real etcd cluster on this machine",
 		Long: `Starts a cluster of three members on this machine, writes keys, destroys the
@@ -27,6 +27,8 @@ checks that no key is lost. It needs no root, and removes everything at the end.
 		Args: takes(0, 0, ""),
 		RunE: func(*cobra.Command, []string) error { return a.runDemo() },
 	}
+	cmd.AddCommand(a.demoFleetCommand())
+	return cmd
 }
 
 const (
@@ -100,13 +102,18 @@ func (d *demonstration) printNote(format string, args ...any) {
 
 func (d *demonstration) startCluster() error {
 	d.printStep("Starting a cluster of three members: real etcd processes, on loopback addresses.")
-	s, err := d.app.makeSandbox(d.ctx, sandbox.Options{Dir: filepath.Join(d.dir, "sandbox"), Members: 3})
-	if err != nil {
+	if err := d.startSandbox(sandbox.Options{Dir: filepath.Join(d.dir, "sandbox"), Members: 3}); err != nil {
 		return err
 	}
-	d.sandbox = s
-	for _, h := range s.Hosts() {
+	for _, h := range d.sandbox.Hosts() {
 		d.printNote("%s serves %s", h.Name, h.ClientURL())
+	}
+	return nil
+}
+
+func (d *demonstration) startSandbox(o sandbox.Options) (err error) {
+	if d.sandbox, err = d.app.makeSandbox(d.ctx, o); err != nil {
+		return err
 	}
 	d.client, err = newDemoClient(d.endpoints())
 	return err
@@ -224,8 +231,20 @@ func (d *demonstration) checkOldData(ctx context.Context) error {
 	return fmt.Errorf("run %s has not moved any data aside", r.Identity.ID)
 }
 
-// stopCluster stops and removes whatever was started.
 func (d *demonstration) stopCluster() error {
+	err := d.stopSandbox()
+	if err == nil && d.sandbox != nil {
+		d.printDone("The cluster is")
+	}
+	return err
+}
+
+func (d *demonstration) printDone(subject string) {
+	d.printStep("Done in %s. %s stopped and removed.", render.Span(d.app.now().Sub(d.started)), subject)
+}
+
+// stopSandbox stops and removes whatever was started.
+func (d *demonstration) stopSandbox() error {
 	if d.client != nil {
 		// Its connections end with the members in a moment anyway.
 		_ = d.client.Close()
@@ -238,6 +257,5 @@ func (d *demonstration) stopCluster() error {
 	if err := d.sandbox.Down(ctx, false); err != nil {
 		return fmt.Errorf("stopping the sandbox: %w", err)
 	}
-	d.printStep("Done in %s. The cluster is stopped and removed.", render.Span(d.app.now().Sub(d.started)))
 	return nil
 }

@@ -32,6 +32,7 @@ func (e *refusedError) Error() string { return e.text }
 type exitError struct {
 	code    int
 	refused engine.Diagnostics // why there was no run, if its plan says so
+	cause   error              // of a plan or a run; nil for other commands
 }
 
 func (e *exitError) Error() string { return fmt.Sprintf("exit code %d", e.code) }

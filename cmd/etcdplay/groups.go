@@ -8,7 +8,7 @@ func (a *app) commandGroups() []commandGroup {
 		{"cluster", "Cluster:", []*cobra.Command{a.checkCommand(), a.backupsCommand()}},
 		{"runs", "Runs:", []*cobra.Command{
 			a.planCommand(), a.approveCommand(), a.runCommand(), a.resumeCommand(), a.abortCommand(),
-			a.runsCommand(), a.statusCommand(), a.watchCommand(), a.reportCommand(), a.purgeCommand(), a.scheduleCommand(),
+			a.runsCommand(), a.statusCommand(), a.watchCommand(), a.reportCommand(), a.purgeCommand(), a.scheduleCommand(), a.fleetCommand(),
 		}},
 		{"playbooks", "Playbooks:", []*cobra.Command{
 			a.initCommand(), a.sudoersCommand(), a.validateCommand(), a.fmtCommand(), a.showCommand(), a.varsCommand(), a.graphCommand(), a.clctCommand(),

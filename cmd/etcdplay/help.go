@@ -21,6 +21,7 @@ Exit codes:
   6    another etcdplay is working on this cluster or run
   7    cannot connect to a host: unreachable, login refused or host key mismatch
   8    with plan --detailed-exitcode: a run would change something
+  9    a fleet run waits after its canary
   130  interrupted; if a run had started, etcdplay resume continues it
 `
 

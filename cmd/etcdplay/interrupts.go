@@ -27,6 +27,9 @@ type interrupts struct {
 func (a *app) catchSignals() *interrupts {
 	in := &interrupts{stop: make(chan struct{}), signals: make(chan os.Signal, 4)}
 	in.ctx, in.cancel = context.WithCancel(context.Background())
+	if a.job != nil {
+		context.AfterFunc(a.job.Owned, in.cancel)
+	}
 	// SIGPIPE is caught and ignored: if the reader of our output ends, the run must not
 	// stop in the middle of a change.
 	signal.Notify(in.signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)

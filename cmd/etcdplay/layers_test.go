@@ -154,7 +154,7 @@ var atEachStart = []string{
 	"github.com/prometheus/client_golang/", "github.com/prometheus/procfs",
 	"github.com/russross/blackfriday/", "github.com/spf13/cobra/doc",
 	"go.etcd.io/bbolt", "go.etcd.io/etcd/etcdutl/", "go.etcd.io/etcd/server/", "go.etcd.io/raft/",
-	"go.opentelemetry.io/", "github.com/grpc-ecosystem/grpc-gateway/v2/runtime",
+	"go.temporal.io/", "go.opentelemetry.io/", "github.com/grpc-ecosystem/grpc-gateway/v2/runtime",
 }
 
 // TestStart looks at what a released program initialises before any command begins.

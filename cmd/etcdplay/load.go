@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,7 +15,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/diag"
-	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/playbooks"
 	"github.com/etcdplay/etcdplay/tasks"
 )
@@ -56,7 +54,10 @@ const shippedDir = "playbooks/"
 // findPlaybook returns the path of the playbook that ref names, and the function that
 // reads its files; nil means that they are read from disk.
 func (a *app) findPlaybook(ref string) (path string, read func(string) ([]byte, error), err error) {
-	if info, err := os.Stat(ref); err == nil && !info.IsDir() {
+	if a.job != nil && a.job.Files[ref] != nil {
+		return ref, a.readShipped, nil
+	}
+	if info, err := os.Stat(ref); err == nil && !info.IsDir() && a.job == nil {
 		return ref, nil, nil
 	}
 	name := strings.TrimSuffix(strings.TrimPrefix(filepath.ToSlash(ref), shippedDir), ".hcl") + ".hcl"
@@ -75,8 +76,13 @@ func (a *app) findPlaybook(ref string) (path string, read func(string) ([]byte, 
 }
 
 // readShipped reads a file that comes with the program, or else from disk: variable files
-// are on disk even if the playbook is not.
+// are on disk even if the playbook is not. The files of a fleet's job come before both.
 func (a *app) readShipped(path string) ([]byte, error) {
+	if a.job != nil {
+		if src, ok := a.job.Files[path]; ok {
+			return src, nil
+		}
+	}
 	if name, ok := strings.CutPrefix(filepath.ToSlash(path), shippedDir); ok {
 		if src, err := fs.ReadFile(a.shippedFS, name); err == nil {
 			return src, nil
@@ -100,59 +106,6 @@ func completePlaybooks(*cobra.Command, []string, string) ([]string, cobra.ShellC
 		names = append(names, strings.TrimSuffix(name, ".hcl"))
 	}
 	return names, cobra.ShellCompDirectiveDefault
-}
-
-// findInventory returns the path of the inventory to use with the playbook.
-func (t *target) findInventory(playbook, fromEnv string) (string, error) {
-	if given := cmp.Or(t.inventory, fromEnv); given != "" {
-		return given, nil
-	}
-	const name = "inventory.hcl"
-	for _, path := range []string{filepath.Join(filepath.Dir(playbook), name), name} {
-		if _, err := os.Stat(path); err == nil {
-			return path, nil
-		}
-	}
-	return "", usageErrorf("Give one with --inventory FILE or in ETCDPLAY_INVENTORY. To practice, etcdplay sandbox up creates a cluster with its inventory.",
-		"No inventory found: there is no %s beside the playbook or in this folder.", name)
-}
-
-// readInventory reads an inventory and adds its text to sources. It also returns the
-// warnings about it.
-func readInventory(path string, sources map[string][]byte) (*inventory.Inventory, engine.Diagnostics, error) {
-	src, err := readInput(path)
-	if err != nil {
-		return nil, nil, err
-	}
-	sources[path] = src
-	inv, ds := inventory.Load(path, src)
-	if err := checkFindings(ds, sources); err != nil {
-		return nil, nil, err
-	}
-	return inv, ds, nil
-}
-
-// readInventory is the function of that name, except for a run that is to be closed. That
-// has to be possible whatever has become of the inventory, so the run's copy is used, and
-// the file only says how to connect.
-func (t *target) readInventory(path string, sources map[string][]byte) (*inventory.Inventory, engine.Diagnostics, error) {
-	now, ds, err := readInventory(path, sources)
-	if t.closes == nil {
-		return now, ds, err
-	}
-	src, missing := t.closes.Source(path)
-	if missing != nil {
-		return now, ds, err
-	}
-	before, found := inventory.Load(path, src)
-	if found.HasErrors() {
-		return now, ds, err
-	}
-	before.Notices = nil // the copy does not have their URLs
-	if sources[path] = src; err == nil {
-		before = before.ReachedAs(now, t.closes.Cluster)
-	}
-	return before, nil, nil
 }
 
 // missingFileError is a file that the operator named and that does not exist.

@@ -21,7 +21,10 @@ func (a *app) printMembersNotice(op *operation, end runs.Outcome) {
 	if end.Status != runs.OK || !known || a.json {
 		return
 	}
-	a.screen.Tell(membersNotice(op.program, op.invocation.Inventory, now))
+	notice := membersNotice(op.program, op.inventory.File, now)
+	if a.screen.Tell(notice); a.job != nil && notice != "" {
+		a.job.note = "correct " + op.inventory.File + ": the members are now " + strings.Join(now, ", ")
+	}
 }
 
 // membersNotice is empty if the inventory has these members.

@@ -34,13 +34,18 @@ type target struct {
 }
 
 func (a *app) addTargetFlags(cmd *cobra.Command, t *target) {
+	cmd.Flags().StringVar(&t.cluster, "cluster", "", "`NAME` of the cluster, if the inventory has several")
+	a.addValueFlags(cmd, t)
+}
+
+// addValueFlags adds the flags of a target, without that for the cluster.
+func (a *app) addValueFlags(cmd *cobra.Command, t *target) {
 	f := cmd.Flags()
 	f.StringVarP(&t.inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl beside the playbook, then in this folder)")
-	f.StringVar(&t.cluster, "cluster", "", "`NAME` of the cluster, if the inventory has several")
 	f.StringArrayVar(&t.vars, "var", nil, "set a variable, `NAME=VALUE`; may be repeated")
 	// It fails only if there is no such flag, or two functions for it.
 	_ = cmd.RegisterFlagCompletionFunc("var", a.completeVariables)
-	f.StringArrayVar(&t.varsFiles, "vars-file", nil, "`FILE` with values of variables; may be repeated")
+	f.StringArrayVar(&t.varsFiles, "vars-file", nil, "`FILE` with values of variables, {cluster} for the cluster's name; may be repeated")
 }
 
 // operation is a playbook bound to a cluster, with everything needed to plan and run it.
@@ -48,15 +53,16 @@ type operation struct {
 	program *engine.Program
 	// inventory is the one of the file. complete binds the playbook to it again, with what
 	// was read from the hosts.
-	inventory  *inventory.Inventory
-	complete   func(found map[string]engine.Installation) error
-	sources    map[string][]byte // all files that were read, by path as given
-	scrub      *runs.Scrubber
-	invocation runs.Invocation
-	hosts      *hosts.Pool
-	rehearsal  bool // nothing is left of the run, neither to resume nor to do afterwards
-	notices    *notices
-	signers    *approval.Signers // nil if the run needs no approval
+	inventory      *inventory.Inventory
+	complete       func(found map[string]engine.Installation) error
+	sources        map[string][]byte // all files that were read, by path as given
+	inventoryFiles []string          // those of the inventory
+	scrub          *runs.Scrubber
+	invocation     runs.Invocation
+	hosts          *hosts.Pool
+	rehearsal      bool // nothing is left of the run, neither to resume nor to do afterwards
+	notices        *notices
+	signers        *approval.Signers // nil if the run needs no approval
 	// expect says how long a task of a new run is expected to take; nil for any other purpose.
 	expect func(*runs.Entry) *planfile.Expected
 	// outlook is that of a saved plan that is only shown.
@@ -88,39 +94,44 @@ func (a *app) prepareOperation(ref string, t target, id engine.Identity) (*opera
 	if err != nil {
 		return nil, err
 	}
-	sources := pb.Sources()
-	inv, ds, err := t.readInventory(path, sources)
+	sources := map[string][]byte{}
+	inv, ds, err := a.readInventory(t, path, sources)
 	if err != nil {
 		return nil, err
 	}
 	a.printFindings(ds, sources)
+	inventoryFiles := slices.Collect(maps.Keys(sources))
+	if c, err := inv.Choose(t.cluster); err == nil { // else Bind reports it
+		t.varsFiles = expandVarsFiles(t.varsFiles, c.Name)
+	}
 	dir, err := os.Getwd()
 	if err != nil {
 		return nil, err
 	}
 	if t.saved != nil { // otherwise a playbook that does not fit the inventory would be blamed
+		inv.DigestsAll = t.saved.Inventory == inv.Digest
 		now := planfile.Plan{
-			Etcdplay: programVersion(), Invocation: runs.Invocation{Dir: dir, Inventory: path}, Inventory: inv.Digest,
+			Etcdplay: programVersion(), Invocation: runs.Invocation{Dir: dir, Inventory: path}, Inventory: inv.DigestOf(t.cluster),
 			Playbook: planfile.Playbook{Name: pb.Header.Name, Version: pb.Header.Version, Digest: pb.Digest()},
 		}
 		if err := a.refuseDifferences(t.saved, planfile.CompareFiles(t.saved, &now)); err != nil {
 			return nil, err
 		}
 	}
-	src := sources[path]
 	values := hcl.Values{Files: t.varsFiles, Env: a.environ, Vars: t.vars, Cluster: t.cluster}
 	program, ds := pb.Bind(inv, values, id)
-	// Bind has read the variable files too.
-	sources = pb.Sources()
-	sources[path] = src
+	maps.Copy(sources, pb.Sources()) // Bind has read the variable files too
 	if err := checkFindings(ds, sources); err != nil {
 		return nil, err
 	}
 	a.printFindings(ds, sources)
 
 	scrub := &runs.Scrubber{}
+	if a.job != nil {
+		scrub = &a.job.scrub
+	}
 	op := &operation{
-		program: program, inventory: inv, sources: sources, scrub: scrub, hosts: hosts.New(program.Hosts, login{a, scrub}.sshConfig),
+		program: program, inventory: inv, inventoryFiles: inventoryFiles, sources: sources, scrub: scrub, hosts: hosts.New(program.Hosts, login{a, scrub}.sshConfig),
 		invocation: runs.Invocation{Tool: programVersion(), Dir: dir, Playbook: ref, Inventory: path, Cluster: t.cluster, VarsFiles: t.varsFiles},
 	}
 	op.complete = func(found map[string]engine.Installation) error {
@@ -160,10 +171,16 @@ const removedURL = "https://removed.invalid"
 func (op *operation) copies() map[string][]byte {
 	kept := maps.Clone(op.sources)
 	for _, n := range op.program.Notices {
-		if n.URL != "" {
-			path := op.invocation.Inventory
-			kept[path] = bytes.ReplaceAll(kept[path], []byte(n.URL), []byte(removedURL))
-		}
+		removeURL(kept, op.inventoryFiles, n.URL)
 	}
 	return kept
+}
+
+// removeURL replaces the URL of a notice in some of the files.
+func removeURL(files map[string][]byte, paths []string, url string) {
+	for _, path := range paths {
+		if url != "" {
+			files[path] = bytes.ReplaceAll(files[path], []byte(url), []byte(removedURL))
+		}
+	}
 }

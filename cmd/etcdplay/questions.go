@@ -71,6 +71,8 @@ func readLine(from *bufio.Reader, to chan<- answer) {
 // answerTask asks the question of a task, unless a flag answers it.
 func (q *questions) answerTask(ctx context.Context, x runs.Question) (string, bool, error) {
 	switch {
+	case x.Repeats && q.app.job != nil && !q.app.job.Accepts.Repeat:
+		return "", false, errMayRepeat
 	case x.Typed != "" && slices.Contains(q.confirmations, x.Typed):
 		q.app.printNotice("question", x.Address, fmt.Sprintf("%s %s (--confirm)", x.Text, x.Typed))
 		return x.Typed, true, nil

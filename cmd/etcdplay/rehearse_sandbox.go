@@ -16,7 +16,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl"
-	"github.com/etcdplay/etcdplay/hcl/inventory"
 )
 
 // readSite reads the inventory, and sets the options of a sandbox that resembles its cluster.
@@ -25,12 +24,8 @@ func (a *app) readSite(ref string, r *rehearsal) error {
 	if err != nil {
 		return err
 	}
-	src, err := readInput(path)
+	inv, _, err := readInventory(path, r.cluster, map[string][]byte{})
 	if err != nil {
-		return err
-	}
-	inv, ds := inventory.Load(path, src)
-	if err := checkFindings(ds, map[string][]byte{path: src}); err != nil {
 		return err
 	}
 	cluster, err := inv.Choose(r.cluster)

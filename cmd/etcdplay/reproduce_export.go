@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -18,7 +20,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/hcl"
-	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/playbooks"
 	"github.com/etcdplay/etcdplay/tasks/check"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
@@ -85,14 +86,14 @@ func addSecrets(s *runs.Scrubber, pb *hcl.Playbook) {
 
 // addNames adds what the inventory and the run call by a name, and the secrets that the inventory leads to.
 func (r *recording) addNames(c *bugreport.Content) error {
-	path := r.Invocation.Inventory
-	inv, ds := inventory.Load(path, c.Files[path])
-	if ds.HasErrors() {
-		return &findingsError{ds, c.Files}
+	files := map[string][]byte{}
+	inv, _, err := readerOf(c.Files).loadInventory(r.Invocation.Inventory, r.Cluster, files)
+	if err != nil {
+		return err
 	}
 	for _, n := range inv.Notices {
 		if n.URL != "" { // newer versions leave it out of the copy
-			c.Files[path] = bytes.ReplaceAll(c.Files[path], []byte(n.URL), []byte(removedURL))
+			removeURL(c.Files, slices.Collect(maps.Keys(files)), n.URL)
 			c.Secrets.Add(n.URL)
 		}
 	}
@@ -142,7 +143,9 @@ func (r *recording) addNames(c *bugreport.Content) error {
 	for _, notice := range inv.Notices {
 		n.Add(bugreport.Label, notice.Name)
 	}
-	n.ScanInventory(string(c.Files[path]))
+	for _, path := range slices.Sorted(maps.Keys(files)) {
+		n.ScanInventory(string(c.Files[path]))
+	}
 	n.Add(bugreport.User, r.Identity.User)
 	if machine, err := os.Hostname(); err == nil && !r.foreign { // messages about locks name it
 		n.Add(bugreport.Host, machine)

@@ -30,14 +30,14 @@ func (a *app) recordedPlaybook(r *runs.Record) (*hcl.Playbook, error) {
 
 // recordedPaths returns the paths of all files that a run has read, as it names them.
 func recordedPaths(pb *hcl.Playbook, r *runs.Record) []string {
-	paths := map[string]bool{r.Invocation.Inventory: true}
-	for path := range pb.Sources() {
-		paths[path] = true
+	files := pb.Sources()
+	if _, _, err := fileReader(r.Source).loadInventory(r.Invocation.Inventory, r.Cluster, files); errors.Is(err, fs.ErrNotExist) {
+		files[r.Invocation.Inventory] = nil // the caller reports it
 	}
 	for path := range r.Templates {
-		paths[path] = true
+		files[path] = nil
 	}
-	return slices.Sorted(maps.Keys(paths))
+	return slices.Sorted(maps.Keys(files))
 }
 
 // writeRecordedFiles writes the files of a run below dir, with the paths that they had on the machine

@@ -108,6 +108,9 @@ func (a *app) continueRun(args []string, g continueFlags, way continuation) (err
 	case runs.RunNotBegun:
 		return usageErrorf("", "Run %s was never begun: etcdplay ended before the first task. Run the playbook again.", r.Identity.ID)
 	}
+	if err := r.RefuseCopy(); err != nil && a.job == nil {
+		return err
+	}
 	op, err := a.prepareRecorded(r, g.vars, way.closes)
 	if err != nil {
 		return err
@@ -165,7 +168,7 @@ func (a *app) planRest(in *interrupts, op *operation, env runs.Env, r *runs.Reco
 	}
 	a.printPlan(plan, way.title+r.Identity.ID, op)
 	if len(plan.Failed) > 0 {
-		return nil, exitWith(plan.ExitCode())
+		return nil, &exitError{code: plan.ExitCode(), refused: plan.Failed, cause: plan.Err()}
 	}
 	return plan, nil
 }
@@ -175,6 +178,9 @@ func (a *app) planRest(in *interrupts, op *operation, env runs.Env, r *runs.Reco
 func (a *app) prepareRecorded(r *runs.Record, vars []string, closes bool) (*operation, error) {
 	inv := r.Invocation
 	a.shippedFS = recordedPlaybooks{a.shippedFS, r}
+	if a.job != nil {
+		inv.Dir = "." // the run may have begun on another machine
+	}
 	if err := os.Chdir(inv.Dir); err != nil {
 		return nil, engine.Tag(fmt.Errorf("cannot change to the folder in which the run was started, %s: %w", inv.Dir, err), runs.ErrInput)
 	}

@@ -79,8 +79,10 @@ func (a *app) runPlaybook(playbook string, t target, q *questions, m mode) (err 
 		return err
 	}
 	given := playbook
-	saved, err := readPlan(given)
-	if err != nil {
+	var saved *planfile.File
+	if a.job != nil {
+		id = a.job.Identity
+	} else if saved, err = readPlan(given); err != nil {
 		return err
 	}
 	if saved != nil {
@@ -115,13 +117,15 @@ func (a *app) runPlaybook(playbook string, t target, q *questions, m mode) (err 
 	if !m.dry && !q.rehearsal {
 		op.notices = a.startNotices(op, q, id.ID, planCommand(op.invocation))
 	}
-	a.warnOfInterrupted(state, op.program.Cluster.Name)
+	if a.job == nil { // else each of a thousand runs would read all those before it
+		a.warnOfInterrupted(state, op.program.Cluster.Name)
+		op.expect = planfile.ReadDurations(state, op.program.Cluster.Name)
+	}
 	in := a.catchSignals()
 	defer in.stopCatching()
 	env := a.runEnv(op, state, id, q)
 	op.hosts.OnKeyRefused = in.cancel
 
-	op.expect = planfile.ReadDurations(state, op.program.Cluster.Name)
 	plan, err := a.planWithProgress("checking the cluster and its hosts, and planning", env, func(env runs.Env) (*runs.Plan, error) {
 		return op.makePlan(in.ctx, env)
 	})
@@ -152,12 +156,13 @@ func (a *app) runPlaybook(playbook string, t target, q *questions, m mode) (err 
 	}
 	a.printPlan(plan, title, op)
 	if len(plan.Failed) > 0 {
-		return &exitError{code: plan.ExitCode(), refused: plan.Failed}
+		return &exitError{code: plan.ExitCode(), refused: plan.Failed, cause: plan.Err()}
 	}
 	if file != nil {
 		a.printHash(file)
 	}
 	if m.dry {
+		a.job.notePlan(plan)
 		if saved != nil || m.out != "" {
 			a.tellApprovals(op, plan, saved, cmp.Or(m.out, given))
 		}
@@ -235,6 +240,7 @@ func (a *app) runEnv(op *operation, state string, id engine.Identity, q *questio
 		Emit:     func(runs.Event) {},
 		Ask:      q.answerTask,
 		Now:      a.now,
+		Fleet:    a.job.fleetOfRun(),
 	}
 }
 
@@ -273,10 +279,10 @@ func (a *app) showRun(op *operation, plan *runs.Plan, env *runs.Env, run func() 
 	if !op.rehearsal {
 		a.printMembersNotice(op, outcome)
 	}
-	if outcome.Err != nil && !told {
+	if outcome.Err == nil || !told {
 		return outcome.Err
 	}
-	return exitWith(outcome.ExitCode())
+	return &exitError{code: outcome.ExitCode(), cause: outcome.Err}
 }
 
 // newReporter returns a reporter of a run with this plan, nil if there is none.

@@ -19,6 +19,7 @@ type runRecord struct {
 	Playbook  string        `json:"playbook"`
 	Version   string        `json:"version,omitempty"`
 	Cluster   string        `json:"cluster"`
+	Fleet     string        `json:"fleet,omitempty"`
 	User      string        `json:"user"`
 	Started   time.Time     `json:"started"`
 	Ended     time.Time     `json:"ended"`
@@ -39,7 +40,7 @@ func newRunRecord(r *runs.Record) runRecord {
 	rec := runRecord{
 		Run: r.Identity.ID, State: r.State, Playbook: r.Playbook.Name, Version: r.Playbook.Version, Cluster: r.Cluster,
 		User: r.Identity.User, Started: r.Started, Ended: r.Ended, Phase: r.Phase, Folder: r.Dir, Overrides: r.Overrides, Hosts: r.Contacts,
-		Plan: r.PlanHash, Approvals: r.Approvals,
+		Fleet: r.Fleet, Plan: r.PlanHash, Approvals: r.Approvals,
 	}
 	if r.Open != nil {
 		rec.Open = r.Open.Address

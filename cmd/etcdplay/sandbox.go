@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,12 +62,7 @@ folder, and each runs a real etcd process on a loopback address. It needs no
 root and no systemd. Playbooks run on it as on any cluster, with the inventory
 that it writes.`,
 		Args: cobra.ArbitraryArgs,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return noCommand(cmd)
-			}
-			return unknownCommand(cmd, args[0])
-		},
+		RunE: refuseWithoutCommand,
 	}
 	cmd.PersistentFlags().StringVar(&p.name, "name", "", "`NAME` of the sandbox (default \"demo\")")
 	cmd.PersistentFlags().StringVar(&p.dir, "dir", "", "`FOLDER` of the sandbox, instead of a name")
@@ -93,6 +89,9 @@ func (a *app) sandboxUpCommand(p *sandboxFlags) *cobra.Command {
 			if o.Dir, err = p.folderPath(); err != nil {
 				return err
 			}
+			if o.Cluster != "" {
+				o.NamePrefix = cmp.Or(o.NamePrefix, strings.ToLower(strings.ReplaceAll(o.Cluster, ".", "-"))+"-etcd-")
+			}
 			if err := chooseEtcd(&o, etcds); err != nil {
 				return err
 			}
@@ -108,6 +107,8 @@ func (a *app) sandboxUpCommand(p *sandboxFlags) *cobra.Command {
 	}
 	cmd.Flags().IntVar(&o.Members, "members", 3, "number of members; 0 creates empty hosts, for bootstrap")
 	cmd.Flags().IntVar(&o.Spares, "spares", 1, "number of additional hosts without a member")
+	cmd.Flags().StringVar(&o.Cluster, "cluster", "", "`NAME` of the cluster (default \"demo\")")
+	cmd.Flags().StringVar(&o.NamePrefix, "host-prefix", "", "`TEXT` before the number in the names of hosts (default: the cluster's name and \"-etcd-\")")
 	addEtcdFlag(cmd, &etcds)
 	cmd.Flags().IntVar(&o.API, "api", 3, "API `VERSION` of etcd that playbooks use; 2 requires --etcd with release 3.4 or 3.5")
 	cmd.Flags().BoolVar(&o.Debian, "debian", false, "use the file layout of Debian's etcd package, not that of Container Linux")

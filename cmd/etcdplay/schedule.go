@@ -118,6 +118,7 @@ func (a *app) prepareSchedule(ref string, f scheduleFlags) (job schedule.Job, va
 		return job, nil, err
 	}
 	defer op.hosts.Close()
+	f.varsFiles = op.invocation.VarsFiles
 	if op.program.Approval.Required > 0 && runs.ChangesCluster(op.program) {
 		return job, nil, &refusedError{fmt.Sprintf("%s can change the cluster, and the inventory demands that people approve each such run. Only playbooks that leave the cluster as it is, such as backup, can be scheduled", ref)}
 	}

@@ -44,7 +44,7 @@ func (a *app) onScheduleHost(f scheduleFlags, do func(ctx context.Context, host 
 	if err != nil {
 		return err
 	}
-	inv, _, err := readInventory(file, map[string][]byte{})
+	inv, _, err := readInventory(file, f.cluster, map[string][]byte{})
 	if err != nil {
 		return err
 	}

@@ -39,6 +39,9 @@ func statusText(r *runs.Record) string {
 	fmt.Fprintf(&b, "Run %s: %s\n\n", r.Identity.ID, r.State)
 	fmt.Fprintf(&b, "  playbook  %s (%s)\n", strings.TrimSpace(r.Playbook.Name+" "+r.Playbook.Version), r.Playbook.File)
 	fmt.Fprintf(&b, "  cluster   %s\n", r.Cluster)
+	if r.Fleet != "" {
+		fmt.Fprintf(&b, "  fleet     %s\n", r.Fleet)
+	}
 	fmt.Fprintf(&b, "  started   %s by %s\n", r.Started.UTC().Format("2006-01-02 15:04:05Z"), beganBy(r))
 	if r.PlanHash != "" {
 		fmt.Fprintf(&b, "  plan      %s\n", planText(r))
@@ -150,6 +153,9 @@ func whatNext(r *runs.Record) string {
 		return "Its process died before it did anything. There is nothing to continue."
 	case runs.RunUnreadable:
 		return "Its journal is damaged: " + r.Dir
+	}
+	if err := r.RefuseCopy(); err != nil {
+		return sentence(err)
 	}
 	var lines []string
 	for _, c := range render.Commands(r) {

@@ -11,6 +11,14 @@ import (
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
+// refuseWithoutCommand is what a command does that only has other commands.
+func refuseWithoutCommand(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return noCommand(cmd)
+	}
+	return unknownCommand(cmd, args[0])
+}
+
 func noCommand(cmd *cobra.Command) error {
 	return usageErrorf("See: "+cmd.CommandPath()+" --help", "Give a command: %s.", strings.Join(commandNames(cmd), ", "))
 }

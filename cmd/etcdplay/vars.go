@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -66,15 +67,20 @@ func (a *app) variableValues(pb *hcl.Playbook, ref string, t target) ([]engine.I
 	wanted := t.inventory != "" || t.cluster != ""
 	if path, err := t.findInventory(ref, a.env["ETCDPLAY_INVENTORY"]); err == nil {
 		var ds engine.Diagnostics
-		if inv, ds, err = readInventory(path, sources); err != nil {
+		inv, ds, err = readInventory(path, t.cluster, sources)
+		if _, isUnchosen := errors.AsType[*usageError](err); err != nil && (wanted || !isUnchosen) {
 			return nil, err
 		}
 		a.printFindings(ds, sources)
-		if _, err := inv.Choose(t.cluster); err != nil && !wanted {
-			inv = nil
-		}
 	} else if wanted {
 		return nil, err
+	}
+	if inv != nil {
+		if c, err := inv.Choose(t.cluster); err == nil {
+			values.Files = expandVarsFiles(t.varsFiles, c.Name)
+		} else if !wanted {
+			inv = nil
+		}
 	}
 	inputs, ds := pb.Inputs(inv, values)
 	maps.Copy(sources, pb.Sources())

@@ -36,11 +36,15 @@ var style string
 
 // Write writes the page.
 func Write(w io.Writer, c Content) error {
-	t, err := template.New("page").Funcs(template.FuncMap{"utc": utc, "span": span, "prose": prose}).Parse(layout)
+	v, err := newView(&c)
 	if err != nil {
 		return err
 	}
-	v, err := newView(&c)
+	return writeLayout(w, layout, v, template.FuncMap{"utc": utc, "span": span, "prose": prose})
+}
+
+func writeLayout(w io.Writer, layout string, v any, funcs template.FuncMap) error {
+	t, err := template.New("page").Funcs(funcs).Parse(layout)
 	if err != nil {
 		return err
 	}

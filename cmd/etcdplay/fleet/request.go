@@ -1,0 +1,66 @@
+package fleet
+
+// etcdplay does not link Temporal's SDK. It runs WorkerProgram with the argument "request", writes a
+// Request to its stdin and reads a Reply. For a worker it becomes that program, with the arguments
+// "worker" and a Request.
+
+// WorkerProgram is the name of the program that speaks to Temporal.
+const WorkerProgram = "etcdplay-fleet"
+
+// Protocol changes with the meaning of requests, jobs and events. Both programs must have the same.
+const Protocol = 1
+
+// FromEnvironment is the address that stands for the one in the configuration of Temporal's SDK.
+const FromEnvironment = "env"
+
+// Temporal says where fleet runs are kept.
+type Temporal struct {
+	Address   string
+	Namespace string // "" for that of the SDK's configuration
+	Queue     string
+}
+
+// Verb is what a Request asks for.
+type Verb string
+
+// The verbs, with the fields of Request that they use.
+const (
+	VerbStart      Verb = "start"      // Fleet, Inputs
+	VerbSchedule   Verb = "schedule"   // ID of the schedule, Fleet, Inputs, Cron
+	VerbUnschedule Verb = "unschedule" // ID of the schedule
+	VerbList       Verb = "list"
+	VerbRead       Verb = "read"   // ID
+	VerbResume     Verb = "resume" // ID, Decision; Inputs unless they stay
+	VerbStop       Verb = "stop"   // ID
+)
+
+// Request is what etcdplay wants of WorkerProgram.
+type Request struct {
+	Protocol int
+	Temporal Temporal
+	Verb     Verb      `json:",omitempty"`
+	ID       string    `json:",omitempty"`
+	Fleet    *Fleet    `json:",omitempty"`
+	Inputs   *Inputs   `json:",omitempty"`
+	Decision *Decision `json:",omitempty"`
+	Cron     *Cron     `json:",omitempty"`
+	Worker   *Worker   `json:",omitempty"`
+}
+
+// Worker is the settings of one.
+type Worker struct {
+	Name string
+	Machine
+	Parallel int
+	JSON     bool
+}
+
+// Reply is the answer to a Request.
+type Reply struct {
+	Error string
+	Exit  int // with Error
+	Fleet *Fleet
+	List  []Summary
+	// IdleQueue is the queue of the fleet run if no worker has asked it for work lately.
+	IdleQueue string
+}

@@ -1,0 +1,198 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/hcl/diag"
+	"github.com/etcdplay/etcdplay/hcl/inventory"
+)
+
+// findInventory returns the path of the inventory to use with the playbook.
+func (t *target) findInventory(playbook, fromEnv string) (string, error) {
+	if given := cmp.Or(t.inventory, fromEnv); given != "" {
+		return given, nil
+	}
+	const file, folder = "inventory.hcl", "inventory.d"
+	beside := filepath.Dir(playbook)
+	for _, path := range []string{filepath.Join(beside, file), file, filepath.Join(beside, folder), folder} {
+		if _, err := os.Stat(path); err == nil {
+			return path, nil
+		}
+	}
+	return "", usageErrorf("Give one with --inventory FILE or in ETCDPLAY_INVENTORY. To practice, etcdplay sandbox up creates a cluster with its inventory.",
+		"No inventory found: there is no %s beside the playbook or in this folder.", file)
+}
+
+// fileReader returns the content of a file. If there is none, the error wraps fs.ErrNotExist.
+type fileReader func(path string) ([]byte, error)
+
+// readerOf returns the reader of files that are in memory, by their paths.
+func readerOf(files map[string][]byte) fileReader {
+	return func(path string) ([]byte, error) {
+		if text, ok := files[path]; ok {
+			return text, nil
+		}
+		return nil, &missingFileError{path}
+	}
+}
+
+// readMain returns the main file of the inventory at path. It may be missing if path is the folder.
+func (read fileReader) readMain(path string) (inventory.Source, error) {
+	main, _ := inventory.Paths(path)
+	text, err := read(path)
+	if err != nil && main != path {
+		return read.readIfThere(main)
+	}
+	return inventory.Source{Path: path, Text: text}, err
+}
+
+func (read fileReader) readIfThere(path string) (inventory.Source, error) {
+	text, err := read(path)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return inventory.Source{}, nil
+	}
+	return inventory.Source{Path: path, Text: text}, err
+}
+
+// loadInventory reads the inventory at path for a cluster, which may be "", and adds its files to
+// sources. It also returns the warnings about them.
+func (read fileReader) loadInventory(path, cluster string, sources map[string][]byte) (*inventory.Inventory, engine.Diagnostics, error) {
+	var own inventory.Source
+	main, err := read.readMain(path)
+	if err == nil && cluster != "" {
+		own, err = read.readIfThere(inventory.ClusterPath(path, cluster))
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if main.Path == "" && own.Path == "" {
+		return nil, nil, &missingFileError{inventory.ClusterPath(path, cmp.Or(cluster, "CLUSTER"))}
+	}
+	addSources(sources, main, own)
+	inv, ds := inventory.LoadFiles(main, own)
+	return inv, ds, checkFindings(ds, sources)
+}
+
+func addSources(to map[string][]byte, files ...inventory.Source) {
+	for _, f := range files {
+		if f.Path != "" {
+			to[f.Path] = f.Text
+		}
+	}
+}
+
+// readInventory is loadInventory for files on disk. Without a name, it takes the only cluster.
+func readInventory(path, cluster string, sources map[string][]byte) (*inventory.Inventory, engine.Diagnostics, error) {
+	inv, ds, err := fileReader(readInput).loadInventory(path, cluster, sources)
+	if _, hasOwn := sources[inventory.ClusterPath(path, cluster)]; err == nil || hasOwn {
+		return inv, ds, err
+	}
+	all, allErr := openWholeInventory(path)
+	switch {
+	case allErr != nil || len(all.inFolder) == 0:
+		return nil, nil, err
+	case cluster == "" && len(all.inFolder) == 1:
+		return fileReader(readInput).loadInventory(path, all.inFolder[0], sources)
+	case cluster == "":
+		return nil, nil, usageErrorf("Name one with --cluster, or use etcdplay fleet run.", "The inventory %s has %d clusters, such as %s.", path, len(all.inFolder), all.inFolder[0])
+	case errors.Is(err, fs.ErrNotExist) || ds.HasErrors():
+		return nil, nil, usageErrorf("", "The inventory %s has no cluster %q.%s", path, cluster, diag.DidYouMean(cluster, all.inFolder))
+	}
+	return nil, nil, err
+}
+
+// readInventory is the function of that name, except for a run that is to be closed. That
+// has to be possible whatever has become of the inventory, so the run's copy is used, and
+// the files only say how to connect.
+func (a *app) readInventory(t target, path string, sources map[string][]byte) (*inventory.Inventory, engine.Diagnostics, error) {
+	read := readInventory
+	if a.job != nil {
+		read = readerOf(a.job.Files).loadInventory
+	}
+	now, ds, err := read(path, t.cluster, sources)
+	if t.closes == nil {
+		return now, ds, err
+	}
+	copies := map[string][]byte{}
+	before, _, unusable := fileReader(t.closes.Source).loadInventory(path, t.cluster, copies)
+	if unusable != nil {
+		return now, ds, err
+	}
+	before.Notices = nil // the copy does not have their URLs
+	if maps.Copy(sources, copies); err == nil {
+		before = before.ReachedAs(now, t.closes.Cluster)
+	}
+	return before, nil, nil
+}
+
+// wholeInventory is an inventory with all its clusters. Its main file is read once.
+type wholeInventory struct {
+	path     string
+	main     inventory.Source
+	loaded   *inventory.Inventory // of the main file; nil if there is none
+	warnings engine.Diagnostics   // about it
+	inFolder []string             // the clusters that have their own file, by name
+}
+
+func openWholeInventory(path string) (*wholeInventory, error) {
+	main, err := fileReader(readInput).readMain(path)
+	if err != nil {
+		return nil, err
+	}
+	w := &wholeInventory{path: path, main: main}
+	if main.Path != "" {
+		w.loaded, w.warnings = inventory.LoadMain(main)
+		if err := checkFindings(w.warnings, map[string][]byte{main.Path: main.Text}); err != nil {
+			return nil, err
+		}
+	}
+	_, folder := inventory.Paths(path)
+	entries, err := os.ReadDir(folder)
+	if err != nil && (!errors.Is(err, fs.ErrNotExist) || main.Path == "") {
+		return nil, engine.Tag(err, runs.ErrInput)
+	}
+	for _, e := range entries {
+		// Editors and macOS leave files whose names begin with a dot.
+		if name, ok := strings.CutSuffix(e.Name(), ".hcl"); ok && !strings.HasPrefix(e.Name(), ".") {
+			w.inFolder = append(w.inFolder, name)
+		}
+	}
+	return w, nil
+}
+
+// listClusters returns the names of all clusters, those of the main file first.
+func (w *wholeInventory) listClusters() (names []string) {
+	if w.loaded != nil {
+		for _, c := range w.loaded.Clusters {
+			names = append(names, c.Name)
+		}
+	}
+	return append(names, w.inFolder...)
+}
+
+// loadCluster is loadInventory with a main file that has no other cluster.
+func (w *wholeInventory) loadCluster(name string, sources map[string][]byte) (*inventory.Inventory, engine.Diagnostics, error) {
+	return fileReader(func(path string) ([]byte, error) {
+		if path == w.main.Path {
+			return w.loaded.Excerpt(name), nil
+		}
+		return readInput(path)
+	}).loadInventory(w.path, name, sources)
+}
+
+// expandVarsFiles puts the name of the cluster in the place of {cluster}.
+func expandVarsFiles(paths []string, cluster string) (expanded []string) {
+	for _, path := range paths {
+		expanded = append(expanded, strings.ReplaceAll(path, "{cluster}", cluster))
+	}
+	return expanded
+}
