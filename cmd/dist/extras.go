@@ -75,7 +75,7 @@ var licenceFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|copyright)
 func collectLicences() ([]file, error) {
 	out := ""
 	for _, system := range []string{"linux", "darwin"} {
-		more, err := output("env", "GOOS="+system, "go", "list", "-deps", "-json=Module", "./cmd/etcdplay")
+		more, err := output("env", "GOOS="+system, "go", "list", "-deps", "-json=Module", "./cmd/etcdplay", "./cmd/etcdplay-fleet")
 		if err != nil {
 			return nil, err
 		}

@@ -29,10 +29,10 @@ func main() {
 	flag.StringVar(&r.version, "version", "", "version of the release, without v")
 	flag.StringVar(&r.dir, "out", "dist", "folder to write to; what it has is replaced")
 	flag.StringVar(&r.nfpm, "nfpm", "", "program nfpm, which makes the packages")
-	only := flag.String("program", "", "build only the program for this machine, and write it to this file")
+	only := flag.String("program", "", "build only the programs for this machine, and write them to `FILE` and FILE-fleet")
 	flag.Parse()
 	if *only != "" {
-		if err := program.Build(".", *only, program.Target{LDFlags: "-s -w -X main.version=" + r.version, Flags: []string{"-trimpath"}, Small: true}); err != nil {
+		if err := buildBoth(*only, program.Target{LDFlags: "-s -w -X main.version=" + r.version, Flags: []string{"-trimpath"}, Small: true}); err != nil {
 			fmt.Fprintln(os.Stderr, "dist:", err)
 			os.Exit(1)
 		}
@@ -86,12 +86,12 @@ func (r *release) build(archs, macArchs []string) error {
 	}
 	var forHosts []file
 	for _, arch := range archs {
-		program, err := r.compile("linux", arch, work)
+		programs, err := r.compile("linux", arch, work)
 		if err != nil {
 			return err
 		}
-		forHosts = append(forHosts, file{name: "etcdplay-linux-" + arch, mode: 0o755, data: program})
-		files := append([]file{{name: "etcdplay", install: "/usr/bin/etcdplay", mode: 0o755, data: program}}, r.extras...)
+		forHosts = append(forHosts, file{name: "etcdplay-linux-" + arch, mode: 0o755, data: programs[0].data})
+		files := append(programs, r.extras...)
 		if err := r.writeArchive("linux", arch, files); err != nil {
 			return err
 		}
@@ -100,11 +100,11 @@ func (r *release) build(archs, macArchs []string) error {
 		}
 	}
 	for _, arch := range macArchs {
-		program, err := r.compile("darwin", arch, work)
+		programs, err := r.compile("darwin", arch, work)
 		if err != nil {
 			return err
 		}
-		files := append([]file{{name: "etcdplay", mode: 0o755, data: program}}, forHosts...)
+		files := append(programs, forHosts...)
 		if err := r.writeArchive("darwin", arch, append(files, r.extras...)); err != nil {
 			return err
 		}
@@ -129,21 +129,42 @@ func commitTime() (time.Time, error) {
 	return time.Unix(seconds, 0).UTC(), nil
 }
 
-// compile builds the program without anything of this machine in it, once for each system
+// compile builds the programs without anything of this machine in them, once for each system
 // and architecture. Go adds the commit, by which the program for hosts of another
 // architecture is known to be of the same version.
-func (r *release) compile(system, arch, work string) ([]byte, error) {
+func (r *release) compile(system, arch, work string) ([]file, error) {
 	to := programPath(work, system, arch)
-	if data, err := os.ReadFile(to); err == nil {
-		return data, nil
+	if programs, err := readBoth(to); err == nil {
+		return programs, nil
 	}
-	err := program.Build(".", to, program.Target{
+	err := buildBoth(to, program.Target{
 		GOOS: system, GOARCH: arch, LDFlags: "-s -w -buildid= -X main.version=" + r.version, Flags: []string{"-trimpath"}, Small: true,
 	})
 	if err != nil {
 		return nil, err
 	}
-	return os.ReadFile(to)
+	return readBoth(to)
+}
+
+// fleetSuffix ends the name of the second program.
+const fleetSuffix = "-fleet"
+
+func buildBoth(path string, t program.Target) error {
+	if err := program.Build(".", path, t); err != nil {
+		return err
+	}
+	return program.BuildFleet(".", path+fleetSuffix, t)
+}
+
+func readBoth(path string) (programs []file, err error) {
+	for _, suffix := range []string{"", fleetSuffix} {
+		data, err := os.ReadFile(path + suffix)
+		if err != nil {
+			return nil, err
+		}
+		programs = append(programs, file{name: "etcdplay" + suffix, install: "/usr/bin/etcdplay" + suffix, mode: 0o755, data: data})
+	}
+	return programs, nil
 }
 
 func programPath(work, system, arch string) string {

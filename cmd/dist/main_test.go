@@ -47,7 +47,7 @@ func TestRelease(t *testing.T) {
 		t.Errorf("the installed program: got %q, %v", out, err)
 	}
 	for _, path := range []string{
-		"usr/share/man/man1/etcdplay-run.1", "usr/share/doc/etcdplay/LICENSE",
+		"usr/bin/etcdplay-fleet", "usr/share/man/man1/etcdplay-run.1", "usr/share/doc/etcdplay/LICENSE",
 		completions["bash"], completions["zsh"], completions["fish"],
 	} {
 		if _, err := os.Stat(filepath.Join(root, path)); err != nil {

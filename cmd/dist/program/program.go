@@ -64,6 +64,11 @@ func Build(root, file string, t Target) error {
 	return t.run(root, file, "./cmd/etcdplay", append([]string{"companion"}, t.Tags...), "-overlay", overlay)
 }
 
+// BuildFleet writes the program that speaks to Temporal to a file, which is absolute or begins at root.
+func BuildFleet(root, file string, t Target) error {
+	return t.run(root, file, "./cmd/etcdplay-fleet", t.Tags)
+}
+
 func (t Target) system(root string) (string, error) {
 	if t.GOOS != "" {
 		return t.GOOS, nil

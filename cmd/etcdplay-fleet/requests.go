@@ -1,0 +1,93 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"time"
+
+	"go.temporal.io/api/enums/v1"
+	"go.temporal.io/api/serviceerror"
+	"go.temporal.io/sdk/client"
+	"go.temporal.io/sdk/temporal"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
+)
+
+// answerRequest does what etcdplay asks for. Nothing of it needs a worker.
+func answerRequest(ctx context.Context, req fleet.Request) (reply fleet.Reply, err error) {
+	if p, err := newConverter().ToPayload(req); err != nil || len(p.Data) > maxPayload {
+		return reply, errors.Join(err, inputErrorf("playbook, inventory and values are too large for Temporal; choose fewer clusters with --select"))
+	}
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	s, err := connect(ctx, req.Temporal, "", slog.New(slog.DiscardHandler))
+	if err != nil {
+		return reply, err
+	}
+	defer s.Close()
+	queue, missing := "", "fleet run"
+	switch req.Verb {
+	case fleet.VerbStart:
+		queue = s.Queue
+		_, err = s.ExecuteWorkflow(ctx, client.StartWorkflowOptions{
+			ID: fleetWorkflowID(req.Fleet.ID), TaskQueue: queue, Memo: map[string]any{summaryMemo: req.Fleet.Summarize()},
+			WorkflowExecutionErrorWhenAlreadyStarted: true,
+		}, fleetType, fleetState{Fleet: req.Fleet, Inputs: *req.Inputs})
+	case fleet.VerbSchedule:
+		queue, err = s.Queue, s.writeSchedule(ctx, req)
+	case fleet.VerbUnschedule:
+		missing, err = "schedule", s.ScheduleClient().GetHandle(ctx, req.ID).Delete(ctx)
+	case fleet.VerbList:
+		reply.List, err = s.listFleets(ctx)
+	case fleet.VerbRead:
+		reply.Fleet, queue, err = s.readFleet(ctx, req.ID)
+	case fleet.VerbResume:
+		err = s.SignalWorkflow(ctx, fleetWorkflowID(req.ID), "", resumeSignal, resumption{req.Decision, req.Inputs})
+	case fleet.VerbStop:
+		err = s.SignalWorkflow(ctx, fleetWorkflowID(req.ID), "", stopSignal, nil)
+	}
+	if isError[*serviceerror.NotFound](err) {
+		return reply, inputErrorf("namespace %s of the Temporal at %s has no %s %s", s.Namespace, s.Address, missing, req.ID)
+	}
+	if err == nil && queue != "" && !s.hasWorker(ctx, queue) {
+		reply.IdleQueue = queue
+	}
+	return reply, s.explainError(err)
+}
+
+// hasWorker reports whether a worker has asked for work lately, or that is not known. One request waits
+// for up to a minute.
+func (s *server) hasWorker(ctx context.Context, queue string) bool {
+	about, err := s.DescribeTaskQueue(ctx, queue, enums.TASK_QUEUE_TYPE_WORKFLOW)
+	for _, p := range about.GetPollers() {
+		if time.Since(p.LastAccessTime.AsTime()) < 90*time.Second {
+			return true
+		}
+	}
+	return err != nil
+}
+
+// writeSchedule creates a schedule, or replaces its times and what it runs.
+func (s *server) writeSchedule(ctx context.Context, req fleet.Request) error {
+	spec := client.ScheduleSpec{TimeZoneName: req.Cron.Zone}
+	for _, t := range req.Cron.Times {
+		spec.CronExpressions = append(spec.CronExpressions, strings.Join([]string{t.Minute, t.Hour, t.Day, t.Month, t.Weekday}, " "))
+	}
+	action := &client.ScheduleWorkflowAction{
+		ID: req.ID, Workflow: scheduledType, TaskQueue: s.Queue, Args: []any{fleetState{Fleet: req.Fleet, Inputs: *req.Inputs}},
+	}
+	_, err := s.ScheduleClient().Create(ctx, client.ScheduleOptions{
+		ID: req.ID, Spec: spec, Action: action, Overlap: enums.SCHEDULE_OVERLAP_POLICY_SKIP, CatchupWindow: time.Hour,
+	})
+	if !errors.Is(err, temporal.ErrScheduleAlreadyRunning) {
+		return err
+	}
+	return s.ScheduleClient().GetHandle(ctx, req.ID).Update(ctx, client.ScheduleUpdateOptions{
+		DoUpdate: func(in client.ScheduleUpdateInput) (*client.ScheduleUpdate, error) {
+			in.Description.Schedule.Spec, in.Description.Schedule.Action = &spec, action
+			return &client.ScheduleUpdate{Schedule: &in.Description.Schedule}, nil
+		},
+	})
+}

@@ -1,0 +1,104 @@
+package main
+
+import (
+	"context"
+	"time"
+
+	"go.temporal.io/api/enums/v1"
+	"go.temporal.io/api/workflowservice/v1"
+	"go.temporal.io/sdk/workflow"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
+)
+
+// readFleet returns a fleet run by the events in its history, and its queue unless it has ended.
+func (s *server) readFleet(ctx context.Context, id string) (f *fleet.Fleet, queue string, err error) {
+	decoder := newConverter()
+	for history := s.GetWorkflowHistory(ctx, fleetWorkflowID(id), "", false, enums.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT); history.HasNext(); {
+		h, err := history.Next()
+		switch h.GetEventType() {
+		case enums.EVENT_TYPE_WORKFLOW_EXECUTION_STARTED:
+			var state struct{ Fleet fleet.Fleet }
+			started := h.GetWorkflowExecutionStartedEventAttributes()
+			err = decoder.FromPayloads(started.Input, &state)
+			f, queue = &state.Fleet, started.TaskQueue.Name
+		case enums.EVENT_TYPE_WORKFLOW_PROPERTIES_MODIFIED:
+			var e fleet.Event
+			err = decoder.FromPayload(h.GetWorkflowPropertiesModifiedEventAttributes().UpsertedMemo.Fields[eventMemo], &e)
+			f.Apply(e)
+		case enums.EVENT_TYPE_WORKFLOW_EXECUTION_TERMINATED, enums.EVENT_TYPE_WORKFLOW_EXECUTION_CANCELED, enums.EVENT_TYPE_WORKFLOW_EXECUTION_FAILED:
+			markEnded(f)
+		}
+		if err != nil {
+			return nil, "", err
+		}
+	}
+	for i, c := range f.Clusters {
+		if c.State != fleet.Running {
+			continue
+		}
+		// Its workflow may not have begun, or just have ended.
+		if o, err := s.readProgress(ctx, workflow.Execution{ID: clusterWorkflowID(f, c.Name, queue)}); err == nil && o.State == fleet.Running {
+			f.Clusters[i].Outcome = o
+		}
+	}
+	if f.State().IsFinal() {
+		queue = ""
+	}
+	return f, queue, nil
+}
+
+// markEnded shows a fleet run whose workflow was ended with Temporal's own means.
+func markEnded(f *fleet.Fleet) {
+	f.IsAborted = true
+	for i, c := range f.Clusters {
+		if !c.State.IsFinal() {
+			f.Clusters[i].State, f.Clusters[i].Note = fleet.Skipped, "it was "+string(c.State)+" when the fleet run was ended at Temporal"
+		}
+	}
+}
+
+// readProgress returns how the workflow of a cluster stands.
+func (s *server) readProgress(ctx context.Context, cluster workflow.Execution) (fleet.Outcome, error) {
+	const noWorker = "waits for a worker"
+	o := fleet.Outcome{State: fleet.Running, Note: noWorker}
+	about, err := s.DescribeWorkflowExecution(ctx, cluster.ID, cluster.RunID)
+	if err != nil {
+		return o, err
+	}
+	if info := about.WorkflowExecutionInfo; info.Status != enums.WORKFLOW_EXECUTION_STATUS_RUNNING {
+		var r result
+		err = s.GetWorkflow(ctx, cluster.ID, info.Execution.RunId).Get(ctx, &r)
+		return r.Outcome, err
+	}
+	for _, a := range about.PendingActivities {
+		if a.HeartbeatDetails != nil {
+			err = newConverter().FromPayloads(a.HeartbeatDetails, &o)
+		}
+		if a.State != enums.PENDING_ACTIVITY_STATE_STARTED {
+			o.Worker, o.Note = "", noWorker
+		} else if a.LastHeartbeatTime != nil && time.Since(a.LastHeartbeatTime.AsTime()) > fleet.Patience/2 {
+			o.Note = "its worker is silent; it was at " + o.Note
+		}
+	}
+	return o, err
+}
+
+// listFleets returns the newest fleet runs. Temporal lists a new one after a moment.
+func (s *server) listFleets(ctx context.Context) (list []fleet.Summary, err error) {
+	found, err := s.ListWorkflow(ctx, &workflowservice.ListWorkflowExecutionsRequest{
+		PageSize: 1000, Query: "WorkflowType = '" + fleetType + "' AND ExecutionStatus != 'ContinuedAsNew'", // open ones come first
+	})
+	for _, w := range found.GetExecutions() {
+		var summary fleet.Summary
+		if err := newConverter().FromPayload(w.GetMemo().GetFields()[summaryMemo], &summary); err != nil {
+			return nil, err
+		}
+		if w.Status != enums.WORKFLOW_EXECUTION_STATUS_RUNNING && !summary.State.IsFinal() {
+			summary.State = fleet.Aborted
+		}
+		list = append(list, summary)
+	}
+	fleet.SortNewestFirst(list)
+	return list[:min(len(list), fleet.MostListed)], err
+}

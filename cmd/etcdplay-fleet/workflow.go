@@ -1,0 +1,206 @@
+package main
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"time"
+
+	"go.temporal.io/api/enums/v1"
+	"go.temporal.io/sdk/temporal"
+	"go.temporal.io/sdk/workflow"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
+)
+
+// Names at Temporal. The ID of a workflow is its type, a dash, and the fleet run's ID or the cluster.
+const (
+	fleetType     = "etcdplay-fleet"
+	clusterType   = "etcdplay-cluster"
+	scheduledType = "etcdplay-scheduled"
+	jobActivity   = "etcdplay-job"
+
+	resumeSignal = "resume" // with a resumption, or from the web interface without
+	stopSignal   = "stop"
+	restSignal   = "rests" // to the scheduled workflow that has begun the fleet run
+
+	// Memos can be read without a worker, which a query would need.
+	eventMemo   = "event" // the last one; the history has all
+	summaryMemo = "summary"
+	heldMemo    = "held"
+)
+
+func fleetWorkflowID(id string) string { return fleetType + "-" + id }
+
+// fleetState is the argument of a fleet run's workflow.
+type fleetState struct {
+	Fleet    *fleet.Fleet
+	Inputs   fleet.Inputs
+	Journals map[string][]byte // of runs that have stopped, by cluster: see store
+}
+
+// resumption is the argument of resumeSignal.
+type resumption struct {
+	Decision *fleet.Decision
+	Inputs   *fleet.Inputs // nil if they stay
+}
+
+// assignment and result are those of a cluster's workflow, and of its activity.
+type (
+	assignment struct {
+		Job     fleet.Job
+		Journal []byte `json:",omitempty"`
+	}
+	result struct {
+		Outcome fleet.Outcome
+		Journal []byte `json:",omitempty"` // unless the run has ended for good
+	}
+)
+
+// runFleet is the workflow of a fleet run. It stays open while it waits for a person: Temporal deletes
+// closed workflows after some days, and would delete the journals with it.
+func runFleet(cancellable workflow.Context, s fleetState) (fleet.Summary, error) {
+	ctx, _ := workflow.NewDisconnectedContext(cancellable) // no run is cut off
+	f, events := s.Fleet, workflow.NewSelector(ctx)
+	if s.Journals == nil {
+		s.Journals = map[string][]byte{}
+	}
+	events.AddReceive(workflow.GetSignalChannel(ctx, resumeSignal), func(c workflow.ReceiveChannel, _ bool) {
+		if r := (resumption{}); c.ReceiveAsync(&r) {
+			s.resume(ctx, r)
+		}
+	})
+	events.AddReceive(workflow.GetSignalChannel(ctx, stopSignal), func(c workflow.ReceiveChannel, _ bool) {
+		if c.ReceiveAsync(nil); f.State() == fleet.Running {
+			s.record(ctx, fleet.Event{Stop: true})
+		}
+	})
+	cancelled, set := workflow.NewFuture(ctx)
+	workflow.Go(ctx, func(ctx workflow.Context) {
+		cancellable.Done().Receive(ctx, nil)
+		set.SetValue(nil)
+	})
+	events.AddFuture(cancelled, func(workflow.Future) { s.record(ctx, fleet.Event{Stop: true}) })
+
+	for parent := workflow.GetInfo(ctx).ParentWorkflowExecution; ; {
+		next, isIdle, isLong := f.Next(), f.Count(fleet.Running) == 0, s.needsNewHistory(ctx)
+		switch {
+		case events.HasPending(): // a failure counts before anything else is begun
+			events.Select(ctx)
+		case f.State().IsFinal():
+			return f.Summarize(), nil
+		case isIdle && cancellable.Err() != nil:
+			return f.Summarize(), cancellable.Err()
+		case next != nil && !isLong:
+			s.beginCluster(ctx, events, next)
+		case next != nil && isIdle:
+			return fleet.Summary{}, workflow.NewContinueAsNewError(ctx, fleetType, s)
+		case isIdle && parent != nil:
+			workflow.SignalExternalWorkflow(ctx, parent.ID, parent.RunID, restSignal, nil) // it may have ended
+			parent = nil
+		default:
+			events.Select(ctx)
+		}
+	}
+}
+
+// needsNewHistory reports whether the history is long, and the state fits into the beginning of a new one.
+func (s *fleetState) needsNewHistory(ctx workflow.Context) bool {
+	size := 0
+	for _, journal := range s.Journals {
+		size += len(journal)
+	}
+	return workflow.GetInfo(ctx).GetContinueAsNewSuggested() && size < maxPayload/4
+}
+
+func (s *fleetState) record(ctx workflow.Context, e fleet.Event) {
+	e.At = workflow.Now(ctx)
+	s.Fleet.Apply(e)
+	if err := workflow.UpsertMemo(ctx, map[string]any{eventMemo: e, summaryMemo: s.Fleet.Summarize(), heldMemo: s.Fleet.IsHeld()}); err != nil {
+		panic(err) // all of it can be encoded
+	}
+}
+
+func (s *fleetState) resume(ctx workflow.Context, r resumption) {
+	f := s.Fleet
+	if r.Decision == nil {
+		r.Decision = &fleet.Decision{By: "a signal", Resumes: f.Resumes, Digest: f.Digest}
+	}
+	if f.State() == fleet.Running || r.Decision.Resumes != f.Resumes {
+		return
+	}
+	if r.Inputs != nil {
+		s.Inputs = *r.Inputs
+	}
+	for _, name := range r.Decision.Skip {
+		delete(s.Journals, name)
+	}
+	s.record(ctx, fleet.Event{Decision: r.Decision})
+}
+
+// clusterWorkflowID is also a lock: no two fleet runs change one cluster at the same time. A backup
+// excludes only its like. Clusters of different queues may have the same name.
+func clusterWorkflowID(f *fleet.Fleet, cluster, queue string) string {
+	if !f.Changes {
+		cluster += "/" + f.Name
+	}
+	return clusterType + "-" + cluster + "@" + queue
+}
+
+func (s *fleetState) beginCluster(ctx workflow.Context, events workflow.Selector, c *fleet.Cluster) {
+	s.record(ctx, c.Begin(time.Time{}))
+	work := assignment{Job: s.Fleet.NewJob(c, s.Inputs), Journal: s.Journals[c.Name]}
+	child := workflow.ExecuteChildWorkflow(workflow.WithChildOptions(ctx, workflow.ChildWorkflowOptions{
+		WorkflowID:            clusterWorkflowID(s.Fleet, c.Name, workflow.GetInfo(ctx).TaskQueueName),
+		WorkflowIDReusePolicy: enums.WORKFLOW_ID_REUSE_POLICY_ALLOW_DUPLICATE,
+		ParentClosePolicy:     enums.PARENT_CLOSE_POLICY_ABANDON,
+	}), clusterType, work)
+	events.AddFuture(child, func(workflow.Future) {
+		var r result
+		switch err := child.Get(ctx, &r); {
+		case isError[*temporal.ChildWorkflowExecutionAlreadyStartedError](err):
+			r = result{fleet.Outcome{State: fleet.Failed, Run: c.Run, Exit: runs.ExitLocked, Note: "another fleet run is working on the cluster"}, work.Journal}
+		case err != nil:
+			r.Outcome = fleet.Outcome{State: fleet.Failed, Exit: runs.ExitState, Note: "its workflow was ended, and its journal is lost; check the cluster, since resume begins anew: " + err.Error()}
+		}
+		if s.Journals[c.Name] = r.Journal; r.Outcome.State.IsFinal() {
+			delete(s.Journals, c.Name)
+			delete(s.Inputs.Clusters, c.Name)
+		}
+		s.record(ctx, fleet.Event{Cluster: c.Name, Outcome: &r.Outcome})
+	})
+}
+
+// runCluster is the workflow of one cluster. Temporal repeats its activity only if a worker is lost: a run
+// that fails is a result.
+func runCluster(ctx workflow.Context, work assignment) (r result, err error) {
+	ctx, _ = workflow.NewDisconnectedContext(ctx)
+	err = workflow.ExecuteActivity(workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
+		StartToCloseTimeout: 7 * 24 * time.Hour, // tasks have their own timeouts
+		HeartbeatTimeout:    fleet.Patience,
+		RetryPolicy:         &temporal.RetryPolicy{InitialInterval: time.Second, MaximumInterval: 5 * time.Second},
+		// Else the worker that has the workflow would take the run too, while others have nothing to do.
+		DisableEagerExecution: true,
+	}), jobActivity, work).Get(ctx, &r)
+	return r, err
+}
+
+// runScheduled is what a schedule starts. It begins a fleet run, and ends when that ends or waits for a
+// person. So a schedule leaves out times at which its last fleet run still works, but one that has failed
+// does not cost every later backup.
+func runScheduled(ctx workflow.Context, s fleetState) (id string, err error) {
+	f, sum := s.Fleet, sha256.Sum256([]byte(workflow.GetInfo(ctx).WorkflowExecution.ID))
+	f.Created = workflow.Now(ctx).UTC()
+	f.ID = fmt.Sprintf("%s-%x", f.Created.Format(engine.IDTime), sum[:2])
+	child := workflow.ExecuteChildWorkflow(workflow.WithChildOptions(ctx, workflow.ChildWorkflowOptions{
+		WorkflowID: fleetWorkflowID(f.ID), ParentClosePolicy: enums.PARENT_CLOSE_POLICY_ABANDON, Memo: map[string]any{summaryMemo: f.Summarize()},
+	}), fleetType, s)
+	workflow.NewSelector(ctx).
+		AddFuture(child, func(workflow.Future) { err = child.Get(ctx, nil) }).
+		AddReceive(workflow.GetSignalChannel(ctx, restSignal), func(c workflow.ReceiveChannel, _ bool) {
+			c.ReceiveAsync(nil)
+			err = fmt.Errorf("fleet run %s waits for etcdplay fleet resume", f.ID)
+		}).Select(ctx)
+	return f.ID, err
+}
