@@ -20,6 +20,7 @@ export GOFLAGS := $(strip $(GOFLAGS) -trimpath)
 GOTESTSUM := $(CACHE)/gotestsum
 NFPM      := $(CACHE)/nfpm
 VERSITYGW := $(CACHE)/versitygw
+TEMPORAL  := $(CACHE)/temporal
 RCLONE    := $(CACHE)/rclone
 UNSTABLE  := $(CACHE)/unstable
 FORGET     = @mkdir -p $(UNSTABLE) && rm -f $(UNSTABLE)/$@*
@@ -28,9 +29,9 @@ TESTS      = $(GOTESTSUM) --format testname --format-hide-empty-pkg --hide-summa
 
 GOFILES  := $(shell git ls-files '*.go' 2>/dev/null)
 
-.PHONY: build dist quick test truth how-long demo check check-code check-races fuzz bench vuln etcds lab lab-down lab-test bench-lab clean
+.PHONY: build dist quick test truth fleet-test bench-fleet how-long demo check check-code check-races fuzz bench vuln etcds lab lab-down lab-test bench-lab clean
 
-build: ## the program, bin/etcdplay, as it is released
+build: ## the programs bin/etcdplay and bin/etcdplay-fleet, as they are released
 	$(GO) run ./cmd/dist -version $(VERSION) -program bin/etcdplay
 
 dist: $(NFPM) ## archives, .deb and .rpm for amd64 and arm64, an archive for macOS, with checksums, in dist/
@@ -41,7 +42,7 @@ demo: build ## replace a failed member of a genuine cluster, on this machine
 
 # Neither other releases of etcd nor other hosts: what needs them is skipped.
 quick: ## unit tests, in under two minutes
-	ETCDPLAY_ETCDS= ETCDPLAY_VERSITYGW= ETCDPLAY_NOSKIP= $(GO) test -short ./cmd/etcdplay/... ./engine ./engine/etcdflags ./engine/journal ./engine/runs ./engine/world ./hcl/... ./tasks/...
+	ETCDPLAY_ETCDS= ETCDPLAY_VERSITYGW= ETCDPLAY_NOSKIP= $(GO) test -short ./cmd/etcdplay/... ./cmd/etcdplay-fleet ./engine ./engine/etcdflags ./engine/journal ./engine/runs ./engine/world ./hcl/... ./tasks/...
 
 how-long:
 	@echo 'make test takes 14 to 20 minutes on two cores, and some minutes more the first time.'
@@ -54,12 +55,18 @@ how-long:
 # two cores. `make check` vets the code, and CI leaves out of PACKAGES what it tests
 # with the race detector.
 PACKAGES := ./...
-test: how-long build etcds $(GOTESTSUM) $(NFPM) $(VERSITYGW) ## everything, against genuine etcd of every supported version
+test: how-long build etcds $(GOTESTSUM) $(NFPM) $(VERSITYGW) $(TEMPORAL) ## everything, against genuine etcd of every supported version
 	$(FORGET)
-	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_LAB= ETCDPLAY_NFPM=$(NFPM) ETCDPLAY_VERSITYGW=$(VERSITYGW) $(TESTS) --packages '$(PACKAGES)' -- -vet=off -timeout 40m -parallel 4
+	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_LAB= ETCDPLAY_NFPM=$(NFPM) ETCDPLAY_TEMPORAL_SERVER=$(TEMPORAL) ETCDPLAY_VERSITYGW=$(VERSITYGW) $(TESTS) --packages '$(PACKAGES)' -- -vet=off -timeout 40m -parallel 4
 
 truth: etcds ## whether plans are true: all generated clusters and playbooks, of which make test takes some each day
 	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_TRUTH=all $(GO) test -vet=off -count=1 -timeout 90m -parallel 8 -run TestPlansAreTrue ./cmd/truthtest
+
+fleet-test: $(TEMPORAL) ## workers killed at many more moments, with Temporal on PostgreSQL; needs Debian's package postgresql
+	ETCDPLAY_TEMPORAL_SERVER=$(TEMPORAL) ETCDPLAY_FLEET=all $(GO) test -vet=off -count=1 -timeout 30m -parallel 8 ./cmd/fleettest
+
+bench-fleet: $(TEMPORAL) ## 300 and 1,000 simulated clusters, with and without workers
+	ETCDPLAY_TEMPORAL_SERVER=$(TEMPORAL) $(GO) test -run '^$$' -bench . -benchtime 1x -timeout 30m ./cmd/fleettest
 
 lab-test: etcds $(GOTESTSUM) $(VERSITYGW) $(LAB)/rootfs/.complete ## real hosts: containers with systemd, sshd and networks of their own; needs root
 	$(FORGET)
@@ -77,7 +84,7 @@ lab-down: ## end the lab of make lab
 $(LAB)/rootfs/.complete: testdata/lab/rootfs.sh testdata/lab/etcd-member.service testdata/lab/etcd-wrapper
 	testdata/lab/rootfs.sh $(LAB)/rootfs
 
-RACED := ./engine/... ./cmd/etcdplay/hosts/...
+RACED := ./engine/... ./cmd/etcdplay/hosts/... ./cmd/etcdplay/fleet
 check: check-code check-races ## format, vet, staticcheck, the race detector, a little fuzzing
 
 check-code:
@@ -123,6 +130,10 @@ $(NFPM): testdata/nfpm/go.mod
 # A genuine S3 server, for the tests of backups.
 $(VERSITYGW): testdata/versitygw/go.mod
 	$(GO) build -C testdata/versitygw -trimpath -o $@ github.com/versity/versitygw/cmd/versitygw
+
+# A genuine Temporal server, for the tests of fleets.
+$(TEMPORAL): $(wildcard testdata/temporal/*)
+	$(GO) build -C testdata/temporal -trimpath -ldflags '-s -w' -o $@ .
 
 # Debian's, which is not installed.
 $(RCLONE):

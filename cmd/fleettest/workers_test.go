@@ -1,0 +1,198 @@
+package fleettest
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/etcdplay/etcdplay/engine/runs"
+)
+
+// work is a playbook for simulated clusters, with files in the folder %s. It writes what it does to CLUSTER.log,
+// waits while CLUSTER.hold exists, and fails if CLUSTER.bad does.
+const work = `
+playbook "work" { language = 1 }
+locals { file = "%s/${cluster.name}" }
+task "exec" "first" {
+  on    = localhost
+  shell = "echo first >>${shellquote(local.file)}.log; while [ -e ${shellquote(local.file)}.hold ]; do sleep 0.1; done"
+}
+task "exec" "second" {
+  on    = localhost
+  shell = "echo second >>${shellquote(local.file)}.log; [ ! -e ${shellquote(local.file)}.bad ]"
+}
+`
+
+func newSimulation(t *testing.T, server *temporal, clusters int) *site {
+	s := newSite(t, server)
+	s.simulate(clusters)
+	s.writeFile("work.hcl", fmt.Sprintf(work, s.out))
+	return s
+}
+
+// mark creates a file of the playbook, and returns the function that removes it.
+func (s *site) mark(name string) (remove func()) {
+	s.writeFile(filepath.Join(s.out, name), "")
+	return func() { must(s, os.Remove(filepath.Join(s.out, name))) }
+}
+
+func (s *site) readLog(cluster int) string {
+	return strings.Join(strings.Fields(readText(fmt.Sprintf("%s/c%d.log", s.out, cluster))), " ")
+}
+
+func (s *site) awaitLog(cluster int) {
+	s.Helper()
+	await(s, "the first task", func() bool { return s.readLog(cluster) != "" })
+}
+
+// wantLogs compares what was done on the first clusters.
+func (s *site) wantLogs(want ...string) {
+	s.Helper()
+	for i := range want {
+		if got := s.readLog(i + 1); got != want[i] {
+			s.Errorf("c%d: got the tasks %q, want %q", i+1, got, want[i])
+		}
+	}
+}
+
+const once = "first second"
+
+func TestWorkers(t *testing.T) {
+	t.Parallel()
+	server := startTemporal(t)
+	for name, test := range map[string]func(*testing.T, *temporal){
+		"waves": testWaves, "queued clusters": testQueued, "stop and abort": testStop, "unknown effect": testUnknownEffect,
+		"schedule": testSchedule, "secrets": testSecrets,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, server)
+		})
+	}
+}
+
+// testWaves runs in the namespace whose workflows soon need a new history.
+func testWaves(t *testing.T, server *temporal) {
+	s := newSimulation(t, server, 7)
+	s.flags = append(s.flags, "--namespace", "short")
+	mend := s.mark("c4.bad")
+	id := s.begin(0, "No worker takes work", "work.hcl", "--waves", "2,1,2", "--pause")
+	s.run(0, "7 waiting", "fleet", "status", id)
+	a := s.startWorker("a", nil)
+	s.run(runs.ExitPaused, "1 ok, 6 waiting", "fleet", "status", id, "--watch")
+	s.run(runs.ExitFailed, `(?s)3 ok, 1 failed, 3 waiting.*c4: task.second`, "fleet", "resume", id, "--wait")
+	s.wantLogs(once, once, once, once, "", "", "")
+	failed := s.readClusters(id)[3]
+	a.machine.run(runs.ExitRefused, id, "resume", failed.Run, "--yes")
+
+	// Another worker and another operator go on, and neither has the files.
+	sendSignal(syscall.SIGTERM, a.Process.Pid)
+	await(t, "the worker's end", a.hasEnded)
+	mend()
+	must(t, os.RemoveAll(s.dir))
+	s.dir = t.TempDir()
+	s.startWorker("b", nil)
+	s.run(0, `(?s)those that were sent.*7 ok`, "fleet", "resume", "--wait")
+	s.wantLogs(once, once, once, once+" second", once, once, once)
+	if got := s.readClusters(id)[3]; got.Run != failed.Run || got.Worker != "b" {
+		t.Errorf("got %+v, want run %s on b", got, failed.Run)
+	}
+	await(t, "the list", func() bool { return strings.Contains(s.run(0, id, "fleet", "list"), "7 ok") })
+
+	page, err := http.Get("http://" + server.host + ":8233/api/v1/namespaces/short/workflows")
+	must(t, err)
+	defer page.Body.Close()
+	text, err := io.ReadAll(page.Body)
+	for _, want := range []string{"etcdplay-fleet-" + id, "etcdplay-cluster-c4", "CONTINUED_AS_NEW"} {
+		if !strings.Contains(string(text), want) {
+			t.Errorf("the web interface lacks %s: %v", want, err)
+		}
+	}
+}
+
+// Clusters that wait for a free worker are not begun after a stop.
+func testQueued(t *testing.T, server *temporal) {
+	s := newSimulation(t, server, 2)
+	releases := []func(){s.mark("c1.hold"), s.mark("c2.hold")}
+	s.startWorker("a", nil, "--parallel", "1")
+	id := s.begin(0, "", "work.hcl", "--canary", "0", "--waves", "2")
+	await(t, "a task", func() bool { return s.readLog(1)+s.readLog(2) != "" })
+	s.run(0, "no further cluster", "fleet", "stop", id)
+	await(t, "the stop", func() bool { return !strings.Contains(s.run(0, "", "fleet", "status", id), "To stop it") })
+	for _, release := range releases {
+		release()
+	}
+	s.run(runs.ExitInterrupted, `(?s)stopped.*1 ok, 1 waiting`, "fleet", "status", id, "--watch")
+	s.run(0, "2 ok", "fleet", "resume", id, "--wait")
+	s.wantLogs(once, once)
+}
+
+func testStop(t *testing.T, server *temporal) {
+	s := newSimulation(t, server, 3)
+	release := s.mark("c1.hold")
+	s.mark("c2.bad")
+	a := s.startWorker("a", nil)
+	id := s.begin(0, "", "work.hcl")
+	s.awaitLog(1)
+	s.run(0, `c1 +running .* a +task.first`, "fleet", "status", id)
+	s.run(runs.ExitLocked, "is running", "fleet", "resume", id)
+	s.begin(runs.ExitFailed, "another fleet run is working", "work.hcl", "--wait")
+
+	// A worker that is told to stop finishes its run.
+	sendSignal(syscall.SIGTERM, a.Process.Pid)
+	a.awaitOutput(t, "stopping")
+	release()
+	await(t, "the worker's end", a.hasEnded)
+	b := s.startWorker("b", nil)
+	s.run(runs.ExitFailed, `c1 +ok .* a `, "fleet", "status", id, "--watch")
+	s.run(0, `(?s)aborted.*1 ok, 2 skipped`, "fleet", "abort", id, "--wait")
+	b.machine.run(0, "aborted", "status", s.readClusters(id)[1].Run)
+	s.wantLogs(once, once, "")
+}
+
+// No worker repeats a command that may have run.
+func testUnknownEffect(t *testing.T, server *temporal) {
+	s := newSimulation(t, server, 2)
+	release := s.mark("c1.hold")
+	a := s.startWorker("a", nil)
+	id := s.begin(0, "", "work.hcl")
+	s.awaitLog(1)
+	a.kill()
+	release()
+	s.startWorker("b", nil)
+	s.run(runs.ExitFailed, `(?s)exit code 5.*--repeat`, "fleet", "status", id, "--watch")
+	s.wantLogs("first", "")
+	s.run(0, "2 ok", "fleet", "resume", id, "--repeat", "--wait")
+	s.wantLogs("first "+once, once)
+}
+
+func testSchedule(t *testing.T, server *temporal) {
+	s := newSimulation(t, server, 1)
+	mend := s.mark("c1.bad")
+	s.startWorker("a", nil)
+	command := []string{"fleet", "run", "work.hcl", "--yes", "--cron"}
+	out := s.run(0, `\*-01-01 02:30:00 UTC and Sun `, append(slices.Clone(command), "30 2 1 1 7")...)
+	s.run(0, "Schedule", append(slices.Clone(command), "* * * * *")...)
+
+	// One that has failed does not hold up the next.
+	_, name, _ := strings.Cut(out, "Schedule ")
+	schedule := dial(t, server).ScheduleClient().GetHandle(t.Context(), strings.Fields(name)[0])
+	if about, err := schedule.Describe(t.Context()); err != nil || about.Info.NextActionTimes[1].Sub(about.Info.NextActionTimes[0]).Minutes() != 1 {
+		t.Fatalf("got the schedule %+v, %v; want one for every minute", about, err)
+	}
+	for i := 1; i <= 2; i++ {
+		await(t, "a scheduled run", func() bool {
+			triggerSchedule(t, schedule)
+			return strings.Count(s.readLog(1), once) >= i
+		})
+	}
+	mend()
+	s.run(0, "is removed", append(slices.Clone(command), "off")...)
+	s.run(runs.ExitInput, `no\s+schedule`, append(command, "off")...)
+}
