@@ -68,7 +68,7 @@ func (s *server) readProgress(ctx context.Context, cluster workflow.Execution) (
 	}
 	if info := about.WorkflowExecutionInfo; info.Status != enums.WORKFLOW_EXECUTION_STATUS_RUNNING {
 		var r result
-		err = s.GetWorkflow(ctx, cluster.ID, info.Execution.RunId).Get(ctx, &r)
+		err = r.takeFailure(s.GetWorkflow(ctx, cluster.ID, info.Execution.RunId).Get(ctx, &r))
 		return r.Outcome, err
 	}
 	for _, a := range about.PendingActivities {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"time"
 
@@ -20,6 +21,7 @@ const (
 	clusterType   = "etcdplay-cluster"
 	scheduledType = "etcdplay-scheduled"
 	jobActivity   = "etcdplay-job"
+	runFailed     = "RunFailed" // type of an error
 
 	resumeSignal = "resume" // with a resumption, or from the web interface without
 	stopSignal   = "stop"
@@ -133,10 +135,12 @@ func (s *fleetState) resume(ctx workflow.Context, r resumption) {
 	if r.Inputs != nil {
 		s.Inputs = *r.Inputs
 	}
-	for _, name := range r.Decision.Skip {
-		delete(s.Journals, name)
-	}
 	s.record(ctx, fleet.Event{Decision: r.Decision})
+	for _, c := range f.Clusters {
+		if c.Run == "" || c.State.IsFinal() {
+			delete(s.Journals, c.Name)
+		}
+	}
 }
 
 // clusterWorkflowID is also a lock: no two fleet runs change one cluster at the same time. A backup
@@ -158,7 +162,7 @@ func (s *fleetState) beginCluster(ctx workflow.Context, events workflow.Selector
 	}), clusterType, work)
 	events.AddFuture(child, func(workflow.Future) {
 		var r result
-		switch err := child.Get(ctx, &r); {
+		switch err := r.takeFailure(child.Get(ctx, &r)); {
 		case isError[*temporal.ChildWorkflowExecutionAlreadyStartedError](err):
 			r = result{fleet.Outcome{State: fleet.Failed, Run: c.Run, Exit: runs.ExitLocked, Note: "another fleet run is working on the cluster"}, work.Journal}
 		case err != nil:
@@ -183,7 +187,18 @@ func runCluster(ctx workflow.Context, work assignment) (r result, err error) {
 		// Else the worker that has the workflow would take the run too, while others have nothing to do.
 		DisableEagerExecution: true,
 	}), jobActivity, work).Get(ctx, &r)
+	if err == nil && r.Outcome.Exit != 0 { // so that the web interface shows it as failed
+		err = temporal.NewNonRetryableApplicationError(r.Outcome.Note, runFailed, nil, r)
+	}
 	return r, err
+}
+
+// takeFailure reads the result from the error of a cluster's workflow. It returns all other errors.
+func (r *result) takeFailure(err error) error {
+	if failed, ok := errors.AsType[*temporal.ApplicationError](err); ok && failed.Type() == runFailed {
+		return failed.Details(r)
+	}
+	return err
 }
 
 // runScheduled is what a schedule starts. It begins a fleet run, and ends when that ends or waits for a

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -47,7 +48,13 @@ type demonstration struct {
 	started time.Time
 }
 
-func (a *app) runDemo() (err error) {
+func (a *app) runDemo() error {
+	d := &demonstration{}
+	return d.play(a, d.stopCluster, d.startCluster, d.writeKeys, d.wreckMember, d.replaceMember, d.verifyResult)
+}
+
+// play sets the demonstration up, calls the acts until one fails, and then stop.
+func (d *demonstration) play(a *app, stop func() error, acts ...func() error) (err error) {
 	in := a.catchSignals()
 	defer in.stopCatching()
 	dir, err := os.MkdirTemp("", "etcdplay-demo-")
@@ -55,14 +62,12 @@ func (a *app) runDemo() (err error) {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	d := &demonstration{app: a.withOwnState(dir), ctx: in.ctx, dir: dir, started: a.now()}
-	defer func() {
-		if downErr := d.stopCluster(); err == nil {
-			err = downErr
-		}
-	}()
-	for _, act := range []func() error{d.startCluster, d.writeKeys, d.wreckMember, d.replaceMember, d.verifyResult} {
-		if err := act(); err != nil {
+	*d = demonstration{app: a.withOwnState(dir), ctx: in.ctx, dir: dir, started: a.now()}
+	defer func() { err = cmp.Or(err, stop()) }()
+	for _, act := range acts {
+		if err := act(); in.ctx.Err() != nil {
+			return exitWith(runs.ExitInterrupted)
+		} else if err != nil {
 			return err
 		}
 	}

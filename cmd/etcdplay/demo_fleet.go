@@ -43,27 +43,9 @@ type fleetDemo struct {
 
 func demoClusterName(i int) string { return fmt.Sprint("pg-", i+1) }
 
-func (a *app) runFleetDemo() (err error) {
-	in := a.catchSignals()
-	defer in.stopCatching()
-	dir, err := os.MkdirTemp("", "etcdplay-demo-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	d := &fleetDemo{demonstration: demonstration{app: a.withOwnState(dir), ctx: in.ctx, dir: dir, started: a.now()}}
-	if d.state, err = d.app.stateDir(); err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, d.stopClusters()) }()
-	for _, act := range []func() error{d.startClusters, d.runCanary, d.killWorker, d.resumeFleet, d.verifyClusters} {
-		if err = act(); in.ctx.Err() != nil {
-			return runs.ErrInterrupted
-		} else if err != nil {
-			return err
-		}
-	}
-	return nil
+func (a *app) runFleetDemo() error {
+	d := &fleetDemo{}
+	return d.play(a, d.stopClusters, d.startClusters, d.runCanary, d.killWorker, d.resumeFleet, d.verifyClusters)
 }
 
 // forEachCluster calls act for all clusters at once.
@@ -75,7 +57,10 @@ func (d *fleetDemo) forEachCluster(act func(name string, c *demonstration) error
 	return all.Wait()
 }
 
-func (d *fleetDemo) startClusters() error {
+func (d *fleetDemo) startClusters() (err error) {
+	if d.state, err = d.app.stateDir(); err != nil {
+		return err
+	}
 	d.printStep("Starting three clusters of real etcd with %d keys each, and destroying a member of each.", demoKeyCount)
 	inventory, vars := filepath.Join(d.dir, "inventory.d"), filepath.Join(d.dir, "vars")
 	if err := errors.Join(os.Mkdir(inventory, 0o700), os.Mkdir(vars, 0o700)); err != nil {

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"maps"
+	"runtime/debug"
 	"slices"
 	"strings"
 
@@ -27,6 +28,9 @@ type fleetSite struct {
 
 // openSite reads playbook and inventory, and sets the name and the digest of spec.
 func (p *fleets) openSite(spec *fleet.Spec) (_ *fleetSite, err error) {
+	if p.env["GOGC"] == "" { // the runs do the work, and need the memory more
+		debug.SetGCPercent(40)
+	}
 	s := &fleetSite{fleets: p, spec: spec, machines: inventory.Machines{}}
 	if s.playbook, _, err = p.loadPlaybook(spec.Playbook); err != nil {
 		return nil, err

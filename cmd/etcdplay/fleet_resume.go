@@ -42,6 +42,7 @@ It asks first; without a terminal it does not ask.`,
 	}
 	cmd.Flags().StringSliceVar(&d.Skip, "skip", nil, "leave these `CLUSTERS` as they are; patterns as for --select")
 	cmd.Flags().StringSliceVar(&d.Abort, "abort", nil, "clean up and close the runs on these `CLUSTERS`, as etcdplay abort does")
+	cmd.Flags().StringSliceVar(&d.Anew, "anew", nil, "begin new runs on these `CLUSTERS`, as other values need it")
 	cmd.Flags().BoolVar(&d.Accepts.Drift, "accept-drift", false, "continue runs although the members have changed since they stopped")
 	cmd.Flags().BoolVar(&d.Accepts.Repeat, "repeat", false, "run tasks again that were begun, and whose effect cannot be checked")
 	return d.addTo(cmd, p)
@@ -101,12 +102,12 @@ func (p *fleets) continueFleet(args []string, flags decisionFlags) error {
 	}
 	d := flags.Decision
 	d.By, d.Resumes, d.Digest = p.operatorName(), f.Resumes, f.Digest
-	for _, clusters := range []*[]string{&d.Skip, &d.Abort} {
+	for _, clusters := range []*[]string{&d.Skip, &d.Abort, &d.Anew} {
 		if len(*clusters) == 0 {
 			continue
 		}
 		if *clusters, err = fleet.Select(f.ListUnfinished(), *clusters); err != nil {
-			return usageErrorf("", "--skip and --abort take unfinished clusters: %v.", err)
+			return usageErrorf("", "--skip, --abort and --anew take unfinished clusters: %v.", err)
 		}
 	}
 	after := f.Clone()

@@ -15,7 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
-// defaultParallel is how many clusters are worked on at once. Each has a process of some 40 MB.
+// defaultParallel is how many clusters are worked on at once. Each has a process.
 const defaultParallel = 10
 
 // fleetFlags are those of etcdplay fleet run.
@@ -203,7 +203,10 @@ func (p *fleets) runWaves(local *fleet.Local, inputs fleet.Inputs) error {
 	}
 	runner := &fleet.Runner{Machine: machine, Env: p.environ}
 	signals := make(chan os.Signal, 4)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGPIPE)
+	if !signal.Ignored(syscall.SIGHUP) { // as nohup has it
+		signal.Notify(signals, syscall.SIGHUP)
+	}
 	defer signal.Stop(signals)
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()

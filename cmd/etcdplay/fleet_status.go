@@ -154,6 +154,9 @@ func (p *fleets) nextCommands(f *fleet.Fleet) (next []render.Command) {
 	add("To go on", "resume", f.ID)
 	if at := slices.IndexFunc(f.Clusters, func(c fleet.Cluster) bool { return c.State == fleet.Failed }); at >= 0 {
 		c := f.Clusters[at]
+		if c.Run != "" && c.Exit == runs.ExitRefused {
+			add("To begin a new run on "+c.Name, "resume", f.ID, "--anew", c.Name)
+		}
 		add("To go on without "+c.Name, "resume", f.ID, "--abort", c.Name)
 		log := render.Command{For: "The log of " + c.Name, Text: filepath.Join(logs, c.Name+".log")}
 		if p.usesTemporal() {

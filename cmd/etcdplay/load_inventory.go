@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -161,12 +162,29 @@ func openWholeInventory(path string) (*wholeInventory, error) {
 		return nil, engine.Tag(err, runs.ErrInput)
 	}
 	for _, e := range entries {
-		// Editors and macOS leave files whose names begin with a dot.
-		if name, ok := strings.CutSuffix(e.Name(), ".hcl"); ok && !strings.HasPrefix(e.Name(), ".") {
+		switch name, ok := strings.CutSuffix(e.Name(), ".hcl"); {
+		case strings.HasPrefix(e.Name(), "."): // of editors, and of macOS
+		case ok:
 			w.inFolder = append(w.inFolder, name)
+		case e.IsDir() && hasInventories(filepath.Join(folder, name)), strings.EqualFold(filepath.Ext(name), ".hcl"):
+			w.warnings = append(w.warnings, engine.Diagnostic{
+				Severity: engine.Warning, Summary: "Not read", Detail: filepath.Join(folder, name) + " is left out. The file of a cluster is " + inventory.ClusterPath(path, "NAME") + ".",
+			})
 		}
 	}
+	slices.SortStableFunc(w.inFolder, compareNumbered)
 	return w, nil
+}
+
+func hasInventories(folder string) bool {
+	found, _ := fs.Glob(os.DirFS(folder), "*.hcl") // the pattern is valid
+	return len(found) > 0
+}
+
+// compareNumbered puts pg-2 before pg-10.
+func compareNumbered(a, b string) int {
+	const digits = "0123456789"
+	return cmp.Or(strings.Compare(strings.TrimRight(a, digits), strings.TrimRight(b, digits)), len(a)-len(b))
 }
 
 // listClusters returns the names of all clusters, those of the main file first.

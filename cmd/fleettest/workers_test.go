@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
+	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -51,6 +53,11 @@ func (s *site) awaitLog(cluster int) {
 	await(s, "the first task", func() bool { return s.readLog(cluster) != "" })
 }
 
+func (s *site) awaitStatus(id, text string) {
+	s.Helper()
+	await(s, text, func() bool { return strings.Contains(s.run(0, "", "fleet", "status", id), text) })
+}
+
 // wantLogs compares what was done on the first clusters.
 func (s *site) wantLogs(want ...string) {
 	s.Helper()
@@ -82,11 +89,15 @@ func testWaves(t *testing.T, server *temporal) {
 	s := newSimulation(t, server, 7)
 	s.flags = append(s.flags, "--namespace", "short")
 	mend := s.mark("c4.bad")
-	id := s.begin(0, "No worker takes work", "work.hcl", "--waves", "2,1,2", "--pause")
+	s.writeFile("texts/done.tmpl", "${name} is done")
+	s.writeFile("site.hcl", `playbook "site" { language = 1 }
+task "playbook" "work" { source = "work.hcl" }
+output "done" { value = templatefile("texts/done.tmpl", { name = cluster.name }) }`)
+	id := s.begin(0, "No worker takes work", "./site.hcl", "--waves", "2,1,2", "--pause")
 	s.run(0, "7 waiting", "fleet", "status", id)
 	a := s.startWorker("a", nil)
 	s.run(runs.ExitPaused, "1 ok, 6 waiting", "fleet", "status", id, "--watch")
-	s.run(runs.ExitFailed, `(?s)3 ok, 1 failed, 3 waiting.*c4: task.second`, "fleet", "resume", id, "--wait")
+	s.run(runs.ExitFailed, `(?s)3 ok, 1 failed, 3 waiting.*c4: .*task.second`, "fleet", "resume", id, "--wait")
 	s.wantLogs(once, once, once, once, "", "", "")
 	failed := s.readClusters(id)[3]
 	a.machine.run(runs.ExitRefused, id, "resume", failed.Run, "--yes")
@@ -109,7 +120,7 @@ func testWaves(t *testing.T, server *temporal) {
 	must(t, err)
 	defer page.Body.Close()
 	text, err := io.ReadAll(page.Body)
-	for _, want := range []string{"etcdplay-fleet-" + id, "etcdplay-cluster-c4", "CONTINUED_AS_NEW"} {
+	for _, want := range []string{"etcdplay-fleet-" + id, "etcdplay-cluster-c4", "STATUS_FAILED", "CONTINUED_AS_NEW"} {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("the web interface lacks %s: %v", want, err)
 		}
@@ -129,7 +140,8 @@ func testQueued(t *testing.T, server *temporal) {
 		release()
 	}
 	s.run(runs.ExitInterrupted, `(?s)stopped.*1 ok, 1 waiting`, "fleet", "status", id, "--watch")
-	s.run(0, "2 ok", "fleet", "resume", id, "--wait")
+	must(t, dial(t, server).SignalWorkflow(t.Context(), "etcdplay-fleet-"+id, "", "resume", nil)) // as in the web interface
+	s.awaitStatus(id, "2 ok")
 	s.wantLogs(once, once)
 }
 
@@ -142,7 +154,9 @@ func testStop(t *testing.T, server *temporal) {
 	s.awaitLog(1)
 	s.run(0, `c1 +running .* a +task.first`, "fleet", "status", id)
 	s.run(runs.ExitLocked, "is running", "fleet", "resume", id)
-	s.begin(runs.ExitFailed, "another fleet run is working", "work.hcl", "--wait")
+	other := s.begin(runs.ExitFailed, "another fleet run is working", "work.hcl", "--wait")
+	must(t, dial(t, server).CancelWorkflow(t.Context(), "etcdplay-fleet-"+other, ""))
+	s.awaitStatus(other, "aborted")
 
 	// A worker that is told to stop finishes its run.
 	sendSignal(syscall.SIGTERM, a.Process.Pid)
@@ -151,9 +165,10 @@ func testStop(t *testing.T, server *temporal) {
 	await(t, "the worker's end", a.hasEnded)
 	b := s.startWorker("b", nil)
 	s.run(runs.ExitFailed, `c1 +ok .* a `, "fleet", "status", id, "--watch")
+	s.run(runs.ExitFailed, "1 failed", "fleet", "resume", id, "--anew", "c2", "--wait")
 	s.run(0, `(?s)aborted.*1 ok, 2 skipped`, "fleet", "abort", id, "--wait")
 	b.machine.run(0, "aborted", "status", s.readClusters(id)[1].Run)
-	s.wantLogs(once, once, "")
+	s.wantLogs(once, once+" "+once, "")
 }
 
 // No worker repeats a command that may have run.
@@ -174,8 +189,8 @@ func testUnknownEffect(t *testing.T, server *temporal) {
 
 func testSchedule(t *testing.T, server *temporal) {
 	s := newSimulation(t, server, 1)
-	mend := s.mark("c1.bad")
-	s.startWorker("a", nil)
+	s.mark("c1.bad")
+	a := s.startWorker("a", nil)
 	command := []string{"fleet", "run", "work.hcl", "--yes", "--cron"}
 	out := s.run(0, `\*-01-01 02:30:00 UTC and Sun `, append(slices.Clone(command), "30 2 1 1 7")...)
 	s.run(0, "Schedule", append(slices.Clone(command), "* * * * *")...)
@@ -192,7 +207,33 @@ func testSchedule(t *testing.T, server *temporal) {
 			return strings.Count(s.readLog(1), once) >= i
 		})
 	}
-	mend()
 	s.run(0, "is removed", append(slices.Clone(command), "off")...)
+	sendSignal(syscall.SIGTERM, a.Process.Pid)
+	await(t, "the worker's end", a.hasEnded)
 	s.run(runs.ExitInput, `no\s+schedule`, append(command, "off")...)
+}
+
+// A worker may die after its run has failed, and before it has said so. The next one only reports that.
+func TestFailureStays(t *testing.T) {
+	t.Parallel()
+	s := newSimulation(t, nil, 1)
+	s.mark("c1.bad")
+	runner := &fleet.Runner{
+		Machine: fleet.Machine{Program: programtest.Program(t), StateDir: filepath.Join(s.out, "etcdplay")}, Env: append(s.env, "XDG_STATE_HOME="+s.out),
+	}
+	job := fleet.Job{Spec: fleet.Spec{ID: "f", Playbook: "work.hcl", Inventory: "inventory.hcl"}, Cluster: "c1", Files: fleet.Files{}}
+	for _, name := range []string{"work.hcl", "inventory.hcl"} {
+		job.Files[name] = []byte(readText(filepath.Join(s.dir, name)))
+	}
+	if o := runner.Run(t.Context(), job, fleet.Keeper{}); o.Exit != runs.ExitRefused {
+		t.Errorf("with another release: got %+v", o)
+	}
+	runner.Release = strings.TrimSuffix(strings.Fields(s.run(0, "", "version"))[1], ",")
+	for range 2 {
+		o := runner.Run(t.Context(), job, fleet.Keeper{})
+		if s.wantLogs(once); o.State != fleet.Failed || !strings.HasPrefix(o.Note, "task.second") {
+			t.Errorf("got %+v, want the failure of task.second", o)
+		}
+		job.Run, job.IsTakenOver = o.Run, true
+	}
 }

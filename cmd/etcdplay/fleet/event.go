@@ -23,6 +23,7 @@ type Decision struct {
 	Skip    []string `json:"skip,omitempty"`   // clusters that are left as they are
 	Abort   []string `json:"abort,omitempty"`  // clusters whose runs are closed
 	Closes  bool     `json:"closes,omitempty"` // the same for all
+	Anew    []string `json:"anew,omitempty"`   // clusters that get a new run
 	Accepts Accepts  `json:"accepts,omitzero"`
 	Digest  string   `json:"digest"` // as in Spec, from now on
 }
@@ -66,6 +67,9 @@ func (f *Fleet) applyDecision(d *Decision) {
 		if slices.Contains(d.Skip, c.Name) || c.Abort && c.Run == "" {
 			c.State, c.Note = Skipped, "left out by "+d.By
 			continue
+		}
+		if slices.Contains(d.Anew, c.Name) && !c.Abort {
+			c.Run = ""
 		}
 		if c.Outcome = (Outcome{State: Waiting, Run: c.Run}); c.Run != "" {
 			c.Accepts = d.Accepts
