@@ -34,6 +34,8 @@ type app struct {
 	shippedFS fs.FS
 	// job is what this process does for a fleet; nil if an operator has started it.
 	job *jobProcess
+	// sent reads the files that came with a fleet run, instead of those on disk; nil for other runs.
+	sent fileReader
 }
 
 func newApp(args []string, stdin io.Reader, stdout, stderr io.Writer, env []string) *app {

@@ -44,7 +44,7 @@ func (p *fleets) jobCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			p.job = &jobProcess{Link: link}
+			p.job, p.sent = &jobProcess{Link: link}, readerOf(link.Files)
 			o, mayRetry := p.doJob()
 			link.Finish(o, mayRetry)
 			return exitWith(o.Exit)

@@ -116,6 +116,9 @@ func (p *fleets) continueFleet(args []string, flags decisionFlags) error {
 	if err != nil {
 		return err
 	}
+	if after.Changes && !f.Changes { // what it may do after a failure was decided without that
+		return &refusedError{"the playbook may now change clusters, and did not when the fleet run was begun. Begin a new fleet run"}
+	}
 	if d.Digest = after.Digest; d.Digest != f.Digest && !d.Accepts.Changes {
 		return &refusedError{"the playbook or a template has changed since the fleet run was begun, and no canary has tried that. Begin a new fleet run, or go on with --accept-changes"}
 	}

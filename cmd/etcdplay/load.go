@@ -54,10 +54,11 @@ const shippedDir = "playbooks/"
 // findPlaybook returns the path of the playbook that ref names, and the function that
 // reads its files; nil means that they are read from disk.
 func (a *app) findPlaybook(ref string) (path string, read func(string) ([]byte, error), err error) {
-	if a.job != nil && a.job.Files[ref] != nil {
-		return ref, a.readShipped, nil
-	}
-	if info, err := os.Stat(ref); err == nil && !info.IsDir() && a.job == nil {
+	if a.sent != nil {
+		if _, err := a.sent(ref); err == nil {
+			return ref, a.readShipped, nil
+		}
+	} else if info, err := os.Stat(ref); err == nil && !info.IsDir() {
 		return ref, nil, nil
 	}
 	name := strings.TrimSuffix(strings.TrimPrefix(filepath.ToSlash(ref), shippedDir), ".hcl") + ".hcl"
@@ -78,8 +79,8 @@ func (a *app) findPlaybook(ref string) (path string, read func(string) ([]byte, 
 // readShipped reads a file that comes with the program, or else from disk: variable files
 // are on disk even if the playbook is not. The files of a fleet's job come before both.
 func (a *app) readShipped(path string) ([]byte, error) {
-	if a.job != nil {
-		if src, ok := a.job.Files[path]; ok {
+	if a.sent != nil {
+		if src, err := a.sent(path); err == nil {
 			return src, nil
 		}
 	}

@@ -116,8 +116,8 @@ func readInventory(path, cluster string, sources map[string][]byte) (*inventory.
 // the files only say how to connect.
 func (a *app) readInventory(t target, path string, sources map[string][]byte) (*inventory.Inventory, engine.Diagnostics, error) {
 	read := readInventory
-	if a.job != nil {
-		read = readerOf(a.job.Files).loadInventory
+	if a.sent != nil {
+		read = a.sent.loadInventory
 	}
 	now, ds, err := read(path, t.cluster, sources)
 	if t.closes == nil {

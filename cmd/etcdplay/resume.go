@@ -178,7 +178,10 @@ func (a *app) planRest(in *interrupts, op *operation, env runs.Env, r *runs.Reco
 func (a *app) prepareRecorded(r *runs.Record, vars []string, closes bool) (*operation, error) {
 	inv := r.Invocation
 	a.shippedFS = recordedPlaybooks{a.shippedFS, r}
-	if a.job != nil {
+	if r.Mirrored && a.sent == nil { // for purge: a worker has only the run's copies
+		a.sent = r.Source
+	}
+	if _, missing := os.Stat(inv.Dir); a.job != nil || r.Mirrored && missing != nil {
 		inv.Dir = "." // the run may have begun on another machine
 	}
 	if err := os.Chdir(inv.Dir); err != nil {

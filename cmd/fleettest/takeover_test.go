@@ -172,6 +172,7 @@ func TestTakeover(t *testing.T) {
 			r.b = r.startWorker("b", nil)
 			if run := r.verify(); strings.HasPrefix(moment, "P") {
 				r.refuseCopy(run, r.id)
+				r.b.machine.run(0, run, "purge", run, "--yes")
 			}
 		})
 	}
