@@ -143,14 +143,14 @@ func (a *activities) noteSuccessor(cluster workflow.Execution, job fleet.Job, ru
 
 // isHeld reports whether a fleet run begins no further cluster.
 func (s *server) isHeld(ctx context.Context, id string) (isHeld bool, err error) {
-	about, err := s.DescribeWorkflow(ctx, fleetWorkflowID(id), "")
+	about, err := s.DescribeWorkflowExecution(ctx, fleetWorkflowID(id), "")
 	if isError[*serviceerror.NotFound](err) {
 		return true, nil
 	}
 	if err != nil {
 		return false, err
 	}
-	info := about.RawResponse.WorkflowExecutionInfo
+	info := about.WorkflowExecutionInfo
 	err = newConverter().FromPayload(info.GetMemo().GetFields()[heldMemo], &isHeld)
 	return isHeld || info.Status != enums.WORKFLOW_EXECUTION_STATUS_RUNNING, err
 }

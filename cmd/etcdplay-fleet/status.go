@@ -62,16 +62,16 @@ func markEnded(f *fleet.Fleet) {
 func (s *server) readProgress(ctx context.Context, cluster workflow.Execution) (fleet.Outcome, error) {
 	const noWorker = "waits for a worker"
 	o := fleet.Outcome{State: fleet.Running, Note: noWorker}
-	about, err := s.DescribeWorkflow(ctx, cluster.ID, cluster.RunID)
+	about, err := s.DescribeWorkflowExecution(ctx, cluster.ID, cluster.RunID)
 	if err != nil {
 		return o, err
 	}
-	if info := about.RawResponse.WorkflowExecutionInfo; info.Status != enums.WORKFLOW_EXECUTION_STATUS_RUNNING {
+	if info := about.WorkflowExecutionInfo; info.Status != enums.WORKFLOW_EXECUTION_STATUS_RUNNING {
 		var r result
 		err = r.takeFailure(s.GetWorkflow(ctx, cluster.ID, info.Execution.RunId).Get(ctx, &r))
 		return r.Outcome, err
 	}
-	for _, a := range about.RawResponse.PendingActivities {
+	for _, a := range about.PendingActivities {
 		if a.HeartbeatDetails != nil {
 			err = newConverter().FromPayloads(a.HeartbeatDetails, &o)
 		}
