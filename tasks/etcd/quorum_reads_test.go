@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"io"
+	"math"
 	"net/http"
 	"regexp"
 	"strconv"
@@ -32,13 +33,16 @@ func TestSurveyReadsOnce(t *testing.T) {
 		return n
 	}
 	Survey(ctx, l, nil)
-	before := countReads()
-	for range 3 {
+	// The server also counts reads of other tests, whose stopped member may have had its port.
+	fewest := math.MaxInt
+	for i := 0; i < 3 || fewest > 1 && i < 200; i++ {
+		before := countReads()
 		if c := Survey(ctx, l, nil); healthy(c) != 1 {
 			t.Fatalf("got %+v, want a healthy member", c)
 		}
+		fewest = min(fewest, countReads()-before)
 	}
-	if got := countReads() - before; got != 3 {
-		t.Errorf("got %d reads in 3 surveys", got)
+	if fewest != 1 {
+		t.Errorf("got %d reads in a survey", fewest)
 	}
 }
