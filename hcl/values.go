@@ -30,8 +30,8 @@ type Values struct {
 	SecretsLater bool
 }
 
-// envPrefix is the prefix of environment variables that set values.
-const envPrefix = "ETCDPLAY_VAR_"
+// EnvPrefix is the prefix of environment variables that set values.
+const EnvPrefix = "ETCDPLAY_VAR_"
 
 // newAssigner returns an assigner that has no values yet.
 func (b binder) newAssigner(p *Playbook) *assigner {
@@ -51,8 +51,8 @@ func (a *assigner) assignAll(v Values) ([]engine.Input, engine.Diagnostics) {
 	}
 	for _, e := range v.Env {
 		name, value, _ := strings.Cut(e, "=")
-		if name, ok := strings.CutPrefix(name, envPrefix); ok && p.Variable(name) != nil {
-			a.assignText(p.Variable(name), envPrefix+name, value)
+		if name, ok := strings.CutPrefix(name, EnvPrefix); ok && p.Variable(name) != nil {
+			a.assignText(p.Variable(name), EnvPrefix+name, value)
 		}
 	}
 	seen := map[string]bool{}
@@ -115,7 +115,7 @@ func (a *assigner) listInputs() ([]engine.Input, engine.Diagnostics) {
 		case !ok:
 			a.add(diag.New(diag.MissingValue, "Missing value", v.Range, v.Place,
 				"var.%s, %s, has no value. Give it with --var %s=..., in a file with --vars-file, or in the environment as %s%s.",
-				v.Name, eval.TypeName(v.Type), v.Name, envPrefix, v.Name))
+				v.Name, eval.TypeName(v.Type), v.Name, EnvPrefix, v.Name))
 			continue
 		}
 		if in.Value == cty.NilVal {

@@ -39,7 +39,7 @@ func (p *fleets) openSite(spec *fleet.Spec) (_ *fleetSite, err error) {
 		s.files = siteSources(s.playbook, nil)
 	}
 	if where := s.playbook.FindSecret(); where != "" && p.usesTemporal() {
-		return nil, usageErrorf("Use a sensitive variable without a default, and set "+variablePrefix+"NAME on each worker.", "The playbook would take a secret to Temporal: %s.", where)
+		return nil, usageErrorf("Use a sensitive variable without a default, and set "+hcl.EnvPrefix+"NAME on each worker.", "The playbook would take a secret to Temporal: %s.", where)
 	}
 	spec.Name, spec.Digest = s.playbook.Header.Name, fmt.Sprintf("sha256:%x", sha256.Sum256(rawJSON(s.files)))
 	if s.inventory, err = openWholeInventory(spec.Inventory); err != nil {
@@ -62,7 +62,7 @@ func (s *fleetSite) takeValues(given []string) (err error) {
 		return err
 	}
 	for _, v := range s.playbook.Variables() {
-		switch value, isSet := s.env[variablePrefix+v.Name]; {
+		switch value, isSet := s.env[hcl.EnvPrefix+v.Name]; {
 		case v.Sensitive:
 			s.spec.Secrets[v.Name] = isSet
 		case isSet && !slices.ContainsFunc(given, func(g string) bool { return strings.HasPrefix(g, v.Name+"=") }):
@@ -81,9 +81,9 @@ func (p *fleets) moveSecrets(given []string, secrets map[string]bool) (others []
 		case !isSecret || !hasValue:
 			others = append(others, v)
 		case p.usesTemporal():
-			return nil, usageErrorf("Leave it out here, and set "+variablePrefix+name+" on each worker.", "var.%s is sensitive, so its value is not sent to Temporal.", name)
+			return nil, usageErrorf("Leave it out here, and set "+hcl.EnvPrefix+name+" on each worker.", "var.%s is sensitive, so its value is not sent to Temporal.", name)
 		default:
-			p.env[variablePrefix+name], p.environ = value, append(slices.Clip(p.environ), variablePrefix+name+"="+value)
+			p.env[hcl.EnvPrefix+name], p.environ = value, append(slices.Clip(p.environ), hcl.EnvPrefix+name+"="+value)
 		}
 	}
 	return others, nil
@@ -141,8 +141,7 @@ func (s *fleetSite) readCluster(name string, files fleet.Files) error {
 		}
 	}
 	for _, path := range values.Files {
-		inputs, _ := s.playbook.Inputs(inv, hcl.Values{Files: []string{path}, Cluster: name}) // checked above
-		if s.usesTemporal() && slices.ContainsFunc(inputs, func(in engine.Input) bool { return in.Sensitive && strings.HasPrefix(in.Source, path+" line ") }) {
+		if s.usesTemporal() && s.hasSecret(inv, name, path) {
 			if !slices.Contains(s.withheld, path) {
 				s.withheld = append(s.withheld, path)
 			}
@@ -151,6 +150,12 @@ func (s *fleetSite) readCluster(name string, files fleet.Files) error {
 		}
 	}
 	return nil
+}
+
+// hasSecret reports whether a file of values has a sensitive one.
+func (s *fleetSite) hasSecret(inv *inventory.Inventory, cluster, path string) bool {
+	inputs, _ := s.playbook.Inputs(inv, hcl.Values{Files: []string{path}, Cluster: cluster}) // checkValues has the findings
+	return slices.ContainsFunc(inputs, func(in engine.Input) bool { return in.Sensitive && strings.HasPrefix(in.Source, path+" line ") })
 }
 
 // checkValues binds the playbook to a cluster, and reports whether it may change that. Sensitive values

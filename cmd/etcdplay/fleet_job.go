@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/hcl"
 )
 
 // jobProcess is this process as the one that works on a cluster of a fleet run.
@@ -27,9 +28,6 @@ type jobProcess struct {
 
 // errMayRepeat is the answer of a job to the question whether to repeat a task.
 var errMayRepeat = errors.New("look at the host; fleet resume --repeat runs the task again")
-
-// variablePrefix begins the names of environment variables that have values of a playbook's variables.
-const variablePrefix = "ETCDPLAY_VAR_"
 
 // jobCommand is started by a fleet.Runner.
 func (p *fleets) jobCommand() *cobra.Command {
@@ -86,7 +84,7 @@ func (p *fleets) doJob() (o fleet.Outcome, mayRetry bool) {
 func (p *fleets) takeSecrets() error {
 	p.environ = slices.DeleteFunc(slices.Clone(p.environ), func(e string) bool {
 		variable, value, _ := strings.Cut(e, "=")
-		name, isValue := strings.CutPrefix(variable, variablePrefix)
+		name, isValue := strings.CutPrefix(variable, hcl.EnvPrefix)
 		_, isSecret := p.job.Spec.Secrets[name]
 		if isValue && isSecret {
 			p.job.scrub.Add(value)
@@ -94,7 +92,7 @@ func (p *fleets) takeSecrets() error {
 		return isValue && !isSecret
 	})
 	if name := p.findMissingSecret(p.job.Spec); name != "" {
-		return engine.Tag(fmt.Errorf("the worker has no value for the sensitive var.%s; start it with %s%[1]s", name, variablePrefix), runs.ErrInput)
+		return engine.Tag(fmt.Errorf("the worker has no value for the sensitive var.%s; start it with %s%[1]s", name, hcl.EnvPrefix), runs.ErrInput)
 	}
 	return nil
 }
@@ -102,7 +100,7 @@ func (p *fleets) takeSecrets() error {
 // findMissingSecret returns a sensitive variable that the environment has to have, and has not; else "".
 func (p *fleets) findMissingSecret(spec fleet.Spec) string {
 	for _, name := range slices.Sorted(maps.Keys(spec.Secrets)) {
-		if _, has := p.env[variablePrefix+name]; spec.Secrets[name] && !has {
+		if _, has := p.env[hcl.EnvPrefix+name]; spec.Secrets[name] && !has {
 			return name
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/hcl"
 )
 
 // decisionFlags are those of fleet resume and fleet abort.
@@ -157,7 +158,7 @@ func (p *fleets) readAgain(f *fleet.Fleet, vars []string) (*fleet.Inputs, error)
 	case f.State().IsFinal():
 		return &fleet.Inputs{}, nil
 	case name != "" && !p.usesTemporal():
-		return nil, usageErrorf("", "var.%s is sensitive, so it was not recorded. Give it again with --var %[1]s=... or as %s%[1]s.", name, variablePrefix)
+		return nil, usageErrorf("", "var.%s is sensitive, so it was not recorded. Give it again with --var %[1]s=... or as %s%[1]s.", name, hcl.EnvPrefix)
 	}
 	here, err := filepath.Abs(".")
 	if err != nil {

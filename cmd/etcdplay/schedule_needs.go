@@ -16,7 +16,7 @@ import (
 func checkScheduledInputs(inputs []engine.Input) error {
 	for _, in := range inputs {
 		switch {
-		case strings.HasPrefix(in.Source, variablePrefix):
+		case strings.HasPrefix(in.Source, hcl.EnvPrefix):
 			return usageErrorf("", "The variable %s has its value from the environment, which a service does not have. Use --var or --vars-file.", in.Name)
 		case in.Sensitive && in.Source == "--var":
 			return usageErrorf("", "The variable %s is sensitive, and everybody on the host could read it in the unit. Write it into a file, and use --vars-file.", in.Name)
