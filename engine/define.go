@@ -93,6 +93,8 @@ func (s State) MarshalJSON() ([]byte, error) { return json.Marshal(s.value) }
 // argument type, without marks, and wholly known except for plan and advance.
 type taskImpl interface {
 	effect(args cty.Value) Effect
+	reach(args cty.Value) Reach
+	unobserved(args cty.Value) cty.Value
 	check(args cty.Value) error
 	observe(ctx context.Context, l Look, args cty.Value) (State, error)
 	report(args cty.Value, s State) cty.Value
@@ -180,6 +182,24 @@ func (d defined[A, S, R]) effect(args cty.Value) Effect {
 	}
 	a, _ := d.in(args)
 	return d.spec.EffectOf(a)
+}
+
+func (d defined[A, S, R]) reach(args cty.Value) Reach {
+	if d.spec.ReachOf == nil {
+		return Reach{}
+	}
+	a, _ := d.in(args)
+	return d.spec.ReachOf(a)
+}
+
+// unobserved returns the results that the arguments alone give; the others are zero.
+func (d defined[A, S, R]) unobserved(args cty.Value) cty.Value {
+	var r R
+	if d.spec.Plan != nil {
+		a, _ := d.in(args)
+		_, r = d.spec.Plan(Planning{World: &world.World{Hosts: map[string]*world.Host{}}}, a, d.st(State{}))
+	}
+	return d.out(r, nil)
 }
 
 func (d defined[A, S, R]) check(args cty.Value) error {

@@ -14,6 +14,8 @@ type Identity struct {
 	ID        string // "20261122T095500Z-7f3a"
 	StartedAt time.Time
 	User      string
+	// Rehearsal says that the run is only tried out. It leaves out what a sandbox cannot contain.
+	Rehearsal bool
 }
 
 // IDTime is the form of the time at the beginning of a run's ID.

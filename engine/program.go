@@ -214,6 +214,8 @@ type Retry struct {
 type Condition struct {
 	Condition Expr
 	Message   Expr
+	// Staged is set if it is not the author's, but stages a failure. A task that is left out keeps it.
+	Staged bool
 }
 
 // Output is one output of the playbook.
@@ -268,7 +270,7 @@ type Expr interface {
 // Scope is what is only known as a run proceeds. An Expr has the rest (variables,
 // hosts, the cluster) itself.
 type Scope struct {
-	Run    cty.Value            // object({id, started_at, user})
+	Run    cty.Value            // object({id, started_at, user, rehearsal})
 	Tasks  map[string]cty.Value // results by task name, status included; a looping task's by key
 	Each   cty.Value            // object({key, value}); cty.NilVal outside a loop
 	Target cty.Value            // a host object; cty.NilVal where there is none

@@ -53,6 +53,10 @@ type Spec[A, S, R any] struct {
 	// EffectOf narrows Effect for particular arguments (exec with read_only).
 	EffectOf func(a A) Effect
 
+	// ReachOf says what the task does that a sandbox cannot contain. Unknown arguments are zero. It is not
+	// needed for arguments of the kind url, nor for the paths of a type that needs a host.
+	ReachOf func(a A) Reach
+
 	// Check finds what is wrong with arguments that are all known, beyond what
 	// the tags say. It looks at nothing. Its error names the argument:
 	// &ArgError{Arg, Text}.

@@ -49,6 +49,7 @@ func runValue(id engine.Identity) cty.Value {
 		"id":         cty.StringVal(id.ID),
 		"started_at": cty.StringVal(id.StartedAt.UTC().Format(time.RFC3339)),
 		"user":       cty.StringVal(id.User),
+		"rehearsal":  cty.BoolVal(id.Rehearsal),
 	})
 }
 

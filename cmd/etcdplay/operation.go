@@ -31,6 +31,8 @@ type target struct {
 	closes *runs.Record
 	// saved is the plan that is to be carried out; nil for any other purpose.
 	saved *planfile.Plan
+	// rehearsed is set for the plan that a rehearsal makes against the real hosts.
+	rehearsed bool
 }
 
 func (a *app) addTargetFlags(cmd *cobra.Command, t *target) {
@@ -61,6 +63,7 @@ type operation struct {
 	invocation     runs.Invocation
 	hosts          *hosts.Pool
 	rehearsal      bool // nothing is left of the run, neither to resume nor to do afterwards
+	rehearsed      bool // see engine.Identity
 	notices        *notices
 	signers        *approval.Signers // nil if the run needs no approval
 	// expect says how long a task of a new run is expected to take; nil for any other purpose.
@@ -118,6 +121,7 @@ func (a *app) prepareOperation(ref string, t target, id engine.Identity) (*opera
 			return nil, err
 		}
 	}
+	id.Rehearsal = t.rehearsed || isRehearsal(inv)
 	values := hcl.Values{Files: t.varsFiles, Env: a.environ, Vars: t.vars, Cluster: t.cluster}
 	program, ds := pb.Bind(inv, values, id)
 	maps.Copy(sources, pb.Sources()) // Bind has read the variable files too
@@ -134,6 +138,7 @@ func (a *app) prepareOperation(ref string, t target, id engine.Identity) (*opera
 		program: program, inventory: inv, inventoryFiles: inventoryFiles, sources: sources, scrub: scrub, hosts: hosts.New(program.Hosts, login{a, scrub}.sshConfig),
 		invocation: runs.Invocation{Tool: programVersion(), Dir: dir, Playbook: ref, Inventory: path, Cluster: t.cluster, VarsFiles: t.varsFiles},
 	}
+	op.rehearsed = id.Rehearsal
 	op.complete = func(found map[string]engine.Installation) error {
 		full, ds := pb.Bind(inv.Complete(program.Cluster.Name, found), values, id)
 		if err := checkFindings(ds, sources); err != nil {

@@ -33,6 +33,7 @@ type rehearsal struct {
 	options sandbox.Options      // of every sandbox
 	real    *realHosts           // nil unless the real hosts were read
 	file    string               // the snapshot that the members begin with; "" if there is none
+	fetched bool                 // it is from the real backups
 	result  found.Result
 }
 
@@ -46,6 +47,10 @@ settings as the inventory, but with its own data, certificates and password.
 Breaks the hosts given with --wreck and --stop, runs the playbook there without
 asking, and removes the sandbox. The real hosts are never contacted, unless
 --read-hosts or --faults is given, and nothing is changed there.
+
+What a sandbox cannot contain is left out and listed: commands, downloads, requests
+to other addresses, and changes of this machine. A task exec or download with
+in_rehearsal = true is run all the same. A playbook can test run.rehearsal.
 
 With --snapshot the members begin with the data of a snapshot. Its users stay,
 but root gets the password of the sandbox. --snapshot latest fetches the newest

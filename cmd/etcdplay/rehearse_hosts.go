@@ -44,7 +44,9 @@ func (a *app) readRealHosts(ctx context.Context, ref string, r *rehearsal, o *sa
 	if err != nil {
 		return nil, err
 	}
-	op, err := a.prepareOperation(ref, r.target, id)
+	t := r.target
+	t.rehearsed = true
+	op, err := a.prepareOperation(ref, t, id)
 	if err != nil {
 		return nil, err
 	}

@@ -63,10 +63,10 @@ func (a *app) makeTwin(ctx context.Context, r *rehearsal, dir string, progress f
 	return s, nil
 }
 
-// breakHosts completes a new sandbox: it adds places for backups, and breaks the hosts that the
+// breakHosts completes a new sandbox: it marks it, adds places for backups, and breaks the hosts that the
 // operator has named, and those whose real member is down.
 func (r *rehearsal) breakHosts(ctx context.Context, s *sandbox.Sandbox) error {
-	if err := addBackups(s, r.site.Backups); err != nil {
+	if err := errors.Join(markRehearsal(s), addBackups(s, r.site.Backups)); err != nil {
 		return err
 	}
 	for _, host := range r.wreck {
@@ -115,7 +115,10 @@ func (a *app) rehearseOnce(ctx context.Context, ref string, pb *hcl.Playbook, r 
 	if r.real != nil {
 		compareSpace = r.real.measureSpace(s)
 	}
-	r.addSource(pb, s, a.environ)
+	if r.addSource(pb, s, a.environ); changesEtcd(pb) && r.downloadsEtcd(pb, a.environ) {
+		return nil, usageErrorf("Have a folder with the program of each version: --etcd '/srv/etcd/{version}/etcd'. Or name a file: --var source=FILE.",
+			"A rehearsal downloads nothing, so %s needs the programs on this machine.", pb.File.Name)
+	}
 	t := r.target
 	t.inventory, t.cluster = s.Inventory(), ""
 	load := found.StartLoad(s, dialTwin)
@@ -123,11 +126,12 @@ func (a *app) rehearseOnce(ctx context.Context, ref string, pb *hcl.Playbook, r 
 	err = here.runPlaybook(ref, t, &questions{app: here, answerYes: true, rehearsal: true}, mode{})
 	load.Stop()
 	r.result.Findings = append(r.result.Findings, compareSpace()...)
-	contacted := "the real hosts were not contacted."
-	if r.readHosts {
-		contacted = "nothing was changed on the real hosts."
+	state, stateErr := here.stateDir()
+	if stateErr != nil {
+		return nil, stateErr
 	}
-	a.printNotice("rehearsal", "", "The rehearsal has ended. Removing its sandbox; "+contacted)
+	run, recordErr := runs.OpenRun(state, "")
+	a.printNotice("rehearsal", "", "The rehearsal has ended. Removing its sandbox; "+r.describeContacts(pb, run))
 	if refused := (*exitError)(nil); errors.As(err, &refused) && len(refused.refused) > 0 {
 		r.result.Status = runs.Refused
 		for _, d := range refused.refused {
@@ -135,11 +139,6 @@ func (a *app) rehearseOnce(ctx context.Context, ref string, pb *hcl.Playbook, r 
 		}
 		return nil, err
 	}
-	state, stateErr := here.stateDir()
-	if stateErr != nil {
-		return nil, stateErr
-	}
-	run, recordErr := runs.OpenRun(state, "")
 	if recordErr != nil {
 		return nil, cmp.Or(err, recordErr)
 	}

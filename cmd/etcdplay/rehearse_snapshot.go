@@ -61,6 +61,7 @@ func (a *app) findSnapshot(ctx context.Context, r *rehearsal, dir string) (file,
 		file, err = filepath.Abs(r.snapshot)
 		return file, "snapshot " + r.snapshot, err
 	}
+	r.fetched = true
 	a.screen.Show("  fetching the backup")
 	defer a.screen.Show()
 	scrub := &runs.Scrubber{}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/tasks/backup"
@@ -47,21 +48,41 @@ func (a *app) printVersions(s *sandbox.Sandbox) {
 
 // addSource has a playbook that changes the program of etcd take it from where --etcd leads to, and
 // one that restores a backup take the snapshot that the sandbox began with, unless the operator names
-// another source.
+// another file. One that writes to a folder of this machine gets that of the sandbox.
 func (r *rehearsal) addSource(pb *hcl.Playbook, s *sandbox.Sandbox, environ []string) {
 	inputs, _ := pb.Inputs(nil, hcl.Values{Files: r.varsFiles, Env: environ, Vars: r.vars}) // what is wrong with them is told by the run
 	for _, in := range inputs {
 		switch {
-		case in.Name == "source" && in.Source == "default" && changesEtcd(pb):
+		case in.Name == "source" && changesEtcd(pb) && isDownload(in.Value):
 			i := slices.IndexFunc(s.Hosts(), func(h sandbox.Host) bool { return strings.Contains(h.Etcd, "{version}") })
 			if i >= 0 {
 				r.setVar("source", s.Hosts()[i].Etcd)
+			}
+		case in.Name == "backup_dir" && pb.Header.Name == "snapshot-v3", in.Name == "directory" && pb.Header.Name == "provision-member":
+			if in.Name == "directory" || isSet(inputs, "to_controller") { // a folder of this machine
+				r.setVar(in.Name, s.Dir)
 			}
 		case in.Name == "snapshot" && r.file != "" && pb.Runs("etcd_backup_fetch") && isBackup(in.Value):
 			// The places for backups of a sandbox are empty.
 			r.setVar("snapshot", r.file)
 		}
 	}
+}
+
+// isDownload reports whether the value of a variable source is no file of this machine.
+func isDownload(v cty.Value) bool {
+	v, _ = v.Unmark()
+	return v.IsNull() || v.Type() == cty.String && v.IsKnown() && strings.Contains(v.AsString(), "://")
+}
+
+// downloadsEtcd reports whether the playbook has a variable source that names no file.
+func (r *rehearsal) downloadsEtcd(pb *hcl.Playbook, environ []string) bool {
+	inputs, _ := pb.Inputs(nil, hcl.Values{Files: r.varsFiles, Env: environ, Vars: r.vars}) // as in addSource
+	return slices.ContainsFunc(inputs, func(in engine.Input) bool { return in.Name == "source" && isDownload(in.Value) })
+}
+
+func isSet(inputs []engine.Input, name string) bool {
+	return slices.ContainsFunc(inputs, func(in engine.Input) bool { return in.Name == name && in.Value.RawEquals(cty.True) })
 }
 
 // setVar is as if the operator had given this value with --var, and no other.

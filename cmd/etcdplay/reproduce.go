@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/bugreport"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/reenact"
+	trial "github.com/etcdplay/etcdplay/cmd/etcdplay/rehearsal"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
@@ -37,7 +38,8 @@ func (a *app) reproduceCommand() *cobra.Command {
 		Long: `Creates a sandbox with the members that the cluster had when the run began, and
 runs the same playbook there with the same values, until the step at which the
 real run stopped, in the same way. The real hosts are never contacted. Without
-RUN it takes the last run.
+RUN it takes the last run. As in a rehearsal, commands and all else that a sandbox
+cannot contain are left out and listed.
 
 --resume tries in a new sandbox whether etcdplay resume would succeed, and
 --abort whether etcdplay abort would; both together compare them. Without these
@@ -224,7 +226,11 @@ func (a *app) printReproduced(r *recording, b *reproduced, etcds []string) {
 	if r.stop.Ended() {
 		lines = lines[3:]
 	}
+	leftOut, ran := trial.OutsideOf(b.run)
 	text := fmt.Sprintf("Sandbox %s is at the same step. The real hosts were not contacted.", b.box.Name())
+	if len(ran) > 0 {
+		text = fmt.Sprintf("Sandbox %s is at the same step. Apart from the tasks with in_rehearsal, the real hosts were not contacted.", b.box.Name())
+	}
 	if a.json {
 		commands := map[string]string{}
 		for _, l := range lines {
@@ -232,10 +238,11 @@ func (a *app) printReproduced(r *recording, b *reproduced, etcds []string) {
 		}
 		a.printRecord(render.Record{Message: text, Type: "reproduced", Run: b.run.Identity.ID, Data: map[string]any{
 			"sandbox": b.box.Name(), "folder": b.box.Dir, "state": b.operator.State, "stop": r.stop, "commands": commands,
+			"left_out": leftOut, "ran_outside": ran,
 		}})
 		return
 	}
-	text += "\n"
+	text += "\n" + render.Outside(leftOut, ran)
 	for _, l := range lines {
 		text += "\nTo " + l.what + ":\n  " + l.command + "\n"
 	}

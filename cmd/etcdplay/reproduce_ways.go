@@ -21,6 +21,9 @@ import (
 
 // wayOut is how resume or abort ended in a sandbox.
 type wayOut struct {
+	LeftOut    []trial.Outside `json:"left_out,omitempty"`
+	RanOutside []trial.Outside `json:"ran_outside,omitempty"`
+
 	Command string   `json:"command"`          // "resume" or "abort"
 	Unsent  bool     `json:"unsent,omitempty"` // the change that was begun had not been made
 	Works   bool     `json:"works"`
@@ -80,6 +83,7 @@ func (a *app) tryWaysOut(ctx context.Context, p *repetition, f reproduction) err
 			tried = slices.DeleteFunc(tried, func(command string) bool { return command == w.Command })
 		}
 	}
+	a.printOutside(ways)
 	a.printAdvice(p.recording, tried)
 	if len(tried) == 0 {
 		return exitWith(runs.ExitFailed)
@@ -103,6 +107,7 @@ func (a *app) tryWayOut(ctx context.Context, p *repetition, w *wayOut, dir strin
 	if b.run, err = b.operator.Record(b.run.Identity.ID); err != nil {
 		return err
 	}
+	w.LeftOut, w.RanOutside = trial.OutsideOf(b.run)
 	w.Works = b.run.State == runs.RunOK || w.Command == "abort" && b.run.State == runs.RunAborted
 	if !w.Works {
 		w.Reason = reasonOf(end)
@@ -126,6 +131,26 @@ func (a *app) tryWayOut(ctx context.Context, p *repetition, w *wayOut, dir strin
 		}
 	}
 	return err
+}
+
+// printOutside lists what any of the sandboxes has left out, or has run outside.
+func (a *app) printOutside(ways []*wayOut) {
+	var leftOut, ran []trial.Outside
+	for _, w := range ways {
+		leftOut, ran = appendNew(leftOut, w.LeftOut), appendNew(ran, w.RanOutside)
+	}
+	if text := render.Outside(leftOut, ran); text != "" && !a.json {
+		a.screen.Print("\n" + text)
+	}
+}
+
+func appendNew(all, more []trial.Outside) []trial.Outside {
+	for _, o := range more {
+		if !slices.Contains(all, o) {
+			all = append(all, o)
+		}
+	}
+	return all
 }
 
 func (a *app) printWayOut(r *recording, w *wayOut) {

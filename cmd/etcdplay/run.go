@@ -224,6 +224,7 @@ func (a *app) confirmChanges(ctx context.Context, plan *runs.Plan, q *questions,
 
 // runEnv connects the engine to hosts, cluster and operator.
 func (a *app) runEnv(op *operation, state string, id engine.Identity, q *questions) runs.Env {
+	id.Rehearsal = op.rehearsed
 	return runs.Env{
 		Identity: id,
 		Operator: a.operatorName(),

@@ -40,7 +40,7 @@ func describeStops(p *runs.Plan) (always string, each []string) {
 		}
 		s := stop{before: now, after: now, cleanup: rounds[len(rounds)-1].Cleanup, entries: p.Entries}
 		for _, e := range rounds {
-			s.during = append(s.during, e.During)
+			s.during, s.unjudged = append(s.during, e.During), s.unjudged || e.Unjudged
 			if e.Halfway != nil {
 				s.after, left = *e.Halfway, left-1
 			}
@@ -80,6 +80,7 @@ func countRounds(entries []runs.Entry) int {
 type stop struct {
 	before, after world.Halfway // the task
 	during        []*world.Budget
+	unjudged      bool // the task is a command on a member's host
 	cleanup       []runs.Cleanup
 	entries       []runs.Entry // of the plan
 }
@@ -211,6 +212,9 @@ func perhaps(before, after bool, always, once string) string {
 
 // describeQuorum says how many members may fail, at the worst moment of the task.
 func (s stop) describeQuorum() string {
+	if s.unjudged {
+		return "How many members serve is not known: a command runs on a member's host."
+	}
 	worst, varies := s.before.Budget, false
 	for _, b := range append(s.during, &s.after.Budget) {
 		if b == nil {

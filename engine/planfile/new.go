@@ -142,7 +142,7 @@ func (w writer) step(e *runs.Entry) (Step, error) {
 	s := Step{
 		Kind: e.Kind, Depth: e.Depth, Number: e.Number, Address: e.Address, Name: e.Name, Place: e.Place, Type: e.Type,
 		Effect: e.Effect, Role: e.Role, Host: e.Host, Perhaps: e.Perhaps, Parallel: e.Parallel, Skipped: e.Skipped, Needed: e.Needed, ByModel: e.ByModel,
-		Later: e.Later, Adapts: e.Adapts, Summary: w.scrub.String(e.Summary), Evidence: e.Evidence,
+		Later: e.Later, Adapts: e.Adapts, Summary: w.scrub.String(e.Summary), Evidence: e.Evidence, Own: e.Own, Unjudged: e.Unjudged,
 		Waits: e.Waits, Checks: w.texts(e.Checks), Before: e.Before, After: e.After, During: e.During,
 	}
 	if e.Action != (engine.Action{}) {

@@ -123,6 +123,9 @@ type Step struct {
 	Adapts  bool    `json:"adapts,omitempty"`
 	Summary string  `json:"summary,omitempty"`
 	Action  *Action `json:"action,omitempty"`
+	// Own marks a command, or a step that a site has added. Unjudged marks a command on a member's host.
+	Own      bool `json:"own,omitempty"`
+	Unjudged bool `json:"tolerance_unknown,omitempty"`
 	// Evidence marks a read whose answer the operator needs to decide on the run.
 	Evidence bool          `json:"evidence,omitempty"`
 	Details  []Detail      `json:"details,omitempty"`

@@ -93,6 +93,7 @@ const (
 	Executed   How = "executed"
 	Already    How = "already"    // nothing had to be changed
 	Reconciled How = "reconciled" // the answer was lost, and the live state shows that the task took effect
+	LeftOut    How = "left out"   // by a rehearsal, since a sandbox cannot contain it
 	Recorded   How = "recorded"   // from the journal of the interrupted run
 )
 

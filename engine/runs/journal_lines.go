@@ -19,6 +19,7 @@ type runLine struct {
 	ID         string              `json:"id"`
 	StartedAt  time.Time           `json:"started_at"`
 	User       string              `json:"user"`
+	Rehearsal  bool                `json:"rehearsal,omitempty"`
 	Invocation Invocation          `json:"invocation"`
 	Playbook   playbookLine        `json:"playbook"`
 	Cluster    string              `json:"cluster"`

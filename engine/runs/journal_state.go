@@ -30,6 +30,7 @@ type journalState struct {
 	paused    time.Time       // when a task ended last, or a phase or process began
 	budgets   []BudgetAt      // each that differs from the one before
 	overrides []string
+	outside   []OutsideTask
 	contacts  map[string]Contact // by host, or by address of a jump host
 	members   *membersLine       // what the run expects; nil if nothing
 	own       owned              // the members that the run found at its beginning or added
@@ -123,6 +124,8 @@ func (f *journalState) addLine(p json.RawMessage) error {
 		return decodeLine(p, func(l incarnationLine) {
 			f.processes = append(f.processes, Process{Operation: l.Operation, User: l.User, PID: l.PID, At: l.At, Ended: l.At})
 		})
+	case "outside":
+		return decodeLine(p, func(l outsideLine) { f.outside = append(f.outside, l.OutsideTask) })
 	case "phase":
 		return decodeLine(p, f.addPhase)
 	case "intent":

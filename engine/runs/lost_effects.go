@@ -100,7 +100,7 @@ func (x *taskRun) lostEffects(ctx context.Context, look engine.Look) ([]string, 
 				continue
 			}
 			covered[key] = true
-			why, err := t.Type.Gone(ctx, look, y.plain)
+			why, err := y.t.Type.Gone(ctx, look, y.plain)
 			if err != nil {
 				return nil, err
 			}

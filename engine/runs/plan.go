@@ -97,13 +97,17 @@ type Entry struct {
 	Doubt    string        // why it would fail in the present state
 	Summary  string        // one line
 	Action   engine.Action // for the top of the plan
-	Evidence bool          // a read that the operator needs to see
-	Details  []engine.Detail
-	Diff     *engine.Diff
-	Diffs    []engine.Diff // of a task that writes several files
-	Waits    []string      // addresses of the tasks whose results its arguments wait for
-	Checks   []string      // "postcondition is checked during the run"
-	Verdict  world.Verdict
+	// Own marks a command, or a step that a site has added. Unjudged marks a command on a member's host:
+	// how many failures the cluster tolerates meanwhile is not known.
+	Own, Unjudged bool
+	LeftOut       string // what it would do, if a rehearsal leaves it out
+	Evidence      bool   // a read that the operator needs to see
+	Details       []engine.Detail
+	Diff          *engine.Diff
+	Diffs         []engine.Diff // of a task that writes several files
+	Waits         []string      // addresses of the tasks whose results its arguments wait for
+	Checks        []string      // "postcondition is checked during the run"
+	Verdict       world.Verdict
 	// Before and After are the healthy voters and the quorum around a change of the
 	// members, or a stop or start of one; nil for other tasks.
 	Before, After *world.Budget

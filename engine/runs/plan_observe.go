@@ -69,6 +69,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		return cty.NilVal, err
 	}
 	e.Results = results
+	w.noteOwn(t, e)
 	w.plan.Entries = append(w.plan.Entries, *e)
 	return results, nil
 }

@@ -75,6 +75,11 @@ func (w *planWalk) planUnknownRounds(t *engine.Task, s *engine.Scope, place engi
 			model.Cluster.Uncertain = model.Cluster.Uncertain || !keeps
 		})
 	}
+	if e.Parallel = parallelRounds(t, s); t.Call != nil {
+		w.noteOwnCall(t, e, s)
+	} else {
+		w.noteOwn(t, e)
+	}
 	w.plan.Entries = append(w.plan.Entries, *e)
 }
 
@@ -209,10 +214,17 @@ func (w *planWalk) planByRole(ctx context.Context, t *engine.Task, e *Entry, s *
 		} else if !typed.IsNull() {
 			e.Details = append(e.Details, engine.Detail{Name: "to be typed", Value: typed.AsString()})
 		}
+		w.noteOwn(t, e)
 		w.plan.Entries = append(w.plan.Entries, *e)
 		return withStatus(plannedResults(t), OK), nil
 	case engine.Calls:
 		return w.planCall(ctx, t, e, s)
+	}
+	if hostKnown {
+		e.LeftOut = whyLeftOut(w.env, w.program, t.Type, e.Host, e.Args)
+	}
+	if e.LeftOut != "" {
+		t = leaveOut(t)
 	}
 	return w.planTask(ctx, t, e, s, hostKnown)
 }

@@ -116,7 +116,7 @@ func (w *planWalk) certainLook(t *engine.Task, e *Entry, s *engine.Scope) (look,
 		}
 	}
 	args, ds := t.Args.Bind(s)
-	if ds.HasErrors() || !args.IsWhollyKnown() || t.Type.Check(args) != nil {
+	if ds.HasErrors() || !args.IsWhollyKnown() || t.Type.Check(args) != nil || whyLeftOut(w.env, w.program, t.Type, host, args) != "" {
 		return nil, false
 	}
 	e.Host, e.Args = host, args

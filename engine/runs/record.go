@@ -57,6 +57,7 @@ type Record struct {
 	Stages    []Stage              // of phases, in order
 	PlanHash  string               // of the plan that it carried out; "" if an older version began it
 	Approvals []Approval           // of that plan
+	Outside   []OutsideTask        // of a rehearsal
 }
 
 // Process is one that has worked on a run.
@@ -354,14 +355,14 @@ func readRunIn(stateDir, id string, readLines func([]json.RawMessage) (*journalS
 func (f *journalState) newRecord(dir string) (*Record, error) {
 	h := f.head
 	r := &Record{
-		Identity: engine.Identity{ID: h.ID, StartedAt: h.StartedAt, User: h.User}, Dir: dir, Invocation: h.Invocation,
+		Identity: engine.Identity{ID: h.ID, StartedAt: h.StartedAt, User: h.User, Rehearsal: h.Rehearsal}, Dir: dir, Invocation: h.Invocation,
 		Playbook: RecordedPlaybook{
 			Name: h.Playbook.Name, Version: h.Playbook.Version, File: h.Playbook.File,
 			Digest: h.Playbook.Digest, Language: h.Playbook.Language,
 		},
 		Cluster: h.Cluster, Inventory: h.Inventory, Templates: h.Templates, Changes: h.Changes, Apart: h.Apart, Phase: f.phase,
 		Started: h.StartedAt, Ended: f.last, Exposed: f.exposed, Overrides: f.overrides, Contacts: f.allContacts(),
-		Fleet: h.Fleet, Mirrored: h.Mirrored,
+		Fleet: h.Fleet, Mirrored: h.Mirrored, Outside: f.outside,
 		PlanHash: h.PlanHash, Approvals: h.Approvals, Processes: f.processes, Budgets: f.budgets, Answers: f.asked, Stages: f.stages,
 	}
 	if len(f.processes) > 0 { // the time in the run's ID may be days before, when the plan was made

@@ -176,7 +176,7 @@ func newRunLine(p *engine.Program, id engine.Identity, inv Invocation) (runLine,
 		return runLine{}, err
 	}
 	head := runLine{
-		V: journal.Version, T: "run", ID: id.ID, StartedAt: id.StartedAt, User: id.User, Invocation: inv,
+		V: journal.Version, T: "run", ID: id.ID, StartedAt: id.StartedAt, User: id.User, Rehearsal: id.Rehearsal, Invocation: inv,
 		Playbook: playbookLine{Name: p.Name, Version: p.Version, Language: p.Language, File: p.File, Digest: p.Digest},
 		Cluster:  p.Cluster.Name, Inventory: p.Inventory, Templates: p.Templates, Changes: p.Changes, Apart: reachOf(p) == changesApart, Key: key,
 	}

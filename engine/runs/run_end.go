@@ -133,6 +133,9 @@ func (x *taskRun) recordDone(results cty.Value, status Status, after *world.Budg
 // finishTask does what follows the task's results: postconditions, the journal, the event.
 // advance applies the effect to the model; nil if there is none.
 func (x *taskRun) finishTask(results cty.Value, advance func(*world.World)) (cty.Value, error) {
+	if x.leftOut != "" {
+		x.how, x.changed = LeftOut, false
+	}
 	x.scrub.AddValue(results)
 	results = withStatus(results, OK)
 	if !results.IsWhollyKnown() {

@@ -177,6 +177,7 @@ type taskRun struct {
 	others  <-chan struct{} // see Look.Failed
 	changed bool
 	how     How
+	leftOut string // what it would do, if a rehearsal leaves it out
 }
 
 func (p *runPhase) newTaskRun(t *engine.Task, address string, place engine.Place, s *engine.Scope) *taskRun {
@@ -222,6 +223,9 @@ func (x *taskRun) runRound(ctx context.Context) (cty.Value, error) {
 		}
 	}
 	if err := x.checkAgainstPlan(nil); err != nil {
+		return cty.NilVal, err
+	}
+	if err := x.recordOutside(); err != nil {
 		return cty.NilVal, err
 	}
 	return x.withTimeout(ctx)
@@ -283,6 +287,11 @@ func (x *taskRun) bindArguments() error {
 	x.effect = x.t.Type.EffectOf(x.plain)
 	if ds := argumentFinding(x.t, x.t.Type.Check(x.plain), x.address); ds.HasErrors() {
 		return ds
+	}
+	if x.leftOut == "" {
+		if x.leftOut = whyLeftOut(x.env, x.runWalk.program, x.t.Type, x.host, x.plain); x.leftOut != "" {
+			x.t = leaveOut(x.t)
+		}
 	}
 	if x.host != "" {
 		if x.spec, ds = hostSpec(x.runWalk.program, x.t, x.host, x.scope); ds.HasErrors() {

@@ -82,6 +82,7 @@ var (
 		"id":         cty.String,
 		"started_at": cty.String,
 		"user":       cty.String,
+		"rehearsal":  cty.Bool,
 	})
 
 	// ErrorType is the type of the name error in a rescue block.

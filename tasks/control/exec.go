@@ -22,9 +22,9 @@ func Exec() *engine.Type {
 		Name: "exec",
 		Doc: "Runs a program on a host (on = localhost for this machine). Use it only if no other type fits: its " +
 			"changes cannot be planned, and only creates shows whether it took effect. " +
-			"With read_only it counts as a read, and also runs in a plan.",
+			"With read_only it counts as a read, and also runs in a plan. A rehearsal leaves it out, unless in_rehearsal is set.",
 		Effect: engine.Change, Where: engine.Either, Timeout: 5 * time.Minute, Opaque: true,
-		EffectOf: effectOfExec, Check: checkExec, Observe: observeExec, Report: reportExec, Plan: planExec,
+		EffectOf: effectOfExec, ReachOf: reachOfExec, Check: checkExec, Observe: observeExec, Report: reportExec, Plan: planExec,
 		Apply: applyExec, Settle: settleExec, Verify: verifyExec, Advance: advanceExec,
 	})
 }
@@ -35,6 +35,7 @@ type execArgs struct {
 	Creates      *string           `play:"creates,abspath,nosecret" doc:"A path that exists only after the program has succeeded. If it exists, the program is not run."`
 	Dir          *string           `play:"dir,abspath,nosecret" doc:"The working directory." default:"/"`
 	Env          map[string]string `play:"env" doc:"Environment variables, in addition to a small fixed set."`
+	InRehearsal  bool              `play:"in_rehearsal" doc:"Also run it in a rehearsal and in reproduce. There it runs on this machine, whatever its host is, and reaches all that this machine reaches." default:"false"`
 	ReadOnly     bool              `play:"read_only" doc:"The program changes nothing, so it also runs in a plan." default:"false"`
 	Stdin        *string           `play:"stdin" doc:"The program's standard input." default:"nothing"`
 	SuccessCodes []int             `play:"success_codes" doc:"The exit codes that count as success." default:"[0]"`
@@ -56,6 +57,10 @@ func effectOfExec(a execArgs) engine.Effect {
 		return engine.Read
 	}
 	return engine.Change
+}
+
+func reachOfExec(a execArgs) engine.Reach {
+	return engine.Reach{Does: "runs a command", Asked: a.InRehearsal}
 }
 
 func checkExec(a execArgs) error {

@@ -22,7 +22,8 @@ func Download() *engine.Type {
 			"With member, only that file of a .tar.gz, .tgz or .zip archive is installed. No proxy is used. " +
 			"With member, the archive is also downloaded in a plan if path exists, to compare the file.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: downloadTimeout, Writes: []string{"path"},
-		Check: checkDownload, Observe: observeDownload, Plan: planDownload, Guard: guardDownload, Apply: applyDownload,
+		ReachOf: func(a downloadArgs) engine.Reach { return engine.Reach{Does: "downloads a file", Asked: a.InRehearsal} },
+		Check:   checkDownload, Observe: observeDownload, Plan: planDownload, Guard: guardDownload, Apply: applyDownload,
 		Settle: settleDownload, Verify: verifyDownload, Advance: advanceDownload,
 	})
 }
@@ -33,6 +34,8 @@ type downloadArgs struct {
 	Path   string  `play:"path,required,abspath,nosecret" doc:"The path to install the file at. Its directory must exist."`
 	Mode   *string `play:"mode,mode" doc:"Its permission bits." default:"0644 for a new file, else unchanged"`
 	Member *string `play:"member,nosecret" doc:"The path of one file in the archive." default:"the whole file"`
+
+	InRehearsal bool `play:"in_rehearsal" doc:"Also download it in a rehearsal and in reproduce." default:"false"`
 }
 
 type downloadResults struct {

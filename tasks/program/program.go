@@ -33,7 +33,7 @@ func Program() *engine.Type {
 			"With a release archive as the source, etcdctl and etcdutl beside etcd are replaced too. For a unit that starts a container, only " +
 			"the image is fetched: etcd_configure changes its tag.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Surveyed: true, Timeout: 20 * time.Minute, Check: check,
-		Observe: observe, Plan: plan, Guard: guard, Apply: apply, Settle: settle, Verify: verify, Advance: advance,
+		ReachOf: reachOf, Observe: observe, Plan: plan, Guard: guard, Apply: apply, Settle: settle, Verify: verify, Advance: advance,
 	})
 }
 
@@ -176,6 +176,14 @@ func verify(ctx context.Context, l engine.Look, a args, r results) error {
 }
 
 func advance(host, _ string, a args, _ results, w *world.World) { w.SetProgram(host, a.Version) }
+
+// reachOf says whether anything may be fetched: without a source, that is a release, a package or an image.
+func reachOf(a args) engine.Reach {
+	if a.Source == nil || isURL(*a.Source) || a.SHA256 != nil && isURL(*a.SHA256) {
+		return engine.Reach{Does: "downloads etcd"}
+	}
+	return engine.Reach{}
+}
 
 func isURL(source string) bool {
 	return strings.HasPrefix(source, "http://") || strings.HasPrefix(source, "https://")

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"html"
 	"os"
@@ -39,8 +40,11 @@ const reader = `<script>addEventListener("load", () => {
 	all("details").forEach(d => d.open = true)
 	out.Opened = root.scrollWidth
 	out.TextSize = Math.min(...all("main *").filter(e => e.firstChild?.nodeType == 3 && text(e)).map(e => parseFloat(getComputedStyle(e).fontSize)))
-	document.body.replaceChildren(Object.assign(document.createElement("pre"), {id: "seen", textContent: JSON.stringify(out)}))
+	parent.document.getElementById("seen").textContent = JSON.stringify(out)
 })</script></body>`
+
+// frame shows a page with a width. A window would not do: that of an ordinary Chromium has at least 500 pixels.
+const frame = `<!doctype html><pre id="seen"></pre><iframe src="page.html" width="%d" height="900" style="border: 0"></iframe>`
 
 var seenElement = regexp.MustCompile(`(?s)<pre id="seen">(.*?)</pre>`)
 
@@ -55,18 +59,21 @@ func browser(t *testing.T) string {
 	return ""
 }
 
-// look opens a page in a window of the width.
+// look opens a page in a frame of the width.
 func look(t *testing.T, browser, page string, width int) seen {
 	t.Helper()
 	dir := t.TempDir()
-	file := filepath.Join(dir, "page.html")
-	if err := os.WriteFile(file, []byte(strings.Replace(page, "</body>", reader, 1)), 0o644); err != nil {
+	file := filepath.Join(dir, "frame.html")
+	if err := errors.Join(
+		os.WriteFile(file, fmt.Appendf(nil, frame, width), 0o644),
+		os.WriteFile(filepath.Join(dir, "page.html"), []byte(strings.Replace(page, "</body>", reader, 1)), 0o644),
+	); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, browser, "--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--user-data-dir="+filepath.Join(dir, "profile"),
-		fmt.Sprintf("--window-size=%d,900", width), "--dump-dom", "file://"+file)
+		"--window-size=1400,1000", "--allow-file-access-from-files", "--dump-dom", "file://"+file)
 	cmd.WaitDelay = time.Second
 	var errs bytes.Buffer
 	cmd.Stderr = &errs

@@ -122,8 +122,11 @@ func (p *picture) addMembers(levels []level, a *axis) {
 		if !l.Known {
 			m.Y, m.Title = y(most), "not known"
 		}
-		if w >= roomToText/2 && l.Known {
+		switch {
+		case w >= roomToText/2 && l.Known:
 			m.Text = fmt.Sprint(l.Healthy)
+		case w >= 2*roomToText:
+			m.Text = "not known"
 		}
 		c.Areas = append(c.Areas, m)
 		if l.Known {

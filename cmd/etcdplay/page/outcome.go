@@ -26,6 +26,8 @@ func outcomeOf(s *step, t runs.RecordedTask) outcome {
 		return outcome{string(t.Status), "fail"}
 	}
 	switch {
+	case t.How == runs.LeftOut:
+		return outcome{"left out", "skip"}
 	case s.taskType() == "assert":
 		return outcome{"holds", "read"}
 	case s.taskType() == "confirm":

@@ -147,64 +147,35 @@ func runPicture(r *runs.Record, t *tree) *picture {
 	return p
 }
 
-// planPicture shows the steps of a plan one after the other. Where the durations are not known,
-// all are drawn with the same width.
+// planPicture shows the steps of a plan in their order, and those that run at once side by side. Where
+// the durations are not known, all are drawn with the same width.
 func planPicture(t *tree, before world.Budget) *picture {
-	known := false
-	for _, s := range t.steps {
-		known = known || s.willRun() && s.Plan.Expected != nil && s.Plan.Expected.Seconds > 0
+	known := slices.ContainsFunc(t.steps, func(s *step) bool { return s.willRun() && expectedOf(s) > 0 })
+	takes := expectedOf
+	if !known {
+		takes = func(*step) time.Duration { return time.Second }
 	}
-	p := &picture{Planned: true}
-	var bars []bar
-	var all []busy
-	at := time.Unix(0, 0)
-	levels := []level{{from: at, Budget: before}}
-	for _, s := range t.steps {
-		if !s.willRun() {
-			continue
-		}
-		d := time.Second
-		if known {
-			if d = 0; s.Plan.Expected != nil {
-				d = seconds(s.Plan.Expected.Seconds)
-			}
-		}
-		end := at.Add(d)
-		o := plannedOutcome(s.Plan)
-		b := bar{host: s.host(), from: at, to: end, class: o.Class, name: shortName(s.Address), step: s.Index, title: s.Address + ": " + o.Word}
-		if known {
-			b.title += ", about " + span(d)
-		}
-		bars = append(bars, b)
-		all = append(all, busy{from: at, to: end})
-		if s.willChange() {
-			last := levels[len(levels)-1].Budget
-			if s.Plan.During != nil {
-				levels = append(levels, level{from: at, Budget: *s.Plan.During})
-			}
-			switch {
-			case s.Plan.After != nil:
-				levels = append(levels, level{from: end, Budget: *s.Plan.After})
-			case s.Plan.During != nil:
-				levels = append(levels, level{from: end, Budget: last}) // the member is back
-			}
-		}
-		at = end
-	}
-	if len(bars) == 0 {
+	slots, total := schedule(t, takes)
+	if len(slots) == 0 {
 		return nil
 	}
+	var bars []bar
+	var all []busy
+	for _, s := range slots {
+		o := plannedOutcome(s.Plan)
+		b := bar{host: s.host(), from: s.from, to: s.to, class: o.Class, name: shortName(s.Address), step: s.Index, title: s.Address + ": " + o.Word}
+		if known {
+			b.title += ", about " + span(takes(s.step))
+		}
+		bars = append(bars, b)
+		all = append(all, busy{from: s.from, to: s.to})
+	}
 	a := newAxis(all, false)
-	p.Lanes = lanesOf(bars, a)
+	p := &picture{Planned: true, Lanes: lanesOf(bars, a)}
 	if known {
 		p.Ticks = a.ticks()
 	}
-	for i := range levels {
-		if levels[i].to = at; i+1 < len(levels) {
-			levels[i].to = levels[i+1].from
-		}
-	}
-	p.addMembers(levels, a)
+	p.addMembers(plannedLevels(slots, before, planBegins.Add(total)), a)
 	return p
 }
 

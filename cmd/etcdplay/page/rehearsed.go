@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/rehearsal"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -111,6 +112,11 @@ func rehearsalTop(r *rehearsal.Result) top {
 		x.Class = "bad"
 		x.Lead += fmt.Sprintf(" It was stopped at each of its %d changes. At %d of them resuming was not enough: see what to do there.", n, n-enough)
 	}
+	x.addOutside("Left out", r.LeftOut)
+	x.addOutside("Really run", r.RanOutside)
+	if n := len(r.LeftOut); n > 0 {
+		x.Lead += fmt.Sprintf(" It left out %s that a sandbox cannot contain.", count(n, "step"))
+	}
 	x.add("Cluster", r.Cluster)
 	x.add("Hosts", strings.Join(r.Hosts, ", "))
 	x.add("Data", r.Data)
@@ -118,6 +124,17 @@ func rehearsalTop(r *rehearsal.Result) top {
 	x.add("Longest time without a write", dash(r.Stall))
 	x.add("Began", utc(r.Began))
 	return x
+}
+
+// addOutside adds a list of tasks that the sandbox could not contain, unless it is empty.
+func (x *top) addOutside(label string, tasks []rehearsal.Outside) {
+	f := render.Fact{Label: label}
+	for _, t := range tasks {
+		f.Texts = append(f.Texts, t.String())
+	}
+	if len(tasks) > 0 {
+		x.Lists = append(x.Lists, f)
+	}
 }
 
 func endOf(s runs.Status) string {

@@ -144,15 +144,10 @@ func planTop(f *planfile.File, t *tree, plan *runs.Plan) top {
 	return x
 }
 
-// expected returns how long the steps of a plan are expected to take, one after the other.
+// expected returns how long the steps of a plan are expected to take.
 func expected(t *tree) time.Duration {
-	var d time.Duration
-	for _, s := range t.steps {
-		if s.willRun() && s.Plan.Expected != nil {
-			d += seconds(s.Plan.Expected.Seconds)
-		}
-	}
-	return d
+	_, total := schedule(t, expectedOf)
+	return total
 }
 
 func runTop(r *runs.Record, t *tree) top {

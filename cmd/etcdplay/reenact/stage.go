@@ -181,6 +181,7 @@ func (s *Stage) failedCheck(t *engine.Task, f Fault) engine.Condition {
 	return engine.Condition{
 		Condition: given{t.Range, func() cty.Value { return cty.BoolVal(!s.hasStarted(f.Task)) }},
 		Message:   given{t.Range, func() cty.Value { return cty.StringVal(f.Message) }},
+		Staged:    true,
 	}
 }
 

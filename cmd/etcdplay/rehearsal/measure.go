@@ -19,9 +19,10 @@ func (r *Result) Measure(run *runs.Record, load *Load) {
 	r.Seconds, r.Exposed = run.Ended.Sub(began).Seconds(), run.Exposed.Seconds()
 	r.Stall = load.Stall(began, run.Ended).Seconds()
 	r.Steps = nil
+	r.LeftOut, r.RanOutside = OutsideOf(run)
 	numbers := stepNumbers(run)
 	for _, t := range run.History {
-		if t.Status == runs.Skipped || t.Type == callType {
+		if t.Status == runs.Skipped || t.How == runs.LeftOut || t.Type == callType {
 			continue
 		}
 		began := t.At.Add(-t.Elapsed)

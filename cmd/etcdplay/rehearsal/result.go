@@ -32,7 +32,10 @@ type Result struct {
 	Exposed float64     `json:"exposed_seconds"` // without a spare member
 	Stall   float64     `json:"stall_seconds"`   // the longest time in which no write was accepted
 	Steps   []Step      `json:"steps"`
-	Stops   []Stop      `json:"stops,omitempty"` // with --faults
+	// LeftOut is the tasks that were not run, and RanOutside those that ran although the sandbox cannot contain them.
+	LeftOut    []Outside `json:"left_out,omitempty"`
+	RanOutside []Outside `json:"ran_outside,omitempty"`
+	Stops      []Stop    `json:"stops,omitempty"` // with --faults
 }
 
 // Finding is a fault of the real hosts, or one that showed in the rehearsal.

@@ -135,6 +135,9 @@ func (p Paint) detailLines(e *runs.Entry) []string {
 	if e.Summary != "" && e.Role != engine.Assert {
 		lines = append(lines, sourceOf(e)+e.Summary)
 	}
+	if e.LeftOut != "" {
+		lines = append(lines, "left out of the rehearsal: it "+e.LeftOut)
+	}
 	if e.Diff != nil {
 		if e.Diff.Action != "" && e.Diff.Action != e.Summary {
 			lines = append(lines, e.Diff.Action)

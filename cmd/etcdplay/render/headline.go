@@ -25,30 +25,47 @@ func Headline(plan *runs.Plan) []Fact {
 	}
 	var does engine.Actions
 	var hosts []string
-	changes := 0
+	changes, unnamed, builtIn := 0, 0, false
 	for i := range plan.Entries {
-		if e := &plan.Entries[i]; willChange(e) && e.Place != engine.InRescue {
-			changes++
-			does.Add(e.Action)
-			if e.Host != "" {
-				hosts = appendOnce(hosts, e.Host)
-			}
+		e := &plan.Entries[i]
+		if e.Place == engine.InRescue {
+			continue
 		}
+		if e.Own && willRun(e) {
+			does.Add(ownAction(plan, e))
+		}
+		if !willChange(e) {
+			continue
+		}
+		if changes++; e.Own {
+			continue
+		}
+		does.Add(e.Action)
+		unnamed, builtIn = unnamed+1, builtIn || e.Action != engine.Action{}
+		if e.Host != "" {
+			hosts = appendOnce(hosts, e.Host)
+		}
+	}
+	will := does.Describe()
+	if !builtIn && unnamed > 0 {
+		text := count(unnamed, "change")
+		if len(will) > 0 {
+			text = count(unnamed, "other change")
+		}
+		if len(hosts) > 0 {
+			text += " on " + strings.Join(hosts, ", ")
+		}
+		will = append(will, text)
 	}
 	var facts []Fact
 	switch {
 	case changes == 0 && !plan.ChangesSomething() && slices.ContainsFunc(plan.Entries, func(e runs.Entry) bool { return isChange(&e) }):
 		return []Fact{{"Will", []string{"change nothing: all is as it should be"}}}
-	case changes == 0:
+	case changes == 0 && !slices.ContainsFunc(plan.Entries, isUnjudged):
 		return nil
-	case len(does) > 0:
-		facts = append(facts, Fact{"Will", does.Describe()})
-	case len(hosts) > 0:
-		facts = append(facts, Fact{"Will", []string{count(changes, "change") + " on " + strings.Join(hosts, ", ")}})
-	default:
-		facts = append(facts, Fact{"Will", []string{count(changes, "change")}})
 	}
-	if text := lowestTolerance(plan); text != "" {
+	facts = append(facts, Fact{"Will", will})
+	if text := describeTolerance(plan); text != "" {
 		facts = append(facts, Fact{"Tolerates", []string{text}})
 	}
 	if texts := whatRemains(plan.Entries); len(texts) > 0 {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/zclconf/go-cty/cty"
@@ -47,6 +48,7 @@ type Record struct {
 	After         *BudgetRecord           `json:"quorum_after,omitempty"`
 	Outputs       map[string]OutputRecord `json:"outputs,omitempty"`
 	Counts        map[string]int          `json:"counts,omitempty"`
+	Headline      map[string][]string     `json:"headline,omitempty"` // the top of a plan: will, tolerates, if_it_fails
 	Failure       *FailureRecord          `json:"failure,omitempty"`
 	Diagnostic    json.RawMessage         `json:"diagnostic,omitempty"`
 	Diagnostics   json.RawMessage         `json:"diagnostics,omitempty"`
@@ -76,6 +78,10 @@ type EntryRecord struct {
 	Waits   []string          `json:"waits_for,omitempty"`
 	Checks  []string          `json:"checks,omitempty"`
 	Verdict []world.Check     `json:"verdict,omitempty"`
+
+	AtOnce   int    `json:"at_once,omitempty"`           // how many rounds run at the same time, if several do
+	Unjudged bool   `json:"tolerance_unknown,omitempty"` // it is a command on a member's host
+	LeftOut  string `json:"left_out,omitempty"`          // what it would do, if a rehearsal leaves it out
 }
 
 // DiffRecord is a file that a task would write or remove.
@@ -212,15 +218,28 @@ func PlanRecords(p *runs.Plan, now time.Time) []Record {
 			Effect: string(e.Effect), Host: e.Host, Plan: entryRecord(e),
 			Before: budgetRecord(e.Before), After: budgetRecord(e.After),
 		})
+		if e.Own || e.Parallel > 1 {
+			if n := p.AtOnce(e); n > 1 {
+				rs[len(rs)-1].Plan.AtOnce = n
+			}
+		}
 	}
 	if len(p.Failed) == 0 {
 		rs = append(
 			rs,
 			Record{Level: "info", Message: "outputs", Timestamp: now, Type: "outputs", Run: p.Identity.ID, Outputs: Outputs(p.Outputs)},
-			Record{Level: "info", Message: Counts(p.Counts), Timestamp: now, Type: "summary", Run: p.Identity.ID, Status: "planned", Counts: countsRecord(p.Counts)},
+			Record{Level: "info", Message: Counts(p.Counts), Timestamp: now, Type: "summary", Run: p.Identity.ID, Status: "planned", Counts: countsRecord(p.Counts), Headline: headlineRecord(p)},
 		)
 	}
 	return rs
+}
+
+func headlineRecord(p *runs.Plan) map[string][]string {
+	m := map[string][]string{}
+	for _, f := range Headline(p) {
+		m[strings.ReplaceAll(strings.ToLower(f.Label), " ", "_")] = f.Texts
+	}
+	return m
 }
 
 func countsRecord(c runs.Counts) map[string]int {
@@ -249,6 +268,7 @@ func entryRecord(e *runs.Entry) *EntryRecord {
 	r := &EntryRecord{
 		Number: e.Number, Depth: e.Depth, Name: e.Name, Needed: e.Needed, Skipped: e.Skipped, Perhaps: e.Perhaps,
 		ByModel: e.ByModel, Done: e.Recorded, Open: e.Open, Doubt: e.Doubt, Others: e.Others, Later: e.Later, Summary: e.Summary, Waits: e.Waits, Checks: e.Checks, Verdict: e.Verdict.Checks,
+		Unjudged: e.Unjudged, LeftOut: e.LeftOut,
 	}
 	for _, d := range e.Details {
 		if r.Details == nil {

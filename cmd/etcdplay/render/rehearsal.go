@@ -22,13 +22,37 @@ func (p Paint) Rehearsal(r *rehearsal.Result) string {
 	if len(r.Stops) > 0 {
 		parts = append(parts, p.rehearsedStops(r.Stops))
 	}
+	if text := Outside(r.LeftOut, r.RanOutside); text != "" {
+		parts = append(parts, text)
+	}
 	for _, f := range r.Findings {
 		parts = append(parts, p.rehearsedFinding(f))
 	}
-	if !r.Fails() {
+	switch {
+	case r.Fails() && len(r.LeftOut) > 0:
+		parts = append(parts, "A task that is left out has empty results, which can be the cause. A playbook can test run.rehearsal.\n")
+	case len(r.LeftOut) > 0:
+		parts = append(parts, p.green("Nothing was found that would fail, in the steps that were run.")+"\n")
+	case !r.Fails():
 		parts = append(parts, p.green("Nothing was found that would fail.")+"\n")
 	}
 	return "\n" + strings.Join(parts, "\n")
+}
+
+// Outside lists the tasks that a run in a sandbox has left out, and those that ran outside of it.
+func Outside(leftOut, ran []rehearsal.Outside) string {
+	var b strings.Builder
+	list := func(heading string, tasks []rehearsal.Outside) {
+		if len(tasks) > 0 {
+			b.WriteString(heading + "\n")
+		}
+		for _, t := range tasks {
+			b.WriteString("  " + cleanLine(t.String()) + "\n")
+		}
+	}
+	list("Left out, and so not run, since a sandbox cannot contain it:", leftOut)
+	list("Really run on this machine, as in_rehearsal asks:", ran)
+	return b.String()
 }
 
 func (p Paint) rehearsedFinding(f rehearsal.Finding) string {

@@ -288,6 +288,8 @@ func (r *Reporter) describeEnd(e *runs.Entry, ev runs.Event) string {
 		return fmt.Sprintf("%-*s %s", r.subjectWidth(), what, p.faint("done before"))
 	case ev.How == runs.Already:
 		how = p.faint("unchanged, " + Span(ev.Elapsed))
+	case ev.How == runs.LeftOut:
+		how = p.yellow("left out")
 	case ev.How == runs.Reconciled:
 		how = p.green("found done, " + Span(ev.Elapsed))
 	default:
