@@ -75,6 +75,9 @@ func Verify(hash string, a planfile.Signature) (ssh.PublicKey, error) {
 		return nil, errors.New("the signature uses SHA-1, which is not secure")
 	}
 	if err := sshsig.Verify(strings.NewReader(Text(hash)), s, s.PublicKey, s.HashAlgorithm, Namespace); err != nil {
+		if strings.HasPrefix(s.Signature.Format, "sk-") {
+			return nil, fmt.Errorf("the signature is not for this plan, or the hardware key was not touched (%w); a key with no-touch-required cannot approve. Sign with `%s`", err, Command(hash))
+		}
 		return nil, fmt.Errorf("the signature is not for this plan; sign with `%s`", Command(hash))
 	}
 	return s.PublicKey, nil

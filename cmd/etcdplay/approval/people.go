@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -20,7 +21,8 @@ type Checked struct {
 }
 
 // Check checks the approvals of the plan with this hash at a time. Each person counts once,
-// whatever keys they have: two keys are taken to be of one person if some name fits both.
+// whatever keys they have: two keys are taken to be of one person if some name fits both, in
+// upper or lower case.
 func (s *Signers) Check(hash string, approvals []planfile.Signature, at time.Time) []Checked {
 	checked := make([]Checked, len(approvals))
 	people := make([]person, len(approvals))
@@ -66,7 +68,9 @@ func (s *Signers) People(at time.Time) int {
 			continue
 		}
 		if !l.authority {
-			all = append(all, person{names: l.accepted()})
+			if len(l.accepted()) > 0 {
+				all = append(all, s.withAllNames(person{}, l.key))
+			}
 			continue
 		}
 		for _, name := range l.accepted() {
@@ -109,8 +113,8 @@ func findTwins(people []person) []int {
 
 // same reports whether both can be one person.
 func same(a, b person) bool {
-	return slices.ContainsFunc(a.names, func(n string) bool {
-		return slices.ContainsFunc(b.names, func(m string) bool { return overlap(n, m) })
+	return a.key != "" && a.key == b.key || slices.ContainsFunc(a.names, func(n string) bool {
+		return slices.ContainsFunc(b.names, func(m string) bool { return overlap(strings.ToLower(n), strings.ToLower(m)) })
 	})
 }
 

@@ -168,6 +168,7 @@ func parseTime(s string) (time.Time, bool) {
 type person struct {
 	name  string
 	names []string // all that the key is good for, as patterns
+	key   string   // the fingerprint of the key, without a certificate
 }
 
 // find returns the person who may sign plans with the key at that time. The error says why it is
@@ -180,11 +181,29 @@ func (s *Signers) find(key ssh.PublicKey, at time.Time) (person, error) {
 		}
 		p, err := l.person(key, at)
 		if err == nil {
-			return p, nil
+			return s.withAllNames(p, key), nil
 		}
 		problem = fmt.Errorf("%s line %d: %w", s.File, l.number, err)
 	}
 	return person{}, problem
+}
+
+// withAllNames adds the names that other lines give the key, also lines that have expired or are for
+// another purpose: they too say whose key it is.
+func (s *Signers) withAllNames(p person, key ssh.PublicKey) person {
+	plain := withoutCertificate(key)
+	p.key, p.names = ssh.FingerprintSHA256(plain), slices.Clone(p.names)
+	for _, l := range s.lines {
+		switch {
+		case !l.authority && equal(plain, l.key):
+			p.names = append(p.names, l.accepted()...)
+		case l.authority && isCertificateOf(key, l.key):
+			p.names = append(p.names, l.acceptedOf(key.(*ssh.Certificate))...)
+		}
+	}
+	slices.Sort(p.names)
+	p.names = slices.Compact(p.names)
+	return p
 }
 
 func isCertificateOf(key, authority ssh.PublicKey) bool {
@@ -207,7 +226,7 @@ func (l *signerLine) person(key ssh.PublicKey, at time.Time) (person, error) {
 	if len(names) == 0 {
 		return person{}, errors.New("the line names nobody")
 	}
-	return person{names[0], names}, nil
+	return person{name: names[0], names: names}, nil
 }
 
 // check returns why the line is not for plans at that time.
@@ -234,17 +253,19 @@ func (l *signerLine) accepted() []string {
 	})
 }
 
-// certified returns the names in a certificate that the line accepts.
+// acceptedOf returns the names in a certificate that the line accepts.
+func (l *signerLine) acceptedOf(cert *ssh.Certificate) []string {
+	return slices.DeleteFunc(slices.Clone(cert.ValidPrincipals), func(name string) bool {
+		return name == "" || hasWildcard(name) || !accepts(l.names, name)
+	})
+}
+
+// certified is acceptedOf for a certificate that is valid at that time.
 func (l *signerLine) certified(cert *ssh.Certificate, at time.Time) ([]string, error) {
 	if cert.CertType != ssh.UserCert {
 		return nil, errors.New("the certificate is that of a host")
 	}
-	var names []string
-	for _, name := range cert.ValidPrincipals {
-		if name != "" && !hasWildcard(name) && accepts(l.names, name) {
-			names = append(names, name)
-		}
-	}
+	names := l.acceptedOf(cert)
 	if len(names) == 0 {
 		return nil, fmt.Errorf("the certificate is for %q, and the line accepts %s", cert.ValidPrincipals, strings.Join(l.names, ","))
 	}
