@@ -37,9 +37,10 @@ type state struct {
 	Image   string `json:"image"`   // of the unit's container; "" if it cannot be fetched in advance
 	Present bool   `json:"present"` // the image is on the host
 
-	Items   []item          `json:"items"`
-	Source  string          `json:"source"` // in words
-	Details []engine.Detail `json:"details"`
+	Items   []item            `json:"items"`
+	Source  string            `json:"source"` // in words
+	Details []engine.Detail   `json:"details"`
+	Sums    map[string]string `json:"sums"` // see results
 
 	kept       []kept
 	unfinished []string // files with new programs that were not installed

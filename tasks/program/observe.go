@@ -3,6 +3,7 @@ package program
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 )
@@ -49,12 +50,18 @@ func observe(ctx context.Context, l engine.Look, a args) (state, error) {
 				s.Items = append(s.Items, i)
 			}
 		}
+		if s, err = s.pinOwn(ctx, l, a, etcd.File); err != nil {
+			return s, err
+		}
 	case a.Source == nil && spots[own].version == a.Version:
 		s.Source = own + ", which the host has kept"
 		for _, i := range all {
 			if i.Kept = keptName(i.Old, a.Version, ""); spots[i.Kept].exists {
 				s.Items = append(s.Items, i)
 			}
+		}
+		if s, err = s.pinOwn(ctx, l, a, own); err != nil {
+			return s, err
 		}
 	case a.Source == nil && s.Owner.Name != "":
 		s = s.choosePackage(l.Host.Name(), a.Version)
@@ -74,6 +81,30 @@ func observe(ctx context.Context, l engine.Look, a args) (state, error) {
 	return s.checkRoom(l.Host.Name(), spots), nil
 }
 
+// sumScript prints the SHA-256 of the file $1.
+const sumScript = `sum=$(sha256sum <"$SANDBOX_ROOT$1") && printf 'sum\t%s\n' "${sum%% *}"`
+
+// pinOwn notes the sum of a program that the host has itself. If the task names a source, it has to be
+// that program.
+func (s state) pinOwn(ctx context.Context, l engine.Look, a args, file string) (state, error) {
+	said, err := ask(ctx, l.Host, true, sumScript, file)
+	if err != nil {
+		return s, err
+	}
+	s.Sums = map[string]string{"etcd": strings.Join(said["sum"], "")}
+	if a.Source == nil || s.sandbox { // there, a script takes etcd's place
+		return s, nil
+	}
+	named, err := s.chooseRelease(ctx, l, a)
+	if err != nil || named.Problem != "" {
+		return named, err
+	}
+	if named.Sums["etcd"] != s.Sums["etcd"] {
+		return s.refuse("move that file away, or leave out source to use it", "%s on %s is another program than the one in %s", file, l.Host.Name(), named.Source), nil
+	}
+	return s, nil
+}
+
 // chooseRelease takes the programs from the source.
 func (s state) chooseRelease(ctx context.Context, l engine.Look, a args) (state, error) {
 	r, closeIt, err := openRelease(ctx, l, a, s.arch)
@@ -90,10 +121,12 @@ func (s state) chooseRelease(ctx context.Context, l engine.Look, a args) (state,
 	}
 	s.Source = r.location
 	s.Details = []engine.Detail{{Name: "sha256", Value: r.checked}}
+	s.Sums = map[string]string{}
 	for _, name := range append([]string{"etcd"}, s.Tools...) {
 		if f, ok := r.programs[name]; ok {
 			i := s.place(name, a.Version)
 			i.Size, i.SHA256 = f.Size, f.SHA256
+			s.Sums[name] = f.SHA256
 			s.Items = append(s.Items, i)
 		}
 	}

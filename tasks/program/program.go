@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"strings"
 	"time"
@@ -57,6 +58,9 @@ type results struct {
 	To      string `play:"to" doc:"The version that it starts now."`
 	How     string `play:"how" doc:"What was installed: binary, package or image."`
 	Restart bool   `play:"restart" doc:"Whether etcd has to be restarted before it runs this version."`
+
+	SHA256  map[string]string `play:"sha256" doc:"The SHA-256 of each program that was installed, by its name; empty for a package or an image."`
+	Package string            `play:"package" doc:"The version of the package that was installed; empty if none was."`
 }
 
 var (
@@ -92,16 +96,19 @@ func plan(p engine.Planning, a args, s state) (engine.Planned, results) {
 	r := s.results(a)
 	planned := engine.Planned{Needed: true, Action: engine.Action{Do: "install etcd " + a.Version + " on", Whom: p.Host}}
 	if p.Unknown["version"] {
-		return engine.Planned{Needed: true, Summary: "install etcd", Unknown: []string{"changed", "from", "to", "how", "restart"}}, r
+		return engine.Planned{Needed: true, Summary: "install etcd", Unknown: []string{"changed", "from", "to", "how", "restart", "sha256", "package"}}, r
 	}
 	if !p.Observed {
-		planned.Summary, planned.Unknown = "install etcd "+a.Version, []string{"changed", "from", "how", "restart"}
+		planned.Summary, planned.Unknown = "install etcd "+a.Version, []string{"changed", "from", "how", "restart", "sha256", "package"}
 		return planned, r
 	}
 	if host := p.World.Hosts[p.Host]; host != nil && host.Program != "" && s.How != image {
 		r.From, r.Changed = host.Program, host.Program != a.Version // by a task before
 		m := p.World.Cluster.OnHost(p.Host)
 		r.Restart = r.Changed || m == nil || m.Version != a.Version
+		if !r.Changed {
+			r.SHA256, r.Package = map[string]string{}, ""
+		}
 	}
 	switch {
 	case s.Problem != "":
@@ -120,16 +127,23 @@ func plan(p engine.Planning, a args, s state) (engine.Planned, results) {
 		return planned, r
 	}
 	if s.Source == "" { // the host has this version now, but will have another one by then
-		planned.Summary, planned.Unknown = fmt.Sprintf("%s -> %s", r.From, a.Version), []string{"how"}
+		planned.Summary, planned.Unknown = fmt.Sprintf("%s -> %s", r.From, a.Version), []string{"how", "sha256", "package"}
 		return planned, r
 	}
 	planned.Summary = fmt.Sprintf("%s -> %s from %s", cmp.Or(r.From, "none"), a.Version, s.Source)
 	planned.Details = append(s.describe(r.From), s.Details...)
+	if sum := s.Sums["etcd"]; sum != "" {
+		planned.Details = append(planned.Details, engine.Detail{Name: "SHA-256 of etcd", Value: sum})
+	}
 	return planned, r
 }
 
 func (s state) results(a args) results {
-	r := results{Changed: s.needed(a), From: s.From, To: a.Version, How: s.How}
+	r := results{Changed: s.needed(a), From: s.From, To: a.Version, How: s.How, SHA256: map[string]string{}}
+	if r.Changed {
+		maps.Copy(r.SHA256, s.Sums)
+		r.Package = s.Owner.Wanted
+	}
 	r.Restart = s.How != image && r.Changed || !s.Active || s.Running != "" && s.Running != a.Version
 	return r
 }

@@ -88,7 +88,7 @@ func openRelease(ctx context.Context, l engine.Look, a args, arch string) (r *re
 
 // load stores the programs of the source, and checks its sum.
 func (r *release) load(ctx context.Context, l engine.Look, sum string) error {
-	want, from, err := findSum(ctx, l, r.location, sum)
+	list, err := findSums(ctx, l, r.location, sum)
 	if err != nil {
 		return err
 	}
@@ -96,13 +96,10 @@ func (r *release) load(ctx context.Context, l engine.Look, sum string) error {
 	if err != nil {
 		return err
 	}
-	if want != "" && whole.SHA256 != want {
-		return &badSource{
-			fmt.Sprintf("%s has the SHA-256 %s, but %s says %s", r.location, whole.SHA256, from, want),
-			"the file is damaged or is another one: get it again",
-		}
+	if err := list.check(r.location, whole.SHA256); err != nil {
+		return err
 	}
-	if r.checked = from; want == "" {
+	if r.checked = list.from; list.from == "" {
 		r.checked = "not checked: there is no sum for it"
 	}
 	kind := fetch.ArchiveKind(r.location)
@@ -174,42 +171,57 @@ func unreadable(name string, err error) error {
 	return &badSource{fmt.Sprintf("%s on this machine cannot be read: %v", name, errors.Unwrap(err)), "correct the source"}
 }
 
-// findSum returns the SHA-256 that the source must have, and what says so. given is a sum, the
-// place of a file with it, or "" for SHA256SUMS beside the source. The sum is "" if a file of this
-// machine has none.
-func findSum(ctx context.Context, l engine.Look, location, given string) (sum, from string, err error) {
+// sumList is what is known about the SHA-256 of a source. It is zero if nothing is.
+type sumList struct {
+	from           string   // what says so
+	own, elsewhere []string // see sumsIn
+}
+
+// findSums reads the sums for the source. given is a sum, the place of a list, or "" for SHA256SUMS
+// beside the source. Only that of a file of this machine may be missing.
+func findSums(ctx context.Context, l engine.Look, location, given string) (sumList, error) {
 	if digest.MatchString(given) {
-		return strings.ToLower(given), "sha256", nil
+		return sumList{from: "sha256", own: []string{strings.ToLower(given)}}, nil
 	}
-	sums := given
-	if sums == "" {
-		sums = beside(location, "SHA256SUMS")
+	list := sumList{from: given}
+	if given == "" {
+		list.from = beside(location, "SHA256SUMS")
 	}
-	optional := given == "" && !isURL(location)
-	name := sums
-	if isURL(sums) {
-		f, err := fetch.Get(ctx, http.DefaultClient, sums, func(int64, int64) {})
+	name := list.from
+	if isURL(name) {
+		f, err := fetch.Get(ctx, http.DefaultClient, name, func(int64, int64) {})
 		if err != nil {
-			return "", "", fmt.Errorf("the sum for %s is needed: %w", location, err)
+			return list, fmt.Errorf("the sum for %s is needed: %w", location, err)
 		}
 		defer f.Remove()
 		name = f.Path
+	} else if _, err := os.Lstat(name); given == "" && errors.Is(err, fs.ErrNotExist) {
+		return sumList{}, nil
 	}
 	text, err := os.ReadFile(name)
+	if err != nil {
+		return list, unreadable(list.from, err)
+	}
+	list.own, list.elsewhere = sumsIn(text, location)
+	return list, nil
+}
+
+// check returns an error unless the list confirms the sum of the source, or there is no list.
+func (s sumList) check(location, sum string) error {
+	const help = "add the line that sha256sum prints for the genuine file, or set sha256 to the right sum"
 	switch {
-	case optional && errors.Is(err, fs.ErrNotExist):
-		return "", "", nil
-	case err != nil:
-		return "", "", unreadable(sums, err)
+	case s.from == "", len(s.own) == 0 && slices.Contains(s.elsewhere, sum):
+		return nil
+	case len(s.own) == 0 && len(s.elsewhere) > 0:
+		return &badSource{fmt.Sprintf("%s has no sum for %s in this folder, and for a file of that name in another folder it has another sum", s.from, path.Base(location)), help}
+	case len(s.own) == 0:
+		return &badSource{fmt.Sprintf("%s has no sum for %s", s.from, path.Base(location)), help}
+	case len(s.own) > 1:
+		return &badSource{fmt.Sprintf("%s has different sums for %s", s.from, path.Base(location)), "remove the wrong lines, or set sha256 to the right sum"}
+	case s.own[0] != sum:
+		return &badSource{fmt.Sprintf("%s has the SHA-256 %s, but %s says %s", location, sum, s.from, s.own[0]), "the file is damaged or is another one: get it again"}
 	}
-	sum = sumIn(string(text), location)
-	if sum == "" && !optional {
-		return "", "", &badSource{
-			fmt.Sprintf("%s has no sum for %s", sums, path.Base(location)),
-			"set sha256 to the right sum, or to the file that has it",
-		}
-	}
-	return sum, sums, nil
+	return nil
 }
 
 // beside returns the place of another file in the folder of the source.
@@ -219,22 +231,6 @@ func beside(location, name string) string {
 		return u.String()
 	}
 	return path.Join(path.Dir(location), name)
-}
-
-// sumIn returns the sum of a file in the output of sha256sum, which may have been made in a folder
-// above, with or without --binary, and on Windows; "" if there is none.
-func sumIn(text, location string) string {
-	if u, err := url.Parse(location); err == nil && isURL(location) {
-		location = u.Path
-	}
-	for line := range strings.Lines(text) {
-		sum, name, _ := strings.Cut(strings.TrimSpace(line), " ")
-		name = path.Clean(strings.TrimLeft(name, " *"))
-		if digest.MatchString(sum) && strings.HasSuffix("/"+strings.TrimPrefix(location, "/"), "/"+strings.TrimPrefix(name, "/")) {
-			return strings.ToLower(sum)
-		}
-	}
-	return ""
 }
 
 // machines maps architectures to the machines in the headers of programs.

@@ -18,6 +18,8 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/enginetest"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/program"
 )
 
@@ -122,6 +124,39 @@ func TestArchives(t *testing.T) {
 	}
 }
 
+// TestFormsOfSums uses a list of sums in each form that tools write, and passes over none.
+func TestFormsOfSums(t *testing.T) {
+	here, good := t.TempDir(), stub(t, "3.6.16")
+	write(t, here+"/etcd", string(good))
+	try := func(list string) error {
+		write(t, here+"/SHA256SUMS", list)
+		dir := t.TempDir()
+		tree(t, dir, "/etcd 3.5.35")
+		_, _, err := run(t, program.Program(), newMachine(t, dir+"/etcd"), nil, install("3.6.16", here+"/etcd"))
+		return err
+	}
+	for _, form := range []string{"\ufeff%s  etcd\r\n", "SHA256 (etcd) = %s\n", "SHA2-256(etcd)= %s\n", "%s\tetcd\n", "%s  /home/ops/etcd\n", `%s *C:\ops\etcd`, "UTF-16"} {
+		for _, s := range []string{sum(good), sum(nil)} {
+			list := fmt.Sprintf(form, s)
+			if form == "UTF-16" {
+				list = "\xff\xfe" + strings.Join(strings.Split(s+"  etcd\r\n", ""), "\x00") + "\x00"
+			}
+			if err := try(list); (err == nil) != (s == sum(good)) {
+				t.Errorf("%q: got %v", list, err)
+			}
+		}
+	}
+	for list, want := range map[string]string{
+		"":                        "has no sum for etcd",
+		sum(good) + "  etcdctl\n": "has no sum for etcd",
+		sum(good) + "  etcd\n" + sum(nil) + "  etcd\n": "has different sums for etcd",
+	} {
+		if err := try(list); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", list, err, want)
+		}
+	}
+}
+
 // TestRefusedSources refuses bad sources before anything is changed, and says what to do.
 func TestRefusedSources(t *testing.T) {
 	here := t.TempDir()
@@ -167,5 +202,34 @@ func TestRefusedSources(t *testing.T) {
 		if got := list(t, dir); got != "/etcd 3.5.35" {
 			t.Errorf("%s: the host has\n%s", c.source, got)
 		}
+	}
+}
+
+// TestPinned predicts the sums of the programs, by which a saved plan notices other ones.
+func TestPinned(t *testing.T) {
+	here, good := t.TempDir(), stub(t, "3.6.16")
+	another := append(bytes.Clone(good), "another build"...)
+	for _, content := range [][]byte{good, another} {
+		write(t, here+"/etcd", string(content))
+		dir := t.TempDir()
+		tree(t, dir, "/etcd 3.5.35")
+		typ, l := program.Program(), look(newMachine(t, dir+"/etcd"), nil)
+		args := enginetest.Args(typ, install("3.6.16", here+"/etcd"))
+		s, err := typ.Observe(t.Context(), l, args)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, r := typ.Plan(engine.Planning{World: &world.World{}, Host: "n1", Cluster: l.Cluster, RunID: l.RunID}, args, s)
+		if got, want := r.GetAttr("sha256"), cty.MapVal(map[string]cty.Value{"etcd": cty.StringVal(sum(content))}); !got.RawEquals(want) {
+			t.Errorf("got %#v, want %#v", got, want)
+		}
+	}
+
+	// The host has this version already, but not the program of the source.
+	dir := t.TempDir()
+	tree(t, dir, "/bin/etcd -> ../opt/v3.5.35/etcd\n/opt/v3.5.35/etcd 3.5.35\n/opt/v3.6.16/etcd 3.6.16")
+	_, _, err := run(t, program.Program(), newMachine(t, dir+"/bin/etcd"), nil, install("3.6.16", here+"/etcd"))
+	if err == nil || !strings.Contains(err.Error(), "is another program than the one in") {
+		t.Errorf("got %v, want a refusal", err)
 	}
 }
