@@ -111,6 +111,11 @@ output "total_keys" {
   description = "The number of keys at that revision."
 }
 
+output "warnings" {
+  value       = distinct([for name, r in task.store : "WARNING: ${r.warning}. If the keys were deleted by mistake: etcdplay plan restore-v3 --var snapshot=latest --var even_if_healthy=true" if r.warning != "" && r.warning != null])
+  description = "Says if the backup is empty, or much smaller than the one before it."
+}
+
 output "removed" {
   value       = { for name, r in task.prune : name => r.removed }
   description = "The old backups that were removed, by place."

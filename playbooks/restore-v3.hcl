@@ -104,6 +104,11 @@ locals {
   snapshot = local.backup ? task.fetch.path : var.snapshot
   taken    = local.backup ? " (${task.fetch.taken})" : ""
 
+  # The ID of the cluster that is replaced, as it answers or as all its data has it; empty if it is not known.
+  data_ids = distinct([for name, d in task.data : d.cluster_id if d.cluster_id != ""])
+  old_id   = task.before.cluster_id != "" ? task.before.cluster_id : length(local.data_ids) == 1 ? join("", local.data_ids) : ""
+  doubts   = local.backup ? task.fetch.doubts : []
+
   # The member to take a snapshot of, and the host that has the snapshot; null for this machine.
   saver  = [for h in local.reachable : h if h.name == task.member.host]
   source = var.snapshot == null ? local.saver[0].name : var.snapshot_on == null ? null : coalesce(var.snapshot_on, localhost).name
@@ -247,8 +252,11 @@ phase "evidence" {
 
   # After all checks that need no snapshot, since it can be large.
   task "etcd_backup_fetch" "fetch" {
-    when = local.backup
-    name = coalesce(var.snapshot, "latest")
+    when           = local.backup
+    name           = coalesce(var.snapshot, "latest")
+    cluster_id     = local.old_id
+    server_version = local.server
+    allow_doubts   = true
   }
 
   task "etcd_snapshot_status" "offered_here" {
@@ -352,6 +360,12 @@ phase "prepare" {
 }
 
 phase "agree" {
+  task "confirm" "right_backup" {
+    when    = length(local.doubts) > 0
+    message = "This may not be the backup that you want: ${join("; ", local.doubts)}. `etcdplay backups` lists all, and --var snapshot=NAME chooses another."
+    typed   = "use backup ${task.fetch.name}"
+  }
+
   task "confirm" "sure" {
     message = "${local.stake}${local.advice == "" ? "" : " ${local.advice}"}${local.space == "" ? "" : " ${local.space}"} etcd will be stopped on ${join(", ", local.reachable[*].name)}.${length(local.lost) > 0 ? " ${join(", ", local.lost)} must never come back with the old data. Data that only these hosts had is lost; how much that is cannot be determined." : ""} The old data is kept as ${local.kept}."
     typed   = local.sure

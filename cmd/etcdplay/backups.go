@@ -70,7 +70,7 @@ func (a *app) listBackups(t target, textfile string) error {
 	}
 	slices.SortStableFunc(all, func(x, y backup.Backup) int { return y.Taken.Compare(x.Taken) })
 	next := "No good backup was found. To make one: " + t.command(inv, clusters[0].Name, "run", "backup")
-	if newest := backup.NewestGood(all, a.now()); newest != nil {
+	if newest := backup.NewestGood(slices.DeleteFunc(slices.Clone(all), func(b backup.Backup) bool { return b.SmallerThan != nil }), a.now()); newest != nil {
 		name := "latest"
 		if newest.Trial == nil { // a restore takes it only by its name
 			name = newest.Name

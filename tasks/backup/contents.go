@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,10 +14,16 @@ import (
 
 // Contents is what a place has of the backups of a cluster.
 type Contents struct {
-	Cluster string
-	Place   engine.BackupPlace
-	Backups []Backup // newest first
-	Err     error    // the place could not be read
+	Cluster   string
+	ClusterID string // as the inventory states it; "" if it does not
+	Place     engine.BackupPlace
+	Backups   []Backup // newest first
+	Err       error    // the place could not be read
+}
+
+// OfCluster returns the backups that may be of the cluster with this ID; all if id is "".
+func OfCluster(all []Backup, id string) []Backup {
+	return slices.DeleteFunc(slices.Clone(all), func(b Backup) bool { return !wanted{clusterID: id}.isOwn(b) })
 }
 
 // ReadPlaces reads all places of the look's cluster at once.
@@ -30,7 +37,7 @@ func ReadPlaces(ctx context.Context, l engine.Look) []Contents {
 			if errors.Is(err, context.DeadlineExceeded) {
 				err = engine.Tag(fmt.Errorf("backup place %q did not answer within %s", p.Name, time.Since(start).Round(time.Second)), conn.ErrUnreachable)
 			}
-			all[i] = Contents{Cluster: l.Cluster.Name, Place: p, Backups: found, Err: err}
+			all[i] = Contents{Cluster: l.Cluster.Name, ClusterID: l.Cluster.ID, Place: p, Backups: found, Err: err}
 		})
 	}
 	reading.Wait()

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,10 @@ func Fetch() *engine.Type {
 type fetchArgs struct {
 	Name  string  `play:"name,required,nosecret" doc:"Which backup: latest, a name from etcdplay backups, or a time in the past such as 2026-12-24T02:00:00Z. The time stands for the newest backup that is not newer, and so does a day such as 2026-12-24, which counts until its end in UTC. Except by its name, a backup is chosen only if it was tried."`
 	Place *string `play:"place,nosecret" doc:"The name of the backup block in the inventory to read from." default:"all of them"`
+
+	ClusterID     string  `play:"cluster_id,nosecret" doc:"The ID of the cluster as it runs, or as its data has it, hex; empty if it is not known. Backups with this ID are preferred." default:"the id in the inventory"`
+	ServerVersion *string `play:"server_version,nosecret" doc:"The version of etcd that will use the snapshot, such as 3.6. Backups of a later minor version are passed over." default:"any"`
+	AllowDoubts   bool    `play:"allow_doubts" doc:"Fetch a backup that is chosen by time also if there are doubts. The playbook then has to have them confirmed. Otherwise the task fails, and such a backup has to be named." default:"false"`
 }
 
 type fetchResults struct {
@@ -36,6 +41,8 @@ type fetchResults struct {
 	SHA256   string `play:"sha256" doc:"The SHA-256 of the snapshot."`
 	Revision int64  `play:"revision" doc:"The last revision in the snapshot."`
 	Taken    string `play:"taken" doc:"When the snapshot was taken, in UTC, such as 2026-12-24T02:15:00Z."`
+
+	Doubts []string `play:"doubts" doc:"Why the backup may not be the right one: it or a newer one is of another cluster ID, has a wrong time, is empty or much smaller, or is of a later etcd."`
 }
 
 // fetched is a backup whose snapshot is on this machine.
@@ -44,7 +51,8 @@ type fetched struct {
 	Path string `json:"path"`
 	// Notes says what the operator has to know about the choice, such as a newer backup that was
 	// not tried.
-	Notes []string `json:"notes,omitempty"`
+	Notes  []string `json:"notes,omitempty"`
+	Doubts []string `json:"doubts,omitempty"`
 }
 
 func observeFetch(ctx context.Context, l engine.Look, a fetchArgs) (fetched, error) {
@@ -71,15 +79,18 @@ func observeFetch(ctx context.Context, l engine.Look, a fetchArgs) (fetched, err
 	var c choice
 	if again { // what the plan has shown
 		c, err = chooseNamed(all, f.Name)
-		c.notes = f.Notes
+		c.notes, c.doubts = f.Notes, f.Doubts
 	} else {
-		c, err = choose(all, a.Name)
+		c, err = choose(all, a.Name, a.wanted(l))
 	}
 	if err != nil {
 		return fetched{}, explainChoice(ctx, l, a, places, all, missing, err)
 	}
 	if again && c.copies[0].Snapshot != f.Snapshot {
 		return fetched{}, fmt.Errorf("backup %s in %s is another one than in the plan; begin a new run", f.Name, c.copies[0].Place)
+	}
+	if name := c.copies[0].Name; len(c.doubts) > 0 && !a.AllowDoubts && a.Name != name {
+		return fetched{}, fmt.Errorf("%s would be backup %s, but %s. Give the name of the right one; `etcdplay backups` lists them", a.Name, name, strings.Join(c.doubts, "; "))
 	}
 	if missing != nil {
 		c.notes = append(c.notes, "not searched: "+oneLine(missing))
@@ -89,6 +100,14 @@ func observeFetch(ctx context.Context, l engine.Look, a fetchArgs) (fetched, err
 		return fetched{}, withOlder(err, all, c.copies[0])
 	}
 	return f, remember(file, f)
+}
+
+func (a fetchArgs) wanted(l engine.Look) wanted {
+	w := wanted{clusterID: cmp.Or(a.ClusterID, l.Cluster.ID), now: time.Now()}
+	if a.ServerVersion != nil {
+		w.server = *a.ServerVersion
+	}
+	return w
 }
 
 // places returns the places to search.
@@ -108,7 +127,7 @@ func (a fetchArgs) places(c engine.Cluster) ([]engine.BackupPlace, error) {
 func (d fetchDir) fetch(ctx context.Context, l engine.Look, places []engine.BackupPlace, c choice) (fetched, error) {
 	var errs []error
 	for _, b := range c.copies {
-		f := fetched{Backup: b, Path: d.path(b), Notes: c.notes}
+		f := fetched{Backup: b, Path: d.path(b), Notes: c.notes, Doubts: c.doubts}
 		if d.has(b) {
 			return f, nil
 		}
@@ -134,7 +153,7 @@ func (d fetchDir) fetch(ctx context.Context, l engine.Look, places []engine.Back
 func reportFetch(_ fetchArgs, f fetched) fetchResults {
 	return fetchResults{
 		Path: f.Path, Place: f.Place, Name: f.Name, SHA256: f.Snapshot.SHA256, Revision: f.Revision,
-		Taken: f.Taken.UTC().Format(time.RFC3339),
+		Taken: f.Taken.UTC().Format(time.RFC3339), Doubts: append([]string{}, f.Doubts...),
 	}
 }
 
@@ -143,8 +162,14 @@ func planFetch(p engine.Planning, a fetchArgs, f fetched) (engine.Planned, fetch
 		return engine.Planned{Summary: "a backup of this cluster"}, fetchResults{}
 	}
 	planned := engine.Planned{Evidence: true, Summary: f.describe() + ", from " + f.Place}
+	for _, d := range f.Doubts {
+		planned.Details = append(planned.Details, engine.Detail{Name: "warning", Value: d})
+	}
 	for _, n := range f.Notes {
 		planned.Details = append(planned.Details, engine.Detail{Name: "note", Value: n})
+	}
+	if a.ClusterID == "" && p.Cluster.ID == "" {
+		planned.Details = append(planned.Details, engine.Detail{Name: "note", Value: "the ID of this cluster is not known, so it was not compared with that of the backup"})
 	}
 	return planned, reportFetch(a, f)
 }
@@ -164,6 +189,6 @@ func IsChoice(text string) bool {
 // FetchSnapshot does what etcd_backup_fetch does. It returns the path of the snapshot, below l.StateDir,
 // and what the operator has to know about the choice.
 func FetchSnapshot(ctx context.Context, l engine.Look, name string) (path string, b Backup, notes []string, err error) {
-	f, err := observeFetch(ctx, l, fetchArgs{Name: name})
-	return f.Path, f.Backup, f.Notes, err
+	f, err := observeFetch(ctx, l, fetchArgs{Name: name, AllowDoubts: true})
+	return f.Path, f.Backup, slices.Concat(f.Doubts, f.Notes), err
 }

@@ -18,6 +18,7 @@ const latest = "latest"
 type choice struct {
 	copies []Backup
 	notes  []string // about newer backups that were passed over
+	doubts []string // why it may not be the one that the operator wants
 }
 
 // errNoBackup says that no backup is as wanted. Its text is complete with a list of those that
@@ -25,10 +26,13 @@ type choice struct {
 var errNoBackup = errors.New("no such backup")
 
 // choose returns the backup that name stands for. all is sorted, the newest first.
-func choose(all []Backup, name string) (c choice, err error) {
+func choose(all []Backup, name string, w wanted) (c choice, err error) {
 	until, isTime := parseTime(name)
 	if !isTime && name != latest {
-		return chooseNamed(all, name)
+		if c, err = chooseNamed(all, name); err == nil && w.objection(c.copies[0]) != "" {
+			c.doubts = []string{w.objection(c.copies[0])}
+		}
+		return c, err
 	}
 	var before []Backup
 	for _, b := range all {
@@ -36,8 +40,8 @@ func choose(all []Backup, name string) (c choice, err error) {
 			before = append(before, b)
 		}
 	}
-	i := slices.IndexFunc(before, func(b Backup) bool { return b.State == Complete && b.Trial != nil })
-	if i < 0 {
+	tried := slices.DeleteFunc(slices.Clone(before), func(b Backup) bool { return b.State != Complete || b.Trial == nil })
+	if len(tried) == 0 {
 		why := "there is no backup that was tried successfully"
 		if isTime {
 			why += ", up to " + showTime(until)
@@ -47,14 +51,22 @@ func choose(all []Backup, name string) (c choice, err error) {
 		}
 		return c, fmt.Errorf("%w: %s", errNoBackup, why)
 	}
-	c, err = chooseNamed(all, before[i].Name)
+	at := w.pick(tried)
+	c, err = chooseNamed(all, tried[at].Name)
+	c.doubts = w.doubtsOn(tried, at)
 	passed := ""
-	for _, b := range before[:i] {
-		if b.Name == passed || b.Name == before[i].Name {
+	for _, b := range before {
+		if b.Name == tried[at].Name {
+			break
+		}
+		if b.Name == passed {
 			continue
 		}
 		passed = b.Name
 		c.notes = append(c.notes, "not chosen, although newer: "+b.describe())
+	}
+	if n := len(c.notes); n > mostListed {
+		c.notes = append(c.notes[:mostListed], fmt.Sprintf("not chosen either: %d more, which etcdplay backups lists", n-mostListed))
 	}
 	return c, err
 }
@@ -101,7 +113,10 @@ func (b Backup) describe() string {
 	if b.State != Complete {
 		return text + ", unusable: " + b.Problem
 	}
-	text += fmt.Sprintf(", revision %d", b.Revision)
+	text += fmt.Sprintf(", revision %d, %s", b.Revision, keyCount(b.TotalKeys))
+	if b.ClusterID != "" {
+		text += ", cluster ID " + b.ClusterID
+	}
 	if b.Trial == nil {
 		return text + ", not tried"
 	}
@@ -138,17 +153,19 @@ func explainChoice(ctx context.Context, l engine.Look, a fetchArgs, places []eng
 	return errors.New(text)
 }
 
+// mostListed is how many backups a message names.
+const mostListed = 10
+
 // listBackups names the newest backups.
 func listBackups(all []Backup) string {
-	const most = 10
 	var lines []string
 	for _, b := range all {
 		if line := b.describe(); !slices.Contains(lines, line) {
 			lines = append(lines, line)
 		}
 	}
-	if len(lines) > most {
-		lines = append(lines[:most], fmt.Sprintf("and %d older ones, which etcdplay backups lists", len(lines)-most))
+	if len(lines) > mostListed {
+		lines = append(lines[:mostListed], fmt.Sprintf("and %d older ones, which etcdplay backups lists", len(lines)-mostListed))
 	}
 	return strings.Join(lines, "; ")
 }
@@ -156,7 +173,7 @@ func listBackups(all []Backup) string {
 // withOlder adds to the error of a damaged backup which older one to use instead.
 func withOlder(err error, all []Backup, bad Backup) error {
 	for _, b := range all {
-		if b.Name != bad.Name && b.State == Complete && b.Trial != nil && b.Taken.Before(bad.Taken) {
+		if b.Name != bad.Name && b.State == Complete && b.Trial != nil && b.ClusterID == bad.ClusterID && b.SmallerThan == nil && b.Taken.Before(bad.Taken) {
 			return fmt.Errorf("%w. The next older one is %s", err, b.describe())
 		}
 	}

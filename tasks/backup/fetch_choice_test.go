@@ -44,7 +44,7 @@ func TestChoose(t *testing.T) {
 		{"2026-12-19", "no backup that was tried successfully, up to 2026-12-19", 0, 0},
 		{"yesterday", `there is no backup "yesterday"`, 0, 0},
 	} {
-		got, err := choose(all, c.name)
+		got, err := choose(all, c.name, wanted{now: untested.Taken})
 		if err != nil {
 			if c.copies > 0 || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("%s: got error %v, want %s", c.name, err, c.want)

@@ -20,6 +20,10 @@ import (
 //     change may be the last one with the old data.
 //   - The counts are applied to the tried ones alone, and then to all. So a backup that was not tried
 //     never takes the place of a tried one.
+//   - The same holds for those that are empty or much smaller: see markSmall. The last good one before
+//     these, and the first of them, stay until the cluster loses most of its keys again.
+//   - Those of the last hour that were stored after the snapshot of stored was taken stay: their runs
+//     may not have ended.
 //   - Those that are newer than stored stay and use up no count. If the clock was wrong at one backup,
 //     that costs none of the others: neither a clock that is behind now, nor one that was ahead once.
 //   - Those that are damaged, or of a later format, stay: a person has to look at them. So do those of
@@ -29,7 +33,7 @@ func listExpired(all []Backup, stored Backup, keep engine.BackupKeep) []Backup {
 	if keep == (engine.BackupKeep{}) {
 		return nil
 	}
-	var counted, tried []Backup
+	var counted []Backup
 	for _, b := range all {
 		if b.Name != stored.Name && b.State == Complete && b.ClusterID == stored.ClusterID && !b.Taken.After(stored.Taken) {
 			counted = append(counted, b)
@@ -37,17 +41,23 @@ func listExpired(all []Backup, stored Backup, keep engine.BackupKeep) []Backup {
 	}
 	counted = append(counted, stored)
 	slices.SortFunc(counted, compareAge)
-	for _, b := range counted {
-		if b.Trial != nil {
-			tried = append(tried, b)
-		}
-	}
+	markSmall(counted)
 	kept := map[string]bool{stored.Name: true}
-	if len(tried) > 0 {
-		kept[tried[0].Name] = true
+	for _, name := range lastLoss(counted) {
+		kept[name] = true
+	}
+	tried := slices.DeleteFunc(slices.Clone(counted), func(b Backup) bool { return b.Trial == nil })
+	good := slices.DeleteFunc(slices.Clone(tried), func(b Backup) bool { return b.SmallerThan != nil })
+	for _, some := range [][]Backup{good, tried} {
+		if len(some) > 0 {
+			kept[some[0].Name] = true
+		}
 	}
 	for _, b := range counted {
 		if keep.Hourly == 0 && stored.Taken.Sub(b.Taken) < 24*time.Hour {
+			kept[b.Name] = true
+		}
+		if b.Stored.After(stored.Taken) && stored.Taken.Sub(b.Taken) < time.Hour {
 			kept[b.Name] = true
 		}
 	}
@@ -60,10 +70,23 @@ func listExpired(all []Backup, stored Backup, keep engine.BackupKeep) []Backup {
 		{keep.Weekly, func(t time.Time) time.Time { return t.Truncate(7 * 24 * time.Hour) }}, // the zero time is a Monday
 		{keep.Monthly, func(t time.Time) time.Time { return time.Date(t.Year(), t.Month(), 1, 0, 0, 0, 0, time.UTC) }},
 	} {
+		markNewest(kept, good, p.count, p.begin)
 		markNewest(kept, tried, p.count, p.begin)
 		markNewest(kept, counted, p.count, p.begin)
 	}
 	return slices.DeleteFunc(counted, func(b Backup) bool { return kept[b.Name] })
+}
+
+// listHalfDeleted returns the records without an object that would have expired if they were complete.
+// An interrupted removal leaves such a record.
+func listHalfDeleted(all []Backup, stored Backup, keep engine.BackupKeep) []Backup {
+	whole := slices.Clone(all)
+	for i, b := range whole {
+		if b.lostObject {
+			whole[i].State = Complete
+		}
+	}
+	return slices.DeleteFunc(listExpired(whole, stored, keep), func(b Backup) bool { return !b.lostObject })
 }
 
 // compareAge sorts backups, newest first. Of two that were taken at the same time, the one with the

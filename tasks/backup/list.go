@@ -36,6 +36,7 @@ func List(ctx context.Context, l engine.Look, places []engine.BackupPlace, clust
 	wg.Wait()
 	all := slices.Concat(found...)
 	slices.SortStableFunc(all, compareAge)
+	markSmall(all)
 	return all, errors.Join(errs...)
 }
 
@@ -55,58 +56,85 @@ func listPlace(ctx context.Context, l engine.Look, p engine.BackupPlace, prefix 
 	if err != nil {
 		return nil, err
 	}
-	sizes := map[string]int64{}
+	byName := map[string]store.File{}
 	var records []string
 	for _, f := range files {
-		sizes[f.Name] = f.Size
+		byName[f.Name] = f
 		if m := filePattern.FindStringSubmatch(path.Base(f.Name)); m != nil && m[2] == "json" {
 			records = append(records, f.Name)
 		}
 	}
-	backups := make([]*Backup, len(records))
+	backups, unread := make([]*Backup, len(records)), make([]error, len(records))
 	group, reading := errgroup.WithContext(ctx)
 	group.SetLimit(recordsAtOnce)
 	for i, name := range records {
-		group.Go(func() (err error) {
-			backups[i], err = readBackup(reading, r, p, name, sizes)
-			return err
+		group.Go(func() error {
+			text, err := readFile(reading, r, name)
+			switch {
+			case errors.Is(err, fs.ErrNotExist): // removed since it was listed
+				return nil
+			case err != nil && (reading.Err() != nil || errors.Is(err, conn.ErrUnreachable)):
+				return err
+			case p.S3 != nil && !errors.Is(err, store.ErrArchived) || errors.Is(err, conn.ErrRefused):
+				unread[i] = err
+			}
+			b := newBackup(name, text, err)
+			b.checkObject(byName)
+			backups[i] = &b
+			return nil
 		})
 	}
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
-	var all []Backup
+	if len(unread) > 0 && !slices.Contains(unread, nil) {
+		return nil, unread[0] // the fault is not that of single objects
+	}
+	all := listUnrecorded(files, byName)
 	for _, b := range backups {
 		if b != nil {
 			all = append(all, *b)
 		}
 	}
+	for i := range all {
+		all[i].Place = p.Name
+	}
 	return all, nil
 }
 
-// readBackup reads the record called name, and compares it with the sizes of all files. It returns
-// nil if the record was removed since these were listed, and an error if the place does not answer.
-// A single file that a disk cannot read is no such error.
-func readBackup(ctx context.Context, r store.Reader, p engine.BackupPlace, name string, sizes map[string]int64) (*Backup, error) {
-	text, err := readFile(ctx, r, name)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return nil, nil
-	case err != nil && (p.S3 != nil || ctx.Err() != nil || errors.Is(err, conn.ErrUnreachable) || errors.Is(err, conn.ErrRefused)):
-		return nil, err
-	}
-	b := newBackup(name, text, err)
-	b.Place = p.Name
+// checkObject compares a record with the files of its place.
+func (b *Backup) checkObject(files map[string]store.File) {
 	if b.State != Complete {
-		return &b, nil
+		return
 	}
-	switch has, exists := sizes[path.Dir(name)+"/"+b.File]; {
+	switch f, exists := files[b.Cluster+"/"+b.File]; {
 	case !exists:
-		b.State, b.Problem = Damaged, b.File+" is missing"
-	case has != b.Object.Size:
-		b.State, b.Problem = Damaged, fmt.Sprintf("%s has %d bytes instead of %d", b.File, has, b.Object.Size)
+		b.State, b.Problem, b.lostObject = Damaged, b.File+" is missing", true
+	case f.Size != b.Object.Size:
+		b.State, b.Problem = Damaged, fmt.Sprintf("%s has %d bytes instead of %d", b.File, f.Size, b.Object.Size)
+	default:
+		b.Archived = f.Archived
 	}
-	return &b, nil
+}
+
+// listUnrecorded returns a damaged backup for each object without a record. An object gets its name only
+// when all of it is stored, so it may be a whole backup.
+func listUnrecorded(files []store.File, byName map[string]store.File) (all []Backup) {
+	for _, f := range files {
+		m := filePattern.FindStringSubmatch(path.Base(f.Name))
+		if m == nil || f.Size == 0 {
+			continue
+		}
+		if _, has := byName[recordName(path.Dir(f.Name), m[1])]; has {
+			continue
+		}
+		b := Backup{State: Damaged, Problem: m[0] + " has no record: that is lost, or its run has not ended. " +
+			"It may be a whole backup, so it stays until you remove it. To restore it, unpack it with age and zstd, and give the path of the snapshot"}
+		b.Name, b.Cluster, b.Object.Size = m[1], path.Dir(f.Name), f.Size
+		b.Taken, _ = runStart(b.Name) // as in newBackup
+		all = append(all, b)
+	}
+	return all
 }
 
 // maxRecord is far more than a record has, in bytes.

@@ -58,8 +58,8 @@ func TestList(t *testing.T) {
 	}
 	added["shards"] = []int{1}
 	writeJSON(t, at(8, ".json"), added)
-	// None of these is a backup.
 	writeFile(t, at(10, ".db.zst"), []byte("no record"))
+	// None of these is a backup.
 	writeFile(t, filepath.Join(dir, "demo", "notes.json"), []byte(`{"format":1}`))
 	writeFile(t, filepath.Join(dir, "demo", "README"), nil)
 
@@ -73,9 +73,11 @@ func TestList(t *testing.T) {
 	wantError(t, err, "gone", "nobody is there")
 	var got []string
 	for _, b := range all {
-		got = append(got, strings.TrimSpace(fmt.Sprintf("%s %s %s %s", b.Place, b.Taken.Format("02"), b.State, b.Problem)))
+		problem, _, _ := strings.Cut(b.Problem, ": that is lost")
+		got = append(got, strings.TrimSpace(fmt.Sprintf("%s %s %s %s", b.Place, b.Taken.Format("02"), b.State, problem)))
 	}
 	want := []string{
+		"a 10 damaged " + run(10) + ".db.zst has no record",
 		"a 08 complete",
 		"b 07 complete",
 		"a 06 newer it was stored by etcdplay 2.1.0; use that release, or a later one, to restore it",
@@ -90,7 +92,7 @@ func TestList(t *testing.T) {
 	}
 
 	all, err = List(t.Context(), l, places[:1], "")
-	if err != nil || len(all) != 8 || all[0].Cluster != "prod" {
+	if err != nil || len(all) != 9 || all[1].Cluster != "prod" {
 		t.Errorf("of all clusters, got %v, %+v", err, all)
 	}
 }

@@ -111,13 +111,13 @@ func (m *month) pass(t *testing.T) {
 	for n := range 30 * 3 {
 		now := start.AddDate(0, 0, n/3).Add(time.Duration(n%3*8)*time.Hour + time.Duration(r.IntN(60))*time.Second)
 		run := now.Format(engine.IDTime) + fmt.Sprintf("-%04x", n)
-		before := m.names(t)
+		before := m.names(t, true)
 		outcome := "good"
 		if n > 0 { // so that there is one to lose
 			outcome = []string{"good", "good", "good", "no snapshot", "untried", "no upload", "no removal"}[r.IntN(7)]
 		}
 		stored := m.run(t, run, now, outcome, r)
-		after := m.names(t)
+		after := m.names(t, !stored || outcome == "no removal")
 		switch {
 		case !stored:
 			if !slices.Equal(after, before) {
@@ -211,8 +211,9 @@ func (m *month) task(ctx context.Context, typ *engine.Type, run string, given ma
 	return typ.Verify(ctx, h.Look, args, results)
 }
 
-// names returns the names of the backups in the place, the oldest first. None may be damaged.
-func (m *month) names(t *testing.T) []string {
+// names returns the names of the backups in the place, the oldest first. None may be damaged, but
+// for an object whose record was not stored, and with halfDeleted a record whose object was removed.
+func (m *month) names(t *testing.T, halfDeleted bool) []string {
 	t.Helper()
 	l := m.look()
 	if m.host != nil {
@@ -222,6 +223,10 @@ func (m *month) names(t *testing.T) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	all = slices.DeleteFunc(all, func(b Backup) bool {
+		_, stored := m.good[b.Name]
+		return b.State == Damaged && (!stored || halfDeleted && b.lostObject)
+	})
 	for _, b := range all {
 		if b.State != Complete {
 			t.Fatalf("%s is %s: %s", b.Name, b.State, b.Problem)

@@ -21,8 +21,9 @@ func Prune() *engine.Type {
 		Name: "etcd_backup_prune",
 		Doc: "Permanently deletes the old backups of the cluster that a place no longer has to keep. The argument keep of the " +
 			"backup block in the inventory says how many that are. The newest backup that was tried is always kept. Nothing is deleted " +
-			"unless the backup in stored is there and complete, so a failed backup never costs an older one. Files that interrupted " +
-			"runs have left are deleted after a week, and files that etcdplay did not write never.",
+			"unless the backup in stored is there and complete, so a failed backup never costs an older one. One that is empty or much smaller " +
+			"takes the place of no good one. Unfinished uploads are deleted after a week; a whole object without a record, and files that " +
+			"etcdplay did not write, never.",
 		Effect: engine.Destroy, Where: engine.Either, Retryable: true, Adapts: true, Independent: true, Timeout: 10 * time.Minute,
 		Observe: observePrune, Plan: planPrune, Apply: applyPrune, Settle: settlePrune, Verify: verifyPrune,
 	})
@@ -45,7 +46,7 @@ type pruneState struct {
 	Stored  bool      `json:"stored"`
 	Expired []expired `json:"expired"` // newest first
 	Kept    int       `json:"kept"`    // how many backups there are without them, Stored included
-	// Leftovers is old objects without a record, of runs that were interrupted.
+	// Leftovers is old empty objects without a record, of runs that were interrupted.
 	Leftovers []string `json:"leftovers"`
 }
 
@@ -77,9 +78,11 @@ func observePrune(ctx context.Context, l engine.Look, a pruneArgs) (s pruneState
 	if i := slices.IndexFunc(all, func(b Backup) bool { return b.Name == a.Stored }); i >= 0 {
 		stored, s.Stored = all[i], all[i].State == Complete
 	} else {
-		stored, s.Kept = imagineBackup(a.Stored, all), 1
+		stored, s.Kept = imagineBackup(a.Stored, OfCluster(all, l.Cluster.ID)), 1
 	}
-	for _, b := range listExpired(all, stored, p.Keep) {
+	old := slices.Concat(listExpired(all, stored, p.Keep), listHalfDeleted(all, stored, p.Keep))
+	slices.SortFunc(old, compareAge)
+	for _, b := range old {
 		s.Expired = append(s.Expired, expired{b.Name, b.File, b.Taken})
 	}
 	s.Kept += len(all) - len(s.Expired)
@@ -94,11 +97,11 @@ func observePrune(ctx context.Context, l engine.Look, a pruneArgs) (s pruneState
 }
 
 // imagineBackup returns the backup that a run will store which is planned now. It belongs to the same
-// cluster as the latest one.
+// cluster as the latest one, and is as large.
 func imagineBackup(name string, all []Backup) Backup {
 	b := Backup{State: Complete, Record: Record{Name: name, Trial: &Trial{}}}
 	if i := slices.IndexFunc(all, func(b Backup) bool { return b.State == Complete }); i >= 0 {
-		b.ClusterID = all[i].ClusterID
+		b.ClusterID, b.TotalKeys = all[i].ClusterID, all[i].TotalKeys
 	}
 	b.Taken = time.Now().UTC() // the time in its name may be days before, when the plan was made
 	return b
@@ -119,7 +122,8 @@ func listFiles(ctx context.Context, l engine.Look, p engine.BackupPlace) ([]stor
 const leftoverAge = 7 * 24 * time.Hour
 
 // findLeftovers returns those of some files that have no record among all files of the cluster's
-// folder, and are too old to get one. Their age is that at the time when stored was written, so that
+// folder, are too old to get one, and cannot be a whole backup.
+// Their age is that at the time when stored was written, so that
 // the storage's clock alone counts. In a plan, stored is not there yet, and its own time counts.
 func findLeftovers(some, all []store.File, folder string, stored Backup) []store.File {
 	has := map[string]store.File{}
@@ -133,7 +137,7 @@ func findLeftovers(some, all []store.File, folder string, stored Backup) []store
 	var old []store.File
 	for _, f := range some {
 		m := filePattern.FindStringSubmatch(path.Base(f.Name))
-		if m == nil || now.Sub(f.Changed) < leftoverAge {
+		if m == nil || has[f.Name].Size > 0 || now.Sub(f.Changed) < leftoverAge {
 			continue
 		}
 		if _, ok := has[recordName(folder, m[1])]; !ok {
@@ -169,8 +173,9 @@ func planPrune(p engine.Planning, a pruneArgs, s pruneState) (engine.Planned, pr
 	return planned, s.results()
 }
 
-// applyPrune deletes the oldest first, and of each the record first: what is interrupted between the
-// two leaves no backup that is listed and cannot be restored, but a leftover.
+// applyPrune deletes the oldest first, and of each the object first. An interruption between the two
+// leaves a record that the next attempt removes, and not an object that looks like a backup whose record
+// was lost.
 func applyPrune(ctx context.Context, h engine.Hands, a pruneArgs, s pruneState) (pruneResults, error) {
 	p, err := findPlace(h.Cluster, a.Place)
 	if err != nil {
@@ -188,9 +193,9 @@ func applyPrune(ctx context.Context, h engine.Hands, a pruneArgs, s pruneState) 
 	var errs []error
 	for i, x := range slices.Backward(s.Expired) {
 		h.Say("deleting backup %s, %d of %d", x.Name, len(s.Expired)-i, len(s.Expired))
-		err := w.Remove(ctx, recordName(folder, x.Name))
+		err := w.Remove(ctx, folder+"/"+x.File)
 		if err == nil {
-			err = w.Remove(ctx, folder+"/"+x.File)
+			err = w.Remove(ctx, recordName(folder, x.Name))
 		}
 		errs = append(errs, err)
 		if ctx.Err() != nil || errors.Is(err, conn.ErrUnreachable) {

@@ -262,7 +262,7 @@ func TestPruneKilled(t *testing.T) {
 		_, killed := applyPrune(t.Context(), engine.Hands{Look: look, Host: &mortal{host, n}}, a, before)
 
 		found, err := List(t.Context(), look, c.Backups, "demo")
-		if err != nil || slices.ContainsFunc(found, func(b Backup) bool { return b.State != Complete }) || found[0].Name != a.Stored {
+		if err != nil || slices.ContainsFunc(found, func(b Backup) bool { return b.State != Complete && !b.lostObject }) || found[0].Name != a.Stored {
 			t.Fatalf("killed after %d removals: %+v, %v", n, found, err)
 		}
 		settled, r, err := settlePrune(t.Context(), look, a, before)
@@ -276,6 +276,9 @@ func TestPruneKilled(t *testing.T) {
 		}
 		if r.Kept != 1 {
 			t.Errorf("resumed after %d removals: kept %d, want 1", n, r.Kept)
+		}
+		if left := listNames(t, c.Backups[0].Directory); slices.ContainsFunc(left, func(name string) bool { return !strings.Contains(name, a.Stored) }) {
+			t.Errorf("resumed after %d removals: the place has %q", n, left)
 		}
 		if killed == nil {
 			break

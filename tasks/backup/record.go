@@ -1,6 +1,6 @@
 // Package backup has the task types that store backups of a cluster, remove old ones and fetch one
 // to restore it. A backup is a snapshot, compressed and encrypted, and a record beside it. The record
-// is written last, so what has none is no backup. The package must not know how places store files:
+// is written last, so what has none is not restored. The package must not know how places store files:
 // see store. Begin reading at Record.
 package backup
 
@@ -32,6 +32,8 @@ type Record struct {
 
 	Trial   *Trial  `json:"trial"`   // nil if it was not tried
 	Seconds float64 `json:"seconds"` // from the beginning of the run until the record was written
+	// Stored is when the record was written, by the clock of Taken; zero in those of the first releases.
+	Stored time.Time `json:"stored,omitzero"`
 }
 
 // Sum is the size and the SHA-256 of a file.
@@ -53,6 +55,12 @@ type Backup struct {
 	State State  `json:"state"`
 	// Problem says why the backup cannot be restored; "" if it is complete.
 	Problem string `json:"problem,omitempty"`
+	// SmallerThan is set if the backup is empty or much smaller than the good one before it.
+	SmallerThan *Larger `json:"smaller_than,omitempty"`
+	// Archived reports that the storage may have to bring the object back before it can be read.
+	Archived bool `json:"archived,omitempty"`
+
+	lostObject bool // it is damaged, since only its record is left
 }
 
 // State says whether a backup can be restored, as far as that can be seen without reading it.
@@ -61,8 +69,8 @@ type State string
 const (
 	// Complete means that the object exists and has the size that the record says.
 	Complete State = "complete"
-	// Damaged means that the object is missing or has another size, or that the record cannot be
-	// read. Only Name, Cluster and Taken of such a record are set.
+	// Damaged means that the object is missing or has another size, or that the record is missing
+	// or cannot be read. Only Name, Cluster and Taken of such a record are set.
 	Damaged State = "damaged"
 	// Newer means that a later release of etcdplay wrote the backup, in a format that this one does
 	// not know. Only Format, Etcdplay, Name, Cluster and Taken are set.

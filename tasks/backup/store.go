@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -48,6 +49,7 @@ type storeResults struct {
 	Size    int64  `play:"size" doc:"The size of the backup as it is stored, in bytes."`
 	SHA256  string `play:"sha256" doc:"The SHA-256 of the backup as it is stored."`
 	Tried   bool   `play:"tried" doc:"Whether the snapshot was tested successfully."`
+	Warning string `play:"warning" doc:"By how much the backup is smaller than the good one before it, if it is empty or has less than half of the keys; else empty."`
 }
 
 type storeState struct {
@@ -62,6 +64,7 @@ type storeState struct {
 	Unreadable bool `json:"unreadable"`
 	// Unusable says why no backup can be stored with the settings of the place; "" if they are right.
 	Unusable string `json:"unusable"`
+	Warning  string `json:"warning"` // see storeResults
 }
 
 // isStored reports whether the place has this snapshot as a backup of this run. The snapshot may have
@@ -72,8 +75,8 @@ func (s storeState) isStored() bool {
 
 func savedSum(r snapshot.Record) Sum { return Sum{r.Size, r.SHA256} }
 
-func (r Record) results(changed bool) storeResults {
-	return storeResults{Changed: changed, Name: r.Name, Size: r.Object.Size, SHA256: r.Object.SHA256, Tried: r.Trial != nil}
+func (s storeState) results(r Record, changed bool) storeResults {
+	return storeResults{Changed: changed, Name: r.Name, Size: r.Object.Size, SHA256: r.Object.SHA256, Tried: r.Trial != nil, Warning: s.Warning}
 }
 
 func observeStore(ctx context.Context, l engine.Look, a storeArgs) (s storeState, err error) {
@@ -99,8 +102,20 @@ func observeStore(ctx context.Context, l engine.Look, a storeArgs) (s storeState
 			return s, err
 		}
 	}
-	s.Stored, err = findBackup(ctx, l, p)
+	if s.Stored, err = findBackup(ctx, l, p); err == nil && s.Record != nil {
+		s.Warning = warnOfSize(ctx, l, p, makeRecord(l, s, packed{}))
+	}
 	return s, err
+}
+
+// warnOfSize returns the SizeWarning of a backup that is being stored.
+func warnOfSize(ctx context.Context, l engine.Look, p engine.BackupPlace, r Record) string {
+	all, _ := listPlace(ctx, l, p, l.Cluster.Name+"/") // old backups that cannot be read must not cost the new one
+	all = slices.DeleteFunc(all, func(b Backup) bool { return b.Name == r.Name || !b.Taken.Before(r.Taken) })
+	all = append(all, Backup{Record: r, State: Complete})
+	slices.SortFunc(all, compareAge)
+	markSmall(all)
+	return all[0].SizeWarning()
 }
 
 // whyUnusable returns what is wrong with the settings of a place; "" if nothing is.
@@ -141,9 +156,9 @@ func findBackup(ctx context.Context, l engine.Look, p engine.BackupPlace) (*Back
 
 func planStore(p engine.Planning, a storeArgs, s storeState) (engine.Planned, storeResults) {
 	if p.Observed && s.isStored() {
-		return engine.Planned{Summary: a.Place + ": already stored"}, s.Stored.results(false)
+		return engine.Planned{Summary: a.Place + ": already stored"}, s.results(s.Stored.Record, false)
 	}
-	planned := engine.Planned{Needed: true, Unknown: []string{"size", "sha256", "tried"}}
+	planned := engine.Planned{Needed: true, Unknown: []string{"size", "sha256", "tried", "warning"}}
 	place, err := findPlace(p.Cluster, a.Place)
 	switch {
 	case p.Unknown["place"]:

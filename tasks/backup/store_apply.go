@@ -18,7 +18,7 @@ import (
 // record. Only the record makes it a backup, so every error before that is definite.
 func applyStore(ctx context.Context, h engine.Hands, a storeArgs, s storeState) (storeResults, error) {
 	if s.isStored() {
-		return s.Stored.results(false), nil
+		return s.results(s.Stored.Record, false), nil
 	}
 	p, err := findPlace(h.Cluster, a.Place)
 	if err != nil {
@@ -41,7 +41,7 @@ func applyStore(ctx context.Context, h engine.Hands, a storeArgs, s storeState) 
 	if err := writeObject(ctx, h.Look, w, file, r); err != nil {
 		return storeResults{}, engine.Definite(err)
 	}
-	r.Seconds = time.Since(h.Began).Seconds()
+	r.Seconds, r.Stored = time.Since(h.Began).Seconds(), time.Now().UTC()
 	text, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
 		return storeResults{}, engine.Definite(err)
@@ -55,7 +55,7 @@ func applyStore(ctx context.Context, h engine.Hands, a storeArgs, s storeState) 
 	if err != nil {
 		return storeResults{}, err
 	}
-	return r.results(true), removePacked(file)
+	return s.results(r, true), removePacked(file)
 }
 
 // packedFile returns the file next to the snapshot with what is stored in a place.
@@ -111,7 +111,7 @@ func settleStore(ctx context.Context, l engine.Look, a storeArgs, _ storeState) 
 	case err != nil:
 		return "", storeResults{}, err
 	case s.isStored():
-		return engine.Done, s.Stored.results(true), nil
+		return engine.Done, s.results(s.Stored.Record, true), nil
 	}
 	return engine.Partial, storeResults{}, nil
 }

@@ -194,11 +194,11 @@ func TestStoredRecord(t *testing.T) {
 		Format: 1, Etcdplay: "0.1.0", Name: testRun, Cluster: "demo", ClusterID: "c1", MemberID: "m1",
 		Taken: time.Date(2026, 11, 22, 9, 55, 4, 0, time.UTC), Revision: 42, TotalKeys: 7, Version: "3.6.0", Kubernetes: true,
 		Snapshot: sumText(b.content), Object: sumText(text), File: testRun + ".db.zst.age", Recipients: b.place.Recipients,
-		Trial: &Trial{Etcd: "3.6.16", HashKV: "abcd"}, Seconds: got.Seconds,
+		Trial: &Trial{Etcd: "3.6.16", HashKV: "abcd"}, Seconds: got.Seconds, Stored: got.Stored,
 	}
 	g, _ := json.Marshal(got.Record)
 	w, _ := json.Marshal(want)
-	if !bytes.Equal(g, w) || got.Seconds == 0 || got.Place != b.place.Name {
+	if !bytes.Equal(g, w) || got.Seconds == 0 || got.Stored.IsZero() || got.Place != b.place.Name {
 		t.Errorf("got  %s\nwant %s", g, w)
 	}
 	if len(text) > len(b.content)*6/10 {
@@ -300,7 +300,7 @@ func TestStoreAfterKill(t *testing.T) {
 			if err != nil || found != engine.Partial {
 				t.Errorf("got %q, %v", found, err)
 			}
-			wantError(t, verifyStore(t.Context(), b.look(), b.args(), first.results(true)), testRun)
+			wantError(t, verifyStore(t.Context(), b.look(), b.args(), (storeState{}).results(first.Record, true)), testRun)
 			b.unpack(t, b.stored(t))
 		})
 	}

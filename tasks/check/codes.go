@@ -41,6 +41,7 @@ var codes = []Code{
 	{"version-ended", "A release of etcd gets no more fixes, not even for security.", ""},
 	{"version-insecure", "A release of etcd has known security holes that a later one closes.", ""},
 	{"versions-differ", "Members run different releases, as during an update. Functions of the newer one are off until all have it.", ""},
+	{"backup-small", "The newest backup is empty, or has less than half of the keys of the one before it.", ""},
 	{"backup-old", "The newest good backup of the cluster is older than max_age in the inventory, or there is none.", ""},
 	{"backups-unread", "A place for backups could not be read, so nothing is known of the backups there.", ""},
 	{"database-near-quota", "A database is near its quota. When it reaches it, the cluster refuses writes.", "etcdDatabaseQuotaLowSpace"},

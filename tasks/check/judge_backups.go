@@ -11,14 +11,23 @@ import (
 // judgeBackups has one finding for all places whose backups are old, since one run makes a backup
 // for all of them.
 func (j *judge) judgeBackups() {
-	var without, causes []string
+	var without, foreign, causes []string
+	id, small := j.Client.ID, ""
+	if j.Cluster.Known && j.Cluster.ID != "" {
+		id = j.Cluster.ID
+	}
 	for _, b := range j.Backups {
-		newest := backup.NewestGood(b.Backups, j.Now)
+		newest := backup.NewestGood(backup.OfCluster(b.Backups, id), j.Now)
+		if newest != nil && small == "" {
+			small = newest.SizeWarning()
+		}
 		switch {
 		case b.Err != nil:
 			j.add(Warning, "backups-unread", wholeCluster, "Backups could not be read: "+strings.Join(strings.Fields(b.Err.Error()), " ")+".",
 				"Make the place available, or correct its backup block in the inventory. Then list the backups.", j.etcdplay("backups")...)
 		case b.Place.MaxAge == 0:
+		case newest == nil && backup.NewestGood(b.Backups, j.Now) != nil:
+			foreign = append(foreign, b.Place.Name)
 		case newest == nil:
 			without = append(without, b.Place.Name)
 		case j.Now.Sub(newest.Taken) > b.Place.MaxAge:
@@ -26,12 +35,19 @@ func (j *judge) judgeBackups() {
 				b.Place.Name, ago(j.Now.Sub(newest.Taken)), shortDuration(b.Place.MaxAge)))
 		}
 	}
+	if small != "" {
+		j.add(Warning, "backup-small", wholeCluster, "The newest "+small+".",
+			"If the keys were deleted by mistake, restore the larger backup, which is kept. If not, nothing has to be done: the warning ends after a week in which the cluster has keys.", j.etcdplay("backups")...)
+	}
 	cure := "Make a backup now, and find out why the last one is missing."
 	if len(causes) == 0 {
 		cure = "Make the first one."
 	}
 	if len(without) > 0 {
 		causes = append(causes, "There is no good backup of the cluster in "+list(without)+".")
+	}
+	if len(foreign) > 0 {
+		causes = append(causes, fmt.Sprintf("The backups in %s have another cluster ID than %s: they are of another cluster, or from before a restore.", list(foreign), id))
 	}
 	if len(causes) > 0 {
 		j.add(Warning, "backup-old", wholeCluster, strings.Join(causes, " "), cure, j.etcdplay("run", "backup")...)

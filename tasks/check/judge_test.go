@@ -476,6 +476,20 @@ func TestJudge(t *testing.T) {
 			cause:   "The newest good backup in offsite was taken 27 hours ago, and max_age is 26h. There is no good backup of the cluster in nas.",
 			command: "etcdplay run backup --cluster prod",
 		},
+		"backups of another cluster": {
+			change: func(f *Facts) {
+				f.addBackups("offsite", time.Hour, nil)
+				f.Backups[0].Backups[0].ClusterID = "another"
+			},
+			want: "warning backup-old cluster", cause: "The backups in offsite have another cluster ID",
+		},
+		"small backup": {
+			change: func(f *Facts) {
+				f.addBackups("offsite", time.Hour, nil)
+				f.Backups[0].Backups[0].SmallerThan = &backup.Larger{Name: "old", TotalKeys: 10}
+			},
+			want: "warning backup-small cluster", cause: "has 0 keys, and old before it has 10.",
+		},
 		"unread backups": {
 			change: func(f *Facts) { f.addBackups("offsite", 0, errors.New("bucket x: 503\nslow down")) },
 			want:   "warning backups-unread cluster", cause: "Backups could not be read: bucket x: 503 slow down.", command: "etcdplay backups",

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,6 +28,11 @@ type BackupRecord struct {
 	Tried     bool         `json:"tried"`
 	Encrypted bool         `json:"encrypted"`
 	Seconds   float64      `json:"seconds"` // how long the run took
+	ClusterID string       `json:"cluster_id"`
+	TotalKeys int64        `json:"total_keys"`
+	Version   string       `json:"version"` // of the snapshot's storage; "" before etcd 3.6
+	Small     bool         `json:"small"`   // empty, or much smaller than the good one before it
+	Archived  bool         `json:"archived"`
 }
 
 // BackupRecords returns a record for each backup.
@@ -36,8 +42,9 @@ func BackupRecords(all []backup.Backup) []Record {
 		r := Record{Level: "info", Message: b.Name + ": " + backupState(b), Type: "backup", Data: BackupRecord{
 			Name: b.Name, Cluster: b.Cluster, Place: b.Place, State: b.State, Problem: b.Problem, Taken: b.Taken.UTC(), Revision: b.Revision,
 			Size: b.Object.Size, Snapshot: b.Snapshot.Size, SHA256: b.Snapshot.SHA256, Tried: b.Trial != nil, Encrypted: len(b.Recipients) > 0, Seconds: b.Seconds,
+			ClusterID: b.ClusterID, TotalKeys: b.TotalKeys, Version: b.Version, Small: b.SmallerThan != nil, Archived: b.Archived,
 		}}
-		if b.State == backup.Damaged {
+		if b.State == backup.Damaged || b.SmallerThan != nil {
 			r.Level = "warn"
 		}
 		records = append(records, r)
@@ -49,15 +56,16 @@ func BackupRecords(all []backup.Backup) []Record {
 func (p Paint) Backups(all []backup.Backup, now time.Time) string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "BACKUP\tCLUSTER\tTAKEN\tAGE\tREVISION\tSIZE\tPLACE\tSTATE\tENCRYPTED")
+	fmt.Fprintln(w, "BACKUP\tCLUSTER\tTAKEN\tAGE\tREVISION\tSIZE\tPLACE\tSTATE\tENCRYPTED\tKEYS\tETCD\tCLUSTER ID")
 	for _, x := range all {
 		revision, encrypted := fmt.Sprint(x.Revision), yesNo(len(x.Recipients) > 0)
+		keys, etcd := fmt.Sprint(x.TotalKeys), cmp.Or(strings.TrimSuffix(x.Version, ".0"), "<3.6")
 		if x.Revision == 0 { // its record cannot be read
-			revision, encrypted = "-", "-"
+			revision, encrypted, keys, etcd = "-", "-", "-", "-"
 		}
 		fmt.Fprintln(w, strings.Join([]string{
 			x.Name, x.Cluster, x.Taken.UTC().Format("2006-01-02 15:04Z"), strings.TrimSpace(humanize.RelTime(x.Taken, now, "", "ahead")),
-			revision, sizeOrDash(x.Object.Size), x.Place, backupState(x), encrypted,
+			revision, sizeOrDash(x.Object.Size), x.Place, backupState(x), encrypted, keys, etcd, cmp.Or(x.ClusterID, "-"),
 		}, "\t"))
 	}
 	// A strings.Builder never fails.
@@ -81,8 +89,16 @@ func backupState(b backup.Backup) string {
 		return "of a later release"
 	case b.State != backup.Complete:
 		return string(b.State)
-	case b.Trial == nil:
-		return "not tried"
 	}
-	return "tried"
+	state := "tried"
+	if b.Trial == nil {
+		state = "not tried"
+	}
+	if b.SmallerThan != nil {
+		state += ", small"
+	}
+	if b.Archived {
+		state += ", archived"
+	}
+	return state
 }

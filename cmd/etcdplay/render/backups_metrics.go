@@ -19,7 +19,7 @@ func WriteBackupMetrics(file string, all []backup.Contents, now time.Time) error
 	for _, x := range all {
 		labels := []string{"cluster", x.Cluster, "place", x.Place.Name}
 		g.set("read_success", "Whether the backups could be read when this file was written.", oneIf(x.Err == nil), labels...)
-		newest := backup.NewestGood(x.Backups, now)
+		newest := backup.NewestGood(backup.OfCluster(x.Backups, x.ClusterID), now)
 		for _, one := range []struct {
 			name, help string
 			value      func(b *backup.Backup) float64
@@ -28,6 +28,7 @@ func WriteBackupMetrics(file string, all []backup.Contents, now time.Time) error
 			{"newest_size_bytes", "The size of the newest good backup as it is stored.", func(b *backup.Backup) float64 { return float64(b.Object.Size) }},
 			{"newest_duration_seconds", "How long it took to make the newest good backup.", func(b *backup.Backup) float64 { return b.Seconds }},
 			{"newest_tried", "Whether an etcd has run with the newest good backup.", func(b *backup.Backup) float64 { return oneIf(b.Trial != nil) }},
+			{"newest_small", "Whether the newest good backup is empty, or much smaller than the one before it.", func(b *backup.Backup) float64 { return oneIf(b.SmallerThan != nil) }},
 		} {
 			value := 0.0
 			switch {

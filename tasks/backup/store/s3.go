@@ -154,9 +154,9 @@ func (b *bucket) List(ctx context.Context, prefix string) ([]File, error) {
 			if o.Err != nil {
 				return nil, o.Err
 			}
-			files = append(files, File{Name: o.Key, Size: o.Size, Changed: o.LastModified})
+			files = append(files, File{Name: o.Key, Size: o.Size, Changed: o.LastModified, Archived: o.StorageClass == "GLACIER" || o.StorageClass == "DEEP_ARCHIVE"})
 		}
-		return files, nil
+		return files, ctx.Err() // between two pages, the client ends the list without an error
 	})
 }
 
@@ -197,11 +197,11 @@ func (b *bucket) list(ctx context.Context, prefix string, ask func(ctx context.C
 }
 
 // uploads returns the unfinished uploads of objects whose names begin with prefix: none if the storage
-// cannot list them.
+// cannot list them, or does not allow it. That is a permission of its own.
 func (b *bucket) uploads(ctx context.Context, prefix string) (all []minio.ObjectMultipartInfo, err error) {
 	for key, id := "", ""; ; {
 		page, err := b.client.ListMultipartUploads(ctx, b.place.S3.Bucket, prefix, key, id, "", 1000)
-		if answerOf(err).StatusCode == http.StatusNotImplemented {
+		if r := answerOf(err); r.StatusCode == http.StatusNotImplemented || r.Code == minio.AccessDenied {
 			return nil, nil
 		}
 		if err != nil {

@@ -67,6 +67,8 @@ func (b *bucket) adviseOn(err error) (remedy string, kind error) {
 	switch r.Code {
 	case minio.NoSuchKey, minio.NoSuchUpload:
 		return "", fs.ErrNotExist
+	case "InvalidObjectState":
+		return "the object is archived: have the storage bring it back (aws s3api restore-object), and leave backups out of rules that archive objects", ErrArchived
 	case minio.NoSuchBucket:
 		return "create the bucket, or correct its name, the region or the endpoint", nil
 	case minio.InvalidAccessKeyID, "InvalidToken", "XAdminUserNotFound":

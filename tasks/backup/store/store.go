@@ -4,6 +4,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -46,7 +47,12 @@ type File struct {
 	Name    string
 	Size    int64
 	Changed time.Time
+	// Archived reports a storage class whose objects have to be brought back before they can be read.
+	Archived bool
 }
+
+// ErrArchived is wrapped if an object is in such a class, and was not brought back.
+var ErrArchived = errors.New("the object is archived")
 
 // Content is what a file will have.
 type Content struct {

@@ -1,0 +1,158 @@
+package backup
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/backup/store"
+	"github.com/etcdplay/etcdplay/tasks/backup/store/s3test"
+)
+
+// sized returns a backup of that day in March.
+func sized(n int, id string, revision, keys int64) Backup {
+	b := Backup{Record: smallRecord(day(n)), State: Complete, Place: "here"}
+	b.ClusterID, b.Revision, b.TotalKeys = id, revision, keys
+	return b
+}
+
+func TestDoubts(t *testing.T) {
+	later := sized(9, "a", 90, 100)
+	later.Version = "3.7.0"
+	for name, c := range map[string]struct {
+		all   []Backup // newest first
+		id    string
+		day   int
+		doubt string
+	}{
+		"plain":                {[]Backup{sized(9, "a", 90, 80), sized(8, "a", 80, 100)}, "a", 9, ""},
+		"one ID, not known":    {[]Backup{sized(9, "a", 90, 100)}, "", 9, ""},
+		"backup since restore": {[]Backup{sized(9, "a", 70, 100), sized(8, "b", 80, 100)}, "a", 9, ""},
+		"two clusters":         {[]Backup{sized(9, "b", 90, 100), sized(8, "a", 80, 100)}, "a", 8, "a newer one was not chosen: backup 20260309T020000Z-0a1b is of another cluster"},
+		"none since restore":   {[]Backup{sized(9, "b", 90, 100), sized(8, "b", 80, 100)}, "a", 9, "is of another cluster"},
+		"two IDs, not known":   {[]Backup{sized(9, "b", 90, 100), sized(8, "a", 80, 100)}, "", 9, "may be of another cluster"},
+		"clock ahead":          {[]Backup{sized(20, "a", 70, 100), sized(8, "a", 80, 100)}, "a", 8, "a time in the future"},
+		"clock was ahead":      {[]Backup{sized(9, "a", 70, 100), sized(8, "a", 80, 100)}, "a", 9, "a clock was wrong"},
+		"this clock is behind": {[]Backup{sized(21, "a", 90, 100), sized(20, "a", 80, 100)}, "a", 21, "a time in the future"},
+		"emptied":              {[]Backup{sized(9, "a", 90, 0), sized(8, "a", 80, 1)}, "a", 8, "has 0 keys"},
+		"much smaller":         {[]Backup{sized(9, "a", 90, 40), sized(8, "a", 85, 40), sized(7, "a", 80, 100)}, "a", 7, "has 40 keys"},
+		"smaller for a week":   {[]Backup{sized(9, "a", 90, 40), sized(2, "a", 85, 40), sized(1, "a", 80, 100)}, "a", 9, ""},
+		"made anew":            {[]Backup{sized(9, "a", 1, 0), sized(8, "b", 80, 100)}, "a", 9, "when the cluster ID was b"},
+		"after a downgrade":    {[]Backup{later, sized(8, "a", 80, 100)}, "a", 8, "which etcd 3.6 cannot read"},
+	} {
+		markSmall(c.all)
+		got, err := choose(c.all, latest, wanted{clusterID: c.id, server: "3.6", now: day(10)})
+		if err != nil {
+			t.Fatal(name, err)
+		}
+		doubts := strings.Join(got.doubts, "; ")
+		if got.copies[0].Taken.Day() != c.day || !strings.Contains(doubts, c.doubt) || c.doubt == "" && doubts != "" {
+			t.Errorf("%s: got %s with the doubts %q, want day %d with %q", name, got.copies[0].Name, doubts, c.day, c.doubt)
+		}
+	}
+}
+
+// TestFetchInDoubt leaves the choice to a person, also in a playbook that asks nothing.
+func TestFetchInDoubt(t *testing.T) {
+	b := newBench(t)
+	x, l := b.stored(t), b.look()
+	l.StateDir, l.Cluster.ID = t.TempDir(), "another"
+	_, err := observeFetch(t.Context(), l, fetchArgs{Name: latest})
+	wantError(t, err, "is of another cluster", "Give the name")
+	for _, a := range []fetchArgs{{Name: x.Name}, {Name: latest, AllowDoubts: true}} {
+		if f, err := observeFetch(t.Context(), l, a); err != nil || len(f.Doubts) != 1 {
+			t.Errorf("%+v: got %q, %v, want one doubt", a, f.Doubts, err)
+		}
+	}
+}
+
+// TestSmallDisplacesNone makes a backup every twenty minutes, for ten days after most keys were deleted.
+func TestSmallDisplacesNone(t *testing.T) {
+	for _, keys := range []int64{0, 10} {
+		good := sized(1, "a", 80, 100)
+		all := []Backup{good}
+		for at := good.Taken; at.Before(day(11)); {
+			at = at.Add(20 * time.Minute)
+			b := Backup{Record: smallRecord(at), State: Complete}
+			b.ClusterID, b.TotalKeys = "a", keys
+			old := namesOf(listExpired(all, b, engine.BackupKeep{Hourly: 2, Daily: 2}))
+			all = slices.DeleteFunc(slices.Insert(all, 0, b), func(b Backup) bool { return slices.Contains(old, b.Name) })
+		}
+		markSmall(all)
+		if all[len(all)-1].Name != good.Name || len(all) > 6 || (all[0].SmallerThan != nil) != (keys == 0) {
+			t.Errorf("%d keys: %q are left, and the newest has the warning %q", keys, namesOf(all), all[0].SizeWarning())
+		}
+	}
+}
+
+// TestTwoRunsAtOnce keeps the backup of a run that may not have ended.
+func TestTwoRunsAtOnce(t *testing.T) {
+	first, second := sized(1, "a", 80, 100), sized(1, "a", 80, 100)
+	second.Name, second.Taken = "second", first.Taken.Add(time.Second)
+	for stored, want := range map[time.Duration]int{time.Second / 2: 1, 2 * time.Second: 0} {
+		first.Stored = first.Taken.Add(stored)
+		if got := listExpired([]Backup{second, first}, second, engine.BackupKeep{Hourly: 1}); len(got) != want {
+			t.Errorf("stored after %s: %d have expired, want %d", stored, len(got), want)
+		}
+	}
+}
+
+func TestLostRecordKeepsObject(t *testing.T) {
+	w, c := openPlace(t, engine.BackupKeep{Daily: 1})
+	old := filepath.Join(c.Backups[0].Directory, "demo", put(t, w, day(1), nil))
+	if err := os.Remove(old + ".json"); err != nil {
+		t.Fatal(err)
+	}
+	// To remove an unfinished upload would remove the object of that name too.
+	part := filepath.Join(filepath.Dir(old), "."+filepath.Base(old)+".db.zst.part")
+	if err := os.Mkdir(part, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range []string{old + ".db.zst", part} {
+		if err := os.Chtimes(path, time.Time{}, time.Now().AddDate(0, 0, -40)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	put(t, w, day(2), nil)
+	prune(t, c, put(t, w, day(3), nil))
+	if _, err := os.Stat(old + ".db.zst"); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestPartlyReadableBucket has records that cannot be read, and no permission to list uploads.
+func TestPartlyReadableBucket(t *testing.T) {
+	for _, v := range s3test.Env() {
+		name, value, _ := strings.Cut(v, "=")
+		t.Setenv(name, value)
+	}
+	server := s3test.New(t, s3test.Options{})
+	p := server.Place("here")
+	p.Keep = engine.BackupKeep{Daily: 1}
+	w, err := store.OpenWriter(t.Context(), engine.Hands{}, p)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.Close()
+	archived, denied, old, newest := put(t, w, day(1), nil), put(t, w, day(2), nil), put(t, w, day(3), nil), put(t, w, day(4), nil)
+	server.Fail(s3test.Fault{Requests: "^GET .*" + archived + ".json", Status: 403, Code: "InvalidObjectState"})
+	server.Fail(s3test.Fault{Requests: "^GET .*" + denied + ".json", Status: 403, Code: "AccessDenied"})
+	server.Fail(s3test.Fault{Requests: "^GET .*uploads", Status: 403, Code: "AccessDenied"})
+	c := engine.Cluster{Name: "demo", Backups: []engine.BackupPlace{p}}
+	if r := prune(t, c, newest); !slices.Equal(r.Removed, []string{old}) {
+		t.Errorf("removed %q, want %s", r.Removed, old)
+	}
+	all, err := List(t.Context(), engine.Look{}, c.Backups, "demo")
+	if err != nil || len(all) != 3 || all[0].State != Complete || all[1].State != Damaged || !strings.Contains(all[2].Problem, "is archived") {
+		t.Errorf("got %+v, %v", all, err)
+	}
+
+	server.Heal()
+	server.Fail(s3test.Fault{Requests: "^GET .*json", Status: 403, Code: "AccessDenied"})
+	_, err = List(t.Context(), engine.Look{}, c.Backups, "demo")
+	wantError(t, err, "need permission")
+}

@@ -1,0 +1,95 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// wanted is what a backup has to be like to be chosen without a doubt.
+type wanted struct {
+	clusterID string // "" if it is not known
+	server    string // the version of etcd that will use the backup; "" for any
+	now       time.Time
+}
+
+func (w wanted) isOwn(b Backup) bool {
+	return w.clusterID == "" || b.ClusterID == "" || b.ClusterID == w.clusterID
+}
+
+// isTooNew reports whether the server refuses the snapshot.
+func (w wanted) isTooNew(b Backup) bool {
+	return b.Version != "" && w.server != "" && compareMinor(b.Version, w.server) > 0
+}
+
+// objection returns what speaks against a backup; "" if nothing does.
+func (w wanted) objection(b Backup) string {
+	switch {
+	case !w.isOwn(b):
+		return fmt.Sprintf("backup %s is of another cluster, or of this one before or after a restore: it has the cluster ID %s, and this cluster has %s", b.Name, b.ClusterID, w.clusterID)
+	case b.Taken.Sub(w.now) >= maxAhead:
+		return fmt.Sprintf("backup %s has a time in the future, %s: a clock was wrong, or is", b.Name, showTime(b.Taken))
+	case w.isTooNew(b):
+		return fmt.Sprintf("backup %s is of etcd %s, which etcd %s cannot read", b.Name, b.Version, w.server)
+	}
+	return b.SizeWarning()
+}
+
+// pick returns the index of the newest backup against which nothing speaks. If there is none, it is the
+// newest that can be restored at all, and of this cluster if there is one. tried is not empty.
+func (w wanted) pick(tried []Backup) int {
+	for _, fits := range []func(Backup) bool{
+		func(b Backup) bool { return w.objection(b) == "" },
+		func(b Backup) bool { return !w.isTooNew(b) && w.isOwn(b) && b.SmallerThan == nil },
+		func(b Backup) bool { return !w.isTooNew(b) && w.isOwn(b) },
+		func(b Backup) bool { return !w.isTooNew(b) && b.SmallerThan == nil && b.Taken.Sub(w.now) < maxAhead },
+		func(b Backup) bool { return !w.isTooNew(b) },
+	} {
+		if i := slices.IndexFunc(tried, fits); i >= 0 {
+			return i
+		}
+	}
+	return 0
+}
+
+// doubtsOn returns why the backup at an index of tried may not be the one that the operator wants. tried is
+// sorted, newest first.
+func (w wanted) doubtsOn(tried []Backup, at int) (doubts []string) {
+	chosen := tried[at]
+	if why := w.objection(chosen); why != "" {
+		doubts = append(doubts, why)
+	}
+	if i := slices.IndexFunc(tried[:at], func(b Backup) bool { return b.Name != chosen.Name }); i >= 0 {
+		doubts = append(doubts, "a newer one was not chosen: "+w.objection(tried[i]))
+	}
+	older := tried[at:]
+	if i := slices.IndexFunc(older, func(b Backup) bool { return b.ClusterID != chosen.ClusterID }); i >= 0 {
+		switch other := older[i]; {
+		case w.clusterID == "":
+			doubts = append(doubts, fmt.Sprintf("backup %s may be of another cluster: it has the cluster ID %s, %s has %s, and the ID of this cluster is not known",
+				chosen.Name, chosen.ClusterID, other.Name, other.ClusterID))
+		case isMuchSmaller(chosen.TotalKeys, other.TotalKeys) && older[i-1].Taken.After(chosen.Taken.Add(-smallFor)):
+			doubts = append(doubts, fmt.Sprintf("backup %s has %s, and %s, from when the cluster ID was %s, has %d",
+				chosen.Name, keyCount(chosen.TotalKeys), other.Name, other.ClusterID, other.TotalKeys))
+		}
+	}
+	furthest := slices.MaxFunc(slices.DeleteFunc(slices.Clone(older), func(b Backup) bool { return b.ClusterID != chosen.ClusterID }),
+		func(a, b Backup) int { return cmp.Compare(a.Revision, b.Revision) })
+	if furthest.Revision > chosen.Revision {
+		doubts = append(doubts, fmt.Sprintf("backup %s has revision %d, but the older %s has %d: a clock was wrong, or the cluster has begun anew",
+			chosen.Name, chosen.Revision, furthest.Name, furthest.Revision))
+	}
+	return doubts
+}
+
+// compareMinor compares two versions of etcd by their first two numbers.
+func compareMinor(a, b string) int {
+	var x, y [2]int
+	_, errA := fmt.Sscanf(a, "%d.%d", &x[0], &x[1])
+	_, errB := fmt.Sscanf(b, "%d.%d", &y[0], &y[1])
+	if errA != nil || errB != nil {
+		return 0
+	}
+	return slices.Compare(x[:], y[:])
+}
