@@ -115,21 +115,26 @@ func (a *app) checkApprovals(op *operation, plan *runs.Plan, saved *planfile.Fil
 	if len(valid) >= rule.Required || !op.needsApproval(plan) {
 		return valid, nil
 	}
-	d := engine.Diagnostic{Severity: engine.Error, Summary: "Approval missing", Subject: &rule.Range, In: "approval"}
-	if saved == nil {
-		const file = "plan.json"
-		inv := op.invocation
-		inv.Dir = "" // the command is typed here
-		d.Detail = fmt.Sprintf("The inventory demands that %s approve a plan before it changes the cluster. Nothing was done. Save the plan, have it approved, and then run it:", peopleCount(rule.Required))
-		d.Notes = []string{planCommand(inv) + " -o " + file, commandLine("approve", file), commandLine("run", file)}
-	} else {
-		d.Detail = describeApprovals(valid, problems, rule.Required, "") + " Nothing was done. Have it approved, and then run it:"
-		d.Notes = []string{commandLine("approve", given), commandLine("run", given)}
+	inv := op.invocation
+	inv.Dir = "" // the command is typed here
+	found := missingPlan(rule, inv)
+	if saved != nil {
+		found[0].Detail = describeApprovals(valid, problems, rule.Required, "") + " Nothing was done. Have it approved, and then run it:"
+		found[0].Notes = []string{commandLine("approve", given), commandLine("run", given)}
 	}
-	found := engine.Diagnostics{d}
 	op.notices.noteRefusal(found)
 	a.printFindings(found, op.sources)
 	return nil, exitWith(runs.ExitRefused)
+}
+
+// missingPlan is the finding about a change for which there is no saved plan.
+func missingPlan(rule engine.ApprovalRule, inv runs.Invocation) engine.Diagnostics {
+	const file = "plan.json"
+	return engine.Diagnostics{{
+		Severity: engine.Error, Summary: "Approval missing", Subject: &rule.Range, In: "approval",
+		Detail: fmt.Sprintf("The inventory demands that %s approve a plan before it changes the cluster. Nothing was done. Save the plan, have it approved, and then run it:", peopleCount(rule.Required)),
+		Notes:  []string{planCommand(inv) + " -o " + file, commandLine("approve", file), commandLine("run", file)},
+	}}
 }
 
 // validApprovals returns the approvals of a saved plan that count, and why others do not. Without

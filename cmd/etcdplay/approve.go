@@ -37,7 +37,7 @@ of your SSH agent or of ~/.ssh that the inventory allows.
 
 With --signature, it adds a signature that somebody else has made, or all
 approvals of another copy of the plan.`,
-		Example: `  etcdplay plan upgrade --var version=3.6.16 -o plan.json
+		Example: `  etcdplay plan upgrade --var to=3.6.16 -o plan.json
   etcdplay approve plan.json
   etcdplay run plan.json`,
 		Args: takes(1, 1, "one plan, see etcdplay plan -o"),
@@ -167,7 +167,7 @@ func (p *approving) readRule(given string) (known bool, err error) {
 			continue
 		}
 		sources := map[string][]byte{}
-		found, _, err := readInventory(path, p.plan.Plan.Cluster.Name, sources)
+		found, _, err := readInventory(resolveInventory(path), p.plan.Plan.Cluster.Name, sources)
 		isOther := err == nil && found.DigestOf(p.plan.Plan.Cluster.Name) != p.plan.Plan.Inventory && found.Digest != p.plan.Plan.Inventory
 		switch {
 		case err != nil && given != "":

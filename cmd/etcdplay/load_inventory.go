@@ -17,8 +17,24 @@ import (
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 )
 
-// findInventory returns the path of the inventory to use with the playbook.
+// findInventory returns the path of the inventory to use with the playbook. The file of a cluster
+// also chooses that cluster.
 func (t *target) findInventory(playbook, fromEnv string) (string, error) {
+	path, err := t.searchInventory(playbook, fromEnv)
+	if err != nil {
+		return "", err
+	}
+	path = resolveInventory(path)
+	own := clusterOfFile(path)
+	if own != "" && t.cluster != "" && t.cluster != own {
+		main, _ := inventory.MainOf(path)
+		return "", usageErrorf("For all clusters: --inventory "+main, "%s is the file of cluster %s, not of %s.", path, own, t.cluster)
+	}
+	t.cluster = cmp.Or(own, t.cluster)
+	return path, nil
+}
+
+func (t *target) searchInventory(playbook, fromEnv string) (string, error) {
 	if given := cmp.Or(t.inventory, fromEnv); given != "" {
 		return given, nil
 	}
@@ -46,14 +62,21 @@ func readerOf(files map[string][]byte) fileReader {
 	}
 }
 
-// readMain returns the main file of the inventory at path. It may be missing if path is the folder.
-func (read fileReader) readMain(path string) (inventory.Source, error) {
+// readMain returns the main file of the inventory at path. It may be missing if path is the folder. If
+// path is the file of a cluster, only is its name.
+func (read fileReader) readMain(path string) (_ inventory.Source, only string, _ error) {
+	if main, cluster := inventory.MainOf(path); main != "" {
+		if s, err := read.readIfThere(main); err != nil || s.Path != "" {
+			return s, cluster, err
+		}
+	}
 	main, _ := inventory.Paths(path)
 	text, err := read(path)
 	if err != nil && main != path {
-		return read.readIfThere(main)
+		s, err := read.readIfThere(main)
+		return s, "", err
 	}
-	return inventory.Source{Path: path, Text: text}, err
+	return inventory.Source{Path: path, Text: text}, "", err
 }
 
 func (read fileReader) readIfThere(path string) (inventory.Source, error) {
@@ -68,8 +91,13 @@ func (read fileReader) readIfThere(path string) (inventory.Source, error) {
 // sources. It also returns the warnings about them.
 func (read fileReader) loadInventory(path, cluster string, sources map[string][]byte) (*inventory.Inventory, engine.Diagnostics, error) {
 	var own inventory.Source
-	main, err := read.readMain(path)
-	if err == nil && cluster != "" {
+	main, only, err := read.readMain(path)
+	switch {
+	case err != nil:
+	case only != "":
+		own.Path = path
+		own.Text, err = read(path)
+	case cluster != "":
 		own, err = read.readIfThere(inventory.ClusterPath(path, cluster))
 	}
 	if err != nil {
@@ -94,7 +122,7 @@ func addSources(to map[string][]byte, files ...inventory.Source) {
 // readInventory is loadInventory for files on disk. Without a name, it takes the only cluster.
 func readInventory(path, cluster string, sources map[string][]byte) (*inventory.Inventory, engine.Diagnostics, error) {
 	inv, ds, err := fileReader(readInput).loadInventory(path, cluster, sources)
-	if _, hasOwn := sources[inventory.ClusterPath(path, cluster)]; err == nil || hasOwn {
+	if _, hasOwn := sources[inventory.ClusterPath(path, cluster)]; err == nil || hasOwn || clusterOfFile(path) != "" {
 		return inv, ds, err
 	}
 	all, allErr := openWholeInventory(path)
@@ -142,19 +170,23 @@ type wholeInventory struct {
 	loaded   *inventory.Inventory // of the main file; nil if there is none
 	warnings engine.Diagnostics   // about it
 	inFolder []string             // the clusters that have their own file, by name
+	only     string               // the cluster whose own file path is; "" if it is the whole inventory
 }
 
 func openWholeInventory(path string) (*wholeInventory, error) {
-	main, err := fileReader(readInput).readMain(path)
+	main, only, err := fileReader(readInput).readMain(path)
 	if err != nil {
 		return nil, err
 	}
-	w := &wholeInventory{path: path, main: main}
+	w := &wholeInventory{path: path, main: main, only: only}
 	if main.Path != "" {
 		w.loaded, w.warnings = inventory.LoadMain(main)
 		if err := checkFindings(w.warnings, map[string][]byte{main.Path: main.Text}); err != nil {
 			return nil, err
 		}
+	}
+	if only != "" {
+		return w, nil
 	}
 	_, folder := inventory.Paths(path)
 	entries, err := os.ReadDir(folder)
@@ -189,6 +221,9 @@ func compareNumbered(a, b string) int {
 
 // listClusters returns the names of all clusters, those of the main file first.
 func (w *wholeInventory) listClusters() (names []string) {
+	if w.only != "" {
+		return []string{w.only}
+	}
 	if w.loaded != nil {
 		for _, c := range w.loaded.Clusters {
 			names = append(names, c.Name)

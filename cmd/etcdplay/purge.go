@@ -23,7 +23,8 @@ func (a *app) purgeCommand() *cobra.Command {
 		Use:   "purge RUN",
 		Short: "permanently remove the old data that a run has moved aside",
 		Long: `Permanently removes the data directories that a run has moved aside. It refuses
-to do so unless all members are healthy, since the old data may still be needed.`,
+to do so unless all members are healthy, since the old data may still be needed.
+If the inventory demands approvals, it prints the commands for a plan instead.`,
 		Args:              takes(1, 1, "the ID of a run, see etcdplay runs"),
 		ValidArgsFunction: a.completeRuns,
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -74,6 +75,9 @@ func (a *app) purgeRun(args []string, yes bool) error {
 	for _, t := range there {
 		a.printNotice("aside", "", t.host.Name+": "+t.path)
 	}
+	if op.program.Approval.Required > 0 {
+		return a.refuseUnapprovedPurge(op, there)
+	}
 	if !yes {
 		typed, err := (&questions{app: a}).askLine(in.ctx, "\nRemove this permanently? Type yes to continue: ")
 		if err != nil {
@@ -99,6 +103,18 @@ func (a *app) purgeRun(args []string, yes bool) error {
 		}
 	}
 	return nil
+}
+
+// refuseUnapprovedPurge says how to remove the old data by a plan, which people can approve.
+func (a *app) refuseUnapprovedPurge(op *operation, there []movedPath) error {
+	var old []string
+	for _, t := range there {
+		old = append(old, t.host.Name+":"+t.path)
+	}
+	inv := op.invocation
+	inv.Playbook, inv.Vars, inv.VarsFiles = "purge", []string{"old=" + strings.Join(old, ",")}, nil
+	a.printFindings(missingPlan(op.program.Approval, inv), op.sources)
+	return exitWith(runs.ExitRefused)
 }
 
 // checkAllHealthy returns a *refusedError unless every member of the cluster is a healthy

@@ -117,6 +117,12 @@ func (a *app) continueRun(args []string, g continueFlags, way continuation) (err
 	}
 	defer func() { op.notices.finish(err) }()
 	defer op.hosts.Close()
+	held := !g.rehearsal && isHeldToPlan(op, r)
+	if held {
+		if err := refuseOtherPlaybook(op, r); err != nil {
+			return err
+		}
+	}
 	if way.needsAnswer != "" && !g.dryRun && !g.yes && !a.interactive {
 		return noTerminal(way.needsAnswer)
 	}
@@ -131,6 +137,11 @@ func (a *app) continueRun(args []string, g continueFlags, way continuation) (err
 	in := a.catchSignals()
 	defer in.stopCatching()
 	env := a.runEnv(op, state, r.Identity, q)
+	if held && !way.closes {
+		if err := a.holdToPlan(in, op, &env, r, g.vars); err != nil {
+			return err
+		}
+	}
 	var plan *runs.Plan
 	if r.State != runs.RunGoing {
 		if plan, err = a.planRest(in, op, env, r, g.acceptChanges, way); err != nil || g.dryRun {
@@ -153,6 +164,19 @@ func (a *app) continueRun(args []string, g continueFlags, way continuation) (err
 
 // planRest makes and prints the plan of the remaining tasks.
 func (a *app) planRest(in *interrupts, op *operation, env runs.Env, r *runs.Record, accept bool, way continuation) (*runs.Plan, error) {
+	plan, err := a.planContinuation(in, op, env, r, accept, way)
+	if err != nil {
+		return nil, err
+	}
+	a.printPlan(plan, way.title+r.Identity.ID, op)
+	if len(plan.Failed) > 0 {
+		return nil, &exitError{code: plan.ExitCode(), refused: plan.Failed, cause: plan.Err()}
+	}
+	return plan, nil
+}
+
+// planContinuation makes the plan of the remaining tasks.
+func (a *app) planContinuation(in *interrupts, op *operation, env runs.Env, r *runs.Record, accept bool, way continuation) (*runs.Plan, error) {
 	op.hosts.OnKeyRefused = in.cancel
 	plan, err := a.planWithProgress("checking the cluster and its hosts, and planning the remaining tasks", env, func(env runs.Env) (*runs.Plan, error) {
 		return way.plan(in.ctx, op.program, env, r, accept)
@@ -163,14 +187,7 @@ func (a *app) planRest(in *interrupts, op *operation, env runs.Env, r *runs.Reco
 	if in.ctx.Err() != nil {
 		return nil, runs.ErrInterrupted
 	}
-	if err != nil {
-		return nil, err
-	}
-	a.printPlan(plan, way.title+r.Identity.ID, op)
-	if len(plan.Failed) > 0 {
-		return nil, &exitError{code: plan.ExitCode(), refused: plan.Failed, cause: plan.Err()}
-	}
-	return plan, nil
+	return plan, err
 }
 
 // prepareRecorded makes the operation of a recorded run again. The paths of a run are

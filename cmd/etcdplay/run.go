@@ -172,6 +172,9 @@ func (a *app) runPlaybook(playbook string, t target, q *questions, m mode) (err 
 	if err != nil {
 		return err
 	}
+	if op.signers != nil || len(approvals) > 0 && runs.ChangesCluster(op.program) {
+		env.Approved = plan
+	}
 	if err := a.confirmChanges(in.ctx, plan, q, "Do this?"); err != nil {
 		return err
 	}

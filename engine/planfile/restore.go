@@ -45,6 +45,10 @@ func (p *Plan) Restore() (*runs.Plan, error) {
 	return plan, nil
 }
 
+// RestoreIn is Restore for a run that has etcdplay's own files in stateDir, which may be another folder
+// than when the plan was made.
+func (p *Plan) RestoreIn(stateDir string) (*runs.Plan, error) { return p.inState(stateDir).Restore() }
+
 // Outlook returns what the document says of the run besides what it does. restored is what Restore
 // has returned.
 func (p *Plan) Outlook(restored *runs.Plan) *Outlook {

@@ -262,6 +262,9 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		if err := x.checkAgainstPlan(&predicted); err != nil {
 			return cty.NilVal, err
 		}
+		if err := x.refuseUnapproved(predicted); err != nil {
+			return cty.NilVal, err
+		}
 	}
 	verdict, budget, err := x.checkGuard(ctx, state)
 	if err != nil {

@@ -39,6 +39,9 @@ type Env struct {
 	Lease *Lease
 	// Fleet is zero unless the run is a part of a fleet run.
 	Fleet Fleet
+	// Approved is the plan that people have approved, or with which a run began that needs approval
+	// for each change. The run makes no change that it does not have. It may be nil.
+	Approved *Plan
 	// Emit receives every event, one at a time, in order.
 	Emit func(Event)
 	// Looking receives what a plan reads: task_start and task_end around each task that

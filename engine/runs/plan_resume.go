@@ -35,7 +35,11 @@ func planPastRun(ctx context.Context, p *engine.Program, env Env, r *Record, acc
 	env.Identity = r.Identity
 	m := newPlanner(p, env)
 	m.resumed = &pastRun{past: left.past, dead: map[string]error{}, closes: closes}
-	return m.make(ctx, p)
+	plan, err := m.make(ctx, p)
+	if err == nil && env.Approved != nil && !closes {
+		err = refuseUnapprovedRest(env.Approved, plan, left.past, left.scrub)
+	}
+	return plan, err
 }
 
 // pastRun is an earlier run, for the plan of its resume or abort.

@@ -59,6 +59,11 @@ func (r *runner) createRun(ctx context.Context, opts RunOptions) (release func()
 	if err != nil {
 		return func() {}, err
 	}
+	if len(opts.Approvals) > 0 {
+		if err := r.refuseSecondUse(ctx); err != nil {
+			return lock.release, err
+		}
+	}
 	dir := runDir(opts.StateDir, id.ID)
 	began, err := r.placeInHistory(opts.StateDir)
 	if err != nil {
@@ -104,6 +109,9 @@ func (r *runner) createRun(ctx context.Context, opts RunOptions) (release func()
 	killPoint("begin after")
 	if err := r.recordStart("run"); err != nil {
 		return release, err
+	}
+	if len(opts.Approvals) > 0 {
+		r.noteUse(ctx)
 	}
 	if r.acceptDrift {
 		return release, r.recordOverride("differences between plan and run")

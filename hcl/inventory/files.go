@@ -31,6 +31,15 @@ func Paths(path string) (main, folder string) {
 	return path, strings.TrimSuffix(path, ".hcl") + ".d"
 }
 
+// MainOf returns the main file and the cluster, if path has the form of a cluster's file; else "".
+func MainOf(path string) (main, cluster string) {
+	main, _ = Paths(filepath.Dir(path))
+	if main == filepath.Dir(path) {
+		return "", ""
+	}
+	return main, strings.TrimSuffix(filepath.Base(path), ".hcl")
+}
+
 // ClusterPath returns where the inventory at path has the file of a cluster, if it has one.
 func ClusterPath(path, cluster string) string {
 	_, folder := Paths(path)

@@ -124,6 +124,9 @@ func (inv *Inventory) Hosts(cluster engine.Cluster) []engine.HostSpec {
 func (inv *Inventory) ReachedAs(later *Inventory, cluster string) *Inventory {
 	out := *inv
 	out.reachedAs, out.Notices = later, later.Notices
+	if later.Approval.Required > out.Approval.Required {
+		out.Approval = later.Approval // a new rule also holds for a run that was begun
+	}
 	old, now := inv.clusters[cluster], later.clusters[cluster]
 	if old == nil || now == nil {
 		return &out
