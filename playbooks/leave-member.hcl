@@ -43,6 +43,12 @@ locals {
   serves    = anytrue([for m in task.before_health.members : m.serves if m.id == local.id])
   others    = [for m in task.before_health.members : m if !m.learner && m.id != local.id]
 
+  # Whether the cluster tolerates as much with the member stopped as with the member removed. That is not so with an
+  # even number of voters: of four, three are needed.
+  votes      = anytrue([for m in task.before_health.members : !m.learner if m.id == local.id])
+  quorum     = etcd::quorum(length(local.others) + (local.votes ? 1 : 0))
+  stop_first = local.quorum == etcd::quorum(max(1, length(local.others))) && length([for m in local.others : m if m.serves]) >= local.quorum
+
   # The host's member, if that is another one.
   mistaken = local.known ? [for m in task.before_health.members : "${var.host.name} has the ID ${m.id}" if m.host == var.host.name && m.id != local.id] : []
 
@@ -103,9 +109,10 @@ phase "leave" {
     group = "root"
   }
 
-  # Before the removal, so that no client is served by a member that has left. Of two members, both are needed for it.
+  # Before the removal, so that no client is served by a member that has left. Otherwise etcd ends by itself when
+  # it is removed.
   task "systemd_unit" "stop" {
-    when  = local.known && local.serves && length([for m in local.others : m if m.serves]) >= etcd::quorum(length(local.others) + 1)
+    when  = local.known && local.serves && local.stop_first
     on    = var.host
     unit  = cluster.unit
     state = "masked"
