@@ -99,6 +99,7 @@ type taskImpl interface {
 	observe(ctx context.Context, l Look, args cty.Value) (State, error)
 	report(args cty.Value, s State) cty.Value
 	plan(p Planning, args cty.Value, s State) (Planned, cty.Value)
+	precheck(ctx context.Context, l Look, args cty.Value, w *world.World) error
 	guard(host string, args cty.Value, s State, w *world.World) world.Verdict
 	apply(ctx context.Context, h Hands, args cty.Value, s State) (cty.Value, error)
 	settle(ctx context.Context, l Look, args cty.Value, s State) (Settlement, cty.Value, error)
@@ -243,6 +244,14 @@ func (d defined[A, S, R]) plan(p Planning, args cty.Value, s State) (Planned, ct
 	p.Unknown, p.Observed = unknown, s.known
 	planned, r := d.spec.Plan(p, a, d.st(s))
 	return planned, d.out(r, planned.Unknown)
+}
+
+func (d defined[A, S, R]) precheck(ctx context.Context, l Look, args cty.Value, w *world.World) error {
+	if d.spec.Precheck == nil {
+		return nil
+	}
+	a, _ := d.in(args)
+	return d.spec.Precheck(ctx, l, a, w)
 }
 
 func (d defined[A, S, R]) guard(host string, args cty.Value, s State, w *world.World) world.Verdict {

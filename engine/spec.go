@@ -73,6 +73,11 @@ type Spec[A, S, R any] struct {
 	// pure. For a read type it only says what will be read (Summary).
 	Plan func(p Planning, a A, s S) (Planned, R)
 
+	// Precheck asks the live cluster, in a plan, for what the task will need, such as a permission.
+	// Unlike Observe it is also called behind planned changes, with their model in w. Arguments that
+	// are not known yet are zero. An error stops the plan; a *world.Refusal is shown like a guard's.
+	Precheck func(ctx context.Context, l Look, a A, w *world.World) error
+
 	// Guard says whether the change is safe. It is pure, and called with the
 	// world as surveyed a moment before (in a plan: with the model).
 	Guard func(host string, a A, s S, w *world.World) world.Verdict

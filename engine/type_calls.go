@@ -11,7 +11,7 @@ import (
 
 // The functions of a type's Spec behind cty values. Arguments are objects of
 // ArgType; marks on them are ignored. They must be wholly known except for
-// EffectOf, Check, Plan, Advance and Model. None may be called on a type whose
+// EffectOf, Check, Plan, Precheck, Advance and Model. None may be called on a type whose
 // Role is not Plain.
 
 // ArgType is the object type of the arguments.
@@ -52,6 +52,11 @@ func (t *Type) Report(args cty.Value, s State) cty.Value { return t.impl.report(
 // Observed of p are filled in here.
 func (t *Type) Plan(p Planning, args cty.Value, s State) (Planned, cty.Value) {
 	return t.impl.plan(p, args, s)
+}
+
+// Precheck asks the live cluster for what the task will need; nil if nothing is known to be missing.
+func (t *Type) Precheck(ctx context.Context, l Look, args cty.Value, w *world.World) error {
+	return t.impl.precheck(ctx, l, args, w)
 }
 
 // Guard says whether the change is safe.

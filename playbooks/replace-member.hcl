@@ -327,7 +327,7 @@ phase "prove" {
       interval     = "10ms"
       backoff      = 1.25
       max_interval = "2s"
-      until        = (self.ok || length(self.alarms) > 0) && self.hash_equal
+      until        = (self.ok || length(self.alarms) > 0) && self.hash_equal || length(self.lacking) > 0
     }
 
     postcondition {

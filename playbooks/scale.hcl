@@ -147,7 +147,7 @@ phase "prove" {
       interval     = "50ms"
       backoff      = 1.25
       max_interval = "2s"
-      until        = (self.ok || length(self.alarms) > 0) && self.hash_equal
+      until        = (self.ok || length(self.alarms) > 0) && self.hash_equal || length(self.lacking) > 0
     }
 
     postcondition {

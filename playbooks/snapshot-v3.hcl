@@ -62,7 +62,7 @@ phase "survey" {
 
   task "assert" "member_serves" {
     condition     = var.stale_ok || task.member.healthy
-    error_message = "The member on ${local.node.name} does not serve, so its data may be stale. Hosts of serving members: ${join(", ", [for m in task.health.members : m.host if m.serves && m.host != ""])}. Choose one with --var node=HOST, or use --var stale_ok=true."
+    error_message = "The member on ${local.node.name} ${anytrue([for m in task.health.members : contains(task.health.lacking, m.name) if m.host == local.node.name]) ? "has lost writes" : "does not serve, so its data may be stale"}. Hosts of serving members: ${join(", ", [for m in task.health.members : m.host if m.serves && m.host != "" && !contains(task.health.lacking, m.name)])}. Choose one with --var node=HOST, or use --var stale_ok=true."
   }
 }
 

@@ -72,6 +72,9 @@ func statusText(r *runs.Record) string {
 	if r.Exposed > 0 {
 		fmt.Fprintf(&b, "  exposed   for %s the cluster could not tolerate a failure\n", render.Span(r.Exposed))
 	}
+	if r.NoQuorum > 0 {
+		fmt.Fprintf(&b, "            for %s of that it had no quorum\n", render.Span(r.NoQuorum))
+	}
 	b.WriteString(contactsText(r.Contacts))
 	for _, o := range r.Overrides {
 		fmt.Fprintf(&b, "  override  %s\n", o)

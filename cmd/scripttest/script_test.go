@@ -54,7 +54,7 @@ func (m tests) Run() int { return programtest.Run(m.M) }
 //	keys read COUNT HOST… finds them, and the same HashKV on all hosts named
 //	members [HOST…]       prints name, vote and ID of each member
 //	etcdctl VERSION HOST… runs that release's own etcdctl against a host; with ! it must fail
-//	diverge HOST          changes a value in the database of a member that is stopped
+//	diverge HOST [COUNT]  changes a value in the database of a member that is stopped, or loses its last writes
 //	certify HOST server|peer FAULT [NAME…] issues a certificate of a host anew, with a fault or good
 //	shrink HOST BYTES     has the disk of a host say that it has no more free space
 //	fingerprint FILE      writes what a command that changes nothing leaves equal

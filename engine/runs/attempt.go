@@ -278,7 +278,13 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 	if err := x.recordIntent(state, verdict, budget); err != nil {
 		return cty.NilVal, err
 	}
-	if x.suspensions.countNow() != wakes || x.env.Fleet.Mirror != nil && time.Since(guarded) > slowMirror {
+	waited := x.env.Fleet.Mirror != nil && time.Since(guarded) > slowMirror
+	if !waited && x.suspensions.countNow() == wakes {
+		if err := x.confirmGuard(ctx, state, verdict); err != nil {
+			return cty.NilVal, x.recordOutcome(effectNone, err)
+		}
+	}
+	if waited || x.suspensions.countNow() != wakes {
 		// The process was suspended, or has waited for the store, so what it observed may be out of date.
 		if err := x.recordFailure(effectNone, errors.New("the process was suspended before the change was begun"), nil); err != nil {
 			return cty.NilVal, err

@@ -35,6 +35,7 @@ type Event struct {
 	Diagnostics   engine.Diagnostics // of diagnostic, of a failed task_end, and of the summary of a run that no task ended
 	Outputs       []PlannedOutput
 	Exposed       time.Duration // of summary: for how long the cluster could not tolerate a failure, from the run's beginning to its end, interruptions by a killed process included
+	NoQuorum      time.Duration // of summary: the part of Exposed in which the cluster had no quorum
 	Blind         bool          // of summary: for some time no member answered, so Exposed may be too small
 	Failure       *Failure      // of summary; nil if the run was OK
 }

@@ -127,7 +127,7 @@ func (f *Follower) takeLine(kind string, p []byte) (evs []Event, err error) {
 	case "answer":
 		f.question = nil
 	case "spare":
-		if b := f.Budget(); b.IsExposed() != before.IsExposed() {
+		if b := f.Budget(); b.IsExposed() != before.IsExposed() || b.LacksQuorum() != before.LacksQuorum() {
 			emit(Event{Kind: Finding, Time: f.state.last, Message: describeTolerance(b)})
 		}
 	case "stop":
@@ -139,6 +139,9 @@ func (f *Follower) takeLine(kind string, p []byte) (evs []Event, err error) {
 }
 
 func describeTolerance(b world.Budget) string {
+	if b.LacksQuorum() {
+		return "The cluster has no quorum now (" + b.String() + ")."
+	}
 	if b.IsExposed() {
 		return "The cluster cannot tolerate a failure now (" + b.String() + ")."
 	}
@@ -390,10 +393,10 @@ func (f *Follower) endKilled() []Event {
 }
 
 func (f *Follower) summary(at time.Time, status Status, why *Failure) Event {
-	x := f.state.exposed
+	x, outage := f.state.exposed, f.state.outage
 	if f.state.stop == nil && f.state.end == nil { // killed
 		live := f.state.live
-		x += live.end(at)
+		x, outage = x+live.end(at), outage+live.outage.end(at)
 	}
-	return Event{Kind: Summary, Time: at, Status: status, Elapsed: at.Sub(f.began), Exposed: x, Blind: f.state.live.blind, Failure: why}
+	return Event{Kind: Summary, Time: at, Status: status, Elapsed: at.Sub(f.began), Exposed: x, NoQuorum: outage, Blind: f.state.live.blind, Failure: why}
 }

@@ -37,6 +37,28 @@ func (x *taskRun) checkGuard(ctx context.Context, state engine.State) (world.Ver
 	}
 }
 
+// staleAfter is how old a survey may be when a change is sent that depends on the voters that serve. The
+// answers in a survey are at most as old again at its end; etcd's default election timeout is 1 s.
+const staleAfter = 250 * time.Millisecond
+
+// confirmGuard asks the guard again, on a new survey, if the one that gave the verdict has become old while
+// the host was read or the intent was written.
+func (x *taskRun) confirmGuard(ctx context.Context, state engine.State, verdict world.Verdict) error {
+	if !x.t.Type.Surveyed || !verdict.CountsVoters() || x.sinceSurvey() < staleAfter {
+		return nil
+	}
+	x.unmarkMemberStopping(nil)
+	x.advanceModel(func(*world.World) {}) // the member still serves
+	x.resurvey(ctx)
+	verdict, _, err := x.checkGuard(ctx, state)
+	if err == nil && verdict.Stops {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		x.markMemberStopping()
+	}
+	return err
+}
+
 // askGuard returns the guard's verdict on the cluster as it was last surveyed. A refusal
 // may be passing, that is temporary, if not every voter was seen healthy.
 func (x *taskRun) askGuard(state engine.State) (v world.Verdict, b world.Budget, passing bool) {

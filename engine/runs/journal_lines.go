@@ -187,6 +187,7 @@ type stopLine struct {
 	Host    string        `json:"host,omitempty"`
 	Message string        `json:"message"`
 	Exposed time.Duration `json:"exposed_ns"`
+	Outage  time.Duration `json:"no_quorum_ns,omitempty"`
 	Exit    int           `json:"exit,omitempty"` // the exit code of the process
 	At      time.Time     `json:"at"`
 }
@@ -197,5 +198,6 @@ type endLine struct {
 	State   RunState       `json:"state"`
 	Outputs *journal.Value `json:"outputs,omitempty"`
 	Exposed time.Duration  `json:"exposed_ns"`
+	Outage  time.Duration  `json:"no_quorum_ns,omitempty"`
 	At      time.Time      `json:"at"`
 }

@@ -40,8 +40,9 @@ type journalState struct {
 	stop      *stopLine          // of the last process; nil if it was killed
 	end       *endLine
 	exposed   time.Duration
-	live      exposure  // of the process whose lines are being read
-	died      time.Time // when a process was killed while the cluster could not tolerate a failure; else zero
+	outage    time.Duration // the part of exposed without a quorum
+	live      exposure      // of the process whose lines are being read
+	died      time.Time     // when a process was killed while the cluster could not tolerate a failure; else zero
 	last      time.Time
 	phase     string
 }
@@ -183,11 +184,15 @@ func (f *journalState) addLine(p json.RawMessage) error {
 		return decodeLine(p, func(l spareLine) { f.noteBudget(&l.Budget, l.At) })
 	case "stop":
 		return decodeLine(p, func(l stopLine) {
-			f.stop, f.exposed = &l, f.exposed+l.Exposed
+			f.stop = &l
+			f.addExposure(l.Exposed, l.Outage)
 			f.addFailureOnce(failLine{Task: l.Task, Host: l.Host, Message: l.Message, At: l.At}, l.Status)
 		})
 	case "end":
-		return decodeLine(p, func(l endLine) { f.end, f.exposed = &l, f.exposed+l.Exposed })
+		return decodeLine(p, func(l endLine) {
+			f.end = &l
+			f.addExposure(l.Exposed, l.Outage)
+		})
 	}
 	return nil
 }

@@ -32,6 +32,9 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		e.Needed = false
 		results = w.readResults(t, e, args, state)
 		w.noteSize(results)
+		if err := w.precheck(ctx, t, e, args); err != nil {
+			return cty.NilVal, err
+		}
 	} else if e.Needed {
 		if why := w.foreignMemberReason(e, t, args); why != "" && e.Place == engine.InPhase {
 			return cty.NilVal, w.stopPlan(nil, taskFinding(t, codeMembers, "Member added by somebody else", why+", so nothing is changed there.", e.Address, nil))
@@ -41,6 +44,9 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 			return e.Results, nil
 		}
 		if err := w.planGuard(ctx, t, e, args, state); err != nil {
+			return cty.NilVal, err
+		}
+		if err := w.precheck(ctx, t, e, args); err != nil {
 			return cty.NilVal, err
 		}
 		if e.Verdict.Stops && certain && hasHealthyVoter(&w.world.Cluster, e.Host) {
@@ -218,6 +224,24 @@ func (w *planWalk) planGuard(ctx context.Context, t *engine.Task, e *Entry, args
 	}
 	w.plan.Entries = append(w.plan.Entries, *e)
 	return w.stopPlan(refusal, refusalFinding(t, e.Verdict, e.Address))
+}
+
+// precheck asks the live cluster for what the task will need, so that a run does not find it missing
+// after its first changes. That holds for a task that only perhaps runs, too. A rescue is left out: the
+// tasks that it undoes were checked.
+func (w *planWalk) precheck(ctx context.Context, t *engine.Task, e *Entry, args cty.Value) error {
+	if e.Place != engine.InPhase || w.isAbort() {
+		return nil
+	}
+	err := t.Type.Precheck(ctx, newLook(w.program, w.env, nil), args, w.world)
+	var refusal *world.Refusal
+	switch {
+	case err == nil:
+		return nil
+	case errors.As(err, &refusal):
+		return w.stopPlan(refusal, refusalFinding(t, world.Verdict{Checks: refusal.Failed}, e.Address))
+	}
+	return w.stopLook(t, e, err)
 }
 
 // mayPass reports whether a refusal may be temporary, as in a run: not every voter was seen

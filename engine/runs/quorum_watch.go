@@ -11,60 +11,15 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
-// exposure measures for how long the cluster could not tolerate a failure.
-type exposure struct {
-	total time.Duration
-	since time.Time    // since when it cannot tolerate one; zero while it can
-	died  time.Time    // when a process was killed while it could not, until the next survey; else zero
-	blind bool         // for some time no member answered
-	seen  bool         // for some time a member answered
-	lost  bool         // no member answered after one had
-	last  world.Budget // the last survey's
-}
-
-// note adds a survey of the cluster. If no member answered, the state before it is assumed
-// to continue.
-func (x *exposure) note(b world.Budget, now time.Time) {
-	x.last = b
-	x.blind = x.blind || !b.Known
-	x.lost = x.lost || x.seen && !b.Known
-	x.seen = x.seen || b.Known
-	if !b.Known {
-		return
-	}
-	switch exposed := b.IsExposed(); {
-	case exposed && x.since.IsZero():
-		if x.since = now; !x.died.IsZero() {
-			x.since = x.died // it is assumed that nothing changed in between
-		}
-	case !exposed && !x.since.IsZero():
-		x.total, x.since = x.total+now.Sub(x.since), time.Time{}
-	}
-	x.died = time.Time{}
-}
-
-// budgetIfRestored returns the last budget of a cluster that did not answer at first and
-// has answered ever since, else nil.
-func (x *exposure) budgetIfRestored() *world.Budget {
-	if !x.blind || x.lost || !x.last.Known {
-		return nil
-	}
-	return &x.last
-}
-
-func (x *exposure) end(now time.Time) time.Duration {
-	if !x.since.IsZero() {
-		x.total, x.since = x.total+now.Sub(x.since), now
-	}
-	return x.total
-}
-
 // currentBudget returns the cluster's budget without the members that running tasks stop.
 // The caller holds mu.
-func (r *runner) currentBudget() world.Budget {
-	b := r.world.Cluster.Budget()
+func (r *runner) currentBudget() world.Budget { return r.budgetOf(&r.world.Cluster) }
+
+// budgetOf is currentBudget for any survey.
+func (r *runner) budgetOf(c *world.Cluster) world.Budget {
+	b := c.Budget()
 	for host := range r.down {
-		if hasHealthyVoter(&r.world.Cluster, host) {
+		if hasHealthyVoter(c, host) {
 			b.Healthy--
 		}
 	}
@@ -83,7 +38,7 @@ func (x *taskRun) markMemberStopping() *world.Budget {
 	if x.down == nil {
 		x.down = map[string]bool{}
 	}
-	x.down[x.host] = false
+	x.down[x.host], x.moved = false, time.Now()
 	b := x.currentBudget()
 	x.exposure.note(b, x.env.now())
 	return &b
@@ -97,15 +52,16 @@ func (x *taskRun) unmarkMemberStopping(err error) {
 	if _, ok := x.down[x.host]; !ok {
 		return
 	}
+	x.moved = time.Now()
 	if delete(x.down, x.host); err != nil {
 		x.down[x.host] = true
 	}
 }
 
 // A member may fail while a task waits for something else, or only reads. So the cluster is
-// surveyed while tasks run, if no task has done so for watchEvery. A failure counts, and is
-// reported, after a second survey, pauseAgain later.
-const watchEvery = 2 * time.Second
+// surveyed while tasks run, if no task has done so for watchEvery. A failure counts once it
+// has lasted for pauseAgain, and is reported after a second survey.
+const watchEvery = 1500 * time.Millisecond
 
 // exposedEvery is how often it is recorded that the cluster still cannot tolerate a failure.
 // If the process is killed, only the time since the last record has to be estimated.
@@ -129,11 +85,11 @@ func (r *runner) watchQuorum(ctx context.Context) (end func()) {
 	over := make(chan struct{})
 	go func() {
 		defer close(over)
-		for engine.Sleep(ctx, watchEvery) {
-			if r.surveyedSince(time.Now().Add(-watchEvery)) {
-				continue
+		for wait := watchEvery; engine.Sleep(ctx, wait); {
+			if wait = watchEvery - r.sinceSurvey(); wait <= 0 {
+				r.watchOnce(ctx)
+				wait = watchEvery
 			}
-			r.watchOnce(ctx)
 		}
 	}()
 	return func() {
@@ -143,39 +99,71 @@ func (r *runner) watchQuorum(ctx context.Context) (end func()) {
 }
 
 func (r *runner) watchOnce(ctx context.Context) {
-	first := r.env.now()
-	c, changed := r.surveyQuietly(ctx)
+	began, asked := r.env.now(), time.Now()
+	c := r.surveyQuietly(ctx)
 	lost := r.lostMembers(&c)
-	if changed && c.Budget().IsExposed() || len(lost) > 0 {
+	if len(lost) > 0 {
+		if time.Since(asked) > pauseAgain && ctx.Err() == nil { // it has been silent for that long already
+			r.adoptSurvey(&c, began, asked)
+		}
 		if !engine.Sleep(ctx, pauseAgain) {
 			return
 		}
-		c, changed = r.surveyQuietly(ctx)
+		asked = time.Now()
+		c = r.surveyQuietly(ctx)
 		lost = r.lostMembers(&c)
 	}
 	if ctx.Err() != nil {
 		return
 	}
-	if changed {
-		r.recordBudget(c.Budget(), first)
-	}
+	r.adoptSurvey(&c, began, asked)
 	r.recordStillExposed()
 	r.reportMembers(&c, lost)
 }
 
-func (r *runner) surveyedSince(t time.Time) bool {
+// sinceSurvey returns how long ago the last survey of a task has ended.
+func (r *runner) sinceSurvey() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.seen.After(t)
+	return time.Since(r.seen)
 }
 
-// surveyQuietly surveys the cluster for exposure only. changed is false if no member answers.
-func (r *runner) surveyQuietly(ctx context.Context) (c world.Cluster, changed bool) {
-	c = survey(ctx, r.program, r.env, r.isReplaced(), r.newEndpoints())
+// surveyQuietly surveys the cluster beside the tasks.
+func (r *runner) surveyQuietly(ctx context.Context) world.Cluster {
+	return survey(ctx, r.program, r.env, r.isReplaced(), r.newEndpoints())
+}
+
+// adoptSurvey measures the exposure by a quiet survey that was asked for at asked; a failure counts from
+// began. In the model it only updates who serves, since a task may be changing the members.
+func (r *runner) adoptSurvey(c *world.Cluster, began, asked time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	b := c.Budget()
-	return c, b.Known && b.IsExposed() == r.exposure.since.IsZero()
+	if !c.Known || r.seen.After(asked) || r.moved.After(asked) {
+		return // a task knows better
+	}
+	for _, m := range c.Members {
+		known := r.world.Cluster.Member(m.ID)
+		if _, stopping := r.down[m.Host]; known != nil && !stopping {
+			known.Health, known.Why = m.Health, m.Why
+		}
+	}
+	r.noteSurvey(c, began)
+}
+
+// noteSurvey measures the exposure by a survey that began at began and has just ended, and records what has
+// changed. If that cannot be recorded, the run ends at its next record. The caller holds mu.
+func (r *runner) noteSurvey(c *world.Cluster, began time.Time) {
+	budgets := []world.Budget{r.budgetOf(c)}
+	if c.Outage.Known {
+		budgets = slices.Insert(budgets, 0, c.Outage)
+	}
+	for _, b := range budgets {
+		at, isChange := r.exposure.dateChange(b, began, r.env.now())
+		r.exposure.note(b, at)
+		if isChange {
+			_ = r.recordLocked(spareLine{T: "spare", Budget: b, At: at})
+		}
+	}
 }
 
 // lostMembers returns what is to be reported of each member that has served during this run
@@ -266,18 +254,6 @@ func (r *runner) recordStillExposed() {
 	_ = r.recordLocked(spareLine{T: "spare", Budget: b, At: now})
 }
 
-// recordBudget records b, which counts from at on. If it cannot be recorded, the run ends
-// at its next record.
-func (r *runner) recordBudget(b world.Budget, at time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !b.IsExposed() && len(r.down) > 0 {
-		return // a task is stopping a member, and the survey was before that
-	}
-	r.exposure.note(b, at)
-	_ = r.recordLocked(spareLine{T: "spare", Budget: b, At: at})
-}
-
 // The last line of a process has its measured exposure. A killed process has none; then the
 // exposure is computed from the budgets in the journal and the times of their lines.
 
@@ -307,6 +283,11 @@ func (l intentLine) budgetDuring() *world.Budget {
 	return &b
 }
 
+// addExposure adds what one process has measured. Earlier releases could record a negative time.
+func (f *journalState) addExposure(exposed, outage time.Duration) {
+	f.exposed, f.outage = f.exposed+max(exposed, 0), f.outage+outage
+}
+
 // endProcess adds the exposure of a process that was killed, up to its last record.
 func (f *journalState) endProcess(last time.Time) {
 	f.died = time.Time{}
@@ -314,7 +295,7 @@ func (f *journalState) endProcess(last time.Time) {
 		if !f.live.since.IsZero() {
 			f.died = last
 		}
-		f.exposed += f.live.end(last)
+		f.addExposure(f.live.end(last), f.live.outage.end(last))
 	}
 	f.live = exposure{died: f.died}
 }

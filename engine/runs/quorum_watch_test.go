@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -170,4 +171,105 @@ func TestWatchNamesLostMembers(t *testing.T) {
 	step(village(3), "The cluster answers again (3 of 3 voters serve, quorum 2).")
 	r.world.SetUnit("c", "etcd.service", "stopped")
 	step(village(2), "")
+}
+
+// A member that fails while a task waits counts from the survey that waited for it, whatever other tasks
+// end meanwhile. A lost quorum is measured apart.
+func TestExposureOfASecondFailure(t *testing.T) {
+	b := newBench(t)
+	now := b.env.Identity.StartedAt
+	b.env.Now = func() time.Time { return now }
+	live, takes := village(3), time.Duration(0)
+	b.env.Survey = func(context.Context, engine.Look, []string) world.Cluster {
+		now = now.Add(takes)
+		return live
+	}
+	p := b.program(&engine.Phase{})
+	p.Cluster.Endpoints = []string{"http://127.0.0.1:2379"}
+	r := newRunner(p, b.env, nil, nil)
+	release, err := r.createRun(t.Context(), RunOptions{StateDir: b.state})
+	defer release()
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.resurvey(t.Context())
+	live, takes = village(2), 3*time.Second
+	r.watchOnce(t.Context())
+	r.advanceModel(func(*world.World) {})
+	now = now.Add(time.Second)
+	live, takes = village(3), 2*time.Second
+	r.watchOnce(t.Context())
+	if got, outage := r.exposure.end(now), r.exposure.outage.end(now); got != 9*time.Second || outage != 0 {
+		t.Errorf("a frozen member: got %s, %s without a quorum; want 9s and 0s", got, outage)
+	}
+	lost := village(0)
+	live.Outage, takes = lost.Budget(), 4*time.Second
+	r.resurvey(t.Context())
+	if got, outage := r.exposure.end(now), r.exposure.outage.end(now); got != 13*time.Second || outage != 4*time.Second {
+		t.Errorf("a quorum that came back during a survey: got %s, %s without a quorum; want 13s and 4s", got, outage)
+	}
+}
+
+// Surveys do not end in the order in which they began.
+func TestExposureIsNeverNegative(t *testing.T) {
+	var s stopwatch
+	at := func(second int) time.Time { return time.Date(2026, 11, 22, 9, 55, second, 0, time.UTC) }
+	s.set(true, at(10))
+	s.set(false, at(7))
+	s.set(true, at(8))
+	s.set(false, at(12))
+	if got := s.end(at(20)); got != 2*time.Second {
+		t.Errorf("got %s, want 2s", got)
+	}
+}
+
+// A member fails while the host of another one is read. The guard had passed on the survey before that.
+func TestGuardLooksAgainAfterASlowLook(t *testing.T) {
+	b := newBench(t)
+	var healthy atomic.Int32
+	var running, applied atomic.Bool
+	healthy.Store(3)
+	surveyed := make(chan struct{}, 100)
+	b.env.Survey = func(context.Context, engine.Look, []string) world.Cluster {
+		c := village(int(healthy.Load()))
+		surveyed <- struct{}{}
+		return c
+	}
+	b.env.Emit = func(e Event) {
+		if e.Kind == PhaseStart {
+			for len(surveyed) > 0 {
+				<-surveyed
+			}
+			running.Store(true)
+		}
+	}
+	stop := b.site.addType(func(s *engine.Spec[addArgs, addState, addResults]) {
+		observe := s.Observe
+		s.Surveyed = true
+		s.Observe = func(ctx context.Context, l engine.Look, a addArgs) (addState, error) {
+			if running.Swap(false) {
+				<-surveyed
+				healthy.Store(2)
+				time.Sleep(2 * staleAfter)
+			}
+			return observe(ctx, l, a)
+		}
+		s.Guard = func(host string, _ addArgs, _ addState, w *world.World) world.Verdict {
+			v := w.Cluster.MayStop(host, "", false)
+			v.Stops = true
+			return v
+		}
+		s.Apply = func(context.Context, engine.Hands, addArgs, addState) (addResults, error) {
+			applied.Store(true)
+			return addResults{}, nil
+		}
+	})
+	first := task(stop, "first", map[string]engine.Expr{"key": str("one"), "value": str("v")})
+	first.On = onHost("a")
+	p := b.program(&engine.Phase{Name: "stop", Tasks: []*engine.Task{first}})
+	p.Cluster.Endpoints = []string{"http://127.0.0.1:2379"}
+	wantCode(t, b.run(p), ExitRefused)
+	if applied.Load() {
+		t.Error("the member was stopped")
+	}
 }

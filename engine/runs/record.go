@@ -48,6 +48,7 @@ type Record struct {
 	Started   time.Time
 	Ended     time.Time // of the last record
 	Exposed   time.Duration
+	NoQuorum  time.Duration        // the part of Exposed in which the cluster had no quorum
 	Outputs   map[string]cty.Value // of a run that succeeded
 	Overrides []string             // warnings and differences that the operator accepted, with the user
 	Contacts  []Contact            // the machines that the run has connected to, by name
@@ -361,7 +362,7 @@ func (f *journalState) newRecord(dir string) (*Record, error) {
 			Digest: h.Playbook.Digest, Language: h.Playbook.Language,
 		},
 		Cluster: h.Cluster, Inventory: h.Inventory, Templates: h.Templates, Changes: h.Changes, Apart: h.Apart, Phase: f.phase,
-		Started: h.StartedAt, Ended: f.last, Exposed: f.exposed, Overrides: f.overrides, Contacts: f.allContacts(),
+		Started: h.StartedAt, Ended: f.last, Exposed: f.exposed, NoQuorum: f.outage, Overrides: f.overrides, Contacts: f.allContacts(),
 		Fleet: h.Fleet, Mirrored: h.Mirrored, Outside: f.outside,
 		PlanHash: h.PlanHash, Approvals: h.Approvals, Processes: f.processes, Budgets: f.budgets, Answers: f.asked, Stages: f.stages,
 	}

@@ -40,6 +40,7 @@ type runner struct {
 	journal  *journal.Journal
 	world    *world.World
 	seen     time.Time // when the cluster was surveyed last
+	moved    time.Time // when a task last began to stop a member, or changed who serves
 	seenWake int       // how often the process had been suspended before that
 	opaque   bool      // a task has run a command, which may have changed anything
 	recorded time.Time // when the last line was written
@@ -153,14 +154,16 @@ func (s *Scrubber) diagnostics(ds engine.Diagnostics) engine.Diagnostics {
 
 // resurvey reads the cluster again and updates the model, on which guards decide.
 func (r *runner) resurvey(ctx context.Context) {
-	wakes := r.suspensions.countNow()
+	wakes, began := r.suspensions.countNow(), r.env.now()
 	c := survey(ctx, r.program, r.env, r.isReplaced(), r.newEndpoints())
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.world.Cluster, r.seen, r.seenWake = c, time.Now(), wakes
 	maps.DeleteFunc(r.down, func(_ string, over bool) bool { return over }) // the survey has seen them
 	r.noteServing(&c)
-	r.exposure.note(r.currentBudget(), r.env.now())
+	if ctx.Err() == nil { // else no member had the time to answer
+		r.noteSurvey(&c, began)
+	}
 }
 
 // isReplaced reports whether the run has replaced the cluster that it began with by another.
@@ -188,11 +191,6 @@ func (r *runner) surveyAtStart(ctx context.Context) error {
 	if err := r.recordContacts(); err != nil {
 		return err
 	}
-	if r.exposure.last.IsExposed() { // needed to compute the exposure if this process is killed
-		if err := r.record(spareLine{T: "spare", Budget: r.exposure.last, At: r.env.now()}); err != nil {
-			return err
-		}
-	}
 	if err := r.expectMembers(); err != nil {
 		return err
 	}
@@ -214,6 +212,7 @@ func (r *runner) advanceModel(f func(w *world.World)) (before, after *world.Budg
 	if a == b {
 		return nil, nil
 	}
+	r.moved = time.Now()
 	return &b, &a
 }
 
@@ -290,7 +289,7 @@ func (r *runner) finish(outs []PlannedOutput, err error) Outcome {
 		r.emit(Event{Kind: OutputsKnown, Outputs: outs})
 	}
 	r.emit(Event{
-		Kind: Summary, Status: o.Status, Elapsed: now.Sub(r.began), Exposed: o.Exposed, Blind: r.exposure.blind, Outputs: outs,
+		Kind: Summary, Status: o.Status, Elapsed: now.Sub(r.began), Exposed: o.Exposed, NoQuorum: r.past.outage + r.exposure.outage.end(now), Blind: r.exposure.blind, Outputs: outs,
 		After: r.exposure.budgetIfRestored(), Failure: o.Failure, Diagnostics: driftFindings(err),
 	})
 	return o
@@ -298,7 +297,7 @@ func (r *runner) finish(outs []PlannedOutput, err error) Outcome {
 
 // recordEnd closes the run for good.
 func (r *runner) recordEnd(state RunState, outputs map[string]cty.Value, exposed time.Duration, now time.Time) error {
-	line := endLine{T: "end", State: state, Exposed: exposed, At: now}
+	line := endLine{T: "end", State: state, Exposed: exposed, Outage: r.exposure.outage.end(now), At: now}
 	if outputs != nil {
 		v, err := journal.Encode(r.scrub.MarkSecrets(cty.ObjectVal(outputs)))
 		if err != nil {
@@ -317,7 +316,7 @@ func (r *runner) recordEnd(state RunState, outputs map[string]cty.Value, exposed
 
 func (r *runner) recordStop(err error, exposed time.Duration, now time.Time) error {
 	line := stopLine{
-		T: "stop", Status: statusOf(err), Message: r.scrub.String(oneLine(err.Error())), Exposed: exposed, At: now,
+		T: "stop", Status: statusOf(err), Message: r.scrub.String(oneLine(err.Error())), Exposed: exposed, Outage: r.exposure.outage.end(now), At: now,
 		Exit: Outcome{Err: err, sent: r.sent}.ExitCode(),
 	}
 	if te := (*taskError)(nil); errors.As(err, &te) {

@@ -19,7 +19,7 @@ type Addition struct {
 	Downtime bool
 }
 
-// MayAdd is the verdict on adding a member: Q0 to Q4, Q9 and Q16.
+// MayAdd is the verdict on adding a member: Q0 to Q4, Q9, Q16 and Q21.
 func (c *Cluster) MayAdd(a Addition) Verdict {
 	v, final := c.checkPreconditions(nil)
 	if final {
@@ -47,6 +47,7 @@ func (c *Cluster) MayAdd(a Addition) Verdict {
 		v.Checks = append(v.Checks, q)
 	}
 	v.Checks = append(v.Checks, c.checkAdditionOrder(b), c.checkUniqueness(a))
+	v.Checks = append(v.Checks, c.checkSource()...)
 	if c.Downgrade != "" {
 		v.Checks = append(v.Checks, Check{
 			ID:   "can-join",

@@ -12,8 +12,8 @@ import (
 // To serve, to be healthy and to have an alarm are three different things. A member
 // that serves counts for the quorum whatever else is wrong: this is what Health says
 // and what the rules count. An alarm concerns the whole cluster: every member refuses
-// writes as long as there is one. A healthy member serves, has raised no alarm, and
-// keeps up with the leader.
+// writes as long as there is one. A healthy member serves, has lost no writes, has raised
+// no alarm, and keeps up with the leader.
 
 // Alarm makes every member of the cluster refuse writes until it is disarmed. It
 // remains when the member that raised it is removed, and is part of snapshots.
@@ -45,6 +45,8 @@ func (c *Cluster) WhyUnhealthy(m Member) string {
 	switch {
 	case m.Health != Healthy:
 		return cmp.Or(m.Why, "is not known to serve")
+	case m.Lacks > 0:
+		return m.DescribeLoss()
 	case len(alarms) > 0:
 		return "has the alarm " + strings.Join(alarms, ", ")
 	case m.Lag > MaxLag:
@@ -116,6 +118,10 @@ func (c *Cluster) AlarmAdvice(latest int64) []Advice {
 			a.Cure += c.Etcdctl("compact "+revision) + ", " + c.Etcdctl("defrag --cluster") + ", " + c.Etcdctl("alarm disarm")
 		case Corrupt:
 			a.What += ": members were found with different data"
+			if len(c.Lacking()) > 0 {
+				a.Cure = "replace the members that have lost writes, then disarm it: " + c.Etcdctl("alarm disarm")
+				break
+			}
 			a.Cure = "replace the one whose HashKV differs, if one still does (" + c.Etcdctl("endpoint hashkv --cluster") + "; " +
 				"`etcdplay run replace-member --var failed=HOST --var even_if_healthy=true`), then disarm it: " + c.Etcdctl("alarm disarm")
 		default:

@@ -3,13 +3,13 @@ package world
 import "slices"
 
 // NextLeader returns the voter that is best suited to lead instead of the present leader: of
-// those that serve, the one that is furthest in the log. It takes over at once, while another
+// those that serve and have lost no writes, the one that is furthest in the log. It takes over at once, while another
 // one would have to catch up first. Nil if there is none.
 func (c *Cluster) NextLeader() *Member {
 	var best *Member
 	for i := range c.Members {
 		m := &c.Members[i]
-		if m.Learner || m.Health != Healthy || m.ID == c.Leader || slices.Contains(c.AlarmsOf(m.ID), Corrupt) {
+		if m.Learner || m.Health != Healthy || m.ID == c.Leader || m.Lacks > 0 || slices.Contains(c.AlarmsOf(m.ID), Corrupt) {
 			continue
 		}
 		if best == nil || m.Applied > best.Applied {
@@ -35,10 +35,16 @@ func (c *Cluster) MayMoveLeader(to string) Verdict {
 		if m := c.Member(to); q.Holds && m.Learner {
 			q = Check{ID: "new-leader", Text: m.Label() + " is a learner, which cannot lead", Help: "choose a voter, or leave out the argument to: the voter that is furthest in the log is chosen then"}
 		}
+		if m := c.Member(to); q.Holds && m.Lacks > 0 {
+			q = c.checkLackingLeader(*m)
+		}
 		v.Checks = append(v.Checks, q)
 		return v
 	}
 	q := Check{ID: "new-leader", Text: "no other voter can take over the leadership", Help: "start the voters that are down first"}
+	if lacking := c.Lacking(); len(lacking) > 0 {
+		q.Text, q.Help = q.Text+": "+describeLosses(lacking), "replace the members that have lost writes first; `etcdplay check` prints the commands"
+	}
 	if m := c.NextLeader(); m != nil {
 		q = Check{ID: "new-leader", Holds: true, Text: m.Label() + " serves and can lead"}
 	}

@@ -231,6 +231,8 @@ func (m Member) CaughtUp() Check {
 		q.Text = fmt.Sprintf("the learner %s does not serve: %s", m.Label(), m.Why)
 	case m.Health != Healthy:
 		q.Text = fmt.Sprintf("the learner %s does not answer yet", m.Label())
+	case m.Lacks > 0:
+		q.Text, q.Help = "the learner "+m.Label()+" "+m.DescribeLoss(), "remove it, and add it again while a member with all data leads"
 	case m.Lag > MaxLag:
 		q.Text = fmt.Sprintf("the learner %s is %d entries behind the leader, at most %d are allowed", m.Label(), m.Lag, MaxLag)
 	default:
@@ -240,8 +242,8 @@ func (m Member) CaughtUp() Check {
 }
 
 // MayRemove is the verdict on removing a member: Q0 to Q2, for a voter also Q6,
-// for a voter that serves Q7 and Q10, and for the leader Q18. consent says that the
-// user has confirmed the removal of a member that serves.
+// for a voter that serves Q7, Q10 and Q21, and for the leader Q18. consent says that the
+// user has confirmed the removal of a member that serves; it does not waive Q21.
 func (c *Cluster) MayRemove(id string, consent bool) Verdict {
 	m := c.Find(id)
 	v, final := c.checkPreconditions(m)
@@ -276,6 +278,7 @@ func (c *Cluster) MayRemove(id string, consent bool) Verdict {
 	v.Checks = append(v.Checks, q)
 	if m.Health == Healthy {
 		v.Checks = append(v.Checks, checkHealthyRemoval(*m, left, serving, consent)...)
+		v.Checks = append(v.Checks, c.checkLastComplete(*m)...)
 	}
 	if l := c.checkLeader(*m); l != nil {
 		v.Checks = append(v.Checks, *l)
@@ -303,7 +306,7 @@ func checkHealthyRemoval(m Member, left, serving int, consent bool) []Check {
 const downtimeHelp = "start the voters that are down first, or accept the interruption: allow_downtime = true in this task"
 
 // MayStop is the verdict on stopping, restarting or reconfiguring the member on
-// a host: Q8, and Q18 for the leader. downtime is consent to losing the quorum
+// a host: Q8, Q21, and Q18 for the leader. downtime is consent to losing the quorum
 // for that time. Any other unit, and the unit of a host without a member, may
 // always be stopped.
 func (c *Cluster) MayStop(host, unit string, downtime bool) Verdict {
@@ -347,6 +350,9 @@ func (c *Cluster) MayStop(host, unit string, downtime bool) Verdict {
 		q.Help = downtimeHelp
 	}
 	v := Verdict{Checks: []Check{q}}
+	if !downtime {
+		v.Checks = append(v.Checks, c.checkLastComplete(*m)...)
+	}
 	if l := c.checkLeader(*m); l != nil {
 		v.Checks = append(v.Checks, *l)
 	}

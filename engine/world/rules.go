@@ -55,5 +55,7 @@ func Rules() []Rule {
 			"Move the leadership to another member first (etcd_move_leader)."},
 		{"Q20", "etcd is started only with the data of the member that the cluster expects on that host. " +
 			"With the data of a removed member or of another cluster, etcd exits or contacts the wrong peers. A member that has lost its data must be replaced."},
+		{"Q21", "Where members have different data, a member is added only while one with the right data leads, since the new member copies the leader's. " +
+			"A member with a lower revision at the same applied index has lost writes: it does not get the leadership while another member has to catch up, and the last voter with all data is neither stopped nor removed."},
 	}
 }

@@ -1,6 +1,9 @@
 package world
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Verdict is the result of checking one intended change against the safety rules.
 // The zero Verdict allows it.
@@ -26,6 +29,11 @@ func (v Verdict) OK() bool {
 		}
 	}
 	return true
+}
+
+// CountsVoters reports whether the verdict depends on how many voters serve at this moment.
+func (v Verdict) CountsVoters() bool {
+	return slices.ContainsFunc(v.Checks, func(c Check) bool { return slices.Contains([]string{"Q3", "Q5", "Q6", "Q8"}, c.ID) })
 }
 
 // Err returns nil for an OK verdict, else a *Refusal with the checks that failed.

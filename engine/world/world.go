@@ -57,6 +57,9 @@ type Cluster struct {
 	// only during the run. So the plan cannot say who leads, nor how large a database is.
 	Vague bool
 
+	// Outage is the budget of an earlier try of the same survey, which found no quorum; else zero.
+	Outage Budget
+
 	// Elsewhere lists further endpoints of such a cluster, while it is kept away from
 	// the clients that use the endpoints of the inventory.
 	Elsewhere []string
@@ -96,6 +99,7 @@ type Member struct {
 	Revision       int64         // of its key space
 	Applied        uint64        // raft applied index
 	Lag            uint64        // entries behind the leader
+	Lacks          int64         // revisions that it has lost, and that another member has; see Lacking
 	Leader         string        // ID of the leader that it knows; "" if it knows none
 	Endpoint       string        // the client URL at which it answered; "" if it did not
 	Size           int64         // of its database, in bytes; zero if not known
@@ -186,6 +190,9 @@ func (b Budget) Tolerance() int { return b.Healthy - b.Quorum }
 
 // IsExposed reports whether the cluster cannot tolerate a failure.
 func (b Budget) IsExposed() bool { return b.Known && b.Voters > 0 && b.Tolerance() <= 0 }
+
+// LacksQuorum reports whether too few voters serve for the cluster to accept writes.
+func (b Budget) LacksQuorum() bool { return b.Known && b.Voters > 0 && b.Tolerance() < 0 }
 
 // Budget counts the members.
 func (c *Cluster) Budget() Budget {

@@ -119,6 +119,14 @@ func (j *judge) replaceMember(m world.Member) []string {
 	return j.etcdplay(etcd.ReplacementWords(host, m.Health == world.Healthy)...)
 }
 
+// moveLeader returns the command that lets the member lead.
+func (j *judge) moveLeader(m world.Member) string {
+	if host := j.hostOf(m); host != "" {
+		return j.Command("run", "move-leader", "--var", "to="+host)
+	}
+	return j.etcdctl("move-leader " + m.ID)
+}
+
 // hostSpec returns the host of the inventory; nil if there is none of that name.
 func (j *judge) hostSpec(name string) *engine.HostSpec {
 	for i := range j.InventoryHosts {

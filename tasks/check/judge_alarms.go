@@ -2,6 +2,7 @@ package check
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -62,15 +63,34 @@ func (j *judge) judgeCorrupt(from string) {
 	j.add(Critical, "alarm-corrupt", wholeCluster, cause, "First replace the members with wrong data, then disarm the alarm.", j.etcdctl("alarm disarm"))
 }
 
+// judgeLostWrites is for members that lack writes which another one has. The one with the most data stays,
+// even if it is alone.
+func (j *judge) judgeLostWrites() {
+	c := j.Cluster
+	for _, m := range c.Lacking() {
+		about := c.UniqueLabel(m)
+		cure, commands := "Replace it: it then gets the data of the leader.", j.replaceMember(m)
+		if better := c.BetterLeader(); better != nil {
+			cure = "Let " + c.UniqueLabel(*better) + " lead, which has the most data. Then replace " + about + ": it gets the data of the leader."
+			commands = slices.Insert(commands, len(commands)-1, j.moveLeader(*better))
+		}
+		if b := c.Budget(); b.Healthy < b.Voters {
+			cure += " A voter that is down has to serve again, or be replaced, before " + about + " is."
+		}
+		j.add(Critical, "data-differs", about, "Member "+about+" "+m.DescribeLoss()+". Its clients read old data.", cure, commands...)
+	}
+}
+
 // judgeData is for the comparison of the data.
 func (j *judge) judgeData() {
+	j.judgeLostWrites()
 	d := j.Data
 	if d == nil {
 		return
 	}
 	for _, id := range d.Different {
 		m := j.Cluster.Member(id)
-		if m == nil {
+		if m == nil || m.Lacks > 0 {
 			continue
 		}
 		about := j.Cluster.UniqueLabel(*m)

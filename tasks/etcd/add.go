@@ -28,7 +28,8 @@ func memberAddType(settle time.Duration) *engine.Type {
 		Observe: func(ctx context.Context, l engine.Look, a AddArgs) (listing, error) {
 			return observeList(ctx, l, a.Reach)
 		},
-		Plan: planAdd,
+		Plan:     planAdd,
+		Precheck: precheckAdd,
 		Guard: func(_ string, a AddArgs, _ listing, w *world.World) world.Verdict {
 			return w.Cluster.MayAdd(a.addition())
 		},

@@ -161,6 +161,7 @@ func (c *cluster) twins() {
 func (c *cluster) diverged() {
 	c.t.Helper()
 	n := c.nodes[2]
+	says := map[string]string{"another value": "has different data", "a write less": "has lost writes: it lacks 1 revision"}
 	for name, spoil := range map[string]func(b *bolt.Bucket, last, value []byte) error{
 		"another value": func(b *bolt.Bucket, last, value []byte) error {
 			return b.Put(last, bytes.Replace(value, []byte("some"), []byte("SOME"), 1))
@@ -183,10 +184,10 @@ func (c *cluster) diverged() {
 		n.start(c.t, "b="+n.peer, "existing")
 		c.eventually("the comparison", func() bool {
 			r := c.health(true)
-			return r.OK && len(r.Problems) == 1 && !*r.HashEqual
+			return len(r.Healthy)+len(r.Lacking) == 3 && len(r.Problems) == 1 && !*r.HashEqual
 		})
 		r := c.health(true)
-		if len(r.Problems) != 1 || !strings.Contains(r.Problems[0], "has different data") || !strings.HasSuffix(r.Problems[0], "--var failed=host-c --var even_if_healthy=true`") {
+		if len(r.Problems) != 1 || !strings.Contains(r.Problems[0], says[name]) || !strings.HasSuffix(r.Problems[0], "--var failed=host-c --var even_if_healthy=true`") {
 			c.t.Errorf("%s: got %q", name, r.Problems)
 		}
 	}

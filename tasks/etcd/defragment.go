@@ -35,6 +35,7 @@ func defragmentType() *engine.Type {
 		Check:        checkDefragment,
 		Observe:      observeSpace,
 		Plan:         planDefragment,
+		Precheck:     requireRoot[DefragmentArgs],
 		Guard: func(_ string, a DefragmentArgs, _ spaceState, w *world.World) world.Verdict {
 			return w.Cluster.MayDefragment(memberlist.CanonicalID(a.ID), a.AllowDowntime != nil && *a.AllowDowntime)
 		},

@@ -34,7 +34,8 @@ func downgradeType(settle time.Duration) *engine.Type {
 			c, err := acc.surveyVersions(ctx)
 			return newVersionState(a, c), err
 		},
-		Plan: planDowngrade,
+		Plan:     planDowngrade,
+		Precheck: requireRoot[DowngradeArgs],
 		Guard: func(_ string, a DowngradeArgs, _ versionState, w *world.World) world.Verdict {
 			return w.Cluster.MayDowngrade(a.target())
 		},

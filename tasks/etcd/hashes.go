@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -41,9 +42,26 @@ func (h *hashes) allEqual() bool {
 	return len(h.Missing) == 0 && len(h.By) > 0
 }
 
-// outliers is the IDs of the voters whose data differs from that of the majority. It is
-// nil if no majority has the same data.
+// listAnswered returns the IDs of the voters that gave a hash, sorted.
+func (h *hashes) listAnswered() []string { return slices.Sorted(maps.Keys(h.By)) }
+
+// isComparable reports whether all hashes begin at the same compacted revision.
+func (h *hashes) isComparable() bool {
+	compacted := map[int64]bool{}
+	for _, got := range h.By {
+		if !got.Behind {
+			compacted[got.Compact] = true
+		}
+	}
+	return len(compacted) <= 1
+}
+
+// outliers is the IDs of the voters with wrong data: those that have lost writes, however many
+// they are, else those that differ from the majority. It is nil if no majority has the same data.
 func (h *hashes) outliers() []string {
+	if behind := slices.DeleteFunc(h.listAnswered(), func(id string) bool { return !h.By[id].Behind }); len(behind) > 0 {
+		return behind
+	}
 	with := map[memberHash][]string{}
 	for id, got := range h.By {
 		with[got] = append(with[got], id)
@@ -123,7 +141,7 @@ func (a *access) compareHashes(ctx context.Context, c world.Cluster) (*hashes, e
 				answers <- answer{m.ID, got, latest, err}
 			}()
 		}
-		compact, compacted, latest := map[int64]bool{}, false, h.Revision
+		compacted, latest := false, h.Revision
 		var denied error
 		for range asked {
 			got := <-answers
@@ -137,10 +155,9 @@ func (a *access) compareHashes(ctx context.Context, c world.Cluster) (*hashes, e
 				continue
 			}
 			h.By[got.id] = got.memberHash
-			compact[got.Compact] = true
 		}
 		slices.Sort(h.Missing)
-		if denied != nil || len(compact) <= 1 && !compacted || try == 3 {
+		if denied != nil || h.isComparable() && !compacted || try == 3 {
 			return h, cmp.Or(denied, ctx.Err())
 		}
 		h.Revision = latest
@@ -154,6 +171,9 @@ func (a *access) compareHashes(ctx context.Context, c world.Cluster) (*hashes, e
 func (a *access) hashMember(ctx context.Context, m world.Member, revision int64, present bool) (got memberHash, latest int64, err error) {
 	if m.Health != world.Healthy {
 		return got, 0, errors.New(m.Why)
+	}
+	if m.Lacks > 0 { // while clients write, it may have reached the revision by now
+		return memberHash{Behind: true}, m.Revision, nil
 	}
 	err = errors.New("has no client URL")
 	for _, u := range m.ClientURLs {

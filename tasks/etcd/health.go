@@ -32,6 +32,12 @@ func healthType() *engine.Type {
 			}
 			return engine.Planned{Summary: healthSummary(s), Details: healthDetails(s, p.Observed)}, newHealthResults(s)
 		},
+		Precheck: func(ctx context.Context, l engine.Look, a HealthArgs, w *world.World) error {
+			if !a.hash() {
+				return nil
+			}
+			return requireRoot(ctx, l, a, w)
+		},
 		Model: func(_ string, a HealthArgs, w *world.World) (HealthResults, []string, bool) {
 			r := newHealthResults(predictedHealth(w))
 			unknown := []string{"lag", "revision"}
@@ -77,9 +83,10 @@ func (a HealthArgs) hash() bool { return a.Hash != nil && *a.Hash }
 type HealthResults struct {
 	OK        bool     `play:"ok" doc:"Every member has started and is healthy, and there is no alarm, not even of a removed member."`
 	Quorum    bool     `play:"quorum" doc:"A quorum of the voters answers a linearizable read. Alarms do not matter."`
-	Healthy   []string `play:"healthy" doc:"Names of the healthy members: they answer a linearizable read (learners: any read), have no alarm, and are at most 1000 entries behind the leader."`
+	Healthy   []string `play:"healthy" doc:"Names of the healthy members: they answer a linearizable read (learners: any read), have lost no writes, have no alarm, and are at most 1000 entries behind the leader."`
 	Unhealthy []string `play:"unhealthy" doc:"Names of the others. A member that has not started is listed by the name of its host, or by its ID."`
 	Refused   []string `play:"refused" doc:"The unhealthy members that refuse this program's login or certificate, or whose certificate this program refuses. They may well serve others."`
+	Lacking   []string `play:"lacking" doc:"The unhealthy members that have lost writes: they have a lower revision than another member at the same applied index."`
 	Learners  []string `play:"learners" doc:"Names of the members without a vote."`
 	Leader    string   `play:"leader" doc:"Name of the leader; empty if there is none."`
 	LeaderID  string   `play:"leader_id" doc:"ID of the leader, because two members can have the same name; empty if there is none."`
@@ -184,6 +191,9 @@ func newHealthResults(s healthState) HealthResults {
 		}
 		if m.Refused {
 			r.Refused = append(r.Refused, m.Label())
+		}
+		if m.Lacks > 0 {
+			r.Lacking = append(r.Lacking, m.Label())
 		}
 		if m.Learner {
 			r.Learners = append(r.Learners, m.Label())

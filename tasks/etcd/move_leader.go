@@ -39,7 +39,8 @@ func moveLeaderType(settle time.Duration) *engine.Type {
 			}
 			return leaderState{Leader: c.Leader}, nil
 		},
-		Plan: planMoveLeader,
+		Plan:     planMoveLeader,
+		Precheck: requireRoot[MoveLeaderArgs],
 		Guard: func(_ string, a MoveLeaderArgs, _ leaderState, w *world.World) world.Verdict {
 			return w.Cluster.MayMoveLeader(a.target())
 		},

@@ -40,6 +40,11 @@ func findProblems(s healthState) []problem {
 	for _, m := range c.Members {
 		p := problem{about: c.UniqueLabel(m), what: c.WhyUnhealthy(m)}
 		switch {
+		case m.Health == world.Healthy && m.Lacks > 0:
+			p.cure = adviseReplacement(c, m, true)
+			if better := c.BetterLeader(); better != nil {
+				p.cure = "let " + better.Label() + " lead: " + c.AdviseLeader(*better) + ", then " + p.cure
+			}
 		case m.Health == world.Healthy && len(c.AlarmsOf(m.ID)) > 0:
 			continue // reported with the alarm
 		case m.Health == world.Healthy:
@@ -67,7 +72,7 @@ func findProblems(s healthState) []problem {
 		}
 		odd := s.Hashes.outliers()
 		for _, id := range odd {
-			if m := c.Member(id); m != nil {
+			if m := c.Member(id); m != nil && m.Lacks == 0 {
 				all = append(all, problem{c.UniqueLabel(*m), fmt.Sprintf("has different data from the other members (HashKV at revision %d)", s.Hashes.Revision), adviseReplacement(c, *m, true)})
 			}
 		}

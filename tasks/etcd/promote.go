@@ -32,7 +32,8 @@ func memberPromoteType(settle time.Duration) *engine.Type {
 		Observe: func(ctx context.Context, l engine.Look, a PromoteArgs) (listing, error) {
 			return observeList(ctx, l, a.Reach)
 		},
-		Plan: planPromote,
+		Plan:     planPromote,
+		Precheck: requireRoot[PromoteArgs],
 		Guard: func(_ string, a PromoteArgs, _ listing, w *world.World) world.Verdict {
 			return w.Cluster.MayPromote(memberlist.CanonicalID(a.ID))
 		},

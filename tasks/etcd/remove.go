@@ -35,7 +35,8 @@ func memberRemoveType(settle time.Duration) *engine.Type {
 			}
 			return acc.readList(ctx)
 		},
-		Plan: planRemove,
+		Plan:     planRemove,
+		Precheck: requireRoot[RemoveArgs],
 		Guard: func(_ string, a RemoveArgs, _ listing, w *world.World) world.Verdict {
 			return w.Cluster.MayRemove(memberlist.CanonicalID(a.ID), a.EvenIfHealthy != nil && *a.EvenIfHealthy)
 		},

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -20,8 +21,9 @@ import (
 )
 
 // Survey reads the state of the cluster: its members, and of each whether it serves a
-// linearizable read, its version, its alarms and how far it is behind the leader. It
-// asks all members at once, so it takes about 3 s at most if members are dead. Without
+// linearizable read, its version, its alarms, how far it is behind the leader and whether it
+// has lost writes. It asks all members at once, so it takes about 3 s at most if members are
+// dead; the others are then asked again, so that their answers are fresh. Without
 // a quorum, the members are those that one of them remembers, and none is healthy. The
 // Cluster is not Known if no member answers, if the endpoints belong to different
 // clusters, or if the cluster is not the inventory's.
@@ -30,7 +32,21 @@ func Survey(ctx context.Context, l engine.Look, endpoints []string) world.Cluste
 	if err != nil {
 		return Unheard(l.Cluster, err, CheckCredentials(l.Cluster) != nil)
 	}
-	return a.survey(ctx)
+	began := time.Now()
+	c := a.survey(ctx)
+	memberlist.Freshen(&c, began, a.elections.Timeout(), func(m world.Member) bool { return a.serves(ctx, m) })
+	return c
+}
+
+// serves reports whether a voter that has answered a survey serves a linearizable read now.
+func (a *access) serves(ctx context.Context, m world.Member) bool {
+	ctx, cancel := context.WithTimeout(ctx, a.readTimeout)
+	defer cancel()
+	err := a.readFrom(ctx, m.Endpoint, func(c *client) error {
+		_, err := a.reads.read(c)
+		return err
+	})
+	return err == nil || errors.Is(err, rpctypes.ErrPermissionDenied)
 }
 
 // Unheard is a cluster of which no member answered this program; err says why. refused
@@ -59,14 +75,19 @@ func (a *access) survey(ctx context.Context) world.Cluster {
 // surveyWithRetries surveys up to tries times if a voter is slow, so that one whose disk
 // was busy for a moment is not reported as unhealthy, and up to most times without a quorum.
 func (a *access) surveyWithRetries(ctx context.Context, tries, most int) world.Cluster {
+	var outage world.Budget
 	for try := 1; ; try++ {
-		once := *a
+		once, began := *a, time.Now()
 		once.reads = &quorumReads{}
 		c, hopeful, late := once.surveyOnce(ctx)
 		b := c.Budget()
 		enough := c.Known && b.Healthy >= b.Quorum && (!late || try >= tries)
 		if enough || !hopeful || try >= most || ctx.Err() != nil {
+			c.Outage = outage
 			return c
+		}
+		if b.LacksQuorum() && time.Since(began) > a.elections.Timeout() { // else reads failed at a change of the leader
+			outage = b
 		}
 	}
 }
@@ -106,8 +127,8 @@ type memberKey struct {
 // surveyOnce surveys once. hopeful means that enough voters for a quorum answered or
 // timed out, so that another survey may find a quorum. late means that a voter timed
 // out, or served no linearizable read in time.
-func (a *access) surveyOnce(ctx context.Context) (c world.Cluster, hopeful, late bool) {
-	ctx, cancel := context.WithTimeout(ctx, a.readTimeout)
+func (a *access) surveyOnce(outer context.Context) (c world.Cluster, hopeful, late bool) {
+	ctx, cancel := context.WithTimeout(outer, a.readTimeout)
 	defer cancel()
 	var (
 		lists   = map[uint64]*listAnswer{} // by cluster ID: the most reliable list
@@ -184,6 +205,7 @@ func (a *access) surveyOnce(ctx context.Context) (c world.Cluster, hopeful, late
 		}
 	}
 	fillMembers(&c, seen)
+	a.markLosses(outer, &c, collectProgress(seen))
 	if slices.Contains(withoutAlarms, c.Version) {
 		a.addAlarms(ctx, &c)
 	}

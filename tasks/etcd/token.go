@@ -247,7 +247,7 @@ func (a *access) permissionError(err error) error {
 		return LoginRefused(auth, a.password, said, err)
 	case strings.Contains(said, "user name is empty"):
 		text = "etcd requires a user, but the inventory has none: add an auth block to its cluster block, with username and password_env or password_file"
-	case auth.Username == "" && (strings.Contains(said, "permission denied") || strings.Contains(said, "user name not found")):
+	case auth.Username == "" && (strings.Contains(said, "permission denied") || strings.Contains(said, "user name not found") || strings.Contains(said, "auth: user not found")):
 		text = "etcd uses the name in the client certificate as its user, and this user lacks the permission (" + said + "): add an auth block to the inventory, with a user that has the role root"
 	case strings.Contains(said, "permission denied"):
 		text = "etcd's user " + auth.Username + " lacks the permission (" + said + "): this needs the role root (etcdctl user grant-role " + auth.Username + " root)"

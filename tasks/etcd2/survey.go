@@ -10,11 +10,13 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // Survey reads the state of a cluster over API 2: its members, and of each whether it
@@ -29,7 +31,13 @@ func Survey(ctx context.Context, l engine.Look, endpoints []string) world.Cluste
 	if err != nil {
 		return etcd.Unheard(l.Cluster, err, etcd.CheckCredentials(l.Cluster) != nil)
 	}
-	c, _ := a.survey(ctx)
+	began := time.Now()
+	c, states := a.survey(ctx)
+	memberlist.Freshen(&c, began, etcdunit.ElectionsOf(l).Timeout(), func(m world.Member) bool {
+		ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+		defer cancel()
+		return a.askEndpoint(ctx, states[m.ID].Endpoint).Linear
+	})
 	return c
 }
 
@@ -39,7 +47,9 @@ const maxSurveys = 3
 
 // survey returns the cluster, and the states of the members that answered, by ID.
 func (a *access) survey(ctx context.Context) (world.Cluster, map[string]endpointState) {
+	var outage world.Budget
 	for try := 1; ; try++ {
+		began := time.Now()
 		c, states := a.surveyOnce(ctx)
 		b := c.Budget()
 		perhaps := 0
@@ -49,7 +59,11 @@ func (a *access) survey(ctx context.Context) (world.Cluster, map[string]endpoint
 			}
 		}
 		if !c.Known || b.Healthy >= b.Quorum || perhaps < b.Quorum || try == maxSurveys || ctx.Err() != nil {
+			c.Outage = outage
 			return c, states
+		}
+		if time.Since(began) >= lookTimeout { // else reads failed at a change of the leader
+			outage = b
 		}
 	}
 }

@@ -39,6 +39,9 @@ func (e *Elections) Note(s Start) {
 	e.timeout = max(e.timeout, s.ElectionTimeout())
 }
 
+// Timeout returns the election timeout, and at least etcd's default.
+func (e *Elections) Timeout() time.Duration { return defaultElection + e.Longer()/2 }
+
 // Longer returns how much longer etcd may take for a request than with the default timeout.
 func (e *Elections) Longer() time.Duration {
 	e.mu.Lock()

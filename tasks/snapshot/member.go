@@ -100,10 +100,10 @@ func rankHosts(hosts []string, cluster world.Cluster) []memberChoice {
 	return in
 }
 
-// hasAllData reports whether the member's data is complete: it serves, keeps up with the
-// leader, and has no CORRUPT alarm.
+// hasAllData reports whether the member's data is complete: it serves, has lost no writes,
+// keeps up with the leader, and has no CORRUPT alarm.
 func hasAllData(m world.Member, cluster world.Cluster) bool {
-	return m.Health == world.Healthy && m.Lag <= world.MaxLag && !slices.Contains(cluster.AlarmsOf(m.ID), world.Corrupt)
+	return m.Health == world.Healthy && m.Lacks == 0 && m.Lag <= world.MaxLag && !slices.Contains(cluster.AlarmsOf(m.ID), world.Corrupt)
 }
 
 func reportMember(_ memberArgs, c memberChoice) memberResults {

@@ -8,9 +8,11 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -24,7 +26,7 @@ func Save() *engine.Type {
 			"including secrets, so both files have mode 0600.",
 		Effect: engine.Change, Where: engine.Either, Retryable: true, Timeout: defaultTimeout, Thorough: true, Independent: true,
 		ReachOf: func(a saveArgs) engine.Reach { return engine.Reach{Paths: []string{a.Path}} },
-		Observe: observeSave, Plan: planSave, Guard: guardSave, Apply: applySave,
+		Observe: observeSave, Plan: planSave, Precheck: precheckSave, Guard: guardSave, Apply: applySave,
 		Settle: settleSave, Verify: verifySave, Advance: advanceSave,
 	})
 }
@@ -145,10 +147,23 @@ func planSave(p engine.Planning, a saveArgs, s saveState) (engine.Planned, saveR
 		Action:  engine.Action{Do: "save a snapshot of", Whom: "cluster " + p.Cluster.Name},
 		Unknown: []string{"sha256", "size", "hash", "revision", "total_keys", "version", "cluster_id", "member_id", "kubernetes"},
 	}
+	for _, m := range p.World.Cluster.Lacking() {
+		if a.Endpoint != nil && slices.Contains(m.ClientURLs, *a.Endpoint) {
+			planned.Details = append(planned.Details, engine.Detail{Name: "warning", Value: m.Label() + " " + m.DescribeLoss()})
+		}
+	}
 	if p.Unknown["path"] {
 		planned.Unknown = append(planned.Unknown, "path")
 	}
 	return planned, saveResults{Path: a.Path}
+}
+
+// precheckSave asks for the role root, unless the task names an endpoint, which may be of another cluster.
+func precheckSave(ctx context.Context, l engine.Look, a saveArgs, w *world.World) error {
+	if a.Endpoint != nil && !slices.Contains(l.Cluster.Endpoints, *a.Endpoint) {
+		return nil
+	}
+	return etcd.RequireRoot(ctx, l, etcd.Reach{}, w.Cluster)
 }
 
 // membersFor returns the members to save: in a plan, those that are healthy now.

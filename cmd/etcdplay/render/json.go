@@ -42,6 +42,8 @@ type Record struct {
 	// Exposed is for how many seconds the cluster could not tolerate a failure; it is left
 	// out if that is not known.
 	Exposed *float64 `json:"exposed_seconds,omitempty"`
+	// NoQuorum is the part of Exposed in which the cluster had no quorum.
+	NoQuorum float64 `json:"no_quorum_seconds,omitempty"`
 
 	Plan          *EntryRecord            `json:"plan,omitempty"`
 	Before        *BudgetRecord           `json:"quorum_before,omitempty"`
@@ -149,7 +151,7 @@ func EventRecord(ev runs.Event, findings func(engine.Diagnostics) json.RawMessag
 		r.Changed = &ev.Changed
 	case runs.Summary:
 		if exposed := ev.Exposed.Seconds(); exposed > 0 || !ev.Blind {
-			r.Exposed = &exposed
+			r.Exposed, r.NoQuorum = &exposed, ev.NoQuorum.Seconds()
 		}
 	case runs.Finding:
 		r.Level = "warn"
