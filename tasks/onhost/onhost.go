@@ -166,16 +166,13 @@ func encodeRequest(q any) ([]byte, error) {
 func decodeAnswer(verb string, code int, stdout, stderr []byte, a any) error {
 	var out envelope
 	if err := json.Unmarshal(stdout, &out); err != nil || out.V != protocol || code > 1 {
-		return &Error{Code: Crashed, Text: fmt.Sprintf("%s ended with exit code %d and without an answer: %s", verb, code, firstLine(stderr))}
+		return unanswered(verb, code, stderr)
 	}
 	if out.Error != nil {
 		return out.Error
 	}
 	return json.Unmarshal(out.Body, a)
 }
-
-// Crashed is the code of the Error for a verb whose process ended without an answer.
-const Crashed = "crashed"
 
 // firstLine returns the first line that is not empty: the reason of a panic.
 func firstLine(b []byte) string {
