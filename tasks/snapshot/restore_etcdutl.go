@@ -96,13 +96,7 @@ func (m *Marker) checkWithEtcdutl(ctx context.Context, r conn.Reader, q restoreR
 func runProgram(ctx context.Context, argv []string, run func(context.Context, conn.Command) (conn.Result, error)) ([]byte, error) {
 	res, err := run(ctx, conn.Command{Argv: argv})
 	if err == nil && res.ExitCode != 0 {
-		err = &onhost.Error{Text: fmt.Sprintf("%s ended with exit code %d: %s", strings.Join(argv[:min(3, len(argv))], " "), res.ExitCode, lastLine(res.Stderr))}
+		err = &onhost.Error{Text: fmt.Sprintf("%s ended with exit code %d: %s", strings.Join(argv[:min(3, len(argv))], " "), res.ExitCode, failureIn(res.Stderr))}
 	}
 	return res.Stdout, err
-}
-
-// lastLine returns the last line of a program's output.
-func lastLine(b []byte) string {
-	lines := strings.Split(strings.TrimSpace(strings.ToValidUTF8(string(b), "?")), "\n")
-	return lines[len(lines)-1]
 }

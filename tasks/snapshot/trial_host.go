@@ -4,6 +4,7 @@ package snapshot
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -76,15 +77,7 @@ func tryOnHost(ctx context.Context, root onhost.Root, q trialRequest) (r TrialRe
 	if q.Etcd == "" {
 		q.Etcd = installedEtcd(ctx, c.Version)
 	}
-	stop, ended, err := s.startEtcd(root, q.Etcd)
-	if err != nil {
-		return r, err
-	}
-	r, err = s.askEtcd(ctx, ended, startTimeout(c.Size))
-	if serr := stop(); err == nil {
-		err = serr
-	}
-	if err != nil {
+	if r, err = s.run(ctx, root, q.Etcd, startTimeout(c.Size)); err != nil {
 		return r, err
 	}
 	r.Format, r.Run, r.Snapshot, r.Size, r.SHA256 = recordFormat, q.Run, q.Snapshot, c.Size, c.SHA256
@@ -146,10 +139,11 @@ func writeTrialRecord(path string, r TrialRecord) error {
 
 // trial is the cluster with one member that tests a snapshot.
 type trial struct {
-	data, log    string
-	peer, client string
-	token        string
-	quota        int64
+	data, log string
+	peer      string // only advertised: a single member has no peer
+	client    string // of the last start
+	token     string
+	quota     int64
 }
 
 func newTrial(dir string, size int64) (*trial, error) {
@@ -158,15 +152,45 @@ func newTrial(dir string, size int64) (*trial, error) {
 		token: "etcdplay-trial-" + strconv.FormatInt(time.Now().UnixNano(), 36), // unique to this test
 		quota: max(8<<30, 2*size),
 	}
-	for _, to := range []*string{&s.peer, &s.client} {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer l.Close() // keep both open until both ports are known
-		*to = "http://" + l.Addr().String()
+	var err error
+	s.peer, err = unusedURL()
+	return s, err
+}
+
+// anyPort is a URL to listen on with a port that the kernel chooses.
+const anyPort = "http://127.0.0.1:0"
+
+// unusedURL returns a URL on loopback whose port is free now. Any connection of the machine may take it.
+func unusedURL() (string, error) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return "", err
 	}
-	return s, nil
+	return "http://" + l.Addr().String(), l.Close()
+}
+
+// trialStarts is how often etcd is started before the test fails. A start can fail by chance, for
+// example if its port is taken just before. One that fails for the data fails each time.
+const trialStarts = 3
+
+// run runs etcd with the restored data, and reads its state.
+func (s *trial) run(ctx context.Context, root onhost.Root, program string, patience time.Duration) (r TrialRecord, err error) {
+	for start := 1; ; start++ {
+		begun := time.Now()
+		r, err = s.runOnce(ctx, root, program, patience)
+		if err == nil || start == trialStarts || ctx.Err() != nil || time.Since(begun) >= patience {
+			return r, err
+		}
+	}
+}
+
+func (s *trial) runOnce(ctx context.Context, root onhost.Root, program string, patience time.Duration) (TrialRecord, error) {
+	stop, ended, err := s.startEtcd(root, program)
+	if err != nil {
+		return TrialRecord{}, err
+	}
+	r, err := s.askEtcd(ctx, ended, patience)
+	return r, cmp.Or(err, stop())
 }
 
 // longTerm is the time to live of a lease that does not expire during a test, in seconds: a
@@ -244,19 +268,22 @@ func installedEtcd(ctx context.Context, snapshot string) string {
 // startEtcd starts the program, or with "" the etcd in this one. ended is closed when etcd exits.
 // stop stops it and waits until it has exited.
 func (s *trial) startEtcd(root onhost.Root, program string) (stop func() error, ended <-chan struct{}, err error) {
+	if s.client, err = unusedURL(); err != nil {
+		return nil, nil, err
+	}
 	if program == "" {
 		return s.startEmbedded()
 	}
 	if p := root.Path(program); root == "" || isExecutable(p) {
 		program = p
 	}
-	log, err := os.OpenFile(s.log, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	log, err := os.OpenFile(s.log, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer log.Close() // the child has its own
 	cmd := exec.Command(program,
-		"--name="+trialName, "--data-dir="+s.data, "--listen-peer-urls="+s.peer, "--initial-advertise-peer-urls="+s.peer,
+		"--name="+trialName, "--data-dir="+s.data, "--listen-peer-urls="+anyPort, "--initial-advertise-peer-urls="+s.peer,
 		"--listen-client-urls="+s.client, "--advertise-client-urls="+s.client, "--initial-cluster="+trialName+"="+s.peer,
 		"--initial-cluster-token="+s.token, "--quota-backend-bytes="+strconv.FormatInt(s.quota, 10),
 		fmt.Sprint("--heartbeat-interval=", trialHeartbeat), fmt.Sprint("--election-timeout=", 10*trialHeartbeat))
@@ -293,7 +320,8 @@ func (s *trial) startEmbedded() (stop func() error, ended <-chan struct{}, err e
 		to   []*[]url.URL
 		text string
 	}{
-		{[]*[]url.URL{&cfg.ListenPeerUrls, &cfg.AdvertisePeerUrls}, s.peer},
+		{[]*[]url.URL{&cfg.ListenPeerUrls}, anyPort},
+		{[]*[]url.URL{&cfg.AdvertisePeerUrls}, s.peer},
 		{[]*[]url.URL{&cfg.ListenClientUrls, &cfg.AdvertiseClientUrls}, s.client},
 	} {
 		u, err := url.Parse(set.text)
@@ -333,21 +361,25 @@ func (s *trial) askEtcd(ctx context.Context, ended <-chan struct{}, patience tim
 		return r, err
 	}
 	defer cl.Close()
+	cluster, _, err := restoredIDs(trialName+"="+s.peer, s.token, trialName)
+	if err != nil {
+		return r, err
+	}
 	for {
 		one, cancel := context.WithTimeout(ctx, 2*time.Second)
 		st, serr := cl.Status(one, s.client)
 		cancel()
-		if serr == nil && st.Leader != 0 {
+		if serr == nil && st.Leader != 0 && strconv.FormatUint(st.Header.ClusterId, 16) == cluster { // another test may have the port
 			r.Etcd, r.Revision = st.Version, st.Header.Revision
 			break
 		}
 		select {
 		case <-ended:
-			return r, fmt.Errorf("etcd exited when started with the restored data: %s", s.lastLogLine())
+			return r, fmt.Errorf("etcd exited when started with the restored data: %s", s.reason())
 		case <-ctx.Done():
-			return r, fmt.Errorf("etcd does not serve the restored data: %w; %s", context.Cause(ctx), s.lastLogLine())
+			return r, fmt.Errorf("etcd does not serve the restored data: %w; %s", context.Cause(ctx), s.reason())
 		case <-late.C:
-			return r, fmt.Errorf("etcd does not serve the restored data after %s: %s", patience, s.lastLogLine())
+			return r, fmt.Errorf("etcd does not serve the restored data after %s: %s", patience, s.reason())
 		case <-time.After(50 * time.Millisecond):
 		}
 	}
@@ -356,7 +388,7 @@ func (s *trial) askEtcd(ctx context.Context, ended <-chan struct{}, patience tim
 		return r, err
 	}
 	r.HashKV, r.Revision = fmt.Sprintf("%x", h.Hash), h.Header.Revision
-	all, err := cl.Get(ctx, "\x00", clientv3.WithFromKey(), clientv3.WithCountOnly())
+	all, err := cl.Get(ctx, "\x00", clientv3.WithFromKey(), clientv3.WithCountOnly(), clientv3.WithSerializable())
 	if err != nil {
 		return r, err
 	}
@@ -364,11 +396,11 @@ func (s *trial) askEtcd(ctx context.Context, ended <-chan struct{}, patience tim
 	return r, nil
 }
 
-// lastLogLine returns the last line of etcd's log.
-func (s *trial) lastLogLine() string {
+// reason returns the line of etcd's log that says why it does not serve.
+func (s *trial) reason() string {
 	b, err := os.ReadFile(s.log)
 	if err != nil || len(bytes.TrimSpace(b)) == 0 {
 		return "its log is empty"
 	}
-	return lastLine(b)
+	return failureIn(b)
 }

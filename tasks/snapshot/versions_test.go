@@ -51,9 +51,9 @@ func (s *trial) process(t *testing.T, program string) *clientv3.Client {
 		}
 		select {
 		case <-ended:
-			t.Fatalf("etcd has ended: %s", s.lastLogLine())
+			t.Fatalf("etcd has ended: %s", s.reason())
 		case <-ctx.Done():
-			t.Fatalf("etcd does not serve: %v; %s", err, s.lastLogLine())
+			t.Fatalf("etcd does not serve: %v; %s", err, s.reason())
 		case <-time.After(20 * time.Millisecond):
 		}
 	}
