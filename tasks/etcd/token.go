@@ -45,6 +45,16 @@ func keptToken(l engine.Look) *sharedToken {
 	return thing.(*sharedToken)
 }
 
+// ForgetLogin drops the login of a run, and must be called when the cluster's data is replaced. A
+// simple token ends with an index of the log, and a member answers only when it has applied that
+// index. A restored cluster begins its log anew, so it would neither accept nor refuse the token.
+func ForgetLogin(l engine.Look) {
+	t := keptToken(l)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.token, t.known = "", false
+}
+
 // How often a request is sent with one token to a learner that does not know it yet, the
 // pause between these tries, and how many tokens are tried.
 const (

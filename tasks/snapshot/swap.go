@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
 )
 
 // Swap replaces a member's data directory with a restored one.
@@ -214,6 +215,7 @@ func guardSwap(host string, a swapArgs, s swapState, w *world.World) (v world.Ve
 // data directory thus says that everything was replaced. If a rename fails, those before it
 // are undone. If the process ends in between, the next Apply continues where it ended.
 func applySwap(ctx context.Context, h engine.Hands, a swapArgs, s swapState) (swapResults, error) {
+	etcd.ForgetLogin(h.Look)
 	dir := a.dataDir(h.Cluster)
 	r := a.results(h.Cluster, h.RunID, s)
 	if s.isDone() {
