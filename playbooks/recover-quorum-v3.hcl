@@ -13,19 +13,24 @@ variable "lost" {
     condition     = alltrue([for h in var.lost : contains(cluster.members[*].name, h.name)])
     error_message = "Not a member of cluster ${cluster.name}: ${join(", ", [for h in var.lost : h.name if !contains(cluster.members[*].name, h.name)])}."
   }
+
+  validation {
+    condition     = length(setsubtract(cluster.members[*].name, var.lost[*].name)) > 0
+    error_message = "All members of cluster ${cluster.name} are listed as lost, so no host is left. A host whose data is damaged is not lost: remove it from the list. If all machines are gone, make new hosts the members in the inventory, and restore a backup with restore-v3."
+  }
 }
 
 variable "survivor" {
   type        = host
   default     = null
   nullable    = true
-  description = "The host whose data to keep. Default: the one with the longest log."
+  description = "The host whose data to keep. Default: the whole database with the highest revision."
 }
 
 variable "even_if_behind" {
   type        = bool
   default     = false
-  description = "Keep the data of the given survivor even if another member has a longer log."
+  description = "Keep the data of the given survivor even if another member has more."
 }
 
 variable "hosts" {
@@ -65,6 +70,10 @@ locals {
 
   # The parent of the data directory.
   above = regex("^(.*)/[^/]+$", cluster.data_dir)[0]
+
+  # The database of a running member does not show whether authentication is enabled.
+  logins  = anytrue([for d in task.data : d.auth_enabled || d.locked && task.before.credentials])
+  clients = local.logins && !alltrue([for s in task.settings : s.jwt]) ? " All clients that log in with a password must be restarted afterwards." : ""
 }
 
 phase "evidence" {
@@ -123,7 +132,7 @@ phase "choose" {
   description = "Stop the surviving members, which cannot serve without a quorum, and compare their data."
 
   task "confirm" "stop" {
-    message = "Stop etcd on ${join(", ", local.reachable[*].name)}, to compare their data and continue with the latest?"
+    message = "Stop etcd on ${join(", ", local.reachable[*].name)}, to compare their data and continue with the latest?${local.clients}"
   }
 
   task "systemd_unit" "halt" {
@@ -144,6 +153,13 @@ phase "choose" {
   task "etcd_survivor" "best" {
     host           = var.survivor == null ? null : var.survivor.name
     even_if_behind = var.even_if_behind
+    databases = { for name, d in task.left : name => {
+      whole      = d.whole
+      revision   = d.revision
+      applied    = d.applied
+      keys_hash  = d.keys_hash
+      cluster_id = d.cluster_id
+    } }
     remains = [for name, d in task.left : {
       host     = name
       readable = d.log_readable && !d.locked && d.exists
@@ -209,6 +225,26 @@ output "revision" {
 output "lost_revisions" {
   value       = task.restore.lost_revisions
   description = "How many revisions of the readable members are missing in the cluster. Revisions that only lost members had are not counted."
+}
+
+output "clients" {
+  value       = task.restore.clients
+  description = "What to do about clients that have simple tokens of the old cluster; null if there can be none."
+}
+
+output "watchers" {
+  value       = task.restore.watchers
+  description = "What to do about clients that continue to watch; null if none are known."
+}
+
+output "space" {
+  value       = task.restore.space
+  description = "What to do about a database that is larger than etcd's quota; null if it is not."
+}
+
+output "boot" {
+  value       = task.restore.boot
+  description = "What to do about hosts that do not start etcd when they boot; null if all do."
 }
 
 output "cluster_id" {

@@ -34,6 +34,11 @@ variable "lost" {
     condition     = alltrue([for h in var.lost : contains(cluster.members[*].name, h.name)])
     error_message = "Not a member of cluster ${cluster.name}: ${join(", ", [for h in var.lost : h.name if !contains(cluster.members[*].name, h.name)])}."
   }
+
+  validation {
+    condition     = length(setsubtract(cluster.members[*].name, var.lost[*].name)) > 0
+    error_message = "All members of cluster ${cluster.name} are listed as lost, so no host is left. A host whose data is damaged is not lost: remove it from the list. If all machines are gone, make new hosts the members in the inventory, and restore a backup with restore-v3."
+  }
 }
 
 variable "hosts" {
@@ -41,6 +46,11 @@ variable "hosts" {
   default     = null
   nullable    = true
   description = "The hosts that the restored cluster runs on, chosen from the inventory's members. Default: all that are not lost."
+
+  validation {
+    condition     = length(coalesce(var.hosts, cluster.members)) > 0
+    error_message = "hosts is empty. List at least one host, or leave the variable out."
+  }
 }
 
 variable "grow" {
@@ -122,12 +132,36 @@ locals {
   bump       = max(1000000000, 10 * local.lacks)
   advice     = local.kubernetes && var.revision_bump == 0 ? "The snapshot has Kubernetes keys. Kubernetes components continue to watch from the last revision that they saw, and would miss changes. Use --var revision_bump=${local.bump} to make them read everything again." : ""
 
-  # The highest revision that is known, and how many revisions are missing in the snapshot.
-  known    = max(task.before.revision, [for name, d in task.data : d.revision + max(d.ahead, 0)]...)
+  # A member answers a request with a simple token only when it has applied the index at the token's end, and the
+  # restored cluster begins its log anew.
+  auth    = coalesce(task.offered_here.auth_enabled, task.offered_there.auth_enabled, task.save.auth_enabled)
+  clients = local.auth && !alltrue([for h in local.hosts : task.settings[h.name].jwt]) ? "Restart all clients that log in with a password once the cluster is restored: it does not answer requests with their old tokens." : ""
+
+  # The best database, of a running member or a stopped one: its revision, and the index of the log that it includes.
+  best_revision = max(task.before.revision, [for d in task.data : d.revision if d.whole]...)
+  best_applied  = max(task.before.revision == local.best_revision ? task.before.applied : 0, [for d in task.data : d.applied if d.whole && d.revision == local.best_revision]...)
+
+  # How far each log goes beyond that database. An entry raises the revision by one at most.
+  beyond = [for d in task.data : d.ahead >= 0 && d.revision == local.best_revision ? d.ahead : d.last_write - local.best_applied]
+
+  # Why more may be lost than is counted. Hosts without a log can have committed writes on their own if they are a
+  # quorum. A restore gives the members new IDs, and after it the same revision can be another write.
+  no_log        = [for h in cluster.members : h.name if !contains([for name, d in task.data : name if d.log_readable], h.name)]
+  snapshot_ids  = coalesce(task.offered_here.member_ids, task.offered_there.member_ids, [])
+  other_history = length(local.snapshot_ids) > 0 && !anytrue([for id in flatten([for d in task.data : d.member_ids]) : contains(local.snapshot_ids, id)])
+  counted       = local.known > 0 && !local.other_history && length(local.no_log) < length(cluster.members)
+  or_more       = local.other_history ? ", or more: the snapshot is of another cluster, or from before a restore" : 2 * length(local.no_log) > length(cluster.members) ? ", or more: there is no readable log of ${join(", ", local.no_log)}" : ""
+
+  # The highest revision that the data can have reached, and how many revisions are missing in the snapshot.
+  known    = local.best_revision == 0 ? 0 : local.best_revision + max(0, local.beyond...)
   revision = coalesce(task.offered_here.revision, task.offered_there.revision, task.save.revision)
   lacks    = max(local.known - local.revision, 0)
-  sure     = task.before.quorum ? "replace the living cluster" : local.known == 0 ? "lose what nobody can count" : "lose ${local.lacks} revisions"
-  stake    = task.before.quorum ? "The cluster is serving. Everything written after revision ${local.revision} of the snapshot${local.taken} will be lost." : local.known == 0 ? "Everything written after revision ${local.revision} of the snapshot${local.taken} will be lost; how much that is cannot be determined." : "The highest revision found is ${local.known}, but the snapshot${local.taken} ends at ${local.revision}: ${local.lacks} revisions will be lost."
+  sure     = task.before.quorum ? "replace the living cluster" : local.known == 0 ? "lose what nobody can count" : local.counted ? "lose ${local.lacks} revisions" : "lose ${local.lacks} revisions or more"
+  stake    = task.before.quorum ? "The cluster is serving. Everything written after revision ${local.revision} of the snapshot${local.taken} will be lost." : local.known == 0 ? "Everything written after revision ${local.revision} of the snapshot${local.taken} will be lost; how much that is cannot be determined." : "The highest revision found is ${local.known}, but the snapshot${local.taken} ends at ${local.revision}: ${local.lacks} revisions will be lost${local.or_more}."
+
+  # The same once all members are stopped.
+  revision_at_last = max([for d in task.last_data : d.revision]...)
+  lacks_at_last    = max(local.lacks, [for d in task.last_data : d.revision + max(d.ahead, 0) - local.revision]...)
 
   # The ID of the restored cluster. If another one answers, etcd does not use the restored data directory.
   cluster_id = task.restore[local.restored[0].name].cluster_id
@@ -367,7 +401,7 @@ phase "agree" {
   }
 
   task "confirm" "sure" {
-    message = "${local.stake}${local.advice == "" ? "" : " ${local.advice}"}${local.space == "" ? "" : " ${local.space}"} etcd will be stopped on ${join(", ", local.reachable[*].name)}.${length(local.lost) > 0 ? " ${join(", ", local.lost)} must never come back with the old data. Data that only these hosts had is lost; how much that is cannot be determined." : ""} The old data is kept as ${local.kept}."
+    message = "${local.stake}${local.advice == "" ? "" : " ${local.advice}"}${local.space == "" ? "" : " ${local.space}"}${local.clients == "" ? "" : " ${local.clients}"} etcd will be stopped on ${join(", ", local.reachable[*].name)}.${length(local.lost) > 0 ? " ${join(", ", local.lost)} must never come back with the old data. Data that only these hosts had is lost; how much that is cannot be determined." : ""} The old data is kept as ${local.kept}."
     typed   = local.sure
   }
 }
@@ -392,6 +426,19 @@ phase "replace" {
     locked        = true
     condition     = length(task.still.running) == 0 && length(task.still.answering) == 0 && length(task.still.unreachable) == 0
     error_message = "Some members of the old cluster are not stopped (Q12): ${join(", ", concat(task.still.running, task.still.answering, task.still.unreachable))}. No data was changed, and members that were running are started again."
+  }
+
+  # The old cluster may have taken writes since its data was read.
+  task "etcd_data_dir" "last_data" {
+    on_each    = local.reachable
+    parallel   = length(local.reachable)
+    wal_dir    = task.settings[target.name].wal_dir == "" ? null : task.settings[target.name].wal_dir
+    skip_pages = task.data[target.name].problem == ""
+  }
+
+  task "assert" "no_more_is_lost" {
+    condition     = task.before.quorum || local.known == 0 || local.revision_at_last <= max(local.known, local.revision)
+    error_message = "The old cluster has taken writes since the loss was counted: now ${local.lacks_at_last} revisions would be lost, not ${local.lacks}. No data was changed. Close this run with `etcdplay abort ${run.id}`, and begin a new one."
   }
 
   task "etcd_data_swap" "swap" {
@@ -656,8 +703,13 @@ output "revision" {
 }
 
 output "lost_revisions" {
-  value       = local.known == 0 ? null : local.lacks
-  description = "How many revisions are known to be lost; null if this cannot be determined."
+  value       = local.counted ? local.lacks_at_last : null
+  description = "How many revisions of the reachable hosts are lost, at most; null if this cannot be determined."
+}
+
+output "clients" {
+  value       = local.clients == "" ? null : "Restart all clients that log in with a password: the cluster does not answer requests with their old tokens."
+  description = "What to do about clients that have simple tokens of the old cluster; null if there can be none."
 }
 
 output "watchers" {

@@ -1,6 +1,7 @@
 package world
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -97,17 +98,23 @@ func (h HostEvidence) checkAtRest() Check {
 // Remains is what the data directory of a stopped member still holds.
 type Remains struct {
 	Host     string
-	Readable bool   // its log could be read to the end
+	Readable bool   // its data can be used: with a Revision its database, else its log
 	Why      string // when not: the reason
 	Term     uint64 // of the last entry of its log
 	Index    uint64 // of that entry
 	Removed  bool   // by its own data, the member was removed from its cluster
 	Learner  bool   // the member had no vote
+
+	// Of its database, if that is what the cluster continues with; else zero.
+	Revision int64
+	Applied  uint64 // the last index of the log that it includes
+	KeysHash string // of its keys and values; "" if unknown
+	Cluster  string // the ID of its cluster; "" if unknown
 }
 
 // MaySurvive is Q13: the verdict on continuing the cluster with the data of the
-// host chosen. Of all readable logs, its log has to be the one that goes furthest,
-// so that the least is lost. With consent, a learner or a shorter log is allowed.
+// host chosen. Of all readable data, its own has to go furthest, so that the least
+// is lost. With consent, a learner or less data is allowed.
 func MaySurvive(chosen string, all []Remains, consent bool) Verdict {
 	i := slices.IndexFunc(all, func(r Remains) bool { return r.Host == chosen })
 	q := Check{ID: "Q13"}
@@ -130,27 +137,69 @@ func MaySurvive(chosen string, all []Remains, consent bool) Verdict {
 		q.Help = "choose a host whose member had a vote"
 		return Verdict{Checks: []Check{q}}
 	}
-	best := BestRemains(all)
-	q.Holds = !isAhead(all[best], c)
-	q.Text = fmt.Sprintf("the log of %s ends at term %d, index %d, and no other log goes further", chosen, c.Term, c.Index)
-	if !q.Holds {
-		b := all[best]
+	b := all[BestRemains(all)]
+	q.Holds = true
+	switch {
+	case c.Revision > 0 && b.Revision > c.Revision:
+		q.Text = fmt.Sprintf("the database of %s ends at revision %d, but that of %s goes further, to %d", chosen, c.Revision, b.Host, b.Revision)
+		if c.Applied >= b.Applied {
+			q.Text = fmt.Sprintf("%s has lost writes: it has revision %d at index %d, but %s has revision %d at index %d", chosen, c.Revision, c.Applied, b.Host, b.Revision, b.Applied)
+		}
+		q.Holds, q.Help = consent, "choose "+b.Host
+	case c.Revision > 0 && agreeing(b, all) > agreeing(c, all) && b.Revision == c.Revision:
+		q.Text = fmt.Sprintf("%s has other keys or values at revision %d than most members", chosen, c.Revision)
+		q.Holds, q.Help = consent, "choose "+b.Host
+	case c.Revision > 0:
+		q.Text = fmt.Sprintf("the database of %s is whole and ends at revision %d, and no other goes further", chosen, c.Revision)
+	case isAhead(b, c):
 		q.Text = fmt.Sprintf("the log of %s ends at term %d, index %d, but the log of %s goes further, to term %d, index %d", chosen, c.Term, c.Index, b.Host, b.Term, b.Index)
-		q.Help = "choose " + b.Host
-		q.Holds = consent
+		q.Holds, q.Help = consent, "choose "+b.Host
+	default:
+		q.Text = fmt.Sprintf("the log of %s ends at term %d, index %d, and no other log goes further", chosen, c.Term, c.Index)
 	}
 	return Verdict{Checks: []Check{q}}
 }
 
+// Rival returns remains of which only a person can say whether they are better than r: those of
+// another cluster, or those that have other data at the same revision and no fewer members that
+// agree. why is "" if there are none.
+func (r Remains) Rival(all []Remains) (host, why string) {
+	for _, o := range all {
+		switch {
+		case !o.Readable || o.Removed:
+		case o.Cluster != r.Cluster && o.Cluster != "" && r.Cluster != "":
+			return o.Host, fmt.Sprintf("%s has data of cluster %s, but %s of cluster %s", r.Host, r.Cluster, o.Host, o.Cluster)
+		case o.Revision == r.Revision && o.KeysHash != r.KeysHash && agreeing(o, all) >= agreeing(r, all):
+			return o.Host, fmt.Sprintf("%s and %s have different keys or values at the same revision, %d", r.Host, o.Host, r.Revision)
+		}
+	}
+	return "", ""
+}
+
+// agreeing counts the remains with the same data as r.
+func agreeing(r Remains, all []Remains) (n int) {
+	for _, o := range all {
+		if o.Readable && o.Revision == r.Revision && o.KeysHash == r.KeysHash {
+			n++
+		}
+	}
+	return n
+}
+
 // BestRemains returns the index of the remains with which the least is lost, -1 if none can
-// be used. Of equals it is the first, so that the choice is always the same.
+// be used. The revision counts first, then how many members agree, then the log. Of equals it is
+// the first, so that the choice is always the same.
 func BestRemains(all []Remains) int {
+	isBetter := func(a, b Remains) bool {
+		order := cmp.Or(cmp.Compare(a.Revision, b.Revision), agreeing(a, all)-agreeing(b, all))
+		return order > 0 || order == 0 && isAhead(a, b)
+	}
 	best := -1
 	for i, r := range all {
 		if !r.Readable || r.Removed {
 			continue
 		}
-		if best < 0 || all[best].Learner && !r.Learner || all[best].Learner == r.Learner && isAhead(r, all[best]) {
+		if best < 0 || all[best].Learner && !r.Learner || all[best].Learner == r.Learner && isBetter(r, all[best]) {
 			best = i
 		}
 	}

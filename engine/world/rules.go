@@ -40,8 +40,8 @@ func Rules() []Rule {
 		{"Q12", "Members are stopped for a recovery, and their data is replaced, only if the cluster has no quorum or its loss is confirmed. " +
 			"Before the data is replaced, etcd must be stopped and masked on every host that is not named as lost. " +
 			"Otherwise the old cluster could continue beside the new one, with different data."},
-		{"Q13", "If a cluster continues with the data of one member, that member must have a readable log that goes further than all others. " +
-			"With any other data, more writes would be lost. even_if_behind accepts that loss, but never a damaged log."},
+		{"Q13", "If a cluster continues with the data of one member, that data must be whole and go further than all others: with API 3 by the revision of its database, with API 2 by its log. " +
+			"With any other data, more writes would be lost. even_if_behind accepts that loss, but never damaged data."},
 		{"Q14", "A data directory is replaced only if the new data is complete and the old data can be kept, by a rename on the same file system. " +
 			"Nothing is overwritten, so the old data can be put back."},
 		{"Q15", "All members of a restored cluster are restored from the same snapshot, with the same initial cluster and the same token, which was never used before. " +

@@ -46,6 +46,7 @@ type settingsResults struct {
 	Mounted  bool     `play:"mounted" doc:"Whether the data directory is a mount point, which cannot be renamed."`
 	Listen   string   `play:"listen_client_urls" doc:"The URLs on which etcd listens for clients, separated by commas; empty if they are not set or cannot be determined."`
 	Quota    int64    `play:"quota" doc:"The size of the database in bytes from which on etcd refuses writes (--quota-backend-bytes); 0 if there is no limit, or if it cannot be determined."`
+	JWT      bool     `play:"jwt" doc:"Whether etcd gives JWTs to clients that log in (--auth-token=jwt), instead of simple tokens."`
 	Manager  string   `play:"manager" doc:"The tool that runs etcd on this host instead of a unit: kubeadm, k3s or rke2; empty if there is none."`
 }
 
@@ -151,6 +152,8 @@ func (st *settingsState) compareWithInventory(ctx context.Context, l engine.Look
 			st.DataDir = path.Clean(l.Cluster.DataDir) // which it gets from a member
 		}
 	}
+	tokens, _ := start.Setting("auth-token")
+	st.JWT = strings.HasPrefix(tokens.Value, "jwt")
 	listen, _ := start.Setting("listen-client-urls")
 	st.Listen, st.Quota = listen.Value, quotaOf(start)
 	dir := cmp.Or(st.DataDir, l.Cluster.DataDir)

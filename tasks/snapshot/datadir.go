@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -17,8 +18,8 @@ import (
 func DataDir() *engine.Type {
 	return engine.Define(engine.Spec[dataDirArgs, Holdings, dataDirResults]{
 		Name: "etcd_data_dir",
-		Doc: "Reads a member's data directory: the IDs of member and cluster, the end of its log, and the state of its database. " +
-			"Nothing is opened for writing. While etcd is running only the log is read, since the database is locked. " +
+		Doc: "Reads a member's data directory: the IDs of member and cluster, the end of its log, and the state of its database, " +
+			"whose pages are all checked. Nothing is opened for writing. While etcd is running only the log is read, since the database is locked. " +
 			"An empty or damaged directory is a result, not an error.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Timeout: defaultTimeout,
 		Observe: observeDataDir, Report: reportDataDir, Plan: planDataDir,
@@ -39,7 +40,7 @@ type Holdings struct {
 	Index       uint64 `json:"index"`  // of that entry
 	Commit      uint64 `json:"commit"` // the highest index that the member knew to be committed
 	Snap        uint64 `json:"snap"`   // index of the newest raft snapshot
-	// Ahead is how many writes in the log are not in the database yet; -1 if the database
+	// Ahead is how many writes the log is ahead of the database, at most; -1 if one of them
 	// was not read.
 	Ahead    int64  `json:"ahead"`
 	Applied  uint64 `json:"applied"`  // the last log index that the database includes
@@ -53,41 +54,53 @@ type Holdings struct {
 	// Immovable is why data or log cannot be renamed, and what to do; "" if they can.
 	Immovable string `json:"immovable,omitempty"`
 
-	members map[string]bool // the IDs in the database; true for learners
-	gone    []string        // the IDs of removed members
+	Whole     bool     `json:"whole,omitempty"`      // the database was read, and can be restored
+	KeysHash  string   `json:"keys_hash,omitempty"`  // of the present keys in the database
+	Auth      bool     `json:"auth,omitempty"`       // clients have to log in
+	LastWrite uint64   `json:"last_write,omitempty"` // the last index of the log that may have raised the revision
+	Members   []string `json:"members,omitempty"`    // the IDs in the database
+	Learners  []string `json:"learners,omitempty"`   // those without a vote
+	Gone      []string `json:"gone,omitempty"`       // the IDs of removed members
 }
 
 type holdingsRequest struct {
-	DataDir string `json:"data_dir"`
-	WALDir  string `json:"wal_dir"` // "" for the default
+	DataDir   string `json:"data_dir"`
+	WALDir    string `json:"wal_dir"` // "" for the default
+	SkipPages bool   `json:"skip_pages"`
 }
 
 type dataDirArgs struct {
-	Path   *string `play:"path,abspath,nosecret" doc:"The data directory." default:"cluster.data_dir"`
-	WALDir *string `play:"wal_dir,abspath,nosecret" doc:"The directory of its log, if etcd runs with --wal-dir." default:"as in the unit's settings; with another path, member/wal in it"`
+	Path      *string `play:"path,abspath,nosecret" doc:"The data directory." default:"cluster.data_dir"`
+	WALDir    *string `play:"wal_dir,abspath,nosecret" doc:"The directory of its log, if etcd runs with --wal-dir." default:"as in the unit's settings; with another path, member/wal in it"`
+	SkipPages bool    `play:"skip_pages" doc:"Read only the state of the database, which takes no time however large it is. Damage is then found only by chance." default:"false"`
 }
 
 type dataDirResults struct {
-	Exists      bool   `play:"exists" doc:"Whether the directory has a member's data."`
-	Locked      bool   `play:"locked" doc:"Whether an etcd is running with this directory. The contents of the database are then unknown."`
-	Problem     string `play:"problem" doc:"Why the data is incomplete or damaged; empty if it is good, or if there is none."`
-	LogReadable bool   `play:"log_readable" doc:"Whether the log could be read."`
-	MemberID    string `play:"member_id" doc:"The ID of the member, hex; empty if unknown."`
-	ClusterID   string `play:"cluster_id" doc:"The ID of the cluster, hex; empty if unknown."`
-	Term        uint64 `play:"term" doc:"The raft term of the last entry in the log."`
-	Index       uint64 `play:"index" doc:"The index of that entry."`
-	Commit      uint64 `play:"commit" doc:"The highest index that the member knew to be committed by a quorum."`
-	Applied     uint64 `play:"applied" doc:"The last log index that the database includes; 0 if it was not read."`
-	SnapIndex   uint64 `play:"snap_index" doc:"The index of the newest raft snapshot."`
-	Revision    int64  `play:"revision" doc:"The last revision in the database; 0 if it was not read."`
-	Ahead       int64  `play:"ahead" doc:"How many writes in the log are not in the database yet; -1 if it was not read."`
-	Size        int64  `play:"size" doc:"The size of the database in bytes."`
-	Version     string `play:"version" doc:"The cluster version in the database, such as 3.6.0."`
-	Mount       bool   `play:"mount" doc:"Whether the directory is a mount point, which cannot be renamed. The directory member in it can be."`
-	Immovable   string `play:"immovable" doc:"Why the data or the log cannot be moved aside at all, such as a mount point in the wrong place, and what to do; empty if they can."`
-	FreeBytes   uint64 `play:"free_bytes" doc:"Free space on the file system of the parent directory, in bytes."`
-	Learner     bool   `play:"learner" doc:"Whether the member was a learner."`
-	Removed     bool   `play:"removed" doc:"Whether the member knows that it was removed from its cluster."`
+	Exists      bool     `play:"exists" doc:"Whether the directory has a member's data."`
+	Locked      bool     `play:"locked" doc:"Whether an etcd is running with this directory. The contents of the database are then unknown."`
+	Problem     string   `play:"problem" doc:"Why the data is incomplete or damaged; empty if it is good, or if there is none."`
+	LogReadable bool     `play:"log_readable" doc:"Whether the log could be read."`
+	MemberID    string   `play:"member_id" doc:"The ID of the member, hex; empty if unknown."`
+	ClusterID   string   `play:"cluster_id" doc:"The ID of the cluster, hex; empty if unknown."`
+	Term        uint64   `play:"term" doc:"The raft term of the last entry in the log."`
+	Index       uint64   `play:"index" doc:"The index of that entry."`
+	Commit      uint64   `play:"commit" doc:"The highest index that the member knew to be committed by a quorum."`
+	Applied     uint64   `play:"applied" doc:"The last log index that the database includes; 0 if it was not read."`
+	SnapIndex   uint64   `play:"snap_index" doc:"The index of the newest raft snapshot."`
+	Revision    int64    `play:"revision" doc:"The last revision in the database; 0 if it was not read."`
+	Ahead       int64    `play:"ahead" doc:"How many writes the log is ahead of the database, at most; -1 if one of them was not read."`
+	Size        int64    `play:"size" doc:"The size of the database in bytes."`
+	Version     string   `play:"version" doc:"The cluster version in the database, such as 3.6.0."`
+	Mount       bool     `play:"mount" doc:"Whether the directory is a mount point, which cannot be renamed. The directory member in it can be."`
+	Immovable   string   `play:"immovable" doc:"Why the data or the log cannot be moved aside at all, such as a mount point in the wrong place, and what to do; empty if they can."`
+	FreeBytes   uint64   `play:"free_bytes" doc:"Free space on the file system of the parent directory, in bytes."`
+	Learner     bool     `play:"learner" doc:"Whether the member was a learner."`
+	Removed     bool     `play:"removed" doc:"Whether the member knows that it was removed from its cluster."`
+	Whole       bool     `play:"whole" doc:"Whether the database was read and can be restored, whatever the state of the log."`
+	KeysHash    string   `play:"keys_hash" doc:"A hash of the present keys and their values; empty if they were not read. Members with the same revision have the same."`
+	LastWrite   uint64   `play:"last_write" doc:"The index of the last entry in the log that may have raised the revision."`
+	MemberIDs   []string `play:"member_ids" doc:"The IDs of all present and former members that the data names, hex."`
+	AuthEnabled bool     `play:"auth_enabled" doc:"Whether authentication is enabled in the database; false if it was not read."`
 }
 
 func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h Holdings, err error) {
@@ -104,7 +117,7 @@ func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h Holdin
 		return h, err
 	}
 	l.Say("reading %s", dir)
-	if err := t.Ask(ctx, l.Host, "data-dir", holdingsRequest{DataDir: dir, WALDir: log}, &h); err != nil {
+	if err := t.Ask(ctx, l.Host, "data-dir", holdingsRequest{DataDir: dir, WALDir: log, SkipPages: a.SkipPages}, &h); err != nil {
 		return h, err
 	}
 	i, err := statPath(ctx, l.Host, dir)
@@ -144,7 +157,12 @@ func logOutside(ctx context.Context, l engine.Look) (string, error) {
 }
 
 func reportDataDir(_ dataDirArgs, h Holdings) dataDirResults {
+	ids := slices.Concat(h.Members, h.Gone)
+	if h.Member != "" && !slices.Contains(ids, h.Member) {
+		ids = append(ids, h.Member)
+	}
 	return dataDirResults{
+		Whole: h.Whole, KeysHash: h.KeysHash, LastWrite: h.LastWrite, MemberIDs: ids, AuthEnabled: h.Auth,
 		Exists: h.Exists, Locked: h.Locked, Problem: h.Problem, LogReadable: h.LogReadable, MemberID: h.Member, ClusterID: h.Cluster,
 		Term: h.Term, Index: h.Index, Commit: h.Commit, Applied: h.Applied, SnapIndex: h.Snap, Revision: h.Revision, Ahead: h.Ahead,
 		Size: h.Size, Version: h.Version, Learner: h.Learner, Removed: h.Removed, Mount: h.Mount, Immovable: h.Immovable, FreeBytes: h.Free,

@@ -8,9 +8,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,6 +21,8 @@ import (
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	etcdutl "go.etcd.io/etcd/etcdutl/v3/snapshot"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.uber.org/zap"
@@ -32,8 +36,9 @@ import (
 const lockPatience = 300 * time.Millisecond
 
 // holdingsOf reads a data directory and opens nothing for writing. The log can be read
-// while etcd writes it; the database is skipped while etcd has it locked.
-func holdingsOf(_ context.Context, root onhost.Root, q holdingsRequest) (Holdings, error) {
+// while etcd writes it; the database is skipped while etcd has it locked. Each is read by a
+// process of its own, since damage can crash the reader.
+func holdingsOf(ctx context.Context, root onhost.Root, q holdingsRequest) (Holdings, error) {
 	h := Holdings{Ahead: -1}
 	member := filepath.Join(root.Path(q.DataDir), "member")
 	walDir := filepath.Join(member, "wal")
@@ -44,28 +49,64 @@ func holdingsOf(_ context.Context, root onhost.Root, q holdingsRequest) (Holding
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return h, nil
-	case err != nil:
+	case errors.Is(err, fs.ErrPermission):
 		return h, err
+	case err != nil:
+		h.Exists, h.Problem = true, "cannot read the data: "+err.Error()
+		return h, nil
 	case !info.IsDir():
-		return h, fmt.Errorf("%s/member is not a directory", q.DataDir)
+		h.Exists, h.Problem = true, q.DataDir+"/member is not a directory"
+		return h, nil
 	}
 	h.Exists = true
 	h.Snap = newestSnap(filepath.Join(member, "snap"))
 	var problems []string
-	db := filepath.Join(member, "snap", "db")
-	if err := h.readDB(db); err != nil {
-		problems = append(problems, err.Error())
+	for _, part := range []struct{ verb, path, damaged string }{
+		{"data-dir-database", filepath.Join(member, "snap", "db"), "the database is damaged"},
+		{"data-dir-log", walDir, "cannot read the log"},
+	} {
+		err := onhost.Here(ctx, part.verb, partRequest{Path: part.path, SkipPages: q.SkipPages, Known: h}, &h)
+		var said *onhost.Error
+		switch {
+		case errors.As(err, &said) && (said.Code == codeCorrupt || said.Code == onhost.Crashed):
+			problems = append(problems, part.damaged+": "+strings.Join(strings.Fields(said.Text), " "))
+		case err != nil:
+			return h, err
+		}
 	}
-	if err := h.readLog(walDir); err != nil {
-		problems = append(problems, err.Error())
-	}
-	h.Learner, h.Removed = h.members[h.Member], slices.Contains(h.gone, h.Member)
-	if h.LogReadable && h.Applied > 0 && h.Applied < h.Snap {
-		// The entries between the two are missing.
+	switch {
+	case h.Whole && h.Applied < h.Snap:
 		problems = append(problems, fmt.Sprintf("entries are missing: the database ends at index %d, but the log begins after the snapshot at %d", h.Applied, h.Snap))
+		h.Whole = h.Applied > 0 // etcd replaces a missing database by an empty one
+	case h.Whole && h.LogReadable && h.Index < h.Applied:
+		problems = append(problems, fmt.Sprintf("the log is cut: it ends at index %d, but the database at %d", h.Index, h.Applied))
+		h.LogReadable, h.Ahead = false, -1
 	}
 	h.Problem = strings.Join(problems, "; ")
 	return h, nil
+}
+
+// partRequest is the request of the verbs data-dir-database and data-dir-log. They answer with
+// Known and what they have read, or with an error of codeCorrupt.
+type partRequest struct {
+	Path      string   `json:"path"` // on this machine
+	SkipPages bool     `json:"skip_pages"`
+	Known     Holdings `json:"known"`
+}
+
+func databaseOf(_ context.Context, _ onhost.Root, q partRequest) (Holdings, error) {
+	debug.SetMaxStack(16 << 20) // damaged pages can refer to each other in a circle
+	if err := q.Known.readDB(q.Path, q.SkipPages); err != nil {
+		return Holdings{}, refuse(codeCorrupt, "%.300v", err)
+	}
+	return q.Known, nil
+}
+
+func logOf(_ context.Context, _ onhost.Root, q partRequest) (Holdings, error) {
+	if err := q.Known.readLog(q.Path); err != nil {
+		return Holdings{}, refuse(codeCorrupt, "%.300v", err)
+	}
+	return q.Known, nil
 }
 
 // newestSnap returns the index of the newest raft snapshot, from its name TERM-INDEX.snap.
@@ -84,7 +125,7 @@ func newestSnap(dir string) (newest uint64) {
 func (h *Holdings) readLog(dir string) error {
 	snaps, err := wal.ValidSnapshotEntries(zap.NewNop(), dir)
 	if err != nil {
-		return fmt.Errorf("cannot read the log: %w", err)
+		return err
 	}
 	from := &walpb.Snapshot{}
 	if len(snaps) > 0 {
@@ -92,30 +133,40 @@ func (h *Holdings) readLog(dir string) error {
 	}
 	w, err := wal.OpenForRead(zap.NewNop(), dir, from)
 	if err != nil {
-		return fmt.Errorf("cannot read the log: %w", err)
+		return err
 	}
 	defer w.Close() // nothing was written
 	term, index := from.GetTerm(), from.GetIndex()
 	metadata, state, entries, err := w.ReadAll()
 	if err != nil {
-		return fmt.Errorf("cannot read the log: %w", err)
+		return err
 	}
 	var ids etcdserverpb.Metadata
 	if err := proto.Unmarshal(metadata, &ids); err != nil {
-		return fmt.Errorf("cannot read the member's ID in the log: %w", err)
+		return fmt.Errorf("the member's ID: %w", err)
+	}
+	if ids.GetNodeID() == 0 {
+		return errors.New("it is empty")
 	}
 	if n := len(entries); n > 0 {
 		term, index = entries[n-1].GetTerm(), entries[n-1].GetIndex()
 	}
 	h.Member, h.Cluster = strconv.FormatUint(ids.GetNodeID(), 16), strconv.FormatUint(ids.GetClusterID(), 16)
 	h.Term, h.Index, h.Commit, h.LogReadable = term, index, state.GetCommit(), true
-	if h.Applied > 0 {
-		h.Ahead = 0
-		for _, e := range entries {
-			if e.GetIndex() > h.Applied && e.GetType() == 0 && mayRaiseRevision(e.GetData()) {
-				h.Ahead++
+	h.Learner, h.Removed = slices.Contains(h.Learners, h.Member), slices.Contains(h.Gone, h.Member)
+	// Each entry between the database and the beginning of the log may have been a write.
+	h.LastWrite = from.GetIndex()
+	ahead := max(int64(from.GetIndex())-int64(h.Applied), 0)
+	for _, e := range entries {
+		if e.GetType() == 0 && mayRaiseRevision(e.GetData()) {
+			h.LastWrite = e.GetIndex()
+			if e.GetIndex() > h.Applied {
+				ahead++
 			}
 		}
+	}
+	if h.Whole {
+		h.Ahead = ahead
 	}
 	return nil
 }
@@ -132,11 +183,14 @@ func mayRaiseRevision(data []byte) bool {
 	return r.Put != nil || r.DeleteRange != nil || r.Txn != nil || r.LeaseRevoke != nil
 }
 
-// readDB reads the state of the database.
-func (h *Holdings) readDB(file string) error {
+// readDB checks the pages of the database, and reads its state.
+func (h *Holdings) readDB(file string, skipPages bool) error {
 	info, err := os.Stat(file)
-	if err != nil {
-		return fmt.Errorf("cannot read the database: %w", err)
+	switch {
+	case err != nil:
+		return err
+	case info.Size() == 0:
+		return errors.New("it is empty")
 	}
 	h.Size = info.Size()
 	db, err := bbolt.Open(file, 0o400, &bbolt.Options{ReadOnly: true, Timeout: lockPatience})
@@ -145,17 +199,46 @@ func (h *Holdings) readDB(file string) error {
 		h.Locked = true
 		return nil
 	case err != nil:
-		return fmt.Errorf("the database is damaged: %w", err)
+		return err
 	}
 	defer db.Close() // nothing was written
-	return db.View(h.readBuckets)
+	h.Whole = true
+	if skipPages {
+		return db.View(h.readBuckets)
+	}
+	if _, err := etcdutl.NewV3(zap.NewNop()).Status(file); err != nil { // as for a snapshot
+		return err
+	}
+	return db.View(func(tx *bbolt.Tx) error {
+		if err := h.readBuckets(tx); err != nil {
+			return err
+		}
+		h.KeysHash = hashKeys(tx.Bucket([]byte("key")))
+		return nil
+	})
+}
+
+// hashKeys returns a hash of the present keys, with their values and revisions. Unlike HashKV, it
+// does not depend on how far a compaction has come.
+func hashKeys(b *bbolt.Bucket) string {
+	sum, seen := crc32.New(crc32.MakeTable(crc32.Castagnoli)), map[string]bool{}
+	c := b.Cursor()
+	for rev, v := c.Last(); rev != nil; rev, v = c.Prev() {
+		if key := keyOf(v); !seen[string(key)] {
+			seen[string(key)] = true
+			if !mvcc.IsTombstone(rev) {
+				sum.Write(v)
+			}
+		}
+	}
+	return fmt.Sprintf("%08x", sum.Sum32())
 }
 
 // readBuckets reads index, revision, version and members from the database.
 func (h *Holdings) readBuckets(tx *bbolt.Tx) error {
 	meta, keys := tx.Bucket([]byte("meta")), tx.Bucket([]byte("key"))
 	if meta == nil || keys == nil {
-		return errors.New("the database was not written by etcd")
+		return errors.New("it was not written by etcd")
 	}
 	if v := meta.Get([]byte("consistent_index")); len(v) == 8 {
 		h.Applied = binary.BigEndian.Uint64(v)
@@ -164,30 +247,18 @@ func (h *Holdings) readBuckets(tx *bbolt.Tx) error {
 	if k, _ := keys.Cursor().Last(); len(k) >= 8 {
 		h.Revision = int64(binary.BigEndian.Uint64(k))
 	}
-	// If the last keys were deleted and compacted, the compaction has the last revision.
-	if v := meta.Get([]byte("finishedCompactRev")); len(v) >= 8 {
-		h.Revision = max(h.Revision, int64(binary.BigEndian.Uint64(v)))
-	}
+	h.Revision, h.Auth = max(h.Revision, leastRevision(tx)), hasAuth(tx)
 	if b := tx.Bucket([]byte("cluster")); b != nil {
 		h.Version = string(b.Get([]byte("clusterVersion")))
 	}
-	h.members = map[string]bool{}
-	if b := tx.Bucket([]byte("members")); b != nil {
-		if err := b.ForEach(func(id, v []byte) error {
-			var m struct {
-				IsLearner bool `json:"isLearner"`
-			}
-			h.members[string(id)] = json.Unmarshal(v, &m) == nil && m.IsLearner
-			return nil
-		}); err != nil {
-			return err
+	h.Members, h.Gone = keysIn(tx, "members"), keysIn(tx, "members_removed")
+	for _, id := range h.Members {
+		var m struct {
+			IsLearner bool `json:"isLearner"`
 		}
-	}
-	if b := tx.Bucket([]byte("members_removed")); b != nil {
-		return b.ForEach(func(id, _ []byte) error {
-			h.gone = append(h.gone, string(id))
-			return nil
-		})
+		if json.Unmarshal(tx.Bucket([]byte("members")).Get([]byte(id)), &m) == nil && m.IsLearner {
+			h.Learners = append(h.Learners, id)
+		}
 	}
 	return nil
 }

@@ -50,6 +50,8 @@ type Contents struct {
 	Leases    int64    `json:"leases"`
 
 	Kubernetes bool `json:"kubernetes"` // it has keys of Kubernetes
+
+	Members []string `json:"members,omitempty"` // the IDs of its cluster's members, hex
 }
 
 // detectFormat checks the first bytes and the size of a file, and refuses files that cannot

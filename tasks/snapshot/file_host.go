@@ -123,9 +123,7 @@ func (c *Contents) readDetails(tx *bbolt.Tx) error {
 			return err
 		}
 	}
-	if b := tx.Bucket([]byte("auth")); b != nil {
-		c.Auth = bytes.Equal(b.Get([]byte("authEnabled")), []byte{1})
-	}
+	c.Auth, c.Members = hasAuth(tx), keysIn(tx, "members")
 	if b := tx.Bucket([]byte("authUsers")); b != nil {
 		err := b.ForEach(func(_, v []byte) error {
 			c.Users++
@@ -140,6 +138,23 @@ func (c *Contents) readDetails(tx *bbolt.Tx) error {
 	}
 	c.Kubernetes = hasKey(tx.Bucket([]byte("key")), "/registry/")
 	return nil
+}
+
+// hasAuth reports whether authentication is enabled in a database.
+func hasAuth(tx *bbolt.Tx) bool {
+	b := tx.Bucket([]byte("auth"))
+	return b != nil && bytes.Equal(b.Get([]byte("authEnabled")), []byte{1})
+}
+
+// keysIn returns the keys of a bucket, which need not exist.
+func keysIn(tx *bbolt.Tx, bucket string) (keys []string) {
+	if b := tx.Bucket([]byte(bucket)); b != nil {
+		c := b.Cursor()
+		for k, _ := c.First(); k != nil; k, _ = c.Next() {
+			keys = append(keys, string(k))
+		}
+	}
+	return keys
 }
 
 // hasKey reports whether the bucket has a key with the prefix in an entry that is not a

@@ -46,6 +46,8 @@ type remainsResults struct {
 	Problems    []string `play:"problems" doc:"Problems of a cluster that has a quorum, and how to solve them."`
 	ClusterID   string   `play:"cluster_id" doc:"The ID of the cluster that answers, hex; empty if none does."`
 	Revision    int64    `play:"revision" doc:"The highest revision of the members that answer; 0 if none does."`
+	Applied     uint64   `play:"applied" doc:"The last log index that the member with this revision has applied."`
+	Credentials bool     `play:"credentials" doc:"Whether the inventory has a user or a client certificate. Without both, authentication cannot be enabled."`
 	Version     string   `play:"version" doc:"The lowest minor version that is running, such as 3.6.0; empty if no member answers."`
 }
 
@@ -54,6 +56,8 @@ type remains struct {
 	Cluster world.Cluster
 	Hosts   []world.HostEvidence
 	Units   []unitFacts // of the same hosts
+
+	Credentials bool // the inventory has a user or a client certificate
 }
 
 // unitFacts is what the settings of etcd on a host say.
@@ -68,7 +72,9 @@ func observeRemains(ctx context.Context, l engine.Look, a remainsArgs) (s remain
 			return s, fmt.Errorf("lost contains %s, which is not a member of the cluster in the inventory (%s)", name, strings.Join(l.Cluster.Members, ", "))
 		}
 	}
-	return surveyRemains(ctx, l, a.Lost)
+	s, err = surveyRemains(ctx, l, a.Lost)
+	s.Credentials = l.Cluster.Auth.Username != "" || l.Cluster.TLS.CertFile != ""
+	return s, err
 }
 
 // endpointsWithout returns the endpoints that are not on lost hosts. A member that came back
@@ -94,6 +100,7 @@ func endpointsWithout(c engine.Cluster, lost []string) []string {
 func reportRemains(_ remainsArgs, s remains) remainsResults {
 	r := remainsResults{
 		Quorum: s.quorumState() == world.QuorumServes, ClusterID: s.Cluster.ID, Version: s.Cluster.Version, Revision: s.revision(),
+		Credentials: s.Credentials,
 	}
 	for i, h := range s.Hosts {
 		if s.Units[i].LogElsewhere {
@@ -113,6 +120,9 @@ func reportRemains(_ remainsArgs, s remains) remainsResults {
 		}
 	}
 	for _, m := range s.Cluster.Members {
+		if m.Revision == r.Revision {
+			r.Applied = max(r.Applied, m.Applied)
+		}
 		if m.Health == world.Healthy {
 			r.Healthy = append(r.Healthy, m.Label())
 		}

@@ -48,7 +48,8 @@ type saveResults struct {
 	ClusterID string `play:"cluster_id" doc:"The ID of the cluster, hex."`
 	MemberID  string `play:"member_id" doc:"The ID of the member, hex."`
 
-	Kubernetes bool `play:"kubernetes" doc:"Whether the snapshot has keys of Kubernetes (/registry/)."`
+	AuthEnabled bool `play:"auth_enabled" doc:"Whether authentication is enabled in the snapshot."`
+	Kubernetes  bool `play:"kubernetes" doc:"Whether the snapshot has keys of Kubernetes (/registry/)."`
 }
 
 type saveState struct {
@@ -79,7 +80,7 @@ func (s saveState) results(a saveArgs) saveResults {
 func (c Record) results() saveResults {
 	return saveResults{
 		Path: c.Path, SHA256: c.SHA256, Size: c.Size, Hash: c.Hash, Revision: c.Revision, TotalKeys: c.TotalKeys,
-		Version: c.Version, ClusterID: c.ClusterID, MemberID: c.MemberID, Kubernetes: c.Kubernetes,
+		Version: c.Version, ClusterID: c.ClusterID, MemberID: c.MemberID, Kubernetes: c.Kubernetes, AuthEnabled: c.Auth,
 	}
 }
 

@@ -38,6 +38,7 @@ type statusResults struct {
 	AuthEnabled bool     `play:"auth_enabled" doc:"Whether authentication is enabled, so that clients must log in as a user in the snapshot."`
 	Users       int64    `play:"users" doc:"The number of etcd users in the snapshot."`
 	Leases      int64    `play:"leases" doc:"The number of leases in the snapshot. After a restore they start again with their full time."`
+	MemberIDs   []string `play:"member_ids" doc:"The IDs of the members of the snapshot's cluster, hex."`
 	Kubernetes  bool     `play:"kubernetes" doc:"Whether the snapshot has keys of Kubernetes (/registry/). Restore such a snapshot with a revision_bump, since Kubernetes components continue to watch from the last revision that they saw."`
 }
 
@@ -65,6 +66,7 @@ func reportStatus(a statusArgs, c Contents) statusResults {
 	return statusResults{
 		Path: a.Path, SHA256: c.SHA256, Size: c.Size, Hash: c.Hash, Revision: c.Revision, TotalKeys: c.TotalKeys,
 		Version: c.Version, Hashed: c.Sum != "", Alarms: c.Alarms, AuthEnabled: c.Auth, Users: c.Users, Leases: c.Leases, Kubernetes: c.Kubernetes,
+		MemberIDs: c.Members,
 	}
 }
 

@@ -12,18 +12,20 @@ import (
 func Survivor() *engine.Type {
 	return engine.Define(engine.Spec[survivorArgs, survivorState, survivorResults]{
 		Name: "etcd_survivor",
-		Doc: "Chooses the member whose data to continue with if the quorum is lost and there is no snapshot. Of the undamaged data " +
-			"directories it takes the one with the longest log (highest term, then highest index), which has everything that a " +
-			"quorum has committed. Another host is refused unless even_if_behind is set.",
+		Doc: "Chooses the member whose data to continue with if the quorum is lost and there is no snapshot. Of the whole databases " +
+			"it takes the one with the highest revision, and of these one that most agree with. It fails if they are of different " +
+			"clusters, or differ without a majority. Without databases it takes the undamaged data directory with the longest log " +
+			"(highest term, then highest index). Another host is refused unless even_if_behind is set.",
 		Effect: engine.Read, Where: engine.Controller,
 		Check: checkSurvivor, Observe: observeSurvivor, Report: reportSurvivor, Plan: planSurvivor,
 	})
 }
 
 type survivorArgs struct {
-	Remains      []hostRemains `play:"remains,required" doc:"The data of each host, from the results of etcd_data_dir."`
-	Host         *string       `play:"host" doc:"The name of the host to use." default:"the one with the longest log"`
-	EvenIfBehind bool          `play:"even_if_behind" doc:"Use that host even if another one has a longer log, or its member was a learner." default:"false"`
+	Remains      []hostRemains           `play:"remains,required" doc:"The data of each host, from the results of etcd_data_dir."`
+	Databases    map[string]hostDatabase `play:"databases" doc:"The database of each host, by its name, from the results of etcd_data_dir." default:"only the logs are compared"`
+	Host         *string                 `play:"host" doc:"The name of the host to use." default:"the one with the most data"`
+	EvenIfBehind bool                    `play:"even_if_behind" doc:"Use that host even if another one has more data, or its member was a learner." default:"false"`
 }
 
 type hostRemains struct {
@@ -34,6 +36,14 @@ type hostRemains struct {
 	Index    uint64 `play:"index"`
 	Removed  bool   `play:"removed"`
 	Learner  bool   `play:"learner"`
+}
+
+type hostDatabase struct {
+	Whole     bool   `play:"whole"`
+	Revision  int64  `play:"revision"`
+	Applied   uint64 `play:"applied"`
+	KeysHash  string `play:"keys_hash"`
+	ClusterID string `play:"cluster_id"`
 }
 
 type survivorResults struct {
@@ -51,10 +61,17 @@ type survivorState struct {
 func (a survivorArgs) candidates() []world.Remains {
 	var all []world.Remains
 	for _, r := range a.Remains {
-		all = append(all, world.Remains{
+		c := world.Remains{
 			Host: r.Host, Readable: r.Readable && r.Problem == "", Why: r.Problem,
 			Term: r.Term, Index: r.Index, Removed: r.Removed, Learner: r.Learner,
-		})
+		}
+		if db, ok := a.Databases[r.Host]; ok {
+			c.Readable, c.Revision, c.Applied, c.KeysHash, c.Cluster = db.Whole, db.Revision, db.Applied, db.KeysHash, db.ClusterID
+			if !r.Readable {
+				c.Term, c.Index = 0, 0
+			}
+		}
+		all = append(all, c)
 	}
 	return all
 }
@@ -78,9 +95,12 @@ func observeSurvivor(_ context.Context, _ engine.Look, a survivorArgs) (s surviv
 					text += fmt.Sprintf("; %s: %s", r.Host, r.Why)
 				}
 			}
-			return s, fmt.Errorf("%s; restore a snapshot instead (restore-v3)", text)
+			return s, fmt.Errorf("%s; restore a backup instead: etcdplay run restore-v3 --var snapshot=latest", text)
 		}
 		chosen = all[best].Host
+		if rival, why := all[best].Rival(all); why != "" {
+			return s, fmt.Errorf("%s. Find out which is right, and name it: --var survivor=%s or --var survivor=%s, with --var even_if_behind=true", why, chosen, rival)
+		}
 	}
 	s.Verdict = world.MaySurvive(chosen, all, a.EvenIfBehind)
 	for _, r := range all {

@@ -20,6 +20,8 @@ func Verbs() []onhost.Verb {
 		onhost.Define("snapshot-trial", tryOnHost),
 		onhost.Define("snapshot-practice", seedPractice),
 		onhost.Define("data-dir", holdingsOf),
+		onhost.Define("data-dir-database", databaseOf),
+		onhost.Define("data-dir-log", logOf),
 	}
 }
 
