@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/journal"
 )
 
 // Abort runs the remaining rescue and always tasks of the open phase, then closes the
@@ -34,6 +36,11 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	if err := m.recordEnd(RunAborted, nil, exposed, now); err != nil {
 		out.Status, out.Err, out.Failure = statusOf(err), err, m.newFailure(err)
 	}
+	if payloads, err := journal.Read(r.Dir); err == nil { // else only what earlier processes recorded is listed
+		if all, err := readLines(payloads); err == nil {
+			m.past = all
+		}
+	}
 	if d := m.remainingWork(); len(d.Notes) > 0 {
 		m.emit(Event{Kind: Finding, Message: d.Summary, Diagnostics: engine.Diagnostics{d}})
 	}
@@ -47,22 +54,7 @@ func (r *runner) remainingWork() engine.Diagnostic {
 		Severity: engine.Warning, Code: CodeRemains, Summary: "Changes remain",
 		Detail: "The run is closed. Its changes stay in place. To continue from there, begin a new run.",
 	}
-	for _, address := range r.past.order {
-		if l := r.past.done[address]; l.Changed {
-			d.Notes = append(d.Notes, l.describe())
-		}
-	}
-	told := map[string]bool{}
-	for _, h := range r.past.history {
-		if h.done == nil {
-			continue
-		}
-		l := h.done
-		if _, kept := r.past.done[l.Task]; !kept && l.Changed && l.Place == engine.InPhase && !told[l.Task] {
-			told[l.Task] = true
-			d.Notes = append(d.Notes, l.describe()+", unless the cleaning up of its phase took it back")
-		}
-	}
+	d.Notes = r.past.describeChanges(r.undone)
 	for _, address := range sortedNames(r.past.open) {
 		d.Notes = append(d.Notes, address+": it is not known whether it took effect")
 	}
@@ -80,6 +72,40 @@ func (r *runner) remainingWork() engine.Diagnostic {
 		d.Notes = append(d.Notes, address+": run now, to clean up")
 	}
 	return d
+}
+
+// describeChanges lists every task that has changed something, wholly or in part, but for
+// those in except.
+func (f *journalState) describeChanges(except []string) (notes []string) {
+	told := map[string]bool{}
+	for _, address := range slices.Concat(except, sortedNames(f.open)) {
+		told[address] = true
+	}
+	for _, address := range f.order {
+		if l := f.done[address]; l.Changed && !told[address] {
+			told[address], notes = true, append(notes, l.describe())
+		}
+	}
+	for i, h := range f.history {
+		l, how := h.done, ""
+		switch {
+		case l == nil && (h.fail.Effect == effectPartial || h.fail.Effect == effectThere) && h.intent.Task != "":
+			l, how = &doneLine{Task: h.fail.Task, Type: h.intent.Type, Host: h.fail.Host, Place: h.intent.Place}, ": it failed after it had changed something"
+		case l == nil || !l.Changed:
+			continue
+		}
+		if told[l.Task] || l.Place != engine.InPhase {
+			continue
+		}
+		cleaned := slices.ContainsFunc(f.history[i:], func(a attempt) bool {
+			return a.done != nil && a.done.Changed && a.done.Place != engine.InPhase
+		})
+		if cleaned {
+			how += ", unless the cleaning up of its phase took it back"
+		}
+		told[l.Task], notes = true, append(notes, l.describe()+how)
+	}
+	return notes
 }
 
 func (l doneLine) describe() string {

@@ -22,6 +22,7 @@ type journalState struct {
 	phases    map[string]phaseLine
 	failed    map[string]failedPhase // by key, of phases that begin again
 	gone      map[string]bool        // tasks that were done, and whose effect was lost
+	traces    map[string]trace
 	loops     map[string][]string
 	answers   map[string]answerLine
 	asked     []Answer        // every answer, in order
@@ -52,6 +53,7 @@ func newFold() *journalState {
 		done: map[string]doneLine{}, open: map[string]intentLine{}, phases: map[string]phaseLine{},
 		args: map[string]journal.Value{}, loops: map[string][]string{}, answers: map[string]answerLine{},
 		contacts: map[string]Contact{}, gone: map[string]bool{}, failed: map[string]failedPhase{}, failing: map[string]bool{},
+		traces: map[string]trace{},
 	}
 }
 
@@ -132,6 +134,7 @@ func (f *journalState) addLine(p json.RawMessage) error {
 	case "intent":
 		return decodeLine(p, func(l intentLine) {
 			delete(f.failing, l.Task)
+			f.noteTrace(l)
 			f.open[l.Task], f.args[l.Task], f.phase = l, l.Args, l.Phase
 			f.noteBudget(l.budgetDuring(), l.At)
 		})
@@ -149,6 +152,7 @@ func (f *journalState) addLine(p json.RawMessage) error {
 	case "fail":
 		return decodeLine(p, func(l failLine) {
 			f.addFailure(l, l.status())
+			f.noteTrace(l)
 			f.noteMembersChange(l.Task, l.Members)
 			if l.Effect == effectNone {
 				// Since an earlier process began it, more than this may have changed.
@@ -217,6 +221,9 @@ func (f *journalState) addDone(l doneLine) {
 
 func (f *journalState) addPhase(l phaseLine) {
 	before := f.phases[l.Key].State
+	if l.State == phaseBegun {
+		deleteTasks(f.traces, f.phases[l.Key].Tasks)
+	}
 	f.phases[l.Key], f.phase = l, l.Name
 	f.stages = append(f.stages, Stage{Key: l.Key, Name: l.Name, State: string(l.State), Task: l.Task, At: l.At})
 	if l.State == phaseRescuing {

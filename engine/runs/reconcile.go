@@ -296,8 +296,11 @@ func (p *runPhase) restoreResults(t *engine.Task, s *engine.Scope) error {
 	base := p.prefix + "task." + t.Name
 	one := func(address string) (cty.Value, error) {
 		l, ok := p.past.done[address]
-		if !ok || l.Status != OK {
-			return nullResults(t, Failed), nil
+		if !ok {
+			return p.past.unfinishedResults(t, address), nil
+		}
+		if l.Status != OK {
+			return nullResults(t, l.Status), nil
 		}
 		v, err := l.Results.Decode()
 		if err != nil {

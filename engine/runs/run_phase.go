@@ -54,6 +54,8 @@ type runPhase struct {
 	key   string
 	shown bool
 
+	incomplete bool // a change of the rescue that is running has failed
+
 	effects phaseEffects
 }
 
@@ -112,7 +114,11 @@ func (p *runPhase) run(ctx context.Context, s *engine.Scope) error {
 	if _, cerr := p.cleanUp(ctx, s, err); cerr != nil {
 		return cerr
 	}
-	p.emitEnd(Rescued)
+	if p.aborting && len(p.undone) == 0 {
+		p.emitEnd(Failed) // nothing was taken back
+	} else {
+		p.emitEnd(Rescued)
+	}
 	return err
 }
 
@@ -256,6 +262,7 @@ func (p *runPhase) cleanUp(ctx context.Context, s *engine.Scope, cause error) (s
 			s.Tasks[t.Name] = skippedResults(t)
 		}
 	}
+	defer func() { p.incomplete = false }()
 	for i, t := range slices.Concat(p.ph.Rescue, p.ph.Always) {
 		place := engine.InRescue
 		if i >= len(p.ph.Rescue) {
@@ -268,6 +275,7 @@ func (p *runPhase) cleanUp(ctx context.Context, s *engine.Scope, cause error) (s
 		case ctx.Err() != nil:
 			return nil, fmt.Errorf("%w: %w", ErrInterrupted, ctx.Err())
 		case err != nil && taskMayChange(t):
+			p.incomplete = true
 			p.owing = append(p.owing, p.prefix+"task."+t.Name)
 			if slices.ContainsFunc(t.Type.Args, func(a engine.Arg) bool { return a.Kind == engine.MemberID }) {
 				stuck = cmp.Or(stuck, err)

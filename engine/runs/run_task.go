@@ -142,7 +142,9 @@ func (p *runPhase) runOrRestore(ctx context.Context, t *engine.Task, r round, pl
 	if !errors.Is(err, errAborted) && !errors.Is(err, errGone) && driftFindings(err) == nil {
 		err = x.reportFailure(err)
 	}
-	return nullResults(t, Failed), err
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.past.failedResults(t, x.address), err
 }
 
 // reportFailure makes err the error of the task and reports it. The error of a task in a
@@ -261,11 +263,14 @@ func (x *taskRun) checkWhen() (bool, error) {
 	return true, x.skipTask()
 }
 
-// skipTask records and reports that the task is skipped.
+// skipTask records and reports that the task is skipped. After a failed change of a rescue it is
+// not recorded: the next process repeats that change, and then decides again.
 func (x *taskRun) skipTask() error {
 	x.how, x.effect = "", engine.Control
-	if err := x.recordDone(nullResults(x.t, Skipped), Skipped, nil, nil); err != nil {
-		return err
+	if !x.incomplete {
+		if err := x.recordDone(nullResults(x.t, Skipped), Skipped, nil, nil); err != nil {
+			return err
+		}
 	}
 	x.effect = x.t.Type.Effect
 	x.emit(x.newEvent(TaskEnd, func(e *Event) { e.Status = Skipped }))

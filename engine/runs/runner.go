@@ -114,6 +114,7 @@ func (r *runner) recordLocked(line any) error {
 		return engine.Tag(err, ErrState)
 	}
 	r.recorded = r.env.now()
+	r.past.noteTrace(line)
 	return nil
 }
 
