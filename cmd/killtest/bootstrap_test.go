@@ -83,6 +83,7 @@ func TestKillBootstrap(t *testing.T) {
 		if got := s.formed(); got != want {
 			t.Errorf("point %d (%s): the end is\n%s\nwant, as undisturbed,\n%s\n%s", n, names[n-1], got, want, strings.Join(history, "\n----\n"))
 		}
+		s.reboot(n)
 	}
 }
 

@@ -141,6 +141,7 @@ func forcedRound(t *testing.T, exe, etcd, name string, point int, env []string) 
 	if err != nil {
 		t.Errorf("point %s: %v\n%s", name, err, history)
 	}
+	s.reboot(point)
 	return e
 }
 

@@ -193,7 +193,20 @@ func (s *scenario) kill(n int, name string, want ending) {
 	if got := s.end(begun); !reflect.DeepEqual(got, want) {
 		s.t.Errorf("point %d (%s): the end is\n%s\nwant, as undisturbed,\n%s\n%s", n, name, got, want, strings.Join(history, "\n----\n"))
 	}
+	s.reboot(n)
 	s.back()
+}
+
+// reboot holds that every member returns after the run that was killed at a point, if that is in
+// the sample.
+func (s *scenario) reboot(point int) {
+	s.t.Helper()
+	if s.t.Failed() || !programtest.Reboots(fmt.Sprint(s.t.Name(), point)) {
+		return
+	}
+	if err := programtest.Reboot(s.box); err != nil {
+		s.t.Errorf("point %d: %v", point, err)
+	}
 }
 
 // ending is what has to be equal after every run, however it was disturbed.

@@ -108,6 +108,7 @@ func (s *scenario) killedBefore(n int, name string) {
 			}
 		}
 	}
+	s.reboot(n)
 	s.back()
 }
 
@@ -125,6 +126,7 @@ func (s *scenario) sleeps(n int, name string) {
 	if got := s.healthy(history); got != want {
 		s.t.Fatalf("point %d (%s): once it went on the members are\n%s\nwant\n%s\n%s", n, name, got, want, strings.Join(history, "\n----\n"))
 	}
+	s.reboot(n)
 	s.back()
 }
 

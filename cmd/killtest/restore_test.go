@@ -215,6 +215,7 @@ func (r *restoring) round(name string, point int, env []string) (e restoredEndin
 	if err != nil {
 		t.Errorf("point %s: %v\n%s", name, err, history)
 	}
+	r.s.reboot(point)
 	return e
 }
 

@@ -1,7 +1,7 @@
 // Package programtest is what the tests share that run etcdplay as a process, as
-// its users do: the program itself, genuine etcd, and a name server. It knows no
-// playbook and no cluster; the packages scripttest, killtest and labtest do. Begin
-// reading with Program.
+// its users do: the program itself, genuine etcd, a name server, and the reboot at
+// the end of a test. It knows no playbook; the packages scripttest, killtest and
+// labtest do. Begin reading with Program.
 package programtest
 
 import (

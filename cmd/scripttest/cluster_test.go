@@ -18,6 +18,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 
@@ -63,7 +64,7 @@ func etcdctlCommand(ts *testscript.TestScript, neg bool, args []string) {
 		cmd.Env = append(cmd.Env, fmt.Sprintf("ETCDCTL_API=%d", s.API()))
 	}
 	ca, cert, key := s.ClientFiles()
-	user, err := password(s)
+	user, err := programtest.Password(s)
 	ts.Check(err)
 	if user != "" {
 		user = "root:" + user

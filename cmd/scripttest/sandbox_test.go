@@ -4,52 +4,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
-	"strings"
 	"time"
 
-	"go.etcd.io/etcd/client/pkg/v3/transport"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 
-// password is that of etcd's user root; "" in a sandbox whose clients need none.
-func password(s *sandbox.Sandbox) (string, error) {
-	if s.PasswordFile() == "" {
-		return "", nil
-	}
-	text, err := os.ReadFile(s.PasswordFile())
-	return strings.TrimSpace(string(text)), err
-}
-
 // newClient makes a client of a sandbox's members at urls.
 func newClient(s *sandbox.Sandbox, urls []string) (*clientv3.Client, error) {
-	config, err := clientConfig(s, urls)
+	config, err := programtest.ClientConfig(s, urls)
 	if err != nil {
 		return nil, err
 	}
 	return clientv3.New(config)
-}
-
-// clientConfig has the certificates and the password that a sandbox's inventory names.
-func clientConfig(s *sandbox.Sandbox, urls []string) (clientv3.Config, error) {
-	c := clientv3.Config{Endpoints: urls, DialTimeout: 5 * time.Second, Logger: zap.NewNop()}
-	if ca, cert, key := s.ClientFiles(); ca != "" {
-		var err error
-		files := transport.TLSInfo{TrustedCAFile: ca, CertFile: cert, KeyFile: key, Logger: zap.NewNop()}
-		if c.TLS, err = files.ClientConfig(); err != nil {
-			return c, err
-		}
-	}
-	secret, err := password(s)
-	if secret != "" {
-		c.Username, c.Password = "root", secret
-	}
-	return c, err
 }
 
 const keyPrefix = "/demo/"

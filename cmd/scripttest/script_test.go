@@ -84,7 +84,8 @@ func (m tests) Run() int { return programtest.Run(m.M) }
 // minutes and some ten GiB of disk, and [namespaces], a system that lets a script have
 // a network of its own. [chosen] is that $ETCDPLAY_SCRIPT_ETCD chooses the version
 // of etcd for the scripts that run with any one: make test takes their own. Every script has folders of its own for
-// state and sandboxes; what is left of a sandbox at its end is brought down.
+// state and sandboxes; what is left of a sandbox at its end is brought down. Before that,
+// a sample of the scripts reboots the healthy clusters that it leaves: see programtest.Reboots.
 func TestScripts(t *testing.T) {
 	t.Parallel()
 	p := scriptParams(t)
@@ -129,6 +130,7 @@ func setUp(env *testscript.Env) error {
 		env.Setenv(name, dir)
 	}
 	env.Defer(func() { bringDown(env.T(), env.WorkDir) })
+	env.Defer(func() { rebootAtEnd(env.T(), env.WorkDir) })
 	env.Values[processesKey{}] = processes{}
 	clients := &writer{}
 	env.Values[writerKey{}] = clients

@@ -6,6 +6,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/cmd/programtest/load"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
@@ -45,7 +46,7 @@ func useMembers(s *sandbox.Sandbox) (*load.Clients, error) {
 		if list, _ := membersOf(s, h.ClientURL()); list == "" {
 			continue // a spare host
 		}
-		config, err := clientConfig(s, []string{h.ClientURL()})
+		config, err := programtest.ClientConfig(s, []string{h.ClientURL()})
 		if err != nil {
 			return nil, err
 		}

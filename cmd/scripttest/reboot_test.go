@@ -1,0 +1,44 @@
+package scripttest
+
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"strings"
+
+	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+)
+
+// rebootAtEnd reboots the healthy clusters that the script in dir has left, if it is in the sample.
+func rebootAtEnd(t testscript.T, dir string) {
+	if test, ok := t.(interface{ Failed() bool }); ok && test.Failed() {
+		return
+	}
+	if !programtest.Reboots(strings.TrimPrefix(filepath.Base(dir), "script-")) {
+		return
+	}
+	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		if err != nil || e.Name() != "sandbox.json" {
+			return nil // what cannot be read is no sandbox
+		}
+		box, err := sandbox.Open(filepath.Dir(path))
+		if err != nil {
+			return err
+		}
+		switch err = programtest.Reboot(box); {
+		case errors.Is(err, programtest.ErrNotHealthy):
+			t.Log("no reboot of sandbox ", box.Name(), ": ", err)
+			return nil
+		case err == nil:
+			t.Log("all members of sandbox ", box.Name(), " have returned after a reboot")
+		}
+		return err
+	})
+	if err != nil {
+		t.Log(err)
+		t.FailNow()
+	}
+}
