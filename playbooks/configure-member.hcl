@@ -30,6 +30,9 @@ variable "health_timeout" {
 locals {
   own    = etcd::member_for(task.before.members, var.member)
   voters = length([for m in task.before_health.members : m if !m.learner])
+
+  # A restart that was refused has changed nothing.
+  restarted = task.restart.status != "skipped" && coalesce(task.restart.changed, true)
 }
 
 phase "survey" {
@@ -89,6 +92,7 @@ phase "change" {
     on             = var.member
     unit           = cluster.unit
     state          = "restarted"
+    keep_release   = true
     allow_downtime = var.allow_downtime
     timeout        = var.health_timeout
   }
@@ -131,10 +135,10 @@ phase "change" {
     # After a restart, the member has stopped serving, so another one costs the cluster nothing more. Without one, it
     # runs with its old settings, unless somebody has restarted it meanwhile.
     task "systemd_unit" "start_again" {
-      when           = task.restart.status != "skipped" || task.undo.changed
+      when           = local.restarted || coalesce(task.undo.changed, false)
       on             = var.member
       unit           = cluster.unit
-      state          = task.restart.status == "skipped" ? "started" : "restarted"
+      state          = local.restarted ? "restarted" : "started"
       allow_downtime = var.allow_downtime
       timeout        = var.health_timeout
     }

@@ -57,6 +57,7 @@ locals {
   to    = trimprefix(var.to, "v")
   minor = join(".", slice(split(".", local.to), 0, 2))
   done  = alltrue([for m in task.before_health.members : m.version == local.to])
+  hosts = [for name, h in host : h if name != "localhost" && etcd::member_for(task.after.members, h) != null]
 }
 
 phase "survey" {
@@ -117,6 +118,33 @@ phase "downgrade" {
   rescue {
     task "etcd_downgrade" "cancel" {
       timeout = var.health_timeout
+    }
+  }
+}
+
+phase "prove" {
+  description = "Wait until etcd has ended the downgrade. Until then, it takes no new member and no upgrade."
+  when        = !local.done
+
+  task "etcd_members" "after" {}
+
+  task "etcd_upgrade_check" "ended" {
+    on_each  = local.hosts
+    parallel = 10
+    path     = [local.to]
+    member   = etcd::member_for(task.after.members, target).id
+    members  = task.after.members
+    timeout  = var.health_timeout
+
+    retry {
+      attempts = 1000
+      interval = "500ms"
+      until    = self.downgrade == ""
+    }
+
+    postcondition {
+      condition     = self.downgrade == ""
+      error_message = "All members run etcd ${local.to}, but etcd has not ended the downgrade. Look into the journal of the leader."
     }
   }
 }

@@ -69,6 +69,7 @@ phase "restart" {
     on             = var.member
     unit           = cluster.unit
     state          = "restarted"
+    keep_release   = true
     allow_downtime = var.allow_downtime
     timeout        = var.health_timeout
   }

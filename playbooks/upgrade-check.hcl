@@ -20,8 +20,12 @@ locals {
   hosts    = [for name, h in host : h if name != "localhost" && etcd::member_for(task.before.members, h) != null]
   members  = { for h in local.hosts : h.name => etcd::member_for(task.before.members, h) }
   versions = task.before_health.members[*].version
-  path     = etcd::upgrade_path(local.versions, var.to, var.via)
+  way      = etcd::upgrade_path(local.versions, var.to, var.via)
   upgrade  = length(local.path) > 0
+
+  # If all members run the wanted version, a host may still have another one for its next start.
+  strays = [for name, s in task.installed : name if s.version != "" && s.version != local.versions[0]]
+  path   = length(local.way) == 0 && length(local.strays) > 0 ? [local.versions[0]] : local.way
 
   traps = flatten([for name, r in task.check : [for p in r.problems : "${name}: ${p}"]])
   unfit = flatten([for name, r in task.certificates : [for p in r.problems : "${name}: ${p}"]])
@@ -64,6 +68,11 @@ phase "survey" {
     error_message = "These members are not in the inventory, and would keep their version: ${join(", ", [for m in task.before_health.members : m.name == "" ? m.id : m.name if m.host == ""])}. Add them."
   }
 
+  task "etcd_settings" "installed" {
+    on_each  = local.hosts
+    parallel = 10
+  }
+
   task "etcd_upgrade_check" "check" {
     on_each  = local.upgrade ? local.hosts : []
     parallel = 10
@@ -94,7 +103,7 @@ phase "survey" {
 
 output "path" {
   value       = local.path
-  description = "The versions to go through, in order; empty if all members run the wanted one."
+  description = "The versions to go through, in order; empty if all members run the wanted one, and would start it again."
 }
 
 output "clear_log" {

@@ -60,10 +60,26 @@ locals {
   present = join("", [for m in task.before_health.members : m.version if m.id == local.own.id])
   restart = task.configure.restart || local.present != var.to
   heir    = var.heir == null ? null : etcd::member_for(task.before.members, var.heir).id
-  cleared = task.save.status != "skipped"
 
-  # Whether the cluster has moved on to a release whose data the old program cannot read.
-  final = anytrue([for v in [task.program.from] : version_matches(v, "< ${task.now.version}") if v != null && v != "" && task.now.version != null && task.now.version != ""])
+  # For the rescues. A restart that was refused has changed nothing, and a reboot may have taken its place.
+  cleared   = task.save.status != "skipped" && coalesce(task.save.changed, true)
+  restarted = task.restart.status != "skipped" && coalesce(task.restart.changed, true) || local.runs_new
+  seen      = coalesce(task.seen.members, [])
+  old       = [for v in [task.program.from] : v if v != null && v != "" && v != var.to]
+  runs_new  = length(local.old) > 0 && anytrue([for m in local.seen : m.version == var.to if m.id == local.own.id])
+
+  # A member goes back only if it can be stopped first: while it runs, the cluster can move on.
+  serving  = [for m in local.seen : m.id if m.serves && !m.learner]
+  may_stop = var.allow_downtime || !contains(local.serving, local.own.id) || length(local.serving) > etcd::quorum(local.voters)
+
+  # There is no way back once the change is final, nor to a program of another release than the one that ran.
+  ran     = [for v in [task.program.running] : "${join(".", slice(split(".", v), 0, 2))}." if v != null && v != ""]
+  has_old = anytrue([for v in local.old : alltrue([for r in local.ran : startswith(v, r)])]) && task.configured.status != "ok" && task.done.status != "ok"
+
+  # Whether the cluster has moved on to a release whose data the old program cannot read: before the stop, and after it.
+  moved = anytrue(flatten([for v in local.old : [for c in [task.seen.version] : version_matches(v, "< ${c}") if c != null && c != ""]]))
+  final = local.moved || anytrue(flatten([for v in local.old : [for c in [task.now.version] : version_matches(v, "< ${c}") if c != null && c != ""]]))
+  keeps = task.stop.status != "failed" && task.old_program.status == "skipped"
 
   can_restart = var.allow_downtime || etcd::tolerance(local.voters) > 0 || local.own.learner
   downtime    = "${local.voters == 1 ? "The cluster has only one voter" : "The cluster has only two voters, and needs both"}, so it serves nobody while a member restarts. To accept that, use --var allow_downtime=true."
@@ -125,6 +141,7 @@ phase "clear" {
     on             = var.member
     unit           = cluster.unit
     state          = "restarted"
+    keep_release   = true
     allow_downtime = var.allow_downtime
     timeout        = var.health_timeout
   }
@@ -241,37 +258,47 @@ phase "change" {
       lines = 50
     }
 
+    task "etcd_health" "seen" {}
+
+    task "systemd_unit" "stop" {
+      when           = local.restarted && local.has_old && local.may_stop && !local.moved
+      on             = var.member
+      unit           = cluster.unit
+      state          = "stopped"
+      allow_downtime = var.allow_downtime
+      timeout        = "5m" # systemd waits 90 s for a process that hangs
+    }
+
     # Shortly after the last member runs a release, the others rely on it. Then only the new program and its settings
     # can bring the member back.
     task "etcd_health" "now" {}
 
     task "etcd_program_undo" "old_program" {
-      when = !local.final
+      when = !local.final && (task.stop.status == "ok" || task.stop.status == "skipped" && !local.restarted)
       on   = var.member
     }
 
     task "etcd_configure_undo" "old_settings" {
-      when = !local.final
+      when = task.old_program.status == "ok"
       on   = var.member
     }
 
     task "etcd_program_done" "new_program" {
-      when = local.final
+      when = local.keeps
       on   = var.member
     }
 
     task "etcd_configure_done" "new_settings" {
-      when = local.final
+      when = local.keeps
       on   = var.member
     }
 
-    # After a restart, the member has stopped serving, so another one costs the cluster nothing more. Without one, it
-    # runs as before, unless somebody has restarted it meanwhile, or it still takes raft snapshots to clear its log.
+    # A member that was not stopped runs as before, unless it has failed, or still takes raft snapshots to clear its log.
     task "systemd_unit" "start_again" {
-      when           = local.cleared || task.restart.status != "skipped" || coalesce(task.old_program.changed, false) || coalesce(task.old_settings.changed, false)
+      when           = task.stop.status == "ok" || task.stop.status == "skipped" && (local.cleared || local.restarted || coalesce(task.old_program.changed, false) || coalesce(task.old_settings.changed, false))
       on             = var.member
       unit           = cluster.unit
-      state          = !local.final && (local.cleared || task.restart.status != "skipped") ? "restarted" : "started"
+      state          = local.cleared && task.stop.status == "skipped" && !local.restarted && !local.final ? "restarted" : "started"
       allow_downtime = var.allow_downtime
       timeout        = var.health_timeout
     }

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
@@ -163,14 +162,10 @@ func (s *scenario) version(host string) string {
 	if err != nil {
 		s.t.Fatalf("%v\n%s", err, text)
 	}
-	downgrading := true // the leader ends it some seconds after all members have changed
-	for end := time.Now().Add(30 * time.Second); downgrading && time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		status, err := s.client.Status(s.context(), s.clientURL(host))
-		if err != nil {
-			s.t.Fatal(err)
-		}
-		downgrading = status.DowngradeInfo.GetEnabled()
+	status, err := s.client.Status(s.context(), s.clientURL(host))
+	if err != nil {
+		s.t.Fatal(err)
 	}
 	return fmt.Sprintf("runs %s in a cluster of %s with data of %s, downgrade under way: %v",
-		v.Etcdserver, v.Etcdcluster, v.Storage, downgrading)
+		v.Etcdserver, v.Etcdcluster, v.Storage, status.DowngradeInfo.GetEnabled())
 }

@@ -101,7 +101,7 @@ func (c *Cluster) checkDowngrade(to string) Check {
 		q.Help = "this is an upgrade: `etcdplay run upgrade`"
 	case isBefore(from, 3, 6) && to == "3.4.0":
 		q.Text = "etcd 3.5 accepts the request but never acts on it, and from then on none of its members could be restarted"
-		q.Help = "no request is needed: give the members, one at a time, etcd 3.4.31 or later with the setting next-cluster-version-compatible=true; or " + noDowngrade
+		q.Help = "no request is needed: unless authentication is on, give the members, one at a time, etcd 3.4.32 or later with the setting next-cluster-version-compatible=true; or " + noDowngrade
 	case isBefore(from, 3, 6):
 		q.Text = fmt.Sprintf("etcd %s has no downgrade", minor(from))
 		q.Help = noDowngrade

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/configure"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/systemd"
 )
@@ -38,6 +39,9 @@ type HostFacts struct {
 	Alone bool
 	// ForcesNew is the setting that would remove all other members at the next start.
 	ForcesNew string
+
+	// Next is what etcd would start with, if it runs.
+	Next configure.NextStart
 
 	DataDir   string
 	NoData    bool  // etcd does not run, and DataDir has no data of a member
@@ -206,5 +210,6 @@ func (h *HostFacts) readUnit(ctx context.Context, r conn.Reader) error {
 	}
 	initial, _ := start.Setting("initial-cluster")
 	h.Alone = !strings.Contains(initial.Value, ",")
+	h.readNextStart(ctx, r, start, u)
 	return nil
 }

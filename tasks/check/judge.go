@@ -43,6 +43,7 @@ func Judge(f Facts) Report {
 		j.judgeAlarms()
 		j.judgeData()
 		j.judgeVersions()
+		j.judgeNextStart()
 		j.judgeSpace()
 		j.judgeSpeed()
 		j.judgeClocks()

@@ -184,7 +184,7 @@ func (s Start) Version(ctx context.Context, r conn.Reader, named *string) (versi
 	default:
 		ask = s.etcdProgram()
 	}
-	result, err := r.Query(ctx, conn.Command{Argv: []string{ask, "--version"}, Fixed: true})
+	result, err := r.Query(ctx, conn.Command{Argv: []string{ask, "--version"}, Env: s.askingEnv(), Fixed: true})
 	if err != nil {
 		return "", "", err
 	}
@@ -204,7 +204,7 @@ func (s Start) Refuses(ctx context.Context, r conn.Reader, settings []string) (w
 	if program == "" || s.runsImage() || len(settings) == 0 {
 		return "", nil
 	}
-	result, err := r.Query(ctx, conn.Command{Argv: append([]string{program, "--version"}, settings...)})
+	result, err := r.Query(ctx, conn.Command{Argv: append([]string{program, "--version"}, settings...), Env: s.askingEnv()})
 	if err != nil || result.ExitCode == 0 {
 		return "", err
 	}

@@ -42,6 +42,7 @@ type state struct {
 	Details []engine.Detail   `json:"details"`
 	Sums    map[string]string `json:"sums"` // see results
 
+	start      etcdunit.Start
 	kept       []kept
 	unfinished []string // files with new programs that were not installed
 	arch       string   // as in GOARCH
@@ -70,9 +71,14 @@ func (s state) refuse(help, text string, args ...any) state {
 var tools = []string{"etcdctl", "etcdutl"}
 
 // etcdVersion is a shell function that prints the version of the etcd in a file. It does not run
-// a script, which may do more than that. In a sandbox, a script takes etcd's place.
+// a script, which may do more than that. In a sandbox, a script takes etcd's place. On other
+// processors than amd64, 3.4 says nothing without ETCD_UNSUPPORTED_ARCH.
 const etcdVersion = `
 r=$SANDBOX_ROOT
+case $(uname -m) in
+aarch64 | arm64) export ETCD_UNSUPPORTED_ARCH=arm64 ;;
+s390x) export ETCD_UNSUPPORTED_ARCH=s390x ;;
+esac
 is_script() { head -c 2 "$1" 2>/dev/null | grep -q '#!'; }
 version() {
   [ -f "$1" ] && [ -x "$1" ] || return 0
@@ -156,7 +162,7 @@ func observeHost(ctx context.Context, l engine.Look, unit *string, version strin
 	if err != nil {
 		return s, err
 	}
-	s.Active = u.ActiveState == "active"
+	s.start, s.Active = start, u.ActiveState == "active"
 	s.How, s.Program, s.From, s.Running, s.Tools = binary, said.get("program"), said.get("version"), said.get("running"), said["tool"]
 	system, arch, _ := strings.Cut(said.get("system"), " ")
 	s.linux, s.arch, s.sandbox = system == "Linux", architectures[arch], said.get("sandbox") != ""

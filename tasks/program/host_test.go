@@ -164,6 +164,29 @@ func TestUndoRefused(t *testing.T) {
 	}
 }
 
+// TestUndoWhileClusterCanMove refuses to put back an old etcd beside a member with which the cluster
+// can move on, and beside data that has done so while no member answers.
+func TestUndoWhileClusterCanMove(t *testing.T) {
+	typ := program.Undo()
+	for _, c := range []struct{ state, other, want string }{
+		{`"running": "3.6.16", "cluster": "3.5.0"`, "3.6.16", "can move on at any moment"},
+		{`"running": "3.6.16", "cluster": "3.5.0"`, "", "can move on at any moment"},
+		{`"running": "3.6.16", "cluster": "3.5.0"`, "3.5.35", ""},
+		{`"cluster": "3.5.0"`, "3.6.16", ""},
+		{`"storage": "3.6.0"`, "", "the cluster has the version 3.6.0"},
+	} {
+		s, err := typ.State([]byte(`{"kept": [{"path": "/usr/bin/etcd", "version": "3.5.35", "run": "r"}], ` + c.state + `}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		w := &world.World{Cluster: world.Cluster{Members: []world.Member{{Host: "n1"}, {Host: "n2", Version: c.other}}}}
+		v := typ.Guard("n1", enginetest.Args(typ, nil), s, w)
+		if text := fmt.Sprint(v.Err()); v.OK() != (c.want == "") || !strings.Contains(text, c.want) {
+			t.Errorf("%s beside %q: got %s, want %q", c.state, c.other, text, c.want)
+		}
+	}
+}
+
 // TestPlansNextRelease plans an upgrade after another one: the host still has the version before
 // both.
 func TestPlansNextRelease(t *testing.T) {

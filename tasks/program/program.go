@@ -55,6 +55,7 @@ func unitOf(unit *string, c engine.Cluster) string {
 type results struct {
 	Changed bool   `play:"changed" doc:"Whether anything had to be done."`
 	From    string `play:"from" doc:"The version that the unit would have started before; empty if there was none, or if a container does not show it."`
+	Running string `play:"running" doc:"The version that ran when the program was replaced; empty if none was replaced, or if it is unknown."`
 	To      string `play:"to" doc:"The version that it starts now."`
 	How     string `play:"how" doc:"What was installed: binary, package or image."`
 	Restart bool   `play:"restart" doc:"Whether etcd has to be restarted before it runs this version."`
@@ -94,12 +95,13 @@ func check(a args) error {
 
 func plan(p engine.Planning, a args, s state) (engine.Planned, results) {
 	r := s.results(a)
-	planned := engine.Planned{Needed: true, Action: engine.Action{Do: "install etcd " + a.Version + " on", Whom: p.Host}}
+	r.Running = ""
+	planned := engine.Planned{Needed: true, Unknown: []string{"running"}, Action: engine.Action{Do: "install etcd " + a.Version + " on", Whom: p.Host}}
 	if p.Unknown["version"] {
-		return engine.Planned{Needed: true, Summary: "install etcd", Unknown: []string{"changed", "from", "to", "how", "restart", "sha256", "package"}}, r
+		return engine.Planned{Needed: true, Summary: "install etcd", Unknown: []string{"changed", "from", "to", "how", "restart", "sha256", "package", "running"}}, r
 	}
 	if !p.Observed {
-		planned.Summary, planned.Unknown = "install etcd "+a.Version, []string{"changed", "from", "how", "restart", "sha256", "package"}
+		planned.Summary, planned.Unknown = "install etcd "+a.Version, []string{"changed", "from", "how", "restart", "sha256", "package", "running"}
 		return planned, r
 	}
 	if host := p.World.Hosts[p.Host]; host != nil && host.Program != "" && s.How != image {
@@ -127,7 +129,7 @@ func plan(p engine.Planning, a args, s state) (engine.Planned, results) {
 		return planned, r
 	}
 	if s.Source == "" { // the host has this version now, but will have another one by then
-		planned.Summary, planned.Unknown = fmt.Sprintf("%s -> %s", r.From, a.Version), []string{"how", "sha256", "package"}
+		planned.Summary, planned.Unknown = fmt.Sprintf("%s -> %s", r.From, a.Version), []string{"how", "sha256", "package", "running"}
 		return planned, r
 	}
 	planned.Summary = fmt.Sprintf("%s -> %s from %s", cmp.Or(r.From, "none"), a.Version, s.Source)
@@ -142,7 +144,7 @@ func (s state) results(a args) results {
 	r := results{Changed: s.needed(a), From: s.From, To: a.Version, How: s.How, SHA256: map[string]string{}}
 	if r.Changed {
 		maps.Copy(r.SHA256, s.Sums)
-		r.Package = s.Owner.Wanted
+		r.Package, r.Running = s.Owner.Wanted, s.Running
 	}
 	r.Restart = s.How != image && r.Changed || !s.Active || s.Running != "" && s.Running != a.Version
 	return r
@@ -189,7 +191,10 @@ func verify(ctx context.Context, l engine.Look, a args, r results) error {
 	return nil
 }
 
-func advance(host, _ string, a args, _ results, w *world.World) { w.SetProgram(host, a.Version) }
+func advance(host, _ string, a args, _ results, w *world.World) {
+	w.SetProgram(host, a.Version)
+	w.Cluster.Vague = w.Cluster.Vague || a.Version == "" // it is known only during the run
+}
 
 // reachOf says whether anything may be fetched: without a source, that is a release, a package or an image.
 func reachOf(a args) engine.Reach {

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/upgrade"
 )
 
 // Undo puts back the program that etcd_program has replaced.
@@ -19,7 +21,8 @@ func Undo() *engine.Type {
 		Name: "etcd_program_undo",
 		Doc: "Puts back the etcd that etcd_program has replaced in this run, and the tools beside it. It is still on the host, so that needs " +
 			"no network. The unit is not restarted. It is refused once the cluster has moved on to a newer minor release: the old etcd could not " +
-			"read its data. If a package installed the new program, the package stays installed, and only its program is the old one.",
+			"read its data. It is also refused while the last member runs that release, since the cluster can then move on at any moment: stop " +
+			"the member first. If a package installed the new program, the package stays installed, and only its program is the old one.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Surveyed: true, Adapts: true,
 		Observe: observeUndo, Plan: planUndo, Guard: guardUndo, Apply: applyUndo, Settle: settleUndo, Verify: verifyUndo, Advance: advanceUndo,
 	})
@@ -41,10 +44,12 @@ type undoState struct {
 	Older      []string `json:"older"`      // files with old programs of earlier runs
 	Unfinished []string `json:"unfinished"` // files with new programs that were not installed
 	Cluster    string   `json:"cluster"`    // the version that the members have agreed on; "" if unknown
+	Storage    string   `json:"storage"`    // the version of the member's data; "" if unknown
+	Running    string   `json:"running"`    // the version of the unit's process; "" if unknown or none
 }
 
 func newUndoState(host state, run string) undoState {
-	return undoState{From: host.From, Kept: ofRun(host.kept, run), Unfinished: host.unfinished}
+	return undoState{From: host.From, Running: host.Running, Kept: ofRun(host.kept, run), Unfinished: host.unfinished}
 }
 
 func (s undoState) results() undoResults {
@@ -56,9 +61,10 @@ func (s undoState) results() undoResults {
 }
 
 func observeUndo(ctx context.Context, l engine.Look, a undoArgs) (undoState, error) {
-	s, err := observeKept(ctx, l, a)
+	host, err := observeHost(ctx, l, a.Unit, "", false)
+	s := newUndoState(host, l.RunID)
 	if err == nil && len(s.Kept) > 0 {
-		s.Cluster = etcd.ClusterVersion(ctx, l)
+		s.Cluster, s.Storage = etcd.ClusterVersion(ctx, l), upgrade.StorageVersion(ctx, l, host.start)
 	}
 	return s, err
 }
@@ -83,9 +89,26 @@ func planUndo(p engine.Planning, _ undoArgs, s undoState) (engine.Planned, undoR
 	}
 }
 
-func guardUndo(_ string, _ undoArgs, s undoState, _ *world.World) (v world.Verdict) {
-	if to := s.results().To; len(s.Kept) > 0 && s.Cluster != "" {
-		v.Checks = append(v.Checks, world.CheckReadable(to, s.Cluster))
+func guardUndo(host string, _ undoArgs, s undoState, w *world.World) (v world.Verdict) {
+	if len(s.Kept) == 0 {
+		return v
+	}
+	to := s.results().To
+	reads := func(version string) bool { return world.CheckReadable(to, version).Holds }
+	agreed := s.Cluster
+	if !reads(s.Storage) { // known also if no member answers
+		agreed = s.Storage
+	}
+	if agreed != "" {
+		v.Checks = append(v.Checks, world.CheckReadable(to, agreed))
+	}
+	holdsBack := func(m world.Member) bool { return m.Host != host && m.Version != "" && reads(m.Version) }
+	if v.OK() && w.Cluster.OnHost(host) != nil && !reads(s.Running) && !slices.ContainsFunc(w.Cluster.Members, holdsBack) {
+		v.Checks = append(v.Checks, world.Check{
+			ID:   "can-read-data",
+			Text: fmt.Sprintf("%s runs etcd %s, and no other member is known to run an older release. The cluster can move on at any moment, and then etcd %s cannot start", host, s.Running, to),
+			Help: "keep the new program, or stop the member first",
+		})
 	}
 	return v
 }

@@ -19,7 +19,9 @@ func Unit() *engine.Type {
 		Doc: "Starts, stops, restarts, masks or unmasks a unit. A masked unit is stopped, and nothing can start it, " +
 			"not even a reboot, until it is unmasked. A unit that systemd keeps restarting after failures counts as " +
 			"neither started nor stopped. Stopping or restarting a healthy member is refused if the cluster would lose its " +
-			"quorum. Starting or unmasking a member whose settings force a new cluster is always refused.",
+			"quorum. Starting or unmasking a member whose settings force a new cluster is always refused. Before a restart, the " +
+			"program and the settings on the host are compared with those that the member runs. What differs is named in the plan. The " +
+			"restart is refused if the member would not come back, or if the step to another release is not safe.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: 2 * time.Minute, Surveyed: true,
 		Sets: []string{"unit"}, Gone: goneUnit,
 		Observe: observeStart, Plan: planUnit, Guard: guardUnit, Apply: applyUnit,
@@ -34,6 +36,7 @@ type unitArgs struct {
 	AllowDowntime bool   `play:"allow_downtime" doc:"Allow a stop or restart that costs the cluster its quorum." default:"false"`
 
 	OnlyWithoutQuorum bool `play:"only_without_quorum" doc:"Refuse to stop a member if the cluster has a quorum: for a stop that is only right because the quorum was lost." default:"false"`
+	KeepRelease       bool `play:"keep_release" doc:"Refuse to restart a member that would come back with another minor release of etcd." default:"false"`
 }
 
 // stops reports whether the unit must not run after the task.
@@ -49,6 +52,8 @@ type unitResults struct {
 	Changed      bool   `play:"changed" doc:"Whether anything had to be done."`
 	InvocationID string `play:"invocation_id" doc:"Identifies this start of the unit; empty if it was never started."`
 	SubState     string `play:"sub_state" doc:"The unit's SubState in systemd: running, dead, auto-restart, and so on."`
+	Version      string `play:"version" doc:"The version of etcd that the task has started a member with, such as 3.6.16; empty if it has started none that had data, or if that is unknown."`
+	Release      string `play:"release" doc:"The minor release of that version, such as 3.6. A restart with another one than the plan has shown is refused."`
 }
 
 type unitState struct {
@@ -68,6 +73,9 @@ type unitState struct {
 	Result     string `json:"result,omitempty"` // how its last process ended; success while it runs
 
 	Data world.Data `json:"data"` // of the member's data directory; read only if the member is to be started
+	Next nextStart  `json:"next"` // likewise, and if it has run before
+
+	start etcdunit.Start
 }
 
 // phase is what a unit's states in systemd mean for a task.
@@ -132,6 +140,13 @@ func (s unitState) results(changed bool) unitResults {
 	return unitResults{ActiveState: s.Active, Changed: changed, InvocationID: s.Invocation, SubState: s.Sub}
 }
 
+// resultsAfter returns the results of a change that began in the state before.
+func (s unitState) resultsAfter(before unitState) unitResults {
+	r := s.results(true)
+	r.Version, r.Release = before.Next.Version, releaseOf(before.Next.Version)
+	return r
+}
+
 func stateOf(u conn.Unit) unitState {
 	return unitState{
 		Active: u.ActiveState, Sub: u.SubState, Invocation: u.InvocationID, PID: u.MainPID, NeedReload: u.NeedDaemonReload, Held: u.Held,
@@ -183,7 +198,10 @@ func observeStart(ctx context.Context, l engine.Look, a unitArgs) (unitState, er
 		return s, dataErr
 	}
 	s.Data = data
-	return s, nil
+	if len(s.start.Argv) > 0 && (a.State == "restarted" || data.Present) { // else it is a new member
+		s.Next, err = readNextStart(ctx, l.Host, a.Unit, u, s.start)
+	}
+	return s, err
 }
 
 // readSettings determines whether the next start would force a new cluster. If the
@@ -203,6 +221,7 @@ func (s *unitState) readSettings(ctx context.Context, l engine.Look, u conn.Unit
 	s.Forces, s.Unclear = start.ForcesNewCluster()
 	state, why := start.Setting("initial-cluster-state")
 	s.Initial, s.Read = state.Value, err == nil && why == ""
+	s.start = start
 	return err
 }
 
@@ -218,7 +237,7 @@ func planUnit(p engine.Planning, a unitArgs, s unitState) (engine.Planned, unitR
 	unknown := []string{"active_state", "invocation_id", "sub_state"}
 	if !p.Observed || p.Unknown["unit"] || p.Unknown["state"] {
 		return engine.Planned{
-			Needed: true, Summary: fmt.Sprintf("%s -> %s", name, target), Unknown: append(unknown, "changed"),
+			Needed: true, Summary: fmt.Sprintf("%s -> %s", name, target), Unknown: append(unknown, "changed", "version", "release"),
 		}, unitResults{}
 	}
 	switch {
@@ -237,6 +256,10 @@ func planUnit(p engine.Planning, a unitArgs, s unitState) (engine.Planned, unitR
 	if s.Member {
 		planned.Action = memberAction(a, s, p.Host)
 	}
+	var r unitResults
+	if s.Member && a.starts() {
+		r = s.Next.describe(p, a, &planned)
+	}
 	if s.NeedReload && !a.stops() {
 		planned.Details = append(planned.Details, engine.Detail{Name: "note", Value: "unit files have changed, but systemd has not reloaded them; the unit will start with the old ones"})
 	}
@@ -245,7 +268,8 @@ func planUnit(p engine.Planning, a unitArgs, s unitState) (engine.Planned, unitR
 		// cluster exits, and a unit that fails is started again.
 		planned.Unknown = append(planned.Unknown, "changed")
 	}
-	return planned, unitResults{Changed: true}
+	r.Changed = true
+	return planned, r
 }
 
 // memberAction is what the change does to the member that the unit runs.
@@ -288,6 +312,9 @@ func guardUnit(host string, a unitArgs, s unitState, w *world.World) world.Verdi
 			v.Checks = append(v.Checks, w.Cluster.MayStartNew(host, a.Unit, s.Initial, s.Data).Checks...)
 		}
 	}
+	if a.State == "restarted" {
+		v.Checks = append(v.Checks, s.Next.check(host, a, w)...)
+	}
 	if s.Forces != "" || s.Unclear != "" {
 		v.Checks = append(v.Checks, world.Unforced(a.Unit, s.Forces, s.Unclear))
 	}
@@ -307,7 +334,7 @@ func applyUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) (un
 			return unitResults{}, err
 		}
 		now, err := observeUnit(ctx, h.Look, a)
-		return now.results(true), err
+		return now.resultsAfter(s), err
 	}
 	var err error
 	switch a.State {
@@ -325,7 +352,7 @@ func applyUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) (un
 		err = maskUnit(ctx, h, a, s)
 	case "unmasked":
 		now, err := unmaskUnit(ctx, h, a, s)
-		return now.results(true), err
+		return now.resultsAfter(s), err
 	}
 	if err == nil && a.starts() && !a.waits() {
 		err = watchStart(ctx, h.Look, a, s.Invocation)
@@ -337,7 +364,7 @@ func applyUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) (un
 		return unitResults{}, err
 	}
 	now, err := observeUnit(ctx, h.Look, a)
-	return now.results(true), err
+	return now.resultsAfter(s), err
 }
 
 func settleUnit(ctx context.Context, l engine.Look, a unitArgs, before unitState) (engine.Settlement, unitResults, error) {
@@ -363,7 +390,7 @@ func settleUnit(ctx context.Context, l engine.Look, a unitArgs, before unitState
 	case a.State == "restarted" && now.phase() != running && (now.phase() != starting || a.waits()):
 		return engine.Partial, unitResults{}, nil
 	case a.State == "restarted", now.satisfies(a):
-		return engine.Done, now.results(true), nil
+		return engine.Done, now.resultsAfter(before), nil
 	}
 	return engine.NotDone, unitResults{}, nil
 }
@@ -436,7 +463,7 @@ func goneUnit(ctx context.Context, l engine.Look, a unitArgs) (string, error) {
 	return "", nil
 }
 
-func advanceUnit(host, _ string, a unitArgs, _ unitResults, w *world.World) {
+func advanceUnit(host, _ string, a unitArgs, r unitResults, w *world.World) {
 	switch state := a.State; {
 	case state == "masked":
 		w.MaskUnit(host, a.Unit, true)
@@ -447,5 +474,8 @@ func advanceUnit(host, _ string, a unitArgs, _ unitResults, w *world.World) {
 		w.SetUnit(host, a.Unit, "starting")
 	default:
 		w.SetUnit(host, a.Unit, state)
+	}
+	if m := w.Cluster.OnHost(host); m != nil && r.Version != "" {
+		m.Version = r.Version
 	}
 }

@@ -22,6 +22,7 @@ type database struct {
 	removed        map[string]bool         // the IDs of removed members
 	storageVersion string                  // such as 3.6.0; "" before 3.6
 	downgradeTo    string                  // the target of a downgrade under way, such as 3.5.0; "" if there is none
+	authenticates  bool
 }
 
 type storedMember struct {
@@ -32,11 +33,12 @@ type storedMember struct {
 // readDatabase reads the database of a member that may be running. etcd then has it locked, so
 // that bbolt cannot open it, and only the few pages that are needed are read.
 func readDatabase(ctx context.Context, r conn.Reader, file string) (database, error) {
-	buckets, err := readBuckets(hostFile{ctx, r, file}, "members", "members_removed", "meta/storageVersion", "cluster/downgrade")
+	buckets, err := readBuckets(hostFile{ctx, r, file}, "members", "members_removed", "meta/storageVersion", "cluster/downgrade", "auth/authEnabled")
 	if err != nil {
 		return database{}, fmt.Errorf("%s: %w", file, err)
 	}
 	d := database{members: map[string]storedMember{}, removed: map[string]bool{}, storageVersion: string(buckets["meta"]["storageVersion"])}
+	d.authenticates = string(buckets["auth"]["authEnabled"]) == "\x01"
 	for id, text := range buckets["members"] {
 		var m storedMember
 		if err := json.Unmarshal(text, &m); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -45,7 +46,7 @@ func observeCheck(ctx context.Context, l engine.Look, a checkArgs) (f findings, 
 	var spaceErr error
 	var both sync.WaitGroup
 	both.Go(func() { spaceErr = space.findSpace(ctx, l.Host, data) })
-	err = f.findData(ctx, l, a, data, way)
+	err = f.findData(ctx, l, a, start, data, way)
 	both.Wait()
 	f.findSettings(start, releasesOf(way)) // after the data that a setting may be needed to remove
 	f.Problems = append(f.Problems, space.Problems...)
@@ -71,7 +72,7 @@ func repairsMembers(v *version.Version) bool {
 const commitInterval = 100 * time.Millisecond
 
 // findData looks at what the member has stored.
-func (f *findings) findData(ctx context.Context, l engine.Look, a checkArgs, data dataDir, way []*version.Version) error {
+func (f *findings) findData(ctx context.Context, l engine.Look, a checkArgs, start etcdunit.Start, data dataDir, way []*version.Version) error {
 	db, err := readDatabase(ctx, l.Host, data.database())
 	if err == nil && !db.hasAll(a.Members) {
 		// etcd writes what has just changed a moment later.
@@ -85,11 +86,16 @@ func (f *findings) findData(ctx context.Context, l engine.Look, a checkArgs, dat
 	if err != nil {
 		return err
 	}
-	if db.downgradeTo != "" {
+	if f.Downgrade = db.downgradeTo; f.Downgrade != "" {
 		f.addProblem("a downgrade to %s is under way. Finish it, or cancel it with etcdctl downgrade cancel", db.downgradeTo)
 	}
 	if stored, err := version.NewVersion(db.storageVersion); err == nil && stored.GreaterThan(way[0]) {
 		f.addProblem("the data in %s has the storage version %s, which etcd %s cannot read. Name a later version", data.dir, db.storageVersion, way[0])
+	}
+	if db.authenticates && db.storageVersion == "" {
+		if err := f.warnOfPasswords(ctx, l.Host, start, way); err != nil {
+			return err
+		}
 	}
 	last := way[len(way)-1]
 	switch runsV3Store := db.storageVersion != "" || way[0].GreaterThanOrEqual(firstWithoutAPI2()); {
@@ -107,6 +113,17 @@ func (f *findings) findData(ctx context.Context, l engine.Look, a checkArgs, dat
 	f.judgeAPI2(store, data)
 	f.findMembers(a.Member, a.Members, db, store.voters, slices.ContainsFunc(way, repairsMembers))
 	return nil
+}
+
+// warnOfPasswords is for a member with authentication that goes from 3.4 to 3.5.
+func (f *findings) warnOfPasswords(ctx context.Context, r conn.Reader, start etcdunit.Start, way []*version.Version) error {
+	installed, _, err := start.Version(ctx, r, nil)
+	for _, t := range releases.Traps() {
+		if t.Code == "passwords-emptied" && strings.HasPrefix(installed, "3.4.") && slices.Contains(releasesOf(way), t.Step) {
+			f.Warnings = append(f.Warnings, "Authentication is on. "+t.What+" "+t.Cure)
+		}
+	}
+	return err
 }
 
 // findOldRequests looks for what 3.7 ends with at its start: any request of API 2 after the newest

@@ -36,9 +36,11 @@ type checkArgs struct {
 }
 
 type checkResults struct {
-	Problems []string `play:"problems" doc:"What has to be cured before the upgrade, because it would fail or lose data. Each names what was found, where, and the cure."`
-	ClearLog bool     `play:"clear_log" doc:"Whether the member's log has something that etcd refuses at its start with a later release, and that is gone with the next raft snapshot. To have one taken, restart the member with --snapshot-count=1. etcd until 3.5 writes such entries at each start, so ask again before each step, with only its version as path."`
-	Notes    []string `play:"notes" doc:"What was found that the upgrade cures by itself."`
+	Problems  []string `play:"problems" doc:"What has to be cured before the upgrade, because it would fail or lose data. Each names what was found, where, and the cure."`
+	ClearLog  bool     `play:"clear_log" doc:"Whether the member's log has something that etcd refuses at its start with a later release, and that is gone with the next raft snapshot. To have one taken, restart the member with --snapshot-count=1. etcd until 3.5 writes such entries at each start, so ask again before each step, with only its version as path."`
+	Notes     []string `play:"notes" doc:"What was found that the upgrade cures by itself."`
+	Warnings  []string `play:"warnings" doc:"What the operator has to take care of during the upgrade."`
+	Downgrade string   `play:"downgrade" doc:"The target of the downgrade that is under way, such as 3.5.0; empty if there is none. etcd ends it some seconds after the last member has changed."`
 }
 
 // findings is what was found on a host.
@@ -61,10 +63,13 @@ func planCheck(p engine.Planning, a checkArgs, f findings) (engine.Planned, chec
 		return engine.Planned{Summary: "what would break the upgrade of this member"}, checkResults{}
 	case len(a.Path) == 0:
 		return engine.Planned{Summary: "nothing to upgrade"}, f.checkResults
-	case len(f.Problems)+len(f.Notes) > 0:
+	case len(f.Problems)+len(f.Notes)+len(f.Warnings) > 0:
 		planned := engine.Planned{Summary: fmt.Sprintf("problems: %d, cured by the upgrade: %d", len(f.Problems), len(f.Notes)), Evidence: true}
 		for _, p := range f.Problems {
 			planned.Details = append(planned.Details, engine.Detail{Name: "problem", Value: p})
+		}
+		for _, w := range f.Warnings {
+			planned.Details = append(planned.Details, engine.Detail{Name: "warning", Value: w})
 		}
 		for _, n := range f.Notes {
 			planned.Details = append(planned.Details, engine.Detail{Name: "cured", Value: n})

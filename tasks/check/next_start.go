@@ -1,0 +1,54 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/configure"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+)
+
+// readNextStart compares what the unit would start with the etcd that it runs.
+func (h *HostFacts) readNextStart(ctx context.Context, r conn.Reader, start etcdunit.Start, u conn.Unit) {
+	if u.ActiveState != "active" {
+		return
+	}
+	if next, err := configure.ReadNextStart(ctx, r, start, u.MainPID); err == nil { // else the other facts still count
+		h.Next = next
+	}
+}
+
+// judgeNextStart is for members that serve, and would start otherwise than they run.
+func (j *judge) judgeNextStart() {
+	for _, h := range j.Hosts {
+		m := j.Cluster.OnHost(h.Host)
+		if m == nil || m.Health != world.Healthy {
+			continue
+		}
+		if len(h.Next.Problems) > 0 {
+			j.add(Warning, "next-start-fails", h.Host, fmt.Sprintf("After a restart, etcd on %s would not come back: %s.", h.Host, strings.Join(h.Next.Problems, "; ")),
+				"Correct that before the host reboots.")
+			continue
+		}
+		restart := j.upkeep("run", "restart-member", "--var", "member="+h.Host)
+		if next := h.Next.Version; next != "" && m.Version != "" && next != m.Version {
+			cause := fmt.Sprintf("%s runs etcd %s, but would start %s", h.Host, m.Version, next)
+			back := j.upkeep("run", "upgrade-member", "--var", "member="+h.Host, "--var", "to="+m.Version)
+			switch {
+			case !j.Cluster.MayInstall(next).OK():
+				j.add(Warning, "next-start-fails", h.Host, cause+", which does not work in this cluster.", "Install the running version again before the host reboots.", back...)
+			case world.Release(next) != world.Release(m.Version):
+				j.add(Warning, "next-start-differs", h.Host, cause+". A reboot would change its release without any check.",
+					"Install the running version again, or change all members with the playbook upgrade.", back...)
+			default:
+				j.add(Note, "next-start-differs", h.Host, cause+".", "Restart it, if that is wanted.", restart...)
+			}
+		} else if len(h.Next.Settings) > 0 {
+			j.add(Note, "next-start-differs", h.Host, fmt.Sprintf("etcd on %s would start with other settings than it runs with: %s.", h.Host, list(h.Next.Settings)),
+				"Restart it, if they are wanted.", restart...)
+		}
+	}
+}

@@ -1,0 +1,192 @@
+package systemd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/go-version"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/releases"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/configure"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+)
+
+// What a member runs and what its unit would start are two things: a package or a person may have
+// changed program and settings since. A start names what differs. A restart is refused if the
+// member would not come back, or if the step to the other release is not safe.
+
+// nextStart is what the unit of a member would start.
+type nextStart struct {
+	configure.NextStart
+	Image bool `json:"image,omitempty"` // Version is that of a container's image
+	// Early says that a plan changes the host first. The program was asked as it is now.
+	Early bool `json:"early,omitempty"`
+}
+
+// present is a host that answers questions also after a plan has changed it.
+type present struct {
+	conn.Reader
+	early *bool
+}
+
+func (p present) Query(ctx context.Context, c conn.Command) (conn.Result, error) {
+	result, err := p.Reader.Query(ctx, c)
+	if errors.Is(err, engine.ErrImagined) {
+		*p.early, c.Unaffected = true, true
+		return p.Reader.Query(ctx, c)
+	}
+	return result, err
+}
+
+func readNextStart(ctx context.Context, r conn.Reader, unit string, u conn.Unit, start etcdunit.Start) (n nextStart, err error) {
+	if u.Planned { // start has what systemd knows
+		c, err := etcdunit.ReadConfiguration(ctx, r, unit, "")
+		if err != nil {
+			return n, ignoreImagined(err)
+		}
+		start = c.Start()
+	}
+	if u.ActiveState != "active" {
+		u.MainPID = 0 // nothing is lost if it does not come back
+	}
+	_, n.Image = start.Image()
+	n.NextStart, err = configure.ReadNextStart(ctx, present{r, &n.Early}, start, u.MainPID)
+	if program := start.Program(); n.Early && !n.Image && path.IsAbs(program) {
+		if info, err := r.Stat(ctx, program); err != nil || info.MTime.IsZero() { // the plan writes it
+			return nextStart{}, nil
+		}
+	}
+	if err != nil {
+		return nextStart{}, ignoreImagined(err)
+	}
+	return n, nil
+}
+
+func ignoreImagined(err error) error {
+	if errors.Is(err, engine.ErrImagined) {
+		return nil
+	}
+	return err
+}
+
+// after returns n with the changes that a plan makes on the host before.
+func (n nextStart) after(w *world.World, host string) nextStart {
+	h := w.Hosts[host]
+	if !n.Early || h == nil {
+		return n
+	}
+	switch {
+	case h.Program == "":
+	case !n.Image:
+		n.Version, n.Problems = h.Program, nil // they are those of another program
+	case h.Program != n.Version:
+		n.Version, n.Problems = "", nil // the plan has not seen the tag change
+	}
+	if h.Units[w.Cluster.Unit] != "" {
+		n.Changes, n.Problems = etcdunit.Changes{}, nil // the process is another one by then
+	}
+	return n
+}
+
+// runningOn returns the version that the member on a host runs; "" if it is not known.
+func runningOn(w *world.World, host string) string {
+	if m := w.Cluster.OnHost(host); m != nil {
+		return m.Version
+	}
+	return ""
+}
+
+// releaseOf returns the minor release of a version: "3.6" for "3.6.16".
+func releaseOf(version string) string { return strings.TrimSuffix(world.Release(version), ".0") }
+
+// isOlder reports whether both are versions, and a is the older one.
+func isOlder(a, b string) bool {
+	x, errA := version.NewVersion(a)
+	y, errB := version.NewVersion(b)
+	return errA == nil && errB == nil && x.LessThan(y)
+}
+
+// isNewRelease reports whether n is of a later minor release than all members that answer.
+func (n nextStart) isNewRelease(c *world.Cluster) bool {
+	return c.LowestRelease() != "" && n.Version != "" && !slices.ContainsFunc(c.Members, func(m world.Member) bool {
+		return m.Version != "" && !isOlder(world.Release(m.Version), world.Release(n.Version))
+	})
+}
+
+// describe adds to the plan of a start what differs, and returns the results that the run is held
+// to. That is the minor release: a site's own step may install another patch release.
+func (n nextStart) describe(p engine.Planning, a unitArgs, planned *engine.Planned) (r unitResults) {
+	n = n.after(p.World, p.Host)
+	from := runningOn(p.World, p.Host)
+	if from == "" && n.isNewRelease(&p.World.Cluster) {
+		from = releaseOf(p.World.Cluster.LowestRelease())
+	}
+	if from != "" && n.Version != "" && from != n.Version {
+		verb := "upgrade"
+		if isOlder(n.Version, from) {
+			verb = "downgrade"
+		}
+		planned.Action.Do = fmt.Sprintf("%s etcd from %s to %s by a %s on", verb, from, n.Version, strings.TrimSuffix(a.State, "ed"))
+		planned.Summary += fmt.Sprintf(", etcd %s -> %s", from, n.Version)
+		r.Version = n.Version
+	} else {
+		planned.Unknown = append(planned.Unknown, "version")
+	}
+	if len(n.Settings) > 0 {
+		planned.Summary += ", with other settings: " + strings.Join(n.Settings, ", ")
+	}
+	if len(n.Files) > 0 {
+		planned.Summary += ", with the changes in " + strings.Join(n.Files, ", ")
+	}
+	if r.Release = releaseOf(n.Version); r.Release == "" || p.World.Cluster.Vague || a.State != "restarted" {
+		planned.Unknown = append(planned.Unknown, "release")
+	}
+	return r
+}
+
+// check returns why the member on a host must not be restarted.
+func (n nextStart) check(host string, a unitArgs, w *world.World) (checks []world.Check) {
+	n = n.after(w, host)
+	if len(n.Problems) > 0 {
+		checks = append(checks, world.Check{
+			ID: "can-start", Text: fmt.Sprintf("etcd on %s would not come back: %s", host, strings.Join(n.Problems, "; ")),
+			Help: "correct this there first. The member would also not come back after a reboot",
+		})
+	}
+	from := runningOn(w, host)
+	if n.Version == "" || world.Release(from) == world.Release(n.Version) || w.Cluster.OnHost(host) == nil {
+		return checks
+	}
+	has := fmt.Sprintf("%s runs etcd %s, but would start %s", host, from, n.Version)
+	if from == "" {
+		// It may go back to the release of the cluster, which no other member runs any more.
+		if !a.KeepRelease || !n.isNewRelease(&w.Cluster) {
+			return checks
+		}
+		from = w.Cluster.Members[slices.IndexFunc(w.Cluster.Members, func(m world.Member) bool { return m.Version != "" })].Version
+		has = fmt.Sprintf("other members run etcd %s, but %s would start %s", from, host, n.Version)
+	}
+	help := fmt.Sprintf("give it the version of the cluster again: `etcdplay run upgrade-member --var member=%s --var to=%s`", host, from)
+	if isOlder(from, n.Version) {
+		help += fmt.Sprintf(". Or upgrade all members, with a snapshot and checks: `etcdplay run upgrade --var to=%s`", n.Version)
+	}
+	why := ""
+	switch v, floor := w.Cluster.MayInstall(n.Version), releases.Floor(releaseOf(n.Version)); {
+	case !v.OK():
+		why = v.Checks[0].Text
+	case isOlder(from, floor):
+		why = "this step is safe only from " + floor + " on"
+	case a.KeepRelease:
+		why = "that is another release, and this task only restarts"
+	default:
+		return checks
+	}
+	return append(checks, world.Check{ID: "same-release", Text: has + ": " + why, Help: help})
+}
