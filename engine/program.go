@@ -56,6 +56,9 @@ type Input struct {
 	Value     cty.Value // marked where sensitive
 	Source    string    // "default", "--var", "ETCDPLAY_VAR_x", "values.hcl line 3", …
 	Sensitive bool
+	// Secrets are those in a value that is not declared sensitive, such as the password in a URL. It is then
+	// Sensitive, and so not recorded, but has no marks.
+	Secrets []string
 }
 
 // SiteChange is one thing in which a site playbook deviates from the one it extends.

@@ -202,6 +202,8 @@ type Planned struct {
 	// Unknown names the results that are known only during the run; the others are
 	// predictions that the run is held to.
 	Unknown []string
+	// Secrets are texts that must be in no output and no record, such as the checksum of a password file.
+	Secrets []string
 }
 
 // Action is a few words for the top of a plan. Actions with the same Do are shown together:

@@ -38,7 +38,7 @@ func (p *Playbook) Bind(inv *inventory.Inventory, v Values, id engine.Identity) 
 		return nil, diag.Sort(found)
 	}
 	prog, more := b.bindPlaybook(p, b.names, inputs)
-	if found = append(found, p.blameValues(more, a.origins)...); found.HasErrors() {
+	if found = append(found, a.hideLines(p.blameValues(more, a.origins))...); found.HasErrors() {
 		return nil, found
 	}
 	return prog, found

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/hcl/check"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/eval"
@@ -121,12 +122,12 @@ func (a *assigner) parseText(v *check.Variable, source, text string) (cty.Value,
 	if !found.HasErrors() {
 		return a.hostsByName(v, val)
 	}
-	if len(text) > 60 {
+	if text = secret.Mask(text); len(text) > 60 {
 		text = strings.ToValidUTF8(text[:60], "") + "..."
 	}
 	text = fmt.Sprintf("%q", text)
 	if v.Sensitive {
-		text = "the value"
+		text, found[0].Detail = "the value", "Write it as an expression of HCL."
 	}
 	return cty.NilVal, fmt.Errorf("%s cannot be read as %s. %s", text, eval.TypeName(v.Type), textExample(v.Type, found[0].Detail))
 }

@@ -3,6 +3,7 @@ package hcl
 import (
 	"errors"
 	"fmt"
+	"math"
 	"sort"
 	"strings"
 
@@ -60,6 +61,8 @@ func (a *assigner) assignAll(v Values) ([]engine.Input, engine.Diagnostics) {
 		name, value, ok := strings.Cut(s, "=")
 		name = strings.TrimSpace(name)
 		switch {
+		case (!ok || name == "") && p.hasSensitive() && p.Variable(name) == nil:
+			a.add(diag.Bare(diag.BadAssignment, "Invalid --var", "One --var has no name. It is not shown, because it may be a secret. Write --var NAME=VALUE."))
 		case !ok || name == "":
 			a.add(diag.Bare(diag.BadAssignment, "Invalid --var", "--var %s: write --var NAME=VALUE.", s))
 		case seen[name]:
@@ -77,10 +80,11 @@ func (a *assigner) assignAll(v Values) ([]engine.Input, engine.Diagnostics) {
 // assigner collects values. A later value replaces an earlier one.
 type assigner struct {
 	binder
-	p       *Playbook
-	given   map[string]engine.Input
-	origins map[string]origin // of the values that are given
-	found   engine.Diagnostics
+	p        *Playbook
+	given    map[string]engine.Input
+	origins  map[string]origin // of the values that are given
+	found    engine.Diagnostics
+	secretAt []hcl.Range // lines of files of values that may have a secret
 
 	unreadFile bool // a file of --vars-file could not be read
 	partial    bool // variables without a value are not reported
@@ -122,9 +126,13 @@ func (a *assigner) listInputs() ([]engine.Input, engine.Diagnostics) {
 			continue // wrong, which was reported
 		}
 		in.Sensitive = in.Sensitive || eval.IsSensitive(in.Value)
+		if ok && !in.Sensitive {
+			in.Secrets = engine.SecretsIn(in.Value)
+			in.Sensitive = len(in.Secrets) > 0
+		}
 		inputs = append(inputs, in)
 	}
-	return inputs, diag.Sort(a.found)
+	return inputs, diag.Sort(a.hideLines(a.found))
 }
 
 // defaultSource says where the default of a variable is written.
@@ -147,6 +155,9 @@ func (a *assigner) assignFile(path string) {
 	a.p.loader.sources[path] = src // for findings of the parser
 	file, found := syntax.Parse(path, src)
 	if found.HasErrors() {
+		if a.p.hasSensitive() {
+			a.secretAt = append(a.secretAt, hcl.Range{Filename: path, End: hcl.Pos{Line: math.MaxInt}})
+		}
 		a.found = append(a.found, found...)
 		a.unreadFile = true
 		return
@@ -162,6 +173,9 @@ func (a *assigner) assignFile(path string) {
 	sort.Slice(attrs, func(i, j int) bool { return attrs[i].SrcRange.Start.Byte < attrs[j].SrcRange.Start.Byte })
 	for _, at := range attrs {
 		v := a.p.Variable(at.Name)
+		if v == nil && a.p.hasSensitive() || v != nil && v.Sensitive {
+			a.secretAt = append(a.secretAt, at.SrcRange)
+		}
 		if v == nil {
 			d := a.undeclaredVariable("", at.Name)
 			d.Subject = diag.Range(at.NameRange)
@@ -171,6 +185,9 @@ func (a *assigner) assignFile(path string) {
 		source := fmt.Sprintf("%s line %d", path, at.NameRange.Start.Line)
 		val, found := a.evaluateConstant(at.Expr)
 		if found.HasErrors() {
+			if v.Sensitive {
+				found = engine.Diagnostics{unreadableSecret(v, at.Expr.Range())}
+			}
 			a.found = append(a.found, found...)
 			a.given[v.Name] = engine.Input{Name: v.Name}
 			continue

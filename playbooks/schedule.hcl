@@ -187,6 +187,8 @@ phase "secrets" {
     from     = each.value
     path     = "${local.settings}/${each.key}"
     mode     = "0600"
+
+    sensitive = true
   }
 }
 

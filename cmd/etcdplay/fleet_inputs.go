@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 )
@@ -54,7 +55,11 @@ func (p *fleets) openSite(spec *fleet.Spec) (_ *fleetSite, err error) {
 func (s *fleetSite) takeValues(given []string) (err error) {
 	s.spec.Secrets = map[string]bool{}
 	for _, v := range s.playbook.Variables() {
-		if v.Sensitive {
+		inGiven := slices.ContainsFunc(given, func(g string) bool {
+			value, ok := strings.CutPrefix(g, v.Name+"=")
+			return ok && hasSecret(value)
+		})
+		if v.Sensitive || inGiven || hasSecret(s.env[hcl.EnvPrefix+v.Name]) {
 			s.spec.Secrets[v.Name] = false
 		}
 	}
@@ -62,8 +67,9 @@ func (s *fleetSite) takeValues(given []string) (err error) {
 		return err
 	}
 	for _, v := range s.playbook.Variables() {
+		_, isSecret := s.spec.Secrets[v.Name]
 		switch value, isSet := s.env[hcl.EnvPrefix+v.Name]; {
-		case v.Sensitive:
+		case isSecret:
 			s.spec.Secrets[v.Name] = isSet
 		case isSet && !slices.ContainsFunc(given, func(g string) bool { return strings.HasPrefix(g, v.Name+"=") }):
 			s.spec.Vars = append(s.spec.Vars, v.Name+"="+value)
@@ -71,6 +77,9 @@ func (s *fleetSite) takeValues(given []string) (err error) {
 	}
 	return nil
 }
+
+// hasSecret reports whether a value has what looks like a secret, such as a password in a URL.
+func hasSecret(value string) bool { return len(secret.Find(value)) > 0 }
 
 // moveSecrets moves sensitive values of --var to the environment, where jobs find them. It returns the others.
 func (p *fleets) moveSecrets(given []string, secrets map[string]bool) (others []string, err error) {

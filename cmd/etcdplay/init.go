@@ -56,6 +56,9 @@ func (a *app) printInventory(endpoints []string, client clientFlags, d inventory
 		return usageErrorf("For example: etcdplay init --endpoints http://10.240.0.1:2379", "--endpoints is required.")
 	}
 	for _, e := range endpoints {
+		if strings.Contains(e, "@") {
+			return usageErrorf("Write --etcd-user USER, and --etcd-password-file FILE or --etcd-password-env VARIABLE.", "An endpoint must not contain a user or a password.")
+		}
 		if u, err := url.Parse(e); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Port() == "" {
 			return usageErrorf("An endpoint looks like http://10.240.0.1:2379.", "%q is not a client URL with scheme and port.", e)
 		}

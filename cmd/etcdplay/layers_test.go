@@ -14,6 +14,7 @@ import (
 const (
 	modulePath = "github.com/etcdplay/etcdplay/"
 	lazyRegexp = "engine/lazyregexp" // every package may import it
+	secrets    = "engine/secret"     // and this one
 )
 
 // layer says what the packages below one path may import: of this module, and of
@@ -28,6 +29,7 @@ type layer struct {
 // layers is the table of CONTRIBUTING.md. No layer imports one above it, and hcl and
 // tasks do not import each other.
 var layers = []layer{
+	{path: secrets},
 	{path: "engine/journal", others: []string{"github.com/zclconf/go-cty", "golang.org/x/sys"}},
 	{path: "engine/world", others: []string{"github.com/zclconf/go-cty"}},
 	{path: "engine/etcdflags", others: []string{"github.com/agext/levenshtein"}},
@@ -42,7 +44,7 @@ var layers = []layer{
 	{path: "engine/conn", others: []string{"github.com/zclconf/go-cty"}},
 	{path: "engine/planfile", ours: []string{"engine", "engine/journal", "engine/runs", "engine/world"}, others: []string{"github.com/zclconf/go-cty"}},
 	{path: "engine/enginetest", ours: []string{"engine", "engine/conn", "engine/world"}, others: []string{"github.com/zclconf/go-cty"}},
-	{path: "engine", ours: []string{"engine/journal", "engine/world", "engine/conn"}, others: []string{"github.com/zclconf/go-cty", "golang.org/x/sys"}},
+	{path: "engine", ours: []string{"engine/journal", "engine/world", "engine/conn"}, others: []string{"github.com/rogpeppe/go-internal/diff", "github.com/zclconf/go-cty", "golang.org/x/sys"}},
 	{path: "tasks/etcd2", ours: append([]string{"tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/check", ours: append([]string{"tasks/backup", "tasks/configure", "tasks/etcd", "tasks/etcdunit", "tasks/systemd"}, tasksMay...), others: []string{"github.com/hashicorp/go-version", "mvdan.cc/sh/v3"}},
 	{path: "tasks/bootstrap", ours: append([]string{"tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
@@ -134,7 +136,7 @@ func layerOf(path string) *layer {
 func (l *layer) allows(imp string) bool {
 	if path, ours := strings.CutPrefix(imp, modulePath); ours {
 		to := layerOf(path)
-		return to != nil && (to.path == l.path || to.path == lazyRegexp || slices.ContainsFunc(l.ours, func(o string) bool {
+		return to != nil && (to.path == l.path || to.path == lazyRegexp || to.path == secrets || slices.ContainsFunc(l.ours, func(o string) bool {
 			return to.path == o || strings.HasSuffix(o, "/") && strings.HasPrefix(to.path, o)
 		}))
 	}

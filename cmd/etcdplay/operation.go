@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"maps"
 	"os"
+	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -155,7 +156,7 @@ func (a *app) prepareOperation(ref string, t target, id engine.Identity) (*opera
 			}
 			continue
 		}
-		op.scrub.AddValue(in.Value.Mark(engine.Sensitive))
+		op.scrub.AddInput(in)
 	}
 	// If it cannot be read, the first task that needs it reports that.
 	if password, err := etcd.Password(program.Cluster.Auth); err == nil {
@@ -172,13 +173,24 @@ func (a *app) prepareOperation(ref string, t target, id engine.Identity) (*opera
 const removedURL = "https://removed.invalid"
 
 // copies returns the files that the run's folder keeps. They do not have the URLs of notices,
-// which may be secrets: these are always taken from the inventory itself.
+// which may be secrets: these are always taken from the inventory itself. A file with sensitive values
+// is not among them.
 func (op *operation) copies() map[string][]byte {
 	kept := maps.Clone(op.sources)
+	for _, path := range op.invocation.VarsFiles {
+		if slices.ContainsFunc(op.program.Inputs, func(in engine.Input) bool { return in.Sensitive && sets(kept[path], in.Name) }) {
+			delete(kept, path)
+		}
+	}
 	for _, n := range op.program.Notices {
 		removeURL(kept, op.inventoryFiles, n.URL)
 	}
 	return kept
+}
+
+// sets reports whether a file of values sets a variable, also if a later value replaces that one.
+func sets(file []byte, name string) bool {
+	return regexp.MustCompile(`(?m)^\W*` + regexp.QuoteMeta(name) + `\s*=`).Match(file)
 }
 
 // removeURL replaces the URL of a notice in some of the files.

@@ -58,6 +58,9 @@ should be.`,
 }
 
 func (a *app) printPlan(plan *runs.Plan, title string, op *operation) {
+	if op.scrub != nil { // else the plan is a saved one
+		op.scrub.AddPlan(plan)
+	}
 	a.printFindings(plan.Notes, op.sources)
 	if a.json {
 		for _, r := range render.PlanRecords(plan, a.now().UTC()) {

@@ -109,7 +109,7 @@ func describeDigest(digest string) string {
 // compareInputs notes a variable whose value differs. Its source tells where to look.
 func (ds *differences) compareInputs(then, now Input) {
 	a, b := decoded(&then.Value), decoded(&now.Value)
-	if then.Sensitive && now.Sensitive || runs.MatchesPlan(a, b) {
+	if then.Sensitive && now.Sensitive || !then.Sensitive && runs.MatchesPlan(a, now.Value.comparable(b)) {
 		return
 	}
 	describe := func(in Input, v cty.Value) string {
@@ -138,6 +138,15 @@ func decoded(v *Value) cty.Value {
 		}
 	}
 	return cty.NullVal(cty.DynamicPseudoType)
+}
+
+// comparable returns the value with its sensitive parts if they are known, else decoded. A plan of an earlier
+// version has values that now count as secrets.
+func (v *Value) comparable(decoded cty.Value) cty.Value {
+	if v == nil || v.whole == nil {
+		return decoded
+	}
+	return v.whole()
 }
 
 // formatValue returns a value for people, as JSON.
@@ -256,6 +265,9 @@ func (ds *differences) compareStep(then, now *Step) {
 		a, b := before[path], after[path]
 		ds.note(then.Address+": present content of "+path, a.had(), b.had())
 		ds.note(then.Address+": new content of "+path, a.gets(), b.gets())
+		if a.had() == b.had() && a.Rest != b.Rest && a.Path == b.Path {
+			ds.note(then.Address+": present content of "+path, "lines that stay: content "+ShortHash(a.Rest), "lines that stay: content "+ShortHash(b.Rest))
+		}
 	}
 }
 
@@ -289,6 +301,9 @@ func (ds *differences) compareAttributes(what string, then, now *Value) {
 	a, b := attributes(then), attributes(now)
 	for _, name := range unionOf(a, b) {
 		x, y := orNull(a[name]), orNull(b[name])
+		if now != nil && now.whole != nil && !x.ContainsMarked() && now.whole().Type().HasAttribute(name) && runs.MatchesPlan(x, now.whole().GetAttr(name)) {
+			continue // see comparable
+		}
 		if !runs.MatchesPlan(x, y) {
 			ds.note(what+name, formatValue(x), formatValue(y))
 		}
@@ -352,7 +367,7 @@ func (ds *differences) compareOutputs(then, now []Output) {
 		}
 	}
 	for _, name := range unionOf(before, after) {
-		if a, b := decoded(before[name]), decoded(after[name]); !runs.MatchesPlan(a, b) {
+		if a, b := decoded(before[name]), decoded(after[name]); !runs.MatchesPlan(a, b) && !runs.MatchesPlan(a, after[name].comparable(b)) {
 			ds.note("output "+name, formatValue(a), formatValue(b))
 		}
 	}

@@ -82,7 +82,11 @@ func read(data []byte) (*File, error) {
 	if got := hashOf(f.written); got != f.Hash {
 		return nil, fmt.Errorf("the plan was changed after it was made: its content has the hash %s, but the file says %s; make a new plan", ShortHash(got), ShortHash(f.Hash))
 	}
-	return f, decodeStrictly(f.written, &f.Plan)
+	if err := decodeStrictly(f.written, &f.Plan); err != nil {
+		return f, err
+	}
+	f.Plan.shortenDiffs()
+	return f, nil
 }
 
 // decodeStrictly refuses fields that it does not know: a run would not be held to them.

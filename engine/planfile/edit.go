@@ -8,7 +8,10 @@ import (
 // Edited returns a plan whose text change has changed, such as without names. It has a hash of its own, and
 // no approvals.
 func (f *File) Edited(change func(plan []byte) ([]byte, error)) (*File, error) {
-	text, err := change(f.written)
+	text, err := encode(f.Plan) // not as it was written, which may be with whole files
+	if err == nil {
+		text, err = change(text)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -19,11 +19,12 @@ func New(p *runs.Plan, o Origin) (*File, error) {
 	if w.scrub == nil {
 		w.scrub = &runs.Scrubber{}
 	}
-	w.learnSecrets(p)
+	w.scrub.AddPlan(p)
 	plan, err := w.plan(p, o)
 	if err != nil {
 		return nil, err
 	}
+	plan.shortenDiffs()
 	f := &File{Version: Version, Plan: plan}
 	if f.written, err = encode(plan); err != nil {
 		return nil, err
@@ -35,21 +36,6 @@ func New(p *runs.Plan, o Origin) (*File, error) {
 // writer turns what the engine has planned into the saved form. It leaves out what is secret.
 type writer struct {
 	scrub *runs.Scrubber
-}
-
-// learnSecrets makes the scrubber know every sensitive value of the plan, since a summary or a
-// diff may quote one.
-func (w writer) learnSecrets(p *runs.Plan) {
-	for _, in := range p.Program.Inputs {
-		w.scrub.AddValue(markIf(in.Sensitive, in.Value))
-	}
-	for _, e := range p.Entries {
-		w.scrub.AddValue(e.Args)
-		w.scrub.AddValue(e.Results)
-	}
-	for _, out := range p.Outputs {
-		w.scrub.AddValue(markIf(out.Sensitive, out.Value))
-	}
 }
 
 func markIf(sensitive bool, v cty.Value) cty.Value {
@@ -67,7 +53,10 @@ func (w writer) plan(p *runs.Plan, o Origin) (Plan, error) {
 		Invocation: o.Invocation, StateDir: o.StateDir, Inventory: pr.Inventory, Templates: pr.Templates, Changes: pr.Changes, Read: pr.Read,
 		Cluster: newCluster(pr.Cluster.Name, &p.Cluster, p.Before), Counts: p.Counts,
 	}
-	plan.Invocation.Vars = w.texts(o.Invocation.Vars)
+	plan.Invocation.Vars = nil
+	for _, v := range o.Invocation.Vars { // they are used again, so only what is certainly a secret is removed
+		plan.Invocation.Vars = append(plan.Invocation.Vars, w.scrub.Known(v))
+	}
 	for _, in := range pr.Inputs {
 		sensitive := in.Sensitive || in.Value.ContainsMarked()
 		v, err := w.value(markIf(sensitive, in.Value))
@@ -157,7 +146,7 @@ func (w writer) step(e *runs.Entry) (Step, error) {
 	}
 	for _, d := range diffs {
 		s.Diffs = append(s.Diffs, Diff{
-			Path: w.scrub.String(d.Path), Action: w.scrub.String(d.Action), Before: w.scrub.String(d.Before), After: w.scrub.String(d.After),
+			Path: w.scrub.String(d.Path), Action: w.scrub.String(d.Action), Before: w.scrub.Known(d.Before), After: w.scrub.Known(d.After),
 			Exists: d.Exists, Removed: d.Removed, OfSeveral: e.Diff == nil,
 		})
 	}
@@ -200,6 +189,10 @@ func (w writer) value(v cty.Value) (*Value, error) {
 	}
 	plain, marks := w.scrub.MarkSecrets(v).UnmarkDeepWithPaths()
 	out := &Value{}
+	if len(marks) > 0 {
+		whole := plain
+		out.whole = func() cty.Value { return whole }
+	}
 	plain, err := cty.Transform(plain, func(p cty.Path, e cty.Value) (cty.Value, error) {
 		if e.IsKnown() {
 			return e, nil

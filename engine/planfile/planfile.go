@@ -10,6 +10,8 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/zclconf/go-cty/cty"
+
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/runs"
@@ -157,7 +159,7 @@ type Detail struct {
 	Value string `json:"value"`
 }
 
-// Diff is a file before and after.
+// Diff is a file before and after, with only the lines that change: see engine.Diff.Changes.
 type Diff struct {
 	Path    string `json:"path"`
 	Action  string `json:"action"`
@@ -165,6 +167,8 @@ type Diff struct {
 	After   string `json:"after"`
 	Exists  bool   `json:"exists"`
 	Removed bool   `json:"removed,omitempty"`
+	// Rest is a checksum of the lines that stay, without what may be a secret in them.
+	Rest string `json:"rest,omitempty"`
 	// OfSeveral says that the type of the task can write several files at once.
 	OfSeveral bool `json:"of_several,omitempty"`
 }
@@ -173,6 +177,10 @@ type Diff struct {
 type Value struct {
 	journal.Value
 	Unknown []string `json:"unknown,omitempty"` // paths, as in Sensitive
+
+	// whole returns the value with its sensitive parts, of a plan that was made in this process; else it is nil.
+	// It is a function, so that printing a plan cannot show it.
+	whole func() cty.Value
 }
 
 // Output is one output of the playbook.

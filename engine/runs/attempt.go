@@ -246,6 +246,7 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		return cty.NilVal, err
 	}
 	planned, predicted := x.planNow(state)
+	x.scrub.addAll(planned.Secrets)
 	if planned.Needed || !predicted.IsWhollyKnown() {
 		if err := x.refuseForeignMember(ctx, look); err != nil {
 			return cty.NilVal, err

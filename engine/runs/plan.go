@@ -124,6 +124,7 @@ type Entry struct {
 
 	Args    cty.Value // as planned, to compare the run with it; unknown where not known yet
 	Results cty.Value // as predicted
+	Secrets []string  // see engine.Planned
 }
 
 // Cleanup is a task of rescue or always that runs if a run is aborted.

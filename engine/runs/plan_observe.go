@@ -25,8 +25,8 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 	planned, results := t.Type.Plan(engine.Planning{
 		World: w.world, Host: e.Host, Cluster: w.program.Cluster, RunID: w.env.Identity.ID, Address: e.Address,
 	}, args, state)
-	e.Summary, e.Action, e.Details = planned.Summary, planned.Action, planned.Details
-	e.Bytes = w.dataSize()
+	e.Summary, e.Action, e.Details = planned.Summary, planned.Action, maskDetails(planned.Details)
+	e.Bytes, e.Secrets = w.dataSize(), planned.Secrets
 	e.Diff, e.Diffs, e.Needed, e.Evidence = planned.Diff, planned.Diffs, planned.Needed, planned.Evidence
 	if e.Effect == engine.Read {
 		e.Needed = false

@@ -174,6 +174,9 @@ func (r *runner) changedInputs() ([]string, error) {
 			plain, _ := in.Value.UnmarkDeep()
 			ok = nameHosts(plain).RawEquals(nameHosts(v))
 		}
+		if !ok && l.Sensitive && l.Source == "--var" && in.Source != l.Source {
+			return nil, errorf(ErrDrift, "the value of variable %s has a secret, so it was not recorded; give it again with `--var %[1]s=...`", in.Name)
+		}
 		if !ok {
 			other = append(other, "variable "+in.Name)
 		}

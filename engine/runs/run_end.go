@@ -38,7 +38,7 @@ func (x *taskRun) emitStart(planned engine.Planned) {
 		e.Entry = &Entry{
 			Kind: kind, Address: x.address, Name: x.address[len(x.prefix):], Type: x.t.Type.Name,
 			Effect: x.effect, Role: x.t.Type.Role, Host: x.host, Place: x.place, Needed: planned.Needed,
-			Summary: planned.Summary, Action: planned.Action, Details: planned.Details, Diff: planned.Diff, Diffs: planned.Diffs, Args: x.args,
+			Summary: planned.Summary, Action: planned.Action, Details: maskDetails(planned.Details), Diff: planned.Diff, Diffs: planned.Diffs, Args: x.args,
 		}
 	}))
 }

@@ -10,6 +10,8 @@ import (
 	"sync"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/zclconf/go-cty/cty"
 	ctyjson "github.com/zclconf/go-cty/cty/json"
 )
@@ -19,26 +21,28 @@ import (
 const minSecret = 4
 
 // scrubbed replaces a secret.
-const scrubbed = "(sensitive)"
+const scrubbed = secret.Masked
 
 // Scrubber removes sensitive strings from text, in addition to the marks on values. It finds
 // each secret plain, in base64 (both alphabets, with and without padding), URL-encoded,
-// shell-quoted and escaped for JSON. The zero Scrubber knows no secret. It may be used from
+// shell-quoted and escaped for JSON, and its SHA-256. It also removes what looks like a secret: see
+// package secret. The zero Scrubber knows no secret. It may be used from
 // several goroutines.
 type Scrubber struct {
 	mu       sync.RWMutex
 	known    map[string]bool
 	replacer *strings.Replacer
+	byLine   *strings.Replacer // the same, but it leaves the line break at the end of a secret
 	longest  int
 }
 
 // Add adds a secret to remove. It ignores secrets of fewer than four bytes. If a secret has
 // several lines, each line is removed by itself too.
-func (s *Scrubber) Add(secret string) {
+func (s *Scrubber) Add(text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before := len(s.known)
-	for _, line := range append(strings.Split(secret, "\n"), secret) {
+	for _, line := range append(strings.Split(text, "\n"), text) {
 		if line = strings.TrimRight(line, "\r"); len(line) >= minSecret {
 			s.add(line)
 		}
@@ -57,29 +61,33 @@ func (s *Scrubber) Add(secret string) {
 		}
 		return strings.Compare(a, b)
 	})
-	var pairs []string
+	var pairs, lines []string
 	for _, f := range forms {
 		pairs = append(pairs, f, scrubbed)
+		lines = append(lines, f, scrubbed+f[len(strings.TrimRight(f, "\n")):])
 	}
+	s.byLine = strings.NewReplacer(lines...)
 	s.replacer, s.longest = strings.NewReplacer(pairs...), len(forms[0])
 }
 
-func (s *Scrubber) add(secret string) {
+func (s *Scrubber) add(text string) {
 	if s.known == nil {
 		s.known = map[string]bool{}
 	}
-	inJSON, _ := json.Marshal(secret) // a string always has a JSON form
+	inJSON, _ := json.Marshal(text) // a string always has a JSON form
 	forms := []string{
-		secret,
-		base64.StdEncoding.EncodeToString([]byte(secret)),
-		base64.RawStdEncoding.EncodeToString([]byte(secret)),
-		base64.URLEncoding.EncodeToString([]byte(secret)),
-		base64.RawURLEncoding.EncodeToString([]byte(secret)),
-		url.QueryEscape(secret),
-		url.PathEscape(secret),
-		strings.ReplaceAll(secret, "'", `'\''`),
+		text,
+		base64.StdEncoding.EncodeToString([]byte(text)),
+		base64.RawStdEncoding.EncodeToString([]byte(text)),
+		base64.URLEncoding.EncodeToString([]byte(text)),
+		base64.RawURLEncoding.EncodeToString([]byte(text)),
+		url.QueryEscape(text),
+		url.PathEscape(text),
+		strings.ReplaceAll(text, "'", `'\''`),
 		string(inJSON[1 : len(inJSON)-1]),
-		plainJSON(secret),
+		plainJSON(text),
+		conn.HashText(text),
+		conn.HashText(text + "\n"), // of a file that has it
 	}
 	for _, f := range forms {
 		if len(f) >= minSecret {
@@ -88,13 +96,13 @@ func (s *Scrubber) add(secret string) {
 	}
 }
 
-// plainJSON returns secret in JSON without the escapes that only HTML needs.
-func plainJSON(secret string) string {
+// plainJSON returns text in JSON without the escapes that only HTML needs.
+func plainJSON(text string) string {
 	var b strings.Builder
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
-	if err := e.Encode(secret); err != nil {
-		return secret
+	if err := e.Encode(text); err != nil {
+		return text
 	}
 	return strings.TrimSuffix(strings.TrimPrefix(strings.TrimSuffix(b.String(), "\n"), `"`), `"`)
 }
@@ -105,6 +113,38 @@ func (s *Scrubber) AddValue(v cty.Value) {
 		return
 	}
 	s.addMarked(v, false)
+}
+
+// AddInput adds the value of a variable if it is sensitive. Of one that only contains a secret, it adds that.
+func (s *Scrubber) AddInput(in engine.Input) {
+	if in.Sensitive && len(in.Secrets) == 0 && in.Value != cty.NilVal {
+		in.Value = in.Value.Mark(engine.Sensitive)
+	}
+	s.AddValue(in.Value)
+	s.addAll(in.Secrets)
+}
+
+// AddPlan adds every secret of a plan, since a summary or a diff may quote one.
+func (s *Scrubber) AddPlan(p *Plan) {
+	for _, in := range p.Program.Inputs {
+		s.AddInput(in)
+	}
+	for _, e := range p.Entries {
+		s.AddValue(e.Args)
+		s.AddValue(e.Results)
+		s.addAll(e.Secrets)
+	}
+	for _, out := range p.Outputs {
+		if s.AddValue(out.Value); out.Sensitive && out.Value != cty.NilVal {
+			s.AddValue(out.Value.Mark(engine.Sensitive))
+		}
+	}
+}
+
+func (s *Scrubber) addAll(secrets []string) {
+	for _, text := range secrets {
+		s.Add(text)
+	}
 }
 
 func (s *Scrubber) addMarked(v cty.Value, within bool) {
@@ -131,7 +171,10 @@ func (s *Scrubber) addMarked(v cty.Value, within bool) {
 func (s *Scrubber) MarkSecrets(v cty.Value) cty.Value {
 	plain, marks := v.UnmarkDeepWithPaths()
 	_ = cty.Walk(plain, func(p cty.Path, e cty.Value) (bool, error) { // its function returns no error
-		if e.Type() == cty.String && e.IsKnown() && !e.IsNull() && s.String(e.AsString()) != e.AsString() {
+		if e.Type() != cty.String || !e.IsKnown() || e.IsNull() {
+			return true, nil
+		}
+		if text := e.AsString(); s.Known(text) != text || secret.InFile(text) || text != "" && engine.NamesSecret(plain, p) {
 			marks = append(marks, cty.PathValueMarks{Path: p.Copy(), Marks: cty.NewValueMarks(engine.Sensitive)})
 		}
 		return true, nil
@@ -139,8 +182,20 @@ func (s *Scrubber) MarkSecrets(v cty.Value) cty.Value {
 	return plain.MarkWithPaths(marks)
 }
 
-// String returns text without the secrets.
+// String returns text without the secrets that were added, and without what looks like one.
 func (s *Scrubber) String(text string) string {
+	if s != nil {
+		s.mu.RLock()
+		if s.byLine != nil {
+			text = s.byLine.Replace(text)
+		}
+		s.mu.RUnlock()
+	}
+	return secret.Mask(text)
+}
+
+// Known returns text without the secrets that were added.
+func (s *Scrubber) Known(text string) string {
 	if s == nil {
 		return text
 	}
@@ -219,6 +274,17 @@ func (s *Scrubber) widen(text string, keep int) int {
 		}
 	}
 	return len(text) - cut
+}
+
+// maskDetails returns details without the values of those that have the name of a secret.
+func maskDetails(details []engine.Detail) []engine.Detail {
+	details = slices.Clone(details)
+	for i, d := range details {
+		if secret.IsName(d.Name) {
+			details[i].Value = scrubbed
+		}
+	}
+	return details
 }
 
 // plainSigns undoes the escapes that Go's JSON encoder makes for HTML.

@@ -33,6 +33,7 @@ type NamedText struct {
 
 // JSON returns a finding as a value for encoding/json, in the form that --json prints.
 func JSON(d engine.Diagnostic, sources map[string][]byte) any {
+	d = withoutSecrets(d, sources)
 	r := Record{
 		Severity: d.Severity,
 		Code:     d.Code,

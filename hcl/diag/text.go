@@ -31,7 +31,7 @@ func Write(w io.Writer, ds engine.Diagnostics, sources map[string][]byte, o Opti
 		if i > 0 {
 			b.WriteString("\n")
 		}
-		writeFinding(&b, d, sources, o)
+		writeFinding(&b, withoutSecrets(d, sources), sources, o)
 	}
 	_, err := w.Write(b.Bytes())
 	return err

@@ -62,7 +62,7 @@ func readIdentities(files []string) ([]age.Identity, error) {
 		case bytes.HasPrefix(text, []byte("-----BEGIN ")):
 			errs = append(errs, fmt.Errorf("%s is not a key of age, but one of another program; name the file that age-keygen has written", file))
 		default:
-			errs = append(errs, fmt.Errorf("%s has no private key of age: %w", file, err))
+			errs = append(errs, fmt.Errorf("%s has no private key of age, or a damaged one; each line must be a comment, or a whole key as age-keygen writes it", file)) // err quotes the key
 		}
 	}
 	return all, errors.Join(errs...)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/flags"
 )
@@ -38,10 +39,10 @@ type state struct {
 
 // edit is a file that is changed. Its text may have secrets, so only hashes are recorded.
 type edit struct {
-	Path   string    `json:"path"`
-	Before string    `json:"before"` // SHA-256; "" if the file does not exist
-	After  string    `json:"after"`
-	Attr   conn.Attr `json:"attr"`
+	Path   string     `json:"path"`
+	Before secret.Sum `json:"before"` // SHA-256; "" if the file does not exist
+	After  secret.Sum `json:"after"`
+	Attr   conn.Attr  `json:"attr"`
 
 	before, after string
 	unit          bool
@@ -200,9 +201,9 @@ func (s *state) compare(ctx context.Context, c *etcdunit.Configuration, attrs ma
 		if f.Exists && f.Before == f.After {
 			continue
 		}
-		e := edit{Path: f.Path, After: conn.HashText(f.After), before: f.Before, after: f.After, Attr: conn.Attr{Mode: 0o644}}
+		e := edit{Path: f.Path, After: secret.Sum(conn.HashText(f.After)), before: f.Before, after: f.After, Attr: conn.Attr{Mode: 0o644}}
 		if f.Exists {
-			e.Before = conn.HashText(f.Before)
+			e.Before = secret.Sum(conn.HashText(f.Before))
 			e.Attr = conn.Attr{Mode: f.Info.Mode.Perm(), Owner: f.Info.Owner, Group: f.Info.Group}
 		} else if attr, ok := attrs[f.Path]; ok {
 			e.Attr = attr
@@ -274,9 +275,9 @@ func settle(ctx context.Context, l engine.Look, a args, before state) (engine.Se
 	for _, e := range before.Edits {
 		content, err := l.Host.ReadFile(ctx, e.Path)
 		switch {
-		case errors.Is(err, fs.ErrNotExist) && e.Before == "", err == nil && conn.HashText(string(content)) == e.Before:
+		case errors.Is(err, fs.ErrNotExist) && e.Before == "", err == nil && e.Before.Is(secret.Sum(conn.HashText(string(content)))):
 			old++
-		case err == nil && conn.HashText(string(content)) == e.After:
+		case err == nil && e.After.Is(secret.Sum(conn.HashText(string(content)))):
 			written++
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
 			return "", results{}, err

@@ -1,6 +1,7 @@
 package file
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -14,6 +15,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -35,6 +38,8 @@ type uploadArgs struct {
 	SHA256   *string `play:"sha256,sha256" doc:"The expected SHA-256. A file with another one is refused." default:"not compared"`
 	Path     string  `play:"path,required,abspath,nosecret" doc:"The path to copy the file to. Its directory must exist."`
 	Mode     *string `play:"mode,mode" doc:"Its permission bits." default:"0600 for a new file, else unchanged"`
+
+	Sensitive *bool `play:"sensitive" doc:"Whether the file has a secret. Its size and checksum are then not shown or recorded, so a saved plan does not notice another content." default:"true for a small file with what looks like a secret, or with one word if others cannot read it or its name tells"`
 }
 
 type uploadResults struct {
@@ -45,21 +50,28 @@ type uploadResults struct {
 
 type uploadState struct {
 	pathState
-	Parent pathState `json:"parent"`
-	SHA256 string    `json:"sha256"` // of the existing file
-	Want   string    `json:"want"`   // of the file to copy
-	Bytes  int64     `json:"bytes"`  // of the file to copy
-	Free   uint64    `json:"free"`   // bytes on the target's file system
+	Parent pathState  `json:"parent"`
+	SHA256 secret.Sum `json:"sha256"` // of the existing file
+	Want   string     `json:"-"`      // of the file to copy
+	Bytes  int64      `json:"-"`      // of the file to copy
+	Secret bool       `json:"-"`      // it has one
+	Free   uint64     `json:"free"`   // bytes on the target's file system
 }
 
 func (s uploadState) matches(a uploadArgs) bool {
-	return s.Exists && s.SHA256 != "" && s.SHA256 == s.Want && (a.Mode == nil || s.Mode&permissions == parseMode(a.Mode))
+	return s.Exists && s.SHA256 != "" && string(s.SHA256) == s.Want && (a.Mode == nil || s.Mode&permissions == parseMode(a.Mode))
 }
 
 func observeUpload(ctx context.Context, l engine.Look, a uploadArgs) (s uploadState, err error) {
 	l.Say("reading %s", a.From)
 	if s.Want, s.Bytes, err = a.readSourceSum(ctx, l); err != nil {
 		return s, err
+	}
+	if s.Secret, err = a.hasSecret(ctx, l, s.Bytes); err != nil {
+		return s, err
+	}
+	if a.SHA256 != nil && *a.SHA256 != s.Want && s.Secret {
+		return s, fmt.Errorf("%s does not have the expected sha256; nothing was sent", a.From)
 	}
 	if a.SHA256 != nil && *a.SHA256 != s.Want {
 		return s, fmt.Errorf("%s has sha256 %s, expected %s; nothing was sent", a.From, s.Want, *a.SHA256)
@@ -71,12 +83,51 @@ func observeUpload(ctx context.Context, l engine.Look, a uploadArgs) (s uploadSt
 		return s, err
 	}
 	if s.Exists && s.Mode.IsRegular() && s.Size == s.Bytes {
-		if s.SHA256, _, err = sumOnHost(ctx, l.Host, a.Path); err != nil {
+		sum, _, err := sumOnHost(ctx, l.Host, a.Path)
+		if err != nil {
 			return s, err
 		}
+		s.SHA256 = secret.Sum(sum)
+	}
+	if s.Secret {
+		s.Size = 0 // it would be recorded
 	}
 	s.Free, err = l.Host.FreeBytes(ctx, a.Path)
 	return s, err
+}
+
+// largestSecret is the size in bytes up to which a file is searched for secrets.
+const largestSecret = 16 << 10
+
+// hasSecret reports whether the file to copy has a secret, which could be guessed from its checksum.
+func (a uploadArgs) hasSecret(ctx context.Context, l engine.Look, size int64) (bool, error) {
+	if a.Sensitive != nil || size > largestSecret {
+		return a.Sensitive != nil && *a.Sensitive, nil
+	}
+	source, err := a.openSource(ctx, l)
+	if err != nil {
+		return false, err
+	}
+	defer source.Close()
+	content, err := io.ReadAll(source)
+	isPassword := len(bytes.Fields(content)) == 1 && (passwordFile.MatchString(path.Base(a.From)) || a.isPrivate(ctx, l))
+	return isPassword || secret.InFile(string(content)), err
+}
+
+var passwordFile = lazyregexp.New(`(?i)pw|pass|secret|key|token|credential`)
+
+// isPrivate reports whether the file to copy is hidden from other users, or whether that cannot be seen.
+func (a uploadArgs) isPrivate(ctx context.Context, l engine.Look) bool {
+	if a.FromHost == nil {
+		info, err := os.Stat(a.From)
+		return err != nil || info.Mode()&0o004 == 0
+	}
+	r, err := l.At(ctx, *a.FromHost)
+	if err != nil {
+		return true
+	}
+	info, err := r.Stat(ctx, a.From)
+	return err != nil || info.Mode&0o004 == 0
 }
 
 // readSourceSum returns the checksum and size of the file to copy.
@@ -139,6 +190,9 @@ func (a uploadArgs) describeSource() string {
 func planUpload(p engine.Planning, a uploadArgs, s uploadState) (engine.Planned, uploadResults) {
 	r := uploadResults{Changed: true, Path: a.Path, SHA256: s.Want}
 	needed := engine.Planned{Needed: true, Summary: showArg(p, "path", a.Path) + " from " + a.describeSource()}
+	if s.Secret {
+		needed.Secrets = []string{s.Want}
+	}
 	if p.Unknown["from"] || p.Unknown["from_host"] {
 		needed.Summary = showArg(p, "path", a.Path) + " from " + knownLater
 	}
@@ -149,12 +203,14 @@ func planUpload(p engine.Planning, a uploadArgs, s uploadState) (engine.Planned,
 	case s.imagined():
 		needed.Unknown = []string{"changed"}
 		return needed, r
+	case !s.matches(a) && s.Secret:
+		return needed, r
 	case !s.matches(a):
 		needed.Details = []engine.Detail{{Name: "size", Value: fmt.Sprintf("%d bytes", s.Bytes)}, {Name: "sha256", Value: s.Want}}
 		return needed, r
 	}
 	r.Changed = false
-	return engine.Planned{Summary: fmt.Sprintf("%q: already up to date", a.Path)}, r
+	return engine.Planned{Summary: fmt.Sprintf("%q: already up to date", a.Path), Secrets: needed.Secrets}, r
 }
 
 func guardUpload(_ string, a uploadArgs, s uploadState, _ *world.World) (v world.Verdict) {
@@ -165,7 +221,7 @@ func guardUpload(_ string, a uploadArgs, s uploadState, _ *world.World) (v world
 	if s.Exists {
 		v.Checks = append(v.Checks, newCheck("is-file", s.Mode.IsRegular(), "use another path", "%q is %s", a.Path, s.kind()))
 	}
-	if s.Looked && !s.matches(a) && s.Free > 0 {
+	if s.Looked && !s.matches(a) && s.Free > 0 && !s.Secret {
 		v.Checks = append(v.Checks, newCheck("enough-space", s.Free >= uint64(s.Bytes),
 			"free some space, or use a path on another file system", "%d bytes are needed at %q, %d are free", s.Bytes, a.Path, s.Free))
 	}
@@ -189,7 +245,11 @@ func applyUpload(ctx context.Context, h engine.Hands, a uploadArgs, s uploadStat
 	h.Say("sending %s", a.From)
 	return r, h.Host.WriteFile(ctx, a.Path, conn.File{
 		Content: content, Size: s.Bytes, SHA256: s.Want, Attr: attr,
-		Progress: func(written int64) { h.Progress(written, s.Bytes) },
+		Progress: func(written int64) {
+			if !s.Secret {
+				h.Progress(written, s.Bytes)
+			}
+		},
 	})
 }
 
@@ -213,7 +273,7 @@ func settleUpload(ctx context.Context, l engine.Look, a uploadArgs, before uploa
 		return "", r, err
 	case now.matches(a):
 		return engine.Done, r, nil
-	case now.Exists == before.Exists && now.SHA256 == before.SHA256:
+	case now.Exists == before.Exists && before.SHA256.Is(now.SHA256):
 		return engine.NotDone, r, nil
 	}
 	return engine.Conflict, r, nil
@@ -222,7 +282,7 @@ func settleUpload(ctx context.Context, l engine.Look, a uploadArgs, before uploa
 func verifyUpload(ctx context.Context, l engine.Look, a uploadArgs, r uploadResults) error {
 	sum, _, err := sumOnHost(ctx, l.Host, a.Path)
 	if err == nil && sum != r.SHA256 {
-		return fmt.Errorf("%s has sha256 %s, but %s was sent", a.Path, sum, r.SHA256)
+		return fmt.Errorf("%s has another sha256 than what was sent", a.Path)
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
@@ -48,10 +49,10 @@ func (a writeArgs) results(changed bool) writeResults {
 
 type writeState struct {
 	pathState
-	SHA256   string   `json:"sha256"`   // of the existing file
-	Mismatch []string `json:"mismatch"` // differences other than the content: "mode 0755 -> 0700"
-	Dir      bool     `json:"dir"`      // the file's directory exists
-	Before   string   `json:"-"`        // the content; it may have secrets, so it is not recorded
+	SHA256   secret.Sum `json:"sha256"`   // of the existing file
+	Mismatch []string   `json:"mismatch"` // differences other than the content: "mode 0755 -> 0700"
+	Dir      bool       `json:"dir"`      // the file's directory exists
+	Before   string     `json:"-"`        // the content; it may have secrets, so it is not recorded
 	// Unread is set if this file configures a member but the service does not read it. It
 	// is the reason, and "" for all other files.
 	Unread     string `json:"unread"`
@@ -85,7 +86,7 @@ func observeWrite(ctx context.Context, l engine.Look, a writeArgs) (st writeStat
 	if err != nil {
 		return st, err
 	}
-	st.Before, st.SHA256 = string(content), conn.HashText(string(content))
+	st.Before, st.SHA256 = string(content), secret.Sum(conn.HashText(string(content)))
 	if st.imagined() {
 		return st, nil
 	}
@@ -104,15 +105,23 @@ func observeWrite(ctx context.Context, l engine.Look, a writeArgs) (st writeStat
 
 // matches reports whether the file is as wanted.
 func (st writeState) matches(a writeArgs) bool {
-	return st.Exists && st.SHA256 == conn.HashText(str(a.Content)) && len(st.Mismatch) == 0
+	return st.Exists && string(st.SHA256) == conn.HashText(str(a.Content)) && len(st.Mismatch) == 0
 }
 
 // unchanged is the results where the content is null.
 func (a writeArgs) unchanged(st writeState) writeResults {
-	return writeResults{Path: a.Path, SHA256: st.SHA256}
+	return writeResults{Path: a.Path, SHA256: string(st.SHA256)}
 }
 
 func planWrite(p engine.Planning, a writeArgs, st writeState) (engine.Planned, writeResults) {
+	planned, r := planContent(p, a, st)
+	if a.Content == nil || secret.InFile(*a.Content) { // what a file has that is left as it is, nobody has said
+		planned.Secrets = []string{r.SHA256}
+	}
+	return planned, r
+}
+
+func planContent(p engine.Planning, a writeArgs, st writeState) (engine.Planned, writeResults) {
 	r := a.results(true)
 	if a.Content == nil && !p.Unknown["content"] {
 		planned := engine.Planned{Summary: "left as it is, since its content is null"}
@@ -206,7 +215,7 @@ func settleWrite(ctx context.Context, l engine.Look, a writeArgs, before writeSt
 		return engine.Done, a.unchanged(now), nil
 	case now.matches(a):
 		return engine.Done, r, nil
-	case now.Exists == before.Exists && now.SHA256 == before.SHA256 && slices.Equal(now.Mismatch, before.Mismatch):
+	case now.Exists == before.Exists && before.SHA256.Is(now.SHA256) && slices.Equal(now.Mismatch, before.Mismatch):
 		return engine.NotDone, r, nil
 	}
 	return engine.Conflict, r, nil

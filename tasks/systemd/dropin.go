@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
@@ -76,7 +77,7 @@ func (a dropinArgs) results(changed bool) dropinResults {
 
 // unchanged is the results where the file is left as it is.
 func (a dropinArgs) unchanged(s dropinState) dropinResults {
-	return dropinResults{Path: a.path(), SHA256: s.SHA256}
+	return dropinResults{Path: a.path(), SHA256: string(s.SHA256)}
 }
 
 // dropinMode makes a drop-in readable for all, since systemd shows its content anyway.
@@ -84,7 +85,7 @@ const dropinMode fs.FileMode = 0o644
 
 type dropinState struct {
 	Exists     bool        `json:"exists"`
-	SHA256     string      `json:"sha256"` // of the file that is there; "" if none is
+	SHA256     secret.Sum  `json:"sha256"` // of the file that is there; "" if none is
 	Mode       fs.FileMode `json:"mode"`
 	Dir        bool        `json:"dir"`  // the unit's folder of drop-ins is there
 	Load       string      `json:"load"` // LoadState; "" if not looked at
@@ -132,7 +133,7 @@ func observeDropin(ctx context.Context, l engine.Look, a dropinArgs) (s dropinSt
 		if errors.Is(err, fs.ErrNotExist) {
 			return s, nil
 		}
-		return dropinState{Exists: err == nil, SHA256: conn.HashText(string(content))}, err
+		return dropinState{Exists: err == nil, SHA256: secret.Sum(conn.HashText(string(content)))}, err
 	}
 	v, err := viewDropin(ctx, l.Host, a)
 	if err != nil {
@@ -173,7 +174,7 @@ func (v *dropinView) toState(c engine.Cluster, a dropinArgs) (s dropinState, err
 		return s, fmt.Errorf("%s is not a regular file (%s). Check it, and remove it by hand", a.path(), i.Mode)
 	default:
 		content := string(v.content.Data)
-		s.Exists, s.Mode, s.Before, s.SHA256 = true, i.Mode.Perm(), content, conn.HashText(content)
+		s.Exists, s.Mode, s.Before, s.SHA256 = true, i.Mode.Perm(), content, secret.Sum(conn.HashText(content))
 		s.Imagined = i.Inode == 0
 		return s, v.content.Err
 	}
@@ -184,7 +185,7 @@ func (s dropinState) written(a dropinArgs) bool {
 	if a.absent() {
 		return !s.Exists
 	}
-	return s.Exists && s.SHA256 == conn.HashText(a.content()) && (s.Mode == dropinMode || s.Imagined)
+	return s.Exists && string(s.SHA256) == conn.HashText(a.content()) && (s.Mode == dropinMode || s.Imagined)
 }
 
 // loaded reports whether systemd has read the current drop-in and applies it, or need not: the
@@ -201,6 +202,14 @@ func loadedBefore(p engine.Planning, s dropinState) bool {
 }
 
 func planDropin(p engine.Planning, a dropinArgs, s dropinState) (engine.Planned, dropinResults) {
+	planned, r := planContent(p, a, s)
+	if secret.InFile(a.content()) || secret.InFile(s.Before) && r.SHA256 == string(s.SHA256) {
+		planned.Secrets = []string{r.SHA256}
+	}
+	return planned, r
+}
+
+func planContent(p engine.Planning, a dropinArgs, s dropinState) (engine.Planned, dropinResults) {
 	r := a.results(true)
 	if p.Unknown["unit"] || p.Unknown["name"] || p.Unknown["runtime"] || p.Unknown["state"] {
 		return engine.Planned{Needed: true, Summary: "drop-in (known during the run), then daemon-reload", Unknown: []string{"changed", "path", "sha256"}}, r
@@ -316,7 +325,7 @@ func settleDropin(ctx context.Context, l engine.Look, a dropinArgs, before dropi
 		return engine.Done, r, nil
 	case now.written(a):
 		return engine.Partial, r, nil
-	case now.Exists == before.Exists && now.SHA256 == before.SHA256 && now.Mode == before.Mode:
+	case now.Exists == before.Exists && before.SHA256.Is(now.SHA256) && now.Mode == before.Mode:
 		return engine.NotDone, r, nil
 	}
 	return engine.Conflict, r, nil

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -206,10 +207,10 @@ func TestDropinPlan(t *testing.T) {
 	old, now := "[Service]\nType=simple\n", "[Service]\nType=notify\n"
 	absent, present := "absent", "present"
 	loaded := func(content string) dropinState {
-		return dropinState{Exists: true, SHA256: conn.HashText(content), Before: content, Mode: 0o644, Load: "loaded", Loaded: true}
+		return dropinState{Exists: true, SHA256: secret.Sum(conn.HashText(content)), Before: content, Mode: 0o644, Load: "loaded", Loaded: true}
 	}
 	imagined := func(content string) dropinState {
-		return dropinState{Exists: true, SHA256: conn.HashText(content), Before: content, Mode: 0o600, Load: "loaded", Imagined: true}
+		return dropinState{Exists: true, SHA256: secret.Sum(conn.HashText(content)), Before: content, Mode: 0o600, Load: "loaded", Imagined: true}
 	}
 	stale := loaded(now)
 	stale.NeedReload = true

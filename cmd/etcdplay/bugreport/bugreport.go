@@ -24,6 +24,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/engine/secret"
 )
 
 // Version is the format of the archives that this package writes. It reads all up to this one.
@@ -155,7 +156,7 @@ func (c *Content) scan() {
 
 // text returns a text without secrets and names.
 func (c *Content) text(s string) string {
-	s = withoutSecrets(c.Secrets.String(s))
+	s = withoutSecrets(strings.ReplaceAll(secret.Mask(c.Secrets.Known(s)), "="+secret.Masked, "="+leftOut))
 	if c.Names != nil {
 		s = c.Names.Replace(s)
 	}
@@ -217,6 +218,7 @@ func (c *Content) document(src []byte) ([]byte, error) {
 		return nil, err
 	}
 	dropKeys(doc)
+	dropSums(doc, false)
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
@@ -246,12 +248,36 @@ func dropKeys(line map[string]any) {
 	}
 }
 
+// sum matches a checksum of a file, bare or salted.
+var sum = pattern(`^(?:(?:sha256:)?[0-9a-f]{64}|` + secret.SaltedPrefix + `.*)$`)
+
+// dropSums removes the checksums of files from a document. The report has these files without their secrets,
+// or they are the same at every site but for these, so a secret could be guessed. The checksums that a user has
+// given stay, and so do those in arguments.
+func dropSums(v any, within bool) any {
+	switch v := v.(type) {
+	case string:
+		if within && sum().MatchString(v) {
+			return leftOut
+		}
+	case []any:
+		for i := range v {
+			v[i] = dropSums(v[i], within)
+		}
+	case map[string]any:
+		for name, e := range v {
+			v[name] = dropSums(e, within || slices.Contains([]string{"state", "results", "details", "inventory", "digest", "templates"}, name))
+		}
+	}
+	return v
+}
+
 // check refuses an archive in which a name, an address or a secret is left, in whatever way it came there.
 func (c *Content) check(files map[string][]byte) error {
 	var left []string
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		text := string(files[name])
-		if c.Secrets.String(text) != text {
+		if c.Secrets.Known(text) != text {
 			left = append(left, "a secret in "+name)
 		}
 		if c.Names == nil || c.isPublic(files[name]) {

@@ -71,6 +71,12 @@ func plannedLevels(slots []slot, before world.Budget, end time.Time) []level {
 			add(s.to, last) // the member is back
 		}
 	}
+	for i := len(levels) - 2; i > 0; i-- { // what lasts no time is left out
+		if levels[i].from.Equal(levels[i+1].from) {
+			levels = slices.Delete(levels, i, i+1)
+		}
+	}
+	levels = slices.CompactFunc(levels, func(a, b level) bool { return a.Budget == b.Budget })
 	for i := range levels {
 		if levels[i].to = end; i+1 < len(levels) {
 			levels[i].to = levels[i+1].from

@@ -196,15 +196,9 @@ func formatDetails(ds []engine.Detail) []string {
 
 // diffLines returns only the lines of the file that change.
 func (p Paint) diffLines(d *engine.Diff) []string {
-	before, after := d.Before, d.After
-	if !d.Exists {
-		before = ""
-	}
-	if d.Removed {
-		after = ""
-	}
+	shown, _ := d.Changes()
 	var lines []string
-	text := string(diff.Diff("before", []byte(before), "after", []byte(after)))
+	text := string(diff.Diff("before", []byte(shown.Before), "after", []byte(shown.After)))
 	_, text, _ = strings.Cut(text, "\n+++ after\n")
 	for line := range strings.Lines(text) {
 		cells := strings.Split(strings.TrimSuffix(line, "\n"), "\t")

@@ -86,7 +86,7 @@ type EntryRecord struct {
 	LeftOut  string `json:"left_out,omitempty"`          // what it would do, if a rehearsal leaves it out
 }
 
-// DiffRecord is a file that a task would write or remove.
+// DiffRecord is a file that a task would write or remove, with only the lines that change.
 type DiffRecord struct {
 	Path    string `json:"path"`
 	Action  string `json:"action"`
@@ -288,6 +288,7 @@ func entryRecord(e *runs.Entry) *EntryRecord {
 }
 
 func diffRecord(d engine.Diff) *DiffRecord {
+	d, _ = d.Changes()
 	return &DiffRecord{Path: d.Path, Action: d.Action, Before: d.Before, After: d.After, Exists: d.Exists, Removed: d.Removed}
 }
 

@@ -50,7 +50,7 @@ func Outside(leftOut, ran []rehearsal.Outside) string {
 			b.WriteString("  " + cleanLine(t.String()) + "\n")
 		}
 	}
-	list("Left out, and so not run, since a sandbox cannot contain it:", leftOut)
+	list("Left out, since a sandbox cannot contain them. These tasks were not run:", leftOut)
 	list("Really run on this machine, as in_rehearsal asks:", ran)
 	return b.String()
 }

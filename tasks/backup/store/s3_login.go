@@ -2,18 +2,23 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/secret"
 )
 
 // logIn returns the credentials that s names. They are never asked of a machine's metadata service.
@@ -25,7 +30,7 @@ func logIn(s *engine.S3) *credentials.Credentials {
 	case s.CredentialsFile == "" && hasLoginVariables():
 		p = &credentials.EnvAWS{}
 	default: // without a name: the files of AWS
-		p = &credentials.FileAWSCredentials{Filename: s.CredentialsFile, Profile: s.Profile}
+		p = &loginFile{credentials.FileAWSCredentials{Filename: s.CredentialsFile, Profile: s.Profile}}
 	}
 	return credentials.New(&checkedLogin{Provider: p, from: describeLogin(s)})
 }
@@ -84,6 +89,33 @@ func (c *checkedLogin) RetrieveWithCredContext(cc *credentials.CredContext) (cre
 
 func (c *checkedLogin) Retrieve() (credentials.Value, error) { return c.RetrieveWithCredContext(nil) }
 
+// loginFile gets credentials from a file of AWS. Its errors do not quote the file, as those of the parser do.
+type loginFile struct{ credentials.FileAWSCredentials }
+
+func (f *loginFile) Retrieve() (credentials.Value, error) { return f.RetrieveWithCredContext(nil) }
+
+func (f *loginFile) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
+	v, err := f.FileAWSCredentials.RetrieveWithCredContext(cc)
+	if err == nil || errors.As(err, new(*fs.PathError)) || errors.As(err, new(*exec.ExitError)) {
+		return v, err
+	}
+	name := cmp.Or(f.Filename, os.Getenv("AWS_SHARED_CREDENTIALS_FILE"), filepath.Join(os.Getenv("HOME"), ".aws", "credentials"))
+	text, _ := os.ReadFile(name) // without it there is no line to name
+	profile := cmp.Or(f.Profile, os.Getenv("AWS_PROFILE"), "default")
+	for i, line := range strings.Split(strings.TrimPrefix(string(text), "\ufeff"), "\n") {
+		if line = strings.TrimSpace(line); !iniLine.MatchString(line) {
+			return v, fmt.Errorf("line %d is neither NAME = VALUE nor [PROFILE] (it is not shown, because it may contain a secret)", i+1)
+		}
+	}
+	if !strings.Contains(string(text), profile+"]") {
+		return v, fmt.Errorf("it has no profile %q", profile)
+	}
+	return v, errors.New("it cannot be read as a credentials file of AWS, or its credential_process has failed")
+}
+
+// iniLine matches a line that is empty, a comment, a section or a setting.
+var iniLine = lazyregexp.New(`^(?:$|[#;]|\[.+\]|[^\["=:][^=:]*[=:])`)
+
 // loginCommand gets credentials from a program that prints them like the credential_process of AWS.
 type loginCommand struct{ argv []string }
 
@@ -103,7 +135,7 @@ func (c *loginCommand) RetrieveWithCredContext(cc *credentials.CredContext) (v c
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &problem, time.Second
 	if err := cmd.Run(); err != nil {
 		if line, _, _ := strings.Cut(strings.TrimSpace(problem.String()), "\n"); line != "" {
-			return v, fmt.Errorf("%w: %s", err, line)
+			return v, fmt.Errorf("%w: %s", err, secret.MaskFile(line))
 		}
 		return v, err
 	}
