@@ -167,6 +167,17 @@ type Look struct {
 type Hands struct {
 	Look
 	Host conn.Host // nil for a task that has none
+	// Guard is what GuardAgain calls; nil outside a run.
+	Guard func(ctx context.Context) error
+}
+
+// GuardAgain asks the task's guard again, if the survey that it has judged has become old. An Apply that has
+// other work to do first calls it right before it takes a member out of service, and returns its error.
+func (h Hands) GuardAgain(ctx context.Context) error {
+	if h.Guard == nil {
+		return nil
+	}
+	return h.Guard(ctx)
 }
 
 // Planning is what Plan gets besides arguments and state.

@@ -292,14 +292,16 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		}
 		return x.makeChange(ctx, host, look)
 	}
-	results, err := x.applyAndVerify(ctx, host, look, state)
+	hands := engine.Hands{Look: look, Host: host, Guard: func(ctx context.Context) error { return x.confirmGuard(ctx, state, verdict) }}
+	results, err := x.applyAndVerify(ctx, hands, state)
 	x.unmarkMemberStopping(err)
 	return results, err
 }
 
 // applyAndVerify makes the change and checks its result on the live system.
-func (x *taskRun) applyAndVerify(ctx context.Context, host conn.Host, look engine.Look, state engine.State) (cty.Value, error) {
-	results, err := x.t.Type.Apply(ctx, engine.Hands{Look: look, Host: host}, x.plain, state)
+func (x *taskRun) applyAndVerify(ctx context.Context, h engine.Hands, state engine.State) (cty.Value, error) {
+	look := h.Look
+	results, err := x.t.Type.Apply(ctx, h, x.plain, state)
 	killPoint("P4 " + x.address)
 	if err != nil {
 		if results, err = x.settleError(ctx, look, state, err); err != nil {
@@ -349,11 +351,13 @@ func (x *taskRun) recordIntent(state engine.State, verdict world.Verdict, budget
 	killPoint("P1 " + x.address)
 	tearPoint("P2 "+x.address, func() { _ = x.journal.Tear(line) })
 	x.mu.Lock()
-	x.sent = true
 	if verdict.Stops {
-		line.Meanwhile = x.markMemberStopping()
+		line.Meanwhile, err = x.claimStop(state)
 	}
-	err = x.recordLocked(line)
+	if err == nil {
+		x.sent = true
+		err = x.recordLocked(line)
+	}
 	x.mu.Unlock()
 	if err != nil {
 		return err

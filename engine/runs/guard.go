@@ -3,6 +3,7 @@ package runs
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -51,12 +52,28 @@ func (x *taskRun) confirmGuard(ctx context.Context, state engine.State, verdict 
 	x.advanceModel(func(*world.World) {}) // the member still serves
 	x.resurvey(ctx)
 	verdict, _, err := x.checkGuard(ctx, state)
-	if err == nil && verdict.Stops {
-		x.mu.Lock()
-		defer x.mu.Unlock()
-		x.markMemberStopping()
+	if err != nil || !verdict.Stops {
+		return err
 	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	_, err = x.claimStop(state)
 	return err
+}
+
+// claimStop notes that the task stops its member, unless another round of a parallel task has taken the
+// spare since the guard was asked. It returns the budget without the member. The caller holds mu.
+func (x *taskRun) claimStop(state engine.State) (*world.Budget, error) {
+	if err := x.judge(state).Err(); err != nil {
+		return nil, err
+	}
+	return x.markMemberStopping(), nil
+}
+
+// judge returns the guard's verdict, without the members that other rounds are stopping. The caller holds mu.
+func (x *taskRun) judge(state engine.State) world.Verdict {
+	others := slices.DeleteFunc(sortedNames(x.down), func(host string) bool { return host == x.host })
+	return x.t.Type.Guard(x.host, x.plain, state, x.world.WithStopped(others))
 }
 
 // askGuard returns the guard's verdict on the cluster as it was last surveyed. A refusal
@@ -66,5 +83,5 @@ func (x *taskRun) askGuard(state engine.State) (v world.Verdict, b world.Budget,
 	defer x.mu.Unlock()
 	c := &x.world.Cluster
 	b = c.Budget()
-	return x.t.Type.Guard(x.host, x.plain, state, x.world), b, !c.Known || b.Healthy < b.Voters
+	return x.judge(state), b, !c.Known || b.Healthy < b.Voters
 }

@@ -5,7 +5,10 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+
+	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -128,5 +131,37 @@ func TestPlannedRefusalThatPasses(t *testing.T) {
 				t.Errorf("refused %v after %d surveys, want %v", got, looks, refused)
 			}
 		})
+	}
+}
+
+// Rounds of a parallel task that stop members count each other, in the plan and in the run.
+func TestParallelStopsKeepTheQuorum(t *testing.T) {
+	b := newBench(t)
+	b.env.Survey = func(context.Context, engine.Look, []string) world.Cluster { return village(3) }
+	var stopped atomic.Int32
+	restart := b.site.addType(func(s *engine.Spec[addArgs, addState, addResults]) {
+		s.Guard = func(host string, _ addArgs, _ addState, w *world.World) world.Verdict {
+			v := w.Cluster.MayStop(host, "", false)
+			v.Stops = true
+			return v
+		}
+		s.Apply = func(_ context.Context, h engine.Hands, _ addArgs, _ addState) (addResults, error) {
+			if stopped.Add(1) == 1 {
+				<-h.Failed // the member is down until another round has ended
+			}
+			return addResults{}, engine.ErrDefinite
+		}
+	})
+	all := task(restart, "all", map[string]engine.Expr{"key": str("one"), "value": str("v")})
+	all.OnEach, all.Parallel = hosts("a", "b"), lit(cty.NumberIntVal(2))
+	p := b.program(&engine.Phase{Tasks: []*engine.Task{all}})
+	p.Cluster.Endpoints = []string{"http://127.0.0.1:2379"}
+	plan, err := MakePlan(t.Context(), p, b.env)
+	if err != nil || len(plan.Failed) != 1 || !strings.Contains(plan.Failed[0].Detail, "Q8: stopping b leaves 1 of 3") {
+		t.Errorf("the plan: got %v, %v; want a refusal by Q8", plan.Failed, err)
+	}
+	Run(t.Context(), p, b.env, nil, RunOptions{StateDir: b.state})
+	if got := stopped.Load(); got != 1 {
+		t.Errorf("a run without a plan has stopped %d members, want 1", got)
 	}
 }

@@ -50,8 +50,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 			return cty.NilVal, err
 		}
 		if e.Verdict.Stops && certain && hasHealthyVoter(&w.world.Cluster, e.Host) {
-			during := before
-			during.Healthy--
+			during := w.world.WithStopped(append([]string{e.Host}, w.alongside...)).Cluster.Budget()
 			e.During = &during
 		}
 		if !w.changed {
@@ -206,10 +205,10 @@ func (w *planWalk) planGuard(ctx context.Context, t *engine.Task, e *Entry, args
 		}
 		return nil
 	}
-	e.Verdict = t.Type.Guard(e.Host, args, state, w.world)
+	e.Verdict = t.Type.Guard(e.Host, args, state, w.world.WithStopped(w.alongside))
 	for look := 0; look < looksAgain && w.mayPass(t, e) && engine.Sleep(ctx, pauseAgain); look++ {
 		w.survey(ctx)
-		e.Verdict = t.Type.Guard(e.Host, args, state, w.world)
+		e.Verdict = t.Type.Guard(e.Host, args, state, w.world.WithStopped(w.alongside))
 	}
 	refusal := e.Verdict.Err()
 	if len(e.Verdict.Checks) == 0 && !state.Known() && t.Type.Guarded() {

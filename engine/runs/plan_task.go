@@ -32,7 +32,13 @@ func (w *planWalk) planLoop(ctx context.Context, t *engine.Task, s *engine.Scope
 	w.lookTogether(ctx, t, rs, s, place)
 	results := map[string]cty.Value{}
 	var keys []string
-	for _, r := range rs {
+	outer, width := w.alongside, parallelRounds(t, s)
+	defer func() { w.alongside = outer }()
+	var firsts []int // the first entry of each round
+	for i, r := range rs {
+		if firsts = append(firsts, len(w.plan.Entries)); width > 1 {
+			w.alongside = slices.Concat(outer, listStopped(w.plan.Entries[firsts[max(i+1-width, 0)]:]))
+		}
 		v, err := w.planRound(ctx, t, r, place, perhaps)
 		if err != nil {
 			return err
@@ -45,6 +51,17 @@ func (w *planWalk) planLoop(ctx context.Context, t *engine.Task, s *engine.Scope
 	}
 	s.Tasks[t.Name] = loopResults(t, keys, results)
 	return nil
+}
+
+// listStopped returns the hosts whose members these entries stop if no task fails.
+func listStopped(entries []Entry) []string {
+	var hosts []string
+	for i := range entries {
+		if e := &entries[i]; e.Verdict.Stops && e.Place == engine.InPhase {
+			hosts = append(hosts, e.Host)
+		}
+	}
+	return hosts
 }
 
 func loopOf(t *engine.Task) engine.Expr {

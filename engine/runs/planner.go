@@ -21,14 +21,15 @@ var errPlanned = errors.New("the run would stop here")
 // planner is the state of one MakePlan. It never holds a conn.Host: hosts are
 // kept as readers, so that nothing in a plan can change them.
 type planner struct {
-	env     Env
-	plan    *Plan
-	world   *world.World  // after the planned changes, also those that are perhaps made
-	without *world.World  // after those that are certain only; nil if all are
-	changed bool          // a change is planned: from here on the model answers
-	begun   world.Cluster // before the first change
-	largest int64         // bytes of the largest file that was read about
-	resumed *pastRun      // nil for a new run
+	env       Env
+	plan      *Plan
+	world     *world.World  // after the planned changes, also those that are perhaps made
+	without   *world.World  // after those that are certain only; nil if all are
+	changed   bool          // a change is planned: from here on the model answers
+	begun     world.Cluster // before the first change
+	largest   int64         // bytes of the largest file that was read about
+	alongside []string      // the hosts whose members other rounds of a parallel task may have stopped
+	resumed   *pastRun      // nil for a new run
 
 	survey func(context.Context) // reads the cluster anew
 	looked map[string]look       // those that were begun before it is their turn, by address

@@ -127,6 +127,21 @@ func (c *Cluster) followLeader(m *Member, stops, starts bool) {
 	}
 }
 
+// WithStopped returns the world while other rounds of a parallel task have the members on these hosts
+// stopped. It is w itself if there are none.
+func (w *World) WithStopped(hosts []string) *World {
+	if len(hosts) == 0 {
+		return w
+	}
+	meanwhile := w.Clone()
+	for _, host := range hosts {
+		if m := meanwhile.Cluster.OnHost(host); m != nil && m.Health == Healthy {
+			m.Health, m.Why = Unhealthy, "is stopped at the same time"
+		}
+	}
+	return meanwhile
+}
+
 // MaskUnit records that a task masks a unit of the host, or unmasks it.
 func (w *World) MaskUnit(host, unit string, masked bool) {
 	h := w.Host(host)

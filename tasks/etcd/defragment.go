@@ -185,6 +185,9 @@ func applyDefragment(ctx context.Context, h engine.Hands, a DefragmentArgs, s sp
 	if err := checkDisk(ctx, h.Look, *m); err != nil {
 		return DefragmentResults{}, engine.Definite(err)
 	}
+	if err := h.GuardAgain(ctx); err != nil {
+		return DefragmentResults{}, engine.Definite(err)
+	}
 	watch := acc.watchWrites(ctx, otherVoters(c, id))
 	begun := time.Now()
 	if err := acc.sendDefragment(ctx, endpoint, *m); err != nil {

@@ -70,8 +70,29 @@ func maskUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) erro
 	if s.phase() == stopped {
 		return nil
 	}
+	if !a.AllowDowntime {
+		if refusal := h.GuardAgain(ctx); refusal != nil {
+			return withdrawMask(ctx, h, a, s, refusal)
+		}
+	}
 	h.Say("waiting until %s has stopped", a.Unit)
 	return h.Host.Units().Stop(ctx, a.Unit)
+}
+
+// withdrawMask removes the mask that was just written for a unit that may not be stopped after all, so
+// that the member comes back after a reboot. It returns the refusal.
+func withdrawMask(ctx context.Context, h engine.Hands, a unitArgs, before unitState, refusal error) error {
+	if before.Masked {
+		return engine.Definite(refusal)
+	}
+	now, err := observeUnit(ctx, h.Look, a)
+	if err == nil {
+		_, err = unmaskUnit(ctx, h, a, now)
+	}
+	if err != nil {
+		return fmt.Errorf("%w; %s still runs, but its mask could not be removed: %w", refusal, a.Unit, err)
+	}
+	return engine.Definite(refusal)
 }
 
 // enforceMask makes a mask hold that has just been written. The file alone prevents the next boot

@@ -1,0 +1,41 @@
+package systemd_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/enginetest"
+	"github.com/etcdplay/etcdplay/tasks/systemd"
+)
+
+// Another member fails while the mask is written. The unit then goes on, and can start again.
+func TestMaskAsksTheGuardAgain(t *testing.T) {
+	b := up(t)
+	typ := systemd.Unit()
+	bring := func(state string) map[string]cty.Value {
+		return map[string]cty.Value{"unit": str("sleeper.service"), "state": str(state)}
+	}
+	if err := b.apply(t, typ, bring("started")); err != nil {
+		t.Fatal(err)
+	}
+	before, args := b.unit(t, "sleeper.service"), enginetest.Args(typ, bring("masked"))
+	state, err := typ.Observe(t.Context(), b.look(), args)
+	if err != nil {
+		t.Fatal(err)
+	}
+	refusal := errors.New("refused")
+	hands := engine.Hands{Look: b.look(), Host: b.spare, Guard: func(context.Context) error { return refusal }}
+	if _, err := typ.Apply(t.Context(), hands, args, state); !errors.Is(err, refusal) || !errors.Is(err, engine.ErrDefinite) {
+		t.Errorf("got %v, want the refusal, without an effect", err)
+	}
+	if now := b.unit(t, "sleeper.service"); now.MainPID != before.MainPID {
+		t.Errorf("got process %d, want %d", now.MainPID, before.MainPID)
+	}
+	if err := b.apply(t, typ, bring("restarted")); err != nil {
+		t.Errorf("the next start: %v", err)
+	}
+}
