@@ -111,6 +111,13 @@ func TestLabSnapshot(t *testing.T) {
 				l.restored(inventory, snapshot, 2)
 				l.shell(1, "! test -e /var/lib/etcdplay/bin")
 			}
+
+			// Programs cannot be run from /var/lib.
+			l.shell(1, "mount --rbind /var/lib /var/lib && mount -o remount,bind,noexec /var/lib")
+			if out := l.etcdplay(1, "plan", l.file("status.hcl", statusBook), "-i", inventory); !strings.Contains(out, "checksum") {
+				t.Errorf("with noexec, the damaged snapshot is not read: %s", out)
+			}
+			l.etcdplay(0, "run", "snapshot-v3", "--yes", "-i", inventory, "--var", "etcd=/opt/etcd/etcd")
 		})
 	}
 }

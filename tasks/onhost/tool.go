@@ -20,8 +20,8 @@ import (
 //
 // On this machine, and on a sandbox's hosts, it is the running file itself. To any other
 // host the file is sent, or one beside it that is built for the host: see programFor. Do installs it permanently in etcdplay's own directory, once per
-// version: /var/lib/etcdplay/bin/SHA256/etcdplay with mode 0700, or below the home
-// directory of a login that is not root. Ask must not change anything: it uses the
+// version: /var/lib/etcdplay/bin/SHA256/etcdplay with mode 0700; below /opt/etcdplay-on-host
+// if /var/lib is mounted with noexec; or below the home directory of a login that is not root. Ask must not change anything: it uses the
 // installed file if there is one, else it sends the file for this one call and leaves
 // nothing behind.
 type Tool struct {
@@ -42,7 +42,11 @@ const findScript = `
 uname -s; uname -m
 me=$(id -u); echo "$me"
 case $me in
-0) b=/var/lib/etcdplay p=/var/lib ;;
+0)
+  case ,$(findmnt -no OPTIONS -T /var/lib 2>/dev/null | tail -n 1), in
+  *,noexec,*) b=/opt/etcdplay-on-host p=/opt ;;
+  *) b=/var/lib/etcdplay p=/var/lib ;;
+  esac ;;
 *) cd; p=$(pwd -P) b=$p/.local/state/etcdplay ;;
 esac
 echo "$b"; echo "$p"

@@ -21,7 +21,7 @@ func unanswered(verb string, code int, stderr []byte) *Error {
 	e := &Error{Text: fmt.Sprintf("%s ended with exit code %d and without an answer: %s", verb, code, firstLine(stderr))}
 	switch said := string(stderr); {
 	case code == 126 || code == 127: // of a shell that cannot run a program
-		e.Text = fmt.Sprintf("the host cannot run etcdplay's program for %s (%s). The program is put below /var/lib, or in the home directory of a login "+
+		e.Text = fmt.Sprintf("the host cannot run etcdplay's program for %s (%s). The program is put below /var/lib, else /opt, or in the home directory of a login "+
 			"that is not root: mount that file system without noexec, and let SELinux or fapolicyd allow it", verb, firstLine(stderr))
 	case crashPattern.MatchString(said) && !noMemoryPattern.MatchString(said):
 		e.Code = Crashed
