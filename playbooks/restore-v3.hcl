@@ -137,6 +137,10 @@ locals {
   auth    = coalesce(task.offered_here.auth_enabled, task.offered_there.auth_enabled, task.save.auth_enabled)
   clients = local.auth && !alltrue([for h in local.hosts : task.settings[h.name].jwt]) ? "Restart all clients that log in with a password once the cluster is restored: it does not answer requests with their old tokens." : ""
 
+  # The restored cluster has the users and passwords of the snapshot.
+  login_problem = coalesce(task.offered_here.login_problem, task.offered_there.login_problem, "")
+  login         = local.login_problem == "" ? "" : " The restored cluster will refuse the inventory's login: ${local.login_problem}. The run then stops after the start of etcd, until the inventory has a login from the time of the snapshot and the run is resumed."
+
   # The best database, of a running member or a stopped one: its revision, and the index of the log that it includes.
   best_revision = max(task.before.revision, [for d in task.data : d.revision if d.whole]...)
   best_applied  = max(task.before.revision == local.best_revision ? task.before.applied : 0, [for d in task.data : d.applied if d.whole && d.revision == local.best_revision]...)
@@ -401,7 +405,7 @@ phase "agree" {
   }
 
   task "confirm" "sure" {
-    message = "${local.stake}${local.advice == "" ? "" : " ${local.advice}"}${local.space == "" ? "" : " ${local.space}"}${local.clients == "" ? "" : " ${local.clients}"} etcd will be stopped on ${join(", ", local.reachable[*].name)}.${length(local.lost) > 0 ? " ${join(", ", local.lost)} must never come back with the old data. Data that only these hosts had is lost; how much that is cannot be determined." : ""} The old data is kept as ${local.kept}."
+    message = "${local.stake}${local.advice == "" ? "" : " ${local.advice}"}${local.space == "" ? "" : " ${local.space}"}${local.clients == "" ? "" : " ${local.clients}"}${local.login} etcd will be stopped on ${join(", ", local.reachable[*].name)}.${length(local.lost) > 0 ? " ${join(", ", local.lost)} must never come back with the old data. Data that only these hosts had is lost; how much that is cannot be determined." : ""} The old data is kept as ${local.kept}."
     typed   = local.sure
   }
 }

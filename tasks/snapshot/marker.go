@@ -12,6 +12,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"syscall"
 
 	"go.etcd.io/etcd/client/pkg/v3/types"
 
@@ -58,7 +59,7 @@ func readMarker(ctx context.Context, r conn.Reader, dir string) (m Marker, ok bo
 	beside := &conn.Glance{What: conn.ReadFile, Path: path.Join(dir, MarkerName)}
 	conn.LookAt(ctx, r, inside, beside)
 	for _, g := range []*conn.Glance{inside, beside} {
-		if errors.Is(g.Err, fs.ErrNotExist) {
+		if errors.Is(g.Err, fs.ErrNotExist) || errors.Is(g.Err, syscall.ENOTDIR) || errors.Is(g.Err, syscall.EIO) { // old data may be damaged
 			continue
 		}
 		return m, g.Err == nil && json.Unmarshal(g.Data, &m) == nil, g.Err

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -104,7 +105,7 @@ func statPaths(ctx context.Context, r conn.Reader, paths ...string) ([]pathState
 	var all []pathState
 	for _, g := range glances {
 		switch i := g.Info; {
-		case errors.Is(g.Err, fs.ErrNotExist):
+		case errors.Is(g.Err, fs.ErrNotExist), errors.Is(g.Err, syscall.ENOTDIR):
 			all = append(all, pathState{Looked: true})
 		case g.Err != nil:
 			return nil, g.Err

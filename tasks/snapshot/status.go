@@ -10,7 +10,7 @@ import (
 
 // Status checks a snapshot and describes its contents.
 func Status() *engine.Type {
-	return engine.Define(engine.Spec[statusArgs, Contents, statusResults]{
+	return engine.Define(engine.Spec[statusArgs, statusState, statusResults]{
 		Name: "etcd_snapshot_status",
 		Doc: "Checks a snapshot and describes its contents. It verifies the checksum at the end, then every page of the " +
 			"database, and never opens the file for writing. The task fails if the file is not a complete snapshot.",
@@ -26,51 +26,67 @@ type statusArgs struct {
 }
 
 type statusResults struct {
-	Path        string   `play:"path" doc:"The path of the snapshot."`
-	SHA256      string   `play:"sha256" doc:"The SHA-256 of the whole file."`
-	Size        int64    `play:"size" doc:"The size of the whole file in bytes."`
-	Hash        string   `play:"hash" doc:"The hash that etcdutl prints. A restored member has another one."`
-	Revision    int64    `play:"revision" doc:"The last revision in the snapshot."`
-	TotalKeys   int64    `play:"total_keys" doc:"The number of keys at that revision."`
-	Version     string   `play:"version" doc:"The storage version, such as 3.6.0; empty before etcd 3.6."`
-	Hashed      bool     `play:"hashed" doc:"Whether the file has a checksum."`
-	Alarms      []string `play:"alarms" doc:"The alarms in the snapshot. The restored cluster raises them again; a NOSPACE alarm blocks all writes until it is disarmed."`
-	AuthEnabled bool     `play:"auth_enabled" doc:"Whether authentication is enabled, so that clients must log in as a user in the snapshot."`
-	Users       int64    `play:"users" doc:"The number of etcd users in the snapshot."`
-	Leases      int64    `play:"leases" doc:"The number of leases in the snapshot. After a restore they start again with their full time."`
-	MemberIDs   []string `play:"member_ids" doc:"The IDs of the members of the snapshot's cluster, hex."`
-	Kubernetes  bool     `play:"kubernetes" doc:"Whether the snapshot has keys of Kubernetes (/registry/). Restore such a snapshot with a revision_bump, since Kubernetes components continue to watch from the last revision that they saw."`
+	Path         string   `play:"path" doc:"The path of the snapshot."`
+	SHA256       string   `play:"sha256" doc:"The SHA-256 of the whole file."`
+	Size         int64    `play:"size" doc:"The size of the whole file in bytes."`
+	Hash         string   `play:"hash" doc:"The hash that etcdutl prints. A restored member has another one."`
+	Revision     int64    `play:"revision" doc:"The last revision in the snapshot."`
+	TotalKeys    int64    `play:"total_keys" doc:"The number of keys at that revision."`
+	Version      string   `play:"version" doc:"The storage version, such as 3.6.0; empty before etcd 3.6."`
+	Hashed       bool     `play:"hashed" doc:"Whether the file has a checksum."`
+	Alarms       []string `play:"alarms" doc:"The alarms in the snapshot. The restored cluster raises them again; a NOSPACE alarm blocks all writes until it is disarmed."`
+	AuthEnabled  bool     `play:"auth_enabled" doc:"Whether authentication is enabled, so that clients must log in as a user in the snapshot."`
+	LoginProblem string   `play:"login_problem" doc:"Why a cluster restored from the snapshot would refuse the inventory's user and password; empty if it would not."`
+	Users        int64    `play:"users" doc:"The number of etcd users in the snapshot."`
+	Leases       int64    `play:"leases" doc:"The number of leases in the snapshot. After a restore they start again with their full time."`
+	MemberIDs    []string `play:"member_ids" doc:"The IDs of the members of the snapshot's cluster, hex."`
+	Kubernetes   bool     `play:"kubernetes" doc:"Whether the snapshot has keys of Kubernetes (/registry/). Restore such a snapshot with a revision_bump, since Kubernetes components continue to watch from the last revision that they saw."`
 }
 
 // statusRequest is the request of the verb snapshot-status.
 type statusRequest struct {
 	Path     string `json:"path"`
 	Unhashed bool   `json:"unhashed"`
+	User     string `json:"user,omitempty"` // whose login to read
+}
+
+// statusAnswer is its answer.
+type statusAnswer struct {
+	Contents
+	HasUser      bool   `json:"has_user,omitempty"`
+	PasswordHash []byte `json:"password_hash,omitempty"` // of that user; it must not be shown or stored
+}
+
+type statusState struct {
+	Contents
+	LoginProblem string `json:"login_problem,omitempty"`
 }
 
 func checkStatus(a statusArgs) error { return checkVersion(a.ServerVersion) }
 
-func observeStatus(ctx context.Context, l engine.Look, a statusArgs) (c Contents, err error) {
+func observeStatus(ctx context.Context, l engine.Look, a statusArgs) (c statusState, err error) {
 	file, err := statTaskFile(ctx, l, a.Path)
 	if err != nil {
 		return c, err
 	}
 	defer repeatStatus(ctx, l, "checking %s, %d bytes", a.Path, file.Size)()
-	if err := askVerb(ctx, l, a.Path, "snapshot-status", statusRequest{Path: a.Path, Unhashed: a.SkipHashCheck}, &c); err != nil {
+	var read statusAnswer
+	if err := askVerb(ctx, l, a.Path, "snapshot-status", statusRequest{Path: a.Path, Unhashed: a.SkipHashCheck, User: l.Cluster.Auth.Username}, &read); err != nil {
 		return c, err
 	}
+	c = statusState{Contents: read.Contents, LoginProblem: loginProblem(l.Cluster, read)}
 	return c, checkServerFits(c.Version, str(a.ServerVersion))
 }
 
-func reportStatus(a statusArgs, c Contents) statusResults {
+func reportStatus(a statusArgs, c statusState) statusResults {
 	return statusResults{
 		Path: a.Path, SHA256: c.SHA256, Size: c.Size, Hash: c.Hash, Revision: c.Revision, TotalKeys: c.TotalKeys,
 		Version: c.Version, Hashed: c.Sum != "", Alarms: c.Alarms, AuthEnabled: c.Auth, Users: c.Users, Leases: c.Leases, Kubernetes: c.Kubernetes,
-		MemberIDs: c.Members,
+		MemberIDs: c.Members, LoginProblem: c.LoginProblem,
 	}
 }
 
-func planStatus(p engine.Planning, a statusArgs, c Contents) (engine.Planned, statusResults) {
+func planStatus(p engine.Planning, a statusArgs, c statusState) (engine.Planned, statusResults) {
 	if !p.Observed {
 		return engine.Planned{Summary: showArg(p, "path", a.Path)}, statusResults{}
 	}

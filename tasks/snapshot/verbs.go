@@ -51,6 +51,10 @@ func readPagesOnHost(ctx context.Context, _ onhost.Root, q pagesRequest) (Conten
 	return readPages(ctx, q)
 }
 
-func statusOf(ctx context.Context, root onhost.Root, q statusRequest) (Contents, error) {
-	return inspectSnapshot(ctx, root, q.Path, q.Unhashed)
+func statusOf(ctx context.Context, root onhost.Root, q statusRequest) (a statusAnswer, err error) {
+	if a.Contents, err = inspectSnapshot(ctx, root, q.Path, q.Unhashed); err != nil || !a.Auth || q.User == "" {
+		return a, err
+	}
+	a.PasswordHash, a.HasUser, err = readPasswordHash(root.Path(q.Path), q.User)
+	return a, err
 }
