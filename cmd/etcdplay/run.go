@@ -103,7 +103,8 @@ func (a *app) runPlaybook(playbook string, t target, q *questions, m mode) (err 
 		}
 	}
 	op.rehearsal = q.rehearsal
-	if !q.rehearsal && !m.needsNoApproval {
+	exempt := m.needsNoApproval && op.program.File == shippedDir+playbook+".hcl" // not a site's file of that name
+	if !q.rehearsal && !exempt {
 		if err := a.readSigners(op); err != nil {
 			return err
 		}

@@ -1,0 +1,45 @@
+package runs
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
+)
+
+func TestWhyUnapproved(t *testing.T) {
+	change := func(address, sum string) Entry {
+		return Entry{
+			Kind: TaskEntry, Address: address, Effect: engine.Change, Place: engine.InPhase, Host: "a", Needed: true, Args: cty.EmptyObjectVal,
+			Results: cty.ObjectVal(map[string]cty.Value{"sha256": cty.MapVal(map[string]cty.Value{"etcd": cty.StringVal(sum)})}),
+		}
+	}
+	idle, elsewhere := change("task.idle", "1"), change("task.program", "1")
+	idle.Needed, elsewhere.Host = false, "b"
+	approved := &Plan{Entries: []Entry{
+		change("task.program", "1"), change("task.open[*]", "1"), change(`task.each["a"]`, "1"), idle,
+		{Kind: CallEntry, Address: "task.undo", Role: engine.Calls, Place: engine.InRescue, Perhaps: true},
+	}}
+	rescued := newFold()
+	rescued.history = []attempt{{done: &doneLine{Place: engine.InRescue, Host: "a", Changed: true}}}
+	for _, c := range []struct {
+		now  Entry
+		past *journalState
+		want string
+	}{
+		{change("task.program", "1"), newFold(), ""},
+		{change("task.program", "2"), rescued, "has the content with sha256"},
+		{elsewhere, newFold(), "on a, and not on b"},
+		{change(`task.open["z"]/task.stop`, "2"), newFold(), ""},
+		{change(`task.each["z"]`, "1"), newFold(), "does not run this task"},
+		{change("task.undo/task.start", "1"), newFold(), ""},
+		{change("task.idle", "1"), newFold(), "nothing to change here"},
+		{change("task.idle", "1"), rescued, ""},
+	} {
+		if got := approved.whyUnapproved(&c.now, c.past, &Scrubber{}); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%s: got %q, want %q", c.now.Address, got, c.want)
+		}
+	}
+}
