@@ -34,6 +34,7 @@ type rehearsal struct {
 	real    *realHosts           // nil unless the real hosts were read
 	file    string               // the snapshot that the members begin with; "" if there is none
 	fetched bool                 // it is from the real backups
+	scrub   *runs.Scrubber       // of the plan against the real hosts; nil if there is none
 	result  found.Result
 }
 
@@ -169,6 +170,11 @@ func (a *app) checkRehearsal(ref string, r *rehearsal) (*hcl.Playbook, error) {
 // printRehearsal shows the result, and writes its page if there is to be one. run is the one without
 // faults; nil if there was none.
 func (a *app) printRehearsal(r *rehearsal, run *runs.Record) error {
+	r.result.Message = r.scrub.String(r.result.Message)
+	for i := range r.result.Findings { // they quote hosts, and the page does not pass the screen
+		f := &r.result.Findings[i]
+		f.Text, f.Help = r.scrub.String(f.Text), r.scrub.String(f.Help)
+	}
 	if a.json {
 		a.printRecord(render.Record{Message: "rehearsal of " + r.result.Playbook, Type: "rehearsal", Status: string(r.result.Status), Data: r.result})
 	} else {

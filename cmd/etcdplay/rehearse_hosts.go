@@ -51,6 +51,7 @@ func (a *app) readRealHosts(ctx context.Context, ref string, r *rehearsal, o *sa
 		return nil, err
 	}
 	defer op.hosts.Close()
+	r.scrub = op.scrub
 	env := a.runEnv(op, state, id, &questions{app: a, answerYes: true, rehearsal: true})
 	a.screen.Show("  reading the real hosts")
 	defer a.screen.Show()

@@ -86,6 +86,7 @@ func read(data []byte) (*File, error) {
 		return f, err
 	}
 	f.Plan.shortenDiffs()
+	f.Plan.markCommands()
 	return f, nil
 }
 

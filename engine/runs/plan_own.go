@@ -8,6 +8,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/secret"
 )
 
 // longestOwn is how many characters of a command the top of a plan has.
@@ -17,7 +18,7 @@ const longestOwn = 60
 // added. Nothing says that these are harmless, so each is named.
 func (w *planWalk) noteOwn(t *engine.Task, e *Entry) {
 	added := slices.ContainsFunc(w.program.Changes, func(c engine.SiteChange) bool { return c.Kind == "added" && c.Task == "task."+t.Name })
-	what := oneLine(e.Summary)
+	what := secret.Mask(oneLine(e.Summary)) // once it is cut, a secret may not look like one
 	if r := []rune(what); len(r) > longestOwn {
 		what = string(r[:longestOwn]) + "…"
 	}

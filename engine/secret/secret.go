@@ -52,6 +52,7 @@ var (
 		lazyregexp.New(`(?i)(?:[?&]|\\u0026)(?:[\w-]*(?:token|signature|secret|password|credential)|sig|key|apikey|api_key)=([^\s&"'\\]+)`),
 		lazyregexp.New(`(?i)://[^\s/"'\\]+/(?:services/T|api/webhooks/|webhookb?2?/|hooks/)([\w/@-]{12,})`),
 		lazyregexp.New(`(?i)\b(?:authorization: *(?:bearer|basic|token)|x-[\w-]*(?:token|key):) +([\w+/=.~-]{6,})`),
+		lazyregexp.New(`(?:unknown anchor|find alias) \\*['"]([^'"\\\n]+)`), // what YAML makes of a password that begins with *
 		lazyregexp.New(`(?i)AGE-SECRET-KEY-(\w+)`),
 		lazyregexp.New(`-----BEGIN [A-Z ]*PRIVATE KEY-----(?:\\n|\s)*((?:[\w+/=]|\\n|\n)*[\w+/=])`),
 	}
@@ -72,7 +73,7 @@ func find(text string) (found []span) {
 		return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(lower, word) })
 	}
 	hasName := has("pass", "pw", "secret", "key", "token")
-	if !hasName && !has("@", "?", "&", "\\u0026", "hook", "/services/", "user", " -u", "authorization") {
+	if !hasName && !has("@", "?", "&", "\\u0026", "hook", "/services/", "user", " -u", "authorization", "anchor", "alias") {
 		return nil
 	}
 	add := func(m []int) {

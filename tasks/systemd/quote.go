@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/secret"
 )
 
 // Limits for the lines of a unit's journal that an error quotes.
@@ -168,11 +169,12 @@ func plainMessage(message string) string {
 	z, ok := parseZapLine(message)
 	switch {
 	case !ok:
-		return message
 	case z.Error != "" && z.Error != z.Msg:
-		return z.Msg + ": " + z.Error
+		message = z.Msg + ": " + z.Error
+	default:
+		message = z.Msg
 	}
-	return z.Msg
+	return secret.Mask(message) // before it is shortened, after which a secret may not look like one
 }
 
 // isErrorLine reports whether a line is an error: its priority is worst or more severe,

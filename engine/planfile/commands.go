@@ -1,0 +1,21 @@
+package planfile
+
+import (
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/secret"
+)
+
+// markCommands marks the commands in a plan of an earlier version, which took them for harmless.
+func (p *Plan) markCommands() {
+	for i := range p.Steps {
+		s := &p.Steps[i]
+		if s.Type != "exec" || s.Own || !s.Needed {
+			continue
+		}
+		s.Own, s.Action = true, &Action{Do: "run `" + secret.Mask(s.Summary) + "` on", Whom: s.Host}
+		s.Unjudged = s.Effect != engine.Read &&
+			(s.Host == "" || slices.ContainsFunc(p.Cluster.Members, func(m Member) bool { return m.Host == s.Host }))
+	}
+}
