@@ -20,7 +20,7 @@ type Installation struct {
 	EnvFile string `json:"env_file,omitempty"` // with the layout "debian"
 
 	DataDir string `json:"data_dir,omitempty"` // a path on the host, also if etcd runs in a container
-	User    string `json:"user,omitempty"`     // the owner of the data directory
+	User    string `json:"user,omitempty"`     // the owner of the data directory; root if systemd sets it at each start
 	Group   string `json:"group,omitempty"`
 	Token   string `json:"token,omitempty"`
 

@@ -202,6 +202,7 @@ phase "survey" {
     on_each = cluster.members
     when    = cluster.layout == "debian"
     path    = local.above
+    follow  = true
 
     postcondition {
       condition     = self.owner != "etcd"

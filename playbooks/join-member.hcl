@@ -96,14 +96,16 @@ phase "survey" {
   }
 
   task "stat" "above_data" {
-    on   = var.new
-    path = local.above
+    on     = var.new
+    path   = local.above
+    follow = true
   }
 
   # A host that cannot run the member is found here, before the member is added.
   task "etcd_settings" "settings" {
     on        = var.new
     moves_log = true
+    joins     = true
   }
 
   task "assert" "settings_fit" {
@@ -203,7 +205,7 @@ phase "join" {
     initial_cluster_state = task.add.initial_cluster_state
     token                 = coalesce(var.token, cluster.token)
     like                  = [for h in cluster.members : h.name if h.name != var.new.name]
-    settings              = var.quarantine_port == null ? null : { "listen-client-urls" = local.quarantine.listen_client_urls[0] }
+    settings              = merge(var.quarantine_port == null ? {} : { "listen-client-urls" = local.quarantine.listen_client_urls[0] }, task.settings.log_linked ? { "wal-dir" = task.settings.wal_dir } : {})
   }
 
   # For sites that write a whole file of their own: override content here, or in the next task.

@@ -83,9 +83,10 @@ phase "survey" {
   }
 
   task "stat" "above_data" {
-    when = local.known
-    on   = var.host
-    path = local.above
+    when   = local.known
+    on     = var.host
+    path   = local.above
+    follow = true
   }
 }
 

@@ -105,6 +105,7 @@ phase "evidence" {
     on_each  = local.reachable
     parallel = length(local.reachable)
     path     = local.above
+    follow   = true
   }
 
   # Data that is moved without its log is lost, and members with another data directory would not start with the

@@ -109,8 +109,9 @@ phase "survey" {
   }
 
   task "stat" "above_data" {
-    on   = local.target
-    path = local.above
+    on     = local.target
+    path   = local.above
+    follow = true
   }
 
   task "assert" "no_foreign_data" {
@@ -122,6 +123,7 @@ phase "survey" {
   task "etcd_settings" "settings" {
     on        = local.target
     moves_log = true
+    joins     = true
   }
 
   task "assert" "settings_count" {
@@ -228,6 +230,7 @@ phase "join" {
     initial_cluster_state = task.add.initial_cluster_state
     token                 = cluster.token
     like                  = local.others[*].name
+    settings              = task.settings.log_linked ? { "wal-dir" = task.settings.wal_dir } : null
   }
 
   # For sites that write a whole file of their own: override content here, or in the next task.

@@ -104,10 +104,11 @@ locals {
   new_data        = "${cluster.data_dir}.restored-${run.id}"
   old_data        = "${cluster.data_dir}.before-${run.id}"
 
-  # A data directory that is a mount point cannot be renamed. There, the new data is created in it, and the old data
-  # stays in it.
+  # A data directory that is a mount point cannot be renamed, and a symbolic link has to stay. There, the new data is
+  # created in it, and the old data stays in it.
+  inside          = { for name, d in task.data_root : name => d.mount || d.link }
   new_data_inside = "${cluster.data_dir}/member.restored-${run.id}"
-  kept            = join(" or ", distinct([for name, d in task.data_root : d.mount ? "${cluster.data_dir}/member.before-${run.id}" : local.old_data]))
+  kept            = join(" or ", distinct([for name, d in local.inside : d ? "${cluster.data_dir}/member.before-${run.id}" : local.old_data]))
 
   # A backup is fetched to this machine, unless the snapshot is a path.
   backup   = var.snapshot != null && var.snapshot_on == null && !startswith(coalesce(var.snapshot, "/"), "/")
@@ -190,6 +191,9 @@ locals {
 
   endpoints = var.quarantine ? [for h in local.restored : local.quarantine[h.name].client] : flatten(local.restored[*].member.client_urls)
 
+  # A symbolic link to the log may be in the old data, so the setting gets the real path.
+  linked_logs = { for name, s in task.settings : name => s.log_linked ? { "wal-dir" = s.wal_dir } : {} }
+
   # The parent of the data directory.
   above = regex("^(.*)/[^/]+$", cluster.data_dir)[0]
 }
@@ -223,6 +227,7 @@ phase "evidence" {
     on_each  = local.reachable
     parallel = length(local.reachable)
     path     = local.above
+    follow   = true
   }
 
   task "assert" "hosts_of_members" {
@@ -258,6 +263,7 @@ phase "evidence" {
     on_each  = local.reachable
     parallel = length(local.reachable)
     path     = cluster.data_dir
+    follow   = true
   }
 
   task "etcd_data_dir" "data" {
@@ -345,6 +351,17 @@ phase "prepare" {
     group    = "root"
   }
 
+  # After the loss of a disk, the link to the data directory may be all that is left.
+  task "directory" "linked_data" {
+    on_each  = local.restored
+    parallel = length(local.restored)
+    when     = task.data_root[target.name].link && !task.data_root[target.name].exists
+    path     = cluster.data_dir
+    mode     = "0700"
+    owner    = cluster.user
+    group    = cluster.group
+  }
+
   task "upload" "send" {
     on_each   = local.restored
     parallel  = length(local.restored)
@@ -369,7 +386,7 @@ phase "prepare" {
     on_each               = local.restored
     parallel              = length(local.restored)
     snapshot              = local.file
-    data_dir              = task.data_root[target.name].mount ? local.new_data_inside : local.new_data
+    data_dir              = local.inside[target.name] ? local.new_data_inside : local.new_data
     wal_dir               = task.settings[target.name].wal_dir == "" ? null : task.settings[target.name].wal_dir
     name                  = target.member.name
     peer_urls             = target.member.peer_urls
@@ -447,7 +464,7 @@ phase "replace" {
 
   task "etcd_data_swap" "swap" {
     on_each         = local.restored
-    restored        = task.data_root[target.name].mount ? local.new_data_inside : local.new_data
+    restored        = local.inside[target.name] ? local.new_data_inside : local.new_data
     aside           = local.old_data
     wal_dir         = task.settings[target.name].wal_dir == "" ? null : task.settings[target.name].wal_dir
     initial_cluster = local.initial_cluster
@@ -507,7 +524,7 @@ phase "start" {
     initial_cluster_state = "existing"
     token                 = local.token
     like                  = local.configured
-    settings              = merge(length(local.configured) == 0 ? merge(cluster.settings[target.name], { "data-dir" = cluster.data_dir }) : {}, var.quarantine ? { "listen-client-urls" = local.quarantine[target.name].listen } : {})
+    settings              = merge(length(local.configured) == 0 ? merge(cluster.settings[target.name], { "data-dir" = cluster.data_dir }) : {}, var.quarantine ? { "listen-client-urls" = local.quarantine[target.name].listen } : {}, local.linked_logs[target.name])
   }
 
   # For sites that write the whole configuration of a member: with null, the file stays as it is.

@@ -160,8 +160,8 @@ func (r planReader) Stat(ctx context.Context, path string) (conn.Info, error) {
 		return conn.Info{}, engine.ErrImagined
 	case world.Ensured:
 		// If the directory exists, the plan changes its owner or mode.
-		if _, err := r.Reader.Stat(ctx, path); !errors.Is(err, fs.ErrNotExist) {
-			return conn.Info{}, cmp.Or(err, engine.ErrImagined)
+		if info, err := r.Reader.Stat(ctx, path); !errors.Is(err, fs.ErrNotExist) {
+			return conn.Info{Path: info.Path, Mode: info.Mode.Type(), Mount: info.Mount}, cmp.Or(err, engine.ErrImagined)
 		}
 		return conn.Info{Path: path, Mode: fs.ModeDir | 0o700}, nil
 	}

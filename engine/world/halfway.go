@@ -26,7 +26,7 @@ func (w *World) HalfwayFrom(begun *Cluster, unit, dataDir string) Halfway {
 			h.Stopped = append(h.Stopped, host)
 		}
 		switch data, _, _ := w.Hosts[host].Look(dataDir); {
-		case w.Hosts[host].hasMoved(dataDir):
+		case w.Hosts[host].hasMoved(dataDir), w.Hosts[host].hasMoved(dataDir + "/member"):
 			h.Aside = append(h.Aside, host)
 		case data == Moved || data == Opaque:
 			h.Replaced = append(h.Replaced, host)

@@ -13,8 +13,8 @@ import (
 // containerPrograms start containers, in which paths differ from those on the host.
 var containerPrograms = []string{"docker", "podman", "nerdctl", "rkt", "ctr", "systemd-nspawn"}
 
-// inContainer reports whether etcd runs in a container.
-func (s Start) inContainer() bool { return containerCommand(s.lastStep().argv) != nil }
+// InContainer reports whether etcd runs in a container.
+func (s Start) InContainer() bool { return containerCommand(s.lastStep().argv) != nil }
 
 // containerCommand returns the part of a command line that begins with the program for
 // containers; nil if there is none.
@@ -95,7 +95,7 @@ func optionValues(argv []string, option string) (values []string) {
 // root directory has it.
 func (s *Start) HostPath(file string) string {
 	switch {
-	case s.inContainer():
+	case s.InContainer():
 		return s.onVolume(file)
 	case s.unit.last("RootDirectory").Value != "" || s.unit.last("RootImage").Value != "":
 		return ""

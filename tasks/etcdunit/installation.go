@@ -68,6 +68,7 @@ func usualGlances() []*conn.Glance {
 	all := []*conn.Glance{
 		{What: conn.ReadDir, Path: "/var/lib"}, // with the data directory and its owner
 		{What: conn.Stat, Path: "/var/lib/etcd/member"},
+		{What: conn.Stat, Path: "/var/lib/etcd/member/wal"},
 		{What: conn.ReadFile, Path: "/etc/default/etcd"},
 		{What: conn.ReadFile, Path: coreosWrapper},
 		{What: conn.Stat, Path: kubeadmPod},
@@ -195,17 +196,21 @@ func readInstallation(ctx context.Context, r conn.Reader, u conn.Unit) (engine.I
 		found.Member = engine.MemberSpec{} // Container Linux's unit has a name for every host
 	}
 	found.Layout, found.Dropin, found.EnvFile = start.layout(u, found.HasMember())
+	if start.hasDynamicUser() { // which exists only while etcd runs; each start gives it what root owns
+		found.User, found.Group = "root", "root"
+		return found, nil
+	}
 	return found, addOwner(ctx, r, &found)
 }
 
-// addOwner sets the owner of the data directory.
+// addOwner sets the owner of the data directory, or of the one that it is a symbolic link to.
 func addOwner(ctx context.Context, r conn.Reader, found *engine.Installation) error {
 	if found.DataDir == "" {
 		return nil
 	}
-	dir, err := r.Stat(ctx, found.DataDir)
+	dir, err := conn.Follow(ctx, r, found.DataDir)
 	switch {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission):
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission), errors.Is(err, conn.ErrForeignLink):
 		return nil // the owner is taken from another host
 	case err != nil:
 		return fmt.Errorf("%s: %w", found.DataDir, err)

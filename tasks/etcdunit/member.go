@@ -40,11 +40,25 @@ func (s Start) DataDirConflict(c engine.Cluster) string {
 // UserConflict says that etcd runs as another user than the one to whom playbooks give its
 // data; "" if it does not, or if this cannot be determined.
 func (s Start) UserConflict(ctx context.Context, r conn.Reader, c engine.Cluster) string {
+	if s.hasDynamicUser() {
+		return s.dynamicUserConflict(ctx, r, c)
+	}
 	set := s.UserSetting()
-	if set == "" || c.User == "" || isSameUser(ctx, r, s.User(), c.User) {
+	if set == "" || c.User == "" || IsSameUser(ctx, r, s.User(), c.User) {
 		return ""
 	}
 	return fmt.Sprintf("etcd runs as %s (%s), but the inventory gives its data to the user %s%s", s.User(), set, c.User, readFrom(c, "user"))
+}
+
+// dynamicUserConflict is UserConflict for a unit with DynamicUser=. Its user does not exist while etcd
+// is stopped, which is when playbooks set the owner.
+func (s Start) dynamicUserConflict(ctx context.Context, r conn.Reader, c engine.Cluster) string {
+	users, err := r.ReadFile(ctx, "/etc/passwd")
+	if err != nil || strings.Trim(c.User, "0123456789") == "" || strings.Contains("\n"+string(users), "\n"+c.User+":") {
+		return ""
+	}
+	return fmt.Sprintf(`the inventory gives the data to the user %s%s, which does not exist while etcd is stopped (%s); with user = "root" and group = "root", systemd sets the owner`,
+		c.User, readFrom(c, "user"), s.unit.last("DynamicUser"))
 }
 
 // readFrom says which host a value comes from that the inventory does not state; "" if it
@@ -56,9 +70,9 @@ func readFrom(c engine.Cluster, argument string) string {
 	return ""
 }
 
-// isSameUser reports whether two names or numbers are the same user of the host. If this
+// IsSameUser reports whether two names or numbers are the same user of the host. If this
 // cannot be determined, they are.
-func isSameUser(ctx context.Context, r conn.Reader, a, b string) bool {
+func IsSameUser(ctx context.Context, r conn.Reader, a, b string) bool {
 	if a == b {
 		return true
 	}

@@ -51,7 +51,7 @@ func (s Start) User() string {
 	}
 	started := s.trail.steps[len(s.trail.steps)-1].withoutEnv()
 	switch set := s.unit.last("User"); {
-	case s.inContainer(), set.Value == "" && path.Base(started.argv[0]) != "etcd":
+	case s.InContainer(), set.Value == "" && path.Base(started.argv[0]) != "etcd":
 		return s.Env["ETCD_USER"] // of Container Linux's wrapper
 	case set.Value != "":
 		return set.Value
@@ -60,13 +60,18 @@ func (s Start) User() string {
 }
 
 // UserSetting returns the User= of the unit with its file and line, if it decides who has to own
-// the data; "" if etcd runs as root or in a container.
+// the data; "" if etcd runs as root, in a container, or as a dynamic user.
 func (s Start) UserSetting() string {
 	set := s.unit.last("User")
-	if set.Value == "" || set.Value == "root" || set.Value == "0" || strings.Contains(set.Value, "%") || s.inContainer() {
+	if set.Value == "" || set.Value == "root" || set.Value == "0" || strings.Contains(set.Value, "%") || s.InContainer() || s.hasDynamicUser() {
 		return ""
 	}
 	return set.String()
+}
+
+// hasDynamicUser reports whether systemd makes a user for each start, and gives it the data then.
+func (s Start) hasDynamicUser() bool {
+	return slices.Contains([]string{"yes", "true", "on", "1"}, strings.ToLower(s.unit.last("DynamicUser").Value))
 }
 
 // mentionsEtcd reports whether anything suggests that the unit runs etcd.
@@ -115,7 +120,7 @@ func (s Start) FindObstacles(ctx context.Context, r conn.Reader) (obstacles []st
 	}
 	user := s.unit.last("User")
 	name := user.Value
-	if s.unit.last("DynamicUser").Value != "" || strings.Contains(name, "%") || strings.Trim(name, "0123456789") == "" {
+	if s.hasDynamicUser() || strings.Contains(name, "%") || strings.Trim(name, "0123456789") == "" {
 		name = "" // systemd makes the user, or needs none of that name
 	}
 	search := SystemdPath

@@ -17,7 +17,7 @@ const runningScript = `cat "/proc/$1/cmdline" 2>/dev/null && echo && cat "/proc/
 // known is false if they cannot be seen: the process is that of a container or a wrapper, or
 // etcd has read them from a configuration file.
 func (s Start) Running(ctx context.Context, r conn.Reader, pid int) (settings map[string]string, known bool, err error) {
-	if pid == 0 || s.inContainer() || s.settings["config-file"].Value != "" {
+	if pid == 0 || s.InContainer() || s.settings["config-file"].Value != "" {
 		return nil, false, nil
 	}
 	result, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", runningScript, "sh", strconv.Itoa(pid)}})

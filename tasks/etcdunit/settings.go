@@ -38,7 +38,7 @@ func (s Setting) String() string {
 // settings.
 func (s *Start) readSettings(ctx context.Context) error {
 	s.settings = settingsOf(s.Env, s.Args)
-	if s.inContainer() {
+	if s.InContainer() {
 		s.useHostPaths()
 	}
 	file, ok := s.settings["config-file"]
@@ -217,7 +217,7 @@ func (s Start) DataDir() (dir Setting, why string) {
 	case dir.Value != "":
 		dir.Value = s.absolutePath(dir.Value)
 		return dir, ""
-	case s.inContainer() || s.trail.broken != "" || path.Base(s.lastStep().argv[0]) != "etcd":
+	case s.InContainer() || s.trail.broken != "" || path.Base(s.lastStep().argv[0]) != "etcd":
 		return Setting{Flag: "data-dir"}, ""
 	}
 	name, _ := s.Setting("name")

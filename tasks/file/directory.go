@@ -1,8 +1,10 @@
 package file
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -15,7 +17,8 @@ func Directory() *engine.Type {
 	return engine.Define(engine.Spec[directoryArgs, directoryState, directoryResults]{
 		Name: "directory",
 		Doc: "Makes sure that a directory exists, with the given mode and owner. Missing parents are created with mode 0755. " +
-			"Existing parents, and files in the directory, are not changed.",
+			"Existing parents, and files in the directory, are not changed. If the member's data directory or a folder above it is a " +
+			"symbolic link, the directory that it leads to is meant.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true,
 		Observe: observeDirectory, Plan: planDirectory, Guard: guardDirectory, Apply: applyDirectory,
 		Settle: settleDirectory, Verify: verifyDirectory, Advance: advanceDirectory,
@@ -31,12 +34,29 @@ type directoryArgs struct {
 
 type directoryResults struct {
 	Changed bool   `play:"changed" doc:"Whether anything had to be done."`
-	Path    string `play:"path" doc:"The directory."`
+	Path    string `play:"path" doc:"The directory; for a symbolic link, the one that it leads to."`
 }
 
 type directoryState struct {
 	pathState
-	Mismatch []string `json:"mismatch"` // differences to the arguments: "mode 0755 -> 0700"
+	Mismatch  []string `json:"mismatch"`            // differences to the arguments: "mode 0755 -> 0700"
+	Target    string   `json:"target,omitempty"`    // what the other fields describe, if the path is a symbolic link
+	Unmounted bool     `json:"unmounted,omitempty"` // not even the folder of Target exists
+}
+
+// path returns the directory that is changed.
+func (s directoryState) path(a directoryArgs) string { return cmp.Or(s.Target, a.Path) }
+
+// follow reads what the symbolic link p leads to.
+func (s *directoryState) follow(ctx context.Context, r conn.Reader, p string) error {
+	target, err := conn.Follow(ctx, r, p)
+	s.Target = target.Path
+	if s.pathState, err = pathStateOf(target, err); err != nil || s.Exists {
+		return err
+	}
+	above, err := statPath(ctx, r, path.Dir(s.Target))
+	s.Unmounted = !above.Exists
+	return err
 }
 
 func observeDirectory(ctx context.Context, l engine.Look, a directoryArgs) (directoryState, error) {
@@ -45,6 +65,12 @@ func observeDirectory(ctx context.Context, l engine.Look, a directoryArgs) (dire
 		return directoryState{}, err
 	}
 	st := directoryState{pathState: s}
+	if s.isLink() && leadsToData(l.Cluster, a.Path) {
+		if err := st.follow(ctx, l.Host, a.Path); err != nil {
+			return st, err
+		}
+		s = st.pathState
+	}
 	if !s.Exists {
 		return st, nil
 	}
@@ -62,9 +88,14 @@ func observeDirectory(ctx context.Context, l engine.Look, a directoryArgs) (dire
 }
 
 func planDirectory(p engine.Planning, a directoryArgs, s directoryState) (engine.Planned, directoryResults) {
+	a.Path = s.path(a)
 	r := directoryResults{Changed: true, Path: a.Path}
 	if !p.Observed {
-		return engine.Planned{Needed: true, Summary: showArg(p, "path", a.Path), Unknown: unknownResults(p, "changed", "path")}, r
+		unknown := unknownResults(p, "changed", "path")
+		if leadsToData(p.Cluster, a.Path) { // it may be a link
+			unknown = []string{"changed", "path"}
+		}
+		return engine.Planned{Needed: true, Summary: showArg(p, "path", a.Path), Unknown: unknown}, r
 	}
 	switch {
 	case s.imagined():
@@ -79,6 +110,10 @@ func planDirectory(p engine.Planning, a directoryArgs, s directoryState) (engine
 }
 
 func guardDirectory(_ string, a directoryArgs, s directoryState, _ *world.World) world.Verdict {
+	if s.Unmounted {
+		return world.Verdict{Checks: []world.Check{newCheck("link-leads-somewhere", false,
+			"mount the disk, create that folder, or correct the link", "%q is a symbolic link to %q, but %q does not exist", a.Path, s.Target, path.Dir(s.Target))}}
+	}
 	if !s.Exists || s.Mode.IsDir() {
 		return world.Verdict{}
 	}
@@ -87,15 +122,15 @@ func guardDirectory(_ string, a directoryArgs, s directoryState, _ *world.World)
 }
 
 func applyDirectory(ctx context.Context, h engine.Hands, a directoryArgs, s directoryState) (directoryResults, error) {
-	r := directoryResults{Changed: !s.Exists || len(s.Mismatch) > 0, Path: a.Path}
+	r := directoryResults{Changed: !s.Exists || len(s.Mismatch) > 0, Path: s.path(a)}
 	if !r.Changed {
 		return r, nil
 	}
-	return r, h.Host.Mkdir(ctx, a.Path, conn.Attr{Mode: parseMode(a.Mode), Owner: str(a.Owner), Group: str(a.Group)})
+	return r, h.Host.Mkdir(ctx, r.Path, conn.Attr{Mode: parseMode(a.Mode), Owner: str(a.Owner), Group: str(a.Group)})
 }
 
 func settleDirectory(ctx context.Context, l engine.Look, a directoryArgs, before directoryState) (engine.Settlement, directoryResults, error) {
-	r := directoryResults{Changed: true, Path: a.Path}
+	r := directoryResults{Changed: true, Path: before.path(a)}
 	s, err := observeDirectory(ctx, l, a)
 	switch {
 	case err != nil:
@@ -127,11 +162,12 @@ func verifyDirectory(ctx context.Context, l engine.Look, a directoryArgs, _ dire
 // another mode, unless the plan itself has removed the old one.
 func advanceDirectory(host, _ string, a directoryArgs, r directoryResults, w *world.World) {
 	h := w.Host(host)
-	switch state, _, _ := h.Look(a.Path); {
+	dir := cmp.Or(r.Path, a.Path)
+	switch state, _, _ := h.Look(dir); {
 	case state == world.Absent:
-		h.Mkdir(a.Path)
+		h.Mkdir(dir)
 	case r.Changed:
-		h.EnsureDir(a.Path)
+		h.EnsureDir(dir)
 	}
 }
 

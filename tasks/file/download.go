@@ -72,7 +72,7 @@ func observeDownload(ctx context.Context, l engine.Look, a downloadArgs) (s down
 	if s.pathState, err = statPath(ctx, l.Host, a.Path); err != nil {
 		return s, err
 	}
-	if s.Parent, err = statPath(ctx, l.Host, path.Dir(a.Path)); err != nil {
+	if s.Parent, err = followPath(ctx, l.Host, path.Dir(a.Path)); err != nil {
 		return s, err
 	}
 	if a.Member == nil {

@@ -115,8 +115,8 @@ func (s pathState) kind() string {
 func (s pathState) imagined() bool { return s.Exists && s.Inode == 0 }
 
 // symlinkAbove returns the first parent of p that is a symbolic link, or "". A user who
-// can replace the link could redirect the path.
-func symlinkAbove(ctx context.Context, r conn.Reader, p string) (string, error) {
+// can replace the link could redirect the path. Links that lead to the member's data do not count.
+func symlinkAbove(ctx context.Context, r conn.Reader, c engine.Cluster, p string) (string, error) {
 	parts := strings.Split(strings.Trim(p, "/"), "/")
 	var above []*conn.Glance
 	for i := 1; i < len(parts); i++ {
@@ -129,7 +129,11 @@ func symlinkAbove(ctx context.Context, r conn.Reader, p string) (string, error) 
 			return "", err
 		case !s.Exists:
 			return "", nil
-		case s.Mode&fs.ModeSymlink != 0:
+		case s.isLink() && leadsToData(c, g.Path):
+			if _, err := followPath(ctx, r, g.Path); err != nil {
+				return "", err
+			}
+		case s.isLink():
 			return g.Path, nil
 		}
 	}

@@ -16,7 +16,7 @@ func Move() *engine.Type {
 		Name: "move",
 		Doc: "Renames a file or a directory. It never overwrites and never copies: both paths must be on the same file system, " +
 			"and the new path must not exist. So a move can always be undone. A mount point cannot be renamed. If the member's data " +
-			"directory is one, its directory member is renamed instead, with the ending of the new path: /var/lib/etcd/member.old " +
+			"directory is one, or is a symbolic link, its directory member is renamed instead, with the ending of the new path: /var/lib/etcd/member.old " +
 			"for /var/lib/etcd.old. The results have the paths.",
 		Effect: engine.Change, Where: engine.OnHost,
 		Check: checkMove, Observe: observeMove, Plan: planMove, Guard: guardMove, Apply: applyMove,
@@ -40,7 +40,7 @@ type moveState struct {
 	From   pathState `json:"from"`
 	To     pathState `json:"to"`
 	Parent pathState `json:"parent"` // the directory of to
-	// Inside reports that from is a data directory on a file system of its own, so the
+	// Inside reports that from is a data directory that is a mount point or a symbolic link, so the
 	// other fields describe the directory member in it.
 	Inside bool `json:"inside,omitempty"`
 }
@@ -74,21 +74,25 @@ func observeMove(ctx context.Context, l engine.Look, a moveArgs) (s moveState, e
 		return s, err
 	}
 	s.From, s.To, s.Parent = all[0], all[1], all[2]
-	if !s.From.Mount || a.From != l.Cluster.DataDir || !strings.HasPrefix(a.To, a.From+".") {
-		return s, nil
+	s.Inside = (s.From.Mount || s.From.isLink()) && a.From == l.Cluster.DataDir && strings.HasPrefix(a.To, a.From+".")
+	from, to := a.paths(s.Inside)
+	if s.Inside {
+		if all, err = statPaths(ctx, l.Host, from, to); err != nil {
+			return s, err
+		}
+		s.From, s.To, s.Parent = all[0], all[1], s.From
 	}
-	from, to := a.paths(true)
-	if all, err = statPaths(ctx, l.Host, from, to); err != nil {
-		return s, err
+	if s.Parent.isLink() {
+		s.Parent, err = followPath(ctx, l.Host, path.Dir(to))
 	}
-	return moveState{From: all[0], To: all[1], Parent: s.From, Inside: true}, nil
+	return s, err
 }
 
 func planMove(p engine.Planning, a moveArgs, s moveState) (engine.Planned, moveResults) {
 	if !p.Observed {
 		r := moveResults{From: a.From, Moved: true, To: a.To}
 		unknown := unknownResults(p, "moved", "from", "to")
-		if a.From == p.Cluster.DataDir { // it may be a mount point
+		if a.From == p.Cluster.DataDir { // it may be a mount point or a link
 			unknown = []string{"moved", "from", "to"}
 		}
 		return engine.Planned{Needed: true, Summary: showArg(p, "from", a.From) + " -> " + showArg(p, "to", a.To), Unknown: unknown}, r

@@ -21,7 +21,7 @@ func Remove() *engine.Type {
 		Doc: "Permanently deletes a file or a directory. Use move if it may be needed again. Only paths below the cluster's " +
 			"remove_roots can be deleted (by default the data directory, and paths with its name and a suffix, such as " +
 			"/var/lib/etcd.old), paths with the run's own ID in their name, and the directories of etcdplay schedule. Mount " +
-			"points, and paths through a symbolic link, are refused.",
+			"points, and paths through a symbolic link other than one to the data directory, are refused.",
 		Effect: engine.Destroy, Where: engine.OnHost, Retryable: true,
 		Check: checkRemove, Observe: observeRemove, Plan: planRemove, Guard: guardRemove, Apply: applyRemove,
 		Settle: settleRemove, Verify: verifyRemove, Advance: advanceRemove,
@@ -70,7 +70,7 @@ func observeRemove(ctx context.Context, l engine.Look, a removeArgs) (removeStat
 		return s, nil // the path is not even read
 	}
 	var err error
-	if s.Link, err = symlinkAbove(ctx, l.Host, a.Path); err != nil || s.Link != "" {
+	if s.Link, err = symlinkAbove(ctx, l.Host, l.Cluster, a.Path); err != nil || s.Link != "" {
 		return s, err
 	}
 	if s.pathState, err = statPath(ctx, l.Host, a.Path); err != nil || !s.Exists || !s.Mode.IsDir() {

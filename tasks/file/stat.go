@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -14,20 +15,22 @@ func Stat() *engine.Type {
 	return engine.Define(engine.Spec[statArgs, statState, statResults]{
 		Name: "stat",
 		Doc: "Reads whether a path exists, what it is, and how much space is free on its file system. " +
-			"A symbolic link is not followed. A missing path is a result, not an error.",
+			"A symbolic link is not followed, unless follow is set. A missing path is a result, not an error.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Volatile: true,
 		Observe: observeStat, Report: reportStat, Plan: planStat, Model: modelStat,
 	})
 }
 
 type statArgs struct {
-	Path string `play:"path,required,abspath,nosecret" doc:"The path."`
+	Path   string `play:"path,required,abspath,nosecret" doc:"The path."`
+	Follow bool   `play:"follow" doc:"If the path is a symbolic link, describe what it leads to." default:"false"`
 }
 
 type statResults struct {
 	Exists    bool   `play:"exists" doc:"Whether the path exists."`
 	FreeBytes uint64 `play:"free_bytes" doc:"Bytes that are free for unprivileged users on the file system of the path, or of its nearest existing parent."`
 	IsDir     bool   `play:"is_dir" doc:"Whether it is a directory."`
+	Link      bool   `play:"link" doc:"Whether the path is a symbolic link."`
 	Mount     bool   `play:"mount" doc:"Whether it is a mount point, which cannot be renamed."`
 	Modified  string `play:"modified" doc:"When its content was last changed, by the host's clock, such as \"2026-11-22T09:55:00Z\"; empty if the path does not exist."`
 	Owner     string `play:"owner" doc:"The name of its owner, or the uid if it has no name; empty if the path does not exist."`
@@ -38,10 +41,14 @@ type statState struct {
 	pathState
 	Free     uint64    `json:"free"`
 	Modified time.Time `json:"modified"`
+	Followed bool      `json:"followed,omitempty"` // the path is a link, and the other fields describe what it leads to
 }
 
 func observeStat(ctx context.Context, l engine.Look, a statArgs) (s statState, err error) {
 	i, err := l.Host.Stat(ctx, a.Path)
+	if s.Followed = a.Follow && i.IsLink(); s.Followed {
+		i, err = conn.Follow(ctx, l.Host, a.Path)
+	}
 	if s.pathState, err = pathStateOf(i, err); err != nil {
 		return s, err
 	}
@@ -51,7 +58,7 @@ func observeStat(ctx context.Context, l engine.Look, a statArgs) (s statState, e
 }
 
 func reportStat(_ statArgs, s statState) statResults {
-	r := statResults{Exists: s.Exists, FreeBytes: s.Free, IsDir: s.Mode.IsDir(), Mount: s.Mount, Owner: s.Owner, Size: s.Size}
+	r := statResults{Exists: s.Exists, FreeBytes: s.Free, IsDir: s.Mode.IsDir(), Link: s.Followed || s.isLink(), Mount: s.Mount, Owner: s.Owner, Size: s.Size}
 	if s.Exists && !s.Modified.IsZero() { // a run that an older release began has not recorded it
 		r.Modified = s.Modified.UTC().Format(time.RFC3339)
 	}

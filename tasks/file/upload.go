@@ -79,7 +79,7 @@ func observeUpload(ctx context.Context, l engine.Look, a uploadArgs) (s uploadSt
 	if s.pathState, err = statPath(ctx, l.Host, a.Path); err != nil {
 		return s, err
 	}
-	if s.Parent, err = statPath(ctx, l.Host, path.Dir(a.Path)); err != nil {
+	if s.Parent, err = followPath(ctx, l.Host, path.Dir(a.Path)); err != nil {
 		return s, err
 	}
 	if s.Exists && s.Mode.IsRegular() && s.Size == s.Bytes {

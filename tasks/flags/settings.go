@@ -31,6 +31,7 @@ func Settings() *engine.Type {
 type settingsArgs struct {
 	Unit     *string `play:"unit,unit,nosecret" doc:"The unit that runs etcd." default:"cluster.unit"`
 	MovesLog bool    `play:"moves_log" doc:"The playbook also moves a log that is outside the data directory, so that is not a problem." default:"false"`
+	Joins    bool    `play:"joins" doc:"A new member is to start on this host, so it is a problem if that could not create its data and log where they belong." default:"false"`
 }
 
 type settingsResults struct {
@@ -48,6 +49,8 @@ type settingsResults struct {
 	Quota    int64    `play:"quota" doc:"The size of the database in bytes from which on etcd refuses writes (--quota-backend-bytes); 0 if there is no limit, or if it cannot be determined."`
 	JWT      bool     `play:"jwt" doc:"Whether etcd gives JWTs to clients that log in (--auth-token=jwt), instead of simple tokens."`
 	Manager  string   `play:"manager" doc:"The tool that runs etcd on this host instead of a unit: kubeadm, k3s or rke2; empty if there is none."`
+
+	LogLinked bool `play:"log_linked" doc:"Whether etcd reaches its log through a symbolic link. With moves_log, wal_dir is then where the link points. A new log does not keep the link, so a playbook that makes one sets wal-dir."`
 }
 
 type settingsState struct{ settingsResults }
@@ -160,12 +163,7 @@ func (st *settingsState) compareWithInventory(ctx context.Context, l engine.Look
 	if dir == "" {
 		return nil
 	}
-	info, err := l.Host.Stat(ctx, path.Clean(dir))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	st.Mounted = info.Mount
-	return err
+	return st.followLinks(ctx, l.Host, a, start, path.Clean(dir))
 }
 
 // quotaOf returns the size of the database from which on etcd refuses writes. Without the

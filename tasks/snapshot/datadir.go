@@ -50,7 +50,7 @@ type Holdings struct {
 	Learner  bool   `json:"learner"`
 	Removed  bool   `json:"removed"` // the member knows that it was removed
 	Mount    bool   `json:"mount"`   // the directory is a mount point
-	Free     uint64 `json:"free"`    // bytes, on the file system of the parent directory
+	Free     uint64 `json:"free"`    // bytes, where a restore creates data
 	// Immovable is why data or log cannot be renamed, and what to do; "" if they can.
 	Immovable string `json:"immovable,omitempty"`
 
@@ -93,7 +93,7 @@ type dataDirResults struct {
 	Version     string   `play:"version" doc:"The cluster version in the database, such as 3.6.0."`
 	Mount       bool     `play:"mount" doc:"Whether the directory is a mount point, which cannot be renamed. The directory member in it can be."`
 	Immovable   string   `play:"immovable" doc:"Why the data or the log cannot be moved aside at all, such as a mount point in the wrong place, and what to do; empty if they can."`
-	FreeBytes   uint64   `play:"free_bytes" doc:"Free space on the file system of the parent directory, in bytes."`
+	FreeBytes   uint64   `play:"free_bytes" doc:"Free space on the file system of the parent directory, in bytes; for a mount point or a symbolic link, on that of the data."`
 	Learner     bool     `play:"learner" doc:"Whether the member was a learner."`
 	Removed     bool     `play:"removed" doc:"Whether the member knows that it was removed from its cluster."`
 	Whole       bool     `play:"whole" doc:"Whether the database was read and can be restored, whatever the state of the log."`
@@ -128,7 +128,10 @@ func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h Holdin
 	if h.Immovable, err = whyImmovable(ctx, l.Host, dir, log); err != nil {
 		return h, err
 	}
-	h.Free, err = l.Host.FreeBytes(ctx, path.Dir(dir))
+	if !i.Mount && !i.isLink() { // else new data is made in it
+		dir = path.Dir(dir)
+	}
+	h.Free, err = l.Host.FreeBytes(ctx, dir)
 	return h, err
 }
 

@@ -24,7 +24,7 @@ func isWithin(p, dir string) bool { return p == dir || strings.HasPrefix(p, dir+
 
 // memberOnly reports whether restored replaces only the directory member in the data directory,
 // and not all of it. Its path is then that of member with an ending. That is for a data directory
-// that is a mount point, which cannot be renamed.
+// that is a mount point, which cannot be renamed, or a symbolic link.
 func memberOnly(dataDir, restored string) bool {
 	return path.Dir(restored) == dataDir && strings.HasPrefix(path.Base(restored), "member.")
 }
@@ -114,6 +114,11 @@ func (p place) isOnOneFS(ctx context.Context, r conn.Reader, s placeState) (bool
 	if err != nil {
 		return false, err
 	}
+	for i, dir := range []string{path.Dir(p.live), path.Dir(p.aside)} {
+		if above[i], err = above[i].follow(ctx, r, dir); err != nil {
+			return false, err
+		}
+	}
 	device := above[0].Device
 	return device == above[1].Device && (!s.Restored.Exists || s.Restored.Device == device) &&
 		(!s.Data.Exists || s.Data.Mount || s.Data.Device == device), nil
@@ -190,6 +195,8 @@ func whyImmovable(ctx context.Context, r conn.Reader, dataDir, walDir string) (s
 	}
 	for i, s := range all {
 		switch p := paths[i]; {
+		case i == 0 && s.isLink():
+			return fmt.Sprintf("%s is a symbolic link, and the restored data would not be where it points. Stop etcd, and make %s the link instead", p, dataDir), nil
 		case !s.Mount:
 		case i < 2:
 			return fmt.Sprintf("%s is a mount point, which cannot be renamed. Stop etcd, and mount that file system at %s instead, with the directory member in it", p, dataDir), nil

@@ -129,6 +129,9 @@ func observeRestore(ctx context.Context, l engine.Look, a restoreArgs) (s restor
 		return s, err
 	}
 	s.Snapshot, s.Target, s.Parent, s.Staging = all[0], all[1], all[2], all[3]
+	if s.Parent, err = s.Parent.follow(ctx, l.Host, path.Dir(a.DataDir)); err != nil {
+		return s, err
+	}
 	if a.memberOnly(l.Cluster) {
 		s.Build = all[4]
 	}

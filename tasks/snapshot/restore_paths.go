@@ -66,6 +66,9 @@ func (a restoreArgs) observeLog(ctx context.Context, l engine.Look) (*logState, 
 	if err != nil {
 		return nil, err
 	}
+	if all[1], err = all[1].follow(ctx, l.Host, path.Dir(dir)); err != nil {
+		return nil, err
+	}
 	free, err := l.Host.FreeBytes(ctx, dir)
 	return &logState{Target: all[0], Parent: all[1], Staging: all[2], Free: free}, err
 }

@@ -93,6 +93,11 @@ func observeSave(ctx context.Context, l engine.Look, a saveArgs) (s saveState, e
 			return s, err
 		}
 	}
+	if l.Host != nil {
+		if s.Parent, err = s.Parent.follow(ctx, l.Host, path.Dir(a.Path)); err != nil {
+			return s, err
+		}
+	}
 	if s.RecordFile.Mode.IsRegular() && s.RecordFile.Exists {
 		b, err := readTaskFile(ctx, l, recordPath(a.Path))
 		if err != nil {

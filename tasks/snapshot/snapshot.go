@@ -104,19 +104,23 @@ func statPaths(ctx context.Context, r conn.Reader, paths ...string) ([]pathState
 	conn.LookAt(ctx, r, glances...)
 	var all []pathState
 	for _, g := range glances {
-		switch i := g.Info; {
-		case errors.Is(g.Err, fs.ErrNotExist), errors.Is(g.Err, syscall.ENOTDIR):
-			all = append(all, pathState{Looked: true})
-		case g.Err != nil:
-			return nil, g.Err
-		default:
-			all = append(all, pathState{
-				Looked: true, Exists: true, Mode: i.Mode, Size: i.Size,
-				Owner: i.Owner, Group: i.Group, Device: i.Device, Inode: i.Inode, Mount: i.Mount,
-			})
+		s, err := pathStateOf(g.Info, g.Err)
+		if err != nil {
+			return nil, err
 		}
+		all = append(all, s)
 	}
 	return all, nil
+}
+
+func pathStateOf(i conn.Info, err error) (pathState, error) {
+	switch {
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
+		return pathState{Looked: true}, nil
+	case err != nil:
+		return pathState{}, err
+	}
+	return pathState{Looked: true, Exists: true, Mode: i.Mode, Size: i.Size, Owner: i.Owner, Group: i.Group, Device: i.Device, Inode: i.Inode, Mount: i.Mount}, nil
 }
 
 // describe says what exists at the path: "is a directory", "does not exist".

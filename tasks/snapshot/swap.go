@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,7 +21,7 @@ func Swap() *engine.Type {
 		Doc: "Replaces a member's data directory with a restored one, and keeps the old data aside. This step replaces the old " +
 			"cluster with a new one, so it is refused unless no member of the old cluster runs or can start: on each host of " +
 			"the cluster, etcd must be stopped and masked, or the host must be listed as lost and not answer. A log outside the " +
-			"data directory is replaced too. If the data directory is a mount point, which cannot be renamed, restore into " +
+			"data directory is replaced too. If the data directory is a mount point, which cannot be renamed, or a symbolic link, restore into " +
 			"DATA_DIR/member.NAME: then only its directory member is replaced.",
 		Effect: engine.Change, Where: engine.OnHost, Surveyed: true,
 		Check: checkSwap, Observe: observeSwap, Plan: planSwap, Guard: guardSwap, Apply: applySwap,
@@ -84,6 +85,7 @@ func observeSwap(ctx context.Context, l engine.Look, a swapArgs) (s swapState, e
 	if s.Immovable, err = whyImmovable(ctx, l.Host, dir, str(a.WALDir)); err != nil {
 		return s, err
 	}
+	s.Immovable = cmp.Or(s.Immovable, a.dataPlace(dir).whyLinked(s.placeState))
 	m, ok, err := readMarker(ctx, l.Host, a.Restored)
 	if err != nil {
 		return s, err
@@ -220,6 +222,9 @@ func applySwap(ctx context.Context, h engine.Hands, a swapArgs, s swapState) (sw
 	r := a.results(h.Cluster, h.RunID, s)
 	if s.isDone() {
 		return r, nil
+	}
+	if err := shareOwner(ctx, h.Host, dir, s.Restored); err != nil {
+		return r, err
 	}
 	var renames [][2]string
 	if log, ok := a.logPlace(dir, h.RunID); ok && s.Log != nil {

@@ -1,0 +1,20 @@
+package file
+
+import (
+	"context"
+	"io/fs"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+)
+
+func (s pathState) isLink() bool { return s.Mode&fs.ModeSymlink != 0 }
+
+// followPath is statPath of what a symbolic link leads to.
+func followPath(ctx context.Context, r conn.Reader, p string) (pathState, error) {
+	return pathStateOf(conn.Follow(ctx, r, p))
+}
+
+// leadsToData reports whether p is the data directory or a folder above it. The installation itself may
+// have a symbolic link there: to another disk, or systemd's own with DynamicUser=.
+func leadsToData(c engine.Cluster, p string) bool { return isWithin(c.DataDir, p) }

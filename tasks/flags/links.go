@@ -1,0 +1,58 @@
+package flags
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"path"
+
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+)
+
+// followLinks looks at the symbolic links that lead to the data in dir and to the log.
+func (st *settingsState) followLinks(ctx context.Context, r conn.Reader, a settingsArgs, start etcdunit.Start, dir string) error {
+	data, member := conn.Glance{What: conn.Stat, Path: dir}, conn.Glance{What: conn.Stat, Path: path.Join(dir, "member")}
+	log := conn.Glance{What: conn.Stat, Path: cmp.Or(st.WALDir, path.Join(dir, "member/wal"))}
+	conn.LookAt(ctx, r, &data, &member, &log)
+	if data.Err != nil && !errors.Is(data.Err, fs.ErrNotExist) {
+		return data.Err
+	}
+	st.Mounted = data.Info.Mount
+	if member.Info.IsLink() && a.Joins {
+		st.addProblem("%s is a symbolic link, so a new member would have its data elsewhere (make %s the link instead)", member.Path, dir)
+	}
+	if log.Info.IsLink() && a.MovesLog {
+		switch target, err := conn.Follow(ctx, r, log.Path); {
+		case errors.Is(err, conn.ErrForeignLink):
+			st.addProblem("%v", err)
+		case err != nil && !errors.Is(err, fs.ErrNotExist):
+			return err
+		case !start.InContainer():
+			st.WALDir, st.LogLinked = target.Path, true
+		case a.Joins:
+			st.addProblem("%s is a symbolic link, which etcd replaces with a directory when it creates a log (give the container that directory as a volume, and set --wal-dir)", log.Path)
+		}
+	}
+	if st.WALDir == "" || !a.Joins {
+		return nil
+	}
+	return st.checkAboveLog(ctx, r, start)
+}
+
+// checkAboveLog adds a problem if etcd could not create a log. It creates that beside the log
+// directory, and then renames it.
+func (st *settingsState) checkAboveLog(ctx context.Context, r conn.Reader, start etcdunit.Start) error {
+	above, err := conn.Follow(ctx, r, path.Dir(st.WALDir))
+	switch {
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, conn.ErrForeignLink):
+		return nil
+	case err != nil:
+		return err
+	}
+	if start.UserSetting() != "" && above.Mode&0o022 == 0 && !etcdunit.IsSameUser(ctx, r, start.User(), above.Owner) {
+		st.addProblem("etcd runs as %s and cannot create a new log in %s, which belongs to %s (chown %[1]s %[2]s)", start.User(), above.Path, above.Owner)
+	}
+	return nil
+}
