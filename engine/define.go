@@ -100,6 +100,7 @@ type taskImpl interface {
 	report(args cty.Value, s State) cty.Value
 	plan(p Planning, args cty.Value, s State) (Planned, cty.Value)
 	precheck(ctx context.Context, l Look, args cty.Value, w *world.World) error
+	footprint(ctx context.Context, l Look, args cty.Value, s State) Footprint
 	guard(host string, args cty.Value, s State, w *world.World) world.Verdict
 	apply(ctx context.Context, h Hands, args cty.Value, s State) (cty.Value, error)
 	settle(ctx context.Context, l Look, args cty.Value, s State) (Settlement, cty.Value, error)

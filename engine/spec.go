@@ -78,6 +78,11 @@ type Spec[A, S, R any] struct {
 	// are not known yet are zero. An error stops the plan; a *world.Refusal is shown like a guard's.
 	Precheck func(ctx context.Context, l Look, a A, w *world.World) error
 
+	// Footprint says where the task changes the files of its host. It is called in a plan, also with
+	// arguments that are not known and a state that was not observed; these are zero. It may read the
+	// host, which is as it was before the plan. Nil means: only the files in its diffs.
+	Footprint func(ctx context.Context, l Look, a A, s S) Footprint
+
 	// Guard says whether the change is safe. It is pure, and called with the
 	// world as surveyed a moment before (in a plan: with the model).
 	Guard func(host string, a A, s S, w *world.World) world.Verdict

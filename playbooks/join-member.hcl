@@ -59,6 +59,8 @@ locals {
   }
   member = var.quarantine_port == null ? var.new.member : merge(var.new.member, local.quarantine)
 
+  wrong_release = etcd::why_not_join(task.settings.version, task.before_health.members[*].version)
+
   # The parent of the data directory.
   above = regex("^(.*)/[^/]+$", cluster.data_dir)[0]
 }
@@ -121,12 +123,12 @@ phase "survey" {
 
   task "assert" "no_old_data" {
     condition     = !task.old_data.exists || var.set_old_data_aside
-    error_message = "${var.new.name} has data of an earlier member in ${cluster.data_dir}. To move it aside, use --var set_old_data_aside=true."
+    error_message = "${var.new.name} has data of etcd in ${cluster.data_dir}. If it is that of an earlier member, move it aside with --var set_old_data_aside=true."
   }
 
   task "assert" "release_joins" {
-    condition     = task.settings.version == "" ? true : version_matches(task.settings.version, ">= ${task.before_health.version}")
-    error_message = "${var.new.name} has etcd ${task.settings.version}, but the cluster has version ${task.before_health.version} and accepts no member of an older release. Install a newer one there first."
+    condition     = local.wrong_release == ""
+    error_message = "${var.new.name} has ${local.wrong_release}."
   }
 
   # With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the new member.

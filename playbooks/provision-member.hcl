@@ -55,6 +55,8 @@ locals {
   member = var.new.member
   tls    = local.member.server_tls
 
+  wrong_release = var.etcd_version == null ? "" : etcd::why_not_join(coalesce(var.etcd_version, "unknown"), task.before_health.members[*].version)
+
   # The keys of the etcd section of a Container Linux Config. Keys that are null are omitted.
   settings = {
     version                     = var.etcd_version
@@ -116,6 +118,11 @@ phase "survey" {
   task "assert" "not_too_many" {
     condition     = task.before.count + 1 <= var.most_members
     error_message = "The cluster would have ${task.before.count + 1} members, but most_members is ${var.most_members}."
+  }
+
+  task "assert" "release_joins" {
+    condition     = local.wrong_release == ""
+    error_message = "With this etcd_version, ${var.new.name} would have ${local.wrong_release}."
   }
 
   task "stat" "directory" {

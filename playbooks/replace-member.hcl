@@ -62,8 +62,7 @@ locals {
   voters  = [for m in task.before_health.members : m.id if !m.learner]
   serving = [for m in task.before_health.members : m.id if m.serves]
 
-  # The minor releases of the other members, such as 6 for 3.6.16. In the middle of an upgrade there are two.
-  minors = [for m in task.before_health.members : tonumber(regex("^[0-9]+[.]([0-9]+)", m.version)[0]) if m.id != local.old.id && m.version != ""]
+  wrong_release = etcd::why_not_join(task.settings.version, [for m in task.before_health.members : m.version if m.id != local.old.id])
 
   # The parent of the data directory.
   above = regex("^(.*)/[^/]+$", cluster.data_dir)[0]
@@ -138,11 +137,9 @@ phase "survey" {
     error_message = "On ${local.target.name}, ${join("; ", task.settings.problems)}. Correct this, or the inventory, before you replace the member."
   }
 
-  # Once the old member is gone, etcd takes the lowest release of the others for that of the cluster. A new member of
-  # an older release could never join, nor one that is two minor releases newer.
   task "assert" "release_joins" {
-    condition     = task.settings.version == "" ? true : contains([min(local.minors...), min(local.minors...) + 1], tonumber(regex("^[0-9]+[.]([0-9]+)", task.settings.version)[0]))
-    error_message = "${local.target.name} has etcd ${task.settings.version}, which could not join the other members: they run ${join(" and ", distinct([for m in task.before_health.members : m.version if m.id != local.old.id && m.version != ""]))}. Install 3.${min(local.minors...)} there first."
+    condition     = local.wrong_release == ""
+    error_message = "${local.target.name} has ${local.wrong_release}."
   }
 
   # With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the new member.

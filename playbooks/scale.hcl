@@ -52,6 +52,9 @@ variable "health_timeout" {
 
 locals {
   size = task.before.count + length(var.new)
+
+  unfit          = flatten([for name, s in task.settings : [for p in s.problems : "On ${name}, ${p}"]])
+  wrong_releases = { for name, s in task.settings : name => etcd::why_not_join(s.version, task.before_health.members[*].version) }
 }
 
 phase "survey" {
@@ -103,7 +106,25 @@ phase "survey" {
 
   task "assert" "no_old_data" {
     condition     = var.set_old_data_aside || !anytrue([for name, r in task.old_data : r.exists])
-    error_message = "${cluster.data_dir} has data of earlier members on ${join(", ", [for name, r in task.old_data : name if r.exists])}. To move it aside, use --var set_old_data_aside=true."
+    error_message = "${cluster.data_dir} has data of etcd on ${join(", ", [for name, r in task.old_data : name if r.exists])}. If it is that of earlier members, move it aside with --var set_old_data_aside=true."
+  }
+
+  # join-member checks this too, but for each host only after the one before it has joined.
+  task "etcd_settings" "settings" {
+    on_each   = var.new
+    moves_log = true
+    joins     = true
+  }
+
+  task "assert" "settings_fit" {
+    locked        = true
+    condition     = length(local.unfit) == 0
+    error_message = "${join(". ", local.unfit)}. Correct this, or the inventory, before you add the member."
+  }
+
+  task "assert" "release_joins" {
+    condition     = alltrue([for name, why in local.wrong_releases : why == ""])
+    error_message = join(" ", [for name, why in local.wrong_releases : "${name} has ${why}." if why != ""])
   }
 
   # With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the new member.

@@ -115,7 +115,7 @@ func (a *app) rehearseOnce(ctx context.Context, ref string, pb *hcl.Playbook, r 
 	if r.real != nil {
 		compareSpace = r.real.measureSpace(s)
 	}
-	if r.addSource(pb, s, a.environ); changesEtcd(pb) && r.downloadsEtcd(pb, a.environ) {
+	if r.addSource(ctx, pb, s, a.environ); changesEtcd(pb) && r.downloadsEtcd(pb, a.environ) && !startsContainer(ctx, s, s.Hosts()[0].Name) {
 		return nil, usageErrorf("Have a folder with the program of each version: --etcd '/srv/etcd/{version}/etcd'. Or name a file: --var source=FILE.",
 			"A rehearsal downloads nothing, so %s needs the programs on this machine.", pb.File.Name)
 	}

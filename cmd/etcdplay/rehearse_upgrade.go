@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // changesEtcd reports whether a playbook replaces the program of etcd.
@@ -49,13 +51,13 @@ func (a *app) printVersions(s *sandbox.Sandbox) {
 // addSource has a playbook that changes the program of etcd take it from where --etcd leads to, and
 // one that restores a backup take the snapshot that the sandbox began with, unless the operator names
 // another file. One that writes to a folder of this machine gets that of the sandbox.
-func (r *rehearsal) addSource(pb *hcl.Playbook, s *sandbox.Sandbox, environ []string) {
+func (r *rehearsal) addSource(ctx context.Context, pb *hcl.Playbook, s *sandbox.Sandbox, environ []string) {
 	inputs, _ := pb.Inputs(nil, hcl.Values{Files: r.varsFiles, Env: environ, Vars: r.vars}) // what is wrong with them is told by the run
 	for _, in := range inputs {
 		switch {
 		case in.Name == "source" && changesEtcd(pb) && isDownload(in.Value):
 			i := slices.IndexFunc(s.Hosts(), func(h sandbox.Host) bool { return strings.Contains(h.Etcd, "{version}") })
-			if i >= 0 {
+			if i >= 0 && !startsContainer(ctx, s, s.Hosts()[i].Name) {
 				r.setVar("source", s.Hosts()[i].Etcd)
 			}
 		case in.Name == "backup_dir" && pb.Header.Name == "snapshot-v3", in.Name == "directory" && pb.Header.Name == "provision-member":
@@ -83,6 +85,18 @@ func (r *rehearsal) downloadsEtcd(pb *hcl.Playbook, environ []string) bool {
 
 func isSet(inputs []engine.Input, name string) bool {
 	return slices.ContainsFunc(inputs, func(in engine.Input) bool { return in.Name == name && in.Value.RawEquals(cty.True) })
+}
+
+// startsContainer reports whether the unit on a host of the sandbox starts an image, which needs no source.
+func startsContainer(ctx context.Context, s *sandbox.Sandbox, name string) bool {
+	host, err := sandbox.Dial(ctx, s.Dir, name)
+	if err != nil {
+		return false // the run reports it
+	}
+	u, _ := host.Unit(ctx, s.Unit()) // as above
+	start, _ := etcdunit.Read(ctx, host, u)
+	_, ok := start.Image()
+	return ok
 }
 
 // setVar is as if the operator had given this value with --var, and no other.

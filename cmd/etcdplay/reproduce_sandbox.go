@@ -102,7 +102,8 @@ func (a *app) bringToStep(ctx context.Context, p *repetition, dir string, unsent
 		}
 	}()
 	like := p.like
-	if like.addSource(p.playbook, s, nil); changesEtcd(p.playbook) && !slices.ContainsFunc(like.vars, func(v string) bool { return strings.HasPrefix(v, "source=") }) {
+	if like.addSource(ctx, p.playbook, s, nil); changesEtcd(p.playbook) && !slices.ContainsFunc(like.vars, func(v string) bool { return strings.HasPrefix(v, "source=") }) &&
+		!startsContainer(ctx, s, s.Hosts()[0].Name) {
 		return nil, usageErrorf("Write for example --etcd '/srv/etcd/{version}/etcd'.", "%s changes the version of etcd. Its programs are needed in a folder for each version.", p.Playbook.Name)
 	}
 	dir = filepath.Join(s.Dir, replayDir)

@@ -45,6 +45,13 @@ func runLayouts(t *testing.T, script string, layouts []programtest.Layout) {
 			t.Parallel()
 			p := scriptParams(t)
 			p.Files = []string{filepath.Join("testdata", script)}
+			others := p.Condition
+			p.Condition = func(name string) (bool, error) {
+				if name == "image" {
+					return l.Image, nil
+				}
+				return others(name)
+			}
 			p.Setup = func(env *testscript.Env) error {
 				env.Setenv("LAYOUT", l.Name)
 				env.Setenv("DATA", l.DataDir)

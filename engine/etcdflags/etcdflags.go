@@ -81,16 +81,22 @@ func Since(version, flag string) string {
 	if !ok {
 		return ""
 	}
-	parts := strings.Split(strings.TrimPrefix(version, "v"), ".")
-	if len(parts) < 3 {
-		return ""
-	}
-	digits := len(parts[2]) - len(strings.TrimLeft(parts[2], "0123456789"))
-	patch, err := strconv.Atoi(parts[2][:digits])
-	if first := laterFlags()[release][flag]; err == nil && patch < first {
+	patch, ok := patchOf(version)
+	if first := laterFlags()[release][flag]; ok && patch < first {
 		return fmt.Sprintf("%s.%d", release, first)
 	}
 	return ""
+}
+
+// patchOf returns the third number of a version.
+func patchOf(version string) (patch int, ok bool) {
+	parts := strings.Split(version, ".")
+	if len(parts) < 3 {
+		return 0, false
+	}
+	digits := len(parts[2]) - len(strings.TrimLeft(parts[2], "0123456789"))
+	patch, err := strconv.Atoi(parts[2][:digits])
+	return patch, err == nil
 }
 
 // laterFlags maps releases to the flags that they did not have from the beginning, with the

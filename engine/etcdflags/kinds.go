@@ -35,7 +35,7 @@ func KindOf(flag string) Kind {
 // kinds lists the flags whose values are not texts, without the prefix experimental-.
 func kinds() map[Kind]string {
 	return map[Kind]string{
-		List: `cipher-suites log-outputs`,
+		List: `cipher-suites client-cert-allowed-hostname log-outputs peer-cert-allowed-cn peer-cert-allowed-hostname`,
 		Bool: `
 			auto-tls client-cert-auth compact-hash-check-enabled debug discovery-insecure-skip-tls-verify
 			discovery-insecure-transport enable-distributed-tracing enable-grpc-gateway enable-lease-checkpoint
@@ -82,7 +82,7 @@ func Membership(flag string) string {
 	case "initial-cluster":
 		return "etcd reads it only when a member is new, and the playbooks that add one write it: etcdplay run scale."
 	case "initial-advertise-peer-urls", "listen-peer-urls":
-		return "The other members have to know the URL. " + inventory
+		return "The other members have to know the URL. Remove the member (etcdplay run remove-member), correct the inventory, and add it again (etcdplay run scale)."
 	case "advertise-client-urls", "listen-client-urls":
 		return "Clients and etcdplay would lose the member. " + inventory
 	case "data-dir", "wal-dir":

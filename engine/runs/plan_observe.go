@@ -49,6 +49,9 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		if err := w.precheck(ctx, t, e, args); err != nil {
 			return cty.NilVal, err
 		}
+		if err := w.planFolders(ctx, t, e, s, args, state); err != nil {
+			return cty.NilVal, err
+		}
 		if e.Verdict.Stops && certain && hasHealthyVoter(&w.world.Cluster, e.Host) {
 			during := w.world.WithStopped(append([]string{e.Host}, w.alongside...)).Cluster.Budget()
 			e.During = &during
@@ -68,6 +71,9 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		}
 		halfway := w.world.HalfwayFrom(&w.begun, w.program.Cluster.Unit, w.program.Cluster.DataDir)
 		e.Halfway = &halfway
+		if err := w.planDataOwner(ctx, t, e, s); err != nil {
+			return cty.NilVal, err
+		}
 	}
 	results = withStatus(results, OK)
 	if err := w.planPostconditions(t, e, s, results); err != nil {

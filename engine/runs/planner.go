@@ -31,6 +31,9 @@ type planner struct {
 	alongside []string      // the hosts whose members other rounds of a parallel task may have stopped
 	resumed   *pastRun      // nil for a new run
 
+	attrs    map[hostFolder]conn.Attr // that the planned changes give to folders
+	dataRead map[string]bool          // the hosts of which planDataOwner has read whose data they have
+
 	survey func(context.Context) // reads the cluster anew
 	looked map[string]look       // those that were begun before it is their turn, by address
 
@@ -51,6 +54,7 @@ func newPlanner(p *engine.Program, env Env) *planner {
 		plan:  &Plan{Program: p, Identity: env.Identity},
 		world: &world.World{Hosts: map[string]*world.Host{}},
 		hosts: map[string]conn.Reader{}, looked: map[string]look{},
+		attrs: map[hostFolder]conn.Attr{}, dataRead: map[string]bool{},
 	}
 }
 
@@ -196,22 +200,22 @@ func (m *planner) stopOnErrors(ds engine.Diagnostics) error {
 }
 
 // host returns the host after the changes that are planned so far.
-func (m *planner) host(ctx context.Context, spec engine.HostSpec) (conn.Reader, error) {
+func (m *planner) host(ctx context.Context, spec engine.HostSpec) (planReader, error) {
 	key := spec.Name + " " + spec.Connection.Become
 	m.mu.Lock()
 	r := m.hosts[key]
 	m.mu.Unlock()
 	if r == nil {
 		if m.env.Host == nil {
-			return nil, fmt.Errorf("%w: no connections here", conn.ErrUnreachable)
+			return planReader{}, fmt.Errorf("%w: no connections here", conn.ErrUnreachable)
 		}
 		if err := m.unreachableSince(spec.Name); err != nil {
-			return nil, err
+			return planReader{}, err
 		}
 		h, err := m.env.Host(ctx, spec)
 		if err != nil {
 			m.rememberUnreachable(spec.Name, err)
-			return nil, err
+			return planReader{}, err
 		}
 		r = readOnly{h}
 		m.mu.Lock()

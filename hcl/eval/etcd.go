@@ -34,6 +34,11 @@ func etcdFunctions() []Function {
 			Example: `etcd::tolerance(5)`, Yields: `2`, Impl: bounded(votersFunction(func(n int64) int64 { return (n - 1) / 2 }), nil),
 		},
 		{
+			Name: "etcd::why_not_join", Group: "etcd::", Signature: "etcd::why_not_join(version string, others list(string)) string",
+			Doc:     "Why a new member with this version of etcd could not join members with the other versions, to follow \"HOST has\"; empty if it could, or if the versions are not known. It needs their lowest minor release, or the next one.",
+			Example: `etcd::why_not_join("3.6.16", ["3.5.35", "3.6.16"])`, Yields: `""`, Impl: bounded(whyNotJoin(), nil),
+		},
+		{
 			Name: "etcd::member_for", Group: "etcd::", Signature: "etcd::member_for(members list of members, host) member",
 			Doc:     "The member that has one of the peer URLs of the host, or null if there is none.",
 			Example: `etcd::member_for([{ id = "1f", peer_urls = ["http://a:2380"] }], { peer_urls = ["http://a:2380"] }).id`,

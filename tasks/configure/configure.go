@@ -31,6 +31,7 @@ func Configure() *engine.Type {
 			"replaced or removed, and the container of a unit gets its image. The unit itself is not restarted.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Surveyed: true, Check: check,
 		Observe: observe, Plan: plan, Guard: guard, Apply: apply, Settle: settle, Verify: verify,
+		Footprint: footprint,
 	})
 }
 
@@ -170,11 +171,12 @@ func (s state) summarize() string {
 
 // guard compares the configuration with the member list: Q16 for a member that joins, Q17
 // for any.
-func guard(_ string, a args, s state, w *world.World) (v world.Verdict) {
+func guard(host string, a args, s state, w *world.World) (v world.Verdict) {
 	if s.Problem != "" {
 		v.Checks = append(v.Checks, world.Check{ID: "can-configure", Text: s.Problem, Help: s.Help})
 		return v
 	}
+	v.Checks = checkQuota(host, s.Quota, &w.Cluster)
 	if s.InitialCluster == "" || a.Member == nil {
 		return v
 	}

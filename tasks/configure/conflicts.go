@@ -20,6 +20,8 @@ func findConflict(get valueOf, changed []string) string {
 		{[]string{"heartbeat-interval", "election-timeout"}, findElectionConflict},
 		{[]string{"tls-min-version", "tls-max-version", "cipher-suites"}, findCipherConflict},
 		{[]string{"peer-cert-allowed-cn", "peer-cert-allowed-hostname"}, findNameConflict},
+		{[]string{"auto-compaction-mode", "auto-compaction-retention"}, findRetentionConflict},
+		{[]string{"enable-log-rotation", "log-outputs"}, findRotationConflict},
 		{[]string{"cert-file", "key-file"}, halvesOf("cert-file", "key-file")},
 		{[]string{"peer-cert-file", "peer-key-file"}, halvesOf("peer-cert-file", "peer-key-file")},
 		{[]string{"client-cert-file", "client-key-file"}, halvesOf("client-cert-file", "client-key-file")},
@@ -59,6 +61,25 @@ func findElectionConflict(get valueOf) string {
 		return fmt.Sprintf("election-timeout (%d ms) must be at most 50000 ms", election)
 	}
 	return ""
+}
+
+// findRetentionConflict refuses a duration as a number of revisions: etcd would keep as many as it has nanoseconds.
+func findRetentionConflict(get valueOf) string {
+	retention := get("auto-compaction-retention")
+	if get("auto-compaction-mode") != "revision" || strings.Trim(retention, "0123456789") == "" {
+		return ""
+	}
+	return fmt.Sprintf("with auto-compaction-mode=revision, auto-compaction-retention is a number of revisions, not %s. Set a number, or the mode periodic", retention)
+}
+
+func findRotationConflict(get valueOf) string {
+	files := slices.DeleteFunc(splitList(get("log-outputs")), func(output string) bool {
+		return slices.Contains([]string{"default", "stderr", "stdout"}, output)
+	})
+	if get("enable-log-rotation") != "true" || len(files) == 1 {
+		return ""
+	}
+	return "with enable-log-rotation, log-outputs must have exactly one file. Set both"
 }
 
 func findCipherConflict(get valueOf) string {

@@ -184,6 +184,8 @@ func takeSettings(ctx context.Context, m model, c *etcdunit.Configuration, own b
 		switch {
 		case why != "":
 			return fmt.Errorf("--%s cannot be set like on %s: %s there", flag, m.host, why)
+		case want != "" && readsFile(c) && !readsFile(m.conf) && etcdflags.WhyNoKey("", flag) != "":
+			return fmt.Errorf("--%s cannot be set like on %s: %s", flag, m.host, etcdflags.WhyNoKey("", flag))
 		case want == "":
 			if err := c.Remove(ctx, flag); err != nil {
 				return err
@@ -195,6 +197,12 @@ func takeSettings(ctx context.Context, m model, c *etcdunit.Configuration, own b
 		}
 	}
 	return nil
+}
+
+// readsFile reports whether etcd takes its settings from a configuration file.
+func readsFile(c *etcdunit.Configuration) bool {
+	file, _ := c.Value("config-file")
+	return file != ""
 }
 
 // isShared reports whether all members should have the same value of a flag: it is one of

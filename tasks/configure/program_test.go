@@ -52,10 +52,10 @@ func TestGenuineRefusal(t *testing.T) {
 		files := maps.Clone(layouts["kubespray"].member)
 		files[genuine] = filepath.Join(etcds, release, "etcd")
 		for value, want := range map[string]string{
-			"http://127.0.0.1:9379": "",
-			"127.0.0.1:9379":        `refuses the settings: invalid value "127.0.0.1:9379" for flag -listen-metrics-urls`,
+			"1000":       "",
+			"4294967296": `refuses the settings: invalid value "4294967296" for flag -max-concurrent-streams`,
 		} {
-			s, err := observe(t.Context(), look(install("n1", files)), args{Settings: map[string]string{"listen-metrics-urls": value}})
+			s, err := observe(t.Context(), look(install("n1", files)), args{Settings: map[string]string{"max-concurrent-streams": value}})
 			if err != nil || !strings.Contains(s.Problem, want) || s.Problem != "" && want == "" {
 				t.Errorf("%s, %s: got %q, %v; want %q", release, value, s.Problem, err, want)
 			}

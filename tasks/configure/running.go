@@ -8,10 +8,10 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/flags"
 )
@@ -39,7 +39,15 @@ func (a args) findUnsupported(ctx context.Context, host conn.Reader, start etcdu
 		if err != nil {
 			return err.Error(), nil
 		}
-		if file := start.HostPath(value); strings.HasSuffix(flag, "-file") && file != "" {
+		if config, _ := start.Setting("config-file"); config.Value != "" {
+			if why := etcdflags.WhyNoKey(version, flag); why != "" {
+				return why, nil
+			}
+		}
+		for _, file := range filesIn(flag, value) {
+			if file = start.HostPath(file); file == "" {
+				continue
+			}
 			if _, err := host.Stat(ctx, file); errors.Is(err, fs.ErrNotExist) {
 				return fmt.Sprintf("%s does not exist (%s)", file, flag), nil
 			}

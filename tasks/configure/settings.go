@@ -2,6 +2,7 @@ package configure
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"net/url"
 	"slices"
@@ -48,6 +49,9 @@ func (a args) configure(ctx context.Context, cluster engine.Cluster, c *etcdunit
 	for _, flag := range slices.Sorted(maps.Keys(settings)) {
 		s := setting{flag, settings[flag]}
 		if s.value != "" {
+			if why := etcdflags.WhyNoKey(a.version(), flag); why != "" && file != "" {
+				return nil, errors.New(why)
+			}
 			if s.value, err = spell(s.flag, s.value, file != ""); err != nil {
 				return nil, err
 			}

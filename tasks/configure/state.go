@@ -26,6 +26,7 @@ type state struct {
 
 	Settings []string `json:"settings,omitempty"` // that differ
 	Restart  bool     `json:"restart,omitempty"`
+	Quota    int64    `json:"quota,omitempty"` // in bytes, if it changes; 0 for none
 
 	Name           string `json:"name"`
 	InitialCluster string `json:"initial_cluster"`
@@ -147,6 +148,9 @@ func (a args) observeSettings(ctx context.Context, l engine.Look, c *etcdunit.Co
 	get := func(flag string) string { value, _ := c.Value(flag); return value }
 	if why := findConflict(get, s.Settings); why != "" {
 		return s.refuse(l, errors.New(why)), nil
+	}
+	if slices.Contains(s.Settings, "quota-backend-bytes") {
+		s.Quota = c.Start().Quota()
 	}
 	if err := s.compare(ctx, c, nil); err != nil {
 		return s, err

@@ -1,9 +1,9 @@
 package configure
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,7 +17,7 @@ import (
 // nanoseconds.
 func spell(flag, value string, inFile bool) (string, error) {
 	meaning, err := meaningOf(flag, value, inFile)
-	switch {
+	switch err = cmp.Or(checkOneSetting(value), err, checkSign(flag, meaning)); {
 	case err != nil:
 		return "", fmt.Errorf("%s = %q: %w", flag, value, err)
 	case etcdflags.KindOf(flag) == etcdflags.Duration && !inFile:
@@ -26,17 +26,21 @@ func spell(flag, value string, inFile bool) (string, error) {
 	return meaning, nil
 }
 
+// checkSign refuses a negative number or duration. Only a quota may be one: then there is none.
+func checkSign(flag, meaning string) error {
+	if kind := etcdflags.KindOf(flag); kind == etcdflags.Text || kind == etcdflags.List || flag == "quota-backend-bytes" || !strings.HasPrefix(meaning, "-") {
+		return nil
+	}
+	return errors.New("it must not be negative")
+}
+
 // meaningOf returns a value in the one form that all values of the same meaning share.
 func meaningOf(flag, value string, inFile bool) (string, error) {
 	n, err := strconv.ParseInt(value, 10, 64)
 	isNumber := err == nil
 	switch kind := etcdflags.KindOf(flag); {
 	case kind == etcdflags.Text || kind == etcdflags.List:
-		choices := etcdflags.Choices(flag)
-		if choices != nil && !slices.Contains(choices, value) {
-			return "", errors.New("write one of " + strings.Join(choices, ", "))
-		}
-		return value, nil
+		return value, checkText(flag, value)
 	case kind == etcdflags.Bool:
 		on, err := strconv.ParseBool(value)
 		if err != nil {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 func TestSpell(t *testing.T) {
@@ -27,6 +29,9 @@ func TestSpell(t *testing.T) {
 		{"snapshot-count", "10000", "10000", "10000"},
 		{"log-level", "debug", "debug", "debug"},
 		{"auto-compaction-retention", "1", "1", "1"},
+		{"auto-compaction-retention", "90m", "90m", "90m"},
+		{"listen-metrics-urls", "https://[::]:2381", "https://[::]:2381", "https://[::]:2381"},
+		{"log-outputs", "/var/log/my name.log", "/var/log/my name.log", "/var/log/my name.log"},
 	} {
 		if got, err := spell(c.flag, c.value, false); got != c.want || err != nil {
 			t.Errorf("--%s=%s: got %q, %v, want %q", c.flag, c.value, got, err, c.want)
@@ -43,6 +48,17 @@ func TestSpell(t *testing.T) {
 		{"client-cert-auth", "yes", "true or false"},
 		{"snapshot-count", "10k", "a whole number"},
 		{"log-level", "verbose", "one of debug, info"},
+		{"auto-compaction-retention", "1d", "no unit for days"},
+		{"auto-compaction-retention", "1h auto-compaction-mode=periodic", "put a comma before it"},
+		{"snapshot-count", "5 --pre-vote", "put a comma before it"},
+		{"snapshot-count", "-5", "not be negative"},
+		{"grpc-keepalive-interval", "-5s", "not be negative"},
+		{"listen-metrics-urls", "127.0.0.1:2381", "with scheme and port"},
+		{"listen-metrics-urls", "http://[::1]:2381,http://db1:2381", "only on IP addresses"},
+		{"cipher-suites", "ECDHE-RSA-AES128-GCM-SHA256", "does not know the cipher suite"},
+		{"log-outputs", "default,stderr", "only by itself"},
+		{"log-rotation-config-json", "{maxsize: 1}", "write JSON"},
+		{"auth-token", "jwt", "with its options"},
 	} {
 		if got, err := spell(c[0], c[1], false); err == nil || !strings.Contains(err.Error(), c[2]) {
 			t.Errorf("--%s=%s: got %q, %v, want %q", c[0], c[1], got, err, c[2])
@@ -61,6 +77,9 @@ func TestConflicts(t *testing.T) {
 		{"peer-cert-allowed-cn=a peer-cert-allowed-hostname=b", "peer-cert-allowed-cn", "only one of"},
 		{"tls-min-version=TLS1.3 cipher-suites=x", "tls-min-version", "refuses cipher-suites"},
 		{"tls-min-version=TLS1.3 tls-max-version=TLS1.2", "tls-max-version", "is above"},
+		{"auto-compaction-mode=revision auto-compaction-retention=1h", "auto-compaction-mode", "a number of revisions"},
+		{"auto-compaction-mode=revision auto-compaction-retention=1000", "auto-compaction-mode", ""},
+		{"enable-log-rotation=true log-outputs=stderr", "enable-log-rotation", "exactly one file"},
 		{"cert-file=a", "cert-file", "belong together"},
 		{"max-learners=1 experimental-max-learners=1", "max-learners", "the same setting"},
 	} {
@@ -129,18 +148,48 @@ func TestYAML(t *testing.T) {
 	quoted["/etc/etcd/etcd.yml"] = regexp.MustCompile(`(?m)^((?:name|\S+-urls|initial-\S+): )(.+)$`).ReplaceAllString(files["/etc/etcd/etcd.yml"], "$1'$2'")
 	for _, files := range []map[string]string{files, quoted} {
 		a := args{Settings: map[string]string{
-			"auto-compaction-retention": "1", "grpc-keepalive-interval": "5m", "cipher-suites": "A,B", "client-cert-auth": "true", "snapshot-count": "7", "pre-vote": "true",
+			"auto-compaction-retention": "1", "grpc-keepalive-interval": "5m", "cipher-suites": "TLS_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305", "peer-cert-allowed-cn": "peer",
+			"client-cert-auth": "true", "snapshot-count": "7", "pre-vote": "true",
 		}}
 		s, err := observe(t.Context(), look(install("n2", files)), a)
 		if err != nil || len(s.Edits) != 1 {
 			t.Fatalf("got %+v, %v", s, err)
 		}
 		for _, want := range []string{
-			`auto-compaction-retention: ["']1["']`, "grpc-keepalive-interval: 300000000000\n", `cipher-suites: \["A","B"\]`, "client-transport-security:\n  client-cert-auth: true\n", "snapshot-count: 7\n", "pre-vote: true\n",
+			`auto-compaction-retention: ["']1["']`, "grpc-keepalive-interval: 300000000000\n", `cipher-suites: \["TLS_\w+","TLS_\w+"\]`, `allowed-cn: \["peer"\]`,
+			"client-transport-security:\n  client-cert-auth: true\n", "snapshot-count: 7\n", "pre-vote: true\n",
 		} {
 			if !regexp.MustCompile(want).MatchString(s.Edits[0].after) {
 				t.Errorf("%q is missing:\n%s", want, s.Edits[0].after)
 			}
+		}
+	}
+}
+
+// TestNoKey refuses flags that etcd would ignore in its configuration file.
+func TestNoKey(t *testing.T) {
+	for layout, refused := range map[string]bool{"configuration file": true, "kubespray": false} {
+		files := maps.Clone(layouts[layout].member)
+		files["/etc/etcd/crl.pem"] = "list"
+		for flag, value := range map[string]string{"client-crl-file": "/etc/etcd/crl.pem", "socket-reuse-port": "true"} {
+			s, err := observe(t.Context(), look(install("n2", files)), args{Settings: map[string]string{flag: value}})
+			if err != nil || strings.Contains(s.Problem, "has no key for "+flag) != refused || s.needed() == refused {
+				t.Errorf("%s, %s: got %q, %v", layout, flag, s.Problem, err)
+			}
+		}
+	}
+}
+
+// TestQuota compares a new quota with the database. Without the setting, etcd has one of 2 GiB.
+func TestQuota(t *testing.T) {
+	files := maps.Clone(layouts["configuration file"].member)
+	files["/etc/etcd/etcd.yml"] = regexp.MustCompile(`quota-backend-bytes.*\n`).ReplaceAllString(files["/etc/etcd/etcd.yml"], "") + "quota-backend-bytes: 9000000000\n"
+	w := &world.World{Cluster: world.Cluster{Known: true, Members: []world.Member{{Host: "n1", Size: 3 << 30}, {Host: "n2"}}}}
+	for value, refused := range map[string]bool{"8192": true, "3GiB": true, "": true, "0": true, "4GiB": false, "-1": false} {
+		a := args{Settings: map[string]string{"quota-backend-bytes": value}}
+		s, err := observe(t.Context(), look(install("n2", files)), a)
+		if got := guard("n2", a, s, w).Err(); err != nil || s.Problem != "" || (got != nil) != refused {
+			t.Errorf("%q: got %v, %q, %v", value, got, s.Problem, err)
 		}
 	}
 }

@@ -31,6 +31,9 @@ func backupType() *engine.Type {
 		Advance: func(host, _ string, a backupArgs, _ backupResults, w *world.World) {
 			w.Host(host).MarkUnknown(a.BackupDir)
 		},
+		Footprint: func(_ context.Context, _ engine.Look, a backupArgs, _ backupState) engine.Footprint {
+			return engine.FootprintOf(path.Join(a.BackupDir, markerName))
+		},
 	})
 }
 

@@ -73,7 +73,7 @@ func usualGlances() []*conn.Glance {
 		{What: conn.ReadFile, Path: coreosWrapper},
 		{What: conn.Stat, Path: kubeadmPod},
 	}
-	for _, dir := range []string{"/", "/var", "/var/lib"} { // a plan looks at the parents of the data directory too
+	for _, dir := range []string{"/", "/var", "/var/lib", "/etc", "/etc/systemd", unitDir} { // a plan looks at the folders above what it changes
 		all = append(all, &conn.Glance{What: conn.Stat, Path: dir})
 	}
 	for _, dir := range []string{"/usr/bin", "/usr/local/bin", "/opt/bin", "/opt/etcd"} {

@@ -2,6 +2,7 @@ package etcdunit_test
 
 import (
 	"context"
+	"io/fs"
 	"maps"
 	"path"
 	"slices"
@@ -34,6 +35,9 @@ func (m machine) Unit(_ context.Context, name string) (conn.Unit, error) {
 func (m machine) Stat(ctx context.Context, name string) (conn.Info, error) {
 	if owner, ok := m.owners[name]; ok {
 		return conn.Info{Path: name, Owner: owner, Group: owner}, nil
+	}
+	if strings.HasPrefix("/etc/systemd/system/", name+"/") {
+		return conn.Info{Path: name, Mode: fs.ModeDir}, nil
 	}
 	return m.host.Stat(ctx, name)
 }

@@ -250,3 +250,17 @@ func (s Start) ElectionTimeout() time.Duration {
 	}
 	return time.Duration(n) * time.Millisecond
 }
+
+// Quota returns the size of the database from which on etcd refuses writes. Without the
+// setting, or with 0, it is 2 GiB; a negative one means no limit.
+func (s Start) Quota() int64 {
+	set, why := s.Setting("quota-backend-bytes")
+	n, err := strconv.ParseInt(cmp.Or(set.Value, "0"), 10, 64)
+	switch {
+	case why != "" || err != nil || n < 0:
+		return 0
+	case n == 0:
+		return 2 << 30
+	}
+	return n
+}

@@ -19,6 +19,7 @@ func Chown() *engine.Type {
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true,
 		Observe: observeChown, Plan: planChown, Guard: guardChown, Apply: applyChown,
 		Settle: settleChown, Verify: verifyChown,
+		Footprint: footprintOfChown,
 	})
 }
 

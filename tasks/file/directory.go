@@ -22,6 +22,7 @@ func Directory() *engine.Type {
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true,
 		Observe: observeDirectory, Plan: planDirectory, Guard: guardDirectory, Apply: applyDirectory,
 		Settle: settleDirectory, Verify: verifyDirectory, Advance: advanceDirectory,
+		Footprint: footprintOfDirectory,
 	})
 }
 

@@ -25,6 +25,7 @@ func Download() *engine.Type {
 		ReachOf: func(a downloadArgs) engine.Reach { return engine.Reach{Does: "downloads a file", Asked: a.InRehearsal} },
 		Check:   checkDownload, Observe: observeDownload, Plan: planDownload, Guard: guardDownload, Apply: applyDownload,
 		Settle: settleDownload, Verify: verifyDownload, Advance: advanceDownload,
+		Footprint: atPath[downloadArgs, downloadState](func(a downloadArgs) string { return a.Path }),
 	})
 }
 

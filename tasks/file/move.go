@@ -21,6 +21,7 @@ func Move() *engine.Type {
 		Effect: engine.Change, Where: engine.OnHost,
 		Check: checkMove, Observe: observeMove, Plan: planMove, Guard: guardMove, Apply: applyMove,
 		Settle: settleMove, Verify: verifyMove, Advance: advanceMove,
+		Footprint: footprintOfMove,
 	})
 }
 

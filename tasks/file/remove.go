@@ -25,6 +25,7 @@ func Remove() *engine.Type {
 		Effect: engine.Destroy, Where: engine.OnHost, Retryable: true,
 		Check: checkRemove, Observe: observeRemove, Plan: planRemove, Guard: guardRemove, Apply: applyRemove,
 		Settle: settleRemove, Verify: verifyRemove, Advance: advanceRemove,
+		Footprint: atPath[removeArgs, removeState](func(a removeArgs) string { return a.Path }),
 	})
 }
 

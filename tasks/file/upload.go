@@ -29,6 +29,7 @@ func Upload() *engine.Type {
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: 2 * time.Hour, Thorough: true, Writes: []string{"path"},
 		Observe: observeUpload, Plan: planUpload, Guard: guardUpload, Apply: applyUpload,
 		Settle: settleUpload, Verify: verifyUpload, Advance: advanceUpload,
+		Footprint: atPath[uploadArgs, uploadState](func(a uploadArgs) string { return a.Path }),
 	})
 }
 

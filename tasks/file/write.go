@@ -26,6 +26,7 @@ func Write() *engine.Type {
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Surveyed: true, Writes: []string{"path"},
 		Observe: observeWrite, Plan: planWrite, Guard: guardWrite, Apply: applyWrite,
 		Settle: settleWrite, Verify: verifyWrite, Advance: advanceWrite,
+		Footprint: atPath[writeArgs, writeState](func(a writeArgs) string { return a.Path }),
 	})
 }
 

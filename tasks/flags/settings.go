@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -158,26 +157,12 @@ func (st *settingsState) compareWithInventory(ctx context.Context, l engine.Look
 	tokens, _ := start.Setting("auth-token")
 	st.JWT = strings.HasPrefix(tokens.Value, "jwt")
 	listen, _ := start.Setting("listen-client-urls")
-	st.Listen, st.Quota = listen.Value, quotaOf(start)
+	st.Listen, st.Quota = listen.Value, start.Quota()
 	dir := cmp.Or(st.DataDir, l.Cluster.DataDir)
 	if dir == "" {
 		return nil
 	}
 	return st.followLinks(ctx, l.Host, a, start, path.Clean(dir))
-}
-
-// quotaOf returns the size of the database from which on etcd refuses writes. Without the
-// setting, or with 0, it is 2 GiB; a negative one means no limit.
-func quotaOf(start etcdunit.Start) int64 {
-	set, why := start.Setting("quota-backend-bytes")
-	n, err := strconv.ParseInt(cmp.Or(set.Value, "0"), 10, 64)
-	switch {
-	case why != "" || err != nil || n < 0:
-		return 0
-	case n == 0:
-		return 2 << 30
-	}
-	return n
 }
 
 // settingsFile returns the file with settings that playbooks overwrite.

@@ -153,6 +153,9 @@ func observeHost(ctx context.Context, l engine.Look, unit *string, version strin
 		return s.refuse("install a unit for etcd there first", "%s does not exist on %s, or starts nothing", name, l.Host.Name()), err
 	}
 	img, inContainer := start.Image()
+	if inContainer {
+		s.How = image // also if a plan cannot know the rest
+	}
 	// A plan cannot see the tag that it has changed before.
 	words := []string{start.Program(), fmt.Sprint(u.MainPID), etcdunit.SystemdPath}
 	if filesOnly {

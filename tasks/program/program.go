@@ -35,6 +35,7 @@ func Program() *engine.Type {
 			"the image is fetched: etcd_configure changes its tag.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Surveyed: true, Timeout: 20 * time.Minute, Check: check,
 		ReachOf: reachOf, Observe: observe, Plan: plan, Guard: guard, Apply: apply, Settle: settle, Verify: verify, Advance: advance,
+		Footprint: footprint,
 	})
 }
 

@@ -26,6 +26,7 @@ func Restore() *engine.Type {
 		Effect: engine.Change, Where: engine.OnHost, Timeout: defaultTimeout,
 		Check: checkRestore, Observe: observeRestore, Plan: planRestore, Guard: guardRestore, Apply: applyRestore,
 		Settle: settleRestore, Verify: verifyRestore, Advance: advanceRestore,
+		Footprint: footprintOfRestore,
 	})
 }
 

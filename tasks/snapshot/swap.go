@@ -26,6 +26,7 @@ func Swap() *engine.Type {
 		Effect: engine.Change, Where: engine.OnHost, Surveyed: true,
 		Check: checkSwap, Observe: observeSwap, Plan: planSwap, Guard: guardSwap, Apply: applySwap,
 		Settle: settleSwap, Verify: verifySwap, Advance: advanceSwap,
+		Footprint: footprintOfSwap,
 	})
 }
 

@@ -27,6 +27,7 @@ func Dropin() *engine.Type {
 		Sets: []string{"unit", "name", "runtime"}, Gone: goneDropin,
 		Check: checkDropin, Observe: observeDropin, Plan: planDropin, Guard: guardDropin, Apply: applyDropin,
 		Settle: settleDropin, Verify: verifyDropin, Advance: advanceDropin,
+		Footprint: footprintOfDropin,
 	})
 }
 

@@ -21,6 +21,7 @@ func Timer() *engine.Type {
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Writes: []string{"name"},
 		Check: checkTimer, Observe: observeTimer, Plan: planTimer, Guard: guardTimer, Apply: applyTimer,
 		Settle: settleTimer, Verify: verifyTimer, Advance: advanceTimer,
+		Footprint: footprintOfTimer,
 	})
 }
 

@@ -26,6 +26,7 @@ func Unit() *engine.Type {
 		Sets: []string{"unit"}, Gone: goneUnit,
 		Observe: observeStart, Plan: planUnit, Guard: guardUnit, Apply: applyUnit,
 		Settle: settleUnit, Verify: verifyUnit, Advance: advanceUnit,
+		Footprint: footprintOfUnit,
 	})
 }
 

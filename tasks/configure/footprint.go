@@ -1,0 +1,32 @@
+package configure
+
+import (
+	"context"
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+)
+
+// footprint is for a new member, whose edits are known only once it is added: they are in the files
+// that have settings of etcd. A host without such files gets those of its model.
+func footprint(ctx context.Context, l engine.Look, a args, s state) engine.Footprint {
+	if s.needed() {
+		return engine.Footprint{} // the diffs have the files
+	}
+	c, err := etcdunit.ReadConfiguration(ctx, l.Host, a.unit(l.Cluster), l.Cluster.Dropin)
+	if err != nil {
+		return engine.Footprint{} // etcd_settings, or the run, reports it
+	}
+	if !c.Start().HasMember() {
+		if m, err := a.findModel(ctx, l); err == nil {
+			c = m.conf
+		}
+	}
+	files, _ := c.Files(ctx) // as above
+	var paths []string
+	for _, f := range slices.DeleteFunc(files, func(f etcdunit.File) bool { return !f.HasSettings || f.Packaged }) {
+		paths = append(paths, f.Path)
+	}
+	return engine.FootprintOf(paths...)
+}

@@ -1,0 +1,103 @@
+package configure
+
+import (
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
+)
+
+// checkText returns why etcd would refuse the value of a flag that takes any text on its command line.
+// It finds that out only when it starts.
+func checkText(flag, value string) error {
+	switch choices := etcdflags.Choices(flag); {
+	case choices != nil && !slices.Contains(choices, value):
+		return errors.New("write one of " + strings.Join(choices, ", "))
+	case flag == "auto-compaction-retention":
+		return checkRetention(value)
+	case flag == "listen-metrics-urls", flag == "listen-client-http-urls":
+		return checkEach(value, checkListenURL)
+	case flag == "cipher-suites":
+		return checkEach(value, checkCipher)
+	case flag == "log-outputs" && value != "default" && slices.Contains(strings.Split(value, ","), "default"):
+		return errors.New("etcd accepts default only by itself; write stderr")
+	case flag == "log-rotation-config-json" && !json.Valid([]byte(value)):
+		return errors.New(`write JSON, such as {"maxsize": 100}`)
+	case flag == "auth-token" && value != "simple" && !strings.HasPrefix(value, "jwt,"):
+		return errors.New("write simple, or jwt with its options: jwt,pub-key=FILE,priv-key=FILE,sign-method=RS256")
+	}
+	return nil
+}
+
+// checkOneSetting refuses a value that goes on with another setting after a space.
+func checkOneSetting(value string) error {
+	for i, word := range strings.Fields(value) {
+		if name, _, valued := strings.Cut(word, "="); i > 0 && (valued || strings.HasPrefix(name, "-")) && etcdflags.IsKnown(etcdflags.Name(name)) {
+			return fmt.Errorf("%s is another setting; put a comma before it, not a space", name)
+		}
+	}
+	return nil
+}
+
+func checkEach(list string, check func(string) error) error {
+	for item := range strings.SplitSeq(list, ",") {
+		if err := check(item); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkRetention(value string) error {
+	if n, err := strconv.Atoi(value); err == nil && n >= 0 {
+		return nil
+	}
+	if d, err := time.ParseDuration(value); err == nil && d >= 0 {
+		return nil
+	}
+	return errors.New("write a duration such as 30m or 24h (etcd has no unit for days), or a number of revisions for auto-compaction-mode=revision")
+}
+
+func checkListenURL(text string) error {
+	u, err := url.Parse(text)
+	switch {
+	case err == nil && (u.Scheme == "unix" || u.Scheme == "unixs"):
+		return nil
+	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Port() == "" || u.Path != "":
+		return errors.New("write URLs with scheme and port and without a path, such as http://127.0.0.1:2381")
+	case u.Hostname() != "localhost" && net.ParseIP(u.Hostname()) == nil:
+		return fmt.Errorf("etcd listens only on IP addresses and on localhost, not on %q", u.Hostname())
+	}
+	return nil
+}
+
+// checkCipher accepts what etcd does: Go's names, and those for ChaCha20 without the hash.
+func checkCipher(name string) error {
+	for _, suite := range append(tls.CipherSuites(), tls.InsecureCipherSuites()...) {
+		if suite.Name == name || strings.HasSuffix(name, "_POLY1305") && suite.Name == name+"_SHA256" {
+			return nil
+		}
+	}
+	return fmt.Errorf("etcd does not know the cipher suite %q; write names such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", name)
+}
+
+// filesIn returns the files that etcd has to read for a setting.
+func filesIn(flag, value string) (files []string) {
+	if strings.HasSuffix(flag, "-file") {
+		return []string{value}
+	}
+	for option := range strings.SplitSeq(value, ",") {
+		if name, file, _ := strings.Cut(option, "="); flag == "auth-token" && (name == "pub-key" || name == "priv-key") {
+			files = append(files, file)
+		}
+	}
+	return files
+}
