@@ -264,10 +264,11 @@ sum() {
 }
 
 # label: sets the SELinux label that the host's policy has for the final path. Without
-# SELinux it does nothing.
+# SELinux it does nothing, nor where the policy has no label, as below /mnt.
 label() {
 	[ -e /sys/fs/selinux/enforce ] || return 0
 	s=$(matchpathcon -n "${PWD%/}/$name" 2>/dev/null) || return 0
+	[ "$s" != '<<none>>' ] || return 0
 	chcon -- "$s" /proc/self/fd/8 || exit 120
 }
 
