@@ -1,6 +1,8 @@
 package labtest
 
 import (
+	"fmt"
+	"os"
 	"path/filepath"
 	"testing"
 )
@@ -24,4 +26,18 @@ printf 'ETCD_DATA_DIR=/srv/etcd/data/default.etcd\nETCD_SNAPSHOT_COUNT=50000\n' 
 	}
 	l.replaceConfigureRestore(inventory, func() {})
 	l.prints(2, "stat -c %U /srv/etcd/data/default.etcd/member/snap/db; grep COUNT /srv/etcd/conf/etcd.conf", "etcd\nETCD_SNAPSHOT_COUNT=20000\n")
+
+	// The folder of a scheduled backup belongs to its user, and a backup by hand is stored there too.
+	inventory = l.initialize("core")
+	text, err := os.ReadFile(inventory)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text = fmt.Appendf(text, "backup \"nas\" {\n  host = %q\n  directory = \"/srv/backups\"\n}\n", hostName(4))
+	if err := os.WriteFile(inventory, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	l.shell(4, "install -d -o etcd -g etcd /srv/backups/etcd")
+	l.etcdplay(0, "run", "backup", "--yes", "-i", inventory)
+	l.prints(4, "stat -c %U /srv/backups/etcd/*", "etcd\netcd\n")
 }

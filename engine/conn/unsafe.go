@@ -1,6 +1,12 @@
 package conn
 
-import "io/fs"
+import (
+	"errors"
+	"io/fs"
+)
+
+// ErrUnsafe says that the connection has refused a change for a reason such as those of WhyUnsafe.
+var ErrUnsafe = errors.New("refused, since another user could redirect the change")
 
 // WhyUnsafe says how a user other than root could replace what is in the folder, and which command
 // ends that; "" if none could. As root, a connection over SSH changes no file whose folder has

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -35,6 +36,7 @@ func Store() *engine.Type {
 			"and checked. After an interrupted upload, the next attempt sends the same bytes again, and an S3 storage gets only the missing ones.",
 		Effect: engine.Change, Where: engine.Either, Retryable: true, Independent: true, Timeout: 2 * time.Hour,
 		Observe: observeStore, Plan: planStore, Guard: guardStore, Apply: applyStore, Settle: settleStore, Verify: verifyStore,
+		Footprint: footprintOfStore,
 	})
 }
 
@@ -106,6 +108,14 @@ func observeStore(ctx context.Context, l engine.Look, a storeArgs) (s storeState
 		s.Warning = warnOfSize(ctx, l, p, makeRecord(l, s, packed{}))
 	}
 	return s, err
+}
+
+func footprintOfStore(_ context.Context, l engine.Look, a storeArgs, _ storeState) engine.Footprint {
+	p, err := findPlace(l.Cluster, a.Place)
+	if err != nil || p.Host == "" {
+		return engine.Footprint{}
+	}
+	return engine.Footprint{Folders: []string{path.Join(p.Directory, l.Cluster.Name)}}
 }
 
 // warnOfSize returns the SizeWarning of a backup that is being stored.

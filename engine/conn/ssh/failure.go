@@ -54,7 +54,7 @@ func errorOfWord(word, rest string) error {
 	case "noprogram":
 		return fmt.Errorf("program %s: %w", rest, fs.ErrNotExist)
 	case "unsafe":
-		return fmt.Errorf("refused, since another user could redirect the change: %s", rest)
+		return fmt.Errorf("%w: %s", conn.ErrUnsafe, rest)
 	case "irregular", "short", "sum", "damaged":
 		return fmt.Errorf("%s", rest)
 	}

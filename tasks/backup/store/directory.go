@@ -144,7 +144,9 @@ func (d *directory) write(ctx context.Context, name string, c Content) error {
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := d.host.Mkdir(ctx, folder, conn.Attr{}); err != nil {
+	if err := d.host.Mkdir(ctx, folder, conn.Attr{}); errors.Is(err, conn.ErrUnsafe) {
+		return d.writeForOwner(ctx, to, file)
+	} else if err != nil {
 		return err
 	}
 	part := path.Join(folder, path.Base(name))
@@ -153,6 +155,17 @@ func (d *directory) write(ctx context.Context, name string, c Content) error {
 		err = d.host.Rename(ctx, part, to)
 	}
 	return errors.Join(err, d.remove(ctx, folder))
+}
+
+// writeForOwner writes a file into a folder of another user, such as that of a scheduled backup. Root
+// makes no folder there, and that user has to be able to read the file.
+func (d *directory) writeForOwner(ctx context.Context, to string, file conn.File) error {
+	folder, err := conn.Follow(ctx, d.host, path.Dir(to))
+	if err != nil {
+		return err
+	}
+	file.Owner, file.Group = folder.Owner, folder.Group
+	return d.host.WriteFile(ctx, to, file)
 }
 
 func (d *directory) Remove(ctx context.Context, name string) error {
