@@ -18,6 +18,9 @@ func (w *planWalk) planDataOwner(ctx context.Context, t *engine.Task, e *Entry, 
 	if !slices.Contains(e.Halfway.Aside, e.Host) || w.dataRead[e.Host] || w.env.Data == nil || !c.Known || c.Replaced {
 		return nil
 	}
+	if w.begun.OnHost(e.Host) != nil {
+		return nil // the member list shows which member is there
+	}
 	w.dataRead[e.Host] = true
 	spec, _ := hostSpec(w.program, t, e.Host, s) // the task's look has had the same host
 	host, err := w.host(ctx, spec)
@@ -29,7 +32,7 @@ func (w *planWalk) planDataOwner(ctx context.Context, t *engine.Task, e *Entry, 
 		return w.failLook(t, e, err)
 	}
 	i := slices.IndexFunc(c.Members, func(m world.Member) bool { return m.ID != "" && m.ID == data.Member })
-	if i < 0 || data.Cluster != c.ID || c.Members[i].Host == e.Host {
+	if i < 0 || data.Cluster != c.ID {
 		return nil
 	}
 	m := c.Members[i]
