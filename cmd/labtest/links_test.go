@@ -18,7 +18,7 @@ mv /var/lib/etcd /data/etcd && ln -s /data/etcd /var/lib/etcd && chown -R etcd: 
 		"User=etcd\nProtectSystem=strict\nReadWritePaths=/data\nWorkingDirectory=/")
 	l.wreck(2)
 	l.shell(2, `systemctl stop etcd && install -d -o etcd -g etcd /data/logs && mv /data/etcd/member/wal /data/logs/wal && ln -s /data/logs/wal /data/etcd/member/wal && chown root /data/logs`)
-	l.refuses("cannot create a new log in /data/logs", "replace-member", "-i", inventory, "--var", "failed="+hostName(2))
+	l.refuses(1, "cannot create a new log in /data/logs", "replace-member", "-i", inventory, "--var", "failed="+hostName(2))
 	l.shell(2, "chown etcd /data/logs")
 	l.replaceConfigureRestore(inventory, func() { l.shell(3, "systemctl stop etcd && rm -r /data/etcd") })
 	l.shell(2, "ls /data/etcd/member.replaced-*/snap/db /data/logs/wal.replaced-*/*.wal /data/logs/wal.before-*/*.wal /data/logs/wal/*.wal")
@@ -73,10 +73,10 @@ func (l *lab) replaceConfigureRestore(inventory string, damage func()) {
 	l.whole(1, 2, 3)
 }
 
-// refuses fails unless the plan of a playbook fails with this text.
-func (l *lab) refuses(want string, args ...string) {
+// refuses fails unless the plan of a playbook ends with this exit code and text.
+func (l *lab) refuses(code int, want string, args ...string) {
 	l.t.Helper()
-	if out := l.etcdplay(1, append([]string{"plan"}, args...)...); !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
+	if out := l.etcdplay(code, append([]string{"plan"}, args...)...); !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
 		l.t.Errorf("the plan of %s does not say %q:\n%s", args[0], want, out)
 	}
 }

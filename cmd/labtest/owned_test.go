@@ -17,10 +17,10 @@ printf 'ETCD_DATA_DIR=/srv/etcd/data/default.etcd\nETCD_SNAPSHOT_COUNT=50000\n' 
 	snapshot := filepath.Join(l.files, "early.db")
 	l.etcdctl(1, "snapshot", "save", snapshot)
 	const cure = "chown root /srv/etcd"
-	l.refuses(cure, "configure", "-i", inventory, "--var", "set=snapshot-count=20000")
-	l.refuses(cure, "restore-v3", "-i", inventory, "--var", "snapshot="+snapshot, "--var", "even_if_healthy=true")
+	l.refuses(3, cure, "configure", "-i", inventory, "--var", "set=snapshot-count=20000")
+	l.refuses(3, cure, "restore-v3", "-i", inventory, "--var", "snapshot="+snapshot, "--var", "even_if_healthy=true")
 	l.wreck(2)
-	l.refuses(cure, "replace-member", "-i", inventory, "--var", "failed="+hostName(2))
+	l.refuses(3, cure, "replace-member", "-i", inventory, "--var", "failed="+hostName(2))
 	for host := 1; host <= 3; host++ {
 		l.shell(host, cure)
 	}
