@@ -33,6 +33,9 @@ func (x *taskRun) emitStart(planned engine.Planned) {
 	if x.t.Call != nil {
 		kind = CallEntry
 	}
+	if e := x.planned[x.address]; e != nil && e.Own { // the plan has named it
+		planned.Action = e.Action
+	}
 	x.emit(x.newEvent(TaskStart, func(e *Event) {
 		e.Message = planned.Summary
 		e.Entry = &Entry{
