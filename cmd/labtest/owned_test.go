@@ -14,6 +14,9 @@ func TestLabOwnedTree(t *testing.T) {
 sed -i -e 's|/usr/local/bin/etcd|/srv/etcd/bin/etcd|' -e '/--data-dir=/d' -e '/--snapshot-count=/d' /etc/systemd/system/etcd.service
 printf 'ETCD_DATA_DIR=/srv/etcd/data/default.etcd\nETCD_SNAPSHOT_COUNT=50000\n' >/srv/etcd/conf/etcd.conf && chown -R etcd: /srv/etcd`,
 		"User=etcd\nEnvironmentFile=/srv/etcd/conf/etcd.conf\nWorkingDirectory=/")
+	layout := *l.installation
+	layout.DataDir = "/srv/etcd/data/default.etcd"
+	l.installation = &layout
 	snapshot := filepath.Join(l.files, "early.db")
 	l.etcdctl(1, "snapshot", "save", snapshot)
 	const cure = "chown root /srv/etcd"
