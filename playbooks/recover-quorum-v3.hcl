@@ -182,10 +182,11 @@ phase "choose" {
       state    = "unmasked"
     }
 
+    # A member with damaged data was only being restarted by systemd, and would fail again.
     task "systemd_unit" "go_on" {
       on_each  = local.reachable
       parallel = length(local.reachable)
-      when     = contains(keys(task.halt), target.name) && contains(task.before.running, target.name)
+      when     = contains(keys(task.halt), target.name) && contains(task.before.running, target.name) && (task.data[target.name].locked || task.data[target.name].problem == "")
       unit     = cluster.unit
       state    = "started"
       wait     = false

@@ -150,10 +150,11 @@ locals {
   beyond = [for d in task.data : d.ahead >= 0 && d.revision == local.best_revision ? d.ahead : d.last_write - local.best_applied]
 
   # Why more may be lost than is counted. Hosts without a log can have committed writes on their own if they are a
-  # quorum. A restore gives the members new IDs, and after it the same revision can be another write.
+  # quorum. A restore gives the members new IDs, and after one of another snapshot the same revision can be another write.
   no_log        = [for h in cluster.members : h.name if !contains([for name, d in task.data : name if d.log_readable], h.name)]
   snapshot_ids  = coalesce(task.offered_here.member_ids, task.offered_there.member_ids, [])
-  other_history = length(local.snapshot_ids) > 0 && !anytrue([for id in flatten([for d in task.data : d.member_ids]) : contains(local.snapshot_ids, id)])
+  same_again    = contains([for d in task.data : d.restored_from if d.restored_from != ""], coalesce(task.offered_here.checksum, task.offered_there.checksum, "none"))
+  other_history = length(local.snapshot_ids) > 0 && !local.same_again && !anytrue([for id in flatten([for d in task.data : d.member_ids]) : contains(local.snapshot_ids, id)])
   counted       = local.known > 0 && !local.other_history && length(local.no_log) < length(cluster.members)
   or_more       = local.other_history ? ", or more: the snapshot is of another cluster, or from before a restore" : 2 * length(local.no_log) > length(cluster.members) ? ", or more: there is no readable log of ${join(", ", local.no_log)}" : ""
 
@@ -500,10 +501,11 @@ phase "replace" {
       state    = "unmasked"
     }
 
+    # A member with damaged data was only being restarted by systemd, and would fail again.
     task "systemd_unit" "go_on" {
       on_each  = local.reachable
       parallel = length(local.reachable)
-      when     = length(task.swap) == 0 && contains(task.before.running, target.name)
+      when     = length(task.swap) == 0 && contains(task.before.running, target.name) && (task.data[target.name].locked || task.data[target.name].problem == "")
       unit     = cluster.unit
       state    = "started"
       wait     = false

@@ -34,6 +34,7 @@ type statusResults struct {
 	TotalKeys    int64    `play:"total_keys" doc:"The number of keys at that revision."`
 	Version      string   `play:"version" doc:"The storage version, such as 3.6.0; empty before etcd 3.6."`
 	Hashed       bool     `play:"hashed" doc:"Whether the file has a checksum."`
+	Checksum     string   `play:"checksum" doc:"The checksum at the end of the file; empty if it has none."`
 	Alarms       []string `play:"alarms" doc:"The alarms in the snapshot. The restored cluster raises them again; a NOSPACE alarm blocks all writes until it is disarmed."`
 	AuthEnabled  bool     `play:"auth_enabled" doc:"Whether authentication is enabled, so that clients must log in as a user in the snapshot."`
 	LoginProblem string   `play:"login_problem" doc:"Why a cluster restored from the snapshot would refuse the inventory's user and password; empty if it would not."`
@@ -82,7 +83,7 @@ func reportStatus(a statusArgs, c statusState) statusResults {
 	return statusResults{
 		Path: a.Path, SHA256: c.SHA256, Size: c.Size, Hash: c.Hash, Revision: c.Revision, TotalKeys: c.TotalKeys,
 		Version: c.Version, Hashed: c.Sum != "", Alarms: c.Alarms, AuthEnabled: c.Auth, Users: c.Users, Leases: c.Leases, Kubernetes: c.Kubernetes,
-		MemberIDs: c.Members, LoginProblem: c.LoginProblem,
+		MemberIDs: c.Members, Checksum: c.Sum, LoginProblem: c.LoginProblem,
 	}
 }
 
