@@ -14,6 +14,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -26,6 +27,7 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/cmd/programtest"
@@ -484,7 +486,12 @@ func takeBack(s *scenario) {
 		if x.Name != s.target {
 			continue
 		}
-		if _, err := s.client.MemberRemove(ctx, x.ID); err != nil {
+		_, err := s.client.MemberRemove(ctx, x.ID)
+		for errors.Is(err, rpctypes.ErrUnhealthy) { // until the members were connected for 5 s after a reboot
+			time.Sleep(200 * time.Millisecond)
+			_, err = s.client.MemberRemove(ctx, x.ID)
+		}
+		if err != nil {
 			s.t.Fatal(err)
 		}
 	}
