@@ -440,6 +440,14 @@ phase "settle" {
       token                 = local.token
     })
   }
+
+  # Otherwise the cluster would stay down after a loss of power.
+  task "systemd_unit" "at_boot" {
+    on_each  = cluster.members
+    parallel = local.size
+    unit     = cluster.unit
+    state    = "enabled"
+  }
 }
 
 phase "prove" {

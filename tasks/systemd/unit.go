@@ -16,7 +16,7 @@ import (
 func Unit() *engine.Type {
 	return engine.Define(engine.Spec[unitArgs, unitState, unitResults]{
 		Name: "systemd_unit",
-		Doc: "Starts, stops, restarts, masks or unmasks a unit. A masked unit is stopped, and nothing can start it, " +
+		Doc: "Starts, stops, restarts, masks, unmasks or enables a unit. A masked unit is stopped, and nothing can start it, " +
 			"not even a reboot, until it is unmasked. A unit that systemd keeps restarting after failures counts as " +
 			"neither started nor stopped. Stopping or restarting a healthy member is refused if the cluster would lose its " +
 			"quorum. Starting or unmasking a member whose settings force a new cluster is always refused. Before a restart, the " +
@@ -32,7 +32,7 @@ func Unit() *engine.Type {
 
 type unitArgs struct {
 	Unit          string `play:"unit,required,unit,nosecret" doc:"The unit, with its suffix."`
-	State         string `play:"state,required" enum:"started stopped restarted masked unmasked" doc:"The state to reach. restarted always stops and starts the unit; unmasked does not start it."`
+	State         string `play:"state,required" enum:"started stopped restarted masked unmasked enabled" doc:"The state to reach. restarted always stops and starts the unit; unmasked does not start it; enabled lets the host start it at each boot, and changes nothing now."`
 	Wait          *bool  `play:"wait" doc:"Wait until the unit is active. The first members of a new cluster become active only once there is a quorum, so start all of them with wait = false." default:"true"`
 	AllowDowntime bool   `play:"allow_downtime" doc:"Allow a stop or restart that costs the cluster its quorum." default:"false"`
 
@@ -70,8 +70,9 @@ type unitState struct {
 	Initial    string `json:"initial,omitempty"` // initial-cluster-state of the next start; "" if it is absent
 	Read       bool   `json:"read,omitempty"`    // Initial is known
 	Masked     bool   `json:"masked,omitempty"`
-	Held       bool   `json:"held,omitempty"`   // until systemd has read the mask
-	Result     string `json:"result,omitempty"` // how its last process ended; success while it runs
+	Disabled   bool   `json:"disabled,omitempty"` // it has a section [Install], and no boot starts it
+	Held       bool   `json:"held,omitempty"`     // until systemd has read the mask
+	Result     string `json:"result,omitempty"`   // how its last process ended; success while it runs
 
 	Data world.Data `json:"data"` // of the member's data directory; read only if the member is to be started
 	Next nextStart  `json:"next"` // likewise, and if it has run before
@@ -133,6 +134,8 @@ func (s unitState) satisfies(a unitArgs) bool {
 		return s.phase() == stopped && s.Masked && (!s.NeedReload || s.Held) // else the mask may be gone after a reload
 	case "unmasked":
 		return !s.Masked
+	case "enabled":
+		return !s.Disabled
 	}
 	return false // restarted: always restart it
 }
@@ -151,7 +154,7 @@ func (s unitState) resultsAfter(before unitState) unitResults {
 func stateOf(u conn.Unit) unitState {
 	return unitState{
 		Active: u.ActiveState, Sub: u.SubState, Invocation: u.InvocationID, PID: u.MainPID, NeedReload: u.NeedDaemonReload, Held: u.Held,
-		Result:   u.Result,
+		Result: u.Result, Disabled: u.UnitFileState == "disabled",
 		Notifies: u.Type == "notify" || u.Type == "notify-reload",
 	}
 }
@@ -242,6 +245,10 @@ func planUnit(p engine.Planning, a unitArgs, s unitState) (engine.Planned, unitR
 		}, unitResults{}
 	}
 	switch {
+	case s.satisfies(a) && a.State == "enabled":
+		return engine.Planned{Summary: a.Unit + ": not disabled"}, s.results(false)
+	case a.State == "enabled":
+		return engine.Planned{Needed: true, Summary: a.Unit + ": start it at each boot", Unknown: unknown}, unitResults{Changed: true}
 	case s.satisfies(a) && a.State == "masked":
 		return engine.Planned{Summary: a.Unit + ": already stopped and masked"}, s.results(false)
 	case s.satisfies(a) && a.State == "unmasked":
@@ -349,6 +356,8 @@ func applyUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) (un
 		err = h.Host.Units().Stop(ctx, a.Unit)
 	case "restarted":
 		err = h.Host.Units().Restart(ctx, a.Unit, a.waits())
+	case "enabled":
+		err = h.Host.Units().Enable(ctx, a.Unit)
 	case "masked":
 		err = maskUnit(ctx, h, a, s)
 	case "unmasked":
@@ -415,6 +424,8 @@ func verifyUnit(ctx context.Context, l engine.Look, a unitArgs, r unitResults) e
 			return false, fmt.Errorf("%s is still masked: %w", a.Unit, engine.ErrStop)
 		case a.State == "unmasked" && s.NeedReload:
 			return false, fmt.Errorf("systemd has not reloaded the files of %s since they changed (NeedDaemonReload): %w", a.Unit, engine.ErrStop)
+		case a.State == "enabled" && s.Disabled:
+			return false, fmt.Errorf("%s does not start at boot: %w", a.Unit, engine.ErrStop)
 		case !a.starts():
 			return true, nil
 		case a.State == "restarted" && r.InvocationID != "" && s.phase() == running && s.Invocation != r.InvocationID:
@@ -466,6 +477,7 @@ func goneUnit(ctx context.Context, l engine.Look, a unitArgs) (string, error) {
 
 func advanceUnit(host, _ string, a unitArgs, r unitResults, w *world.World) {
 	switch state := a.State; {
+	case state == "enabled":
 	case state == "masked":
 		w.MaskUnit(host, a.Unit, true)
 		w.SetUnit(host, a.Unit, "stopped")
