@@ -12,12 +12,17 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 
+// sabotaged are the scripts that themselves keep a member that serves from starting again.
+var sabotaged = map[string]bool{
+	"rehearse-hosts-upgrade": true, // masks a unit, and issues a certificate that the others refuse
+}
+
 // rebootAtEnd reboots the healthy clusters that the script in dir has left, if it is in the sample.
 func rebootAtEnd(t testscript.T, dir string) {
 	if test, ok := t.(interface{ Failed() bool }); ok && test.Failed() {
 		return
 	}
-	if !programtest.Reboots(strings.TrimPrefix(filepath.Base(dir), "script-")) {
+	if name := strings.TrimPrefix(filepath.Base(dir), "script-"); sabotaged[name] || !programtest.Reboots(name) {
 		return
 	}
 	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
