@@ -73,7 +73,7 @@ names none null number object ok open operation order output outputs override pa
 playbooks quorum read reconciled recorded refused removed rescue rescued rescuing results resume root run running runs sandbox
 sensitive set settings skipped sources spare spares spec srv ssh state status step steps stop string sudo summary task tasks text
 there s3 ssh api auth tls notify backup keep url tmp tool true tuple type unchanged unit unknown usr value values var vars verdict version warning work etc opt lib
-left_out example.com example.org github.com etcd.io removed.invalid`
+ca cert client server peer password env left_out example.com example.org github.com etcd.io removed.invalid`
 
 // pattern returns a regular expression that is compiled when it is first used, and not when the program
 // starts.

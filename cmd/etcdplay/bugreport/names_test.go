@@ -47,3 +47,15 @@ func TestWithoutSecrets(t *testing.T) {
 		}
 	}
 }
+
+// Files are often named like the settings that name them. The settings have to stay readable.
+func TestNamesOfSettingsStay(t *testing.T) {
+	n := NewNames()
+	for _, file := range []string{"pki/ca.pem", "pki/cert.pem", "pki/client.pem", "pki/server.pem", "pki/peer.pem", "password"} {
+		n.AddPath(file)
+	}
+	const settings = `{"ca_file":"","cert_file":"","peer_ca_file":"","client_urls":[],"server_name":"","password_env":""}`
+	if got := n.Replace(settings); got != settings {
+		t.Errorf("got %s, want %s", got, settings)
+	}
+}
