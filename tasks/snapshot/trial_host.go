@@ -15,6 +15,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strconv"
 	"time"
 
@@ -249,6 +250,12 @@ func prolongLeases(b *bbolt.Bucket) error {
 
 var versionPattern = regexp.MustCompile(`(?m)^etcd Version: (\S+)`)
 
+// etcdEnvironment is the environment of an etcd in a trial. On other processors than amd64, 3.4 runs only
+// with their name in ETCD_UNSUPPORTED_ARCH.
+func etcdEnvironment() []string {
+	return []string{"PATH=" + os.Getenv("PATH"), "ETCD_UNSUPPORTED_ARCH=" + runtime.GOARCH}
+}
+
 // installedEtcd returns the etcd in the search path; "" if there is none, or one that is too old for
 // a snapshot of this version. After an upgrade of the cluster, the machine that takes its backups may
 // still have the old one.
@@ -257,7 +264,9 @@ func installedEtcd(ctx context.Context, snapshot string) string {
 	if err != nil || snapshot == "" {
 		return program
 	}
-	out, err := exec.CommandContext(ctx, program, "--version").Output()
+	cmd := exec.CommandContext(ctx, program, "--version")
+	cmd.Env = etcdEnvironment()
+	out, err := cmd.Output()
 	version := versionPattern.FindSubmatch(out)
 	if err != nil || version == nil || checkServerFits(snapshot, string(version[1])) != nil {
 		return ""
@@ -287,7 +296,7 @@ func (s *trial) startEtcd(root onhost.Root, program string) (stop func() error, 
 		"--listen-client-urls="+s.client, "--advertise-client-urls="+s.client, "--initial-cluster="+trialName+"="+s.peer,
 		"--initial-cluster-token="+s.token, "--quota-backend-bytes="+strconv.FormatInt(s.quota, 10),
 		fmt.Sprint("--heartbeat-interval=", trialHeartbeat), fmt.Sprint("--election-timeout=", 10*trialHeartbeat))
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "ETCD_UNSUPPORTED_ARCH=" + os.Getenv("ETCD_UNSUPPORTED_ARCH")}
+	cmd.Env = etcdEnvironment()
 	cmd.Stdout, cmd.Stderr = log, log
 	onhost.EndWithParent(cmd)
 	if err := cmd.Start(); err != nil {
