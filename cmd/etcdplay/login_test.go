@@ -100,9 +100,11 @@ func typeInto(t *testing.T, cmd *exec.Cmd, dialog ...string) string {
 	}
 	theirs.Close()
 	shown := &screen{}
-	go func() { _, _ = io.Copy(shown, ours) }() // it ends with an error when the terminal does
 	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }()
+	go func() {
+		_, _ = io.Copy(shown, ours) // it ends with an error when the terminal does, after the last output
+		ended <- cmd.Wait()
+	}()
 	for ; len(dialog) > 0; dialog = dialog[2:] {
 		end := time.Now().Add(time.Minute)
 		for ; !strings.Contains(shown.String(), dialog[0]); time.Sleep(10 * time.Millisecond) {
