@@ -92,6 +92,9 @@ const downTimeout = time.Minute
 // mostInterrupted is how long a change may go on until its run is killed.
 const mostInterrupted = time.Second
 
+// leastAimed is from which time into a change on a kill has to hit it. A shorter change is often over by then.
+const leastAimed = 50 * time.Millisecond
+
 // try has a run stop at one step. What could not be tried is tried once more: the machine may have been
 // busy, or the run too fast.
 func (f *Faults) try(ctx context.Context, step runs.RecordedTask) Stop {
@@ -136,6 +139,9 @@ func (f *Faults) tryOnce(ctx context.Context, step runs.RecordedTask, after time
 		return stop
 	case !ending.Killed():
 		stop.Message = "the run failed before: " + ending.cause()
+		return stop
+	case after >= leastAimed && (r == nil || r.Open == nil || r.Open.Address != step.Address):
+		stop.Message = "the change was over before the run could be stopped"
 		return stop
 	}
 	began := time.Now()
