@@ -49,6 +49,13 @@ variable "quarantine_port" {
   description = "Listen for clients on this port, which no client uses. The calling playbook restores the normal port at the end (see restore-v3)."
 }
 
+variable "linked_log" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "Where the symbolic link to the host's log points; empty if there is no link. A calling playbook that has read this before its changes passes it, so that the plan can show the new settings. Default: it is read from the host."
+}
+
 locals {
   endpoints = coalesce(var.endpoints, cluster.endpoints)
 
@@ -59,6 +66,7 @@ locals {
   }
   member = var.quarantine_port == null ? var.new.member : merge(var.new.member, local.quarantine)
 
+  linked_log    = var.linked_log != null ? var.linked_log : task.settings.log_linked ? task.settings.wal_dir : ""
   wrong_release = etcd::why_not_join(task.settings.version, task.before_health.members[*].version)
 
   # The parent of the data directory.
@@ -207,7 +215,7 @@ phase "join" {
     initial_cluster_state = task.add.initial_cluster_state
     token                 = coalesce(var.token, cluster.token)
     like                  = [for h in cluster.members : h.name if h.name != var.new.name]
-    settings              = merge(var.quarantine_port == null ? {} : { "listen-client-urls" = local.quarantine.listen_client_urls[0] }, task.settings.log_linked ? { "wal-dir" = task.settings.wal_dir } : {})
+    settings              = merge(var.quarantine_port == null ? {} : { "listen-client-urls" = local.quarantine.listen_client_urls[0] }, local.linked_log == "" ? {} : { "wal-dir" = local.linked_log })
   }
 
   # For sites that write a whole file of their own: override content here, or in the next task.

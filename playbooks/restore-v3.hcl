@@ -622,6 +622,7 @@ phase "grow" {
       token           = local.token
       health_timeout  = var.form_timeout
       quarantine_port = var.quarantine ? var.quarantine_port : null
+      linked_log      = task.settings[each.value.name].log_linked ? task.settings[each.value.name].wal_dir : ""
     }
   }
 }

@@ -151,6 +151,7 @@ phase "grow" {
       as_learner         = var.as_learner
       set_old_data_aside = var.set_old_data_aside
       health_timeout     = var.health_timeout
+      linked_log         = task.settings[each.value.name].log_linked ? task.settings[each.value.name].wal_dir : ""
     }
   }
 }
