@@ -64,6 +64,7 @@ var securedClusters = map[string]secured{
 			{"upgrade-member", []string{"--var", "member=demo-etcd-2", "--var", "to=3.7.3"}, ""},
 			{"downgrade", []string{"--var", "to=3.6.16"}, ""},
 			{"promote-member", nil, ""},
+			{"purge", []string{"--var", "old=demo-etcd-2:/var/lib/etcd.replaced-20261122T095500Z-0a1b"}, ""},
 			{"remove-member", []string{"--var", "member=demo-etcd-2", "--var", "allow_no_tolerance=true"}, ""},
 		},
 	},
