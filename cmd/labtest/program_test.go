@@ -105,7 +105,7 @@ output "program" {
 	if got := programs(); got != old {
 		t.Errorf("after the undo, got\n%s\nwant\n%s", got, old)
 	}
-	if out := install(0, version, "true"); !strings.Contains(out, `how = "package", restart = true`) {
+	if out := install(0, version, "true"); !strings.Contains(out, `how = "package", package = "`+version+`-1", restart = true`) {
 		t.Errorf("the results:\n%s", out)
 	}
 	if got, want := programs(), "etcd Version: "+version+"\n/usr/bin/etcd\n/usr/bin/etcd-3.4.23.old\n/usr/bin/etcdctl\n"; got != want {

@@ -21,6 +21,9 @@ func (w *planWalk) planDataOwner(ctx context.Context, t *engine.Task, e *Entry, 
 	if w.begun.OnHost(e.Host) != nil {
 		return nil // the member list shows which member is there
 	}
+	if len(c.Members) == 1 && slices.Equal(c.Members[0].PeerURLs, []string{"http://localhost:2380"}) {
+		return nil // a package has started it, and no inventory can have its address
+	}
 	w.dataRead[e.Host] = true
 	spec, _ := hostSpec(w.program, t, e.Host, s) // the task's look has had the same host
 	host, err := w.host(ctx, spec)
