@@ -13,7 +13,7 @@ import (
 var released = []string{
 	"ca1b7891582c44d3c210e1d34c4e8d51cfe88f16",
 	"832931c3a5f5555cf7f5e2dbaeb1add023d27b6f",
-	"69333101eccedc572c0ec93154ce059a1cff6183",
+	"1cdec81eaca70bb8fcf8a5e50d59a9dea4ad87d8",
 }
 
 // TestResumeReleased kills runs of each released program at some of their points, and has
