@@ -56,9 +56,9 @@ type Input struct {
 	Value     cty.Value // marked where sensitive
 	Source    string    // "default", "--var", "ETCDPLAY_VAR_x", "values.hcl line 3", …
 	Sensitive bool
-	// Secrets are those in a value that is not declared sensitive, such as the password in a URL. It is then
-	// Sensitive, and so not recorded, but has no marks.
-	Secrets []string
+	// Undeclared says that a value has a secret without being declared sensitive, such as the password in a
+	// URL. It is then Sensitive, and so not recorded, but has no marks.
+	Undeclared bool
 }
 
 // SiteChange is one thing in which a site playbook deviates from the one it extends.

@@ -127,8 +127,8 @@ func (a *assigner) listInputs() ([]engine.Input, engine.Diagnostics) {
 		}
 		in.Sensitive = in.Sensitive || eval.IsSensitive(in.Value)
 		if ok && !in.Sensitive {
-			in.Secrets = engine.SecretsIn(in.Value)
-			in.Sensitive = len(in.Secrets) > 0
+			in.Undeclared = len(engine.SecretsIn(in.Value)) > 0
+			in.Sensitive = in.Undeclared
 		}
 		inputs = append(inputs, in)
 	}

@@ -117,11 +117,13 @@ func (s *Scrubber) AddValue(v cty.Value) {
 
 // AddInput adds the value of a variable if it is sensitive. Of one that only contains a secret, it adds that.
 func (s *Scrubber) AddInput(in engine.Input) {
-	if in.Sensitive && len(in.Secrets) == 0 && in.Value != cty.NilVal {
+	if in.Sensitive && !in.Undeclared && in.Value != cty.NilVal {
 		in.Value = in.Value.Mark(engine.Sensitive)
 	}
 	s.AddValue(in.Value)
-	s.addAll(in.Secrets)
+	if in.Undeclared {
+		s.addAll(engine.SecretsIn(in.Value))
+	}
 }
 
 // AddPlan adds every secret of a plan, since a summary or a diff may quote one.

@@ -40,8 +40,8 @@ type HostFacts struct {
 	// ForcesNew is the setting that would remove all other members at the next start.
 	ForcesNew string
 
-	// Next is what etcd would start with, if it runs.
-	Next configure.NextStart
+	// Next is what etcd would start with, if it runs; nil if that is not known.
+	Next *configure.NextStart
 
 	DataDir   string
 	NoData    bool  // etcd does not run, and DataDir has no data of a member

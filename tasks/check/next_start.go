@@ -17,7 +17,7 @@ func (h *HostFacts) readNextStart(ctx context.Context, r conn.Reader, start etcd
 		return
 	}
 	if next, err := configure.ReadNextStart(ctx, r, start, u.MainPID); err == nil { // else the other facts still count
-		h.Next = next
+		h.Next = &next
 	}
 }
 
@@ -25,7 +25,7 @@ func (h *HostFacts) readNextStart(ctx context.Context, r conn.Reader, start etcd
 func (j *judge) judgeNextStart() {
 	for _, h := range j.Hosts {
 		m := j.Cluster.OnHost(h.Host)
-		if m == nil || m.Health != world.Healthy {
+		if h.Next == nil || m == nil || m.Health != world.Healthy {
 			continue
 		}
 		if len(h.Next.Problems) > 0 {
