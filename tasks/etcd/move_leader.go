@@ -213,6 +213,8 @@ func applyMoveLeader(ctx context.Context, h engine.Hands, a MoveLeaderArgs, _ le
 			h.Say("%s has not taken over the leadership yet (%s); trying again", next.Label(), rpctypes.ErrorDesc(err))
 			return false, fmt.Errorf("%s did not take over the leadership from %s: %w", next.Label(), leader.Label(), err)
 		}
+		moved := time.Now()
+		keptLastMove(h.Look).Store(&moved)
 		r.Changed, r.To = true, c.UniqueLabel(*next)
 		return true, nil
 	})

@@ -96,6 +96,11 @@ func applyRemove(ctx context.Context, h engine.Hands, a RemoveArgs, s listing) (
 		return RemoveResults{}, engine.Definite(err)
 	}
 	r := RemoveResults{ID: memberlist.HexID(id)}
+	if m := s.Find(r.ID); m != nil {
+		if err := acc.awaitCalm(ctx, h, world.Member{ID: m.ID, ClientURLs: m.ClientURLs}); err != nil {
+			return RemoveResults{}, engine.Definite(err)
+		}
+	}
 	send := func(ctx context.Context, c *clientv3.Client) error {
 		resp, err := c.MemberRemove(ctx, id)
 		if err == nil {

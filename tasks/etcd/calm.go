@@ -1,0 +1,38 @@
+package etcd
+
+import (
+	"context"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/world"
+)
+
+// A change of the leader fails some requests, and clients send them again to another member. A member
+// that is removed while it serves drops its requests too. So a removal waits until those second tries are
+// over, or one request could meet both.
+const calmAfterMove = 1200 * time.Millisecond
+
+// lastMove is when this command has moved the leadership last.
+type lastMove struct{ atomic.Pointer[time.Time] }
+
+func (*lastMove) Close() error { return nil }
+
+func keptLastMove(l engine.Look) *lastMove {
+	thing, _ := l.Kept.Get("etcd leader moved", func() io.Closer { return &lastMove{} })
+	return thing.(*lastMove)
+}
+
+// awaitCalm waits before the removal of a member that still answers, if the leadership has just moved.
+func (a *access) awaitCalm(ctx context.Context, h engine.Hands, m world.Member) error {
+	moved := keptLastMove(h.Look).Load()
+	if moved == nil || time.Since(*moved) > calmAfterMove || a.findEndpoint(ctx, m) == "" {
+		return nil
+	}
+	if !engine.Sleep(ctx, calmAfterMove-time.Since(*moved)) {
+		return ctx.Err()
+	}
+	return h.GuardAgain(ctx)
+}
