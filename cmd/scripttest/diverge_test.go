@@ -13,7 +13,8 @@ import (
 
 // diverge makes the data of a stopped member differ from that of the others: its
 // last key has another value of the same length, or its last COUNT writes are lost. etcd itself
-// notices nothing.
+// notices nothing. Stopping a host cuts its power, and etcd commits its database only every
+// 100 ms: a defrag before the stop commits it.
 func diverge(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 1 || len(args) > 2 {
 		ts.Fatalf("usage: diverge HOST [COUNT]")
