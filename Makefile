@@ -48,7 +48,7 @@ how-long:
 	@echo 'make test takes 14 to 20 minutes on two cores, and some minutes more the first time.'
 	@echo 'make quick runs the unit tests in under two minutes.'
 
-# ETCDPLAY_MATRIX=all runs the scripts of cmd/scripttest/testdata/matrix with every
+# ETCDPLAY_MATRIX=all runs the scripts of cmd/internal/scripttest/testdata/matrix with every
 # release, plain and secured, in both layouts, instead of with a few of them. Two
 # packages are tested at a time, each with four tests, which mostly wait: a script
 # takes a fifth of a core. With many more clusters at once, etcd's timers suffer on
@@ -60,17 +60,17 @@ test: how-long build etcds $(GOTESTSUM) $(NFPM) $(VERSITYGW) $(TEMPORAL) ## ever
 	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_LAB= ETCDPLAY_NFPM=$(NFPM) ETCDPLAY_TEMPORAL_SERVER=$(TEMPORAL) ETCDPLAY_VERSITYGW=$(VERSITYGW) $(TESTS) --packages '$(PACKAGES)' -- -vet=off -timeout 40m -parallel 4
 
 truth: etcds ## whether plans are true: all generated clusters and playbooks, of which make test takes some each day
-	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_TRUTH=all $(GO) test -vet=off -count=1 -timeout 90m -parallel 8 -run TestPlansAreTrue ./cmd/truthtest
+	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_TRUTH=all $(GO) test -vet=off -count=1 -timeout 90m -parallel 8 -run TestPlansAreTrue ./cmd/internal/truthtest
 
 fleet-test: $(TEMPORAL) ## workers killed at many more moments, with Temporal on PostgreSQL; needs Debian's package postgresql
-	ETCDPLAY_TEMPORAL_SERVER=$(TEMPORAL) ETCDPLAY_FLEET=all $(GO) test -vet=off -count=1 -timeout 30m -parallel 8 ./cmd/fleettest
+	ETCDPLAY_TEMPORAL_SERVER=$(TEMPORAL) ETCDPLAY_FLEET=all $(GO) test -vet=off -count=1 -timeout 30m -parallel 8 ./cmd/internal/fleettest
 
 bench-fleet: $(TEMPORAL) ## 300 and 1,000 simulated clusters, with and without workers
-	ETCDPLAY_TEMPORAL_SERVER=$(TEMPORAL) $(GO) test -run '^$$' -bench . -benchtime 1x -timeout 30m ./cmd/fleettest
+	ETCDPLAY_TEMPORAL_SERVER=$(TEMPORAL) $(GO) test -run '^$$' -bench . -benchtime 1x -timeout 30m ./cmd/internal/fleettest
 
 lab-test: etcds $(GOTESTSUM) $(VERSITYGW) $(LAB)/rootfs/.complete ## real hosts: containers with systemd, sshd and networks of their own; needs root
 	$(FORGET)
-	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_LAB=$(LAB) ETCDPLAY_VERSITYGW=$(VERSITYGW) $(TESTS) --rerun-fails-run-root-test --packages ./cmd/labtest -- -vet=off -count=1 -timeout 30m -parallel 5
+	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_LAB=$(LAB) ETCDPLAY_VERSITYGW=$(VERSITYGW) $(TESTS) --rerun-fails-run-root-test --packages ./cmd/internal/labtest -- -vet=off -count=1 -timeout 30m -parallel 5
 
 lab: build etcds $(LAB)/rootfs/.complete ## boot a lab of LAB_HOSTS hosts with etcd LAB_ETCD to try things in
 	@test ! -e $(LAB)/up || { echo "it is up already; make lab-down ends it"; exit 1; }
@@ -115,9 +115,9 @@ bench: build etcds $(VERSITYGW) $(RCLONE) ## Go benchmarks
 	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_VERSITYGW=$(VERSITYGW) ETCDPLAY_RCLONE=$(RCLONE) $(GO) test -run '^$$' -bench . -benchmem ./...
 
 bench-lab: build etcds $(VERSITYGW) $(RCLONE) $(LAB)/rootfs/.complete ## beside bash, Ansible and bare Go on real hosts: writes docs/benchmarks.md; needs root
-	cmd/labbench/rootfs.sh $(LAB)/rootfs $(LAB)/python
-	$(GO) build -trimpath -o bin/bench-bare ./cmd/labbench/bare
-	$(GO) build -trimpath -o bin/bench-lab ./cmd/labbench
+	cmd/internal/labbench/rootfs.sh $(LAB)/rootfs $(LAB)/python
+	$(GO) build -trimpath -o bin/bench-bare ./cmd/internal/labbench/bare
+	$(GO) build -trimpath -o bin/bench-lab ./cmd/internal/labbench
 	ETCDPLAY_VERSITYGW=$(VERSITYGW) ETCDPLAY_RCLONE=$(RCLONE) bin/bench-lab -rootfs $(LAB)/python:$(LAB)/rootfs -etcd $(ETCDS)/$(LAB_ETCD) $(FLAGS)
 
 vuln: ## known vulnerabilities in what is built; needs the vulnerability database

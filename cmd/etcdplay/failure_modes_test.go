@@ -43,7 +43,7 @@ func TestFailureModes(t *testing.T) {
 			t.Errorf("%s is %s, and names %d tests", cells[0][2:], cells[2], len(tests))
 		}
 		for _, name := range tests {
-			script := filepath.Join("..", "scripttest", "testdata", "scripts", name[1])
+			script := filepath.Join("..", "internal", "scripttest", "testdata", "scripts", name[1])
 			if _, err := os.Stat(script); strings.HasSuffix(name[1], ".txtar") && err == nil || functions[name[1]] {
 				continue
 			}

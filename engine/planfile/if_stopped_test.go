@@ -12,7 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
-// The tests of cmd/killtest compare these texts with what is there after a run was killed.
+// The tests of cmd/internal/killtest compare these texts with what is there after a run was killed.
 
 func TestDescribeStops(t *testing.T) {
 	two, three := world.Budget{Known: true, Voters: 3, Quorum: 2, Healthy: 2}, world.Budget{Known: true, Voters: 3, Quorum: 2, Healthy: 3}

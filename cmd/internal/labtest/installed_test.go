@@ -142,7 +142,7 @@ func (l *lab) install(owner string) {
 
 func (l *lab) installHost(host int, h programtest.Host) {
 	l.t.Helper()
-	files, err := l.installation.Files("../..", h)
+	files, err := l.installation.Files("../../..", h)
 	if err != nil {
 		l.t.Fatal(err)
 	}

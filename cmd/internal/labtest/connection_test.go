@@ -11,7 +11,7 @@ import (
 // suite: two of them each day, and all with ETCDPLAY_LAB_MATRIX=all.
 func TestLabConnection(t *testing.T) {
 	l := newFreshLab(t, "3.6", 1)
-	folder, err := filepath.Abs("../../engine/conn/ssh")
+	folder, err := filepath.Abs("../../../engine/conn/ssh")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -156,7 +156,7 @@ func bootLab(t *testing.T, version string, hosts int, program bool) *lab {
 		}
 	}
 	t.Parallel()
-	script, err := filepath.Abs("../../testdata/lab/lab.sh")
+	script, err := filepath.Abs("../../../testdata/lab/lab.sh")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,7 +22,7 @@ import (
 )
 
 // projectDir is the project's folder, as seen by the tests of this package.
-const projectDir = "../.."
+const projectDir = "../../.."
 
 // TestLayouts runs the script testdata/layout.txtar with each way in which people have
 // etcd on their hosts. $LAYOUT is its name, and $DATA a member's data directory.

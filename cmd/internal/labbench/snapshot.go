@@ -62,7 +62,7 @@ func (c *cluster) measureSnapshot(ctx context.Context, s setup) (all snapshots, 
 	ssh := word(append([]string{"ssh"}, append(options, to, "--")...)...)
 	scp := word(append([]string{"scp", "-q"}, options...)...)
 	run := func(title, book string, vars ...string) contender {
-		args := []string{"run", filepath.Join("cmd/labbench", book), "--yes"}
+		args := []string{"run", filepath.Join("cmd/internal/labbench", book), "--yes"}
 		for _, v := range vars {
 			args = append(args, "--var", v)
 		}

@@ -33,7 +33,7 @@ type setup struct {
 }
 
 // here is the folder of this program in the repository.
-const here = "cmd/labbench"
+const here = "cmd/internal/labbench"
 
 func main() {
 	var s setup

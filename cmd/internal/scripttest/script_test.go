@@ -139,7 +139,7 @@ func setUp(env *testscript.Env) error {
 	for _, name := range []string{"ETCDPLAY_ETCDS", "ETCDPLAY_NOSKIP", "ETCDPLAY_SCRIPT_ETCD"} {
 		env.Setenv(name, os.Getenv(name))
 	}
-	books, err := filepath.Abs(filepath.Join("..", "..", "playbooks"))
+	books, err := filepath.Abs(filepath.Join(projectDir, "playbooks"))
 	if err != nil {
 		return err
 	}

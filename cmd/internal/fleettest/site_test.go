@@ -1,5 +1,5 @@
 // Package fleettest runs fleets on workers and a genuine Temporal server, and kills both. What works
-// without a server is in the scripts fleet*.txtar of cmd/scripttest. Begin reading with TestTakeover.
+// without a server is in the scripts fleet*.txtar of cmd/internal/scripttest. Begin reading with TestTakeover.
 package fleettest
 
 import (
@@ -28,9 +28,9 @@ func TestMain(m *testing.M) { os.Exit(programtest.Run(m)) }
 func isThorough() bool { return os.Getenv("ETCDPLAY_FLEET") == "all" }
 
 var buildWorker = sync.OnceValues(func() ([]byte, error) {
-	program, _ := exec.LookPath("etcdplay") // it was built before
-	_, _ = os.ReadDir("../etcdplay-fleet")  // so that Go reuses no result after a change there
-	return exec.Command("go", "build", "-ldflags", "-s -w", "-o", filepath.Dir(program), "../etcdplay-fleet").CombinedOutput()
+	program, _ := exec.LookPath("etcdplay")   // it was built before
+	_, _ = os.ReadDir("../../etcdplay-fleet") // so that Go reuses no result after a change there
+	return exec.Command("go", "build", "-ldflags", "-s -w", "-o", filepath.Dir(program), "../../etcdplay-fleet").CombinedOutput()
 })
 
 // site is an operator's folder, with workers on a queue of their own.

@@ -35,9 +35,9 @@ var goBenchmarks = []goBenchmark{
 	{"program", "./cmd/etcdplay", "^(BenchmarkPlan|BenchmarkReplace)$", "3x"},
 	{"program", "./engine/runs", "^BenchmarkTask$", "200x"},
 	{"growth", "./cmd/etcdplay", "^BenchmarkGrowth$", "3x"},
-	{"upkeep", "./cmd/scripttest", "^BenchmarkUpkeep$", "2x"},
-	{"upkeep", "./cmd/scripttest", "^BenchmarkFreeSpace$", "1x"},
-	{"backup", "./cmd/scripttest", "^BenchmarkBackup$", "2x"},
+	{"upkeep", "./cmd/internal/scripttest", "^BenchmarkUpkeep$", "2x"},
+	{"upkeep", "./cmd/internal/scripttest", "^BenchmarkFreeSpace$", "1x"},
+	{"backup", "./cmd/internal/scripttest", "^BenchmarkBackup$", "2x"},
 }
 
 // run returns what the benchmark prints. etcds is the folder with the releases of etcd.

@@ -12,7 +12,7 @@ import (
 // test succeeds without a word where there is none.
 func TestBenchmarksExist(t *testing.T) {
 	for _, g := range goBenchmarks {
-		files, err := filepath.Glob(filepath.Join("../..", g.pkg, "*_test.go"))
+		files, err := filepath.Glob(filepath.Join("../../..", g.pkg, "*_test.go"))
 		if err != nil {
 			t.Fatal(err)
 		}

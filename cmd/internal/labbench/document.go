@@ -295,5 +295,5 @@ const rerun = "## Again\n\n" +
 	"as root on Linux, with ansible-core, mmdebstrap and systemd-container installed;\n" +
 	"it takes about twenty-five minutes. `make bench-lab FLAGS='-part replace'` measures one part\n" +
 	"and prints it; `bin/bench-lab -help` lists the parts. `LAB_ETCD=3.5` chooses another etcd. The programs that\n" +
-	"are compared lie in [cmd/labbench](../cmd/labbench). It removes\n" +
+	"are compared lie in [cmd/internal/labbench](../cmd/internal/labbench). It removes\n" +
 	"everything that it made but what is cached for the next time.\n"
