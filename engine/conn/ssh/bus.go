@@ -89,17 +89,11 @@ func (h *Host) dialBus(ctx context.Context) (*dbus.Conn, error) {
 	return c, nil
 }
 
-// OpenBus connects to the host's systemd now, so that the first call need not wait for
-// that. The host is about to be changed, so it is worth while to start the worker, too.
+// OpenBus connects to the host's systemd now, so that the first call need not wait for that.
 func (h *Host) OpenBus(ctx context.Context) error {
 	err := h.callBus(ctx, func(ctx context.Context) error { return h.bus.Open(ctx) })
 	if errors.Is(err, errNoBridge) {
 		err = nil // systemctl will be used
-	}
-	if err == nil {
-		h.mu.Lock()
-		h.wantWorker()
-		h.mu.Unlock()
 	}
 	return h.wrapError("unit", "", err)
 }

@@ -19,6 +19,9 @@ const (
 	statusCancelled = 78 // of op: settleChange has cancelled the change
 )
 
+// statusSignal is what a shell adds to the number of the signal that has ended a script.
+const statusSignal = 128
+
 // errBusy is the error for statusBusy.
 var errBusy = errors.New("timed out waiting for another change on the host")
 
@@ -61,12 +64,17 @@ func (h *Host) runChange(ctx context.Context, c change) (outcome, error) {
 			p = c.payload()
 		}
 		a, err := h.runScript(ctx, c.script(id, op), p, c.maxOutput)
+		// A script that was killed may have begun the change. Only the ledger knows.
+		isKilled := err == nil && a.status > statusSignal && !bytes.HasPrefix(a.stdout, []byte("ended "))
+		if isKilled {
+			err = errors.New("the script on the host was killed")
+		}
 		if err == nil {
 			return h.parseOutcome(id, a, c.isProgram)
 		}
 		var lost *connectionLostError
 		isLost := errors.As(err, &lost)
-		if !isLost && ctx.Err() == nil {
+		if !isLost && !isKilled && ctx.Err() == nil {
 			return outcome{}, err // nothing was sent, or the script has failed before the change
 		}
 		o, cancelled, settleErr := h.settleChange(ctx, id, c)

@@ -9,11 +9,10 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
-	"github.com/etcdplay/etcdplay/engine/conn/ssh"
 )
 
-// TestConnection holds both transports to the suite of all connections, one of them with
-// the worker and the other one without.
+// TestConnection holds both transports to the suite of all connections, one of them on a
+// host without perl, which renames folders where there is one.
 func TestConnection(t *testing.T) {
 	t.Parallel()
 	for _, transport := range []string{"native", "openssh"} {
@@ -29,9 +28,6 @@ func TestConnection(t *testing.T) {
 			c := startServerWith(t, perl, []string{"--mount"}).config()
 			c.Transport = transport
 			h := open(t, c)
-			if hasWorker := ssh.StartWorker(h); hasWorker != (perl == "") && os.Geteuid() == 0 {
-				t.Errorf("the host has a worker: %v", hasWorker)
-			}
 			conntest.Run(t, func(t *testing.T) conntest.Fixture { return newFixture(t, h) })
 		})
 	}

@@ -79,21 +79,8 @@ func InterruptMaster(h *Host) error {
 	return h.transport.(*openSSH).master.Process.Signal(os.Interrupt)
 }
 
-// StartWorker starts the worker now, and reports whether the host has one.
-func StartWorker(h *Host) bool {
-	h.mu.Lock()
-	start := !h.worker.started
-	h.worker.started = true
-	h.mu.Unlock()
-	if start {
-		h.startWorker()
-	}
-	return HasWorker(h)
-}
-
-// HasWorker reports whether the worker is idle.
-func HasWorker(h *Host) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.worker.idle != nil
+// Script runs a script in a shell of the host, and returns what it prints.
+func Script(ctx context.Context, h *Host, script string) (string, error) {
+	a, err := h.runReadOnly(ctx, script, 256)
+	return string(a.stdout), err
 }

@@ -140,7 +140,6 @@ func TestCutInCommand(t *testing.T) {
 			if err := e.reset(dir); err != nil {
 				t.Fatal(err)
 			}
-			ssh.StartWorker(h) // programs are run by shells nevertheless
 			p.cutAfter(-1, -1)
 			if err := e.do(h, t.Context(), dir); err != nil {
 				t.Fatalf("%s, not cut: %v", e.name, err)
@@ -155,7 +154,6 @@ func TestCutInCommand(t *testing.T) {
 			if err := h.Connect(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			ssh.StartWorker(h)
 			if err := e.reset(dir); err != nil {
 				t.Fatal(err)
 			}

@@ -336,7 +336,7 @@ run() {
 query() {
 	exec 6>&1 7>&2
 	r=$({ { {
-		ask "$@" 5>&- 6>&- 7>&-
+		ask "$@" 5>&- 7>&-
 		printf '%s\n' "$?" >&5
 	} | some >&6; } 2>&1 | some >&7; } 5>&1)
 	exit "$r"
@@ -364,13 +364,15 @@ ask() {
 	}
 }
 
-# alone FOLDER …: prints the process ID and then runs the program.
+# alone FOLDER …: prints the process ID and then runs the program. The ID goes straight to
+# the connection: some would hold it back until the program ends.
 alone() {
 	exec 4>&2 2>/dev/null
 	(
 		exec 2>&4 4>&-
 		read -r s </proc/self/stat
-		printf 'pid %s\n' "${s%% *}"
+		printf 'pid %s\n' "${s%% *}" >&6
+		exec 6>&-
 		program "$@"
 	)
 }

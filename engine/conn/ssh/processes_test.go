@@ -15,7 +15,6 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
-	"github.com/etcdplay/etcdplay/engine/conn/ssh"
 )
 
 // countProcesses returns a function that tells how many processes have been begun on the
@@ -58,36 +57,20 @@ func countProcesses(t *testing.T, s *server) func() int {
 	}
 }
 
-// withWorker are the operations for which the worker starts processes, or a shell does.
-var withWorker = map[string]int{"Query": 1, "Run": 4, "WriteFile": 1, "WriteFile again": 1}
-
 // TestProcesses holds how many processes are begun on a host for one operation,
-// as its time goes into them, with the worker and without. One of those of a change
+// as its time goes into them. One of those of a change
 // removes what it and others before it have left in the ledger, which happens now and then.
 func TestProcesses(t *testing.T) {
 	t.Parallel()
 	if os.Geteuid() != 0 {
 		skipNotRoot(t)
 	}
-	for _, perl := range []string{"", os.DevNull} {
-		t.Run("perl="+perl, func(t *testing.T) {
-			t.Parallel()
-			testProcesses(t, perl)
-		})
-	}
-}
-
-func testProcesses(t *testing.T, perl string) {
-	s := startServerWith(t, perl, []string{"--mount", "--pid", "--fork", "--mount-proc", "--kill-child"})
+	s := startServerIn(t, []string{"--mount", "--pid", "--fork", "--mount-proc", "--kill-child"})
 	if _, err := os.Stat("/proc/sys/kernel/ns_last_pid"); err != nil {
 		conntest.Skip(t, "the kernel does not tell process numbers")
 	}
 	now := countProcesses(t, s)
 	h := open(t, s.config())
-	hasWorker := ssh.StartWorker(h)
-	if hasWorker != (perl == "") {
-		t.Fatalf("has a worker: %v", hasWorker)
-	}
 	dir := t.TempDir()
 	text := "[Service]\nEnvironment=A='b c'\n"
 	sum := sha256.Sum256([]byte(text))
@@ -144,12 +127,8 @@ func testProcesses(t *testing.T, perl string) {
 		}
 		got := settled() - before - still
 		t.Logf("%s: %d processes", c.name, got)
-		most := c.most
-		if hasWorker {
-			most = withWorker[c.name]
-		}
-		if got > most {
-			t.Errorf("%s began %d processes, want at most %d", c.name, got, most)
+		if got > c.most {
+			t.Errorf("%s began %d processes, want at most %d", c.name, got, c.most)
 		}
 	}
 }

@@ -35,7 +35,6 @@ type shell struct {
 	stdout, stderr answerReader
 	closing        sync.Once
 	readyWord      string // the word that it printed when it was ready
-	workerMark     string // the mark of all its answers if it has become the worker
 }
 
 // answer is the result of a script.
@@ -58,17 +57,15 @@ const chunkSize = 256 << 10
 // shellScript is the script that a shell runs when it starts. Comments and indentation
 // are removed, so that the shells need not read them. The scripts therefore must not
 // have a quoted text with a line that begins with a tab or with #.
-var shellScript = sync.OnceValue(func() string { return withoutComments(hostScript + filesScript + loopScript) })
-
-func withoutComments(script string) string {
+var shellScript = sync.OnceValue(func() string {
 	var b strings.Builder
-	for line := range strings.Lines(script) {
+	for line := range strings.Lines(hostScript + filesScript + loopScript) {
 		if line = strings.TrimLeft(line, "\t"); !strings.HasPrefix(line, "#") && line != "\n" {
 			b.WriteString(line)
 		}
 	}
 	return b.String()
-}
+})
 
 // newMark returns a random word: the end of an answer, or the ID of a ledger entry.
 func newMark() string {
@@ -204,7 +201,7 @@ func (s *shell) run(ctx context.Context, script string, doneEntries []string, p 
 	if s.isNew && script == ":" && len(doneEntries) == 0 {
 		return answer{}, nil
 	}
-	mark := s.newMark()
+	mark := newMark()
 	s.stdout.expectAnswer(mark, limit)
 	s.stderr.expectAnswer(mark, conn.MaxOutput+1)
 	sent := make(chan error, 1)
@@ -230,8 +227,8 @@ func (s *shell) run(ctx context.Context, script string, doneEntries []string, p 
 			}
 		}
 	}
-	out, word, outTruncated, outComplete := s.answerOf(&s.stdout)
-	errs, _, errTruncated, errComplete := s.answerOf(&s.stderr)
+	out, word, outTruncated, outComplete := s.stdout.answer()
+	errs, _, errTruncated, errComplete := s.stderr.answer()
 	if !outComplete || !errComplete {
 		s.close()
 		return answer{}, &connectionLostError{errNoAnswer}

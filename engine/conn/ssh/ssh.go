@@ -6,9 +6,8 @@
 //
 // Begin reading with [Open] and Host.runScript in this file: every operation is a
 // script that a shell on the host runs. runChange in change.go adds what a change
-// needs to happen exactly once, and host.sh is the other side of both. Most scripts can
-// also be run by worker.pl, which is faster. A transport (native.go or openssh.go) makes
-// the connection.
+// needs to happen exactly once, and host.sh is the other side of both. A transport
+// (native.go or openssh.go) makes the connection.
 package ssh
 
 import (
@@ -50,8 +49,6 @@ type Host struct {
 	closed      bool
 
 	connections []*sessionConnection // the first one has transport; empty before the first session
-
-	worker worker
 
 	bus bus
 }
@@ -125,10 +122,7 @@ func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 func (h *Host) Close() error {
 	h.mu.Lock()
 	idle, doneEntries, connections := h.idleShells, h.doneEntries, h.connections
-	if h.worker.idle != nil {
-		idle = append([]*shell{h.worker.idle}, idle...) // which removes the entries without a process
-	}
-	h.idleShells, h.worker.idle, h.doneEntries, h.closed = nil, nil, nil, true
+	h.idleShells, h.doneEntries, h.closed = nil, nil, true
 	h.mu.Unlock()
 	h.bus.Close()
 	if len(idle) > 0 && len(doneEntries) > 0 {
@@ -183,23 +177,10 @@ func (h *Host) runScript(ctx context.Context, script string, p *payload, limit i
 	case <-ctx.Done():
 		return answer{}, ctx.Err()
 	}
-	if s := h.takeWorker(script, p); s != nil {
-		a, err := h.runIn(ctx, s, script, nil, limit)
-		if err != nil || a.status != statusUnknown {
-			return a, err
-		}
-		h.forgetFunction(script)
-	}
 	s, err := h.takeShell(ctx)
 	if err != nil {
 		return answer{}, err
 	}
-	return h.runIn(ctx, s, script, p, limit)
-}
-
-// runIn is runScript in a shell that was taken, or in the worker. If it can be used again,
-// it is idle afterwards.
-func (h *Host) runIn(ctx context.Context, s *shell, script string, p *payload, limit int) (answer, error) {
 	doneEntries := h.takeDoneEntries()
 	a, err := s.run(ctx, script, doneEntries, p, limit)
 	if err != nil || p != nil && a.status != 0 {
@@ -216,30 +197,14 @@ func (h *Host) runIn(ctx context.Context, s *shell, script string, p *payload, l
 				s.close()
 			}
 			h.idleShells = nil
-			h.dropWorker()
-		}
-		if s.workerMark != "" {
-			h.dropWorker()
 		}
 		return a, err
 	case p != nil && a.status != 0 || h.closed:
 		s.close()
 	default:
-		h.putIdle(s)
+		h.idleShells = append(h.idleShells, s)
 	}
 	return a, nil
-}
-
-// putIdle makes a shell or the worker available for other requests. The caller holds h.mu.
-func (h *Host) putIdle(s *shell) {
-	if s.workerMark == "" {
-		h.idleShells = append(h.idleShells, s)
-		return
-	}
-	if h.worker.idle != nil { // it was started while the other one seemed to be lost
-		h.worker.idle.close()
-	}
-	h.worker.idle = s
 }
 
 // takeShell returns an idle shell, or starts one.

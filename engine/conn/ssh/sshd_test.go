@@ -40,7 +40,6 @@ type server struct {
 	knownHosts string // path of a known_hosts file that knows the server
 	log        *lockedBuffer
 	perl       string // path of what the server has in place of perl, if not empty
-	pid        int
 }
 
 type lockedBuffer struct {
@@ -186,7 +185,6 @@ func (s *server) run(t testing.TB, namespaces []string, sshd, config string) boo
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	s.pid = cmd.Process.Pid
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
 	t.Cleanup(func() {

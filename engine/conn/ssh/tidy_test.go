@@ -69,9 +69,9 @@ func TestTidy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
+	signal(t, pid, syscall.SIGSTOP)
+	killed.Close() // or it would remove the file itself
+	signal(t, pid, syscall.SIGKILL)
 	if err := <-lost; err == nil {
 		t.Error("a writer that was killed says that it has written")
 	}

@@ -23,9 +23,6 @@ func TestTrips(t *testing.T) {
 	if got := w.Sent.Load(); got > 4 { // the script of the shell, in pieces without an answer between them
 		t.Errorf("connecting sent %d times, want at most 4", got)
 	}
-	if !ssh.StartWorker(h) {
-		t.Error("the host has no worker")
-	}
 	dir := t.TempDir()
 	text := "[Service]\nEnvironment=A='b c'\n"
 	sum := sha256.Sum256([]byte(text))
@@ -78,7 +75,7 @@ func TestTrips(t *testing.T) {
 		_, err = h.Stat(t.Context(), dir)
 		must(err)
 	}
-	if got := w.Shells.Load(); got != 2 {
-		t.Errorf("%d sessions were opened, want one for a shell and one for the worker", got)
+	if got := w.Shells.Load(); got != 1 {
+		t.Errorf("%d sessions were opened, want one", got)
 	}
 }
