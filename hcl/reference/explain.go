@@ -258,7 +258,7 @@ func (p *page) writeType(t *engine.Type) {
 	p.line("    status  string")
 	p.paragraph(8, `"ok", "skipped" or "failed".`)
 	p.line("")
-	p.line("  Example")
+	p.line("  With only the required arguments")
 	p.verbatim(4, exampleTask(t))
 	p.line("")
 	p.paragraph(2, "Every task also takes "+strings.Join(argumentNames(TaskArguments()), ", ")+", and the blocks precondition, postcondition and retry: see etcdplay explain task.")
@@ -282,10 +282,19 @@ func typeFacts(t *engine.Type) [][2]string {
 		retry = "no retry block: repeating the task blindly is not safe"
 	}
 	list := [][2]string{{"effect", effect}, {"runs", where}, {"retry", retry}}
-	if t.Timeout > 0 {
-		list = append(list, [2]string{"timeout", durationText(t.Timeout) + " unless the task sets another one"})
+	if timeout := defaultTimeout(t); timeout != "" {
+		list = append(list, [2]string{"timeout", timeout + " unless the task sets another one"})
 	}
 	return list
+}
+
+// defaultTimeout returns the timeout of a task that sets none; "" if it has no limit. The
+// engine applies none to a question, an assertion or a call.
+func defaultTimeout(t *engine.Type) string {
+	if t.Timeout == 0 || t.Role != engine.Plain {
+		return ""
+	}
+	return durationText(t.Timeout)
 }
 
 // durationText writes d as playbooks do, without parts that are zero: 5m, not

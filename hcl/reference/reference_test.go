@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/hashicorp/hcl/v2"
-	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/hcl/eval"
@@ -101,8 +99,8 @@ func TestNoTopicIsAnOverview(t *testing.T) {
 	}
 }
 
-// The generated examples are tasks that the language reads, with values that
-// suit their arguments.
+// The generated examples are tasks that the language reads, and invent
+// no values.
 func TestExamples(t *testing.T) {
 	data, err := json.Marshal(reference.Schema(tasks.Types()))
 	if err != nil {
@@ -137,11 +135,6 @@ func checkExample(t *testing.T, ty *engine.Type, src string) {
 		t.Errorf("%s: %v", src, found)
 		return
 	}
-	host := eval.HostValue(engine.HostSpec{Name: "demo-etcd-1", Member: engine.MemberSpec{Name: "demo-etcd-1"}})
-	names := &hcl.EvalContext{Variables: map[string]cty.Value{
-		"host":    cty.MapVal(map[string]cty.Value{"demo-etcd-1": host}),
-		"cluster": cty.ObjectVal(map[string]cty.Value{"members": cty.ListVal([]cty.Value{host})}),
-	}}
 	attrs := file.Body.Blocks[0].Body.Attributes
 	for _, a := range ty.Args {
 		written, ok := attrs[a.Name]
@@ -151,20 +144,31 @@ func checkExample(t *testing.T, ty *engine.Type, src string) {
 		if !ok {
 			continue
 		}
-		v, diags := written.Expr.Value(names)
-		if diags.HasErrors() {
-			t.Errorf("%s.%s: %v", ty.Name, a.Name, diags)
-			continue
+		want := "var." + a.Name
+		if len(a.Enum) > 0 {
+			want = `"` + a.Enum[0] + `"`
 		}
-		v, err := eval.Strict(v, a.Type, nil)
-		if err != nil {
-			t.Errorf("%s.%s: %v", ty.Name, a.Name, err)
-			continue
+		if got := string(written.Expr.Range().SliceBytes([]byte(src))); got != want {
+			t.Errorf("%s.%s: got %s, want %s", ty.Name, a.Name, got, want)
 		}
-		if v.Type() == cty.String {
-			if err := eval.CheckKind(a.Kind, a.Enum, v.AsString()); err != nil {
-				t.Errorf("%s.%s: %v", ty.Name, a.Name, err)
-			}
+	}
+}
+
+// A question waits for its answer, and a call for its playbook, however long that takes.
+func TestNoTimeoutOfRoles(t *testing.T) {
+	data, err := json.Marshal(reference.Schema(tasks.Types()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var schema struct {
+		Types []struct{ Name, Timeout string } `json:"task_types"`
+	}
+	if err := json.Unmarshal(data, &schema); err != nil {
+		t.Fatal(err)
+	}
+	for _, ty := range schema.Types {
+		if want := !slices.Contains([]string{"assert", "confirm", "playbook"}, ty.Name); (ty.Timeout != "") != want {
+			t.Errorf("%s: got the timeout %q, want one: %t", ty.Name, ty.Timeout, want)
 		}
 	}
 }

@@ -60,11 +60,8 @@ func Schema(types []*engine.Type) any {
 func typeSchema(t *engine.Type) taskType {
 	out := taskType{
 		Name: t.Name, Doc: t.Doc, Effect: string(t.Effect), Where: string(t.Where), Retryable: t.Retryable,
-		Arguments: typeArguments(t), Example: exampleTask(t),
+		Timeout: defaultTimeout(t), Arguments: typeArguments(t), Example: exampleTask(t),
 		Results: []result{{Name: "status", Type: "string", Doc: `"ok", "skipped" or "failed".`}},
-	}
-	if t.Timeout > 0 {
-		out.Timeout = durationText(t.Timeout)
 	}
 	for _, r := range t.Results {
 		out.Results = append(out.Results, result{r.Name, eval.TypeText(r.Type), r.Sensitive, r.Doc})
