@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -29,7 +30,7 @@ func Define[A, S, R any](s Spec[A, S, R]) *Type {
 	t := &Type{
 		Name: s.Name, Doc: s.Doc, Effect: s.Effect, Where: s.Where, Role: s.Role,
 		Retryable: s.Retryable, Timeout: s.Timeout, Volatile: s.Volatile, Opaque: s.Opaque, Surveyed: s.Surveyed, Thorough: s.Thorough, Adapts: s.Adapts, Writes: s.Writes, Sets: s.Sets,
-		Independent: s.Independent, KeepsMembers: s.KeepsMembers,
+		Independent: s.Independent, KeepsMembers: s.KeepsMembers, Aside: s.Aside, Purpose: s.Purpose, Remedy: s.Remedy,
 	}
 	if t.Timeout == 0 {
 		t.Timeout = time.Minute
@@ -94,6 +95,7 @@ func (s State) MarshalJSON() ([]byte, error) { return json.Marshal(s.value) }
 type taskImpl interface {
 	effect(args cty.Value) Effect
 	reach(args cty.Value) Reach
+	usual(args cty.Value) Usual
 	unobserved(args cty.Value) cty.Value
 	check(args cty.Value) error
 	observe(ctx context.Context, l Look, args cty.Value) (State, error)
@@ -192,6 +194,16 @@ func (d defined[A, S, R]) reach(args cty.Value) Reach {
 	}
 	a, _ := d.in(args)
 	return d.spec.ReachOf(a)
+}
+
+func (d defined[A, S, R]) usual(args cty.Value) Usual {
+	var particular Usual
+	if d.spec.UsualOf != nil && args != cty.NilVal {
+		plain, _ := args.UnmarkDeep()
+		a, _ := d.in(plain)
+		particular = d.spec.UsualOf(a)
+	}
+	return cmp.Or(particular, d.spec.Usual, Usual{Seconds: 1, Unsure: true})
 }
 
 // unobserved returns the results that the arguments alone give; the others are zero.

@@ -26,6 +26,11 @@ import (
 // by their play tags), and pointers to any of them for what may be null. S goes
 // to the journal as JSON before the effect, and comes back to Settle.
 //
+// A few names have the same meaning in every type. The result problems is a list of sentences that say
+// what is wrong; a retry and a rehearsal show them. The result size of a read is in bytes, and stands in
+// for the size of the database when no member answers. The argument shell is a script, which is checked
+// for values without quotes. Tasks that differ in the argument state are timed apart.
+//
 // A nil function means: Observe — there is nothing to read; Plan — the task is shown by
 // its name alone and its results are unknown; Guard — always safe; Settle — the effect
 // cannot be seen, so the operator is asked; Verify — Apply's success is enough; Advance
@@ -49,6 +54,14 @@ type Spec[A, S, R any] struct {
 	Independent bool
 	// KeepsMembers says that no member joins, leaves, starts or stops; see Type.
 	KeepsMembers bool
+
+	Purpose Purpose  // what commands such as schedule and rehearse must provide for it
+	Usual   Usual    // how long it takes; zero means a second or more
+	Aside   []string // the results that are paths to which it has moved old data; see Type
+	Remedy  string   // what to do about the result problems, if these do not say it
+
+	// UsualOf replaces Usual for particular arguments, unless it returns zero. Unknown arguments are zero.
+	UsualOf func(a A) Usual
 
 	// EffectOf narrows Effect for particular arguments (exec with read_only).
 	EffectOf func(a A) Effect

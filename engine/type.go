@@ -40,6 +40,48 @@ const (
 	Calls   Role = "call"    // runs another playbook
 )
 
+// TypeName returns the name of the one type that has the role; "" for Plain.
+func (r Role) TypeName() string {
+	if r == Calls {
+		return "playbook"
+	}
+	return string(r)
+}
+
+// RoleOf returns the role of the type with this name. Readers of a journal, which has only the names of
+// types, use it. They need no list of types, so they can show the run of another build.
+func RoleOf(typeName string) Role {
+	for _, r := range []Role{Assert, Confirm, Calls} {
+		if r.TypeName() == typeName {
+			return r
+		}
+	}
+	return Plain
+}
+
+// Purpose tells the commands that prepare a run what a type needs of them. Most types have none.
+type Purpose string
+
+const (
+	// KeepsBackups types write to the inventory's places for backups, and use their host for nothing else.
+	// A schedule copies the settings of these places.
+	KeepsBackups Purpose = "keeps backups"
+	// FetchesBackup types read from these places. A rehearsal gives the playbook its own snapshot.
+	FetchesBackup Purpose = "fetches a backup"
+	// ReplacesProgram types install another version of etcd. A rehearsal needs both programs.
+	ReplacesProgram Purpose = "replaces the program"
+	// FormsCluster types work on the hosts of a new cluster. A run is reproduced in a sandbox without members.
+	FormsCluster Purpose = "forms a cluster"
+)
+
+// Usual is how long a task takes that reads or changes something. A plan shows it until earlier runs give
+// a better figure. TestUsualTimes in package tasks says how the shipped types were measured.
+type Usual struct {
+	Seconds float64
+	PerGiB  float64 // seconds more for each GiB of the database
+	Unsure  bool    // it may take much longer, for a reason that no plan knows, such as the size of a download
+}
+
 // Type is one task type, as the engine, the checker and the reference see it.
 // Define makes it from a Spec; the functions then take and yield cty values.
 type Type struct {
@@ -76,7 +118,12 @@ type Type struct {
 	Writes []string
 	// Sets is the arguments that together name what, on the task's host, a type
 	// brings into a state: of two tasks that set the same, the later one counts.
-	Sets    []string
+	Sets []string
+	// Aside is the results that are paths on the task's host to which it has moved old data. The command
+	// purge removes those whose name contains the ID of the run.
+	Aside   []string
+	Purpose Purpose
+	Remedy  string   // what to do about the result problems, if these do not say it
 	Args    []Arg    // in the order of documentation
 	Results []Result // without status, which every task has
 
@@ -121,6 +168,14 @@ type Result struct {
 	Doc       string
 
 	nullable bool // its field is a pointer
+}
+
+// UsualOf returns how long a task with these arguments takes. They need not be known, and may be cty.NilVal.
+func (t *Type) UsualOf(args cty.Value) Usual {
+	if t.impl == nil {
+		return Usual{}
+	}
+	return t.impl.usual(args)
 }
 
 // ResultType is the object type of a task's results, status included.

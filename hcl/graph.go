@@ -1,6 +1,8 @@
 package hcl
 
 import (
+	"maps"
+
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/hcl/check"
 	"github.com/etcdplay/etcdplay/hcl/syntax"
@@ -41,13 +43,25 @@ func (p *Playbook) Graph() []Node {
 	return nodes
 }
 
-// Runs reports whether a playbook, or one that it calls, has a task of the type.
-func (p *Playbook) Runs(taskType string) bool {
+// Types returns the types of the tasks of a playbook and of those that it calls, by name.
+func (p *Playbook) Types() map[string]*engine.Type {
+	types := map[string]*engine.Type{}
 	for _, t := range p.Tasks {
-		if t.Task.Type == taskType {
-			return true
+		types[t.Task.Type] = t.Type
+		if c := p.callees[t.Task]; c != nil {
+			maps.Copy(types, c.Types())
 		}
-		if c := p.callees[t.Task]; c != nil && c.Runs(taskType) {
+	}
+	return types
+}
+
+// Runs reports whether a playbook, or one that it calls, has a task of the type.
+func (p *Playbook) Runs(taskType string) bool { return p.Types()[taskType] != nil }
+
+// Serves reports whether a playbook, or one that it calls, has a task whose type has the purpose.
+func (p *Playbook) Serves(purpose engine.Purpose) bool {
+	for _, t := range p.Types() {
+		if t.Purpose == purpose {
 			return true
 		}
 	}

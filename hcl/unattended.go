@@ -6,6 +6,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/hcl/check"
 )
 
@@ -14,7 +15,7 @@ import (
 func (p *Playbook) AsksForText() bool {
 	return slices.ContainsFunc(p.Tasks, func(t *check.Task) bool {
 		callee := p.callees[t.Task]
-		return t.Task.Type == "confirm" && t.Arg("typed") != nil || callee != nil && callee.AsksForText()
+		return t.Type.Role == engine.Confirm && t.Arg("typed") != nil || callee != nil && callee.AsksForText()
 	})
 }
 

@@ -216,7 +216,7 @@ func (d *demonstration) checkOldData(ctx context.Context) error {
 	}
 	for _, t := range r.Tasks {
 		to := stringAttr(t.Results, "to")
-		if t.Type != "move" || t.Host != demoFailedHost || !strings.Contains(to, r.Identity.ID) {
+		if t.Host != demoFailedHost || !strings.Contains(to, r.Identity.ID) {
 			continue
 		}
 		host, err := d.sandbox.Host(ctx, t.Host)

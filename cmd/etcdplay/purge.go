@@ -150,6 +150,10 @@ func (a *app) movedAside(ctx context.Context, op *operation, r *runs.Record) ([]
 	for _, h := range op.program.Hosts {
 		specs[h.Name] = h
 	}
+	aside := map[string][]string{}
+	for _, t := range tasks.Types() {
+		aside[t.Name] = t.Aside
+	}
 	var there []movedPath
 	seen := map[string]bool{}
 	for _, t := range r.History {
@@ -157,7 +161,7 @@ func (a *app) movedAside(ctx context.Context, op *operation, r *runs.Record) ([]
 		if !t.Changed || !known {
 			continue
 		}
-		for _, result := range asideResults[t.Type] {
+		for _, result := range aside[t.Type] {
 			to := stringAttr(t.Results, result)
 			if !path.IsAbs(to) || path.Clean(to) != to || !strings.Contains(path.Base(to), r.Identity.ID) || seen[t.Host+to] {
 				continue
@@ -178,9 +182,6 @@ func (a *app) movedAside(ctx context.Context, op *operation, r *runs.Record) ([]
 	}
 	return there, nil
 }
-
-// asideResults has the results of task types that are paths of old data.
-var asideResults = map[string][]string{"move": {"to"}, "etcd_data_swap": {"aside", "aside_log"}}
 
 // stringAttr returns a string attribute of an object, "" if it has none of that name.
 func stringAttr(v cty.Value, name string) string {

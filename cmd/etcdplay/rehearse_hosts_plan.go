@@ -87,12 +87,6 @@ func withoutConditions(p *engine.Program, prefix string, ignored []string) *engi
 	return &copied
 }
 
-// usualRemedies is what to do about problems whose texts do not say it, by the type of the task.
-var usualRemedies = map[string]string{
-	"etcd_settings":     "Install there what is missing, or correct the file.",
-	"etcd_certificates": "Have the certificate issued again, and put it into the same file.",
-}
-
 // problemsOf returns the problems that tasks of the plan have found on hosts: their result of that
 // name.
 func problemsOf(plan *runs.Plan) (all []found.Finding) {
@@ -106,7 +100,7 @@ func problemsOf(plan *runs.Plan) (all []found.Finding) {
 		}
 		for _, p := range list.AsValueSlice() {
 			f := splitFinding(p.AsString())
-			f.Host, f.Task, f.Help = e.Host, e.Address, strings.TrimSpace(f.Help+" "+usualRemedies[e.Type])
+			f.Host, f.Task, f.Help = e.Host, e.Address, strings.TrimSpace(f.Help+" "+e.Definition.Remedy)
 			all = append(all, f)
 		}
 	}

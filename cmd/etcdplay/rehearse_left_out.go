@@ -25,7 +25,7 @@ func markRehearsal(s *sandbox.Sandbox) error {
 func (r *rehearsal) describeContacts(pb *hcl.Playbook, run *runs.Record) string {
 	text := "the real hosts were not contacted"
 	switch {
-	case r.readHosts && (r.fetched || pb.Runs("etcd_backup_fetch")):
+	case r.readHosts && (r.fetched || pb.Serves(engine.FetchesBackup)):
 		text = "nothing was changed on the real hosts, and the backups were only read"
 	case r.readHosts:
 		text = "nothing was changed on the real hosts"

@@ -16,7 +16,7 @@ import (
 )
 
 // changesEtcd reports whether a playbook replaces the program of etcd.
-func changesEtcd(pb *hcl.Playbook) bool { return pb.Runs("etcd_program") }
+func changesEtcd(pb *hcl.Playbook) bool { return pb.Serves(engine.ReplacesProgram) }
 
 // checkUpgradable refuses the rehearsal of an upgrade in a sandbox that would begin with the
 // built-in etcd, which is the newest.
@@ -64,7 +64,7 @@ func (r *rehearsal) addSource(ctx context.Context, pb *hcl.Playbook, s *sandbox.
 			if in.Name == "directory" || isSet(inputs, "to_controller") { // a folder of this machine
 				r.setVar(in.Name, s.Dir)
 			}
-		case in.Name == "snapshot" && r.file != "" && pb.Runs("etcd_backup_fetch") && isBackup(in.Value):
+		case in.Name == "snapshot" && r.file != "" && pb.Serves(engine.FetchesBackup) && isBackup(in.Value):
 			// The places for backups of a sandbox are empty.
 			r.setVar("snapshot", r.file)
 		}

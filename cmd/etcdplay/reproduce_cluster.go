@@ -55,7 +55,7 @@ func (a *app) readClusterAtStart(r *recording, pb *hcl.Playbook, like *rehearsal
 			a.printNotice("reproduce", "", fmt.Sprintf("The inventory does not name the hosts of %d members of the cluster: the sandbox is without them.", n))
 		}
 		o.Names, o.Spares = append(o.Names, spares...), len(spares)
-	case pb.Runs("etcd_host"): // which is for hosts that are to form a new cluster
+	case pb.Serves(engine.FormsCluster):
 		o.Members, o.Spares = 0, len(o.Names)
 	default: // the cluster had no quorum, or was not asked
 		for _, name := range cluster.Members {

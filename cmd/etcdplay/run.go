@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/user"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -292,11 +291,10 @@ func (a *app) showRun(op *operation, plan *runs.Plan, env *runs.Env, run func() 
 
 // newReporter returns a reporter of a run with this plan, nil if there is none.
 func (a *app) newReporter(plan *runs.Plan, sources map[string][]byte) *render.Reporter {
-	roles := sync.OnceValue(rolesOfTypes)
 	r := &render.Reporter{
 		Screen:   a.screen,
 		Numbers:  map[string]int{},
-		Role:     func(typeName string) engine.Role { return roles()[typeName] },
+		Role:     engine.RoleOf,
 		Fold:     a.folds,
 		Findings: func(ds engine.Diagnostics) string { return a.findingsText(ds, sources) },
 	}
@@ -343,13 +341,4 @@ func (a *app) operatorName() string {
 		return u.Username
 	}
 	return fmt.Sprint("uid ", os.Getuid())
-}
-
-// rolesOfTypes returns the role of each task type, by its name.
-func rolesOfTypes() map[string]engine.Role {
-	roles := map[string]engine.Role{}
-	for _, t := range tasks.Types() {
-		roles[t.Name] = t.Role
-	}
-	return roles
 }

@@ -106,7 +106,7 @@ func (a *app) prepareSchedule(ref string, f scheduleFlags) (job schedule.Job, va
 	if err != nil {
 		return job, nil, err
 	}
-	if pb.Runs("confirm") {
+	if pb.Runs(engine.Confirm.TypeName()) {
 		return job, nil, usageErrorf("", "%s asks questions, which nobody would answer.", ref)
 	}
 	id, err := engine.NewIdentity(a.now(), a.operatorName())
@@ -168,7 +168,7 @@ func (a *app) prepareSchedule(ref string, f scheduleFlags) (job schedule.Job, va
 	}
 	job.Backups = files.Backups
 
-	if pb.Runs("etcd_backup_store") {
+	if pb.Serves(engine.KeepsBackups) {
 		job.Textfile = folder
 	}
 	if err := checkOtherCluster(in.ctx, host, job, op.program.Cluster); err != nil {

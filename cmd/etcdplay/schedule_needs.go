@@ -8,7 +8,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
-	"github.com/etcdplay/etcdplay/tasks"
 )
 
 // checkScheduledInputs refuses values that would not be there at night, or that everybody on the
@@ -29,16 +28,15 @@ func checkScheduledInputs(inputs []engine.Input) error {
 // also logs in to all members, where it excludes other runs. A place for backups on the host that runs
 // the playbook needs no login.
 func neededLogins(pb *hcl.Playbook, plan *runs.Plan, members []string, runsOn string) map[string]bool {
-	const backups = "etcd_backup_"
 	needed := map[string]bool{}
 	for _, e := range plan.Entries {
-		if e.Kind == runs.TaskEntry && !e.Skipped && e.Host != "" && e.Host != inventory.Localhost && (e.Host != runsOn || !strings.HasPrefix(e.Type, backups)) {
+		if e.Kind == runs.TaskEntry && !e.Skipped && e.Host != "" && e.Host != inventory.Localhost && (e.Host != runsOn || e.Definition.Purpose != engine.KeepsBackups) {
 			needed[e.Host] = true
 		}
 	}
-	for _, t := range tasks.Types() {
+	for _, t := range pb.Types() {
 		changes := t.Effect == engine.Change || t.Effect == engine.Destroy
-		if t.Where == engine.Controller && changes && t.Role != engine.Calls && !strings.HasPrefix(t.Name, backups) && pb.Runs(t.Name) {
+		if t.Where == engine.Controller && changes && t.Role != engine.Calls && !t.Independent {
 			for _, member := range members {
 				needed[member] = true
 			}
@@ -49,7 +47,7 @@ func neededLogins(pb *hcl.Playbook, plan *runs.Plan, members []string, runsOn st
 
 // usedPlaces returns the names of the backup places that a playbook uses; nil means all.
 func usedPlaces(pb *hcl.Playbook, inputs []engine.Input) []string {
-	if !pb.Runs("etcd_backup_store") {
+	if !pb.Serves(engine.KeepsBackups) {
 		return []string{}
 	}
 	for _, in := range inputs {

@@ -4,7 +4,7 @@
 // situations, one Case each.
 //
 // A new task type needs a case in which it has something to do, and one in which
-// everything is done already. Copy this from the test of file_directory, and put your
+// everything is done already. Copy this from the test of the type directory, and put your
 // type, its arguments and the state before the task in place:
 //
 //	func TestDirectoryLaws(t *testing.T) {
@@ -73,6 +73,7 @@ type suite struct {
 
 // Run tests in this situation that:
 //
+//   - The Spec is complete; see CheckSpec.
 //   - Observe, Plan, Guard, Settle and Verify change nothing.
 //   - Every result that Plan predicts is the one that Apply returns.
 //   - Verify fails before Apply and succeeds after it. Settle returns NotDone or
@@ -82,6 +83,7 @@ type suite struct {
 //   - Advance accepts the predicted results and the real ones.
 func Run(t testing.TB, typ *engine.Type, c Case) {
 	t.Helper()
+	CheckSpec(t, typ)
 	if c.World == nil {
 		c.World = &world.World{}
 	}

@@ -103,6 +103,11 @@ func TestRunFindsBrokenTypes(t *testing.T) {
 		want  string // "" means that the suite is content
 	}{
 		{"a right type", func(*noteSpec, string) {}, ""},
+		{"no place", func(s *noteSpec, _ string) { s.Where = "" }, "Effect or Where is missing"},
+		{"slower than its timeout", func(s *noteSpec, _ string) { s.Usual.Seconds = 61 }, "above its Timeout"},
+		{"Writes names nothing", func(s *noteSpec, _ string) { s.Writes = []string{"path"} }, "not an argument"},
+		{"Aside names no path", func(s *noteSpec, _ string) { s.Aside = []string{"changed"} }, "not a result of type string"},
+		{"a Remedy without problems", func(s *noteSpec, _ string) { s.Remedy = "Call." }, "must be a list of strings"},
 		{"Observe writes", func(s *noteSpec, file string) {
 			right := s.Observe
 			s.Observe = func(ctx context.Context, l engine.Look, a noteArgs) (noteState, error) {

@@ -7,7 +7,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/secret"
 )
 
-// markCommands marks the commands in a plan of an earlier version, which took them for harmless.
+// markCommands marks the commands in a plan of an earlier version, which took them for harmless. That
+// version had no types of sites, and one opaque type, so its name is a fact of the old format.
 func (p *Plan) markCommands() {
 	for i := range p.Steps {
 		s := &p.Steps[i]

@@ -84,7 +84,26 @@ func (past pastTimes) expect(e *runs.Entry) *Expected {
 			return medianOf(times)
 		}
 	}
-	return usually(e, l.state)
+	return usually(e)
+}
+
+// usually returns what the task takes according to its type.
+func usually(e *runs.Entry) *Expected {
+	if !e.Needed && e.Effect != engine.Read && e.Effect != engine.Control {
+		return &Expected{Seconds: 0.04} // it only looks whether something has to be changed
+	}
+	if e.Definition == nil {
+		return &Expected{Unsure: true}
+	}
+	u := e.Definition.UsualOf(e.Args)
+	x := &Expected{Seconds: roundSeconds(u.Seconds + u.PerGiB*float64(e.Bytes)/(1<<30)), Unsure: u.Unsure}
+	if u.PerGiB > 0 {
+		x.Bytes = e.Bytes
+	}
+	if u.PerGiB > 1 && e.Bytes == 0 { // below that, the size matters little
+		x.Unsure = true
+	}
+	return x
 }
 
 // medianOf returns the median of durations, and from how many runs they are.

@@ -1,6 +1,7 @@
 package planfile
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/snapshot"
+	"github.com/etcdplay/etcdplay/tasks/systemd"
 )
 
 // The tests of cmd/internal/killtest compare these texts with what is there after a run was killed.
@@ -85,22 +88,29 @@ func TestExpected(t *testing.T) {
 		{`task.join["x/y"]/task.start["c"]`, "c", "started", 7, 3}, // the others of the cluster
 		{"task.up", "a", "started", 20, 1},                         // the same task elsewhere
 		{"task.go", "a", "started", 7, 3},                          // the same type here; a sandbox does not count
-		{"task.stop", "a", "masked", usualTimes()["systemd_unit masked"].seconds, 0},
+		{"task.stop", "a", "masked", 0.7, 0},
 	} {
 		e := &runs.Entry{
-			Kind: runs.TaskEntry, Address: c.task, Type: "systemd_unit", Effect: engine.Change, Needed: true, Host: c.host,
+			Kind: runs.TaskEntry, Address: c.task, Type: "systemd_unit", Definition: systemd.Unit(), Effect: engine.Change, Needed: true, Host: c.host,
 			Args: cty.ObjectVal(map[string]cty.Value{"state": cty.StringVal(c.state)}),
 		}
 		if got := past.expect(e); got.Seconds != c.seconds || got.Runs != c.runs {
 			t.Errorf("%s on %s: got %+v, want %v s of %d runs", c.task, c.host, got, c.seconds, c.runs)
 		}
 	}
-	save := &runs.Entry{Kind: runs.TaskEntry, Type: "etcd_snapshot_save", Effect: engine.Change, Needed: true}
-	if got := usually(save, ""); !got.Unsure {
+	plain := engine.Define(engine.Spec[struct{}, struct{}, struct{}]{
+		Name: "plain", Doc: "Gives no usual time.", Effect: engine.Change,
+		Apply: func(context.Context, engine.Hands, struct{}, struct{}) (r struct{}, err error) { return r, nil },
+	})
+	if got := usually(&runs.Entry{Definition: plain, Effect: engine.Change, Needed: true}); !got.Unsure || got.Seconds != 1 {
+		t.Errorf("a type without a usual time: got %+v, want a second or more", got)
+	}
+	save := &runs.Entry{Kind: runs.TaskEntry, Definition: snapshot.Save(), Effect: engine.Change, Needed: true}
+	if got := usually(save); !got.Unsure {
 		t.Errorf("a snapshot of unknown size: got %+v, want it to be unsure", got)
 	}
 	save.Bytes = 2 << 30
-	if got := usually(save, ""); got.Unsure || got.Seconds != 17 || got.Bytes != save.Bytes {
+	if got := usually(save); got.Unsure || got.Seconds != 17 || got.Bytes != save.Bytes {
 		t.Errorf("a snapshot of 2 GiB: got %+v, want 17 s", got)
 	}
 }

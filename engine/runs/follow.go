@@ -173,7 +173,7 @@ func (f *Follower) enter(ev Event) []Event {
 	path := CallPath(ev.Address)
 	if path != "" {
 		call := strings.TrimSuffix(path, "/")
-		above := Event{Time: ev.Time, Address: call, Type: "playbook"}
+		above := Event{Time: ev.Time, Address: call, Type: engine.Calls.TypeName()}
 		if e := f.planned[call]; e != nil {
 			above.Phase, above.Place = f.phaseOf(call), e.Place
 		}

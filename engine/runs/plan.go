@@ -125,6 +125,8 @@ type Entry struct {
 	Args    cty.Value // as planned, to compare the run with it; unknown where not known yet
 	Results cty.Value // as predicted
 	Secrets []string  // see engine.Planned
+
+	Definition *engine.Type // the type that Type names; nil for a phase, and in a plan that was read from a file
 }
 
 // Cleanup is a task of rescue or always that runs if a run is aborted.

@@ -128,7 +128,7 @@ func (w *planWalk) newEntry(t *engine.Task, address string, place engine.Place) 
 	w.number++
 	return &Entry{
 		Kind: TaskEntry, Depth: w.depth, Number: w.number, Address: address, Name: address[len(w.prefix):],
-		Type: t.Type.Name, Effect: t.Type.Effect, Role: t.Type.Role, Adapts: t.Type.Adapts, Place: place,
+		Type: t.Type.Name, Definition: t.Type, Effect: t.Type.Effect, Role: t.Type.Role, Adapts: t.Type.Adapts, Place: place,
 	}
 }
 

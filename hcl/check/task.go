@@ -212,7 +212,7 @@ func (c *checker) checkRetry(t *Task, at, after nameScope) {
 		switch {
 		case t.Type.Role == engine.Calls:
 			detail = "A called playbook cannot be retried as a whole. Remove the retry block, and write one in the task of that playbook that needs it."
-		case t.Task.Type == "exec":
+		case t.Type.Opaque:
 			detail = "A command is not safe to repeat: if the connection is lost, it may still have finished. Remove the retry block. To wait for something, write a task that reads it."
 		case t.Type.Role != engine.Plain, t.Type.Effect == engine.Control:
 			detail = fmt.Sprintf("%s would give the same result again. Remove the retry block.", t.Task.Type)

@@ -19,6 +19,7 @@ func Begin() *engine.Type {
 		Doc: "Creates a folder for the run's snapshot on the machine that etcdplay runs on, and removes the snapshots that earlier " +
 			"runs have left there. The newest one that was tested stays until the new one is stored, if there is enough space.",
 		Effect: engine.Change, Where: engine.Controller, Retryable: true, Adapts: true, Independent: true,
+		Usual:   engine.Usual{Seconds: 0.1},
 		Observe: observeBegin, Plan: planBegin, Apply: applyBegin, Settle: settleBegin, Verify: verifyBegin,
 	})
 }

@@ -16,6 +16,7 @@ func Done() *engine.Type {
 		Doc: "Removes the run's snapshot from the machine that etcdplay runs on, and those that earlier runs have left there. " +
 			"It belongs at the end, when the backup is stored in all places.",
 		Effect: engine.Change, Where: engine.Controller, Retryable: true, Adapts: true, Independent: true,
+		Usual:   engine.Usual{Seconds: 0.1},
 		Observe: observeDone, Plan: planDone, Apply: applyDone, Settle: settleDone, Verify: verifyDone,
 	})
 }

@@ -21,6 +21,7 @@ func Fetch() *engine.Type {
 			"The plan reads it too, so that the run, also when it is resumed, does not load it again. The snapshot has all data of etcd, " +
 			"including secrets: its mode is 0600, and it is removed when the run has ended well.",
 		Effect: engine.Read, Where: engine.Controller, Retryable: true, Timeout: 2 * time.Hour, Volatile: true,
+		Usual: engine.Usual{Seconds: 1, PerGiB: 15}, Purpose: engine.FetchesBackup,
 		Observe: observeFetch, Report: reportFetch, Plan: planFetch,
 	})
 }

@@ -25,6 +25,7 @@ func Prune() *engine.Type {
 			"takes the place of no good one. Unfinished uploads are deleted after a week; a whole object without a record, and files that " +
 			"etcdplay did not write, never.",
 		Effect: engine.Destroy, Where: engine.Either, Retryable: true, Adapts: true, Independent: true, Timeout: 10 * time.Minute,
+		Usual: engine.Usual{Seconds: 0.2}, Purpose: engine.KeepsBackups,
 		Observe: observePrune, Plan: planPrune, Apply: applyPrune, Settle: settlePrune, Verify: verifyPrune,
 	})
 }

@@ -35,6 +35,7 @@ func Store() *engine.Type {
 			"encrypted if the place has recipients. The backup is named after the run, and exists only when all of it is stored " +
 			"and checked. After an interrupted upload, the next attempt sends the same bytes again, and an S3 storage gets only the missing ones.",
 		Effect: engine.Change, Where: engine.Either, Retryable: true, Independent: true, Timeout: 2 * time.Hour,
+		Usual: engine.Usual{Seconds: 1, PerGiB: 15}, Purpose: engine.KeepsBackups,
 		Observe: observeStore, Plan: planStore, Guard: guardStore, Apply: applyStore, Settle: settleStore, Verify: verifyStore,
 		Footprint: footprintOfStore,
 	})

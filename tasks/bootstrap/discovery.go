@@ -19,7 +19,7 @@ func discoveryType() *engine.Type {
 		Name: "etcd_discovery",
 		Doc: "Prepares a token with which the members of a new cluster find each other through a discovery service. The service is reached " +
 			"from the host. A token works for one bootstrap only, so one with which a member has registered is refused.",
-		Effect: engine.Change, Where: engine.OnHost,
+		Effect: engine.Change, Where: engine.OnHost, Usual: engine.Usual{Seconds: 0.5},
 		ReachOf: func(DiscoveryArgs) engine.Reach { return engine.Reach{Does: "asks a discovery service"} },
 		Check:   checkDiscovery, Observe: observeDiscovery, Plan: planDiscovery, Guard: guardDiscovery, Apply: applyDiscovery,
 		Settle: settleDiscovery, Verify: verifyDiscovery,

@@ -20,6 +20,7 @@ func hostType() *engine.Type {
 		Doc: "Checks whether a member of a new cluster can be created on a host, and reports everything that prevents it: no unit, " +
 			"a running unit, data of another member, an address in use, an unknown version of etcd.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Volatile: true,
+		Usual: engine.Usual{Seconds: 0.2}, Purpose: engine.FormsCluster,
 		Observe: observeHost,
 		Report:  func(_ HostArgs, s hostState) HostResults { return s.HostResults },
 		Plan:    planHost,

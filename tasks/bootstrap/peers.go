@@ -17,7 +17,7 @@ func peersType() *engine.Type {
 		Name: "etcd_peers",
 		Doc: "Reports what answers at peer URLs, and the cluster of each member there. No answer is a result too, " +
 			"also from an unreachable host. If a host refuses the login, the task fails, because a member may run there.",
-		Effect: engine.Read, Where: engine.Controller, Retryable: true, Volatile: true,
+		Effect: engine.Read, Where: engine.Controller, Retryable: true, Volatile: true, Usual: engine.Usual{Seconds: 0.2},
 		Observe: observePeers,
 		Report:  func(_ PeersArgs, s peersState) PeersResults { return PeersResults(s) },
 		Plan: func(p engine.Planning, a PeersArgs, s peersState) (engine.Planned, PeersResults) {

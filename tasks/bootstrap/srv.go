@@ -20,7 +20,7 @@ func srvType() *engine.Type {
 		Name: "etcd_srv",
 		Doc: "Resolves, on the host, the DNS records by which the members of a new cluster find each other, and " +
 			"compares them with the members' peer URLs.",
-		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Volatile: true,
+		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Volatile: true, Usual: engine.Usual{Seconds: 0.1},
 		ReachOf: func(SRVArgs) engine.Reach { return engine.Reach{Does: "asks a name server"} },
 		Check:   checkSRV, Observe: observeSRV,
 		Report: func(_ SRVArgs, s SRVResults) SRVResults { return s },

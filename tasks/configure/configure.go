@@ -29,7 +29,7 @@ func Configure() *engine.Type {
 			"comments and lines stay. Settings that are as wanted are not touched. Without a member, only the given settings are changed; " +
 			"their names and values are compared with the release of etcd on the host. With a version, the settings that it does not support are " +
 			"replaced or removed, and the container of a unit gets its image. The unit itself is not restarted.",
-		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Surveyed: true, Check: check,
+		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Surveyed: true, Check: check, Usual: engine.Usual{Seconds: 1},
 		Observe: observe, Plan: plan, Guard: guard, Apply: apply, Settle: settle, Verify: verify,
 		Footprint: footprint,
 	})

@@ -15,7 +15,7 @@ func Done() *engine.Type {
 		Name: "etcd_configure_done",
 		Doc: "Removes the former files that etcd_configure with keep = true has kept in this run. It is the last step, once the member " +
 			"is healthy with its new settings. etcd_configure_undo can then do nothing more.",
-		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Adapts: true,
+		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Adapts: true, Usual: engine.Usual{Seconds: 0.4},
 		Observe: observeDone, Plan: planDone, Apply: applyDone, Settle: settleDone, Verify: verifyDone,
 	})
 }

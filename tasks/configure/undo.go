@@ -47,7 +47,7 @@ func Undo() *engine.Type {
 		Name: "etcd_configure_undo",
 		Doc: "Puts back the files that etcd_configure with keep = true has changed in this run, as they were: content, mode and owner. " +
 			"A file that it created is removed. The unit itself is not restarted.",
-		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Adapts: true,
+		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Adapts: true, Usual: engine.Usual{Seconds: 0.35},
 		Observe: observeUndo, Plan: planUndo, Apply: applyUndo, Settle: settleUndo, Verify: verifyUndo, Advance: advanceUndo,
 	})
 }

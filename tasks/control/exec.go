@@ -24,6 +24,7 @@ func Exec() *engine.Type {
 			"changes cannot be planned, and only creates shows whether it took effect. " +
 			"With read_only it counts as a read, and also runs in a plan. A rehearsal leaves it out, unless in_rehearsal is set.",
 		Effect: engine.Change, Where: engine.Either, Timeout: 5 * time.Minute, Opaque: true,
+		Usual:    engine.Usual{Seconds: 1, Unsure: true},
 		EffectOf: effectOfExec, ReachOf: reachOfExec, Check: checkExec, Observe: observeExec, Report: reportExec, Plan: planExec,
 		Apply: applyExec, Settle: settleExec, Verify: verifyExec, Advance: advanceExec,
 	})

@@ -22,6 +22,7 @@ func memberAddType(settle time.Duration) *engine.Type {
 			"It never takes over a member that was in the list before.",
 		Effect:   engine.Change,
 		Where:    engine.Controller,
+		Usual:    engine.Usual{Seconds: 0.08},
 		Timeout:  changeTimeout,
 		Surveyed: true,
 		Check:    checkAdd,

@@ -18,6 +18,8 @@ func certificatesType() *engine.Type {
 			"Keys never leave the host. Problems are results; the task fails only if the host cannot be read. Without https there is nothing to check.",
 		Effect:    engine.Read,
 		Where:     engine.OnHost,
+		Usual:     engine.Usual{Seconds: 0.2},
+		Remedy:    "Have the certificate issued again, and put it into the same file.",
 		Retryable: true,
 		Volatile:  true,
 		Check: func(a CertificatesArgs) error {

@@ -22,6 +22,7 @@ func compactType(settle time.Duration) *engine.Type {
 		Effect:       engine.Destroy,
 		KeepsMembers: true,
 		Where:        engine.Controller,
+		Usual:        engine.Usual{Seconds: 0.1, PerGiB: 5},
 		Retryable:    true,
 		Adapts:       true,
 		Timeout:      compactTimeout,

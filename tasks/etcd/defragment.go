@@ -27,6 +27,7 @@ func defragmentType() *engine.Type {
 		Effect:       engine.Change,
 		KeepsMembers: true,
 		Where:        engine.Controller,
+		Usual:        engine.Usual{Seconds: 0.1, PerGiB: 10},
 		Retryable:    true,
 		Timeout:      defragmentTimeout,
 		Surveyed:     true,

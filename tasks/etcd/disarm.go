@@ -24,6 +24,7 @@ func disarmType(settle time.Duration) *engine.Type {
 		Effect:       engine.Change,
 		KeepsMembers: true,
 		Where:        engine.Controller,
+		Usual:        engine.Usual{Seconds: 0.1},
 		Retryable:    true,
 		Adapts:       true,
 		Timeout:      changeTimeout,

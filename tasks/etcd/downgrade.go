@@ -22,6 +22,7 @@ func downgradeType(settle time.Duration) *engine.Type {
 			"Without to, it cancels such a downgrade, and waits until the cluster has its former version again.",
 		Effect:    engine.Change,
 		Where:     engine.Controller,
+		Usual:     engine.Usual{Seconds: 0.2},
 		Retryable: true,
 		Surveyed:  true,
 		Timeout:   changeTimeout,

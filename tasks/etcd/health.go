@@ -18,6 +18,7 @@ func healthType() *engine.Type {
 		Doc:       "Asks every member for a linearizable read, its alarms, version and lag. Problems are results; the task fails only if require is not met.",
 		Effect:    engine.Read,
 		Where:     engine.Controller,
+		Usual:     engine.Usual{Seconds: 0.04},
 		Retryable: true,
 		Volatile:  true,
 		Check:     func(a HealthArgs) error { return a.check() },

@@ -14,6 +14,7 @@ func membersType() *engine.Type {
 		Doc:       "Reads the member list that a quorum agrees on or, without a quorum, the one that a member remembers.",
 		Effect:    engine.Read,
 		Where:     engine.Controller,
+		Usual:     engine.Usual{Seconds: 0.02},
 		Retryable: true,
 		Check:     func(a MembersArgs) error { return a.check() },
 		Observe: func(ctx context.Context, l engine.Look, a MembersArgs) (membersState, error) {

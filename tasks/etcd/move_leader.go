@@ -24,6 +24,7 @@ func moveLeaderType(settle time.Duration) *engine.Type {
 		Effect:       engine.Change,
 		KeepsMembers: true,
 		Where:        engine.Controller,
+		Usual:        engine.Usual{Seconds: 0.5},
 		Retryable:    true,
 		Surveyed:     true,
 		Adapts:       true,

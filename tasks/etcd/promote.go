@@ -20,6 +20,7 @@ func memberPromoteType(settle time.Duration) *engine.Type {
 		Doc:       "Makes a learner a voter. Waits until the learner answers and has caught up with the leader. Does nothing if it is already a voter.",
 		Effect:    engine.Change,
 		Where:     engine.Controller,
+		Usual:     engine.Usual{Seconds: 0.12},
 		Retryable: true,
 		Timeout:   changeTimeout,
 		Surveyed:  true,

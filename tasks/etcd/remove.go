@@ -20,6 +20,7 @@ func memberRemoveType(settle time.Duration) *engine.Type {
 		Doc:      "Removes a member from the cluster permanently: etcd never uses its ID again, and its data can no longer join. Does nothing if it is already removed.",
 		Effect:   engine.Destroy,
 		Where:    engine.Controller,
+		Usual:    engine.Usual{Seconds: 0.08},
 		Timeout:  changeTimeout,
 		Surveyed: true,
 		Check: func(a RemoveArgs) error {

@@ -18,6 +18,7 @@ func spaceType() *engine.Type {
 		Doc:       "Reads how large the database of each member is, how much of it is used, and how large it may become. On request, it names the keys that take the most space.",
 		Effect:    engine.Read,
 		Where:     engine.Controller,
+		Usual:     engine.Usual{Seconds: 0.04},
 		Retryable: true,
 		Check:     func(a SpaceArgs) error { return a.check() },
 		Observe:   observeDatabases,

@@ -20,6 +20,7 @@ func memberAddType(settle time.Duration) *engine.Type {
 			"because the next start there would remove the new member.",
 		Effect:   engine.Change,
 		Where:    engine.Controller,
+		Usual:    engine.Usual{Seconds: 0.08},
 		Timeout:  changeTimeout,
 		Surveyed: true,
 		Check:    checkAdd,

@@ -20,7 +20,7 @@ func backupType() *engine.Type {
 		Name: "etcd2_backup",
 		Doc: "Copies the data of a stopped member with the host's etcdctl backup, including the keys of API 3 if that etcdctl supports it. " +
 			"The backup gets its name only once it is complete and on disk. Its file BACKUP.json describes its contents.",
-		Effect: engine.Change, Where: engine.OnHost, Timeout: 10 * time.Minute,
+		Effect: engine.Change, Where: engine.OnHost, Timeout: 10 * time.Minute, Usual: engine.Usual{Seconds: 1, PerGiB: 8},
 		Check: func(a backupArgs) error {
 			if a.BackupDir == a.DataDir || strings.HasPrefix(a.BackupDir+"/", a.DataDir+"/") {
 				return &engine.ArgError{Arg: "backup_dir", Text: "The backup would be inside the data directory, and be lost with it. Name another directory."}

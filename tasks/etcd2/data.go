@@ -18,6 +18,7 @@ func dataType() *engine.Type {
 		Doc:       "Reads the log in a data directory: the member, the cluster, and the last entry. etcd may be running.",
 		Effect:    engine.Read,
 		Where:     engine.OnHost,
+		Usual:     engine.Usual{Seconds: 0.2},
 		Retryable: true,
 		Observe: func(ctx context.Context, l engine.Look, a dataArgs) (dataResults, error) {
 			return readDataDir(ctx, l.Host, a.DataDir)

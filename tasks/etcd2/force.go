@@ -21,7 +21,7 @@ func forceNewClusterType() *engine.Type {
 		Doc: "Starts a member whose settings force a new cluster, and waits until it is the only member. This removes all other members permanently. " +
 			"The data directory has to contain a member's log, because etcd would otherwise create an empty cluster without an error. etcd has to be " +
 			"stopped on the other hosts, because they would otherwise form a second cluster. Remove the settings afterwards in always, before adding members.",
-		Effect: engine.Destroy, Where: engine.OnHost, Timeout: 5 * time.Minute, Surveyed: true,
+		Effect: engine.Destroy, Where: engine.OnHost, Timeout: 5 * time.Minute, Surveyed: true, Usual: engine.Usual{Seconds: 3},
 		Check:   func(a forceArgs) error { return a.check() },
 		Observe: observeForce, Plan: planForce, Guard: guardForce, Apply: applyForce,
 		Settle: settleForce, Verify: verifyForce, Advance: advanceForce,

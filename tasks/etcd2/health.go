@@ -19,6 +19,7 @@ func healthType() *engine.Type {
 		Doc:       "Asks every member over API 2 for a read that a quorum agrees on, its version and its indexes. Problems are results; the task fails only if require is not met.",
 		Effect:    engine.Read,
 		Where:     engine.Controller,
+		Usual:     engine.Usual{Seconds: 0.04},
 		Retryable: true,
 		Volatile:  true,
 		Check:     func(a healthArgs) error { return a.check() },

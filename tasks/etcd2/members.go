@@ -16,6 +16,7 @@ func membersType() *engine.Type {
 			"If no client port answers, because members wait for a quorum, the task asks their peer ports.",
 		Effect:    engine.Read,
 		Where:     engine.Controller,
+		Usual:     engine.Usual{Seconds: 0.02},
 		Retryable: true,
 		Check:     func(a membersArgs) error { return a.check() },
 		Observe: func(ctx context.Context, l engine.Look, a membersArgs) (listing, error) {

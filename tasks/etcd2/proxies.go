@@ -22,6 +22,7 @@ func proxiesType() *engine.Type {
 			"It changes nothing.",
 		Effect:    engine.Read,
 		Where:     engine.OnHost,
+		Usual:     engine.Usual{Seconds: 0.2},
 		Retryable: true,
 		Observe:   observeProxies,
 		Report:    func(_ proxiesArgs, s proxiesResults) proxiesResults { return s },

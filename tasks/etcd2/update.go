@@ -21,6 +21,7 @@ func memberUpdateType(settle time.Duration) *engine.Type {
 			"cluster, the member may be listed with http://localhost:2380, where joining members cannot reach it.",
 		Effect:   engine.Change,
 		Where:    engine.Controller,
+		Usual:    engine.Usual{Seconds: 0.08},
 		Timeout:  changeTimeout,
 		Surveyed: true,
 		Check: func(a updateArgs) error {

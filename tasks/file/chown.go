@@ -16,7 +16,7 @@ func Chown() *engine.Type {
 		Name: "chown",
 		Doc: "Sets the owner and group of a file or directory; with recursive also of everything below it on " +
 			"the same file system. Symbolic links are never followed: the link itself gets the owner.",
-		Effect: engine.Change, Where: engine.OnHost, Retryable: true,
+		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Usual: engine.Usual{Seconds: 0.05},
 		Observe: observeChown, Plan: planChown, Guard: guardChown, Apply: applyChown,
 		Settle: settleChown, Verify: verifyChown,
 		Footprint: footprintOfChown,

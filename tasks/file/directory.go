@@ -19,7 +19,7 @@ func Directory() *engine.Type {
 		Doc: "Makes sure that a directory exists, with the given mode and owner. Missing parents are created with mode 0755. " +
 			"Existing parents, and files in the directory, are not changed. If the member's data directory or a folder above it is a " +
 			"symbolic link, the directory that it leads to is meant.",
-		Effect: engine.Change, Where: engine.OnHost, Retryable: true,
+		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Usual: engine.Usual{Seconds: 0.05},
 		Observe: observeDirectory, Plan: planDirectory, Guard: guardDirectory, Apply: applyDirectory,
 		Settle: settleDirectory, Verify: verifyDirectory, Advance: advanceDirectory,
 		Footprint: footprintOfDirectory,

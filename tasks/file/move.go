@@ -19,6 +19,7 @@ func Move() *engine.Type {
 			"directory is one, or is a symbolic link, its directory member is renamed instead, with the ending of the new path: /var/lib/etcd/member.old " +
 			"for /var/lib/etcd.old. The results have the paths.",
 		Effect: engine.Change, Where: engine.OnHost,
+		Usual: engine.Usual{Seconds: 0.06}, Aside: []string{"to"},
 		Check: checkMove, Observe: observeMove, Plan: planMove, Guard: guardMove, Apply: applyMove,
 		Settle: settleMove, Verify: verifyMove, Advance: advanceMove,
 		Footprint: footprintOfMove,

@@ -16,7 +16,7 @@ func Stat() *engine.Type {
 		Name: "stat",
 		Doc: "Reads whether a path exists, what it is, and how much space is free on its file system. " +
 			"A symbolic link is not followed, unless follow is set. A missing path is a result, not an error.",
-		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Volatile: true,
+		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Volatile: true, Usual: engine.Usual{Seconds: 0.02},
 		Observe: observeStat, Report: reportStat, Plan: planStat, Model: modelStat,
 	})
 }

@@ -27,6 +27,7 @@ func Upload() *engine.Type {
 		Doc: "Copies a file to a host, from the machine that etcdplay runs on, or with from_host from another host. " +
 			"The file gets its name only once it is complete and its checksum is correct. An existing file is replaced.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: 2 * time.Hour, Thorough: true, Writes: []string{"path"},
+		Usual:   engine.Usual{Seconds: 1, PerGiB: 6},
 		Observe: observeUpload, Plan: planUpload, Guard: guardUpload, Apply: applyUpload,
 		Settle: settleUpload, Verify: verifyUpload, Advance: advanceUpload,
 		Footprint: atPath[uploadArgs, uploadState](func(a uploadArgs) string { return a.Path }),

@@ -24,6 +24,7 @@ func Write() *engine.Type {
 			"exist. The environment file of a member (env_file in the inventory) is first compared with the member list, and " +
 			"the service must read it. Use systemd_dropin for drop-ins of units.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Surveyed: true, Writes: []string{"path"},
+		Usual:   engine.Usual{Seconds: 0.05},
 		Observe: observeWrite, Plan: planWrite, Guard: guardWrite, Apply: applyWrite,
 		Settle: settleWrite, Verify: verifyWrite, Advance: advanceWrite,
 		Footprint: atPath[writeArgs, writeState](func(a writeArgs) string { return a.Path }),

@@ -28,7 +28,7 @@ func Flags() *engine.Type {
 		Doc: "Checks the flags and environment variables that a unit gives to etcd, before the unit is started. Drop-ins and " +
 			"environment files are included. It fails if the installed release of etcd does not support a flag, or if a flag and the " +
 			"variable of the same name are both set: etcd would not start. Unsupported variables are only listed, since etcd ignores them.",
-		Effect: engine.Read, Where: engine.OnHost, Retryable: true,
+		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Usual: engine.Usual{Seconds: 0.14},
 		Observe: observeFlags, Report: reportFlags, Plan: planFlags, Model: modelFlags,
 	})
 }

@@ -23,6 +23,8 @@ func Settings() *engine.Type {
 		Doc: "Reads the settings that etcd would start with on a host, from flags, variables, environment files, start scripts and its " +
 			"configuration file, and compares its data directory with the inventory. Differences are a result, not an error.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true,
+		Usual:   engine.Usual{Seconds: 0.2},
+		Remedy:  "Install there what is missing, or correct the file.",
 		Observe: observeHost, Report: reportSettings, Plan: planSettings, Model: modelSettings,
 	})
 }

@@ -16,7 +16,7 @@ func Done() *engine.Type {
 		Name: "etcd_program_done",
 		Doc: "Ends what etcd_program has begun in this run, once the member is healthy with its new program. The old program stays on the host, " +
 			"such as /usr/local/bin/etcd-3.5.35.old, for a downgrade; older ones are removed. etcd_program_undo can then do nothing more.",
-		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Adapts: true,
+		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Adapts: true, Usual: engine.Usual{Seconds: 0.5},
 		Observe: observeDone, Plan: planDone, Apply: applyDone, Settle: settleDone, Verify: verifyDone,
 	})
 }

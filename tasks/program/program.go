@@ -34,6 +34,7 @@ func Program() *engine.Type {
 			"With a release archive as the source, etcdctl and etcdutl beside etcd are replaced too. For a unit that starts a container, only " +
 			"the image is fetched: etcd_configure changes its tag.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Surveyed: true, Timeout: 20 * time.Minute, Check: check,
+		Usual: engine.Usual{Seconds: 1.7, Unsure: true}, Purpose: engine.ReplacesProgram,
 		ReachOf: reachOf, Observe: observe, Plan: plan, Guard: guard, Apply: apply, Settle: settle, Verify: verify, Advance: advance,
 		Footprint: footprint,
 	})

@@ -24,6 +24,7 @@ func Undo() *engine.Type {
 			"read its data. It is also refused while the last member runs that release, since the cluster can then move on at any moment: stop " +
 			"the member first. If a package installed the new program, the package stays installed, and only its program is the old one.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Surveyed: true, Adapts: true,
+		Usual:   engine.Usual{Seconds: 0.5},
 		Observe: observeUndo, Plan: planUndo, Guard: guardUndo, Apply: applyUndo, Settle: settleUndo, Verify: verifyUndo, Advance: advanceUndo,
 	})
 }

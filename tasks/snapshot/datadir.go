@@ -22,6 +22,7 @@ func DataDir() *engine.Type {
 			"whose pages are all checked. Nothing is opened for writing. While etcd is running only the log is read, since the database is locked. " +
 			"An empty or damaged directory is a result, not an error.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Timeout: defaultTimeout,
+		Usual:   engine.Usual{Seconds: 0.35, PerGiB: 2},
 		Observe: observeDataDir, Report: reportDataDir, Plan: planDataDir,
 	})
 }

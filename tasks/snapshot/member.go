@@ -17,7 +17,7 @@ func Member() *engine.Type {
 		Doc: "Chooses the member to take a snapshot of: the first reachable host with a healthy member. If the first host is down, " +
 			"followers are preferred to the leader, which has the highest load. If no member is healthy, the one with the highest " +
 			"revision is chosen; the snapshot then lacks any data that this member lacks.",
-		Effect: engine.Read, Where: engine.Controller, Retryable: true,
+		Effect: engine.Read, Where: engine.Controller, Retryable: true, Usual: engine.Usual{Seconds: 0.05},
 		Observe: observeMember, Report: reportMember, Plan: planMember,
 	})
 }

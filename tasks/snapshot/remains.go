@@ -25,7 +25,7 @@ func Remains() *engine.Type {
 		Doc: "Finds out what is left of the cluster: which hosts are reachable, where etcd runs, whether there is a quorum, and the " +
 			"revision of the members that serve. A quorum counts as lost only if members and hosts prove it. A refused login, a " +
 			"wrong certificate or a member that hangs is an error, since the cluster may still serve.",
-		Effect: engine.Read, Where: engine.Controller, Retryable: true, Timeout: 2 * time.Minute,
+		Effect: engine.Read, Where: engine.Controller, Retryable: true, Timeout: 2 * time.Minute, Usual: engine.Usual{Seconds: 0.2},
 		Observe: observeRemains, Report: reportRemains, Plan: planRemains,
 	})
 }

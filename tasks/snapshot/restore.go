@@ -23,7 +23,7 @@ func Restore() *engine.Type {
 			"under a temporary name with the run's ID, and renamed once it is complete and on disk. Nothing is overwritten. " +
 			"It has the user and group of the inventory's cluster and mode 0700. The file RESTORED.json in it describes the restore. " +
 			"The log is in it too, unless the member has its log elsewhere (wal_dir).",
-		Effect: engine.Change, Where: engine.OnHost, Timeout: defaultTimeout,
+		Effect: engine.Change, Where: engine.OnHost, Timeout: defaultTimeout, Usual: engine.Usual{Seconds: 0.75, PerGiB: 3},
 		Check: checkRestore, Observe: observeRestore, Plan: planRestore, Guard: guardRestore, Apply: applyRestore,
 		Settle: settleRestore, Verify: verifyRestore, Advance: advanceRestore,
 		Footprint: footprintOfRestore,

@@ -15,6 +15,7 @@ func Status() *engine.Type {
 		Doc: "Checks a snapshot and describes its contents. It verifies the checksum at the end, then every page of the " +
 			"database, and never opens the file for writing. The task fails if the file is not a complete snapshot.",
 		Effect: engine.Read, Where: engine.Either, Retryable: true, Timeout: defaultTimeout,
+		Usual: engine.Usual{Seconds: 0.35, PerGiB: 2},
 		Check: checkStatus, Observe: observeStatus, Report: reportStatus, Plan: planStatus,
 	})
 }

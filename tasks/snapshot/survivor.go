@@ -16,7 +16,7 @@ func Survivor() *engine.Type {
 			"it takes the one with the highest revision, and of these one that most agree with. It fails if they are of different " +
 			"clusters, or differ without a majority. Without databases it takes the undamaged data directory with the longest log " +
 			"(highest term, then highest index). Another host is refused unless even_if_behind is set.",
-		Effect: engine.Read, Where: engine.Controller,
+		Effect: engine.Read, Where: engine.Controller, Usual: engine.Usual{Seconds: 0.05},
 		Check: checkSurvivor, Observe: observeSurvivor, Report: reportSurvivor, Plan: planSurvivor,
 	})
 }

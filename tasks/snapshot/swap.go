@@ -24,6 +24,7 @@ func Swap() *engine.Type {
 			"data directory is replaced too. If the data directory is a mount point, which cannot be renamed, or a symbolic link, restore into " +
 			"DATA_DIR/member.NAME: then only its directory member is replaced.",
 		Effect: engine.Change, Where: engine.OnHost, Surveyed: true,
+		Usual: engine.Usual{Seconds: 0.75}, Aside: []string{"aside", "aside_log"},
 		Check: checkSwap, Observe: observeSwap, Plan: planSwap, Guard: guardSwap, Apply: applySwap,
 		Settle: settleSwap, Verify: verifySwap, Advance: advanceSwap,
 		Footprint: footprintOfSwap,

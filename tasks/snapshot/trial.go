@@ -19,6 +19,7 @@ func Trial() *engine.Type {
 			"there, with its own token and on loopback only, reads revision, number of keys and HashKV, and removes the directory. " +
 			"The cluster is not affected. The result is written to PATH.trial.json next to the snapshot.",
 		Effect: engine.Change, Where: engine.Either, Independent: true, Timeout: defaultTimeout,
+		Usual: engine.Usual{Seconds: 0.75, PerGiB: 10},
 		Check: checkTrial, Observe: observeTrial, Plan: planTrial, Guard: guardTrial, Apply: applyTrial,
 		Settle: settleTrial, Verify: verifyTrial, Advance: advanceTrial,
 	})

@@ -24,7 +24,8 @@ func Dropin() *engine.Type {
 			"one overrides it. The unit itself is not restarted. If it is masked, systemd reads the drop-in once it is " +
 			"unmasked. A drop-in that configures a member of the cluster is first compared with the member list.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Surveyed: true, Writes: []string{"unit", "name", "runtime"},
-		Sets: []string{"unit", "name", "runtime"}, Gone: goneDropin,
+		Usual: engine.Usual{Seconds: 0.4},
+		Sets:  []string{"unit", "name", "runtime"}, Gone: goneDropin,
 		Check: checkDropin, Observe: observeDropin, Plan: planDropin, Guard: guardDropin, Apply: applyDropin,
 		Settle: settleDropin, Verify: verifyDropin, Advance: advanceDropin,
 		Footprint: footprintOfDropin,

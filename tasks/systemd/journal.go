@@ -16,7 +16,7 @@ func Journal() *engine.Type {
 		Name: "systemd_journal",
 		Doc: "Reads the newest lines of a unit's journal, and lists the errors among them: lines of priority error or " +
 			"worse, or logged by etcd at level error or worse.",
-		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Volatile: true,
+		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Volatile: true, Usual: engine.Usual{Seconds: 0.1},
 		Check: checkJournal, Observe: observeJournal, Report: reportJournal, Plan: planJournal, Model: modelJournal,
 	})
 }

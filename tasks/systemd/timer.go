@@ -18,7 +18,7 @@ func Timer() *engine.Type {
 		Name: "systemd_timer",
 		Doc: "Writes a timer and its service, reloads systemd, and enables and starts the timer; or removes all of " +
 			"that. The service itself is not started. A timer whose service is running is not removed.",
-		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Writes: []string{"name"},
+		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Writes: []string{"name"}, Usual: engine.Usual{Seconds: 0.4},
 		Check: checkTimer, Observe: observeTimer, Plan: planTimer, Guard: guardTimer, Apply: applyTimer,
 		Settle: settleTimer, Verify: verifyTimer, Advance: advanceTimer,
 		Footprint: footprintOfTimer,

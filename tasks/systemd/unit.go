@@ -23,6 +23,7 @@ func Unit() *engine.Type {
 			"program and the settings on the host are compared with those that the member runs. What differs is named in the plan. The " +
 			"restart is refused if the member would not come back, or if the step to another release is not safe.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: 2 * time.Minute, Surveyed: true,
+		Usual: engine.Usual{Seconds: 0.4}, UsualOf: usualOfUnit,
 		Sets: []string{"unit"}, Gone: goneUnit,
 		Observe: observeStart, Plan: planUnit, Guard: guardUnit, Apply: applyUnit,
 		Settle: settleUnit, Verify: verifyUnit, Advance: advanceUnit,
@@ -47,6 +48,13 @@ func (a unitArgs) stops() bool { return a.State == "stopped" || a.State == "mask
 func (a unitArgs) starts() bool { return a.State == "started" || a.State == "restarted" }
 
 func (a unitArgs) waits() bool { return a.Wait == nil || *a.Wait }
+
+func usualOfUnit(a unitArgs) engine.Usual {
+	return map[string]engine.Usual{
+		"masked": {Seconds: 0.7}, "unmasked": {Seconds: 0.9},
+		"started": {Seconds: 0.4, PerGiB: 1}, "restarted": {Seconds: 1.7, PerGiB: 1},
+	}[a.State]
+}
 
 type unitResults struct {
 	ActiveState  string `play:"active_state" doc:"The unit's ActiveState in systemd: active, inactive, failed, activating, and so on."`

@@ -23,7 +23,7 @@ func Check() *engine.Type {
 		Doc: "Looks on the host of a running member for what is known to break an upgrade: data of API 2, members and learners that its two " +
 			"member lists disagree on, settings that a later release does not know, too little free space, and a tool that runs etcd itself. " +
 			"What it finds is a result, not an error.",
-		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Volatile: true,
+		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Volatile: true, Usual: engine.Usual{Seconds: 0.7, PerGiB: 2},
 		Check:   func(a checkArgs) error { _, err := a.way(); return err },
 		Observe: observeCheck, Report: reportCheck, Plan: planCheck, Model: modelCheck,
 	})

@@ -28,9 +28,9 @@ func outcomeOf(s *step, t runs.RecordedTask) outcome {
 	switch {
 	case t.How == runs.LeftOut:
 		return outcome{"left out", "skip"}
-	case s.taskType() == "assert":
+	case s.role() == engine.Assert:
 		return outcome{"holds", "read"}
-	case s.taskType() == "confirm":
+	case s.role() == engine.Confirm:
 		return outcome{"answered", "ask"}
 	case s.changes() && !t.Changed:
 		return outcome{"unchanged", "same"}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/rehearsal"
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -117,7 +118,7 @@ func runPicture(r *runs.Record, t *tree) *picture {
 			}
 			b := bar{host: s.host(), from: try.At.Add(-try.Elapsed), to: try.At, class: barClass(s, try), name: shortName(s.Address), step: s.Index}
 			b.title = fmt.Sprintf("%s: %s, %s", s.Address, outcomeOf(s, try).Word, span(try.Elapsed))
-			waits := s.taskType() == "confirm"
+			waits := s.role() == engine.Confirm
 			p.Waits = p.Waits || waits
 			bars = append(bars, b)
 			all = append(all, busy{b.from, b.to, waits})
@@ -202,7 +203,7 @@ func rehearsalPicture(r *rehearsal.Result) *picture {
 }
 
 func barClass(s *step, t runs.RecordedTask) string {
-	if s.taskType() == "confirm" && t.Status == runs.OK {
+	if s.role() == engine.Confirm && t.Status == runs.OK {
 		return "ask"
 	}
 	return outcomeOf(s, t).Class

@@ -334,7 +334,7 @@ func (b *rowBuilder) addRecord(r *row, s *step) {
 
 func resultsOf(s *step) []planfile.Detail {
 	v := s.Task.Results
-	if v == cty.NilVal || v.IsNull() || !v.Type().IsObjectType() || s.taskType() == "assert" {
+	if v == cty.NilVal || v.IsNull() || !v.Type().IsObjectType() || s.role() == engine.Assert {
 		return nil
 	}
 	var sensitive []string

@@ -56,7 +56,7 @@ func newTree(plan *planfile.Plan, run *runs.Record) *tree {
 	}
 	t.stages = run.Stages
 	for _, task := range run.History {
-		if task.Type == "playbook" {
+		if engine.RoleOf(task.Type) == engine.Calls {
 			t.callOf(task.Address + "/")
 			continue
 		}
@@ -187,6 +187,8 @@ func (s *step) taskType() string {
 	}
 	return s.Task.Type
 }
+
+func (s *step) role() engine.Role { return engine.RoleOf(s.taskType()) }
 
 func (s *step) effect() engine.Effect {
 	if s.Plan != nil {

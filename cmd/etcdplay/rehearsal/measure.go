@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
@@ -22,7 +23,7 @@ func (r *Result) Measure(run *runs.Record, load *Load) {
 	r.LeftOut, r.RanOutside = OutsideOf(run)
 	numbers := stepNumbers(run)
 	for _, t := range run.History {
-		if t.Status == runs.Skipped || t.How == runs.LeftOut || t.Type == callType {
+		if t.Status == runs.Skipped || t.How == runs.LeftOut || engine.RoleOf(t.Type) == engine.Calls { // the tasks of a call are steps of their own
 			continue
 		}
 		began := t.At.Add(-t.Elapsed)
@@ -32,9 +33,6 @@ func (r *Result) Measure(run *runs.Record, load *Load) {
 		})
 	}
 }
-
-// callType is the type of a task that calls another playbook, whose tasks are steps of their own.
-const callType = "playbook"
 
 // stepNumbers returns the number of each step in the plan, by address.
 func stepNumbers(run *runs.Record) map[string]int {
