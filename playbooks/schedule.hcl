@@ -132,7 +132,7 @@ phase "install" {
     mode = "0755"
   }
 
-  # The user stays when the timer is removed: backups may belong to it.
+  # Backups may belong to the user. So it is not a DynamicUser=, and it stays when the timer is removed.
   task "exec" "user" {
     on      = local.host
     creates = local.state

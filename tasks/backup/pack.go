@@ -87,6 +87,7 @@ func encode(to io.Writer, from io.Reader, recipients []string) error {
 			return err
 		}
 	}
+	// Slower levels save about 2 % of the size, and take up to three times as long.
 	z, err := zstd.NewWriter(encrypted, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(1<<20), zstd.WithConcurrentBlocks(true))
 	if err != nil {
 		return err

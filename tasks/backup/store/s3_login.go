@@ -21,7 +21,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/secret"
 )
 
-// logIn returns the credentials that s names. They are never asked of a machine's metadata service.
+// logIn returns the credentials that s names. They are never asked of a machine's metadata service:
+// clouds answer there for whatever runs on the machine, and other networks have something else there.
 func logIn(s *engine.S3) *credentials.Credentials {
 	var p credentials.Provider
 	switch {

@@ -14,7 +14,8 @@ import (
 )
 
 // A unit is held by another one that is still starting and is ordered before it: systemd puts off
-// each start of the unit, whoever asks for it, until the other has started.
+// each start of the unit, whoever asks for it, until the other has started. Conflicts= would not
+// do: a start in mode fail ignores it.
 
 // holdName returns the name of the unit that holds another one.
 func holdName(unit string) string {
