@@ -29,8 +29,8 @@ type activities struct {
 	log    *slog.Logger
 }
 
-// runJob works on a cluster, from where Temporal's copy of the journal ends. It returns an error if
-// another attempt has to go on.
+// runJob works on a cluster. It continues where Temporal's copy of the journal ends. It returns an error
+// only if Temporal has to start another attempt; a run that fails is a result.
 func (a *activities) runJob(ctx context.Context, work assignment) (result, error) {
 	job, packed, info := work.Job, work.Journal, activity.GetInfo(ctx)
 	log := a.log.With("fleet", job.Spec.ID, "cluster", job.Cluster)
@@ -41,17 +41,19 @@ func (a *activities) runJob(ctx context.Context, work assignment) (result, error
 		}
 		job.Run = before.Run
 	}
-	if job.IsTakenOver = !bytes.Equal(packed, work.Journal); job.IsTakenOver {
-		job.Accepts.Repeat = false // that was said of an earlier task
+	job.IsTakenOver = !bytes.Equal(packed, work.Journal)
+	if job.IsTakenOver {
+		job.Accepts.Repeat = false // it was allowed for an earlier task
 		log.Info("taking over")
-	} else if isHeld, err := a.server.isHeld(ctx, job.Spec.ID); isHeld || err != nil {
-		// Another cluster has failed while this one waited for a worker.
-		return result{fleet.Outcome{State: fleet.Waiting, Run: job.Run}, work.Journal}, err
 	} else {
+		if isHeld, err := a.server.isHeld(ctx, job.Spec.ID); isHeld || err != nil {
+			// Another cluster has failed while this one waited for a worker.
+			return result{fleet.Outcome{State: fleet.Waiting, Run: job.Run}, work.Journal}, err
+		}
 		log.Info("beginning")
 	}
-	if _, missing := os.Lstat(runs.Folder(a.runner.StateDir, job.Run)); missing != nil && !job.Spec.Changes && !job.Abort {
-		packed = nil // the snapshot of a backup is on the other machine, and to begin anew harms nothing
+	if _, err := os.Lstat(runs.Folder(a.runner.StateDir, job.Run)); err != nil && !job.Spec.Changes && !job.Abort {
+		packed = nil // begin a backup anew, which is harmless: its snapshot is on the other worker's machine
 	}
 	s := &store{progress: fleet.Outcome{State: fleet.Running, Worker: a.name, Note: fleet.Planning}}
 	s.send = func(ctx context.Context, progress fleet.Outcome, journal []byte) error {
@@ -77,7 +79,8 @@ func (a *activities) runJob(ctx context.Context, work assignment) (result, error
 	return result{o, packed}, nil
 }
 
-// runMirrored does the job as long as the store confirms it. The error is why it no longer does.
+// runMirrored does the job, and copies its journal to the store. It stops with an error when the store fails,
+// for example because another worker has taken over the run.
 func (a *activities) runMirrored(job fleet.Job, s *store) (fleet.Outcome, error) {
 	if err := s.append(nil); err != nil {
 		return fleet.Outcome{}, err
@@ -91,7 +94,7 @@ func (a *activities) runMirrored(job fleet.Job, s *store) (fleet.Outcome, error)
 		}
 		return err
 	}
-	go func() {
+	go func() { // the heartbeat
 		for engine.Sleep(owned, fleet.Beat) && mirror(nil) == nil {
 		}
 	}()
@@ -110,8 +113,8 @@ func (a *activities) restoreRun(job fleet.Job, s *store) (run string, err error)
 	state := a.runner.StateDir
 	dir := runs.Folder(state, run)
 	have, _ := journal.Read(dir) // a damaged one is replaced too
-	switch _, missing := os.Lstat(dir); {
-	case missing != nil:
+	switch _, err := os.Lstat(dir); {
+	case err != nil: // this worker has no folder of the run
 	case bytes.Equal(journal.Save(have), journal.Save(payloads)):
 		return run, nil
 	case len(have) > 0 && !bytes.Equal(have[0], payloads[0]):

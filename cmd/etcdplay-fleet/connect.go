@@ -28,7 +28,7 @@ import (
 // server is a connection to Temporal.
 type server struct {
 	client.Client
-	fleet.Temporal // as it is used
+	fleet.Temporal // the settings, with defaults filled in
 }
 
 // connect connects to Temporal, with TLS and credentials from the SDK's configuration. identity may be "".
@@ -47,13 +47,15 @@ func connect(ctx context.Context, t fleet.Temporal, identity string, log *slog.L
 		t.Address = net.JoinHostPort(t.Address, "7233")
 	}
 	t.Namespace = cmp.Or(t.Namespace, o.Namespace, client.DefaultNamespace)
-	o.HostPort, o.Namespace, o.Identity, o.Logger, o.DataConverter = t.Address, t.Namespace, identity, sdklog.NewStructuredLogger(log), newConverter()
-	// Runs stand still while the server is away, so it is dialled again soon.
+	o.HostPort, o.Namespace, o.Identity = t.Address, t.Namespace, identity
+	o.Logger, o.DataConverter = sdklog.NewStructuredLogger(log), newConverter()
+	// Reconnect quickly, because runs wait while the server is unavailable.
 	o.ConnectionOptions.DialOptions = append(o.ConnectionOptions.DialOptions, grpc.WithConnectParams(grpc.ConnectParams{
 		Backoff: backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 2, Jitter: 0.2, MaxDelay: time.Second}, MinConnectTimeout: 5 * time.Second,
 	}))
 	s := &server{Temporal: t}
-	if s.Client, err = client.DialContext(ctx, o); err != nil {
+	s.Client, err = client.DialContext(ctx, o)
+	if err != nil {
 		return nil, s.explainError(engine.Tag(err, conn.ErrUnreachable))
 	}
 	if _, err := s.WorkflowService().DescribeNamespace(ctx, &workflowservice.DescribeNamespaceRequest{Namespace: t.Namespace}); err != nil {
@@ -70,7 +72,7 @@ func (s *server) explainError(err error) error {
 		return inputErrorf("the Temporal at %s has no namespace %s; name another one with --namespace", s.Address, s.Namespace)
 	case isError[*serviceerror.PermissionDenied](err):
 		return engine.Tag(fmt.Errorf("the Temporal at %s refuses access to namespace %s (%w); check TEMPORAL_API_KEY or the client certificate", s.Address, s.Namespace, err), conn.ErrRefused)
-	case isAway(err), errors.Is(err, conn.ErrUnreachable):
+	case isUnavailable(err), errors.Is(err, conn.ErrUnreachable):
 		return engine.Tag(fmt.Errorf("cannot reach the Temporal at %s (%w); check the address, and the variables TEMPORAL_TLS*", s.Address, err), conn.ErrUnreachable)
 	}
 	return err
@@ -81,8 +83,8 @@ func isError[T error](err error) bool {
 	return is
 }
 
-// isAway reports whether the server could not answer.
-func isAway(err error) bool {
+// isUnavailable reports whether the server could not answer.
+func isUnavailable(err error) bool {
 	return isError[*serviceerror.Unavailable](err) || isError[*serviceerror.DeadlineExceeded](err) ||
 		isError[*serviceerror.ResourceExhausted](err) || errors.Is(err, context.DeadlineExceeded)
 }

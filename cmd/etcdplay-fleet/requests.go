@@ -15,7 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
 )
 
-// answerRequest does what etcdplay asks for. Nothing of it needs a worker.
+// answerRequest does what etcdplay asks for. No request needs a worker.
 func answerRequest(ctx context.Context, req fleet.Request) (reply fleet.Reply, err error) {
 	if p, err := newConverter().ToPayload(req); err != nil || len(p.Data) > maxPayload {
 		return reply, errors.Join(err, inputErrorf("playbook, inventory and values are too large for Temporal; choose fewer clusters with --select"))
@@ -27,7 +27,7 @@ func answerRequest(ctx context.Context, req fleet.Request) (reply fleet.Reply, e
 		return reply, err
 	}
 	defer s.Close()
-	queue, missing := "", "fleet run"
+	queue, subject := "", "fleet run"
 	switch req.Verb {
 	case fleet.VerbStart:
 		queue = s.Queue
@@ -38,7 +38,7 @@ func answerRequest(ctx context.Context, req fleet.Request) (reply fleet.Reply, e
 	case fleet.VerbSchedule:
 		queue, err = s.Queue, s.writeSchedule(ctx, req)
 	case fleet.VerbUnschedule:
-		missing, err = "schedule", s.ScheduleClient().GetHandle(ctx, req.ID).Delete(ctx)
+		subject, err = "schedule", s.ScheduleClient().GetHandle(ctx, req.ID).Delete(ctx)
 	case fleet.VerbList:
 		reply.List, err = s.listFleets(ctx)
 	case fleet.VerbRead:
@@ -49,7 +49,7 @@ func answerRequest(ctx context.Context, req fleet.Request) (reply fleet.Reply, e
 		err = s.SignalWorkflow(ctx, fleetWorkflowID(req.ID), "", stopSignal, nil)
 	}
 	if isError[*serviceerror.NotFound](err) {
-		return reply, inputErrorf("namespace %s of the Temporal at %s has no %s %s", s.Namespace, s.Address, missing, req.ID)
+		return reply, inputErrorf("namespace %s of the Temporal at %s has no %s %s", s.Namespace, s.Address, subject, req.ID)
 	}
 	if err == nil && queue != "" && !s.hasWorker(ctx, queue) {
 		reply.IdleQueue = queue
@@ -57,8 +57,8 @@ func answerRequest(ctx context.Context, req fleet.Request) (reply fleet.Reply, e
 	return reply, s.explainError(err)
 }
 
-// hasWorker reports whether a worker has asked for work lately, or that is not known. One request waits
-// for up to a minute.
+// hasWorker reports whether a worker has polled the queue lately; true if that is not known. One poll
+// lasts up to a minute.
 func (s *server) hasWorker(ctx context.Context, queue string) bool {
 	about, err := s.DescribeTaskQueue(ctx, queue, enums.TASK_QUEUE_TYPE_WORKFLOW)
 	for _, p := range about.GetPollers() {

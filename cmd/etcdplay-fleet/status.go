@@ -11,7 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
 )
 
-// readFleet returns a fleet run by the events in its history, and its queue unless it has ended.
+// readFleet rebuilds a fleet run from the events in its history. queue is "" if the fleet run has ended.
 func (s *server) readFleet(ctx context.Context, id string) (f *fleet.Fleet, queue string, err error) {
 	decoder := newConverter()
 	for history := s.GetWorkflowHistory(ctx, fleetWorkflowID(id), "", false, enums.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT); history.HasNext(); {
@@ -48,7 +48,7 @@ func (s *server) readFleet(ctx context.Context, id string) (f *fleet.Fleet, queu
 	return f, queue, nil
 }
 
-// markEnded shows a fleet run whose workflow was ended with Temporal's own means.
+// markEnded marks a fleet run as aborted. Its workflow has failed, or was terminated or cancelled at Temporal.
 func markEnded(f *fleet.Fleet) {
 	f.IsAborted = true
 	for i, c := range f.Clusters {
@@ -58,7 +58,7 @@ func markEnded(f *fleet.Fleet) {
 	}
 }
 
-// readProgress returns how the workflow of a cluster stands.
+// readProgress returns the result of a cluster's workflow or, while it runs, its last heartbeat.
 func (s *server) readProgress(ctx context.Context, cluster workflow.Execution) (fleet.Outcome, error) {
 	const noWorker = "waits for a worker"
 	o := fleet.Outcome{State: fleet.Running, Note: noWorker}
@@ -68,7 +68,7 @@ func (s *server) readProgress(ctx context.Context, cluster workflow.Execution) (
 	}
 	if info := about.WorkflowExecutionInfo; info.Status != enums.WORKFLOW_EXECUTION_STATUS_RUNNING {
 		var r result
-		err = r.takeFailure(s.GetWorkflow(ctx, cluster.ID, info.Execution.RunId).Get(ctx, &r))
+		err = r.readFromError(s.GetWorkflow(ctx, cluster.ID, info.Execution.RunId).Get(ctx, &r))
 		return r.Outcome, err
 	}
 	for _, a := range about.PendingActivities {

@@ -32,7 +32,7 @@ type store struct {
 	failure   error         // nothing is sent after it
 }
 
-// errTooLarge is no reason for another worker to try.
+// errTooLarge fails the run. Another worker would get the same error.
 var errTooLarge = errors.New("the journal of the run is too large for Temporal; let its tasks print less, or run the fleet without --temporal")
 
 // load begins the store with the journal of earlier attempts.
@@ -51,7 +51,8 @@ func (s *store) pack(payload []byte) {
 	_, _ = fmt.Fprintf(s.packer, "%s\n", payload)
 	_ = s.packer.Flush()
 	s.progress.Note = cmp.Or(fleet.DescribeProgress(payload), s.progress.Note)
-	if head := (struct{ ID string }{}); s.progress.Run == "" && json.Unmarshal(payload, &head) == nil && engine.IsRunID(head.ID) {
+	var head struct{ ID string } // the first line of a journal has the ID of the run
+	if s.progress.Run == "" && json.Unmarshal(payload, &head) == nil && engine.IsRunID(head.ID) {
 		s.progress.Run = head.ID
 	}
 }
@@ -67,13 +68,15 @@ func unpackJournal(journal []byte) (payloads []json.RawMessage, err error) {
 	return payloads, nil
 }
 
-// append returns once Temporal has one more payload. With nil, it only confirms that the run is still
-// this worker's. While the server is away it waits, until another worker may have the run.
+// append adds a payload, and waits until Temporal has it. With nil, it only confirms that this worker
+// still has the run. While the server is unavailable it tries again, for up to fleet.Patience.
 func (s *store) append(payload []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if before := s.packed.Len(); payload != nil && s.failure == nil {
-		if s.pack(payload); s.packed.Len() > maxPayload {
+	if payload != nil && s.failure == nil {
+		before := s.packed.Len()
+		s.pack(payload)
+		if s.packed.Len() > maxPayload {
 			s.packed.Truncate(before)
 			s.failure = errTooLarge
 		}
@@ -89,7 +92,7 @@ func (s *store) append(payload []byte) error {
 		if s.failure == nil {
 			s.confirmed = began
 		}
-		if !isAway(s.failure) || !engine.Sleep(ctx, 200*time.Millisecond) {
+		if !isUnavailable(s.failure) || !engine.Sleep(ctx, 200*time.Millisecond) {
 			return s.failure
 		}
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
-// runWorker works until it gets a signal, and its runs have ended. A second signal ends it at once.
+// runWorker runs a worker. After a signal it waits for its runs and returns. A second signal ends it at once.
 func runWorker(req fleet.Request, log *slog.Logger) error {
 	settings := req.Worker
 	if err := journal.MakeDir(fleet.Folder(settings.StateDir, "")); err != nil {

@@ -23,9 +23,9 @@ const (
 	jobActivity   = "etcdplay-job"
 	runFailed     = "RunFailed" // type of an error
 
-	resumeSignal = "resume" // with a resumption, or from the web interface without
+	resumeSignal = "resume" // its argument is a resumption; the web interface sends none
 	stopSignal   = "stop"
-	restSignal   = "rests" // to the scheduled workflow that has begun the fleet run
+	idleSignal   = "rests" // tells runScheduled that its fleet run waits for a person
 
 	// Memos can be read without a worker, which a query would need.
 	eventMemo   = "event" // the last one; the history has all
@@ -45,10 +45,10 @@ type fleetState struct {
 // resumption is the argument of resumeSignal.
 type resumption struct {
 	Decision *fleet.Decision
-	Inputs   *fleet.Inputs // nil if they stay
+	Inputs   *fleet.Inputs // nil if they have not changed
 }
 
-// assignment and result are those of a cluster's workflow, and of its activity.
+// assignment is the argument of a cluster's workflow and of its activity. result is what both return.
 type (
 	assignment struct {
 		Job     fleet.Job
@@ -63,18 +63,20 @@ type (
 // runFleet is the workflow of a fleet run. It stays open while it waits for a person: Temporal deletes
 // closed workflows after some days, and would delete the journals with it.
 func runFleet(cancellable workflow.Context, s fleetState) (fleet.Summary, error) {
-	ctx, _ := workflow.NewDisconnectedContext(cancellable) // no run is cut off
+	ctx, _ := workflow.NewDisconnectedContext(cancellable) // a cancellation must not cut off a run
 	f, events := s.Fleet, workflow.NewSelector(ctx)
 	if s.Journals == nil {
 		s.Journals = map[string][]byte{}
 	}
 	events.AddReceive(workflow.GetSignalChannel(ctx, resumeSignal), func(c workflow.ReceiveChannel, _ bool) {
-		if r := (resumption{}); c.ReceiveAsync(&r) {
+		var r resumption
+		if c.ReceiveAsync(&r) {
 			s.resume(ctx, r)
 		}
 	})
 	events.AddReceive(workflow.GetSignalChannel(ctx, stopSignal), func(c workflow.ReceiveChannel, _ bool) {
-		if c.ReceiveAsync(nil); f.State() == fleet.Running {
+		c.ReceiveAsync(nil)
+		if f.State() == fleet.Running {
 			s.record(ctx, fleet.Event{Stop: true})
 		}
 	})
@@ -85,10 +87,11 @@ func runFleet(cancellable workflow.Context, s fleetState) (fleet.Summary, error)
 	})
 	events.AddFuture(cancelled, func(workflow.Future) { s.record(ctx, fleet.Event{Stop: true}) })
 
-	for parent := workflow.GetInfo(ctx).ParentWorkflowExecution; ; {
+	parent := workflow.GetInfo(ctx).ParentWorkflowExecution // nil unless a schedule has started it
+	for {
 		next, isIdle, isLong := f.Next(), f.Count(fleet.Running) == 0, s.needsNewHistory(ctx)
 		switch {
-		case events.HasPending(): // a failure counts before anything else is begun
+		case events.HasPending(): // learn of a failure before another cluster begins
 			events.Select(ctx)
 		case f.State().IsFinal():
 			return f.Summarize(), nil
@@ -99,7 +102,7 @@ func runFleet(cancellable workflow.Context, s fleetState) (fleet.Summary, error)
 		case next != nil && isIdle:
 			return fleet.Summary{}, workflow.NewContinueAsNewError(ctx, fleetType, s)
 		case isIdle && parent != nil:
-			workflow.SignalExternalWorkflow(ctx, parent.ID, parent.RunID, restSignal, nil) // it may have ended
+			workflow.SignalExternalWorkflow(ctx, parent.ID, parent.RunID, idleSignal, nil) // it may have ended
 			parent = nil
 		default:
 			events.Select(ctx)
@@ -143,8 +146,9 @@ func (s *fleetState) resume(ctx workflow.Context, r resumption) {
 	}
 }
 
-// clusterWorkflowID is also a lock: no two fleet runs change one cluster at the same time. A backup
-// excludes only its like. Clusters of different queues may have the same name.
+// clusterWorkflowID returns the ID of a cluster's workflow. Temporal runs only one workflow with an ID, so no
+// two fleet runs change one cluster at the same time. A playbook that changes nothing, such as backup,
+// excludes only itself. Clusters of different queues may have the same name.
 func clusterWorkflowID(f *fleet.Fleet, cluster, queue string) string {
 	if !f.Changes {
 		cluster += "/" + f.Name
@@ -162,13 +166,14 @@ func (s *fleetState) beginCluster(ctx workflow.Context, events workflow.Selector
 	}), clusterType, work)
 	events.AddFuture(child, func(workflow.Future) {
 		var r result
-		switch err := r.takeFailure(child.Get(ctx, &r)); {
+		switch err := r.readFromError(child.Get(ctx, &r)); {
 		case isError[*temporal.ChildWorkflowExecutionAlreadyStartedError](err):
 			r = result{fleet.Outcome{State: fleet.Failed, Run: c.Run, Exit: runs.ExitLocked, Note: "another fleet run is working on the cluster"}, work.Journal}
 		case err != nil:
 			r.Outcome = fleet.Outcome{State: fleet.Failed, Exit: runs.ExitState, Note: "its workflow was ended, and its journal is lost; check the cluster, since resume begins anew: " + err.Error()}
 		}
-		if s.Journals[c.Name] = r.Journal; r.Outcome.State.IsFinal() {
+		s.Journals[c.Name] = r.Journal
+		if r.Outcome.State.IsFinal() {
 			delete(s.Journals, c.Name)
 			delete(s.Inputs.Clusters, c.Name)
 		}
@@ -184,7 +189,7 @@ func runCluster(ctx workflow.Context, work assignment) (r result, err error) {
 		StartToCloseTimeout: 7 * 24 * time.Hour, // tasks have their own timeouts
 		HeartbeatTimeout:    fleet.Patience,
 		RetryPolicy:         &temporal.RetryPolicy{InitialInterval: time.Second, MaximumInterval: 5 * time.Second},
-		// Else the worker that has the workflow would take the run too, while others have nothing to do.
+		// Spread the runs over all workers. By default, the worker that has the workflow takes the run too.
 		DisableEagerExecution: true,
 	}), jobActivity, work).Get(ctx, &r)
 	if err == nil && r.Outcome.Exit != 0 { // so that the web interface shows it as failed
@@ -193,8 +198,8 @@ func runCluster(ctx workflow.Context, work assignment) (r result, err error) {
 	return r, err
 }
 
-// takeFailure reads the result from the error of a cluster's workflow. It returns all other errors.
-func (r *result) takeFailure(err error) error {
+// readFromError reads the result from the error of a cluster's workflow. It returns all other errors.
+func (r *result) readFromError(err error) error {
 	if failed, ok := errors.AsType[*temporal.ApplicationError](err); ok && failed.Type() == runFailed {
 		return failed.Details(r)
 	}
@@ -202,8 +207,8 @@ func (r *result) takeFailure(err error) error {
 }
 
 // runScheduled is what a schedule starts. It begins a fleet run, and ends when that ends or waits for a
-// person. So a schedule leaves out times at which its last fleet run still works, but one that has failed
-// does not cost every later backup.
+// person. So a schedule skips a time while its last fleet run still works, but a failed fleet run
+// does not block all later backups.
 func runScheduled(ctx workflow.Context, s fleetState) (id string, err error) {
 	f, sum := s.Fleet, sha256.Sum256([]byte(workflow.GetInfo(ctx).WorkflowExecution.ID))
 	f.Created = workflow.Now(ctx).UTC()
@@ -213,7 +218,7 @@ func runScheduled(ctx workflow.Context, s fleetState) (id string, err error) {
 	}), fleetType, s)
 	workflow.NewSelector(ctx).
 		AddFuture(child, func(workflow.Future) { err = child.Get(ctx, nil) }).
-		AddReceive(workflow.GetSignalChannel(ctx, restSignal), func(c workflow.ReceiveChannel, _ bool) {
+		AddReceive(workflow.GetSignalChannel(ctx, idleSignal), func(c workflow.ReceiveChannel, _ bool) {
 			c.ReceiveAsync(nil)
 			err = fmt.Errorf("fleet run %s waits for etcdplay fleet resume", f.ID)
 		}).Select(ctx)

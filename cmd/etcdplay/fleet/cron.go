@@ -44,14 +44,15 @@ func ParseCron(text string) (*Cron, error) {
 		Minute: listBits(s.Minute, number), Hour: listBits(s.Hour, number), Day: listBits(s.Dom, number), Month: listBits(s.Month, number),
 		Weekday: listBits(s.Dow, func(n int) string { return time.Weekday(n).String()[:3] }),
 	}
-	if c.Times = []CronTime{t}; t.Day != "*" && t.Weekday != "*" { // for cron, one of the two is enough
+	c.Times = []CronTime{t}
+	if t.Day != "*" && t.Weekday != "*" { // for cron, one of the two is enough
 		c.Times = append(c.Times, t)
 		c.Times[0].Weekday, c.Times[1].Day = "*", "*"
 	}
 	return c, nil
 }
 
-// listBits returns the field with these values. The highest bit stands for *.
+// listBits returns a field of CronTime. Bit n is set if the value n matches; the highest bit means *.
 func listBits(bits uint64, name func(int) string) string {
 	if bits>>63 == 1 {
 		return "*"

@@ -14,21 +14,21 @@ type Event struct {
 	Stop     bool      `json:"stop,omitempty"`
 }
 
-// Decision is a person's wish to go on with a fleet run that is not running.
+// Decision is how a person resumes or aborts a fleet run that is not running.
 type Decision struct {
 	By string `json:"by"`
-	// Resumes is that of the fleet run that the person has seen. So of two who resume after one failure,
-	// the second does not approve the pause that follows.
+	// Resumes protects against two people who resume after the same failure: the second would approve the
+	// pause that follows. It is Fleet.Resumes as the person saw it. The decision is refused if that has changed.
 	Resumes int      `json:"resumes"`
 	Skip    []string `json:"skip,omitempty"`   // clusters that are left as they are
-	Abort   []string `json:"abort,omitempty"`  // clusters whose runs are closed
-	Closes  bool     `json:"closes,omitempty"` // the same for all
+	Abort   []string `json:"abort,omitempty"`  // clusters whose runs are aborted
+	Closes  bool     `json:"closes,omitempty"` // abort the whole fleet run
 	Anew    []string `json:"anew,omitempty"`   // clusters that get a new run
 	Accepts Accepts  `json:"accepts,omitzero"`
-	Digest  string   `json:"digest"` // as in Spec, from now on
+	Digest  string   `json:"digest"` // the new Spec.Digest
 }
 
-// Begin returns the event that the work on a cluster begins.
+// Begin returns the event that marks the cluster as running.
 func (c *Cluster) Begin(now time.Time) Event {
 	return Event{At: now, Cluster: c.Name, Outcome: &Outcome{State: Running, Run: c.Run}}
 }
@@ -47,7 +47,8 @@ func (f *Fleet) Apply(e Event) {
 	if c.State == Waiting && e.Outcome.State == Running {
 		c.Began, c.Ended = e.At, time.Time{}
 	}
-	if c.Outcome = *e.Outcome; c.State != Running {
+	c.Outcome = *e.Outcome
+	if c.State != Running {
 		c.Ended = e.At
 	}
 }
@@ -57,7 +58,8 @@ func (f *Fleet) applyDecision(d *Decision) {
 		f.ApprovedBy = d.By
 	}
 	f.Resumes++
-	f.IsStopped, f.IsAborted, f.Digest = false, f.IsAborted || d.Closes, d.Digest
+	f.IsStopped, f.Digest = false, d.Digest
+	f.IsAborted = f.IsAborted || d.Closes
 	for i := range f.Clusters {
 		c := &f.Clusters[i]
 		if c.State.IsFinal() {
@@ -71,7 +73,8 @@ func (f *Fleet) applyDecision(d *Decision) {
 		if slices.Contains(d.Anew, c.Name) && !c.Abort {
 			c.Run = ""
 		}
-		if c.Outcome = (Outcome{State: Waiting, Run: c.Run}); c.Run != "" {
+		c.Outcome = Outcome{State: Waiting, Run: c.Run}
+		if c.Run != "" {
 			c.Accepts = d.Accepts
 		}
 	}

@@ -18,7 +18,7 @@ type Spec struct {
 	User    string    `json:"user"`
 	Name    string    `json:"name"` // of the playbook
 
-	Dir       string   `json:"dir"` // where it was begun; the paths are as they were given there
+	Dir       string   `json:"dir"` // the folder in which it was started; relative paths begin there
 	Playbook  string   `json:"playbook"`
 	Inventory string   `json:"inventory"`
 	Vars      []string `json:"vars,omitempty"`
@@ -44,7 +44,7 @@ type Inputs struct {
 	Clusters map[string]Files `json:"clusters,omitempty"` // inventory and values, by cluster
 }
 
-// State is that of a cluster or of a fleet run.
+// State is the state of a cluster or of a whole fleet run.
 type State string
 
 // The states. Only a cluster can be Waiting or Skipped, and only a fleet run Paused, Stopped or Aborted.
@@ -53,7 +53,7 @@ const (
 	Running     State = "running"
 	OK          State = "ok"
 	Failed      State = "failed"
-	Interrupted State = "interrupted" // its process has ended, or was told to
+	Interrupted State = "interrupted" // its process died, or got a signal
 	Skipped     State = "skipped"     // by a person
 	Paused      State = "paused"      // after the canary
 	Stopped     State = "stopped"     // by a person
@@ -67,7 +67,7 @@ func (s State) IsFinal() bool { return s == OK || s == Skipped || s == Aborted }
 type Outcome struct {
 	State  State  `json:"state"`
 	Run    string `json:"run,omitempty"`  // ID; "" if there is no journal
-	Exit   int    `json:"exit,omitempty"` // as of etcdplay run
+	Exit   int    `json:"exit,omitempty"` // the exit code, as of etcdplay run
 	Note   string `json:"note,omitempty"` // what it does now, why it has failed, or what is left to do
 	Worker string `json:"worker,omitempty"`
 }
@@ -86,19 +86,19 @@ type Cluster struct {
 	Outcome
 	Began   time.Time `json:"began,omitzero"`
 	Ended   time.Time `json:"ended,omitzero"`
-	Abort   bool      `json:"abort,omitempty"` // its run is to be closed
+	Abort   bool      `json:"abort,omitempty"` // its run is to be aborted
 	Accepts Accepts   `json:"accepts,omitzero"`
 }
 
-// Fleet is a fleet run: its beginning with all events since.
+// Fleet is the present state of a fleet run. Apply keeps it up to date.
 type Fleet struct {
 	Spec
-	Clusters   []Cluster `json:"clusters"` // in the order of their waves
-	Resumes    int       `json:"resumes,omitempty"`
-	ApprovedBy string    `json:"approved_by,omitempty"` // after the canary
+	Clusters   []Cluster `json:"clusters"`              // in the order of their waves
+	Resumes    int       `json:"resumes,omitempty"`     // how many decisions were applied
+	ApprovedBy string    `json:"approved_by,omitempty"` // who ended the pause after the canary
 	IsStopped  bool      `json:"stopped,omitempty"`
 	IsAborted  bool      `json:"aborted,omitempty"`
-	// IsUnattended is set by whoever reads it, if no process goes through its waves.
+	// IsUnattended means that no process runs its waves. It is not stored; Read sets it.
 	IsUnattended bool `json:"-"`
 }
 
@@ -109,8 +109,9 @@ func (f *Fleet) Next() *Cluster {
 		return nil
 	}
 	next := &f.Clusters[at]
-	if f.Pause && f.ApprovedBy == "" && next.Wave > 0 ||
-		slices.ContainsFunc(f.Clusters[:at], func(c Cluster) bool { return c.State == Running && c.Wave < next.Wave }) {
+	needsApproval := f.Pause && f.ApprovedBy == "" && next.Wave > 0
+	earlierWaveRuns := slices.ContainsFunc(f.Clusters[:at], func(c Cluster) bool { return c.State == Running && c.Wave < next.Wave })
+	if needsApproval || earlierWaveRuns {
 		return nil
 	}
 	return next
@@ -143,9 +144,10 @@ func (f *Fleet) ListUnfinished() (names []string) {
 	return names
 }
 
-// State returns the state of the whole.
+// State returns the state of the whole fleet run.
 func (f *Fleet) State() State {
-	isOver, hasWork := f.Count(OK)+f.Count(Skipped) == len(f.Clusters), f.Count(Running) > 0 || f.Next() != nil
+	isOver := f.Count(OK)+f.Count(Skipped) == len(f.Clusters)
+	hasWork := f.Count(Running) > 0 || f.Next() != nil
 	switch {
 	case isOver && f.IsAborted:
 		return Aborted

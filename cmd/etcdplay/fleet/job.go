@@ -18,16 +18,16 @@ type Job struct {
 	Spec    Spec    `json:"spec"`
 	Cluster string  `json:"cluster"`
 	Files   Files   `json:"files"`
-	Run     string  `json:"run,omitempty"` // that is continued; "" for none
+	Run     string  `json:"run,omitempty"` // the ID of the run to continue; "" starts a new one
 	Abort   bool    `json:"abort,omitempty"`
 	Accepts Accepts `json:"accepts,omitzero"`
-	// IsTakenOver means that no person has seen how the run stands: if it has failed, it stays so.
+	// IsTakenOver means that the run is continued after a crash, not by a person. A failed run then stays failed.
 	IsTakenOver bool `json:"taken_over,omitempty"`
 
 	// Runner sets these.
 	Identity   engine.Identity `json:"identity,omitzero"` // of a new run
 	Release    string          `json:"release,omitempty"`
-	IsMirrored bool            `json:"mirrored,omitempty"`
+	IsMirrored bool            `json:"mirrored,omitempty"` // a worker copies the journal to Temporal
 }
 
 // NewJob returns the work on a cluster.
@@ -39,20 +39,20 @@ func (f *Fleet) NewJob(c *Cluster, in Inputs) Job {
 }
 
 // Patience is how long a worker or its store may be silent before the run belongs to another worker.
-// Beat is how often a worker shows that it lives.
+// Beat is the time between the heartbeats of a worker.
 const (
 	Patience = 15 * time.Second
 	Beat     = 2 * time.Second
 )
 
-// The process reads its Job from stdin, and after it the words below, all as JSON. It writes reports to
-// descriptor 3.
+// The messages from a Runner to the process of a mirrored job. The process reads first its Job and then
+// these from stdin, as JSON. It writes reports to file descriptor 3.
 const (
-	wordAlive  = "alive"
-	wordStored = "stored" // the last payload
+	messageAlive  = "alive"  // the worker still has the run
+	messageStored = "stored" // Temporal has the last payload
 )
 
-// report has a payload of the journal or, at the end, the outcome.
+// report is a message from the process to its Runner: a payload of the journal or, at the end, the outcome.
 type report struct {
 	Payload []byte   `json:"payload,omitempty"`
 	Outcome *Outcome `json:"outcome,omitempty"`
@@ -63,19 +63,19 @@ type report struct {
 // Link is the connection of a job's process to the Runner that has started it.
 type Link struct {
 	Job
-	// Owned ends when a mirrored run may be another worker's. The process has to stop then: its lease on
-	// the hosts keeps the other one waiting.
+	// Owned is cancelled when another worker may have taken over a mirrored run. The process has to stop
+	// then, because its lease on the hosts keeps the other worker waiting.
 	Owned context.Context
 
 	reports *json.Encoder
 	stored  chan struct{}
 }
 
-// OpenLink reads the job.
+// OpenLink reads the job from stdin. For a mirrored job it goes on reading messages in the background.
 func OpenLink(stdin io.Reader, reports io.Writer) (*Link, error) {
 	l := &Link{Owned: context.Background(), reports: json.NewEncoder(reports), stored: make(chan struct{}, 1)}
-	words := json.NewDecoder(stdin)
-	if err := words.Decode(&l.Job); err != nil {
+	messages := json.NewDecoder(stdin)
+	if err := messages.Decode(&l.Job); err != nil {
 		return nil, fmt.Errorf("reading the job: %w", err)
 	}
 	if !l.IsMirrored {
@@ -84,21 +84,23 @@ func OpenLink(stdin io.Reader, reports io.Writer) (*Link, error) {
 	var lose context.CancelCauseFunc
 	l.Owned, lose = context.WithCancelCause(l.Owned)
 	go func() {
-		silent := time.AfterFunc(Patience, func() { lose(errors.New("its worker does not respond")) })
-		for word := ""; words.Decode(&word) == nil; silent.Reset(Patience) {
-			if word == wordStored {
+		timeout := time.AfterFunc(Patience, func() { lose(errors.New("its worker does not respond")) })
+		var message string
+		for messages.Decode(&message) == nil {
+			if message == messageStored {
 				l.stored <- struct{}{}
 			}
+			timeout.Reset(Patience)
 		}
 		lose(errors.New("its worker has ended, or no longer has the run"))
 	}()
 	return l, nil
 }
 
-// Mirror returns once the worker's store has a payload of the journal. It must not be called again after
-// an error.
+// Mirror sends a payload of the journal to the worker, and waits until it is stored. It must not be called
+// again after an error.
 func (l *Link) Mirror(payload []byte) error {
-	// A frozen worker reads nothing. One that has ended makes the write fail, and ends Owned.
+	// The write blocks if the worker is frozen, and fails if it has ended. Owned is cancelled in both cases.
 	go func() { _ = l.reports.Encode(report{Payload: payload}) }()
 	select {
 	case <-l.stored:
@@ -114,7 +116,7 @@ func (l *Link) Finish(o Outcome, mayRetry bool) {
 	}
 }
 
-// DescribeProgress returns what a run does, by the last of these payloads that says so; "" if none does.
+// DescribeProgress returns which task a run is at, from payloads of its journal; "" if they name no task.
 func DescribeProgress(payloads ...json.RawMessage) string {
 	for i := len(payloads) - 1; i >= 0; i-- {
 		var line struct{ T, Task, Host string }

@@ -15,8 +15,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
-// Local is a fleet run whose waves this process goes through. Its journal has the beginning and the
-// events. It says which run belongs to which cluster; what a run has done is in the run's own.
+// Local is a fleet run that this process drives, without Temporal. Its journal has the initial Fleet and
+// the events. These say which run belongs to which cluster. Each run has a journal of its own.
 type Local struct {
 	stateDir string
 	journal  *journal.Journal
@@ -25,13 +25,13 @@ type Local struct {
 	fleet *Fleet
 }
 
-// firstLine is that of the journal. All others are events.
+// firstLine is the first line of the journal. All other lines are events.
 type firstLine struct {
 	V     int    `json:"v"`
 	Fleet *Fleet `json:"fleet"`
 }
 
-// stopName is a file in the folder by which another process stops the fleet run.
+// stopName is the file that another process creates in the fleet run's folder to stop it.
 const stopName = "stop"
 
 // Create records a new fleet run. The caller closes it.
@@ -46,7 +46,7 @@ func Create(stateDir string, f *Fleet) (*Local, error) {
 	return &Local{stateDir: stateDir, journal: j, fleet: f.Clone()}, nil
 }
 
-// ErrMoved says that a fleet run is no longer as the person who resumes it has seen it.
+// ErrMoved means that somebody else has resumed the fleet run first.
 var ErrMoved = engine.Tag(errors.New("somebody else has resumed the fleet run meanwhile; etcdplay fleet status shows how it stands"), runs.ErrDrift)
 
 // Resume records a decision about a fleet run. The caller closes it.
@@ -59,7 +59,8 @@ func Resume(stateDir, id string, d Decision) (*Local, error) {
 		return nil, engine.Tag(err, runs.ErrState)
 	}
 	l := &Local{stateDir: stateDir, journal: j}
-	if l.fleet, err = foldJournal(id, payloads); err == nil && l.fleet.Resumes != d.Resumes {
+	l.fleet, err = replayJournal(id, payloads)
+	if err == nil && l.fleet.Resumes != d.Resumes {
 		err = ErrMoved
 	}
 	if err == nil {
@@ -75,8 +76,8 @@ func (l *Local) recordDecision(d Decision) error {
 	if err := os.Remove(filepath.Join(Folder(l.stateDir, l.fleet.ID), stopName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return engine.Tag(err, runs.ErrState)
 	}
-	// Runs that have ended well by themselves come after the decision: it must not approve a pause that
-	// nobody has seen.
+	// Record the decision first, and then the runs that succeeded while no process drove the fleet run.
+	// In the other order, the decision could approve a pause after the canary that nobody has seen.
 	before := l.Fleet()
 	err := l.record(Event{At: time.Now(), Decision: &d})
 	for _, c := range before.Clusters {
@@ -87,12 +88,13 @@ func (l *Local) recordDecision(d Decision) error {
 	return err
 }
 
-// Stop has the process of a fleet run begin no further cluster.
+// Stop asks the process that drives a fleet run to begin no further cluster.
 func Stop(stateDir, id string) error {
 	return os.WriteFile(filepath.Join(Folder(stateDir, id), stopName), nil, 0o600)
 }
 
-// record applies an event. After an error, which every later call returns too, nothing more may be begun.
+// record applies an event and writes it to the journal. After an error no cluster may be begun, and every
+// later call fails too.
 func (l *Local) record(e Event) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -103,7 +105,7 @@ func (l *Local) record(e Event) error {
 	return nil
 }
 
-// Fleet returns how it stands. It may be called during Run.
+// Fleet returns a copy of the present state. It may be called during Run.
 func (l *Local) Fleet() *Fleet {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -114,15 +116,18 @@ func (l *Local) Fleet() *Fleet {
 // further cluster, and waits for the others. changed is called after each event.
 func (l *Local) Run(ctx context.Context, r *Runner, in Inputs, changed func()) (err error) {
 	ended := make(chan Event)
-	for running := 0; ; changed() {
+	running := 0
+	for {
 		f := l.Fleet()
 		next := f.Next()
-		_, noStop := os.Stat(filepath.Join(Folder(l.stateDir, f.ID), stopName))
+		_, statErr := os.Stat(filepath.Join(Folder(l.stateDir, f.ID), stopName))
+		mustStop := statErr == nil || ctx.Err() != nil
 		switch {
-		case !f.IsStopped && (ctx.Err() != nil || noStop == nil):
+		case mustStop && !f.IsStopped:
 			err = l.record(Event{At: time.Now(), Stop: true})
 		case next != nil && err == nil:
-			if err = l.record(next.Begin(time.Now())); err == nil {
+			err = l.record(next.Begin(time.Now()))
+			if err == nil {
 				running++
 				go func() { ended <- l.runJob(ctx, r, f.NewJob(next, in)) }()
 			}
@@ -132,6 +137,7 @@ func (l *Local) Run(ctx context.Context, r *Runner, in Inputs, changed func()) (
 		default:
 			return err
 		}
+		changed()
 	}
 }
 

@@ -13,13 +13,13 @@ import (
 // runProcess starts the process of a job, and returns its last report. If that has no outcome, the error
 // says how the process has ended.
 func (r *Runner) runProcess(ctx context.Context, job Job, mirror func([]byte) error, log *os.File) (last report, err error) {
-	reports, theirs, err := os.Pipe()
+	reports, writeEnd, err := os.Pipe()
 	if err != nil {
 		return last, err
 	}
 	defer reports.Close() // read only
 	cmd := exec.Command(r.Program, "fleet", "job")
-	cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = r.Env, r.Dir, log, log, []*os.File{theirs}
+	cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = r.Env, r.Dir, log, log, []*os.File{writeEnd}
 	if info, err := os.Stat(job.Spec.Dir); r.Dir == "" && err == nil && info.IsDir() {
 		cmd.Dir = job.Spec.Dir
 	}
@@ -28,7 +28,8 @@ func (r *Runner) runProcess(ctx context.Context, job Job, mirror func([]byte) er
 	if err == nil {
 		err = cmd.Start()
 	}
-	if _ = theirs.Close(); err != nil { // nothing was written to it
+	_ = writeEnd.Close() // the process has its own copy
+	if err != nil {
 		return last, err
 	}
 	defer r.trackProcess(cmd.Process)()
@@ -36,28 +37,31 @@ func (r *Runner) runProcess(ctx context.Context, job Job, mirror func([]byte) er
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	stored := make(chan struct{}, 1)
-	go sendWords(ctx, stdin, job, stored)
-	for in := json.NewDecoder(reports); in.Decode(&last) == nil && last.Outcome == nil; last = (report{}) {
+	go sendMessages(ctx, stdin, job, stored)
+	in := json.NewDecoder(reports)
+	for in.Decode(&last) == nil && last.Outcome == nil {
 		if ctx.Err() == nil && mirror(last.Payload) == nil {
 			stored <- struct{}{}
 		} else {
-			stop()
+			stop() // closes stdin, which stops the process
 		}
+		last = report{}
 	}
 	return last, cmd.Wait()
 }
 
-// sendWords writes to the stdin of a process, and closes it when ctx ends. A write fails only if the
-// process has ended.
-func sendWords(ctx context.Context, stdin io.WriteCloser, job Job, stored <-chan struct{}) {
+// sendMessages writes the job to the stdin of its process. For a mirrored job it then sends messages until
+// ctx ends. A write fails only if the process has ended.
+func sendMessages(ctx context.Context, stdin io.WriteCloser, job Job, stored <-chan struct{}) {
 	defer stdin.Close()
-	words := json.NewEncoder(stdin)
-	for err := words.Encode(job); err == nil && job.IsMirrored; {
+	out := json.NewEncoder(stdin)
+	err := out.Encode(job)
+	for err == nil && job.IsMirrored {
 		select {
 		case <-stored:
-			err = words.Encode(wordStored)
+			err = out.Encode(messageStored)
 		case <-time.After(Beat):
-			err = words.Encode(wordAlive)
+			err = out.Encode(messageAlive)
 		case <-ctx.Done():
 			return
 		}
@@ -78,7 +82,7 @@ func (r *Runner) trackProcess(p *os.Process) (forget func()) {
 	}
 }
 
-// Interrupt is Ctrl-C for the processes of all jobs.
+// Interrupt sends SIGINT to the processes of all jobs.
 func (r *Runner) Interrupt() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -42,9 +42,9 @@ func List(stateDir string) (list []Summary, err error) {
 	for i := len(entries) - 1; i >= 0 && len(list) < MostListed; i-- {
 		id := entries[i].Name()
 		switch f, err := Read(stateDir, id); {
-		case errors.Is(err, runs.ErrInput): // only the logs of a worker
+		case errors.Is(err, runs.ErrInput): // the folder has only the logs of a worker
 		case err != nil:
-			created, _ := time.Parse(engine.IDTime, strings.Split(id, "-")[0]) // without one it is the last
+			created, _ := time.Parse(engine.IDTime, strings.Split(id, "-")[0]) // the zero time sorts last
 			list = append(list, Summary{ID: id, Created: created, State: State(runs.RunUnreadable)})
 		case !f.Dry:
 			list = append(list, f.Summarize())
@@ -59,8 +59,8 @@ func SortNewestFirst(list []Summary) {
 	slices.SortFunc(list, func(a, b Summary) int { return b.Created.Compare(a.Created) })
 }
 
-// Read returns a fleet run on this machine, with unfinished clusters as the journals of their runs have
-// them. The error wraps runs.ErrInput if there is none.
+// Read returns a fleet run on this machine. The state of an unfinished cluster comes from the journal of
+// its run. The error wraps runs.ErrInput if there is no such fleet run.
 func Read(stateDir, id string) (*Fleet, error) {
 	dir := Folder(stateDir, id)
 	isAttended := journal.InUse(dir) // first, since its process may end meanwhile
@@ -68,11 +68,12 @@ func Read(stateDir, id string) (*Fleet, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, engine.Tag(fmt.Errorf("fleet run %s: %w", id, err), runs.ErrState)
 	}
-	f, err := foldJournal(id, payloads)
+	f, err := replayJournal(id, payloads)
 	if err != nil {
 		return nil, err
 	}
-	if f.IsUnattended = !isAttended; f.IsUnattended {
+	f.IsUnattended = !isAttended
+	if f.IsUnattended {
 		f.Pause = f.State() == Paused // else the pause is still to come
 		for i, c := range f.Clusters {
 			f.Clusters[i].Outcome, f.Clusters[i].Ended = readOutcome(stateDir, c)
@@ -82,7 +83,7 @@ func Read(stateDir, id string) (*Fleet, error) {
 	return f, nil
 }
 
-func foldJournal(id string, payloads []json.RawMessage) (*Fleet, error) {
+func replayJournal(id string, payloads []json.RawMessage) (*Fleet, error) {
 	var first firstLine
 	if len(payloads) == 0 || json.Unmarshal(payloads[0], &first) != nil || first.Fleet == nil {
 		return nil, engine.Tag(fmt.Errorf("there is no fleet run %s on this machine; one that workers run needs --temporal ADDRESS", id), runs.ErrInput)
@@ -97,8 +98,8 @@ func foldJournal(id string, payloads []json.RawMessage) (*Fleet, error) {
 	return first.Fleet, nil
 }
 
-// readOutcome returns how a cluster stands while no process goes through the waves. Its run may have
-// outlived that process, or have been resumed by itself.
+// readOutcome returns the state of a cluster while no process drives the fleet run. The cluster's run may
+// have outlived that process, or a person may have resumed it with etcdplay resume.
 func readOutcome(stateDir string, c Cluster) (o Outcome, ended time.Time) {
 	if c.State.IsFinal() {
 		return c.Outcome, c.Ended
@@ -133,7 +134,7 @@ func RecordedFailure(r *runs.Record) Outcome {
 // Planning is the note of a cluster before its first task.
 const Planning = "planning"
 
-// AddProgress notes what the runs on this machine do now.
+// AddProgress sets the note of each running cluster to the task that its run is at.
 func (f *Fleet) AddProgress(stateDir string) {
 	for i, c := range f.Clusters {
 		if c.State == Running {

@@ -1,10 +1,8 @@
 package fleet
 
-// etcdplay does not link Temporal's SDK. It runs WorkerProgram with the argument "request", writes a
-// Request to its stdin and reads a Reply. For a worker it becomes that program, with the arguments
-// "worker" and a Request.
-
-// WorkerProgram is the name of the program that speaks to Temporal.
+// WorkerProgram is the name of the program that speaks to Temporal, whose SDK etcdplay does not link.
+// etcdplay runs it with the argument "request", writes a Request to its stdin and reads a Reply. To start a
+// worker, etcdplay replaces itself with that program, with the arguments "worker" and a Request.
 const WorkerProgram = "etcdplay-fleet"
 
 // Protocol changes with the meaning of requests, jobs and events. Both programs must have the same.
@@ -16,7 +14,7 @@ const FromEnvironment = "env"
 // Temporal says where fleet runs are kept.
 type Temporal struct {
 	Address   string
-	Namespace string // "" for that of the SDK's configuration
+	Namespace string // "" means the one in the SDK's configuration
 	Queue     string
 }
 
@@ -30,7 +28,7 @@ const (
 	VerbUnschedule Verb = "unschedule" // ID of the schedule
 	VerbList       Verb = "list"
 	VerbRead       Verb = "read"   // ID
-	VerbResume     Verb = "resume" // ID, Decision; Inputs unless they stay
+	VerbResume     Verb = "resume" // ID, Decision; Inputs if they have changed
 	VerbStop       Verb = "stop"   // ID
 )
 
@@ -47,7 +45,7 @@ type Request struct {
 	Worker   *Worker   `json:",omitempty"`
 }
 
-// Worker is the settings of one.
+// Worker is the settings of a worker.
 type Worker struct {
 	Name string
 	Machine

@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -20,7 +19,7 @@ import (
 
 // Machine is where jobs are done.
 type Machine struct {
-	Program  string // etcdplay
+	Program  string // the path of the etcdplay that started the fleet run or the worker; may be a site's own build
 	Release  string // its version when the work began
 	StateDir string
 	// Dir is the working directory of jobs. "" means the one in which the fleet run was begun or, if this
@@ -38,18 +37,18 @@ type Runner struct {
 	processes map[*os.Process]bool
 }
 
-// Keeper is what keeps a job beyond the life of this process. Its functions may be nil.
+// Keeper records a job, so that another process can continue it. Its functions may be nil.
 type Keeper struct {
 	// Begin is called with the ID of a new run before that does anything.
 	Begin func(run string) error
-	// Mirror is that of the run's journal.
+	// Mirror stores a copy of one payload of the run's journal.
 	Mirror func(payload []byte) error
 	// Restore writes the folder of the run as the mirror has it, and returns its ID; "" if there is none.
 	Restore func() (run string, err error)
 }
 
-// retryPauses are those between the attempts of a job. Together they are longer than the lease of a dead
-// process lasts.
+// retryPauses are the pauses between the attempts of a job. Their sum is longer than the lease of a
+// dead process lasts.
 var retryPauses = []time.Duration{2 * time.Second, 20 * time.Second}
 
 // Run does a job. It tries again if the process has died, a host was unreachable, the cluster was locked,
@@ -76,7 +75,8 @@ func (r *Runner) Run(ctx context.Context, job Job, k Keeper) Outcome {
 		if !r.hasJournal(job.Run) {
 			job.Run = ""
 		}
-		job.IsTakenOver, job.Accepts.Repeat = last.Outcome == nil, false
+		job.IsTakenOver = last.Outcome == nil
+		job.Accepts.Repeat = false // it was allowed for one attempt
 		if last.Outcome == nil {
 			note := fmt.Sprintf("its process has ended without a result (%v); see %s", err, log.Name())
 			last = report{Outcome: &Outcome{State: Interrupted, Exit: runs.ExitInterrupted, Note: note}, MayRetry: true}
@@ -99,8 +99,8 @@ func failJob(job Job, err error) Outcome {
 // CLUSTER.log.
 func Folder(stateDir, id string) string { return filepath.Join(stateDir, "fleets", id) }
 
-// lockLog opens the log of a job. Its processes inherit the lock, so this waits for one that has outlived
-// an earlier Runner, even if that has no journal yet.
+// lockLog opens and locks the log of a job. The job's process inherits the lock. So lockLog waits for a
+// process that has outlived an earlier Runner, even if its run has no journal yet.
 func (r *Runner) lockLog(ctx context.Context, job Job) (*os.File, error) {
 	dir := Folder(r.StateDir, filepath.Base(job.Spec.ID))
 	if err := journal.MakeDir(dir); err != nil {
@@ -124,17 +124,19 @@ func (r *Runner) lockLog(ctx context.Context, job Job) (*os.File, error) {
 // findRun sets the run that the job continues, or else the identity of a new one.
 func (r *Runner) findRun(job *Job, k Keeper) (err error) {
 	if k.Restore != nil {
-		if job.Run, err = k.Restore(); err != nil {
+		job.Run, err = k.Restore()
+		if err != nil {
 			return err
 		}
 	}
 	if r.hasJournal(job.Run) {
-		// A run that a person has aborted by itself is begun anew. The process reports a damaged one.
+		// Continue the run, unless a person has closed it with etcdplay abort. The process reports a damaged one.
 		if rec, err := runs.OpenRun(r.StateDir, job.Run); err != nil || rec.State != runs.RunAborted || job.Abort || job.IsMirrored {
 			return nil
 		}
 	}
-	if job.Run, job.Identity = "", r.newIdentity(job.Spec.User); k.Begin == nil || job.Abort {
+	job.Run, job.Identity = "", r.newIdentity(job.Spec.User)
+	if k.Begin == nil || job.Abort {
 		return nil
 	}
 	return k.Begin(job.Identity.ID)
@@ -142,15 +144,15 @@ func (r *Runner) findRun(job *Job, k Keeper) (err error) {
 
 // hasJournal reports whether a run may have changed something.
 func (r *Runner) hasJournal(run string) bool {
-	var payloads []json.RawMessage
-	err := fs.ErrNotExist
-	if run != "" {
-		payloads, err = journal.Read(runs.Folder(r.StateDir, run))
+	if run == "" {
+		return false
 	}
+	payloads, err := journal.Read(runs.Folder(r.StateDir, run))
 	return len(payloads) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist)
 }
 
-// newIdentity counts the IDs up: of many random ones in one second, two would often be equal.
+// newIdentity returns the identity of a new run. The suffix of its ID counts up, because many runs begin in
+// the same second, and random suffixes would often collide.
 func (r *Runner) newIdentity(user string) engine.Identity {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -21,7 +21,8 @@ func Select(names, patterns []string) ([]string, error) {
 		found := false
 		for _, name := range names {
 			matches, err := path.Match(pattern, name)
-			switch found = found || matches; {
+			found = found || matches
+			switch {
 			case err != nil:
 				return nil, fmt.Errorf("%q is not a pattern; write a name with *, ? or [a-z]", given)
 			case matches && excludes:
@@ -34,13 +35,14 @@ func Select(names, patterns []string) ([]string, error) {
 			return nil, fmt.Errorf("%q matches none of %s", given, ListNames(names))
 		}
 	}
-	if chosen = slices.DeleteFunc(chosen, func(name string) bool { return excluded[name] }); len(chosen) == 0 {
+	chosen = slices.DeleteFunc(chosen, func(name string) bool { return excluded[name] })
+	if len(chosen) == 0 {
 		return nil, fmt.Errorf("%q leaves out all clusters", strings.Join(patterns, ","))
 	}
 	return chosen, nil
 }
 
-// ListNames returns names for a message, of many only the first.
+// ListNames joins names for a message. A long list is cut: "a, b, c, d, e and 7 more".
 func ListNames(names []string) string {
 	const most = 5
 	if len(names) > most+1 {

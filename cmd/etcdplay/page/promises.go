@@ -53,7 +53,7 @@ func stepPromises(s *step, r *runs.Record) []promise {
 	var out []promise
 	done := s.change()
 	if p.Needed != (done != nil) {
-		out = append(out, promise{"Change", yesNo(p.Needed), yesNo(done != nil), false, false})
+		out = append(out, promise{"Change", describeNeed(p.Needed), describeNeed(done != nil), false, false})
 	}
 	if done == nil {
 		done = &s.Task
@@ -73,7 +73,7 @@ func stepPromises(s *step, r *runs.Record) []promise {
 	return append(out, differences(planned, done.Results)...)
 }
 
-func yesNo(b bool) string {
+func describeNeed(b bool) string {
 	if b {
 		return "needed"
 	}
