@@ -3,6 +3,7 @@ package eval
 import (
 	"net"
 	"net/url"
+	"strconv"
 
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
@@ -19,6 +20,11 @@ func netFunctions() []Function {
 			Name: "url_scheme", Group: "net", Signature: "url_scheme(url string) string",
 			Doc:     "The scheme of a URL, in lower case.",
 			Example: `url_scheme("https://10.240.0.1:2379")`, Yields: `"https"`, Impl: bounded(urlScheme(), nil),
+		},
+		{
+			Name: "url_with_port", Group: "net", Signature: "url_with_port(url string, port number) string",
+			Doc:     "The URL with this port, in place of the one that it may have.",
+			Example: `url_with_port("https://[fd00::1]:2379", 23790)`, Yields: `"https://[fd00::1]:23790"`, Impl: bounded(urlWithPort(), nil),
 		},
 	}
 }
@@ -44,6 +50,21 @@ func urlScheme() function.Function {
 		}
 		return cty.StringVal(u.Scheme), nil
 	}, param("url", cty.String))
+}
+
+func urlWithPort() function.Function {
+	return pureFunction(cty.String, func(args []cty.Value) (cty.Value, error) {
+		u, err := parseURL(args[0].AsString())
+		if err != nil {
+			return cty.NilVal, function.NewArgError(0, err)
+		}
+		port, _ := args[1].AsBigFloat().Int64()
+		if !args[1].AsBigFloat().IsInt() || port < 0 || port > 65535 {
+			return cty.NilVal, function.NewArgErrorf(1, "a port is a whole number from 0 to 65535")
+		}
+		u.Host = net.JoinHostPort(u.Hostname(), strconv.FormatInt(port, 10))
+		return cty.StringVal(u.String()), nil
+	}, param("url", cty.String), param("port", cty.Number))
 }
 
 func parseURL(s string) (*url.URL, error) {

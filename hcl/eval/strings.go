@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"path"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
@@ -93,7 +94,17 @@ func stringFunctions() []Function {
 		{
 			Name: "endswith", Group: "strings", Signature: "endswith(text string, suffix string) bool",
 			Doc:     "Whether the text ends with the suffix.",
-			Example: `endswith("etcd.service", ".service")`, Yields: `true`, Impl: bounded(endsWith(), nil),
+			Example: `endswith("etcd.service", ".service")`, Yields: `true`, Impl: bounded(textTest("suffix", strings.HasSuffix), nil),
+		},
+		{
+			Name: "strcontains", Group: "strings", Signature: "strcontains(text string, part string) bool",
+			Doc:     "Whether the text contains the part.",
+			Example: `strcontains("etcd-member.service", "member")`, Yields: `true`, Impl: bounded(textTest("part", strings.Contains), nil),
+		},
+		{
+			Name: "dirname", Group: "strings", Signature: "dirname(path string) string",
+			Doc:     "The parent directory of a path on a host. A slash at the end of the path is ignored, and the parent of / is /.",
+			Example: `dirname("/var/lib/etcd")`, Yields: `"/var/lib"`, Impl: bounded(dirName(), nil),
 		},
 		{
 			Name: "shellquote", Group: "strings", Signature: "shellquote(word string) string",
@@ -130,10 +141,20 @@ func startsWith() function.Function {
 	})
 }
 
-func endsWith() function.Function {
+// textTest returns a function that tests a text against a second one, whose parameter has this name.
+func textTest(name string, test func(text, other string) bool) function.Function {
 	return pureFunction(cty.Bool, func(args []cty.Value) (cty.Value, error) {
-		return cty.BoolVal(strings.HasSuffix(args[0].AsString(), args[1].AsString())), nil
-	}, param("text", cty.String), param("suffix", cty.String))
+		return cty.BoolVal(test(args[0].AsString(), args[1].AsString())), nil
+	}, param("text", cty.String), param(name, cty.String))
+}
+
+func dirName() function.Function {
+	return pureFunction(cty.String, func(args []cty.Value) (cty.Value, error) {
+		if args[0].AsString() == "" {
+			return cty.NilVal, function.NewArgErrorf(0, "the path is empty")
+		}
+		return cty.StringVal(path.Dir(path.Clean(args[0].AsString()))), nil
+	}, param("path", cty.String))
 }
 
 // shellQuote puts the word in single quotes. A single quote in it cannot be
