@@ -453,3 +453,29 @@ func TestSiteSources(t *testing.T) {
 		t.Errorf("changes (-want +got):\n%s", d)
 	}
 }
+
+// TestSiteLocalOfShippedName checks that a site and a shipped playbook each keep their own local
+// of the same name, also in the resolved text.
+func TestSiteLocalOfShippedName(t *testing.T) {
+	site := func(name string) *hcl.Playbook {
+		body := "locals {\n  NAME = \"ours\"\n  base_endpoints = 1\n}\noutput \"o\" {\n  value = [local.NAME, local.base_endpoints, local.others]\n}\n"
+		p, found := loadFiles("s.hcl", sitePlaybook("replace-member", strings.ReplaceAll(body, "NAME", name)))
+		if len(found) > 0 {
+			t.Fatal(findingsText(found, p.Sources()))
+		}
+		return p
+	}
+	same := site("endpoints")
+	text, _, _ := same.Resolve()
+	resolved, found := loadFiles("resolved.hcl", string(text))
+	if len(found) > 0 {
+		t.Fatal(findingsText(found, resolved.Sources()))
+	}
+	v := hcl.Values{Vars: []string{"failed=demo-etcd-2"}}
+	want := describe(bindDemo(t, site("another"), v))
+	for _, p := range []*hcl.Playbook{same, resolved} {
+		if d := cmp.Diff(want, describe(bindDemo(t, p, v))); d != "" {
+			t.Errorf("%s: -want +got:\n%s", p.File.Name, d)
+		}
+	}
+}

@@ -65,7 +65,7 @@ func (r *resolver) addEdit(start, end int, text string) {
 // editedText returns a part of a file with the edits applied. An edit inside another is
 // ignored; several at the same position are applied in their order.
 func (r *resolver) editedText(f *File, start, end int, edits []Edit) string {
-	all := slices.Concat(edits, r.paths[f])
+	all := slices.Concat(edits, r.paths[f], f.renames)
 	slices.SortStableFunc(all, func(a, b Edit) int {
 		switch {
 		case a.Start != b.Start:
