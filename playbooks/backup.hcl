@@ -30,6 +30,13 @@ locals {
   names   = [for p in cluster.backups : p.name]
   unknown = setsubtract(coalesce(var.places, []), local.names)
   places  = [for p in cluster.backups : p if var.places == null || contains(coalesce(var.places, []), p.name)]
+
+  # The messages if there is no place for the backup.
+  no_places = join(" ", [
+    "The inventory does not say where to keep backups.",
+    "Add a block: backup \"NAME\" { directory = \"/srv/etcd-backups\" }.",
+  ])
+  no_such_place = "The inventory has no backup block ${join(", ", local.unknown)}. It has: ${join(", ", local.names)}."
 }
 
 phase "snapshot" {
@@ -42,7 +49,7 @@ phase "snapshot" {
 
   task "assert" "has_places" {
     condition     = length(local.places) > 0 && length(local.unknown) == 0
-    error_message = length(local.names) == 0 ? "The inventory does not say where to keep backups. Add a block: backup \"NAME\" { directory = \"/srv/etcd-backups\" }." : "The inventory has no backup block ${join(", ", local.unknown)}. It has: ${join(", ", local.names)}."
+    error_message = length(local.names) == 0 ? local.no_places : local.no_such_place
   }
 
   task "etcd_backup_begin" "begin" {
@@ -112,7 +119,12 @@ output "total_keys" {
 }
 
 output "warnings" {
-  value       = distinct([for name, r in task.store : "WARNING: ${r.warning}. If the keys were deleted by mistake: etcdplay plan restore-v3 --cluster ${cluster.name} --var snapshot=latest --var even_if_healthy=true" if r.warning != "" && r.warning != null])
+  value = distinct([
+    for name, r in task.store : join(" ", [
+      "WARNING: ${r.warning}. If the keys were deleted by mistake:",
+      "etcdplay plan restore-v3 --cluster ${cluster.name} --var snapshot=latest --var even_if_healthy=true",
+    ]) if r.warning != "" && r.warning != null
+  ])
   description = "Says if the backup is empty, or much smaller than the one before it."
 }
 

@@ -16,8 +16,14 @@ variable "method" {
   }
 
   validation {
-    condition     = (var.method == "discovery") == (length([for given in [var.discovery_endpoints != null, var.discovery_service != null, var.discovery_url != null] : given if given]) == 1)
-    error_message = "The method discovery requires exactly one of discovery_endpoints, discovery_service and discovery_url. The other methods accept none of them."
+    condition = (var.method == "discovery") == (length([
+      for given in [var.discovery_endpoints != null, var.discovery_service != null, var.discovery_url != null] :
+      given if given
+    ]) == 1)
+    error_message = join(" ", [
+      "The method discovery requires exactly one of discovery_endpoints, discovery_service and discovery_url.",
+      "The other methods accept none of them.",
+    ])
   }
 }
 
@@ -145,7 +151,27 @@ locals {
   left_alone = "Left alone: "
 
   # The folder above the data directory.
-  above = regex("^(.*)/[^/]+$", cluster.data_dir)[0]
+  above = dirname(cluster.data_dir)
+
+  # For the messages of the survey.
+  cluster_exists = (
+    length(task.elsewhere.clusters) > 0
+    ? "A cluster already exists"
+    : "Cannot determine whether a cluster already exists"
+  )
+  clear_package = "It is the unused cluster of an etcd package. To move it away: etcdplay run clear-package"
+  not_empty = [
+    for name, r in task.hosts :
+    "${name}: ${join("; ", r.why)}.${r.untouched ? " ${local.clear_package} --var hosts=${name}" : ""}"
+    if !r.ready
+  ]
+
+  # What follows a discovery that failed.
+  next_token = (
+    var.discovery_token == null && var.discovery_url == null
+    ? "The next attempt creates a new one."
+    : "Start a new run with a new token."
+  )
 }
 
 phase "survey" {
@@ -157,9 +183,15 @@ phase "survey" {
   }
 
   task "assert" "names_differ" {
-    locked        = true
-    condition     = length(distinct(cluster.members[*].member.name)) == local.size && length(distinct(flatten(cluster.members[*].member.peer_urls))) == length(flatten(cluster.members[*].member.peer_urls))
-    error_message = "Two members have the same name or peer URL: ${local.initial_cluster}. Give each host in the inventory its own."
+    locked = true
+    condition = (
+      length(distinct(cluster.members[*].member.name)) == local.size
+      && length(distinct(flatten(cluster.members[*].member.peer_urls)))
+      == length(flatten(cluster.members[*].member.peer_urls))
+    )
+    error_message = join(" ", [
+      "Two members have the same name or peer URL: ${local.initial_cluster}. Give each host in the inventory its own.",
+    ])
   }
 
   task "etcd_host" "hosts" {
@@ -180,20 +212,27 @@ phase "survey" {
   # A member that hangs, or requires client certificates from its peers, accepts connections but does not
   # identify itself.
   task "assert" "no_cluster_elsewhere" {
-    locked        = true
-    condition     = length(task.elsewhere.answering) == 0
-    error_message = "${length(task.elsewhere.clusters) > 0 ? "A cluster already exists" : "Cannot determine whether a cluster already exists"}: ${join("; ", task.elsewhere.answering)}. A second cluster with the same addresses would break it (Q17). If these hosts run something else, remove them from this inventory."
+    locked    = true
+    condition = length(task.elsewhere.answering) == 0
+    error_message = join(" ", [
+      "${local.cluster_exists}: ${join("; ", task.elsewhere.answering)}.",
+      "A second cluster with the same addresses would break it (Q17).",
+      "If these hosts run something else, remove them from this inventory.",
+    ])
   }
 
   task "assert" "nothing_there" {
     locked        = true
     condition     = alltrue([for name, r in task.hosts : r.ready])
-    error_message = "bootstrap requires empty hosts (Q17). ${join(" ", [for name, r in task.hosts : "${name}: ${join("; ", r.why)}.${r.untouched ? " It is the unused cluster of an etcd package. To move it away: etcdplay run clear-package --var hosts=${name}" : ""}" if !r.ready])}"
+    error_message = "bootstrap requires empty hosts (Q17). ${join(" ", local.not_empty)}"
   }
 
   task "assert" "one_version" {
-    condition     = length(distinct([for name, r in task.hosts : r.version])) == 1
-    error_message = "The hosts have different versions of etcd: ${join(", ", [for name, r in task.hosts : "${name} ${r.version}"])}. Install the same version on all of them."
+    condition = length(distinct([for name, r in task.hosts : r.version])) == 1
+    error_message = join(" ", [
+      "The hosts have different versions of etcd: ${join(", ", [for name, r in task.hosts : "${name} ${r.version}"])}.",
+      "Install the same version on all of them.",
+    ])
   }
 
   # If the user etcd owns a directory, it could swap entries while root creates or moves them. Debian's package
@@ -205,8 +244,12 @@ phase "survey" {
     follow  = true
 
     postcondition {
-      condition     = self.owner != "etcd"
-      error_message = "The parent directory of ${cluster.data_dir} belongs to the user etcd, so root cannot safely create anything in it. Run this once on ${target.name}: chown root: ${local.above} && chmod 0755 ${local.above}."
+      condition = self.owner != "etcd"
+      error_message = join(" ", [
+        "The parent directory of ${cluster.data_dir} belongs to the user etcd,",
+        "so root cannot safely create anything in it.",
+        "Run this once on ${target.name}: chown root: ${local.above} && chmod 0755 ${local.above}.",
+      ])
     }
   }
 
@@ -232,20 +275,32 @@ phase "survey" {
   }
 
   task "assert" "records_fit" {
-    when          = var.method == "srv"
-    condition     = alltrue([for name, r in task.records : r.fit])
-    error_message = "The DNS records do not match the inventory. ${join(" ", [for name, r in task.records : "${name}: ${join("; ", r.why)}." if !r.fit])} etcd uses the peer URLs from the records: use the same names in peer_urls of the inventory, or correct the records."
+    when      = var.method == "srv"
+    condition = alltrue([for name, r in task.records : r.fit])
+    error_message = join(" ", [
+      "The DNS records do not match the inventory.",
+      "${join(" ", [for name, r in task.records : "${name}: ${join("; ", r.why)}." if !r.fit])} etcd uses the",
+      "peer URLs from the records: use the same names in peer_urls of the inventory, or correct the records.",
+    ])
   }
 
   task "assert" "discovery_fits" {
-    when          = var.method == "discovery"
-    condition     = local.discovery_api == 3 || version_matches(local.version, "< 3.7.0")
-    error_message = "etcd ${local.version} no longer supports discovery by URL. Instead of ${var.discovery_url != null ? "discovery_url" : "discovery_service"}, set discovery_endpoints to the client URLs of an etcd that keeps the registry."
+    when      = var.method == "discovery"
+    condition = local.discovery_api == 3 || version_matches(local.version, "< 3.7.0")
+    error_message = join(" ", [
+      "etcd ${local.version} no longer supports discovery by URL.",
+      "Instead of ${var.discovery_url != null ? "discovery_url" : "discovery_service"},",
+      "set discovery_endpoints to the client URLs of an etcd that keeps the registry.",
+    ])
   }
 
   task "assert" "discovery_certificates_fit" {
-    condition     = local.discovery_api == 3 || length(local.discovery_files) == 0
-    error_message = "Certificates for discovery (${join(", ", local.discovery_files)}) require discovery_endpoints and etcd 3.6 or later. Older versions use only the authorities that their host trusts: add the registry's CA there, and remove discovery_ca_file, discovery_cert_file and discovery_key_file."
+    condition = local.discovery_api == 3 || length(local.discovery_files) == 0
+    error_message = join(" ", [
+      "Certificates for discovery (${join(", ", local.discovery_files)}) require discovery_endpoints",
+      "and etcd 3.6 or later. Older versions use only the authorities that their host trusts:",
+      "add the registry's CA there, and remove discovery_ca_file, discovery_cert_file and discovery_key_file.",
+    ])
   }
 }
 
@@ -264,9 +319,12 @@ phase "form" {
   }
 
   task "assert" "all_clean" {
-    locked        = true
-    condition     = alltrue([for name, r in task.clean : r.ready])
-    error_message = "A host has changed since the survey. ${join(" ", [for name, r in task.clean : "${name}: ${join("; ", r.why)}." if !r.ready])}"
+    locked    = true
+    condition = alltrue([for name, r in task.clean : r.ready])
+    error_message = join(" ", [
+      "A host has changed since the survey.",
+      "${join(" ", [for name, r in task.clean : "${name}: ${join("; ", r.why)}." if !r.ready])}",
+    ])
   }
 
   task "etcd_discovery" "registry" {
@@ -333,8 +391,11 @@ phase "form" {
     wait     = false
 
     precondition {
-      condition     = task.clean[target.name].ready
-      error_message = "${local.left_alone}${target.name} has changed since this run configured it. ${join("; ", task.clean[target.name].why)}."
+      condition = task.clean[target.name].ready
+      error_message = join(" ", [
+        "${local.left_alone}${target.name} has changed since this run configured it.",
+        "${join("; ", task.clean[target.name].why)}.",
+      ])
     }
   }
 
@@ -380,9 +441,12 @@ phase "form" {
     }
 
     task "assert" "token_is_spent" {
-      when          = var.method == "discovery" && task.registry.token != null && length(task.launch) > 0
-      condition     = task.registry.token == null
-      error_message = "Members may have registered under the token ${task.registry.token}, so it cannot be used again. ${var.discovery_token == null && var.discovery_url == null ? "The next attempt creates a new one." : "Start a new run with a new token."}"
+      when      = var.method == "discovery" && task.registry.token != null && length(task.launch) > 0
+      condition = task.registry.token == null
+      error_message = join(" ", [
+        "Members may have registered under the token ${task.registry.token}, so it cannot be used again.",
+        local.next_token,
+      ])
     }
 
     # A cluster that has a quorum and was written to is in use, and is not stopped.
@@ -391,9 +455,14 @@ phase "form" {
     }
 
     task "systemd_unit" "stop_all" {
-      on_each        = cluster.members
-      parallel       = local.size
-      when           = contains(keys(task.launch), target.name) && task.launch[target.name].status != "skipped" && !startswith(error.message, local.left_alone) && coalesce(task.in_use.revision, 0) <= 1
+      on_each  = cluster.members
+      parallel = local.size
+      when = (
+        contains(keys(task.launch), target.name)
+        && task.launch[target.name].status != "skipped"
+        && !startswith(error.message, local.left_alone)
+        && coalesce(task.in_use.revision, 0) <= 1
+      )
       unit           = cluster.unit
       state          = "stopped"
       allow_downtime = true
@@ -401,10 +470,12 @@ phase "form" {
 
     # Data of a failed attempt would make the next one refuse to start. Each start has its own ID.
     task "move" "half_made" {
-      on_each    = cluster.members
-      when       = task.stop_all[target.name].status == "ok" && task.stop_all[target.name].invocation_id != ""
-      from       = cluster.data_dir
-      to         = "${cluster.data_dir}.half-made-${run.id}-${substr(task.stop_all[target.name].invocation_id, 0, 8)}"
+      on_each = cluster.members
+      when    = task.stop_all[target.name].status == "ok" && task.stop_all[target.name].invocation_id != ""
+      from    = cluster.data_dir
+      to = format(
+        "%s.half-made-%s-%s", cluster.data_dir, run.id, substr(task.stop_all[target.name].invocation_id, 0, 8),
+      )
       missing_ok = true
     }
   }

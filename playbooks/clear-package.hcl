@@ -15,6 +15,14 @@ variable "hosts" {
   }
 }
 
+locals {
+  # Why a host is refused.
+  refused = [
+    for name, r in task.found : "${name}: ${r.ready ? "no member and no data found" : join("; ", r.why)}."
+    if !r.untouched
+  ]
+}
+
 phase "survey" {
   description = "Check that the cluster was never used."
 
@@ -26,9 +34,12 @@ phase "survey" {
   }
 
   task "assert" "unused" {
-    locked        = true
-    condition     = alltrue([for name, r in task.found : r.untouched])
-    error_message = "Not the unused cluster of a package, or this cannot be determined: ${join(" ", [for name, r in task.found : "${name}: ${r.ready ? "no member and no data found" : join("; ", r.why)}." if !r.untouched])} Such a cluster is running, has one member that advertises localhost, and has no keys, users or leases."
+    locked    = true
+    condition = alltrue([for name, r in task.found : r.untouched])
+    error_message = join(" ", [
+      "Not the unused cluster of a package, or this cannot be determined: ${join(" ", local.refused)} Such",
+      "a cluster is running, has one member that advertises localhost, and has no keys, users or leases.",
+    ])
   }
 }
 

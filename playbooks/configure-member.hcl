@@ -33,6 +33,11 @@ locals {
 
   # A restart that was refused has changed nothing.
   restarted = task.restart.status != "skipped" && coalesce(task.restart.changed, true)
+
+  # Why the cluster cannot do without a member.
+  too_few_voters = (
+    local.voters == 1 ? "The cluster has only one voter" : "The cluster has only two voters, and needs both"
+  )
 }
 
 phase "survey" {
@@ -60,9 +65,12 @@ phase "survey" {
 
   # An alarm does not matter here: a higher quota is a way out of one.
   task "assert" "others_serve" {
-    locked        = true
-    condition     = alltrue([for m in task.before_health.members : m.serves if !m.learner && m.id != local.own.id])
-    error_message = "Other members than ${var.member.name} do not serve: ${join("; ", task.before_health.problems)}. Nothing was changed on ${var.member.name}. Correct this first."
+    locked    = true
+    condition = alltrue([for m in task.before_health.members : m.serves if !m.learner && m.id != local.own.id])
+    error_message = join(" ", [
+      "Other members than ${var.member.name} do not serve: ${join("; ", task.before_health.problems)}.",
+      "Nothing was changed on ${var.member.name}. Correct this first.",
+    ])
   }
 }
 
@@ -76,9 +84,12 @@ phase "change" {
   }
 
   task "assert" "keeps_quorum" {
-    when          = task.configure.restart
-    condition     = var.allow_downtime || etcd::tolerance(local.voters) > 0 || local.own.learner
-    error_message = "${local.voters == 1 ? "The cluster has only one voter" : "The cluster has only two voters, and needs both"}, so it serves nobody while a member restarts with its new settings. To accept that, use --var allow_downtime=true."
+    when      = task.configure.restart
+    condition = var.allow_downtime || etcd::tolerance(local.voters) > 0 || local.own.learner
+    error_message = join(" ", [
+      "${local.too_few_voters}, so it serves nobody while a member restarts with its new settings.",
+      "To accept that, use --var allow_downtime=true.",
+    ])
   }
 
   # So that clients wait for no election. Does nothing if another member leads.
@@ -111,8 +122,11 @@ phase "change" {
     }
 
     postcondition {
-      condition     = anytrue([for m in self.members : m.serves if m.id == local.own.id])
-      error_message = "${var.member.name} does not serve with the new values of ${join(", ", task.configure.settings)}: ${join("; ", self.problems)}."
+      condition = anytrue([for m in self.members : m.serves if m.id == local.own.id])
+      error_message = join(" ", [
+        "${var.member.name} does not serve with the new values of ${join(", ", task.configure.settings)}:",
+        "${join("; ", self.problems)}.",
+      ])
     }
   }
 
@@ -161,8 +175,10 @@ phase "prove" {
     }
 
     postcondition {
-      condition     = alltrue(self.members[*].serves) && self.lag <= 1000
-      error_message = "${var.member.name} runs with its new settings, but the cluster is not healthy: ${join("; ", self.problems)}."
+      condition = alltrue(self.members[*].serves) && self.lag <= 1000
+      error_message = join(" ", [
+        "${var.member.name} runs with its new settings, but the cluster is not healthy: ${join("; ", self.problems)}.",
+      ])
     }
   }
 }

@@ -30,7 +30,11 @@ variable "health_timeout" {
 
 locals {
   # With 0, the size does not matter, so the plan need not know it.
-  worth = parse_size(var.min_free) == 0 ? true : alltrue([for m in task.space.members : m.free >= parse_size(var.min_free) if m.id == var.id])
+  worth = (
+    parse_size(var.min_free) == 0
+    ? true
+    : alltrue([for m in task.space.members : m.free >= parse_size(var.min_free) if m.id == var.id])
+  )
 
   # When the leadership moves, writes that are under way can wait 7 s for an answer. While an alarm stops all writes,
   # that would only delay the first one that is accepted again, unless the defragmentation takes long.
@@ -50,15 +54,21 @@ phase "survey" {
       interval     = "100ms"
       backoff      = 2
       max_interval = "2s"
-      until        = alltrue([for m in self.members : m.serves if !m.learner && (m.id == var.id || !var.allow_downtime)])
+      until = alltrue([
+        for m in self.members : m.serves if !m.learner && (m.id == var.id || !var.allow_downtime)
+      ])
     }
   }
 
   # Alarms do not matter: a full database is a common reason for a defragmentation.
   task "assert" "all_serve" {
-    locked        = true
-    condition     = alltrue([for m in task.before_health.members : m.serves if !m.learner && (m.id == var.id || !var.allow_downtime)])
-    error_message = "Not every member serves, so no other one is defragmented: ${join("; ", task.before_health.problems)}."
+    locked = true
+    condition = alltrue([
+      for m in task.before_health.members : m.serves if !m.learner && (m.id == var.id || !var.allow_downtime)
+    ])
+    error_message = join(" ", [
+      "Not every member serves, so no other one is defragmented: ${join("; ", task.before_health.problems)}.",
+    ])
   }
 
   task "etcd_space" "space" {}
@@ -88,11 +98,17 @@ phase "defragment" {
       interval     = "50ms"
       backoff      = 1.25
       max_interval = "2s"
-      until        = alltrue([for m in self.members : m.serves if !m.learner && (m.id == var.id || !var.allow_downtime)]) && self.lag <= 1000
+      until = (
+        alltrue([for m in self.members : m.serves if !m.learner && (m.id == var.id || !var.allow_downtime)])
+        && self.lag <= 1000
+      )
     }
 
     postcondition {
-      condition     = alltrue([for m in self.members : m.serves if !m.learner && (m.id == var.id || !var.allow_downtime)]) && self.lag <= 1000
+      condition = (
+        alltrue([for m in self.members : m.serves if !m.learner && (m.id == var.id || !var.allow_downtime)])
+        && self.lag <= 1000
+      )
       error_message = "The member was defragmented, but the cluster is not healthy: ${join("; ", self.problems)}."
     }
   }

@@ -48,6 +48,11 @@ locals {
   # How much a compaction frees is known only after it.
   worth = [for m in local.chosen : m if var.keep_revisions != null || m.free >= parse_size(var.min_free)]
   order = concat([for m in local.worth : m if !m.leader], [for m in local.worth : m if m.leader])
+
+  # Why the cluster cannot do without a member.
+  too_few_voters = (
+    length(local.voters) == 1 ? "The cluster has only one voter" : "The cluster has only two voters, and needs both"
+  )
 }
 
 phase "survey" {
@@ -57,21 +62,30 @@ phase "survey" {
 
   # Alarms do not matter: a full database is a common reason for a defragmentation.
   task "assert" "all_serve" {
-    locked        = true
-    condition     = alltrue(local.voters[*].serves)
-    error_message = "Nothing was changed, because not every member is healthy: ${join("; ", task.before_health.problems)}."
+    locked    = true
+    condition = alltrue(local.voters[*].serves)
+    error_message = join(" ", [
+      "Nothing was changed, because not every member is healthy: ${join("; ", task.before_health.problems)}.",
+    ])
   }
 
   task "etcd_space" "space" {}
 
   task "assert" "are_members" {
-    condition     = var.members == null || length(local.chosen) == length(coalesce(var.members, []))
-    error_message = "These hosts have no member with a vote: ${join(", ", setsubtract(coalesce(var.members, [])[*].name, local.chosen[*].name))}. etcd cannot defragment learners."
+    condition = var.members == null || length(local.chosen) == length(coalesce(var.members, []))
+    error_message = join(" ", [
+      "These hosts have no member with a vote:",
+      "${join(", ", setsubtract(coalesce(var.members, [])[*].name, local.chosen[*].name))}.",
+      "etcd cannot defragment learners.",
+    ])
   }
 
   task "assert" "keeps_quorum" {
-    condition     = var.allow_downtime || local.spare > 0 || length(local.order) == 0
-    error_message = "${length(local.voters) == 1 ? "The cluster has only one voter" : "The cluster has only two voters, and needs both"}, so it serves nobody while a member is defragmented, which takes 1 s to 10 s for each GiB in use. To accept that, use --var allow_downtime=true."
+    condition = var.allow_downtime || local.spare > 0 || length(local.order) == 0
+    error_message = join(" ", [
+      "${local.too_few_voters}, so it serves nobody while a member is defragmented,",
+      "which takes 1 s to 10 s for each GiB in use. To accept that, use --var allow_downtime=true.",
+    ])
   }
 }
 
@@ -107,6 +121,8 @@ output "stall" {
 }
 
 output "skipped" {
-  value       = { for m in local.chosen : m.name => "${format_size(m.free)} unused" if !contains(local.order[*].name, m.name) }
+  value = {
+    for m in local.chosen : m.name => "${format_size(m.free)} unused" if !contains(local.order[*].name, m.name)
+  }
   description = "The members that were skipped, because they have less unused space than min_free."
 }

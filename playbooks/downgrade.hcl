@@ -10,7 +10,7 @@ variable "to" {
   description = "The version, such as 3.5.35 for a cluster that runs 3.6."
 
   validation {
-    condition     = length(regexall("^v?[0-9]+\\.[0-9]+\\.[0-9]+", var.to)) == 1
+    condition     = can(version_minor(var.to)) && length(split(".", var.to)) >= 3
     error_message = "${var.to} is no full version. Write it like 3.5.35."
   }
 }
@@ -55,7 +55,7 @@ variable "health_timeout" {
 
 locals {
   to    = trimprefix(var.to, "v")
-  minor = join(".", slice(split(".", local.to), 0, 2))
+  minor = version_minor(local.to)
   done  = alltrue([for m in task.before_health.members : m.version == local.to])
   hosts = [for name, h in host : h if name != "localhost" && etcd::member_for(task.after.members, h) != null]
 }
@@ -68,15 +68,19 @@ phase "survey" {
   }
 
   task "assert" "all_healthy" {
-    locked        = true
-    condition     = task.before_health.ok
-    error_message = "Nothing was changed, because not every member is healthy: ${join("; ", task.before_health.problems)}."
+    locked    = true
+    condition = task.before_health.ok
+    error_message = join(" ", [
+      "Nothing was changed, because not every member is healthy: ${join("; ", task.before_health.problems)}.",
+    ])
   }
 
   task "assert" "same_data" {
-    locked        = true
-    condition     = coalesce(task.before_health.hash_equal, true)
-    error_message = "Nothing was changed, because the members do not have the same data: ${join("; ", task.before_health.problems)}."
+    locked    = true
+    condition = coalesce(task.before_health.hash_equal, true)
+    error_message = join(" ", [
+      "Nothing was changed, because the members do not have the same data: ${join("; ", task.before_health.problems)}.",
+    ])
   }
 }
 
@@ -143,8 +147,10 @@ phase "prove" {
     }
 
     postcondition {
-      condition     = self.downgrade == ""
-      error_message = "All members run etcd ${local.to}, but etcd has not ended the downgrade. Look into the journal of the leader."
+      condition = self.downgrade == ""
+      error_message = join(" ", [
+        "All members run etcd ${local.to}, but etcd has not ended the downgrade. Look into the journal of the leader.",
+      ])
     }
   }
 }

@@ -10,13 +10,19 @@ variable "survivor" {
   description = "The member whose data is kept."
 
   validation {
-    condition     = cluster.api == 2
-    error_message = "Cluster ${cluster.name} uses API ${cluster.api}. This playbook is for API 2 (api = 2 in the inventory's cluster). Restore data of API 3 from a snapshot."
+    condition = cluster.api == 2
+    error_message = join(" ", [
+      "Cluster ${cluster.name} uses API ${cluster.api}.",
+      "This playbook is for API 2 (api = 2 in the inventory's cluster). Restore data of API 3 from a snapshot.",
+    ])
   }
 
   validation {
-    condition     = contains(cluster.members[*].name, var.survivor.name)
-    error_message = "${var.survivor.name} is not a member of cluster ${cluster.name} in the inventory: ${join(", ", cluster.members[*].name)}."
+    condition = contains(cluster.members[*].name, var.survivor.name)
+    error_message = join(" ", [
+      "${var.survivor.name} is not a member of cluster ${cluster.name} in the inventory:",
+      "${join(", ", cluster.members[*].name)}.",
+    ])
   }
 }
 
@@ -31,8 +37,10 @@ variable "lost" {
   }
 
   validation {
-    condition     = length(setsubtract(var.lost[*].name, cluster.members[*].name)) == 0
-    error_message = "Not members of cluster ${cluster.name}: ${join(", ", setsubtract(var.lost[*].name, cluster.members[*].name))}."
+    condition = length(setsubtract(var.lost[*].name, cluster.members[*].name)) == 0
+    error_message = join(" ", [
+      "Not members of cluster ${cluster.name}: ${join(", ", setsubtract(var.lost[*].name, cluster.members[*].name))}.",
+    ])
   }
 }
 
@@ -42,7 +50,10 @@ variable "rejoin" {
   description = "Hosts to add as members afterwards, in this order. They may be former members, whose old data is moved aside, or other hosts."
 
   validation {
-    condition     = !contains(var.rejoin[*].name, var.survivor.name) && length(setsubtract(var.lost[*].name, var.rejoin[*].name)) == length(var.lost)
+    condition = (
+      !contains(var.rejoin[*].name, var.survivor.name)
+      && length(setsubtract(var.lost[*].name, var.rejoin[*].name)) == length(var.lost)
+    )
     error_message = "The survivor and lost hosts cannot rejoin."
   }
 
@@ -96,9 +107,18 @@ locals {
   reachable = concat([var.survivor], local.others)
   away      = [for h in cluster.members : h.name if h.name != var.survivor.name]
   own       = task.logs[var.survivor.name]
-  ahead     = [for name, l in task.logs : name if l.exists && (l.term > local.own.term || l.term == local.own.term && l.index > local.own.index)]
-  proxies   = flatten([for name, r in task.proxies : [for p in r.proxies : "${name}: ${p.unit} (${p.kind}): ${p.needs}"]])
-  force     = "98-force-new-cluster.conf"
+  ahead = [
+    for name, l in task.logs : name
+    if l.exists && (l.term > local.own.term || l.term == local.own.term && l.index > local.own.index)
+  ]
+  proxies = flatten([
+    for name, r in task.proxies : [for p in r.proxies : "${name}: ${p.unit} (${p.kind}): ${p.needs}"]
+  ])
+  force = "98-force-new-cluster.conf"
+
+  # For the messages of the survey.
+  lost_hosts_warning = length(var.lost) == 0 ? "" : " ${join(", ", var.lost[*].name)} must never come back."
+  settings_problems  = flatten([for name, s in task.settings : [for p in s.problems : "on ${name}, ${p}"]])
 }
 
 phase "survey" {
@@ -111,21 +131,30 @@ phase "survey" {
   task "etcd2_health" "before_health" {}
 
   task "assert" "is_member" {
-    locked        = true
-    condition     = local.self != null
-    error_message = "The member list of ${var.survivor.name} does not contain its own peer URL. A removed member cannot continue alone. Choose another survivor."
+    locked    = true
+    condition = local.self != null
+    error_message = join(" ", [
+      "The member list of ${var.survivor.name} does not contain its own peer URL.",
+      "A removed member cannot continue alone. Choose another survivor.",
+    ])
   }
 
   task "assert" "is_voter" {
-    locked        = true
-    condition     = !local.self.learner
-    error_message = "${var.survivor.name} is a learner. A member without a vote cannot continue alone. Choose another survivor."
+    locked    = true
+    condition = !local.self.learner
+    error_message = join(" ", [
+      "${var.survivor.name} is a learner. A member without a vote cannot continue alone. Choose another survivor.",
+    ])
   }
 
   task "assert" "quorum_is_lost" {
-    locked        = true
-    condition     = !task.before_health.quorum || var.even_if_healthy
-    error_message = "The cluster has a quorum (Q12): ${join(", ", task.before_health.healthy)} serve. Replace single members instead: data that is not on ${var.survivor.name} would be lost. To continue anyway, use --var even_if_healthy=true."
+    locked    = true
+    condition = !task.before_health.quorum || var.even_if_healthy
+    error_message = join(" ", [
+      "The cluster has a quorum (Q12): ${join(", ", task.before_health.healthy)} serve.",
+      "Replace single members instead: data that is not on ${var.survivor.name} would be lost.",
+      "To continue anyway, use --var even_if_healthy=true.",
+    ])
   }
 
   # Data that is moved without its log is lost, and a member that starts with another data directory creates an
@@ -136,16 +165,23 @@ phase "survey" {
   }
 
   task "assert" "settings_fit" {
-    locked        = true
-    condition     = alltrue([for name, s in task.settings : length(s.problems) == 0])
-    error_message = "The settings of etcd do not match the inventory: ${join("; ", flatten([for name, s in task.settings : [for p in s.problems : "on ${name}, ${p}"]]))}. Correct them, or the inventory, first."
+    locked    = true
+    condition = alltrue([for name, s in task.settings : length(s.problems) == 0])
+    error_message = join(" ", [
+      "The settings of etcd do not match the inventory: ${join("; ", local.settings_problems)}.",
+      "Correct them, or the inventory, first.",
+    ])
   }
 
   # An environment variable forces the new cluster, and a configuration file overrides it.
   task "assert" "settings_count" {
-    locked        = true
-    condition     = task.settings[var.survivor.name].config_file == ""
-    error_message = "On ${var.survivor.name}, etcd reads a configuration file (${task.settings[var.survivor.name].config_file}) and ignores environment variables, including the one that forces a new cluster. Choose another survivor, or first move its settings to variables or flags."
+    locked    = true
+    condition = task.settings[var.survivor.name].config_file == ""
+    error_message = join(" ", [
+      "On ${var.survivor.name}, etcd reads a configuration file (${task.settings[var.survivor.name].config_file})",
+      "and ignores environment variables, including the one that forces a new cluster.",
+      "Choose another survivor, or first move its settings to variables or flags.",
+    ])
   }
 
   # This also proves, before the first change, that every host not listed as lost is reachable.
@@ -155,9 +191,12 @@ phase "survey" {
   }
 
   task "assert" "has_data" {
-    locked        = true
-    condition     = local.own.exists && local.own.index > 0
-    error_message = "${cluster.data_dir} on ${var.survivor.name} has no log of a member. etcd would silently create an empty cluster."
+    locked    = true
+    condition = local.own.exists && local.own.index > 0
+    error_message = join(" ", [
+      "${cluster.data_dir} on ${var.survivor.name} has no log of a member.",
+      "etcd would silently create an empty cluster.",
+    ])
   }
 
   task "assert" "is_whole" {
@@ -167,8 +206,12 @@ phase "survey" {
   }
 
   task "assert" "goes_furthest" {
-    condition     = length(local.ahead) == 0 || var.even_if_behind
-    error_message = "The log on ${join(", ", local.ahead)} is longer (Q13) than on ${var.survivor.name}, where it ends at term ${local.own.term}, index ${local.own.index}. Choose the member with the longest log as survivor, or use --var even_if_behind=true."
+    condition = length(local.ahead) == 0 || var.even_if_behind
+    error_message = join(" ", [
+      "The log on ${join(", ", local.ahead)} is longer (Q13) than on ${var.survivor.name},",
+      "where it ends at term ${local.own.term}, index ${local.own.index}.",
+      "Choose the member with the longest log as survivor, or use --var even_if_behind=true.",
+    ])
   }
 
   # Members that do not answer do not prove that the quorum is lost. This also checks their hosts, and fails if
@@ -190,8 +233,10 @@ phase "survey" {
   }
 
   task "confirm" "sure" {
-    message = "Drop ${join(", ", local.away)} and continue with the data of ${var.survivor.name}?${length(var.lost) == 0 ? "" : " ${join(", ", var.lost[*].name)} must never come back."}"
-    typed   = "${cluster.name} goes on with ${var.survivor.name}"
+    message = join(" ", [
+      "Drop ${join(", ", local.away)} and continue with the data of ${var.survivor.name}?${local.lost_hosts_warning}",
+    ])
+    typed = "${cluster.name} goes on with ${var.survivor.name}"
   }
 }
 
@@ -266,7 +311,7 @@ phase "force" {
     since = task.force_file.modified
 
     postcondition {
-      condition     = length([for e in self.errors : e if can(regex("force-new-cluster", e))]) == 0
+      condition     = length([for e in self.errors : e if strcontains(e, "force-new-cluster")]) == 0
       error_message = "systemd does not accept the drop-in: ${join("; ", self.errors)}"
     }
   }
@@ -363,8 +408,11 @@ phase "prove" {
     }
 
     postcondition {
-      condition     = length(self.strangers) == 0
-      error_message = "etcd is running on hosts that are no longer members: ${join(", ", self.strangers)}. It cannot join the cluster, but clients connecting there read stale data. Stop it, and move its data away."
+      condition = length(self.strangers) == 0
+      error_message = join(" ", [
+        "etcd is running on hosts that are no longer members: ${join(", ", self.strangers)}.",
+        "It cannot join the cluster, but clients connecting there read stale data. Stop it, and move its data away.",
+      ])
     }
   }
 }

@@ -33,6 +33,9 @@ locals {
   voters  = [for m in task.before_health.members : m if !m.learner]
   blocked = length([for a in task.before_health.alarms : a if endswith(a, ": NOSPACE")]) > 0
 
+  # The problems of the cluster besides the alarm.
+  other_problems = [for p in task.before_health.problems : p if !startswith(p, "alarm NOSPACE")]
+
   # Named by host, or by ID if the member is not in the inventory. etcd cannot defragment learners.
   members = [for m in task.before.members : merge(m, { name = m.host == "" ? m.id : m.host }) if !m.learner]
   order   = concat([for m in local.members : m if !m.leader], [for m in local.members : m if m.leader])
@@ -46,6 +49,11 @@ locals {
   tight = [for m in task.after.members : m if m.quota > 0 && m.in_use >= 0.8 * m.quota]
 
   largest = task.largest_before.status == "skipped" ? task.largest.prefixes : task.largest_before.prefixes
+
+  # Why the cluster cannot do without a member.
+  too_few_voters = (
+    length(local.voters) == 1 ? "The cluster has only one voter" : "The cluster has only two voters, and needs both"
+  )
 }
 
 phase "survey" {
@@ -54,21 +62,32 @@ phase "survey" {
   task "etcd_health" "before_health" {}
 
   task "assert" "all_serve" {
-    locked        = true
-    condition     = var.allow_downtime || alltrue(local.voters[*].serves)
-    error_message = "Nothing was changed, because not every member serves: ${join("; ", [for p in task.before_health.problems : p if !startswith(p, "alarm NOSPACE")])}. If it cannot serve now, use --var allow_downtime=true. That frees the space of the other members, but the cluster may serve nobody while one of them is defragmented."
+    locked    = true
+    condition = var.allow_downtime || alltrue(local.voters[*].serves)
+    error_message = join(" ", [
+      "Nothing was changed, because not every member serves: ${join("; ", local.other_problems)}.",
+      "If it cannot serve now, use --var allow_downtime=true.",
+      "That frees the space of the other members, but the cluster may serve nobody while one of them is defragmented.",
+    ])
   }
 
   task "assert" "keeps_quorum" {
-    condition     = var.allow_downtime || etcd::tolerance(length(local.voters)) > 0
-    error_message = "${length(local.voters) == 1 ? "The cluster has only one voter" : "The cluster has only two voters, and needs both"}, so it serves nobody while a member is defragmented, which takes 1 s to 10 s for each GiB in use. To accept that, use --var allow_downtime=true."
+    condition = var.allow_downtime || etcd::tolerance(length(local.voters)) > 0
+    error_message = join(" ", [
+      "${local.too_few_voters}, so it serves nobody while a member is defragmented,",
+      "which takes 1 s to 10 s for each GiB in use. To accept that, use --var allow_downtime=true.",
+    ])
   }
 
   task "etcd_space" "before" {}
 
   task "assert" "learners_have_room" {
-    condition     = length(local.stuck) == 0
-    error_message = "The database of ${join(", ", local.stuck)} is full, and etcd cannot defragment it, because it is a learner. Promote it with `etcdplay run promote-member --var member=${join(",", local.stuck)}`, or remove it with remove-member, then start anew."
+    condition = length(local.stuck) == 0
+    error_message = join(" ", [
+      "The database of ${join(", ", local.stuck)} is full, and etcd cannot defragment it, because it is a learner.",
+      "Promote it with `etcdplay run promote-member --var member=${join(",", local.stuck)}`,",
+      "or remove it with remove-member, then start anew.",
+    ])
   }
 
   # While writes are refused, this waits until they are accepted again.
@@ -105,8 +124,16 @@ phase "free" {
   }
 
   task "assert" "has_room" {
-    condition     = length(local.still) == 0
-    error_message = "The history is removed and the members are defragmented, but the present data still fills the quota on ${join(", ", local.still[*].name)}. The largest prefixes are ${join(", ", [for p in coalesce(task.fills_it.prefixes, []) : "${p.prefix} (${format_size(p.bytes)})"])}. Raise the quota with `etcdplay run configure --var set=quota-backend-bytes=8GiB`, or delete keys that are not needed. Then start anew with `etcdplay run free-space`."
+    condition = length(local.still) == 0
+    error_message = join(" ", [
+      "The history is removed and the members are defragmented,",
+      "but the present data still fills the quota on ${join(", ", local.still[*].name)}.",
+      format("The largest prefixes are %s.", join(", ", [
+        for p in coalesce(task.fills_it.prefixes, []) : "${p.prefix} (${format_size(p.bytes)})"
+      ])),
+      "Raise the quota with `etcdplay run configure --var set=quota-backend-bytes=8GiB`,",
+      "or delete keys that are not needed. Then start anew with `etcdplay run free-space`.",
+    ])
   }
 
   # Also proves that a write is accepted.
@@ -140,17 +167,26 @@ phase "finish" {
 }
 
 output "freed" {
-  value       = { for m in local.order : m.name => format_size(coalesce(task.defragment_full[m.name].freed, task.defragment[m.name].freed, 0)) }
+  value = {
+    for m in local.order :
+    m.name => format_size(coalesce(task.defragment_full[m.name].freed, task.defragment[m.name].freed, 0))
+  }
   description = "How much smaller each database file is now."
 }
 
 output "size" {
-  value       = { for m in task.after.members : m.name => "${format_size(m.size)}${m.quota == 0 ? "" : " of ${format_size(m.quota)}"}" }
+  value = {
+    for m in task.after.members :
+    m.name => "${format_size(m.size)}${m.quota == 0 ? "" : " of ${format_size(m.quota)}"}"
+  }
   description = "How large each database is now, and how large it may become. If there is little between, raise the quota or delete keys."
 }
 
 output "largest_prefixes" {
-  value       = [for p in local.largest : "${p.prefix}: ${format_size(p.written)} with old revisions, ${format_size(p.bytes)} without, in ${p.keys} ${p.keys == 1 ? "key" : "keys"}"]
+  value = [for p in local.largest : join(" ", [
+    "${p.prefix}: ${format_size(p.written)} with old revisions, ${format_size(p.bytes)} without,",
+    "in ${p.keys} ${p.keys == 1 ? "key" : "keys"}",
+  ])]
   description = "What took the most space, with its history. If it fills the database again soon, look for the program that writes these keys."
 }
 
@@ -160,6 +196,11 @@ output "compacted_to" {
 }
 
 output "still_nearly_full" {
-  value       = length(local.tight) == 0 ? null : "Soon the cluster will refuse writes again: present data takes ${floor(max([for m in local.tight : 100 * m.in_use / m.quota]...))} % of the quota on ${join(", ", local.tight[*].name)}. Raise the quota, for which `etcdplay check` shows the command, or delete keys that are not needed."
+  value = length(local.tight) == 0 ? null : join(" ", [
+    "Soon the cluster will refuse writes again:",
+    "present data takes ${floor(max([for m in local.tight : 100 * m.in_use / m.quota]...))} % of the quota",
+    "on ${join(", ", local.tight[*].name)}.",
+    "Raise the quota, for which `etcdplay check` shows the command, or delete keys that are not needed.",
+  ])
   description = "What to do if the databases are still nearly full, because present data fills them; null if there is room."
 }

@@ -64,9 +64,11 @@ phase "survey" {
   }
 
   task "assert" "all_healthy" {
-    locked        = true
-    condition     = task.before_health.ok
-    error_message = "Not healthy: ${join("; ", task.before_health.problems)}. Members can only be added to a healthy cluster (Q9)."
+    locked    = true
+    condition = task.before_health.ok
+    error_message = join(" ", [
+      "Not healthy: ${join("; ", task.before_health.problems)}. Members can only be added to a healthy cluster (Q9).",
+    ])
   }
 
   task "assert" "not_a_member" {
@@ -80,8 +82,11 @@ phase "survey" {
   }
 
   task "assert" "no_old_data" {
-    condition     = !task.old_data.exists || var.set_old_data_aside
-    error_message = "${var.new.name} has data of an earlier member in ${cluster.data_dir}. To move it aside, use --var set_old_data_aside=true."
+    condition = !task.old_data.exists || var.set_old_data_aside
+    error_message = join(" ", [
+      "${var.new.name} has data of an earlier member in ${cluster.data_dir}.",
+      "To move it aside, use --var set_old_data_aside=true.",
+    ])
   }
 
   # With https, a bad certificate would otherwise show up only when peers refuse the new member. In a cluster that had a

@@ -61,8 +61,8 @@ locals {
 
   # In quarantine, the member uses another port at the same address.
   quarantine = {
-    client_urls        = ["${regex("^(.*):[0-9]+$", var.new.member.client_urls[0])[0]}:${coalesce(var.quarantine_port, 0)}"]
-    listen_client_urls = ["${regex("^(.*):[0-9]+$", var.new.member.listen_client_urls[0])[0]}:${coalesce(var.quarantine_port, 0)}"]
+    client_urls        = [url_with_port(var.new.member.client_urls[0], coalesce(var.quarantine_port, 0))]
+    listen_client_urls = [url_with_port(var.new.member.listen_client_urls[0], coalesce(var.quarantine_port, 0))]
   }
   member = var.quarantine_port == null ? var.new.member : merge(var.new.member, local.quarantine)
 
@@ -70,7 +70,13 @@ locals {
   wrong_release = etcd::why_not_join(task.settings.version, task.before_health.members[*].version)
 
   # The parent of the data directory.
-  above = regex("^(.*)/[^/]+$", cluster.data_dir)[0]
+  above = dirname(cluster.data_dir)
+
+  # For the message about a cluster that is not healthy.
+  quorum_advice = task.before_health.quorum ? "" : join(" ", [
+    ". Wait a moment, or start members again;",
+    "only if too many are gone for good, restore the cluster from a snapshot",
+  ])
 }
 
 phase "survey" {
@@ -95,9 +101,12 @@ phase "survey" {
   }
 
   task "assert" "all_healthy" {
-    locked        = true
-    condition     = task.before_health.ok
-    error_message = "Not healthy: ${join("; ", task.before_health.problems)}. Members can only be added to a healthy cluster (Q9)${task.before_health.quorum ? "" : ". Wait a moment, or start members again; only if too many are gone for good, restore the cluster from a snapshot"}."
+    locked    = true
+    condition = task.before_health.ok
+    error_message = join(" ", [
+      "Not healthy: ${join("; ", task.before_health.problems)}.",
+      "Members can only be added to a healthy cluster (Q9)${local.quorum_advice}.",
+    ])
   }
 
   task "assert" "not_a_member" {
@@ -119,9 +128,12 @@ phase "survey" {
   }
 
   task "assert" "settings_fit" {
-    locked        = true
-    condition     = length(task.settings.problems) == 0
-    error_message = "On ${var.new.name}, ${join("; ", task.settings.problems)}. Correct this, or the inventory, before you add the member."
+    locked    = true
+    condition = length(task.settings.problems) == 0
+    error_message = join(" ", [
+      "On ${var.new.name}, ${join("; ", task.settings.problems)}.",
+      "Correct this, or the inventory, before you add the member.",
+    ])
   }
 
   task "stat" "old_data" {
@@ -130,8 +142,11 @@ phase "survey" {
   }
 
   task "assert" "no_old_data" {
-    condition     = !task.old_data.exists || var.set_old_data_aside
-    error_message = "${var.new.name} has data of etcd in ${cluster.data_dir}. If it is that of an earlier member, move it aside with --var set_old_data_aside=true."
+    condition = !task.old_data.exists || var.set_old_data_aside
+    error_message = join(" ", [
+      "${var.new.name} has data of etcd in ${cluster.data_dir}.",
+      "If it is that of an earlier member, move it aside with --var set_old_data_aside=true.",
+    ])
   }
 
   task "assert" "release_joins" {
@@ -215,7 +230,10 @@ phase "join" {
     initial_cluster_state = task.add.initial_cluster_state
     token                 = coalesce(var.token, cluster.token)
     like                  = [for h in cluster.members : h.name if h.name != var.new.name]
-    settings              = merge(var.quarantine_port == null ? {} : { "listen-client-urls" = local.quarantine.listen_client_urls[0] }, local.linked_log == "" ? {} : { "wal-dir" = local.linked_log })
+    settings = merge(
+      var.quarantine_port == null ? {} : { "listen-client-urls" = local.quarantine.listen_client_urls[0] },
+      local.linked_log == "" ? {} : { "wal-dir" = local.linked_log },
+    )
   }
 
   # For sites that write a whole file of their own: override content here, or in the next task.

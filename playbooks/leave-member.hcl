@@ -45,18 +45,24 @@ locals {
 
   # Whether the cluster tolerates as much with the member stopped as with the member removed. That is not so with an
   # even number of voters: of four, three are needed.
-  votes      = anytrue([for m in task.before_health.members : !m.learner if m.id == local.id])
-  quorum     = etcd::quorum(length(local.others) + (local.votes ? 1 : 0))
-  stop_first = local.quorum == etcd::quorum(max(1, length(local.others))) && length([for m in local.others : m if m.serves]) >= local.quorum
+  votes  = anytrue([for m in task.before_health.members : !m.learner if m.id == local.id])
+  quorum = etcd::quorum(length(local.others) + (local.votes ? 1 : 0))
+  stop_first = (
+    local.quorum == etcd::quorum(max(1, length(local.others)))
+    && length([for m in local.others : m if m.serves]) >= local.quorum
+  )
 
   # The host's member, if that is another one.
-  mistaken = local.known ? [for m in task.before_health.members : "${var.host.name} has the ID ${m.id}" if m.host == var.host.name && m.id != local.id] : []
+  mistaken = !local.known ? [] : [
+    for m in task.before_health.members : "${var.host.name} has the ID ${m.id}"
+    if m.host == var.host.name && m.id != local.id
+  ]
 
   # Whether the member was stopped, and is still one.
   needed = coalesce(task.stop.changed, false) && task.remove.id == null
 
   # The parent of the data directory.
-  above = regex("^(.*)/[^/]+$", cluster.data_dir)[0]
+  above = dirname(cluster.data_dir)
 }
 
 phase "survey" {

@@ -23,7 +23,8 @@ locals {
   to   = var.to == null ? null : etcd::member_for(task.before.members, var.to)
   from = var.from == null ? null : etcd::member_for(task.before.members, var.from)
 
-  strangers = [for h in concat(var.to == null ? [] : [var.to], var.from == null ? [] : [var.from]) : h.name if etcd::member_for(task.before.members, h) == null]
+  given     = concat(var.to == null ? [] : [var.to], var.from == null ? [] : [var.from])
+  strangers = [for h in local.given : h.name if etcd::member_for(task.before.members, h) == null]
 }
 
 phase "survey" {
@@ -32,8 +33,11 @@ phase "survey" {
   task "etcd_members" "before" {}
 
   task "assert" "are_members" {
-    condition     = length(local.strangers) == 0
-    error_message = "No member of the running cluster has the peer URL of ${join(", ", local.strangers)}. It has these members: ${join(", ", task.before.members[*].name)}."
+    condition = length(local.strangers) == 0
+    error_message = join(" ", [
+      "No member of the running cluster has the peer URL of ${join(", ", local.strangers)}.",
+      "It has these members: ${join(", ", task.before.members[*].name)}.",
+    ])
   }
 }
 

@@ -20,8 +20,22 @@ variable "health_timeout" {
 
 locals {
   learners = [for m in task.before_health.members : m if m.learner]
-  chosen   = var.member == null ? local.learners : [for m in task.before_health.members : m if m.host == var.member.name]
-  down     = [for m in local.chosen : m if !m.serves]
+  chosen = (
+    var.member == null
+    ? local.learners
+    : [for m in task.before_health.members : m if m.host == var.member.name]
+  )
+  down = [for m in local.chosen : m if !m.serves]
+
+  # For the message if there is not exactly one member to promote.
+  why_not_clear = (
+    var.member == null
+    ? "The cluster has several learners. Name one of them: --var member=HOST"
+    : "No member of the running cluster has the peer URL of ${var.member.name}"
+  )
+  member_names = [
+    for m in task.before_health.members : "${m.name == "" ? m.id : m.name}${m.learner ? " (learner)" : ""}"
+  ]
 }
 
 phase "survey" {
@@ -42,12 +56,16 @@ phase "survey" {
 
   task "assert" "is_clear" {
     condition     = length(local.chosen) == 1 || var.member == null && length(local.chosen) == 0
-    error_message = "${var.member == null ? "The cluster has several learners. Name one of them: --var member=HOST" : "No member of the running cluster has the peer URL of ${var.member.name}"}. Members: ${join(", ", [for m in task.before_health.members : "${m.name == "" ? m.id : m.name}${m.learner ? " (learner)" : ""}"])}."
+    error_message = "${local.why_not_clear}. Members: ${join(", ", local.member_names)}."
   }
 
   task "assert" "runs" {
-    condition     = length(local.down) == 0
-    error_message = "${join(", ", [for m in local.down : m.host == "" ? m.id : m.host])} does not serve, so it cannot catch up. Start etcd there; or remove the member: `etcdplay run remove-member --var id=${join(",", local.down[*].id)}`. Problems: ${join("; ", task.before_health.problems)}."
+    condition = length(local.down) == 0
+    error_message = join(" ", [
+      "${join(", ", [for m in local.down : m.host == "" ? m.id : m.host])} does not serve, so it cannot catch up.",
+      "Start etcd there; or remove the member: `etcdplay run remove-member --var id=${join(",", local.down[*].id)}`.",
+      "Problems: ${join("; ", task.before_health.problems)}.",
+    ])
   }
 }
 
@@ -93,11 +111,17 @@ output "voters" {
 }
 
 output "tolerates" {
-  value       = length([for m in task.proof.members : m if !m.learner && m.serves]) - etcd::quorum(length([for m in task.proof.members : m if !m.learner]))
+  value = (
+    length([for m in task.proof.members : m if !m.learner && m.serves])
+    -etcd::quorum(length([for m in task.proof.members : m if !m.learner]))
+  )
   description = "How many members may fail now before the cluster stops."
 }
 
 output "inventory_members" {
-  value       = distinct(concat([for h in cluster.members : h.name if contains(task.proof.members[*].host, h.name)], [for m in task.proof.members : m.host if m.host != ""]))
+  value = distinct(concat(
+    [for h in cluster.members : h.name if contains(task.proof.members[*].host, h.name)],
+    [for m in task.proof.members : m.host if m.host != ""],
+  ))
   description = "The value that members of the cluster must have in the inventory from now on."
 }

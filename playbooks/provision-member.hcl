@@ -55,7 +55,11 @@ locals {
   member = var.new.member
   tls    = local.member.server_tls
 
-  wrong_release = var.etcd_version == null ? "" : etcd::why_not_join(coalesce(var.etcd_version, "unknown"), task.before_health.members[*].version)
+  wrong_release = (
+    var.etcd_version == null
+    ? ""
+    : etcd::why_not_join(coalesce(var.etcd_version, "unknown"), task.before_health.members[*].version)
+  )
 
   # The keys of the etcd section of a Container Linux Config. Keys that are null are omitted.
   settings = {
@@ -99,9 +103,11 @@ phase "survey" {
   }
 
   task "assert" "all_healthy" {
-    locked        = true
-    condition     = task.before_health.ok
-    error_message = "Not healthy: ${join("; ", task.before_health.problems)}. Members can only be added to a healthy cluster (Q9)."
+    locked    = true
+    condition = task.before_health.ok
+    error_message = join(" ", [
+      "Not healthy: ${join("; ", task.before_health.problems)}. Members can only be added to a healthy cluster (Q9).",
+    ])
   }
 
   task "assert" "not_a_member" {
@@ -110,9 +116,12 @@ phase "survey" {
   }
 
   task "assert" "no_less_safe" {
-    locked        = true
-    condition     = task.before.count != 1 || var.allow_two
-    error_message = "A cluster of two members is less safe than one member: it stops if either of them fails. If you add a third member right afterwards, use --var allow_two=true."
+    locked    = true
+    condition = task.before.count != 1 || var.allow_two
+    error_message = join(" ", [
+      "A cluster of two members is less safe than one member: it stops if either of them fails.",
+      "If you add a third member right afterwards, use --var allow_two=true.",
+    ])
   }
 
   task "assert" "not_too_many" {
@@ -136,8 +145,11 @@ phase "survey" {
   }
 
   task "assert" "not_in_debians_layout" {
-    condition     = cluster.layout == "etcd-member"
-    error_message = "These files provision only machines whose etcd is configured as on Container Linux, by a drop-in. Install etcd on the machine, then add it: etcdplay run scale --var new=${var.new.name}."
+    condition = cluster.layout == "etcd-member"
+    error_message = join(" ", [
+      "These files provision only machines whose etcd is configured as on Container Linux, by a drop-in.",
+      "Install etcd on the machine, then add it: etcdplay run scale --var new=${var.new.name}.",
+    ])
   }
 }
 
@@ -218,8 +230,10 @@ phase "prove" {
     }
 
     postcondition {
-      condition     = self.hash_equal
-      error_message = "The members hold different data (HashKV). Do not write to the cluster: ${join("; ", self.problems)}."
+      condition = self.hash_equal
+      error_message = join(" ", [
+        "The members hold different data (HashKV). Do not write to the cluster: ${join("; ", self.problems)}.",
+      ])
     }
   }
 }
@@ -235,6 +249,10 @@ output "files" {
 }
 
 output "inventory_members" {
-  value       = distinct(concat([for h in cluster.members : h.name if contains(task.before_health.members[*].host, h.name)], [for m in task.before_health.members : m.host if m.host != ""], [var.new.name]))
+  value = distinct(concat(
+    [for h in cluster.members : h.name if contains(task.before_health.members[*].host, h.name)],
+    [for m in task.before_health.members : m.host if m.host != ""],
+    [var.new.name],
+  ))
   description = "The value that members of the cluster must have in the inventory from now on."
 }

@@ -10,9 +10,17 @@ variable "old" {
   description = "The directories, each as HOST:PATH. Their names have the ID of the run that has moved them."
 
   validation {
-    condition     = length(var.old) > 0 && alltrue([for o in var.old : can(regex("^[^:]+:/(.*/)?[^/]*[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}[^/]*$", o))])
-    error_message = "Each has to be HOST:PATH, with the ID of a run in the last part of the path. etcdplay purge RUN lists them."
+    condition = length(var.old) > 0 && alltrue([
+      for o in var.old : can(regex("^[^:]+:/(.*/)?[^/]*[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}[^/]*$", o))
+    ])
+    error_message = join(" ", [
+      "Each has to be HOST:PATH, with the ID of a run in the last part of the path. etcdplay purge RUN lists them.",
+    ])
   }
+}
+
+locals {
+  problems = concat(task.health.problems, [for name in task.health.learners : "${name} is a learner"])
 }
 
 phase "survey" {
@@ -21,9 +29,11 @@ phase "survey" {
   task "etcd_health" "health" {}
 
   task "assert" "all_healthy" {
-    locked        = true
-    condition     = task.health.ok && length(task.health.learners) == 0
-    error_message = "The cluster is not fully healthy, so the old data may still be needed: ${join("; ", concat(task.health.problems, [for name in task.health.learners : "${name} is a learner"]))}."
+    locked    = true
+    condition = task.health.ok && length(task.health.learners) == 0
+    error_message = join(" ", [
+      "The cluster is not fully healthy, so the old data may still be needed: ${join("; ", local.problems)}.",
+    ])
   }
 }
 

@@ -10,13 +10,21 @@ variable "lost" {
   description = "Hosts of members that are permanently lost. All other hosts must be reachable, and their members are stopped."
 
   validation {
-    condition     = alltrue([for h in var.lost : contains(cluster.members[*].name, h.name)])
-    error_message = "Not a member of cluster ${cluster.name}: ${join(", ", [for h in var.lost : h.name if !contains(cluster.members[*].name, h.name)])}."
+    condition = alltrue([for h in var.lost : contains(cluster.members[*].name, h.name)])
+    error_message = format(
+      "Not a member of cluster %s: %s.",
+      cluster.name,
+      join(", ", [for h in var.lost : h.name if !contains(cluster.members[*].name, h.name)]),
+    )
   }
 
   validation {
-    condition     = length(setsubtract(cluster.members[*].name, var.lost[*].name)) > 0
-    error_message = "All members of cluster ${cluster.name} are listed as lost, so no host is left. A host whose data is damaged is not lost: remove it from the list. If all machines are gone, make new hosts the members in the inventory, and restore a backup with restore-v3."
+    condition = length(setsubtract(cluster.members[*].name, var.lost[*].name)) > 0
+    error_message = join(" ", [
+      "All members of cluster ${cluster.name} are listed as lost, so no host is left.",
+      "A host whose data is damaged is not lost: remove it from the list.",
+      "If all machines are gone, make new hosts the members in the inventory, and restore a backup with restore-v3.",
+    ])
   }
 }
 
@@ -69,11 +77,21 @@ locals {
   reachable = [for h in cluster.members : h if !contains(local.lost, h.name)]
 
   # The parent of the data directory.
-  above = regex("^(.*)/[^/]+$", cluster.data_dir)[0]
+  above = dirname(cluster.data_dir)
 
   # The database of a running member does not show whether authentication is enabled.
-  logins  = anytrue([for d in task.data : d.auth_enabled || d.locked && task.before.credentials])
-  clients = local.logins && !alltrue([for s in task.settings : s.jwt]) ? " All clients that log in with a password must be restarted afterwards." : ""
+  logins = anytrue([for d in task.data : d.auth_enabled || d.locked && task.before.credentials])
+  clients = (
+    local.logins && !alltrue([for s in task.settings : s.jwt])
+    ? " All clients that log in with a password must be restarted afterwards."
+    : ""
+  )
+
+  # For the messages of the checks.
+  settings_problems = flatten([for name, s in task.settings : [for p in s.problems : "on ${name}, ${p}"]])
+  cluster_problems = (
+    length(task.before.problems) == 0 ? "It has no problems" : "Its problems: ${join("; ", task.before.problems)}"
+  )
 }
 
 phase "evidence" {
@@ -84,21 +102,31 @@ phase "evidence" {
   }
 
   task "assert" "all_answer" {
-    locked        = true
-    condition     = length(task.before.unreachable) == 0
-    error_message = "Unreachable: ${join(", ", task.before.unreachable)}. A member that comes back later would continue the old cluster, so every host must be reachable, to stop and mask it, or be listed as lost. If these hosts are permanently lost: --var lost=${join(",", concat(local.lost, task.before.unreachable))}."
+    locked    = true
+    condition = length(task.before.unreachable) == 0
+    error_message = join(" ", [
+      "Unreachable: ${join(", ", task.before.unreachable)}.",
+      "A member that comes back later would continue the old cluster,",
+      "so every host must be reachable, to stop and mask it, or be listed as lost.",
+      "If these hosts are permanently lost: --var lost=${join(",", concat(local.lost, task.before.unreachable))}.",
+    ])
   }
 
   task "assert" "lost_are_silent" {
-    locked        = true
-    condition     = length(task.before.answering) == 0
-    error_message = "A member still answers on hosts listed as lost: ${join(", ", task.before.answering)}. Remove them from the list, so that they are stopped with the others."
+    locked    = true
+    condition = length(task.before.answering) == 0
+    error_message = join(" ", [
+      "A member still answers on hosts listed as lost: ${join(", ", task.before.answering)}.",
+      "Remove them from the list, so that they are stopped with the others.",
+    ])
   }
 
   task "assert" "quorum_is_lost" {
-    locked        = true
-    condition     = !task.before.quorum
-    error_message = "The cluster has a quorum (Q12): ${join(", ", task.before.serving)} serve. ${length(task.before.problems) == 0 ? "It has no problems" : "Its problems: ${join("; ", task.before.problems)}"}."
+    locked    = true
+    condition = !task.before.quorum
+    error_message = join(" ", [
+      "The cluster has a quorum (Q12): ${join(", ", task.before.serving)} serve. ${local.cluster_problems}.",
+    ])
   }
 
   task "stat" "above_data" {
@@ -117,9 +145,12 @@ phase "evidence" {
   }
 
   task "assert" "settings_fit" {
-    locked        = true
-    condition     = alltrue([for name, s in task.settings : length(s.problems) == 0])
-    error_message = "The settings of etcd do not match the inventory: ${join("; ", flatten([for name, s in task.settings : [for p in s.problems : "on ${name}, ${p}"]]))}. Correct them, or the inventory, first."
+    locked    = true
+    condition = alltrue([for name, s in task.settings : length(s.problems) == 0])
+    error_message = join(" ", [
+      "The settings of etcd do not match the inventory: ${join("; ", local.settings_problems)}.",
+      "Correct them, or the inventory, first.",
+    ])
   }
 
   # The database of a running member is locked, but its log can be read.
@@ -133,7 +164,10 @@ phase "choose" {
   description = "Stop the surviving members, which cannot serve without a quorum, and compare their data."
 
   task "confirm" "stop" {
-    message = "Stop etcd on ${join(", ", local.reachable[*].name)}, to compare their data and continue with the latest?${local.clients}"
+    message = join(" ", [
+      "Stop etcd on ${join(", ", local.reachable[*].name)},",
+      "to compare their data and continue with the latest?${local.clients}",
+    ])
   }
 
   task "systemd_unit" "halt" {
@@ -186,10 +220,14 @@ phase "choose" {
     task "systemd_unit" "go_on" {
       on_each  = local.reachable
       parallel = length(local.reachable)
-      when     = contains(keys(task.halt), target.name) && contains(task.before.running, target.name) && (task.data[target.name].locked || task.data[target.name].problem == "")
-      unit     = cluster.unit
-      state    = "started"
-      wait     = false
+      when = (
+        contains(keys(task.halt), target.name)
+        && contains(task.before.running, target.name)
+        && (task.data[target.name].locked || task.data[target.name].problem == "")
+      )
+      unit  = cluster.unit
+      state = "started"
+      wait  = false
     }
   }
 }

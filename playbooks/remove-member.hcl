@@ -22,8 +22,11 @@ variable "id" {
   description = "The IDs, hex, of members to remove. Only these can name a member that is not in the inventory."
 
   validation {
-    condition     = alltrue([for id in var.id : can(etcd::member_id(id))])
-    error_message = "Not the ID of a member: ${join(", ", [for id in var.id : id if !can(etcd::member_id(id))])}. An ID is hex, as `etcdctl member list` prints it."
+    condition = alltrue([for id in var.id : can(etcd::member_id(id))])
+    error_message = join(" ", [
+      "Not the ID of a member: ${join(", ", [for id in var.id : id if !can(etcd::member_id(id))])}.",
+      "An ID is hex, as `etcdctl member list` prints it.",
+    ])
   }
 
   validation {
@@ -59,17 +62,33 @@ locals {
     [for h in var.member : h.name if etcd::member_for(task.before.members, h) == null],
     [for id in var.id : id if !contains(task.before.members[*].id, etcd::member_id(id))],
   )
-  ids = concat([for h in var.member : etcd::member_for(task.before.members, h).id], [for id in var.id : etcd::member_id(id)])
+  ids = concat(
+    [for h in var.member : etcd::member_for(task.before.members, h).id],
+    [for id in var.id : etcd::member_id(id)],
+  )
 
   # Each member that leaves, under the name of its host, or under its ID if that is not in the inventory.
   inventory = [for name, h in host : h if name != "localhost"]
-  found     = { for m in task.before.members : m.id => join("", [for h in local.inventory : h.name if etcd::member_for([m], h) != null]) }
-  leaving   = [for m in task.before.members : merge(m, { host = local.found[m.id], name = local.found[m.id] == "" ? m.id : local.found[m.id] }) if contains(local.ids, m.id)]
-  hosts     = [for m in local.leaving : host[m.host] if m.host != "" && !var.lost]
+  found = {
+    for m in task.before.members :
+    m.id => join("", [for h in local.inventory : h.name if etcd::member_for([m], h) != null])
+  }
+  leaving = [
+    for m in task.before.members :
+    merge(m, { host = local.found[m.id], name = local.found[m.id] == "" ? m.id : local.found[m.id] })
+    if contains(local.ids, m.id)
+  ]
+  hosts = [for m in local.leaving : host[m.host] if m.host != "" && !var.lost]
 
   # What keeps etcdplay from cleaning up on the hosts.
-  managed = [for name, s in task.settings : "on ${name}, ${s.manager == "kubeadm" ? "run `kubeadm reset`" : "which ${s.manager} manages, run `kubectl delete node ${name}`"}" if s.manager != ""]
-  unfit   = flatten([for name, s in task.settings : [for p in s.problems : "on ${name}, ${p}"]])
+  managed = [
+    for name, s in task.settings : (
+      s.manager == "kubeadm"
+      ? "on ${name}, run `kubeadm reset`"
+      : "on ${name}, which ${s.manager} manages, run `kubectl delete node ${name}`"
+    ) if s.manager != ""
+  ]
+  unfit = flatten([for name, s in task.settings : [for p in s.problems : "on ${name}, ${p}"]])
 
   # Members that are down go first, since the quorum gains by that, and the leader goes last.
   serving = [for m in task.before_health.members : m.id if m.serves]
@@ -81,11 +100,36 @@ locals {
   )
 
   # How many more voters may fail: now, and after the removal.
-  voters    = [for m in task.before.members : m.id if !m.learner]
-  staying   = [for id in local.voters : id if !contains(local.ids, id)]
-  spare_now = length([for id in local.voters : id if contains(local.serving, id)]) - etcd::quorum(length(local.voters))
-  silent    = [for m in task.before.members : m.name == "" ? m.id : m.name if contains(local.staying, m.id) && !contains(local.serving, m.id)]
-  spare     = length([for id in local.staying : id if contains(local.serving, id)]) - etcd::quorum(max(1, length(local.staying)))
+  voters        = [for m in task.before.members : m.id if !m.learner]
+  staying       = [for id in local.voters : id if !contains(local.ids, id)]
+  serving_now   = length([for id in local.voters : id if contains(local.serving, id)])
+  serving_after = length([for id in local.staying : id if contains(local.serving, id)])
+  spare_now     = local.serving_now - etcd::quorum(length(local.voters))
+  spare         = local.serving_after - etcd::quorum(max(1, length(local.staying)))
+
+  # The voters that stay, but do not serve.
+  silent = [
+    for m in task.before.members : m.name == "" ? m.id : m.name
+    if contains(local.staying, m.id) && !contains(local.serving, m.id)
+  ]
+
+  # For the messages of the checks.
+  member_names = [for m in task.before.members : "${m.name == "" ? "a member that never started" : m.name} (${m.id})"]
+  voters_left  = length(local.staying) == 1 ? "1 voter" : "${length(local.staying)} voters"
+  why_no_quorum = (
+    length(local.staying) == 0
+    ? "No voter would be left"
+    : "Too few of the remaining members serve: ${join("; ", task.before_health.problems)}"
+  )
+  tolerance_advice = (
+    length(local.silent) == 0
+    ? "Add another member first: `etcdplay run scale --var new=HOST`"
+    : "First start or remove what does not serve: ${join(", ", local.silent)}"
+  )
+  leader_advice = join("", [
+    for m in local.leaving : " Before that, let another member lead: `etcdplay run move-leader --var from=${m.host}`."
+    if m.id == local.leader
+  ])
 }
 
 phase "survey" {
@@ -96,8 +140,11 @@ phase "survey" {
   }
 
   task "assert" "are_members" {
-    condition     = length(local.unknown) == 0
-    error_message = "The running cluster has no such members: ${join(", ", local.unknown)}. It has: ${join(", ", [for m in task.before.members : "${m.name == "" ? "a member that never started" : m.name} (${m.id})"])}."
+    condition = length(local.unknown) == 0
+    error_message = join(" ", [
+      "The running cluster has no such members: ${join(", ", local.unknown)}.",
+      "It has: ${join(", ", local.member_names)}.",
+    ])
   }
 
   task "etcd_health" "before_health" {
@@ -105,25 +152,36 @@ phase "survey" {
   }
 
   task "assert" "lost_are_silent" {
-    condition     = !var.lost || !anytrue([for id in local.ids : contains(local.serving, id)])
-    error_message = "${join(", ", [for m in local.leaving : m.name if contains(local.serving, m.id)])} still answers, so its machine is not lost. Leave out --var lost=true, so that etcd is stopped there; or, if you cannot log in there, switch the machine off first."
+    condition = !var.lost || !anytrue([for id in local.ids : contains(local.serving, id)])
+    error_message = join(" ", [
+      "${join(", ", [for m in local.leaving : m.name if contains(local.serving, m.id)])} still answers,",
+      "so its machine is not lost. Leave out --var lost=true, so that etcd is stopped there;",
+      "or, if you cannot log in there, switch the machine off first.",
+    ])
   }
 
   task "assert" "has_quorum" {
-    locked        = true
-    condition     = task.before_health.quorum
-    error_message = "The cluster has no quorum (Q1), so no member can be removed. Wait a moment, or start members again. Only if too many are gone for good, use restore-v3, or recover-quorum-v3 if there is no snapshot. Problems: ${join("; ", task.before_health.problems)}."
+    locked    = true
+    condition = task.before_health.quorum
+    error_message = join(" ", [
+      "The cluster has no quorum (Q1), so no member can be removed. Wait a moment, or start members again.",
+      "Only if too many are gone for good, use restore-v3, or recover-quorum-v3 if there is no snapshot.",
+      "Problems: ${join("; ", task.before_health.problems)}.",
+    ])
   }
 
   task "assert" "keeps_quorum" {
     locked        = true
     condition     = local.spare >= 0
-    error_message = "${length(local.staying) == 0 ? "No voter would be left" : "Too few of the remaining members serve: ${join("; ", task.before_health.problems)}"}. Nothing was removed."
+    error_message = "${local.why_no_quorum}. Nothing was removed."
   }
 
   task "assert" "stays_safe" {
-    condition     = var.allow_no_tolerance || local.spare > 0 || local.spare >= local.spare_now
-    error_message = "After the removal, the cluster would have ${length(local.staying) == 1 ? "1 voter" : "${length(local.staying)} voters"}, and stop if one of them fails (Q10). ${length(local.silent) == 0 ? "Add another member first: `etcdplay run scale --var new=HOST`" : "First start or remove what does not serve: ${join(", ", local.silent)}"}. To remove it anyway, use --var allow_no_tolerance=true."
+    condition = var.allow_no_tolerance || local.spare > 0 || local.spare >= local.spare_now
+    error_message = join(" ", [
+      "After the removal, the cluster would have ${local.voters_left}, and stop if one of them fails (Q10).",
+      "${local.tolerance_advice}. To remove it anyway, use --var allow_no_tolerance=true.",
+    ])
   }
 
 }
@@ -141,15 +199,21 @@ phase "hosts" {
   }
 
   task "assert" "no_manager" {
-    locked        = true
-    condition     = length(local.managed) == 0
-    error_message = "etcd belongs to another program, which removes the member itself: ${join("; ", local.managed)}.${join("", [for m in local.leaving : " Before that, let another member lead: `etcdplay run move-leader --var from=${m.host}`." if m.id == local.leader])}"
+    locked    = true
+    condition = length(local.managed) == 0
+    error_message = join(" ", [
+      "etcd belongs to another program,",
+      "which removes the member itself: ${join("; ", local.managed)}.${local.leader_advice}",
+    ])
   }
 
   task "assert" "settings_fit" {
-    locked        = true
-    condition     = length(local.unfit) == 0
-    error_message = "Nothing was removed, because data could be moved wrongly: ${join("; ", local.unfit)}. Correct this, or the inventory."
+    locked    = true
+    condition = length(local.unfit) == 0
+    error_message = join(" ", [
+      "Nothing was removed, because data could be moved wrongly: ${join("; ", local.unfit)}.",
+      "Correct this, or the inventory.",
+    ])
   }
 }
 
@@ -198,7 +262,10 @@ output "members" {
 }
 
 output "tolerates" {
-  value       = length([for m in task.proof.members : m if m.serves && !m.learner]) - etcd::quorum(length([for m in task.proof.members : m if !m.learner]))
+  value = (
+    length([for m in task.proof.members : m if m.serves && !m.learner])
+    -etcd::quorum(length([for m in task.proof.members : m if !m.learner]))
+  )
   description = "How many members may fail now before the cluster stops."
 }
 
@@ -208,6 +275,9 @@ output "old_data" {
 }
 
 output "inventory_members" {
-  value       = distinct(concat([for h in cluster.members : h.name if contains(task.proof.members[*].host, h.name)], [for m in task.proof.members : m.host if m.host != ""]))
+  value = distinct(concat(
+    [for h in cluster.members : h.name if contains(task.proof.members[*].host, h.name)],
+    [for m in task.proof.members : m.host if m.host != ""],
+  ))
   description = "The value that members of the cluster must have in the inventory from now on."
 }

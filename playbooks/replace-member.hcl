@@ -10,8 +10,11 @@ variable "failed" {
   description = "The host whose member failed. Unless a replacement is given, the new member runs on the same host."
 
   validation {
-    condition     = contains(cluster.members[*].name, var.failed.name)
-    error_message = "${var.failed.name} is not a member of cluster ${cluster.name} in the inventory: ${join(", ", cluster.members[*].name)}. If it is a member of the running cluster, add it to the inventory."
+    condition = contains(cluster.members[*].name, var.failed.name)
+    error_message = join(" ", [
+      "${var.failed.name} is not a member of cluster ${cluster.name} in the inventory:",
+      "${join(", ", cluster.members[*].name)}. If it is a member of the running cluster, add it to the inventory.",
+    ])
   }
 }
 
@@ -22,8 +25,13 @@ variable "replacement" {
   description = "Another host for the new member, if the failed machine is lost. The failed host is then never contacted."
 
   validation {
-    condition     = var.replacement == null || !contains(cluster.members[*].name, coalesce(var.replacement, var.failed).name)
-    error_message = "The replacement is already a member. Use a spare host, or omit replacement to use the failed host again."
+    condition = (
+      var.replacement == null
+      || !contains(cluster.members[*].name, coalesce(var.replacement, var.failed).name)
+    )
+    error_message = join(" ", [
+      "The replacement is already a member. Use a spare host, or omit replacement to use the failed host again.",
+    ])
   }
 }
 
@@ -62,10 +70,29 @@ locals {
   voters  = [for m in task.before_health.members : m.id if !m.learner]
   serving = [for m in task.before_health.members : m.id if m.serves]
 
-  wrong_release = etcd::why_not_join(task.settings.version, [for m in task.before_health.members : m.version if m.id != local.old.id])
+  other_versions = [for m in task.before_health.members : m.version if m.id != local.old.id]
+  wrong_release  = etcd::why_not_join(task.settings.version, local.other_versions)
 
   # The parent of the data directory.
-  above = regex("^(.*)/[^/]+$", cluster.data_dir)[0]
+  above = dirname(cluster.data_dir)
+
+  # For the messages of the survey.
+  health_of_failed = (
+    length(task.before_health.problems) == 0
+    ? "is healthy"
+    : "serves. Problems of the cluster: ${join("; ", task.before_health.problems)}"
+  )
+  quorum_advice = task.before_health.quorum ? " yet. Start the other members first" : join(" ", [
+    ": no quorum serves at the moment. Wait a moment, or start members again.",
+    "Only if too many are gone for good, use restore-v3, or recover-quorum-v3 if there is no snapshot",
+  ])
+
+  # The hosts of the members afterwards: those that the inventory lists, in its order, and those that stay.
+  listed_hosts = [
+    for h in cluster.members : h.name == var.failed.name ? local.target.name : h.name
+    if h.name == var.failed.name || contains(task.before_health.members[*].host, h.name)
+  ]
+  staying_hosts = [for m in task.before_health.members : m.host if m.host != "" && m.host != var.failed.name]
 }
 
 phase "survey" {
@@ -80,24 +107,39 @@ phase "survey" {
   }
 
   task "assert" "is_member" {
-    condition     = local.old != null
-    error_message = "No member of the running cluster has the peer URL of ${var.failed.name}. If it was removed before, add a new one: `etcdplay run scale --var new=${local.target.name}`."
+    condition = local.old != null
+    error_message = join(" ", [
+      "No member of the running cluster has the peer URL of ${var.failed.name}.",
+      "If it was removed before, add a new one: `etcdplay run scale --var new=${local.target.name}`.",
+    ])
   }
 
   task "assert" "has_failed" {
-    condition     = !contains(local.serving, local.old.id) || local.old.learner || var.even_if_healthy
-    error_message = "${var.failed.name} ${length(task.before_health.problems) == 0 ? "is healthy" : "serves. Problems of the cluster: ${join("; ", task.before_health.problems)}"}. To replace it anyway, use --var even_if_healthy=true."
+    condition = !contains(local.serving, local.old.id) || local.old.learner || var.even_if_healthy
+    error_message = join(" ", [
+      "${var.failed.name} ${local.health_of_failed}. To replace it anyway, use --var even_if_healthy=true.",
+    ])
   }
 
   task "assert" "lets_us_ask" {
-    condition     = !contains(task.before_health.refused, local.old.name) || var.even_if_healthy
-    error_message = "Cannot determine whether ${var.failed.name} has failed: it answers, but refuses the certificate or login (etcdplay plan shows why). Correct these, or use --var even_if_healthy=true to replace it anyway."
+    condition = !contains(task.before_health.refused, local.old.name) || var.even_if_healthy
+    error_message = join(" ", [
+      "Cannot determine whether ${var.failed.name} has failed:",
+      "it answers, but refuses the certificate or login (etcdplay plan shows why).",
+      "Correct these, or use --var even_if_healthy=true to replace it anyway.",
+    ])
   }
 
   task "assert" "quorum_without_it" {
-    locked        = true
-    condition     = length([for id in local.voters : id if contains(local.serving, id) && id != local.old.id]) >= etcd::quorum(length(local.voters))
-    error_message = "Without ${var.failed.name}, the serving members are not a majority of ${length(local.voters)} (Q1), so it cannot be replaced${task.before_health.quorum ? " yet. Start the other members first" : ": no quorum serves at the moment. Wait a moment, or start members again. Only if too many are gone for good, use restore-v3, or recover-quorum-v3 if there is no snapshot"}. Problems: ${join("; ", task.before_health.problems)}."
+    locked = true
+    condition = (
+      length([for id in local.voters : id if contains(local.serving, id) && id != local.old.id])
+      >= etcd::quorum(length(local.voters))
+    )
+    error_message = join(" ", [
+      "Without ${var.failed.name}, the serving members are not a majority of ${length(local.voters)} (Q1),",
+      "so it cannot be replaced${local.quorum_advice}. Problems: ${join("; ", task.before_health.problems)}.",
+    ])
   }
 
   task "stat" "data" {
@@ -114,8 +156,11 @@ phase "survey" {
   }
 
   task "assert" "no_foreign_data" {
-    condition     = local.reused || !task.data.exists || var.set_old_data_aside
-    error_message = "${local.target.name} has data of another member in ${cluster.data_dir}. To move it aside, use --var set_old_data_aside=true."
+    condition = local.reused || !task.data.exists || var.set_old_data_aside
+    error_message = join(" ", [
+      "${local.target.name} has data of another member in ${cluster.data_dir}.",
+      "To move it aside, use --var set_old_data_aside=true.",
+    ])
   }
 
   # A host that cannot run the member is found here, before the old member is removed.
@@ -126,15 +171,21 @@ phase "survey" {
   }
 
   task "assert" "settings_count" {
-    locked        = true
-    condition     = task.settings.manager == ""
-    error_message = "On ${local.target.name}, ${task.settings.manager} runs etcd and writes its settings: ${join("; ", task.settings.problems)}."
+    locked    = true
+    condition = task.settings.manager == ""
+    error_message = join(" ", [
+      "On ${local.target.name}, ${task.settings.manager} runs etcd and writes its settings:",
+      "${join("; ", task.settings.problems)}.",
+    ])
   }
 
   task "assert" "settings_fit" {
-    locked        = true
-    condition     = length(task.settings.problems) == 0
-    error_message = "On ${local.target.name}, ${join("; ", task.settings.problems)}. Correct this, or the inventory, before you replace the member."
+    locked    = true
+    condition = length(task.settings.problems) == 0
+    error_message = join(" ", [
+      "On ${local.target.name}, ${join("; ", task.settings.problems)}.",
+      "Correct this, or the inventory, before you replace the member.",
+    ])
   }
 
   task "assert" "release_joins" {
@@ -336,8 +387,10 @@ phase "prove" {
     }
 
     postcondition {
-      condition     = self.hash_equal
-      error_message = "The members hold different data (HashKV). Do not write to the cluster: ${join("; ", self.problems)}."
+      condition = self.hash_equal
+      error_message = join(" ", [
+        "The members hold different data (HashKV). Do not write to the cluster: ${join("; ", self.problems)}.",
+      ])
     }
   }
 }
@@ -358,6 +411,6 @@ output "old_data" {
 }
 
 output "inventory_members" {
-  value       = distinct(concat([for h in cluster.members : h.name == var.failed.name ? local.target.name : h.name if h.name == var.failed.name || contains(task.before_health.members[*].host, h.name)], [for m in task.before_health.members : m.host if m.host != "" && m.host != var.failed.name]))
+  value       = distinct(concat(local.listed_hosts, local.staying_hosts))
   description = "The value that members of the cluster must have in the inventory from now on."
 }

@@ -51,9 +51,12 @@ phase "survey" {
 
   # An alarm does not matter here: a full database is a common reason for a restart with a higher quota.
   task "assert" "others_serve" {
-    locked        = true
-    condition     = alltrue([for m in task.before_health.members : m.serves if !m.learner && m.id != local.own.id])
-    error_message = "Other members than ${var.member.name} do not serve: ${join("; ", task.before_health.problems)}. Nothing was restarted. Correct this first."
+    locked    = true
+    condition = alltrue([for m in task.before_health.members : m.serves if !m.learner && m.id != local.own.id])
+    error_message = join(" ", [
+      "Other members than ${var.member.name} do not serve: ${join("; ", task.before_health.problems)}.",
+      "Nothing was restarted. Correct this first.",
+    ])
   }
 }
 

@@ -31,13 +31,21 @@ variable "lost" {
   description = "Hosts of members that are permanently lost. All other hosts must be reachable, and their members are stopped."
 
   validation {
-    condition     = alltrue([for h in var.lost : contains(cluster.members[*].name, h.name)])
-    error_message = "Not a member of cluster ${cluster.name}: ${join(", ", [for h in var.lost : h.name if !contains(cluster.members[*].name, h.name)])}."
+    condition = alltrue([for h in var.lost : contains(cluster.members[*].name, h.name)])
+    error_message = format(
+      "Not a member of cluster %s: %s.",
+      cluster.name,
+      join(", ", [for h in var.lost : h.name if !contains(cluster.members[*].name, h.name)]),
+    )
   }
 
   validation {
-    condition     = length(setsubtract(cluster.members[*].name, var.lost[*].name)) > 0
-    error_message = "All members of cluster ${cluster.name} are listed as lost, so no host is left. A host whose data is damaged is not lost: remove it from the list. If all machines are gone, make new hosts the members in the inventory, and restore a backup with restore-v3."
+    condition = length(setsubtract(cluster.members[*].name, var.lost[*].name)) > 0
+    error_message = join(" ", [
+      "All members of cluster ${cluster.name} are listed as lost, so no host is left.",
+      "A host whose data is damaged is not lost: remove it from the list.",
+      "If all machines are gone, make new hosts the members in the inventory, and restore a backup with restore-v3.",
+    ])
   }
 }
 
@@ -108,7 +116,9 @@ locals {
   # created in it, and the old data stays in it.
   inside          = { for name, d in task.data_root : name => d.mount || d.link }
   new_data_inside = "${cluster.data_dir}/member.restored-${run.id}"
-  kept            = join(" or ", distinct([for name, d in local.inside : d ? "${cluster.data_dir}/member.before-${run.id}" : local.old_data]))
+  kept = join(" or ", distinct([
+    for name, d in local.inside : d ? "${cluster.data_dir}/member.before-${run.id}" : local.old_data
+  ]))
 
   # A backup is fetched to this machine, unless the snapshot is a path.
   backup   = var.snapshot != null && var.snapshot_on == null && !startswith(coalesce(var.snapshot, "/"), "/")
@@ -116,13 +126,15 @@ locals {
   taken    = local.backup ? " (${task.fetch.taken})" : ""
 
   # The ID of the cluster that is replaced, as it answers or as all its data has it; empty if it is not known.
-  data_ids = distinct([for name, d in task.data : d.cluster_id if d.cluster_id != ""])
-  old_id   = task.before.cluster_id != "" ? task.before.cluster_id : length(local.data_ids) == 1 ? join("", local.data_ids) : ""
-  doubts   = local.backup ? task.fetch.doubts : []
+  data_ids   = distinct([for name, d in task.data : d.cluster_id if d.cluster_id != ""])
+  id_of_data = length(local.data_ids) == 1 ? join("", local.data_ids) : ""
+  old_id     = task.before.cluster_id != "" ? task.before.cluster_id : local.id_of_data
+  doubts     = local.backup ? task.fetch.doubts : []
 
   # The member to take a snapshot of, and the host that has the snapshot; null for this machine.
-  saver  = [for h in local.reachable : h if h.name == task.member.host]
-  source = var.snapshot == null ? local.saver[0].name : var.snapshot_on == null ? null : coalesce(var.snapshot_on, localhost).name
+  saver      = [for h in local.reachable : h if h.name == task.member.host]
+  given_host = var.snapshot_on == null ? null : coalesce(var.snapshot_on, localhost).name
+  source     = var.snapshot == null ? local.saver[0].name : local.given_host
 
   # The version that the snapshot must be compatible with: the one that the hosts will start, whatever runs now.
   server = task.installed.lowest == "" ? null : task.installed.lowest
@@ -131,39 +143,87 @@ locals {
   # set or not needed.
   kubernetes = coalesce(task.offered_here.kubernetes, task.offered_there.kubernetes, task.save.kubernetes)
   bump       = max(1000000000, 10 * local.lacks)
-  advice     = local.kubernetes && var.revision_bump == 0 ? "The snapshot has Kubernetes keys. Kubernetes components continue to watch from the last revision that they saw, and would miss changes. Use --var revision_bump=${local.bump} to make them read everything again." : ""
+  needs_bump = local.kubernetes && var.revision_bump == 0
+  advice = !local.needs_bump ? "" : join(" ", [
+    "The snapshot has Kubernetes keys.",
+    "Kubernetes components continue to watch from the last revision that they saw, and would miss changes.",
+    "Use --var revision_bump=${local.bump} to make them read everything again.",
+  ])
 
   # A member answers a request with a simple token only when it has applied the index at the token's end, and the
   # restored cluster begins its log anew.
-  auth    = coalesce(task.offered_here.auth_enabled, task.offered_there.auth_enabled, task.save.auth_enabled)
-  clients = local.auth && !alltrue([for h in local.hosts : task.settings[h.name].jwt]) ? "Restart all clients that log in with a password once the cluster is restored: it does not answer requests with their old tokens." : ""
+  auth          = coalesce(task.offered_here.auth_enabled, task.offered_there.auth_enabled, task.save.auth_enabled)
+  simple_tokens = local.auth && !alltrue([for h in local.hosts : task.settings[h.name].jwt])
+  clients = !local.simple_tokens ? "" : join(" ", [
+    "Restart all clients that log in with a password once the cluster is restored:",
+    "it does not answer requests with their old tokens.",
+  ])
 
   # The restored cluster has the users and passwords of the snapshot.
   login_problem = coalesce(task.offered_here.login_problem, task.offered_there.login_problem, "")
-  login         = local.login_problem == "" ? "" : " The restored cluster will refuse the inventory's login: ${local.login_problem}. The run then stops after the start of etcd, until the inventory has a login from the time of the snapshot and the run is resumed."
+  login = local.login_problem == "" ? "" : join(" ", [
+    " The restored cluster will refuse the inventory's login: ${local.login_problem}.",
+    "The run then stops after the start of etcd,",
+    "until the inventory has a login from the time of the snapshot and the run is resumed.",
+  ])
 
   # The best database, of a running member or a stopped one: its revision, and the index of the log that it includes.
   best_revision = max(task.before.revision, [for d in task.data : d.revision if d.whole]...)
-  best_applied  = max(task.before.revision == local.best_revision ? task.before.applied : 0, [for d in task.data : d.applied if d.whole && d.revision == local.best_revision]...)
+  best_applied = max(
+    task.before.revision == local.best_revision ? task.before.applied : 0,
+    [for d in task.data : d.applied if d.whole && d.revision == local.best_revision]...
+  )
 
   # How far each log goes beyond that database. An entry raises the revision by one at most.
-  beyond = [for d in task.data : d.ahead >= 0 && d.revision == local.best_revision ? d.ahead : d.last_write - local.best_applied]
+  beyond = [
+    for d in task.data :
+    d.ahead >= 0 && d.revision == local.best_revision ? d.ahead : d.last_write - local.best_applied
+  ]
 
   # Why more may be lost than is counted. Hosts without a log can have committed writes on their own if they are a
-  # quorum. A restore gives the members new IDs, and after one of another snapshot the same revision can be another write.
-  no_log        = [for h in cluster.members : h.name if !contains([for name, d in task.data : name if d.log_readable], h.name)]
+  # quorum. A restore gives the members new IDs, and after one of another snapshot the same revision can be another
+  # write.
+  with_log      = [for name, d in task.data : name if d.log_readable]
+  no_log        = [for h in cluster.members : h.name if !contains(local.with_log, h.name)]
   snapshot_ids  = coalesce(task.offered_here.member_ids, task.offered_there.member_ids, [])
-  same_again    = contains([for d in task.data : d.restored_from if d.restored_from != ""], coalesce(task.offered_here.checksum, task.offered_there.checksum, "none"))
-  other_history = length(local.snapshot_ids) > 0 && !local.same_again && !anytrue([for id in flatten([for d in task.data : d.member_ids]) : contains(local.snapshot_ids, id)])
+  member_ids    = flatten([for d in task.data : d.member_ids])
+  same_members  = anytrue([for id in local.member_ids : contains(local.snapshot_ids, id)])
+  checksum      = coalesce(task.offered_here.checksum, task.offered_there.checksum, "none")
+  same_again    = contains([for d in task.data : d.restored_from if d.restored_from != ""], local.checksum)
+  other_history = length(local.snapshot_ids) > 0 && !local.same_again && !local.same_members
   counted       = local.known > 0 && !local.other_history && length(local.no_log) < length(cluster.members)
-  or_more       = local.other_history ? ", or more: the snapshot is of another cluster, or from before a restore" : 2 * length(local.no_log) > length(cluster.members) ? ", or more: there is no readable log of ${join(", ", local.no_log)}" : ""
+  most_lack_log = 2 * length(local.no_log) > length(cluster.members)
+  or_more = (
+    local.other_history ? ", or more: the snapshot is of another cluster, or from before a restore" :
+    local.most_lack_log ? ", or more: there is no readable log of ${join(", ", local.no_log)}" :
+    ""
+  )
 
   # The highest revision that the data can have reached, and how many revisions are missing in the snapshot.
   known    = local.best_revision == 0 ? 0 : local.best_revision + max(0, local.beyond...)
   revision = coalesce(task.offered_here.revision, task.offered_there.revision, task.save.revision)
   lacks    = max(local.known - local.revision, 0)
-  sure     = task.before.quorum ? "replace the living cluster" : local.known == 0 ? "lose what nobody can count" : local.counted ? "lose ${local.lacks} revisions" : "lose ${local.lacks} revisions or more"
-  stake    = task.before.quorum ? "The cluster is serving. Everything written after revision ${local.revision} of the snapshot${local.taken} will be lost." : local.known == 0 ? "Everything written after revision ${local.revision} of the snapshot${local.taken} will be lost; how much that is cannot be determined." : "The highest revision found is ${local.known}, but the snapshot${local.taken} ends at ${local.revision}: ${local.lacks} revisions will be lost${local.or_more}."
+
+  # What the operator has to type, and what the question says about the loss.
+  sure = (
+    task.before.quorum ? "replace the living cluster" :
+    local.known == 0 ? "lose what nobody can count" :
+    local.counted ? "lose ${local.lacks} revisions" :
+    "lose ${local.lacks} revisions or more"
+  )
+  later_writes = "Everything written after revision ${local.revision} of the snapshot${local.taken}"
+  stake = (
+    task.before.quorum ? "The cluster is serving. ${local.later_writes} will be lost." :
+    local.known == 0 ? "${local.later_writes} will be lost; how much that is cannot be determined." :
+    join(" ", [
+      "The highest revision found is ${local.known}, but the snapshot${local.taken} ends at ${local.revision}:",
+      "${local.lacks} revisions will be lost${local.or_more}.",
+    ])
+  )
+  lost_hosts_warning = length(local.lost) == 0 ? "" : join(" ", [
+    "${join(", ", local.lost)} must never come back with the old data.",
+    "Data that only these hosts had is lost; how much that is cannot be determined.",
+  ])
 
   # The same once all members are stopped.
   revision_at_last = max([for d in task.last_data : d.revision]...)
@@ -171,12 +231,28 @@ locals {
 
   # The ID of the restored cluster. If another one answers, etcd does not use the restored data directory.
   cluster_id = task.restore[local.restored[0].name].cluster_id
-  other_data = "not the restored cluster ${local.cluster_id}: etcd does not use the data in ${cluster.data_dir}. Find the data directory that ${cluster.unit} uses, set it as data_dir in the inventory, and restore again"
+  other_data = join(" ", [
+    "not the restored cluster ${local.cluster_id}: etcd does not use the data in ${cluster.data_dir}.",
+    "Find the data directory that ${cluster.unit} uses, set it as data_dir in the inventory, and restore again",
+  ])
 
   # A database that is larger than etcd's quota is read-only from the first write on.
-  size  = coalesce(task.offered_here.size, task.offered_there.size, task.save.size)
-  quota = min([for h in local.restored : task.settings[h.name].quota == 0 || !task.settings[h.name].member && contains(keys(cluster.settings[h.name]), "quota-backend-bytes") ? local.size + 1 : task.settings[h.name].quota]...)
-  space = local.size < local.quota ? "" : "The snapshot has ${local.size} bytes, but etcd refuses writes from ${local.quota} bytes on (--quota-backend-bytes). Raise this quota, or make room once the cluster runs: `etcdplay run free-space`."
+  size = coalesce(task.offered_here.size, task.offered_there.size, task.save.size)
+  quota = min([
+    for h in local.restored : contains(local.quota_not_known, h.name) ? local.size + 1 : task.settings[h.name].quota
+  ]...)
+  space = local.size < local.quota ? "" : join(" ", [
+    "The snapshot has ${local.size} bytes,",
+    "but etcd refuses writes from ${local.quota} bytes on (--quota-backend-bytes).",
+    "Raise this quota, or make room once the cluster runs: `etcdplay run free-space`.",
+  ])
+
+  # A new host does not show the quota that it will get from the inventory.
+  quota_not_known = [
+    for h in local.restored : h.name
+    if task.settings[h.name].quota == 0
+    || !task.settings[h.name].member && contains(keys(cluster.settings[h.name]), "quota-backend-bytes")
+  ]
 
   # Hosts with settings of a member, which new hosts get too. If all hosts are new, the inventory has all settings.
   configured = [for name, s in task.settings : name if s.member]
@@ -186,17 +262,28 @@ locals {
 
   # In quarantine, a member uses another port at the same address.
   quarantine = { for h in cluster.members : h.name => {
-    client = "${regex("^(.*):[0-9]+$", h.member.client_urls[0])[0]}:${var.quarantine_port}"
-    listen = "${regex("^(.*):[0-9]+$", h.member.listen_client_urls[0])[0]}:${var.quarantine_port}"
+    client = url_with_port(h.member.client_urls[0], var.quarantine_port)
+    listen = url_with_port(h.member.listen_client_urls[0], var.quarantine_port)
   } }
 
-  endpoints = var.quarantine ? [for h in local.restored : local.quarantine[h.name].client] : flatten(local.restored[*].member.client_urls)
+  endpoints = (
+    var.quarantine
+    ? [for h in local.restored : local.quarantine[h.name].client]
+    : flatten(local.restored[*].member.client_urls)
+  )
 
   # A symbolic link to the log may be in the old data, so the setting gets the real path.
   linked_logs = { for name, s in task.settings : name => s.log_linked ? { "wal-dir" = s.wal_dir } : {} }
 
   # The parent of the data directory.
-  above = regex("^(.*)/[^/]+$", cluster.data_dir)[0]
+  above = dirname(cluster.data_dir)
+
+  # For the messages of the checks.
+  settings_problems = flatten([for name, s in task.settings : [for p in s.problems : "on ${name}, ${p}"]])
+  relative_logs     = [for name, s in task.settings : name if s.wal_dir != "" && !startswith(s.wal_dir, "/")]
+  cluster_problems = (
+    length(task.before.problems) == 0 ? "It has no problems" : "Its problems: ${join("; ", task.before.problems)}"
+  )
 }
 
 phase "evidence" {
@@ -207,21 +294,32 @@ phase "evidence" {
   }
 
   task "assert" "all_answer" {
-    locked        = true
-    condition     = length(task.before.unreachable) == 0
-    error_message = "Unreachable: ${join(", ", task.before.unreachable)}. A member that comes back later would continue the old cluster, so every host must be reachable, to stop and mask it, or be listed as lost. If these hosts are permanently lost: --var lost=${join(",", concat(local.lost, task.before.unreachable))}."
+    locked    = true
+    condition = length(task.before.unreachable) == 0
+    error_message = join(" ", [
+      "Unreachable: ${join(", ", task.before.unreachable)}.",
+      "A member that comes back later would continue the old cluster,",
+      "so every host must be reachable, to stop and mask it, or be listed as lost.",
+      "If these hosts are permanently lost: --var lost=${join(",", concat(local.lost, task.before.unreachable))}.",
+    ])
   }
 
   task "assert" "lost_are_silent" {
-    locked        = true
-    condition     = length(task.before.answering) == 0
-    error_message = "A member still answers on hosts listed as lost: ${join(", ", task.before.answering)}. Remove them from the list, so that they are stopped with the others."
+    locked    = true
+    condition = length(task.before.answering) == 0
+    error_message = join(" ", [
+      "A member still answers on hosts listed as lost: ${join(", ", task.before.answering)}.",
+      "Remove them from the list, so that they are stopped with the others.",
+    ])
   }
 
   task "assert" "quorum_is_lost" {
-    locked        = true
-    condition     = !task.before.quorum || var.even_if_healthy
-    error_message = "The cluster has a quorum (Q12): ${join(", ", task.before.serving)} serve. ${length(task.before.problems) == 0 ? "It has no problems" : "Its problems: ${join("; ", task.before.problems)}"}. To restore the snapshot anyway, use --var even_if_healthy=true."
+    locked    = true
+    condition = !task.before.quorum || var.even_if_healthy
+    error_message = join(" ", [
+      "The cluster has a quorum (Q12): ${join(", ", task.before.serving)} serve.",
+      "${local.cluster_problems}. To restore the snapshot anyway, use --var even_if_healthy=true.",
+    ])
   }
 
   task "stat" "above_data" {
@@ -232,8 +330,15 @@ phase "evidence" {
   }
 
   task "assert" "hosts_of_members" {
-    condition     = length(local.hosts) > 0 && alltrue([for h in local.hosts : contains(local.reachable[*].name, h.name)]) && length(distinct(local.hosts[*].name)) == length(local.hosts)
-    error_message = "hosts must list hosts of the inventory's members that are not lost, each once. It lists: ${join(", ", local.hosts[*].name)}."
+    condition = (
+      length(local.hosts) > 0
+      && alltrue([for h in local.hosts : contains(local.reachable[*].name, h.name)])
+      && length(distinct(local.hosts[*].name)) == length(local.hosts)
+    )
+    error_message = join(" ", [
+      "hosts must list hosts of the inventory's members that are not lost, each once.",
+      "It lists: ${join(", ", local.hosts[*].name)}.",
+    ])
   }
 
   # Data that is moved without its log is lost, and members with another data directory would not start with the
@@ -245,19 +350,29 @@ phase "evidence" {
   }
 
   task "assert" "settings_fit" {
-    locked        = true
-    condition     = alltrue([for name, s in task.settings : length(s.problems) == 0])
-    error_message = "The settings of etcd do not match the inventory: ${join("; ", flatten([for name, s in task.settings : [for p in s.problems : "on ${name}, ${p}"]]))}. Correct them, or the inventory, first."
+    locked    = true
+    condition = alltrue([for name, s in task.settings : length(s.problems) == 0])
+    error_message = join(" ", [
+      "The settings of etcd do not match the inventory: ${join("; ", local.settings_problems)}.",
+      "Correct them, or the inventory, first.",
+    ])
   }
 
   task "assert" "can_run_etcd" {
-    condition     = length(local.configured) > 0 || alltrue([for h in local.hosts : task.settings[h.name].program != ""])
-    error_message = "These hosts have no unit ${cluster.unit} that runs etcd: ${join(", ", [for h in local.hosts : h.name if task.settings[h.name].program == ""])}. Install etcd there, or correct the unit in the inventory. Then run this again: new hosts get all other settings from the inventory."
+    condition = length(local.configured) > 0 || alltrue([for h in local.hosts : task.settings[h.name].program != ""])
+    error_message = join(" ", [
+      "These hosts have no unit ${cluster.unit} that runs etcd:",
+      "${join(", ", [for h in local.hosts : h.name if task.settings[h.name].program == ""])}. Install etcd there,",
+      "or correct the unit in the inventory. Then run this again: new hosts get all other settings from the inventory.",
+    ])
   }
 
   task "assert" "log_in_data_dir" {
-    condition     = alltrue([for name, s in task.settings : s.wal_dir == "" || startswith(s.wal_dir, "/")])
-    error_message = "The log of etcd is in a relative path (--wal-dir) on ${join(", ", [for name, s in task.settings : name if s.wal_dir != "" && !startswith(s.wal_dir, "/")])}, so it cannot be found. Set an absolute path first."
+    condition = alltrue([for name, s in task.settings : s.wal_dir == "" || startswith(s.wal_dir, "/")])
+    error_message = join(" ", [
+      "The log of etcd is in a relative path (--wal-dir) on ${join(", ", local.relative_logs)}, so it cannot be found.",
+      "Set an absolute path first.",
+    ])
   }
 
   task "stat" "data_root" {
@@ -273,8 +388,11 @@ phase "evidence" {
   }
 
   task "assert" "can_be_renamed" {
-    condition     = alltrue([for name, d in task.data : d.immovable == ""])
-    error_message = "The old data cannot be moved aside: ${join("; ", [for name, d in task.data : "on ${name}, ${d.immovable}" if d.immovable != ""])}."
+    condition = alltrue([for name, d in task.data : d.immovable == ""])
+    error_message = join(" ", [
+      "The old data cannot be moved aside:",
+      "${join("; ", [for name, d in task.data : "on ${name}, ${d.immovable}" if d.immovable != ""])}.",
+    ])
   }
 
   # With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the member.
@@ -285,8 +403,11 @@ phase "evidence" {
   }
 
   task "assert" "certificates_fit" {
-    condition     = alltrue([for name, r in task.certificates : r.ok])
-    error_message = "The certificates do not allow these hosts to run the restored cluster: ${join("; ", flatten([for name, r in task.certificates : [for p in r.problems : "${name}: ${p}"]]))}."
+    condition = alltrue([for name, r in task.certificates : r.ok])
+    error_message = format(
+      "The certificates do not allow these hosts to run the restored cluster: %s.",
+      join("; ", flatten([for name, r in task.certificates : [for p in r.problems : "${name}: ${p}"]])),
+    )
   }
 
   # If all members are down, only the programs on the hosts show which version will run.
@@ -320,8 +441,11 @@ phase "evidence" {
   }
 
   task "assert" "somebody_to_save" {
-    condition     = var.snapshot != null || length(task.before.running) > 0
-    error_message = "No member is running, so no snapshot can be taken. Use an existing one with --var snapshot=/PATH. If there is none, use recover-quorum-v3, which continues with the data of a member."
+    condition = var.snapshot != null || length(task.before.running) > 0
+    error_message = join(" ", [
+      "No member is running, so no snapshot can be taken. Use an existing one with --var snapshot=/PATH.",
+      "If there is none, use recover-quorum-v3, which continues with the data of a member.",
+    ])
   }
 
   task "etcd_snapshot_member" "member" {
@@ -417,14 +541,22 @@ phase "prepare" {
 
 phase "agree" {
   task "confirm" "right_backup" {
-    when    = length(local.doubts) > 0
-    message = "This may not be the backup that you want: ${join("; ", local.doubts)}. `etcdplay backups` lists all, and --var snapshot=NAME chooses another."
-    typed   = "use backup ${task.fetch.name}"
+    when = length(local.doubts) > 0
+    message = join(" ", [
+      "This may not be the backup that you want: ${join("; ", local.doubts)}.",
+      "`etcdplay backups` lists all, and --var snapshot=NAME chooses another.",
+    ])
+    typed = "use backup ${task.fetch.name}"
   }
 
   task "confirm" "sure" {
-    message = "${local.stake}${local.advice == "" ? "" : " ${local.advice}"}${local.space == "" ? "" : " ${local.space}"}${local.clients == "" ? "" : " ${local.clients}"}${local.login} etcd will be stopped on ${join(", ", local.reachable[*].name)}.${length(local.lost) > 0 ? " ${join(", ", local.lost)} must never come back with the old data. Data that only these hosts had is lost; how much that is cannot be determined." : ""} The old data is kept as ${local.kept}."
-    typed   = local.sure
+    message = join(" ", compact([
+      "${join(" ", compact([local.stake, local.advice, local.space, local.clients]))}${local.login}",
+      "etcd will be stopped on ${join(", ", local.reachable[*].name)}.",
+      local.lost_hosts_warning,
+      "The old data is kept as ${local.kept}.",
+    ]))
+    typed = local.sure
   }
 }
 
@@ -445,9 +577,17 @@ phase "replace" {
   }
 
   task "assert" "nothing_runs" {
-    locked        = true
-    condition     = length(task.still.running) == 0 && length(task.still.answering) == 0 && length(task.still.unreachable) == 0
-    error_message = "Some members of the old cluster are not stopped (Q12): ${join(", ", concat(task.still.running, task.still.answering, task.still.unreachable))}. No data was changed, and members that were running are started again."
+    locked = true
+    condition = (
+      length(task.still.running) == 0
+      && length(task.still.answering) == 0
+      && length(task.still.unreachable) == 0
+    )
+    error_message = join(" ", [
+      "Some members of the old cluster are not stopped (Q12):",
+      "${join(", ", concat(task.still.running, task.still.answering, task.still.unreachable))}.",
+      "No data was changed, and members that were running are started again.",
+    ])
   }
 
   # The old cluster may have taken writes since its data was read.
@@ -459,8 +599,12 @@ phase "replace" {
   }
 
   task "assert" "no_more_is_lost" {
-    condition     = task.before.quorum || local.known == 0 || local.revision_at_last <= max(local.known, local.revision)
-    error_message = "The old cluster has taken writes since the loss was counted: now ${local.lacks_at_last} revisions would be lost, not ${local.lacks}. No data was changed. Close this run with `etcdplay abort ${run.id}`, and begin a new one."
+    condition = task.before.quorum || local.known == 0 || local.revision_at_last <= max(local.known, local.revision)
+    error_message = join(" ", [
+      "The old cluster has taken writes since the loss was counted:",
+      "now ${local.lacks_at_last} revisions would be lost, not ${local.lacks}.",
+      "No data was changed. Close this run with `etcdplay abort ${run.id}`, and begin a new one.",
+    ])
   }
 
   task "etcd_data_swap" "swap" {
@@ -505,10 +649,14 @@ phase "replace" {
     task "systemd_unit" "go_on" {
       on_each  = local.reachable
       parallel = length(local.reachable)
-      when     = length(task.swap) == 0 && contains(task.before.running, target.name) && (task.data[target.name].locked || task.data[target.name].problem == "")
-      unit     = cluster.unit
-      state    = "started"
-      wait     = false
+      when = (
+        length(task.swap) == 0
+        && contains(task.before.running, target.name)
+        && (task.data[target.name].locked || task.data[target.name].problem == "")
+      )
+      unit  = cluster.unit
+      state = "started"
+      wait  = false
     }
   }
 }
@@ -519,14 +667,21 @@ phase "start" {
   # Only what belongs to the membership is changed, where it is set. During a quarantine no other URL may remain,
   # since clients on the same host often use a local one.
   task "etcd_configure" "configure" {
-    on_each               = local.restored
-    parallel              = length(local.restored)
-    member                = var.quarantine ? merge(target.member, { client_urls = [local.quarantine[target.name].client], listen_client_urls = [local.quarantine[target.name].listen] }) : target.member
+    on_each  = local.restored
+    parallel = length(local.restored)
+    member = !var.quarantine ? target.member : merge(target.member, {
+      client_urls        = [local.quarantine[target.name].client]
+      listen_client_urls = [local.quarantine[target.name].listen]
+    })
     initial_cluster       = local.initial_cluster
     initial_cluster_state = "existing"
     token                 = local.token
     like                  = local.configured
-    settings              = merge(length(local.configured) == 0 ? merge(cluster.settings[target.name], { "data-dir" = cluster.data_dir }) : {}, var.quarantine ? { "listen-client-urls" = local.quarantine[target.name].listen } : {}, local.linked_logs[target.name])
+    settings = merge(
+      length(local.configured) == 0 ? merge(cluster.settings[target.name], { "data-dir" = cluster.data_dir }) : {},
+      var.quarantine ? { "listen-client-urls" = local.quarantine[target.name].listen } : {},
+      local.linked_logs[target.name],
+    )
   }
 
   # For sites that write the whole configuration of a member: with null, the file stays as it is.
@@ -638,7 +793,11 @@ phase "open" {
     initial_cluster       = etcd::initial_cluster(local.hosts)
     initial_cluster_state = "existing"
     token                 = local.token
-    settings              = task.settings[target.name].listen_client_urls == "" ? null : { "listen-client-urls" = task.settings[target.name].listen_client_urls }
+    settings = (
+      task.settings[target.name].listen_client_urls == ""
+      ? null
+      : { "listen-client-urls" = task.settings[target.name].listen_client_urls }
+    )
   }
 
   task "systemd_dropin" "open" {
@@ -706,8 +865,13 @@ phase "prove" {
   }
 
   task "assert" "none_came_back" {
-    condition     = length(task.after.answering) == 0
-    error_message = "The restored cluster is healthy, but a member of the old cluster has come back on ${join(", ", task.after.answering)}. It cannot join, since the cluster has another ID, but clients connecting there read stale data. Stop it, mask it, and move its data directory away."
+    condition = length(task.after.answering) == 0
+    error_message = join(" ", [
+      "The restored cluster is healthy,",
+      "but a member of the old cluster has come back on ${join(", ", task.after.answering)}.",
+      "It cannot join, since the cluster has another ID, but clients connecting there read stale data.",
+      "Stop it, mask it, and move its data directory away.",
+    ])
   }
 
   # These checks show only the current state: a resumed run repeats them.
@@ -732,12 +896,19 @@ output "lost_revisions" {
 }
 
 output "clients" {
-  value       = local.clients == "" ? null : "Restart all clients that log in with a password: the cluster does not answer requests with their old tokens."
+  value = local.clients == "" ? null : join(" ", [
+    "Restart all clients that log in with a password:",
+    "the cluster does not answer requests with their old tokens.",
+  ])
   description = "What to do about clients that have simple tokens of the old cluster; null if there can be none."
 }
 
 output "watchers" {
-  value       = local.kubernetes && var.revision_bump == 0 ? "The snapshot had Kubernetes keys, and revision_bump was not set. Restart all API servers, then controller managers, schedulers and kubelets: their caches are from the old cluster." : null
+  value = !local.needs_bump ? null : join(" ", [
+    "The snapshot had Kubernetes keys, and revision_bump was not set.",
+    "Restart all API servers, then controller managers, schedulers and kubelets:",
+    "their caches are from the old cluster.",
+  ])
   description = "What to do about clients that continue to watch; null if none are known."
 }
 
@@ -747,7 +918,10 @@ output "space" {
 }
 
 output "boot" {
-  value       = length(local.not_at_boot) == 0 ? null : "etcd would not start after a reboot of ${join(", ", local.not_at_boot)}. Run there: systemctl enable ${cluster.unit}."
+  value = length(local.not_at_boot) == 0 ? null : join(" ", [
+    "etcd would not start after a reboot of ${join(", ", local.not_at_boot)}.",
+    "Run there: systemctl enable ${cluster.unit}.",
+  ])
   description = "What to do about hosts that do not start etcd when they boot; null if all do."
 }
 

@@ -12,7 +12,10 @@ variable "members" {
   description = "The hosts whose etcd is restarted. Default: all members of the cluster."
 
   validation {
-    condition     = var.members == null || length(distinct(coalesce(var.members, [])[*].name)) == length(coalesce(var.members, []))
+    condition = (
+      var.members == null
+      || length(distinct(coalesce(var.members, [])[*].name)) == length(coalesce(var.members, []))
+    )
     error_message = "A host is listed twice: ${join(", ", coalesce(var.members, [])[*].name)}."
   }
 }
@@ -31,10 +34,14 @@ variable "health_timeout" {
 
 locals {
   inventory = [for name, h in host : h if name != "localhost"]
-  hosts     = var.members == null ? [for h in local.inventory : h if etcd::member_for(task.before.members, h) != null] : var.members
-  members   = { for h in local.hosts : h.name => etcd::member_for(task.before.members, h) }
-  voters    = [for m in task.before_health.members : m if !m.learner]
-  down      = [for m in local.voters : m if !m.serves]
+  hosts = (
+    var.members == null
+    ? [for h in local.inventory : h if etcd::member_for(task.before.members, h) != null]
+    : var.members
+  )
+  members = { for h in local.hosts : h.name => etcd::member_for(task.before.members, h) }
+  voters  = [for m in task.before_health.members : m if !m.learner]
+  down    = [for m in local.voters : m if !m.serves]
 
   # How many voters may be stopped, and which are going to be.
   spare    = etcd::tolerance(length(local.voters))
@@ -48,9 +55,27 @@ locals {
   # the same name.
   order = concat(
     [for h in local.hosts : h if local.members[h.name].learner],
-    [for h in local.hosts : h if !local.members[h.name].learner && local.members[h.name].id != task.before_health.leader_id],
+    [
+      for h in local.hosts : h
+      if !local.members[h.name].learner && local.members[h.name].id != task.before_health.leader_id
+    ],
     [for h in local.hosts : h if local.members[h.name].id == task.before_health.leader_id],
   )
+
+  # The members that are not in the inventory.
+  left_out = [for m in task.before_health.members : m.name == "" ? m.id : m.name if m.host == ""]
+
+  # Why the cluster cannot do without a member.
+  too_few_voters = (
+    length(local.voters) == 1 ? "The cluster has only one voter" : "The cluster has only two voters, and needs both"
+  )
+
+  # What to do if only one member is down, and its host is known.
+  one_is_down = length(local.down) == 1 && alltrue([for m in local.down : m.host != ""])
+  one_down_advice = !local.one_is_down ? "" : join(" ", [
+    " To start that one again:",
+    "`etcdplay run restart-member --var member=${join("", local.down[*].host)}`.",
+  ])
 }
 
 phase "survey" {
@@ -61,25 +86,38 @@ phase "survey" {
   task "etcd_health" "before_health" {}
 
   task "assert" "are_members" {
-    condition     = alltrue([for name, m in local.members : m != null])
-    error_message = "No member of the running cluster has the peer URLs of ${join(", ", [for name, m in local.members : name if m == null])}. Correct the inventory, or name the hosts to restart: --var members=HOST,HOST."
+    condition = alltrue([for name, m in local.members : m != null])
+    error_message = join(" ", [
+      "No member of the running cluster has the peer URLs of",
+      "${join(", ", [for name, m in local.members : name if m == null])}.",
+      "Correct the inventory, or name the hosts to restart: --var members=HOST,HOST.",
+    ])
   }
 
   task "assert" "none_left_out" {
-    condition     = var.members != null || length(local.hosts) == task.before.count
-    error_message = "These members are not in the inventory, and would not be restarted: ${join(", ", [for m in task.before_health.members : m.name == "" ? m.id : m.name if m.host == ""])}. Add them, or name the hosts to restart: --var members=${join(",", local.hosts[*].name)}."
+    condition = var.members != null || length(local.hosts) == task.before.count
+    error_message = join(" ", [
+      "These members are not in the inventory, and would not be restarted: ${join(", ", local.left_out)}.",
+      "Add them, or name the hosts to restart: --var members=${join(",", local.hosts[*].name)}.",
+    ])
   }
 
   # An alarm does not matter: a full database is a common reason to restart with a higher quota.
   task "assert" "all_serve" {
-    locked        = true
-    condition     = length(local.down) == 0
-    error_message = "Nothing was restarted, because not every member is healthy: ${join("; ", task.before_health.problems)}.${length(local.down) == 1 && alltrue([for m in local.down : m.host != ""]) ? " To start that one again: `etcdplay run restart-member --var member=${join("", local.down[*].host)}`." : ""}"
+    locked    = true
+    condition = length(local.down) == 0
+    error_message = join(" ", [
+      "Nothing was restarted,",
+      "because not every member is healthy: ${join("; ", task.before_health.problems)}.${local.one_down_advice}",
+    ])
   }
 
   task "assert" "keeps_quorum" {
-    condition     = var.allow_downtime || local.spare > 0 || length(local.stopping) == 0
-    error_message = "${length(local.voters) == 1 ? "The cluster has only one voter" : "The cluster has only two voters, and needs both"}, so it serves nobody while a member restarts. To accept that, use --var allow_downtime=true."
+    condition = var.allow_downtime || local.spare > 0 || length(local.stopping) == 0
+    error_message = join(" ", [
+      "${local.too_few_voters}, so it serves nobody while a member restarts.",
+      "To accept that, use --var allow_downtime=true.",
+    ])
   }
 
   # Also proves that every host is reachable.
@@ -89,8 +127,12 @@ phase "survey" {
   }
 
   task "assert" "no_manager" {
-    condition     = length(local.managed) == 0
-    error_message = "etcd belongs to another program, so only that may restart it: ${join(", ", local.managed)}. Restart it there on one host at a time, the leader last. Before each: `etcdplay run move-leader --var from=HOST`."
+    condition = length(local.managed) == 0
+    error_message = join(" ", [
+      "etcd belongs to another program, so only that may restart it: ${join(", ", local.managed)}.",
+      "Restart it there on one host at a time, the leader last.",
+      "Before each: `etcdplay run move-leader --var from=HOST`.",
+    ])
   }
 
   # Otherwise a flag that an updated etcd no longer supports would show up only as a failed start.

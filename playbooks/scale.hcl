@@ -53,8 +53,20 @@ variable "health_timeout" {
 locals {
   size = task.before.count + length(var.new)
 
-  unfit          = flatten([for name, s in task.settings : [for p in s.problems : "On ${name}, ${p}"]])
-  wrong_releases = { for name, s in task.settings : name => etcd::why_not_join(s.version, task.before_health.members[*].version) }
+  unfit = flatten([for name, s in task.settings : [for p in s.problems : "On ${name}, ${p}"]])
+  wrong_releases = {
+    for name, s in task.settings : name => etcd::why_not_join(s.version, task.before_health.members[*].version)
+  }
+
+  # For the messages of the survey.
+  not_serving = [for m in task.before_health.members : m.name == "" ? m.id : m.name if !m.serves]
+  learner_commands = [
+    for m in task.before_health.members : (
+      m.host != "" && m.serves
+      ? "`etcdplay run promote-member --var member=${m.host}`"
+      : "`etcdplay run remove-member --var id=${m.id}`"
+    ) if m.learner
+  ]
 }
 
 phase "survey" {
@@ -65,32 +77,50 @@ phase "survey" {
   task "etcd_health" "before_health" {}
 
   task "assert" "has_quorum" {
-    locked        = true
-    condition     = task.before_health.quorum
-    error_message = "The cluster has no quorum (Q1), so no member can be added or removed. Not serving: ${join(", ", [for m in task.before_health.members : m.name == "" ? m.id : m.name if !m.serves])}. Wait a moment, or start members again. Only if too many are gone for good, use restore-v3, or recover-quorum-v3 if there is no snapshot."
+    locked    = true
+    condition = task.before_health.quorum
+    error_message = join(" ", [
+      "The cluster has no quorum (Q1), so no member can be added or removed.",
+      "Not serving: ${join(", ", local.not_serving)}. Wait a moment, or start members again.",
+      "Only if too many are gone for good, use restore-v3, or recover-quorum-v3 if there is no snapshot.",
+    ])
   }
 
   task "assert" "all_healthy" {
-    locked        = true
-    condition     = task.before_health.ok
-    error_message = "Not healthy: ${join("; ", task.before_health.problems)}. Members can only be added to a healthy cluster (Q9)."
+    locked    = true
+    condition = task.before_health.ok
+    error_message = join(" ", [
+      "Not healthy: ${join("; ", task.before_health.problems)}. Members can only be added to a healthy cluster (Q9).",
+    ])
   }
 
   task "assert" "none_is_learner" {
-    locked        = true
-    condition     = length(task.before_health.learners) == 0
-    error_message = "These members were added earlier and are still learners (Q2): ${join(", ", task.before_health.learners)}. First promote or remove them: ${join("; ", [for m in task.before_health.members : m.host != "" && m.serves ? "`etcdplay run promote-member --var member=${m.host}`" : "`etcdplay run remove-member --var id=${m.id}`" if m.learner])}."
+    locked    = true
+    condition = length(task.before_health.learners) == 0
+    error_message = join(" ", [
+      "These members were added earlier and are still learners (Q2): ${join(", ", task.before_health.learners)}.",
+      "First promote or remove them: ${join("; ", local.learner_commands)}.",
+    ])
   }
 
   task "assert" "none_is_member" {
-    condition     = alltrue([for h in var.new : etcd::member_for(task.before.members, h) == null])
-    error_message = "These hosts are already members (same peer URLs): ${join(", ", [for h in var.new : h.name if etcd::member_for(task.before.members, h) != null])}."
+    condition = alltrue([for h in var.new : etcd::member_for(task.before.members, h) == null])
+    error_message = join(" ", [
+      "These hosts are already members (same peer URLs):",
+      "${join(", ", [for h in var.new : h.name if etcd::member_for(task.before.members, h) != null])}.",
+    ])
   }
 
   task "assert" "no_less_safe" {
-    locked        = true
-    condition     = etcd::tolerance(local.size) >= etcd::tolerance(task.before.count) && (local.size != 2 || var.allow_two)
-    error_message = "A cluster of ${local.size} members is less safe than one of ${task.before.count}: it stops if either member fails. Add two hosts, or use --var allow_two=true."
+    locked = true
+    condition = (
+      etcd::tolerance(local.size) >= etcd::tolerance(task.before.count)
+      && (local.size != 2 || var.allow_two)
+    )
+    error_message = join(" ", [
+      "A cluster of ${local.size} members is less safe than one of ${task.before.count}:",
+      "it stops if either member fails. Add two hosts, or use --var allow_two=true.",
+    ])
   }
 
   task "assert" "not_too_many" {
@@ -105,8 +135,11 @@ phase "survey" {
   }
 
   task "assert" "no_old_data" {
-    condition     = var.set_old_data_aside || !anytrue([for name, r in task.old_data : r.exists])
-    error_message = "${cluster.data_dir} has data of etcd on ${join(", ", [for name, r in task.old_data : name if r.exists])}. If it is that of earlier members, move it aside with --var set_old_data_aside=true."
+    condition = var.set_old_data_aside || !anytrue([for name, r in task.old_data : r.exists])
+    error_message = join(" ", [
+      "${cluster.data_dir} has data of etcd on ${join(", ", [for name, r in task.old_data : name if r.exists])}.",
+      "If it is that of earlier members, move it aside with --var set_old_data_aside=true.",
+    ])
   }
 
   # join-member checks this too, but for each host only after the one before it has joined.
@@ -135,8 +168,11 @@ phase "survey" {
   }
 
   task "assert" "certificates_fit" {
-    condition     = alltrue([for name, r in task.certificates : r.ok])
-    error_message = "The certificates do not allow these hosts to join: ${join("; ", flatten([for name, r in task.certificates : [for p in r.problems : "${name}: ${p}"]]))}."
+    condition = alltrue([for name, r in task.certificates : r.ok])
+    error_message = format(
+      "The certificates do not allow these hosts to join: %s.",
+      join("; ", flatten([for name, r in task.certificates : [for p in r.problems : "${name}: ${p}"]])),
+    )
   }
 }
 
@@ -178,8 +214,10 @@ phase "prove" {
     }
 
     postcondition {
-      condition     = self.hash_equal
-      error_message = "The members hold different data (HashKV). Do not write to the cluster: ${join("; ", self.problems)}."
+      condition = self.hash_equal
+      error_message = join(" ", [
+        "The members hold different data (HashKV). Do not write to the cluster: ${join("; ", self.problems)}.",
+      ])
     }
   }
 }
@@ -200,6 +238,10 @@ output "member_ids" {
 }
 
 output "inventory_members" {
-  value       = distinct(concat([for h in cluster.members : h.name if contains(task.before_health.members[*].host, h.name)], [for m in task.before_health.members : m.host if m.host != ""], var.new[*].name))
+  value = distinct(concat(
+    [for h in cluster.members : h.name if contains(task.before_health.members[*].host, h.name)],
+    [for m in task.before_health.members : m.host if m.host != ""],
+    var.new[*].name,
+  ))
   description = "The value that members of the cluster must have in the inventory from now on."
 }

@@ -61,8 +61,19 @@ phase "survey" {
   }
 
   task "assert" "member_serves" {
-    condition     = var.stale_ok || task.member.healthy
-    error_message = "The member on ${local.node.name} ${anytrue([for m in task.health.members : contains(task.health.lacking, m.name) if m.host == local.node.name]) ? "has lost writes" : "does not serve, so its data may be stale"}. Hosts of serving members: ${join(", ", [for m in task.health.members : m.host if m.serves && m.host != "" && !contains(task.health.lacking, m.name)])}. Choose one with --var node=HOST, or use --var stale_ok=true."
+    condition = var.stale_ok || task.member.healthy
+    error_message = format(
+      "The member on %s %s. Hosts of serving members: %s. Choose one with --var node=HOST, or use --var stale_ok=true.",
+      local.node.name,
+      (
+        anytrue([for m in task.health.members : contains(task.health.lacking, m.name) if m.host == local.node.name])
+        ? "has lost writes"
+        : "does not serve, so its data may be stale"
+      ),
+      join(", ", [
+        for m in task.health.members : m.host if m.serves && m.host != "" && !contains(task.health.lacking, m.name)
+      ]),
+    )
   }
 }
 
@@ -106,8 +117,10 @@ phase "check" {
     path = local.snapshot
 
     postcondition {
-      condition     = self.sha256 == task.to_node.sha256 && self.revision == task.to_node.revision
-      error_message = "The file on disk differs from the saved snapshot: revision ${self.revision}, sha256 ${self.sha256}."
+      condition = self.sha256 == task.to_node.sha256 && self.revision == task.to_node.revision
+      error_message = join(" ", [
+        "The file on disk differs from the saved snapshot: revision ${self.revision}, sha256 ${self.sha256}.",
+      ])
     }
   }
 
@@ -116,8 +129,10 @@ phase "check" {
     path = local.snapshot
 
     postcondition {
-      condition     = self.sha256 == task.to_controller.sha256 && self.revision == task.to_controller.revision
-      error_message = "The file on disk differs from the saved snapshot: revision ${self.revision}, sha256 ${self.sha256}."
+      condition = self.sha256 == task.to_controller.sha256 && self.revision == task.to_controller.revision
+      error_message = join(" ", [
+        "The file on disk differs from the saved snapshot: revision ${self.revision}, sha256 ${self.sha256}.",
+      ])
     }
   }
 

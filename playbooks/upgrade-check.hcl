@@ -40,6 +40,9 @@ locals {
     "3.6" = local.old ? local.logs : []
     "3.7" = local.old ? local.hosts[*].name : local.logs
   }
+
+  # The members that are not in the inventory.
+  left_out = [for m in task.before_health.members : m.name == "" ? m.id : m.name if m.host == ""]
 }
 
 phase "survey" {
@@ -52,20 +55,26 @@ phase "survey" {
   }
 
   task "assert" "all_healthy" {
-    locked        = true
-    condition     = task.before_health.ok
-    error_message = "Nothing was changed, because not every member is healthy: ${join("; ", task.before_health.problems)}."
+    locked    = true
+    condition = task.before_health.ok
+    error_message = join(" ", [
+      "Nothing was changed, because not every member is healthy: ${join("; ", task.before_health.problems)}.",
+    ])
   }
 
   task "assert" "same_data" {
-    locked        = true
-    condition     = coalesce(task.before_health.hash_equal, true)
-    error_message = "Nothing was changed, because the members do not have the same data: ${join("; ", task.before_health.problems)}."
+    locked    = true
+    condition = coalesce(task.before_health.hash_equal, true)
+    error_message = join(" ", [
+      "Nothing was changed, because the members do not have the same data: ${join("; ", task.before_health.problems)}.",
+    ])
   }
 
   task "assert" "none_left_out" {
-    condition     = length(local.hosts) == task.before.count
-    error_message = "These members are not in the inventory, and would keep their version: ${join(", ", [for m in task.before_health.members : m.name == "" ? m.id : m.name if m.host == ""])}. Add them."
+    condition = length(local.hosts) == task.before.count
+    error_message = join(" ", [
+      "These members are not in the inventory, and would keep their version: ${join(", ", local.left_out)}. Add them.",
+    ])
   }
 
   task "etcd_settings" "installed" {
@@ -96,8 +105,10 @@ phase "survey" {
   }
 
   task "assert" "certificates_fit" {
-    condition     = length(local.unfit) == 0
-    error_message = "Nothing was changed, because these members could not rejoin after their restart: ${join("; ", local.unfit)}."
+    condition = length(local.unfit) == 0
+    error_message = join(" ", [
+      "Nothing was changed, because these members could not rejoin after their restart: ${join("; ", local.unfit)}.",
+    ])
   }
 }
 
@@ -107,6 +118,8 @@ output "path" {
 }
 
 output "clear_log" {
-  value       = { for v in local.path : v => flatten([for release, names in local.clear : names if startswith(v, "${release}.")]) }
+  value = {
+    for v in local.path : v => flatten([for release, names in local.clear : names if release == version_minor(v)])
+  }
   description = "For each of these versions, the hosts whose members have to begin their log anew before they run it."
 }

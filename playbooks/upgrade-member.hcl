@@ -69,20 +69,35 @@ locals {
   runs_new  = length(local.old) > 0 && anytrue([for m in local.seen : m.version == var.to if m.id == local.own.id])
 
   # A member goes back only if it can be stopped first: while it runs, the cluster can move on.
-  serving  = [for m in local.seen : m.id if m.serves && !m.learner]
-  may_stop = var.allow_downtime || !contains(local.serving, local.own.id) || length(local.serving) > etcd::quorum(local.voters)
+  serving = [for m in local.seen : m.id if m.serves && !m.learner]
+  may_stop = (
+    var.allow_downtime
+    || !contains(local.serving, local.own.id)
+    || length(local.serving) > etcd::quorum(local.voters)
+  )
 
   # There is no way back once the change is final, nor to a program of another release than the one that ran.
-  ran     = [for v in [task.program.running] : "${join(".", slice(split(".", v), 0, 2))}." if v != null && v != ""]
-  has_old = anytrue([for v in local.old : alltrue([for r in local.ran : startswith(v, r)])]) && task.configured.status != "ok" && task.done.status != "ok"
+  ran     = [for v in [task.program.running] : "${version_minor(v)}." if v != null && v != ""]
+  old_ran = anytrue([for v in local.old : alltrue([for r in local.ran : startswith(v, r)])])
+  has_old = local.old_ran && task.configured.status != "ok" && task.done.status != "ok"
 
   # Whether the cluster has moved on to a release whose data the old program cannot read: before the stop, and after it.
-  moved = anytrue(flatten([for v in local.old : [for c in [task.seen.version] : version_matches(v, "< ${c}") if c != null && c != ""]]))
-  final = local.moved || anytrue(flatten([for v in local.old : [for c in [task.now.version] : version_matches(v, "< ${c}") if c != null && c != ""]]))
-  keeps = task.stop.status != "failed" && task.old_program.status == "skipped"
+  before_stop = [for c in [task.seen.version] : c if c != null && c != ""]
+  after_stop  = [for c in [task.now.version] : c if c != null && c != ""]
+
+  moved      = anytrue(flatten([for v in local.old : [for c in local.before_stop : version_matches(v, "< ${c}")]]))
+  moved_late = anytrue(flatten([for v in local.old : [for c in local.after_stop : version_matches(v, "< ${c}")]]))
+  final      = local.moved || local.moved_late
+  keeps      = task.stop.status != "failed" && task.old_program.status == "skipped"
 
   can_restart = var.allow_downtime || etcd::tolerance(local.voters) > 0 || local.own.learner
-  downtime    = "${local.voters == 1 ? "The cluster has only one voter" : "The cluster has only two voters, and needs both"}, so it serves nobody while a member restarts. To accept that, use --var allow_downtime=true."
+  too_few_voters = (
+    local.voters == 1 ? "The cluster has only one voter" : "The cluster has only two voters, and needs both"
+  )
+  downtime = join(" ", [
+    "${local.too_few_voters}, so it serves nobody while a member restarts.",
+    "To accept that, use --var allow_downtime=true.",
+  ])
 }
 
 phase "survey" {
@@ -109,9 +124,12 @@ phase "survey" {
   }
 
   task "assert" "others_serve" {
-    locked        = true
-    condition     = alltrue([for m in task.before_health.members : m.serves if !m.learner && m.id != local.own.id])
-    error_message = "Other members than ${var.member.name} do not serve: ${join("; ", task.before_health.problems)}. Nothing was changed on ${var.member.name}. Correct this first."
+    locked    = true
+    condition = alltrue([for m in task.before_health.members : m.serves if !m.learner && m.id != local.own.id])
+    error_message = join(" ", [
+      "Other members than ${var.member.name} do not serve: ${join("; ", task.before_health.problems)}.",
+      "Nothing was changed on ${var.member.name}. Correct this first.",
+    ])
   }
 }
 
@@ -158,8 +176,11 @@ phase "clear" {
     }
 
     postcondition {
-      condition     = alltrue(self.members[*].serves)
-      error_message = "${var.member.name} was restarted to save its state, but the cluster is not healthy: ${join("; ", self.problems)}."
+      condition = alltrue(self.members[*].serves)
+      error_message = join(" ", [
+        "${var.member.name} was restarted to save its state, but the cluster is not healthy:",
+        "${join("; ", self.problems)}.",
+      ])
     }
   }
 
@@ -293,12 +314,22 @@ phase "change" {
       on   = var.member
     }
 
-    # A member that was not stopped runs as before, unless it has failed, or still takes raft snapshots to clear its log.
+    # A member that was not stopped runs as before, unless it has failed, or still takes raft snapshots to clear
+    # its log.
     task "systemd_unit" "start_again" {
-      when           = task.stop.status == "ok" || task.stop.status == "skipped" && (local.cleared || local.restarted || coalesce(task.old_program.changed, false) || coalesce(task.old_settings.changed, false))
-      on             = var.member
-      unit           = cluster.unit
-      state          = local.cleared && task.stop.status == "skipped" && !local.restarted && !local.final ? "restarted" : "started"
+      when = task.stop.status == "ok" || task.stop.status == "skipped" && (
+        local.cleared
+        || local.restarted
+        || coalesce(task.old_program.changed, false)
+        || coalesce(task.old_settings.changed, false)
+      )
+      on   = var.member
+      unit = cluster.unit
+      state = (
+        local.cleared && task.stop.status == "skipped" && !local.restarted && !local.final
+        ? "restarted"
+        : "started"
+      )
       allow_downtime = var.allow_downtime
       timeout        = var.health_timeout
     }
@@ -321,8 +352,10 @@ phase "prove" {
     }
 
     postcondition {
-      condition     = alltrue(self.members[*].serves) && self.lag <= 1000
-      error_message = "${var.member.name} runs etcd ${var.to}, but the cluster is not healthy: ${join("; ", self.problems)}."
+      condition = alltrue(self.members[*].serves) && self.lag <= 1000
+      error_message = join(" ", [
+        "${var.member.name} runs etcd ${var.to}, but the cluster is not healthy: ${join("; ", self.problems)}.",
+      ])
     }
   }
 }

@@ -45,11 +45,14 @@ variable "health_timeout" {
 locals {
   hosts   = [for name, h in host : h if name != "localhost" && etcd::member_for(task.before.members, h) != null]
   members = { for h in local.hosts : h.name => etcd::member_for(task.before.members, h) }
-  minor   = "${join(".", slice(split(".", var.to), 0, 2))}."
+  minor   = "${version_minor(var.to)}."
 
   # The last voter leads meanwhile, and not whoever leads now: that may be another member when a run is resumed.
   voters = [for h in local.hosts : h if !local.members[h.name].learner]
   leader = local.members[reverse(local.voters)[0].name].id
+
+  # The members that are not in the inventory.
+  left_out = [for m in task.before_health.members : m.name == "" ? m.id : m.name if m.host == ""]
 }
 
 phase "survey" {
@@ -70,14 +73,19 @@ phase "survey" {
   }
 
   task "assert" "all_healthy" {
-    locked        = true
-    condition     = task.before_health.ok
-    error_message = "Nothing was changed for etcd ${var.to}, because not every member is healthy: ${join("; ", task.before_health.problems)}."
+    locked    = true
+    condition = task.before_health.ok
+    error_message = join(" ", [
+      "Nothing was changed for etcd ${var.to}, because not every member is healthy:",
+      "${join("; ", task.before_health.problems)}.",
+    ])
   }
 
   task "assert" "none_left_out" {
-    condition     = length(local.hosts) == task.before.count
-    error_message = "These members are not in the inventory, and would keep their version: ${join(", ", [for m in task.before_health.members : m.name == "" ? m.id : m.name if m.host == ""])}. Add them."
+    condition = length(local.hosts) == task.before.count
+    error_message = join(" ", [
+      "These members are not in the inventory, and would keep their version: ${join(", ", local.left_out)}. Add them.",
+    ])
   }
 }
 
@@ -109,8 +117,8 @@ phase "upgrade" {
 phase "prove" {
   description = "Let the last member lead again, and wait until the cluster and the data of every member have changed to the release."
 
-  # A new leader changes the cluster's version at once, and not some seconds later. And the members take every release in
-  # the same order: the data of 3.5 knows members that were added before 3.5.20 only once these have started again.
+  # A new leader changes the cluster's version at once, and not some seconds later. And the members take every release
+  # in the same order: the data of 3.5 knows members that were added before 3.5.20 only once these have started again.
   task "etcd_move_leader" "lead_again" {
     to = local.leader
   }
@@ -124,12 +132,24 @@ phase "prove" {
       interval     = "50ms"
       backoff      = 1.25
       max_interval = "500ms"
-      until        = startswith(self.version, local.minor) && alltrue([for m in self.members : m.storage_version == "" || startswith(m.storage_version, local.minor)])
+      until = (
+        startswith(self.version, local.minor)
+        && alltrue([for m in self.members : m.storage_version == "" || startswith(m.storage_version, local.minor)])
+      )
     }
 
     postcondition {
-      condition     = startswith(self.version, local.minor) && alltrue([for m in self.members : m.storage_version == "" || startswith(m.storage_version, local.minor)])
-      error_message = "All members run etcd ${var.to}, but the cluster still works as ${self.version}, and the data of the members as ${join(", ", distinct([for m in self.members : m.storage_version == "" ? "unknown" : m.storage_version]))}. Look into the journal of the leader, ${self.leader}."
+      condition = (
+        startswith(self.version, local.minor)
+        && alltrue([for m in self.members : m.storage_version == "" || startswith(m.storage_version, local.minor)])
+      )
+      error_message = format(
+        "All members run etcd %s, but the cluster still works as %s, and the data of the members as %s. %s",
+        var.to,
+        self.version,
+        join(", ", distinct([for m in self.members : m.storage_version == "" ? "unknown" : m.storage_version])),
+        "Look into the journal of the leader, ${self.leader}.",
+      )
     }
   }
 }

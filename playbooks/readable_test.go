@@ -1,0 +1,119 @@
+package playbooks_test
+
+import (
+	"io/fs"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/etcdplay/etcdplay/playbooks"
+)
+
+const (
+	maxLine  = 120 // characters
+	maxParts = 50  // references, values, calls and operators in one expression
+)
+
+// book is a parsed shipped playbook.
+type book struct {
+	name string
+	src  []byte
+	body *hclsyntax.Body
+}
+
+func shipped(t *testing.T) []book {
+	t.Helper()
+	files, err := fs.Glob(playbooks.FS, "*.hcl")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("playbooks: %v, %v", files, err)
+	}
+	var books []book
+	for _, name := range files {
+		src, err := playbooks.FS.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		file, found := hclsyntax.ParseConfig(src, name, hcl.InitialPos)
+		if found.HasErrors() {
+			t.Fatal(found)
+		}
+		books = append(books, book{strings.TrimSuffix(name, ".hcl"), src, file.Body.(*hclsyntax.Body)})
+	}
+	return books
+}
+
+// each calls visit for each node of the type T in root.
+func each[T hclsyntax.Node](root hclsyntax.Node, visit func(T)) {
+	_ = hclsyntax.VisitAll(root, func(n hclsyntax.Node) hcl.Diagnostics {
+		if n, ok := n.(T); ok {
+			visit(n)
+		}
+		return nil // visit reports by itself
+	})
+}
+
+func (b book) text(x hclsyntax.Node) string { return string(x.Range().SliceBytes(b.src)) }
+
+// unbreakable matches what has to stay on its line: a description is a literal, and a line
+// break in a heredoc would change its text.
+var unbreakable = regexp.MustCompile(`(?m)^ *description += ".*"$|<<-EOT\n(?s:.*?)\n *EOT$`)
+
+func TestLinesAreShort(t *testing.T) {
+	for _, b := range shipped(t) {
+		for line := range strings.SplitSeq(unbreakable.ReplaceAllString(string(b.src), ""), "\n") {
+			if n := len([]rune(line)); n > maxLine {
+				t.Errorf("%s: a line has %d characters, want at most %d:\n%s", b.name, n, maxLine, line)
+			}
+		}
+	}
+}
+
+// TestExpressionsAreShort counts the entries of an object one by one, since they have names.
+func TestExpressionsAreShort(t *testing.T) {
+	for _, b := range shipped(t) {
+		var check func(hclsyntax.Expression)
+		check = func(x hclsyntax.Expression) {
+			if object, ok := x.(*hclsyntax.ObjectConsExpr); ok {
+				for _, item := range object.Items {
+					check(item.ValueExpr)
+				}
+				return
+			}
+			parts := 0
+			each(x, func(part hclsyntax.Expression) {
+				switch part.(type) {
+				case *hclsyntax.TemplateExpr, *hclsyntax.ParenthesesExpr:
+				default:
+					parts++
+				}
+			})
+			if parts > maxParts {
+				t.Errorf("%s: the expression has %d parts, want at most %d: name some of them in locals", x.Range(), parts, maxParts)
+			}
+		}
+		each(b.body, func(a *hclsyntax.Attribute) { check(a.Expr) })
+	}
+}
+
+// TestNoTextIsCutByHand holds that paths, URLs and versions are left to dirname, url_with_port
+// and version_minor.
+func TestNoTextIsCutByHand(t *testing.T) {
+	allowed := []string{
+		// No function knows HOST:PATH, or the ID of a run.
+		`regex("^[^:]+:/(.*/)?[^/]*[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}[^/]*$", o)`,
+		`regex("^([^:]+):(.*)$", o)`,
+		// Only counts the numbers of a version that version_minor has accepted.
+		`split(".", var.to)`,
+	}
+	for _, b := range shipped(t) {
+		each(b.body, func(call *hclsyntax.FunctionCallExpr) {
+			if slices.Contains([]string{"regex", "regexall", "split"}, call.Name) && !slices.Contains(allowed, b.text(call)) {
+				t.Errorf("%s: %s: use a function that is made for this, or add one", call.Range(), b.text(call))
+			}
+		})
+	}
+}
