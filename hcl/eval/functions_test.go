@@ -214,6 +214,8 @@ func TestFunctions(t *testing.T) {
 		{`version_minor("3")`, `error: Invalid value for "version" parameter: "3" is not a version such as 3.6 or 3.6.16`},
 		{`version_minor("3.6.x")`, `error: Invalid value`},
 		{`version_minor(sensitive("3.6.1"))`, `(sensitive)`},
+		{`version_minor(sensitive("hunter2"))`, `error: Invalid value for "version" parameter: (sensitive) is not a version`},
+		{`url_with_port(sensitive("hunter2"), 1)`, `error: Invalid value for "url" parameter: (sensitive) is not a URL`},
 		{`strcontains("a.b", "a+")`, `false`},
 		{`base64decode("/w==")`, `error: Invalid value`},
 		{`shellquote("a\u0000b")`, `error: Invalid value`},

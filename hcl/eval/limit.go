@@ -3,6 +3,7 @@ package eval
 import (
 	"fmt"
 	"math"
+	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
@@ -140,7 +141,7 @@ func bounded(f function.Function, precheck func(args []cty.Value) error) functio
 			}
 			out, err := f.Call(args)
 			if err != nil {
-				return cty.NilVal, err
+				return cty.NilVal, withoutSecret(err, args)
 			}
 			return out, checkResult(out)
 		},
@@ -184,4 +185,17 @@ func checkResult(v cty.Value) error {
 
 func tooLongError() error {
 	return fmt.Errorf("the result would be longer than %d MiB, the maximum for a string", MaxString>>20)
+}
+
+// withoutSecret removes a sensitive string from an error that quotes it as the wrong argument.
+func withoutSecret(err error, args []cty.Value) error {
+	wrong, ok := err.(function.ArgError)
+	if !ok || wrong.Index >= len(args) || !IsSensitive(args[wrong.Index]) {
+		return err
+	}
+	v := Reveal(args[wrong.Index])
+	if v.Type() != cty.String || !v.IsKnown() || v.IsNull() {
+		return err
+	}
+	return function.NewArgErrorf(wrong.Index, "%s", strings.ReplaceAll(err.Error(), quote(v.AsString()), "(sensitive)"))
 }
