@@ -41,12 +41,13 @@ demo: build ## replace a failed member of a genuine cluster, on this machine
 	bin/etcdplay demo
 
 # Neither other releases of etcd nor other hosts: what needs them is skipped.
-quick: ## unit tests, in under two minutes
-	ETCDPLAY_ETCDS= ETCDPLAY_VERSITYGW= ETCDPLAY_NOSKIP= $(GO) test -short ./cmd/etcdplay/... ./cmd/etcdplay-fleet ./engine ./engine/etcdflags ./engine/journal ./engine/runs ./engine/world ./hcl/... ./tasks/...
+# The packages cmd/internal/*test run the program as a process, and are left out.
+quick: ## all unit tests, in about two minutes
+	ETCDPLAY_ETCDS= ETCDPLAY_VERSITYGW= ETCDPLAY_NOSKIP= $(GO) test -short $$($(GO) list ./... | grep -v '/cmd/internal/[a-z]*test$$')
 
 how-long:
 	@echo 'make test takes 14 to 20 minutes on two cores, and some minutes more the first time.'
-	@echo 'make quick runs the unit tests in under two minutes.'
+	@echo 'make quick runs the unit tests in about two minutes.'
 
 # ETCDPLAY_MATRIX=all runs the scripts of cmd/internal/scripttest/testdata/matrix with every
 # release, plain and secured, in both layouts, instead of with a few of them. Two
