@@ -17,8 +17,7 @@ encrypts it. They take turns.
 | etcdplay run backup | %.1f s |
 | · of it: running an etcd on the snapshot | %.1f s |
 | etcdctl snapshot save, then rclone | %.1f s |
-| etcdplay's memory at its highest (goal 150 MB: %s) | %.0f MB |
+| etcdplay's memory at its highest | %.0f MB |
 
-`, of("s-etcdplay"), of("s-of-it-trial"), of("s-etcdctl+rclone"), met(of("MiB-peak")*1.048576, 150), of("MiB-peak")*1.048576)
-	goals(b, goal{"without running an etcd, in at most 1.2 × the time by hand", of("times-without-trial"), 1.2})
+`, of("s-etcdplay"), of("s-of-it-trial"), of("s-etcdctl+rclone"), of("MiB-peak")*1.048576)
 }

@@ -98,6 +98,7 @@ func (d *document) text(s setup) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# Benchmarks\n\n`make bench-lab` measured this and wrote it, on %s, on %s; load %s.\n\n", d.Date.UTC().Format("2 January 2006"), d.Machine, d.Load)
 	fmt.Fprintf(&b, "Versions: %s.\n\n", strings.Join(d.Versions, "; "))
+	b.WriteString(howMeasured)
 	for _, p := range parts {
 		if !s.has(p.name) {
 			continue
@@ -136,17 +137,10 @@ func load() string {
 	return text
 }
 
-const howMeasured = `All take turns in changing order, each from the same state, after one round that
-is not counted. Start of the program and connecting are included.
-`
+const howMeasured = `On the hosts of the lab, all take turns in changing order, each from the same state,
+after one round that is not counted. Start of the program and connecting are included.
 
-// find returns the contender of this name; one without figures if it was left out.
-func find(all []contender, name string) contender {
-	if i := slices.IndexFunc(all, func(c contender) bool { return c.Name == name }); i >= 0 {
-		return all[i]
-	}
-	return contender{}
-}
+`
 
 // fastest and slowest are NaN if nothing was measured.
 func (c contender) fastest() float64 {
@@ -182,31 +176,6 @@ func exceptions(b *strings.Builder, all []contender) {
 	}
 }
 
-// goal is met if the ratio is not more than most.
-type goal struct {
-	text        string
-	ratio, most float64
-}
-
-func goals(b *strings.Builder, all ...goal) {
-	b.WriteString("| goal | | |\n|---|--:|---|\n")
-	for _, g := range all {
-		fmt.Fprintf(b, "| %s | %.2f × | %s |\n", g.text, g.ratio, met(g.ratio, g.most))
-	}
-	b.WriteString("\n")
-}
-
-// met compares what is shown: 1.204 is 1.20.
-func met(value, most float64) string {
-	switch {
-	case math.IsNaN(value):
-		return "not measured"
-	case math.Round(value*100)/100 <= most:
-		return "met"
-	}
-	return "**not met**"
-}
-
 func (d *document) fanOut(b *strings.Builder) {
 	b.WriteString(`Connect, look at one file and write a small one, on so many hosts, 32 at a time,
 against SSH servers in one other process; beside it a bare loop over
@@ -214,50 +183,47 @@ golang.org/x/crypto/ssh that writes as carefully. The hosts' shells run on the
 same machine and take most of the time of both. The memory is with all
 connections open, etcdplay's half of each.
 
-| hosts | etcdplay, a host | bare loop, a host | ratio | goal 1.2 × | memory a host | goal 300 KB |
-|--:|--:|--:|--:|---|--:|---|
+| hosts | etcdplay, a host | bare loop, a host | ratio | memory a host |
+|--:|--:|--:|--:|--:|
 `)
 	for _, n := range []string{"10", "100", "1000"} {
 		name := "FanOut/" + n
 		ratio, memory := d.Go.of(name, "x-bare"), d.Go.of(name, "KB/host")
-		fmt.Fprintf(b, "| %s | %.1f ms | %.1f ms | %.2f × | %s | %.0f KB | %s |\n",
-			n, d.Go.of(name, "µs/host")/1000, d.Go.of(name, "bare-µs/host")/1000, ratio, met(ratio, 1.2), memory, met(memory, 300))
+		fmt.Fprintf(b, "| %s | %.1f ms | %.1f ms | %.2f × | %.0f KB |\n",
+			n, d.Go.of(name, "µs/host")/1000, d.Go.of(name, "bare-µs/host")/1000, ratio, memory)
 	}
 	b.WriteString("\n")
 }
 
 func (d *document) upload(b *strings.Builder) {
-	ratio := d.Go.of("Upload", "x-scp")
 	fmt.Fprintf(b, `1 GiB of random bytes to a genuine sshd on loopback: %.0f MB/s, with size and
 SHA-256 checked on the host and synced. scp, synced after: %.0f MB/s.
 
 `, d.Go.of("Upload", "MB/s"), d.Go.of("Upload", "scp-MB/s"))
-	goals(b, goal{"in at most 1.1 × the time of scp", 1 / ratio, 1.1})
 }
 
 func (d *document) program(b *strings.Builder) {
 	version, empty := d.Go.of("Command/version", "ns/op")/1e6, d.Go.of("Command/version", "x-empty")
-	b.WriteString("| | measured | goal | |\n|---|--:|--:|---|\n")
-	row := func(what, format string, value, goal float64) {
-		fmt.Fprintf(b, "| %s | "+format+" | "+format+" | %s |\n", what, value, goal, met(value, goal))
+	b.WriteString("| | measured |\n|---|--:|\n")
+	row := func(what, format string, value float64) {
+		fmt.Fprintf(b, "| %s | "+format+" |\n", what, value)
 	}
-	row("`etcdplay version` beside an empty Go program", "%.2f ×", empty, 1.5)
-	row("`etcdplay version`", "%.1f ms", version, 50)
-	row("`etcdplay validate replace-member`", "%.1f ms", d.Go.of("Command/validate", "ns/op")/1e6, 100)
-	row("load, check, bind and plan 10,000 tasks", "%.2f s", d.Go.of("Plan/tasks=10000", "ns/op")/1e9, 2)
-	row("engine's cost of a task, two records on disk included", "%.1f ms", d.Go.of("Task", "ns/op")/1e6, 2)
-	row("size of the binary", "%.1f MB", d.Go.of("Command/version", "MB-binary"), 45)
-	row("memory of replace-member in a sandbox at its highest", "%.0f MB", d.Go.of("Replace", "MB-peak"), 100)
+	row("`etcdplay version` beside an empty Go program", "%.2f ×", empty)
+	row("`etcdplay version`", "%.1f ms", version)
+	row("`etcdplay validate replace-member`", "%.1f ms", d.Go.of("Command/validate", "ns/op")/1e6)
+	row("load, check, bind and plan 10,000 tasks", "%.2f s", d.Go.of("Plan/tasks=10000", "ns/op")/1e9)
+	row("engine's cost of a task, two records on disk included", "%.1f ms", d.Go.of("Task", "ns/op")/1e6)
+	row("size of the binary", "%.1f MB", d.Go.of("Command/version", "MB-binary"))
+	row("memory of replace-member in a sandbox at its highest", "%.0f MB", d.Go.of("Replace", "MB-peak"))
 	b.WriteString("\n")
 }
 
 func (d *document) growth(b *strings.Builder) {
 	b.WriteString(`What a user waits for if there is ten times as much of something: clusters in the
-inventory, rounds of loops that use each other's results, runs in the history. Goal:
-at most ten times the cost.
+inventory, rounds of loops that use each other's results, runs in the history.
 
-| | time | beside a tenth of it | |
-|---|--:|--:|---|
+| | time | beside a tenth of it |
+|---|--:|--:|
 `)
 	found := regexp.MustCompile(`^Growth/(\w+)=(\d+)$`)
 	type size struct {
@@ -282,9 +248,9 @@ at most ten times the cost.
 	for _, s := range sizes {
 		fmt.Fprintf(b, "| %d %s | %.1f ms | ", s.n, s.what, costs[s]/1e6)
 		if tenth, ok := costs[size{s.what, s.n / 10}]; ok {
-			fmt.Fprintf(b, "%.2f × | %s |\n", costs[s]/tenth, met(costs[s]/tenth, 10))
+			fmt.Fprintf(b, "%.2f × |\n", costs[s]/tenth)
 		} else {
-			b.WriteString("| |\n")
+			b.WriteString("|\n")
 		}
 	}
 	b.WriteString("\n")

@@ -16,12 +16,10 @@ func TestText(t *testing.T) {
 	text := d.text(setup{})
 	for _, want := range []string{
 		"| etcdplay | 2.00 s | 1.00 s | 3.00 s | 2.00 × |",
-		"| the same work in at most 1.2 × the limit | 2.00 × | **not met** |",
-		"| the same work in at most 0.8 × the time of bash | – × | not measured |",
 		"**Failed** rounds of bare: 1, the first with: no disk",
 		"**Not measured completely**: no cluster",
-		"| 1.20 × | met |",
-		"| 100 runs | 11.0 ms | 11.00 × | **not met** |",
+		"| 1.20 × |",
+		"| 100 runs | 11.0 ms | 11.00 × |",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("there is no %q in:\n%s", want, text)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -133,36 +134,25 @@ func (d *document) replacement(b *strings.Builder) {
 run one cluster. Member 2 is killed and its data spoilt. Then the clock runs:
 stop the unit, remove the member, move its data aside, make the directory, add
 the new member (a voter at once), write its drop-in from etcd's answer,
-daemon-reload, start, and wait until all three serve a linearizable read. Start
-of the program and connecting are included, except that Ansible's connections
-stay open between its rounds. Etcdplay's inventory states what the others have in
+daemon-reload, start, and wait until all three serve a linearizable read.
+Ansible's connections stay open between its rounds. Etcdplay's inventory states what the others have in
 their text: unit, data directory, URLs.
 
-`)
-	b.WriteString(howMeasured)
-	b.WriteString(`
-The log of the cluster is short. Once it has 100 entries, etcd 3.6 sends a new
-member a snapshot. If that already has the name that the member has just published,
-the member is not notified, and is ready only after it has published again, seven
-seconds later (publishV3 in etcd's server/etcdserver/server.go). That happens to about
-a third of all new members, however they are added and started.
+The log of the cluster is kept below 100 entries. With more, a new member of etcd 3.6
+sometimes waits seven seconds, however it is added.
 
 `)
 	all := d.Lab.Replace
-	limit := find(all, "bare").median()
+	limit := math.NaN()
+	if i := slices.IndexFunc(all, func(c contender) bool { return c.Name == "bare" }); i >= 0 {
+		limit = all[i].median()
+	}
 	b.WriteString("| | median | fastest | slowest | beside the limit | processor time here | rounds |\n|---|--:|--:|--:|--:|--:|--:|\n")
 	for _, c := range all {
 		fmt.Fprintf(b, "| %s | %.2f s | %.2f s | %.2f s | %.2f × | %.2f s | %d |\n",
 			c.Title, c.median(), c.fastest(), c.slowest(), c.median()/limit, median(c.CPU), len(c.Seconds))
 	}
 	exceptions(b, all)
-	own, shipped, bash, ansible := find(all, "etcdplay").median(), find(all, "shipped").median(), find(all, "bash").median(), find(all, "ansible").median()
-	goals(b,
-		goal{"the same work in at most 1.2 × the limit", own / limit, 1.2},
-		goal{"the same work in at most 0.8 × the time of bash", own / bash, 0.8},
-		goal{"the shipped playbook in at most 1.8 × the limit", shipped / limit, 1.8},
-		goal{"the same work in at most 0.17 × the time of Ansible", own / ansible, 0.17},
-	)
 	b.WriteString(`The limit plans nothing, records nothing and looks at nothing twice. etcdplay
 makes a plan of all of it first, surveys the whole cluster before each change,
 takes the host over from whoever worked on it before, writes two records to disk

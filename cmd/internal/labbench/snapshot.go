@@ -121,11 +121,5 @@ func (d *document) snapshots(b *strings.Builder) {
 machine, and restored on the host.
 
 `, float64(all.Bytes)/(1<<30))
-	b.WriteString(howMeasured)
-	b.WriteString("\n")
 	times(b, "%.1f s", slices.Concat(all.Save, all.Restore))
-	goals(b,
-		goal{"saving in at most 1.1 × the time of etcdctl and scp", find(all.Save, "etcdplay").median() / find(all.Save, "scp").median(), 1.1},
-		goal{"restoring in at most 1.1 × the time of etcdutl", find(all.Restore, "etcdplay").median() / find(all.Restore, "etcdutl").median(), 1.1},
-	)
 }

@@ -192,8 +192,5 @@ etcdplay also tries the snapshot with a genuine etcd, checks what is known to go
 step, and waits until the cluster has moved to the new release.
 
 `, u.From, u.To)
-	b.WriteString(howMeasured)
-	b.WriteString("\n")
 	times(b, "%.1f s", append(slices.Clone(u.Ways), u.Copy))
-	goals(b, goal{"faster than by hand", find(u.Ways, "etcdplay").median() / find(u.Ways, "bash").median(), 1})
 }

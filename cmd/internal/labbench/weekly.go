@@ -93,15 +93,10 @@ check before a restart that each member can start again. etcd itself waits 0, 0.
 for the connections of its peers when it stops, so rounds differ by seconds.
 
 `)
-	b.WriteString(howMeasured)
-	b.WriteString("\n| | median | fastest | slowest | processor time here | rounds |\n|---|--:|--:|--:|--:|--:|\n")
+	b.WriteString("| | median | fastest | slowest | processor time here | rounds |\n|---|--:|--:|--:|--:|--:|\n")
 	w := d.Lab.Weekly
 	for _, c := range slices.Concat(w.Restart, w.Check) {
 		fmt.Fprintf(b, "| %s | %.2f s | %.2f s | %.2f s | %.2f s | %d |\n", c.Title, c.median(), c.fastest(), c.slowest(), median(c.CPU), len(c.Seconds))
 	}
 	exceptions(b, slices.Concat(w.Restart, w.Check))
-	goals(b,
-		goal{"a rolling restart faster than by hand", find(w.Restart, "etcdplay").median() / find(w.Restart, "bash").median(), 1},
-		goal{"a check faster than by hand", find(w.Check, "etcdplay").median() / find(w.Check, "bash").median(), 1},
-	)
 }
