@@ -1,5 +1,15 @@
 // Package tasks lists all task types. Each is implemented in the package of its
-// subject, which must not know the others. Begin reading at Types.
+// subject. Several of those use package etcd for credentials, TLS and the survey; a test
+// of the layers holds what else each may import. Begin reading at Types.
+//
+// These packages are libraries, and have no task types:
+//
+//   - check judges whether a cluster is well.
+//   - etcdunit determines what etcd would start with on a host.
+//   - onhost runs operations of this program on a host.
+//   - fetch stores files from the web and from archives.
+//   - backup/store keeps the files of backups, in a directory or in S3.
+//   - etcd/memberlist is the member list of API 2 and API 3.
 package tasks
 
 import (

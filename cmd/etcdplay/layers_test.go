@@ -54,11 +54,12 @@ var layers = []layer{
 	{path: "tasks/etcd", ours: append([]string{"tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/systemd", ours: append([]string{"tasks/configure", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/fetch"},
+	{path: "tasks/internal", ours: []string{"engine/conn"}},
 	{path: "tasks/program", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/fetch", "tasks/upgrade"}, tasksMay...)},
 	{path: "tasks/file", ours: append([]string{"tasks/etcdunit", "tasks/fetch"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/control", ours: tasksMay, others: taskLibraries},
 	{path: "tasks/backup/store/s3test", ours: []string{"engine", "engine/conn/conntest"}},
-	{path: "tasks/backup/store", ours: []string{"engine", "engine/conn", "engine/conn/local"}, others: []string{"github.com/minio/minio-go/v7", "golang.org/x/sync"}},
+	{path: "tasks/backup/store", ours: []string{"tasks/internal", "engine", "engine/conn", "engine/conn/local"}, others: []string{"github.com/minio/minio-go/v7", "golang.org/x/sync"}},
 	{path: "tasks/backup", ours: append([]string{"tasks/backup/", "tasks/snapshot"}, tasksMay...), others: []string{"filippo.io/age", "github.com/klauspost/compress", "golang.org/x/sync"}},
 	{path: "tasks/onhost", ours: []string{"engine/conn"}, others: []string{"github.com/klauspost/compress", "golang.org/x/sys"}},
 	{path: "tasks/snapshot", ours: append(tasksMay, "tasks/onhost", "tasks/etcd", "tasks/etcd2", "tasks/etcdunit"), others: append(taskLibraries, "go.etcd.io/bbolt", "golang.org/x/crypto/bcrypt", "google.golang.org/protobuf")},
@@ -75,7 +76,7 @@ var layers = []layer{
 }
 
 var (
-	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/size", "engine/world"}
+	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/size", "engine/world", "tasks/internal"}
 	taskLibraries = []string{
 		"github.com/zclconf/go-cty", "go.etcd.io/etcd/", "google.golang.org/grpc", "google.golang.org/protobuf/encoding/protowire", "go.uber.org/zap",
 		"github.com/coreos/go-systemd/v22", "github.com/hashicorp/go-version", "github.com/prometheus/",

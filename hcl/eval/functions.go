@@ -55,6 +55,8 @@ func Table(files *Templates, dir string) map[string]function.Function {
 }
 
 // FunctionNames lists the names of all functions, sorted.
+//
+// Deprecated: etcdplay does not use it.
 func FunctionNames() []string {
 	return slices.Sorted(maps.Keys(Table(nil, "")))
 }

@@ -5,15 +5,14 @@ import (
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/binary"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"os"
 	"strings"
-	"unicode/utf16"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/textfile"
 )
 
 // ReadCredential reads a file that the inventory names in a tls or an auth block. It
@@ -21,37 +20,7 @@ import (
 // password, it also removes spaces around lines, which copies from YAML have. arg is the name
 // of the argument, for errors.
 func ReadCredential(arg, path string) ([]byte, error) {
-	raw, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("%w (%s)", err, arg)
-	}
-	text := decodeText(raw)
-	if arg == "password_file" || bytes.IndexByte(text, 0) >= 0 || !bytes.Contains(text, []byte("-----BEGIN ")) {
-		return text, nil
-	}
-	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)), "\n")
-	for i, line := range lines {
-		lines[i] = strings.TrimSpace(line)
-	}
-	return []byte(strings.Join(lines, "\n")), nil
-}
-
-// decodeText returns a text in UTF-8 without a byte order mark.
-func decodeText(raw []byte) []byte {
-	var order binary.ByteOrder
-	switch {
-	case bytes.HasPrefix(raw, []byte{0xFF, 0xFE}):
-		order = binary.LittleEndian
-	case bytes.HasPrefix(raw, []byte{0xFE, 0xFF}):
-		order = binary.BigEndian
-	default:
-		return bytes.TrimPrefix(raw, []byte("\uFEFF"))
-	}
-	var units []uint16
-	for rest := raw[2:]; len(rest) >= 2; rest = rest[2:] {
-		units = append(units, order.Uint16(rest))
-	}
-	return []byte(string(utf16.Decode(units)))
+	return textfile.ReadCredential(arg, path)
 }
 
 // CheckCredentials is nil if the certificates and the password that the inventory names
@@ -140,7 +109,7 @@ func describeNonPEM(text []byte) string {
 	switch {
 	case len(bytes.TrimSpace(text)) == 0:
 		return ": it is empty"
-	case !bytes.Equal(text, decodeText(text)): // a file of a host, which etcd reads as it is
+	case !bytes.Equal(text, textfile.Decode(text)): // a file of a host, which etcd reads as it is
 		return ": it begins with a byte order mark, which etcd does not accept; save it as UTF-8 without one"
 	case block != nil:
 		return fmt.Sprintf(": it contains %q", block.Type)

@@ -1,6 +1,8 @@
-// Package etcd holds the task types that read and change the membership of an
-// etcd cluster over its v3 API, and the survey that fills the engine's model of
-// the cluster. It knows etcd's API, its errors and what their texts prove. It
+// Package etcd holds the task types that use the v3 API of an etcd cluster: for members,
+// health, the leader, space, compaction, defragmentation, alarms, certificates and
+// downgrades. It also reads the client's credentials, and has the survey that fills the
+// engine's model of the cluster.
+// It knows etcd's API, its errors and what their texts prove. It
 // does not know how a host is reached (it gets a dial function), nor whether a
 // change is safe (that is engine/world). Begin reading at Types, then add.go for
 // a change, and Survey for the model of the cluster.

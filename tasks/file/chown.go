@@ -103,7 +103,7 @@ func planChown(p engine.Planning, a chownArgs, s chownState) (engine.Planned, ch
 	}
 	summary := showArg(p, "path", a.Path) + " -> " + to
 	r := chownResults{Changed: true}
-	if !p.Observed || s.imagined() {
+	if !p.Observed || s.Imagined() {
 		return engine.Planned{Needed: true, Summary: summary, Unknown: []string{"changed"}}, r
 	}
 	if s.Wrong != "" || !s.Exists {
@@ -118,7 +118,7 @@ func guardChown(_ string, a chownArgs, s chownState, _ *world.World) world.Verdi
 		return world.Verdict{}
 	}
 	return world.Verdict{Checks: []world.Check{newCheck("path-exists", s.Exists,
-		"create it first, for example with a task of type directory", "%q %s", a.Path, s.describe())}}
+		"create it first, for example with a task of type directory", "%q %s", a.Path, s.Describe())}}
 }
 
 func applyChown(ctx context.Context, h engine.Hands, a chownArgs, s chownState) (chownResults, error) {
@@ -135,7 +135,7 @@ func settleChown(ctx context.Context, l engine.Look, a chownArgs, before chownSt
 	switch {
 	case err != nil:
 		return "", r, err
-	case !now.same(before.pathState):
+	case !now.Same(before.pathState):
 		return engine.Conflict, r, nil
 	case now.Wrong == "":
 		return engine.Done, r, nil

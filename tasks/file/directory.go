@@ -66,7 +66,7 @@ func observeDirectory(ctx context.Context, l engine.Look, a directoryArgs) (dire
 		return directoryState{}, err
 	}
 	st := directoryState{pathState: s}
-	if s.isLink() && leadsToData(l.Cluster, a.Path) {
+	if s.IsLink() && leadsToData(l.Cluster, a.Path) {
 		if err := st.follow(ctx, l.Host, a.Path); err != nil {
 			return st, err
 		}
@@ -99,7 +99,7 @@ func planDirectory(p engine.Planning, a directoryArgs, s directoryState) (engine
 		return engine.Planned{Needed: true, Summary: showArg(p, "path", a.Path), Unknown: unknown}, r
 	}
 	switch {
-	case s.imagined():
+	case s.Imagined():
 		return engine.Planned{Needed: true, Summary: fmt.Sprintf("%q", a.Path), Unknown: []string{"changed"}}, r
 	case !s.Exists:
 		return engine.Planned{Needed: true, Summary: fmt.Sprintf("%q: create", a.Path), Details: attrDetails(a.Mode, a.Owner, a.Group)}, r
@@ -119,7 +119,7 @@ func guardDirectory(_ string, a directoryArgs, s directoryState, _ *world.World)
 		return world.Verdict{}
 	}
 	return world.Verdict{Checks: []world.Check{newCheck("is-directory", false,
-		"use another path, or move the existing file aside", "%q is %s, not a directory", a.Path, s.kind())}}
+		"use another path, or move the existing file aside", "%q is %s, not a directory", a.Path, s.Kind())}}
 }
 
 func applyDirectory(ctx context.Context, h engine.Hands, a directoryArgs, s directoryState) (directoryResults, error) {
@@ -136,7 +136,7 @@ func settleDirectory(ctx context.Context, l engine.Look, a directoryArgs, before
 	switch {
 	case err != nil:
 		return "", r, err
-	case s.Exists && !s.Mode.IsDir(), before.Exists && !before.same(s.pathState):
+	case s.Exists && !s.Mode.IsDir(), before.Exists && !before.Same(s.pathState):
 		return engine.Conflict, r, nil
 	case s.Exists && len(s.Mismatch) == 0:
 		return engine.Done, r, nil
@@ -152,7 +152,7 @@ func verifyDirectory(ctx context.Context, l engine.Look, a directoryArgs, _ dire
 	case err != nil:
 		return err
 	case !s.Exists || !s.Mode.IsDir():
-		return fmt.Errorf("%s %s; a directory is expected", a.Path, s.describe())
+		return fmt.Errorf("%s %s; a directory is expected", a.Path, s.Describe())
 	case len(s.Mismatch) > 0:
 		return fmt.Errorf("%s has the wrong attributes: %s", a.Path, strings.Join(s.Mismatch, ", "))
 	}

@@ -110,7 +110,7 @@ func planDownload(p engine.Planning, a downloadArgs, s downloadState) (engine.Pl
 		needed.Unknown = unknownResults(p, "changed", "path")
 		return needed, r
 	}
-	if s.imagined() {
+	if s.Imagined() {
 		needed.Unknown = []string{"changed"}
 		return needed, r
 	}
@@ -124,11 +124,11 @@ func planDownload(p engine.Planning, a downloadArgs, s downloadState) (engine.Pl
 func guardDownload(_ string, a downloadArgs, s downloadState, _ *world.World) (v world.Verdict) {
 	if s.Parent.Looked {
 		v.Checks = append(v.Checks, newCheck("directory-exists", s.Parent.Exists && s.Parent.Mode.IsDir(),
-			"create it first with a task of type directory", "%q %s", path.Dir(a.Path), s.Parent.describe()))
+			"create it first with a task of type directory", "%q %s", path.Dir(a.Path), s.Parent.Describe()))
 	}
 	if s.Exists {
 		v.Checks = append(v.Checks, newCheck("is-file", s.Mode.IsRegular(),
-			"use another path", "%q is %s", a.Path, s.kind()))
+			"use another path", "%q is %s", a.Path, s.Kind()))
 	}
 	return v
 }

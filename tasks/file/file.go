@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 )
 
 // Types lists the task types of this package.
@@ -23,19 +24,7 @@ func Types() []*engine.Type {
 	return []*engine.Type{Chown(), Directory(), Download(), Move(), Remove(), Stat(), Upload(), Write()}
 }
 
-// pathState is what exists at a path, or would exist after the changes of a plan. The
-// zero value means that the path was not read.
-type pathState struct {
-	Looked bool        `json:"looked"`
-	Exists bool        `json:"exists"`
-	Mode   fs.FileMode `json:"mode"` // type and permission bits
-	Size   int64       `json:"size"`
-	Owner  string      `json:"owner"`
-	Group  string      `json:"group"`
-	Device uint64      `json:"device"`
-	Inode  uint64      `json:"inode"`
-	Mount  bool        `json:"mount"`
-}
+type pathState = pathstate.State
 
 // statPath reads the state of a path. A missing path is a state, not an error.
 func statPath(ctx context.Context, r conn.Reader, path string) (pathState, error) {
@@ -48,20 +37,7 @@ func statPath(ctx context.Context, r conn.Reader, path string) (pathState, error
 
 // statPaths reads the states of several paths in one round trip.
 func statPaths(ctx context.Context, r conn.Reader, paths ...string) ([]pathState, error) {
-	var glances []*conn.Glance
-	for _, p := range paths {
-		glances = append(glances, &conn.Glance{What: conn.Stat, Path: p})
-	}
-	conn.LookAt(ctx, r, glances...)
-	var all []pathState
-	for _, g := range glances {
-		s, err := pathStateOf(g.Info, g.Err)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, s)
-	}
-	return all, nil
+	return pathstate.Read(ctx, r, pathStateOf, paths...)
 }
 
 // pathStateOf returns what is known of a path. In a plan, a file may be there whose size is not known
@@ -70,49 +46,8 @@ func pathStateOf(i conn.Info, err error) (pathState, error) {
 	if errors.Is(err, engine.ErrImagined) && i.Path != "" {
 		err = nil
 	}
-	if errors.Is(err, fs.ErrNotExist) {
-		return pathState{Looked: true}, nil
-	}
-	if err != nil {
-		return pathState{}, err
-	}
-	return pathState{
-		Looked: true, Exists: true, Mode: i.Mode, Size: i.Size,
-		Owner: i.Owner, Group: i.Group, Device: i.Device, Inode: i.Inode, Mount: i.Mount,
-	}, nil
+	return pathstate.Of(i, err)
 }
-
-// same reports whether both are the same file.
-func (s pathState) same(o pathState) bool {
-	return s.Exists && o.Exists && s.Device == o.Device && s.Inode == o.Inode
-}
-
-// describe says what exists at the path: "is a directory", "does not exist".
-func (s pathState) describe() string {
-	if !s.Exists {
-		return "does not exist"
-	}
-	return "is " + s.kind()
-}
-
-// kind names what exists at the path.
-func (s pathState) kind() string {
-	switch {
-	case !s.Exists:
-		return "nothing"
-	case s.Mode.IsDir():
-		return "a directory"
-	case s.Mode&fs.ModeSymlink != 0:
-		return "a symbolic link"
-	case s.Mode.IsRegular():
-		return "a file"
-	}
-	return "a special file"
-}
-
-// imagined reports whether the file exists only in the plan, so that its mode and owner
-// are unknown. No real file has inode zero.
-func (s pathState) imagined() bool { return s.Exists && s.Inode == 0 }
 
 // symlinkAbove returns the first parent of p that is a symbolic link, or "". A user who
 // can replace the link could redirect the path. Links that lead to the member's data do not count.
@@ -129,11 +64,11 @@ func symlinkAbove(ctx context.Context, r conn.Reader, c engine.Cluster, p string
 			return "", err
 		case !s.Exists:
 			return "", nil
-		case s.isLink() && leadsToData(c, g.Path):
+		case s.IsLink() && leadsToData(c, g.Path):
 			if _, err := followPath(ctx, r, g.Path); err != nil {
 				return "", err
 			}
-		case s.isLink():
+		case s.IsLink():
 			return g.Path, nil
 		}
 	}

@@ -2,13 +2,10 @@ package file
 
 import (
 	"context"
-	"io/fs"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 )
-
-func (s pathState) isLink() bool { return s.Mode&fs.ModeSymlink != 0 }
 
 // followPath is statPath of what a symbolic link leads to.
 func followPath(ctx context.Context, r conn.Reader, p string) (pathState, error) {

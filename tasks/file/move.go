@@ -76,7 +76,7 @@ func observeMove(ctx context.Context, l engine.Look, a moveArgs) (s moveState, e
 		return s, err
 	}
 	s.From, s.To, s.Parent = all[0], all[1], all[2]
-	s.Inside = (s.From.Mount || s.From.isLink()) && a.From == l.Cluster.DataDir && strings.HasPrefix(a.To, a.From+".")
+	s.Inside = (s.From.Mount || s.From.IsLink()) && a.From == l.Cluster.DataDir && strings.HasPrefix(a.To, a.From+".")
 	from, to := a.paths(s.Inside)
 	if s.Inside {
 		if all, err = statPaths(ctx, l.Host, from, to); err != nil {
@@ -84,7 +84,7 @@ func observeMove(ctx context.Context, l engine.Look, a moveArgs) (s moveState, e
 		}
 		s.From, s.To, s.Parent = all[0], all[1], s.From
 	}
-	if s.Parent.isLink() {
+	if s.Parent.IsLink() {
 		s.Parent, err = followPath(ctx, l.Host, path.Dir(to))
 	}
 	return s, err
@@ -125,10 +125,10 @@ func guardMove(_ string, a moveArgs, s moveState, _ *world.World) (v world.Verdi
 		"%q is %s", from, mountText(s.From)))
 	v.Checks = append(v.Checks, newCheck("target-is-free", !s.To.Exists,
 		"choose another name, for example one with ${run.id}; a move never overwrites",
-		"%q %s", to, s.To.describe()))
+		"%q %s", to, s.To.Describe()))
 	v.Checks = append(v.Checks, newCheck("target-directory-exists", s.Parent.Exists && s.Parent.Mode.IsDir(),
-		"create it first with a task of type directory", "%q %s", path.Dir(to), s.Parent.describe()))
-	if s.Parent.Exists && !s.From.Mount && !s.From.imagined() && !s.Parent.imagined() {
+		"create it first with a task of type directory", "%q %s", path.Dir(to), s.Parent.Describe()))
+	if s.Parent.Exists && !s.From.Mount && !s.From.Imagined() && !s.Parent.Imagined() {
 		same := s.Parent.Device == s.From.Device
 		v.Checks = append(v.Checks, newCheck("one-file-system", same,
 			"choose a path on the same file system; a move renames and never copies",
@@ -170,9 +170,9 @@ func settleMove(ctx context.Context, l engine.Look, a moveArgs, before moveState
 	switch {
 	case !before.From.Exists && !from.Exists:
 		return engine.Done, r, nil
-	case !from.Exists && to.same(before.From):
+	case !from.Exists && to.Same(before.From):
 		return engine.Done, r, nil
-	case from.same(before.From) && !to.Exists:
+	case from.Same(before.From) && !to.Exists:
 		return engine.NotDone, r, nil
 	}
 	return engine.Conflict, r, nil

@@ -169,7 +169,7 @@ func settleRemove(ctx context.Context, l engine.Look, a removeArgs, before remov
 		return "", r, err
 	case !now.Exists:
 		return engine.Done, r, nil
-	case !now.same(before.pathState):
+	case !now.Same(before.pathState):
 		return engine.Conflict, r, nil
 	case a.Recursive && now.Entries < before.Entries:
 		return engine.Partial, r, nil

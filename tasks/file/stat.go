@@ -58,7 +58,7 @@ func observeStat(ctx context.Context, l engine.Look, a statArgs) (s statState, e
 }
 
 func reportStat(_ statArgs, s statState) statResults {
-	r := statResults{Exists: s.Exists, FreeBytes: s.Free, IsDir: s.Mode.IsDir(), Link: s.Followed || s.isLink(), Mount: s.Mount, Owner: s.Owner, Size: s.Size}
+	r := statResults{Exists: s.Exists, FreeBytes: s.Free, IsDir: s.Mode.IsDir(), Link: s.Followed || s.IsLink(), Mount: s.Mount, Owner: s.Owner, Size: s.Size}
 	if s.Exists && !s.Modified.IsZero() { // a run that an older release began has not recorded it
 		r.Modified = s.Modified.UTC().Format(time.RFC3339)
 	}
@@ -72,9 +72,9 @@ func planStat(p engine.Planning, a statArgs, s statState) (engine.Planned, statR
 	case !s.Exists:
 		return engine.Planned{Summary: fmt.Sprintf("%q: does not exist", a.Path)}, reportStat(a, s)
 	case s.Mode.IsRegular():
-		return engine.Planned{Summary: fmt.Sprintf("%q: %s of %d bytes", a.Path, s.kind(), s.Size)}, reportStat(a, s)
+		return engine.Planned{Summary: fmt.Sprintf("%q: %s of %d bytes", a.Path, s.Kind(), s.Size)}, reportStat(a, s)
 	}
-	return engine.Planned{Summary: fmt.Sprintf("%q: %s", a.Path, s.kind())}, reportStat(a, s)
+	return engine.Planned{Summary: fmt.Sprintf("%q: %s", a.Path, s.Kind())}, reportStat(a, s)
 }
 
 // modelStat answers for paths that the plan creates or removes.

@@ -202,7 +202,7 @@ func planUpload(p engine.Planning, a uploadArgs, s uploadState) (engine.Planned,
 	case !p.Observed:
 		needed.Unknown = append(unknownResults(p, "changed", "path"), "sha256")
 		return needed, r
-	case s.imagined():
+	case s.Imagined():
 		needed.Unknown = []string{"changed"}
 		return needed, r
 	case !s.matches(a) && s.Secret:
@@ -218,10 +218,10 @@ func planUpload(p engine.Planning, a uploadArgs, s uploadState) (engine.Planned,
 func guardUpload(_ string, a uploadArgs, s uploadState, _ *world.World) (v world.Verdict) {
 	if s.Parent.Looked {
 		v.Checks = append(v.Checks, newCheck("directory-exists", s.Parent.Exists && s.Parent.Mode.IsDir(),
-			"create it first with a task of type directory", "%q %s", path.Dir(a.Path), s.Parent.describe()))
+			"create it first with a task of type directory", "%q %s", path.Dir(a.Path), s.Parent.Describe()))
 	}
 	if s.Exists {
-		v.Checks = append(v.Checks, newCheck("is-file", s.Mode.IsRegular(), "use another path", "%q is %s", a.Path, s.kind()))
+		v.Checks = append(v.Checks, newCheck("is-file", s.Mode.IsRegular(), "use another path", "%q is %s", a.Path, s.Kind()))
 	}
 	if s.Looked && !s.matches(a) && s.Free > 0 && !s.Secret {
 		v.Checks = append(v.Checks, newCheck("enough-space", s.Free >= uint64(s.Bytes),

@@ -89,7 +89,7 @@ func observeWrite(ctx context.Context, l engine.Look, a writeArgs) (st writeStat
 		return st, err
 	}
 	st.Before, st.SHA256 = string(content), secret.Sum(conn.HashText(string(content)))
-	if st.imagined() {
+	if st.Imagined() {
 		return st, nil
 	}
 	if m := parseMode(a.Mode); a.Mode != nil && st.Mode&permissions != m {
@@ -139,7 +139,7 @@ func planContent(p engine.Planning, a writeArgs, st writeState) (engine.Planned,
 		}
 		return planned, r
 	}
-	if st.matches(a) && st.imagined() && (a.Mode != nil || a.Owner != nil || a.Group != nil) {
+	if st.matches(a) && st.Imagined() && (a.Mode != nil || a.Owner != nil || a.Group != nil) {
 		return engine.Planned{Needed: true, Summary: fmt.Sprintf("%q: mode and owner", a.Path), Unknown: []string{"changed"}}, r
 	}
 	if st.matches(a) {
@@ -163,7 +163,7 @@ func planContent(p engine.Planning, a writeArgs, st writeState) (engine.Planned,
 
 func guardWrite(_ string, a writeArgs, st writeState, w *world.World) (v world.Verdict) {
 	if st.Exists && !st.Mode.IsRegular() {
-		v.Checks = append(v.Checks, newCheck("is-file", false, "use another path, or move the existing file aside", "%q is %s, not a file", a.Path, st.kind()))
+		v.Checks = append(v.Checks, newCheck("is-file", false, "use another path, or move the existing file aside", "%q is %s, not a file", a.Path, st.Kind()))
 	}
 	if st.Looked && !st.Dir {
 		v.Checks = append(v.Checks, newCheck("has-directory", false, "create it first with a task of type directory", "the directory %q does not exist", path.Dir(a.Path)))

@@ -1,15 +1,13 @@
 package program
 
 import (
-	"bytes"
-	byteorder "encoding/binary"
 	"net/url"
 	"path"
 	"slices"
 	"strings"
-	"unicode/utf16"
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/internal/textfile"
 )
 
 // The lines of sha256sum, with or without --binary; and of its --tag, of BSD and of openssl.
@@ -25,7 +23,7 @@ func sumsIn(list []byte, location string) (own, elsewhere []string) {
 	if u, err := url.Parse(location); err == nil && isURL(location) {
 		location = u.Path
 	}
-	for _, line := range strings.FieldsFunc(decodeText(list), func(r rune) bool { return r == '\n' || r == '\r' || r == 0 }) {
+	for _, line := range strings.FieldsFunc(string(textfile.Decode(list)), func(r rune) bool { return r == '\n' || r == '\r' || r == 0 }) {
 		line = strings.Trim(line, " \t\ufeff")
 		var sum, name string
 		if m := plainSum.FindStringSubmatch(line); m != nil {
@@ -44,22 +42,4 @@ func sumsIn(list []byte, location string) (own, elsewhere []string) {
 	}
 	slices.Sort(own)
 	return slices.Compact(own), elsewhere
-}
-
-// decodeText converts UTF-16 with a byte order mark, which PowerShell writes.
-func decodeText(text []byte) string {
-	var order byteorder.ByteOrder
-	switch {
-	case bytes.HasPrefix(text, []byte("\xff\xfe")):
-		order = byteorder.LittleEndian
-	case bytes.HasPrefix(text, []byte("\xfe\xff")):
-		order = byteorder.BigEndian
-	default:
-		return string(text)
-	}
-	units := make([]uint16, len(text)/2)
-	for i := range units {
-		units[i] = order.Uint16(text[2*i:])
-	}
-	return string(utf16.Decode(units))
 }

@@ -136,7 +136,7 @@ func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h Holdin
 	if h.Immovable, err = whyImmovable(ctx, l.Host, dir, log); err != nil {
 		return h, err
 	}
-	if !i.Mount && !i.isLink() { // else new data is made in it
+	if !i.Mount && !i.IsLink() { // else new data is made in it
 		dir = path.Dir(dir)
 	}
 	h.Free, err = l.Host.FreeBytes(ctx, dir)

@@ -3,7 +3,6 @@ package snapshot
 import (
 	"context"
 	"fmt"
-	"io/fs"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 )
@@ -11,11 +10,9 @@ import (
 // A data directory that is a symbolic link is treated like a mount point: it stays, and the directory
 // member in it is replaced. So old and new data are where the link points.
 
-func (s pathState) isLink() bool { return s.Mode&fs.ModeSymlink != 0 }
-
 // follow returns the state of what p leads to, if s is that of a symbolic link; else s.
-func (s pathState) follow(ctx context.Context, r conn.Reader, p string) (pathState, error) {
-	if !s.isLink() {
+func follow(ctx context.Context, r conn.Reader, s pathState, p string) (pathState, error) {
+	if !s.IsLink() {
 		return s, nil
 	}
 	return pathStateOf(conn.Follow(ctx, r, p))
@@ -23,7 +20,7 @@ func (s pathState) follow(ctx context.Context, r conn.Reader, p string) (pathSta
 
 // whyLinked says that a restore would replace a link with a directory; "" if it would not.
 func (p place) whyLinked(s placeState) string {
-	if !s.Data.isLink() {
+	if !s.Data.IsLink() {
 		return ""
 	}
 	return fmt.Sprintf("%s is a symbolic link, and the restored data would not be where it points. Restore into %s/member.NAME", p.live, p.live)
@@ -32,7 +29,7 @@ func (p place) whyLinked(s placeState) string {
 // shareOwner gives a linked data directory to the owner of the restored data in it. With DynamicUser=,
 // systemd gives the data to its user at the next start only if the directory has another owner.
 func shareOwner(ctx context.Context, h conn.Host, dir string, restored pathState) error {
-	if link, err := statPath(ctx, h, dir); err != nil || !link.isLink() || !restored.Exists {
+	if link, err := statPath(ctx, h, dir); err != nil || !link.IsLink() || !restored.Exists {
 		return err
 	}
 	target, err := conn.Follow(ctx, h, dir)

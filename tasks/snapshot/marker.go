@@ -140,7 +140,7 @@ func dirsWithToken(ctx context.Context, l engine.Look, a restoreArgs) (dirs []st
 	for _, parent := range beside {
 		if p, err := statPath(ctx, l.Host, parent); err != nil {
 			return nil, err
-		} else if p, err = p.follow(ctx, l.Host, parent); err != nil || !p.Mode.IsDir() {
+		} else if p, err = follow(ctx, l.Host, p, parent); err != nil || !p.Mode.IsDir() {
 			continue
 		}
 		infos, err := l.Host.ReadDir(ctx, parent)

@@ -115,7 +115,7 @@ func (p place) isOnOneFS(ctx context.Context, r conn.Reader, s placeState) (bool
 		return false, err
 	}
 	for i, dir := range []string{path.Dir(p.live), path.Dir(p.aside)} {
-		if above[i], err = above[i].follow(ctx, r, dir); err != nil {
+		if above[i], err = follow(ctx, r, above[i], dir); err != nil {
 			return false, err
 		}
 	}
@@ -195,7 +195,7 @@ func whyImmovable(ctx context.Context, r conn.Reader, dataDir, walDir string) (s
 	}
 	for i, s := range all {
 		switch p := paths[i]; {
-		case i == 0 && s.isLink():
+		case i == 0 && s.IsLink():
 			return fmt.Sprintf("%s is a symbolic link, and the restored data would not be where it points. Stop etcd, and make %s the link instead", p, dataDir), nil
 		case !s.Mount:
 		case i < 2:

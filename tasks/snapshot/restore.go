@@ -130,7 +130,7 @@ func observeRestore(ctx context.Context, l engine.Look, a restoreArgs) (s restor
 		return s, err
 	}
 	s.Snapshot, s.Target, s.Parent, s.Staging = all[0], all[1], all[2], all[3]
-	if s.Parent, err = s.Parent.follow(ctx, l.Host, path.Dir(a.DataDir)); err != nil {
+	if s.Parent, err = follow(ctx, l.Host, s.Parent, path.Dir(a.DataDir)); err != nil {
 		return s, err
 	}
 	if a.memberOnly(l.Cluster) {
@@ -216,12 +216,12 @@ func guardRestore(_ string, a restoreArgs, s restoreState, _ *world.World) (v wo
 	}
 	v.Checks = append(v.Checks,
 		newCheck("snapshot-is-file", s.Snapshot.Exists && s.Snapshot.Mode.IsRegular(),
-			"correct the path in snapshot", "%q %s", a.Snapshot, s.Snapshot.describe()),
+			"correct the path in snapshot", "%q %s", a.Snapshot, s.Snapshot.Describe()),
 		newCheck("target-is-free", !s.Target.Exists,
 			"choose another name, for example one with ${run.id}; existing data is never overwritten",
-			"%q %s", a.DataDir, s.Target.describe()),
+			"%q %s", a.DataDir, s.Target.Describe()),
 		newCheck("target-directory-exists", s.Parent.Exists && s.Parent.Mode.IsDir(),
-			"create it first with a task of type directory", "%q %s", path.Dir(a.DataDir), s.Parent.describe()),
+			"create it first with a task of type directory", "%q %s", path.Dir(a.DataDir), s.Parent.Describe()),
 		newCheck("token-is-new", a.Token != s.Token && len(s.Used) == 0,
 			"set initial_cluster_token = \"${cluster.token}-${run.id}\": with an old token, members of the old cluster would connect to the new one",
 			"the token %q %s", a.Token, usedText(a.Token == s.Token, s.Used)),
@@ -254,7 +254,7 @@ func applyRestore(ctx context.Context, h engine.Hands, a restoreArgs, s restoreS
 	staging, stagingLog := a.stagingDir(h.RunID), a.stagingLog(h.Cluster, h.RunID)
 	if !s.Staged {
 		if s.Staging.Exists && !s.Staging.Mode.IsDir() {
-			return r, engine.Definite(fmt.Errorf("cannot create the data directory: %s %s", staging, s.Staging.describe()))
+			return r, engine.Definite(fmt.Errorf("cannot create the data directory: %s %s", staging, s.Staging.Describe()))
 		}
 		var left []string
 		if s.Staging.Exists {

@@ -66,7 +66,7 @@ func (a restoreArgs) observeLog(ctx context.Context, l engine.Look) (*logState, 
 	if err != nil {
 		return nil, err
 	}
-	if all[1], err = all[1].follow(ctx, l.Host, path.Dir(dir)); err != nil {
+	if all[1], err = follow(ctx, l.Host, all[1], path.Dir(dir)); err != nil {
 		return nil, err
 	}
 	free, err := l.Host.FreeBytes(ctx, dir)
@@ -81,9 +81,9 @@ func (a restoreArgs) checkLog(s restoreState) []world.Check {
 	}
 	return []world.Check{
 		newCheck("log-target-is-free", !s.Log.Target.Exists || s.Staged && !s.Log.Staging.Exists,
-			"move away what is there; an existing log is never overwritten", "the path of the new log for %q %s", *a.WALDir, s.Log.Target.describe()),
+			"move away what is there; an existing log is never overwritten", "the path of the new log for %q %s", *a.WALDir, s.Log.Target.Describe()),
 		newCheck("log-directory-exists", s.Log.Parent.Exists && s.Log.Parent.Mode.IsDir(),
-			"correct wal_dir, or mount the file system that it is on", "%q %s", path.Dir(*a.WALDir), s.Log.Parent.describe()),
+			"correct wal_dir, or mount the file system that it is on", "%q %s", path.Dir(*a.WALDir), s.Log.Parent.Describe()),
 		newCheck("enough-space-for-log", s.Staged || s.Log.Free >= walSpace,
 			"free some space there", "%d bytes are needed next to %q, %d are free", walSpace, *a.WALDir, s.Log.Free),
 	}

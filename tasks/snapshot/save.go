@@ -95,7 +95,7 @@ func observeSave(ctx context.Context, l engine.Look, a saveArgs) (s saveState, e
 		}
 	}
 	if l.Host != nil {
-		if s.Parent, err = s.Parent.follow(ctx, l.Host, path.Dir(a.Path)); err != nil {
+		if s.Parent, err = follow(ctx, l.Host, s.Parent, path.Dir(a.Path)); err != nil {
 			return s, err
 		}
 	}
@@ -192,9 +192,9 @@ func guardSave(_ string, a saveArgs, s saveState, w *world.World) (v world.Verdi
 	help := "choose another name, for example one with ${run.id}; existing files are never overwritten"
 	v.Checks = append(v.Checks,
 		newCheck("directory-exists", s.Parent.Exists && s.Parent.Mode.IsDir(),
-			"create it first with a task of type directory", "%q %s", path.Dir(a.Path), s.Parent.describe()),
-		newCheck("target-is-free", !s.Target.Exists, help, "%q %s", a.Path, s.Target.describe()),
-		newCheck("record-is-free", !s.RecordFile.Exists || s.Record != nil, help, "%q %s", recordPath(a.Path), s.RecordFile.describe()),
+			"create it first with a task of type directory", "%q %s", path.Dir(a.Path), s.Parent.Describe()),
+		newCheck("target-is-free", !s.Target.Exists, help, "%q %s", a.Path, s.Target.Describe()),
+		newCheck("record-is-free", !s.RecordFile.Exists || s.Record != nil, help, "%q %s", recordPath(a.Path), s.RecordFile.Describe()),
 	)
 	return v
 }

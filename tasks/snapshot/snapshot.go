@@ -19,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -73,18 +74,7 @@ func orMissing(err error) error {
 	return err
 }
 
-// pathState is what exists at a path. The zero value means that the path was not read.
-type pathState struct {
-	Looked bool        `json:"looked"`
-	Exists bool        `json:"exists"`
-	Mode   fs.FileMode `json:"mode"`
-	Size   int64       `json:"size"`
-	Owner  string      `json:"owner"`
-	Group  string      `json:"group"`
-	Device uint64      `json:"device"`
-	Inode  uint64      `json:"inode"`
-	Mount  bool        `json:"mount,omitempty"`
-}
+type pathState = pathstate.State
 
 // statPath reads the state of a path. A missing path is a state, not an error.
 func statPath(ctx context.Context, r conn.Reader, path string) (pathState, error) {
@@ -97,53 +87,14 @@ func statPath(ctx context.Context, r conn.Reader, path string) (pathState, error
 
 // statPaths reads the states of several paths in one round trip.
 func statPaths(ctx context.Context, r conn.Reader, paths ...string) ([]pathState, error) {
-	var glances []*conn.Glance
-	for _, p := range paths {
-		glances = append(glances, &conn.Glance{What: conn.Stat, Path: p})
-	}
-	conn.LookAt(ctx, r, glances...)
-	var all []pathState
-	for _, g := range glances {
-		s, err := pathStateOf(g.Info, g.Err)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, s)
-	}
-	return all, nil
+	return pathstate.Read(ctx, r, pathStateOf, paths...)
 }
 
 func pathStateOf(i conn.Info, err error) (pathState, error) {
-	switch {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
-		return pathState{Looked: true}, nil
-	case err != nil:
-		return pathState{}, err
+	if errors.Is(err, syscall.ENOTDIR) {
+		err = fs.ErrNotExist
 	}
-	return pathState{Looked: true, Exists: true, Mode: i.Mode, Size: i.Size, Owner: i.Owner, Group: i.Group, Device: i.Device, Inode: i.Inode, Mount: i.Mount}, nil
-}
-
-// describe says what exists at the path: "is a directory", "does not exist".
-func (s pathState) describe() string {
-	if !s.Exists {
-		return "does not exist"
-	}
-	return "is " + s.kind()
-}
-
-// kind names what exists at the path.
-func (s pathState) kind() string {
-	switch {
-	case !s.Exists:
-		return "nothing"
-	case s.Mode.IsDir():
-		return "a directory"
-	case s.Mode.IsRegular():
-		return "a file"
-	case s.Mode&fs.ModeSymlink != 0:
-		return "a symbolic link"
-	}
-	return "a special file"
+	return pathstate.Of(i, err)
 }
 
 // newCheck makes a condition that must be true before a change.

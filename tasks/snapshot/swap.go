@@ -208,9 +208,9 @@ func guardSwap(host string, a swapArgs, s swapState, w *world.World) (v world.Ve
 	if s.Log != nil {
 		v.Checks = append(v.Checks,
 			newCheck("log-is-restored", s.Log.Restored.Exists || s.Log.Data.Exists && s.Log.Aside.Exists,
-				"restore the snapshot there first (etcd_snapshot_restore), with the same wal_dir", "the restored log for %s %s", str(a.WALDir), s.Log.Restored.describe()),
+				"restore the snapshot there first (etcd_snapshot_restore), with the same wal_dir", "the restored log for %s %s", str(a.WALDir), s.Log.Restored.Describe()),
 			newCheck("old-log-is-kept", !s.Log.Restored.Exists || !s.Log.Data.Exists || !s.Log.Aside.Exists,
-				"move away what is there; it is never overwritten", "the path to which the old log %s would be moved %s", str(a.WALDir), s.Log.Aside.describe()))
+				"move away what is there; it is never overwritten", "the path to which the old log %s would be moved %s", str(a.WALDir), s.Log.Aside.Describe()))
 	}
 	return world.Verdict{Checks: append(v.Checks, world.SameRestore(s.Restorings, nil).Checks...)}
 }

@@ -145,10 +145,10 @@ func guardTrial(_ string, a trialArgs, s trialState, _ *world.World) (v world.Ve
 		return v
 	}
 	v.Checks = append(v.Checks, newCheck("snapshot-is-file", s.Snapshot.Exists && s.Snapshot.Mode.IsRegular(),
-		"correct the path", "%q %s", a.Path, s.Snapshot.describe()))
+		"correct the path", "%q %s", a.Path, s.Snapshot.Describe()))
 	if a.Scratch != nil {
 		v.Checks = append(v.Checks, newCheck("scratch-is-free", !s.Scratch.Exists,
-			"choose another name, since scratch is removed afterwards", "%q %s", *a.Scratch, s.Scratch.describe()))
+			"choose another name, since scratch is removed afterwards", "%q %s", *a.Scratch, s.Scratch.Describe()))
 	}
 	return v
 }

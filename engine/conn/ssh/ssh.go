@@ -83,6 +83,8 @@ func Open(c Config) (*Host, error) {
 }
 
 // Dial is Open followed by Connect.
+//
+// Deprecated: Use [Open] and [Host.Connect].
 func Dial(ctx context.Context, c Config) (*Host, error) {
 	h, err := Open(c)
 	if err != nil {

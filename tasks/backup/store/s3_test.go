@@ -238,6 +238,27 @@ func TestS3Foreign(t *testing.T) {
 	}
 }
 
+// TestS3ByteOrderMark has a ca_file as some editors write it.
+func TestS3ByteOrderMark(t *testing.T) {
+	s, _ := start(t, s3test.Options{TLS: true})
+	p := s.Place("remote")
+	text, err := os.ReadFile(p.S3.CAFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.S3.CAFile = filepath.Join(t.TempDir(), "ca.pem")
+	if err := os.WriteFile(p.S3.CAFile, append([]byte("\uFEFF"), text...), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	r, err := store.Open(t.Context(), engine.Look{}, p)
+	if err == nil {
+		_, err = r.List(t.Context(), "")
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}
+
 // TestS3Wrong has places that cannot work. Each is refused at once.
 func TestS3Wrong(t *testing.T) {
 	s, _ := start(t, s3test.Options{TLS: true})
