@@ -32,7 +32,7 @@ func main() {
 	only := flag.String("program", "", "build only the programs for this machine, and write them to `FILE` and FILE-fleet")
 	flag.Parse()
 	if *only != "" {
-		if err := buildBoth(*only, program.Target{LDFlags: "-s -w -X main.version=" + r.version, Flags: []string{"-trimpath"}, Small: true}); err != nil {
+		if err := buildBoth(*only, program.Target{LDFlags: "-s -w -X " + versionVariable + "=" + r.version, Flags: []string{"-trimpath"}, Small: true}); err != nil {
 			fmt.Fprintln(os.Stderr, "dist:", err)
 			os.Exit(1)
 		}
@@ -138,7 +138,7 @@ func (r *release) compile(system, arch, work string) ([]file, error) {
 		return programs, nil
 	}
 	err := buildBoth(to, program.Target{
-		GOOS: system, GOARCH: arch, LDFlags: "-s -w -buildid= -X main.version=" + r.version, Flags: []string{"-trimpath"}, Small: true,
+		GOOS: system, GOARCH: arch, LDFlags: "-s -w -buildid= -X " + versionVariable + "=" + r.version, Flags: []string{"-trimpath"}, Small: true,
 	})
 	if err != nil {
 		return nil, err
@@ -209,3 +209,6 @@ func writeChecksums(dir string) error {
 	}
 	return os.WriteFile(filepath.Join(dir, "SHA256SUMS"), []byte(sums.String()), 0o644)
 }
+
+// versionVariable is the variable in which the linker writes the version.
+const versionVariable = "github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site.version"

@@ -1,15 +1,12 @@
 package main
 
 import (
-	"bytes"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/spf13/cobra"
 
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
@@ -38,9 +35,8 @@ func typePage(t *testing.T, document string, least int) {
 	}
 	dir := t.TempDir()
 	exe := programtest.Program(t)
-	state := filepath.Join(dir, "state")
-	env := append(os.Environ(), "XDG_STATE_HOME="+state, "NO_COLOR=1", "COLUMNS=80",
-		"ETCDPLAY_INVENTORY="+filepath.Join(state, "etcdplay", "sandboxes", "demo", "inventory.hcl"))
+	// A new user's home, and nothing that the page does not give its reader.
+	env := []string{"HOME=" + dir, "PATH=" + os.Getenv("PATH"), "USER=reader"}
 	run := func(args ...string) string {
 		command := exec.Command(exe, args...)
 		command.Env, command.Dir = env, dir
@@ -91,61 +87,6 @@ func typePage(t *testing.T, document string, least int) {
 	}
 	if commands < least {
 		t.Errorf("%s types %d commands", document, commands)
-	}
-}
-
-// TestCommandsPage holds the table of commands to what there is.
-func TestCommandsPage(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "commands.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, command := range rootForDocs().Commands() {
-		if command.Hidden || command.Name() == "help" {
-			continue
-		}
-		if !regexp.MustCompile("[`, ]" + command.Name() + "[` ]").Match(text) {
-			t.Errorf("docs/commands.md does not name %s", command.Name())
-		}
-	}
-}
-
-func rootForDocs() *cobra.Command {
-	var out bytes.Buffer
-	return newApp(nil, strings.NewReader(""), &out, &out, nil).rootCommand()
-}
-
-// TestShownCommands holds that the commands which pages only mention exist, with their flags.
-func TestShownCommands(t *testing.T) {
-	pages, err := filepath.Glob(filepath.Join("..", "..", "docs", "*.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	shown := regexp.MustCompile("(?m)^    etcdplay ((?:.*\\\\\n)*.*)$|`etcdplay ([^`]+)`")
-	seen := 0
-	for _, page := range append(pages, filepath.Join("..", "..", "README.md")) {
-		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range shown.FindAllStringSubmatch(string(text), -1) {
-			if strings.HasPrefix(m[2], "COMMAND") {
-				continue
-			}
-			line, _, _ := strings.Cut(strings.ReplaceAll(m[1]+m[2], "\\\n", " "), " #")
-			line, _, _ = strings.Cut(line, " > ")
-			command, args, err := rootForDocs().Find(normalizeFlags(strings.Fields(line)))
-			if err == nil && command.HasParent() {
-				err = command.ParseFlags(args)
-			}
-			if err != nil || !command.HasParent() {
-				t.Errorf("%s shows etcdplay %s: %v", filepath.Base(page), line, err)
-			}
-			seen++
-		}
-	}
-	if seen < 20 {
-		t.Errorf("found %d commands", seen)
 	}
 }
 

@@ -12,6 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spf13/cobra"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/runcmd"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/local"
@@ -137,8 +141,11 @@ func listRuns(b *testing.B, n int) func() {
 	manyRuns(b, filepath.Join(state, "etcdplay"), n)
 	return func() {
 		var out bytes.Buffer
-		if code := run([]string{"runs"}, nil, &out, io.Discard, []string{"XDG_STATE_HOME=" + state}); code != 0 {
-			b.Fatal(code)
+		root := &cobra.Command{}
+		root.AddCommand(runcmd.Commands(console.New(nil, nil, &out, io.Discard, []string{"XDG_STATE_HOME=" + state}))...)
+		root.SetArgs([]string{"runs"})
+		if err := root.Execute(); err != nil {
+			b.Fatal(err)
 		}
 		if lines := bytes.Count(out.Bytes(), []byte("\n")); lines != n+1 {
 			b.Fatalf("got %d lines", lines)

@@ -151,18 +151,3 @@ func runGit(t *testing.T, dir string, args ...string) {
 		t.Fatalf("git %v: %v\n%s", args, err, out)
 	}
 }
-
-func TestModuleVersion(t *testing.T) {
-	for v, want := range map[string]string{
-		"v0.9.0":                             "0.9.0",
-		"v1.2.3-rc.1":                        "1.2.3-rc.1",
-		"v0.0.0-20261218061722-4f9aa048a6dd": release + "+4f9aa048a6dd",
-		"v0.9.1-0.20261218061722-4f9aa048a6dd+dirty": release + "+4f9aa048a6dd",
-		"(devel)": release,
-		"":        release,
-	} {
-		if got := moduleVersion(v); got != want {
-			t.Errorf("%s: got %s, want %s", v, got, want)
-		}
-	}
-}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/playbooks"
 	"github.com/etcdplay/etcdplay/tasks"
@@ -20,7 +21,7 @@ import (
 // variables and outputs. The list of each is in playbooks/interface; -update adds
 // what is new to it, and never takes anything out.
 func TestInterface(t *testing.T) {
-	for _, file := range shippedPlaybooks() {
+	for _, file := range site.ShippedPlaybooks() {
 		name := strings.TrimSuffix(file, ".hcl")
 		t.Run(name, func(t *testing.T) {
 			book, ds := hcl.Load(file, hcl.Options{Types: tasks.Types(), ReadFile: playbooks.FS.ReadFile})

@@ -72,10 +72,40 @@ var layers = []layer{
 		"github.com/clipperhouse/", "github.com/apparentlymart/go-textseg", "github.com/mattn/go-runewidth", "github.com/rivo/uniseg",
 	}},
 	{path: "playbooks"},
-	{path: "cmd", ours: []string{"engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "playbooks"}, any: true},
+	{path: inner + "exit", ours: libraries},
+	{path: inner + "server", ours: libraries},
+	{path: inner + "report", ours: andLibraries("exit"), others: []string{"github.com/zclconf/go-cty"}},
+	{path: inner + "site", ours: andLibraries("exit"), others: []string{"golang.org/x/mod"}},
+	{path: inner + "operation", ours: andLibraries("exit", "report", "site"), others: []string{"github.com/zclconf/go-cty", "golang.org/x/crypto/ssh"}},
+	{path: "cmd/etcdplay/play", ours: andLibraries("exit", "report", "site", "operation", "server"), others: []string{"github.com/zclconf/go-cty"}},
+	{path: inner + "console", ours: andLibraries("exit", "report", "site", "operation"), any: true},
+	{path: inner + "runcmd", ours: commandsMay, any: true},
+	{path: inner + "clustercmd", ours: commandsMay, any: true},
+	{path: inner + "playbookcmd", ours: commandsMay, any: true},
+	{path: inner + "schedulecmd", ours: commandsMay, any: true},
+	{path: inner + "fleetcmd", ours: commandsMay, any: true},
+	{path: inner + "sandboxcmd", ours: commandsMay, any: true},
+	{path: inner + "rehearsecmd", ours: append([]string{inner + "sandboxcmd"}, commandsMay...), any: true},
+	{path: inner[:len(inner)-1]}, // a new package there needs a row of its own
+	{path: "cmd/etcdplay/cli", ours: append([]string{inner}, libraries...), any: true},
+	{path: "cmd", ours: libraries, any: true},
+}
+
+// inner is the folder of the program's internal packages.
+const inner = "cmd/etcdplay/internal/"
+
+// andLibraries returns these internal packages, and the libraries.
+func andLibraries(names ...string) []string {
+	all := slices.Clone(libraries)
+	for _, name := range names {
+		all = append(all, inner+name)
+	}
+	return all
 }
 
 var (
+	libraries     = []string{"cmd", "engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "playbooks"}
+	commandsMay   = andLibraries("console", "exit", "operation", "report", "server", "site")
 	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/size", "engine/world", "tasks/internal"}
 	taskLibraries = []string{
 		"github.com/zclconf/go-cty", "go.etcd.io/etcd/", "google.golang.org/grpc", "google.golang.org/protobuf/encoding/protowire", "go.uber.org/zap",
@@ -114,6 +144,9 @@ func TestLayers(t *testing.T) {
 			continue
 		}
 		seen++
+		if path == "cmd/etcdplay" {
+			l = &layer{path: "main", ours: []string{"cmd/etcdplay/cli"}}
+		}
 		for _, imp := range p.Imports {
 			if !l.allows(imp) {
 				t.Errorf("%s (layer %s) may not import %s", path, l.path, strings.TrimPrefix(imp, modulePath))
@@ -195,4 +228,14 @@ func TestUnfinished(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Errorf("unfinished:\n%s", out)
+}
+
+// TestLibraryLeavesProcessAlone holds what package play promises: the code below it prints nothing,
+// catches no signal, and changes neither the working folder nor the environment.
+func TestLibraryLeavesProcessAlone(t *testing.T) {
+	const calls = `os\.(Std(out|err)|Chdir|Setenv|Exit)|fmt\.Print|signal\.|debug\.Set|"log"`
+	out, err := exec.Command("git", "grep", "--untracked", "-nE", calls, "--", "play", "internal/operation", "internal/site", "internal/exit", "internal/report", ":!*_test.go").Output()
+	if exit, ok := err.(*exec.ExitError); !ok || exit.ExitCode() != 1 {
+		t.Errorf("%v\n%s", err, out)
+	}
 }

@@ -1,0 +1,46 @@
+package cli
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/clustercmd"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/fleetcmd"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/playbookcmd"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/rehearsecmd"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/runcmd"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/sandboxcmd"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/schedulecmd"
+)
+
+// commandGroup is a section of commands in the help text.
+type commandGroup struct {
+	id, title string
+	commands  []*cobra.Command
+}
+
+// commandGroups returns all commands, in the order of the help text.
+func commandGroups(ui *console.Console) []commandGroup {
+	return []commandGroup{
+		{"cluster", "Cluster:", []*cobra.Command{clustercmd.Check(ui), clustercmd.Backups(ui)}},
+		{"runs", "Runs:", append(runcmd.Commands(ui), schedulecmd.Schedule(ui), fleetcmd.Fleet(ui))},
+		{"playbooks", "Playbooks:", append([]*cobra.Command{clustercmd.Init(ui)}, playbookcmd.Commands(ui)...)},
+		{"try", "Practice:", []*cobra.Command{
+			sandboxcmd.Demo(ui), rehearsecmd.Rehearse(ui), rehearsecmd.Reproduce(ui), sandboxcmd.Sandbox(ui, rehearsecmd.Replay(ui)),
+		}},
+		{"program", "This program:", []*cobra.Command{versionCommand(ui), completionCommand(ui), manCommand(ui)}},
+	}
+}
+
+func versionCommand(ui *console.Console) *cobra.Command {
+	return &cobra.Command{
+		Use:   "version",
+		Short: "print the program's version",
+		Args:  console.Takes(0, 0, ""),
+		RunE: func(*cobra.Command, []string) error {
+			r := console.VersionRecord()
+			ui.Result(r.Message+"\n", r)
+			return nil
+		},
+	}
+}

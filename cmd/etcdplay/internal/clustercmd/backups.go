@@ -1,0 +1,142 @@
+package clustercmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/hcl/inventory"
+	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/check"
+)
+
+// backupsTimeout limits the reading of one place, which has a small file for each backup.
+const backupsTimeout = 30 * time.Second
+
+func Backups(ui *console.Console) *cobra.Command {
+	var t site.Target // only inventory and cluster
+	textfile := ""
+	cmd := &cobra.Command{
+		Use:   "backups",
+		Short: "list the backups of all clusters, newest first",
+		Long: `Lists the backups in the places that the inventory names, newest first. Nothing is
+changed. A backup is tried if an etcd has run with its data before it was stored.
+
+Exit code: 0, or 7 if a place does not answer. The backups in the others are listed.`,
+		Example: `  etcdplay backups
+  etcdplay backups --textfile /var/lib/node_exporter/textfile/etcd-backups.prom`,
+		Args: console.Takes(0, 0, ""),
+		RunE: func(*cobra.Command, []string) error { return listBackups(ui, t, textfile) },
+	}
+	flags := cmd.Flags()
+	flags.StringVarP(&t.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl in this folder)")
+	flags.StringVar(&t.Cluster, "cluster", "", "only the cluster of this `NAME`")
+	flags.StringVar(&textfile, "textfile", "", "also write metrics to `FILE`.prom, for the textfile collector of Prometheus' node exporter")
+	return cmd
+}
+
+// listBackups prints the backups. If it fails before it has read any place, an older file of metrics
+// stays: the age of its newest backup goes on growing.
+func listBackups(ui *console.Console, t site.Target, textfile string) error {
+	if err := checkTextfile(textfile); err != nil {
+		return err
+	}
+	inv, clusters, err := findBackedUp(ui, t)
+	if err != nil {
+		return err
+	}
+	in := ui.CatchSignals()
+	defer in.Stop()
+	places := readBackupPlaces(in.Ctx, ui, inv, clusters)
+	if in.Ctx.Err() != nil {
+		return runs.ErrInterrupted
+	}
+	var all []backup.Backup
+	var failed []error
+	for _, p := range places {
+		all = append(all, p.Backups...)
+		if p.Err != nil && !slices.ContainsFunc(failed, func(err error) bool { return err.Error() == p.Err.Error() }) {
+			failed = append(failed, p.Err) // once, if it is the same for all clusters
+		}
+	}
+	slices.SortStableFunc(all, func(x, y backup.Backup) int { return y.Taken.Compare(x.Taken) })
+	next := "No good backup was found. To make one: " + clusterCommand(t, inv, clusters[0].Name, "run", "backup")
+	if newest := backup.NewestGood(slices.DeleteFunc(slices.Clone(all), func(b backup.Backup) bool { return b.SmallerThan != nil }), time.Now()); newest != nil {
+		name := "latest"
+		if newest.Trial == nil { // a restore takes it only by its name
+			name = newest.Name
+		}
+		next = "To restore the newest: " + clusterCommand(t, inv, newest.Cluster, "run", "restore-v3", "--var", "snapshot="+name)
+	}
+	if len(all) > 0 {
+		ui.Result(ui.Screen.Paint.Backups(all, time.Now())+"\n"+next+"\n", render.BackupRecords(all)...)
+	} else if len(failed) == 0 {
+		ui.Remark(next + "\n")
+	}
+	if textfile != "" {
+		if err := render.WriteBackupMetrics(textfile, places, time.Now()); err != nil {
+			failed = append(failed, fmt.Errorf("cannot write the metrics: %w", err))
+		}
+	}
+	return errors.Join(failed...)
+}
+
+// findBackedUp returns the inventory and its clusters, or the one that is asked for. All have the same
+// places for backups, and there is at least one of each.
+func findBackedUp(ui *console.Console, t site.Target) (*inventory.Inventory, []engine.Cluster, error) {
+	path, err := ui.Site.ChooseInventory(&t, "")
+	if err != nil {
+		return nil, nil, err
+	}
+	inv, _, err := site.ReadInventory(path, t.Cluster, map[string][]byte{})
+	if err != nil {
+		return nil, nil, err
+	}
+	clusters := inv.Clusters
+	if t.Cluster != "" || len(clusters) == 0 {
+		c, err := inv.Choose(t.Cluster)
+		if err != nil {
+			return nil, nil, exit.Usagef("", "%s", exit.Sentence(err))
+		}
+		clusters = []engine.Cluster{c}
+	}
+	if len(clusters[0].Backups) == 0 {
+		return nil, nil, exit.Usagef("Add one, for example:\n\n  backup \"offsite\" {\n    directory = \"/srv/etcd-backups\"\n  }\n\netcdplay explain backup lists its arguments.",
+			"The inventory %s has no backup block.", path)
+	}
+	return inv, clusters, nil
+}
+
+// clusterCommand returns a further command of etcdplay for one of the clusters.
+func clusterCommand(t site.Target, inv *inventory.Inventory, cluster string, words ...string) string {
+	return check.Naming{Select: flagsFor(t, inv, cluster)}.Command(words...)
+}
+
+// readBackupPlaces reads the backups of the clusters in all places at once.
+func readBackupPlaces(ctx context.Context, ui *console.Console, inv *inventory.Inventory, clusters []engine.Cluster) []backup.Contents {
+	ctx, cancel := context.WithTimeout(ctx, backupsTimeout)
+	defer cancel()
+	scrub := ui.Site.NewScrubber()
+	pool := ui.Site.NewPool(inv.Hosts(clusters[0]), scrub)
+	pool.KeysApart = true // a refused host key is the problem of one place
+	defer pool.Close()
+	byCluster := make([][]backup.Contents, len(clusters))
+	var reading sync.WaitGroup
+	for i, c := range clusters {
+		look := runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: inv.Hosts(c)}, runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept})
+		reading.Go(func() { byCluster[i] = backup.ReadPlaces(ctx, look) })
+	}
+	reading.Wait()
+	return slices.Concat(byCluster...)
+}

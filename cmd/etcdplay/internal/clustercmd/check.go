@@ -1,0 +1,215 @@
+// Package clustercmd has the commands that look at a cluster and change nothing: check, backups and init.
+package clustercmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/tasks/check"
+)
+
+// checkTimeout limits one check. A cluster whose members do not answer takes some seconds.
+const checkTimeout = 30 * time.Second
+
+// checkFlags are those of etcdplay check.
+type checkFlags struct {
+	site.Target // only inventory and cluster
+	endpoints   []string
+	client      clientFlags
+	hash        bool
+	textfile    string
+	watch       bool
+	interval    time.Duration
+}
+
+func Check(ui *console.Console) *cobra.Command {
+	var f checkFlags
+	cmd := &cobra.Command{
+		Use:   "check [URL…]",
+		Short: "tell whether a cluster is well, what is wrong, and what to do",
+		Long: `Asks all members of a cluster, and prints whether it is well. Each problem has its
+cause and the command that helps. Nothing is changed.
+
+One URL is enough; 10.0.0.1:2379 and 10.0.0.1 work too. With an inventory, no URL is
+needed, and the hosts are read as well. Without both, etcdctl's variables are used
+(ETCDCTL_ENDPOINTS, ETCDCTL_CACERT and so on).
+
+Exit code: 0 if nothing is wrong, 1 if something is, 2 for wrong input, 7 if no member
+answers or the login is refused. With --nagios: 0, 1, 2 and 3, as monitoring expects.`,
+		Example: `  etcdplay check http://10.0.0.1:2379
+  etcdplay check https://10.0.0.1:2379 --cacert ca.pem --cert client.pem --key client-key.pem
+  etcdplay check --watch`,
+		Args: cobra.ArbitraryArgs,
+		RunE: func(_ *cobra.Command, args []string) error {
+			return endCheck(ui, f, runCheck(ui, f, args))
+		},
+	}
+	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return endCheck(ui, f, console.FlagError(cmd, err)) })
+	flags := cmd.Flags()
+	flags.StringVarP(&f.Target.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl in this folder)")
+	flags.StringVar(&f.Target.Cluster, "cluster", "", "`NAME` of the cluster, if the inventory has several")
+	flags.StringSliceVar(&f.endpoints, "endpoints", nil, "the same as `URL`s without a flag")
+	f.client.addFlags(flags)
+	flags.BoolVar(&f.hash, "hash", false, "also compare the data of all members, which reads all of it")
+	flags.Bool("nagios", false, "print one line with performance data, for Nagios, Icinga and others")
+	flags.StringVar(&f.textfile, "textfile", "", "also write metrics to `FILE`.prom, for the textfile collector of Prometheus' node exporter")
+	flags.BoolVar(&f.watch, "watch", false, "check again and again, until q or Ctrl-C is pressed")
+	flags.DurationVar(&f.interval, "interval", 2*time.Second, "`TIME` between two checks of --watch")
+	return cmd
+}
+
+// runCheck checks the cluster and shows the report. The error is nil, or an *exit.ShownError, if
+// there is a report.
+func runCheck(ui *console.Console, f checkFlags, args []string) error {
+	if err := checkCheckFlags(ui, f); err != nil {
+		return err
+	}
+	in := ui.CatchSignals()
+	defer in.Stop()
+	t, err := findCheckTarget(in.Ctx, ui, f, args)
+	if err != nil {
+		return err
+	}
+	defer t.close()
+	if f.watch {
+		return watchCluster(in.Ctx, ui, f, t)
+	}
+	r, err := checkOnce(in.Ctx, ui, f, t)
+	if err != nil {
+		return err
+	}
+	printReport(ui, r)
+	return exit.With(checkExitCode(ui, r))
+}
+
+func checkCheckFlags(ui *console.Console, f checkFlags) error {
+	switch {
+	case ui.Nagios && ui.JSON:
+		return exit.Usagef("", "--nagios and --json cannot be used together.")
+	case ui.Nagios && f.watch:
+		return exit.Usagef("", "--nagios and --watch cannot be used together.")
+	case f.interval <= 0:
+		return exit.Usagef("", "--interval must be more than 0.")
+	}
+	return checkTextfile(f.textfile)
+}
+
+// checkTextfile returns an error for a file that the node exporter would not read.
+func checkTextfile(file string) error {
+	if file == "" || strings.HasSuffix(file, ".prom") {
+		return nil
+	}
+	return exit.Usagef("The node exporter reads only files whose names end in .prom.", "--textfile %s has the wrong ending.", file)
+}
+
+// checkOnce checks the cluster, and writes the metrics if a file is wanted.
+func checkOnce(ctx context.Context, ui *console.Console, f checkFlags, t *checkTarget) (check.Report, error) {
+	limited, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	r, err := check.Run(limited, t.look, t.endpoints, check.Options{Hash: f.hash, Hosts: t.hosts, Backups: &t.backups, Naming: t.naming})
+	switch {
+	case ctx.Err() != nil:
+		return r, runs.ErrInterrupted
+	case err != nil:
+		return r, engine.Tag(err, runs.ErrInput)
+	}
+	if len(t.hosts) == 0 {
+		explainSilence(limited, t.endpoints, &r)
+	}
+	for _, found := range r.Findings {
+		for i, command := range found.Commands {
+			found.Commands[i] = unsetEtcdctl(ui, command)
+		}
+	}
+	if f.textfile != "" {
+		if err := render.WriteMetrics(f.textfile, t.label, &r, time.Now()); err != nil {
+			return r, fmt.Errorf("cannot write the metrics: %w", err)
+		}
+	}
+	return r, nil
+}
+
+var etcdctlFlag = lazyregexp.New(` --([a-z-]+)=`)
+
+// unsetEtcdctl makes a command of etcdctl work in this environment: etcdctl refuses a flag
+// whose variable is set as well.
+func unsetEtcdctl(ui *console.Console, command string) string {
+	if words := strings.Fields(command); !slices.Contains(words[:min(len(words), 2)], "etcdctl") {
+		return command
+	}
+	unset := ""
+	for _, flag := range etcdctlFlag.FindAllStringSubmatch(command, -1) {
+		variable := "ETCDCTL_" + strings.ToUpper(strings.ReplaceAll(flag[1], "-", "_"))
+		if ui.Site.Env[variable] != "" {
+			unset += " -u " + variable
+		}
+	}
+	if unset == "" {
+		return command
+	}
+	return "env" + unset + " " + command
+}
+
+// printReport prints the report in the form that was asked for.
+func printReport(ui *console.Console, r check.Report) {
+	if ui.Nagios {
+		ui.Screen.Print(render.NagiosLine(r))
+		return
+	}
+	ui.Result(checkText(ui, r), render.CheckRecords(r)...)
+}
+
+func checkText(ui *console.Console, r check.Report) string {
+	return ui.Screen.Paint.Check(r, ui.Screen.Width)
+}
+
+// checkExitCode returns the exit code that tells about the cluster.
+func checkExitCode(ui *console.Console, r check.Report) int {
+	// The members of another cluster than the expected one have answered, too.
+	silent := !r.Cluster.Known && len(r.Cluster.Members) == 0
+	switch {
+	case ui.Nagios:
+		return render.NagiosCode(r)
+	case silent:
+		return runs.ExitUnreachable
+	case r.Level >= check.Warning:
+		return runs.ExitFailed
+	}
+	return runs.ExitOK
+}
+
+// endCheck reports a check that has no report: monitoring must not take wrong input for a
+// state of the cluster, nor old metrics for present ones.
+func endCheck(ui *console.Console, f checkFlags, err error) error {
+	var code *exit.ShownError
+	if err == nil || errors.As(err, &code) {
+		return err
+	}
+	if strings.HasSuffix(f.textfile, ".prom") {
+		if failed := render.WriteMetrics(f.textfile, "", nil, time.Now()); failed != nil {
+			err = errors.Join(err, fmt.Errorf("cannot write the metrics: %w", failed))
+		}
+	}
+	if ui.Nagios {
+		text := exit.Sentence(err)
+		if usage := new(exit.UsageError); errors.As(err, &usage) {
+			text = usage.Text
+		}
+		ui.Screen.Print(render.NagiosUnknown(text))
+		return exit.With(render.NagiosUnknownCode)
+	}
+	return err
+}

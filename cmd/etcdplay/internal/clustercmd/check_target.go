@@ -1,0 +1,226 @@
+package clustercmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/hcl/inventory"
+	"github.com/etcdplay/etcdplay/tasks/check"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+)
+
+// checkTarget is the cluster that is checked, and how it is reached.
+type checkTarget struct {
+	look engine.Look
+	// endpoints are asked for the members.
+	endpoints []string
+	// hosts are those of the members in the inventory; none without an inventory.
+	hosts   []engine.HostSpec
+	backups check.Backups
+	naming  check.Naming
+	label   string // names the cluster in metrics, also if it does not answer
+	close   func()
+}
+
+// findCheckTarget returns the cluster that the command line means: the one at the addresses,
+// or that of the inventory, or the one that etcdctl would use. An inventory that was found,
+// and not named by a flag, is used only if the addresses belong to it.
+func findCheckTarget(ctx context.Context, ui *console.Console, f checkFlags, args []string) (*checkTarget, error) {
+	if err := explainNoAddress(args); err != nil {
+		return nil, err
+	}
+	members, err := parseAddresses(append(args, f.endpoints...))
+	if err != nil {
+		return nil, err
+	}
+	find := ui.Site.FindInventory
+	if len(members) == 0 && ui.Site.Env["ETCDCTL_ENDPOINTS"] == "" && f.textfile == "" {
+		find = ui.Site.ChooseInventory
+	}
+	path, err := find(&f.Target, "")
+	if err != nil && len(members) == 0 {
+		members, err = parseAddresses([]string{ui.Site.Env["ETCDCTL_ENDPOINTS"]})
+		if err == nil && len(members) == 0 {
+			err = exit.Usagef("For example: etcdplay check http://10.0.0.1:2379\nWith an inventory, its cluster is checked: etcdplay check --inventory FILE", "Give the address of a member.")
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if path != "" {
+		t, err := targetOfInventory(ctx, ui, f, path, members)
+		if t != nil || err != nil {
+			return t, err
+		}
+	}
+	t, err := targetOfAddresses(ctx, ui, f.client, members)
+	if t != nil && path != "" {
+		// That inventory is of another cluster, and must stay.
+		file := strings.NewReplacer(":", "-", "%", "-").Replace(members[0].host) + ".hcl"
+		t.naming = check.Naming{Draft: file, Select: []string{"--inventory", file}}
+	}
+	return t, err
+}
+
+// targetOfAddresses returns the cluster at these addresses. What the flags do not say about
+// the login is taken from the variables of etcdctl.
+func targetOfAddresses(ctx context.Context, ui *console.Console, client clientFlags, members []memberAddress) (*checkTarget, error) {
+	if err := addEtcdctlLogin(ui, &client); err != nil {
+		return nil, err
+	}
+	if err := client.checkCombination(); err != nil {
+		return nil, err
+	}
+	if err := site.MakeAbsolute(client.files()...); err != nil {
+		return nil, err
+	}
+	findSchemes(ctx, members)
+	c := engine.Cluster{API: 3, TLS: client.tls, Auth: client.auth}
+	for _, m := range members {
+		c.Endpoints = append(c.Endpoints, m.url())
+	}
+	kept := &engine.Kept{}
+	return &checkTarget{
+		look:      runs.ReadOnlyLook(&engine.Program{Cluster: c}, runs.Env{Dial: hosts.DialDirectly, Kept: kept}),
+		endpoints: c.Endpoints, label: members[0].hostPort(), close: kept.Close,
+	}, nil
+}
+
+// addEtcdctlLogin adds what etcdctl reads from its environment variables, unless a flag says
+// it.
+func addEtcdctlLogin(ui *console.Console, c *clientFlags) error {
+	if c.tls == (engine.TLS{}) {
+		c.tls = engine.TLS{CAFile: ui.Site.Env["ETCDCTL_CACERT"], CertFile: ui.Site.Env["ETCDCTL_CERT"], KeyFile: ui.Site.Env["ETCDCTL_KEY"]}
+	}
+	if c.auth != (engine.Auth{}) || ui.Site.Env["ETCDCTL_USER"] == "" {
+		return nil
+	}
+	const variable = "ETCDCTL_PASSWORD"
+	user, password, both := strings.Cut(ui.Site.Env["ETCDCTL_USER"], ":")
+	if both && ui.Site.Env[variable] == "" {
+		// A login takes its password from a variable, so this process gets one.
+		if err := os.Setenv(variable, password); err != nil {
+			return err
+		}
+	}
+	c.auth = engine.Auth{Username: user, PasswordEnv: variable}
+	return nil
+}
+
+// targetOfInventory returns the cluster of the inventory; nil if the addresses belong to
+// another one, and the inventory was not named by a flag.
+func targetOfInventory(ctx context.Context, ui *console.Console, f checkFlags, path string, members []memberAddress) (*checkTarget, error) {
+	named := f.Target.Inventory != "" || f.Target.Cluster != ""
+	inv, _, err := site.ReadInventory(path, f.Target.Cluster, map[string][]byte{}) // the check has findings of its own
+	if err != nil {
+		if len(members) > 0 && !named {
+			return nil, nil // the addresses say enough
+		}
+		return nil, err
+	}
+	name := f.Target.Cluster
+	if len(members) > 0 {
+		owner := ownerOf(inv, members)
+		switch {
+		case owner == "" && named:
+			return nil, exit.Usagef("Leave out either the addresses or the inventory.", "%s does not belong to a cluster of the inventory %s.", members[0].hostPort(), path)
+		case owner == "":
+			return nil, nil
+		}
+		name = cmp.Or(name, owner)
+	}
+	c, err := inv.Choose(name)
+	if err != nil {
+		return nil, exit.Usagef("", "%s", exit.Sentence(err))
+	}
+	scrub := ui.Site.NewScrubber()
+	if password, err := etcd.Password(c.Auth); err == nil {
+		scrub.Add(password)
+	}
+	pool := ui.Site.NewPool(inv.Hosts(c), scrub)
+	pool.KeysApart = true
+	if inv.NeedsHosts(c.Name) {
+		inv = inv.Complete(c.Name, site.ReadMembers(ctx, pool, inv, c))
+		if c, err = inv.Choose(c.Name); err != nil {
+			return nil, err
+		}
+		pool.SetHosts(inv.Hosts(c))
+	}
+	if err := f.client.replaceLogin(&c); err != nil {
+		return nil, err
+	}
+	early, stop := context.WithCancel(ctx) // a host that does not answer must not delay the end
+	t := &checkTarget{endpoints: c.Endpoints, hosts: site.MemberHosts(c, inv.Hosts(c)), label: c.Name, close: func() { stop(); pool.Close() }}
+	for _, h := range t.hosts {
+		pool.Prepare(early, h, true) // its unit is read first
+	}
+	for _, h := range inv.Hosts(c) {
+		if !slices.ContainsFunc(inv.Clusters, func(c engine.Cluster) bool { return slices.Contains(c.Members, h.Name) }) {
+			t.naming.Spares = append(t.naming.Spares, h.Name)
+		}
+	}
+	t.look = runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: inv.Hosts(c)}, runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept})
+	t.naming.Select = flagsFor(f.Target, inv, c.Name)
+	return t, nil
+}
+
+// flagsFor returns the flags by which a further command concerns the same cluster.
+func flagsFor(t site.Target, inv *inventory.Inventory, cluster string) []string {
+	var flags []string
+	if t.Inventory != "" {
+		flags = append(flags, "--inventory", t.Inventory)
+	}
+	if len(inv.Clusters) > 1 {
+		flags = append(flags, "--cluster", cluster)
+	}
+	return flags
+}
+
+// replaceLogin makes the flags win over what the inventory says about the login.
+func (c *clientFlags) replaceLogin(cluster *engine.Cluster) error {
+	if err := errors.Join(c.checkCombination(), site.MakeAbsolute(c.files()...)); err != nil {
+		return err
+	}
+	if c.tls != (engine.TLS{}) {
+		cluster.TLS = c.tls
+	}
+	if c.auth != (engine.Auth{}) {
+		cluster.Auth = c.auth
+	}
+	return nil
+}
+
+// ownerOf returns the name of the cluster that all addresses belong to; "" if there is none.
+func ownerOf(inv *inventory.Inventory, members []memberAddress) string {
+	for _, c := range inv.Clusters {
+		known := site.MemberHosts(c, inv.Hosts(c))
+		if !slices.ContainsFunc(members, func(m memberAddress) bool {
+			return !slices.ContainsFunc(known, func(h engine.HostSpec) bool { return m.belongsTo(h) })
+		}) {
+			return c.Name
+		}
+	}
+	return ""
+}
+
+// belongsTo reports whether the member's host serves clients there.
+func (m memberAddress) belongsTo(h engine.HostSpec) bool {
+	if m.hostOnly && (m.host == h.Name || m.host == h.Address) {
+		return true
+	}
+	return slices.ContainsFunc(h.Member.ClientURLs, func(text string) bool {
+		u, err := url.Parse(text)
+		return err == nil && u.Port() == m.port && (u.Hostname() == m.host || h.Address == m.host || h.Name == m.host)
+	})
+}

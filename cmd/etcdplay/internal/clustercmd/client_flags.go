@@ -1,0 +1,43 @@
+package clustercmd
+
+import (
+	"github.com/spf13/pflag"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/engine"
+)
+
+// clientFlags say how to log in to the members of a cluster without an inventory.
+type clientFlags struct {
+	tls  engine.TLS
+	auth engine.Auth
+}
+
+func (c *clientFlags) addFlags(f *pflag.FlagSet) {
+	f.StringVar(&c.tls.CAFile, "cacert", "", "`FILE` with the CA certificates that the members' certificates are checked against")
+	f.StringVar(&c.tls.CertFile, "cert", "", "`FILE` with the client certificate")
+	f.StringVar(&c.tls.KeyFile, "key", "", "`FILE` with the key of the client certificate")
+	f.StringVar(&c.tls.ServerName, "server-name", "", "`NAME` in the members' certificates, if it is not the host name of their URLs")
+	f.StringVar(&c.auth.Username, "etcd-user", "", "etcd `USER`, if the cluster has authentication enabled")
+	f.StringVar(&c.auth.PasswordEnv, "etcd-password-env", "", "environment `VARIABLE` with the password of the etcd user")
+	f.StringVar(&c.auth.PasswordFile, "etcd-password-file", "", "`FILE` with the password of the etcd user")
+}
+
+// checkCombination returns a *exit.UsageError if flags are missing or contradict each other.
+func (c *clientFlags) checkCombination() error {
+	if c.auth.PasswordEnv != "" && c.auth.PasswordFile != "" {
+		return exit.Usagef("", "--etcd-password-env and --etcd-password-file cannot be used together.")
+	}
+	if (c.auth.Username == "") != (c.auth.PasswordEnv+c.auth.PasswordFile == "") {
+		return exit.Usagef("", "--etcd-user must be used together with --etcd-password-env or --etcd-password-file.")
+	}
+	if (c.tls.CertFile == "") != (c.tls.KeyFile == "") {
+		return exit.Usagef("", "--cert and --key must be used together.")
+	}
+	return nil
+}
+
+// files returns the paths of all files that the flags name.
+func (c *clientFlags) files() []*string {
+	return []*string{&c.tls.CAFile, &c.tls.CertFile, &c.tls.KeyFile, &c.auth.PasswordFile}
+}

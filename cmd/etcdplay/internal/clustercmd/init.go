@@ -1,0 +1,204 @@
+package clustercmd
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/hcl/inventory"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+)
+
+// initTimeout limits the whole survey of the cluster.
+const initTimeout = 30 * time.Second
+
+func Init(ui *console.Console) *cobra.Command {
+	var endpoints []string
+	var d inventory.Draft
+	var client clientFlags
+	var skip bool
+	cmd := &cobra.Command{
+		Use:   "init --endpoints URL,…",
+		Short: "generate an inventory from a running cluster",
+		Long: `Reads the members of a running cluster, and from their hosts, over SSH, how etcd
+is installed there: unit, data directory, form and files of the settings, URLs
+and certificates. Prints an inventory that states all of it. A host that cannot
+be read is reported on stderr. Nothing is changed.`,
+		Example: "  etcdplay init --endpoints http://10.240.0.1:2379 --user core > inventory.hcl",
+		Args:    console.Takes(0, 0, ""),
+		RunE: func(*cobra.Command, []string) error {
+			return printInventory(ui, endpoints, client, d, skip)
+		},
+	}
+	f := cmd.Flags()
+	f.StringSliceVar(&endpoints, "endpoints", nil, "client `URL`s of the cluster; one reachable member is enough")
+	f.StringVar(&d.Name, "name", "etcd", "`NAME` of the cluster in the inventory")
+	f.StringVar(&d.User, "user", "", "`USER` for the SSH login on the hosts")
+	f.StringArrayVar(&d.Identities, "identity", nil, "`FILE` with a private key for the SSH login; may be repeated")
+	f.BoolVar(&skip, "skip-hosts", false, "do not connect to the hosts; each plan then reads what the inventory does not state")
+	client.addFlags(f)
+	return cmd
+}
+
+// printInventory prints an inventory of the cluster at these endpoints.
+func printInventory(ui *console.Console, endpoints []string, client clientFlags, d inventory.Draft, skip bool) error {
+	if len(endpoints) == 0 {
+		return exit.Usagef("For example: etcdplay init --endpoints http://10.240.0.1:2379", "--endpoints is required.")
+	}
+	for _, e := range endpoints {
+		if strings.Contains(e, "@") {
+			return exit.Usagef("Write --etcd-user USER, and --etcd-password-file FILE or --etcd-password-env VARIABLE.", "An endpoint must not contain a user or a password.")
+		}
+		if u, err := url.Parse(e); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Port() == "" {
+			return exit.Usagef("An endpoint looks like http://10.240.0.1:2379.", "%q is not a client URL with scheme and port.", e)
+		}
+	}
+	if err := client.checkCombination(); err != nil {
+		return err
+	}
+	files := client.files()
+	for i := range d.Identities {
+		files = append(files, &d.Identities[i])
+	}
+	if err := site.MakeAbsolute(files...); err != nil {
+		return err
+	}
+	d.TLS, d.Auth = client.tls, client.auth
+	in := ui.CatchSignals()
+	defer in.Stop()
+	ctx, cancel := context.WithTimeout(in.Ctx, initTimeout)
+	defer cancel()
+	c := etcd.Survey(ctx, engine.Look{
+		Cluster: engine.Cluster{API: 3, TLS: d.TLS, Auth: d.Auth}, Dial: hosts.DialDirectly,
+		Say: func(string, ...any) {}, Progress: func(int64, int64) {},
+	}, endpoints)
+	switch {
+	case in.Ctx.Err() != nil:
+		return runs.ErrInterrupted
+	case !c.Known:
+		return fmt.Errorf("%w: %s", conn.ErrUnreachable, c.Why)
+	}
+	d.ID = c.ID
+	for _, m := range c.Members {
+		d.Members = append(d.Members, engine.MemberSpec{Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs})
+	}
+	if s := sandboxOf(d.Members); s != nil {
+		d.Sandbox = s.Dir
+		nameBySandbox(d.Members, s)
+	}
+	if !skip {
+		if err := findInstallations(in.Ctx, ui, &d); err != nil {
+			return err
+		}
+	}
+	src, err := d.Write()
+	if err != nil {
+		return err
+	}
+	ui.PrintText("inventory", "inventory.hcl", string(src))
+	return nil
+}
+
+// nameBySandbox names the members that have no name, because they have never started, like
+// their hosts.
+func nameBySandbox(members []engine.MemberSpec, s *sandbox.Sandbox) {
+	for i := range members {
+		for _, h := range s.Hosts() {
+			if members[i].Name == "" && slices.Contains(members[i].PeerURLs, h.PeerURL()) {
+				members[i].Name = h.Name
+			}
+		}
+	}
+}
+
+// sandboxOf returns this user's sandbox that has the members; nil if none has.
+func sandboxOf(members []engine.MemberSpec) *sandbox.Sandbox {
+	all, err := sandbox.Find()
+	if err != nil {
+		return nil // then there are none that could be used
+	}
+	for _, s := range all {
+		ours := map[string]bool{}
+		for _, h := range s.Hosts() {
+			ours[h.PeerURL()] = true
+		}
+		if !slices.ContainsFunc(members, func(m engine.MemberSpec) bool {
+			return !slices.ContainsFunc(m.PeerURLs, func(u string) bool { return ours[u] })
+		}) {
+			return s
+		}
+	}
+	return nil
+}
+
+// findInstallations reads how etcd is installed on the members' hosts, and reports those
+// that cannot be read.
+func findInstallations(ctx context.Context, ui *console.Console, d *inventory.Draft) error {
+	ctx, cancel := context.WithTimeout(ctx, initTimeout)
+	defer cancel()
+	specs, err := d.Hosts()
+	if err == nil && d.User == "" && d.Sandbox == "" {
+		d.Login = findLogin(ctx, ui, specs)
+		specs, err = d.Hosts()
+	}
+	if err != nil {
+		return err
+	}
+	pool := newReadingPool(ui, specs)
+	defer pool.Close()
+	var unread map[string]error
+	d.Found, unread = site.ReadInstallations(ctx, specs, initTimeout, site.FindInstallation(pool, ""))
+	for _, spec := range specs {
+		if err := unread[spec.Name]; err != nil {
+			ui.Notice("unread", "", fmt.Sprintf("Cannot read how etcd is installed on %s. %s", spec.Name, exit.Sentence(err)))
+		}
+	}
+	return nil
+}
+
+// newReadingPool returns a pool for hosts that are only read, each for itself.
+func newReadingPool(ui *console.Console, specs []engine.HostSpec) *hosts.Pool {
+	pool := ui.Site.NewPool(specs, &runs.Scrubber{})
+	pool.KeysApart = true
+	return pool
+}
+
+// findLogin returns the user that the SSH configuration logs in as, from the first host that
+// answers; "" if none does.
+func findLogin(ctx context.Context, ui *console.Console, specs []engine.HostSpec) string {
+	pool := newReadingPool(ui, specs)
+	defer pool.Close()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	users := make(chan string, len(specs))
+	for _, spec := range specs {
+		go func() {
+			user := ""
+			if host, err := pool.Host(ctx, spec); err == nil {
+				if r, err := host.Query(ctx, conn.Command{Argv: []string{"id", "-un"}}); err == nil {
+					user = strings.TrimSpace(string(r.Stdout))
+				}
+			}
+			users <- user
+		}()
+	}
+	for range specs {
+		if user := <-users; user != "" {
+			return user
+		}
+	}
+	return ""
+}

@@ -1,0 +1,139 @@
+// Package console speaks to the operator: output as text or JSON, questions, Ctrl-C, errors, and the
+// flags that commands share. Commands get a *Console and nothing else. It decides nothing about
+// clusters. Begin reading at Play.
+package console
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+
+	"golang.org/x/term"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/hcl/syntax"
+)
+
+// Console is the input and the output of a command, and the site that it works on.
+type Console struct {
+	Output
+	Site   site.Site
+	Screen *render.Screen
+	Stdin  io.Reader
+	// JSON and Nagios are the flags of these names. Output takes care of JSON; a command needs it only to
+	// pass it on to another process, or to refuse another flag.
+	JSON, Nagios bool
+
+	folds bool          // a phase that has succeeded is shown as one line
+	input *bufio.Reader // of Stdin
+	line  chan answer   // gets the line that is being read; nil if none is
+}
+
+// New returns the console for a command line. Colour, a live line and questions are only for a stream
+// that is an *os.File on a terminal. environ is in the form of os.Environ.
+func New(args []string, stdin io.Reader, stdout, stderr io.Writer, environ []string) *Console {
+	// These flags are read before cobra parses anything, so that they also apply to errors about the flags.
+	if end := slices.Index(args, "--"); end >= 0 {
+		args = args[:end]
+	}
+	has := func(flag string) bool { return slices.Contains(args, flag) || slices.Contains(args, flag+"=true") }
+	ui := &Console{Stdin: stdin, JSON: has("--json"), Nagios: has("--nagios"), input: bufio.NewReader(stdin)}
+	ui.Site = site.New(environ, ui)
+	ui.Site.Enter = os.Chdir
+	ui.Site.TakesSandbox = !ui.JSON && !ui.Nagios // a program would not notice that the answer is about a sandbox
+	if IsTerminal(stdin) {
+		ui.Site.Ask, ui.Site.AskPassphrase = ui.askTask, ui.askPassphrase
+	}
+	plain, verbose := ui.JSON || ui.Site.Env["TERM"] == "dumb", has("--verbose")
+	colour := !plain && ui.Site.Env["NO_COLOR"] == "" && !has("--no-color")
+	ui.Screen = &render.Screen{
+		Out:   stdout,
+		Err:   stderr,
+		Paint: render.Paint{On: colour && IsTerminal(stdout), Verbose: verbose},
+		Warn:  render.Paint{On: colour && IsTerminal(stderr), Verbose: verbose},
+		Live:  !plain && IsTerminal(stderr),
+	}
+	ui.Screen.Width, ui.Screen.Height = TerminalSize(stderr)
+	ui.folds = ui.Screen.Live && IsTerminal(stdout) && !verbose
+	if ui.Output = (&textOutput{screen: ui.Screen}); ui.JSON {
+		ui.Output = jsonOutput{ui.Screen}
+	}
+	return ui
+}
+
+// WithOwnState returns a copy that asks nothing, with its state below dir. So the runs of demo and
+// rehearse do not appear among the operator's.
+func (ui *Console) WithOwnState(dir string) *Console {
+	own := *ui
+	own.Site.State, own.Site.Ask, own.Site.AskPassphrase = filepath.Join(dir, "state", "etcdplay"), nil, nil
+	return &own
+}
+
+// Scrub sets the function that removes secrets from all later output.
+func (ui *Console) Scrub(clean func(string) string) { ui.Screen.Scrub(clean) }
+
+// Notice prints a sentence that is not a result; with --json as a record of type kind.
+func (ui *Console) Notice(kind, task, text string) {
+	ui.Remark(text+"\n", render.Record{Message: text, Type: kind, Task: task})
+}
+
+// PrintText prints a result that is the text of name; with --json as a record of type kind.
+func (ui *Console) PrintText(kind, name, text string) {
+	ui.Result(text, render.Record{Message: name, Type: kind, Data: map[string]any{"file": name, "text": text}})
+}
+
+// ReportError prints err, unless it was shown before, and returns the exit code.
+func (ui *Console) ReportError(err error) int {
+	d := exit.Diagnose(err)
+	if len(d.Findings) > 0 && errors.Is(err, runs.ErrInterrupted) {
+		ui.Remark("Interrupted.\n", findingRecords(d.Findings, nil)...)
+		return runs.ExitInterrupted
+	}
+	if refused, ok := errors.AsType[*exit.RefusedError](err); ok && len(refused.Differences) > 0 {
+		var records []render.Record
+		for _, d := range refused.Differences {
+			records = append(records, render.Record{
+				Level: "error", Message: d.What + ": " + d.Then + " -> " + d.Now, Type: "plan_difference", Run: refused.Run,
+				Data: map[string]any{"what": d.What, "then": d.Then, "now": d.Now},
+			})
+		}
+		ui.Remark(ui.Screen.Warn.Differences(refused.Differences), records...)
+		ui.beginParagraph()
+	}
+	ui.Findings(d.Findings, d.Sources)
+	return d.Code
+}
+
+// VersionRecord is also the first record of plan, run, resume and abort, so that a
+// program that reads the output knows its format.
+func VersionRecord() render.Record {
+	v := site.Version()
+	return render.Record{
+		Message: fmt.Sprintf("etcdplay %s, language %d, %s/%s, %s", v, syntax.Language, runtime.GOOS, runtime.GOARCH, runtime.Version()),
+		Type:    "version", Tool: v, SchemaVersion: "1",
+	}
+}
+
+// IsTerminal reports whether f is a file on a terminal.
+func IsTerminal(f any) bool {
+	file, ok := f.(*os.File)
+	return ok && term.IsTerminal(int(file.Fd()))
+}
+
+// TerminalSize returns the width and height of the terminal in cells, zero if f is none.
+func TerminalSize(f any) (width, height int) {
+	if file, ok := f.(*os.File); ok {
+		if w, h, err := term.GetSize(int(file.Fd())); err == nil {
+			return w, h
+		}
+	}
+	return 0, 0
+}

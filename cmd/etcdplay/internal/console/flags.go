@@ -1,0 +1,28 @@
+package console
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+)
+
+// AddTargetFlags adds the flags that select a cluster and values.
+func (ui *Console) AddTargetFlags(cmd *cobra.Command, t *site.Target) {
+	cmd.Flags().StringVar(&t.Cluster, "cluster", "", "`NAME` of the cluster, if the inventory has several")
+	ui.AddValueFlags(cmd, t)
+}
+
+// AddValueFlags adds the flags of a target, without that for the cluster.
+func (ui *Console) AddValueFlags(cmd *cobra.Command, t *site.Target) {
+	f := cmd.Flags()
+	f.StringVarP(&t.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl beside the playbook, then in this folder)")
+	f.StringArrayVar(&t.Vars, "var", nil, "set a variable, `NAME=VALUE`; may be repeated")
+	// It fails only if there is no such flag, or two functions for it.
+	_ = cmd.RegisterFlagCompletionFunc("var", ui.completeVariables)
+	f.StringArrayVar(&t.VarsFiles, "vars-file", nil, "`FILE` with values of variables, {cluster} for the cluster's name; may be repeated")
+}
+
+// AddPageFlag adds the flag of a command that can write a page.
+func AddPageFlag(cmd *cobra.Command, file *string) {
+	cmd.Flags().StringVar(file, "html", "", "write a page to read and to keep to `FILE`")
+}

@@ -1,0 +1,76 @@
+package console
+
+import (
+	"context"
+	"os"
+	"os/signal"
+	"sync"
+	"syscall"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+)
+
+// Interrupts decides what Ctrl-C does. During planning and questions, nothing has been
+// changed, and the first one ends the command. In a run the first one lets the current
+// task finish, and the second stops at once. After the third, Ctrl-C kills the process
+// as usual.
+type Interrupts struct {
+	Ctx context.Context // ends when the command has to end at once
+
+	cancel  context.CancelFunc
+	screen  *render.Screen
+	signals chan os.Signal
+
+	mu      sync.Mutex
+	stopRun func() // nil before the run
+	count   int
+}
+
+// CatchSignals starts to catch signals. The caller calls Stop at the end.
+func (ui *Console) CatchSignals() *Interrupts {
+	in := &Interrupts{screen: ui.Screen, signals: make(chan os.Signal, 4)}
+	in.Ctx, in.cancel = context.WithCancel(context.Background())
+	// SIGPIPE is caught and ignored: if the reader of our output ends, the run must not
+	// stop in the middle of a change.
+	signal.Notify(in.signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
+	go func() {
+		for s := range in.signals {
+			if s != syscall.SIGPIPE {
+				in.handleSignal()
+			}
+		}
+	}()
+	return in
+}
+
+func (in *Interrupts) handleSignal() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.count++
+	switch {
+	case in.count > 2:
+		signal.Reset(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	case in.stopRun == nil:
+		in.cancel()
+	case in.count == 1:
+		in.stopRun()
+		in.screen.Tell("Interrupted. Finishing the current task, then running rescue and always. Press Ctrl-C again to stop at once.\n")
+	default:
+		in.screen.Tell("Stopping at once. The remaining tasks are in the journal; etcdplay resume continues.\n")
+		in.cancel()
+	}
+}
+
+// startRun is called before the first change. stop lets the run end after its current task.
+func (in *Interrupts) startRun(stop func()) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.stopRun, in.count = stop, 0
+}
+
+// Stop ends the catching of signals, and the context.
+func (in *Interrupts) Stop() {
+	signal.Stop(in.signals)
+	close(in.signals)
+	in.cancel()
+}

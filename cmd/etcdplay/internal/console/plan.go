@@ -1,0 +1,118 @@
+package console
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/page"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/planfile"
+	"github.com/etcdplay/etcdplay/engine/runs"
+)
+
+// ShowPlanning calls plan. Meanwhile the live line shows doing, or the check that takes long.
+func (ui *Console) ShowPlanning(doing string, plan func(look func(runs.Event))) {
+	looks := &render.Looks{Screen: ui.Screen, Doing: doing}
+	looks.Tick(time.Now())
+	defer ui.keepDrawing(looks.Tick)()
+	plan(ui.showLooks(looks))
+}
+
+// PrintPlan prints a plan with its notes, and why it cannot be run. outlook may be nil.
+func (ui *Console) PrintPlan(plan *runs.Plan, title string, outlook *planfile.Outlook, sources map[string][]byte) {
+	ui.Findings(plan.Notes, sources)
+	ui.printPlan(plan, title, outlook)
+	if len(plan.Failed) > 0 {
+		ui.Remark("\n")
+		ui.Findings(plan.Failed, sources)
+	}
+}
+
+// PrintSavedPlan prints a saved plan as it was shown when it was made, and what it was made from. It
+// contacts no host.
+func (ui *Console) PrintSavedPlan(f *planfile.File) error {
+	plan, err := f.Plan.Restore()
+	if err != nil {
+		return engine.Tag(err, runs.ErrInput)
+	}
+	ui.PrintPlan(plan, "plan of "+report.Time(f.Plan.Made), f.Plan.Outlook(plan), nil)
+	ui.Result(ui.Screen.Paint.Origin(&f.Plan))
+	ui.printHash(f)
+	return nil
+}
+
+// printHash prints the short hash of a plan, with which people compare it by eye.
+func (ui *Console) printHash(f *planfile.File) {
+	short := planfile.ShortHash(f.Hash)
+	ui.Result("Plan "+short+"\n", render.Record{Message: "plan " + short, Type: "plan", Run: f.Plan.Run.ID, Data: map[string]any{"hash": f.Hash}})
+}
+
+// finishPlan ends a command that only plans.
+func (ui *Console) finishPlan(op *operation.Operation, plan *operation.Plan, out PlanOutput) error {
+	if op.Saved != nil || out.File != "" {
+		if text := op.DescribeApprovals(plan.Plan, cmp.Or(out.File, op.Playbook)); text != "" {
+			ui.Notice("approval", "", text)
+		}
+	}
+	if out.Page != "" {
+		if err := ui.WritePage(out.Page, page.Content{Plan: plan.File}); err != nil {
+			return err
+		}
+	}
+	switch {
+	case out.File != "":
+		if err := ui.writePlan(out.File, plan.File); err != nil {
+			return err
+		}
+	case op.Saved != nil:
+		ui.Notice("summary", "", "The plan still holds.")
+	}
+	if out.ReportsChanges && plan.ChangesSomething() {
+		return exit.With(runs.ExitChanges)
+	}
+	return nil
+}
+
+// writePlan writes a saved plan to a file, and says how to go on.
+func (ui *Console) writePlan(path string, f *planfile.File) error {
+	data, err := f.Write()
+	if err != nil {
+		return err
+	}
+	if err := site.ReplaceFile(path, data); err != nil {
+		return engine.Tag(err, runs.ErrInput)
+	}
+	ui.Remark(fmt.Sprintf("The plan is in %s. To carry it out: etcdplay run %[1]s\n", path), render.Record{
+		Message: "plan " + planfile.ShortHash(f.Hash) + " is in " + path, Type: "plan", Run: f.Plan.Run.ID,
+		Data: map[string]any{"hash": f.Hash, "file": path},
+	})
+	return nil
+}
+
+// WritePage writes a page of what c has to a file, and says so. It fills in when and with which
+// version it was made, and the plan that a run has kept.
+func (ui *Console) WritePage(file string, c page.Content) error {
+	c.Made, c.Version = time.Now(), site.Version()
+	if c.Run != nil && c.Plan == nil {
+		var err error
+		if c.Plan, err = planfile.OfRun(c.Run); err != nil {
+			return fmt.Errorf("the plan of run %s: %w", c.Run.Identity.ID, err)
+		}
+	}
+	var b bytes.Buffer
+	if err := page.Write(&b, c); err != nil {
+		return err
+	}
+	if err := site.ReplaceFile(file, b.Bytes()); err != nil {
+		return engine.Tag(err, runs.ErrInput)
+	}
+	ui.Notice("page", "", "The page is in "+file+".")
+	return nil
+}

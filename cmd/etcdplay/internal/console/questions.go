@@ -1,0 +1,103 @@
+package console
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"golang.org/x/term"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/engine/runs"
+)
+
+// CanAsk reports whether stdin is a terminal, so that questions can be asked.
+func (ui *Console) CanAsk() bool { return ui.Site.Ask != nil }
+
+// NoTerminal is the error of a command that cannot ask for confirmation.
+func NoTerminal(hint string) error {
+	return exit.Usagef(hint, "This needs confirmation, but stdin is not a terminal. Nothing was done.")
+}
+
+// Confirm returns nil if the operator answers the question with yes. Otherwise it prints declined.
+func (ui *Console) Confirm(ctx context.Context, question, declined string) error {
+	_, yes, err := ui.askTask(ctx, runs.Question{Text: "\n" + question})
+	if err != nil || yes {
+		return err
+	}
+	ui.Notice("question", "", declined)
+	return exit.With(runs.ExitInterrupted)
+}
+
+// askTask asks a question, and returns what was typed and whether that means yes.
+func (ui *Console) askTask(ctx context.Context, q runs.Question) (string, bool, error) {
+	if q.Typed != "" {
+		typed, err := ui.askLine(ctx, fmt.Sprintf("%s\nTo continue, type %s: ", q.Text, q.Typed))
+		return typed, typed == q.Typed, err
+	}
+	typed, err := ui.askLine(ctx, q.Text+" Type yes to continue: ")
+	return typed, strings.EqualFold(typed, "yes"), err
+}
+
+type answer struct {
+	text string
+	err  error
+}
+
+// askLine shows text and returns the line that is typed. At the end of the input it returns
+// runs.ErrInterrupted.
+func (ui *Console) askLine(ctx context.Context, text string) (string, error) {
+	if ui.line == nil {
+		ui.line = make(chan answer, 1)
+		go readLine(ui.input, ui.line)
+	}
+	defer ui.Screen.Prompt(text)()
+	select {
+	case a := <-ui.line:
+		ui.line = nil
+		return a.text, a.err
+	case <-ctx.Done():
+		ui.Screen.Tell("\n")
+		return "", runs.ErrInterrupted
+	}
+}
+
+// readLine sends the next line. It reads no further, since a passphrase may be asked for then. The
+// question may have been given up meanwhile: a read from a terminal cannot be cancelled.
+func readLine(from *bufio.Reader, to chan<- answer) {
+	line, err := from.ReadString('\n')
+	if errors.Is(err, io.EOF) {
+		err = runs.ErrInterrupted
+	}
+	to <- answer{strings.TrimSpace(line), err}
+}
+
+// askPassphrase asks for the passphrase of a key, without showing what is typed.
+func (ui *Console) askPassphrase(ctx context.Context, file string) ([]byte, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	defer ui.Screen.Prompt("Passphrase of " + file + ": ")()
+	// If the program is interrupted, the terminal has to show what is typed again.
+	terminal := int(ui.Stdin.(*os.File).Fd())
+	state, err := term.GetState(terminal)
+	if err != nil {
+		return nil, err
+	}
+	typed := make(chan answer, 1)
+	go func() {
+		text, err := term.ReadPassword(terminal)
+		typed <- answer{string(text), err}
+	}()
+	select {
+	case a := <-typed:
+		ui.Screen.Tell("\n")
+		return []byte(a.text), a.err
+	case <-ctx.Done():
+		return nil, errors.Join(ctx.Err(), term.Restore(terminal, state))
+	}
+}

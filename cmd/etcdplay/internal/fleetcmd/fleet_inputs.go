@@ -1,0 +1,181 @@
+package fleetcmd
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"runtime/debug"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/engine/secret"
+	"github.com/etcdplay/etcdplay/hcl"
+	"github.com/etcdplay/etcdplay/hcl/inventory"
+)
+
+// fleetSite is the playbook and the inventory of a fleet run, as they are on this machine.
+type fleetSite struct {
+	*fleets
+	spec      *fleet.Spec
+	playbook  *hcl.Playbook
+	files     fleet.Files // of the playbook, without those that come with the program
+	inventory *site.WholeInventory
+	machines  inventory.Machines
+	withheld  []string // files of values that are not sent
+}
+
+// openSite reads playbook and inventory, and sets the name and the digest of spec.
+func (p *fleets) openSite(spec *fleet.Spec) (_ *fleetSite, err error) {
+	if p.ui.Site.Env["GOGC"] == "" { // the runs do the work, and need the memory more
+		debug.SetGCPercent(40)
+	}
+	s := &fleetSite{fleets: p, spec: spec, machines: inventory.Machines{}}
+	if s.playbook, _, err = p.ui.Site.LoadPlaybook(spec.Playbook); err != nil {
+		return nil, err
+	}
+	if _, shipped, _ := p.ui.Site.FindPlaybook(spec.Playbook); shipped == nil { // it was found just now
+		s.files = site.OwnSources(s.playbook, nil)
+	}
+	if where := s.playbook.FindSecret(); where != "" && p.usesTemporal() {
+		return nil, exit.Usagef("Use a sensitive variable without a default, and set "+hcl.EnvPrefix+"NAME on each worker.", "The playbook would take a secret to Temporal: %s.", where)
+	}
+	spec.Name, spec.Digest = s.playbook.Header.Name, fmt.Sprintf("sha256:%x", sha256.Sum256(report.JSON(s.files)))
+	if s.inventory, err = site.OpenWholeInventory(spec.Inventory); err != nil {
+		return nil, err
+	}
+	p.ui.Findings(s.inventory.Warnings, map[string][]byte{s.inventory.Main.Path: s.inventory.Main.Text})
+	return s, nil
+}
+
+// takeValues sets the values of a new fleet run, from --var and from the environment. Of sensitive ones it
+// keeps only the names.
+func (s *fleetSite) takeValues(given []string) (err error) {
+	s.spec.Secrets = map[string]bool{}
+	for _, v := range s.playbook.Variables() {
+		inGiven := slices.ContainsFunc(given, func(g string) bool {
+			value, ok := strings.CutPrefix(g, v.Name+"=")
+			return ok && hasSecret(value)
+		})
+		if v.Sensitive || inGiven || hasSecret(s.ui.Site.Env[hcl.EnvPrefix+v.Name]) {
+			s.spec.Secrets[v.Name] = false
+		}
+	}
+	if s.spec.Vars, err = s.moveSecrets(given, s.spec.Secrets); err != nil {
+		return err
+	}
+	for _, v := range s.playbook.Variables() {
+		_, isSecret := s.spec.Secrets[v.Name]
+		switch value, isSet := s.ui.Site.Env[hcl.EnvPrefix+v.Name]; {
+		case isSecret:
+			s.spec.Secrets[v.Name] = isSet
+		case isSet && !slices.ContainsFunc(given, func(g string) bool { return strings.HasPrefix(g, v.Name+"=") }):
+			s.spec.Vars = append(s.spec.Vars, v.Name+"="+value)
+		}
+	}
+	return nil
+}
+
+// hasSecret reports whether a value has what looks like a secret, such as a password in a URL.
+func hasSecret(value string) bool { return len(secret.Find(value)) > 0 }
+
+// moveSecrets moves sensitive values of --var to the environment, where jobs find them. It returns the others.
+func (p *fleets) moveSecrets(given []string, secrets map[string]bool) (others []string, err error) {
+	for _, v := range given {
+		name, value, hasValue := strings.Cut(v, "=")
+		name = strings.TrimSpace(name)
+		switch _, isSecret := secrets[name]; {
+		case !isSecret || !hasValue:
+			others = append(others, v)
+		case p.usesTemporal():
+			return nil, exit.Usagef("Leave it out here, and set "+hcl.EnvPrefix+name+" on each worker.", "var.%s is sensitive, so its value is not sent to Temporal.", name)
+		default:
+			p.ui.Site.Env[hcl.EnvPrefix+name], p.ui.Site.Environ = value, append(slices.Clip(p.ui.Site.Environ), hcl.EnvPrefix+name+"="+value)
+		}
+	}
+	return others, nil
+}
+
+// mostReported is of how many clusters the mistakes are shown.
+const mostReported = 3
+
+// readInputs reads the files of these clusters, and checks all that needs no host. So a mistake in the
+// values of the last cluster is found before the first is changed.
+func (s *fleetSite) readInputs(clusters []string) (fleet.Inputs, error) {
+	in := fleet.Inputs{Playbook: s.files, Clusters: map[string]fleet.Files{}}
+	var wrong, reported []string
+	code := 0
+	for _, name := range clusters {
+		in.Clusters[name] = fleet.Files{}
+		err := s.readCluster(name, in.Clusters[name])
+		if err == nil {
+			continue
+		}
+		wrong = append(wrong, name)
+		if len(reported) < mostReported && !slices.Contains(reported, err.Error()) {
+			reported, code = append(reported, err.Error()), s.ui.ReportError(err)
+		}
+	}
+	if len(wrong) > 0 {
+		s.ui.Notice("fleet_notice", "", "Nothing was done. This concerns "+fleet.ListNames(wrong)+".")
+	} else if len(s.withheld) > 0 {
+		s.ui.Notice("fleet_notice", "", "Files with sensitive values are not sent to Temporal. Each worker needs its own "+fleet.ListNames(s.withheld)+".")
+	}
+	return in, exit.With(code)
+}
+
+// readCluster adds the inventory and the values of a cluster to files.
+func (s *fleetSite) readCluster(name string, files fleet.Files) error {
+	inv, _, err := s.inventory.LoadCluster(name, files) // its run prints the warnings
+	if err != nil {
+		return err
+	}
+	cluster, err := inv.Choose(name)
+	if err != nil {
+		return engine.Tag(err, runs.ErrInput)
+	}
+	values := hcl.Values{Files: site.ExpandVarsFiles(s.spec.VarsFiles, name), Env: s.ui.Site.Environ, Vars: s.spec.Vars, Cluster: name}
+	changes, ds := s.checkValues(inv, values)
+	if ds = append(ds, s.machines.Add(inv, cluster)...); ds.HasErrors() {
+		maps.Copy(files, s.playbook.Sources())
+		return exit.CheckFindings(ds, files)
+	}
+	s.spec.Changes = changes
+	if changes && inv.Approval.Required > 0 && !s.spec.Dry {
+		return exit.Refusef("the inventory demands that people approve each plan that changes a cluster, and a fleet run makes its plans as it goes. Use plan -o, approve and run for such a cluster, and leave it out with --select")
+	}
+	for _, n := range inv.Notices {
+		if n.URL != "" && s.usesTemporal() {
+			return exit.Usagef("Write url_env or url_file, and give each worker that variable or file.", "The url of notify %q in %s may be a secret, so the inventory is not sent to Temporal.", n.Name, n.Range.File)
+		}
+	}
+	for _, path := range values.Files {
+		if s.usesTemporal() && s.hasSecret(inv, name, path) {
+			if !slices.Contains(s.withheld, path) {
+				s.withheld = append(s.withheld, path)
+			}
+		} else if files[path], err = site.ReadFile(path); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// hasSecret reports whether a file of values has a sensitive one.
+func (s *fleetSite) hasSecret(inv *inventory.Inventory, cluster, path string) bool {
+	inputs, _ := s.playbook.Inputs(inv, hcl.Values{Files: []string{path}, Cluster: cluster}) // checkValues has the findings
+	return slices.ContainsFunc(inputs, func(in engine.Input) bool { return in.Sensitive && strings.HasPrefix(in.Source, path+" line ") })
+}
+
+// checkValues binds the playbook to a cluster, and reports whether it may change that. Sensitive values
+// may be known to workers only.
+func (s *fleetSite) checkValues(inv *inventory.Inventory, values hcl.Values) (changes bool, ds engine.Diagnostics) {
+	values.SecretsLater = s.usesTemporal()
+	program, ds := s.playbook.Bind(inv, values, engine.Identity{ID: s.spec.ID, StartedAt: s.spec.Created, User: s.spec.User})
+	return program != nil && runs.ChangesCluster(program), ds
+}

@@ -1,0 +1,232 @@
+package fleetcmd
+
+import (
+	"context"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+)
+
+// defaultParallel is how many clusters are worked on at once. Each has a process.
+const defaultParallel = 10
+
+// fleetFlags are those of etcdplay fleet run.
+type fleetFlags struct {
+	site.Target
+	spec          fleet.Spec
+	patterns      []string
+	canary        int
+	waves         string
+	cron, unitDir string
+	yes, wait     bool
+}
+
+func (p *fleets) runCommand() *cobra.Command {
+	var f fleetFlags
+	cmd := &cobra.Command{
+		Use:   "run PLAYBOOK",
+		Short: "run a playbook on the clusters of the inventory",
+		Long: `Checks the playbook and its values for all chosen clusters, shows the waves, asks,
+and runs it. Each cluster has a run of its own, which is planned when its turn
+comes. Ordinary questions of the playbook are answered with yes.
+
+After a failure, the runs that have begun are finished, and no other is begun.
+etcdplay fleet resume goes on.`,
+		Example: `  etcdplay fleet run upgrade --var to=3.7 --select 'test-*,pg-*' --pause
+  etcdplay fleet run configure --vars-file 'vars/{cluster}.hcl' --dry-run
+  etcdplay fleet run backup --canary 0 --keep-going --cron '0 2 * * *'`,
+		Args:              console.Takes(1, 1, "one playbook"),
+		ValidArgsFunction: console.CompletePlaybooks,
+		RunE: func(_ *cobra.Command, args []string) error {
+			f.spec.Playbook = args[0]
+			return p.runFleet(f)
+		},
+	}
+	p.ui.AddValueFlags(cmd, &f.Target)
+	flags := cmd.Flags()
+	flags.StringSliceVar(&f.patterns, "select", nil, "`PATTERNS` of clusters in their order, such as 'pg-*,!pg-7' (default: all)")
+	flags.IntVar(&f.canary, "canary", 1, "`NUMBER` of clusters before the first wave")
+	flags.StringVar(&f.waves, "waves", "10%", "`SIZES` of the waves: a number of clusters, a share of all, or several such as 5,25%")
+	flags.IntVar(&f.spec.Parallel, "parallel", defaultParallel, "`NUMBER` of clusters of a wave that are worked on at once")
+	flags.BoolVar(&f.spec.Pause, "pause", false, "wait for fleet resume after the canary")
+	flags.BoolVar(&f.spec.KeepGoing, "keep-going", false, "go on after failures outside the canary; only for playbooks such as backup that change no cluster")
+	flags.BoolVar(&f.spec.Dry, "dry-run", false, "plan it for each cluster from this machine, without changing anything")
+	flags.StringArrayVar(&f.spec.Confirm, "confirm", nil, "`TEXT` to type for a question, if only one cluster is chosen; may be repeated")
+	flags.StringVar(&f.cron, "cron", "", "run it regularly at these `TIMES`, as in a crontab; off ends that")
+	flags.StringVar(&f.unitDir, "unit-dir", "", "`FOLDER` for the timer of --cron (default: that of systemd, for root or for the user)")
+	flags.BoolVar(&f.yes, "yes", false, "do not ask")
+	addWaitFlag(cmd, &f.wait)
+	return cmd
+}
+
+func addWaitFlag(cmd *cobra.Command, wait *bool) {
+	cmd.Flags().BoolVar(wait, "wait", false, "with --temporal: follow the fleet run, and end with its exit code")
+}
+
+func (f *fleetFlags) check() error {
+	switch {
+	case f.canary < 0 || f.spec.Parallel < 1:
+		return exit.Usagef("", "--canary must be at least 0, and --parallel at least 1.")
+	case f.spec.Pause && f.canary == 0:
+		return exit.Usagef("", "--pause waits after the canary, so it cannot be used with --canary 0.")
+	case f.cron != "" && (f.spec.Dry || f.wait || len(f.spec.Confirm) > 0):
+		return exit.Usagef("", "--cron cannot be used with --dry-run, --wait or --confirm.")
+	case f.cron == "" && f.unitDir != "":
+		return exit.Usagef("", "--unit-dir needs --cron.")
+	}
+	return nil
+}
+
+func (p *fleets) runFleet(flags fleetFlags) (err error) {
+	if err := flags.check(); err != nil {
+		return err
+	}
+	if flags.spec.Dir, err = os.Getwd(); err != nil {
+		return err
+	}
+	if flags.spec.Inventory, err = p.ui.Site.FindInventory(&flags.Target, flags.spec.Playbook); err != nil {
+		return err
+	}
+	if flags.cron != "" {
+		return p.scheduleFleet(flags)
+	}
+	if flags.spec.Dry {
+		p.temporal, flags.yes, flags.spec.Pause = fleet.Temporal{}, true, false
+		delete(p.ui.Site.Env, "ETCDPLAY_TEMPORAL")
+	}
+	f, inputs, err := p.prepareFleet(flags)
+	if err != nil {
+		return err
+	}
+	if !flags.yes && !p.ui.CanAsk() {
+		return console.NoTerminal("--yes runs without asking; --dry-run shows what it would do on each cluster.")
+	}
+	p.printWaves(f)
+	if err := p.confirmFleet(flags.yes, "Do this?"); err != nil {
+		return err
+	}
+	if p.usesTemporal() {
+		return p.handOver(fleet.Request{Verb: fleet.VerbStart, Fleet: f, Inputs: &inputs}, f, flags.wait)
+	}
+	local, err := fleet.Create(p.state, f)
+	if err != nil {
+		return err
+	}
+	return p.runWaves(local, inputs)
+}
+
+// prepareFleet reads and checks all that a new fleet run needs. It contacts no host.
+func (p *fleets) prepareFleet(flags fleetFlags) (f *fleet.Fleet, in fleet.Inputs, err error) {
+	id, err := p.ui.Site.NewIdentity()
+	if err != nil {
+		return nil, in, err
+	}
+	f = &fleet.Fleet{Spec: flags.spec}
+	f.ID, f.Created, f.User, f.VarsFiles = id.ID, time.Now().UTC(), id.User, flags.VarsFiles
+	files, err := p.openSite(&f.Spec)
+	if err != nil {
+		return nil, in, err
+	}
+	names := files.inventory.ListClusters()
+	if len(names) == 0 {
+		return nil, in, exit.Usagef("etcdplay init writes the file of a cluster.", "The inventory %s has no cluster.", f.Inventory)
+	}
+	if names, err = fleet.Select(names, flags.patterns); err != nil {
+		return nil, in, exit.Usagef("", "--select: %v.", err)
+	}
+	if f.Clusters, err = fleet.CutWaves(names, flags.canary, flags.waves); err != nil {
+		return nil, in, exit.Usagef("", "--waves: %v.", err)
+	}
+	if files.playbook.AsksForText() && (len(names) > 1 || flags.cron != "") {
+		return nil, in, exit.Usagef("Run it on one cluster at a time: etcdplay run "+f.Playbook+" --cluster NAME", "%s asks for a typed text, so a person has to look at each cluster.", f.Playbook)
+	}
+	if err := files.takeValues(flags.Vars); err != nil {
+		return nil, in, err
+	}
+	if in, err = files.readInputs(names); err == nil && f.KeepGoing && f.Changes {
+		err = exit.Usagef("", "%s may change a cluster, so it has to stop at the first failure. Leave out --keep-going.", f.Playbook)
+	}
+	return f, in, err
+}
+
+// printWaves shows what a new fleet run is going to do.
+func (p *fleets) printWaves(f *fleet.Fleet) {
+	p.ui.Result(p.ui.Screen.Paint.Waves(f), append([]render.Record{console.VersionRecord()}, render.WaveRecords(f)...)...)
+}
+
+func (p *fleets) confirmFleet(yes bool, question string) error {
+	if yes {
+		return nil
+	}
+	return p.ui.Confirm(context.Background(), question, "Nothing was done.")
+}
+
+// handOver sends a request to Temporal, after which the fleet run is as f.
+func (p *fleets) handOver(req fleet.Request, f *fleet.Fleet, wait bool) error {
+	if _, err := p.askTemporal(req); err != nil {
+		return err
+	}
+	if wait {
+		return p.watchFleet(f, "")
+	}
+	p.ui.Result("Fleet run "+f.ID+" is with the workers. To follow it: "+p.commandLine("status", f.ID, "--watch")+"\n", render.FleetRecord(f))
+	return nil
+}
+
+// runWaves goes through the waves in this process, shows them, and closes the fleet run.
+func (p *fleets) runWaves(local *fleet.Local, inputs fleet.Inputs) error {
+	defer local.Close()
+	machine, err := p.describeMachine("")
+	if err != nil {
+		return err
+	}
+	runner := &fleet.Runner{Machine: machine, Env: p.ui.Site.Environ}
+	signals := make(chan os.Signal, 4)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGPIPE)
+	if !signal.Ignored(syscall.SIGHUP) { // as nohup has it
+		signal.Notify(signals, syscall.SIGHUP)
+	}
+	defer signal.Stop(signals)
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+
+	before, changes, ended := local.Fleet(), make(chan *fleet.Fleet), make(chan error)
+	go func() { ended <- local.Run(ctx, runner, inputs, func() { changes <- local.Fleet() }) }()
+	for redraw := time.Tick(300 * time.Millisecond); ; {
+		select {
+		case now := <-changes:
+			p.printChanges(before, now)
+			before = now
+		case <-redraw:
+			if p.ui.Screen.Live {
+				now := local.Fleet()
+				now.AddProgress(p.state)
+				p.ui.Screen.ShowFleet(now, time.Now())
+			}
+		case s := <-signals:
+			switch {
+			case s == syscall.SIGPIPE:
+			case ctx.Err() == nil:
+				stop()
+				p.ui.Screen.Tell("Interrupted. Finishing the runs that have begun. Press Ctrl-C again to interrupt them too.\n")
+			case s != syscall.SIGHUP: // a terminal that closes may send two
+				runner.Interrupt()
+			}
+		case err := <-ended:
+			p.ui.Screen.Show()
+			if err != nil {
+				return err
+			}
+			return p.printEnd(local.Fleet())
+		}
+	}
+}

@@ -1,0 +1,174 @@
+package operation
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/planfile"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/hcl"
+	"github.com/etcdplay/etcdplay/hcl/inventory"
+)
+
+// Source names the files of a binding.
+type Source struct {
+	Playbook string
+	site.Target
+	// Past is a recorded run, whose playbook and target are taken. Vars are added to its values.
+	Past *runs.Record
+	// Rehearsed is set for the plan that a rehearsal makes against the real hosts.
+	Rehearsed bool
+
+	id      engine.Identity // zero for a new one
+	saved   *planfile.Plan  // with which the files have to agree; may be nil
+	asBegun bool            // see readInventory
+	job     *Job
+}
+
+// Binding is a playbook bound to a cluster, with the connections to its hosts. It can be planned;
+// only an Operation runs it.
+type Binding struct {
+	Program *engine.Program
+	// Bound is the inventory of the file, without what is read from the hosts.
+	Bound      *inventory.Inventory
+	Sources    map[string][]byte // all files that were read, by path as given
+	Scrub      *runs.Scrubber
+	Invocation runs.Invocation
+	Hosts      *hosts.Pool
+	Identity   engine.Identity
+
+	site           site.Site
+	state          string
+	playbook       *hcl.Playbook
+	values         hcl.Values
+	inventoryFiles []string        // those of the sources that are the inventory
+	ended          context.Context // by end: at Close, after a refused host key, or when a job is lost
+	end            context.CancelFunc
+}
+
+// Bind reads and checks playbook, inventory and values. It contacts no host. The caller has to call Close.
+func Bind(s site.Site, src Source) (_ *Binding, err error) {
+	if src.Past != nil {
+		if err := src.takeRecorded(&s); err != nil {
+			return nil, err
+		}
+	}
+	b := &Binding{site: s, Identity: src.id, Sources: map[string][]byte{}, Scrub: &runs.Scrubber{}}
+	if b.state, err = s.StateDir(); err != nil {
+		return nil, err
+	}
+	if b.Identity.ID == "" {
+		if b.Identity, err = s.NewIdentity(); err != nil {
+			return nil, err
+		}
+	}
+	if err := b.readFiles(&src); err != nil {
+		return nil, err
+	}
+	b.Identity.Rehearsal = src.Rehearsed || site.IsRehearsal(b.Bound)
+	b.values = hcl.Values{Files: b.Invocation.VarsFiles, Env: s.Environ, Vars: src.Vars, Cluster: src.Cluster}
+	program, ds := b.playbook.Bind(b.Bound, b.values, b.Identity)
+	maps.Copy(b.Sources, b.playbook.Sources()) // Bind has read the variable files too
+	if err := exit.CheckFindings(ds, b.Sources); err != nil {
+		return nil, err
+	}
+	s.View.Findings(ds, b.Sources)
+	if b.Program = program; src.job != nil {
+		b.Scrub = &src.job.Scrub
+	}
+	b.separateSecrets()
+	b.ended, b.end = context.WithCancel(context.Background())
+	b.Hosts = b.site.NewPool(program.Hosts, b.Scrub)
+	if src.Past != nil && len(src.Past.Invocation.Installations) > 0 {
+		if err := b.complete(src.Past.Invocation.Installations); err != nil {
+			b.Close()
+			return nil, err
+		}
+	}
+	return b, nil
+}
+
+// takeRecorded sets the files of the past run. Their paths begin at the folder where it was started.
+func (src *Source) takeRecorded(s *site.Site) error {
+	r := src.Past
+	inv := r.Invocation
+	s.UsePlaybooksOf(r)
+	if r.Mirrored && s.Sent == nil { // for purge: a worker has only the run's copies
+		s.Sent = r.Source
+	}
+	_, missing := os.Stat(inv.Dir)
+	if isElsewhere := src.job != nil || r.Mirrored && missing != nil; !isElsewhere {
+		if err := s.Enter(inv.Dir); err != nil {
+			return engine.Tag(fmt.Errorf("cannot change to the folder in which the run was started, %s: %w", inv.Dir, err), runs.ErrInput)
+		}
+	}
+	src.id, src.Playbook = r.Identity, inv.Playbook
+	src.Target = site.Target{Inventory: inv.Inventory, Cluster: r.Cluster, VarsFiles: inv.VarsFiles, Vars: slices.Concat(inv.Vars, src.Vars)}
+	return nil
+}
+
+// readFiles reads playbook and inventory, and sets the invocation but for its values.
+func (b *Binding) readFiles(src *Source) (err error) {
+	if b.playbook, _, err = b.site.LoadPlaybook(src.Playbook); err != nil {
+		return err
+	}
+	path, err := b.site.ChooseInventory(&src.Target, src.Playbook)
+	if err != nil {
+		return err
+	}
+	inv, ds, err := b.readInventory(src, path)
+	if err != nil {
+		return err
+	}
+	b.site.View.Findings(ds, b.Sources)
+	b.Bound, b.inventoryFiles = inv, slices.Collect(maps.Keys(b.Sources))
+	b.Invocation = runs.Invocation{Tool: site.Version(), Playbook: src.Playbook, Inventory: path, Cluster: src.Cluster, VarsFiles: src.VarsFiles}
+	if c, err := inv.Choose(src.Cluster); err == nil { // else Bind reports it
+		b.Invocation.VarsFiles = site.ExpandVarsFiles(src.VarsFiles, c.Name)
+	}
+	if b.Invocation.Dir, err = os.Getwd(); err != nil || src.saved == nil {
+		return err
+	}
+	// They are compared now, since otherwise a playbook that does not fit the inventory would be blamed.
+	inv.DigestsAll = src.saved.Inventory == inv.Digest
+	return refuseDifferences(src.saved, planfile.CompareFiles(src.saved, &planfile.Plan{
+		Etcdplay: site.Version(), Invocation: runs.Invocation{Dir: b.Invocation.Dir, Inventory: path}, Inventory: inv.DigestOf(src.Cluster),
+		Playbook: planfile.Playbook{Name: b.playbook.Header.Name, Version: b.playbook.Header.Version, Digest: b.playbook.Digest()},
+	}))
+}
+
+// readInventory reads the inventory at path. With asBegun it is the past run's copy, and the files
+// only say how to connect: a run can be closed whatever has become of them.
+func (b *Binding) readInventory(src *Source, path string) (*inventory.Inventory, engine.Diagnostics, error) {
+	read := site.ReadInventory
+	if b.site.Sent != nil {
+		read = b.site.Sent.LoadInventory
+	}
+	now, ds, err := read(path, src.Cluster, b.Sources)
+	if !src.asBegun {
+		return now, ds, err
+	}
+	copies := map[string][]byte{}
+	before, _, unusable := site.Reader(src.Past.Source).LoadInventory(path, src.Cluster, copies)
+	if unusable != nil {
+		return now, ds, err
+	}
+	before.Notices = nil // the copy does not have their URLs
+	if maps.Copy(b.Sources, copies); err == nil {
+		before = before.ReachedAs(now, src.Past.Cluster)
+	}
+	return before, nil, nil
+}
+
+// Close closes the connections.
+func (b *Binding) Close() {
+	b.end()
+	b.Hosts.Close()
+}

@@ -1,0 +1,110 @@
+package operation
+
+import (
+	"context"
+	"time"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/tasks"
+)
+
+// Env connects the engine to hosts and cluster. It has nobody to ask.
+func (b *Binding) Env() runs.Env {
+	return runs.Env{
+		Identity: b.Identity,
+		Operator: b.site.User(),
+		StateDir: b.state,
+		Version:  site.Version(),
+		Lease:    b.Hosts.Lease,
+		Host:     b.Hosts.Host,
+		Prepare:  b.Hosts.Prepare,
+		Dial:     b.Hosts.Dial,
+		Survey:   tasks.Survey,
+		Data:     tasks.DataOf,
+		Contacts: b.Hosts.Contacts,
+		Kept:     &b.Hosts.Kept,
+		Emit:     func(runs.Event) {},
+		Now:      time.Now,
+	}
+}
+
+// MakePlan plans the playbook, with what the inventory does not state taken from the hosts.
+// Nothing is read twice for it. look may be nil, see runs.Env.Looking.
+func (b *Binding) MakePlan(ctx context.Context, look func(runs.Event)) (*runs.Plan, error) {
+	return b.watchPlan(ctx, func(ctx context.Context) (*runs.Plan, error) {
+		if err := b.ReadHosts(ctx); err != nil {
+			return nil, err
+		}
+		env := b.Env()
+		env.Host, env.Looking = b.Hosts.HostForPlan, look
+		if c := b.Program.Cluster.Name; !b.Bound.NeedsHosts(c) {
+			env.Prepare = readAhead(env.Prepare, site.FindInstallation(b.Hosts, b.Bound.StatedUnit(c)))
+		}
+		return runs.MakePlan(ctx, b.Program, env)
+	})
+}
+
+// watchPlan calls plan, and ends it at the first host key that is refused.
+func (b *Binding) watchPlan(ctx context.Context, plan func(context.Context) (*runs.Plan, error)) (*runs.Plan, error) {
+	ctx = b.limit(ctx)
+	if b.Hosts.OnKeyRefused == nil {
+		b.Hosts.OnKeyRefused = b.end
+	}
+	p, err := plan(ctx)
+	if refused := b.Hosts.KeyRefused(); refused != nil {
+		return nil, refused
+	}
+	if ctx.Err() != nil {
+		return nil, runs.ErrInterrupted
+	}
+	return p, err
+}
+
+// limit returns a context that also ends with the binding. It lasts beyond a plan, whose connections
+// may still be in the making when the run needs them.
+func (b *Binding) limit(ctx context.Context) context.Context {
+	ctx, cancel := context.WithCancel(ctx)
+	if context.AfterFunc(b.ended, cancel); b.ended.Err() != nil {
+		cancel()
+	}
+	return ctx
+}
+
+// readAhead has what a plan will ask a host about its etcd read while the cluster is surveyed. Errors are
+// left to the plan.
+func readAhead(prepare func(context.Context, engine.HostSpec, bool), find site.Finder) func(context.Context, engine.HostSpec, bool) {
+	return func(ctx context.Context, spec engine.HostSpec, units bool) {
+		prepare(ctx, spec, units)
+		if units && spec.Connection.Kind == "ssh" {
+			go func() { _, _ = find(ctx, spec) }()
+		}
+	}
+}
+
+// ReadHosts takes what the inventory does not state about the members from their hosts. It
+// contacts no host if the inventory states everything.
+func (b *Binding) ReadHosts(ctx context.Context) error {
+	c := b.Program.Cluster
+	if !b.Bound.NeedsHosts(c.Name) {
+		return nil
+	}
+	found := site.ReadMembers(ctx, b.Hosts, b.Bound, c)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return b.complete(found)
+}
+
+// complete binds the playbook again, with what was read from the hosts.
+func (b *Binding) complete(found map[string]engine.Installation) error {
+	full, ds := b.playbook.Bind(b.Bound.Complete(b.Program.Cluster.Name, found), b.values, b.Identity)
+	if err := exit.CheckFindings(ds, b.Sources); err != nil {
+		return err
+	}
+	b.Program, b.Invocation.Installations = full, found
+	b.Hosts.SetHosts(full.Hosts)
+	return nil
+}

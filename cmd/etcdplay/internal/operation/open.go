@@ -1,0 +1,116 @@
+package operation
+
+import (
+	"context"
+	"sync"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/approval"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/planfile"
+	"github.com/etcdplay/etcdplay/engine/runs"
+)
+
+// Operation is one request on its way through Plan, Check, Run and Close. Each is called once, in
+// this order; Check may be left out.
+type Operation struct {
+	*Binding
+	Request
+	// Saved is the plan that is to be carried out or checked; nil if the request names a playbook.
+	Saved *planfile.File
+
+	signers   *approval.Signers // nil if the run needs no approval
+	approved  *runs.Plan        // see runs.Env
+	approvals []runs.Approval
+	notices   *notices
+	planned   bool  // Plan was called
+	plan      *Plan // that may be run; nil before Plan and after Run
+	failure   error // why the run has not begun
+	stop      chan struct{}
+	stopOnce  sync.Once
+}
+
+// Open reads and checks all that the request names. It contacts no host. The caller has to call Close.
+func Open(s site.Site, req Request) (_ *Operation, err error) {
+	op := &Operation{Request: req, stop: make(chan struct{})}
+	if req.Job != nil {
+		s.Sent = site.ReaderOf(req.Job.Files)
+	}
+	if req.Past != nil {
+		err = op.openPast(s)
+	} else {
+		err = op.openNew(s)
+	}
+	if err != nil {
+		if op.Binding != nil {
+			op.Binding.Close()
+		}
+		return nil, err
+	}
+	if req.Job != nil {
+		context.AfterFunc(req.Job.Owned, op.end)
+	}
+	return op, nil
+}
+
+// openNew opens a playbook, or a saved plan.
+func (op *Operation) openNew(s site.Site) (err error) {
+	src := Source{Playbook: op.Playbook, Target: op.Target, job: op.Job}
+	if op.Job != nil {
+		src.id = op.Job.Identity
+	} else if op.Saved, err = ReadPlan(op.Playbook); err != nil {
+		return err
+	}
+	if op.Saved != nil {
+		if src, err = op.openSavedPlan(&s); err != nil {
+			return err
+		}
+	}
+	if op.Binding, err = Bind(s, src); err != nil {
+		return err
+	}
+	if op.Saved != nil {
+		if err := op.refuseOtherValues(); err != nil {
+			return err
+		}
+	}
+	exempt := op.NeedsNoApproval && op.Program.File == site.ShippedDir+src.Playbook+".hcl" // not a site's file of that name
+	if !op.Rehearsal && !exempt && op.Program.Approval.Required > 0 && runs.ChangesCluster(op.Program) {
+		op.signers, err = ReadSigners(s.View, op.Program.Approval, op.Sources)
+	}
+	return err
+}
+
+// openPast opens a recorded run. Its playbook and values are read again from the same files, and it
+// keeps its identity.
+func (op *Operation) openPast(s site.Site) (err error) {
+	r := op.Past
+	switch r.State {
+	case runs.RunOK:
+		return ErrDone
+	case runs.RunAborted:
+		return exit.Usagef("", "Run %s was closed by etcdplay abort and cannot be continued.", r.Identity.ID)
+	case runs.RunNotBegun:
+		return exit.Usagef("", "Run %s was never begun: etcdplay ended before the first task. Run the playbook again.", r.Identity.ID)
+	}
+	if err := r.RefuseCopy(); err != nil && op.Job == nil {
+		return err
+	}
+	if op.Binding, err = Bind(s, Source{Past: r, Target: op.Target, asBegun: op.Abort, job: op.Job}); err != nil {
+		return err
+	}
+	op.Hosts.ExpectKeys(r.Contacts)
+	if op.isHeldToPlan() {
+		return op.refuseOtherPlaybook()
+	}
+	return nil
+}
+
+// Close ends the connections, and waits until the notices are sent. It returns warnings about those
+// that were not delivered.
+func (op *Operation) Close() engine.Diagnostics {
+	op.plan = nil
+	op.Binding.Close()
+	return op.notices.finish(op.failure)
+}

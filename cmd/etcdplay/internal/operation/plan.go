@@ -1,0 +1,138 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/planfile"
+	"github.com/etcdplay/etcdplay/engine/runs"
+)
+
+// Plan is what a run would do.
+type Plan struct {
+	// Plan is nil for a run that is not planned: one with a Stage, and a past run that another process
+	// still works on, which Run reports.
+	*runs.Plan
+	File    *planfile.File    // the saved form; nil for a past run, and for Dry without SavesPlan
+	Outlook *planfile.Outlook // how long it is expected to take; may be nil
+}
+
+// Plan reads the cluster and returns what a run would do. look may be nil, see runs.Env.Looking. If
+// the run would fail or be refused, there is both the plan up to that task and an error.
+func (op *Operation) Plan(ctx context.Context, look func(runs.Event)) (p *Plan, err error) {
+	if op.planned {
+		return nil, errors.New("an operation is planned once; open another one")
+	}
+	op.planned = true
+	if !op.Dry && !op.Rehearsal {
+		op.notices = op.startNotices()
+	}
+	switch {
+	case op.Stage != nil:
+		p, err = &Plan{}, op.ReadHosts(ctx)
+	case op.Past != nil:
+		p, err = op.planRest(ctx, look)
+	default:
+		p, err = op.planNew(ctx, look)
+	}
+	if err == nil && p.Plan != nil && len(p.Failed) > 0 {
+		err = &exit.ShownError{Code: p.ExitCode(), Failed: p.Failed, Cause: p.Err()}
+	}
+	if op.failure = err; err == nil {
+		op.plan = p
+	}
+	return p, err
+}
+
+// planNew plans a new run, and compares that with the saved plan, if there is one.
+func (op *Operation) planNew(ctx context.Context, look func(runs.Event)) (*Plan, error) {
+	var expect func(*runs.Entry) *planfile.Expected
+	if op.Job == nil { // else each of a thousand runs would read all those before it
+		op.warnOfInterrupted()
+		expect = planfile.ReadDurations(op.state, op.Program.Cluster.Name)
+	}
+	plan, err := op.MakePlan(ctx, look)
+	if err != nil {
+		return nil, err
+	}
+	p := &Plan{Plan: plan}
+	if !op.Dry || op.SavesPlan || op.Saved != nil {
+		if p.File, err = op.savePlan(op.state, plan, expect); err != nil {
+			return nil, err
+		}
+	}
+	op.Scrub.AddPlan(plan)
+	if len(plan.Failed) > 0 {
+		if op.Saved != nil { // the plan ends where the run would fail, so its steps cannot be compared
+			err = refuseDifferences(&op.Saved.Plan, planfile.CompareWorlds(&op.Saved.Plan, &p.File.Plan))
+		}
+		return p, err
+	}
+	if op.Saved != nil {
+		if err := refuseDifferences(&op.Saved.Plan, planfile.Compare(&op.Saved.Plan, &p.File.Plan)); err != nil {
+			return nil, err
+		}
+		p.File = op.Saved
+	}
+	if expect != nil {
+		p.Outlook = planfile.NewOutlook(plan, expect)
+	}
+	if op.Dry && op.Job != nil {
+		op.Job.Note = "will change nothing"
+		if facts := render.Headline(plan); len(facts) > 0 {
+			op.Job.Note = "will: " + strings.Join(facts[0].Texts, "; ")
+		}
+	}
+	return p, nil
+}
+
+// warnOfInterrupted names a run on the cluster whose changes may be half done: what it left can be
+// the reason why this one fails.
+func (op *Operation) warnOfInterrupted() {
+	if r := runs.FindInterrupted(op.state, op.Program.Cluster.Name); r != nil {
+		op.warn("An earlier run was interrupted", fmt.Sprintf(
+			"Run %s (%s) has not ended, so its changes may be half done. To take them back: `etcdplay abort %[1]s`. To continue: `etcdplay resume %[1]s`.",
+			r.Identity.ID, r.Playbook.Name))
+	}
+}
+
+func (op *Operation) warn(summary, detail string) {
+	op.site.View.Findings(engine.Diagnostics{{Severity: engine.Warning, Summary: summary, Detail: detail}}, nil)
+}
+
+// planRest plans the remaining tasks of a past run.
+func (op *Operation) planRest(ctx context.Context, look func(runs.Event)) (*Plan, error) {
+	planPast := runs.PlanResume
+	if op.Abort {
+		planPast = runs.PlanAbort
+	}
+	plan := func() (*runs.Plan, error) {
+		return op.watchPlan(ctx, func(ctx context.Context) (*runs.Plan, error) {
+			env := op.runEnv()
+			env.Looking = look
+			return planPast(ctx, op.Program, env, op.Past, op.AcceptChanges)
+		})
+	}
+	if op.isHeldToPlan() && !op.Abort {
+		if err := op.holdToPlan(plan); err != nil {
+			return nil, err
+		}
+	}
+	if op.Past.State == runs.RunGoing {
+		if op.Dry {
+			return nil, &runs.LockedError{Cluster: op.Past.Cluster}
+		}
+		return &Plan{}, nil
+	}
+	rest, err := plan()
+	if err != nil {
+		return nil, err
+	}
+	op.Scrub.AddPlan(rest)
+	return &Plan{Plan: rest}, nil
+}

@@ -1,0 +1,62 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
+)
+
+// answerTask asks the question of a task, unless the request answers it.
+func (op *Operation) answerTask(ctx context.Context, q runs.Question) (string, bool, error) {
+	answer := func(text, why string) (string, bool, error) {
+		op.site.View.Notice("question", q.Address, fmt.Sprintf("%s %s (%s)", q.Text, text, why))
+		return text, true, nil
+	}
+	switch {
+	case q.Repeats && op.Job != nil && !op.Job.Accepts.Repeat:
+		return "", false, ErrMayRepeat
+	case q.Typed != "" && slices.Contains(op.Confirm, q.Typed):
+		return answer(q.Typed, "--confirm")
+	case q.Typed != "" && op.Rehearsal:
+		return answer(q.Typed, "this is a rehearsal")
+	case q.Typed == "" && (op.Yes || op.Rehearsal):
+		return answer("yes", "--yes")
+	case op.site.Ask == nil && q.Typed != "":
+		return "", false, errors.New(typedAnswerNeeded(q.Address, q.Typed))
+	case op.site.Ask == nil:
+		return "", false, errors.New("this needs confirmation, but stdin is not a terminal; --yes answers yes")
+	}
+	op.notices.sendQuestion(q)
+	typed, yes, err := op.site.Ask(ctx, q)
+	return typed, yes && (q.Typed == "" || typed == q.Typed), err
+}
+
+// typedAnswerNeeded says how to answer a question that needs a typed text.
+func typedAnswerNeeded(address, typed string) string {
+	return fmt.Sprintf("%s must be confirmed by typing %q, which --yes does not do; without a terminal, use --confirm=%q", address, typed, typed)
+}
+
+// checkAnswers returns an error if the plan has a question that could not be answered: it needs a
+// typed text, nobody is there, and the request does not have the text. A run can always be closed.
+func (op *Operation) checkAnswers(plan *runs.Plan) error {
+	if op.site.Ask != nil || op.Rehearsal || op.Abort {
+		return nil
+	}
+	for _, e := range plan.Entries {
+		if e.Role != engine.Confirm || e.Skipped || e.Perhaps || e.Recorded {
+			continue
+		}
+		v, _ := e.Args.GetAttr("typed").Unmark()
+		if v.IsKnown() && !v.IsNull() && !slices.Contains(op.Confirm, v.AsString()) {
+			text := typedAnswerNeeded(e.Address, v.AsString())
+			return exit.Usagef("", "%s. Nothing was done.", strings.ToUpper(text[:1])+text[1:])
+		}
+	}
+	return nil
+}

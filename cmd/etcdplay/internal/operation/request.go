@@ -1,0 +1,64 @@
+// Package operation plans and runs playbooks. It is the one sequence for new runs, saved plans,
+// resumes, aborts, rehearsals and the jobs of fleet runs:
+//
+//	Open    reads and checks all files; no host is contacted
+//	Plan    reads the cluster and its hosts
+//	Check   says whether the plan may be run; then the caller shows it and asks
+//	Run     takes the lease and carries the plan out
+//	Close   ends the connections and waits for notices
+//
+// Every guarantee above the engine is here: approvals, the comparison with a saved plan, the scrubbing
+// of secrets, notices, and the removal of fetched backups. It prints nothing, catches no signal, and
+// changes nothing of the process. Begin reading with Open.
+package operation
+
+import (
+	"errors"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/reenact"
+	"github.com/etcdplay/etcdplay/engine/runs"
+)
+
+// Request says what to do.
+type Request struct {
+	// Playbook is the name of a shipped playbook, the file of another one, or a saved plan.
+	Playbook string
+	site.Target
+	// Past is the run to resume, or with Abort to close. Playbook and target are then those of that
+	// run: the request has only sensitive Vars, since the journal lacks them.
+	Past  *runs.Record
+	Abort bool
+
+	Dry       bool // only plan: Run refuses, and no notices are sent
+	SavesPlan bool // with Dry: the plan has its saved form all the same
+
+	AcceptDrift, AcceptChanges bool // see runs.ResumeOptions
+
+	Yes     bool     // answers ordinary questions
+	Confirm []string // each answers a question that requires typing this text
+
+	// NeedsNoApproval is set for a shipped playbook that does not change the cluster itself.
+	NeedsNoApproval bool
+	// Rehearsal is set for a run on a sandbox that is removed afterwards. It needs no approval, sends no
+	// notices, answers its own questions, and leaves nothing to do.
+	Rehearsal bool
+	// Stage makes a rehearsal stop as another run did. Such a run has no plan.
+	Stage *reenact.Stage
+	// Job is what this process does for a fleet run; nil if an operator has started it.
+	Job *Job
+}
+
+// Job is the work on one cluster of a fleet run.
+type Job struct {
+	*fleet.Link
+	Scrub runs.Scrubber
+	Note  string // for the table of clusters, if all goes well
+}
+
+// ErrMayRepeat is the answer of a job to the question whether to repeat a task.
+var ErrMayRepeat = errors.New("look at the host; fleet resume --repeat runs the task again")
+
+// ErrDone is the error of Open for a past run that was successful.
+var ErrDone = errors.New("the run was successful, so there is nothing to do")

@@ -1,0 +1,138 @@
+package operation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/tasks/backup"
+)
+
+// Check returns the error with which Run would refuse the plan, so that nobody is asked in vain.
+func (op *Operation) Check(p *Plan) error {
+	switch {
+	case op.Dry:
+		return errors.New("the request is for a plan only")
+	case p == nil || p != op.plan:
+		return errors.New("the plan is not one that this operation can run: it has failed, was run already, or belongs to another one")
+	case p.Plan == nil:
+		return nil
+	}
+	op.failure = cmp.Or(op.checkApprovals(p.Plan), op.checkAnswers(p.Plan))
+	return op.failure
+}
+
+// Result is how a run has ended.
+type Result struct {
+	runs.Outcome
+	// Members are the hosts that are members now, if the run says so and the inventory has others.
+	Members []string
+}
+
+// Run carries the plan out. emit gets each event. The error is a *exit.ShownError if the events have
+// said why the run has failed. The end of ctx stops the run at once; see also Stop.
+func (op *Operation) Run(ctx context.Context, p *Plan, emit func(runs.Event)) (Result, error) {
+	if err := op.Check(p); err != nil {
+		return Result{}, err
+	}
+	op.plan = nil
+	env, shown := op.runEnv(), false
+	env.Emit = func(ev runs.Event) {
+		if op.Stage != nil {
+			op.Stage.Event(ev)
+		}
+		shown = shown || ev.Failure != nil
+		if ev.Failure != nil && op.Rehearsal {
+			failure := *ev.Failure
+			failure.GoOn = ""
+			ev.Failure = &failure
+		}
+		op.notices.sendEnd(ev)
+		emit(ev)
+	}
+	op.Hosts.AllowChanges()
+	end := Result{Outcome: op.runEngine(op.limit(ctx), env, p)}
+	if op.failure = end.Err; end.Err != nil {
+		if shown {
+			return end, &exit.ShownError{Code: end.ExitCode(), Cause: end.Err}
+		}
+		return end, end.Err
+	}
+	backup.RemoveFetched(op.state, end.RunID)
+	if !op.Rehearsal {
+		end.Members = findNewMembers(op.Program, end.Outputs)
+	}
+	if op.Job != nil && end.Members != nil {
+		op.Job.Note = "correct " + op.Bound.File + ": the members are now " + strings.Join(end.Members, ", ")
+	}
+	return end, nil
+}
+
+// runEngine begins, resumes or closes the run.
+func (op *Operation) runEngine(ctx context.Context, env runs.Env, p *Plan) runs.Outcome {
+	if op.Past != nil {
+		run := runs.Resume
+		if op.Abort {
+			run = runs.Abort
+		}
+		return run(ctx, op.Program, env, op.Past, runs.ResumeOptions{
+			StateDir: op.state, AcceptChanges: op.AcceptChanges, AcceptDrift: op.AcceptDrift, Stop: op.stop, Invocation: op.Invocation, Scrub: op.Scrub,
+		})
+	}
+	o := runs.RunOptions{
+		StateDir: op.state, AcceptDrift: op.AcceptDrift, Stop: op.stop, Invocation: op.Invocation, Copies: op.copies(), Scrub: op.Scrub, Approvals: op.approvals,
+	}
+	if op.Stage != nil {
+		op.Stage.Interrupt = op.Stop
+		return runs.Run(ctx, op.Stage.Program(op.Program), env, nil, o)
+	}
+	var err error
+	if o.PlanFile, err = p.File.Compact(); err != nil {
+		return runs.Outcome{Status: runs.Failed, Err: err}
+	}
+	o.PlanHash = p.File.Hash
+	return runs.Run(ctx, op.Program, env, p.Plan, o)
+}
+
+// Stop lets the running task finish. Then rescue and always are run, and the run ends as interrupted.
+// It may be called from any goroutine.
+func (op *Operation) Stop() { op.stopOnce.Do(func() { close(op.stop) }) }
+
+// runEnv connects the engine to hosts, cluster and operator.
+func (op *Operation) runEnv() runs.Env {
+	env := op.Env()
+	env.Ask, env.Approved = op.answerTask, op.approved
+	if j := op.Job; j != nil {
+		env.Fleet.ID = j.Spec.ID
+		if j.IsMirrored {
+			env.Fleet.Mirror = j.Mirror
+		}
+	}
+	return env
+}
+
+// findNewMembers returns the hosts of the output inventory_members, by which a playbook says which are
+// members now. It returns nil if there is no such list, or if the inventory has the same.
+func findNewMembers(p *engine.Program, outputs map[string]cty.Value) (names []string) {
+	list := outputs["inventory_members"]
+	if list == cty.NilVal || list.IsMarked() || !list.IsWhollyKnown() || list.IsNull() || !list.CanIterateElements() {
+		return nil
+	}
+	for _, v := range list.AsValueSlice() {
+		if v.Type() != cty.String || v.IsNull() || v.IsMarked() {
+			return nil
+		}
+		names = append(names, v.AsString())
+	}
+	if slices.Equal(slices.Sorted(slices.Values(names)), slices.Sorted(slices.Values(p.Cluster.Members))) {
+		return nil
+	}
+	return names
+}

@@ -1,0 +1,158 @@
+package operation
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/planfile"
+	"github.com/etcdplay/etcdplay/engine/runs"
+)
+
+// A saved plan is carried out as it is, or not at all: `run FILE` reads playbook, inventory and
+// values again, makes the plan anew with the same identity, and compares both. Nothing is changed
+// before, and no option accepts a difference.
+
+// ReadPlan reads a saved plan. It returns nil if path is no such file, but perhaps a playbook.
+func ReadPlan(path string) (*planfile.File, error) {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return nil, nil
+	}
+	data, err := site.ReadFile(path)
+	if err != nil || !planfile.IsPlan(data) {
+		return nil, err
+	}
+	f, err := planfile.Read(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return f, nil
+}
+
+// openSavedPlan prepares to carry out a saved plan, or to check whether it still holds. It returns
+// the plan's playbook, inventory and values.
+func (op *Operation) openSavedPlan(s *site.Site) (Source, error) {
+	t := op.Target
+	if op.AcceptDrift {
+		return Source{}, exit.Usagef("If something has changed on purpose, make a new plan.", "--accept-drift cannot be used with a saved plan, which is carried out as it is or not at all.")
+	}
+	if err := RefuseSecondRun(s, op.Saved); err != nil {
+		return Source{}, err
+	}
+	saved := &op.Saved.Plan
+	if t.Cluster != "" && t.Cluster != saved.Cluster.Name {
+		return Source{}, exit.Usagef("", "The plan is for cluster %s, not for %s.", saved.Cluster.Name, t.Cluster)
+	}
+	if err := enterFolder(s, saved.Invocation, &t); err != nil {
+		return Source{}, err
+	}
+	t.Cluster, t.Inventory = saved.Cluster.Name, cmp.Or(t.Inventory, saved.Invocation.Inventory)
+	t.VarsFiles = slices.Concat(saved.Invocation.VarsFiles, t.VarsFiles)
+	for _, v := range saved.Invocation.Vars {
+		name, _, _ := strings.Cut(v, "=")
+		if !slices.ContainsFunc(t.Vars, func(given string) bool { return strings.HasPrefix(given, name+"=") }) {
+			t.Vars = append(t.Vars, v) // another value is refused with both sides shown
+		}
+	}
+	return Source{Playbook: saved.Invocation.Playbook, Target: t, id: saved.Identity(), saved: saved}, nil
+}
+
+// enterFolder changes to the folder in which the plan was made, unless the files that it names are
+// here. Files that were given now are named from there.
+func enterFolder(s *site.Site, inv runs.Invocation, t *site.Target) error {
+	files := slices.Clone(inv.VarsFiles)
+	if t.Inventory == "" {
+		files = append(files, inv.Inventory)
+	}
+	if strings.HasSuffix(inv.Playbook, ".hcl") { // else it comes with the program
+		files = append(files, inv.Playbook)
+	}
+	missing := func(dir string) int {
+		return slices.IndexFunc(files, func(path string) bool {
+			if !filepath.IsAbs(path) {
+				path = filepath.Join(dir, path)
+			}
+			_, err := os.Stat(path)
+			return err != nil
+		})
+	}
+	here := missing(".")
+	if here < 0 {
+		return nil
+	}
+	if missing(inv.Dir) >= 0 {
+		return engine.Tag(fmt.Errorf("the plan needs the file %s, which is neither in this folder nor in %s, where the plan was made. "+
+			"Change to the folder that has it; --inventory FILE names another inventory", files[here], inv.Dir), runs.ErrInput)
+	}
+	given := []*string{&t.Inventory}
+	for i := range t.VarsFiles {
+		given = append(given, &t.VarsFiles[i])
+	}
+	if err := cmp.Or(site.MakeAbsolute(given...), s.Enter(inv.Dir)); err != nil {
+		return engine.Tag(err, runs.ErrInput)
+	}
+	return nil
+}
+
+// RefuseSecondRun returns an error if the plan was carried out, as far as this machine knows.
+func RefuseSecondRun(s *site.Site, f *planfile.File) error {
+	id := f.Plan.Run.ID
+	r, err := s.OpenRun(id)
+	switch {
+	case errors.Is(err, runs.ErrInput), errors.Is(err, fs.ErrNotExist), err == nil && (r.Identity.ID != id || r.State == runs.RunNotBegun):
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	next := "make a new plan to do it again"
+	switch r.State {
+	case runs.RunOK, runs.RunAborted:
+	case runs.RunGoing:
+		next = "it is running now"
+	default:
+		next = fmt.Sprintf("to continue it: `etcdplay resume %s`; to clean up and close it: `etcdplay abort %[1]s`", id)
+	}
+	return exit.Refusef("this plan was carried out already: run %s began at %s, and its state is %s. A plan is carried out once; %s",
+		id, report.Time(r.Started), r.State, next)
+}
+
+// refuseDifferences returns an error if the saved plan that is to be carried out no longer holds.
+func refuseDifferences(saved *planfile.Plan, ds []planfile.Difference) error {
+	if len(ds) == 0 {
+		return nil
+	}
+	if v := site.Version(); saved.Etcdplay != v { // it may be the reason of the others
+		ds = append(ds, planfile.Difference{What: "version of etcdplay", Then: saved.Etcdplay, Now: v})
+	}
+	text := fmt.Sprintf("the plan does not hold now. Nothing was changed. If all is right as it is now, make a new plan: `%s -o FILE`", planCommand(saved.Invocation))
+	return &exit.RefusedError{Text: text, Differences: ds, Run: saved.Run.ID}
+}
+
+// refuseOtherValues returns an error if playbook, inventory or values are no longer those of the
+// saved plan. No host has to be contacted for that.
+func (op *Operation) refuseOtherValues() error {
+	saved := op.Saved
+	now, err := op.savePlan("", &runs.Plan{Program: op.Program, Identity: saved.Plan.Identity()}, nil)
+	if err != nil {
+		return err
+	}
+	return refuseDifferences(&saved.Plan, planfile.CompareSources(&saved.Plan, &now.Plan))
+}
+
+// savePlan returns the saved form of a plan.
+func (op *Operation) savePlan(state string, plan *runs.Plan, expect func(*runs.Entry) *planfile.Expected) (*planfile.File, error) {
+	return planfile.New(plan, planfile.Origin{
+		Invocation: op.Invocation, StateDir: state, Version: site.Version(), Made: time.Now(), Scrub: op.Scrub, Expect: expect,
+	})
+}

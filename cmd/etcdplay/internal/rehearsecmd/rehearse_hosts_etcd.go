@@ -1,0 +1,128 @@
+package rehearsecmd
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+	"runtime"
+	"strings"
+
+	etcd "go.etcd.io/etcd/api/v3/version"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/twin"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+)
+
+// chooseTwinEtcds has each host of the sandbox run the version of its real one: the built-in etcd, a
+// program of --etcd, or else a copy of that of the real host.
+func (r *realHosts) chooseTwinEtcds(ctx context.Context, state string, look engine.Look, o *sandbox.Options) error {
+	common := etcd.Version
+	if first := r.cluster.FirstWithEtcd(); first != nil && r.versionOn(first) != "" {
+		common = r.versionOn(first)
+	}
+	for _, name := range o.Names {
+		h := r.cluster.Host(name)
+		if _, given := o.Etcds[name]; given || h == nil || o.Etcd != "" && !strings.Contains(o.Etcd, "{version}") {
+			continue
+		}
+		wanted := r.versionOn(h)
+		if wanted == "" {
+			wanted = common
+		}
+		program, err := findOwnEtcd(ctx, state, look, h, wanted, o.Etcd)
+		if err != nil {
+			return err
+		}
+		if program != "" {
+			if o.Etcds == nil {
+				o.Etcds = map[string]string{}
+			}
+			o.Etcds[name] = program
+		}
+	}
+	return nil
+}
+
+// versionOn returns the version of etcd that a host has, or of its running member; "" if it is not
+// known.
+func (r *realHosts) versionOn(h *twin.Host) string {
+	if m := r.members.OnHost(h.Spec.Name); h.Version == "" && m != nil {
+		return m.Version
+	}
+	return h.Version
+}
+
+// findOwnEtcd returns the path of an etcd of this version on this machine; "" means the built-in one.
+// pattern is that of --etcd, or "".
+func findOwnEtcd(ctx context.Context, state string, look engine.Look, h *twin.Host, wanted, pattern string) (string, error) {
+	if file := strings.NewReplacer("{version}", wanted, "{arch}", runtime.GOARCH).Replace(pattern); file != "" {
+		if _, err := os.Stat(file); err == nil {
+			return file, nil
+		}
+	}
+	if wanted == etcd.Version {
+		return "", nil
+	}
+	missing := exit.Usagef("Have a folder with the programs of etcd by their versions, and name it: --etcd '/srv/etcd/{version}/etcd'",
+		"%s runs etcd %s, and the rehearsal has no program of that version.", h.Spec.Name, wanted)
+	if h.Version != wanted || path.Base(h.Start.Program()) != "etcd" {
+		return "", missing
+	}
+	host, err := look.At(ctx, h.Spec.Name)
+	if err != nil {
+		return "", missing
+	}
+	file, err := copyProgram(ctx, host, h.Start.Program(), filepath.Join(state, "programs"))
+	if errors.Is(err, errNoProgram) {
+		return "", missing
+	}
+	return file, err
+}
+
+// errNoProgram says that a file is not a program that could run on this machine.
+var errNoProgram = errors.New("not a program for this machine")
+
+// copyProgram copies a program of a host into a folder on this machine, unless it is there, and
+// returns its path.
+func copyProgram(ctx context.Context, host conn.Reader, program, folder string) (string, error) {
+	machine, err := host.Query(ctx, conn.Command{Argv: []string{"sh", "-c", `uname -sm; head -c 4 "$SANDBOX_ROOT$1"; sha256sum <"$SANDBOX_ROOT$1"`, "sh", program}})
+	if err != nil {
+		return "", err
+	}
+	architecture := map[string]string{"amd64": "x86_64", "arm64": "aarch64"}[runtime.GOARCH]
+	rest, ok := strings.CutPrefix(string(machine.Stdout), "Linux "+architecture+"\n\x7fELF")
+	if words := strings.Fields(rest); !ok || len(words) == 0 || len(words[0]) != 2*sha256.Size {
+		return "", errNoProgram
+	}
+	sum := strings.Fields(rest)[0]
+	file := filepath.Join(folder, sum, "etcd")
+	if _, err := os.Stat(file); err == nil {
+		return file, nil
+	}
+	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+		return "", err
+	}
+	copied, err := os.CreateTemp(filepath.Dir(file), "")
+	if err != nil {
+		return "", err
+	}
+	defer os.Remove(copied.Name()) // it is gone if all went well
+	content, hash := conn.Stream(ctx, host, program), sha256.New()
+	_, err = io.Copy(io.MultiWriter(copied, hash), content)
+	if err := errors.Join(err, content.Close(), copied.Chmod(0o700), copied.Close()); err != nil {
+		return "", err
+	}
+	if got := hex.EncodeToString(hash.Sum(nil)); got != sum {
+		return "", fmt.Errorf("%s on %s has changed while it was copied", program, host.Name())
+	}
+	return file, os.Rename(copied.Name(), file)
+}

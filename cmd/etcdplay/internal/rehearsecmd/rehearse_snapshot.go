@@ -1,0 +1,83 @@
+package rehearsecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/engine/size"
+	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/snapshot"
+)
+
+// defaultQuota is the size in bytes from which on etcd refuses writes unless it is told another.
+const defaultQuota = 2 << 30
+
+// beginWithSnapshot has the members of new sandboxes begin with the data of the snapshot that
+// --snapshot names, which it checks first. A backup is fetched into the folder dir.
+func beginWithSnapshot(ctx context.Context, ui *console.Console, r *rehearsing, dir string, o *sandbox.Options) error {
+	file, what, err := findSnapshot(ctx, ui, r, dir)
+	if err != nil {
+		return err
+	}
+	ui.Screen.Show("  checking the snapshot")
+	contents, err := snapshot.Inspect(ctx, file)
+	ui.Screen.Show()
+	if err != nil {
+		return engine.Tag(err, runs.ErrInput)
+	}
+	r.file, r.result.Data = file, what+", "+size.Format(contents.Size)
+	if contents.Auth && !o.Auth {
+		ui.Notice("rehearsal", "", "Clients have to log in to the cluster of the snapshot, but the inventory names no user. The sandbox needs no login, the real cluster will.")
+	}
+	o.Since = contents.Version
+	if contents.Size > defaultQuota/2 {
+		o.Quota = 2 * contents.Size
+	}
+	o.Seed = func(ctx context.Context, m sandbox.NewMember) error {
+		err := snapshot.PracticeMember{
+			Snapshot: file, Contents: contents, Name: m.MemberName(), PeerURL: m.PeerURL(), InitialCluster: m.InitialCluster,
+			Token: m.Token, DataDir: m.DataDir, Version: m.Version,
+		}.Seed(ctx)
+		if err != nil {
+			return fmt.Errorf("the data of %s: %w", m.Name, err)
+		}
+		return nil
+	}
+	return nil
+}
+
+// findSnapshot returns the path of the snapshot, and what it is.
+func findSnapshot(ctx context.Context, ui *console.Console, r *rehearsing, dir string) (file, what string, err error) {
+	_, err = os.Stat(r.snapshot)
+	if !errors.Is(err, fs.ErrNotExist) || !backup.IsChoice(r.snapshot) {
+		file, err = filepath.Abs(r.snapshot)
+		return file, "snapshot " + r.snapshot, err
+	}
+	r.fetched = true
+	ui.Screen.Show("  fetching the backup")
+	defer ui.Screen.Show()
+	scrub := ui.Site.NewScrubber()
+	all := r.inv.Hosts(r.site)
+	pool := ui.Site.NewPool(all, scrub)
+	defer pool.Close()
+	look := runs.ReadOnlyLook(&engine.Program{Cluster: r.site, Hosts: all}, runs.Env{
+		Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept, StateDir: dir, Version: site.Version(),
+	})
+	file, b, notes, err := backup.FetchSnapshot(ctx, look, r.snapshot)
+	if err != nil {
+		return "", "", err
+	}
+	for _, n := range notes {
+		ui.Notice("rehearsal", "", "Backup "+b.Name+": "+n+".")
+	}
+	return file, "backup " + b.Name + " from " + b.Place, nil
+}

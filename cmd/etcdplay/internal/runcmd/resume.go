@@ -1,0 +1,58 @@
+package runcmd
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
+)
+
+func resumeCommand(ui *console.Console) *cobra.Command {
+	var req operation.Request
+	cmd := &cobra.Command{
+		Use:   "resume [RUN]",
+		Short: "continue an interrupted or failed run",
+		Long: `Continues a run that was interrupted or has failed. It shows which tasks are
+finished, started and left, and asks before it continues. Finished tasks are not
+repeated; for a task that was started but not finished, it checks the live
+cluster to find out whether the task took effect. Without RUN it continues the
+last run. Sensitive variables that were set with --var must be set again.`,
+		Args:              console.Takes(0, 1, "one run"),
+		ValidArgsFunction: ui.CompleteRuns,
+	}
+	continueRun(ui, cmd, &req)
+	cmd.Flags().BoolVar(&req.Dry, "dry-run", false, "show the remaining tasks, without running them")
+	cmd.Flags().BoolVar(&req.AcceptChanges, "accept-changes", false, "continue although the playbook or a template has changed")
+	cmd.Flags().BoolVar(&req.AcceptDrift, "accept-drift", false, "continue although the members of the cluster have changed since the run stopped")
+	return cmd
+}
+
+func abortCommand(ui *console.Console) *cobra.Command {
+	req := operation.Request{Abort: true}
+	cmd := &cobra.Command{
+		Use:   "abort RUN",
+		Short: "clean up after an interrupted or failed run, and close it",
+		Long: `Runs the remaining rescue and always tasks of the interrupted phase, then closes
+the run, which cannot be resumed any more, and lists what is left to do by hand.
+It shows these tasks first and asks; without a terminal it does not ask. Members
+that others have added since are left alone.`,
+		Args:              console.Takes(1, 1, "the ID of a run, see etcdplay runs"),
+		ValidArgsFunction: ui.CompleteRuns,
+	}
+	continueRun(ui, cmd, &req)
+	cmd.Flags().BoolVar(&req.Dry, "dry-run", false, "show what would be done, without doing it")
+	cmd.Flags().BoolVar(&req.AcceptChanges, "accept-changes", false, "abort although the playbook or a template has changed")
+	return cmd
+}
+
+// continueRun makes cmd carry out the request for the run that its argument names.
+func continueRun(ui *console.Console, cmd *cobra.Command, req *operation.Request) {
+	addAnswerFlags(cmd, req)
+	cmd.Flags().StringArrayVar(&req.Vars, "var", nil, "set a sensitive variable again, `NAME=VALUE`; may be repeated")
+	cmd.RunE = func(_ *cobra.Command, args []string) (err error) {
+		if req.Past, err = ui.Site.OpenRun(args...); err != nil {
+			return err
+		}
+		return ui.Play(*req)
+	}
+}

@@ -1,0 +1,76 @@
+// Package runcmd has the commands that plan, approve, carry out and inspect runs. They turn flags into
+// a request; the sequence is that of console.Play.
+package runcmd
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
+)
+
+// Commands returns them in the order of the help text.
+func Commands(ui *console.Console) []*cobra.Command {
+	return []*cobra.Command{
+		planCommand(ui), approveCommand(ui), runCommand(ui), resumeCommand(ui), abortCommand(ui),
+		runsCommand(ui), statusCommand(ui), watchCommand(ui), reportCommand(ui), purgeCommand(ui),
+	}
+}
+
+func planCommand(ui *console.Console) *cobra.Command {
+	req := operation.Request{Dry: true}
+	var out console.PlanOutput
+	cmd := &cobra.Command{
+		Use:   "plan PLAYBOOK|PLAN",
+		Short: "show what a run would do, without changing anything",
+		Long: `Show what a run would do, without changing anything.
+
+With --out, the plan is saved in a file: etcdplay run FILE does what is in it, or
+nothing. Given such a file, plan says whether it still holds.
+
+With --detailed-exitcode, every playbook is a check whether the cluster is as it
+should be.`,
+		Args:              console.Takes(1, 1, "one playbook or plan"),
+		ValidArgsFunction: console.CompletePlaybooks,
+		RunE: func(_ *cobra.Command, args []string) error {
+			req.Playbook = args[0]
+			return ui.PlayTo(req, out)
+		},
+	}
+	ui.AddTargetFlags(cmd, &req.Target)
+	cmd.Flags().StringVarP(&out.File, "out", "o", "", "save the plan in `FILE`, to be approved and run later")
+	console.AddPageFlag(cmd, &out.Page)
+	cmd.Flags().BoolVar(&out.ReportsChanges, "detailed-exitcode", false, "end with exit code 8 if a run would change something")
+	return cmd
+}
+
+func runCommand(ui *console.Console) *cobra.Command {
+	var req operation.Request
+	cmd := &cobra.Command{
+		Use:   "run PLAYBOOK|PLAN",
+		Short: "plan a playbook, show the plan, ask, and run it",
+		Long: `Makes a plan, shows it, asks for confirmation, and runs it. PLAYBOOK is a file,
+or the name of a playbook that comes with the program.
+
+PLAN is a file that etcdplay plan -o has written. It has the playbook, the
+inventory and all values but sensitive ones. The run does what is in the plan: if
+anything differs by now, it shows that and changes nothing. A plan is carried out
+once.`,
+		Args:              console.Takes(1, 1, "one playbook or plan"),
+		ValidArgsFunction: console.CompletePlaybooks,
+		RunE: func(_ *cobra.Command, args []string) error {
+			req.Playbook = args[0]
+			return ui.Play(req)
+		},
+	}
+	ui.AddTargetFlags(cmd, &req.Target)
+	addAnswerFlags(cmd, &req)
+	cmd.Flags().BoolVar(&req.Dry, "dry-run", false, "show the plan, without running it")
+	cmd.Flags().BoolVar(&req.AcceptDrift, "accept-drift", false, "continue although the cluster has changed since the plan")
+	return cmd
+}
+
+func addAnswerFlags(cmd *cobra.Command, req *operation.Request) {
+	cmd.Flags().BoolVar(&req.Yes, "yes", false, "answer all ordinary questions with yes")
+	cmd.Flags().StringArrayVar(&req.Confirm, "confirm", nil, "`TEXT` to type for a question that --yes does not answer; may be repeated")
+}

@@ -1,0 +1,104 @@
+package runcmd
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/page"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine/runs"
+)
+
+func runsCommand(ui *console.Console) *cobra.Command {
+	return &cobra.Command{
+		Use:   "runs",
+		Short: "list the runs, newest first",
+		Args:  console.Takes(0, 0, ""),
+		RunE: func(*cobra.Command, []string) error {
+			dir, err := ui.Site.StateDir()
+			if err != nil {
+				return err
+			}
+			records, err := runs.Runs(dir)
+			if err != nil {
+				return err
+			}
+			printRuns(ui, records)
+			return nil
+		},
+	}
+}
+
+func printRuns(ui *console.Console, records []*runs.Record) {
+	if len(records) == 0 {
+		ui.Remark("There are no runs yet.\n")
+		return
+	}
+	var b strings.Builder
+	fmt.Fprintln(&b, "RUN\tSTATE\tPLAYBOOK\tCLUSTER\tSTARTED\tTOOK")
+	var listed []render.Record
+	for _, r := range records {
+		listed = append(listed, report.Record(r))
+		fmt.Fprintf(&b, "%s\t%s\t%s\t%s\t%s\t%s\n", r.Identity.ID, r.State, r.Playbook.Name, r.Cluster,
+			report.Time(r.Started), render.Span(r.Ended.Sub(r.Started)))
+	}
+	ui.Result(report.Table(b.String()), listed...)
+}
+
+func statusCommand(ui *console.Console) *cobra.Command {
+	return &cobra.Command{
+		Use:               "status [RUN]",
+		Short:             "show the state of a run",
+		Long:              "Shows the state of a run as recorded in its journal. No host is contacted.\nWithout RUN it shows the last run. The beginning of a run's ID is enough.",
+		Args:              console.Takes(0, 1, "one run"),
+		ValidArgsFunction: ui.CompleteRuns,
+		RunE: func(_ *cobra.Command, args []string) error {
+			r, err := ui.Site.OpenRun(args...)
+			if err != nil {
+				return err
+			}
+			ui.Result(report.Status(r), report.Record(r))
+			return nil
+		},
+	}
+}
+
+func reportCommand(ui *console.Console) *cobra.Command {
+	var html string
+	cmd := &cobra.Command{
+		Use:               "report [RUN|PLAN]",
+		Short:             "print the full record of a run or a plan, or write it as a page",
+		Args:              console.Takes(0, 1, "one run or plan"),
+		ValidArgsFunction: ui.CompleteRuns,
+		RunE: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				f, err := operation.ReadPlan(args[0])
+				switch {
+				case err != nil:
+					return err
+				case f != nil && html != "":
+					return ui.WritePage(html, page.Content{Plan: f})
+				case f != nil:
+					return errors.Join(ui.PrintSavedPlan(f), printApprovals(ui, args[0], f))
+				}
+			}
+			r, err := ui.Site.OpenRun(args...)
+			if err != nil {
+				return err
+			}
+			if html != "" {
+				return ui.WritePage(html, page.Content{Run: r})
+			}
+			ui.Result(report.Text(r), report.Records(r)...)
+			return nil
+		},
+	}
+	console.AddPageFlag(cmd, &html)
+	return cmd
+}

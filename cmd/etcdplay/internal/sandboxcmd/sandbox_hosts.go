@@ -1,0 +1,141 @@
+package sandboxcmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+)
+
+// sandboxHostCommand returns a command that calls do for one host.
+func sandboxHostCommand(ui *console.Console, p *sandboxFlags, use, short, done string, do func(*sandbox.Sandbox, context.Context, string) error) *cobra.Command {
+	return &cobra.Command{
+		Use:   use,
+		Short: short,
+		Args:  console.Takes(1, 1, "one host"),
+		RunE: func(_ *cobra.Command, args []string) error {
+			s, err := p.openSandbox()
+			if err != nil {
+				return err
+			}
+			in := ui.CatchSignals()
+			defer in.Stop()
+			return changeSandboxHost(in.Ctx, ui, s, args[0], done, do)
+		},
+	}
+}
+
+func changeSandboxHost(ctx context.Context, ui *console.Console, s *sandbox.Sandbox, host, done string, do func(*sandbox.Sandbox, context.Context, string) error) error {
+	if err := checkSandboxHost(s, host); err != nil {
+		return err
+	}
+	if err := do(s, ctx, host); err != nil {
+		return err
+	}
+	ui.PrintText("sandbox", host, host+" is "+done+".\n")
+	return nil
+}
+
+func checkSandboxHost(s *sandbox.Sandbox, host string) error {
+	var names []string
+	for _, h := range s.Hosts() {
+		if h.Name == host {
+			return nil
+		}
+		names = append(names, h.Name)
+	}
+	return exit.Usagef("Its hosts are: "+strings.Join(names, ", ")+".", "Sandbox %s has no host %q.", s.Name(), host)
+}
+
+func sandboxListCommand(ui *console.Console, p *sandboxFlags) *cobra.Command {
+	return &cobra.Command{
+		Use:   "list",
+		Short: "list sandboxes and the state of their hosts",
+		Args:  console.Takes(0, 0, ""),
+		RunE: func(*cobra.Command, []string) error {
+			var all []*sandbox.Sandbox
+			var err error
+			if p.name != "" || p.dir != "" {
+				var s *sandbox.Sandbox
+				if s, err = p.openSandbox(); err == nil {
+					all = append(all, s)
+				}
+			} else {
+				all, err = sandbox.Find()
+			}
+			if err != nil {
+				return err
+			}
+			return listSandboxes(ui, all)
+		},
+	}
+}
+
+func listSandboxes(ui *console.Console, all []*sandbox.Sandbox) error {
+	in := ui.CatchSignals()
+	defer in.Stop()
+	var b strings.Builder
+	fmt.Fprintln(&b, "SANDBOX\tHOST\tPOWER\tETCD\tCLIENT URL")
+	for _, s := range all {
+		hosts, err := s.List(in.Ctx)
+		if err != nil {
+			return err
+		}
+		for _, h := range hosts {
+			power, unit := "off", "-"
+			if h.On {
+				power, unit = "on", h.Unit.ActiveState
+			}
+			ui.Result("", render.Record{Message: h.Name + ": " + power, Type: "sandbox_host", Host: h.Name, Data: map[string]any{
+				"sandbox": s.Name(), "folder": s.Dir, "inventory": s.Inventory(), "on": h.On, "unit": unit, "client_url": h.ClientURL(), "peer_url": h.PeerURL(),
+			}})
+			fmt.Fprintf(&b, "%s\t%s\t%s\t%s\t%s\n", s.Name(), h.Name, power, unit, h.ClientURL())
+		}
+	}
+	if len(all) == 0 {
+		ui.Remark("There are no sandboxes.\n")
+	} else {
+		ui.Result(report.Table(b.String()))
+	}
+	return nil
+}
+
+func sandboxExecCommand(ui *console.Console, p *sandboxFlags) *cobra.Command {
+	return &cobra.Command{
+		Use:   "exec HOST -- PROGRAM [ARGUMENT…]",
+		Short: "run a program on a host of a sandbox",
+		Args:  console.Takes(2, -1, "a host and a program"),
+		RunE: func(_ *cobra.Command, args []string) error {
+			s, err := p.openSandbox()
+			if err != nil {
+				return err
+			}
+			if err := checkSandboxHost(s, args[0]); err != nil {
+				return err
+			}
+			in := ui.CatchSignals()
+			defer in.Stop()
+			host, err := s.Host(in.Ctx, args[0])
+			if err != nil {
+				return err
+			}
+			r, err := host.Run(in.Ctx, conn.Command{Argv: args[1:]})
+			if err != nil {
+				return err
+			}
+			ui.Result(string(r.Stdout), render.Record{Message: "program ended", Type: "exec", Host: args[0], Data: map[string]any{
+				"exit_code": r.ExitCode, "stdout": string(r.Stdout), "stderr": string(r.Stderr), "truncated": r.Truncated,
+			}})
+			ui.Remark(string(r.Stderr))
+			return exit.With(r.ExitCode)
+		},
+	}
+}

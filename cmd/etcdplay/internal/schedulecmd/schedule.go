@@ -1,0 +1,263 @@
+// Package schedulecmd has the command that runs a playbook every night, by a timer of systemd.
+package schedulecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/hcl/v2/hclwrite"
+	"github.com/spf13/cobra"
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/tasks/onhost"
+)
+
+// scheduleFlags are those of etcdplay schedule.
+type scheduleFlags struct {
+	site.Target
+	on, at, textfile string
+	remove, yes, dry bool
+}
+
+// thisMachine is the value of --on for the machine that runs etcdplay.
+const thisMachine = "here"
+
+func Schedule(ui *console.Console) *cobra.Command {
+	var f scheduleFlags
+	cmd := &cobra.Command{
+		Use:   "schedule [PLAYBOOK]",
+		Short: "run a playbook every night on a host, by a timer of systemd",
+		Long: `Installs a timer of systemd on a host, which runs a playbook every night, and
+shows all files first. The host gets this program, a copy of the inventory, and
+the certificates and keys that the playbook needs, but no private keys of age.
+Missed runs are caught up. The same command again updates all of that, and
+--remove removes it.
+
+Without PLAYBOOK, lists what is scheduled on a host.`,
+		Example: `  etcdplay schedule backup --on nas
+  sudo etcdplay schedule defrag --on here --at "Sun 04:00"
+  etcdplay schedule --on nas
+  etcdplay schedule backup --on nas --remove`,
+		Args:              console.Takes(0, 1, "one playbook"),
+		ValidArgsFunction: console.CompletePlaybooks,
+		RunE: func(_ *cobra.Command, args []string) (err error) {
+			switch {
+			case len(args) == 0 && (f.remove || f.at != ""):
+				return exit.Usagef("", "Name the playbook: etcdplay schedule PLAYBOOK.")
+			case len(args) == 0:
+				return listSchedules(ui, f)
+			case f.on == "":
+				return exit.Usagef("", "Name the host with --on HOST, or write --on %s for this machine.", thisMachine)
+			case !site.FitsUnit.MatchString(site.UnitName(args[0])):
+				return exit.Usagef("", "Units of systemd cannot have the name %q. Rename the playbook, with letters, digits, dots and dashes.", site.UnitName(args[0]))
+			case !f.dry && !f.yes && !ui.CanAsk():
+				return console.NoTerminal("--yes does it without asking; --dry-run shows what would be done.")
+			}
+			if f.Inventory, err = ui.Site.FindInventory(&f.Target, args[0]); err != nil {
+				return err
+			}
+			if f.remove {
+				return unschedule(ui, args[0], f)
+			}
+			return schedulePlaybook(ui, args[0], f)
+		},
+	}
+	ui.AddTargetFlags(cmd, &f.Target)
+	cmd.Flags().StringVar(&f.on, "on", "", "`HOST` of the inventory that runs the playbook, or "+thisMachine)
+	cmd.Flags().StringVar(&f.at, "at", "", "`TIME` as OnCalendar= of systemd takes it (default: every night between 2 and 3)")
+	cmd.Flags().StringVar(&f.textfile, "textfile", "", "`FOLDER` of the textfile collector of Prometheus' node exporter, for metrics of backups (default: the usual one, if it exists)")
+	cmd.Flags().BoolVar(&f.remove, "remove", false, "remove the timer and everything that belongs to it; backups stay")
+	cmd.Flags().BoolVar(&f.yes, "yes", false, "answer all ordinary questions with yes")
+	cmd.Flags().BoolVar(&f.dry, "dry-run", false, "show the plan, without changing anything")
+	return cmd
+}
+
+// schedulePlaybook installs the timer of a playbook.
+func schedulePlaybook(ui *console.Console, ref string, f scheduleFlags) error {
+	job, vars, err := prepareSchedule(ui, ref, f)
+	if err != nil {
+		return err
+	}
+	if err := runSchedule(ui, job, f, vars); err != nil || f.dry {
+		return err
+	}
+	ui.Notice("schedule", "", fmt.Sprintf("%s now runs regularly on %s. To run it at once, there: systemctl start %s. Its messages: journalctl -u %[3]s.",
+		ref, hostTitle(f.on), job.Name()))
+	return nil
+}
+
+// prepareSchedule plans the playbook, to learn what it needs, and returns the values of the
+// variables of the playbook schedule.
+func prepareSchedule(ui *console.Console, ref string, f scheduleFlags) (job schedule.Job, vars map[string]cty.Value, err error) {
+	pb, file, _, err := ui.Site.ReadPlaybook(ref) // Bind prints its warnings
+	if err != nil {
+		return job, nil, err
+	}
+	if pb.Runs(engine.Confirm.TypeName()) {
+		return job, nil, exit.Usagef("", "%s asks questions, which nobody would answer.", ref)
+	}
+	op, err := operation.Bind(ui.Site, operation.Source{Playbook: ref, Target: f.Target})
+	if err != nil {
+		return job, nil, err
+	}
+	defer op.Close()
+	f.VarsFiles = op.Invocation.VarsFiles
+	if op.Program.Approval.Required > 0 && runs.ChangesCluster(op.Program) {
+		return job, nil, exit.Refusef("%s can change the cluster, and the inventory demands that people approve each such run. Only playbooks that leave the cluster as it is, such as backup, can be scheduled", ref)
+	}
+	if err := checkScheduledInputs(op.Program.Inputs); err != nil {
+		return job, nil, err
+	}
+	spec, err := scheduleHost(f.on, op.Program.Hosts)
+	if err != nil {
+		return job, nil, err
+	}
+	in := ui.CatchSignals()
+	defer in.Stop()
+	host, err := op.Hosts.Host(in.Ctx, spec)
+	if err != nil {
+		return job, nil, err
+	}
+	folder, err := lookAtScheduleHost(in.Ctx, host, f)
+	if err != nil {
+		return job, nil, err
+	}
+	plan, err := planScheduled(in.Ctx, ui, op, ref)
+	if err != nil {
+		return job, nil, err
+	}
+
+	job = schedule.Job{Playbook: site.UnitName(ref), Cluster: op.Program.Cluster.Name, Source: site.UnitName(ref), At: f.at}
+	target := schedule.Target{Places: usedPlaces(pb, op.Program.Inputs), Env: ui.Site.Env}
+	if f.on != thisMachine {
+		target.Host = spec.Name
+	}
+	target.Logins = neededLogins(pb, plan, op.Program.Cluster.Members, target.Host)
+	copied := op.Bound.Copy(job.Cluster)
+	copied.Comment = "Copied by etcdplay schedule. To update it, run that command again."
+	files, problems := schedule.Prepare(copied, target, job.Settings())
+	if err := exit.CheckFindings(problems, op.Sources); err != nil {
+		return job, nil, err
+	}
+	if _, read, err := ui.Site.FindPlaybook(ref); err != nil {
+		return job, nil, err
+	} else if read == nil { // it does not come with the program
+		if job.Source, err = files.AddSite(job.Settings(), file, site.OwnSources(pb, f.VarsFiles)); err != nil {
+			return job, nil, err
+		}
+	}
+	if job.Arguments, err = files.AddValues(job.Settings(), f.VarsFiles, f.Vars); err != nil {
+		return job, nil, err
+	}
+	job.Backups = files.Backups
+
+	if pb.Serves(engine.KeepsBackups) {
+		job.Textfile = folder
+	}
+	if err := checkOtherCluster(in.Ctx, host, job, op.Program.Cluster); err != nil {
+		return job, nil, err
+	}
+	obsolete, err := obsoleteFiles(in.Ctx, host, job, files)
+	if err != nil {
+		return job, nil, err
+	}
+	tool, err := onhost.Find(in.Ctx, host)
+	if err != nil {
+		return job, nil, err
+	}
+	program, err := tool.File()
+	if err != nil {
+		return job, nil, err
+	}
+	vars = map[string]cty.Value{
+		"program": cty.StringVal(program), "service": cty.StringVal(job.Service()), "timer": cty.StringVal(job.Timer()),
+		"folders": stringList(files.Folders()), "backups": stringList(files.Backups), "trial": stringList(job.Trial()),
+		"files": stringMap(files.Texts), "copies": stringMap(files.Copies), "secrets": stringMap(files.Secrets),
+		"obsolete": stringList(obsolete), "hidden": stringMap(files.Hidden), "hidden_names": stringList(slices.Sorted(maps.Keys(files.Hidden))),
+	}
+	return job, vars, nil
+}
+
+// planScheduled plans the playbook. One that would fail now is not scheduled.
+func planScheduled(ctx context.Context, ui *console.Console, op *operation.Binding, ref string) (plan *runs.Plan, err error) {
+	ui.ShowPlanning("planning "+ref+", to learn what it needs", func(look func(runs.Event)) { plan, err = op.MakePlan(ctx, look) })
+	if err != nil {
+		return nil, err
+	}
+	if len(plan.Failed) > 0 {
+		ui.Findings(plan.Failed, op.Sources)
+		ui.Notice("schedule", "", "Nothing was scheduled, since "+ref+" would fail now.")
+		return nil, exit.With(plan.ExitCode())
+	}
+	return plan, nil
+}
+
+// unschedule removes the timer of a playbook. Neither the playbook nor the cluster has to exist.
+func unschedule(ui *console.Console, ref string, f scheduleFlags) error {
+	job := schedule.Job{Playbook: site.UnitName(ref)}
+	var service []byte
+	err := onScheduleHost(ui, f, func(ctx context.Context, host conn.Host, cluster string) (err error) {
+		job.Cluster = cluster
+		service, err = host.ReadFile(ctx, "/etc/systemd/system/"+job.Name()+".service")
+		if errors.Is(err, fs.ErrNotExist) {
+			err = nil
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return runSchedule(ui, job, f, map[string]cty.Value{"remove": cty.True, "metrics": cty.StringVal(schedule.MetricsOf(string(service)))})
+}
+
+// runSchedule runs the playbook schedule with these values of its variables.
+func runSchedule(ui *console.Console, job schedule.Job, f scheduleFlags, vars map[string]cty.Value) error {
+	t := site.Target{Inventory: f.Inventory, Cluster: f.Cluster, Vars: []string{"name=" + job.Name()}}
+	if f.on != thisMachine {
+		t.Vars = append(t.Vars, "host="+f.on)
+	}
+	for name, v := range vars {
+		text := string(hclwrite.TokensForValue(v).Bytes())
+		if v.Type() == cty.String {
+			text = v.AsString()
+		}
+		t.Vars = append(t.Vars, name+"="+text)
+	}
+	slices.Sort(t.Vars)
+	return ui.Play(operation.Request{Playbook: "schedule", Target: t, Yes: f.yes, Dry: f.dry, NeedsNoApproval: true})
+}
+
+func hostTitle(on string) string {
+	if on == thisMachine {
+		return "this machine"
+	}
+	return on
+}
+
+func stringList(list []string) cty.Value {
+	values := make([]cty.Value, len(list))
+	for i, s := range list {
+		values[i] = cty.StringVal(s)
+	}
+	return cty.TupleVal(values)
+}
+
+func stringMap(m map[string]string) cty.Value {
+	values := map[string]cty.Value{}
+	for name, s := range m {
+		values[name] = cty.StringVal(s)
+	}
+	return cty.ObjectVal(values)
+}

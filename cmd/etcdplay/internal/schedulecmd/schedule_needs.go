@@ -1,0 +1,64 @@
+package schedulecmd
+
+import (
+	"strings"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/hcl"
+	"github.com/etcdplay/etcdplay/hcl/inventory"
+)
+
+// checkScheduledInputs refuses values that would not be there at night, or that everybody on the
+// host could read in the unit.
+func checkScheduledInputs(inputs []engine.Input) error {
+	for _, in := range inputs {
+		switch {
+		case strings.HasPrefix(in.Source, hcl.EnvPrefix):
+			return exit.Usagef("", "The variable %s has its value from the environment, which a service does not have. Use --var or --vars-file.", in.Name)
+		case in.Sensitive && in.Source == "--var":
+			return exit.Usagef("", "The variable %s is sensitive, and everybody on the host could read it in the unit. Write it into a file, and use --vars-file.", in.Name)
+		}
+	}
+	return nil
+}
+
+// neededLogins returns the hosts that the playbook logs in to. One that changes the cluster itself
+// also logs in to all members, where it excludes other runs. A place for backups on the host that runs
+// the playbook needs no login.
+func neededLogins(pb *hcl.Playbook, plan *runs.Plan, members []string, runsOn string) map[string]bool {
+	needed := map[string]bool{}
+	for _, e := range plan.Entries {
+		if e.Kind == runs.TaskEntry && !e.Skipped && e.Host != "" && e.Host != inventory.Localhost && (e.Host != runsOn || e.Definition.Purpose != engine.KeepsBackups) {
+			needed[e.Host] = true
+		}
+	}
+	for _, t := range pb.Types() {
+		changes := t.Effect == engine.Change || t.Effect == engine.Destroy
+		if t.Where == engine.Controller && changes && t.Role != engine.Calls && !t.Independent {
+			for _, member := range members {
+				needed[member] = true
+			}
+		}
+	}
+	return needed
+}
+
+// usedPlaces returns the names of the backup places that a playbook uses; nil means all.
+func usedPlaces(pb *hcl.Playbook, inputs []engine.Input) []string {
+	if !pb.Serves(engine.KeepsBackups) {
+		return []string{}
+	}
+	for _, in := range inputs {
+		if in.Name != "places" || in.Value.IsNull() || !in.Value.CanIterateElements() {
+			continue
+		}
+		var names []string
+		for _, v := range in.Value.AsValueSlice() {
+			names = append(names, v.AsString())
+		}
+		return names
+	}
+	return nil
+}

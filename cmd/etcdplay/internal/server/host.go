@@ -1,0 +1,17 @@
+// Package server starts what needs etcd's server: the verbs of tasks/onhost, and the etcd of a sandbox.
+// A release has them in its companion program, see cmd/companion; any other build links them.
+package server
+
+import (
+	"os"
+
+	"github.com/etcdplay/etcdplay/tasks/onhost"
+)
+
+// ServeHost ends the process if it is the copy that a task has started on a host, after it has done
+// what the task asks for. In any other process it returns at once.
+func ServeHost() {
+	if len(os.Args) > 1 && os.Args[1] == onhost.Command {
+		os.Exit(runVerb(os.Args[2:]))
+	}
+}

@@ -1,0 +1,18 @@
+//go:build !companion
+
+package server
+
+import (
+	"github.com/etcdplay/etcdplay/engine/conn/sandbox/etcdserver"
+	"github.com/etcdplay/etcdplay/tasks"
+	"github.com/etcdplay/etcdplay/tasks/onhost"
+)
+
+// runVerb runs a verb of tasks/onhost and returns the exit code.
+func runVerb(args []string) int { return onhost.Main(tasks.Verbs(), args) }
+
+// RunEtcd runs the built-in etcd server. It does not return.
+func RunEtcd(args []string) error {
+	etcdserver.Main(args)
+	return nil
+}

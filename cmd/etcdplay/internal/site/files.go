@@ -1,0 +1,107 @@
+package site
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
+)
+
+// missingFileError is a file that the operator named and that does not exist.
+type missingFileError struct{ path string }
+
+func (e *missingFileError) Error() string { return "there is no file " + e.path }
+
+func (e *missingFileError) Unwrap() []error { return []error{runs.ErrInput, fs.ErrNotExist} }
+
+// ReadFile reads a file that the operator named. It refuses folders and pipes, since a
+// command could hang on a pipe.
+func ReadFile(path string) ([]byte, error) {
+	info, err := os.Stat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, &missingFileError{path}
+	case err != nil:
+		return nil, engine.Tag(err, runs.ErrInput)
+	case info.IsDir():
+		return nil, engine.Tag(fmt.Errorf("%s is a folder, not a file", path), runs.ErrInput)
+	case !info.Mode().IsRegular():
+		return nil, engine.Tag(fmt.Errorf("%s is not a regular file", path), runs.ErrInput)
+	}
+	src, err := os.ReadFile(path)
+	if err != nil {
+		return nil, engine.Tag(err, runs.ErrInput)
+	}
+	return src, nil
+}
+
+// Reader returns the content of a file. If there is none, the error wraps fs.ErrNotExist.
+type Reader func(path string) ([]byte, error)
+
+// ReaderOf returns the reader of files that are in memory, by their paths.
+func ReaderOf(files map[string][]byte) Reader {
+	return func(path string) ([]byte, error) {
+		if text, ok := files[path]; ok {
+			return text, nil
+		}
+		return nil, &missingFileError{path}
+	}
+}
+
+// MakeAbsolute makes the paths independent of the working folder. Empty ones stay empty.
+func MakeAbsolute(paths ...*string) error {
+	for _, p := range paths {
+		if *p == "" {
+			continue
+		}
+		abs, err := filepath.Abs(*p)
+		if err != nil {
+			return err
+		}
+		*p = abs
+	}
+	return nil
+}
+
+// ReplaceFile writes a file that others see only whole. An existing one keeps its mode. What is
+// no regular file, such as /dev/stdout, is written to.
+func ReplaceFile(path string, content []byte) error {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	info, err := os.Stat(path)
+	switch {
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return err
+	case err == nil && !info.Mode().IsRegular():
+		return os.WriteFile(path, content, 0)
+	}
+	f, err := os.OpenFile(filepath.Join(filepath.Dir(path), ".etcdplay-"+rand.Text()), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o666)
+	if err != nil {
+		return err
+	}
+	// After the rename there is nothing left to remove.
+	defer func() { _ = os.Remove(f.Name()) }()
+	_, err = f.Write(content)
+	for _, step := range []func() error{
+		func() error {
+			if info == nil {
+				return nil
+			}
+			return f.Chmod(info.Mode().Perm())
+		},
+		f.Sync,
+		f.Close,
+		func() error { return os.Rename(f.Name(), path) },
+	} {
+		if err == nil {
+			err = step()
+		}
+	}
+	return err
+}

@@ -1,0 +1,133 @@
+// Package site is the machine that etcdplay runs on: its environment, its task types, the operator's
+// playbooks and inventories, and the logins to hosts. It only reads them. It prints nothing: what
+// the operator has to know goes to a View.
+package site
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/playbooks"
+	"github.com/etcdplay/etcdplay/tasks"
+	"github.com/etcdplay/etcdplay/tasks/check"
+)
+
+// Site is what every command starts from. A copy may be changed without changing the original,
+// except for the content of Env.
+type Site struct {
+	Env     map[string]string
+	Environ []string // the same in the form of os.Environ
+	State   string   // the state folder; "" means the usual one, see StateDir
+	View    View
+	// Ask puts a question to the operator, as in runs.Env. It is nil if nobody is there.
+	Ask func(ctx context.Context, q runs.Question) (answer string, yes bool, err error)
+	// AskPassphrase asks for the passphrase of an SSH key. It is nil if nobody is there.
+	AskPassphrase func(ctx context.Context, file string) ([]byte, error)
+	// Enter makes a folder the working one, at which the paths of a run or a saved plan begin.
+	Enter func(dir string) error
+	// TakesSandbox lets ChooseInventory take the one sandbox that is up.
+	TakesSandbox bool
+	// Sent reads the files that came with a fleet run, instead of those on disk; nil for other runs.
+	Sent Reader
+
+	types func() []*engine.Type
+	// shipped holds the playbooks that come with the program; for a resumed run, in the versions that
+	// it started with.
+	shipped fs.FS
+}
+
+// View is told what needs no answer. It may be called from several goroutines.
+type View interface {
+	// Findings shows diagnostics. sources has the files that they refer to.
+	Findings(ds engine.Diagnostics, sources map[string][]byte)
+	// Notice shows a sentence that is not a result. kind is its type in --json, and task may be "".
+	Notice(kind, task, text string)
+	// Scrub sets the function that has to remove secrets from all that is shown from now on.
+	Scrub(clean func(string) string)
+}
+
+// New returns a site with the shipped task types and playbooks. environ is in the form of os.Environ.
+func New(environ []string, view View) Site {
+	s := Site{Env: map[string]string{}, Environ: environ, View: view, types: sync.OnceValue(tasks.Types), shipped: playbooks.FS}
+	for _, e := range environ {
+		name, value, _ := strings.Cut(e, "=")
+		s.Env[name] = value
+	}
+	return s
+}
+
+// Types returns all task types. The caller must not change the list.
+func (s *Site) Types() []*engine.Type { return s.types() }
+
+// AddTypes adds the task types of a site's own program.
+func (s *Site) AddTypes(own []*engine.Type) error {
+	for _, t := range own {
+		all := s.Types()
+		if slices.ContainsFunc(all, func(other *engine.Type) bool { return other.Name == t.Name }) {
+			return engine.Tag(fmt.Errorf("this program has two task types called %s; give yours another name, such as one that begins with the name of your site", t.Name), runs.ErrInput)
+		}
+		all = append(slices.Clip(all), t)
+		s.types = func() []*engine.Type { return all }
+	}
+	return nil
+}
+
+// NewIdentity returns the identity of a run that begins now.
+func (s *Site) NewIdentity() (engine.Identity, error) {
+	return engine.NewIdentity(time.Now(), s.User())
+}
+
+// User returns the name of the operator.
+func (s *Site) User() string {
+	for _, name := range []string{"SUDO_USER", "USER", "LOGNAME"} {
+		if u := s.Env[name]; u != "" {
+			return u
+		}
+	}
+	if u, err := user.Current(); err == nil && u.Username != "" {
+		return u.Username
+	}
+	return fmt.Sprint("uid ", os.Getuid())
+}
+
+// StateDir returns the folder where runs and their journals are kept: on this machine,
+// and never in the playbook's folder.
+func (s *Site) StateDir() (string, error) {
+	switch dir, home := s.Env["XDG_STATE_HOME"], s.Env["HOME"]; {
+	case s.State != "":
+		return filepath.Abs(s.State)
+	case filepath.IsAbs(dir):
+		return filepath.Join(dir, "etcdplay"), nil
+	case dir != "":
+		return "", exit.Usagef("", "XDG_STATE_HOME is %q, but must be an absolute path.", dir)
+	case filepath.IsAbs(home):
+		return filepath.Join(home, ".local", "state", "etcdplay"), nil
+	case home != "":
+		return "", exit.Usagef("", "HOME is %q, but must be an absolute path. Correct it, or set XDG_STATE_HOME.", home)
+	}
+	return "", exit.Usagef("", "Neither XDG_STATE_HOME nor HOME is set, so runs cannot be recorded. Set XDG_STATE_HOME to a folder that you can write to.")
+}
+
+// OpenRun returns the recorded run whose ID begins with the first argument; without one, the last.
+func (s *Site) OpenRun(args ...string) (*runs.Record, error) {
+	dir, err := s.StateDir()
+	if err != nil {
+		return nil, err
+	}
+	return runs.OpenRun(dir, cmp.Or(args...))
+}
+
+// CommandLine returns a command of etcdplay as it can be typed.
+func CommandLine(words ...string) string { return check.Naming{}.Command(words...) }

@@ -1,0 +1,94 @@
+package site
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/hcl/inventory"
+)
+
+// Target selects a cluster, and the values for a playbook.
+type Target struct {
+	Inventory string
+	Cluster   string
+	Vars      []string // NAME=VALUE
+	VarsFiles []string
+}
+
+// FindInventory returns the path of the inventory to use with the playbook, which may be "". The file
+// of a cluster also sets the cluster of t.
+func (s *Site) FindInventory(t *Target, playbook string) (string, error) {
+	path := cmp.Or(t.Inventory, s.Env["ETCDPLAY_INVENTORY"], searchInventory(playbook))
+	if path == "" {
+		return "", exit.Usagef("Give one with --inventory FILE or in ETCDPLAY_INVENTORY. To practice, etcdplay sandbox up creates a cluster with its inventory.",
+			"No inventory found: there is no inventory.hcl beside the playbook or in this folder.")
+	}
+	path = ResolveInventory(path)
+	own := clusterOfFile(path)
+	if own != "" && t.Cluster != "" && t.Cluster != own {
+		main, _ := inventory.MainOf(path)
+		return "", exit.Usagef("For all clusters: --inventory "+main, "%s is the file of cluster %s, not of %s.", path, own, t.Cluster)
+	}
+	t.Cluster = cmp.Or(own, t.Cluster)
+	return path, nil
+}
+
+// searchInventory returns the inventory beside the playbook or in this folder; "" if there is none.
+func searchInventory(playbook string) string {
+	const file, folder = "inventory.hcl", "inventory.d"
+	beside := filepath.Dir(playbook)
+	for _, path := range []string{filepath.Join(beside, file), file, filepath.Join(beside, folder), folder} {
+		if _, err := os.Stat(path); err == nil {
+			return path
+		}
+	}
+	return ""
+}
+
+// ChooseInventory is FindInventory for a person who practices: without any inventory it takes that of
+// the one sandbox that is up, and says so. Who names a cluster may mean a real one, and gets no sandbox.
+func (s *Site) ChooseInventory(t *Target, playbook string) (string, error) {
+	path, err := s.FindInventory(t, playbook)
+	if err == nil || t.Cluster != "" || !s.TakesSandbox {
+		return path, err
+	}
+	all, _ := sandbox.Find() // if they cannot be listed, none is taken
+	all = slices.DeleteFunc(all, func(box *sandbox.Sandbox) bool {
+		// The hosts of a reproduced run have the names of real ones.
+		return hasRehearsalMark(box.Dir) || !box.Running(context.Background())
+	})
+	if len(all) != 1 {
+		return "", err
+	}
+	s.View.Notice("sandbox", "", "Using sandbox "+all[0].Name()+" on this machine, since there is no inventory.")
+	return all[0].Inventory(), nil
+}
+
+// ReadCluster returns the inventory at path, and the cluster of that name in it; "" means the only one.
+func ReadCluster(path, name string) (*inventory.Inventory, engine.Cluster, error) {
+	inv, _, err := ReadInventory(path, name, map[string][]byte{})
+	if err != nil {
+		return nil, engine.Cluster{}, err
+	}
+	cluster, err := inv.Choose(name)
+	if err != nil {
+		return nil, cluster, engine.Tag(err, runs.ErrInput)
+	}
+	return inv, cluster, nil
+}
+
+// ExpandVarsFiles puts the name of the cluster in the place of {cluster}.
+func ExpandVarsFiles(paths []string, cluster string) (expanded []string) {
+	for _, path := range paths {
+		expanded = append(expanded, strings.ReplaceAll(path, "{cluster}", cluster))
+	}
+	return expanded
+}
