@@ -46,7 +46,7 @@ quick: ## all unit tests, in about two minutes
 	ETCDPLAY_ETCDS= ETCDPLAY_VERSITYGW= ETCDPLAY_NOSKIP= $(GO) test -short $$($(GO) list ./... | grep -v '/cmd/internal/[a-z]*test$$')
 
 how-long:
-	@echo 'make test takes 14 to 20 minutes on two cores, and some minutes more the first time.'
+	@echo 'make test takes about 20 minutes on two cores, and some minutes more the first time.'
 	@echo 'make quick runs the unit tests in about two minutes.'
 
 # ETCDPLAY_MATRIX=all runs the scripts of cmd/internal/scripttest/testdata/matrix with every

@@ -29,7 +29,7 @@ type Console struct {
 	Screen *render.Screen
 	Stdin  io.Reader
 	// JSON and Nagios are the flags of these names. Output takes care of JSON; a command needs it only to
-	// pass it on to another process, or to refuse another flag.
+	// pass it on to another process, or where it changes what the command does.
 	JSON, Nagios bool
 
 	folds bool          // a phase that has succeeded is shown as one line
@@ -63,7 +63,8 @@ func New(args []string, stdin io.Reader, stdout, stderr io.Writer, environ []str
 	}
 	ui.Screen.Width, ui.Screen.Height = TerminalSize(stderr)
 	ui.folds = ui.Screen.Live && IsTerminal(stdout) && !verbose
-	if ui.Output = (&textOutput{screen: ui.Screen}); ui.JSON {
+	ui.Output = &textOutput{screen: ui.Screen}
+	if ui.JSON {
 		ui.Output = jsonOutput{ui.Screen}
 	}
 	return ui

@@ -42,6 +42,7 @@ func (ui *Console) PlayTo(req operation.Request, out PlanOutput) error {
 	}
 	defer ui.close(op)
 	words := wordsOf(op)
+	// Scripts that close runs rely on abort not asking without a terminal.
 	answered := req.Dry || req.Yes || req.Rehearsal || req.Abort && !ui.CanAsk()
 	if !answered && !ui.CanAsk() {
 		return NoTerminal(words.noTerminal)

@@ -38,7 +38,7 @@ If it dies, other workers take its runs over.`,
 func (p *fleets) becomeWorker(w fleet.Worker) (err error) {
 	switch info, err := os.Stat(cmp.Or(w.Dir, ".")); {
 	case !p.usesTemporal():
-		return exit.Usagef("Without a Temporal, etcdplay fleet run does the work itself.", "A worker needs --temporal ADDRESS.")
+		return exit.Usagef("Without Temporal, etcdplay fleet run does the work itself.", "A worker needs --temporal ADDRESS.")
 	case w.Parallel < 1:
 		return exit.Usagef("", "--parallel must be at least 1.")
 	case err != nil || !info.IsDir():

@@ -80,7 +80,8 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 		return nil, err
 	}
 	s.View.Findings(ds, b.Sources)
-	if b.Program = program; src.job != nil {
+	b.Program = program
+	if src.job != nil {
 		b.Scrub = &src.job.Scrub
 	}
 	b.separateSecrets()

@@ -67,7 +67,8 @@ func (b *Binding) watchPlan(ctx context.Context, plan func(context.Context) (*ru
 // may still be in the making when the run needs them.
 func (b *Binding) limit(ctx context.Context) context.Context {
 	ctx, cancel := context.WithCancel(ctx)
-	if context.AfterFunc(b.ended, cancel); b.ended.Err() != nil {
+	context.AfterFunc(b.ended, cancel)
+	if b.ended.Err() != nil { // AfterFunc would cancel it only a moment later
 		cancel()
 	}
 	return ctx

@@ -43,7 +43,8 @@ func (op *Operation) Plan(ctx context.Context, look func(runs.Event)) (p *Plan, 
 	if err == nil && p.Plan != nil && len(p.Failed) > 0 {
 		err = &exit.ShownError{Code: p.ExitCode(), Failed: p.Failed, Cause: p.Err()}
 	}
-	if op.failure = err; err == nil {
+	op.failure = err
+	if err == nil {
 		op.plan = p
 	}
 	return p, err

@@ -59,7 +59,8 @@ func (op *Operation) Run(ctx context.Context, p *Plan, emit func(runs.Event)) (R
 	}
 	op.Hosts.AllowChanges()
 	end := Result{Outcome: op.runEngine(op.limit(ctx), env, p)}
-	if op.failure = end.Err; end.Err != nil {
+	op.failure = end.Err
+	if end.Err != nil {
 		if shown {
 			return end, &exit.ShownError{Code: end.ExitCode(), Cause: end.Err}
 		}

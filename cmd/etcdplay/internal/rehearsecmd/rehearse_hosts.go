@@ -95,7 +95,7 @@ func withoutRepeats(all, others []rehearsal.Finding) []rehearsal.Finding {
 }
 
 // hostReadTimeout limits how long one host is read. One that does not answer must not delay the
-// rehearsing for long.
+// rehearsal for long.
 const hostReadTimeout = 30 * time.Second
 
 // readTwins reads all hosts of the inventory at once.
