@@ -50,9 +50,6 @@ func (b *Binding) MakePlan(ctx context.Context, look func(runs.Event)) (*runs.Pl
 // watchPlan calls plan, and ends it at the first host key that is refused.
 func (b *Binding) watchPlan(ctx context.Context, plan func(context.Context) (*runs.Plan, error)) (*runs.Plan, error) {
 	ctx = b.limit(ctx)
-	if b.Hosts.OnKeyRefused == nil {
-		b.Hosts.OnKeyRefused = b.end
-	}
 	p, err := plan(ctx)
 	if refused := b.Hosts.KeyRefused(); refused != nil {
 		return nil, refused

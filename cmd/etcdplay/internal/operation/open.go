@@ -42,6 +42,9 @@ func Open(s site.Site, req Request) (_ *Operation, err error) {
 	} else {
 		err = op.openNew(s)
 	}
+	if err == nil && req.Rehearsal && !op.Identity.Rehearsal {
+		err = exit.Refusef("cluster %s is not the sandbox of a rehearsal", op.Program.Cluster.Name)
+	}
 	if err != nil {
 		if op.Binding != nil {
 			op.Binding.Close()

@@ -42,7 +42,7 @@ type Request struct {
 	// NeedsNoApproval is set for a shipped playbook that does not change the cluster itself.
 	NeedsNoApproval bool
 	// Rehearsal is set for a run on a sandbox that is removed afterwards. It needs no approval, sends no
-	// notices, answers its own questions, and leaves nothing to do.
+	// notices, answers its own questions, and leaves nothing to do. Any other cluster is refused.
 	Rehearsal bool
 	// Stage makes a rehearsal stop as another run did. Such a run has no plan.
 	Stage *reenact.Stage
