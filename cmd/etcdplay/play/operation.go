@@ -54,6 +54,7 @@ func (o *Operation) Run(ctx context.Context, p *Plan) (Result, error) {
 	}
 	end, err := o.op.Run(ctx, p.plan, func(ev runs.Event) {
 		if o.event != nil {
+			ev.Entry, ev.Outputs = nil, nil // they have values and diffs as they are, with secrets
 			o.event(ev)
 		}
 	})

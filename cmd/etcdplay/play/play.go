@@ -50,7 +50,8 @@ type Config struct {
 	Ask func(ctx context.Context, q runs.Question) (string, error)
 	// Warn gets warnings and notices, as text for people. It may be called from several goroutines.
 	Warn func(text string)
-	// Event gets the events of a run, one at a time, in order.
+	// Event gets the events of a run, one at a time, in order. Their Entry and Outputs are nil: see Plan
+	// and Result for these.
 	Event func(runs.Event)
 }
 
