@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/size"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // Fetch reads a backup, to restore it.
@@ -104,11 +105,7 @@ func observeFetch(ctx context.Context, l engine.Look, a fetchArgs) (fetched, err
 }
 
 func (a fetchArgs) wanted(l engine.Look) wanted {
-	w := wanted{clusterID: cmp.Or(a.ClusterID, l.Cluster.ID), now: time.Now()}
-	if a.ServerVersion != nil {
-		w.server = *a.ServerVersion
-	}
-	return w
+	return wanted{clusterID: cmp.Or(a.ClusterID, l.Cluster.ID), server: ptr.Or(a.ServerVersion, ""), now: time.Now()}
 }
 
 // places returns the places to search.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // latest stands for the newest backup.
@@ -34,13 +35,8 @@ func choose(all []Backup, name string, w wanted) (c choice, err error) {
 		}
 		return c, err
 	}
-	var before []Backup
-	for _, b := range all {
-		if !isTime || !b.Taken.Truncate(time.Second).After(until) {
-			before = append(before, b)
-		}
-	}
-	tried := slices.DeleteFunc(slices.Clone(before), func(b Backup) bool { return b.State != Complete || b.Trial == nil })
+	before := lists.Filter(all, func(b Backup) bool { return !isTime || !b.Taken.Truncate(time.Second).After(until) })
+	tried := lists.Filter(before, func(b Backup) bool { return b.State == Complete && b.Trial != nil })
 	if len(tried) == 0 {
 		why := "there is no backup that was tried successfully"
 		if isTime {
@@ -142,9 +138,7 @@ func explainChoice(ctx context.Context, l engine.Look, a fetchArgs, places []eng
 	}
 	var clusters []string
 	for _, b := range others {
-		if !slices.Contains(clusters, b.Cluster) {
-			clusters = append(clusters, b.Cluster)
-		}
+		clusters = lists.AppendNew(clusters, b.Cluster)
 	}
 	text += ". There are no backups of cluster " + l.Cluster.Name
 	if len(clusters) > 0 {
@@ -158,12 +152,7 @@ const mostListed = 10
 
 // listBackups names the newest backups.
 func listBackups(all []Backup) string {
-	var lines []string
-	for _, b := range all {
-		if line := b.describe(); !slices.Contains(lines, line) {
-			lines = append(lines, line)
-		}
-	}
+	lines := lists.AppendNew(nil, lists.Map(all, Backup.describe)...)
 	if len(lines) > mostListed {
 		lines = append(lines[:mostListed], fmt.Sprintf("and %d older ones, which etcdplay backups lists", len(lines)-mostListed))
 	}

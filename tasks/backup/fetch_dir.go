@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/size"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // fetchDir is the folder on this machine with the snapshots of fetched backups. They are not
@@ -42,11 +43,7 @@ func (d fetchDir) path(b Backup) string { return filepath.Join(string(d), b.Name
 
 // choicePath returns the file with the choice of a run for these arguments.
 func (d fetchDir) choicePath(run string, a fetchArgs) string {
-	place := ""
-	if a.Place != nil {
-		place = *a.Place
-	}
-	sum := sha256.Sum256([]byte(a.Name + "\n" + place))
+	sum := sha256.Sum256([]byte(a.Name + "\n" + ptr.Or(a.Place, "")))
 	return filepath.Join(string(d), fmt.Sprintf("%s.%x.json", run, sum[:4]))
 }
 

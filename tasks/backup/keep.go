@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // listExpired returns the backups that a place does not have to keep once it has stored, newest
@@ -33,12 +34,9 @@ func listExpired(all []Backup, stored Backup, keep engine.BackupKeep) []Backup {
 	if keep == (engine.BackupKeep{}) {
 		return nil
 	}
-	var counted []Backup
-	for _, b := range all {
-		if b.Name != stored.Name && b.State == Complete && b.ClusterID == stored.ClusterID && !b.Taken.After(stored.Taken) {
-			counted = append(counted, b)
-		}
-	}
+	counted := lists.Filter(all, func(b Backup) bool {
+		return b.Name != stored.Name && b.State == Complete && b.ClusterID == stored.ClusterID && !b.Taken.After(stored.Taken)
+	})
 	counted = append(counted, stored)
 	slices.SortFunc(counted, compareAge)
 	markSmall(counted)

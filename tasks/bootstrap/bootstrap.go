@@ -6,6 +6,7 @@
 package bootstrap
 
 import (
+	"cmp"
 	"net"
 	"net/url"
 	"time"
@@ -30,10 +31,7 @@ func dialAddr(u string) (string, error) {
 	}
 	name, port := parsed.Hostname(), parsed.Port()
 	if port == "" {
-		port = map[string]string{"https": "443"}[parsed.Scheme]
-		if port == "" {
-			port = "80"
-		}
+		port = cmp.Or(map[string]string{"https": "443"}[parsed.Scheme], "80")
 	}
 	if ip := net.ParseIP(name); ip != nil && ip.IsUnspecified() {
 		name = "127.0.0.1"

@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -77,9 +78,7 @@ func (dial dialer) askForCluster(ctx context.Context, u, addr string) (words, cl
 	clusterID = resp.Header.Get("X-Etcd-Cluster-Id")
 	var names []string
 	for _, m := range members {
-		if m.Name == "" {
-			m.Name = "a member that has not started"
-		}
+		m.Name = cmp.Or(m.Name, "a member that has not started")
 		names = append(names, m.Name)
 	}
 	slices.Sort(names)

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 func hostType() *engine.Type {
@@ -38,19 +39,9 @@ type HostArgs struct {
 	Etcd    *string  `play:"etcd,abspath,nosecret" default:"the one that the unit runs" doc:"The etcd program on the host, which is run for its version. By default, the version is the unit's ETCD_IMAGE_TAG, or that of the program etcd that the unit starts, directly or with a wrapper."`
 }
 
-func (a HostArgs) unit(c engine.Cluster) string {
-	if a.Unit != nil {
-		return *a.Unit
-	}
-	return c.Unit
-}
+func (a HostArgs) unit(c engine.Cluster) string { return ptr.Or(a.Unit, c.Unit) }
 
-func (a HostArgs) dataDir(c engine.Cluster) string {
-	if a.DataDir != nil {
-		return *a.DataDir
-	}
-	return c.DataDir
-}
+func (a HostArgs) dataDir(c engine.Cluster) string { return ptr.Or(a.DataDir, c.DataDir) }
 
 // HostResults is the results of etcd_host.
 type HostResults struct {

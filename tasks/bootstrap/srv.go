@@ -13,6 +13,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 func srvType() *engine.Type {
@@ -51,19 +53,12 @@ type SRVResults struct {
 }
 
 func checkSRV(a SRVArgs) error {
-	for arg, name := range map[string]string{"domain": a.Domain, "service": valueOr(a.Service, "x")} {
+	for arg, name := range map[string]string{"domain": a.Domain, "service": ptr.Or(a.Service, "x")} {
 		if name == "" || strings.ContainsAny(name, "/: \t\n") {
 			return &engine.ArgError{Arg: arg, Text: fmt.Sprintf("%q is not a valid DNS name.", name)}
 		}
 	}
 	return nil
-}
-
-func valueOr(s *string, without string) string {
-	if s == nil {
-		return without
-	}
-	return *s
 }
 
 func observeSRV(ctx context.Context, l engine.Look, a SRVArgs) (s SRVResults, err error) {
@@ -89,12 +84,8 @@ func observeSRV(ctx context.Context, l engine.Look, a SRVArgs) (s SRVResults, er
 		for _, rec := range records {
 			name := strings.TrimSuffix(rec.Target, ".")
 			u := of.scheme + "://" + net.JoinHostPort(name, strconv.Itoa(int(rec.Port)))
-			if !slices.Contains(s.URLs, u) {
-				s.URLs = append(s.URLs, u)
-			}
-			if !slices.Contains(names, name) {
-				names = append(names, name)
-			}
+			s.URLs = lists.AppendNew(s.URLs, u)
+			names = lists.AppendNew(names, name)
 		}
 	}
 	slices.Sort(s.URLs)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Days that a certificate should still be valid for.
@@ -20,10 +21,7 @@ type shownBy struct {
 
 // shown lists the certificates by member, or by endpoint if the members are not known.
 func (j *judge) shown() []shownBy {
-	var all []shownBy
-	for _, f := range j.Members {
-		all = append(all, shownBy{j.label(f.ID), f.Certificates})
-	}
+	all := lists.Map(j.Members, func(f MemberFacts) shownBy { return shownBy{j.label(f.ID), f.Certificates} })
 	for _, c := range j.Certificates {
 		all = append(all, shownBy{c.URL, []etcd.Certificate{c}})
 	}
@@ -40,9 +38,7 @@ func (j *judge) judgeCertificates() {
 		for _, c := range by.certificates {
 			if daysLeft(c.Until, j.Now) < expiryWarning {
 				soon = append(soon, c)
-				if !slices.Contains(members, by.about) {
-					members = append(members, by.about)
-				}
+				members = lists.AppendNew(members, by.about)
 			}
 			if !c.AuthorityUntil.IsZero() {
 				authorities[c.Authority] = c.AuthorityUntil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // judgeQuorum says whether the cluster accepts writes. If it does not, its finding names
@@ -84,23 +85,12 @@ func (j *judge) judgeSilence() {
 			"If the cluster is new, create it. If its hosts or their data were lost, restore the newest backup. These plans change nothing yet.",
 			slices.Concat(j.etcdplay("plan", "bootstrap"), j.etcdplay("plan", "restore-v3", "--var", "snapshot="+snapshot))...)
 	case len(starts) > 0:
-		j.add(Critical, "unreachable", wholeCluster, cause, "Start etcd again. If it does not come back, its log says why.", distinct(starts)...)
+		j.add(Critical, "unreachable", wholeCluster, cause, "Start etcd again. If it does not come back, its log says why.", lists.AppendNew(nil, starts...)...)
 	case len(logs) > 0:
 		j.add(Critical, "unreachable", wholeCluster, cause, "Check that this machine reaches the client URLs, then what the logs say.", logs...)
 	default:
 		j.add(Critical, "unreachable", wholeCluster, cause, "Check the endpoints and the network, then whether etcd runs on the hosts.")
 	}
-}
-
-// distinct returns the commands without repetitions: one run may be what several hosts need.
-func distinct(commands []string) []string {
-	var all []string
-	for _, c := range commands {
-		if !slices.Contains(all, c) {
-			all = append(all, c)
-		}
-	}
-	return all
 }
 
 // isOther reports whether the members that answer belong to another cluster than the
@@ -160,7 +150,7 @@ func (j *judge) judgeLostQuorum() {
 	}
 	switch {
 	case len(starts) > 0:
-		j.add(Critical, "no-quorum", wholeCluster, cause, cure, distinct(starts)...)
+		j.add(Critical, "no-quorum", wholeCluster, cause, cure, lists.AppendNew(nil, starts...)...)
 	case !j.inventory():
 		j.add(Critical, "no-quorum", wholeCluster, cause, cure+" With an inventory, the check also reads the hosts, and prints what helps.", j.etcdplay("check")...)
 	case len(lost) == 0:

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-version"
 
 	"github.com/etcdplay/etcdplay/engine/releases"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // judgeVersions has one finding for each release with known faults, since one update
@@ -38,10 +39,7 @@ func (j *judge) judgeVersions() {
 	if len(running) < 2 {
 		return
 	}
-	var which []string
-	for _, release := range running {
-		which = append(which, release+" on "+list(by[release]))
-	}
+	which := lists.Map(running, func(release string) string { return release + " on " + list(by[release]) })
 	level := Note // patch releases work together
 	if len(minors) > 1 {
 		level = Warning
@@ -77,12 +75,7 @@ func (j *judge) flawsOf(release string) []flaw {
 	if err != nil {
 		return nil
 	}
-	var found []flaw
-	for _, f := range slices.Concat(upgradeFlaws(), flaws) {
-		if f.affects(v) && j.meets(f.only) {
-			found = append(found, f)
-		}
-	}
+	found := lists.Filter(slices.Concat(upgradeFlaws(), flaws), func(f flaw) bool { return f.affects(v) && j.meets(f.only) })
 	slices.SortStableFunc(found, func(a, b flaw) int { return cmp.Compare(b.level, a.level) })
 	return found
 }

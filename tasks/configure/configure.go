@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // Types lists the task types of this package.
@@ -47,12 +48,7 @@ type args struct {
 	Unit           *string           `play:"unit,unit,nosecret" doc:"The unit that runs etcd." default:"cluster.unit"`
 }
 
-func (a args) unit(c engine.Cluster) string {
-	if a.Unit != nil {
-		return *a.Unit
-	}
-	return c.Unit
-}
+func (a args) unit(c engine.Cluster) string { return ptr.Or(a.Unit, c.Unit) }
 
 type results struct {
 	Changed  bool     `play:"changed" doc:"Whether anything had to be done."`

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // A file is kept beside itself, with its mode and owner, since it may have secrets. Systemd reads
@@ -48,10 +49,7 @@ var keptFile = lazyregexp.New(`^\.(.+)\.before-([^.]+)$`)
 // that other runs have kept and not removed: they are under way, or were killed.
 func findKept(ctx context.Context, l engine.Look, c *etcdunit.Configuration) (all []kept, others []left, err error) {
 	dirs := c.EditableDirs(ctx)
-	listed := make([]*conn.Glance, len(dirs))
-	for i, dir := range dirs {
-		listed[i] = &conn.Glance{What: conn.ReadDir, Path: dir}
-	}
+	listed := lists.Map(dirs, func(dir string) *conn.Glance { return &conn.Glance{What: conn.ReadDir, Path: dir} })
 	conn.LookAt(ctx, l.Host, listed...)
 	for _, g := range listed {
 		if g.Err != nil && !errors.Is(g.Err, fs.ErrNotExist) {

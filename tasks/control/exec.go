@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // Exec runs a program.
@@ -80,7 +81,7 @@ func checkExec(a execArgs) error {
 			return &engine.ArgError{Arg: "env", Text: fmt.Sprintf("%q is not a valid environment variable.", name)}
 		}
 	}
-	for _, word := range append(slices.Clone(a.Argv), str(a.Shell)) {
+	for _, word := range append(slices.Clone(a.Argv), ptr.Or(a.Shell, "")) {
 		if strings.Contains(word, "\x00") {
 			return &engine.ArgError{Arg: "argv", Text: "A zero byte cannot be passed to a program."}
 		}
@@ -89,7 +90,7 @@ func checkExec(a execArgs) error {
 }
 
 func (a execArgs) command() conn.Command {
-	c := conn.Command{Argv: a.Argv, Env: a.Env, Dir: str(a.Dir), Stdin: []byte(str(a.Stdin))}
+	c := conn.Command{Argv: a.Argv, Env: a.Env, Dir: ptr.Or(a.Dir, ""), Stdin: []byte(ptr.Or(a.Stdin, ""))}
 	if a.Shell != nil {
 		c.Argv = []string{"/bin/sh", "-c", *a.Shell}
 	}
@@ -240,11 +241,4 @@ func advanceExec(host, _ string, a execArgs, _ execResults, w *world.World) {
 	if a.Creates != nil {
 		w.Host(host).MarkPresent(*a.Creates)
 	}
-}
-
-func str(p *string) string {
-	if p == nil {
-		return ""
-	}
-	return *p
 }

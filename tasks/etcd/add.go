@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -59,13 +60,7 @@ func (a AddArgs) addition() world.Addition {
 }
 
 func checkAdd(a AddArgs) error {
-	if err := memberlist.CheckName(a.Name); err != nil {
-		return err
-	}
-	if err := memberlist.CheckPeerURLs(a.PeerURLs); err != nil {
-		return err
-	}
-	return a.check()
+	return cmp.Or(memberlist.CheckName(a.Name), memberlist.CheckPeerURLs(a.PeerURLs), a.check())
 }
 
 func planAdd(p engine.Planning, a AddArgs, _ listing) (engine.Planned, memberlist.AddResults) {

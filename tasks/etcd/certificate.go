@@ -104,9 +104,9 @@ func (c *certificate) checkValidity(x *certificateChecker) {
 		if cert != c.leaf {
 			what = c.file + ": its issuer " + cert.Subject.String()
 		}
-		left := cert.NotAfter.Sub(latest(host, here))
+		left := cert.NotAfter.Sub(slices.MaxFunc([]time.Time{host, here}, time.Time.Compare))
 		switch {
-		case earliest(host, here).Before(cert.NotBefore):
+		case host.Before(cert.NotBefore) || here.Before(cert.NotBefore):
 			x.found.addProblem("%s is not valid before %s; %s", what, formatTime(cert.NotBefore), clocks)
 		case left <= 0:
 			x.found.addProblem("%s expired at %s; %s", what, formatTime(cert.NotAfter), clocks)
@@ -121,20 +121,6 @@ func (c *certificate) checkValidity(x *certificateChecker) {
 // shortDuration is a duration as an author writes it.
 func shortDuration(d time.Duration) string {
 	return strings.TrimSuffix(strings.TrimSuffix(d.String(), "0s"), "0m")
-}
-
-func earliest(a, b time.Time) time.Time {
-	if b.Before(a) {
-		return b
-	}
-	return a
-}
-
-func latest(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return b
-	}
-	return a
 }
 
 // checkIssuer checks that one of the authorities issued the certificate. It ignores

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // certificateChecker checks the certificates of one member on its host. Its methods
@@ -52,13 +53,8 @@ func checkCertificates(ctx context.Context, l engine.Look, a CertificatesArgs) (
 }
 
 // httpsURLs is the URLs that are https.
-func httpsURLs(urls []string) (out []string) {
-	for _, u := range urls {
-		if strings.HasPrefix(u, "https://") {
-			out = append(out, u)
-		}
-	}
-	return out
+func httpsURLs(urls []string) []string {
+	return lists.Filter(urls, func(u string) bool { return strings.HasPrefix(u, "https://") })
 }
 
 // checkServerSide checks the certificate that the member shows its clients, and

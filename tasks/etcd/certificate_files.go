@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // pathMapping finds the host's path of a file that etcd's settings name: etcd may run
@@ -88,7 +89,7 @@ func (x *certificateChecker) readFile(ctx context.Context, name string) ([]byte,
 // loadCertificate reads a certificate and checks its key. It is nil if there is no
 // certificate, which is reported.
 func (x *certificateChecker) loadCertificate(ctx context.Context, name string, key *string) (*certificate, error) {
-	x.found.Files = appendNew(x.found.Files, name)
+	x.found.Files = lists.AppendNew(x.found.Files, name)
 	text, _, err := x.readFile(ctx, name)
 	if err != nil || text == nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 func certificatesType() *engine.Type {
@@ -98,22 +99,11 @@ type certificateFindings struct {
 }
 
 func (e *certificateFindings) addProblem(format string, args ...any) {
-	e.Problems = appendNew(e.Problems, fmt.Sprintf(format, args...))
+	e.Problems = lists.AppendNew(e.Problems, fmt.Sprintf(format, args...))
 }
 
 func (e *certificateFindings) addWarning(format string, args ...any) {
-	e.Warnings = appendNew(e.Warnings, fmt.Sprintf(format, args...))
-}
-
-// appendNew appends text unless it is already there: both sides of a member may use
-// the same authority.
-func appendNew(texts []string, text string) []string {
-	for _, t := range texts {
-		if t == text {
-			return texts
-		}
-	}
-	return append(texts, text)
+	e.Warnings = lists.AppendNew(e.Warnings, fmt.Sprintf(format, args...))
 }
 
 func (e certificateFindings) results() CertificatesResults {

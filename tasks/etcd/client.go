@@ -229,10 +229,8 @@ func describeConnectError(err error) string {
 	case isHostUnreachable(err):
 		return err.Error() // with the address of the host's SSH server
 	}
-	var op *net.OpError
-	if errors.As(err, &op) {
-		var sys *os.SyscallError
-		if errors.As(op.Err, &sys) {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		if sys, ok := errors.AsType[*os.SyscallError](op.Err); ok {
 			return sys.Err.Error()
 		}
 		if op.Timeout() {

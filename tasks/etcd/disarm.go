@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 func disarmType(settle time.Duration) *engine.Type {
@@ -80,12 +81,7 @@ type DisarmArgs struct {
 	Reach
 }
 
-func (a DisarmArgs) kind() string {
-	if a.Kind == nil {
-		return world.NoSpace
-	}
-	return *a.Kind
-}
+func (a DisarmArgs) kind() string { return ptr.Or(a.Kind, world.NoSpace) }
 
 // DisarmResults is the results of etcd_disarm.
 type DisarmResults struct {

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -167,9 +168,7 @@ func (a *access) askAt(ctx context.Context, url, id string) MemberFacts {
 		return MemberFacts{}
 	}
 	f.URL, f.Size, f.InUse = url, status.DbSize, status.DbSizeInUse
-	if f.Quota == 0 {
-		f.Quota = status.DbSizeQuota // which etcd before 3.6 does not have
-	}
+	f.Quota = cmp.Or(f.Quota, status.DbSizeQuota) // which etcd before 3.6 does not have
 	return f
 }
 

@@ -90,8 +90,7 @@ func (a *unconfirmedConn) explainError(err error) error {
 		return err
 	}
 	explained := a.handshake.explainError(err)
-	var refusal *credentialError
-	if errors.As(explained, &refusal) {
+	if refusal, ok := errors.AsType[*credentialError](explained); ok {
 		a.handshake.client.recordRefusal(refusal)
 	}
 	return explained

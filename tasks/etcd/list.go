@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // listAnswer is the answer of one endpoint to a request for the member list.
@@ -134,9 +135,7 @@ func (a *access) readListOnce(ctx context.Context, wait time.Duration) (l listin
 		if clusters[id] == nil {
 			clusters[id] = &clusterAnswers{}
 		}
-		if !slices.Contains(endpoints[id], s.endpoint) {
-			endpoints[id] = append(endpoints[id], s.endpoint)
-		}
+		endpoints[id] = lists.AppendNew(endpoints[id], s.endpoint)
 		c := clusters[id]
 		switch {
 		case s.linear && memberlist.HexID(s.response.Header.MemberId) == a.leaving:

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // problem is one thing that is wrong with a cluster.
@@ -23,11 +24,7 @@ func (p problem) String() string {
 
 // Problems is what is wrong with a cluster, each with its remedy.
 func Problems(c world.Cluster) []string {
-	var all []string
-	for _, p := range findProblems(healthState{Cluster: c}) {
-		all = append(all, p.String())
-	}
-	return all
+	return lists.Map(findProblems(healthState{Cluster: c}), problem.String)
 }
 
 // findProblems returns the problems of each member, differences in their data, and the

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -25,10 +26,8 @@ func memberPromoteType(settle time.Duration) *engine.Type {
 		Timeout:   changeTimeout,
 		Surveyed:  true,
 		Check: func(a PromoteArgs) error {
-			if _, err := memberlist.ParseID(a.ID); err != nil {
-				return err
-			}
-			return a.check()
+			_, err := memberlist.ParseID(a.ID)
+			return cmp.Or(err, a.check())
 		},
 		Observe: func(ctx context.Context, l engine.Look, a PromoteArgs) (listing, error) {
 			return observeList(ctx, l, a.Reach)

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -24,10 +25,8 @@ func memberRemoveType(settle time.Duration) *engine.Type {
 		Timeout:  changeTimeout,
 		Surveyed: true,
 		Check: func(a RemoveArgs) error {
-			if _, err := memberlist.ParseID(a.ID); err != nil {
-				return err
-			}
-			return a.check()
+			_, err := memberlist.ParseID(a.ID)
+			return cmp.Or(err, a.check())
 		},
 		Observe: func(ctx context.Context, l engine.Look, a RemoveArgs) (listing, error) {
 			acc, err := newRemovalAccess(l, a)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // writeWatch measures how long the cluster accepts no write while a task works on it. It
@@ -148,13 +149,7 @@ func (w *writeWatch) ask(ctx context.Context, endpoint string) error {
 
 // otherVoters lists the voters that serve, without the member with this ID.
 func otherVoters(c world.Cluster, id string) []world.Member {
-	var others []world.Member
-	for _, m := range c.Members {
-		if !m.Learner && m.Health == world.Healthy && m.ID != id {
-			others = append(others, m)
-		}
-	}
-	return others
+	return lists.Filter(c.Members, func(m world.Member) bool { return !m.Learner && m.Health == world.Healthy && m.ID != id })
 }
 
 // formatElapsed is a duration in results, in milliseconds: "120ms", "3.402s".

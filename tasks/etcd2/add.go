@@ -1,6 +1,7 @@
 package etcd2
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -71,13 +72,7 @@ type addState struct {
 }
 
 func checkAdd(a addArgs) error {
-	if err := memberlist.CheckName(a.Name); err != nil {
-		return err
-	}
-	if err := memberlist.CheckPeerURLs(a.PeerURLs); err != nil {
-		return err
-	}
-	return a.check()
+	return cmp.Or(memberlist.CheckName(a.Name), memberlist.CheckPeerURLs(a.PeerURLs), a.check())
 }
 
 func planAdd(p engine.Planning, a addArgs, _ addState) (engine.Planned, memberlist.AddResults) {

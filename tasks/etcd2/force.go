@@ -1,6 +1,7 @@
 package etcd2
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 func forceNewClusterType() *engine.Type {
@@ -141,10 +143,7 @@ func guardForce(host string, a forceArgs, s forceState, _ *world.World) world.Ve
 	}
 	forces := world.Check{ID: "forces", Holds: s.Force.By != "", Text: "the settings of " + a.Unit + " force a new cluster"}
 	if !forces.Holds {
-		forces.Text = fmt.Sprintf("the settings of %s do not force a new cluster, so etcd would wait for the lost members", a.Unit)
-		if s.Force.Why != "" {
-			forces.Text = s.Force.Why
-		}
+		forces.Text = cmp.Or(s.Force.Why, fmt.Sprintf("the settings of %s do not force a new cluster, so etcd would wait for the lost members", a.Unit))
 		forces.Help = "write the drop-in with ETCD_FORCE_NEW_CLUSTER=true first; a drop-in in /run is lost at a reboot, after which resume writes it again"
 	}
 	stopped := world.Check{ID: "stopped", Holds: s.Active == "inactive" || s.Active == "failed", Text: a.Unit + " is stopped"}
@@ -166,10 +165,7 @@ func guardForce(host string, a forceArgs, s forceState, _ *world.World) world.Ve
 // checkAtRest is Q12: no other member of the cluster runs or can be started.
 func (s forceState) checkAtRest() world.Check {
 	q := world.Check{ID: "Q12", Holds: true, Text: "etcd is stopped on every other host of the cluster, and cannot start"}
-	var found []string
-	for _, a := range s.Answering {
-		found = append(found, "something listens on the peer port of "+a)
-	}
+	found := lists.Map(s.Answering, func(a string) string { return "something listens on the peer port of " + a })
 	for _, host := range slices.Sorted(maps.Keys(s.Held)) {
 		found = append(found, host+": "+s.Held[host])
 	}
@@ -205,10 +201,7 @@ func lastJournalLines(ctx context.Context, r conn.Reader, unit string, begun tim
 	if err != nil || len(entries) == 0 {
 		return nil // the start's own error is reported
 	}
-	var lines []string
-	for _, e := range entries {
-		lines = append(lines, e.Message)
-	}
+	lines := lists.Map(entries, func(e conn.JournalEntry) string { return e.Message })
 	return fmt.Errorf("its last log lines: %s", strings.Join(lines, "; "))
 }
 
@@ -287,17 +280,10 @@ func verifyForce(ctx context.Context, l engine.Look, a forceArgs, r forceResults
 
 func advanceForce(host, _ string, a forceArgs, r forceResults, w *world.World) {
 	c := &w.Cluster
-	m := c.Member(r.MemberID)
-	if m == nil {
-		m = c.OnHost(host)
-	}
+	m := cmp.Or(c.Member(r.MemberID), c.OnHost(host))
 	if m == nil {
 		m = &world.Member{ID: r.MemberID, Given: host, PeerURLs: c.Inventory[host], Host: host}
 	}
-	id := c.ID
-	if id == "" {
-		id = r.ClusterID
-	}
-	w.Replace(id, []world.Member{*m})
+	w.Replace(cmp.Or(c.ID, r.ClusterID), []world.Member{*m})
 	w.SetUnit(host, a.Unit, "started")
 }

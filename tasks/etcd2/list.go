@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // listing is the member list as API 2 gives it. The journal keeps it.
@@ -37,11 +38,7 @@ func (ms listed) MarshalJSON() ([]byte, error) {
 		ClientURLs []string `json:"clientURLs"`
 		Learner    bool     `json:"learner"`
 	}
-	var all []member
-	for _, m := range ms {
-		all = append(all, member(m))
-	}
-	return json.Marshal(all)
+	return json.Marshal(lists.Map(ms, func(m memberlist.Member) member { return member(m) }))
 }
 
 // endpointState is what one endpoint reports of the cluster and of itself.
@@ -118,8 +115,7 @@ func (a *access) askForMembers(ctx context.Context, endpoint string) (s endpoint
 	}
 	h, err := a.request(ctx, http.MethodGet, endpoint, "/v2/members", nil, &list)
 	if err != nil {
-		var r *refusalError
-		if errors.As(err, &r) && r.status == http.StatusNotFound {
+		if r, ok := errors.AsType[*refusalError](err); ok && r.status == http.StatusNotFound {
 			err = errors.New("does not serve API 2: etcd 3.4 and 3.5 need --enable-v2 (ETCD_ENABLE_V2=true), later versions do not support it")
 		}
 		s.err = err

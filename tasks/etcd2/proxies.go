@@ -1,6 +1,7 @@
 package etcd2
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -145,10 +146,7 @@ func detectProxy(u conn.Unit, env map[string]string) *proxyUnit {
 		if mode != "on" && mode != "readonly" {
 			return nil
 		}
-		dir := setting("data-dir", "ETCD_DATA_DIR")
-		if dir == "" {
-			dir = "its data directory"
-		}
+		dir := cmp.Or(setting("data-dir", "ETCD_DATA_DIR"), "its data directory")
 		x.Kind, x.Endpoints = "v2 proxy", setting("initial-cluster", "ETCD_INITIAL_CLUSTER")
 		x.Needs = fmt.Sprintf("it follows changes by itself (--proxy-refresh-interval) while one of the members that it knows remains; otherwise stop it, "+
 			"move %s/proxy/cluster away, set --initial-cluster to the new members, and start it", dir)

@@ -1,6 +1,7 @@
 package etcd2
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,10 +24,8 @@ func memberRemoveType(settle time.Duration) *engine.Type {
 		Timeout:  changeTimeout,
 		Surveyed: true,
 		Check: func(a removeArgs) error {
-			if _, err := memberlist.ParseID(a.ID); err != nil {
-				return err
-			}
-			return a.check()
+			_, err := memberlist.ParseID(a.ID)
+			return cmp.Or(err, a.check())
 		},
 		Observe: func(ctx context.Context, l engine.Look, a removeArgs) (listing, error) {
 			return observeList(ctx, l, a.Reach)

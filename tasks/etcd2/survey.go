@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -165,10 +166,7 @@ func (a *access) readListFromPeers(ctx context.Context, silent error) (listing, 
 	for _, e := range a.endpoints {
 		meant[hostName(e)] = true
 	}
-	var urls []string
-	for _, us := range a.look.Cluster.PeerURLs {
-		urls = append(urls, us...)
-	}
+	urls := slices.Concat(slices.Collect(maps.Values(a.look.Cluster.PeerURLs))...)
 	lists := make(chan *listing, len(urls))
 	for _, u := range urls {
 		go func() {
@@ -334,8 +332,7 @@ func whyUnanswered(m world.Member, errs map[string]error) string {
 
 // lowerVersion is the lower of two cluster versions. It ignores one that is "".
 func lowerVersion(a, b string) string {
-	switch {
-	case a == "" || b != "" && minorNumber(b) < minorNumber(a):
+	if a == "" || b != "" && minorNumber(b) < minorNumber(a) {
 		return b
 	}
 	return a

@@ -1,6 +1,7 @@
 package etcd2
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -25,13 +26,8 @@ func memberUpdateType(settle time.Duration) *engine.Type {
 		Timeout:  changeTimeout,
 		Surveyed: true,
 		Check: func(a updateArgs) error {
-			if _, err := memberlist.ParseID(a.ID); err != nil {
-				return err
-			}
-			if err := memberlist.CheckPeerURLs(a.PeerURLs); err != nil {
-				return err
-			}
-			return a.check()
+			_, err := memberlist.ParseID(a.ID)
+			return cmp.Or(err, memberlist.CheckPeerURLs(a.PeerURLs), a.check())
 		},
 		Observe: func(ctx context.Context, l engine.Look, a updateArgs) (listing, error) {
 			return observeList(ctx, l, a.Reach)

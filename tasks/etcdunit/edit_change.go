@@ -72,10 +72,9 @@ func (c *Configuration) isPackaged(ctx context.Context, file string) bool {
 	if strings.HasPrefix(file, "/usr/local/") {
 		return false
 	}
-	for _, dir := range []string{"/usr/", "/lib/", "/bin/", "/sbin/", "/run/", "/proc/", "/sys/"} {
-		if strings.HasPrefix(file, dir) {
-			return true
-		}
+	system := []string{"/usr/", "/lib/", "/bin/", "/sbin/", "/run/", "/proc/", "/sys/"}
+	if slices.ContainsFunc(system, func(dir string) bool { return strings.HasPrefix(file, dir) }) {
+		return true
 	}
 	if _, edited := c.edits[file]; edited {
 		return false

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -177,12 +178,8 @@ func findUnitFiles(ctx context.Context, r conn.Reader, u conn.Unit, unit string)
 	return append([]string{fragment}, sortedByName(dropins)...), nil
 }
 
-func sortedByName(dropins map[string]string) (paths []string) {
-	for _, p := range dropins {
-		paths = append(paths, p)
-	}
-	slices.SortFunc(paths, func(a, b string) int { return strings.Compare(path.Base(a), path.Base(b)) })
-	return paths
+func sortedByName(dropins map[string]string) []string {
+	return slices.SortedFunc(maps.Values(dropins), func(a, b string) int { return strings.Compare(path.Base(a), path.Base(b)) })
 }
 
 // EditableDirs returns the directories with files of the configuration that an edit may change.

@@ -134,9 +134,7 @@ func (s *Start) locate(set Setting) string {
 			if strings.Contains(line, set.Value) || set.Value == "true" && !strings.Contains(line, "=") {
 				return at
 			}
-			if named == "" {
-				named = at
-			}
+			named = cmp.Or(named, at)
 		}
 	}
 	return named

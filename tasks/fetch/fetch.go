@@ -4,6 +4,7 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -59,9 +60,7 @@ func store(r io.Reader, progress func(n int)) (f File, err error) {
 	}
 	f.Path = tmp.Name()
 	defer func() {
-		if cerr := tmp.Close(); err == nil {
-			err = cerr
-		}
+		err = cmp.Or(err, tmp.Close())
 		if err != nil {
 			f.Remove()
 		}

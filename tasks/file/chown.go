@@ -8,6 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // Chown sets the owner of a file or a directory tree.
@@ -51,8 +52,10 @@ func observeChown(ctx context.Context, l engine.Look, a chownArgs) (chownState, 
 	if err != nil || !top.Exists {
 		return chownState{pathState: top}, err
 	}
-	who := readOwners(ctx, l.Host, a.Owner, str(a.Group))
-	right := func(owner, group string) bool { return who.isUser(owner, a.Owner) && who.isGroup(group, str(a.Group)) }
+	who := readOwners(ctx, l.Host, a.Owner, ptr.Or(a.Group, ""))
+	right := func(owner, group string) bool {
+		return who.isUser(owner, a.Owner) && who.isGroup(group, ptr.Or(a.Group, ""))
+	}
 	st := chownState{pathState: top}
 	if !right(top.Owner, top.Group) {
 		st.Wrong = a.Path + ": " + top.Owner + ":" + top.Group
@@ -126,7 +129,7 @@ func applyChown(ctx context.Context, h engine.Hands, a chownArgs, s chownState) 
 	if !r.Changed {
 		return r, nil
 	}
-	return r, h.Host.SetAttr(ctx, a.Path, conn.Attr{Owner: a.Owner, Group: str(a.Group)}, a.Recursive)
+	return r, h.Host.SetAttr(ctx, a.Path, conn.Attr{Owner: a.Owner, Group: ptr.Or(a.Group, "")}, a.Recursive)
 }
 
 func settleChown(ctx context.Context, l engine.Look, a chownArgs, before chownState) (engine.Settlement, chownResults, error) {

@@ -10,6 +10,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // Directory makes sure that a directory exists.
@@ -78,11 +80,11 @@ func observeDirectory(ctx context.Context, l engine.Look, a directoryArgs) (dire
 	if m := parseMode(a.Mode); a.Mode != nil && s.Mode&permissions != m {
 		st.Mismatch = append(st.Mismatch, fmt.Sprintf("mode %04o -> %s", chmodBits(s.Mode), *a.Mode))
 	}
-	who := readOwners(ctx, l.Host, str(a.Owner), str(a.Group))
-	if !who.isUser(s.Owner, str(a.Owner)) {
+	who := readOwners(ctx, l.Host, ptr.Or(a.Owner, ""), ptr.Or(a.Group, ""))
+	if !who.isUser(s.Owner, ptr.Or(a.Owner, "")) {
 		st.Mismatch = append(st.Mismatch, "owner "+s.Owner+" -> "+*a.Owner)
 	}
-	if !who.isGroup(s.Group, str(a.Group)) {
+	if !who.isGroup(s.Group, ptr.Or(a.Group, "")) {
 		st.Mismatch = append(st.Mismatch, "group "+s.Group+" -> "+*a.Group)
 	}
 	return st, nil
@@ -127,7 +129,7 @@ func applyDirectory(ctx context.Context, h engine.Hands, a directoryArgs, s dire
 	if !r.Changed {
 		return r, nil
 	}
-	return r, h.Host.Mkdir(ctx, r.Path, conn.Attr{Mode: parseMode(a.Mode), Owner: str(a.Owner), Group: str(a.Group)})
+	return r, h.Host.Mkdir(ctx, r.Path, conn.Attr{Mode: parseMode(a.Mode), Owner: ptr.Or(a.Owner, ""), Group: ptr.Or(a.Group, "")})
 }
 
 func settleDirectory(ctx context.Context, l engine.Look, a directoryArgs, before directoryState) (engine.Settlement, directoryResults, error) {
@@ -189,11 +191,5 @@ func attrDetails(mode, owner, group *string) []engine.Detail {
 // unknownResults names the results that are not known in a plan: always, and those that
 // repeat an unknown argument.
 func unknownResults(p engine.Planning, always string, repeated ...string) []string {
-	names := []string{always}
-	for _, r := range repeated {
-		if p.Unknown[r] {
-			names = append(names, r)
-		}
-	}
-	return names
+	return append([]string{always}, lists.Filter(repeated, func(r string) bool { return p.Unknown[r] })...)
 }

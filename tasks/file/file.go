@@ -129,14 +129,6 @@ func sameID(list, have, want string) bool {
 	return false
 }
 
-// str is the string behind p, or "".
-func str(p *string) string {
-	if p == nil {
-		return ""
-	}
-	return *p
-}
-
 // newCheck makes a condition that must be true before a change.
 func newCheck(id string, holds bool, help, text string, args ...any) world.Check {
 	return world.Check{ID: id, Holds: holds, Text: fmt.Sprintf(text, args...), Help: help}

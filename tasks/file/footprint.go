@@ -5,6 +5,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // atPath returns the Footprint of a type that changes the one file that its arguments name.
@@ -25,14 +26,14 @@ func footprintOfDirectory(_ context.Context, _ engine.Look, a directoryArgs, s d
 	if s.Looked && !s.Exists {
 		f.Folders = []string{dir}
 	}
-	f.Attrs = map[string]conn.Attr{dir: {Mode: parseMode(a.Mode), Owner: str(a.Owner), Group: str(a.Group)}}
+	f.Attrs = map[string]conn.Attr{dir: {Mode: parseMode(a.Mode), Owner: ptr.Or(a.Owner, ""), Group: ptr.Or(a.Group, "")}}
 	return f
 }
 
 func footprintOfChown(_ context.Context, _ engine.Look, a chownArgs, _ chownState) engine.Footprint {
 	f := engine.FootprintOf(a.Path)
 	if a.Path != "" {
-		f.Attrs = map[string]conn.Attr{a.Path: {Owner: a.Owner, Group: str(a.Group)}}
+		f.Attrs = map[string]conn.Attr{a.Path: {Owner: a.Owner, Group: ptr.Or(a.Group, "")}}
 	}
 	return f
 }

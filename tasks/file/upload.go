@@ -170,16 +170,9 @@ func sumOnHost(ctx context.Context, r conn.Reader, file string) (string, int64, 
 		out = out[1:]
 	}
 	if res.ExitCode != 0 || len(out) < 64 {
-		return "", 0, fmt.Errorf("cannot compute the checksum of %s on %s: %s", file, r.Name(), truncate(res.Stderr))
+		return "", 0, fmt.Errorf("cannot compute the checksum of %s on %s: %s", file, r.Name(), res.Stderr[:min(len(res.Stderr), 200)])
 	}
 	return out[:64], i.Size, nil
-}
-
-func truncate(b []byte) string {
-	if len(b) > 200 {
-		b = b[:200]
-	}
-	return string(b)
 }
 
 func (a uploadArgs) describeSource() string {

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // Write makes sure that a file has the given content.
@@ -46,7 +47,7 @@ type writeResults struct {
 }
 
 func (a writeArgs) results(changed bool) writeResults {
-	return writeResults{Changed: changed, Path: a.Path, SHA256: conn.HashText(str(a.Content))}
+	return writeResults{Changed: changed, Path: a.Path, SHA256: conn.HashText(ptr.Or(a.Content, ""))}
 }
 
 type writeState struct {
@@ -95,11 +96,11 @@ func observeWrite(ctx context.Context, l engine.Look, a writeArgs) (st writeStat
 	if m := parseMode(a.Mode); a.Mode != nil && st.Mode&permissions != m {
 		st.Mismatch = append(st.Mismatch, fmt.Sprintf("mode %04o -> %s", chmodBits(st.Mode), *a.Mode))
 	}
-	who := readOwners(ctx, l.Host, str(a.Owner), str(a.Group))
-	if !who.isUser(st.Owner, str(a.Owner)) {
+	who := readOwners(ctx, l.Host, ptr.Or(a.Owner, ""), ptr.Or(a.Group, ""))
+	if !who.isUser(st.Owner, ptr.Or(a.Owner, "")) {
 		st.Mismatch = append(st.Mismatch, "owner "+st.Owner+" -> "+*a.Owner)
 	}
-	if !who.isGroup(st.Group, str(a.Group)) {
+	if !who.isGroup(st.Group, ptr.Or(a.Group, "")) {
 		st.Mismatch = append(st.Mismatch, "group "+st.Group+" -> "+*a.Group)
 	}
 	return st, nil
@@ -107,7 +108,7 @@ func observeWrite(ctx context.Context, l engine.Look, a writeArgs) (st writeStat
 
 // matches reports whether the file is as wanted.
 func (st writeState) matches(a writeArgs) bool {
-	return st.Exists && string(st.SHA256) == conn.HashText(str(a.Content)) && len(st.Mismatch) == 0
+	return st.Exists && string(st.SHA256) == conn.HashText(ptr.Or(a.Content, "")) && len(st.Mismatch) == 0
 }
 
 // unchanged is the results where the content is null.
@@ -146,7 +147,7 @@ func planContent(p engine.Planning, a writeArgs, st writeState) (engine.Planned,
 		r.Changed = false
 		return engine.Planned{Summary: fmt.Sprintf("%q: already up to date", a.Path)}, r
 	}
-	diff := &engine.Diff{Path: a.Path, Before: st.Before, After: str(a.Content), Exists: st.Exists}
+	diff := &engine.Diff{Path: a.Path, Before: st.Before, After: ptr.Or(a.Content, ""), Exists: st.Exists}
 	switch {
 	case !st.Exists:
 		diff.Action = "create"
@@ -174,7 +175,7 @@ func guardWrite(_ string, a writeArgs, st writeState, w *world.World) (v world.V
 	if !st.Configures {
 		return v
 	}
-	vars := etcdunit.Variables(str(a.Content))
+	vars := etcdunit.Variables(ptr.Or(a.Content, ""))
 	name, initial, state := vars["ETCD_NAME"], vars["ETCD_INITIAL_CLUSTER"], vars["ETCD_INITIAL_CLUSTER_STATE"]
 	if initial != "" && state == "existing" && w.Cluster.Known {
 		v.Checks = append(v.Checks, w.Cluster.MayJoin(name, initial, state).Checks...)
@@ -192,7 +193,7 @@ func applyWrite(ctx context.Context, h engine.Hands, a writeArgs, st writeState)
 	if st.matches(a) {
 		return a.results(false), nil
 	}
-	attr := conn.Attr{Mode: parseMode(a.Mode), Owner: str(a.Owner), Group: str(a.Group)}
+	attr := conn.Attr{Mode: parseMode(a.Mode), Owner: ptr.Or(a.Owner, ""), Group: ptr.Or(a.Group, "")}
 	if a.Mode == nil {
 		if attr.Mode = 0o644; st.Exists {
 			attr.Mode = st.Mode & permissions
@@ -204,7 +205,7 @@ func applyWrite(ctx context.Context, h engine.Hands, a writeArgs, st writeState)
 	if st.Exists && attr.Group == "" {
 		attr.Group = st.Group
 	}
-	return a.results(true), h.Host.WriteFile(ctx, a.Path, conn.TextFile(str(a.Content), attr))
+	return a.results(true), h.Host.WriteFile(ctx, a.Path, conn.TextFile(ptr.Or(a.Content, ""), attr))
 }
 
 func settleWrite(ctx context.Context, l engine.Look, a writeArgs, before writeState) (engine.Settlement, writeResults, error) {

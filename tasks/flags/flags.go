@@ -153,12 +153,8 @@ var unitVariables = []string{
 // rejectsBoth reports whether etcd of this version fails if a flag and its variable are
 // both set. version is "" if it is not known.
 func rejectsBoth(version string) bool {
-	for _, old := range []string{"2.", "3.0.", "3.1.", "3.2.", "3.3."} {
-		if strings.HasPrefix(version, old) {
-			return false
-		}
-	}
-	return true
+	old := []string{"2.", "3.0.", "3.1.", "3.2.", "3.3."}
+	return !slices.ContainsFunc(old, func(release string) bool { return strings.HasPrefix(version, release) })
 }
 
 // flagNames returns the names of the flags in a command line, each once.

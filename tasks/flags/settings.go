@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // Settings compares the settings that etcd would start with on a host with the inventory.
@@ -56,12 +57,7 @@ type settingsResults struct {
 
 type settingsState struct{ settingsResults }
 
-func (a settingsArgs) unit(c engine.Cluster) string {
-	if a.Unit != nil {
-		return *a.Unit
-	}
-	return c.Unit
-}
+func (a settingsArgs) unit(c engine.Cluster) string { return ptr.Or(a.Unit, c.Unit) }
 
 func observeSettings(ctx context.Context, l engine.Look, a settingsArgs) (st settingsState, err error) {
 	u, err := l.Host.Unit(ctx, a.unit(l.Cluster))

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // The ways to install a version, as the result how has them.
@@ -133,7 +134,7 @@ exit 0
 // "" to find out what the run has replaced, which a plan that has changed the host cannot see. With
 // filesOnly, no program is run, so that From and Running are empty.
 func observeHost(ctx context.Context, l engine.Look, unit *string, version string, filesOnly bool) (s state, err error) {
-	name := unitOf(unit, l.Cluster)
+	name := ptr.Or(unit, l.Cluster.Unit)
 	u, err := l.Host.Unit(ctx, name)
 	if err == nil {
 		u, err = etcdunit.Unmasked(ctx, l.Host, u, name)
@@ -198,12 +199,7 @@ var architectures = map[string]string{"x86_64": "amd64", "aarch64": "arm64", "ar
 type facts map[string][]string
 
 func (f facts) get(name string) string {
-	for _, value := range f[name] {
-		if value != "" {
-			return value
-		}
-	}
-	return ""
+	return cmp.Or(f[name]...)
 }
 
 // ask runs a script that changes nothing, and prints lines of a word, a tab and a value. See
@@ -229,10 +225,7 @@ func lastLines(result conn.Result) string {
 	if result.ExitCode > 128 {
 		return fmt.Sprintf("it was killed by signal %d", result.ExitCode-128)
 	}
-	text := strings.TrimSpace(string(result.Stderr))
-	if text == "" {
-		text = strings.TrimSpace(string(result.Stdout))
-	}
+	text := cmp.Or(strings.TrimSpace(string(result.Stderr)), strings.TrimSpace(string(result.Stdout)))
 	if text == "" {
 		return fmt.Sprintf("exit code %d", result.ExitCode)
 	}

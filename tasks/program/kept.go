@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // The old program is kept beside the new one, as a second name of its file: etcd-3.5.35.old. Until
@@ -58,13 +59,8 @@ func (s state) keepAs(path, run string) string {
 }
 
 // ofRun returns what a run has replaced.
-func ofRun(all []kept, run string) (own []kept) {
-	for _, k := range all {
-		if k.Run == run {
-			own = append(own, k)
-		}
-	}
-	return own
+func ofRun(all []kept, run string) []kept {
+	return lists.Filter(all, func(k kept) bool { return k.Run == run })
 }
 
 // refuseLeft refuses a host where another run has not ended. Nobody has seen etcd work with the

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // pkg is the package of the system that etcd belongs to; its Name is "" if there is none.
@@ -100,9 +100,7 @@ func (s state) choosePackage(host, version string) state {
 		if releaseOf(v) == version && (s.Owner.Wanted == "" || s.Owner.Tool == "dnf") {
 			s.Owner.Wanted = v
 		}
-		if r := releaseOf(v); !slices.Contains(releases, r) {
-			releases = append(releases, r)
-		}
+		releases = lists.AppendNew(releases, releaseOf(v))
 	}
 	other := "set source to a release of etcd, such as " + official
 	if s.Owner.Wanted == "" {

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/size"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // item is one program of the new version on the host.
@@ -149,9 +150,7 @@ func (s state) describe(from string) (details []engine.Detail) {
 		case from == "":
 			text = "created"
 		}
-		if d := (engine.Detail{Name: i.Path, Value: text}); !slices.Contains(details, d) {
-			details = append(details, d)
-		}
+		details = lists.AppendNew(details, engine.Detail{Name: i.Path, Value: text})
 	}
 	return details
 }

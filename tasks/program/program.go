@@ -47,13 +47,6 @@ type args struct {
 	Unit    *string `play:"unit,unit,nosecret" doc:"The unit that runs etcd." default:"cluster.unit"`
 }
 
-func unitOf(unit *string, c engine.Cluster) string {
-	if unit != nil {
-		return *unit
-	}
-	return c.Unit
-}
-
 type results struct {
 	Changed bool   `play:"changed" doc:"Whether anything had to be done."`
 	From    string `play:"from" doc:"The version that the unit would have started before; empty if there was none, or if a container does not show it."`

@@ -20,6 +20,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/fetch"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // official is where the etcd project publishes its releases.
@@ -54,11 +55,7 @@ func (e *badSource) Error() string { return e.text }
 // when it no longer reads them.
 func openRelease(ctx context.Context, l engine.Look, a args, arch string) (r *release, closeIt func(), err error) {
 	fill := strings.NewReplacer("{version}", a.Version, "{arch}", arch).Replace
-	location := official
-	if a.Source != nil {
-		location = *a.Source
-	}
-	location = fill(location)
+	location := fill(ptr.Or(a.Source, official))
 	sum := ""
 	if a.SHA256 != nil {
 		sum = fill(*a.SHA256)

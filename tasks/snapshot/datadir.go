@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -107,7 +108,7 @@ type dataDirResults struct {
 }
 
 func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h Holdings, err error) {
-	dir, log := l.Cluster.DataDir, str(a.WALDir)
+	dir, log := l.Cluster.DataDir, ptr.Or(a.WALDir, "")
 	if a.Path != nil {
 		dir = *a.Path
 	} else if log == "" {
@@ -181,10 +182,7 @@ func reportDataDir(_ dataDirArgs, h Holdings) dataDirResults {
 }
 
 func planDataDir(p engine.Planning, a dataDirArgs, h Holdings) (engine.Planned, dataDirResults) {
-	dir := p.Cluster.DataDir
-	if a.Path != nil {
-		dir = *a.Path
-	}
+	dir := ptr.Or(a.Path, p.Cluster.DataDir)
 	switch {
 	case p.Unknown["path"]:
 		return engine.Planned{Summary: "the contents of a data directory"}, dataDirResults{}

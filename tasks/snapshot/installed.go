@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // Installed finds out which version of etcd the hosts will start.
@@ -79,10 +81,7 @@ func installedOn(ctx context.Context, l engine.Look, name string) (version, sour
 func reportInstalled(a installedArgs, all []hostVersion) installedResults {
 	r := installedResults{Versions: map[string]string{}}
 	for _, i := range all {
-		v := i.Version
-		if v == "" {
-			v = str(a.Running)
-		}
+		v := cmp.Or(i.Version, ptr.Or(a.Running, ""))
 		r.Versions[i.Host] = v
 		if n := parseRelease(v); n != nil && (r.Lowest == "" || slices.Compare(n, parseRelease(r.Lowest)) < 0) {
 			r.Lowest = v

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // place is one directory of a member that a restore replaces. All three paths are on the
@@ -67,7 +68,7 @@ func (a swapArgs) dataPlace(dataDir string) place {
 // logPlace returns the places of a log that is not replaced with the data. ok is false if
 // there is none.
 func (a swapArgs) logPlace(dataDir, run string) (p place, ok bool) {
-	p.live = str(a.WALDir)
+	p.live = ptr.Or(a.WALDir, "")
 	p.restored = restoredLog(dataDir, a.Restored, p.live, run)
 	p.aside = p.live + a.asideEnding(dataDir)
 	return p, p.live != "" && !isWithin(p.restored, a.Restored)

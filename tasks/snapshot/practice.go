@@ -11,8 +11,7 @@ import (
 // describes it. path is absolute.
 func Inspect(ctx context.Context, path string) (c Contents, err error) {
 	err = asDamaged(path, onhost.Here(ctx, "snapshot-status", statusRequest{Path: path}, &c))
-	var said *onhost.Error
-	if errors.As(err, &said) && said.Code == codeNoHash {
+	if said, ok := errors.AsType[*onhost.Error](err); ok && said.Code == codeNoHash {
 		return c, refuse(codeNoHash, "%s does not end with a checksum: it was copied from a data directory, or is incomplete. Use a file that etcdctl snapshot save has written", path)
 	}
 	return c, err

@@ -115,11 +115,7 @@ func receiveSnapshot(ctx context.Context, c *clientv3.Client, path string, patie
 	if err != nil {
 		return got, err
 	}
-	defer func() {
-		if cerr := f.Close(); err == nil {
-			err = cerr
-		}
-	}()
+	defer func() { err = cmp.Or(err, f.Close()) }()
 	received := func() {}
 	if patience > 0 {
 		waiting, cancel := context.WithCancelCause(ctx)
@@ -278,13 +274,7 @@ func writeDurably(p string, content []byte) (err error) {
 		return err
 	}
 	_, err = f.Write(content)
-	if serr := f.Sync(); err == nil {
-		err = serr
-	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err != nil {
+	if err := cmp.Or(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
 	return syncDir(filepath.Dir(p))

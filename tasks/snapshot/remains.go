@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Remains finds out what is left of a failed cluster.
@@ -88,13 +89,10 @@ func endpointsWithout(c engine.Cluster, lost []string) []string {
 			}
 		}
 	}
-	var endpoints []string
-	for _, text := range c.Endpoints {
-		if u, err := url.Parse(text); err != nil || !gone[u.Hostname()] {
-			endpoints = append(endpoints, text)
-		}
-	}
-	return endpoints
+	return lists.Filter(c.Endpoints, func(text string) bool {
+		u, err := url.Parse(text)
+		return err != nil || !gone[u.Hostname()]
+	})
 }
 
 func reportRemains(_ remainsArgs, s remains) remainsResults {

@@ -1,9 +1,11 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -71,12 +74,7 @@ type restoreState struct {
 	Token    string    `json:"token"` // of the inventory's cluster
 }
 
-func (a restoreArgs) bumpOrZero() int64 {
-	if a.RevisionBump == nil {
-		return 0
-	}
-	return *a.RevisionBump
-}
+func (a restoreArgs) bumpOrZero() int64 { return ptr.Or(a.RevisionBump, 0) }
 
 func checkRestore(a restoreArgs) error {
 	wrong := func(arg, format string, args ...any) error {
@@ -119,7 +117,7 @@ func (a restoreArgs) expectedMarker(run string, s restoreState) Marker {
 	return Marker{
 		Format: markerFormat, Run: run, Snapshot: a.Snapshot, Size: s.Snapshot.Size, Sum: s.Sum, Name: a.Name,
 		PeerURLs: a.PeerURLs, InitialCluster: a.InitialCluster, Token: a.Token, RevisionBump: a.bumpOrZero(),
-		ClusterID: cluster, MemberID: member, WALDir: str(a.WALDir),
+		ClusterID: cluster, MemberID: member, WALDir: ptr.Or(a.WALDir, ""),
 	}
 }
 
@@ -303,11 +301,9 @@ func makeDataDir(ctx context.Context, h engine.Hands, a restoreArgs, want Marker
 	build := a.buildDir(h.Cluster, h.RunID)
 	defer watchGrowth(ctx, h.Look, path.Join(build, databaseIn), want.Size)()
 	q := restoreRequest{
-		Marker: want, Staging: build, StagingLog: a.stagingLog(h.Cluster, h.RunID), Unhashed: a.SkipHashCheck, ServerVersion: str(a.ServerVersion),
+		Marker: want, Staging: build, StagingLog: a.stagingLog(h.Cluster, h.RunID), Unhashed: a.SkipHashCheck, ServerVersion: ptr.Or(a.ServerVersion, ""),
 	}
-	if a.LastRevision != nil {
-		q.LastRevision = *a.LastRevision
-	}
+	q.LastRevision = ptr.Or(a.LastRevision, q.LastRevision)
 	if a.memberOnly(h.Cluster) {
 		q.MemberTo = staging
 	}
@@ -361,7 +357,7 @@ func verifyRestore(ctx context.Context, l engine.Look, a restoreArgs, r restoreR
 	}
 	for _, p := range []string{db, r.WALDir} {
 		if s, err := statPath(ctx, l.Host, p); err != nil || !s.Exists {
-			return fmt.Errorf("the restored data is incomplete: %s: %w", p, orMissing(err))
+			return fmt.Errorf("the restored data is incomplete: %s: %w", p, cmp.Or(err, fs.ErrNotExist))
 		}
 	}
 	return nil
@@ -400,8 +396,5 @@ type restoreRequest struct {
 
 // log returns the directory in which the log is created.
 func (q restoreRequest) log() string {
-	if q.StagingLog == "" {
-		return path.Join(q.Staging, "member/wal")
-	}
-	return q.StagingLog
+	return cmp.Or(q.StagingLog, path.Join(q.Staging, "member/wal"))
 }

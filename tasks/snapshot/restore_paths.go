@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // logState is what exists where the log is created, if it is not in the data directory.
@@ -22,7 +23,7 @@ type logState struct {
 
 // logDir returns where the log is created. apart is true if that is not in the data directory.
 func (a restoreArgs) logDir(c engine.Cluster, run string) (dir string, apart bool) {
-	dir = restoredLog(c.DataDir, a.DataDir, str(a.WALDir), run)
+	dir = restoredLog(c.DataDir, a.DataDir, ptr.Or(a.WALDir, ""), run)
 	return dir, !isWithin(dir, a.DataDir)
 }
 
@@ -102,7 +103,7 @@ func removeLeft(ctx context.Context, h engine.Hands, paths ...string) error {
 
 // finish sets the owner of a complete directory, and gives it its final name.
 func (a restoreArgs) finish(ctx context.Context, h engine.Hands, staging, dir string) error {
-	attr := conn.Attr{Mode: 0o700, Owner: str(a.Owner), Group: str(a.Group)}
+	attr := conn.Attr{Mode: 0o700, Owner: ptr.Or(a.Owner, ""), Group: ptr.Or(a.Group, "")}
 	if a.Owner == nil {
 		attr.Owner = h.Cluster.User
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -178,7 +179,7 @@ func (a saveArgs) membersFor(s saveState, w *world.World) []memberToSave {
 	if len(s.Members) > 0 || a.Endpoint != nil {
 		return s.Members
 	}
-	return healthyMembers(w.Cluster, str(a.Prefer))
+	return healthyMembers(w.Cluster, ptr.Or(a.Prefer, ""))
 }
 
 func guardSave(_ string, a saveArgs, s saveState, w *world.World) (v world.Verdict) {

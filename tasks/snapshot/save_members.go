@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // memberToSave is a member that a snapshot can be taken of.
@@ -38,7 +39,7 @@ func membersToSave(ctx context.Context, l engine.Look, a saveArgs) ([]memberToSa
 	if !c.Known {
 		return nil, etcd.UnheardError(c)
 	}
-	members := healthyMembers(c, str(a.Prefer))
+	members := healthyMembers(c, ptr.Or(a.Prefer, ""))
 	if len(members) == 0 {
 		return nil, fmt.Errorf("%s. To save what one member has, run snapshot-v3 with --var stale_ok=true", noHealthyMember(c))
 	}

@@ -49,8 +49,7 @@ func askVerb(ctx context.Context, l engine.Look, path, verb string, q, a any) er
 
 // asDamaged converts the error of a reader that has crashed: the file at path is damaged.
 func asDamaged(path string, err error) error {
-	var said *onhost.Error
-	if errors.As(err, &said) && said.Code == onhost.Crashed {
+	if said, ok := errors.AsType[*onhost.Error](err); ok && said.Code == onhost.Crashed {
 		return refuse(codeCorrupt, "%s is damaged: the process that read its pages crashed (%s)", path, said.Text)
 	}
 	return err
@@ -59,17 +58,8 @@ func asDamaged(path string, err error) error {
 // definiteIfAnswered makes the error of a verb definite: the verb has ended, and has undone
 // its changes.
 func definiteIfAnswered(err error) error {
-	var said *onhost.Error
-	if errors.As(err, &said) {
+	if _, ok := errors.AsType[*onhost.Error](err); ok {
 		return engine.Definite(err)
-	}
-	return err
-}
-
-// orMissing returns err, or fs.ErrNotExist if err is nil.
-func orMissing(err error) error {
-	if err == nil {
-		return fs.ErrNotExist
 	}
 	return err
 }
@@ -111,13 +101,6 @@ func showArg(p engine.Planning, name, value string) string {
 		return knownLater
 	}
 	return strconv.Quote(value)
-}
-
-func str(p *string) string {
-	if p == nil {
-		return ""
-	}
-	return *p
 }
 
 // parseRelease returns the three numbers of a version such as 3.5 or 3.5.21-rc.1, with 0

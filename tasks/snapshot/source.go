@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -128,15 +129,10 @@ func testConnection(ctx context.Context, u *url.URL, config *tls.Config, dial fu
 // isOwnAddress reports whether an address belongs to this machine.
 func isOwnAddress(host string) bool {
 	addrs, err := net.InterfaceAddrs()
-	if err != nil {
-		return false
-	}
-	for _, a := range addrs {
-		if n, ok := a.(*net.IPNet); ok && n.IP.String() == host {
-			return true
-		}
-	}
-	return false
+	return err == nil && slices.ContainsFunc(addrs, func(a net.Addr) bool {
+		n, ok := a.(*net.IPNet)
+		return ok && n.IP.String() == host
+	})
 }
 
 // explainRefusal adds the remedy to an error of authentication.

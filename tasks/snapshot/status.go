@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // Status checks a snapshot and describes its contents.
@@ -77,7 +78,7 @@ func observeStatus(ctx context.Context, l engine.Look, a statusArgs) (c statusSt
 		return c, err
 	}
 	c = statusState{Contents: read.Contents, LoginProblem: loginProblem(l.Cluster, read)}
-	return c, checkServerFits(c.Version, str(a.ServerVersion))
+	return c, checkServerFits(c.Version, ptr.Or(a.ServerVersion, ""))
 }
 
 func reportStatus(a statusArgs, c statusState) statusResults {

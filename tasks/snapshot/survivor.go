@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // Survivor chooses the member whose data to continue with.
@@ -85,7 +86,7 @@ func checkSurvivor(a survivorArgs) error {
 
 func observeSurvivor(_ context.Context, _ engine.Look, a survivorArgs) (s survivorState, err error) {
 	all := a.candidates()
-	chosen := str(a.Host)
+	chosen := ptr.Or(a.Host, "")
 	if chosen == "" {
 		best := world.BestRemains(all)
 		if best < 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // Swap replaces a member's data directory with a restored one.
@@ -59,12 +60,7 @@ type swapState struct {
 	Restorings []world.Restoring    `json:"same"` // what each host was restored from
 }
 
-func (a swapArgs) dataDir(c engine.Cluster) string {
-	if a.DataDir != nil {
-		return *a.DataDir
-	}
-	return c.DataDir
-}
+func (a swapArgs) dataDir(c engine.Cluster) string { return ptr.Or(a.DataDir, c.DataDir) }
 
 func checkSwap(a swapArgs) error {
 	if _, err := world.ParseInitialCluster(a.InitialCluster); err != nil {
@@ -84,7 +80,7 @@ func observeSwap(ctx context.Context, l engine.Look, a swapArgs) (s swapState, e
 	if s.OneFS, err = a.dataPlace(dir).isOnOneFS(ctx, l.Host, s.placeState); err != nil {
 		return s, err
 	}
-	if s.Immovable, err = whyImmovable(ctx, l.Host, dir, str(a.WALDir)); err != nil {
+	if s.Immovable, err = whyImmovable(ctx, l.Host, dir, ptr.Or(a.WALDir, "")); err != nil {
 		return s, err
 	}
 	s.Immovable = cmp.Or(s.Immovable, a.dataPlace(dir).whyLinked(s.placeState))
@@ -92,7 +88,7 @@ func observeSwap(ctx context.Context, l engine.Look, a swapArgs) (s swapState, e
 	if err != nil {
 		return s, err
 	}
-	s.Whole = ok && m.Run == l.RunID && m.WALDir == str(a.WALDir)
+	s.Whole = ok && m.Run == l.RunID && m.WALDir == ptr.Or(a.WALDir, "")
 	if m, ok, err = readMarker(ctx, l.Host, dir); err != nil {
 		return s, err
 	}
@@ -208,9 +204,9 @@ func guardSwap(host string, a swapArgs, s swapState, w *world.World) (v world.Ve
 	if s.Log != nil {
 		v.Checks = append(v.Checks,
 			newCheck("log-is-restored", s.Log.Restored.Exists || s.Log.Data.Exists && s.Log.Aside.Exists,
-				"restore the snapshot there first (etcd_snapshot_restore), with the same wal_dir", "the restored log for %s %s", str(a.WALDir), s.Log.Restored.Describe()),
+				"restore the snapshot there first (etcd_snapshot_restore), with the same wal_dir", "the restored log for %s %s", ptr.Or(a.WALDir, ""), s.Log.Restored.Describe()),
 			newCheck("old-log-is-kept", !s.Log.Restored.Exists || !s.Log.Data.Exists || !s.Log.Aside.Exists,
-				"move away what is there; it is never overwritten", "the path to which the old log %s would be moved %s", str(a.WALDir), s.Log.Aside.Describe()))
+				"move away what is there; it is never overwritten", "the path to which the old log %s would be moved %s", ptr.Or(a.WALDir, ""), s.Log.Aside.Describe()))
 	}
 	return world.Verdict{Checks: append(v.Checks, world.SameRestore(s.Restorings, nil).Checks...)}
 }

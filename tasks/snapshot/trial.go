@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -80,10 +81,7 @@ type TrialRecord struct {
 func trialPath(path string) string { return path + ".trial.json" }
 
 func (a trialArgs) scratchDir(run string) string {
-	if a.Scratch != nil {
-		return *a.Scratch
-	}
-	return a.Path + ".etcdplay." + run + ".trial"
+	return ptr.Or(a.Scratch, a.Path+".etcdplay."+run+".trial")
 }
 
 func (r TrialRecord) results() trialResults {
@@ -158,8 +156,8 @@ func applyTrial(ctx context.Context, h engine.Hands, a trialArgs, s trialState) 
 		return s.results(a), nil
 	}
 	q := trialRequest{
-		Snapshot: a.Path, Run: h.RunID, Scratch: a.scratchDir(h.RunID), Own: a.Scratch == nil, Etcd: str(a.Etcd),
-		Unhashed: a.SkipHashCheck, ServerVersion: str(a.ServerVersion),
+		Snapshot: a.Path, Run: h.RunID, Scratch: a.scratchDir(h.RunID), Own: a.Scratch == nil, Etcd: ptr.Or(a.Etcd, ""),
+		Unhashed: a.SkipHashCheck, ServerVersion: ptr.Or(a.ServerVersion, ""),
 	}
 	defer repeatStatus(ctx, h.Look, "testing %s", a.Path)()
 	defer watchGrowth(ctx, h.Look, path.Join(q.Scratch, trialData, databaseIn), s.Snapshot.Size)()

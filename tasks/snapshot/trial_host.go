@@ -53,11 +53,7 @@ func tryOnHost(ctx context.Context, root onhost.Root, q trialRequest) (r TrialRe
 	if err := makeScratch(dir, c.Size, q.Own); err != nil {
 		return r, err
 	}
-	defer func() {
-		if rerr := os.RemoveAll(dir); err == nil {
-			err = rerr
-		}
-	}()
+	defer func() { err = cmp.Or(err, os.RemoveAll(dir)) }()
 	s, err := newTrial(dir, c.Size)
 	if err != nil {
 		return r, err
@@ -215,10 +211,7 @@ func prepareData(file string) error {
 		}
 		return prolongLeases(tx.Bucket(schema.Lease.Name()))
 	})
-	if cerr := db.Close(); err == nil {
-		err = cerr
-	}
-	return err
+	return cmp.Or(err, db.Close())
 }
 
 // prolongLeases sets the time of all leases to longTerm. b may be nil.

@@ -77,9 +77,8 @@ func parseLogOwner(head []byte) (member, cluster string, err error) {
 		if n+padding > uint64(len(head)) {
 			return "", "", errNoOwner
 		}
-		if fields, ok := protoVarints(head[:n]); ok && fields[1] == 1 {
-			data, _ := protoBytes(head[:n], 3)
-			ids, ok := protoVarints(data)
+		if fields, data, ok := parseMessage(head[:n], 3); ok && fields[1] == 1 {
+			ids, _, ok := parseMessage(data, 0)
 			if !ok || ids[1] == 0 || ids[2] == 0 {
 				return "", "", errNoOwner
 			}
@@ -90,39 +89,25 @@ func parseLogOwner(head []byte) (member, cluster string, err error) {
 	return "", "", errNoOwner
 }
 
-// protoVarints returns the integers of a protobuf message, by field.
-func protoVarints(message []byte) (fields map[protowire.Number]uint64, ok bool) {
-	fields = map[protowire.Number]uint64{}
-	ok = walkFields(message, func(number protowire.Number, kind protowire.Type, value []byte) {
-		if kind == protowire.VarintType {
-			fields[number], _ = protowire.ConsumeVarint(value)
-		}
-	})
-	return fields, ok
-}
-
-// protoBytes returns a bytes field of a protobuf message.
-func protoBytes(message []byte, field protowire.Number) (content []byte, ok bool) {
-	ok = walkFields(message, func(number protowire.Number, kind protowire.Type, value []byte) {
-		if number == field && kind == protowire.BytesType {
-			content, _ = protowire.ConsumeBytes(value)
-		}
-	})
-	return content, ok
-}
-
-func walkFields(message []byte, visit func(protowire.Number, protowire.Type, []byte)) bool {
-	for len(message) > 0 {
-		number, kind, n := protowire.ConsumeTag(message)
+// parseMessage returns the numbers of a protobuf message by field, and the bytes of field.
+func parseMessage(raw []byte, field protowire.Number) (numbers map[protowire.Number]uint64, content []byte, ok bool) {
+	numbers = map[protowire.Number]uint64{}
+	for len(raw) > 0 {
+		number, kind, n := protowire.ConsumeTag(raw)
 		if n < 0 {
-			return false
+			return nil, nil, false
 		}
-		message = message[n:]
-		if n = protowire.ConsumeFieldValue(number, kind, message); n < 0 {
-			return false
+		raw = raw[n:]
+		if n = protowire.ConsumeFieldValue(number, kind, raw); n < 0 {
+			return nil, nil, false
 		}
-		visit(number, kind, message[:n])
-		message = message[n:]
+		switch {
+		case kind == protowire.VarintType:
+			numbers[number], _ = protowire.ConsumeVarint(raw)
+		case kind == protowire.BytesType && number == field:
+			content, _ = protowire.ConsumeBytes(raw)
+		}
+		raw = raw[n:]
 	}
-	return true
+	return numbers, content, true
 }

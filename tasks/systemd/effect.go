@@ -232,10 +232,5 @@ func compareWithUnit(u conn.Unit, ours []unittext.Setting) error {
 
 // hasSpecifier reports whether a word contains a specifier of systemd.
 func hasSpecifier(words []string) bool {
-	for _, w := range words {
-		if strings.Contains(strings.ReplaceAll(w, "%%", ""), "%") {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(strings.ReplaceAll(w, "%%", ""), "%") })
 }

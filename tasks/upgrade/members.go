@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // findMembers compares the member list that counts until 3.5, which is in the store of API 2 and
@@ -39,12 +40,7 @@ func (f *findings) findMembers(own string, members []etcd.Member, db database, v
 			}
 		}
 	}
-	var gone []string
-	for _, id := range slices.Sorted(maps.Keys(db.members)) {
-		if !current[id] {
-			gone = append(gone, id)
-		}
-	}
+	gone := lists.Filter(slices.Sorted(maps.Keys(db.members)), func(id string) bool { return !current[id] })
 	f.addRepaired(repaired, gone, "would bring back members that were removed: %s")
 	f.addRepaired(repaired, missing, "would not know members of the cluster: %s")
 	f.addRepaired(repaired, nameless, "would report that members have not started: %s")

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 func observeCheck(ctx context.Context, l engine.Look, a checkArgs) (f findings, err error) {
@@ -76,10 +77,8 @@ func (f *findings) findData(ctx context.Context, l engine.Look, a checkArgs, sta
 	db, err := readDatabase(ctx, l.Host, data.database())
 	if err == nil && !db.hasAll(a.Members) {
 		// etcd writes what has just changed a moment later.
-		select {
-		case <-ctx.Done():
+		if !engine.Sleep(ctx, 3*commitInterval) {
 			return ctx.Err()
-		case <-time.After(3 * commitInterval):
 		}
 		db, err = readDatabase(ctx, l.Host, data.database())
 	}
@@ -173,9 +172,7 @@ func (a checkArgs) way() (way []*version.Version, err error) {
 // releasesOf returns the minor releases of versions, in order.
 func releasesOf(way []*version.Version) (releases []string) {
 	for _, v := range way {
-		if r := fmt.Sprintf("%d.%d", v.Segments()[0], v.Segments()[1]); !slices.Contains(releases, r) {
-			releases = append(releases, r)
-		}
+		releases = lists.AppendNew(releases, fmt.Sprintf("%d.%d", v.Segments()[0], v.Segments()[1]))
 	}
 	return releases
 }

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -50,9 +51,7 @@ func (m Message) text() string {
 		"interrupted": "was interrupted",
 		"unknown":     "has stopped, and it is not known whether its last change took effect",
 	}[m.Status]
-	if what == "" {
-		what = "has failed"
-	}
+	what = cmp.Or(what, "has failed")
 	text := fmt.Sprintf("etcdplay: %s on cluster %s %s.", m.Playbook, m.Cluster, what)
 	if m.Error != "" {
 		text += "\n"

@@ -6,6 +6,7 @@
 package reenact
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -234,9 +235,7 @@ func (f *fold) fail(x Fault) {
 		f.faults = append(f.faults, x)
 		return
 	}
-	if x.Host == "" {
-		x.Host = f.faults[i].Host
-	}
+	x.Host = cmp.Or(x.Host, f.faults[i].Host)
 	x.Made = x.Made || f.faults[i].Made
 	f.faults[i] = x
 }

@@ -8,6 +8,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 
@@ -39,14 +40,14 @@ func StartLoad(s *sandbox.Sandbox, dial Dial) *Load {
 	hosts := s.Hosts()
 	for i, h := range hosts {
 		l.clients.Go(func() {
-			pause(ctx, time.Duration(i)*loadInterval)
+			engine.Sleep(ctx, time.Duration(i)*loadInterval)
 			for ctx.Err() == nil {
 				if c, err := dial(s, h.ClientURL()); err == nil {
 					l.write(ctx, c, time.Duration(len(hosts))*loadInterval)
 					// Nothing is left to be sent.
 					_ = c.Close()
 				}
-				pause(ctx, loadInterval)
+				engine.Sleep(ctx, loadInterval)
 			}
 		})
 	}
@@ -117,11 +118,4 @@ func longestGap(times []time.Time, from, to time.Time) time.Duration {
 		longest, last = max(longest, times[i].Sub(last)), times[i]
 	}
 	return max(longest, to.Sub(last))
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

@@ -11,6 +11,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -129,7 +130,7 @@ func (dial Dial) waitHealthy(ctx context.Context, s *sandbox.Sandbox, voters int
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
-		pause(ctx, 250*time.Millisecond)
+		engine.Sleep(ctx, 250*time.Millisecond)
 	}
 }
 

@@ -2,6 +2,7 @@ package render
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -192,10 +193,7 @@ func eventMessage(ev runs.Event) string {
 	case runs.RunStart:
 		return "run " + ev.RunID
 	}
-	if ev.Address != "" {
-		return ev.Address
-	}
-	return string(ev.Kind)
+	return cmp.Or(ev.Address, string(ev.Kind))
 }
 
 // PlanRecords is a plan: its tasks, its outputs, its counts.

@@ -1,14 +1,16 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/schollz/progressbar/v3"
+
+	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
 // live is a task that runs now.
@@ -21,20 +23,12 @@ type live struct {
 }
 
 func deleteLive(running []*live, e *runs.Entry) []*live {
-	var rest []*live
-	for _, l := range running {
-		if l.entry != e {
-			rest = append(rest, l)
-		}
-	}
-	return rest
+	return slices.DeleteFunc(slices.Clone(running), func(l *live) bool { return l.entry == e })
 }
 
 // takeProgress notes the task's progress, and prints it on a screen without live lines.
 func (l *live) takeProgress(ev runs.Event, s *Screen) {
-	if ev.Message != "" {
-		l.waiting = ev.Message
-	}
+	l.waiting = cmp.Or(ev.Message, l.waiting)
 	if ev.Total > 0 || ev.Done > 0 {
 		l.done, l.total = ev.Done, ev.Total
 	}

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"sync"
@@ -141,9 +142,7 @@ func phaseStatus(ev runs.Event) string {
 		runs.Interrupted: "interrupted",
 		runs.Refused:     "refused",
 	}[ev.Status]
-	if word == "" {
-		word = string(ev.Status)
-	}
+	word = cmp.Or(word, string(ev.Status))
 	if ev.Message != "" {
 		word += " (" + ev.Message + ")"
 	}

@@ -1,7 +1,6 @@
 package twin
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -128,8 +127,8 @@ func setList(b *hclwrite.Body, name string, words []string) {
 func setMap(b *hclwrite.Body, name string, words map[string]string) {
 	if len(words) > 0 {
 		all := map[string]cty.Value{}
-		for _, key := range slices.Sorted(maps.Keys(words)) {
-			all[key] = cty.StringVal(words[key])
+		for key, word := range words {
+			all[key] = cty.StringVal(word)
 		}
 		b.SetAttributeValue(name, cty.MapVal(all))
 	}

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/minio/minio-go/v7"
@@ -52,12 +53,7 @@ type explained struct {
 func (e *explained) Error() string { return e.text }
 
 func (e *explained) Is(target error) bool {
-	for _, c := range e.causes {
-		if errors.Is(c, target) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(e.causes, func(c error) bool { return errors.Is(c, target) })
 }
 
 // adviseOn returns what to do, and the error of package conn or fs that err is, or nil.
@@ -110,8 +106,7 @@ func (b *bucket) adviseOn(err error) (remedy string, kind error) {
 // causeOf describes err in one line, without the addresses of requests.
 func causeOf(err error) string {
 	text := err.Error()
-	var request *url.Error
-	if errors.As(err, &request) {
+	if request, ok := errors.AsType[*url.Error](err); ok {
 		reason := request.Err.Error()
 		if strings.HasPrefix(reason, "Connection closed by foreign host") {
 			reason = "the connection was closed"

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+
+	"github.com/etcdplay/etcdplay/engine"
 )
 
 // errDamaged says that the storage received or has other bytes than were sent.
@@ -51,9 +53,7 @@ func (b *bucket) retry(ctx context.Context, limit time.Duration, do func(context
 			b.login.Expire() // the next request gets a new one
 		}
 		b.say("waiting for %s: %s", describe(b.place), causeOf(err))
-		select {
-		case <-time.After(pause/2 + rand.N(pause/2)):
-		case <-ctx.Done():
+		if !engine.Sleep(ctx, pause/2+rand.N(pause/2)) {
 			return context.Cause(ctx)
 		}
 		pause = min(2*pause, 15*time.Second)

@@ -1,6 +1,7 @@
 package memberlist
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -18,10 +19,7 @@ const (
 // serve. The survey began at began. serves makes one read that needs a quorum, within a limit of its
 // own. A member whose last answer is older than election in the end does not count as serving.
 func Freshen(c *world.Cluster, began time.Time, election time.Duration, serves func(world.Member) bool) {
-	answered := make([]time.Time, len(c.Members))
-	for i := range answered {
-		answered[i] = began
-	}
+	answered := slices.Repeat([]time.Time{began}, len(c.Members))
 	isOlder := func(i int, than time.Duration) bool {
 		return c.Members[i].Health == world.Healthy && !c.Members[i].Learner && time.Since(answered[i]) > than
 	}

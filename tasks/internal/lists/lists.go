@@ -1,0 +1,32 @@
+// Package lists has operations on slices that the package slices lacks.
+package lists
+
+import "slices"
+
+// Map returns the result of f for each element; nil if there is none.
+func Map[E, R any](all []E, f func(E) R) (results []R) {
+	for _, e := range all {
+		results = append(results, f(e))
+	}
+	return results
+}
+
+// Filter returns a new slice with the elements that fit; nil if none does.
+func Filter[E any](all []E, fits func(E) bool) (found []E) {
+	for _, e := range all {
+		if fits(e) {
+			found = append(found, e)
+		}
+	}
+	return found
+}
+
+// AppendNew appends each element that the slice does not have yet.
+func AppendNew[E comparable](all []E, more ...E) []E {
+	for _, e := range more {
+		if !slices.Contains(all, e) {
+			all = append(all, e)
+		}
+	}
+	return all
+}
