@@ -32,9 +32,7 @@ func Define[A, S, R any](s Spec[A, S, R]) *Type {
 		Retryable: s.Retryable, Timeout: s.Timeout, Volatile: s.Volatile, Opaque: s.Opaque, Surveyed: s.Surveyed, Thorough: s.Thorough, Adapts: s.Adapts, Writes: s.Writes, Sets: s.Sets,
 		Independent: s.Independent, KeepsMembers: s.KeepsMembers, Aside: s.Aside, Purpose: s.Purpose, Remedy: s.Remedy,
 	}
-	if t.Timeout == 0 {
-		t.Timeout = time.Minute
-	}
+	t.Timeout = cmp.Or(t.Timeout, time.Minute)
 	var err error
 	if t.Args, err = argsOf(reflect.TypeFor[A]()); err != nil {
 		bad("arguments: %v", err)
@@ -172,11 +170,7 @@ func forgetEmpty(list cty.Value, name string) cty.Value {
 }
 
 func (d defined[A, S, R]) st(s State) S {
-	v, ok := s.value.(S)
-	if !ok {
-		var zero S
-		return zero
-	}
+	v, _ := s.value.(S) // zero if nothing was observed
 	return v
 }
 

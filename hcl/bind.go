@@ -1,6 +1,7 @@
 package hcl
 
 import (
+	"maps"
 	"path/filepath"
 
 	"github.com/zclconf/go-cty/cty"
@@ -253,10 +254,7 @@ func (b binder) buildCall(callee *Playbook, t *check.Task) *engine.Call {
 		Bind: func(with cty.Value, s *engine.Scope) (*engine.Program, engine.Diagnostics) {
 			names := b.names
 			if s != nil && s.Run != cty.NilVal {
-				names = make(map[string]cty.Value, len(b.names))
-				for n, v := range b.names {
-					names[n] = v
-				}
+				names = maps.Clone(b.names)
 				names["run"] = s.Run
 			}
 			return b.bindPlaybook(callee, names, calledInputs(callee, with, t.Place), "called by "+t.Place.Task+" at "+t.Range.Filename)

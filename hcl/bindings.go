@@ -1,6 +1,7 @@
 package hcl
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -32,16 +33,12 @@ type bindings struct {
 }
 
 func (p *Playbook) newBindings(names map[string]cty.Value, vars map[string]cty.Value) *bindings {
-	bound := &bindings{
+	return &bindings{
 		playbook: p,
 		vars:     vars,
-		roots:    map[string]cty.Value{},
+		roots:    maps.Clone(names),
 		constant: map[string]bool{},
 	}
-	for n, v := range names {
-		bound.roots[n] = v
-	}
-	return bound
 }
 
 func runValue(id engine.Identity) cty.Value {

@@ -44,8 +44,7 @@ func (s *loader) loadCallees(p *Playbook, decoded *syntax.Playbook, stack []stri
 // the files that led to it.
 func (s *loader) loadCallee(x *syntax.Expr, t *syntax.Task, stack []string) (*Playbook, *engine.Diagnostic) {
 	finding := func(code diag.Code, summary, format string, args ...any) *engine.Diagnostic {
-		d := diag.New(code, summary, x.Range(), x.Place, format, args...)
-		return &d
+		return new(diag.New(code, summary, x.Range(), x.Place, format, args...))
 	}
 	name, ok := literalString(x.Expression)
 	switch {

@@ -60,8 +60,7 @@ func unreadableFile(path string, err error) engine.Diagnostic {
 
 // withoutPath returns the text of an error without the path, which the finding names.
 func withoutPath(err error) string {
-	var pe *fs.PathError
-	if errors.As(err, &pe) {
+	if pe, ok := errors.AsType[*fs.PathError](err); ok {
 		return pe.Err.Error()
 	}
 	return err.Error()

@@ -2,6 +2,7 @@ package hcl
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/hcl/check"
@@ -72,10 +73,8 @@ func (p *Playbook) Serves(purpose engine.Purpose) bool {
 // are not written are nil.
 func taskExpressions(t *check.Task) []*syntax.Expr {
 	list := append([]*syntax.Expr{t.Phase.When, t.On, t.OnEach, t.Parallel, t.Become, t.ForEach, t.When, t.Timeout}, t.Args...)
-	for _, conditions := range [][]*syntax.Condition{t.Pre, t.Post} {
-		for _, c := range conditions {
-			list = append(list, c.Condition, c.Message)
-		}
+	for _, c := range slices.Concat(t.Pre, t.Post) {
+		list = append(list, c.Condition, c.Message)
 	}
 	if r := t.Retry; r != nil {
 		list = append(list, r.Attempts, r.Interval, r.Backoff, r.MaxInterval, r.Until)

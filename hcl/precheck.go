@@ -1,6 +1,8 @@
 package hcl
 
 import (
+	"slices"
+
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -22,10 +24,8 @@ func (bound *bindings) precheck(prog *engine.Program) engine.Diagnostics {
 		if !r.isTrue(ph.When, r.scope) {
 			continue
 		}
-		for _, list := range [][]*engine.Task{ph.Tasks, ph.Rescue, ph.Always} {
-			for _, t := range list {
-				r.checkTask(t)
-			}
+		for _, t := range slices.Concat(ph.Tasks, ph.Rescue, ph.Always) {
+			r.checkTask(t)
 		}
 	}
 	for _, o := range prog.Outputs {

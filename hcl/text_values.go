@@ -3,6 +3,7 @@ package hcl
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -43,11 +44,6 @@ func (a *assigner) assignText(v *check.Variable, source, text string) {
 	a.origins[v.Name] = origin{name: source}
 }
 
-// nulByteError says that a value has a NUL byte, which strings cannot contain.
-type nulByteError struct{}
-
-func (nulByteError) Error() string { return "the value contains a NUL byte" }
-
 // textExample says how to write a value of a type as plain text; for a type without an
 // example it returns found.
 func textExample(ty cty.Type, found string) string {
@@ -81,7 +77,7 @@ func isListOf(ty, element cty.Type) bool {
 func (a *assigner) parseText(v *check.Variable, source, text string) (cty.Value, error) {
 	if v.Type == cty.String {
 		if strings.ContainsRune(text, 0) {
-			return cty.NilVal, nulByteError{}
+			return cty.NilVal, errors.New("the value contains a NUL byte")
 		}
 		return cty.StringVal(text), nil
 	}
@@ -169,12 +165,9 @@ func refersToInventory(x hclsyntax.Expression) bool {
 	if x == nil {
 		return false
 	}
-	for _, r := range scope.References(x) {
-		if r.Root == "host" || r.Root == "group" || r.Root == "cluster" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(scope.References(x), func(r scope.Reference) bool {
+		return r.Root == "host" || r.Root == "group" || r.Root == "cluster"
+	})
 }
 
 // hostsFromWords returns the hosts of these names: one, or a list for a variable that takes

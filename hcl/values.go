@@ -3,8 +3,9 @@ package hcl
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math"
-	"sort"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
@@ -166,11 +167,9 @@ func (a *assigner) assignFile(path string) {
 	for _, b := range file.Body.Blocks {
 		a.add(diag.New(diag.ValuesFile, "Invalid variables file", b.TypeRange, diag.Place{}, "A file for --vars-file has only arguments, NAME = VALUE, and no blocks."))
 	}
-	attrs := make([]*hclsyntax.Attribute, 0, len(file.Body.Attributes))
-	for _, at := range file.Body.Attributes {
-		attrs = append(attrs, at)
-	}
-	sort.Slice(attrs, func(i, j int) bool { return attrs[i].SrcRange.Start.Byte < attrs[j].SrcRange.Start.Byte })
+	attrs := slices.SortedFunc(maps.Values(file.Body.Attributes), func(a, b *hclsyntax.Attribute) int {
+		return a.NameRange.Start.Byte - b.NameRange.Start.Byte
+	})
 	for _, at := range attrs {
 		v := a.p.Variable(at.Name)
 		if v == nil && a.p.hasSensitive() || v != nil && v.Sensitive {
@@ -241,8 +240,7 @@ func (a *assigner) hostsByName(v *check.Variable, val cty.Value) (cty.Value, err
 		return h.WithMarks(marks), err
 	case v.Type.Equals(cty.List(eval.HostType)) && (plain.Type().IsTupleType() || plain.Type().Equals(cty.List(cty.String))):
 		var list []cty.Value
-		for it := plain.ElementIterator(); it.Next(); {
-			_, e := it.Element()
+		for _, e := range plain.Elements() {
 			if e.Type() != cty.String || e.IsMarked() || !e.IsKnown() || e.IsNull() {
 				list = append(list, e)
 				continue

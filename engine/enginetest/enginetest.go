@@ -28,8 +28,10 @@
 package enginetest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"maps"
 	"net"
 	"testing"
 	"time"
@@ -87,9 +89,7 @@ func Run(t testing.TB, typ *engine.Type, c Case) {
 	if c.World == nil {
 		c.World = &world.World{}
 	}
-	if c.Timeout == 0 {
-		c.Timeout = 20 * time.Second
-	}
+	c.Timeout = cmp.Or(c.Timeout, 20*time.Second)
 	b := &suite{Case: c, typ: typ, args: Args(typ, c.Args)}
 	if err := typ.Check(b.args); err != nil {
 		t.Fatalf("Check: %v", err)
@@ -134,9 +134,7 @@ func Args(typ *engine.Type, given map[string]cty.Value) cty.Value {
 	for _, a := range typ.Args {
 		attrs[a.Name] = cty.NullVal(a.Type)
 	}
-	for name, v := range given {
-		attrs[name] = v
-	}
+	maps.Copy(attrs, given)
 	return cty.ObjectVal(attrs)
 }
 

@@ -62,13 +62,7 @@ func CompareWorlds(then, now *Plan) []Difference {
 // CompareSources compares only playbook, inventory and the values of variables.
 func CompareSources(then, now *Plan) []Difference {
 	ds := differences(CompareFiles(then, now))
-	before, after := map[string]Input{}, map[string]Input{}
-	for _, in := range then.Inputs {
-		before[in.Name] = in
-	}
-	for _, in := range now.Inputs {
-		after[in.Name] = in
-	}
+	before, after := byKey(then.Inputs, now.Inputs, func(in Input) string { return in.Name })
 	for _, name := range unionOf(before, after) {
 		ds.compareInputs(before[name], after[name])
 	}
@@ -167,7 +161,7 @@ func formatValue(v cty.Value) string {
 }
 
 func (ds *differences) compareClusters(then, now *Cluster) {
-	ds.note("ID of the cluster", orNone(then.ID), orNone(now.ID))
+	ds.note("ID of the cluster", cmp.Or(then.ID, "none"), cmp.Or(now.ID, "none"))
 	before, after := membersByID(then), membersByID(now)
 	for _, id := range unionOf(before, after) {
 		a, b := before[id], after[id]
@@ -193,10 +187,7 @@ func (m *Member) describe() string {
 	if m == nil {
 		return "not a member"
 	}
-	words := []string{m.Name}
-	if m.Name == "" {
-		words[0] = "without a name"
-	}
+	words := []string{cmp.Or(m.Name, "without a name")}
 	if m.Host != "" && m.Host != m.Name {
 		words = append(words, "on "+m.Host)
 	}
@@ -260,7 +251,7 @@ func (ds *differences) compareStep(then, now *Step) {
 		return
 	}
 	ds.compareAttributes(then.Address+": result ", then.Results, now.Results)
-	before, after := diffsByPath(then.Diffs), diffsByPath(now.Diffs)
+	before, after := byKey(then.Diffs, now.Diffs, func(d Diff) string { return d.Path })
 	for _, path := range unionOf(before, after) {
 		a, b := before[path], after[path]
 		ds.note(then.Address+": present content of "+path, a.had(), b.had())
@@ -269,14 +260,6 @@ func (ds *differences) compareStep(then, now *Step) {
 			ds.note(then.Address+": present content of "+path, "lines that stay: content "+ShortHash(a.Rest), "lines that stay: content "+ShortHash(b.Rest))
 		}
 	}
-}
-
-func diffsByPath(diffs []Diff) map[string]Diff {
-	m := map[string]Diff{}
-	for _, d := range diffs {
-		m[d.Path] = d
-	}
-	return m
 }
 
 func (d Diff) had() string {
@@ -373,19 +356,21 @@ func (ds *differences) compareOutputs(then, now []Output) {
 	}
 }
 
-func orNone(text string) string {
-	if text == "" {
-		return "none"
+// byKey returns the elements of two lists by their keys.
+func byKey[V any](then, now []V, key func(V) string) (before, after map[string]V) {
+	before, after = map[string]V{}, map[string]V{}
+	for _, v := range then {
+		before[key(v)] = v
 	}
-	return text
+	for _, v := range now {
+		after[key(v)] = v
+	}
+	return before, after
 }
 
 // unionOf returns the keys of both maps in order.
 func unionOf[V any](a, b map[string]V) []string {
-	both := maps.Clone(a)
-	if both == nil {
-		both = map[string]V{}
-	}
-	maps.Copy(both, b)
-	return slices.Sorted(maps.Keys(both))
+	names := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
+	slices.Sort(names)
+	return slices.Compact(names)
 }

@@ -1,6 +1,7 @@
 package planfile
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"strings"
@@ -15,10 +16,7 @@ import (
 
 // New returns the saved form of a plan, with its hash and no approvals.
 func New(p *runs.Plan, o Origin) (*File, error) {
-	w := writer{scrub: o.Scrub}
-	if w.scrub == nil {
-		w.scrub = &runs.Scrubber{}
-	}
+	w := writer{scrub: cmp.Or(o.Scrub, &runs.Scrubber{})}
 	w.scrub.AddPlan(p)
 	plan, err := w.plan(p, o)
 	if err != nil {

@@ -3,7 +3,6 @@ package runs
 import (
 	"context"
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -49,11 +48,7 @@ func (r *runner) onLeasedHosts(ctx context.Context, do func(context.Context, con
 		return nil
 	}
 	l.turn <- struct{}{}
-	var hosts []*leasedHost
-	for _, name := range sortedNames(l.hosts) {
-		hosts = append(hosts, l.hosts[name])
-	}
-	hosts = slices.DeleteFunc(hosts, func(h *leasedHost) bool { return h.away })
+	hosts := l.presentHosts()
 	<-l.turn
 	errs := askHosts(ctx, firstAnswer, hosts, func(ctx context.Context, i int) error {
 		h, err := r.env.Host(ctx, hosts[i].spec)

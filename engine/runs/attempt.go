@@ -107,7 +107,7 @@ func (e *notYetError) Unwrap() error { return e.error }
 // describeRetry says why there is another attempt. What is waited for comes first, because a
 // terminal may show only the beginning.
 func describeRetry(err error, attempt, most int, wait time.Duration) string {
-	if e := (*notYetError)(nil); errors.As(err, &e) && e.problems != "" {
+	if e, ok := errors.AsType[*notYetError](err); ok && e.problems != "" {
 		return fmt.Sprintf("waiting: %s (attempt %d of %d, next one in %s)", oneLine(e.problems), attempt, most, wait.Round(time.Millisecond))
 	}
 	return fmt.Sprintf("attempt %d of %d failed: %s; next one in %s", attempt, most, oneLine(err.Error()), wait.Round(time.Millisecond))
@@ -157,10 +157,8 @@ func (x *taskRun) untilError(self cty.Value) error {
 
 // waitUnlessStopped waits for d. It returns an error at once if the operator stops the run.
 func (x *taskRun) waitUnlessStopped(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
 	select {
-	case <-t.C:
+	case <-time.After(d):
 		return nil
 	case <-x.stop:
 		return ErrInterrupted

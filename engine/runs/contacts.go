@@ -37,11 +37,7 @@ func (f *journalState) addContacts(l contactsLine) {
 
 // allContacts is the machines of the run in the order of their names.
 func (f *journalState) allContacts() []Contact {
-	var all []Contact
-	for _, name := range sortedNames(f.contacts) {
-		all = append(all, f.contacts[name])
-	}
-	return all
+	return sortedValues(f.contacts)
 }
 
 // recordContacts records what was learnt about machines since its last call. It refuses a

@@ -85,8 +85,7 @@ func loopRounds(t *engine.Task, address string, s *engine.Scope) (rs []round, kn
 	}
 	s = s.With(func(s *engine.Scope) { s.Kept = &sync.Map{} })
 	seen := map[string]bool{}
-	for it := v.ElementIterator(); it.Next(); {
-		k, elem := it.Element()
+	for k, elem := range v.Elements() {
 		if !v.Type().IsMapType() && !v.Type().IsObjectType() {
 			k = elementName(elem)
 		}

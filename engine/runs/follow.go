@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -238,18 +239,10 @@ func (f *Follower) complete(ev Event) Event {
 	if e == nil {
 		return ev
 	}
-	if ev.Type == "" {
-		ev.Type = e.Type
-	}
-	if ev.Effect == "" {
-		ev.Effect = e.Effect
-	}
-	if ev.Host == "" {
-		ev.Host = e.Host
-	}
-	if ev.Place == "" {
-		ev.Place = e.Place
-	}
+	ev.Type = cmp.Or(ev.Type, e.Type)
+	ev.Effect = cmp.Or(ev.Effect, e.Effect)
+	ev.Host = cmp.Or(ev.Host, e.Host)
+	ev.Place = cmp.Or(ev.Place, e.Place)
 	if ev.Phase == "" {
 		ev.Phase = f.phaseOf(ev.Address)
 	}

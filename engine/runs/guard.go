@@ -49,7 +49,7 @@ func (x *taskRun) confirmGuard(ctx context.Context, state engine.State, verdict 
 		return nil
 	}
 	x.unmarkMemberStopping(nil)
-	x.advanceModel(func(*world.World) {}) // the member still serves
+	x.noteExposure() // the member still serves
 	x.resurvey(ctx)
 	verdict, _, err := x.checkGuard(ctx, state)
 	if err != nil || !verdict.Stops {

@@ -3,6 +3,8 @@ package runs
 import (
 	"bytes"
 	"encoding/json"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -233,18 +235,22 @@ func (f *journalState) addPhase(l phaseLine) {
 }
 
 func deleteTasks[V any](m map[string]V, tasks []string) {
-	for address := range m {
-		if belongsTo(address, tasks) {
-			delete(m, address)
-		}
-	}
+	maps.DeleteFunc(m, func(address string, _ V) bool { return belongsTo(address, tasks) })
 }
 
 // belongsTo reports whether address is one of the tasks, a round of one, or a task of a
 // playbook that one of them calls.
 func belongsTo(address string, tasks []string) bool {
-	for _, t := range tasks {
-		if rest, ok := strings.CutPrefix(address, t); ok && (rest == "" || rest[0] == '[' || rest[0] == '/') {
+	return slices.ContainsFunc(tasks, func(t string) bool {
+		rest, ok := strings.CutPrefix(address, t)
+		return ok && (rest == "" || rest[0] == '[' || rest[0] == '/')
+	})
+}
+
+// hasTask reports whether a key of m belongs to the task.
+func hasTask[V any](m map[string]V, task string) bool {
+	for address := range m {
+		if belongsTo(address, []string{task}) {
 			return true
 		}
 	}
@@ -253,17 +259,7 @@ func belongsTo(address string, tasks []string) bool {
 
 // hasBegun reports whether anything is recorded of the task or of what it calls.
 func (f *journalState) hasBegun(address string) bool {
-	for a := range f.done {
-		if belongsTo(a, []string{address}) {
-			return true
-		}
-	}
-	for a := range f.open {
-		if belongsTo(a, []string{address}) {
-			return true
-		}
-	}
-	return false
+	return hasTask(f.done, address) || hasTask(f.open, address)
 }
 
 // isDone reports whether the task, or round of one, is recorded as done.

@@ -164,12 +164,7 @@ func (c claim) staleAfter() time.Duration {
 // claimAll claims all hosts, or with look only reads their claims. It returns the claims
 // of other engines, in the order of the hosts.
 func (l *Lease) claimAll(ctx context.Context, look bool, say func(string)) ([]*rival, error) {
-	var hosts []*leasedHost
-	for _, name := range sortedNames(l.hosts) {
-		if h := l.hosts[name]; !h.away {
-			hosts = append(hosts, h)
-		}
-	}
+	hosts := l.presentHosts()
 	rivals := make([]*rival, len(hosts))
 	errs := askHosts(ctx, firstAnswer, hosts, func(ctx context.Context, i int) (err error) {
 		rivals[i], err = l.claimHost(ctx, hosts[i], look)
@@ -329,12 +324,7 @@ func (l *Lease) startRenewing() {
 func (l *Lease) renew(ctx context.Context, limit time.Duration) error {
 	began := time.Now()
 	l.mu.Lock()
-	var hosts []*leasedHost
-	for _, name := range sortedNames(l.hosts) {
-		if h := l.hosts[name]; !h.away {
-			hosts = append(hosts, h)
-		}
-	}
+	hosts := l.presentHosts()
 	l.mu.Unlock()
 	rivals := make([]*rival, len(hosts))
 	errs := askHosts(ctx, limit, hosts, func(ctx context.Context, i int) (err error) {
@@ -495,4 +485,9 @@ func (l *Lease) preferLostLease(err error) error {
 		return &taskError{task: te.task, address: te.address, host: te.host, err: lost}
 	}
 	return lost
+}
+
+// presentHosts returns the hosts that are not away, sorted by name.
+func (l *Lease) presentHosts() []*leasedHost {
+	return slices.DeleteFunc(sortedValues(l.hosts), func(h *leasedHost) bool { return h.away })
 }

@@ -213,12 +213,7 @@ func (p *runPhase) rewind() (int, error) {
 
 // isLost reports whether a round of the task has lost its effect.
 func (f *journalState) isLost(task string) bool {
-	for address := range f.gone {
-		if belongsTo(address, []string{task}) {
-			return true
-		}
-	}
-	return false
+	return hasTask(f.gone, task)
 }
 
 // markLost makes the tasks count as not run.

@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -74,7 +75,7 @@ func (e *driftError) diagnostic(s engine.Severity) engine.Diagnostic {
 
 // driftFindings returns the finding of a driftError; nil for any other error.
 func driftFindings(err error) engine.Diagnostics {
-	if e := (*driftError)(nil); errors.As(err, &e) {
+	if e, ok := errors.AsType[*driftError](err); ok {
 		return engine.Diagnostics{e.diagnostic(engine.Error)}
 	}
 	return nil
@@ -84,10 +85,7 @@ func driftFindings(err error) engine.Diagnostics {
 func listedMembers(c *world.Cluster) membersLine {
 	l := membersLine{Cluster: c.ID, Members: []memberLine{}}
 	for _, m := range c.Members {
-		name := m.Name
-		if name == "" {
-			name = m.Given
-		}
+		name := cmp.Or(m.Name, m.Given)
 		l.Members = append(l.Members, memberLine{
 			ID: m.ID, Name: name, PeerURLs: slices.Sorted(slices.Values(m.PeerURLs)), Learner: m.Learner,
 		})
@@ -356,9 +354,5 @@ func pairMembers(journal, live membersLine) []pair {
 		p.live = &live.Members[i]
 		byID[live.Members[i].ID] = p
 	}
-	var all []pair
-	for _, id := range sortedNames(byID) {
-		all = append(all, byID[id])
-	}
-	return all
+	return sortedValues(byID)
 }

@@ -23,9 +23,9 @@ import (
 // list may be out of date, so a rescue also reads the IDs in the log of the host's data
 // directory.
 
-// lookLasts is how long a survey is recent enough to decide which member is on a host,
+// maxSurveyAge is how long a survey is recent enough to decide which member is on a host,
 // unless the process was suspended since.
-const lookLasts = 3 * time.Second
+const maxSurveyAge = 3 * time.Second
 
 // errAnotherRun says that a task of rescue or always was skipped, because the member that
 // it would have changed was added by somebody else.
@@ -145,7 +145,7 @@ func describeMember(m *world.Member) string {
 func (x *taskRun) refuseForeignMember(ctx context.Context, look engine.Look) error {
 	x.mu.Lock()
 	tells, began := x.past.knowsOwnMembers(), x.past.began != "" && !x.past.replaced
-	old := time.Since(x.seen) > lookLasts || x.suspensions.countNow() != x.seenWake
+	old := time.Since(x.seen) > maxSurveyAge || x.suspensions.countNow() != x.seenWake
 	x.mu.Unlock()
 	if !began || x.place == engine.InPhase && x.mustCheckData() {
 		return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -81,9 +82,7 @@ func (w *planWalk) planClosingRound(t *engine.Task, r round, place engine.Place)
 func (w *planWalk) planCleanup(ctx context.Context, ph *engine.Phase, s *engine.Scope) error {
 	inner := afterFailure(ph, s.With(func(c *engine.Scope) {
 		c.Tasks = map[string]cty.Value{}
-		for name, v := range s.Tasks {
-			c.Tasks[name] = v
-		}
+		maps.Copy(c.Tasks, s.Tasks)
 		for _, t := range ph.Tasks {
 			c.Tasks[t.Name] = skippedResults(t)
 		}
@@ -112,12 +111,7 @@ func (w *planWalk) planCleanup(ctx context.Context, ph *engine.Phase, s *engine.
 // isOpen reports whether a round of the task, or a task that it calls, was begun and
 // its end is not recorded.
 func (f *journalState) isOpen(address string) bool {
-	for open := range f.open {
-		if belongsTo(open, []string{address}) {
-			return true
-		}
-	}
-	return false
+	return hasTask(f.open, address)
 }
 
 // foreignMemberReason returns why a change in the plan of a resumed run would be skipped or

@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -17,9 +18,7 @@ func (w *planWalk) cleanupAt(ph *engine.Phase, s *engine.Scope) []Cleanup {
 	}
 	inner := s.With(func(c *engine.Scope) {
 		c.Tasks = map[string]cty.Value{}
-		for name, v := range s.Tasks {
-			c.Tasks[name] = v
-		}
+		maps.Copy(c.Tasks, s.Tasks)
 		for _, t := range ph.Tasks {
 			if _, planned := s.Tasks[t.Name]; !planned {
 				c.Tasks[t.Name] = skippedResults(t)

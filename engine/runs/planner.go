@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -338,9 +339,7 @@ func (w *planWalk) planRescue(ctx context.Context, ph *engine.Phase, s *engine.S
 func afterFailure(ph *engine.Phase, s *engine.Scope) *engine.Scope {
 	inner := s.With(func(c *engine.Scope) {
 		c.Tasks = map[string]cty.Value{}
-		for name, v := range s.Tasks {
-			c.Tasks[name] = v
-		}
+		maps.Copy(c.Tasks, s.Tasks)
 		c.Error = cty.UnknownVal(cty.Object(map[string]cty.Type{"task": cty.String, "message": cty.String}))
 	})
 	for _, t := range ph.Tasks {

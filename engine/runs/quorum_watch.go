@@ -58,6 +58,13 @@ func (x *taskRun) unmarkMemberStopping(err error) {
 	}
 }
 
+// noteExposure notes the present budget, for the time from now on.
+func (r *runner) noteExposure() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.exposure.note(r.currentBudget(), r.env.now())
+}
+
 // A member may fail while a task waits for something else, or only reads. So the cluster is
 // surveyed while tasks run, if no task has done so for watchEvery. A failure counts once it
 // has lasted for pauseAgain, and is reported after a second survey.

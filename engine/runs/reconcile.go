@@ -198,23 +198,16 @@ func (w *runWalk) isStillNeeded(t *engine.Task, f *journalState) bool {
 		if state == phaseSkipped || state == phaseOK {
 			continue
 		}
-		for _, part := range [][]*engine.Task{ph.Tasks, ph.Rescue, ph.Always} {
-			for _, other := range part {
-				if !f.isDone(w.prefix+"task."+other.Name) && taskRefersTo(other, t.Name) {
-					return true
-				}
+		for _, other := range slices.Concat(ph.Tasks, ph.Rescue, ph.Always) {
+			if !f.isDone(w.prefix+"task."+other.Name) && taskRefersTo(other, t.Name) {
+				return true
 			}
 		}
 		if state == "" && exprRefersTo(ph.When, t.Name) {
 			return true
 		}
 	}
-	for _, o := range w.program.Outputs {
-		if exprRefersTo(o.Value, t.Name) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(w.program.Outputs, func(o *engine.Output) bool { return exprRefersTo(o.Value, t.Name) })
 }
 
 // taskRefersTo reports whether any expression of the task refers to the other.
@@ -223,7 +216,7 @@ func taskRefersTo(t *engine.Task, name string) bool {
 	if t.Retry != nil {
 		es = append(es, t.Retry.Attempts, t.Retry.Interval, t.Retry.Backoff, t.Retry.MaxInterval, t.Retry.Until)
 	}
-	for _, c := range append(append([]engine.Condition{}, t.Pre...), t.Post...) {
+	for _, c := range slices.Concat(t.Pre, t.Post) {
 		es = append(es, c.Condition, c.Message)
 	}
 	if t.Args != nil {
@@ -231,24 +224,11 @@ func taskRefersTo(t *engine.Task, name string) bool {
 			es = append(es, t.Args.Expr(a.Name))
 		}
 	}
-	for _, e := range es {
-		if exprRefersTo(e, name) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(es, func(e engine.Expr) bool { return exprRefersTo(e, name) })
 }
 
 func exprRefersTo(e engine.Expr, name string) bool {
-	if e == nil {
-		return false
-	}
-	for _, n := range e.Tasks() {
-		if n == name {
-			return true
-		}
-	}
-	return false
+	return e != nil && slices.Contains(e.Tasks(), name)
 }
 
 // readAgain repeats a finished read.

@@ -185,7 +185,7 @@ func (p *runPhase) recordState(state phaseState, err error) error {
 		return lost // the rescue could not be completed, so it stays unfinished
 	}
 	l := phaseLine{T: "phase", Key: p.key, Name: p.ph.Name, State: state, At: p.env.now()}
-	if te := (*taskError)(nil); errors.As(err, &te) {
+	if te, ok := errors.AsType[*taskError](err); ok {
 		l.Task, l.Message = te.address, p.scrub.String(te.cause())
 	} else if err != nil {
 		l.Message = p.scrub.String(oneLine(err.Error()))
@@ -249,7 +249,7 @@ func (p *runPhase) runAlways(ctx context.Context, s *engine.Scope) error {
 // task that should have changed a member; nil if there is none.
 func (p *runPhase) cleanUp(ctx context.Context, s *engine.Scope, cause error) (stuck, err error) {
 	task, text := "", oneLine(cause.Error())
-	if te := (*taskError)(nil); errors.As(cause, &te) {
+	if te, ok := errors.AsType[*taskError](cause); ok {
 		task, text = te.address, te.cause()
 	}
 	inner := s.With(func(s *engine.Scope) {

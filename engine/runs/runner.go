@@ -320,7 +320,7 @@ func (r *runner) recordStop(err error, exposed time.Duration, now time.Time) err
 		T: "stop", Status: statusOf(err), Message: r.scrub.String(oneLine(err.Error())), Exposed: exposed, Outage: r.exposure.outage.end(now), At: now,
 		Exit: Outcome{Err: err, sent: r.sent}.ExitCode(),
 	}
-	if te := (*taskError)(nil); errors.As(err, &te) {
+	if te, ok := errors.AsType[*taskError](err); ok {
 		line.Task, line.Host, line.Message = te.address, te.host, r.scrub.String(te.cause())
 	}
 	return r.record(line)
@@ -342,7 +342,7 @@ func (e *taskError) cause() string {
 // newFailure returns why the run stopped, and how to continue it.
 func (r *runner) newFailure(err error) *Failure {
 	f := &Failure{Cause: oneLine(err.Error()), Undone: r.undone, Owing: r.owing, GoOn: "etcdplay resume " + r.env.Identity.ID}
-	if te := (*taskError)(nil); errors.As(err, &te) {
+	if te, ok := errors.AsType[*taskError](err); ok {
 		f.Address, f.Host, f.Cause = te.address, te.host, te.cause()
 		if te.task != nil {
 			f.Subject = &te.task.Range
@@ -354,7 +354,7 @@ func (r *runner) newFailure(err error) *Failure {
 	if len(r.spared) > 0 {
 		f.Spared, f.GoOn = r.spared, "etcdplay abort "+r.env.Identity.ID
 	}
-	if drift := (*driftError)(nil); errors.As(err, &drift) && drift.final {
+	if drift, ok := errors.AsType[*driftError](err); ok && drift.final {
 		f.GoOn = ""
 	}
 	if r.env.Fleet.Mirror != nil {

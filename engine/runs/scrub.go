@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"io"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -51,11 +52,7 @@ func (s *Scrubber) Add(text string) {
 		return
 	}
 	// The replacer takes the first match, so longer forms come first.
-	var forms []string
-	for f := range s.known {
-		forms = append(forms, f)
-	}
-	slices.SortFunc(forms, func(a, b string) int {
+	forms := slices.SortedFunc(maps.Keys(s.known), func(a, b string) int {
 		if len(a) != len(b) {
 			return len(b) - len(a)
 		}
@@ -161,8 +158,7 @@ func (s *Scrubber) addMarked(v cty.Value, within bool) {
 			s.Add(v.AsString())
 		}
 	case v.CanIterateElements():
-		for it := v.ElementIterator(); it.Next(); {
-			_, e := it.Element()
+		for _, e := range v.Elements() {
 			s.addMarked(e, within)
 		}
 	}

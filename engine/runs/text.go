@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"unicode"
@@ -31,12 +32,7 @@ func oneLine(text string) string { return strings.Join(strings.Fields(text), " "
 
 // sortedNames is the keys of m in order.
 func sortedNames[V any](m map[string]V) []string {
-	names := make([]string, 0, len(m))
-	for name := range m {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
+	return slices.Sorted(maps.Keys(m))
 }
 
 // purposeOf returns the task's description as a paragraph of its own. If its host is
@@ -46,4 +42,13 @@ func purposeOf(t *engine.Task) string {
 		return ""
 	}
 	return "\n\n" + sentence(t.Description)
+}
+
+// sortedValues returns the values of m in the order of their keys.
+func sortedValues[V any](m map[string]V) []V {
+	var values []V
+	for _, name := range sortedNames(m) {
+		values = append(values, m[name])
+	}
+	return values
 }

@@ -3,6 +3,7 @@ package runs
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -79,9 +80,7 @@ func (f *journalState) restorePhase(key string) {
 		}
 		f.done[address] = past.done[address]
 	}
-	for address, keys := range past.loops {
-		f.loops[address] = keys
-	}
+	maps.Copy(f.loops, past.loops)
 	delete(f.failed, key)
 }
 

@@ -1,6 +1,7 @@
 package world
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -109,9 +110,7 @@ func (w *World) SetUnit(host, unit, state string) {
 		w.startProgram(host, m)
 	}
 	m.Health, m.Why = Healthy, ""
-	if m.Name == "" {
-		m.Name = m.Given
-	}
+	m.Name = cmp.Or(m.Name, m.Given)
 }
 
 // followLeader notes who leads once the member has stopped, started, or both. That is not known if

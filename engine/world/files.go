@@ -1,6 +1,7 @@
 package world
 
 import (
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -109,9 +110,7 @@ func (h *Host) Move(from, to string) {
 	}
 	h.forgetTree(from)
 	h.forgetTree(to)
-	for p, e := range moved {
-		f.entries[p] = e
-	}
+	maps.Copy(f.entries, moved)
 	f.entries[from] = entry{state: Absent}
 }
 
@@ -161,11 +160,7 @@ func (h *Host) Written(dir string) (paths []string) {
 }
 
 func (h *Host) forgetTree(path string) {
-	for p := range h.ensureFiles().entries {
-		if isWithin(p, path) {
-			delete(h.Files.entries, p)
-		}
-	}
+	maps.DeleteFunc(h.ensureFiles().entries, func(p string, _ entry) bool { return isWithin(p, path) })
 }
 
 func (f *Files) clone() *Files {
@@ -173,9 +168,7 @@ func (f *Files) clone() *Files {
 		return nil
 	}
 	c := &Files{entries: map[string]entry{}}
-	for p, e := range f.entries {
-		c.entries[p] = e
-	}
+	maps.Copy(c.entries, f.entries)
 	return c
 }
 

@@ -95,10 +95,7 @@ func ParseInitialCluster(text string) (map[string][]string, error) {
 }
 
 func sameURLs(a, b []string) bool {
-	a, b = slices.Clone(a), slices.Clone(b)
-	slices.Sort(a)
-	slices.Sort(b)
-	return slices.Equal(a, b)
+	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
 // MayConfigure is Q17: the configuration of a member of a running cluster does not

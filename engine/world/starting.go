@@ -1,6 +1,9 @@
 package world
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Data says which member and cluster the data directory of a host belongs to.
 type Data struct {
@@ -46,10 +49,5 @@ func (c *Cluster) MayStart(host, unit string, data Data) Verdict {
 // hasPlannedMember reports whether the model has a member whose ID becomes known
 // only during the run.
 func (c *Cluster) hasPlannedMember() bool {
-	for _, m := range c.Members {
-		if m.ID == "" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.Members, func(m Member) bool { return m.ID == "" })
 }

@@ -23,12 +23,7 @@ type Check struct {
 
 // OK reports whether every check holds.
 func (v Verdict) OK() bool {
-	for _, c := range v.Checks {
-		if !c.Holds {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(v.Checks, func(c Check) bool { return !c.Holds })
 }
 
 // CountsVoters reports whether the verdict depends on how many voters serve at this moment.

@@ -241,8 +241,6 @@ func (w *World) Host(name string) *Host {
 
 func (h *Host) clone() *Host {
 	c := &Host{Units: map[string]string{}, Masked: maps.Clone(h.Masked), Files: h.Files.clone(), Program: h.Program, Reloaded: h.Reloaded}
-	for k, v := range h.Units {
-		c.Units[k] = v
-	}
+	maps.Copy(c.Units, h.Units)
 	return c
 }

@@ -22,7 +22,7 @@ import (
 func ConvertArgument(t *engine.Type, a engine.Arg, x *syntax.Expr, v cty.Value) (cty.Value, engine.Diagnostics) {
 	unsuitable := func(err error) (cty.Value, engine.Diagnostics) {
 		name, text := a.Name, err.Error()
-		if te := (*eval.TypeError)(nil); errors.As(err, &te) && len(te.Path) > 0 {
+		if te, ok := errors.AsType[*eval.TypeError](err); ok && len(te.Path) > 0 {
 			path := eval.PathText(te.Path)
 			name, text = name+path, strings.TrimPrefix(text, path+": ")
 		}
@@ -38,7 +38,7 @@ func ConvertArgument(t *engine.Type, a engine.Arg, x *syntax.Expr, v cty.Value) 
 		}
 		return out, nil
 	}
-	if a.NoSecret && isSensitive(out) {
+	if a.NoSecret && eval.IsSensitive(out) {
 		return cty.NilVal, secretArgumentFinding(t, a, x)
 	}
 	if key, ok := findNullElement(out); ok {
@@ -86,8 +86,8 @@ func findNullElement(v cty.Value) (key cty.Value, found bool) {
 	if ty := v.Type(); !v.IsKnown() || v.IsNull() || !ty.IsListType() && !ty.IsMapType() {
 		return cty.NilVal, false
 	}
-	for it := v.ElementIterator(); it.Next(); {
-		if k, e := it.Element(); isNull(e) {
+	for k, e := range v.Elements() {
+		if isNull(e) {
 			return k, true
 		}
 	}
@@ -106,8 +106,7 @@ func checkKinds(a engine.Arg, v cty.Value) error {
 	case ty == cty.Number && a.Whole:
 		return eval.CheckWhole(v)
 	case ty.IsListType(), ty.IsSetType(), ty.IsMapType():
-		for it := v.ElementIterator(); it.Next(); {
-			_, e := it.Element()
+		for _, e := range v.Elements() {
 			if err := checkKinds(a, e); err != nil {
 				return err
 			}

@@ -61,12 +61,8 @@ func (c *checker) checkPassedValue(t *Task, i *syntax.Expr, v cty.Value, good bo
 	}
 	variable := callee.variables[i.Name]
 	if variable == nil {
-		var names []string
-		for _, v := range callee.Variables {
-			names = append(names, v.Name)
-		}
 		c.add(diag.New(diag.CallUnknown, "Undeclared variable", i.NameRange, i.Place,
-			"%s declares no variable %q.%s", callee.File.Name, i.Name, diag.DidYouMean(i.Name, names)))
+			"%s declares no variable %q.%s", callee.File.Name, i.Name, diag.DidYouMean(i.Name, callee.variableNames())))
 		return
 	}
 	if !good {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/hcl/diag"
+	"github.com/etcdplay/etcdplay/hcl/eval"
 	"github.com/etcdplay/etcdplay/hcl/syntax"
 )
 
@@ -228,12 +229,12 @@ func (c *checker) checkOutput(o *syntax.Output) {
 	if !ok {
 		return
 	}
-	if isSensitive(v) && !o.Sensitive {
+	if eval.IsSensitive(v) && !o.Sensitive {
 		c.add(diag.New(diag.SecretShown, "Sensitive output", o.Value.Range(), o.Value.Place,
 			"The value of output %q is sensitive, and outputs are shown. Write sensitive = true in the output block, or remove the sensitive value.", o.Name))
 	}
 	if o.Sensitive {
-		v = markSensitive(v)
+		v = eval.MarkSensitive(v)
 	}
 	c.out.Outputs[o.Name] = v
 }

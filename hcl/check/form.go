@@ -91,7 +91,7 @@ func convertMessage(x *syntax.Expr, v cty.Value) (cty.Value, engine.Diagnostics)
 	if isNull(out) {
 		return cty.NilVal, nullFinding(x, x.Name)
 	}
-	if isSensitive(out) {
+	if eval.IsSensitive(out) {
 		return cty.NilVal, single(diag.New(diag.SecretShown, "Sensitive value in a message", x.Range(), x.Place,
 			"The message is shown if the condition is false, so it cannot contain a sensitive value. Remove it from the message."))
 	}
@@ -117,7 +117,7 @@ func convertHost(x *syntax.Expr, v cty.Value) (cty.Value, engine.Diagnostics) {
 	if isNull(out) {
 		return cty.NilVal, nullFinding(x, x.Name)
 	}
-	if isSensitive(out) {
+	if eval.IsSensitive(out) {
 		return cty.NilVal, shownSecretFinding(x, x.Name)
 	}
 	return out, nil
@@ -138,7 +138,7 @@ func convertHosts(x *syntax.Expr, v cty.Value) (cty.Value, engine.Diagnostics) {
 	if isNull(out) {
 		return cty.NilVal, nullFinding(x, x.Name)
 	}
-	if isSensitive(out) {
+	if eval.IsSensitive(out) {
 		return cty.NilVal, shownSecretFinding(x, x.Name)
 	}
 	return out, checkDistinctHosts(x, out)
@@ -151,8 +151,7 @@ func checkDistinctHosts(x *syntax.Expr, list cty.Value) engine.Diagnostics {
 		return nil
 	}
 	seen := map[string]bool{}
-	for it := list.ElementIterator(); it.Next(); {
-		_, h := it.Element()
+	for _, h := range list.Elements() {
 		if !h.IsKnown() || h.IsNull() || !h.GetAttr("name").IsKnown() {
 			continue
 		}

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
@@ -95,13 +96,7 @@ func (l *local) noteTask(m taskMention) {
 // reportLocalCycle reports the cycle that path closes at l, once, at the local that is
 // written first.
 func (c *checker) reportLocalCycle(l *local, path []*local) {
-	from := 0
-	for i, p := range path {
-		if p == l {
-			from = i
-		}
-	}
-	ring := path[from:]
+	ring := path[slices.Index(path, l):]
 	first := 0
 	for i, p := range ring {
 		p.state = cyclic

@@ -2,6 +2,7 @@ package check
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -30,9 +31,7 @@ type nameScope struct {
 func (c *checker) checkReferences(x *syntax.Expr, refs []scope.Reference, at nameScope) bool {
 	good := true
 	for _, r := range refs {
-		if !c.checkReference(x, r, at) {
-			good = false
-		}
+		good = c.checkReference(x, r, at) && good
 	}
 	return good
 }
@@ -168,7 +167,7 @@ func (c *checker) variableReference(x *syntax.Expr, r scope.Reference) bool {
 		detail += fmt.Sprintf(" HCL reads a dash as a part of the name, so a subtraction needs spaces: var.%s - %s.", left, right)
 	} else if c.out.locals[r.Name] != nil {
 		detail += fmt.Sprintf(" Did you mean local.%s?", r.Name)
-	} else if near := diag.Closest(r.Name, c.variableNames()); near != "" {
+	} else if near := diag.Closest(r.Name, c.out.variableNames()); near != "" {
 		detail += fmt.Sprintf(" Did you mean var.%s?", near)
 	} else {
 		detail += fmt.Sprintf(" Declare it: variable %q { type = ... }.", r.Name)
@@ -187,9 +186,9 @@ func (c *checker) subtraction(name string) (left, right string, ok bool) {
 	return "", "", false
 }
 
-func (c *checker) variableNames() []string {
-	names := make([]string, 0, len(c.out.Variables))
-	for _, v := range c.out.Variables {
+func (p *Playbook) variableNames() []string {
+	names := make([]string, 0, len(p.Variables))
+	for _, v := range p.Variables {
 		names = append(names, v.Name)
 	}
 	return names
@@ -312,12 +311,7 @@ func isAttr(s hcl.Traverser) bool {
 }
 
 func attributeNames(ty cty.Type) []string {
-	names := make([]string, 0, len(ty.AttributeTypes()))
-	for n := range ty.AttributeTypes() {
-		names = append(names, n)
-	}
-	slices.Sort(names)
-	return names
+	return slices.Sorted(maps.Keys(ty.AttributeTypes()))
 }
 
 // noteLines returns a list in lines that fit a terminal.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/hcl/diag"
+	"github.com/etcdplay/etcdplay/hcl/eval"
 	"github.com/etcdplay/etcdplay/hcl/scope"
 	"github.com/etcdplay/etcdplay/hcl/syntax"
 )
@@ -144,15 +145,15 @@ func (c *checker) resultValue(t *Task) cty.Value {
 	for _, r := range t.Type.Results {
 		v := cty.UnknownVal(r.Type)
 		if r.Sensitive {
-			v = markSensitive(v)
+			v = eval.MarkSensitive(v)
 		}
 		attrs[r.Name] = v
 	}
 	if t.Callee != nil {
 		for name, v := range t.Callee.Outputs {
 			u := cty.UnknownVal(v.Type())
-			if isSensitive(v) {
-				u = markSensitive(u)
+			if eval.IsSensitive(v) {
+				u = eval.MarkSensitive(u)
 			}
 			attrs[name] = u
 		}

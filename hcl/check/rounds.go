@@ -1,6 +1,9 @@
 package check
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -56,8 +59,7 @@ func hasRoundKey(ty cty.Type) bool {
 // checkRoundKeys checks the known keys of a list for for_each.
 func checkRoundKeys(x *syntax.Expr, list cty.Value) engine.Diagnostics {
 	seen := map[string]bool{}
-	for it := list.ElementIterator(); it.Next(); {
-		_, k := it.Element()
+	for _, k := range list.Elements() {
 		if plain, _ := k.Unmark(); plain.Type().IsObjectType() && plain.IsKnown() && !plain.IsNull() {
 			k = plain.GetAttr("name")
 		}
@@ -86,8 +88,8 @@ func checkRoundKeys(x *syntax.Expr, list cty.Value) engine.Diagnostics {
 // UnknownEach returns the value of each in the rounds of a loop over v.
 func UnknownEach(v cty.Value) cty.Value {
 	_, value := elementOf(v)
-	if isSensitive(v) {
-		value = markSensitive(value)
+	if eval.IsSensitive(v) {
+		value = eval.MarkSensitive(value)
 	}
 	return cty.ObjectVal(map[string]cty.Value{"key": cty.UnknownVal(cty.String).RefineNotNull(), "value": value})
 }
@@ -100,10 +102,7 @@ func elementOf(coll cty.Value) (key, elem cty.Value) {
 	case ty.IsMapType():
 		key, elem = cty.UnknownVal(cty.String), cty.UnknownVal(ty.ElementType())
 	case ty.IsObjectType():
-		var types []cty.Type
-		for _, t := range ty.AttributeTypes() {
-			types = append(types, t)
-		}
+		types := slices.Collect(maps.Values(ty.AttributeTypes()))
 		key, elem = cty.UnknownVal(cty.String), cty.UnknownVal(commonType(types))
 	case ty.IsListType(), ty.IsSetType():
 		elem = cty.UnknownVal(ty.ElementType())
@@ -117,12 +116,7 @@ func elementOf(coll cty.Value) (key, elem cty.Value) {
 
 // commonType returns the type that all of these equal, or cty.DynamicPseudoType.
 func commonType(types []cty.Type) cty.Type {
-	for _, t := range types {
-		if !t.Equals(types[0]) {
-			return cty.DynamicPseudoType
-		}
-	}
-	if len(types) == 0 {
+	if len(types) == 0 || slices.ContainsFunc(types, func(t cty.Type) bool { return !t.Equals(types[0]) }) {
 		return cty.DynamicPseudoType
 	}
 	return types[0]

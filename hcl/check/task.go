@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -99,10 +100,7 @@ func (c *checker) checkTargets(t *Task) {
 		c.add(diag.New(diag.NeedsHost, "Missing host", t.Range, t.Place,
 			"%s runs on a host. Write on = host[\"NAME\"], or on_each = [...] for several.", t.Task.Type))
 	case t.Type.Where == engine.Controller && targeted:
-		x := t.On
-		if x == nil {
-			x = t.OnEach
-		}
+		x := cmp.Or(t.On, t.OnEach)
 		detail := fmt.Sprintf("%s does not run on a host, so it does not take %s. Remove the argument.", t.Task.Type, x.Name)
 		if _, ok := c.Types.args[t.Type]["via"]; ok {
 			detail = fmt.Sprintf("%s connects to the cluster, not to a host, so it does not take %s. To connect through a host, write via.", t.Task.Type, x.Name)

@@ -88,7 +88,7 @@ func (e valueError) Error() string { return string(e) }
 func Assign(v *Variable, val cty.Value) (cty.Value, error) {
 	out, err := eval.Strict(val, v.Type, v.Defaults)
 	if err != nil {
-		if te := (*eval.TypeError)(nil); errors.As(err, &te) && len(te.Path) > 0 {
+		if te, ok := errors.AsType[*eval.TypeError](err); ok && len(te.Path) > 0 {
 			return cty.NilVal, valueError("var." + v.Name + err.Error())
 		}
 		return cty.NilVal, valueError("var." + v.Name + ": " + err.Error())
@@ -97,7 +97,7 @@ func Assign(v *Variable, val cty.Value) (cty.Value, error) {
 		return cty.NilVal, valueError("var." + v.Name + " must not be null. Give it a value, or write nullable = true in its block.")
 	}
 	if v.Sensitive {
-		out = markSensitive(out)
+		out = eval.MarkSensitive(out)
 	}
 	return out, nil
 }
@@ -109,21 +109,13 @@ func (v *Variable) Unknown() cty.Value {
 		u = u.RefineNotNull()
 	}
 	if v.Sensitive {
-		u = markSensitive(u)
+		u = eval.MarkSensitive(u)
 	}
 	return u
 }
 
 // checkCondition checks both parts of a condition.
 func (c *checker) checkCondition(x *syntax.Condition, at nameScope) {
-	if x.Condition != nil {
-		c.checkExpression(x.Condition, at, Condition)
-	}
-	if x.Message != nil {
-		c.checkExpression(x.Message, at, Message)
-	}
+	c.checkOptional(x.Condition, at, Condition)
+	c.checkOptional(x.Message, at, Message)
 }
-
-func isSensitive(v cty.Value) bool { return eval.IsSensitive(v) }
-
-func markSensitive(v cty.Value) cty.Value { return eval.MarkSensitive(v) }

@@ -1,7 +1,9 @@
 package clct
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -39,12 +41,7 @@ func platformFields() map[string]map[string]string {
 
 // Platforms lists the platforms that support placeholders.
 func Platforms() []string {
-	var names []string
-	for name := range platformFields() {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
+	return slices.Sorted(maps.Keys(platformFields()))
 }
 
 // Rendering contains the options for writing a drop-in.
@@ -132,10 +129,7 @@ func fillTemplate(word string, fields map[string]string) (filled, unknown string
 		field := word[start+1 : end]
 		variable, ok := fields[field]
 		if !ok {
-			if field == "" {
-				field = " "
-			}
-			return "", field
+			return "", cmp.Or(field, " ")
 		}
 		word = strings.Replace(word, "{"+field+"}", "${"+variable+"}", 1)
 		// The search continues at the old end of the placeholder, in the new

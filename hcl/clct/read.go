@@ -64,7 +64,7 @@ func (r *reader) read() *Config {
 		switch {
 		case p.key == "etcd":
 			section = &pairs[i]
-		case !isSection(p.key):
+		case !slices.Contains(sectionNames, p.key):
 			r.addUnknownKey(p.key, p.at, sectionNames)
 		}
 	}
@@ -75,7 +75,7 @@ func (r *reader) read() *Config {
 	if c != nil {
 		c.sectionRange = &section.at
 		for _, p := range pairs {
-			if p.key != "etcd" && isSection(p.key) {
+			if p.key != "etcd" && slices.Contains(sectionNames, p.key) {
 				c.otherSections = append(c.otherSections, p.key)
 			}
 		}
@@ -95,20 +95,8 @@ func (r *reader) addNoSection(at *engine.Range) *Config {
 // sectionNames lists the top-level keys of a config.
 var sectionNames = []string{"version", "ignition", "storage", "systemd", "networkd", "passwd", "etcd", "flannel", "update", "docker", "locksmith"}
 
-func isSection(name string) bool {
-	for _, s := range sectionNames {
-		if s == name {
-			return true
-		}
-	}
-	return false
-}
-
 func (r *reader) addUnknownKey(name string, at engine.Range, known []string) {
-	detail := "The transpiler ignores it."
-	if hint := diag.DidYouMean(name, known); hint != "" {
-		detail += hint
-	}
+	detail := "The transpiler ignores it." + diag.DidYouMean(name, known)
 	r.add(diag.Warn(diag.Bare(diag.ConfigKey, unrecognized+name, "%s", detail)), at)
 }
 
@@ -234,14 +222,12 @@ func expectedValue(k kind) string {
 
 // addSyntaxError reports an error of the YAML parser.
 func (r *reader) addSyntaxError(err error) {
-	message := firstLine(err.Error())
+	message, _, _ := strings.Cut(err.Error(), "\n")
 	var at *engine.Range
-	var e yaml.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[yaml.Error](err); ok {
 		message = strings.TrimSuffix(upperFirst(e.GetMessage()), ".")
 		if t := e.GetToken(); t != nil && t.Position != nil {
-			tokenRange := r.src.tokenRange(t)
-			at = &tokenRange
+			at = new(r.src.tokenRange(t))
 		}
 	}
 	if at != nil {
@@ -253,11 +239,6 @@ func (r *reader) addSyntaxError(err error) {
 	d := diag.Bare(diag.ConfigSyntax, "Invalid YAML", "%s. Indent with spaces, not tabs. Put a text in quotes if it contains a colon and a space, or begins with one of { } [ ] * & ! | > ' \" %% @ `.", message)
 	d.Subject = at
 	r.found = append(r.found, d)
-}
-
-func firstLine(s string) string {
-	line, _, _ := strings.Cut(s, "\n")
-	return line
 }
 
 func upperFirst(s string) string {
@@ -292,9 +273,5 @@ func parseYAML(src string) (root ast.Node, err error) {
 
 // isPlain reports whether t is the token of a scalar without quotes.
 func isPlain(t *token.Token) bool {
-	switch t.Type {
-	case token.SingleQuoteType, token.DoubleQuoteType:
-		return false
-	}
-	return true
+	return t.Type != token.SingleQuoteType && t.Type != token.DoubleQuoteType
 }

@@ -1,6 +1,7 @@
 package clct
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -122,8 +123,5 @@ func (s scalar) convertTo(k kind, f Flavour) (any, error) {
 	if len(shown) > 10 {
 		shown = shown[:7] + "..."
 	}
-	if s.tag != "" {
-		tag = s.tag
-	}
-	return nil, fmt.Errorf("cannot unmarshal %s `%s` into %s", tag, shown, k.goType())
+	return nil, fmt.Errorf("cannot unmarshal %s `%s` into %s", cmp.Or(s.tag, tag), shown, k.goType())
 }

@@ -47,12 +47,10 @@ const (
 // for the parser.
 func (s *source) checkLimits() *engine.Diagnostic {
 	if len(s.raw) > MaxSize {
-		d := diag.Bare(diag.FileTooBig, "File too big", "The config has %d bytes. The maximum is %d, since no cloud accepts more. Store large files elsewhere.", len(s.raw), MaxSize)
-		return &d
+		return new(diag.Bare(diag.FileTooBig, "File too big", "The config has %d bytes. The maximum is %d, since no cloud accepts more. Store large files elsewhere.", len(s.raw), MaxSize))
 	}
 	if problem := diag.EncodingProblem(s.raw); problem != "" {
-		d := diag.Bare(diag.FileEncoding, "Not UTF-8 text", "%s %s", s.file, problem)
-		return &d
+		return new(diag.Bare(diag.FileEncoding, "Not UTF-8 text", "%s %s", s.file, problem))
 	}
 	depth, run := 0, 0
 	for i := range len(s.text) {
@@ -68,8 +66,7 @@ func (s *source) checkLimits() *engine.Diagnostic {
 		}
 		if depth > maxNesting || run > maxIndicators {
 			d := diag.Bare(diag.FileNesting, "Nested too deeply", "The maximum depth of brackets and lists is %d.", maxNesting)
-			at := s.span(i, i+1)
-			d.Subject = &at
+			d.Subject = new(s.span(i, i+1))
 			return &d
 		}
 	}
@@ -115,11 +112,7 @@ func (s *source) tokenRange(t *token.Token) engine.Range {
 	if strings.HasPrefix(s.text[from:], t.Value) && t.Value != "" && !strings.Contains(t.Value, "\n") {
 		return s.span(from, from+len(t.Value))
 	}
-	end := strings.IndexByte(s.text[from:], '\n')
-	if end < 0 {
-		end = len(s.text) - from
-	}
-	rest := s.text[from : from+end]
+	rest, _, _ := strings.Cut(s.text[from:], "\n")
 	if quote := strings.IndexAny(rest, `"'`); quote == 0 {
 		if i := strings.IndexByte(rest[1:], rest[0]); i >= 0 {
 			return s.span(from, from+i+2)

@@ -7,6 +7,7 @@
 package diag
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,15 +27,9 @@ type Place struct {
 // New returns an error with its code and range. The detail, from format and args, says in
 // full sentences what is wrong and what to write instead.
 func New(code Code, summary string, at hcl.Range, p Place, format string, args ...any) engine.Diagnostic {
-	return engine.Diagnostic{
-		Severity: engine.Error,
-		Code:     string(code),
-		Summary:  summary,
-		Detail:   fmt.Sprintf(format, args...),
-		Subject:  Range(at),
-		In:       p.In,
-		Task:     p.Task,
-	}
+	d := Bare(code, summary, format, args...)
+	d.Subject, d.In, d.Task = Range(at), p.In, p.Task
+	return d
 }
 
 // Bare returns an error without a place in a file.
@@ -105,10 +100,7 @@ func Sort(ds engine.Diagnostics) engine.Diagnostics {
 	slices.SortStableFunc(ds, func(a, b engine.Diagnostic) int {
 		af, as := place(a)
 		bf, bs := place(b)
-		if af != bf {
-			return af - bf
-		}
-		return as - bs
+		return cmp.Or(af-bf, as-bs)
 	})
 	return slices.CompactFunc(ds, func(a, b engine.Diagnostic) bool {
 		if a.Code != b.Code || a.Summary != b.Summary || a.Detail != b.Detail || (a.Subject == nil) != (b.Subject == nil) {

@@ -2,6 +2,7 @@ package diag
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -23,9 +24,7 @@ type Options struct {
 // carets under the range, the detail, and the values of a failed condition. sources holds
 // the files by name; without its file, a finding is written without the line.
 func Write(w io.Writer, ds engine.Diagnostics, sources map[string][]byte, o Options) error {
-	if o.Width == 0 {
-		o.Width = 76
-	}
+	o.Width = cmp.Or(o.Width, 76)
 	var b bytes.Buffer
 	for i, d := range ds {
 		if i > 0 {

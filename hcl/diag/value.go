@@ -1,6 +1,8 @@
 package diag
 
 import (
+	"cmp"
+	"fmt"
 	"math/big"
 	"strconv"
 	"strings"
@@ -23,9 +25,7 @@ const (
 // "(sensitive)". Unknown parts are the given text, for example "(known after task.add)",
 // or "(unknown)" if that is empty; the known beginning of a string comes before it.
 func Value(v cty.Value, unknown string) string {
-	if unknown == "" {
-		unknown = "(unknown)"
-	}
+	unknown = cmp.Or(unknown, "(unknown)")
 	var b strings.Builder
 	writeText(&b, v, unknown)
 	return b.String()
@@ -170,16 +170,11 @@ func Quote(s string) string {
 		case r == utf8.RuneError || unicode.IsPrint(r):
 			b.WriteRune(r)
 		case r > 0xffff:
-			b.WriteString(`\U` + hexDigits(r, 8))
+			fmt.Fprintf(&b, `\U%08x`, r)
 		default:
-			b.WriteString(`\u` + hexDigits(r, 4))
+			fmt.Fprintf(&b, `\u%04x`, r)
 		}
 	}
 	b.WriteByte('"')
 	return b.String()
-}
-
-func hexDigits(r rune, width int) string {
-	s := strconv.FormatInt(int64(r), 16)
-	return strings.Repeat("0", max(width-len(s), 0)) + s
 }

@@ -18,9 +18,7 @@ func clctFunctions() []Function {
 			Doc:     "The systemd drop-in that the Container Linux Config Transpiler generates from these settings. % and $ in values are escaped, so that systemd does not expand them. " + of,
 			Example: `clct::dropin({ name = "node4" })`,
 			Yields:  `"[Service]\nExecStart=\nExecStart=/usr/lib/coreos/etcd-wrapper $ETCD_OPTS \\\n  --name=\"node4\""`,
-			Impl: bounded(settingsFunction(func(c *clct.Config) (string, error) {
-				return escapedDropin(c)
-			}), nil),
+			Impl:    bounded(settingsFunction(escapedDropin), nil),
 		},
 		{
 			Name: "clct::config", Group: "clct::", Signature: "clct::config(etcd object) string",

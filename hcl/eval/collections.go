@@ -13,12 +13,12 @@ func collectionFunctions() []Function {
 		{
 			Name: "alltrue", Group: "collections", Signature: "alltrue(conditions list(bool)) bool",
 			Doc:     "Whether all conditions are true. An empty list yields true.",
-			Example: `alltrue([true, false])`, Yields: `false`, Impl: bounded(allTrue(), nil),
+			Example: `alltrue([true, false])`, Yields: `false`, Impl: bounded(shortCircuit(cty.False), nil),
 		},
 		{
 			Name: "anytrue", Group: "collections", Signature: "anytrue(conditions list(bool)) bool",
 			Doc:     "Whether at least one condition is true. An empty list yields false.",
-			Example: `anytrue([true, false])`, Yields: `true`, Impl: bounded(anyTrue(), nil),
+			Example: `anytrue([true, false])`, Yields: `true`, Impl: bounded(shortCircuit(cty.True), nil),
 		},
 		{
 			Name: "coalesce", Group: "collections", Signature: "coalesce(values...) value",
@@ -113,10 +113,6 @@ func collectionFunctions() []Function {
 	}
 }
 
-func allTrue() function.Function { return shortCircuit(cty.False) }
-
-func anyTrue() function.Function { return shortCircuit(cty.True) }
-
 // shortCircuit returns a function that yields decisive if any condition equals
 // it, and else its opposite.
 func shortCircuit(decisive cty.Value) function.Function {
@@ -126,8 +122,7 @@ func shortCircuit(decisive cty.Value) function.Function {
 		RefineResult: notNull,
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
 			out := decisive.Not()
-			for it := args[0].ElementIterator(); it.Next(); {
-				i, e := it.Element()
+			for i, e := range args[0].Elements() {
 				switch {
 				case e.IsNull():
 					return cty.NilVal, function.NewArgErrorf(0, "condition %s is null", diag.Value(i, ""))
@@ -199,10 +194,7 @@ func one() function.Function {
 			case !n.RawEquals(cty.NumberIntVal(1)):
 				return cty.NilVal, function.NewArgErrorf(0, "there are %s elements, but at most one is allowed", diag.Value(n, ""))
 			}
-			it := args[0].ElementIterator()
-			it.Next()
-			_, e := it.Element()
-			return e, nil
+			return args[0].AsValueSlice()[0], nil
 		},
 	})
 }
@@ -212,8 +204,8 @@ func checkKeys(args []cty.Value) error {
 	if len(args) == 0 || args[0].IsNull() || !args[0].IsKnown() || !args[0].CanIterateElements() {
 		return nil
 	}
-	for it := args[0].ElementIterator(); it.Next(); {
-		if i, k := it.Element(); k.IsNull() {
+	for i, k := range args[0].Elements() {
+		if k.IsNull() {
 			return function.NewArgErrorf(0, "key %s is null", diag.Value(i, ""))
 		}
 	}

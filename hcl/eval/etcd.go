@@ -105,8 +105,7 @@ func peerURLsOf(v cty.Value) (urls []string, ok bool, err error) {
 	if list.IsNull() || !list.CanIterateElements() {
 		return nil, false, inputError("peer_urls must be a list of strings")
 	}
-	for it := list.ElementIterator(); it.Next(); {
-		_, u := it.Element()
+	for _, u := range list.Elements() {
 		if u.IsNull() || u.Type() != cty.String {
 			return nil, false, inputError("peer_urls must be a list of strings")
 		}
@@ -175,11 +174,7 @@ func membersOf(v cty.Value) (list []cty.Value, ok bool, err error) {
 	if !v.IsKnown() || !v.CanIterateElements() {
 		return nil, false, nil
 	}
-	for it := v.ElementIterator(); it.Next(); {
-		_, e := it.Element()
-		list = append(list, e)
-	}
-	return list, true, nil
+	return v.AsValueSlice(), true, nil
 }
 
 func isSequence(ty cty.Type) bool {
@@ -414,7 +409,7 @@ func tlsFlags() function.Function {
 			for _, name := range attributeNames(v.Type()) {
 				flag, known := flags[name]
 				if !known {
-					return cty.NilVal, function.NewArgErrorf(0, "there is no TLS setting %s.%s", quote(name), didYouMean(name, attributeNames(ServerTLSType)))
+					return cty.NilVal, function.NewArgErrorf(0, "there is no TLS setting %s.%s", quote(name), diag.DidYouMean(name, attributeNames(ServerTLSType)))
 				}
 				switch a, want := v.GetAttr(name), ServerTLSType.AttributeType(name); {
 				case a.IsNull():
@@ -426,10 +421,7 @@ func tlsFlags() function.Function {
 					out[flag] = cty.StringVal("true")
 				}
 			}
-			if len(out) == 0 {
-				return cty.MapValEmpty(cty.String), nil
-			}
-			return cty.MapVal(out), nil
+			return mapOf(cty.String, out), nil
 		},
 	})
 }
@@ -446,7 +438,7 @@ func upgradePath() function.Function {
 			return cty.NilVal, function.NewArgError(2, err)
 		}
 		path, err := releases.Path(running, args[1].AsString(), via)
-		if wrong := (*releases.Error)(nil); errors.As(err, &wrong) {
+		if wrong, ok := errors.AsType[*releases.Error](err); ok {
 			at := slices.IndexFunc(params, func(p function.Parameter) bool { return p.Name == wrong.Arg })
 			return cty.NilVal, function.NewArgError(at, err)
 		}
@@ -457,8 +449,7 @@ func upgradePath() function.Function {
 // stringsOf returns the elements of a list of strings.
 func stringsOf(list cty.Value) ([]string, error) {
 	var all []string
-	for it := list.ElementIterator(); it.Next(); {
-		_, e := it.Element()
+	for _, e := range list.Elements() {
 		if e.IsNull() {
 			return nil, inputError("an element is null")
 		}

@@ -11,9 +11,6 @@ import (
 
 func whyNotJoin() function.Function {
 	return pureFunction(cty.String, func(args []cty.Value) (cty.Value, error) {
-		if !args[1].IsWhollyKnown() {
-			return cty.UnknownVal(cty.String), nil
-		}
 		var others []string
 		for _, v := range args[1].AsValueSlice() {
 			if !v.IsNull() {

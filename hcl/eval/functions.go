@@ -45,10 +45,7 @@ func Functions() []Function {
 // of templatefile is an error.
 func Table(files *Templates, dir string) map[string]function.Function {
 	table := map[string]function.Function{}
-	for _, f := range Functions() {
-		table[f.Name] = f.Impl
-	}
-	for _, f := range fileFunctions(files, dir) {
+	for _, f := range slices.Concat(Functions(), fileFunctions(files, dir)) {
 		table[f.Name] = f.Impl
 	}
 	return table
@@ -103,14 +100,16 @@ func pureFunction(ret cty.Type, impl func(args []cty.Value) (cty.Value, error), 
 		Type:         function.StaticReturnType(ret),
 		RefineResult: notNull,
 		Impl: func(args []cty.Value, ret cty.Type) (cty.Value, error) {
-			for _, a := range args {
-				if !a.IsWhollyKnown() {
-					return cty.UnknownVal(ret), nil
-				}
+			if !allKnown(args) {
+				return cty.UnknownVal(ret), nil
 			}
 			return impl(args)
 		},
 	})
+}
+
+func allKnown(args []cty.Value) bool {
+	return !slices.ContainsFunc(args, func(a cty.Value) bool { return !a.IsWhollyKnown() })
 }
 
 func notNull(b *cty.RefinementBuilder) *cty.RefinementBuilder { return b.NotNull() }

@@ -106,18 +106,10 @@ func HostValue(h engine.HostSpec) cty.Value {
 			"listen_client_urls": stringList(h.Member.ListenClientURLs),
 		})
 	}
-	labels := cty.MapValEmpty(cty.String)
-	if len(h.Labels) > 0 {
-		m := make(map[string]cty.Value, len(h.Labels))
-		for k, v := range h.Labels {
-			m[k] = cty.StringVal(v)
-		}
-		labels = cty.MapVal(m)
-	}
 	return cty.ObjectVal(map[string]cty.Value{
 		"name":    cty.StringVal(h.Name),
 		"address": cty.StringVal(h.Address),
-		"labels":  labels,
+		"labels":  stringMap(h.Labels),
 		"member":  member,
 	})
 }
@@ -149,14 +141,11 @@ func serverTLSValue(t *engine.ServerTLS) cty.Value {
 // HostsValue returns the value of the name host: a map of all hosts by their
 // names.
 func HostsValue(hosts []engine.HostSpec) cty.Value {
-	if len(hosts) == 0 {
-		return cty.MapValEmpty(HostType)
-	}
 	m := make(map[string]cty.Value, len(hosts))
 	for _, h := range hosts {
 		m[h.Name] = HostValue(h)
 	}
-	return cty.MapVal(m)
+	return mapOf(HostType, m)
 }
 
 // HostList returns the hosts with these names, in the order of names. It leaves
@@ -180,24 +169,18 @@ func hostList(names []string, byName map[string]engine.HostSpec) cty.Value {
 			list = append(list, HostValue(h))
 		}
 	}
-	if len(list) == 0 {
-		return cty.ListValEmpty(HostType)
-	}
-	return cty.ListVal(list)
+	return listOf(HostType, list)
 }
 
 // GroupsValue returns the value of the name group: the hosts of every group, in
 // the order of the inventory.
 func GroupsValue(groups map[string][]string, hosts []engine.HostSpec) cty.Value {
-	if len(groups) == 0 {
-		return cty.MapValEmpty(cty.List(HostType))
-	}
 	byName := hostsByName(hosts)
 	m := make(map[string]cty.Value, len(groups))
 	for name, members := range groups {
 		m[name] = hostList(members, byName)
 	}
-	return cty.MapVal(m)
+	return mapOf(cty.List(HostType), m)
 }
 
 // ClusterValue returns the value of the name cluster.
@@ -226,24 +209,12 @@ func ClusterValue(c engine.Cluster, hosts []engine.HostSpec) cty.Value {
 func settingsValue(hosts []engine.HostSpec) cty.Value {
 	all := map[string]cty.Value{}
 	for _, h := range hosts {
-		of := map[string]cty.Value{}
-		for flag, value := range h.Settings {
-			of[flag] = cty.StringVal(value)
-		}
-		if all[h.Name] = cty.MapValEmpty(cty.String); len(of) > 0 {
-			all[h.Name] = cty.MapVal(of)
-		}
+		all[h.Name] = stringMap(h.Settings)
 	}
-	if len(all) == 0 {
-		return cty.MapValEmpty(cty.Map(cty.String))
-	}
-	return cty.MapVal(all)
+	return mapOf(cty.Map(cty.String), all)
 }
 
 func backupsValue(places []engine.BackupPlace) cty.Value {
-	if len(places) == 0 {
-		return cty.ListValEmpty(BackupPlaceType)
-	}
 	var all []cty.Value
 	for _, p := range places {
 		all = append(all, cty.ObjectVal(map[string]cty.Value{
@@ -252,16 +223,37 @@ func backupsValue(places []engine.BackupPlace) cty.Value {
 			"encrypted": cty.BoolVal(len(p.Recipients) > 0),
 		}))
 	}
-	return cty.ListVal(all)
+	return listOf(BackupPlaceType, all)
 }
 
 func stringList(ss []string) cty.Value {
-	if len(ss) == 0 {
-		return cty.ListValEmpty(cty.String)
-	}
 	vs := make([]cty.Value, len(ss))
 	for i, s := range ss {
 		vs[i] = cty.StringVal(s)
 	}
-	return cty.ListVal(vs)
+	return listOf(cty.String, vs)
+}
+
+func stringMap(texts map[string]string) cty.Value {
+	m := make(map[string]cty.Value, len(texts))
+	for k, v := range texts {
+		m[k] = cty.StringVal(v)
+	}
+	return mapOf(cty.String, m)
+}
+
+// listOf is cty.ListVal that also takes no elements.
+func listOf(element cty.Type, list []cty.Value) cty.Value {
+	if len(list) == 0 {
+		return cty.ListValEmpty(element)
+	}
+	return cty.ListVal(list)
+}
+
+// mapOf is cty.MapVal that also takes no elements.
+func mapOf(element cty.Type, m map[string]cty.Value) cty.Value {
+	if len(m) == 0 {
+		return cty.MapValEmpty(element)
+	}
+	return cty.MapVal(m)
 }

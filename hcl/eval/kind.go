@@ -27,7 +27,7 @@ const MaxDuration = 30 * 24 * time.Hour
 // quote s and say what to write instead.
 func CheckKind(kind engine.Kind, enum []string, s string) error {
 	if len(enum) > 0 && !slices.Contains(enum, s) {
-		return inputErrorf("%s is not one of %s.%s", quote(s), strings.Join(enum, ", "), didYouMean(s, enum))
+		return inputErrorf("%s is not one of %s.%s", quote(s), strings.Join(enum, ", "), diag.DidYouMean(s, enum))
 	}
 	switch kind {
 	case engine.Duration:

@@ -111,8 +111,7 @@ func checkNumbers(v cty.Value) error {
 	if !v.CanIterateElements() {
 		return nil
 	}
-	for it := v.ElementIterator(); it.Next(); {
-		_, e := it.Element()
+	for _, e := range v.Elements() {
 		if err := checkNumbers(e); err != nil {
 			return err
 		}
@@ -150,8 +149,7 @@ func bounded(f function.Function, precheck func(args []cty.Value) error) functio
 		spec.Params = append(spec.Params, allowAll(p))
 	}
 	if p := f.VarParam(); p != nil {
-		v := allowAll(*p)
-		spec.VarParam = &v
+		spec.VarParam = new(allowAll(*p))
 	}
 	return function.New(spec)
 }
@@ -159,10 +157,8 @@ func bounded(f function.Function, precheck func(args []cty.Value) error) functio
 // whenKnown returns check, skipped if an argument is not wholly known.
 func whenKnown(check func(args []cty.Value) error) func(args []cty.Value) error {
 	return func(args []cty.Value) error {
-		for _, a := range args {
-			if !a.IsWhollyKnown() {
-				return nil
-			}
+		if !allKnown(args) {
+			return nil
 		}
 		return check(args)
 	}

@@ -59,8 +59,7 @@ func collectSecrets(v cty.Value, inside bool, found *[]string) {
 			*found = append(*found, s)
 		}
 	case v.CanIterateElements():
-		for it := v.ElementIterator(); it.Next(); {
-			k, e := it.Element()
+		for k, e := range v.Elements() {
 			if inside && ty.IsMapType() {
 				collectSecrets(k, true, found)
 			}

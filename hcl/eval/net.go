@@ -30,47 +30,38 @@ func netFunctions() []Function {
 }
 
 func hostPort() function.Function {
-	return pureFunction(cty.String, func(args []cty.Value) (cty.Value, error) {
-		u, err := parseURL(args[0].AsString())
-		if err != nil {
-			return cty.NilVal, function.NewArgError(0, err)
-		}
+	return urlFunction(func(u *url.URL, args []cty.Value) (cty.Value, error) {
 		if u.Port() == "" {
 			return cty.NilVal, function.NewArgErrorf(0, "%s has no port", quote(args[0].AsString()))
 		}
 		return cty.StringVal(net.JoinHostPort(u.Hostname(), u.Port())), nil
-	}, param("url", cty.String))
+	})
 }
 
 func urlScheme() function.Function {
-	return pureFunction(cty.String, func(args []cty.Value) (cty.Value, error) {
-		u, err := parseURL(args[0].AsString())
-		if err != nil {
-			return cty.NilVal, function.NewArgError(0, err)
-		}
+	return urlFunction(func(u *url.URL, args []cty.Value) (cty.Value, error) {
 		return cty.StringVal(u.Scheme), nil
-	}, param("url", cty.String))
+	})
 }
 
 func urlWithPort() function.Function {
-	return pureFunction(cty.String, func(args []cty.Value) (cty.Value, error) {
-		u, err := parseURL(args[0].AsString())
-		if err != nil {
-			return cty.NilVal, function.NewArgError(0, err)
-		}
+	return urlFunction(func(u *url.URL, args []cty.Value) (cty.Value, error) {
 		port, _ := args[1].AsBigFloat().Int64()
 		if !args[1].AsBigFloat().IsInt() || port < 0 || port > 65535 {
 			return cty.NilVal, function.NewArgErrorf(1, "a port is a whole number from 0 to 65535")
 		}
 		u.Host = net.JoinHostPort(u.Hostname(), strconv.FormatInt(port, 10))
 		return cty.StringVal(u.String()), nil
-	}, param("url", cty.String), param("port", cty.Number))
+	}, param("port", cty.Number))
 }
 
-func parseURL(s string) (*url.URL, error) {
-	u, err := url.Parse(s)
-	if err != nil || u.Scheme == "" || u.Hostname() == "" {
-		return nil, inputErrorf("%s is not a URL with a scheme and a host", quote(s))
-	}
-	return u, nil
+// urlFunction returns a function that yields a string, and whose first parameter is a URL.
+func urlFunction(impl func(u *url.URL, args []cty.Value) (cty.Value, error), more ...function.Parameter) function.Function {
+	return pureFunction(cty.String, func(args []cty.Value) (cty.Value, error) {
+		u, err := url.Parse(args[0].AsString())
+		if err != nil || u.Scheme == "" || u.Hostname() == "" {
+			return cty.NilVal, function.NewArgError(0, inputErrorf("%s is not a URL with a scheme and a host", quote(args[0].AsString())))
+		}
+		return impl(u, args)
+	}, append([]function.Parameter{param("url", cty.String)}, more...)...)
 }

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/hashicorp/hcl/v2/ext/typeexpr"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -202,8 +203,7 @@ func (c converter) convertToSequence(v cty.Value, ty cty.Type, d *typeexpr.Defau
 		return cty.NilVal, err
 	}
 	elements := make([]cty.Value, 0, v.LengthInt())
-	for it, i := v.ElementIterator(), 0; it.Next(); i++ {
-		_, e := it.Element()
+	for i, e := range v.AsValueSlice() {
 		out, err := c.convert(e, ety, childDefaults(d, ""), path.IndexInt(i))
 		if err != nil {
 			return cty.NilVal, err
@@ -217,12 +217,10 @@ func (c converter) convertToSequence(v cty.Value, ty cty.Type, d *typeexpr.Defau
 	switch {
 	case len(elements) == 0 && ty.IsSetType():
 		return cty.SetValEmpty(ety), nil
-	case len(elements) == 0:
-		return cty.ListValEmpty(ety), nil
 	case ty.IsSetType():
 		return cty.SetVal(elements), nil
 	}
-	return cty.ListVal(elements), nil
+	return listOf(ety, elements), nil
 }
 
 // checkElementTypes checks the element type of a collection, so that an empty
@@ -244,21 +242,17 @@ func (c converter) convertToMap(v cty.Value, ty cty.Type, d *typeexpr.Defaults, 
 		return cty.NilVal, err
 	}
 	out := map[string]cty.Value{}
-	for it := v.ElementIterator(); it.Next(); {
-		k, e := it.Element()
+	for k, e := range v.Elements() {
 		e, err := c.convert(e, ety, childDefaults(d, ""), path.Index(k))
 		if err != nil {
 			return cty.NilVal, err
 		}
 		out[k.AsString()] = e
 	}
-	if len(out) == 0 {
-		return cty.MapValEmpty(ety.WithoutOptionalAttributesDeep()), nil
-	}
 	if err := checkSameType(slices.Collect(maps.Values(out)), path); err != nil {
 		return cty.NilVal, err
 	}
-	return cty.MapVal(out), nil
+	return mapOf(ety.WithoutOptionalAttributesDeep(), out), nil
 }
 
 func (c converter) convertToTuple(v cty.Value, ty cty.Type, d *typeexpr.Defaults, path cty.Path) (cty.Value, error) {
@@ -269,8 +263,7 @@ func (c converter) convertToTuple(v cty.Value, ty cty.Type, d *typeexpr.Defaults
 		return cty.NilVal, &TypeError{Path: path, Problem: "exactly " + strconv.Itoa(want) + " values are needed, and there are " + strconv.Itoa(n)}
 	}
 	out := make([]cty.Value, 0, ty.Length())
-	for it, i := v.ElementIterator(), 0; it.Next(); i++ {
-		_, e := it.Element()
+	for i, e := range v.AsValueSlice() {
 		e, err := c.convert(e, ty.TupleElementType(i), childDefaults(d, strconv.Itoa(i)), path.IndexInt(i))
 		if err != nil {
 			return cty.NilVal, err
@@ -285,11 +278,7 @@ func (c converter) convertToObject(v cty.Value, ty cty.Type, d *typeexpr.Default
 	if !from.IsObjectType() && !(c.loose && from.IsMapType()) {
 		return cty.NilVal, typeMismatch(from, ty, path)
 	}
-	given := map[string]cty.Value{}
-	for it := v.ElementIterator(); it.Next(); {
-		k, e := it.Element()
-		given[k.AsString()] = e
-	}
+	given := v.AsValueMap()
 	if err := checkAttributes(slices.Sorted(maps.Keys(given)), ty, path); err != nil {
 		return cty.NilVal, err
 	}
@@ -323,7 +312,7 @@ func checkAttributes(given []string, ty cty.Type, path cty.Path) error {
 			return &TypeError{
 				Path:    path,
 				Problem: "There is no attribute " + quote(name) + " in this type",
-				Fix:     trimLeft(didYouMean(name, names)),
+				Fix:     strings.TrimLeft(diag.DidYouMean(name, names), " "),
 			}
 		}
 	}

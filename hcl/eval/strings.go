@@ -2,6 +2,7 @@ package eval
 
 import (
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
@@ -181,14 +182,14 @@ func checkFormat(args []cty.Value) error {
 		if form[i] != '%' {
 			continue
 		}
-		n, digits := 0, false
+		n := 0
 		for i++; i < len(form) && strings.IndexByte("0123456789.-+# []", form[i]) >= 0; i++ {
 			if form[i] < '0' || form[i] > '9' {
-				n, digits = 0, false
+				n = 0
 				continue
 			}
-			n, digits = min(n*10+int(form[i]-'0'), MaxWidth+1), true
-			if digits && n > MaxWidth {
+			n = min(n*10+int(form[i]-'0'), MaxWidth+1)
+			if n > MaxWidth {
 				return function.NewArgErrorf(0, "a width or precision can be at most %d", MaxWidth)
 			}
 		}
@@ -228,10 +229,8 @@ func checkJoin(args []cty.Value) error {
 }
 
 func checkReplace(args []cty.Value) error {
-	for _, a := range args {
-		if a.IsNull() {
-			return nil
-		}
+	if slices.ContainsFunc(args, cty.Value.IsNull) {
+		return nil
 	}
 	count := strings.Count(args[0].AsString(), args[1].AsString())
 	if count > 0 && len(args[2].AsString()) > MaxString/count {

@@ -7,9 +7,3 @@ import "github.com/etcdplay/etcdplay/hcl/diag"
 //
 // Deprecated: Use [diag.Closest].
 func Suggest(given string, candidates []string) string { return diag.Closest(given, candidates) }
-
-// didYouMean returns a suggestion to append to a sentence, with a leading
-// space, or "".
-func didYouMean(given string, candidates []string) string {
-	return diag.DidYouMean(given, candidates)
-}

@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -21,6 +22,7 @@ import (
 	"github.com/zclconf/go-cty/cty/function"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/scope"
 	"github.com/etcdplay/etcdplay/hcl/syntax"
 )
@@ -74,10 +76,7 @@ func NewTemplates(read func(dir, name string) ([]byte, error)) *Templates {
 // off after MaxTemplate+1 bytes, so that the caller can tell that the file is
 // too large.
 func ReadBelow(dir, name string) ([]byte, error) {
-	if dir == "" {
-		dir = "."
-	}
-	root, err := os.OpenRoot(dir)
+	root, err := os.OpenRoot(cmp.Or(dir, "."))
 	if err != nil {
 		return nil, err
 	}
@@ -145,8 +144,7 @@ func (t *Templates) load(dir, name string) (*Template, error) {
 // errorWithoutPath returns the text of err without the path, which the caller
 // names.
 func errorWithoutPath(err error) string {
-	var pe *fs.PathError
-	if errors.As(err, &pe) {
+	if pe, ok := errors.AsType[*fs.PathError](err); ok {
 		return pe.Err.Error()
 	}
 	return err.Error()
@@ -214,7 +212,7 @@ func (t *Template) checkFunctions() error {
 		if call.Name == "templatefile" {
 			err = inputErrorf("%s line %d: a template cannot use templatefile", t.Path, line)
 		} else if _, known := t.functions[call.Name]; !known {
-			err = inputErrorf("%s line %d: unknown function %s.%s", t.Path, line, quote(call.Name), didYouMean(call.Name, slices.Collect(maps.Keys(t.functions))))
+			err = inputErrorf("%s line %d: unknown function %s.%s", t.Path, line, quote(call.Name), diag.DidYouMean(call.Name, slices.Collect(maps.Keys(t.functions))))
 		}
 	})
 	return err
@@ -298,10 +296,7 @@ func templateFile(files *Templates, dir string) function.Function {
 				return renderUnknown(tmpl, vars.Type())
 			}
 			values := map[string]cty.Value{}
-			for it := vars.ElementIterator(); it.Next(); {
-				k, v := it.Element()
-				values[k.AsString()] = v
-			}
+			maps.Copy(values, vars.AsValueMap())
 			out, err := tmpl.Render(values)
 			if err != nil {
 				return cty.NilVal, function.NewArgError(1, err)

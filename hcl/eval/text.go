@@ -32,5 +32,3 @@ func firstWord(text string) string {
 	word, _, _ := strings.Cut(text, " ")
 	return strings.TrimRight(word, ".,")
 }
-
-func trimLeft(s string) string { return strings.TrimLeft(s, " ") }

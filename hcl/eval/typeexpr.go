@@ -89,7 +89,7 @@ func meantType(word string) string {
 	if meant, ok := here[word]; ok {
 		return " Write " + meant + "."
 	}
-	return didYouMean(word, typeNames())
+	return diag.DidYouMean(word, typeNames())
 }
 
 func (r *typeReader) readCall(call *hcl.StaticCall, at hcl.Range) (cty.Type, *typeexpr.Defaults) {

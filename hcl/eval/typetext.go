@@ -1,7 +1,6 @@
 package eval
 
 import (
-	"sort"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -45,13 +44,8 @@ func objectText(ty cty.Type) string {
 	if len(atys) == 0 {
 		return "object({})"
 	}
-	names := make([]string, 0, len(atys))
-	for n := range atys {
-		names = append(names, n)
-	}
-	sort.Strings(names)
 	var parts []string
-	for _, n := range names {
+	for _, n := range attributeNames(ty) {
 		text := TypeText(atys[n])
 		if ty.AttributeOptional(n) {
 			text = "optional(" + text + ")"

@@ -134,8 +134,7 @@ func (r *reader) readKeep(o *block) engine.BackupKeep {
 	report := func(format string, args ...any) {
 		r.add(diag.UnsuitableValue, "Unsuitable value", o.ranges["keep"], o.place, `Argument "keep": `+format, args...)
 	}
-	for it := v.ElementIterator(); it.Next(); {
-		key, value := it.Element()
+	for key, value := range v.Elements() {
 		name := key.AsString()
 		n, _ := value.AsBigFloat().Int64()
 		switch {
@@ -191,8 +190,7 @@ func (r *reader) readS3(b *hclsyntax.Block, place diag.Place) *engine.S3 {
 		CredentialsCommand: o.stringList("credentials_command"),
 	}
 	if v, ok := o.values["path_style"]; ok {
-		pathStyle := v.True()
-		s.PathStyle = &pathStyle
+		s.PathStyle = new(v.True())
 	}
 	_, file := o.ranges["credentials_file"]
 	_, profile := o.ranges["profile"]

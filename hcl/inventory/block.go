@@ -2,8 +2,8 @@ package inventory
 
 import (
 	"fmt"
+	"maps"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 	"time"
@@ -72,8 +72,7 @@ func (b *block) stringList(name string) []string {
 		return nil
 	}
 	list := []string{}
-	for it := v.ElementIterator(); it.Next(); {
-		_, e := it.Element()
+	for _, e := range v.Elements() {
 		list = append(list, e.AsString())
 	}
 	return list
@@ -189,13 +188,10 @@ func unsupportedBlock(outer, name string, arguments, blocks []string) string {
 }
 
 // sortedAttributes lists the arguments of a body in the order of the file.
-func sortedAttributes(b *hclsyntax.Body) []*hclsyntax.Attribute {
-	list := make([]*hclsyntax.Attribute, 0, len(b.Attributes))
-	for _, a := range b.Attributes {
-		list = append(list, a)
-	}
-	sort.Slice(list, func(i, j int) bool { return list[i].NameRange.Start.Byte < list[j].NameRange.Start.Byte })
-	return list
+func sortedAttributes(body *hclsyntax.Body) []*hclsyntax.Attribute {
+	return slices.SortedFunc(maps.Values(body.Attributes), func(a, b *hclsyntax.Attribute) int {
+		return a.NameRange.Start.Byte - b.NameRange.Start.Byte
+	})
 }
 
 // readArgument evaluates one argument and checks it against its field. It
@@ -273,8 +269,7 @@ func splitElements(expr hclsyntax.Expression, v cty.Value) []element {
 		return []element{{v, expr.Range()}}
 	}
 	var parts []element
-	for it := v.ElementIterator(); it.Next(); {
-		_, e := it.Element()
+	for _, e := range v.Elements() {
 		parts = append(parts, element{e, expr.Range()})
 	}
 	if t, ok := expr.(*hclsyntax.TupleConsExpr); ok && len(t.Exprs) == len(parts) {

@@ -37,11 +37,10 @@ func (r *reader) checkMembers(c *cluster, memberOf map[string]string) {
 		r.warn(diag.ClusterSize, "Even number of members", c, "A cluster of %d members has a failure tolerance of %d, the same as a cluster of %d.", n, (n-1)/2, n-1)
 	}
 	for i, m := range c.spec.Members {
-		switch other, taken := memberOf[m]; {
-		case taken && other != c.spec.Name:
+		if other, taken := memberOf[m]; taken && other != c.spec.Name {
 			r.add(diag.TwoClusters, "Member of two clusters", c.block.elementRange("members", i), c.block.place,
 				"%q is already a member of the cluster %q. A host can run only one member.", m, other)
-		default:
+		} else {
 			memberOf[m] = c.spec.Name
 		}
 	}
@@ -214,9 +213,7 @@ func (r *reader) checkSchemes(c *cluster, hosts []resolvedHost) {
 			if scheme != "http" && scheme != "https" {
 				continue
 			}
-			if first == "" {
-				first = scheme
-			}
+			first = cmp.Or(first, scheme)
 			if scheme != first {
 				r.add(diag.MixedSchemes, "Peer URLs with http and https", h.host.argumentRange("peer_urls", i), h.host.block.place,
 					"%s has another scheme than other members of the cluster %q, which use %s. All peer URLs of a cluster must have the same scheme.", u, c.spec.Name, first)

@@ -130,8 +130,7 @@ func (r *reader) applyArguments(c *engine.Connection, o *block) {
 func (r *reader) connectionOf(b *hclsyntax.Block, place diag.Place) engine.Connection {
 	c := &connection{spec: defaultConnection("ssh")}
 	if r.sharedConnection != nil {
-		shared := *r.sharedConnection
-		c = &shared
+		c = new(*r.sharedConnection)
 	}
 	for _, in := range b.Body.Blocks {
 		if in.Type != "connection" {

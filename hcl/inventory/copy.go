@@ -35,8 +35,7 @@ func (inv *Inventory) Copy(cluster string) Copy {
 	out.Cluster.Backups = slices.Clone(c.spec.Backups)
 	for i, p := range out.Cluster.Backups {
 		if p.S3 != nil {
-			s3 := *p.S3
-			out.Cluster.Backups[i].S3 = &s3
+			out.Cluster.Backups[i].S3 = new(*p.S3)
 		}
 	}
 	for _, h := range inv.Hosts(c.spec) {
@@ -90,18 +89,14 @@ func (c Copy) writeCluster(b *strings.Builder) {
 		b.WriteString("api = 2\n")
 	}
 	writeAttribute(b, "scheme", k.Scheme)
-	for _, a := range [][2]string{
-		{"token", k.Token},
-		{"layout", k.Layout},
-		{"unit", k.Unit},
-		{"dropin", k.Dropin},
-		{"env_file", k.EnvFile},
-		{"data_dir", k.DataDir},
-		{"user", k.User},
-		{"group", k.Group},
-	} {
-		writeAttribute(b, a[0], a[1])
-	}
+	writeAttribute(b, "token", k.Token)
+	writeAttribute(b, "layout", k.Layout)
+	writeAttribute(b, "unit", k.Unit)
+	writeAttribute(b, "dropin", k.Dropin)
+	writeAttribute(b, "env_file", k.EnvFile)
+	writeAttribute(b, "data_dir", k.DataDir)
+	writeAttribute(b, "user", k.User)
+	writeAttribute(b, "group", k.Group)
 	fmt.Fprintf(b, "members = %s\n", quoteList(k.Members))
 	writeList(b, "endpoints", k.Endpoints)
 	writeList(b, "remove_roots", k.RemoveRoots)
@@ -117,15 +112,11 @@ func writeHost(b *strings.Builder, h engine.HostSpec) {
 	writeMap(b, "labels", h.Labels)
 	k := h.Connection
 	fmt.Fprintf(b, "\nconnection %s {\n", quoteHCL(k.Kind))
-	for _, a := range [][2]string{
-		{"dir", k.Dir},
-		{"user", k.User},
-		{"known_hosts", k.KnownHosts},
-		{"proxy_jump", k.ProxyJump},
-		{"become_password_env", k.BecomePasswordEnv},
-	} {
-		writeAttribute(b, a[0], a[1])
-	}
+	writeAttribute(b, "dir", k.Dir)
+	writeAttribute(b, "user", k.User)
+	writeAttribute(b, "known_hosts", k.KnownHosts)
+	writeAttribute(b, "proxy_jump", k.ProxyJump)
+	writeAttribute(b, "become_password_env", k.BecomePasswordEnv)
 	if k.Become == "sudo" {
 		b.WriteString("become = \"sudo\"\n")
 	}
@@ -172,17 +163,13 @@ func writeBackup(b *strings.Builder, p engine.BackupPlace) {
 	fmt.Fprintf(b, "max_age = %q\n", p.MaxAge)
 	if s := p.S3; s != nil {
 		b.WriteString("\ns3 {\n")
-		for _, a := range [][2]string{
-			{"bucket", s.Bucket},
-			{"prefix", s.Prefix},
-			{"endpoint", s.Endpoint},
-			{"region", s.Region},
-			{"ca_file", s.CAFile},
-			{"credentials_file", s.CredentialsFile},
-			{"profile", s.Profile},
-		} {
-			writeAttribute(b, a[0], a[1])
-		}
+		writeAttribute(b, "bucket", s.Bucket)
+		writeAttribute(b, "prefix", s.Prefix)
+		writeAttribute(b, "endpoint", s.Endpoint)
+		writeAttribute(b, "region", s.Region)
+		writeAttribute(b, "ca_file", s.CAFile)
+		writeAttribute(b, "credentials_file", s.CredentialsFile)
+		writeAttribute(b, "profile", s.Profile)
 		if s.PathStyle != nil {
 			fmt.Fprintf(b, "path_style = %t\n", *s.PathStyle)
 		}

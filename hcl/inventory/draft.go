@@ -113,9 +113,7 @@ func (d Draft) header() string {
 		return b.String()
 	}
 	b.WriteString("connection \"ssh\" {\n")
-	if d.User != "" {
-		fmt.Fprintf(&b, "user = %s\n", quoteHCL(d.User))
-	}
+	writeAttribute(&b, "user", d.User)
 	switch cmp.Or(d.User, d.Login) {
 	case "":
 		b.WriteString("# The user comes from the SSH configuration. If it is not root, add\n# become = \"sudo\".\n")

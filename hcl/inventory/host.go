@@ -75,9 +75,8 @@ func (r *reader) readHost(b *hclsyntax.Block) {
 		}
 	}
 	if labels, ok := o.values["labels"]; ok {
-		for it := labels.ElementIterator(); it.Next(); {
-			k, v := it.Element()
-			h.spec.Labels[k.AsString()] = v.AsString()
+		for k, v := range labels.AsValueMap() {
+			h.spec.Labels[k] = v.AsString()
 		}
 	}
 	for _, in := range b.Body.Blocks {

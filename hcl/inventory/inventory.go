@@ -203,9 +203,7 @@ func (h *host) resolve(c *cluster) engine.HostSpec {
 	} else {
 		maps.Copy(s.Settings, h.spec.Settings)
 	}
-	if s.Member.ServerTLS == nil {
-		s.Member.ServerTLS = c.serverTLS
-	}
+	s.Member.ServerTLS = cmp.Or(s.Member.ServerTLS, c.serverTLS)
 	if own, read := c.found[s.Name]; read {
 		fillMember(&s.Member, readMember(s, own.Member))
 	}
@@ -219,22 +217,16 @@ func (h *host) resolve(c *cluster) engine.HostSpec {
 // fillMember sets what is missing in m.
 func fillMember(m *engine.MemberSpec, from engine.MemberSpec) {
 	m.Name = cmp.Or(m.Name, from.Name)
-	for _, list := range []struct {
-		to   *[]string
-		from []string
-	}{
-		{&m.PeerURLs, from.PeerURLs},
-		{&m.ClientURLs, from.ClientURLs},
-		{&m.ListenPeerURLs, from.ListenPeerURLs},
-		{&m.ListenClientURLs, from.ListenClientURLs},
-	} {
-		if *list.to == nil && len(list.from) > 0 {
-			*list.to = list.from
+	fill := func(to *[]string, from []string) {
+		if *to == nil && len(from) > 0 {
+			*to = from
 		}
 	}
-	if m.ServerTLS == nil {
-		m.ServerTLS = from.ServerTLS
-	}
+	fill(&m.PeerURLs, from.PeerURLs)
+	fill(&m.ClientURLs, from.ClientURLs)
+	fill(&m.ListenPeerURLs, from.ListenPeerURLs)
+	fill(&m.ListenClientURLs, from.ListenClientURLs)
+	m.ServerTLS = cmp.Or(m.ServerTLS, from.ServerTLS)
 }
 
 // defaultMember returns the settings of a member of c about which nothing is

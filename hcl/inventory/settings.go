@@ -26,8 +26,7 @@ func (r *reader) readSettings(b *block) map[string]string {
 		return nil
 	}
 	settings := map[string]string{}
-	for it := v.ElementIterator(); it.Next(); {
-		name, value := it.Element()
+	for name, value := range v.Elements() {
 		flag := etcdflags.Name(name.AsString())
 		if _, twice := settings[flag]; twice {
 			r.add(diag.UnsuitableValue, "Unsuitable setting", b.ranges["settings"], b.place, "%s is set twice.", flag)

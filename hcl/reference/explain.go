@@ -39,10 +39,7 @@ func (p *page) line(format string, args ...any) {
 
 // paragraph writes text, wrapped and with each line indented by indent spaces.
 func (p *page) paragraph(indent int, text string) {
-	wrapped := wordwrap.WrapString(text, uint(lineWidth-indent))
-	for l := range strings.SplitSeq(wrapped, "\n") {
-		p.line("%s%s", strings.Repeat(" ", indent), l)
-	}
+	p.verbatim(indent, wordwrap.WrapString(text, uint(lineWidth-indent)))
 }
 
 // verbatim writes text unwrapped, with each line indented by indent spaces.
@@ -129,10 +126,7 @@ func isAbout(b Block, topic string) bool {
 }
 
 func nameInNamespace(name string) string {
-	_, after, ok := strings.Cut(name, "::")
-	if !ok {
-		return ""
-	}
+	_, after, _ := strings.Cut(name, "::")
 	return after
 }
 

@@ -1,6 +1,8 @@
 package scope
 
 import (
+	"slices"
+
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
@@ -16,26 +18,11 @@ func Variables(x hclsyntax.Expression) []hcl.Traversal {
 		}
 		return nil // only collects
 	})
-	all := hclsyntax.Variables(x)
-	if len(types) == 0 {
-		return all
-	}
-	var names []hcl.Traversal
-	for _, t := range all {
-		if !isWithin(t.SourceRange(), types) {
-			names = append(names, t)
-		}
-	}
-	return names
+	return slices.DeleteFunc(hclsyntax.Variables(x), func(t hcl.Traversal) bool { return isWithin(t.SourceRange(), types) })
 }
 
 func isWithin(r hcl.Range, types []hcl.Range) bool {
-	for _, t := range types {
-		if t.ContainsPos(r.Start) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(types, func(t hcl.Range) bool { return t.ContainsPos(r.Start) })
 }
 
 // Walk visits an expression like hclsyntax.Walk, but without the types in it, which are not

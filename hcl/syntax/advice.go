@@ -1,6 +1,7 @@
 package syntax
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -63,10 +64,8 @@ func ForeignAdvice(word string) string {
 // unsupportedDetail is the detail of the finding about an argument or block (what)
 // that the outer block does not have.
 func unsupportedDetail(outer, what, name string, allowed []string) string {
-	for _, advice := range []string{misplacedAdvice(outer, what, name), ForeignAdvice(name)} {
-		if advice != "" {
-			return advice
-		}
+	if advice := cmp.Or(misplacedAdvice(outer, what, name), ForeignAdvice(name)); advice != "" {
+		return advice
 	}
 	if name == "task" && (outer == "rescue" || outer == "always" || outer == "phase") {
 		return "Write task \"TYPE\" \"NAME\" { … }."

@@ -1,9 +1,10 @@
 package syntax
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
-	"sort"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
@@ -75,13 +76,10 @@ func (d *decoder) newExpr(a *hclsyntax.Attribute, place diag.Place) *Expr {
 }
 
 // sortedAttributes lists the arguments of a body in the order in which they are written.
-func sortedAttributes(b *hclsyntax.Body) []*hclsyntax.Attribute {
-	list := make([]*hclsyntax.Attribute, 0, len(b.Attributes))
-	for _, a := range b.Attributes {
-		list = append(list, a)
-	}
-	sort.Slice(list, func(i, j int) bool { return list[i].NameRange.Start.Byte < list[j].NameRange.Start.Byte })
-	return list
+func sortedAttributes(body *hclsyntax.Body) []*hclsyntax.Attribute {
+	return slices.SortedFunc(maps.Values(body.Attributes), func(a, b *hclsyntax.Attribute) int {
+		return a.NameRange.Start.Byte - b.NameRange.Start.Byte
+	})
 }
 
 // requireArgument returns the argument of that name, or nil and reports it missing.
@@ -107,10 +105,8 @@ func argumentExample(block, name string) string {
 		"condition":          "condition = ..., an expression that must be true",
 		"error_message":      "error_message = \"...\", which is shown if the condition is false",
 	}
-	for _, key := range []string{block + " " + name, name} {
-		if w, ok := write[key]; ok {
-			return " Write " + w + "."
-		}
+	if w := cmp.Or(write[block+" "+name], write[name]); w != "" {
+		return " Write " + w + "."
 	}
 	return ""
 }

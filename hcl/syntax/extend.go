@@ -1,6 +1,7 @@
 package syntax
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,9 +24,7 @@ func Extend(site, base *Playbook) (*Playbook, engine.Diagnostics) {
 		Base:      base,
 		Dropped:   slices.Clone(base.Dropped),
 	}}
-	if x.out.Header.Description == "" {
-		x.out.Header.Description = base.Header.Description
-	}
+	x.out.Header.Description = cmp.Or(x.out.Header.Description, base.Header.Description)
 	if theirs := base.Header.RequiredVersion; theirs != "" && x.out.Header.RequiredVersion != "" {
 		x.out.Header.RequiredVersion = theirs + ", " + x.out.Header.RequiredVersion
 	} else if theirs != "" {
@@ -234,22 +233,11 @@ func (t *Task) replaceArgument(o *Override, a *Expr) {
 		t.Locked = o.Locked
 	case "keep_going":
 		t.KeepGoing = o.KeepGoing
-	case "on":
-		t.On = a
-	case "on_each":
-		t.OnEach = a
-	case "parallel":
-		t.Parallel = a
-	case "become":
-		t.Become = a
-	case "for_each":
-		t.ForEach = a
-	case "when":
-		t.When = a
-	case "timeout":
-		t.Timeout = a
 	case "before", "after": // already reported
 	default:
+		if t.setCommon(a) {
+			return
+		}
 		if i := slices.IndexFunc(t.Args, func(e *Expr) bool { return e.Name == a.Name }); i >= 0 {
 			t.Args = slices.Clone(t.Args)
 			t.Args[i] = a

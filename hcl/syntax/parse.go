@@ -134,9 +134,7 @@ func syntaxFindings(src []byte, file *hcl.File, found hcl.Diagnostics) engine.Di
 			word = before
 			ds[i].Subject.Start.Column -= d.Subject.Start.Byte - at
 			ds[i].Subject.Start.Byte = at
-			ds[i].Subject.End = ds[i].Subject.Start
-			ds[i].Subject.End.Column += len(word)
-			ds[i].Subject.End.Byte += len(word)
+			setLength(&ds[i], len(word))
 		}
 		if write, ok := op[word]; ok && (d.Summary == "Missing newline after argument" || strings.HasPrefix(d.Summary, "Invalid expression") || strings.HasPrefix(d.Summary, "Missing ") || strings.HasPrefix(d.Summary, "Unbalanced") || strings.HasPrefix(d.Summary, "Extra characters")) {
 			ds[i].Code = string(diag.NotAnOperator)
@@ -180,9 +178,7 @@ func improveDetail(d *engine.Diagnostic, src []byte) {
 			d.Summary = "Unclosed heredoc"
 			d.Detail = fmt.Sprintf("The heredoc that starts here has no end. Write %s on a line of its own.", marker)
 			d.Subject.Start = engine.Pos{Line: t.Range.Start.Line, Column: t.Range.Start.Column, Byte: t.Range.Start.Byte}
-			d.Subject.End = d.Subject.Start
-			d.Subject.End.Column += len(t.Bytes) - 1
-			d.Subject.End.Byte += len(t.Bytes) - 1
+			setLength(d, len(t.Bytes)-1)
 		}
 	}
 }
@@ -288,17 +284,10 @@ func digestTokens(tokens hclsyntax.Tokens) string {
 func SameTokens(a, b []byte) bool {
 	at, _ := hclsyntax.LexConfig(a, "", hcl.InitialPos)
 	bt, _ := hclsyntax.LexConfig(b, "", hcl.InitialPos)
-	if len(at) != len(bt) {
-		return false
-	}
-	for i := range at {
-		x, y := at[i].Bytes, bt[i].Bytes
-		if at[i].Type == hclsyntax.TokenComment {
-			x, y = bytes.TrimSpace(x), bytes.TrimSpace(y)
+	return slices.EqualFunc(at, bt, func(x, y hclsyntax.Token) bool {
+		if x.Type == hclsyntax.TokenComment {
+			x.Bytes, y.Bytes = bytes.TrimSpace(x.Bytes), bytes.TrimSpace(y.Bytes)
 		}
-		if at[i].Type != bt[i].Type || !bytes.Equal(x, y) {
-			return false
-		}
-	}
-	return true
+		return x.Type == y.Type && bytes.Equal(x.Bytes, y.Bytes)
+	})
 }

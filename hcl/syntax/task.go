@@ -43,27 +43,38 @@ func (d *decoder) decodeTaskBody(o *block, t *Task) {
 		e := o.attrs[a.Name]
 		switch a.Name {
 		case "description", "locked", "keep_going":
-		case "on":
-			t.On = e
-		case "on_each":
-			t.OnEach = e
-		case "parallel":
-			t.Parallel = e
-		case "become":
-			t.Become = e
-		case "for_each":
-			t.ForEach = e
-		case "when":
-			t.When = e
-		case "timeout":
-			t.Timeout = e
 		case "before", "after":
 			d.decodeAnchor(t, e)
 		default:
-			t.Args = append(t.Args, e)
+			if !t.setCommon(e) {
+				t.Args = append(t.Args, e)
+			}
 		}
 	}
 	d.decodeTaskBlocks(b, t)
+}
+
+// setCommon sets the field for an expression that every task takes. It returns false for any other argument.
+func (t *Task) setCommon(e *Expr) bool {
+	switch e.Name {
+	case "on":
+		t.On = e
+	case "on_each":
+		t.OnEach = e
+	case "parallel":
+		t.Parallel = e
+	case "become":
+		t.Become = e
+	case "for_each":
+		t.ForEach = e
+	case "when":
+		t.When = e
+	case "timeout":
+		t.Timeout = e
+	default:
+		return false
+	}
+	return true
 }
 
 func (d *decoder) decodeTaskBlocks(b *hclsyntax.Block, t *Task) {
@@ -90,7 +101,7 @@ func (d *decoder) decodeTaskBlocks(b *hclsyntax.Block, t *Task) {
 			d.add(diag.New(diag.UnsupportedBlock, "Unsupported block", inner.TypeRange, t.Place,
 				"%s belongs to a phase, not to a task: phase \"NAME\" { task … %s { task … } }.", inner.Type, inner.Type))
 		default:
-			if _, isArg := map[string]bool{"env": true, "with": true}[inner.Type]; isArg {
+			if inner.Type == "env" || inner.Type == "with" {
 				d.add(diag.New(diag.UnsupportedBlock, "Unsupported block", inner.TypeRange, t.Place,
 					"%s is an argument, not a block. Write %s = { … }.", inner.Type, inner.Type))
 				continue

@@ -70,10 +70,9 @@ func connect(s setup) (_ *cluster, err error) {
 
 // form starts a new cluster on the hosts. Nothing is left of the one before.
 func (c *cluster) form(ctx context.Context) error {
-	for n := 1; n <= 3; n++ { // a new member must not meet those of the cluster before, which has the same ID
-		if err := c.on(n, "systemctl stop etcd-member"+forget+forgetUnit+freshData, ""); err != nil {
-			return err
-		}
+	// A new member must not meet those of the cluster before, which has the same ID.
+	if err := c.onAll("systemctl stop etcd-member"+forget+forgetUnit+freshData, ""); err != nil {
+		return err
 	}
 	for n := 1; n <= 3; n++ {
 		file := "mkdir -p " + dropins + " && cat >" + dropins + "/20-clct-etcd-member.conf && systemctl daemon-reload && systemctl enable -q etcd-member && systemctl start --no-block etcd-member"
@@ -81,13 +80,8 @@ func (c *cluster) form(ctx context.Context) error {
 			return err
 		}
 	}
-	for n := 1; n <= 3; n++ {
-		if err := c.redial(n); err != nil {
-			return err
-		}
-		if err := c.serves(ctx, n); err != nil {
-			return err
-		}
+	if err := c.allServeAgain(ctx); err != nil {
+		return err
 	}
 	// etcd refuses changes until its peers have been connected for so long.
 	return rest(ctx, 6*time.Second)
@@ -129,6 +123,24 @@ func (c *cluster) on(n int, line, stdin string) error {
 	return err
 }
 
+// onAll runs a line of shell on one host after the other.
+func (c *cluster) onAll(line, stdin string) error {
+	_, err := c.outputs(line, stdin)
+	return err
+}
+
+// outputs is onAll, and what the line printed on each host.
+func (c *cluster) outputs(line, stdin string) (map[int]string, error) {
+	all := map[int]string{}
+	for n := 1; n <= 3; n++ {
+		var err error
+		if all[n], err = c.output(n, line, stdin); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
 // output is on, and what the line printed.
 func (c *cluster) output(n int, line, stdin string) (string, error) {
 	session, err := c.hosts[n].NewSession()
@@ -159,6 +171,19 @@ func (c *cluster) serves(ctx context.Context, n int) error {
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
+}
+
+// allServeAgain waits until all members serve after they were down.
+func (c *cluster) allServeAgain(ctx context.Context) error {
+	for n := 1; n <= 3; n++ {
+		if err := c.redial(n); err != nil {
+			return err
+		}
+		if err := c.serves(ctx, n); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // id is the ID of the failed host's member.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -240,10 +241,7 @@ inventory, rounds of loops that use each other's results, runs in the history.
 		}
 	}
 	slices.SortFunc(sizes, func(a, b size) int {
-		if a.what != b.what {
-			return strings.Compare(a.what, b.what)
-		}
-		return a.n - b.n
+		return cmp.Or(strings.Compare(a.what, b.what), a.n-b.n)
 	})
 	for _, s := range sizes {
 		fmt.Fprintf(b, "| %d %s | %.1f ms | ", s.n, s.what, costs[s]/1e6)

@@ -44,23 +44,14 @@ func (c *cluster) measureUpgrade(ctx context.Context, s setup) (all upgrades, er
 	if err != nil {
 		return all, err
 	}
-	for n := 1; n <= 3; n++ {
-		if err := c.on(n, "systemctl disable -q --now etcd-member; rm -f /etc/systemd/system/etcd.service; cat >/usr/local/lib/etcd-old && chmod 0755 /usr/local/lib/etcd-old", string(content)); err != nil {
-			return all, err
-		}
+	if err := c.onAll("systemctl disable -q --now etcd-member; rm -f /etc/systemd/system/etcd.service; cat >/usr/local/lib/etcd-old && chmod 0755 /usr/local/lib/etcd-old", string(content)); err != nil {
+		return all, err
 	}
 	copies := []contender{copyProgram(s)}
 	t := turns{
 		Rounds: s.rounds(2), Log: filepath.Join(s.Lab, "log"),
-		Before: func(context.Context) error {
-			for n := 1; n <= 3; n++ {
-				if err := c.on(n, "rm -f /var/tmp/etcd-copy; sync", ""); err != nil {
-					return err
-				}
-			}
-			return nil
-		},
-		After: func(context.Context) error { return nil },
+		Before: func(context.Context) error { return c.onAll("rm -f /var/tmp/etcd-copy; sync", "") },
+		After:  func(context.Context) error { return nil },
 	}
 	err = t.run(ctx, copies)
 	all.Copy = copies[0]
@@ -74,10 +65,9 @@ func (c *cluster) measureUpgrade(ctx context.Context, s setup) (all upgrades, er
 
 // formOld makes a new cluster of the old release, whose unit starts the program itself.
 func (c *cluster) formOld(ctx context.Context) error {
-	for n := 1; n <= 3; n++ { // a new member must not meet those of the cluster before, which has the same ID
-		if err := c.on(n, "systemctl stop etcd; rm -rf /var/lib/etcd /usr/local/bin/etcd* /etc/systemd/system/etcd.service.d"+forget, ""); err != nil {
-			return err
-		}
+	// A new member must not meet those of the cluster before, which has the same ID.
+	if err := c.onAll("systemctl stop etcd; rm -rf /var/lib/etcd /usr/local/bin/etcd* /etc/systemd/system/etcd.service.d"+forget, ""); err != nil {
+		return err
 	}
 	for n := 1; n <= 3; n++ {
 		addr := hostAddress(n)
@@ -107,13 +97,8 @@ WantedBy=multi-user.target
 			return err
 		}
 	}
-	for n := 1; n <= 3; n++ {
-		if err := c.redial(n); err != nil {
-			return err
-		}
-		if err := c.serves(ctx, n); err != nil {
-			return err
-		}
+	if err := c.allServeAgain(ctx); err != nil {
+		return err
 	}
 	if _, err := c.clients[1].Put(ctx, "greeting", "hello"); err != nil {
 		return err

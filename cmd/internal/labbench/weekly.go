@@ -74,14 +74,7 @@ func (c *cluster) calm(ctx context.Context, s setup) error {
 
 // invocations are the IDs that systemd gave etcd's last start on each host.
 func (c *cluster) invocations() (map[int]string, error) {
-	all := map[int]string{}
-	for n := 1; n <= 3; n++ {
-		var err error
-		if all[n], err = c.output(n, "systemctl show etcd-member -P InvocationID", ""); err != nil {
-			return nil, err
-		}
-	}
-	return all, nil
+	return c.outputs("systemctl show etcd-member -P InvocationID", "")
 }
 
 func (d *document) weekly(b *strings.Builder) {

@@ -88,10 +88,7 @@ func (c *cluster) measureWhole(ctx context.Context, s setup) (w whole, err error
 	if w.Down, err = w.Restore.between("task.halt", "task.formed"); err != nil {
 		return w, err
 	}
-	if err := c.isWhole(ctx, keys, before, w.Restore.Outputs["old_data"]); err != nil {
-		return w, err
-	}
-	return w, nil
+	return w, c.isWhole(ctx, keys, before, w.Restore.Outputs["old_data"])
 }
 
 // runShipped runs a shipped playbook.
@@ -172,10 +169,8 @@ const dataDir = "/var/lib/etcd"
 // files of each host's data directory.
 func (c *cluster) lose() (map[int]string, error) {
 	digests := map[int]string{}
-	for n := 1; n <= 3; n++ {
-		if err := c.on(n, "systemctl stop etcd-member", ""); err != nil {
-			return nil, err
-		}
+	if err := c.onAll("systemctl stop etcd-member", ""); err != nil {
+		return nil, err
 	}
 	if err := c.on(failed, "for f in "+dataDir+"/member/wal/*.wal; do head -c 65536 /dev/urandom | dd of=$f conv=notrunc status=none; done; sync", ""); err != nil {
 		return nil, err

@@ -7,12 +7,9 @@ package conntest
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"os"
 	"path"
-	"strings"
 	"testing"
 	"time"
 
@@ -119,19 +116,11 @@ func eventually(t *testing.T, what string, ok func() bool) {
 	}
 }
 
-// textFile is a conn.File of text.
-func textFile(text string, a conn.Attr) conn.File {
-	sum := sha256.Sum256([]byte(text))
-	return conn.File{
-		Content: strings.NewReader(text), Size: int64(len(text)), SHA256: hex.EncodeToString(sum[:]), Attr: a,
-	}
-}
-
 // write writes text to the file name below f.Dir and returns its path.
 func (f Fixture) write(t *testing.T, name, text string, a conn.Attr) string {
 	t.Helper()
 	p := path.Join(f.Dir, name)
-	if err := f.Host.WriteFile(t.Context(), p, textFile(text, a)); err != nil {
+	if err := f.Host.WriteFile(t.Context(), p, conn.TextFile(text, a)); err != nil {
 		t.Fatalf("write %s: %v", p, err)
 	}
 	return p
@@ -201,6 +190,14 @@ func (f Fixture) listNames(t *testing.T, dir string) []string {
 		names = append(names, path.Base(i.Path))
 	}
 	return names
+}
+
+// must ends the test if a step has failed.
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // wantError checks that err wraps kind.

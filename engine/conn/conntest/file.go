@@ -36,11 +36,9 @@ func testWriteFile(t *testing.T, f Fixture) {
 
 	// Progress tells how far it is, never too far, and comes to the end.
 	var progress []int64
-	big := textFile(strings.Repeat("y", 2<<20), conn.Attr{})
+	big := conn.TextFile(strings.Repeat("y", 2<<20), conn.Attr{})
 	big.Progress = func(n int64) { progress = append(progress, n) }
-	if err := f.Host.WriteFile(t.Context(), path.Join(f.Dir, "big"), big); err != nil {
-		t.Fatal(err)
-	}
+	must(t, f.Host.WriteFile(t.Context(), path.Join(f.Dir, "big"), big))
 	if !slices.IsSorted(progress) || len(progress) == 0 || progress[len(progress)-1] != 2<<20 {
 		t.Errorf("progress: got %v, want it to grow to %d", progress, 2<<20)
 	}
@@ -63,7 +61,7 @@ func testWriteFileRefused(t *testing.T, f Fixture) {
 	p := f.write(t, "a", "old", conn.Attr{Mode: 0o640})
 	sub := f.mkdir(t, "dir")
 	before := f.stat(t, p)
-	short, long, wrong, broken := textFile("new", conn.Attr{}), textFile("new", conn.Attr{}), textFile("new", conn.Attr{}), textFile("new", conn.Attr{})
+	short, long, wrong, broken := conn.TextFile("new", conn.Attr{}), conn.TextFile("new", conn.Attr{}), conn.TextFile("new", conn.Attr{}), conn.TextFile("new", conn.Attr{})
 	short.Size, long.Size = 4, 2
 	wrong.SHA256 = strings.Repeat("0", 64)
 	broken.Content = io.MultiReader(strings.NewReader("n"), failingReader{})
@@ -75,12 +73,12 @@ func testWriteFileRefused(t *testing.T, f Fixture) {
 			t.Errorf("%s: got %v, want a definite error", what, err)
 		}
 	}
-	wantError(t, "missing folder", f.Host.WriteFile(t.Context(), path.Join(f.Dir, "no/file"), textFile("x", conn.Attr{})), fs.ErrNotExist)
-	wantError(t, "ended context", f.Host.WriteFile(endedContext(), p, textFile("new", conn.Attr{})), endedContext().Err())
-	if err := f.Host.WriteFile(t.Context(), sub, textFile("x", conn.Attr{})); err == nil {
+	wantError(t, "missing folder", f.Host.WriteFile(t.Context(), path.Join(f.Dir, "no/file"), conn.TextFile("x", conn.Attr{})), fs.ErrNotExist)
+	wantError(t, "ended context", f.Host.WriteFile(endedContext(), p, conn.TextFile("new", conn.Attr{})), endedContext().Err())
+	if err := f.Host.WriteFile(t.Context(), sub, conn.TextFile("x", conn.Attr{})); err == nil {
 		t.Error("a directory was replaced by a file")
 	}
-	if err := f.Host.WriteFile(t.Context(), path.Join(f.Dir, "b"), textFile("x", conn.Attr{Owner: "no-such-user-here"})); err == nil {
+	if err := f.Host.WriteFile(t.Context(), path.Join(f.Dir, "b"), conn.TextFile("x", conn.Attr{Owner: "no-such-user-here"})); err == nil {
 		t.Error("an owner that does not exist was accepted")
 	}
 	if got := f.stat(t, p); got != before {
@@ -104,7 +102,7 @@ func testWriteFileAttr(t *testing.T, f Fixture) {
 	}
 	other := conn.Attr{Mode: 0o640, Owner: f.OtherUser}
 	if f.OtherUser == "" {
-		wantError(t, "another owner", f.Host.WriteFile(t.Context(), path.Join(f.Dir, "other"), textFile("x", conn.Attr{Owner: f.otherUserName()})), fs.ErrPermission)
+		wantError(t, "another owner", f.Host.WriteFile(t.Context(), path.Join(f.Dir, "other"), conn.TextFile("x", conn.Attr{Owner: f.otherUserName()})), fs.ErrPermission)
 		other.Owner = f.User
 	}
 	p := path.Join(f.Dir, "watched")
@@ -125,9 +123,7 @@ func testWriteFileAttr(t *testing.T, f Fixture) {
 	}()
 	for range 30 {
 		f.write(t, "watched", strings.Repeat("z", 5000), other)
-		if err := f.Host.Remove(t.Context(), p, false); err != nil {
-			t.Fatal(err)
-		}
+		must(t, f.Host.Remove(t.Context(), p, false))
 	}
 	close(stop)
 	for _, info := range <-seen {
@@ -211,9 +207,7 @@ func testReadDir(t *testing.T, f Fixture) {
 func testMkdir(t *testing.T, f Fixture) {
 	ctx := t.Context()
 	p := path.Join(f.Dir, "x/y/z")
-	if err := f.Host.Mkdir(ctx, p, conn.Attr{Mode: 0o711}); err != nil {
-		t.Fatal(err)
-	}
+	must(t, f.Host.Mkdir(ctx, p, conn.Attr{Mode: 0o711}))
 	if got := f.stat(t, p); got.Mode != fs.ModeDir|0o711 {
 		t.Errorf("got mode %v, want 0711", got.Mode)
 	}
@@ -224,9 +218,7 @@ func testMkdir(t *testing.T, f Fixture) {
 		t.Errorf("without attributes: got mode %v, want 0700", got.Mode)
 	}
 	f.write(t, "x/y/z/keep", "kept", conn.Attr{})
-	if err := f.Host.Mkdir(ctx, p, conn.Attr{Mode: 0o700, Owner: f.User, Group: f.Group}); err != nil {
-		t.Fatal(err)
-	}
+	must(t, f.Host.Mkdir(ctx, p, conn.Attr{Mode: 0o700, Owner: f.User, Group: f.Group}))
 	if got := f.stat(t, p); got.Mode != fs.ModeDir|0o700 {
 		t.Errorf("an existing directory: got mode %v, want 0700", got.Mode)
 	}
@@ -252,9 +244,7 @@ func testSetAttr(t *testing.T, f Fixture) {
 	if f.OtherUser != "" {
 		a.Owner = f.OtherUser
 	}
-	if err := f.Host.SetAttr(ctx, tree, a, true); err != nil {
-		t.Fatal(err)
-	}
+	must(t, f.Host.SetAttr(ctx, tree, a, true))
 	if got := f.stat(t, tree); got.Mode != fs.ModeDir|0o750 || got.Owner != a.Owner {
 		t.Errorf("tree: got %+v", got)
 	}
@@ -264,9 +254,7 @@ func testSetAttr(t *testing.T, f Fixture) {
 	if got := f.stat(t, outside); got.Mode != 0o600 || got.Owner != f.User {
 		t.Errorf("target of a link below: got %+v, want it untouched", got)
 	}
-	if err := f.Host.SetAttr(ctx, path.Join(f.Dir, "toTree"), conn.Attr{Mode: 0o777, Owner: f.User}, true); err != nil {
-		t.Fatal(err)
-	}
+	must(t, f.Host.SetAttr(ctx, path.Join(f.Dir, "toTree"), conn.Attr{Mode: 0o777, Owner: f.User}, true))
 	if got := f.stat(t, tree); got.Mode != fs.ModeDir|0o750 || got.Owner != a.Owner {
 		t.Errorf("target of a link: got %+v, want it untouched", got)
 	}
@@ -283,9 +271,7 @@ func testRename(t *testing.T, f Fixture) {
 	f.write(t, "dir/file", "below", conn.Attr{})
 	before := f.stat(t, dir)
 	moved := path.Join(f.Dir, "moved dir")
-	if err := f.Host.Rename(ctx, dir, moved); err != nil {
-		t.Fatal(err)
-	}
+	must(t, f.Host.Rename(ctx, dir, moved))
 	if got := f.stat(t, moved); got.Inode != before.Inode {
 		t.Errorf("moved directory: got inode %d, want %d", got.Inode, before.Inode)
 	}
@@ -331,9 +317,7 @@ func testRemove(t *testing.T, f Fixture) {
 	if err := f.Host.Remove(ctx, tree, false); err == nil {
 		t.Error("a full directory was removed without recursive")
 	}
-	if err := f.Host.Remove(ctx, tree, true); err != nil {
-		t.Fatal(err)
-	}
+	must(t, f.Host.Remove(ctx, tree, true))
 	for _, recursive := range []bool{true, false} {
 		wantError(t, "remove what is gone", f.Host.Remove(ctx, tree, recursive), fs.ErrNotExist)
 	}
@@ -356,7 +340,7 @@ func testPaths(t *testing.T, f Fixture) {
 	ctx := t.Context()
 	for _, bad := range []string{"", ".", "relative", f.Dir + "/", f.Dir + "/../x", f.Dir + "//x", f.Dir + "/a\x00b"} {
 		errs := map[string]error{
-			"WriteFile": f.Host.WriteFile(ctx, bad, textFile("x", conn.Attr{})),
+			"WriteFile": f.Host.WriteFile(ctx, bad, conn.TextFile("x", conn.Attr{})),
 			"Mkdir":     f.Host.Mkdir(ctx, bad, conn.Attr{}),
 			"SetAttr":   f.Host.SetAttr(ctx, bad, conn.Attr{Mode: 0o700}, false),
 			"Remove":    f.Host.Remove(ctx, bad, true),
@@ -392,9 +376,7 @@ func testStream(t *testing.T, f Fixture) {
 	for _, size := range []int{0, 1000, conn.MaxOutput, 6*conn.MaxOutput + 1000} {
 		file := path.Join(f.Dir, "large")
 		want := strings.Repeat("some\x00data\n", size/10+1)[:size]
-		if err := f.Host.WriteFile(t.Context(), file, conn.TextFile(want, conn.Attr{})); err != nil {
-			t.Fatal(err)
-		}
+		must(t, f.Host.WriteFile(t.Context(), file, conn.TextFile(want, conn.Attr{})))
 		r := conn.Stream(t.Context(), f.Host, file)
 		got, err := io.ReadAll(r)
 		if err != nil || string(got) != want {

@@ -44,9 +44,7 @@ func testArgv(t *testing.T, f Fixture) {
 
 func testEnvironment(t *testing.T, f Fixture) {
 	// t.Setenv would keep connections from running the suite in parallel.
-	if err := os.Setenv("ETCDPLAY_LEAK", "from the engine"); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Setenv("ETCDPLAY_LEAK", "from the engine"))
 	sub := f.mkdir(t, "a dir")
 	f.write(t, "a dir/here", "", conn.Attr{})
 	r, err := f.Host.Run(t.Context(), conn.Command{

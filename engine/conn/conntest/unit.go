@@ -44,9 +44,7 @@ func (f Fixture) installUnit(t *testing.T, service string) string {
 	name := "etcdplay-conntest-" + strings.ToLower(rand.Text()[:8]) + ".service"
 	p := path.Join(f.UnitDir, name)
 	text := "[Unit]\nDescription=a unit of conntest\n[Service]\n" + service
-	if err := f.Host.WriteFile(t.Context(), p, textFile(text, conn.Attr{Mode: 0o644})); err != nil {
-		t.Fatal(err)
-	}
+	must(t, f.Host.WriteFile(t.Context(), p, conn.TextFile(text, conn.Attr{Mode: 0o644})))
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		defer cancel()
@@ -68,9 +66,7 @@ func (f Fixture) installUnit(t *testing.T, service string) string {
 
 func (f Fixture) reloadUnits(t *testing.T) {
 	t.Helper()
-	if err := f.Host.Units().Reload(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, f.Host.Units().Reload(t.Context()))
 }
 
 func (f Fixture) unitState(t *testing.T, name string) conn.Unit {
@@ -101,30 +97,22 @@ func testUnitLife(t *testing.T, f Fixture) {
 		idle.InvocationID != "" || idle.Type != "simple" || idle.UnitFileState != "static" || idle.FragmentPath != path.Join(f.UnitDir, name) {
 		t.Errorf("before the start: got %+v", idle)
 	}
-	if err := units.Start(ctx, name, true); err != nil {
-		t.Fatal(err)
-	}
+	must(t, units.Start(ctx, name, true))
 	first := f.unitState(t, name)
 	if first.ActiveState != "active" || first.SubState != "running" || first.MainPID == 0 || len(first.InvocationID) != 32 || first.Result != "success" {
 		t.Errorf("after the start: got %+v", first)
 	}
-	if err := units.Start(ctx, name, true); err != nil {
-		t.Fatal(err)
-	}
+	must(t, units.Start(ctx, name, true))
 	if again := f.unitState(t, name); again.InvocationID != first.InvocationID {
 		t.Errorf("a second start: got invocation %s, want still %s", again.InvocationID, first.InvocationID)
 	}
-	if err := units.Restart(ctx, name, true); err != nil {
-		t.Fatal(err)
-	}
+	must(t, units.Restart(ctx, name, true))
 	second := f.unitState(t, name)
 	if second.ActiveState != "active" || second.InvocationID == first.InvocationID || second.MainPID == first.MainPID {
 		t.Errorf("after the restart: got %+v, before it %+v", second, first)
 	}
 	for range 2 {
-		if err := units.Stop(ctx, name); err != nil {
-			t.Fatal(err)
-		}
+		must(t, units.Stop(ctx, name))
 	}
 	if got := f.unitState(t, name); got.ActiveState != "inactive" || got.MainPID != 0 || got.Result != "success" {
 		t.Errorf("after the stop: got %+v", got)
@@ -147,9 +135,7 @@ func testUnitNotify(t *testing.T, f Fixture) {
 	name := f.installUnit(t, "Type=notify\nNotifyAccess=all\nTimeoutStartSec=0\n"+
 		execStart("until [ -e '"+relativePath(gate)+"' ]; do sleep 0.05; done; "+strings.Join(notify, " ")+"; exec sleep 1000"))
 	units := f.Host.Units()
-	if err := units.Start(ctx, name, false); err != nil {
-		t.Fatal(err)
-	}
+	must(t, units.Start(ctx, name, false))
 	started := make(chan error, 1)
 	go func() { started <- units.Start(ctx, name, true) }()
 	eventually(t, "starting", func() bool { return f.unitState(t, name).MainPID != 0 })
@@ -169,9 +155,7 @@ func testUnitNotify(t *testing.T, f Fixture) {
 	default:
 	}
 	f.write(t, "gate", "", conn.Attr{})
-	if err := <-started; err != nil {
-		t.Fatal(err)
-	}
+	must(t, <-started)
 	if got := f.unitState(t, name); got.ActiveState != "active" || got.SubState != "running" {
 		t.Errorf("after READY: got %+v", got)
 	}
@@ -200,9 +184,7 @@ func testUnitFailure(t *testing.T, f Fixture) {
 
 	// A main process that is killed is started again by Restart=.
 	name = f.installUnit(t, "Restart=on-failure\nRestartSec=50ms\n"+execStart("exec sleep 1000"))
-	if err := units.Start(ctx, name, true); err != nil {
-		t.Fatal(err)
-	}
+	must(t, units.Start(ctx, name, true))
 	before := f.unitState(t, name)
 	f.runScript(t, `kill -9 "$1"`, fmt.Sprint(before.MainPID))
 	eventually(t, "restarted", func() bool {
@@ -210,9 +192,7 @@ func testUnitFailure(t *testing.T, f Fixture) {
 		return u.ActiveState == "active" && u.InvocationID != before.InvocationID && u.NRestarts == 1
 	})
 	name = f.installUnit(t, "Restart=no\n"+execStart("exec sleep 1000"))
-	if err := units.Start(ctx, name, true); err != nil {
-		t.Fatal(err)
-	}
+	must(t, units.Start(ctx, name, true))
 	f.runScript(t, `kill -9 "$1"`, fmt.Sprint(f.unitState(t, name).MainPID))
 	eventually(t, "failed", func() bool { return f.unitState(t, name).ActiveState == "failed" })
 	if got := f.unitState(t, name); got.Result != "signal" || got.ExecMainStatus != 9 {
@@ -224,24 +204,18 @@ func testUnitDropIn(t *testing.T, f Fixture) {
 	ctx := t.Context()
 	name := f.installUnit(t, "Environment=A=1 \"B=b b\"\nEnvironment=KEPT=yes\n"+execStart("exec sleep 1000"))
 	dir := path.Join(f.UnitDir, name+".d")
-	if err := f.Host.Mkdir(ctx, dir, conn.Attr{Mode: 0o755}); err != nil {
-		t.Fatal(err)
-	}
+	must(t, f.Host.Mkdir(ctx, dir, conn.Attr{Mode: 0o755}))
 	before := f.unitState(t, name)
 	if before.NeedDaemonReload || len(before.DropInPaths) != 0 || !slices.Equal(before.Environment, []string{"A=1", "B=b b", "KEPT=yes"}) {
 		t.Errorf("before the drop-ins: got %+v", before)
 	}
-	if err := f.Host.Units().Start(ctx, name, true); err != nil {
-		t.Fatal(err)
-	}
+	must(t, f.Host.Units().Start(ctx, name, true))
 	for name, text := range map[string]string{
 		"20-argv.conf": "[Service]\nExecStart=\nExecStart=/bin/sh -c \"exec sleep 1000\" $OPTS \\\n  --name=\"a b\\x21\" '$${X}' %%p %p\n",
 		"10-env.conf":  "[Service]\nEnvironment=A=2\nEnvironmentFile=-/etc/none\n",
 		"ignored.txt":  "nonsense",
 	} {
-		if err := f.Host.WriteFile(ctx, path.Join(dir, name), textFile(text, conn.Attr{Mode: 0o644})); err != nil {
-			t.Fatal(err)
-		}
+		must(t, f.Host.WriteFile(ctx, path.Join(dir, name), conn.TextFile(text, conn.Attr{Mode: 0o644})))
 	}
 	changed := f.unitState(t, name)
 	if !changed.NeedDaemonReload || len(changed.DropInPaths) != 0 {
@@ -264,9 +238,7 @@ func testUnitDropIn(t *testing.T, f Fixture) {
 	case got.InvocationID != changed.InvocationID || got.ActiveState != "active":
 		t.Errorf("the reload touched the running unit: got %+v, before it %+v", got, changed)
 	}
-	if err := f.Host.Units().Restart(ctx, name, true); err != nil {
-		t.Fatal(err)
-	}
+	must(t, f.Host.Units().Restart(ctx, name, true))
 }
 
 func testUnitMask(t *testing.T, f Fixture) {
@@ -298,9 +270,7 @@ func testUnitMask(t *testing.T, f Fixture) {
 		if err := units.Start(ctx, name, true); err != nil {
 			t.Errorf("start after unmask: %v", err)
 		}
-		if err := units.Stop(ctx, name); err != nil {
-			t.Fatal(err)
-		}
+		must(t, units.Stop(ctx, name))
 	}
 }
 
@@ -316,9 +286,7 @@ func testUnitEnable(t *testing.T, f Fixture) {
 		t.Errorf("before: got %q, want disabled", got)
 	}
 	for range 2 {
-		if err := f.Host.Units().Enable(ctx, name); err != nil {
-			t.Fatal(err)
-		}
+		must(t, f.Host.Units().Enable(ctx, name))
 	}
 	if got := f.unitState(t, name).UnitFileState; got != "enabled" {
 		t.Errorf("after: got %q, want enabled", got)
@@ -330,9 +298,7 @@ func testUnitJournal(t *testing.T, f Fixture) {
 	// It remains, because the journal learns the InvocationID of a line when it
 	// gets to it, and where the unit is over by then, never.
 	name := f.installUnit(t, "Type=oneshot\nRemainAfterExit=yes\n"+execStart(`i=1; while [ $i -le 20 ]; do echo "line $i"; i=$((i+1)); done; echo "<3>bad thing" >&2`))
-	if err := f.Host.Units().Start(ctx, name, true); err != nil {
-		t.Fatal(err)
-	}
+	must(t, f.Host.Units().Start(ctx, name, true))
 	query := func(q conn.JournalQuery) []conn.JournalEntry {
 		t.Helper()
 		q.Unit = name

@@ -6,6 +6,7 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,10 +74,7 @@ func (h *host) Run(ctx context.Context, c conn.Command) (conn.Result, error) {
 	if err != nil {
 		return conn.Result{}, err
 	}
-	dir := c.Dir
-	if dir == "" {
-		dir = "/"
-	}
+	dir := cmp.Or(c.Dir, "/")
 	return program.Run(ctx, program.Start{
 		Path: path, Argv: c.Argv, Env: program.Env(c.Env), Dir: dir, Stdin: c.Stdin,
 	})

@@ -51,7 +51,7 @@ func (s *Sandbox) findEtcds(ctx context.Context, o Options) (map[string]etcdBina
 		if !ok {
 			var err error
 			if path == "" {
-				etcd = etcdBinary{builtIn: true, command: []string{s.exe(), "sandbox", "etcd", "--"}}
+				etcd = etcdBinary{builtIn: true, command: []string{s.Program(), "sandbox", "etcd", "--"}}
 				if s.meta.runsImages() {
 					etcd.version = printedVersion(ctx, []string{o.Exe, "sandbox", "etcd", "--"})
 				}

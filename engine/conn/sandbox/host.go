@@ -51,10 +51,15 @@ func (h *host) call(ctx context.Context, req supervisor.Request) (supervisor.Rep
 	return reply, nil
 }
 
+// do is call for a request whose reply has nothing but success.
+func (h *host) do(ctx context.Context, req supervisor.Request) error {
+	_, err := h.call(ctx, req)
+	return err
+}
+
 // checkOn returns an error if the host is switched off.
 func (h *host) checkOn(ctx context.Context) error {
-	_, err := h.call(ctx, supervisor.Request{Op: supervisor.Up})
-	return err
+	return h.do(ctx, supervisor.Request{Op: supervisor.Up})
 }
 
 func (h *host) ReadFile(ctx context.Context, path string) ([]byte, error) {
@@ -186,41 +191,34 @@ func (u units) Start(ctx context.Context, unit string, wait bool) error {
 	if err := checkOldSandbox(u.h.dir, u.h.name); err != nil {
 		return err
 	}
-	_, err := u.h.call(ctx, supervisor.Request{Op: supervisor.Start, Unit: unit, Wait: wait})
-	return err
+	return u.h.do(ctx, supervisor.Request{Op: supervisor.Start, Unit: unit, Wait: wait})
 }
 
 func (u units) Stop(ctx context.Context, unit string) error {
-	_, err := u.h.call(ctx, supervisor.Request{Op: supervisor.Stop, Unit: unit})
-	return err
+	return u.h.do(ctx, supervisor.Request{Op: supervisor.Stop, Unit: unit})
 }
 
 func (u units) Restart(ctx context.Context, unit string, wait bool) error {
 	if err := checkOldSandbox(u.h.dir, u.h.name); err != nil {
 		return err
 	}
-	_, err := u.h.call(ctx, supervisor.Request{Op: supervisor.Restart, Unit: unit, Wait: wait})
-	return err
+	return u.h.do(ctx, supervisor.Request{Op: supervisor.Restart, Unit: unit, Wait: wait})
 }
 
 func (u units) Reload(ctx context.Context) error {
-	_, err := u.h.call(ctx, supervisor.Request{Op: supervisor.Reload})
-	return err
+	return u.h.do(ctx, supervisor.Request{Op: supervisor.Reload})
 }
 
 func (u units) Mask(ctx context.Context, unit string, runtime bool) error {
-	_, err := u.h.call(ctx, supervisor.Request{Op: supervisor.Mask, Unit: unit, Runtime: runtime})
-	return err
+	return u.h.do(ctx, supervisor.Request{Op: supervisor.Mask, Unit: unit, Runtime: runtime})
 }
 
 func (u units) Unmask(ctx context.Context, unit string, runtime bool) error {
-	_, err := u.h.call(ctx, supervisor.Request{Op: supervisor.Unmask, Unit: unit, Runtime: runtime})
-	return err
+	return u.h.do(ctx, supervisor.Request{Op: supervisor.Unmask, Unit: unit, Runtime: runtime})
 }
 
 func (u units) Enable(ctx context.Context, unit string) error {
-	_, err := u.h.call(ctx, supervisor.Request{Op: supervisor.Enable, Unit: unit})
-	return err
+	return u.h.do(ctx, supervisor.Request{Op: supervisor.Enable, Unit: unit})
 }
 
 // Supervise runs the supervisor of the sandbox in dir, an absolute path, for `etcdplay

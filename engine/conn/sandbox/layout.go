@@ -152,10 +152,8 @@ func (s *Sandbox) renderDropIn(h Host) string {
 // initialCluster returns the first members as etcd's --initial-cluster has them.
 func (s *Sandbox) initialCluster() string {
 	var initial []string
-	for _, m := range s.meta.Hosts {
-		if !m.Spare {
-			initial = append(initial, m.MemberName()+"="+m.PeerURL())
-		}
+	for _, m := range s.members() {
+		initial = append(initial, m.MemberName()+"="+m.PeerURL())
 	}
 	return strings.Join(initial, ",")
 }

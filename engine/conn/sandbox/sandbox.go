@@ -21,6 +21,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -167,9 +168,7 @@ func sandboxesDir() (string, error) {
 // DefaultDir is the folder of the sandbox called name, below
 // $XDG_STATE_HOME/etcdplay; an empty name means "demo".
 func DefaultDir(name string) (string, error) {
-	if name == "" {
-		name = "demo"
-	}
+	name = cmp.Or(name, "demo")
 	if !plainName.MatchString(name) {
 		return "", fmt.Errorf("%q cannot be the name of a sandbox", name)
 	}
@@ -213,13 +212,16 @@ func (s *Sandbox) Inventory() string { return filepath.Join(s.Dir, "inventory.hc
 // Hosts are the hosts, members first.
 func (s *Sandbox) Hosts() []Host { return s.meta.Hosts }
 
+// members returns the hosts that were created with a member.
+func (s *Sandbox) members() []Host {
+	return slices.DeleteFunc(slices.Clone(s.meta.Hosts), func(h Host) bool { return h.Spare })
+}
+
 // API is the version of etcd's API that the sandbox is for, 2 or 3.
 func (s *Sandbox) API() int { return cmp.Or(s.meta.API, 3) }
 
 // Program is a copy of etcdplay that stays as long as the sandbox, whatever becomes of the original.
-func (s *Sandbox) Program() string { return s.exe() }
-
-func (s *Sandbox) exe() string { return filepath.Join(s.Dir, "bin", "etcdplay") }
+func (s *Sandbox) Program() string { return filepath.Join(s.Dir, "bin", "etcdplay") }
 
 // Host opens a connection to a host, as Dial does.
 func (s *Sandbox) Host(ctx context.Context, name string) (conn.Host, error) {
@@ -245,7 +247,7 @@ func (s *Sandbox) Start(ctx context.Context) error {
 	}
 	defer log.Close()
 	// A separate session, so that neither signals of the terminal nor the end of this process reach it.
-	cmd := exec.Command(s.exe(), "sandbox", "supervise", s.Dir)
+	cmd := exec.Command(s.Program(), "sandbox", "supervise", s.Dir)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = "/", log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {

@@ -85,10 +85,7 @@ func (s *Sandbox) installTwin(o Options) error {
 		return err
 	}
 	first := "initial_cluster=" + ShellQuote(s.initialCluster()) + "\ntoken=" + ShellQuote(s.meta.Token) + "\n"
-	for _, h := range s.meta.Hosts {
-		if h.Spare {
-			continue
-		}
+	for _, h := range s.members() {
 		if err := os.WriteFile(filepath.Join(s.Dir, firstStartDir, h.Name), []byte(first), 0o600); err != nil {
 			return err
 		}
@@ -120,19 +117,14 @@ func (s *Sandbox) waitTwins(ctx context.Context) (unstarted map[string]error, er
 		host string
 		err  error
 	}
-	var members []string
-	for _, h := range s.meta.Hosts {
-		if !h.Spare {
-			members = append(members, h.Name)
-		}
-	}
+	members := s.members()
 	starting, stop := context.WithCancel(ctx)
 	defer stop()
 	answers := make(chan answer, len(members))
 	unstarted = map[string]error{}
-	for _, name := range members {
-		unstarted[name] = ErrNotReady
-		go func() { answers <- answer{name, s.startMember(starting, name)} }()
+	for _, h := range members {
+		unstarted[h.Name] = ErrNotReady
+		go func() { answers <- answer{h.Name, s.startMember(starting, h.Name)} }()
 	}
 	late, ready, failed := time.After(firstMember), false, 0
 	for range members {

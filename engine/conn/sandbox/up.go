@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -87,13 +88,9 @@ var (
 
 // complete fills in the defaults and refuses impossible options.
 func (o *Options) complete() error {
-	for field, value := range map[*string]string{
-		&o.NamePrefix: "demo-etcd-", &o.Cluster: "demo", &o.Token: "demo-etcd-token",
-	} {
-		if *field == "" {
-			*field = value
-		}
-	}
+	o.NamePrefix = cmp.Or(o.NamePrefix, "demo-etcd-")
+	o.Cluster = cmp.Or(o.Cluster, "demo")
+	o.Token = cmp.Or(o.Token, "demo-etcd-token")
 	if o.Progress == nil {
 		o.Progress = func(string) {}
 	}
@@ -225,7 +222,7 @@ func (s *Sandbox) create(ctx context.Context, o Options, etcds map[string]etcdBi
 	if err := s.meta.write(s.Dir); err != nil {
 		return err
 	}
-	if err := copyFile(o.Exe, s.exe(), 0o755); err != nil {
+	if err := copyFile(o.Exe, s.Program(), 0o755); err != nil {
 		return err
 	}
 	o.Progress("making hosts")
@@ -283,10 +280,7 @@ func (s *Sandbox) create(ctx context.Context, o Options, etcds map[string]etcdBi
 }
 
 func (s *Sandbox) seedMembers(ctx context.Context, o Options) error {
-	for _, h := range s.meta.Hosts {
-		if h.Spare {
-			continue
-		}
+	for _, h := range s.members() {
 		dir := filepath.Join(s.Dir, supervisor.HostsDir, h.Name, s.DataDir())
 		if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 			return err
@@ -304,10 +298,7 @@ func (s *Sandbox) seedMembers(ctx context.Context, o Options) error {
 // waitReady waits until the unit of every member is active. etcd reports this to the
 // supervisor once it has joined the cluster and serves.
 func (s *Sandbox) waitReady(ctx context.Context) error {
-	for _, h := range s.meta.Hosts {
-		if h.Spare {
-			continue
-		}
+	for _, h := range s.members() {
 		c, err := s.Host(ctx, h.Name)
 		if err != nil {
 			return err

@@ -72,8 +72,7 @@ func (h *Host) runChange(ctx context.Context, c change) (outcome, error) {
 		if err == nil {
 			return h.parseOutcome(id, a, c.isProgram)
 		}
-		var lost *connectionLostError
-		isLost := errors.As(err, &lost)
+		isLost := isConnectionLost(err)
 		if !isLost && !isKilled && ctx.Err() == nil {
 			return outcome{}, err // nothing was sent, or the script has failed before the change
 		}
@@ -153,9 +152,8 @@ func (h *Host) settleChange(ctx context.Context, id string, c change) (o outcome
 	}
 	for pause := 50 * time.Millisecond; ; pause = min(2*pause, 2*time.Second) {
 		a, err := h.runScript(settling, script, nil, 2*conn.MaxOutput)
-		var lost *connectionLostError
 		switch {
-		case errors.As(err, &lost), errors.Is(err, conn.ErrUnreachable), settling.Err() != nil:
+		case isConnectionLost(err), errors.Is(err, conn.ErrUnreachable), settling.Err() != nil:
 		case err != nil:
 			return outcome{}, false, err
 		default:

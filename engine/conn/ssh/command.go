@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,10 +21,7 @@ func commandWords(c conn.Command) ([]string, error) {
 	if len(c.Argv) == 0 || c.Argv[0] == "" {
 		return nil, errors.New("command is empty")
 	}
-	dir := c.Dir
-	if dir == "" {
-		dir = "/"
-	}
+	dir := cmp.Or(c.Dir, "/")
 	if !path.IsAbs(dir) {
 		return nil, fmt.Errorf("working directory %q is not absolute", dir)
 	}
@@ -65,9 +63,8 @@ func (h *Host) queryLimited(ctx context.Context, c conn.Command, limit int) (con
 		"found " + quote(args[0], c.Argv[0]) + "\nquery " + quote(append([]string{strconv.Itoa(len(c.Stdin))}, args...)...)
 	for attempt := 0; ; attempt++ {
 		a, err := h.runScript(ctx, script, stdinPayload(c.Stdin), limit+64)
-		var lost *connectionLostError
 		switch {
-		case errors.As(err, &lost) && attempt == 0 && ctx.Err() == nil:
+		case isConnectionLost(err) && attempt == 0 && ctx.Err() == nil:
 			continue
 		case err != nil:
 			h.killQuery(ctx, a.stdout)

@@ -74,9 +74,7 @@ func checkNames(user, address string) error {
 
 // withDefaults checks c and fills in the defaults, except those that resolveHop sets.
 func (c Config) withDefaults() (Config, error) {
-	if c.Name == "" {
-		c.Name = c.Address
-	}
+	c.Name = cmp.Or(c.Name, c.Address)
 	for _, f := range []struct {
 		what, value string
 		allowed     []string

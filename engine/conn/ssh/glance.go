@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/internal/files"
 )
 
 var _ conn.Glancer = (*Host)(nil)
@@ -17,11 +18,11 @@ var _ conn.Glancer = (*Host)(nil)
 // Glance implements conn.Glancer: one script reads everything, in one round trip.
 func (h *Host) Glance(ctx context.Context, all []*conn.Glance) {
 	mark := newMark()
-	var files, folders, stats []*conn.Glance
+	var contents, folders, stats []*conn.Glance
 	var dirs, paths []string
 	script := "glances=1\n"
 	for _, g := range all {
-		if err := checkPath(g.Path); err != nil {
+		if err := files.CheckPath(g.Path); err != nil {
 			g.Err = h.wrapError(glanceOp(g), g.Path, err)
 			continue
 		}
@@ -30,13 +31,13 @@ func (h *Host) Glance(ctx context.Context, all []*conn.Glance) {
 			dirs, folders = append(dirs, g.Path), append(folders, g)
 		case conn.ReadFile:
 			script += "glance " + mark + " " + quote("content", g.Path, strconv.Itoa(conn.MaxFile)) + "\n"
-			files = append(files, g)
+			contents = append(contents, g)
 		default:
 			dir, name := splitPath(g.Path)
 			paths, stats = append(paths, dir, name), append(stats, g)
 		}
 	}
-	asked := slices.Concat(files, folders, stats)
+	asked := slices.Concat(contents, folders, stats)
 	if len(asked) == 0 {
 		return
 	}

@@ -180,12 +180,7 @@ func expandVariables(text string) string {
 // isDefaultIdentities reports whether files is what ssh -G prints if no identity file is
 // configured.
 func isDefaultIdentities(files []string) bool {
-	for _, file := range []string{"~/.ssh/id_rsa", "~/.ssh/id_ecdsa", "~/.ssh/id_ed25519"} {
-		if !slices.Contains(files, file) {
-			return false
-		}
-	}
-	return true
+	return slices.Contains(files, "~/.ssh/id_rsa") && slices.Contains(files, "~/.ssh/id_ecdsa") && slices.Contains(files, "~/.ssh/id_ed25519")
 }
 
 // splitFiles splits a list of known_hosts files, and leaves out those that hold nothing

@@ -101,8 +101,7 @@ func (c *hostKeyChecker) checkAndPin(addr string, key ssh.PublicKey) error {
 		return err
 	}
 	err = c.known.checkKey(addr, c.hop.knownNames(), key)
-	var refusal *HostKeyError
-	if errors.As(err, &refusal) && refusal.Reason == "unknown" && c.config.HostKeyPolicy == "accept-new" {
+	if refusal, ok := errors.AsType[*HostKeyError](err); ok && refusal.Reason == "unknown" && c.config.HostKeyPolicy == "accept-new" {
 		err = s.accepted.appendKey(c.config.AcceptedKeys, c.hop.knownNames()[0], plain)
 	}
 	if err != nil {

@@ -10,16 +10,11 @@ import (
 // unchanged. They must not contain NUL. All text that goes into a script passes
 // through here.
 func quote(words ...string) string {
-	var b strings.Builder
+	quoted := make([]string, len(words))
 	for i, w := range words {
-		if i > 0 {
-			b.WriteByte(' ')
-		}
-		b.WriteByte('\'')
-		b.WriteString(strings.ReplaceAll(w, "'", `'\''`))
-		b.WriteByte('\'')
+		quoted[i] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
 	}
-	return b.String()
+	return strings.Join(quoted, " ")
 }
 
 // programPath is the PATH of all programs on a host. That of the user is not used.

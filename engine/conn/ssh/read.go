@@ -18,19 +18,6 @@ import (
 // maxListing is the most that the description of a directory may take, in bytes.
 const maxListing = 64 << 20
 
-// checkPath refuses paths that are not absolute and clean.
-func checkPath(p string) error {
-	switch {
-	case !path.IsAbs(p):
-		return errors.New("path is not absolute")
-	case path.Clean(p) != p:
-		return errors.New("path is not clean")
-	case strings.IndexByte(p, 0) >= 0:
-		return errors.New("path contains a NUL byte")
-	}
-	return nil
-}
-
 // splitPath returns the folder of p and the name in it. For the root that is ".".
 func splitPath(p string) (dir, name string) {
 	if p == "/" {
@@ -42,7 +29,7 @@ func splitPath(p string) (dir, name string) {
 // queryPath runs a script that reads something at the path p, and returns its output. op
 // names the operation in errors.
 func (h *Host) queryPath(ctx context.Context, op, p, script string, limit int) ([]byte, error) {
-	if err := checkPath(p); err != nil {
+	if err := files.CheckPath(p); err != nil {
 		return nil, h.wrapError(op, p, err)
 	}
 	a, err := h.runReadOnly(ctx, script, limit)

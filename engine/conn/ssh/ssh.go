@@ -149,18 +149,18 @@ func (h *Host) Close() error {
 func (h *Host) runReadOnly(ctx context.Context, script string, limit int) (answer, error) {
 	for attempt := 0; ; attempt++ {
 		a, err := h.runScript(ctx, script, nil, limit)
-		var lost *connectionLostError
-		if attempt > 0 || !errors.As(err, &lost) {
+		if attempt > 0 || !isConnectionLost(err) {
 			return a, asUnreachable(err)
 		}
 	}
 }
 
+func isConnectionLost(err error) bool { return errors.As(err, new(*connectionLostError)) }
+
 // asUnreachable turns a lost connection into conn.ErrUnreachable, for an operation
 // that changed nothing on the host.
 func asUnreachable(err error) error {
-	var lost *connectionLostError
-	if errors.As(err, &lost) {
+	if isConnectionLost(err) {
 		return fmt.Errorf("%w: %w", conn.ErrUnreachable, err)
 	}
 	return err
@@ -194,7 +194,7 @@ func (h *Host) runScript(ctx context.Context, script string, p *payload, limit i
 	switch {
 	case err != nil:
 		h.doneEntries, h.removeSoon = append(h.doneEntries, doneEntries...), true
-		if lost := (*connectionLostError)(nil); errors.As(err, &lost) {
+		if isConnectionLost(err) {
 			for _, s := range h.idleShells { // their connection is gone, too
 				s.close()
 			}

@@ -2,7 +2,6 @@ package ssh
 
 import (
 	"context"
-	"errors"
 	"strconv"
 	"strings"
 	"time"
@@ -17,8 +16,7 @@ import (
 func (h *Host) takeTurn(ctx context.Context) (release func(), err error) {
 	for attempt := 0; ; attempt++ {
 		release, err = h.tryTakeTurn(ctx)
-		var lost *connectionLostError
-		if attempt > 0 || ctx.Err() != nil || !errors.As(err, &lost) {
+		if attempt > 0 || ctx.Err() != nil || !isConnectionLost(err) {
 			return release, asUnreachable(err)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"syscall"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/internal/files"
 )
 
 // changeFile makes a change to the file p. op names the operation in errors.
@@ -48,7 +49,7 @@ func checkAttr(a conn.Attr) error {
 }
 
 func checkPathAttr(p string, a conn.Attr) error {
-	if err := checkPath(p); err != nil {
+	if err := files.CheckPath(p); err != nil {
 		return err
 	}
 	return checkAttr(a)
@@ -148,7 +149,7 @@ func (h *Host) SetAttr(ctx context.Context, p string, a conn.Attr, recursive boo
 // Rename moves a file without overwriting another.
 func (h *Host) Rename(ctx context.Context, from, to string) error {
 	for _, p := range []string{from, to} {
-		if err := checkPath(p); err != nil {
+		if err := files.CheckPath(p); err != nil {
 			return h.wrapError("rename", p, err)
 		}
 		if p == "/" {
@@ -163,7 +164,7 @@ func (h *Host) Rename(ctx context.Context, from, to string) error {
 
 // Remove removes a file or directory.
 func (h *Host) Remove(ctx context.Context, p string, recursive bool) error {
-	if err := checkPath(p); err != nil {
+	if err := files.CheckPath(p); err != nil {
 		return h.wrapError("remove", p, err)
 	}
 	if p == "/" {

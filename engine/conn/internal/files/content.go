@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -17,7 +18,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 )
 
-func checkPath(p string) error {
+// CheckPath returns an error unless p is absolute, clean and without a NUL byte.
+func CheckPath(p string) error {
 	switch {
 	case !path.IsAbs(p):
 		return errors.New("path is not absolute")
@@ -58,16 +60,13 @@ func readRegular(f *os.File, p string, limit int64) ([]byte, error) {
 // inheritAttr takes from the old file, whose mode and owner are given first, what the caller
 // did not set.
 func inheritAttr(oldPerm, oldUID, oldGID, perm uint32, own owner) (uint32, owner) {
-	if perm == 0 {
-		perm = oldPerm
-	}
 	if own.uid < 0 && int(oldUID) != os.Geteuid() {
 		own.uid = int(oldUID)
 	}
 	if own.gid < 0 && int(oldGID) != os.Getegid() {
 		own.gid = int(oldGID)
 	}
-	return perm, own
+	return cmp.Or(perm, oldPerm), own
 }
 
 // writeContent writes the content of f to out, checks it, sets mode and owner, and syncs

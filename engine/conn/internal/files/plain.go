@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -27,14 +28,14 @@ func (*Plain) Close() error { return nil }
 
 // Resolve returns the path of the file p, with all symbolic links resolved.
 func (*Plain) Resolve(p string) (string, error) {
-	if err := checkPlainPath("resolve", p); err != nil {
+	if err := checkPathFor("resolve", p); err != nil {
 		return "", err
 	}
 	return filepath.EvalSymlinks(p)
 }
 
-func checkPlainPath(op, p string) error {
-	if err := checkPath(p); err != nil {
+func checkPathFor(op, p string) error {
+	if err := CheckPath(p); err != nil {
 		return &fs.PathError{Op: op, Path: p, Err: err}
 	}
 	return nil
@@ -43,7 +44,7 @@ func checkPlainPath(op, p string) error {
 // ReadFile returns the content of the regular file p. If it is larger than limit bytes,
 // the error wraps conn.ErrTooBig.
 func (*Plain) ReadFile(ctx context.Context, p string, limit int64) ([]byte, error) {
-	if err := errors.Join(ctx.Err(), checkPlainPath("read", p)); err != nil {
+	if err := errors.Join(ctx.Err(), checkPathFor("read", p)); err != nil {
 		return nil, err
 	}
 	// O_NONBLOCK, since opening a FIFO would wait for a writer.
@@ -56,7 +57,7 @@ func (*Plain) ReadFile(ctx context.Context, p string, limit int64) ([]byte, erro
 
 // Stat describes p itself; a symbolic link is not followed.
 func (*Plain) Stat(ctx context.Context, p string) (conn.Info, error) {
-	if err := errors.Join(ctx.Err(), checkPlainPath("stat", p)); err != nil {
+	if err := errors.Join(ctx.Err(), checkPathFor("stat", p)); err != nil {
 		return conn.Info{}, err
 	}
 	return describe(p, nameCache{})
@@ -90,7 +91,7 @@ func device(info fs.FileInfo) uint64 { return uint64(info.Sys().(*syscall.Stat_t
 
 // ReadDir describes the entries of the directory p, sorted by name.
 func (*Plain) ReadDir(ctx context.Context, p string) ([]conn.Info, error) {
-	if err := errors.Join(ctx.Err(), checkPlainPath("readdir", p)); err != nil {
+	if err := errors.Join(ctx.Err(), checkPathFor("readdir", p)); err != nil {
 		return nil, err
 	}
 	entries, err := os.ReadDir(p)
@@ -115,7 +116,7 @@ func (*Plain) ReadDir(ctx context.Context, p string) ([]conn.Info, error) {
 // FreeBytes returns the space that an unprivileged writer has on the file system of p, or
 // of its nearest existing parent.
 func (*Plain) FreeBytes(ctx context.Context, p string) (uint64, error) {
-	if err := errors.Join(ctx.Err(), checkPlainPath("statfs", p)); err != nil {
+	if err := errors.Join(ctx.Err(), checkPathFor("statfs", p)); err != nil {
 		return 0, err
 	}
 	for {
@@ -135,7 +136,7 @@ func (*Plain) FreeBytes(ctx context.Context, p string) (uint64, error) {
 // SetAttr sets mode and owner of p, and with recursive the owner of everything below it,
 // as conn.Host describes.
 func (r *Plain) SetAttr(ctx context.Context, p string, a conn.Attr, recursive bool) error {
-	if err := errors.Join(ctx.Err(), checkPlainPath("chown", p)); err != nil {
+	if err := errors.Join(ctx.Err(), checkPathFor("chown", p)); err != nil {
 		return err
 	}
 	own, err := lookUpOwner(a, r.OwnOnly)
@@ -196,7 +197,7 @@ func walkDevice(ctx context.Context, dir string, dev uint64, each, other func(p 
 // If something below it is on another file system, it removes nothing and the error wraps
 // syscall.EXDEV.
 func (*Plain) Remove(ctx context.Context, p string, recursive bool) error {
-	if err := errors.Join(ctx.Err(), checkPlainPath("remove", p)); err != nil {
+	if err := errors.Join(ctx.Err(), checkPathFor("remove", p)); err != nil {
 		return err
 	}
 	if p == "/" {
@@ -241,7 +242,7 @@ func syncParent(op, p string) error {
 
 // WriteFile replaces the file at p, as conn.Host describes.
 func (r *Plain) WriteFile(ctx context.Context, p string, f conn.File) error {
-	if err := checkPlainPath("write", p); err != nil {
+	if err := checkPathFor("write", p); err != nil {
 		return err
 	}
 	own, err := lookUpOwner(f.Attr, r.OwnOnly)
@@ -259,18 +260,12 @@ func (r *Plain) WriteFile(ctx context.Context, p string, f conn.File) error {
 		st := old.Sys().(*syscall.Stat_t)
 		perm, own = inheritAttr(uint32(old.Mode().Perm()), st.Uid, st.Gid, perm, own)
 	}
-	if perm == 0 {
-		perm = 0o600
-	}
 	temp := path.Join(path.Dir(p), ".etcdplay-"+rand.Text()+".tmp")
 	out, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
-	err = writeContent(ctx, out, f, perm, own)
-	if closeErr := out.Close(); err == nil {
-		err = closeErr
-	}
+	err = cmp.Or(writeContent(ctx, out, f, cmp.Or(perm, 0o600), own), out.Close())
 	if err == nil {
 		err = os.Rename(temp, p)
 	}
@@ -285,7 +280,7 @@ func (r *Plain) WriteFile(ctx context.Context, p string, f conn.File) error {
 
 // Mkdir creates the directory p and its missing parents, and sets a on p.
 func (r *Plain) Mkdir(ctx context.Context, p string, a conn.Attr) error {
-	if err := errors.Join(ctx.Err(), checkPlainPath("mkdir", p)); err != nil {
+	if err := errors.Join(ctx.Err(), checkPathFor("mkdir", p)); err != nil {
 		return err
 	}
 	if _, err := lookUpOwner(a, r.OwnOnly); err != nil {
@@ -316,7 +311,7 @@ func (r *Plain) Mkdir(ctx context.Context, p string, a conn.Attr) error {
 
 // Rename renames from to to. It never overwrites or copies.
 func (*Plain) Rename(ctx context.Context, from, to string) error {
-	if err := errors.Join(ctx.Err(), checkPlainPath("rename", from), checkPlainPath("rename", to)); err != nil {
+	if err := errors.Join(ctx.Err(), checkPathFor("rename", from), checkPathFor("rename", to)); err != nil {
 		return err
 	}
 	if from == "/" || to == "/" {
@@ -330,7 +325,7 @@ func (*Plain) Rename(ctx context.Context, from, to string) error {
 
 // Readlink returns the target of the symbolic link p.
 func (*Plain) Readlink(p string) (string, error) {
-	if err := checkPlainPath("readlink", p); err != nil {
+	if err := checkPathFor("readlink", p); err != nil {
 		return "", err
 	}
 	return os.Readlink(p)
@@ -339,7 +334,7 @@ func (*Plain) Readlink(p string) (string, error) {
 // Symlink makes p a symbolic link to target, in a folder that must exist. It never
 // overwrites.
 func (*Plain) Symlink(ctx context.Context, target, p string) error {
-	if err := errors.Join(ctx.Err(), checkPlainPath("symlink", p)); err != nil {
+	if err := errors.Join(ctx.Err(), checkPathFor("symlink", p)); err != nil {
 		return err
 	}
 	if err := os.Symlink(target, p); err != nil {

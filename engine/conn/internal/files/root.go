@@ -9,6 +9,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,13 +58,10 @@ func (r *Root) Close() error {
 // open opens p, an absolute clean path. A final symbolic link is followed
 // unless flags has O_NOFOLLOW.
 func (r *Root) open(op, p string, flags int, mode uint32) (int, error) {
-	if err := checkPath(p); err != nil {
+	if err := CheckPath(p); err != nil {
 		return -1, &fs.PathError{Op: op, Path: p, Err: err}
 	}
-	rel := strings.TrimPrefix(p, "/")
-	if rel == "" {
-		rel = "."
-	}
+	rel := cmp.Or(strings.TrimPrefix(p, "/"), ".")
 	defer runtime.KeepAlive(r)
 	how := unix.OpenHow{
 		Flags:   uint64(flags | unix.O_CLOEXEC),

@@ -140,7 +140,7 @@ func (r *Root) Remove(ctx context.Context, p string, recursive bool) error {
 	if p == "/" {
 		return &fs.PathError{Op: "remove", Path: p, Err: unix.EBUSY}
 	}
-	if err := checkPath(p); err != nil {
+	if err := CheckPath(p); err != nil {
 		return &fs.PathError{Op: "remove", Path: p, Err: err}
 	}
 	dirfd, err := r.open("remove", path.Dir(p), unix.O_RDONLY|unix.O_DIRECTORY, 0)

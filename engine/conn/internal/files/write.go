@@ -3,6 +3,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -19,10 +20,7 @@ import (
 // WriteFile replaces the file at p, as conn.Host describes.
 func (r *Root) WriteFile(ctx context.Context, p string, f conn.File) error {
 	own, err := lookUpOwner(f.Attr, r.OwnOnly)
-	if err == nil {
-		err = checkPath(p)
-	}
-	if err != nil {
+	if err := cmp.Or(err, CheckPath(p)); err != nil {
 		return &fs.PathError{Op: "write", Path: p, Err: err}
 	}
 	if p == "/" {
@@ -40,9 +38,6 @@ func (r *Root) WriteFile(ctx context.Context, p string, f conn.File) error {
 	} else if old != nil {
 		perm, own = inheritAttr(old.Mode&0o777, old.Uid, old.Gid, perm, own)
 	}
-	if perm == 0 {
-		perm = 0o600
-	}
 
 	temp := ".etcdplay-" + rand.Text() + ".tmp"
 	fd, err := unix.Openat(dirfd, temp, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0o600)
@@ -50,10 +45,7 @@ func (r *Root) WriteFile(ctx context.Context, p string, f conn.File) error {
 		return &fs.PathError{Op: "write", Path: p, Err: err}
 	}
 	out := os.NewFile(uintptr(fd), p)
-	err = writeContent(ctx, out, f, perm, own)
-	if closeErr := out.Close(); err == nil {
-		err = closeErr
-	}
+	err = cmp.Or(writeContent(ctx, out, f, cmp.Or(perm, 0o600), own), out.Close())
 	if err == nil {
 		err = unix.Renameat(dirfd, temp, dirfd, base)
 	}
@@ -87,10 +79,7 @@ func statReplaced(dirfd int, base string) (*unix.Stat_t, error) {
 // Mkdir creates the directory p and its missing parents, and sets a on p.
 func (r *Root) Mkdir(ctx context.Context, p string, a conn.Attr) error {
 	own, err := lookUpOwner(a, r.OwnOnly)
-	if err != nil {
-		return &fs.PathError{Op: "mkdir", Path: p, Err: err}
-	}
-	if err := checkPath(p); err != nil {
+	if err := cmp.Or(err, CheckPath(p)); err != nil {
 		return &fs.PathError{Op: "mkdir", Path: p, Err: err}
 	}
 	made, err := r.mkdir(ctx, p, 0o700)
@@ -149,11 +138,8 @@ func (r *Root) Rename(ctx context.Context, from, to string) error {
 	if from == "/" || to == "/" {
 		return &os.LinkError{Op: "rename", Old: from, New: to, Err: unix.EBUSY}
 	}
-	if err := checkPath(from); err != nil {
-		return &fs.PathError{Op: "rename", Path: from, Err: err}
-	}
-	if err := checkPath(to); err != nil {
-		return &fs.PathError{Op: "rename", Path: to, Err: err}
+	if err := cmp.Or(checkPathFor("rename", from), checkPathFor("rename", to)); err != nil {
+		return err
 	}
 	src, err := r.open("rename", path.Dir(from), unix.O_RDONLY|unix.O_DIRECTORY, 0)
 	if err != nil {

@@ -51,8 +51,7 @@ func (s *service) properties() (conn.Unit, error) {
 // unitFileState returns systemd's UnitFileState. It describes the files on disk, not those
 // that were read.
 func (s *service) unitFileState(found []unitfile.File, err error) string {
-	var masked *unitfile.Masked
-	if errors.As(err, &masked) {
+	if masked, ok := errors.AsType[*unitfile.Masked](err); ok {
 		if strings.HasPrefix(masked.Path, "/run/") {
 			return "masked-runtime"
 		}

@@ -27,9 +27,8 @@ type loadedUnit struct {
 func (m *machine) loadUnit(name string) loadedUnit {
 	found, err := unitfile.Find(tree{m.root}, name)
 	l := loadedUnit{stamp: m.stampFiles(found, err)}
-	var masked *unitfile.Masked
 	switch {
-	case errors.As(err, &masked):
+	case errors.As(err, new(*unitfile.Masked)):
 		l.state, l.startErr = "masked", fmt.Errorf("unit %s is masked", name)
 		return l
 	case errors.Is(err, fs.ErrNotExist):

@@ -3,12 +3,14 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -129,12 +131,7 @@ func (m *machine) describeHost() HostState {
 	if m.on == nil {
 		return st
 	}
-	names := make([]string, 0, len(m.services))
-	for name := range m.services {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(m.services)) {
 		if u, err := m.services[name].describe(); err == nil {
 			st.Units = append(st.Units, u)
 		}
@@ -259,11 +256,7 @@ func (m *machine) runProgram(ctx, on context.Context, c *Command) (Reply, error)
 	if start.Path, err = m.findProgram(start.Argv[0]); err != nil {
 		return Reply{}, err
 	}
-	dir := c.Dir
-	if dir == "" {
-		dir = "/"
-	}
-	if start.Dir, err = m.root.Resolve(dir); err != nil {
+	if start.Dir, err = m.root.Resolve(cmp.Or(c.Dir, "/")); err != nil {
 		return Reply{}, err
 	}
 	result, err := program.Run(ctx, start)

@@ -4,6 +4,7 @@ package supervisor
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -88,11 +89,7 @@ func (s *service) launch(c unitfile.Command, main bool) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	work := u.WorkingDirectory
-	if work == "" {
-		work = "/"
-	}
-	dir, err := s.machine.root.Resolve(work)
+	dir, err := s.machine.root.Resolve(cmp.Or(u.WorkingDirectory, "/"))
 	if err != nil {
 		return nil, err
 	}

@@ -212,7 +212,7 @@ func (s *service) runStopJob(t ticket) {
 		return
 	case autoRestart:
 		s.stopTimer()
-		s.setState(dead)
+		s.state = dead
 		t.finished <- nil
 		return
 	}
@@ -241,16 +241,14 @@ func (s *service) beginStart() {
 	for _, c := range u.Conditions {
 		if _, err := s.machine.root.Resolve(c.Path); (err == nil) == c.Negate {
 			s.logf(6, "%s was skipped because of an unmet condition check (ConditionPathExists=%s).", s.displayName(), c.Path)
-			s.setState(dead)
+			s.state = dead
 			s.finishStart(nil)
 			return
 		}
 	}
 	if s.hitsStartLimit(u) {
 		s.logf(4, "%s: Start request repeated too quickly.", s.name)
-		if s.result == "success" {
-			s.result = "start-limit-hit"
-		}
+		s.recordFailure("start-limit-hit")
 		s.stopRequested = true // no further automatic restart
 		s.enterDead()
 		return
@@ -272,14 +270,8 @@ func (s *service) beginStart() {
 		}
 	}
 	s.setTimer(u.TimeoutStart, func() { s.timedOut("start") })
-	s.setState(startPre)
-	s.runCommands(u.ExecStartPre, func(result string) {
-		if result != "success" {
-			s.enterSignal(stopSigterm, result)
-			return
-		}
-		s.startMain()
-	})
+	s.state = startPre
+	s.runStartCommands(u.ExecStartPre, s.startMain)
 }
 
 // hitsStartLimit reports whether this start exceeds the start limit. If not, it counts the
@@ -297,17 +289,22 @@ func (s *service) hitsStartLimit(u *unitfile.Service) bool {
 	return false
 }
 
+// runStartCommands runs the commands of a step of the start, and then next. If one fails, the service stops.
+func (s *service) runStartCommands(commands []unitfile.Command, next func()) {
+	s.runCommands(commands, func(result string) {
+		if result != "success" {
+			s.enterSignal(stopSigterm, result)
+			return
+		}
+		next()
+	})
+}
+
 func (s *service) startMain() {
 	u := s.unit.svc
-	s.setState(starting)
+	s.state = starting
 	if u.Type == "oneshot" {
-		s.runCommands(u.ExecStart, func(result string) {
-			if result != "success" {
-				s.enterSignal(stopSigterm, result)
-				return
-			}
-			s.afterMainStarted()
-		})
+		s.runStartCommands(u.ExecStart, s.afterMainStarted)
 		return
 	}
 	p, err := s.launch(u.ExecStart[0], true)
@@ -326,12 +323,8 @@ func (s *service) startMain() {
 // afterMainStarted continues the start once the main process is up: it runs ExecStartPost=,
 // then the service is active.
 func (s *service) afterMainStarted() {
-	s.setState(startPost)
-	s.runCommands(s.unit.svc.ExecStartPost, func(result string) {
-		if result != "success" {
-			s.enterSignal(stopSigterm, result)
-			return
-		}
+	s.state = startPost
+	s.runStartCommands(s.unit.svc.ExecStartPost, func() {
 		s.stopTimer()
 		u := s.unit.svc
 		if u.Type == "oneshot" && !u.RemainAfterExit {
@@ -341,12 +334,12 @@ func (s *service) afterMainStarted() {
 			return
 		}
 		s.logf(6, "Started %s.", s.displayName())
-		s.setState(running)
+		s.state = running
 		s.finishStart(nil)
 		switch {
 		case s.main != nil:
 		case u.Type == "oneshot":
-			s.setState(exited)
+			s.state = exited
 		default: // it ended while ExecStartPost= ran
 			s.afterMainEnded()
 		}
@@ -369,8 +362,6 @@ func (s *service) finishStart(err error) {
 func (s *service) failStart(err error) {
 	s.finishStart(fmt.Errorf("%s: %w", s.name, err))
 }
-
-func (s *service) setState(to state) { s.state = to }
 
 func (s *service) displayName() string {
 	if s.unit.svc != nil && s.unit.svc.Description != "" {

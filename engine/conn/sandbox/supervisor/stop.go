@@ -5,6 +5,7 @@ package supervisor
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"syscall"
 	"time"
@@ -30,7 +31,7 @@ func (s *service) recordFailure(result string) {
 // enterStop begins an orderly stop: ExecStop=, then the signals.
 func (s *service) enterStop(result string) {
 	s.recordFailure(result)
-	s.setState(stopping)
+	s.state = stopping
 	s.setTimer(s.unit.svc.TimeoutStop, func() { s.timedOut("stop") })
 	s.runCommands(s.unit.svc.ExecStop, func(result string) { s.enterSignal(stopSigterm, result) })
 }
@@ -40,7 +41,7 @@ func (s *service) enterStop(result string) {
 func (s *service) enterSignal(to state, result string) {
 	s.recordFailure(result)
 	s.queue, s.queueDone = nil, nil
-	s.setState(to)
+	s.state = to
 	u := s.unit.svc
 	sig := u.KillSignal
 	if to == stopSigkill {
@@ -49,13 +50,13 @@ func (s *service) enterSignal(to state, result string) {
 	switch {
 	case u.KillMode == "control-group", u.KillMode == "mixed" && to == stopSigkill:
 		for group := range s.groups {
-			sendSignal(s, -group, sig)
+			sendSignal(-group, sig)
 		}
 	case s.main != nil:
-		sendSignal(s, s.main.pid, sig)
+		sendSignal(s.main.pid, sig)
 	}
 	if s.control != nil {
-		sendSignal(s, -s.control.pid, sig)
+		sendSignal(-s.control.pid, sig)
 	}
 	if to == stopSigterm {
 		s.setTimer(u.TimeoutStop, func() {
@@ -70,7 +71,7 @@ func (s *service) enterSignal(to state, result string) {
 
 // sendSignal signals a process or, if pid is negative, a process group. It is no error if
 // that has ended already.
-func sendSignal(s *service, pid int, sig syscall.Signal) { _ = syscall.Kill(pid, sig) }
+func sendSignal(pid int, sig syscall.Signal) { _ = syscall.Kill(pid, sig) }
 
 // continueStop continues a stop by signals once no process of the service is left.
 func (s *service) continueStop() {
@@ -85,11 +86,11 @@ func (s *service) continueStop() {
 		return
 	}
 	s.groups = map[int]bool{}
-	s.setState(stopPost)
+	s.state = stopPost
 	s.setTimer(s.unit.svc.TimeoutStop, func() {
 		s.recordFailure("timeout")
 		if s.control != nil {
-			sendSignal(s, -s.control.pid, syscall.SIGKILL)
+			sendSignal(-s.control.pid, syscall.SIGKILL)
 		}
 	})
 	s.runCommands(s.unit.svc.ExecStopPost, func(result string) {
@@ -101,11 +102,7 @@ func (s *service) continueStop() {
 // pruneGroups forgets the process groups that have no process any more, and reports whether
 // any is left.
 func (s *service) pruneGroups() bool {
-	for group := range s.groups {
-		if errors.Is(syscall.Kill(-group, 0), syscall.ESRCH) {
-			delete(s.groups, group)
-		}
-	}
+	maps.DeleteFunc(s.groups, func(group int, _ bool) bool { return errors.Is(syscall.Kill(-group, 0), syscall.ESRCH) })
 	return len(s.groups) > 0
 }
 
@@ -120,7 +117,7 @@ func (s *service) afterMainEnded() {
 		// afterMainStarted handles this after ExecStartPost=.
 	case running:
 		if s.unit.svc.RemainAfterExit && s.result == "success" {
-			s.setState(exited)
+			s.state = exited
 			return
 		}
 		s.enterStop(s.result)
@@ -208,9 +205,9 @@ func (s *service) enterDead() {
 	}
 	s.removeRuntimeDirs()
 	if s.result == "success" {
-		s.setState(dead)
+		s.state = dead
 	} else {
-		s.setState(failed)
+		s.state = failed
 		s.logf(4, "%s: Failed with result '%s'.", s.name, s.result)
 	}
 	for _, t := range s.stopTickets {
@@ -232,7 +229,7 @@ func (s *service) enterDead() {
 	if s.stopRequested || !s.shouldRestart() {
 		return
 	}
-	s.setState(autoRestart)
+	s.state = autoRestart
 	s.setTimer(s.unit.svc.RestartDelay, func() {
 		s.nRestarts++
 		s.logf(6, "%s: Scheduled restart job, restart counter is at %d.", s.name, s.nRestarts)
@@ -263,7 +260,7 @@ func (s *service) shouldRestart() bool {
 func (s *service) killAll() {
 	s.stopTimer()
 	for group := range s.groups {
-		sendSignal(s, -group, syscall.SIGKILL)
+		sendSignal(-group, syscall.SIGKILL)
 	}
 	for _, p := range []*process{s.main, s.control} {
 		if p != nil {

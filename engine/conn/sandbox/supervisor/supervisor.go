@@ -178,9 +178,8 @@ func (s *supervisor) answerConnection(ctx context.Context, c net.Conn) {
 	defer c.Close()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	decoder := json.NewDecoder(c)
 	var req Request
-	if err := decoder.Decode(&req); err != nil {
+	if err := json.NewDecoder(c).Decode(&req); err != nil {
 		return
 	}
 	go func() {

@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -178,9 +179,7 @@ func Call(ctx context.Context, dir string, req Request) (Reply, error) {
 		err = json.NewDecoder(c).Decode(&reply)
 	}
 	if err != nil {
-		if cause := context.Cause(ctx); cause != nil {
-			err = cause
-		}
+		err = cmp.Or(context.Cause(ctx), err)
 		lost := conn.ErrOutcomeUnknown
 		if readOps[req.Op] {
 			lost = conn.ErrUnreachable

@@ -33,7 +33,7 @@ func (s *service) wreck(dir string) error {
 	var err error
 	if !s.runInLoop(func() {
 		if s.main != nil {
-			sendSignal(s, -s.main.pid, syscall.SIGKILL)
+			sendSignal(-s.main.pid, syscall.SIGKILL)
 			<-s.main.ended
 		}
 		err = spoilData(dir)

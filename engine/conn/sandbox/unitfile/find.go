@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -111,13 +112,8 @@ func findDropIns(tree Tree, name string) ([]File, error) {
 			}
 		}
 	}
-	names := make([]string, 0, len(chosen))
-	for n := range chosen {
-		names = append(names, n)
-	}
-	slices.Sort(names)
 	var files []File
-	for _, n := range names {
+	for _, n := range slices.Sorted(maps.Keys(chosen)) {
 		if target, err := tree.Readlink(chosen[n]); err == nil && target == "/dev/null" {
 			continue // this masks the drop-ins of the same name with lower precedence
 		}

@@ -8,6 +8,7 @@
 package unitfile
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"syscall"
@@ -147,12 +148,8 @@ func Merge(name string, files []File, sp Specifiers) (*Service, error) {
 // checkAndFillDefaults checks the directives against each other, and sets defaults that
 // depend on other directives.
 func (s *Service) checkAndFillDefaults() error {
-	if s.Type == "" {
-		s.Type = "simple"
-	}
-	if s.NotifyAccess == "" {
-		s.NotifyAccess = "none"
-	}
+	s.Type = cmp.Or(s.Type, "simple")
+	s.NotifyAccess = cmp.Or(s.NotifyAccess, "none")
 	if s.Type == "notify" && s.NotifyAccess == "none" {
 		s.NotifyAccess = "main"
 	}

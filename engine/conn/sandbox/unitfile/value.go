@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -77,10 +78,8 @@ func parseBool(s string) (bool, error) {
 }
 
 func parseChoice(s string, supported ...string) (string, error) {
-	for _, c := range supported {
-		if s == c {
-			return s, nil
-		}
+	if slices.Contains(supported, s) {
+		return s, nil
 	}
 	return "", fmt.Errorf("%q is not supported; supported: %s", s, strings.Join(supported, ", "))
 }
@@ -89,11 +88,7 @@ func parseSignal(s string) (syscall.Signal, error) {
 	if n, err := strconv.Atoi(s); err == nil && n > 0 && n < 65 {
 		return syscall.Signal(n), nil
 	}
-	name := s
-	if !strings.HasPrefix(name, "SIG") {
-		name = "SIG" + name
-	}
-	if sig := unix.SignalNum(name); sig != 0 {
+	if sig := unix.SignalNum("SIG" + strings.TrimPrefix(s, "SIG")); sig != 0 {
 		return sig, nil
 	}
 	return 0, fmt.Errorf("%q is not a signal", s)
