@@ -136,10 +136,7 @@ func explainChoice(ctx context.Context, l engine.Look, a fetchArgs, places []eng
 	if len(all) > 0 {
 		return fmt.Errorf("%s. Backups of cluster %s: %s", text, l.Cluster.Name, listBackups(all))
 	}
-	var clusters []string
-	for _, b := range others {
-		clusters = lists.AppendNew(clusters, b.Cluster)
-	}
+	clusters := lists.AppendNew(nil, lists.Map(others, func(b Backup) string { return b.Cluster })...)
 	text += ". There are no backups of cluster " + l.Cluster.Name
 	if len(clusters) > 0 {
 		text += ", but of " + strings.Join(clusters, ", ") + ". The name of the cluster block in the inventory decides"

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/backup/store"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Prune removes old backups from a place.
@@ -83,17 +84,13 @@ func observePrune(ctx context.Context, l engine.Look, a pruneArgs) (s pruneState
 	}
 	old := slices.Concat(listExpired(all, stored, p.Keep), listHalfDeleted(all, stored, p.Keep))
 	slices.SortFunc(old, compareAge)
-	for _, b := range old {
-		s.Expired = append(s.Expired, expired{b.Name, b.File, b.Taken})
-	}
+	s.Expired = lists.Map(old, func(b Backup) expired { return expired{b.Name, b.File, b.Taken} })
 	s.Kept += len(all) - len(s.Expired)
 	if p.Keep == (engine.BackupKeep{}) {
 		return s, nil
 	}
 	files, err := listFiles(ctx, l, p)
-	for _, f := range findLeftovers(files, files, l.Cluster.Name, stored) {
-		s.Leftovers = append(s.Leftovers, f.Name)
-	}
+	s.Leftovers = lists.Map(findLeftovers(files, files, l.Cluster.Name, stored), func(f store.File) string { return f.Name })
 	return s, err
 }
 

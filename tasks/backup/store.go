@@ -193,13 +193,10 @@ func planStore(p engine.Planning, a storeArgs, s storeState) (engine.Planned, st
 }
 
 func describeEncryption(recipients []string) string {
-	switch len(recipients) {
-	case 0:
+	if len(recipients) == 0 {
 		return "not encrypted"
-	case 1:
-		return "encrypted for 1 key"
 	}
-	return fmt.Sprintf("encrypted for %d keys", len(recipients))
+	return "encrypted for " + keyCount(int64(len(recipients)))
 }
 
 func guardStore(_ string, a storeArgs, s storeState, _ *world.World) (v world.Verdict) {

@@ -78,8 +78,7 @@ func (dial dialer) askForCluster(ctx context.Context, u, addr string) (words, cl
 	clusterID = resp.Header.Get("X-Etcd-Cluster-Id")
 	var names []string
 	for _, m := range members {
-		m.Name = cmp.Or(m.Name, "a member that has not started")
-		names = append(names, m.Name)
+		names = append(names, cmp.Or(m.Name, "a member that has not started"))
 	}
 	slices.Sort(names)
 	return fmt.Sprintf("is a member of cluster %s (%s)", clusterID, strings.Join(names, ", ")), clusterID

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 func discoveryType() *engine.Type {
@@ -213,10 +214,8 @@ func (a DiscoveryArgs) givenToken() string {
 		return *a.URL
 	case a.Token != nil && a.API == 2:
 		return a.tokenURL(*a.Token)
-	case a.Token != nil:
-		return *a.Token
 	}
-	return ""
+	return ptr.Or(a.Token, "")
 }
 
 // tokenURL is the URL of a token for API 2.

@@ -18,16 +18,11 @@ const packageClientURL = "http://localhost:2379"
 // the installation of a package created: a single member with the peer URL localhost, and
 // without any data. It is false if that cannot be determined.
 func servesUntouchedCluster(ctx context.Context, dial dialer, urls []string) bool {
-	for _, u := range urls {
+	return slices.ContainsFunc(urls, func(u string) bool {
 		addr, err := dialAddr(u)
-		if err != nil || dial.checkListening(ctx, addr) != nil {
-			continue // the client would try again until its timeout
-		}
-		if isUntouchedCluster(ctx, dial, addr) {
-			return true
-		}
-	}
-	return false
+		// Where nothing listens, the client would try again until its timeout.
+		return err == nil && dial.checkListening(ctx, addr) == nil && isUntouchedCluster(ctx, dial, addr)
+	})
 }
 
 func isUntouchedCluster(ctx context.Context, dial dialer, addr string) bool {

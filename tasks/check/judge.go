@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Facts is all that is judged.
@@ -110,12 +111,7 @@ func (j *judge) verdict(worst Level) string {
 	case !c.Known:
 		return name + " does not answer, so its state cannot be told."
 	}
-	serving := 0
-	for _, m := range c.Members {
-		if m.Health == world.Healthy {
-			serving++
-		}
-	}
+	serving := len(lists.Filter(c.Members, func(m world.Member) bool { return m.Health == world.Healthy }))
 	state := fmt.Sprintf("%d of %s", serving, plural(len(c.Members), "member serves", "members serve"))
 	switch {
 	case !j.hasQuorum():

@@ -85,7 +85,7 @@ func (j *judge) judgeSilence() {
 			"If the cluster is new, create it. If its hosts or their data were lost, restore the newest backup. These plans change nothing yet.",
 			slices.Concat(j.etcdplay("plan", "bootstrap"), j.etcdplay("plan", "restore-v3", "--var", "snapshot="+snapshot))...)
 	case len(starts) > 0:
-		j.add(Critical, "unreachable", wholeCluster, cause, "Start etcd again. If it does not come back, its log says why.", lists.AppendNew(nil, starts...)...)
+		j.add(Critical, "unreachable", wholeCluster, cause, "Start etcd again. If it does not come back, its log says why.", lists.AppendNew(nil, starts...)...) // one run may be what several hosts need
 	case len(logs) > 0:
 		j.add(Critical, "unreachable", wholeCluster, cause, "Check that this machine reaches the client URLs, then what the logs say.", logs...)
 	default:
@@ -150,7 +150,7 @@ func (j *judge) judgeLostQuorum() {
 	}
 	switch {
 	case len(starts) > 0:
-		j.add(Critical, "no-quorum", wholeCluster, cause, cure, lists.AppendNew(nil, starts...)...)
+		j.add(Critical, "no-quorum", wholeCluster, cause, cure, lists.AppendNew(nil, starts...)...) // one run may be what several hosts need
 	case !j.inventory():
 		j.add(Critical, "no-quorum", wholeCluster, cause, cure+" With an inventory, the check also reads the hosts, and prints what helps.", j.etcdplay("check")...)
 	case len(lost) == 0:

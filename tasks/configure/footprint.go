@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // footprint is for a new member, whose edits are known only once it is added: they are in the files
@@ -24,9 +25,6 @@ func footprint(ctx context.Context, l engine.Look, a args, s state) engine.Footp
 		}
 	}
 	files, _ := c.Files(ctx) // as above
-	var paths []string
-	for _, f := range slices.DeleteFunc(files, func(f etcdunit.File) bool { return !f.HasSettings || f.Packaged }) {
-		paths = append(paths, f.Path)
-	}
-	return engine.FootprintOf(paths...)
+	files = slices.DeleteFunc(files, func(f etcdunit.File) bool { return !f.HasSettings || f.Packaged })
+	return engine.FootprintOf(lists.Map(files, func(f etcdunit.File) string { return f.Path })...)
 }

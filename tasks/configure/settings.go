@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // setting is a setting that the member needs. An empty value removes it.
@@ -100,14 +101,8 @@ func (a args) membership(cluster engine.Cluster, c *etcdunit.Configuration) (all
 		}
 		add("initial-cluster", *a.InitialCluster)
 	}
-	if a.State != nil {
-		add("initial-cluster-state", *a.State)
-	}
-	if a.Token != nil {
-		add("initial-cluster-token", *a.Token)
-	} else {
-		add("initial-cluster-token", cluster.Token)
-	}
+	add("initial-cluster-state", ptr.Or(a.State, ""))
+	add("initial-cluster-token", ptr.Or(a.Token, cluster.Token))
 	return append(all, certificates(m.ServerTLS)...)
 }
 
@@ -184,10 +179,7 @@ func listenOn(have string, want []string) string {
 func covers(by, want string) bool {
 	b, err := url.Parse(by)
 	w, err2 := url.Parse(want)
-	if err != nil || err2 != nil || b.Scheme != w.Scheme || b.Port() != w.Port() {
-		return false
-	}
-	return b.Hostname() == w.Hostname() || isWildcard(b)
+	return err == nil && err2 == nil && b.Scheme == w.Scheme && sharesPort(by, w)
 }
 
 // sharesPort reports whether listening on both URLs would fail, since they have the same

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 type undoArgs struct {
@@ -87,12 +88,10 @@ func compareKept(ctx context.Context, l engine.Look, c *etcdunit.Configuration, 
 	}
 	flags := slices.Concat(slices.Collect(maps.Keys(now)), c.Flags())
 	slices.Sort(flags)
-	for _, flag := range slices.Compact(flags) {
-		if before, _ := c.Value(flag); before != now[flag] {
-			differ = append(differ, flag)
-		}
-	}
-	return differ, nil
+	return lists.Filter(slices.Compact(flags), func(flag string) bool {
+		before, _ := c.Value(flag)
+		return before != now[flag]
+	}), nil
 }
 
 func planUndo(p engine.Planning, _ undoArgs, s undoState) (engine.Planned, undoResults) {

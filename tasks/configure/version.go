@@ -13,16 +13,14 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/flags"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 var wholeVersion = lazyregexp.New(`^v?\d+\.\d+\.\d+$`)
 
 // version returns the version that etcd will run; "" if it is the present one.
 func (a args) version() string {
-	if a.Version == nil {
-		return ""
-	}
-	return strings.TrimPrefix(*a.Version, "v")
+	return strings.TrimPrefix(ptr.Or(a.Version, ""), "v")
 }
 
 // checkVersion refuses a version whose settings are not known.

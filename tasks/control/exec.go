@@ -81,10 +81,8 @@ func checkExec(a execArgs) error {
 			return &engine.ArgError{Arg: "env", Text: fmt.Sprintf("%q is not a valid environment variable.", name)}
 		}
 	}
-	for _, word := range append(slices.Clone(a.Argv), ptr.Or(a.Shell, "")) {
-		if strings.Contains(word, "\x00") {
-			return &engine.ArgError{Arg: "argv", Text: "A zero byte cannot be passed to a program."}
-		}
+	if strings.Contains(strings.Join(a.Argv, "")+ptr.Or(a.Shell, ""), "\x00") {
+		return &engine.ArgError{Arg: "argv", Text: "A zero byte cannot be passed to a program."}
 	}
 	return nil
 }

@@ -171,11 +171,7 @@ func settleAdd(ctx context.Context, l engine.Look, a AddArgs, s listing, settle 
 // verifyAdd waits until the list that a quorum agrees on has the member, and checks
 // that the configuration in the results lets it join.
 func verifyAdd(ctx context.Context, l engine.Look, a AddArgs, r memberlist.AddResults) error {
-	acc, err := newAccess(l, a.Reach)
-	if err != nil {
-		return err
-	}
-	return engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
+	return pollCluster(ctx, l, a.Reach, func(ctx context.Context, acc *access) (bool, error) {
 		list, err := acc.readAgreedList(ctx)
 		if err != nil {
 			return false, err

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -52,12 +53,7 @@ func (p pathMapping) hostPath(file string) (string, bool) {
 	if rest, ok := strings.CutPrefix(file, containerSSL+"/"); ok {
 		return path.Join(p.sslDir, rest), true
 	}
-	for _, dir := range sharedDirs {
-		if strings.HasPrefix(file, dir+"/") {
-			return file, true
-		}
-	}
-	return file, false
+	return file, slices.ContainsFunc(sharedDirs, func(dir string) bool { return strings.HasPrefix(file, dir+"/") })
 }
 
 // addInvisible reports a file that etcd's container cannot see.

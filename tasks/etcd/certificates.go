@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"time"
@@ -9,6 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 func certificatesType() *engine.Type {
@@ -29,10 +29,8 @@ func certificatesType() *engine.Type {
 			}
 			return nil
 		},
-		Observe: func(ctx context.Context, l engine.Look, a CertificatesArgs) (certificateFindings, error) {
-			return checkCertificates(ctx, l, a)
-		},
-		Report: func(_ CertificatesArgs, s certificateFindings) CertificatesResults { return s.results() },
+		Observe: checkCertificates,
+		Report:  func(_ CertificatesArgs, s certificateFindings) CertificatesResults { return s.results() },
 		Plan: func(p engine.Planning, a CertificatesArgs, s certificateFindings) (engine.Planned, CertificatesResults) {
 			if !p.Observed {
 				return engine.Planned{Summary: "the certificates of the member"}, CertificatesResults{}
@@ -63,10 +61,7 @@ func (a CertificatesArgs) maxSkew() time.Duration  { return durationOr(a.MaxSkew
 
 // durationOr parses an argument that the engine has already checked.
 func durationOr(text *string, otherwise time.Duration) time.Duration {
-	if text == nil {
-		return otherwise
-	}
-	d, err := time.ParseDuration(*text)
+	d, err := time.ParseDuration(ptr.Or(text, ""))
 	if err != nil {
 		return otherwise
 	}
@@ -99,7 +94,7 @@ type certificateFindings struct {
 }
 
 func (e *certificateFindings) addProblem(format string, args ...any) {
-	e.Problems = lists.AppendNew(e.Problems, fmt.Sprintf(format, args...))
+	e.Problems = lists.AppendNew(e.Problems, fmt.Sprintf(format, args...)) // both sides of a member may use the same authority
 }
 
 func (e *certificateFindings) addWarning(format string, args ...any) {

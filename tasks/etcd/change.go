@@ -28,6 +28,15 @@ func observeList(ctx context.Context, l engine.Look, r Reach) (listing, error) {
 	return a.readList(ctx)
 }
 
+// pollCluster is engine.Poll for a look at the cluster.
+func pollCluster(ctx context.Context, l engine.Look, r Reach, look func(context.Context, *access) (bool, error)) error {
+	a, err := newAccess(l, r)
+	if err != nil {
+		return err
+	}
+	return engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) { return look(ctx, a) })
+}
+
 // sendChange sends a membership change once: to a.leader if that is set, else to the
 // endpoint or, if that is "", to one that gives a list on which a quorum agrees.
 func (a *access) sendChange(ctx context.Context, endpoint string, send func(ctx context.Context, c *clientv3.Client) error) error {
@@ -92,13 +101,8 @@ func (a *access) sendUntilTaken(ctx context.Context, before listing, send func(c
 
 // stopPolling is an error that ends engine.Poll.
 func stopPolling(format string, args ...any) error {
-	return &stopError{fmt.Errorf(format, args...)}
+	return engine.Tag(fmt.Errorf(format, args...), engine.ErrStop)
 }
-
-// stopError wraps engine.ErrStop without its text.
-type stopError struct{ error }
-
-func (e *stopError) Unwrap() []error { return []error{e.error, engine.ErrStop} }
 
 // watchList reads the list that a quorum agrees on until arrived returns true for it, or
 // until a change that was sent can no longer take effect, which is settle later. It

@@ -146,7 +146,16 @@ func (a *access) readFrom(ctx context.Context, endpoint string, ask func(c *clie
 	}
 }
 
-// isConnectionLost reports whether err is a lost connection, not a server's answer.
+// readStatus asks the member at the endpoint for its status.
+func (a *access) readStatus(ctx context.Context, endpoint string) (s *clientv3.StatusResponse, err error) {
+	err = a.readFrom(ctx, endpoint, func(c *client) (err error) {
+		s, err = c.maintenance().Status(c.requestCtx, endpoint)
+		return err
+	})
+	return s, err
+}
+
+// isConnectionLost  reports whether err is a lost connection, not a server's answer.
 func isConnectionLost(err error) bool {
 	var answer rpctypes.EtcdError
 	code := status.Code(err)

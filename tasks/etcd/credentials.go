@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/textfile"
 )
 
@@ -143,11 +144,8 @@ func readPair(certFile, keyFile string) (*tls.Certificate, error) {
 	if !ok || !public.Equal(certificates[0].PublicKey) {
 		return nil, fmt.Errorf("the key in %s (key_file) does not match the certificate in %s (cert_file)", keyFile, certFile)
 	}
-	pair := &tls.Certificate{PrivateKey: key, Leaf: certificates[0]}
-	for _, c := range certificates {
-		pair.Certificate = append(pair.Certificate, c.Raw)
-	}
-	return pair, nil
+	chain := lists.Map(certificates, func(c *x509.Certificate) []byte { return c.Raw })
+	return &tls.Certificate{Certificate: chain, PrivateKey: key, Leaf: certificates[0]}, nil
 }
 
 // parsePEMKey parses the private key of a PEM file.

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -59,11 +60,7 @@ func disarmType(settle time.Duration) *engine.Type {
 			return engine.Done, s.results(), nil
 		},
 		Verify: func(ctx context.Context, l engine.Look, a DisarmArgs, _ DisarmResults) error {
-			acc, err := newAccess(l, a.Reach)
-			if err != nil {
-				return err
-			}
-			return engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
+			return pollCluster(ctx, l, a.Reach, func(ctx context.Context, acc *access) (bool, error) {
 				left, err := acc.listAlarms(ctx, a.kind())
 				if err == nil && len(left) > 0 {
 					err = stopPolling("etcd has raised the alarm %s again: its cause is still there", a.kind())
@@ -99,12 +96,7 @@ func (s alarmed) results() DisarmResults {
 }
 
 func alarmsOfKind(c world.Cluster, kind string) []string {
-	var all []string
-	for _, a := range c.Alarms {
-		if a.Kind == kind {
-			all = append(all, c.DescribeAlarm(a))
-		}
-	}
+	all := lists.Map(lists.Filter(c.Alarms, func(a world.Alarm) bool { return a.Kind == kind }), c.DescribeAlarm)
 	slices.Sort(all)
 	return all
 }

@@ -57,11 +57,7 @@ func downgradeType(settle time.Duration) *engine.Type {
 			return engine.Done, s.results(), nil
 		},
 		Verify: func(ctx context.Context, l engine.Look, a DowngradeArgs, _ DowngradeResults) error {
-			acc, err := newAccess(l, a.Reach)
-			if err != nil {
-				return err
-			}
-			return engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
+			return pollCluster(ctx, l, a.Reach, func(ctx context.Context, acc *access) (bool, error) {
 				c, err := acc.surveyVersions(ctx)
 				if err != nil {
 					return false, err

@@ -8,8 +8,6 @@ import (
 	"sync"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -147,11 +145,8 @@ func (a *access) askForFacts(ctx context.Context, m world.Member) MemberFacts {
 // askAt reads status and metrics at one URL. The facts have no URL if that is not the
 // member's.
 func (a *access) askAt(ctx context.Context, url, id string) MemberFacts {
-	var (
-		f      MemberFacts
-		status *clientv3.StatusResponse
-		all    sync.WaitGroup
-	)
+	var f MemberFacts
+	var all sync.WaitGroup
 	all.Go(func() {
 		got, err := a.readMetrics(ctx, url)
 		f.readMetrics(got.metrics, got.clock)
@@ -159,10 +154,7 @@ func (a *access) askAt(ctx context.Context, url, id string) MemberFacts {
 			f.NoMetrics = describeConnectError(err)
 		}
 	})
-	err := a.readFrom(ctx, url, func(c *client) (err error) {
-		status, err = c.maintenance().Status(c.requestCtx, url)
-		return err
-	})
+	status, err := a.readStatus(ctx, url)
 	all.Wait()
 	if err != nil || memberlist.HexID(status.Header.MemberId) != id {
 		return MemberFacts{}

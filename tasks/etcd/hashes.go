@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // hashes is HashKV of the voters at one revision.
@@ -67,17 +68,9 @@ func (h *hashes) outliers() []string {
 		with[got] = append(with[got], id)
 	}
 	for same, ids := range with {
-		if 2*len(ids) <= len(h.By)+len(h.Missing) {
-			continue
+		if 2*len(ids) > len(h.By)+len(h.Missing) {
+			return lists.Filter(h.listAnswered(), func(id string) bool { return h.By[id] != same })
 		}
-		var odd []string
-		for id, got := range h.By {
-			if got != same {
-				odd = append(odd, id)
-			}
-		}
-		slices.Sort(odd)
-		return odd
 	}
 	return nil
 }

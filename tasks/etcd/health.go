@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 func healthType() *engine.Type {
@@ -57,11 +58,8 @@ func healthType() *engine.Type {
 			if slices.ContainsFunc(w.Cluster.Members, func(m world.Member) bool { return m.StorageVersion != w.Cluster.SettledStorage(m) }) {
 				unknown = append(unknown, "members.storage_version")
 			}
-			for _, m := range w.Cluster.Members {
-				if m.Version == "" {
-					unknown = append(unknown, "versions", "version", "members.version", "members.storage_version")
-					break
-				}
+			if slices.ContainsFunc(w.Cluster.Members, func(m world.Member) bool { return m.Version == "" }) {
+				unknown = append(unknown, "versions", "version", "members.version", "members.storage_version")
 			}
 			if a.hash() {
 				unknown = append(unknown, "hash_equal")
@@ -175,9 +173,7 @@ func newHealthResults(s healthState) HealthResults {
 		OK:      c.Known && len(c.Members) > 0 && len(c.Alarms) == 0, Quorum: c.Known && b.Voters > 0 && b.Healthy >= b.Quorum,
 		ClusterID: c.ID,
 	}
-	for _, p := range findProblems(s) {
-		r.Problems = append(r.Problems, p.String())
-	}
+	r.Problems = lists.Map(findProblems(s), problem.String)
 	// A survey has them in this order, and the model of a plan in that of their addition.
 	members := slices.SortedStableFunc(slices.Values(c.Members), func(a, b world.Member) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
@@ -211,9 +207,7 @@ func newHealthResults(s healthState) HealthResults {
 			Version: m.Version, StorageVersion: m.StorageVersion,
 		})
 	}
-	for _, alarm := range c.Alarms {
-		r.Alarms = append(r.Alarms, c.DescribeAlarm(alarm))
-	}
+	r.Alarms = lists.Map(c.Alarms, c.DescribeAlarm)
 	slices.Sort(r.Alarms)
 	slices.Sort(r.Versions)
 	if m := c.Member(c.Leader); m != nil {

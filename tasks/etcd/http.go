@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // get reads a page that a member serves over HTTP. The caller closes its body. It needs no
@@ -62,15 +63,8 @@ func (a *access) readClusterVersion(ctx context.Context, c world.Cluster) string
 
 // leaderFirst is the members, beginning with the leader.
 func leaderFirst(c world.Cluster) []world.Member {
-	var first, others []world.Member
-	for _, m := range c.Members {
-		if m.ID == c.Leader {
-			first = append(first, m)
-		} else {
-			others = append(others, m)
-		}
-	}
-	return append(first, others...)
+	leader := lists.Filter(c.Members, func(m world.Member) bool { return m.ID == c.Leader })
+	return append(leader, lists.Filter(c.Members, func(m world.Member) bool { return m.ID != c.Leader })...)
 }
 
 func (a *access) askForClusterVersion(ctx context.Context, url string) (string, error) {

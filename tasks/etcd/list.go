@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
@@ -170,8 +171,7 @@ func (a *access) readListOnce(ctx context.Context, wait time.Duration) (l listin
 // isFromRefused reports whether the list is one that a member remembers, and the member
 // refused this program's request for the agreed one. etcd gives the former to everybody.
 func (s listAnswer) isFromRefused(errs map[string]error) bool {
-	var refusal *credentialError
-	return !s.linear && errors.As(errs[s.endpoint], &refusal)
+	return !s.linear && CredentialsRefused(errs[s.endpoint])
 }
 
 // readAgreedList reads the member list that a quorum agrees on.
@@ -220,8 +220,7 @@ func noAnswerError(endpoints []string, errs map[string]error) error {
 			reasons = append(reasons, why)
 		}
 		by[why] = append(by[why], e)
-		var credentials *credentialError
-		refused = refused || errors.As(err, &credentials)
+		refused = refused || CredentialsRefused(err)
 		var withheld *withheldError
 		runs = runs || errors.As(err, &withheld)
 		unreached = unreached && isHostUnreachable(err)
@@ -238,18 +237,11 @@ func noAnswerError(endpoints []string, errs map[string]error) error {
 		return &credentialError{text: "no endpoint of the cluster can be used: " + text}
 	case runs:
 		return errors.New("no endpoint of the cluster reports its state (" + text + ")")
-	case unreached:
-		return &unreachedError{"no endpoint of the cluster answers (" + text + ")"}
+	case unreached: // the hosts through which the endpoints are dialled
+		return engine.Tag(errors.New("no endpoint of the cluster answers ("+text+")"), conn.ErrUnreachable)
 	}
 	return errors.New("no endpoint of the cluster answers (" + text + ")")
 }
-
-// unreachedError is the error if the hosts through which the endpoints are dialled are
-// unreachable.
-type unreachedError struct{ text string }
-
-func (e *unreachedError) Error() string { return e.text }
-func (e *unreachedError) Unwrap() error { return conn.ErrUnreachable }
 
 // isHostUnreachable reports whether the connection to the host in between failed.
 func isHostUnreachable(err error) bool {

@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -40,10 +41,8 @@ func membersType() *engine.Type {
 			return engine.Planned{Summary: memberlist.DescribeMembers(c.Members) + note}, newMembersResults(c)
 		},
 		Model: func(_ string, _ MembersArgs, w *world.World) (MembersResults, []string, bool) {
-			for _, m := range w.Cluster.Members {
-				if m.ID == "" {
-					return newMembersResults(w.Cluster), []string{"members"}, w.Cluster.Known
-				}
+			if slices.ContainsFunc(w.Cluster.Members, func(m world.Member) bool { return m.ID == "" }) {
+				return newMembersResults(w.Cluster), []string{"members"}, w.Cluster.Known
 			}
 			return newMembersResults(w.Cluster), nil, w.Cluster.Known
 		},

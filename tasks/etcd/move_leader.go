@@ -269,11 +269,7 @@ const leadershipPause = 5 * time.Millisecond
 // only once every heartbeat interval, of 100 ms or more, whether it may answer.
 func (a *access) awaitLeadership(ctx context.Context, m world.Member) bool {
 	for m.Endpoint != "" && engine.Sleep(ctx, leadershipPause) {
-		var status *clientv3.StatusResponse
-		err := a.readFrom(ctx, m.Endpoint, func(c *client) (err error) {
-			status, err = c.maintenance().Status(c.requestCtx, m.Endpoint)
-			return err
-		})
+		status, err := a.readStatus(ctx, m.Endpoint)
 		if err == nil && memberlist.HexID(status.Header.MemberId) == m.ID && memberlist.HexID(status.Leader) == m.ID {
 			return true
 		}
@@ -311,11 +307,7 @@ func verifyMoveLeader(ctx context.Context, l engine.Look, a MoveLeaderArgs, r Mo
 	if !r.Changed {
 		return nil
 	}
-	acc, err := newAccess(l, a.Reach)
-	if err != nil {
-		return err
-	}
-	return engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
+	return pollCluster(ctx, l, a.Reach, func(ctx context.Context, acc *access) (bool, error) {
 		c, err := acc.surveyLeader(ctx)
 		if err != nil {
 			return false, err

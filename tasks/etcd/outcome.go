@@ -29,10 +29,9 @@ const (
 // classifyError says what the error of a membership change proves. An unknown error
 // proves nothing.
 func classifyError(err error) outcome {
-	var credentials *credentialError
 	var d *dialError
 	switch {
-	case errors.As(err, &credentials):
+	case CredentialsRefused(err):
 		return outcomeRefused
 	case errors.As(err, &d):
 		return outcomeNotSent

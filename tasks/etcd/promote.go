@@ -45,11 +45,7 @@ func memberPromoteType(settle time.Duration) *engine.Type {
 			return settlePromote(ctx, l, a, settle)
 		},
 		Verify: func(ctx context.Context, l engine.Look, a PromoteArgs, r PromoteResults) error {
-			acc, err := newAccess(l, a.Reach)
-			if err != nil {
-				return err
-			}
-			return engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
+			return pollCluster(ctx, l, a.Reach, func(ctx context.Context, acc *access) (bool, error) {
 				list, err := acc.readAgreedList(ctx)
 				if err != nil {
 					return false, err

@@ -124,11 +124,7 @@ func applyRemove(ctx context.Context, h engine.Hands, a RemoveArgs, s listing) (
 // verifyRemove waits until a quorum agrees that the member is removed. If it was the
 // leader, that takes an election.
 func verifyRemove(ctx context.Context, l engine.Look, a RemoveArgs, r RemoveResults) error {
-	acc, err := newAccess(l, a.Reach)
-	if err != nil {
-		return err
-	}
-	return engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
+	return pollCluster(ctx, l, a.Reach, func(ctx context.Context, acc *access) (bool, error) {
 		list, err := acc.readAgreedList(ctx)
 		if err != nil {
 			return false, err

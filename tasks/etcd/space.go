@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 func spaceType() *engine.Type {
@@ -153,10 +154,7 @@ func (r SpaceResults) summary() string {
 }
 
 func (r SpaceResults) details() []engine.Detail {
-	var ds []engine.Detail
-	for _, m := range r.Members {
-		ds = append(ds, engine.Detail{Name: m.Name, Value: m.describe()})
-	}
+	ds := lists.Map(r.Members, func(m MemberSpace) engine.Detail { return engine.Detail{Name: m.Name, Value: m.describe()} })
 	for _, p := range r.Prefixes {
 		ds = append(ds, engine.Detail{Name: p.Prefix, Value: p.describe()})
 	}

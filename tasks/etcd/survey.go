@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Survey reads the state of the cluster: its members, and of each whether it serves a
@@ -131,7 +132,7 @@ func (a *access) surveyOnce(outer context.Context) (c world.Cluster, hopeful, la
 	ctx, cancel := context.WithTimeout(outer, a.readTimeout)
 	defer cancel()
 	var (
-		lists   = map[uint64]*listAnswer{} // by cluster ID: the most reliable list
+		listed  = map[uint64]*listAnswer{} // by cluster ID: the most reliable list
 		ids     = map[uint64][]string{}    // endpoints by cluster ID
 		errs    = map[string]error{}
 		sighted = map[memberKey]string{} // the endpoint at which the member answered
@@ -147,12 +148,10 @@ func (a *access) surveyOnce(outer context.Context) (c world.Cluster, hopeful, la
 			continue
 		}
 		id := s.response.Header.ClusterId
-		if !slices.Contains(ids[id], s.endpoint) {
-			ids[id] = append(ids[id], s.endpoint)
-		}
+		ids[id] = lists.AppendNew(ids[id], s.endpoint)
 		sighted[memberKey{id, memberlist.HexID(s.response.Header.MemberId)}] = s.endpoint
-		if best := lists[id]; best == nil || s.linear && !best.linear || s.linear == best.linear && s.response.Header.RaftTerm > best.response.Header.RaftTerm {
-			lists[id] = &s
+		if best := listed[id]; best == nil || s.linear && !best.linear || s.linear == best.linear && s.response.Header.RaftTerm > best.response.Header.RaftTerm {
+			listed[id] = &s
 		}
 		for _, m := range listedFrom(s.response.Members) {
 			at := memberKey{id, m.ID}
@@ -174,8 +173,8 @@ func (a *access) surveyOnce(outer context.Context) (c world.Cluster, hopeful, la
 		}
 	}
 	wg.Wait()
-	id, why := a.chooseCluster(ids, func(id uint64) bool { return lists[id].linear })
-	best := lists[id]
+	id, why := a.chooseCluster(ids, func(id uint64) bool { return listed[id].linear })
+	best := listed[id]
 	if best == nil || best.isFromRefused(errs) {
 		err := noAnswerError(a.endpoints, errs)
 		return Unheard(a.look.Cluster, err, CredentialsRefused(err)), false, false
@@ -284,11 +283,7 @@ func (a *access) askEndpoint(ctx context.Context, endpoint string, m memberlist.
 			return err
 		})
 	})
-	var status *clientv3.StatusResponse
-	err := a.readFrom(ctx, endpoint, func(c *client) (err error) {
-		status, err = c.maintenance().Status(c.requestCtx, endpoint)
-		return err
-	})
+	status, err := a.readStatus(ctx, endpoint)
 	wg.Wait()
 	switch {
 	case err != nil:
@@ -343,9 +338,7 @@ func collectAlarms(states map[string]*memberAnswer) []world.Alarm {
 			if id, err := strconv.ParseUint(at[1], 10, 64); err == nil && id != 0 {
 				alarm.Member = memberlist.HexID(id)
 			}
-			if !slices.Contains(alarms, alarm) {
-				alarms = append(alarms, alarm)
-			}
+			alarms = lists.AppendNew(alarms, alarm)
 		}
 	}
 	slices.SortFunc(alarms, func(a, b world.Alarm) int {

@@ -243,9 +243,9 @@ func (a *access) tokenFromVoter(ctx context.Context, learner *grpc.ClientConn, e
 	return "", err
 }
 
-// permissionError explains etcd's refusal of a user, and gives the remedy. It is nil if
-// err is another error.
-func (a *access) permissionError(err error) error {
+// explainPermission explains etcd's refusal of a user, and gives the remedy. It returns
+// other errors as they are.
+func (a *access) explainPermission(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -264,15 +264,7 @@ func (a *access) permissionError(err error) error {
 	case strings.Contains(said, "invalid auth token"):
 		text = "etcd does not accept the token that another member gave (" + said + "): all members need the same --auth-token"
 	default:
-		return nil
+		return err
 	}
 	return &credentialError{text: text, err: err, denied: strings.Contains(said, "permission denied")}
-}
-
-// explainPermission is permissionError, or err if that is another error.
-func (a *access) explainPermission(err error) error {
-	if refusal := a.permissionError(err); refusal != nil {
-		return refusal
-	}
-	return err
 }

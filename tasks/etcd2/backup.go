@@ -135,11 +135,8 @@ func planBackup(p engine.Planning, a backupArgs, s backupState) (engine.Planned,
 		return engine.Planned{Summary: fmt.Sprintf("%q already exists, %d bytes", a.BackupDir, s.Done.Size)}, a.results(*s.Done)
 	}
 	planned := engine.Planned{Needed: true, Summary: fmt.Sprintf("%q -> %q", a.DataDir, a.BackupDir), Unknown: []string{"size", "files", "with_v3"}}
-	for _, arg := range []string{"data_dir", "backup_dir"} {
-		if p.Unknown[arg] {
-			planned.Summary, planned.Unknown = "a copy of the data", append(planned.Unknown, "backup_dir")
-			break
-		}
+	if p.Unknown["data_dir"] || p.Unknown["backup_dir"] {
+		planned.Summary, planned.Unknown = "a copy of the data", append(planned.Unknown, "backup_dir")
 	}
 	if s.Etcdctl != "" {
 		with := "only the keys of API 2, which is all that this etcdctl supports"

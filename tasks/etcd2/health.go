@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 func healthType() *engine.Type {
@@ -45,11 +46,8 @@ func healthType() *engine.Type {
 			if w.Cluster.Leader == "" {
 				unknown = append(unknown, "leader")
 			}
-			for _, m := range w.Cluster.Members {
-				if m.Version == "" {
-					unknown = append(unknown, "versions")
-					break
-				}
+			if slices.ContainsFunc(w.Cluster.Members, func(m world.Member) bool { return m.Version == "" }) {
+				unknown = append(unknown, "versions")
 			}
 			return newHealthResults(w.Cluster), unknown, w.Cluster.Known
 		},
@@ -157,12 +155,8 @@ func (s healthState) results() healthResults {
 func newHealthResults(c world.Cluster) healthResults {
 	b := c.Budget()
 	r := healthResults{OK: c.Known && len(c.Members) > 0 && len(c.Alarms) == 0, Quorum: c.Known && b.Voters > 0 && b.Healthy >= b.Quorum}
-	for _, d := range healthDetails(healthState{Cluster: c}) {
-		r.Problems = append(r.Problems, d.Name+" "+d.Value)
-	}
-	for _, a := range c.Alarms {
-		r.Alarms = append(r.Alarms, a.Kind)
-	}
+	r.Problems = lists.Map(healthDetails(healthState{Cluster: c}), func(d engine.Detail) string { return d.Name + " " + d.Value })
+	r.Alarms = lists.Map(c.Alarms, func(a world.Alarm) string { return a.Kind })
 	for _, m := range c.Members {
 		healthy := c.WhyUnhealthy(m) == ""
 		r.OK = r.OK && healthy

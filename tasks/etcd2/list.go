@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
@@ -260,15 +261,8 @@ func noAnswerError(endpoints []string, errs map[string]error) error {
 		return fmt.Errorf("no endpoint of the cluster can be used: %w", refusal)
 	}
 	text := "no endpoint of the cluster answers (" + strings.Join(parts, "; ") + ")"
-	if unreached {
-		return &unreachedError{text}
+	if unreached { // the hosts through which the endpoints are dialled
+		return engine.Tag(errors.New(text), conn.ErrUnreachable)
 	}
 	return errors.New(text)
 }
-
-// unreachedError is the error if the hosts through which the endpoints are dialled are
-// unreachable.
-type unreachedError struct{ text string }
-
-func (e *unreachedError) Error() string { return e.text }
-func (e *unreachedError) Unwrap() error { return conn.ErrUnreachable }

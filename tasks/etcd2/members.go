@@ -2,6 +2,7 @@ package etcd2
 
 import (
 	"context"
+	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -48,10 +49,8 @@ func membersType() *engine.Type {
 		Model: func(_ string, _ membersArgs, w *world.World) (membersResults, []string, bool) {
 			b := w.Cluster.Budget()
 			r := newMembersResults(w.Cluster, b.Healthy >= b.Quorum)
-			for _, m := range w.Cluster.Members {
-				if m.ID == "" {
-					return r, []string{"members", "index"}, w.Cluster.Known
-				}
+			if slices.ContainsFunc(w.Cluster.Members, func(m world.Member) bool { return m.ID == "" }) {
+				return r, []string{"members", "index"}, w.Cluster.Known
 			}
 			return r, []string{"index"}, w.Cluster.Known
 		},

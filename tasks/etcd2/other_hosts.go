@@ -3,7 +3,6 @@ package etcd2
 import (
 	"context"
 	"errors"
-	"net"
 	"net/url"
 	"slices"
 	"sync"
@@ -72,8 +71,8 @@ func findListener(ctx context.Context, l engine.Look, host string) string {
 		if err != nil {
 			continue
 		}
-		var c net.Conn
-		if c, err = l.Host.Dial(ctx, parsed.Host); err != nil {
+		c, err := l.Host.Dial(ctx, parsed.Host)
+		if err != nil {
 			continue
 		}
 		_ = c.Close() // nothing was sent on it

@@ -170,10 +170,7 @@ func (a *access) readListFromPeers(ctx context.Context, silent error) (listing, 
 	lists := make(chan *listing, len(urls))
 	for _, u := range urls {
 		go func() {
-			l, err := a.readListFromPeer(ctx, u)
-			if err != nil {
-				l = nil
-			}
+			l, _ := a.readListFromPeer(ctx, u) // nil if it does not answer
 			lists <- l
 		}()
 	}

@@ -77,16 +77,7 @@ func observeDirectory(ctx context.Context, l engine.Look, a directoryArgs) (dire
 	if !s.Exists {
 		return st, nil
 	}
-	if m := parseMode(a.Mode); a.Mode != nil && s.Mode&permissions != m {
-		st.Mismatch = append(st.Mismatch, fmt.Sprintf("mode %04o -> %s", chmodBits(s.Mode), *a.Mode))
-	}
-	who := readOwners(ctx, l.Host, ptr.Or(a.Owner, ""), ptr.Or(a.Group, ""))
-	if !who.isUser(s.Owner, ptr.Or(a.Owner, "")) {
-		st.Mismatch = append(st.Mismatch, "owner "+s.Owner+" -> "+*a.Owner)
-	}
-	if !who.isGroup(s.Group, ptr.Or(a.Group, "")) {
-		st.Mismatch = append(st.Mismatch, "group "+s.Group+" -> "+*a.Group)
-	}
+	st.Mismatch = compareAttrs(ctx, l.Host, s, a.Mode, a.Owner, a.Group)
 	return st, nil
 }
 

@@ -121,16 +121,8 @@ func planDownload(p engine.Planning, a downloadArgs, s downloadState) (engine.Pl
 	return engine.Planned{Summary: fmt.Sprintf("%q: already up to date", a.Path)}, r
 }
 
-func guardDownload(_ string, a downloadArgs, s downloadState, _ *world.World) (v world.Verdict) {
-	if s.Parent.Looked {
-		v.Checks = append(v.Checks, newCheck("directory-exists", s.Parent.Exists && s.Parent.Mode.IsDir(),
-			"create it first with a task of type directory", "%q %s", path.Dir(a.Path), s.Parent.Describe()))
-	}
-	if s.Exists {
-		v.Checks = append(v.Checks, newCheck("is-file", s.Mode.IsRegular(),
-			"use another path", "%q is %s", a.Path, s.Kind()))
-	}
-	return v
+func guardDownload(_ string, a downloadArgs, s downloadState, _ *world.World) world.Verdict {
+	return guardTarget(a.Path, s.pathState, s.Parent)
 }
 
 func applyDownload(ctx context.Context, h engine.Hands, a downloadArgs, s downloadState) (downloadResults, error) {

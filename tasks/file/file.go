@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // Types lists the task types of this package.
@@ -95,6 +96,21 @@ func parseMode(mode *string) fs.FileMode {
 
 const permissions = fs.ModePerm | fs.ModeSetuid | fs.ModeSetgid | fs.ModeSticky
 
+// compareAttrs lists the attributes that differ from the wanted ones; nil stands for any.
+func compareAttrs(ctx context.Context, r conn.Reader, s pathState, mode, owner, group *string) (mismatch []string) {
+	if mode != nil && s.Mode&permissions != parseMode(mode) {
+		mismatch = append(mismatch, fmt.Sprintf("mode %04o -> %s", chmodBits(s.Mode), *mode))
+	}
+	who := readOwners(ctx, r, ptr.Or(owner, ""), ptr.Or(group, ""))
+	if !who.isUser(s.Owner, ptr.Or(owner, "")) {
+		mismatch = append(mismatch, "owner "+s.Owner+" -> "+*owner)
+	}
+	if !who.isGroup(s.Group, ptr.Or(group, "")) {
+		mismatch = append(mismatch, "group "+s.Group+" -> "+*group)
+	}
+	return mismatch
+}
+
 // owners compares owners by name, and by decimal ID with the host's user and group lists.
 type owners struct{ users, groups string }
 
@@ -132,6 +148,18 @@ func sameID(list, have, want string) bool {
 // newCheck makes a condition that must be true before a change.
 func newCheck(id string, holds bool, help, text string, args ...any) world.Check {
 	return world.Check{ID: id, Holds: holds, Text: fmt.Sprintf(text, args...), Help: help}
+}
+
+// guardTarget checks that a file can be put at p, whose state is s.
+func guardTarget(p string, s, parent pathState) (v world.Verdict) {
+	if parent.Looked {
+		v.Checks = append(v.Checks, newCheck("directory-exists", parent.Exists && parent.Mode.IsDir(),
+			"create it first with a task of type directory", "%q %s", path.Dir(p), parent.Describe()))
+	}
+	if s.Exists {
+		v.Checks = append(v.Checks, newCheck("is-file", s.Mode.IsRegular(), "use another path", "%q is %s", p, s.Kind()))
+	}
+	return v
 }
 
 // chmodBits returns the permission bits as chmod writes them.

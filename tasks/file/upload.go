@@ -208,14 +208,8 @@ func planUpload(p engine.Planning, a uploadArgs, s uploadState) (engine.Planned,
 	return engine.Planned{Summary: fmt.Sprintf("%q: already up to date", a.Path), Secrets: needed.Secrets}, r
 }
 
-func guardUpload(_ string, a uploadArgs, s uploadState, _ *world.World) (v world.Verdict) {
-	if s.Parent.Looked {
-		v.Checks = append(v.Checks, newCheck("directory-exists", s.Parent.Exists && s.Parent.Mode.IsDir(),
-			"create it first with a task of type directory", "%q %s", path.Dir(a.Path), s.Parent.Describe()))
-	}
-	if s.Exists {
-		v.Checks = append(v.Checks, newCheck("is-file", s.Mode.IsRegular(), "use another path", "%q is %s", a.Path, s.Kind()))
-	}
+func guardUpload(_ string, a uploadArgs, s uploadState, _ *world.World) world.Verdict {
+	v := guardTarget(a.Path, s.pathState, s.Parent)
 	if s.Looked && !s.matches(a) && s.Free > 0 && !s.Secret {
 		v.Checks = append(v.Checks, newCheck("enough-space", s.Free >= uint64(s.Bytes),
 			"free some space, or use a path on another file system", "%d bytes are needed at %q, %d are free", s.Bytes, a.Path, s.Free))

@@ -1,6 +1,7 @@
 package file
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,16 +94,7 @@ func observeWrite(ctx context.Context, l engine.Look, a writeArgs) (st writeStat
 	if st.Imagined() {
 		return st, nil
 	}
-	if m := parseMode(a.Mode); a.Mode != nil && st.Mode&permissions != m {
-		st.Mismatch = append(st.Mismatch, fmt.Sprintf("mode %04o -> %s", chmodBits(st.Mode), *a.Mode))
-	}
-	who := readOwners(ctx, l.Host, ptr.Or(a.Owner, ""), ptr.Or(a.Group, ""))
-	if !who.isUser(st.Owner, ptr.Or(a.Owner, "")) {
-		st.Mismatch = append(st.Mismatch, "owner "+st.Owner+" -> "+*a.Owner)
-	}
-	if !who.isGroup(st.Group, ptr.Or(a.Group, "")) {
-		st.Mismatch = append(st.Mismatch, "group "+st.Group+" -> "+*a.Group)
-	}
+	st.Mismatch = compareAttrs(ctx, l.Host, st.pathState, a.Mode, a.Owner, a.Group)
 	return st, nil
 }
 
@@ -199,11 +191,8 @@ func applyWrite(ctx context.Context, h engine.Hands, a writeArgs, st writeState)
 			attr.Mode = st.Mode & permissions
 		}
 	}
-	if st.Exists && attr.Owner == "" {
-		attr.Owner = st.Owner
-	}
-	if st.Exists && attr.Group == "" {
-		attr.Group = st.Group
+	if st.Exists {
+		attr.Owner, attr.Group = cmp.Or(attr.Owner, st.Owner), cmp.Or(attr.Group, st.Group)
 	}
 	return a.results(true), h.Host.WriteFile(ctx, a.Path, conn.TextFile(ptr.Or(a.Content, ""), attr))
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -78,8 +79,7 @@ func apply(ctx context.Context, h engine.Hands, a args, s state) (results, error
 		return r, err
 	}
 	words := []string{"/bin/sh", "-c", switchScript, "sh", a.Version, s.Items[0].File}
-	for n := range s.Items {
-		i := s.Items[len(s.Items)-1-n] // etcd is the first item
+	for _, i := range slices.Backward(s.Items) { // etcd is the first item // etcd is the first item
 		sent := ""
 		if i.SHA256 != "" {
 			sent = "yes"

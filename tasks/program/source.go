@@ -56,10 +56,7 @@ func (e *badSource) Error() string { return e.text }
 func openRelease(ctx context.Context, l engine.Look, a args, arch string) (r *release, closeIt func(), err error) {
 	fill := strings.NewReplacer("{version}", a.Version, "{arch}", arch).Replace
 	location := fill(ptr.Or(a.Source, official))
-	sum := ""
-	if a.SHA256 != nil {
-		sum = fill(*a.SHA256)
-	}
+	sum := fill(ptr.Or(a.SHA256, ""))
 	thing, isKept := l.Kept.Get("etcd release "+location+" "+sum, func() io.Closer {
 		return &release{turn: make(chan struct{}, 1), location: location}
 	})

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Member chooses the member to take a snapshot of.
@@ -88,16 +90,9 @@ func rankHosts(hosts []string, cluster world.Cluster) []memberChoice {
 		all = append(all, c)
 	}
 	slices.SortStableFunc(all, func(a, b candidate) int {
-		if a.rank != b.rank {
-			return a.rank - b.rank
-		}
-		return int(min(max(b.revision-a.revision, -1), 1))
+		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(b.revision, a.revision))
 	})
-	var in []memberChoice
-	for _, c := range all {
-		in = append(in, c.memberChoice)
-	}
-	return in
+	return lists.Map(all, func(c candidate) memberChoice { return c.memberChoice })
 }
 
 // hasAllData reports whether the member's data is complete: it serves, has lost no writes,

@@ -26,7 +26,7 @@ func electionTime(l engine.Look) time.Duration {
 // returns an error if this stays unknown, for example because of wrong credentials.
 func surveyRemains(ctx context.Context, l engine.Look, lost []string) (s remains, err error) {
 	if err := etcd.CheckCredentials(l.Cluster); err != nil {
-		return s, refusedError{fmt.Errorf("cannot determine whether the cluster has a quorum: %w", err)}
+		return s, engine.Tag(fmt.Errorf("cannot determine whether the cluster has a quorum: %w", err), conn.ErrRefused)
 	}
 	for begun := time.Now(); ; {
 		surveyed := make(chan world.Cluster, 1)
@@ -61,11 +61,6 @@ func surveyCluster(ctx context.Context, l engine.Look, endpoints []string) world
 
 func (s remains) quorumState() world.QuorumState { return world.JudgeQuorum(s.Cluster.Voters(s.Hosts)) }
 
-// refusedError is the error of members or hosts that refused the login.
-type refusedError struct{ error }
-
-func (e refusedError) Unwrap() []error { return []error{e.error, conn.ErrRefused} }
-
 // packageError returns an error if etcd runs on a host as a package starts it when it is installed.
 // Such an etcd is no member of the cluster, but it may answer at a member's address. A cluster of one
 // may be in use like that.
@@ -97,12 +92,12 @@ func (s remains) revision() (highest int64) {
 func (s remains) unclearError() error {
 	const unclear = "cannot determine whether the cluster has a quorum: "
 	if s.Cluster.Refused {
-		return refusedError{errors.New(unclear + s.Cluster.Why)}
+		return engine.Tag(errors.New(unclear+s.Cluster.Why), conn.ErrRefused)
 	}
 	reported := map[string]bool{}
 	for _, h := range s.Hosts {
 		if h.Refused {
-			return refusedError{fmt.Errorf("cannot determine whether etcd runs on %s: the host answers, but etcdplay cannot log in: %s. Correct its connection in the inventory; a host that answers is not lost", h.Host, h.Why)}
+			return engine.Tag(fmt.Errorf("cannot determine whether etcd runs on %s: the host answers, but etcdplay cannot log in: %s. Correct its connection in the inventory; a host that answers is not lost", h.Host, h.Why), conn.ErrRefused)
 		}
 		reported[h.Host] = !h.Looked && (!h.Dead || h.Answers != "")
 	}

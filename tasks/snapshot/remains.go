@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/url"
 	"slices"
 	"strings"
@@ -146,11 +145,8 @@ func planRemains(p engine.Planning, a remainsArgs, s remains) (engine.Planned, r
 	if b := s.Cluster.Budget(); s.Cluster.Known {
 		text = fmt.Sprintf("%d of %d voters healthy, quorum %d; revision %d", b.Healthy, b.Voters, b.Quorum, r.Revision)
 	}
-	planned := engine.Planned{Summary: text, Evidence: true}
-	for _, h := range s.Hosts {
-		planned.Details = append(planned.Details, engine.Detail{Name: h.Host, Value: describeHost(h)})
-	}
-	return planned, r
+	details := lists.Map(s.Hosts, func(h world.HostEvidence) engine.Detail { return engine.Detail{Name: h.Host, Value: describeHost(h)} })
+	return engine.Planned{Summary: text, Evidence: true, Details: details}, r
 }
 
 // describeHost returns the state of a host in a few words.
@@ -217,8 +213,7 @@ func inspectHost(ctx context.Context, l engine.Look, name string, dead bool) (b 
 			continue
 		}
 		dctx, cancel := context.WithTimeout(ctx, dialTimeout)
-		var c net.Conn
-		c, err = dial(dctx, at.Host)
+		c, err := dial(dctx, at.Host)
 		b.Mute = b.Mute || err != nil && dctx.Err() != nil
 		cancel()
 		if errors.Is(err, engine.ErrImagined) {

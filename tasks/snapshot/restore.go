@@ -303,7 +303,7 @@ func makeDataDir(ctx context.Context, h engine.Hands, a restoreArgs, want Marker
 	q := restoreRequest{
 		Marker: want, Staging: build, StagingLog: a.stagingLog(h.Cluster, h.RunID), Unhashed: a.SkipHashCheck, ServerVersion: ptr.Or(a.ServerVersion, ""),
 	}
-	q.LastRevision = ptr.Or(a.LastRevision, q.LastRevision)
+	q.LastRevision = ptr.Or(a.LastRevision, 0)
 	if a.memberOnly(h.Cluster) {
 		q.MemberTo = staging
 	}

@@ -4,6 +4,7 @@ package snapshot
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -96,10 +97,7 @@ func unpackAndVerify(ctx context.Context, root onhost.Root, q restoreRequest) er
 		proved <- err
 	}()
 	err := asDamaged(q.Marker.Snapshot, onhost.Here(ctx, "snapshot-unpack", q, &struct{}{}))
-	if perr := <-proved; perr != nil {
-		return perr
-	}
-	return err
+	return cmp.Or(<-proved, err)
 }
 
 // verifyChecksum refuses a snapshot whose content does not match the checksum at its end.
@@ -182,13 +180,7 @@ func (m *Marker) checkDatabase(db string, q restoreRequest) error {
 		}
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	if err := checkServerFits(version, q.ServerVersion); err != nil {
-		return err
-	}
-	return m.checkBump(q.LastRevision)
+	return cmp.Or(err, checkServerFits(version, q.ServerVersion), m.checkBump(q.LastRevision))
 }
 
 // syncTree syncs everything below dir to disk: etcdutl syncs only some files and no

@@ -361,13 +361,10 @@ func goneDropin(ctx context.Context, l engine.Look, a dropinArgs) (string, error
 	}
 	seen := conn.Glance{What: conn.Stat, Path: a.path()}
 	conn.LookAt(ctx, l.Host, &seen)
-	switch {
-	case errors.Is(seen.Err, fs.ErrNotExist):
+	if errors.Is(seen.Err, fs.ErrNotExist) {
 		return a.path() + " no longer exists", nil
-	case seen.Err != nil:
-		return "", seen.Err
 	}
-	return "", nil
+	return "", seen.Err
 }
 
 func advanceDropin(host, _ string, a dropinArgs, _ dropinResults, w *world.World) {

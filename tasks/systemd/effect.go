@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/unittext"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
@@ -153,7 +154,7 @@ func (v *dropinView) checkEffective(a dropinArgs) error {
 				return err
 			}
 		case a.Runtime && strings.HasPrefix(p, "/etc/"):
-			return explainedError{fmt.Sprintf("%s has no effect: %s hides it", a.path(), p), errNoEffect}
+			return engine.Tag(fmt.Errorf("%s has no effect: %s hides it", a.path(), p), errNoEffect)
 		}
 	}
 	return nil
@@ -175,7 +176,7 @@ func (v *dropinView) checkLater(ours []unittext.Setting, path, later string) err
 	}
 	for _, o := range theirs {
 		if o.Section == "Service" && o.Name == "ExecStart" && len(mine) > 0 {
-			return explainedError{fmt.Sprintf("%s comes after %s and changes its ExecStart=", later, path), errNoEffect}
+			return engine.Tag(fmt.Errorf("%s comes after %s and changes its ExecStart=", later, path), errNoEffect)
 		}
 	}
 	env, err := environmentOf(ours)
@@ -188,7 +189,7 @@ func (v *dropinView) checkLater(ours []unittext.Setting, path, later string) err
 	}
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		if value, ok := over[name]; ok && value != env[name] {
-			return explainedError{fmt.Sprintf("%s comes after %s and sets %s to another value", later, path, name), errNoEffect}
+			return engine.Tag(fmt.Errorf("%s comes after %s and sets %s to another value", later, path, name), errNoEffect)
 		}
 	}
 	return nil

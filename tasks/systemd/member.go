@@ -2,7 +2,6 @@ package systemd
 
 import (
 	"context"
-	"errors"
 	"io/fs"
 	"strings"
 
@@ -40,10 +39,7 @@ func (s *dropinState) readMember(ctx context.Context, l engine.Look, a dropinArg
 		s.Member = &m
 		s.Obstacles, err = c.Start().FindObstacles(ctx, l.Host)
 	}
-	if errors.Is(err, engine.ErrImagined) {
-		return nil
-	}
-	return err
+	return ignoreImagined(err)
 }
 
 // memberWith returns the membership that a drop-in sets; an empty one if it sets none.

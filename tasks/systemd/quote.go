@@ -94,18 +94,8 @@ func withJournal(ctx context.Context, l engine.Look, unit string, begun time.Tim
 	if jerr != nil || len(entries) == 0 {
 		return fmt.Errorf("%s: %w", text, err)
 	}
-	return explainedError{text + ". Last lines of its journal:\n\n  " + strings.Join(linesToQuote(entries), "\n  ") + "\n", err}
+	return engine.Tag(errors.New(text+". Last lines of its journal:\n\n  "+strings.Join(linesToQuote(entries), "\n  ")+"\n"), err)
 }
-
-// explainedError is an error with a text of its own, which replaces that of its cause.
-// errors.Is and errors.As still find the cause.
-type explainedError struct {
-	text  string
-	cause error
-}
-
-func (e explainedError) Error() string { return e.text }
-func (e explainedError) Unwrap() error { return e.cause }
 
 // linesToQuote returns the lines that say best why a process ended: those that name the cause,
 // then the newest other errors, in their order. Without any, it returns the newest lines.

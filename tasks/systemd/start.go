@@ -42,7 +42,7 @@ func waitUntilActive(ctx context.Context, l engine.Look, a unitArgs, invocation 
 		select {
 		case <-l.Failed:
 			text := fmt.Sprintf("%s is %s; stopped waiting for it: %v", a.Unit, s.describe(), engine.ErrOthers)
-			return false, explainedError{text, errors.Join(engine.ErrOthers, engine.ErrStop)}
+			return false, engine.Tag(errors.New(text), errors.Join(engine.ErrOthers, engine.ErrStop))
 		default:
 			return false, fmt.Errorf("%s is %s", a.Unit, s.describe())
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // findManager looks for a tool that runs etcd on the host. Only that tool can upgrade it, so
@@ -63,12 +64,8 @@ func lookAtData(ctx context.Context, r conn.Reader, start etcdunit.Start, known 
 		return d, proxy.Err
 	}
 	d.size = db.Info.Size
-	for _, i := range snapshots.Infos {
-		d.snapshots = append(d.snapshots, i.Path)
-	}
-	for _, i := range segments.Infos {
-		d.segments = append(d.segments, i.Path)
-	}
+	pathOf := func(i conn.Info) string { return i.Path }
+	d.snapshots, d.segments = lists.Map(snapshots.Infos, pathOf), lists.Map(segments.Infos, pathOf)
 	return d, nil
 }
 

@@ -37,10 +37,7 @@ func (l level) Means() string {
 	case "exposed":
 		return "no member may fail"
 	}
-	if l.Tolerance() == 1 {
-		return "1 member may fail"
-	}
-	return fmt.Sprintf("%d members may fail", l.Tolerance())
+	return count(l.Tolerance(), "member") + " may fail"
 }
 
 // From is when it began, and Text the budget, for the table below the picture.

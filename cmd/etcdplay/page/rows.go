@@ -129,11 +129,6 @@ type rowBuilder struct {
 // fewSteps is how many steps a plan may have of which all are shown at once.
 const fewSteps = 60
 
-func (b *rowBuilder) items(g *group) []groupItem {
-	v := b.group(g)
-	return v.Items
-}
-
 func (b *rowBuilder) group(g *group) *groupView {
 	v := &groupView{Heading: g.Heading, About: g.About, Call: g.Call}
 	place := engine.InPhase
@@ -183,8 +178,7 @@ func (b *rowBuilder) describe(v *groupView, g *group) {
 	changes, ran := 0, 0
 	took := seconds(0)
 	for _, s := range all {
-		switch {
-		case b.run == nil && s.willChange(), b.run != nil && s.change() != nil:
+		if b.run == nil && s.willChange() || b.run != nil && s.change() != nil {
 			changes++
 		}
 		if b.run == nil && s.willRun() || len(s.Tries) > 0 {

@@ -59,7 +59,7 @@ func newView(c *Content) (*view, error) {
 		v.Promises = promisesOf(c.Run, plan, restored, t)
 	}
 	b := rowBuilder{run: c.Run, steps: len(t.steps)}
-	v.Phases, v.Steps = b.items(&t.root), len(t.steps)
+	v.Phases, v.Steps = b.group(&t.root).Items, len(t.steps)
 	if plan != nil && (c.Run == nil || c.Run.State != runs.RunOK) {
 		v.IfStopped = plan.IfStopped
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -54,23 +53,19 @@ func BackupRecords(all []backup.Backup) []Record {
 
 // Backups lists backups, then what is wrong with some of them.
 func (p Paint) Backups(all []backup.Backup, now time.Time) string {
-	var b strings.Builder
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "BACKUP\tCLUSTER\tTAKEN\tAGE\tREVISION\tSIZE\tPLACE\tSTATE\tENCRYPTED\tKEYS\tETCD\tCLUSTER ID")
+	rows := [][]string{{"BACKUP", "CLUSTER", "TAKEN", "AGE", "REVISION", "SIZE", "PLACE", "STATE", "ENCRYPTED", "KEYS", "ETCD", "CLUSTER ID"}}
 	for _, x := range all {
 		revision, encrypted := fmt.Sprint(x.Revision), yesNo(len(x.Recipients) > 0)
 		keys, etcd := fmt.Sprint(x.TotalKeys), cmp.Or(strings.TrimSuffix(x.Version, ".0"), "<3.6")
 		if x.Revision == 0 { // its record cannot be read
 			revision, encrypted, keys, etcd = "-", "-", "-", "-"
 		}
-		fmt.Fprintln(w, strings.Join([]string{
+		rows = append(rows, []string{
 			x.Name, x.Cluster, x.Taken.UTC().Format("2006-01-02 15:04Z"), strings.TrimSpace(humanize.RelTime(x.Taken, now, "", "ahead")),
 			revision, sizeOrDash(x.Object.Size), x.Place, backupState(x), encrypted, keys, etcd, cmp.Or(x.ClusterID, "-"),
-		}, "\t"))
+		})
 	}
-	// A strings.Builder never fails.
-	_ = w.Flush()
-	lines := strings.Split(b.String(), "\n")
+	lines := strings.Split(columns(rows), "\n")
 	for i, x := range all {
 		if x.State == backup.Damaged {
 			lines[i+1] = p.red(lines[i+1])

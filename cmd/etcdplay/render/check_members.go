@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/size"
@@ -15,28 +13,23 @@ import (
 
 // memberTable lists the members with their figures. A dash is what a member does not say.
 func memberTable(r check.Report) string {
-	var b strings.Builder
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	certificates := slices.ContainsFunc(r.Members, func(f check.MemberFacts) bool { return !firstExpiry(f).IsZero() })
-	head := "member\trole\tserves\tversion\tbehind\tdatabase\tin use\tquota\tfsync\tcommit"
+	rows := [][]string{{"member", "role", "serves", "version", "behind", "database", "in use", "quota", "fsync", "commit"}}
 	if certificates {
-		head += "\tcertificate"
+		rows[0] = append(rows[0], "certificate")
 	}
-	fmt.Fprintln(w, head)
 	for _, m := range r.Cluster.Members {
 		f := factsOf(r, m.ID)
-		columns := []string{
+		row := []string{
 			r.Cluster.UniqueLabel(m), memberRole(r.Cluster, m), yesNo(m.Health == world.Healthy), cmp.Or(m.Version, "-"), fmt.Sprint(m.Lag),
 			sizeOrDash(f.Size), sizeOrDash(f.InUse), sizeOrDash(f.Quota), latency(f.Fsync.P99, f.Fsync.Count), latency(f.Commit.P99, f.Commit.Count),
 		}
 		if certificates {
-			columns = append(columns, untilDate(firstExpiry(f)))
+			row = append(row, untilDate(firstExpiry(f)))
 		}
-		fmt.Fprintln(w, strings.Join(columns, "\t"))
+		rows = append(rows, row)
 	}
-	// A strings.Builder never fails.
-	_ = w.Flush()
-	return b.String()
+	return columns(rows)
 }
 
 // factsOf returns what the member with this ID says of itself; zero values if nothing.

@@ -57,14 +57,13 @@ func Headline(plan *runs.Plan) []Fact {
 		}
 		will = append(will, text)
 	}
-	var facts []Fact
 	switch {
 	case changes == 0 && !plan.ChangesSomething() && slices.ContainsFunc(plan.Entries, func(e runs.Entry) bool { return isChange(&e) }):
 		return []Fact{{"Will", []string{"change nothing: all is as it should be"}}}
 	case changes == 0 && !slices.ContainsFunc(plan.Entries, isUnjudged):
 		return nil
 	}
-	facts = append(facts, Fact{"Will", will})
+	facts := []Fact{{"Will", will}}
 	if text := describeTolerance(plan); text != "" {
 		facts = append(facts, Fact{"Tolerates", []string{text}})
 	}

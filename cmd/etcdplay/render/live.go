@@ -22,10 +22,6 @@ type live struct {
 	bar         *progressbar.ProgressBar
 }
 
-func deleteLive(running []*live, e *runs.Entry) []*live {
-	return slices.DeleteFunc(slices.Clone(running), func(l *live) bool { return l.entry == e })
-}
-
 // takeProgress notes the task's progress, and prints it on a screen without live lines.
 func (l *live) takeProgress(ev runs.Event, s *Screen) {
 	l.waiting = cmp.Or(ev.Message, l.waiting)

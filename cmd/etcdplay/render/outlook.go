@@ -2,18 +2,16 @@ package render
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/etcdplay/etcdplay/engine/planfile"
 )
 
 // About returns how long a task is expected to take.
 func About(x *planfile.Expected) string {
-	text := "about " + Span(time.Duration(x.Seconds*float64(time.Second)))
 	if x.Unsure {
-		text = "at least " + Span(time.Duration(x.Seconds*float64(time.Second)))
+		return "at least " + seconds(x.Seconds)
 	}
-	return text
+	return "about " + seconds(x.Seconds)
 }
 
 // describeExpected adds to About where it is from.
@@ -26,7 +24,7 @@ func describeExpected(x *planfile.Expected) string {
 		text += ", as in " + count(x.Runs, "earlier run")
 	}
 	if x.Most > 0 {
-		text += "; given up after " + Span(time.Duration(x.Most*float64(time.Second)))
+		text += "; given up after " + seconds(x.Most)
 	}
 	return text
 }

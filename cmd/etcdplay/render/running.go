@@ -3,6 +3,7 @@ package render
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -206,10 +207,9 @@ func (r *Reporter) sectionHeading(ev runs.Event) string {
 
 func (r *Reporter) showProgress(ev runs.Event) {
 	for _, l := range r.running {
-		if l.entry != r.entries[ev.Address] {
-			continue
+		if l.entry == r.entries[ev.Address] {
+			l.takeProgress(ev, r.Screen)
 		}
-		l.takeProgress(ev, r.Screen)
 	}
 }
 
@@ -219,7 +219,7 @@ func (r *Reporter) endTask(ev runs.Event) {
 		r.startTask(ev)
 		e = r.entries[ev.Address]
 	}
-	r.running = deleteLive(r.running, e)
+	r.running = slices.DeleteFunc(r.running, func(l *live) bool { return l.entry == e })
 	if r.folding.phase == "" {
 		r.Screen.Show()
 	}

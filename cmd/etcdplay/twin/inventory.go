@@ -24,40 +24,35 @@ func latest(t time.Time) time.Time {
 func (c *installation) inventory(s *sandbox.Sandbox) []byte {
 	f := hclwrite.NewEmptyFile()
 	f.Body().AppendNewBlock("inventory", nil).Body().SetAttributeValue("language", cty.NumberIntVal(1))
-	text := func(b *hclwrite.Body, name, value string) {
-		if value != "" {
-			b.SetAttributeValue(name, cty.StringVal(value))
-		}
-	}
-	text(f.Body().AppendNewBlock("connection", []string{"sandbox"}).Body(), "dir", s.Dir)
+	setText(f.Body().AppendNewBlock("connection", []string{"sandbox"}).Body(), "dir", s.Dir)
 
 	cluster, spec := f.Body().AppendNewBlock("cluster", []string{c.Spec.Name}).Body(), c.Spec
-	text(cluster, "token", spec.Token)
+	setText(cluster, "token", spec.Token)
 	cluster.SetAttributeValue("api", cty.NumberIntVal(int64(s.API())))
-	text(cluster, "scheme", spec.Scheme)
-	text(cluster, "layout", spec.Layout)
-	text(cluster, "unit", spec.Unit)
-	text(cluster, "dropin", spec.Dropin)
+	setText(cluster, "scheme", spec.Scheme)
+	setText(cluster, "layout", spec.Layout)
+	setText(cluster, "unit", spec.Unit)
+	setText(cluster, "dropin", spec.Dropin)
 	if spec.Layout == "debian" {
-		text(cluster, "env_file", spec.EnvFile)
+		setText(cluster, "env_file", spec.EnvFile)
 	}
-	text(cluster, "data_dir", spec.DataDir)
+	setText(cluster, "data_dir", spec.DataDir)
 	me, group := sandbox.OwnerNames()
-	text(cluster, "user", me)
-	text(cluster, "group", group)
+	setText(cluster, "user", me)
+	setText(cluster, "group", group)
 	setList(cluster, "remove_roots", spec.RemoveRoots)
 	setList(cluster, "members", spec.Members)
 	if ca, cert, key := s.ClientFiles(); ca != "" {
 		tls := cluster.AppendNewBlock("tls", nil).Body()
-		text(tls, "ca_file", ca)
-		text(tls, "cert_file", cert)
-		text(tls, "key_file", key)
-		text(tls, "server_name", spec.TLS.ServerName)
+		setText(tls, "ca_file", ca)
+		setText(tls, "cert_file", cert)
+		setText(tls, "key_file", key)
+		setText(tls, "server_name", spec.TLS.ServerName)
 	}
 	if file := s.PasswordFile(); file != "" {
 		auth := cluster.AppendNewBlock("auth", nil).Body()
-		text(auth, "username", "root")
-		text(auth, "password_file", file)
+		setText(auth, "username", "root")
+		setText(auth, "password_file", file)
 	}
 
 	var spares []string
@@ -70,7 +65,7 @@ func (c *installation) inventory(s *sandbox.Sandbox) []byte {
 			spares = append(spares, h.Spec.Name)
 		}
 		host := f.Body().AppendNewBlock("host", []string{h.Spec.Name}).Body()
-		text(host, "address", s.Hosts()[i].Address)
+		setText(host, "address", s.Hosts()[i].Address)
 		setMap(host, "labels", h.Spec.Labels)
 		c.addMember(host.AppendNewBlock("member", nil).Body(), h.Spec)
 	}
@@ -82,9 +77,7 @@ func (c *installation) inventory(s *sandbox.Sandbox) []byte {
 
 func (c *installation) addMember(b *hclwrite.Body, h engine.HostSpec) {
 	m := h.Member
-	if m.Name != "" {
-		b.SetAttributeValue("name", cty.StringVal(m.Name))
-	}
+	setText(b, "name", m.Name)
 	setList(b, "listen_client_urls", c.names.list(h.Name, m.ListenClientURLs))
 	setList(b, "client_urls", c.names.list(h.Name, m.ClientURLs))
 	setList(b, "listen_peer_urls", c.names.list(h.Name, m.ListenPeerURLs))
@@ -94,23 +87,23 @@ func (c *installation) addMember(b *hclwrite.Body, h engine.HostSpec) {
 		return
 	}
 	tls := b.AppendNewBlock("server_tls", nil).Body()
-	for _, file := range [][2]string{
-		{"cert_file", m.ServerTLS.CertFile},
-		{"key_file", m.ServerTLS.KeyFile},
-		{"ca_file", m.ServerTLS.CAFile},
-		{"peer_cert_file", m.ServerTLS.PeerCertFile},
-		{"peer_key_file", m.ServerTLS.PeerKeyFile},
-		{"peer_ca_file", m.ServerTLS.PeerCAFile},
-	} {
-		if file[1] != "" {
-			tls.SetAttributeValue(file[0], cty.StringVal(file[1]))
-		}
-	}
+	setText(tls, "cert_file", m.ServerTLS.CertFile)
+	setText(tls, "key_file", m.ServerTLS.KeyFile)
+	setText(tls, "ca_file", m.ServerTLS.CAFile)
+	setText(tls, "peer_cert_file", m.ServerTLS.PeerCertFile)
+	setText(tls, "peer_key_file", m.ServerTLS.PeerKeyFile)
+	setText(tls, "peer_ca_file", m.ServerTLS.PeerCAFile)
 	if m.ServerTLS.CAFile != "" {
 		tls.SetAttributeValue("client_cert_auth", cty.BoolVal(m.ServerTLS.ClientCertAuth))
 	}
 	if m.ServerTLS.PeerCAFile != "" {
 		tls.SetAttributeValue("peer_client_cert_auth", cty.BoolVal(m.ServerTLS.PeerClientCertAuth))
+	}
+}
+
+func setText(b *hclwrite.Body, name, value string) {
+	if value != "" {
+		b.SetAttributeValue(name, cty.StringVal(value))
 	}
 }
 

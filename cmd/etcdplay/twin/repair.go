@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -105,9 +104,6 @@ func copyMissing(from, to root, program string) error {
 		return nil // it is one of this machine, such as a shell
 	}
 	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(filepath.Dir(to.path(program)), 0o755); err != nil {
 		return err
 	}
 	return to.write(program, text, 0o755)
