@@ -162,12 +162,13 @@ func (c *cluster) diverged() {
 	c.t.Helper()
 	n := c.nodes[2]
 	says := map[string]string{"another value": "has different data", "a write less": "has lost writes: it lacks 1 revision"}
-	for name, spoil := range map[string]func(b *bolt.Bucket, last, value []byte) error{
+	spoils := map[string]func(b *bolt.Bucket, last, value []byte) error{
 		"another value": func(b *bolt.Bucket, last, value []byte) error {
 			return b.Put(last, bytes.Replace(value, []byte("some"), []byte("SOME"), 1))
 		},
 		"a write less": func(b *bolt.Bucket, last, _ []byte) error { return b.Delete(last) },
-	} {
+	}
+	for _, name := range []string{"another value", "a write less"} { // a lost write would hide the other value
 		n.stop()
 		db, err := bolt.Open(filepath.Join(n.dir, "member", "snap", "db"), 0o600, nil)
 		if err != nil {
@@ -176,7 +177,7 @@ func (c *cluster) diverged() {
 		err = db.Update(func(tx *bolt.Tx) error {
 			b := tx.Bucket([]byte("key"))
 			last, value := b.Cursor().Last()
-			return spoil(b, bytes.Clone(last), bytes.Clone(value))
+			return spoils[name](b, bytes.Clone(last), bytes.Clone(value))
 		})
 		if err := errors.Join(err, db.Close()); err != nil {
 			c.t.Fatal(err)
