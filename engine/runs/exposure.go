@@ -48,6 +48,8 @@ type exposure struct {
 	seen   bool         // for some time a member answered
 	lost   bool         // no member answered after one had
 	last   world.Budget // the last survey's
+
+	firstAnswer time.Time // when the first survey has ended that a member answered
 }
 
 // note adds what the cluster is like from now on. If no member answered, the state before it is assumed

@@ -39,8 +39,7 @@ func (x *taskRun) markMemberStopping() *world.Budget {
 		x.down = map[string]bool{}
 	}
 	x.down[x.host], x.moved = false, time.Now()
-	b := x.currentBudget()
-	x.exposure.note(b, x.env.now())
+	b := x.noteModel()
 	return &b
 }
 
@@ -62,7 +61,17 @@ func (x *taskRun) unmarkMemberStopping(err error) {
 func (r *runner) noteExposure() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.exposure.note(r.currentBudget(), r.env.now())
+	r.noteModel()
+}
+
+// noteModel measures the exposure by the model, and returns its budget. A model without a cluster says
+// nothing once a member has answered: quiet surveys add no members to it. The caller holds mu.
+func (r *runner) noteModel() world.Budget {
+	b := r.currentBudget()
+	if b.Known || !r.exposure.seen {
+		r.exposure.note(b, r.env.now())
+	}
+	return b
 }
 
 // A member may fail while a task waits for something else, or only reads. So the cluster is
@@ -160,6 +169,12 @@ func (r *runner) adoptSurvey(c *world.Cluster, began, asked time.Time) {
 // noteSurvey measures the exposure by a survey that began at began and has just ended, and records what has
 // changed. If that cannot be recorded, the run ends at its next record. The caller holds mu.
 func (r *runner) noteSurvey(c *world.Cluster, began time.Time) {
+	if !c.Known && began.Before(r.exposure.firstAnswer) {
+		return // it has asked before the cluster was there
+	}
+	if c.Known && r.exposure.firstAnswer.IsZero() {
+		r.exposure.firstAnswer = r.env.now()
+	}
 	budgets := []world.Budget{r.budgetOf(c)}
 	if c.Outage.Known {
 		budgets = slices.Insert(budgets, 0, c.Outage)

@@ -273,3 +273,25 @@ func TestGuardLooksAgainAfterASlowLook(t *testing.T) {
 		t.Error("the member was stopped")
 	}
 }
+
+// TestFormingClusterIsNotLost holds that a new cluster counts as answering from its first answer on,
+// also if the model, or a survey that began before, does not know it yet.
+func TestFormingClusterIsNotLost(t *testing.T) {
+	r := newRunner(&engine.Program{}, Env{}, nil, nil)
+	formed := world.Cluster{Known: true}
+	for _, id := range []string{"a", "b", "c"} {
+		formed.Members = append(formed.Members, world.Member{ID: id, Health: world.Healthy})
+	}
+	early := time.Now().Add(-time.Second)
+	r.noteSurvey(&world.Cluster{}, early)
+	r.noteSurvey(&formed, time.Now())
+	r.advanceModel(func(*world.World) {})
+	r.noteSurvey(&world.Cluster{}, early)
+	if r.exposure.budgetIfRestored() == nil {
+		t.Error("the cluster counts as lost")
+	}
+	r.noteSurvey(&world.Cluster{}, time.Now())
+	if r.noteSurvey(&formed, time.Now()); r.exposure.budgetIfRestored() != nil {
+		t.Error("a later survey without an answer does not count")
+	}
+}

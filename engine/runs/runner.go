@@ -209,7 +209,7 @@ func (r *runner) advanceModel(f func(w *world.World)) (before, after *world.Budg
 	b := r.world.Cluster.Budget()
 	f(r.world)
 	a := r.world.Cluster.Budget()
-	r.exposure.note(r.currentBudget(), r.env.now())
+	r.noteModel()
 	if a == b {
 		return nil, nil
 	}
