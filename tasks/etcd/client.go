@@ -155,7 +155,7 @@ func (a *access) readStatus(ctx context.Context, endpoint string) (s *clientv3.S
 	return s, err
 }
 
-// isConnectionLost  reports whether err is a lost connection, not a server's answer.
+// isConnectionLost reports whether err is a lost connection, not a server's answer.
 func isConnectionLost(err error) bool {
 	var answer rpctypes.EtcdError
 	code := status.Code(err)

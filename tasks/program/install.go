@@ -79,7 +79,7 @@ func apply(ctx context.Context, h engine.Hands, a args, s state) (results, error
 		return r, err
 	}
 	words := []string{"/bin/sh", "-c", switchScript, "sh", a.Version, s.Items[0].File}
-	for _, i := range slices.Backward(s.Items) { // etcd is the first item // etcd is the first item
+	for _, i := range slices.Backward(s.Items) { // etcd is the first item
 		sent := ""
 		if i.SHA256 != "" {
 			sent = "yes"
