@@ -62,6 +62,7 @@ func (o *Operation) Run(ctx context.Context, p *Plan) (Result, error) {
 }
 
 // Stop is the first Ctrl-C: the running task finishes, rescue and always are run, and Run returns.
+// After Stop, Run begins nothing.
 func (o *Operation) Stop() { o.op.Stop() }
 
 // Close ends the connections, and waits until the notices of the inventory are sent.
@@ -94,7 +95,8 @@ func (p *Plan) Save(path string) error {
 
 // Result is what a run has left.
 type Result struct {
-	// Outputs are those of the playbook. Sensitive ones have the mark engine.Sensitive.
+	// Outputs are those of the playbook. Sensitive ones have the mark engine.Sensitive, and their true
+	// values: do not log them.
 	Outputs map[string]cty.Value
 	// Members are the hosts that are members now, if the inventory has others and needs correcting.
 	Members []string

@@ -102,6 +102,9 @@ func open(c Config, req Request, run string, abort bool) (_ *Operation, err erro
 	if !servesHosts.Load() {
 		return nil, errors.New("main has to call play.ServeHost first: tasks start this program on hosts, where it would otherwise run main")
 	}
+	if run == "" && req.Playbook == "" {
+		return nil, engine.Tag(errors.New("the request names no playbook"), runs.ErrInput)
+	}
 	v := &view{warn: c.Warn}
 	s := site.New(os.Environ(), v)
 	s.State, s.Enter = c.StateDir, stayInFolder

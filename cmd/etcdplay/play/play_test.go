@@ -42,7 +42,18 @@ func TestPlanRunsOnce(t *testing.T) {
 	_, err = op.Run(t.Context(), plan)
 	wantError(t, err, runs.ExitFailed, "was run already")
 	_, err = op.Plan(t.Context())
-	wantError(t, err, runs.ExitFailed, "planned once")
+	wantError(t, err, runs.ExitFailed, "planned or closed already")
+}
+
+func TestStopBeforeRun(t *testing.T) {
+	c := config(t)
+	op, plan := planned(t)(play.Open(c, look))
+	op.Stop()
+	_, err := op.Run(t.Context(), plan)
+	wantError(t, err, runs.ExitInterrupted, "interrupted")
+	if all, err := runs.Runs(c.StateDir); err != nil || len(all) > 0 {
+		t.Errorf("got %d runs, %v; want none", len(all), err)
+	}
 }
 
 func TestDryRun(t *testing.T) {
@@ -158,7 +169,7 @@ func (b box) resume(t *testing.T) {
 	c, id := b.failedRun(t)
 	write(t, b.etc("ready"), "")
 	must(t, run(t)(play.OpenResume(c, id, play.Request{Yes: true})))
-	if _, err := play.OpenResume(c, id, play.Request{}); !errors.Is(err, play.ErrDone) {
+	if _, err := play.OpenResume(c, id, play.Request{}); !errors.Is(err, play.ErrDone) || play.ExitCode(err) != runs.ExitOK {
 		t.Errorf("to resume it again gives %v, want ErrDone", err)
 	}
 }

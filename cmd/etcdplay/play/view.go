@@ -69,6 +69,9 @@ func (e *explained) Is(target error) bool { return errors.Is(e.cause, target) }
 // ExitCode returns the exit code with which the command line would end after an error of this package,
 // such as runs.ExitRefused or runs.ExitLocked.
 func ExitCode(err error) int {
+	if errors.Is(err, ErrDone) {
+		return runs.ExitOK
+	}
 	if e, ok := errors.AsType[*explained](err); ok {
 		return e.code
 	}

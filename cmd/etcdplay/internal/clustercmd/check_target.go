@@ -49,6 +49,9 @@ func findCheckTarget(ctx context.Context, ui *console.Console, f checkFlags, arg
 		find = ui.Site.ChooseInventory
 	}
 	path, err := find(&f.Target, "")
+	if errors.Is(err, site.ErrSandboxes) {
+		return nil, err
+	}
 	if err != nil && len(members) == 0 {
 		members, err = parseAddresses([]string{ui.Site.Env["ETCDCTL_ENDPOINTS"]})
 		if err == nil && len(members) == 0 {

@@ -25,6 +25,8 @@ type Source struct {
 	Past *runs.Record
 	// Rehearsed is set for the plan that a rehearsal makes against the real hosts.
 	Rehearsed bool
+	// WithoutSecrets lets sensitive variables lack their values, for a binding that is not planned.
+	WithoutSecrets bool
 
 	id      engine.Identity // zero for a new one
 	saved   *planfile.Plan  // with which the files have to agree; may be nil
@@ -73,7 +75,7 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 		return nil, err
 	}
 	b.Identity.Rehearsal = src.Rehearsed || site.IsRehearsal(b.Bound)
-	b.values = hcl.Values{Files: b.Invocation.VarsFiles, Env: s.Environ, Vars: src.Vars, Cluster: src.Cluster}
+	b.values = hcl.Values{Files: b.Invocation.VarsFiles, Env: s.Environ, Vars: src.Vars, Cluster: src.Cluster, SecretsLater: src.WithoutSecrets}
 	program, ds := b.playbook.Bind(b.Bound, b.values, b.Identity)
 	maps.Copy(b.Sources, b.playbook.Sources()) // Bind has read the variable files too
 	if err := exit.CheckFindings(ds, b.Sources); err != nil {

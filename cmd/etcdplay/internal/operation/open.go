@@ -24,7 +24,7 @@ type Operation struct {
 	approved  *runs.Plan        // see runs.Env
 	approvals []runs.Approval
 	notices   *notices
-	planned   bool  // Plan was called
+	planned   bool  // Plan or Close was called
 	plan      *Plan // that may be run; nil before Plan and after Run
 	failure   error // why the run has not begun
 	stop      chan struct{}
@@ -113,7 +113,7 @@ func (op *Operation) openPast(s site.Site) (err error) {
 // Close ends the connections, and waits until the notices are sent. It returns warnings about those
 // that were not delivered.
 func (op *Operation) Close() engine.Diagnostics {
-	op.plan = nil
+	op.planned, op.plan = true, nil
 	op.Binding.Close()
 	return op.notices.finish(op.failure)
 }

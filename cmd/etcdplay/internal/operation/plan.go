@@ -26,7 +26,7 @@ type Plan struct {
 // the run would fail or be refused, there is both the plan up to that task and an error.
 func (op *Operation) Plan(ctx context.Context, look func(runs.Event)) (p *Plan, err error) {
 	if op.planned {
-		return nil, errors.New("an operation is planned once; open another one")
+		return nil, errors.New("the operation was planned or closed already; open another one")
 	}
 	op.planned = true
 	if !op.Dry && !op.Rehearsal {

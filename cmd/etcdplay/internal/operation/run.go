@@ -21,7 +21,7 @@ func (op *Operation) Check(p *Plan) error {
 	case op.Dry:
 		return errors.New("the request is for a plan only")
 	case p == nil || p != op.plan:
-		return errors.New("the plan is not one that this operation can run: it has failed, was run already, or belongs to another one")
+		return errors.New("the operation cannot run this plan: it is closed or was run already, or the plan has failed or belongs to another one")
 	case p.Plan == nil:
 		return nil
 	}
@@ -43,6 +43,11 @@ func (op *Operation) Run(ctx context.Context, p *Plan, emit func(runs.Event)) (R
 		return Result{}, err
 	}
 	op.plan = nil
+	select {
+	case <-op.stop:
+		return Result{}, runs.ErrInterrupted
+	default:
+	}
 	env, shown := op.runEnv(), false
 	env.Emit = func(ev runs.Event) {
 		if op.Stage != nil {

@@ -57,7 +57,7 @@ func purgeRun(ui *console.Console, args []string, yes bool) error {
 	default:
 		return exit.Refusef("run %s is %s, so the data that it moved aside may still be needed. Resume or abort the run first.", r.Identity.ID, r.State)
 	}
-	op, err := operation.Bind(ui.Site, operation.Source{Past: r})
+	op, err := operation.Bind(ui.Site, operation.Source{Past: r, WithoutSecrets: true})
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package site
 import (
 	"cmp"
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -53,6 +54,9 @@ func searchInventory(playbook string) string {
 	return ""
 }
 
+// ErrSandboxes is in the error of ChooseInventory if several sandboxes are up.
+var ErrSandboxes = errors.New("several sandboxes are up")
+
 // ChooseInventory is FindInventory for a person who practices: without any inventory it takes that of
 // the one sandbox that is up, and says so. Who names a cluster may mean a real one, and gets no sandbox.
 func (s *Site) ChooseInventory(t *Target, playbook string) (string, error) {
@@ -65,8 +69,15 @@ func (s *Site) ChooseInventory(t *Target, playbook string) (string, error) {
 		// The hosts of a reproduced run have the names of real ones.
 		return hasRehearsalMark(box.Dir) || !box.Running(context.Background())
 	})
-	if len(all) != 1 {
+	switch {
+	case len(all) == 0:
 		return "", err
+	case len(all) > 1:
+		hint := "Name one:"
+		for _, box := range all {
+			hint += "\n  export ETCDPLAY_INVENTORY=" + box.Inventory()
+		}
+		return "", engine.Tag(exit.Usagef(hint, "No inventory found, and %d sandboxes are up.", len(all)), ErrSandboxes)
 	}
 	s.View.Notice("sandbox", "", "Using sandbox "+all[0].Name()+" on this machine, since there is no inventory.")
 	return all[0].Inventory(), nil
