@@ -226,7 +226,7 @@ func (d *demonstration) stopCluster() error {
 }
 
 func (d *demonstration) printDone(subject string) {
-	d.printStep("Done in %s. %s stopped and removed.", render.Span(time.Now().Sub(d.started)), subject)
+	d.printStep("Done in %s. %s stopped and removed.", render.Span(time.Since(d.started)), subject)
 }
 
 // stopSandbox stops and removes whatever was started.
