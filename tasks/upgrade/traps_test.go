@@ -226,6 +226,9 @@ func TestRemovedID(t *testing.T) {
 	b.stop()
 	c.members = []*member{a}
 	b = c.addPromoted("b", "3.5")
+	if _, err := a.dial(t).Defragment(soon(t), a.client); err != nil { // it commits the promotion to the database
+		t.Fatal(err)
+	}
 	c.check(a, "3.6.16").want(t, "", "", false)
 	c.restart(a, "3.6")
 	c.mustServe(a)
