@@ -38,6 +38,12 @@ type Finding struct {
 	// Commands is what to type for that, complete and in this order. It may be empty.
 	Commands []string
 	Alert    string // the alert of etcd's own rules for Prometheus that this explains; "" if none
+
+	// Remedies are the runs that may end it, the one that loses least first. A later one helps where
+	// an earlier one has not.
+	Remedies []Remedy
+	Need     Need     // what a person has to do first; "" if nothing
+	Hosts    []string // where
 }
 
 // Report is the state of a cluster.

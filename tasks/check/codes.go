@@ -15,6 +15,9 @@ func Codes() []Code {
 	return slices.Clone(codes)
 }
 
+// isFault reports whether a cluster with such a finding is broken. In codes, these come first.
+func (c Code) isFault() bool { return indexOfCode(c.Code) <= indexOfCode("credentials-refused") }
+
 var codes = []Code{
 	{"unreachable", "No member answers at the endpoints, so nothing is known of the cluster.", "etcdInsufficientMembers"},
 	{"wrong-cluster", "The members that answer belong to another cluster than that of the inventory.", ""},

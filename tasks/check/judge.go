@@ -50,6 +50,9 @@ func Judge(f Facts) Report {
 		j.judgeClocks()
 		j.judgeBackups()
 	}
+	for i := range j.findings {
+		j.completeCommands(&j.findings[i])
+	}
 	slices.SortStableFunc(j.findings, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(b.Level, a.Level), cmp.Compare(indexOfCode(a.Code), indexOfCode(b.Code)), strings.Compare(a.About, b.About))
 	})
@@ -71,14 +74,15 @@ func indexOfCode(code string) int {
 	return slices.IndexFunc(codes, func(c Code) bool { return c.Code == code })
 }
 
-// add adds a finding. cause and cure are whole sentences.
-func (j *judge) add(level Level, code, about, cause, cure string, commands ...string) {
+// add adds a finding. cause and cure are whole sentences. The result is valid until the next call.
+func (j *judge) add(level Level, code, about, cause, cure string, commands ...string) *Finding {
 	if about == allMembers {
 		about = wholeCluster
 	}
 	j.findings = append(j.findings, Finding{
 		Code: code, Level: level, About: about, Cause: cause, Cure: cure, Commands: commands, Alert: codes[indexOfCode(code)].Alert,
 	})
+	return &j.findings[len(j.findings)-1]
 }
 
 // wholeCluster is what a finding is about that concerns no single member.

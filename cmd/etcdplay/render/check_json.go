@@ -47,6 +47,34 @@ type FindingRecord struct {
 	Cure     string   `json:"cure,omitempty"`
 	Commands []string `json:"commands,omitempty"`
 	Alert    string   `json:"alert,omitempty"` // of etcd's own rules for Prometheus
+
+	Remedies []RemedyRecord `json:"remedies,omitempty"` // the one that loses least first
+	Need     string         `json:"need,omitempty"`     // what only a person can do
+	Hosts    []string       `json:"hosts,omitempty"`    // where
+}
+
+// RemedyRecord is one remedy in a FindingRecord.
+type RemedyRecord struct {
+	Command  string   `json:"command"`
+	Playbook string   `json:"playbook"`
+	Vars     []string `json:"vars,omitempty"` // each NAME=VALUE
+	Cost     string   `json:"cost"`
+	Manual   bool     `json:"manual,omitempty"` // repair never chooses it
+}
+
+func remedyRecord(r check.Remedy) RemedyRecord {
+	return RemedyRecord{Command: r.Command, Playbook: r.Playbook, Vars: r.Vars, Cost: r.Cost, Manual: r.Manual}
+}
+
+func findingRecord(f check.Finding) FindingRecord {
+	one := FindingRecord{
+		Code: f.Code, Level: f.Level.String(), About: f.About, Cause: f.Cause, Cure: f.Cure, Commands: f.Commands, Alert: f.Alert,
+		Need: string(f.Need), Hosts: f.Hosts,
+	}
+	for _, r := range f.Remedies {
+		one.Remedies = append(one.Remedies, remedyRecord(r))
+	}
+	return one
 }
 
 // CheckRecords returns the report as records: the verdict, and each finding.
@@ -72,9 +100,7 @@ func CheckRecords(r check.Report) []Record {
 	}
 	records := []Record{{Level: recordLevel(r.Level), Message: r.Verdict, Type: "verdict", Seconds: r.Took.Seconds(), Data: v}}
 	for _, f := range r.Findings {
-		records = append(records, Record{Level: recordLevel(f.Level), Message: findingText(f), Type: "finding", Data: FindingRecord{
-			Code: f.Code, Level: f.Level.String(), About: f.About, Cause: f.Cause, Cure: f.Cure, Commands: f.Commands, Alert: f.Alert,
-		}})
+		records = append(records, Record{Level: recordLevel(f.Level), Message: findingText(f), Type: "finding", Data: findingRecord(f)})
 	}
 	return records
 }

@@ -1,0 +1,85 @@
+package check
+
+import (
+	"slices"
+	"strings"
+)
+
+// Remedy is one run that may end a finding.
+type Remedy struct {
+	Verb     string   // "run", or for an open run "resume" or "abort"
+	Playbook string   // a shipped one; for an open run, the one that it runs
+	Vars     []string // each NAME=VALUE
+	RunID    string   // of the open run; else ""
+	Command  string   // all of that, as it is typed
+	Cost     string   // what it stops or loses, in one sentence
+	// Manual is set if only a person can know that this is right, such as that a machine is lost.
+	Manual bool
+}
+
+// Need is what only a person can do.
+type Need string
+
+const (
+	NeedHost        Need = "host"        // switch it on, correct its login, or declare it lost
+	NeedDisk        Need = "disk"        // free it, or make it writable
+	NeedCertificate Need = "certificate" // issue one
+	NeedNetwork     Need = "network"     // let members reach each other, or free their ports
+	NeedProgram     Need = "program"     // install the right etcd
+	NeedSettings    Need = "settings"    // correct them
+	NeedData        Need = "data"        // find a snapshot, or choose between two histories
+)
+
+// Costs that several remedies have.
+const (
+	costsNothing = "Nothing is lost."
+	costsACopy   = "Nothing is lost: the member gets the data of the others, and its own is set aside."
+)
+
+// newRemedy returns a run of a shipped playbook. Each of vars is NAME=VALUE.
+func (j *judge) newRemedy(cost, playbook string, vars ...string) Remedy {
+	words := []string{"run", playbook}
+	for _, v := range vars {
+		words = append(words, "--var", v)
+	}
+	return Remedy{Verb: "run", Playbook: playbook, Vars: vars, Command: j.Command(words...), Cost: cost}
+}
+
+// leaveToPerson returns the remedy as one that is shown, and never chosen by the program.
+func (r Remedy) leaveToPerson() Remedy {
+	r.Manual = true
+	return r
+}
+
+// offer adds remedies to the finding, the one that loses least first.
+func (f *Finding) offer(remedies ...Remedy) *Finding {
+	f.Remedies = append(f.Remedies, remedies...)
+	return f
+}
+
+// require says that the finding lasts until a person has done something on these hosts.
+func (f *Finding) require(need Need, hosts ...string) *Finding {
+	f.Need, f.Hosts = need, hosts
+	return f
+}
+
+// IsFault reports whether the cluster has to be repaired because of the finding. Other findings are
+// about upkeep, such as an old release, or only say what is known.
+func (f Finding) IsFault() bool {
+	return f.Level > Note && (f.Need != "" || codes[indexOfCode(f.Code)].isFault() ||
+		slices.ContainsFunc(f.Remedies, func(r Remedy) bool { return !r.Manual }))
+}
+
+// completeCommands gives a finding without commands that of its first remedy.
+func (j *judge) completeCommands(f *Finding) {
+	if len(f.Commands) > 0 || len(f.Remedies) == 0 || f.Need != "" {
+		return
+	}
+	if !j.inventory() {
+		f.Commands = append(f.Commands, j.initCommand())
+	}
+	f.Commands = append(f.Commands, f.Remedies[0].Command)
+}
+
+// listHosts is the value of a variable that is a list of hosts.
+func listHosts(hosts []string) string { return strings.Join(hosts, ",") }
