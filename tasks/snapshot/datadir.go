@@ -64,6 +64,35 @@ type Holdings struct {
 	Members      []string `json:"members,omitempty"`       // the IDs in the database
 	Learners     []string `json:"learners,omitempty"`      // those without a vote
 	Gone         []string `json:"gone,omitempty"`          // the IDs of removed members
+
+	Outline *Outline `json:"outline,omitempty"` // nil if the database is missing or damaged
+}
+
+// Outline is what can be read of a database even while etcd has it locked.
+type Outline struct {
+	Revision int64           `json:"revision"`
+	Applied  uint64          `json:"applied"`
+	Version  string          `json:"version"` // of the cluster, such as 3.6.0
+	Members  []OutlineMember `json:"members"`
+}
+
+// OutlineMember is an entry of the member list in a database, with the names that it has there.
+type OutlineMember struct {
+	ID       string   `json:"member"` // lower-case hex without leading zeros
+	Name     string   `json:"name"`   // "" if it has never started
+	PeerURLs []string `json:"peerURLs"`
+	Learner  bool     `json:"isLearner"`
+}
+
+// ReadHoldings reads a data directory on a host. log is the directory of its log; "" for the default.
+// With skipPages, it takes no time however large the database is.
+func ReadHoldings(ctx context.Context, r conn.Reader, dir, log string, skipPages bool) (h Holdings, err error) {
+	t, err := onhost.Find(ctx, r)
+	if err != nil {
+		return h, err
+	}
+	err = t.Ask(ctx, r, "data-dir", holdingsRequest{DataDir: dir, WALDir: log, SkipPages: skipPages}, &h)
+	return h, err
 }
 
 type holdingsRequest struct {
@@ -116,12 +145,8 @@ func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h Holdin
 			return h, err
 		}
 	}
-	t, err := onhost.Find(ctx, l.Host)
-	if err != nil {
-		return h, err
-	}
 	l.Say("reading %s", dir)
-	if err := t.Ask(ctx, l.Host, "data-dir", holdingsRequest{DataDir: dir, WALDir: log, SkipPages: a.SkipPages}, &h); err != nil {
+	if h, err = ReadHoldings(ctx, l.Host, dir, log, a.SkipPages); err != nil {
 		return h, err
 	}
 	i, err := statPath(ctx, l.Host, dir)

@@ -60,6 +60,7 @@ func holdingsOf(ctx context.Context, root onhost.Root, q holdingsRequest) (Holdi
 	}
 	h.Exists = true
 	h.Snap = newestSnap(filepath.Join(member, "snap"))
+	h.Outline = readOutline(filepath.Join(member, "snap", "db"))
 	var problems []string
 	for _, part := range []struct{ verb, path, damaged string }{
 		{"data-dir-database", filepath.Join(member, "snap", "db"), "the database is damaged"},
