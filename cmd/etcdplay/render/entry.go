@@ -194,6 +194,12 @@ func formatDetails(ds []engine.Detail) []string {
 	return lines
 }
 
+// ChangedLines returns the lines in which two texts differ, whatever their line ends are.
+func (p Paint) ChangedLines(before, after []byte) string {
+	ends := strings.NewReplacer("\r\n", "\n", "\r", "\n")
+	return strings.Join(p.diffLines(&engine.Diff{Exists: true, Before: ends.Replace(string(before)), After: ends.Replace(string(after))}), "\n") + "\n"
+}
+
 // diffLines returns only the lines of the file that change.
 func (p Paint) diffLines(d *engine.Diff) []string {
 	shown, _ := d.Changes()

@@ -77,8 +77,7 @@ func (ui *Console) PlayTo(req operation.Request, out PlanOutput) error {
 			return err
 		}
 	}
-	in.startRun(op.Stop)
-	return ui.showRun(in.Ctx, op, plan)
+	return ui.showRun(in, op, plan)
 }
 
 // open prepares the process for a run, and opens it. If that changes the working folder, the files of

@@ -2,9 +2,6 @@ package console
 
 import (
 	"context"
-	"fmt"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -15,13 +12,15 @@ import (
 )
 
 // showRun runs the plan and shows its events. The error is how the run ended.
-func (ui *Console) showRun(ctx context.Context, op *operation.Operation, plan *operation.Plan) error {
+func (ui *Console) showRun(in *Interrupts, op *operation.Operation, plan *operation.Plan) error {
 	reporter, show := ui.NewReporter(plan.Plan, op.Sources)
 	stop := ui.keepDrawing(reporter.Tick)
-	end, err := op.Run(ctx, plan, show)
+	in.startRun(op.Stop)
+	end, err := op.Run(in.Ctx, plan, show)
 	stop()
-	if end.Members != nil {
-		ui.Remark(describeMembers(op.Program, op.Bound.File, end.Members))
+	if end.Inventory != nil {
+		in.startRun(nil) // Ctrl-C now ends the question
+		ui.offerEdit(in.Ctx, op, end.Inventory)
 	}
 	return err
 }
@@ -52,23 +51,4 @@ func (ui *Console) keepDrawing(draw func(now time.Time)) (stop func()) {
 		drawing.Wait()
 		ui.Screen.Show()
 	}
-}
-
-// describeMembers says what the operator has to change now that these hosts are the members.
-func describeMembers(p *engine.Program, inventory string, now []string) string {
-	quoted := make([]string, len(now))
-	for i, name := range now {
-		quoted[i] = fmt.Sprintf("%q", name)
-	}
-	text := fmt.Sprintf("\nThe members have changed. Write into cluster %q of %s:\n\n  members = [%s]\n", p.Cluster.Name, inventory, strings.Join(quoted, ", "))
-	var old []string
-	for _, h := range p.Hosts {
-		if slices.Contains(p.Cluster.Members, h.Name) && !slices.Contains(now, h.Name) {
-			old = append(old, h.Member.ClientURLs...)
-		}
-	}
-	if len(old) > 0 {
-		text += fmt.Sprintf("\nRemove from the settings of clients: %s\n", strings.Join(old, ", "))
-	}
-	return text
 }

@@ -38,6 +38,8 @@ type Request struct {
 
 	Yes     bool     // answers ordinary questions
 	Confirm []string // each answers a question that requires typing this text
+	// WritesInventory lets Run correct the inventory without a question, see Result.Inventory.
+	WritesInventory bool
 
 	// NeedsNoApproval is set for a shipped playbook that does not change the cluster itself.
 	NeedsNoApproval bool

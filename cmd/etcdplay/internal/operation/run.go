@@ -4,13 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
-	"strings"
-
-	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
-	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 )
@@ -34,6 +29,8 @@ type Result struct {
 	runs.Outcome
 	// Members are the hosts that are members now, if the run says so and the inventory has others.
 	Members []string
+	// Inventory is what the run has made wrong in the inventory; nil if there is nothing.
+	Inventory *InventoryEdit
 }
 
 // Run carries the plan out. emit gets each event. The error is a *exit.ShownError if the events have
@@ -73,10 +70,7 @@ func (op *Operation) Run(ctx context.Context, p *Plan, emit func(runs.Event)) (R
 	}
 	backup.RemoveFetched(op.state, end.RunID)
 	if !op.Rehearsal {
-		end.Members = findNewMembers(op.Program, end.Outputs)
-	}
-	if op.Job != nil && end.Members != nil {
-		op.Job.Note = "correct " + op.Bound.File + ": the members are now " + strings.Join(end.Members, ", ")
+		op.reviewInventory(&end)
 	}
 	return end, nil
 }
@@ -122,23 +116,4 @@ func (op *Operation) runEnv() runs.Env {
 		}
 	}
 	return env
-}
-
-// findNewMembers returns the hosts of the output inventory_members, by which a playbook says which are
-// members now. It returns nil if there is no such list, or if the inventory has the same.
-func findNewMembers(p *engine.Program, outputs map[string]cty.Value) (names []string) {
-	list := outputs["inventory_members"]
-	if list == cty.NilVal || list.IsMarked() || !list.IsWhollyKnown() || list.IsNull() || !list.CanIterateElements() {
-		return nil
-	}
-	for _, v := range list.AsValueSlice() {
-		if v.Type() != cty.String || v.IsNull() || v.IsMarked() {
-			return nil
-		}
-		names = append(names, v.AsString())
-	}
-	if slices.Equal(slices.Sorted(slices.Values(names)), slices.Sorted(slices.Values(p.Cluster.Members))) {
-		return nil
-	}
-	return names
 }

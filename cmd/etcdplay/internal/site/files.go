@@ -81,20 +81,26 @@ func ReplaceFile(path string, content []byte) error {
 	case err == nil && !info.Mode().IsRegular():
 		return os.WriteFile(path, content, 0)
 	}
+	return replaceFile(path, content, func(f *os.File) error {
+		if info == nil {
+			return nil
+		}
+		return f.Chmod(info.Mode().Perm())
+	})
+}
+
+// replaceFile writes a new file beside path, and renames it. prepare sets its mode before it has content.
+func replaceFile(path string, content []byte, prepare func(*os.File) error) error {
 	f, err := os.OpenFile(filepath.Join(filepath.Dir(path), ".etcdplay-"+rand.Text()), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o666)
 	if err != nil {
 		return err
 	}
 	// After the rename there is nothing left to remove.
 	defer func() { _ = os.Remove(f.Name()) }()
-	_, err = f.Write(content)
+	defer func() { _ = f.Close() }() // for a step that fails
+	err = prepare(f)
 	for _, step := range []func() error{
-		func() error {
-			if info == nil {
-				return nil
-			}
-			return f.Chmod(info.Mode().Perm())
-		},
+		func() error { _, err := f.Write(content); return err },
 		f.Sync,
 		f.Close,
 		func() error { return os.Rename(f.Name(), path) },

@@ -1,0 +1,108 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/hcl/inventory"
+)
+
+// offerEdit asks whether to write the edit into the inventory, and says what is left for the operator.
+// The run was successful whatever the answer is. With --yes nothing is asked, and nothing written.
+func (ui *Console) offerEdit(ctx context.Context, op *operation.Operation, e *operation.InventoryEdit) {
+	text := "\n" + describeCause(e.Corrections) + " "
+	switch {
+	case e.Written:
+		text += "In " + e.File + ":\n\n" + ui.Screen.Warn.ChangedLines(e.Old, e.New) + "\n"
+	case e.New != nil && !op.Yes && ui.CanAsk():
+		ui.Screen.Tell(text + "In " + e.File + ":\n\n" + ui.Screen.Warn.ChangedLines(e.Old, e.New))
+		if _, yes, _ := ui.askTask(ctx, runs.Question{Text: "\nWrite this into the inventory?"}); yes { // no answer is no
+			op.WriteInventory(e)
+		}
+		text = ""
+	}
+	if len(e.Corrections) == 0 {
+		ui.Remark("The inventory has these values already.\n")
+		return
+	}
+	text += describeRest(op.Program.Cluster.Name, e)
+	if len(e.Unused) > 0 {
+		text += "\nRemove from the settings of clients: " + strings.Join(e.Unused, ", ") + "\n"
+	}
+	if len(e.Effects) > 0 {
+		text += "\n" + strings.Join(e.Effects, "\n") + "\n"
+	}
+	if op.WritesInventory || e.Written {
+		ui.Remark(text, editRecord(op.Program.Cluster.Name, e))
+	} else {
+		ui.Remark(text) // the last record of a run stays its summary
+	}
+}
+
+func describeCause(corrections []inventory.Correction) string {
+	has := func(name string) bool {
+		return slices.ContainsFunc(corrections, func(c inventory.Correction) bool { return c.Name == name })
+	}
+	switch {
+	case has("members"):
+		return "The members have changed."
+	case has("id"):
+		return "The cluster has a new ID."
+	case has("token"):
+		return "The cluster has a new token."
+	}
+	return "Addresses of members have changed."
+}
+
+// describeRest says what was written, what the operator has to write, and why.
+func describeRest(cluster string, e *operation.InventoryEdit) (text string) {
+	var lines, reasons string
+	for _, c := range e.Corrections {
+		if c.IsComputed {
+			reasons += "etcdplay cannot write " + c.Name + ", since its value is an expression.\n"
+		}
+		if c.IsComputed || !e.Written {
+			lines += "  " + c.String() + "\n"
+		}
+	}
+	if e.Obstacle != nil {
+		reasons += exit.Sentence(fmt.Errorf("the file cannot be changed by etcdplay: %w", e.Obstacle)) + "\n"
+	}
+	if e.Written {
+		text = "The inventory was updated.\n"
+	}
+	if lines != "" {
+		text += fmt.Sprintf("Write into cluster %q of %s:\n\n%s", cluster, e.File, lines)
+	}
+	if reasons != "" {
+		text += "\n" + reasons
+	}
+	return text
+}
+
+func editRecord(cluster string, e *operation.InventoryEdit) render.Record {
+	written, left := map[string]any{}, map[string]any{}
+	for _, c := range e.Corrections {
+		to := left
+		if e.Written && !c.IsComputed {
+			to = written
+		}
+		if to[c.Name] = c.Values; !c.IsList {
+			to[c.Name] = c.Values[0]
+		}
+	}
+	r := render.Record{
+		Message: strings.Join(strings.Fields(describeRest(cluster, e)), " "), Type: "inventory",
+		Data: map[string]any{"file": e.File, "cluster": cluster, "written": written, "left": left, "effects": append([]string{}, e.Effects...)},
+	}
+	if len(left) > 0 {
+		r.Level = "warn"
+	}
+	return r
+}

@@ -1,0 +1,202 @@
+package operation
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/hcl/inventory"
+)
+
+// InventoryEdit is what has to change in the inventory after a run, so that the next command works.
+type InventoryEdit struct {
+	File        string // that has the block of the cluster
+	Corrections []inventory.Correction
+	// Old and New are the text of the file, without and with the corrections that are not computed.
+	// New is nil if etcdplay can write none of them.
+	Old, New []byte
+	Obstacle error // why New is nil, unless all corrections are computed
+	Written  bool
+	// Unused are the client URLs of the hosts that are no longer members.
+	Unused []string
+	// Effects are sentences about what else depends on the old text.
+	Effects []string
+
+	facts inventory.Facts
+}
+
+// reviewInventory compares the inventory with what a successful run says about the cluster.
+func (op *Operation) reviewInventory(end *Result) {
+	facts := readFacts(op.Program, end.Outputs)
+	if facts.Members == nil {
+		return
+	}
+	if !slices.Equal(slices.Sorted(slices.Values(facts.Members)), slices.Sorted(slices.Values(op.Program.Cluster.Members))) {
+		end.Members = facts.Members
+	}
+	edit := op.prepareEdit(facts)
+	if len(edit.Corrections) == 0 {
+		return
+	}
+	end.Inventory = edit
+	if op.WritesInventory && edit.New != nil {
+		op.WriteInventory(edit)
+	}
+	if op.Job != nil {
+		op.Job.Note = "correct " + op.Bound.File + ": " + summarize(edit.Corrections)
+	}
+}
+
+func summarize(corrections []inventory.Correction) string {
+	var parts []string
+	for _, c := range corrections {
+		verb := " is now "
+		if c.IsList {
+			verb = " are now "
+		}
+		parts = append(parts, "the "+c.Name+verb+strings.Join(c.Values, ", "))
+	}
+	return strings.Join(parts, "; ")
+}
+
+// readFacts returns what the outputs say about the cluster. A playbook names the members in
+// inventory_members. Only then cluster_id and token count: other playbooks may mean anything by them.
+func readFacts(p *engine.Program, outputs map[string]cty.Value) inventory.Facts {
+	f := inventory.Facts{Members: stringsOf(outputs["inventory_members"]), ID: stringOf(outputs["cluster_id"]), Token: stringOf(outputs["token"])}
+	f.Before = site.MemberHosts(p.Cluster, p.Hosts)
+	f.After = slices.DeleteFunc(slices.Clone(p.Hosts), func(h engine.HostSpec) bool { return !slices.Contains(f.Members, h.Name) })
+	return f
+}
+
+func isPlain(v cty.Value) bool {
+	return v != cty.NilVal && !v.IsMarked() && v.IsWhollyKnown() && !v.IsNull()
+}
+
+// stringOf returns "" for what is not a string, or is sensitive.
+func stringOf(v cty.Value) string {
+	if !isPlain(v) || v.Type() != cty.String {
+		return ""
+	}
+	return v.AsString()
+}
+
+// stringsOf returns nil for what is not a list of strings.
+func stringsOf(list cty.Value) (all []string) {
+	if !isPlain(list) || !list.CanIterateElements() {
+		return nil
+	}
+	for _, v := range list.AsValueSlice() {
+		all = append(all, stringOf(v))
+	}
+	if slices.Contains(all, "") {
+		return nil
+	}
+	return all
+}
+
+// prepareEdit works out the edit from the files as they are now.
+func (op *Operation) prepareEdit(facts inventory.Facts) *InventoryEdit {
+	e, cluster, sources := &InventoryEdit{facts: facts}, op.Program.Cluster.Name, map[string][]byte{}
+	inv, err := op.rereadInventory(site.ReadFile, sources)
+	if err != nil {
+		inv, e.Obstacle = op.Bound, fmt.Errorf("it cannot be read any more: %w", err)
+	}
+	if op.Job != nil {
+		inv, e.Obstacle = op.Bound, errors.New("a fleet run has only a copy of it")
+	}
+	e.File, e.Corrections = inv.Corrections(cluster, facts)
+	for _, h := range facts.Before {
+		if !slices.Contains(facts.Members, h.Name) {
+			e.Unused = append(e.Unused, h.Member.ClientURLs...)
+		}
+	}
+	if e.Obstacle == nil && slices.ContainsFunc(e.Corrections, func(c inventory.Correction) bool { return !c.IsComputed }) {
+		e.Obstacle = op.correctText(e, inv, sources)
+	}
+	if op.Past != nil || op.Saved != nil { // the operator may be in another folder than this process
+		if abs, err := filepath.Abs(e.File); err == nil {
+			e.File = abs
+		}
+	}
+	return e
+}
+
+func (op *Operation) rereadInventory(read site.Reader, sources map[string][]byte) (*inventory.Inventory, error) {
+	inv, _, err := read.LoadInventory(op.Invocation.Inventory, op.Program.Cluster.Name, sources)
+	if err == nil {
+		_, err = inv.Choose(op.Program.Cluster.Name)
+	}
+	return inv, err
+}
+
+// correctText sets the texts of e, if the new one is a valid inventory that can be written.
+func (op *Operation) correctText(e *InventoryEdit, old *inventory.Inventory, sources map[string][]byte) error {
+	text, err := inventory.Correct(sources[e.File], op.Program.Cluster.Name, e.Corrections)
+	if err != nil {
+		return err
+	}
+	corrected := maps.Clone(sources)
+	corrected[e.File] = text
+	now, err := op.rereadInventory(site.ReaderOf(corrected), map[string][]byte{})
+	if err != nil {
+		return fmt.Errorf("it would not be valid: %w", err)
+	}
+	e.Effects = op.describeEffects(old, now)
+	if err := site.CheckEditable(e.File); err != nil {
+		return err
+	}
+	e.Old, e.New = sources[e.File], text
+	return nil
+}
+
+// WriteInventory writes the edit, and sets Written or Obstacle. It works the edit out again, since the
+// file may have changed while the operator was asked.
+func (op *Operation) WriteInventory(e *InventoryEdit) {
+	file := e.File
+	err := site.EditFile(file, func() ([]byte, error) {
+		*e = *op.prepareEdit(e.facts)
+		if e.New == nil || e.File != file {
+			return nil, errors.New("it has changed meanwhile")
+		}
+		return e.New, nil
+	})
+	if e.Written = err == nil; !e.Written && e.Obstacle == nil {
+		e.Obstacle, e.New = err, nil
+	}
+}
+
+// describeEffects says what depends on the old inventory: open runs, timers, and saved plans. Those of
+// other clusters in the same file do if a spare host has become a member, or a member a spare host.
+func (op *Operation) describeEffects(old, now *inventory.Inventory) (effects []string) {
+	own, others := op.Program.Cluster.Name, []string{}
+	for _, c := range now.Clusters {
+		if c.Name != own && old.DigestOf(c.Name) != now.DigestOf(c.Name) {
+			others = append(others, c.Name)
+		}
+	}
+	records, _ := runs.Runs(op.state) // without them there is only less to say
+	for _, r := range records {
+		isOpen := slices.Contains([]runs.RunState{runs.RunFailed, runs.RunStopped, runs.RunUnknown, runs.RunRefused}, r.State)
+		if isOpen && !r.Apart && r.Cluster == own && r.Inventory == old.DigestOf(own) {
+			effects = append(effects, fmt.Sprintf("Run %s (%s) is open and has the old values, so its resume may be refused. To close it: `etcdplay abort %[1]s`", r.Identity.ID, r.Playbook.Name))
+		}
+	}
+	if slices.ContainsFunc(records, func(r *runs.Record) bool { return r.Cluster == own && r.Playbook.Name == "schedule" }) {
+		effects = append(effects, "A timer of this cluster has a copy of the old inventory. To update it, repeat the command that has scheduled it.")
+	}
+	if len(others) > 0 {
+		effects = append(effects, "Saved plans of the other clusters in this file have to be made again, since the spare hosts change.")
+	}
+	if now.Approval.Required > 0 {
+		effects = append(effects, "Plans that were approved with the old values have to be made and approved again.")
+	}
+	return effects
+}

@@ -1,0 +1,152 @@
+package inventory
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/etcdplay/etcdplay/engine"
+)
+
+// Facts are what a run has made of a cluster. What is empty is not known.
+type Facts struct {
+	Members   []string
+	ID, Token string
+	// Before are the hosts of the members as the run began, and After those as it ended. Their client
+	// URLs say whose an endpoint is.
+	Before, After []engine.HostSpec
+}
+
+// Correction is an argument of a cluster block that contradicts the facts.
+type Correction struct {
+	Name string
+	// Values is what the argument has to be: the elements of a list, or one string.
+	Values []string
+	IsList bool
+	// IsComputed is set if the value is an expression, which only a person can change.
+	IsComputed bool
+
+	old []string
+}
+
+// String returns the argument as it has to be written.
+func (c Correction) String() string {
+	if c.IsList {
+		return c.Name + " = " + quoteList(c.Values)
+	}
+	return c.Name + " = " + quoteHCL(c.Values[0])
+}
+
+// Corrections returns the file that has the block of the cluster, and the arguments there that
+// contradict the facts, in the order of the file. An argument that is left out needs no correction.
+func (inv *Inventory) Corrections(cluster string, f Facts) (file string, found []Correction) {
+	c := inv.clusters[cluster]
+	for _, a := range sortedAttributes(c.block.Body) {
+		if _, isStated := c.block.values[a.Name]; !isStated {
+			continue
+		}
+		fix := Correction{Name: a.Name}
+		switch {
+		case a.Name == "id" && f.ID != "":
+			fix.old, fix.Values = []string{c.stated.ID}, []string{f.ID}
+		case a.Name == "token" && f.Token != "":
+			fix.old, fix.Values = []string{c.stated.Token}, []string{f.Token}
+		case a.Name == "members" && f.Members != nil:
+			fix.old, fix.Values, fix.IsList = c.stated.Members, inOrderOf(c.stated.Members, f.Members), true
+		case a.Name == "endpoints" && f.After != nil:
+			fix.old, fix.Values, fix.IsList = c.stated.Endpoints, inOrderOf(c.stated.Endpoints, f.endpoints(c.stated.Endpoints)), true
+		}
+		if !slices.Equal(fix.old, fix.Values) {
+			fix.IsComputed = fix.isComputed(a.Expr)
+			found = append(found, fix)
+		}
+	}
+	return c.block.TypeRange.Filename, found
+}
+
+// inOrderOf returns the values of now in the places that they have in old. New ones take the places
+// that have become free, and then follow at the end.
+func inOrderOf(old, now []string) (list []string) {
+	added := without(now, old)
+	for _, v := range old {
+		switch {
+		case slices.Contains(now, v):
+			list = append(list, v)
+		case len(added) > 0:
+			list, added = append(list, added[0]), added[1:]
+		}
+	}
+	return append(list, added...)
+}
+
+func without(list, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(list), func(v string) bool { return slices.Contains(others, v) })
+}
+
+// endpoints returns what becomes of the stated endpoints. Those of no member stay, such as that of a
+// load balancer. A new member is added if all members were listed, or in the place of one that was.
+func (f Facts) endpoints(stated []string) []string {
+	isListed := func(h engine.HostSpec) bool {
+		return slices.ContainsFunc(stated, func(e string) bool { return isEndpointOf(e, h) })
+	}
+	kept := slices.DeleteFunc(slices.Clone(stated), func(e string) bool {
+		owns := func(h engine.HostSpec) bool { return isEndpointOf(e, h) }
+		return slices.ContainsFunc(f.Before, owns) && !slices.ContainsFunc(f.After, owns)
+	})
+	listsAll := !slices.ContainsFunc(f.Before, func(h engine.HostSpec) bool { return !isListed(h) })
+	for _, h := range f.After {
+		if !isListed(h) && len(h.Member.ClientURLs) > 0 && (listsAll || len(kept) < len(stated)) {
+			kept = append(kept, h.Member.ClientURLs[0])
+		}
+	}
+	return kept
+}
+
+// isEndpointOf reports whether the endpoint is a client URL of h, also if it has the host's address
+// where that has another name.
+func isEndpointOf(endpoint string, h engine.HostSpec) bool {
+	e, err := url.Parse(endpoint)
+	return err == nil && slices.ContainsFunc(h.Member.ClientURLs, func(text string) bool {
+		u, err := url.Parse(text)
+		return err == nil && u.Port() == e.Port() && (e.Hostname() == u.Hostname() || e.Hostname() == h.Address)
+	})
+}
+
+// isComputed reports whether a part of expr that has to change is more than a string.
+func (c Correction) isComputed(expr hclsyntax.Expression) bool {
+	if !c.IsList {
+		return !isPlainString(expr)
+	}
+	list, ok := expr.(*hclsyntax.TupleConsExpr)
+	if !ok {
+		return true
+	}
+	for i, e := range list.Exprs {
+		if !slices.Contains(c.Values, c.old[i]) && !isPlainString(e) {
+			return true
+		}
+	}
+	return false
+}
+
+func isPlainString(expr hclsyntax.Expression) bool {
+	t, ok := expr.(*hclsyntax.TemplateExpr)
+	return ok && t.IsStringLiteral()
+}
+
+// Correct returns the text of the file that Corrections has named, with those corrections that are not
+// computed. All other bytes stay, but for the spaces that keep a comment in its column.
+func Correct(text []byte, cluster string, corrections []Correction) ([]byte, error) {
+	e := newEditor(text, cluster)
+	for _, c := range corrections {
+		if c.IsComputed {
+			continue
+		}
+		if err := e.correct(c); err != nil {
+			return nil, fmt.Errorf("argument %s: %w", c.Name, err)
+		}
+	}
+	return e.bytes(), nil
+}
