@@ -7,6 +7,7 @@ playbook "recover-quorum-v3" {
 
 variable "lost" {
   type        = list(host)
+  default     = []
   description = "Hosts of members that are permanently lost. All other hosts must be reachable, and their members are stopped."
 
   validation {

@@ -40,6 +40,9 @@ func (c *Cluster) WhyNotSettled() string {
 	if target := c.pendingDowngrade(); target != "" {
 		return "a downgrade to " + minor(target) + " is under way"
 	}
+	if slices.ContainsFunc(c.Members, func(m Member) bool { return m.Version == "" }) {
+		return "" // etcd raises its version only once all members answer, and does so by itself
+	}
 	for _, m := range c.Members {
 		if m.StorageVersion != c.SettledStorage(m) {
 			return fmt.Sprintf("the data of %s still has version %s", c.UniqueLabel(m), minor(m.StorageVersion))

@@ -13,6 +13,9 @@ type Data struct {
 	Cluster string `json:"cluster,omitempty"` // its cluster's ID, likewise
 }
 
+// IsOtherCluster reports whether both cluster IDs are known, and differ.
+func IsOtherCluster(a, b string) bool { return a != "" && b != "" && a != b }
+
 // MayStart is the verdict on starting etcd on a host whose data directory holds
 // data. It is Q20: the data belongs to the member that the cluster expects there.
 // With the data of a removed member or of another cluster, etcd exits or contacts
@@ -34,7 +37,7 @@ func (c *Cluster) MayStart(host, unit string, data Data) Verdict {
 		q.Help = "replace the member (etcdplay run replace-member), or restore its own data directory"
 	case !data.Present:
 		q.Text = "the data directory on " + host + " is empty"
-	case data.Cluster != "" && c.ID != "" && data.Cluster != c.ID:
+	case IsOtherCluster(data.Cluster, c.ID):
 		q.Holds = false
 		q.Text = fmt.Sprintf("the data on %s belongs to cluster %s, but the running cluster is %s", host, data.Cluster, c.ID)
 		q.Help = aside

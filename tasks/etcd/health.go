@@ -92,6 +92,7 @@ type HealthResults struct {
 	Alarms    []string `play:"alarms" doc:"Alarms as \"name: NOSPACE\". A removed member is listed by its ID; \"no member\" means that no member raised the alarm."`
 	Versions  []string `play:"versions" doc:"The etcd versions of the members, sorted, without duplicates."`
 	Version   string   `play:"version" doc:"The version of the cluster, such as \"3.6.0\", on which the members have agreed. It follows some seconds after the last member runs a new minor release."`
+	Downgrade string   `play:"downgrade" doc:"The minor release to which a downgrade is enabled, such as \"3.5\"; empty if there is none. Only members from 3.6 on report it."`
 	Lag       uint64   `play:"lag" doc:"How many Raft entries the slowest answering member is behind the leader."`
 	Revision  int64    `play:"revision" doc:"The revision at which HashKV was compared; without hash, the highest revision of any member."`
 	HashEqual *bool    `play:"hash_equal" doc:"Whether all voters have the same HashKV; null without hash."`
@@ -171,7 +172,7 @@ func newHealthResults(s healthState) HealthResults {
 	r := HealthResults{
 		Version: c.Version,
 		OK:      c.Known && len(c.Members) > 0 && len(c.Alarms) == 0, Quorum: c.Known && b.Voters > 0 && b.Healthy >= b.Quorum,
-		ClusterID: c.ID,
+		ClusterID: c.ID, Downgrade: strings.TrimSuffix(c.Downgrade, ".0"),
 	}
 	r.Problems = lists.Map(findProblems(s), problem.String)
 	// A survey has them in this order, and the model of a plan in that of their addition.

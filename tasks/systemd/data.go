@@ -15,10 +15,10 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
-// logHeadScript prints the beginning of the first segment of a member's log in the
-// data directory $1, relative to the host's root. It exits with 3 if there is a member
+// logHeadScript prints the beginning of the first segment of a member's log in $2, for the
+// data directory $1. Both are relative to the host's root. It exits with 3 if there is a member
 // without a log, 4 if there is no member, and 5 if it lacks the permission to look.
-const logHeadScript = `for f in ".$1"/member/wal/*.wal; do [ -f "$f" ] && exec head -c 4096 "$f"; done
+const logHeadScript = `for f in ".$2"/*.wal; do [ -f "$f" ] && exec head -c 4096 "$f"; done
 [ -d ".$1/member" ] && exit 3
 [ -d ".$1" ] && ! [ -x ".$1" ] && exit 5
 exit 4`
@@ -35,7 +35,12 @@ func DataOf(ctx context.Context, l engine.Look) (world.Data, error) {
 			return world.Data{Known: true}, nil // as for every new member, without starting a program
 		}
 	}
-	r, err := l.Host.Query(ctx, conn.Command{Argv: []string{"sh", "-c", logHeadScript, "sh", l.Cluster.DataDir}})
+	return readData(ctx, l.Host, l.Cluster.DataDir, path.Join(l.Cluster.DataDir, "member/wal"))
+}
+
+// readData is DataOf for the data directory dir, whose log is in the directory log.
+func readData(ctx context.Context, host conn.Reader, dir, log string) (world.Data, error) {
+	r, err := host.Query(ctx, conn.Command{Argv: []string{"sh", "-c", logHeadScript, "sh", dir, log}})
 	switch {
 	case errors.Is(err, conn.ErrUnreachable), errors.Is(err, conn.ErrRefused), ctx.Err() != nil:
 		return world.Data{}, err

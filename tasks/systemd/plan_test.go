@@ -15,7 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
-const etcd = "etcd-member.service"
+const etcdUnit = "etcd-member.service"
 
 func planning(w *world.World) engine.Planning {
 	return engine.Planning{World: w, Host: "demo-etcd-2", Observed: true}
@@ -51,10 +51,10 @@ func TestUnitPlan(t *testing.T) {
 		// A model that says something else than what was seen is not heard: in a
 		// run it may be behind, and in a plan what is seen has gone through it.
 		w := &world.World{}
-		w.Host("demo-etcd-2").Units[etcd] = "stopped"
-		planned, r := planUnit(planning(w), unitArgs{Unit: etcd, State: test.state, Wait: test.wait}, test.was)
+		w.Host("demo-etcd-2").Units[etcdUnit] = "stopped"
+		planned, r := planUnit(planning(w), unitArgs{Unit: etcdUnit, State: test.state, Wait: test.wait}, test.was)
 		want, already := strings.CutPrefix(test.want, "=")
-		if want = etcd + ": " + want; planned.Summary != want || planned.Needed == already {
+		if want = etcdUnit + ": " + want; planned.Summary != want || planned.Needed == already {
 			t.Errorf("%s, was %v: got %q, needed %t; want %q", test.state, test.was, planned.Summary, planned.Needed, want)
 		}
 		if already && (len(planned.Unknown) > 0 || r.Changed) {
@@ -72,7 +72,7 @@ func TestUnitPlanWithoutKnowledge(t *testing.T) {
 }
 
 func cluster(healthy ...bool) *world.World {
-	w := &world.World{Cluster: world.Cluster{Known: true, ID: "cdf818194e3a8c32", Unit: etcd}}
+	w := &world.World{Cluster: world.Cluster{Known: true, ID: "cdf818194e3a8c32", Unit: etcdUnit}}
 	for i, h := range healthy {
 		name := "demo-etcd-" + string(rune('1'+i))
 		m := world.Member{ID: string(rune('a' + i)), Name: name, Host: name, PeerURLs: []string{"http://10.240.0." + string(rune('1'+i)) + ":2380"}}
@@ -108,7 +108,7 @@ func TestUnitGuard(t *testing.T) {
 	published := cluster(true, true, true)
 	published.Cluster.OnHost("demo-etcd-2").ClientURLs = []string{"http://10.240.0.2:2379"}
 	unmasked := cluster(true, false, true)
-	unmasked.MaskUnit("demo-etcd-2", etcd, false)
+	unmasked.MaskUnit("demo-etcd-2", etcdUnit, false)
 	tests := []struct {
 		name string
 		args unitArgs
@@ -116,34 +116,34 @@ func TestUnitGuard(t *testing.T) {
 		w    *world.World
 		want []string
 	}{
-		{"start without its data", unitArgs{Unit: etcd, State: "started"}, lost, published, []string{"Q20"}},
-		{"wait for one that had none when it was looked at", unitArgs{Unit: etcd, State: "started"}, begun, published, nil},
-		{"stop one of three healthy", unitArgs{Unit: etcd, State: "stopped"}, up, cluster(true, true, true), nil},
-		{"stop a healthy one when another is down", unitArgs{Unit: etcd, State: "stopped"}, up, cluster(true, true, false), []string{"Q8"}},
-		{"restart it then", unitArgs{Unit: etcd, State: "restarted"}, up, cluster(true, true, false), []string{"Q8"}},
-		{"by consent", unitArgs{Unit: etcd, State: "stopped", AllowDowntime: true}, up, cluster(true, true, false), nil},
-		{"where the quorum was lost, and is there again", unitArgs{Unit: etcd, State: "masked", AllowDowntime: true, OnlyWithoutQuorum: true}, up, cluster(true, true, false), []string{"Q12"}},
-		{"where it is still lost", unitArgs{Unit: etcd, State: "masked", AllowDowntime: true, OnlyWithoutQuorum: true}, up, cluster(true, false, false), nil},
+		{"start without its data", unitArgs{Unit: etcdUnit, State: "started"}, lost, published, []string{"Q20"}},
+		{"wait for one that had none when it was looked at", unitArgs{Unit: etcdUnit, State: "started"}, begun, published, nil},
+		{"stop one of three healthy", unitArgs{Unit: etcdUnit, State: "stopped"}, up, cluster(true, true, true), nil},
+		{"stop a healthy one when another is down", unitArgs{Unit: etcdUnit, State: "stopped"}, up, cluster(true, true, false), []string{"Q8"}},
+		{"restart it then", unitArgs{Unit: etcdUnit, State: "restarted"}, up, cluster(true, true, false), []string{"Q8"}},
+		{"by consent", unitArgs{Unit: etcdUnit, State: "stopped", AllowDowntime: true}, up, cluster(true, true, false), nil},
+		{"where the quorum was lost, and is there again", unitArgs{Unit: etcdUnit, State: "masked", AllowDowntime: true, OnlyWithoutQuorum: true}, up, cluster(true, true, false), []string{"Q12"}},
+		{"where it is still lost", unitArgs{Unit: etcdUnit, State: "masked", AllowDowntime: true, OnlyWithoutQuorum: true}, up, cluster(true, false, false), nil},
 		{
 			"where nobody can tell any more",
-			unitArgs{Unit: etcd, State: "masked", AllowDowntime: true, OnlyWithoutQuorum: true},
+			unitArgs{Unit: etcdUnit, State: "masked", AllowDowntime: true, OnlyWithoutQuorum: true},
 			up,
 			&world.World{Cluster: world.Cluster{Why: "a wrong password", Refused: true}},
 			[]string{"Q12"},
 		},
-		{"stop the one that is down", unitArgs{Unit: etcd, State: "stopped"}, up, cluster(true, false, true), nil},
-		{"start", unitArgs{Unit: etcd, State: "started"}, up, cluster(true, true, false), nil},
+		{"stop the one that is down", unitArgs{Unit: etcdUnit, State: "stopped"}, up, cluster(true, false, true), nil},
+		{"start", unitArgs{Unit: etcdUnit, State: "started"}, up, cluster(true, true, false), nil},
 		{"stop another unit", unitArgs{Unit: "nginx.service", State: "stopped"}, other, cluster(true, true, false), nil},
 		{"stop another unit, of nobody knows whom", unitArgs{Unit: "nginx.service", State: "stopped"}, other, &world.World{}, nil},
-		{"stop what is stopped", unitArgs{Unit: etcd, State: "stopped"}, unitState{Active: "inactive", Member: true}, cluster(true, true, false), nil},
-		{"start what forces a new cluster", unitArgs{Unit: etcd, State: "started"}, forces, cluster(true, true, false), []string{"Q11"}},
-		{"start what is masked", unitArgs{Unit: etcd, State: "started"}, unitState{Active: "inactive", Member: true, Masked: true}, cluster(true, false, true), []string{"can-start"}},
-		{"unmask it", unitArgs{Unit: etcd, State: "unmasked"}, unitState{Active: "inactive", Member: true, Masked: true}, cluster(true, false, true), nil},
-		{"start what the plan unmasks", unitArgs{Unit: etcd, State: "started"}, unitState{Active: "inactive", Member: true, Masked: true}, unmasked, nil},
-		{"start it empty, with new", unitArgs{Unit: etcd, State: "started"}, empty, cluster(true), []string{"Q17"}},
-		{"restart it", unitArgs{Unit: etcd, State: "restarted", AllowDowntime: true}, forcesAndRuns, cluster(true, true, true), []string{"Q11"}},
-		{"stop it", unitArgs{Unit: etcd, State: "stopped"}, forcesAndRuns, cluster(true, true, true), nil},
-		{"stop one of nobody knows how many", unitArgs{Unit: etcd, State: "stopped"}, up, &world.World{}, []string{"Q0"}},
+		{"stop what is stopped", unitArgs{Unit: etcdUnit, State: "stopped"}, unitState{Active: "inactive", Member: true}, cluster(true, true, false), nil},
+		{"start what forces a new cluster", unitArgs{Unit: etcdUnit, State: "started"}, forces, cluster(true, true, false), []string{"Q11"}},
+		{"start what is masked", unitArgs{Unit: etcdUnit, State: "started"}, unitState{Active: "inactive", Member: true, Masked: true}, cluster(true, false, true), []string{"can-start"}},
+		{"unmask it", unitArgs{Unit: etcdUnit, State: "unmasked"}, unitState{Active: "inactive", Member: true, Masked: true}, cluster(true, false, true), nil},
+		{"start what the plan unmasks", unitArgs{Unit: etcdUnit, State: "started"}, unitState{Active: "inactive", Member: true, Masked: true}, unmasked, nil},
+		{"start it empty, with new", unitArgs{Unit: etcdUnit, State: "started"}, empty, cluster(true), []string{"Q17"}},
+		{"restart it", unitArgs{Unit: etcdUnit, State: "restarted", AllowDowntime: true}, forcesAndRuns, cluster(true, true, true), []string{"Q11"}},
+		{"stop it", unitArgs{Unit: etcdUnit, State: "stopped"}, forcesAndRuns, cluster(true, true, true), nil},
+		{"stop one of nobody knows how many", unitArgs{Unit: etcdUnit, State: "stopped"}, up, &world.World{}, []string{"Q0"}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -235,7 +235,7 @@ func TestDropinPlan(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			test.args.Unit, test.args.Name = etcd, "20-clct-etcd-member.conf"
+			test.args.Unit, test.args.Name = etcdUnit, "20-clct-etcd-member.conf"
 			planned, r := planDropin(planning(&world.World{}), test.args, test.state)
 			want, already := strings.CutPrefix(test.want, "=")
 			if planned.Summary != want || planned.Needed == already || r.Changed == already {
@@ -251,7 +251,7 @@ func TestDropinPlan(t *testing.T) {
 func TestDropinPlanOfUnknownContent(t *testing.T) {
 	p := planning(&world.World{})
 	p.Observed, p.Unknown = false, map[string]bool{"content": true}
-	planned, r := planDropin(p, dropinArgs{Unit: etcd, Name: "a.conf"}, dropinState{})
+	planned, r := planDropin(p, dropinArgs{Unit: etcdUnit, Name: "a.conf"}, dropinState{})
 	if !planned.Needed || planned.Diff != nil || !slices.Equal(planned.Unknown, []string{"changed", "sha256"}) {
 		t.Errorf("got %+v, want a change whose content only the run knows", planned)
 	}
@@ -367,7 +367,7 @@ func TestVerifyWithoutInvocation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if err := verifyUnit(ctx, engine.Look{Host: withoutInvocation{}}, unitArgs{Unit: etcd, State: "started"}, unitResults{}); err != nil {
+		if err := verifyUnit(ctx, engine.Look{Host: withoutInvocation{}}, unitArgs{Unit: etcdUnit, State: "started"}, unitResults{}); err != nil {
 			t.Error(err)
 		}
 	})
@@ -377,7 +377,7 @@ func TestVerifyWithoutInvocation(t *testing.T) {
 // that is as wanted needs nothing more.
 func TestDropinPlanAfterReload(t *testing.T) {
 	absent := "absent"
-	a := dropinArgs{Unit: etcd, Name: "90-site.conf", State: &absent}
+	a := dropinArgs{Unit: etcdUnit, Name: "90-site.conf", State: &absent}
 	w := &world.World{}
 	stale := dropinState{Load: "loaded", NeedReload: true}
 	if planned, _ := planDropin(planning(w), a, stale); !planned.Needed {

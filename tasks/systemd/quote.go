@@ -70,12 +70,15 @@ func notActiveError(ctx context.Context, l engine.Look, unit string, begun time.
 	pick := func(entries []conn.JournalEntry, now string) []conn.JournalEntry {
 		return entriesAfterStart(entries, before, now)
 	}
-	return withJournal(ctx, l, unit, begun, pick, err)
+	return withJournal(ctx, l, unit, notActive, begun, pick, err)
 }
 
-// withJournal is notActiveError with the lines of the last minute that pick selects. pick
+// notActive is the failure of a start.
+const notActive = "did not become active"
+
+// withJournal is notActiveError for any failure, with the lines of the last minute that pick selects. pick
 // gets the unit's InvocationID.
-func withJournal(ctx context.Context, l engine.Look, unit string, begun time.Time, pick func([]conn.JournalEntry, string) []conn.JournalEntry, err error) error {
+func withJournal(ctx context.Context, l engine.Look, unit, failure string, begun time.Time, pick func([]conn.JournalEntry, string) []conn.JournalEntry, err error) error {
 	late := ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded)
 	// The task's time may be over; reading the cause gets a few seconds of its own.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
@@ -84,7 +87,7 @@ func withJournal(ctx context.Context, l engine.Look, unit string, begun time.Tim
 	if uerr != nil {
 		return fmt.Errorf("%s: %w", unit, err)
 	}
-	text := unit + " did not become active"
+	text := unit + " " + failure
 	if late {
 		text += fmt.Sprintf(" within %s", elapsedSince(begun))
 	}

@@ -54,7 +54,7 @@ func waitUntilActive(ctx context.Context, l engine.Look, a unitArgs, invocation 
 	said := func(entries []conn.JournalEntry, _ string) []conn.JournalEntry {
 		return entriesFrom(entries, invocation)
 	}
-	return withJournal(ctx, l, a.Unit, begun, said, engine.Definite(err))
+	return withJournal(ctx, l, a.Unit, notActive, begun, said, engine.Definite(err))
 }
 
 // watchStart watches a start with wait = false for as long as a process needs to exit

@@ -358,7 +358,11 @@ func applyUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) (un
 		if a.waits() {
 			h.Say("waiting until %s is active", a.Unit)
 		}
-		err = h.Host.Units().Start(ctx, a.Unit, a.waits())
+		start := h.Host.Units().Start
+		if s.phase() == looping { // a start would wait until the pause between two tries is over
+			start = h.Host.Units().Restart
+		}
+		err = start(ctx, a.Unit, a.waits())
 	case "stopped":
 		h.Say("waiting until %s has stopped", a.Unit)
 		err = h.Host.Units().Stop(ctx, a.Unit)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/cmd/programtest"
@@ -104,6 +105,25 @@ func keysCommand(ts *testscript.TestScript, neg bool, args []string) {
 	default:
 		ts.Fatalf("keys %s?", args[0])
 	}
+}
+
+// alarm raises an alarm for the member of a host, without its cause.
+func alarm(ts *testscript.TestScript, neg bool, args []string) {
+	if len(args) != 2 || neg {
+		ts.Fatalf("usage: alarm HOST NOSPACE|CORRUPT")
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), answerTimeout)
+	defer cancel()
+	urls := clientURLs(ts, args[:1])
+	client, err := newClient(box(ts), urls)
+	ts.Check(err)
+	defer client.Close()
+	status, err := client.Status(ctx, urls[0])
+	ts.Check(err)
+	_, err = pb.NewMaintenanceClient(client.ActiveConnection()).Alarm(ctx, &pb.AlarmRequest{
+		Action: pb.AlarmRequest_ACTIVATE, MemberID: status.Header.MemberId, Alarm: pb.AlarmType(pb.AlarmType_value[args[1]]),
+	})
+	ts.Check(err)
 }
 
 // membersCommand prints the members as the first host that answers has them.

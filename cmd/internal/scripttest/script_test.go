@@ -55,6 +55,7 @@ func (m tests) Run() int { return programtest.Run(m.M) }
 //	members [HOST…]       prints name, vote and ID of each member
 //	etcdctl VERSION HOST… runs that release's own etcdctl against a host; with ! it must fail
 //	diverge HOST [COUNT]  changes a value in the database of a member that is stopped, or loses its last writes
+//	alarm HOST KIND       raises an alarm for the member of a host, without its cause
 //	certify HOST server|peer FAULT [NAME…] issues a certificate of a host anew, with a fault or good
 //	shrink HOST BYTES     has the disk of a host say that it has no more free space
 //	fingerprint FILE      writes what a command that changes nothing leaves equal
@@ -107,7 +108,7 @@ func scriptParams(t *testing.T) testscript.Params {
 
 			"etcdplay": etcdplay, "exits": exits,
 			"capture": capture,
-			"etcdctl": etcdctlCommand, "diverge": diverge,
+			"etcdctl": etcdctlCommand, "diverge": diverge, "alarm": alarm,
 			"certify": certify, "shrink": shrink,
 			"keys": keysCommand, "members": membersCommand, "fingerprint": fingerprint, "freeze": freeze,
 			"begin": begin, "await": await, "interrupt": interrupt, "signal": sendSignal, "ends": ends, "records": records,

@@ -59,6 +59,9 @@ func (s *service) enterSignal(to state, result string) {
 		sendSignal(-s.control.pid, sig)
 	}
 	if to == stopSigterm {
+		if s.main != nil { // as systemd does, so that a frozen process acts on the signal
+			sendSignal(s.main.pid, syscall.SIGCONT)
+		}
 		s.setTimer(u.TimeoutStop, func() {
 			s.logf(4, "%s: State 'stop-sigterm' timed out. Killing.", s.name)
 			s.enterSignal(stopSigkill, "timeout")

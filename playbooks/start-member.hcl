@@ -1,0 +1,133 @@
+playbook "start-member" {
+  language         = 1
+  required_version = ">= 0.1.0, < 2.0.0"
+  version          = "1.0.0"
+  description      = "Start etcd on hosts whose member is down, now and at each boot, also if the cluster has no quorum. No data is changed."
+}
+
+variable "hosts" {
+  type        = list(host)
+  description = "The hosts whose members are started, side by side. A member that serves is only unmasked and enabled."
+
+  validation {
+    condition     = length(var.hosts) > 0
+    error_message = "Name at least one host: --var hosts=node1,node2."
+  }
+}
+
+variable "restart" {
+  type        = bool
+  default     = false
+  description = "Restart an etcd that runs and does not serve, such as one that is frozen."
+}
+
+variable "own_data" {
+  type        = bool
+  default     = false
+  description = "First give the data directory and the log back to the cluster's user."
+}
+
+variable "health_timeout" {
+  type        = string
+  default     = "1m"
+  description = "How long the members may take to serve."
+}
+
+locals {
+  obstacles = [for name, s in task.found : "On ${name}, ${s.obstacle}." if s.obstacle != ""]
+
+  # Without a quorum a member answers nobody, so only the inventory says who is one.
+  strangers = [for name, s in task.found : name if !s.answers && !contains(cluster.members[*].name, name)]
+}
+
+phase "survey" {
+  description = "Check that each host has the data of its member."
+
+  task "etcd_service" "found" {
+    on_each  = var.hosts
+    parallel = length(var.hosts)
+  }
+
+  task "assert" "may_start" {
+    locked        = true
+    condition     = length(local.obstacles) == 0
+    error_message = "Nothing was started. ${join(" ", local.obstacles)}"
+  }
+
+  task "assert" "in_inventory" {
+    locked    = true
+    condition = length(local.strangers) == 0
+    error_message = join(" ", [
+      "Not a member of cluster ${cluster.name} in the inventory: ${join(", ", local.strangers)}.",
+      "No member answers that could say otherwise. If it is one, add it to the members in the inventory.",
+    ])
+  }
+}
+
+phase "start" {
+  description = "Let etcd start, start it, and wait until the members serve."
+
+  task "chown" "own_data" {
+    on_each   = var.hosts
+    parallel  = length(var.hosts)
+    when      = var.own_data && task.found[target.name].data_path != ""
+    path      = task.found[target.name].data_path
+    owner     = cluster.user
+    group     = cluster.group
+    recursive = true
+  }
+
+  # A log inside the data directory has its owner by now.
+  task "chown" "own_log" {
+    on_each  = var.hosts
+    parallel = length(var.hosts)
+    when = (
+      var.own_data && task.found[target.name].log_path != ""
+      && task.found[target.name].log_path != "${task.found[target.name].data_path}/member/wal"
+    )
+    path      = task.found[target.name].log_path
+    owner     = cluster.user
+    group     = cluster.group
+    recursive = true
+  }
+
+  task "systemd_unit" "unmask" {
+    on_each  = var.hosts
+    parallel = length(var.hosts)
+    unit     = cluster.unit
+    state    = "unmasked"
+  }
+
+  task "systemd_unit" "at_boot" {
+    on_each  = var.hosts
+    parallel = length(var.hosts)
+    unit     = cluster.unit
+    state    = "enabled"
+  }
+
+  # A member becomes active only with a quorum, so no start waits. Without a quorum, a restart interrupts nothing.
+  task "systemd_unit" "start_all" {
+    on_each        = var.hosts
+    parallel       = length(var.hosts)
+    when           = !task.found[target.name].serves
+    unit           = cluster.unit
+    state          = var.restart ? "restarted" : "started"
+    wait           = false
+    keep_release   = true
+    allow_downtime = !task.found[target.name].quorum
+  }
+
+  task "etcd_service" "serving" {
+    on_each  = var.hosts
+    parallel = length(var.hosts)
+    wait     = true
+    timeout  = var.health_timeout
+  }
+}
+
+output "waiting" {
+  value = alltrue([for s in task.serving : s.serves]) ? null : join(" ", [
+    for name, s in task.serving : "etcd runs on ${name}, but ${s.waits}." if !s.serves
+  ])
+  description = "Which members run without being seen to serve, and why; null if all serve."
+}

@@ -1,0 +1,116 @@
+playbook "stop-stray" {
+  language         = 1
+  required_version = ">= 0.1.0, < 2.0.0"
+  version          = "1.0.0"
+  description      = "Stop etcd for good on hosts that are not members, such as a removed machine that came back, and set its data aside."
+}
+
+variable "hosts" {
+  type        = list(host)
+  description = "Hosts of the inventory with the etcd of a removed member, or of an old or another cluster."
+
+  validation {
+    condition     = length(var.hosts) > 0
+    error_message = "Name at least one host: --var hosts=node1,node2."
+  }
+}
+
+locals {
+  members = [for name, s in task.found : name if s.listed]
+
+  # A member list without a quorum may be out of date, so then the inventory has to agree. Without any list, the data
+  # has to be of another cluster than the inventory's.
+  doubtful = [
+    for name, s in task.found : name
+    if !s.quorum && (contains(cluster.members[*].name, name) || !s.answers && !s.foreign)
+  ]
+
+  # The parent of the data directory.
+  above = dirname(cluster.data_dir)
+}
+
+phase "survey" {
+  description = "Check that the hosts are not members."
+
+  task "etcd_service" "found" {
+    on_each  = var.hosts
+    parallel = length(var.hosts)
+  }
+
+  task "assert" "not_members" {
+    locked    = true
+    condition = length(local.members) == 0
+    error_message = join(" ", [
+      "Nothing was stopped, because the cluster has a member on ${join(", ", local.members)}.",
+      "To take a member out, use remove-member. To give it new data, use replace-member.",
+    ])
+  }
+
+  task "assert" "known_strays" {
+    locked    = true
+    condition = length(local.doubtful) == 0
+    error_message = join(" ", [
+      "Cannot determine whether the cluster has a member on ${join(", ", local.doubtful)}, because it has no quorum.",
+      "Nothing was stopped. Bring the quorum back first: `etcdplay check` shows how.",
+    ])
+  }
+
+  task "stat" "above_data" {
+    on_each  = var.hosts
+    parallel = length(var.hosts)
+    path     = local.above
+    follow   = true
+  }
+
+  task "etcd_settings" "settings" {
+    on_each   = var.hosts
+    parallel  = length(var.hosts)
+    moves_log = true
+  }
+}
+
+phase "keep" {
+  description = "Stop etcd, keep it from starting again, and keep its data."
+
+  # If etcd's user owns a directory, it could swap entries while root creates or moves them. Packages install the
+  # parent of the data directory that way.
+  task "directory" "own_above_data" {
+    on_each = var.hosts
+    when    = task.above_data[target.name].owner == "etcd"
+    path    = local.above
+    mode    = "0755"
+    owner   = "root"
+    group   = "root"
+  }
+
+  # Masked, so that a reboot does not start it again.
+  task "systemd_unit" "stop_stray" {
+    on_each        = var.hosts
+    parallel       = length(var.hosts)
+    unit           = cluster.unit
+    state          = "masked"
+    allow_downtime = !task.found[target.name].quorum
+  }
+
+  # The data is kept, never deleted.
+  task "move" "stray_data" {
+    on_each    = var.hosts
+    from       = cluster.data_dir
+    to         = "${cluster.data_dir}.stray-${run.id}"
+    missing_ok = true
+  }
+
+  # A log inside the data directory has been moved with it.
+  task "move" "stray_log" {
+    on_each    = var.hosts
+    when       = task.settings[target.name].wal_dir != ""
+    from       = task.settings[target.name].wal_dir
+    to         = "${task.settings[target.name].wal_dir}.stray-${run.id}"
+    missing_ok = true
+  }
+}
+
+output "moved_to" {
+  value       = { for name, r in task.stray_data : name => r.to if r.moved }
+  description = "The directory that the data of each host was moved to."
+}

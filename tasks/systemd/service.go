@@ -1,0 +1,184 @@
+package systemd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+)
+
+// Service reads what the etcd of a host is to the cluster.
+func Service() *engine.Type {
+	return engine.Define(engine.Spec[serviceArgs, serviceResults, serviceResults]{
+		Name: "etcd_service",
+		Doc: "Finds out whose data a host has, whether the cluster has that member, whether it serves, and what forbids starting it. " +
+			"It also works if no member answers. With wait, it waits until a member that was started serves.",
+		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Volatile: true, Timeout: time.Minute,
+		Usual:   engine.Usual{Seconds: 0.3},
+		Observe: observeService, Plan: planService,
+		Report: func(_ serviceArgs, r serviceResults) serviceResults { return r },
+	})
+}
+
+type serviceArgs struct {
+	Wait bool `play:"wait" default:"false" doc:"Wait until the member serves, or until it is clear that it runs and only others keep it from serving. The task fails as soon as etcd has ended for good, or twice."`
+}
+
+type serviceResults struct {
+	MemberID  string `play:"member_id" doc:"The ID of the member whose data the host has, hex; empty if there is no readable log."`
+	ClusterID string `play:"cluster_id" doc:"The ID of the cluster that this data belongs to, hex; empty likewise."`
+	Foreign   bool   `play:"foreign" doc:"Whether the data is known to be of another cluster than the one that answers or, if none does, than the inventory's id."`
+	DataPath  string `play:"data_path" doc:"The data directory, after symbolic links; empty if it does not exist."`
+	LogPath   string `play:"log_path" doc:"The directory of the log, after symbolic links; empty if it does not exist."`
+	Answers   bool   `play:"answers" doc:"Whether any member of the cluster answers, so that the member list is known."`
+	Quorum    bool   `play:"quorum" doc:"Whether the cluster has a quorum."`
+	Listed    bool   `play:"listed" doc:"Whether the member list has the member of this data, or one with the host's peer URLs."`
+	Serves    bool   `play:"serves" doc:"Whether that member serves."`
+	Obstacle  string `play:"obstacle" doc:"Why etcd must not be started there, and what to do: its data is missing or is not that of a member (Q20), or a run that is not over has masked it. Empty if it may be started."`
+	Waits     string `play:"waits" doc:"With wait: why the member runs without being seen to serve, such as too few other members for a quorum; empty if it serves."`
+}
+
+func observeService(ctx context.Context, l engine.Look, a serviceArgs) (r serviceResults, err error) {
+	if l.Cluster.API == 2 {
+		return r, errors.New("etcd_service needs API 3, but the inventory names API 2")
+	}
+	if err := etcd.CheckCredentials(l.Cluster); err != nil {
+		return r, engine.Tag(err, conn.ErrRefused)
+	}
+	u, err := readUnit(ctx, l.Host, l.Cluster.Unit)
+	if err != nil {
+		return r, err
+	}
+	data, err := r.readData(ctx, l, u)
+	if err != nil {
+		return r, err
+	}
+	if a.Wait && !l.Began.IsZero() { // a plan does not wait
+		return r, r.awaitService(ctx, l, data)
+	}
+	c := etcd.Survey(ctx, l, l.Cluster.Endpoints)
+	if c.Refused {
+		return r, etcd.UnheardError(c)
+	}
+	m := r.findMember(&c, l.Host.Name(), data)
+	r.Foreign = isForeign(l, &c, data)
+	if r.Obstacle, err = whyHeld(ctx, l, u); r.Obstacle == "" && !r.Serves {
+		r.Obstacle = whyWrongData(l, &c, m, data)
+	}
+	return r, err
+}
+
+// readData finds the host's data and log, and reads whose they are.
+func (r *serviceResults) readData(ctx context.Context, l engine.Look, u conn.Unit) (world.Data, error) {
+	start, err := etcdunit.ReadUnmasked(ctx, l.Host, u, l.Cluster.Unit)
+	if err != nil {
+		return world.Data{}, err
+	}
+	etcdunit.ElectionsOf(l).Note(start)
+	outside, _ := start.LogOutside(l.Cluster.DataDir) // the start is refused if the settings are unclear (Q11)
+	log := cmp.Or(outside.Value, path.Join(l.Cluster.DataDir, "member/wal"))
+	if r.DataPath, err = realPath(ctx, l.Host, l.Cluster.DataDir); err != nil {
+		return world.Data{}, err
+	}
+	if r.LogPath, err = realPath(ctx, l.Host, log); err != nil {
+		return world.Data{}, err
+	}
+	data, err := readData(ctx, l.Host, cmp.Or(r.DataPath, l.Cluster.DataDir), cmp.Or(r.LogPath, log))
+	r.MemberID, r.ClusterID = data.Member, data.Cluster
+	return data, err
+}
+
+// realPath returns a path after its symbolic links; "" if nothing is there. A link that etcd's user could
+// have made is not followed.
+func realPath(ctx context.Context, r conn.Reader, name string) (string, error) {
+	info, err := conn.Follow(ctx, r, name)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return "", nil
+	case errors.Is(err, conn.ErrForeignLink):
+		return name, nil
+	}
+	return info.Path, err
+}
+
+// findMember returns the member of the data, or else the one with the host's peer URLs; nil if the
+// cluster has neither, or is not known. It notes what the survey says of both.
+func (r *serviceResults) findMember(c *world.Cluster, host string, data world.Data) *world.Member {
+	r.Answers, r.Quorum, r.Listed, r.Serves = c.Known, c.Known && !c.Budget().LacksQuorum(), false, false
+	if !c.Known {
+		return nil
+	}
+	m := c.Member(data.Member)
+	if m == nil || data.Cluster != c.ID {
+		m = c.OnHost(host)
+	}
+	r.Listed, r.Serves = m != nil, m != nil && m.Health == world.Healthy
+	return m
+}
+
+func isForeign(l engine.Look, c *world.Cluster, data world.Data) bool {
+	if c.Known {
+		return world.IsOtherCluster(data.Cluster, c.ID)
+	}
+	return world.IsOtherCluster(data.Cluster, l.Cluster.ID)
+}
+
+// whyHeld says why the mask that a run has written must stay; "" if there is none, or if the run is over.
+// An open run may have changed data or settings halfway, and a start with them could split the cluster.
+func whyHeld(ctx context.Context, l engine.Look, u conn.Unit) (string, error) {
+	id, err := MaskedBy(ctx, l.Host, u)
+	if err != nil || id == "" || id == l.RunID {
+		return "", err
+	}
+	switch record, err := runs.OpenRun(l.StateDir, id); {
+	case err != nil:
+		return fmt.Sprintf("run %s has masked etcd, and this machine has no readable record of it. Resume or abort it where it was begun. If it is over, remove %s on the host",
+			id, maskPath(l.Cluster.Unit)), nil
+	case record.State != runs.RunOK && record.State != runs.RunAborted:
+		return fmt.Sprintf("run %[1]s has masked etcd, and is not over. Finish it with `etcdplay resume %[1]s`, or close it with `etcdplay abort %[1]s`", id), nil
+	}
+	return "", nil
+}
+
+// whyWrongData is Q20 for a member that has run before, also where no member answers: without its log, etcd
+// would then create an empty cluster in the place of the old one.
+func whyWrongData(l engine.Look, c *world.Cluster, m *world.Member, data world.Data) string {
+	const remedy = " (Q20). `etcdplay check` shows how the member gets the cluster's data again"
+	switch {
+	case !data.Known:
+		return fmt.Sprintf("%s cannot be read, so it is unknown whose data is there (Q20). Check the disk, and that the login may read it", l.Cluster.DataDir)
+	case isForeign(l, c, data):
+		return "its data belongs to another cluster, " + data.Cluster + remedy
+	case c.Known && data.Member != "" && c.Member(data.Member) == nil:
+		return fmt.Sprintf("its data belongs to member %s, which is not in the member list", data.Member) + remedy
+	case c.Known && m == nil:
+		return "no member has its peer URLs" + remedy
+	case data.Member == "" && (m == nil || m.Name != ""):
+		return "it has no readable log of a member, so etcd would start without entries that it has confirmed" + remedy
+	}
+	return ""
+}
+
+func planService(p engine.Planning, a serviceArgs, r serviceResults) (engine.Planned, serviceResults) {
+	switch {
+	case a.Wait:
+		return engine.Planned{Summary: "waits until the member serves", Unknown: []string{"answers", "quorum", "listed", "serves", "waits"}}, r
+	case !p.Observed:
+		return engine.Planned{Summary: "the member of the host, and whether it serves"}, r
+	case r.Serves:
+		return engine.Planned{Summary: "its member serves"}, r
+	case r.MemberID == "":
+		return engine.Planned{Summary: "it has no log of a member"}, r
+	}
+	return engine.Planned{Summary: fmt.Sprintf("it has the data of member %s of cluster %s, which does not serve here", r.MemberID, r.ClusterID)}, r
+}
