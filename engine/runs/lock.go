@@ -35,18 +35,16 @@ var unsafeInName = lazyregexp.New(`[^A-Za-z0-9.-]+`)
 // only what is apart excludes its like.
 func (r *runner) lockCluster(ctx context.Context, stateDir, operation string) (*clusterLock, error) {
 	h := r.holder(operation)
-	names := slices.Clone(r.program.Cluster.Endpoints)
+	names := lockNames(r.program.Cluster)
 	if reachOf(r.program) == changesApart {
 		names = []string{"apart-" + r.program.Cluster.Name}
-	} else if len(names) == 0 {
-		names = []string{"cluster-" + r.program.Cluster.Name}
 	}
 	lock, err := takeLocks(stateDir, r.program.Cluster.Name, names, h)
 	if err != nil || reachOf(r.program) != changesCluster {
 		return lock, err
 	}
 	err = r.env.Lease.acquire(ctx, leaseWanted{
-		cluster: r.program.Cluster.Name, hosts: leaseHosts(r.program, r.env.Identity), holder: h, origin: lock.origin(),
+		cluster: r.program.Cluster.Name, hosts: leaseHosts(r.program, r.env.Identity), holder: h, origin: originOf(lock.files[0].Name()),
 		stop: r.stop, say: func(text string) { r.emit(Event{Kind: Finding, Message: text}) },
 	})
 	if err != nil {
@@ -57,12 +55,24 @@ func (r *runner) lockCluster(ctx context.Context, stateDir, operation string) (*
 	return lock, nil
 }
 
-// origin identifies the lock: a copy of the state folder, also on another machine, has
-// another one. "" means that there is no lock.
-func (l *clusterLock) origin() string {
+// lockNames returns the names of the locks of a run on the cluster.
+func lockNames(c engine.Cluster) []string {
+	if len(c.Endpoints) == 0 {
+		return []string{"cluster-" + c.Name}
+	}
+	return slices.Clone(c.Endpoints)
+}
+
+func lockPath(stateDir, name string) string {
+	return filepath.Join(stateDir, "clusters", unsafeInName.ReplaceAllString(name, "_")+".lock")
+}
+
+// originOf identifies a lock by its first file: a copy of the state folder, also on another
+// machine, has another one. "" means that there is no lock.
+func originOf(file string) string {
 	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	var st unix.Stat_t
-	if err != nil || unix.Fstat(int(l.files[0].Fd()), &st) != nil {
+	if err != nil || unix.Stat(file, &st) != nil {
 		return ""
 	}
 	return fmt.Sprintf("%s %x %x", strings.TrimSpace(string(boot)), st.Dev, st.Ino)
@@ -76,8 +86,7 @@ func takeLocks(stateDir, cluster string, names []string, h Holder) (*clusterLock
 	slices.Sort(names)
 	l := &clusterLock{}
 	for _, name := range slices.Compact(names) {
-		path := filepath.Join(dir, unsafeInName.ReplaceAllString(name, "_")+".lock")
-		if err := l.lockFile(path, cluster, h); err != nil {
+		if err := l.lockFile(lockPath(stateDir, name), cluster, h); err != nil {
 			l.release()
 			return nil, err
 		}

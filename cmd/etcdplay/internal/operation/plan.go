@@ -43,11 +43,33 @@ func (op *Operation) Plan(ctx context.Context, look func(runs.Event)) (p *Plan, 
 	if err == nil && p.Plan != nil && len(p.Failed) > 0 {
 		err = &exit.ShownError{Code: p.ExitCode(), Failed: p.Failed, Cause: p.Err()}
 	}
+	if busy := op.blameOtherRun(ctx, err); busy != nil {
+		p, err = nil, busy
+	}
 	op.failure = err
 	if err == nil {
 		op.plan = p
 	}
 	return p, err
+}
+
+// blameOtherRun returns the error to report instead of that of a plan, if another run works on the
+// cluster. A member that it restarts looks like one that has failed, and a repair would do harm.
+func (op *Operation) blameOtherRun(ctx context.Context, err error) error {
+	if err == nil || op.Rehearsal || op.ended.Err() != nil {
+		return nil
+	}
+	if code := exit.Diagnose(err).Code; code != runs.ExitFailed && code != runs.ExitRefused && code != runs.ExitUnreachable {
+		return nil
+	}
+	env := op.Env()
+	if !runs.ChangesCluster(op.Program) && !op.Bound.NeedsHosts(op.Program.Cluster.Name) {
+		env.Lease = nil // such a plan may need no login to the hosts
+	}
+	if holder := runs.FindWorking(ctx, op.Program, env); holder != nil {
+		return fmt.Errorf("the checks of this plan fail while %w", &runs.LockedError{Cluster: op.Program.Cluster.Name, Holder: *holder})
+	}
+	return nil
 }
 
 // planNew plans a new run, and compares that with the saved plan, if there is one.
