@@ -103,6 +103,7 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	if err != nil {
 		return Report{}, err
 	}
+	compareCertificates(hosts, o.Hosts, examined, look.Cluster.TLS, start)
 	r := Judge(Facts{
 		Examination: examined, Endpoints: endpoints, Client: look.Cluster, ClientUntil: until,
 		InventoryHosts: o.Hosts, Hosts: hosts, Backups: backups, Naming: o.Naming, Now: start,

@@ -34,6 +34,8 @@ var codes = []Code{
 	{"member-in-other-cluster", "A member runs on the data of another cluster.", "etcdMembersDown"},
 	{"member-not-started", "A member was added to the cluster and has never served. A voter counts for the quorum from its addition on.", "etcdMembersDown"},
 	{"credentials-refused", "A member and this program do not accept each other's certificate or login, so the state of the member cannot be told.", ""},
+	{"certificate-unusable", "A certificate, key or authority in the files of a host keeps its member from starting, from reaching the others or from serving clients. Connections that are open go on working, so it may show only after a restart.", ""},
+	{"authority-not-loaded", "A member has not been restarted since its trusted authorities were changed, so it refuses new connections of other members.", ""},
 	{"certificate-expires", "The certificate of a member expires. Clients or other members refuse it from then on.", ""},
 	{"authority-expires", "An authority that issued certificates of members expires. From then on, all of these are refused.", ""},
 	{"certificate-name", "The certificate of a member is not valid for the address at which clients or other members reach it.", ""},

@@ -43,6 +43,11 @@ type HostFacts struct {
 	// Next is what etcd would start with, if it runs; nil if that is not known.
 	Next *configure.NextStart
 
+	// CertificateProblems says what in the host's files for TLS keeps its member from starting, from
+	// joining or from serving clients, now or after its next start.
+	CertificateProblems []string
+	certificates        hostCertificates
+
 	DataDir   string
 	NoData    bool  // etcd does not run, and DataDir has no data of a member
 	Free      int64 // bytes on the disk of DataDir
@@ -210,6 +215,6 @@ func (h *HostFacts) readUnit(ctx context.Context, r conn.Reader) error {
 	}
 	initial, _ := start.Setting("initial-cluster")
 	h.Alone = !strings.Contains(initial.Value, ",")
-	h.readNextStart(ctx, r, start, u)
+	h.readStart(ctx, r, start, u)
 	return nil
 }

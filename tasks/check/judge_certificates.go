@@ -16,23 +16,43 @@ const expiryWarning, expiryCritical = 30, 7
 // shownBy is the certificates that a member shows.
 type shownBy struct {
 	about        string
+	host         string // "" if the inventory has none for it
 	certificates []etcd.Certificate
 }
 
 // shown lists the certificates by member, or by endpoint if the members are not known.
 func (j *judge) shown() []shownBy {
-	all := lists.Map(j.Members, func(f MemberFacts) shownBy { return shownBy{j.label(f.ID), f.Certificates} })
+	all := lists.Map(j.Members, func(f MemberFacts) shownBy {
+		by := shownBy{about: j.label(f.ID), certificates: f.Certificates}
+		if m := j.Cluster.Member(f.ID); m != nil {
+			by.host = m.Host
+		}
+		return by
+	})
 	for _, c := range j.Certificates {
-		all = append(all, shownBy{c.URL, []etcd.Certificate{c}})
+		all = append(all, shownBy{c.URL, j.hostAt(c.URL), []etcd.Certificate{c}})
 	}
 	return all
 }
+
+// hostAt is the host of the inventory that has a client URL or peer URL; "" if there is none.
+func (j *judge) hostAt(url string) string {
+	for _, h := range j.InventoryHosts {
+		if slices.Contains(h.Member.ClientURLs, url) || slices.Contains(h.Member.PeerURLs, url) {
+			return h.Name
+		}
+	}
+	return ""
+}
+
+// hosts is the host of the member as a list, which is empty if it has none.
+func (by shownBy) hosts() []string { return strings.Fields(by.host) }
 
 // judgeCertificates has one finding for all certificates that expire soon, because they
 // are usually renewed together, and one for each authority.
 func (j *judge) judgeCertificates() {
 	var soon []etcd.Certificate
-	var members []string
+	var members, expired, unauthorized []string // the last two are hosts
 	authorities := map[string]time.Time{}
 	for _, by := range j.shown() {
 		for _, c := range by.certificates {
@@ -40,8 +60,14 @@ func (j *judge) judgeCertificates() {
 				soon = append(soon, c)
 				members = lists.AppendNew(members, by.about)
 			}
+			if c.Until.Before(j.Now) {
+				expired = lists.AppendNew(expired, by.hosts()...)
+			}
 			if !c.AuthorityUntil.IsZero() {
 				authorities[c.Authority] = c.AuthorityUntil
+				if c.AuthorityUntil.Before(j.Now) {
+					unauthorized = lists.AppendNew(unauthorized, by.hosts()...)
+				}
 			}
 		}
 		j.judgeNames(by)
@@ -58,12 +84,18 @@ func (j *judge) judgeCertificates() {
 			cause = fmt.Sprintf("%d certificates of %s %s: the first, at %s, %s.", len(soon), j.names(members), end, first.URL, j.expiry(first.Until))
 			cure = "Renew them, in the same files. etcd reads them again at each connection, so it needs no restart."
 		}
-		j.add(expiryLevel(first.Until, j.Now), "certificate-expires", j.names(members), cause, cure)
+		f := j.add(expiryLevel(first.Until, j.Now), "certificate-expires", j.names(members), cause, cure)
+		if first.Until.Before(j.Now) {
+			f.require(NeedCertificate, expired...)
+		}
 	}
 	for name, until := range authorities {
 		if daysLeft(until, j.Now) < expiryWarning {
-			j.add(expiryLevel(until, j.Now), "authority-expires", wholeCluster, fmt.Sprintf("The authority %s %s. All certificates that it issued are refused from then on.", name, j.expiry(until)),
+			f := j.add(expiryLevel(until, j.Now), "authority-expires", wholeCluster, fmt.Sprintf("The authority %s %s. All certificates that it issued are refused from then on.", name, j.expiry(until)),
 				"Add a new authority to the trusted ones of all members and clients, and restart the members. Then issue new certificates, and remove the old authority at last."+j.pause(), j.upkeep("run", "rolling-restart")...)
+			if until.Before(j.Now) {
+				f.require(NeedCertificate, unauthorized...)
+			}
 		}
 	}
 	if own := j.ClientUntil; !own.IsZero() && daysLeft(own, j.Now) < expiryWarning {
@@ -71,8 +103,12 @@ func (j *judge) judgeCertificates() {
 		if own.Before(j.Now) {
 			level = Critical
 		}
-		j.add(level, "client-certificate-expires", wholeCluster, fmt.Sprintf("The certificate of this program, %s, %s.", j.Client.TLS.CertFile, j.expiry(own)), "Renew it.")
+		f := j.add(level, "client-certificate-expires", wholeCluster, fmt.Sprintf("The certificate of this program, %s, %s.", j.Client.TLS.CertFile, j.expiry(own)), "Renew it.")
+		if level == Critical {
+			f.require(NeedCertificate)
+		}
 	}
+	j.judgeCertificateFiles()
 }
 
 // judgeNames is for certificates that do not fit the addresses of a member. One finding
@@ -87,7 +123,7 @@ func (j *judge) judgeNames(by shownBy) {
 	}
 	if len(wrong) > 0 {
 		j.add(Warning, "certificate-name", by.about, fmt.Sprintf("The certificate at %s is not valid for that address, only for %s.", strings.Join(wrong, ", "), names),
-			"Issue a certificate whose subject alternative names have the address.")
+			"Issue a certificate whose subject alternative names have the address.").require(NeedCertificate, by.hosts()...)
 	}
 }
 

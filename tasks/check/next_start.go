@@ -4,15 +4,21 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/configure"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
-// readNextStart compares what the unit would start with the etcd that it runs.
-func (h *HostFacts) readNextStart(ctx context.Context, r conn.Reader, start etcdunit.Start, u conn.Unit) {
+// readStart reads what the next start of the unit depends on: its files for TLS, and, if it runs,
+// what has changed since its last start.
+func (h *HostFacts) readStart(ctx context.Context, r conn.Reader, start etcdunit.Start, u conn.Unit) {
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	reading.Go(func() { h.certificates.files = etcd.ReadCertificateFiles(ctx, r, start) })
 	if u.ActiveState != "active" {
 		return
 	}
@@ -29,8 +35,12 @@ func (j *judge) judgeNextStart() {
 			continue
 		}
 		if len(h.Next.Problems) > 0 {
+			need := NeedSettings
+			if h.Next.ProgramFails {
+				need = NeedProgram
+			}
 			j.add(Warning, "next-start-fails", h.Host, fmt.Sprintf("After a restart, etcd on %s would not come back: %s.", h.Host, strings.Join(h.Next.Problems, "; ")),
-				"Correct that before the host reboots.")
+				"Correct that before the host reboots.").require(need, h.Host)
 			continue
 		}
 		restart := j.upkeep("run", "restart-member", "--var", "member="+h.Host)
@@ -39,10 +49,10 @@ func (j *judge) judgeNextStart() {
 			back := j.upkeep("run", "upgrade-member", "--var", "member="+h.Host, "--var", "to="+m.Version)
 			switch {
 			case !j.Cluster.MayInstall(next).OK():
-				j.add(Warning, "next-start-fails", h.Host, cause+", which does not work in this cluster.", "Install the running version again before the host reboots.", back...)
+				j.add(Warning, "next-start-fails", h.Host, cause+", which does not work in this cluster.", "Install the running version again before the host reboots.", back...).require(NeedProgram, h.Host)
 			case world.Release(next) != world.Release(m.Version):
 				j.add(Warning, "next-start-differs", h.Host, cause+". A reboot would change its release without any check.",
-					"Install the running version again, or change all members with the playbook upgrade.", back...)
+					"Install the running version again, or change all members with the playbook upgrade.", back...).require(NeedProgram, h.Host)
 			default:
 				j.add(Note, "next-start-differs", h.Host, cause+".", "Restart it, if that is wanted.", restart...)
 			}

@@ -21,6 +21,8 @@ type NextStart struct {
 	Version string `json:"version,omitempty"` // "" if it is not known
 	// Problems say why the etcd that runs would not come back, each with its place.
 	Problems []string `json:"problems,omitempty"`
+	// ProgramFails says that the cause of the Problems is the program, and not its settings.
+	ProgramFails bool `json:"program_fails,omitempty"`
 }
 
 // ReadNextStart compares start with the main process of its unit; pid is 0 if it has none. Only
@@ -30,6 +32,7 @@ func ReadNextStart(ctx context.Context, r conn.Reader, start etcdunit.Start, pid
 		if pid == 0 {
 			n.Problems = nil
 		}
+		n.ProgramFails = len(n.Problems) > 0 && whyNotExecutable(ctx, r, start.Program()) != ""
 		return n, err
 	}
 	version, source, askErr := start.Version(ctx, r, nil)
@@ -37,11 +40,17 @@ func ReadNextStart(ctx context.Context, r conn.Reader, start etcdunit.Start, pid
 	if n.Changes, err = start.Changes(ctx, r, pid); err != nil {
 		return n, err
 	}
+	if version == "" && pid != 0 && !start.InContainer() && start.HostPath(start.Program()) != "" {
+		if why := whyNotExecutable(ctx, r, start.Program()); why != "" {
+			n.Problems, n.ProgramFails = []string{why}, true
+			return n, ctx.Err()
+		}
+	}
 	if _, image := start.Image(); n.Program && !image && version == "" && path.Base(start.Program()) == "etcd" {
 		if askErr != nil {
 			source = askErr.Error()
 		}
-		n.Problems = append(n.Problems, "its program was replaced by one that does not run: "+source)
+		n.Problems, n.ProgramFails = []string{"its program was replaced by one that does not run: " + source}, true
 		return n, ctx.Err()
 	}
 	changed := n.Settings
@@ -54,12 +63,36 @@ func ReadNextStart(ctx context.Context, r conn.Reader, start etcdunit.Start, pid
 	if n.Problems, err = flags.FindRejected(ctx, r, start); err != nil || len(n.Problems) > 0 {
 		return n, err
 	}
-	n.Problems, err = findUnusable(ctx, r, start, version, changed)
+	n.Problems, err = findUnusable(ctx, r, start, version, changed, len(n.Files) == 0)
 	return n, err
 }
 
+// whyNotExecutable says why nobody can run a program; "" if somebody can, or if that is not known.
+func whyNotExecutable(ctx context.Context, r conn.Reader, program string) string {
+	if !path.IsAbs(program) {
+		return ""
+	}
+	switch info, err := conn.Follow(ctx, r, path.Clean(program)); {
+	case errors.Is(err, fs.ErrNotExist):
+		return "the program " + program + " does not exist"
+	case err == nil && info.Mode.Perm()&0o111 == 0:
+		return fmt.Sprintf("the program %s is not executable (mode %04o)", program, info.Mode.Perm())
+	}
+	return ""
+}
+
+// isRefusedLate reports whether etcd refuses at its start a value that checkText refuses. For other flags,
+// checkText is stricter than etcd.
+func isRefusedLate(flag, value string) bool {
+	if flag == "log-level" {
+		return checkText(flag, strings.ToLower(value)) != nil && !strings.EqualFold(value, "dpanic")
+	}
+	return slices.Contains([]string{"auto-compaction-mode", "auto-compaction-retention", "tls-min-version", "tls-max-version"}, flag)
+}
+
 // findUnusable returns the settings among changed with which a member that has data cannot start.
-func findUnusable(ctx context.Context, r conn.Reader, start etcdunit.Start, version string, changed []string) (problems []string, err error) {
+// exact says that changed has no setting with which etcd runs.
+func findUnusable(ctx context.Context, r conn.Reader, start etcdunit.Start, version string, changed []string, exact bool) (problems []string, err error) {
 	get := func(flag string) string { set, _ := start.Setting(flag); return set.Value }
 	if why := findConflict(get, changed); why != "" {
 		problems = append(problems, why)
@@ -68,7 +101,7 @@ func findUnusable(ctx context.Context, r conn.Reader, start etcdunit.Start, vers
 		_, err := r.Stat(ctx, file)
 		return errors.Is(err, fs.ErrNotExist)
 	}
-	var given []string
+	var given, refused []string
 	for _, flag := range changed {
 		set, _ := start.Setting(flag)
 		if set.Value == "" || !etcdflags.IsKnown(flag) || flags.Unsupported(version, flag) != "" {
@@ -76,6 +109,9 @@ func findUnusable(ctx context.Context, r conn.Reader, start etcdunit.Start, vers
 		}
 		if file := start.HostPath(set.Value); strings.HasSuffix(flag, "-file") && file != "" && isMissing(file) {
 			problems = append(problems, fmt.Sprintf("%s does not exist (%s)", file, set))
+		}
+		if err := checkText(flag, set.Value); err != nil && exact && isRefusedLate(flag, set.Value) {
+			refused = append(refused, fmt.Sprintf("etcd refuses %s: %v", set, err))
 		}
 		if get("config-file") == "" { // whose values have other forms than those of flags
 			given = append(given, "--"+flag+"="+set.Value)
@@ -89,6 +125,8 @@ func findUnusable(ctx context.Context, r conn.Reader, start etcdunit.Start, vers
 	why, err := start.Refuses(ctx, r, given)
 	if why != "" {
 		problems = append(problems, "etcd "+version+" refuses its settings: "+why)
+	} else {
+		problems = append(problems, refused...)
 	}
 	return problems, err
 }

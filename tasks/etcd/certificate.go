@@ -76,9 +76,9 @@ func (c *certificate) checkNames(x *certificateChecker, urls []string, domain *s
 
 // allowsUsage reports whether the certificate has this extended key usage, or none,
 // which allows all.
-func (c *certificate) allowsUsage(usage x509.ExtKeyUsage) bool {
-	none := len(c.leaf.ExtKeyUsage)+len(c.leaf.UnknownExtKeyUsage) == 0
-	return none || slices.Contains(c.leaf.ExtKeyUsage, usage) || slices.Contains(c.leaf.ExtKeyUsage, x509.ExtKeyUsageAny)
+func allowsUsage(c *x509.Certificate, usage x509.ExtKeyUsage) bool {
+	none := len(c.ExtKeyUsage)+len(c.UnknownExtKeyUsage) == 0
+	return none || slices.Contains(c.ExtKeyUsage, usage) || slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageAny)
 }
 
 func usageName(usage x509.ExtKeyUsage) string {
@@ -90,7 +90,7 @@ func usageName(usage x509.ExtKeyUsage) string {
 
 // checkUsage checks the extended key usage; consequence says what fails without it.
 func (c *certificate) checkUsage(x *certificateChecker, usage x509.ExtKeyUsage, consequence string) {
-	if !c.allowsUsage(usage) {
+	if !allowsUsage(c.leaf, usage) {
 		x.found.addProblem("%s lacks the extended key usage %s: %s", c.file, usageName(usage), consequence)
 	}
 }
@@ -127,7 +127,7 @@ func shortDuration(d time.Duration) string {
 // the dates of the certificate itself, which checkValidity checks, and checks those of
 // the authority. from says where the authorities come from.
 func (c *certificate) checkIssuer(x *certificateChecker, roots *x509.CertPool, from string, usage x509.ExtKeyUsage) {
-	if !c.allowsUsage(usage) {
+	if !allowsUsage(c.leaf, usage) {
 		return // checkUsage reports it
 	}
 	now := x.clock.host

@@ -94,7 +94,7 @@ func (x *certificateChecker) checkServerSide(ctx context.Context, urls []string)
 	if err != nil || accepts == nil {
 		return err
 	}
-	if !cert.allowsUsage(x509.ExtKeyUsageClientAuth) {
+	if !allowsUsage(cert.leaf, x509.ExtKeyUsageClientAuth) {
 		x.found.addWarning("%s lacks the extended key usage clientAuth, so etcd's JSON gateway, which uses it as a client certificate, will not work", cert.file)
 	}
 	if own := x.Cluster.TLS.CertFile; own != "" {

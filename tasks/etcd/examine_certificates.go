@@ -24,6 +24,10 @@ type Certificate struct {
 	// authority and intermediate ones. Both are zero if this machine does not know them.
 	Authority      string
 	AuthorityUntil time.Time
+
+	// accepts is the subjects of the authorities that the member has read at its start, and whose
+	// certificates it accepts at this URL: one after the other, in DER. "" if it names none.
+	accepts string
 }
 
 // readCertificates reads what members show at these URLs, as far as they are https.
@@ -70,12 +74,22 @@ func (a *access) readCertificate(ctx context.Context, url string) *Certificate {
 		shown = s.PeerCertificates
 		return nil
 	}
+	accepts, own := "", config.GetClientCertificate
+	config.GetClientCertificate = func(r *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		accepts = string(slices.Concat(r.AcceptableCAs...))
+		if own == nil {
+			return &tls.Certificate{}, nil
+		}
+		return own(r)
+	}
 	// A member that refuses this program's certificate has shown its own before.
 	_ = tls.Client(raw, config).HandshakeContext(ctx)
 	if len(shown) == 0 {
 		return nil
 	}
-	return describeShown(url, config.ServerName, shown, config.RootCAs)
+	c := describeShown(url, config.ServerName, shown, config.RootCAs)
+	c.accepts = accepts
+	return c
 }
 
 // describeShown returns the facts of a certificate that was shown with intermediate ones.

@@ -54,7 +54,10 @@ func (s Start) differFrom(running map[string]string, root string) (flags []strin
 	all := slices.Concat(slices.Collect(maps.Keys(running)), s.Flags())
 	slices.Sort(all)
 	for _, flag := range slices.Compact(all) {
-		if !etcdflags.IsKnown(flag) || strings.HasPrefix(flag, "initial-cluster") || strings.HasPrefix(flag, "discovery") {
+		if !etcdflags.IsKnown(flag) && !strings.HasPrefix(s.settings[flag].Name, "-") {
+			continue // etcd ignores a variable that it does not know, but refuses such a flag
+		}
+		if strings.HasPrefix(flag, "initial-cluster") || strings.HasPrefix(flag, "discovery") {
 			continue // a member with data does not read it
 		}
 		if set, why := s.Setting(flag); why == "" && strings.TrimPrefix(set.Value, root) != strings.TrimPrefix(running[flag], root) {

@@ -1,0 +1,88 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+)
+
+// hostCertificates is the files for TLS of a host, and what is wrong with them.
+type hostCertificates struct {
+	files *etcd.CertificateFiles
+	etcd.CertificateProblems
+}
+
+// compareCertificates sets the CertificateProblems of the hosts. A host on which the cluster has no
+// member, and which has no data, is left out.
+func compareCertificates(hosts []HostFacts, specs []engine.HostSpec, e etcd.Examination, own engine.TLS, now time.Time) {
+	shown := (&judge{Facts: Facts{Examination: e, InventoryHosts: specs}}).shown()
+	var compared []*HostFacts
+	var all []etcd.HostCertificates
+	for i := range hosts {
+		h := &hosts[i]
+		if e.Cluster.Known && e.Cluster.OnHost(h.Host) == nil && h.NoData {
+			continue
+		}
+		compared = append(compared, h)
+		all = append(all, etcd.HostCertificates{Host: specs[i], Files: h.certificates.files, Shown: shownOn(shown, h.Host)})
+	}
+	for i, found := range etcd.CompareCertificates(all, own, now) {
+		compared[i].certificates.CertificateProblems = found
+		compared[i].CertificateProblems = slices.Concat(found.Other, found.Expired, found.Names)
+	}
+}
+
+// shownOn is the certificates that the member on a host shows.
+func shownOn(all []shownBy, host string) (found []etcd.Certificate) {
+	for _, by := range all {
+		if by.host == host {
+			found = append(found, by.certificates...)
+		}
+	}
+	return found
+}
+
+// judgeCertificateFiles has one finding for all hosts whose files for TLS do not work. It leaves out
+// what the findings on the certificates that members show have said.
+func (j *judge) judgeCertificateFiles() {
+	var hosts, texts []string
+	on := map[string][]string{} // hosts by the problem
+	level := Warning
+	for _, h := range j.Hosts {
+		j.judgeLoadedAuthorities(h)
+		shown := shownOn(j.shown(), h.Host)
+		expired := slices.ContainsFunc(shown, j.hasExpired)
+		misnamed := slices.ContainsFunc(shown, func(c etcd.Certificate) bool { return c.WrongName != "" })
+		for _, text := range h.CertificateProblems {
+			if expired && slices.Contains(h.certificates.Expired, text) || misnamed && slices.Contains(h.certificates.Names, text) {
+				continue
+			}
+			hosts, texts, on[text] = lists.AppendNew(hosts, h.Host), lists.AppendNew(texts, text), append(on[text], h.Host)
+			if m := j.Cluster.OnHost(h.Host); !j.Cluster.Known || m != nil && m.Health != world.Healthy && j.levelDown(*m) == Critical {
+				level = Critical
+			}
+		}
+	}
+	if len(hosts) == 0 {
+		return
+	}
+	causes := lists.Map(texts, func(text string) string { return fmt.Sprintf("On %s, %s.", j.names(on[text]), text) })
+	j.add(level, "certificate-unusable", j.names(hosts), strings.Join(causes, " "),
+		"Put the right certificates and keys into these files before a member restarts. etcd reads them at each connection, but a file of authorities only at its start.",
+	).require(NeedCertificate, hosts...)
+}
+
+// judgeLoadedAuthorities is for a member that refuses others until it is restarted.
+func (j *judge) judgeLoadedAuthorities(h HostFacts) {
+	if refused := h.certificates.Refuses; len(refused) > 0 && len(h.CertificateProblems) == 0 {
+		j.add(Warning, "authority-not-loaded", h.Host,
+			fmt.Sprintf("etcd on %s refuses the certificate of %s. Its file of authorities has the issuer, but etcd reads that only at its start.", h.Host, list(refused)), "Restart it.",
+		).offer(j.newRemedy(costsNothing, "start-member", "hosts="+h.Host, "restart=true"))
+	}
+}

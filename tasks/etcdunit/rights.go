@@ -1,0 +1,13 @@
+package etcdunit
+
+import "slices"
+
+// PlainUser returns the user and the group of etcd, if they alone decide which files it may read.
+// user is "" if more does, or if this cannot be determined. group is "" for that of the user.
+func (s Start) PlainUser() (user, group string) {
+	more := []string{"SupplementaryGroups", "AmbientCapabilities", "BindPaths", "BindReadOnlyPaths", "ExecStartPre"}
+	if s.UserSetting() == "" || slices.ContainsFunc(more, func(name string) bool { return s.unit.last(name).Value != "" }) {
+		return "", ""
+	}
+	return s.User(), s.unit.last("Group").Value
+}
