@@ -44,6 +44,7 @@ type Finding struct {
 	Remedies []Remedy
 	Need     Need     // what a person has to do first; "" if nothing
 	Hosts    []string // where
+	Passing  bool     // it may end by itself within seconds, as after a restart
 }
 
 // Report is the state of a cluster.
@@ -69,6 +70,10 @@ type Options struct {
 	Hosts []engine.HostSpec
 	// Backups is the same for all checks of one cluster; nil if its backups do not matter.
 	Backups *Backups
+	// SkipData leaves the data of members that are down unread, for which this program is sent to their hosts.
+	SkipData bool
+	// Rejoining is the hosts whose members were removed only so that they can join again.
+	Rejoining []string
 	Naming
 }
 
@@ -99,6 +104,7 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	if err != nil {
 		return Report{}, err
 	}
+	gatherEvidence(ctx, look, examined.Cluster, hosts, o)
 	until, err := etcd.ClientCertificateUntil(look.Cluster.TLS)
 	if err != nil {
 		return Report{}, err
@@ -107,6 +113,7 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	r := Judge(Facts{
 		Examination: examined, Endpoints: endpoints, Client: look.Cluster, ClientUntil: until,
 		InventoryHosts: o.Hosts, Hosts: hosts, Backups: backups, Naming: o.Naming, Now: start,
+		Runs: readRuns(look, hosts), Rejoining: o.Rejoining,
 	})
 	r.Took = time.Since(start)
 	return r, ctx.Err()

@@ -12,7 +12,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
 )
 
 // plainWord matches words that every shell reads as they are.
@@ -109,24 +108,6 @@ func (j *judge) spare() string {
 	return "HOST"
 }
 
-// replaceMember returns the commands that replace the member, or remove it if the
-// inventory has no host for it.
-func (j *judge) replaceMember(m world.Member) []string {
-	host := j.hostOf(m)
-	if host == "" {
-		return []string{j.etcdctl("member remove " + m.ID)}
-	}
-	return j.etcdplay(etcd.ReplacementWords(host, m.Health == world.Healthy)...)
-}
-
-// moveLeader returns the command that lets the member lead.
-func (j *judge) moveLeader(m world.Member) string {
-	if host := j.hostOf(m); host != "" {
-		return j.Command("run", "move-leader", "--var", "to="+host)
-	}
-	return j.etcdctl("move-leader " + m.ID)
-}
-
 // hostSpec returns the host of the inventory; nil if there is none of that name.
 func (j *judge) hostSpec(name string) *engine.HostSpec {
 	for i := range j.InventoryHosts {
@@ -169,47 +150,6 @@ func (j *judge) onHost(name string, words ...string) string {
 		address = c.User + "@" + address
 	}
 	return command(append(append(ssh, address), words...)...)
-}
-
-// startOn returns the commands that start etcd on a host, if it is known to be stopped. A
-// sandbox has no systemctl; its hosts start etcd when they boot.
-func (j *judge) startOn(h *HostFacts) []string {
-	spec := j.hostSpec(h.Host)
-	simulated := spec != nil && spec.Connection.Kind == "sandbox"
-	switch {
-	case simulated && h.Why != "":
-		return []string{j.sandbox("start", h.Host)}
-	case h.Why != "" || h.Manager != "" || h.State == "" || h.State == "active" || h.isStarting():
-		return nil
-	case h.HeldBy != "": // to start it with data that the run has not finished could split the cluster
-		return []string{command("etcdplay", "resume", h.HeldBy)}
-	case simulated:
-		return []string{j.sandbox("stop", h.Host), j.sandbox("start", h.Host)}
-	}
-	start := []string{"systemctl", "start", h.Unit}
-	if j.Cluster.Budget().Tolerance() < 0 { // else the first start would wait for the others, which are typed after it
-		start = []string{"systemctl", "start", "--no-block", h.Unit}
-	}
-	return append(j.unmaskOn(h), j.onHost(h.Host, start...))
-}
-
-// unmaskOn returns the command that lets the unit start again, if it is masked.
-func (j *judge) unmaskOn(h *HostFacts) []string {
-	switch h.Masked {
-	case "":
-		return nil
-	case "masked-runtime":
-		return []string{j.onHost(h.Host, "systemctl", "unmask", "--runtime", h.Unit)}
-	}
-	return []string{j.onHost(h.Host, "systemctl", "unmask", h.Unit)}
-}
-
-// restartOn returns the command that restarts etcd on a host where it runs.
-func (j *judge) restartOn(h *HostFacts) []string {
-	if spec := j.hostSpec(h.Host); spec != nil && spec.Connection.Kind == "sandbox" {
-		return []string{j.sandbox("kill", h.Host)} // it is started again
-	}
-	return []string{j.onHost(h.Host, "systemctl", "restart", h.Unit)}
 }
 
 // logOn returns the command that shows the log of etcd on a host.

@@ -49,10 +49,20 @@ type HostFacts struct {
 	certificates        hostCertificates
 
 	DataDir   string
-	NoData    bool  // etcd does not run, and DataDir has no data of a member
+	NoData    bool  // DataDir has no data of a member
 	Free      int64 // bytes on the disk of DataDir
 	FreeKnown bool
+
+	// Evidence is read only if no member serves on the host; else it is nil.
+	Evidence *Evidence
+
+	start        *etcdunit.Start // nil if the unit starts nothing
+	pid          int
+	otherDataDir string // how the settings differ from the inventory in the data directory; "" if they do not
 }
+
+// runs reports whether the unit has a process that does not end by itself.
+func (h *HostFacts) runs() bool { return h.State == "active" || h.isStarting() }
 
 // isFull reports whether etcd cannot write its log: it creates files of 64 MB for that.
 func (h *HostFacts) isFull() bool { return h.FreeKnown && h.Free < 64e6 }
@@ -83,6 +93,9 @@ func (h *HostFacts) describe() string {
 			text += " (" + strings.TrimRight(h.Failure, ". ") + ")"
 		}
 	}
+	if h.evidence().Frozen {
+		text += ", and its process is frozen"
+	}
 	if h.isFull() {
 		text += ", and the disk with its data is full"
 	}
@@ -91,14 +104,6 @@ func (h *HostFacts) describe() string {
 
 // isStarting reports whether etcd runs and has not said yet that it is ready.
 func (h *HostFacts) isStarting() bool { return h.State == "activating" && !h.Loops }
-
-// damage matches what etcd says at its end if its data is damaged or not its own, so that
-// another start does not help.
-var damage = lazyregexp.New(`crc mismatch|cannot be repaired|tocommit\(\d+\) is out of range|invalid database|checksum error|` +
-	`failed to recover v3 backend|page \d+ already freed|permanently removed|must be removed`)
-
-// isDamaged reports whether the log says that the data of the member cannot be used.
-func (h *HostFacts) isDamaged() bool { return damage.MatchString(h.Failure) }
 
 // noAnswer is why a host could not be read that is switched off, or cut off from the network.
 const noAnswer = "it does not answer"
@@ -137,7 +142,7 @@ func (h *HostFacts) read(ctx context.Context, look engine.Look) error {
 		return err
 	}
 	if h.Unit != "" {
-		if err := h.readUnit(ctx, r); err != nil {
+		if err := h.readUnit(ctx, r, look.Cluster); err != nil {
 			return err
 		}
 	}
@@ -151,10 +156,12 @@ func (h *HostFacts) read(ctx context.Context, look engine.Look) error {
 	if h.DataDir == "" {
 		return nil
 	}
-	if h.State != "active" {
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	reading.Go(func() {
 		_, err := r.Stat(ctx, path.Join(h.DataDir, "member"))
 		h.NoData = errors.Is(err, fs.ErrNotExist)
-	}
+	})
 	free, err := r.FreeBytes(ctx, h.DataDir)
 	h.Free, h.FreeKnown = int64(free), err == nil
 	return err
@@ -169,7 +176,7 @@ var refusedFlag = lazyregexp.New(`^(?:flag provided but not defined:|invalid .* 
 const manyRestarts = 3
 
 // readUnit reads the state of the unit, and the settings that etcd would start with.
-func (h *HostFacts) readUnit(ctx context.Context, r conn.Reader) error {
+func (h *HostFacts) readUnit(ctx context.Context, r conn.Reader, c engine.Cluster) error {
 	u, err := r.Unit(ctx, h.Unit)
 	if errors.Is(err, conn.ErrNoUnit) {
 		return nil
@@ -177,7 +184,7 @@ func (h *HostFacts) readUnit(ctx context.Context, r conn.Reader) error {
 	if err != nil {
 		return err
 	}
-	h.State = u.ActiveState
+	h.State, h.pid = u.ActiveState, u.MainPID
 	// The log also has the former failures of a unit that was just started by hand.
 	again := u.SubState == "auto-restart" || u.NRestarts > 0
 	if u.ActiveState == "failed" || u.ActiveState == "activating" && again {
@@ -205,6 +212,7 @@ func (h *HostFacts) readUnit(ctx context.Context, r conn.Reader) error {
 			h.Failure += ", in " + set.At
 		}
 	}
+	h.start, h.otherDataDir = &start, start.DataDirConflict(c)
 	h.ForcesNew, _ = start.ForcesNewCluster()
 	if dir, _ := start.DataDir(); dir.Value != "" {
 		h.DataDir = dir.Value

@@ -25,6 +25,8 @@ type Facts struct {
 	InventoryHosts []engine.HostSpec
 	Hosts          []HostFacts // in the order of InventoryHosts
 	Backups        []backup.Contents
+	Runs           []RunFacts
+	Rejoining      []string // see Options
 	Naming
 	Now time.Time
 }
@@ -35,6 +37,8 @@ func (f Facts) inventory() bool { return len(f.InventoryHosts) > 0 }
 // Judge finds what is wrong. The same facts always have the same findings, worst first.
 func Judge(f Facts) Report {
 	j := &judge{Facts: f}
+	j.id = j.findClusterID()
+	j.members = j.listMembers()
 	j.judgeQuorum()
 	j.judgeHosts()
 	j.judgeCertificates()
@@ -43,6 +47,7 @@ func Judge(f Facts) Report {
 		j.judgeInventory()
 		j.judgeAlarms()
 		j.judgeData()
+		j.judgeHistory()
 		j.judgeVersions()
 		j.judgeNextStart()
 		j.judgeSpace()
@@ -50,6 +55,7 @@ func Judge(f Facts) Report {
 		j.judgeClocks()
 		j.judgeBackups()
 	}
+	j.judgeRuns()
 	for i := range j.findings {
 		j.completeCommands(&j.findings[i])
 	}
@@ -67,6 +73,8 @@ func Judge(f Facts) Report {
 // judge collects the findings on some facts.
 type judge struct {
 	Facts
+	id       string         // see findClusterID
+	members  []world.Member // see listMembers
 	findings []Finding
 }
 

@@ -2,7 +2,6 @@ package check
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -45,11 +44,24 @@ func (j *judge) judgeNoSpace(from string) {
 	if full.Quota > 0 {
 		cause += fmt.Sprintf(": the fullest database, that of %s, has %s, and its quota is %s", j.label(full.ID), size.Format(full.Size), size.Format(full.Quota))
 		if percent(full.Size, full.Quota) < quotaWarning {
-			j.add(Critical, "alarm-nospace", wholeCluster, cause+".", "There is room again, so disarm the alarm.", j.etcdctl("alarm disarm"))
+			j.add(Critical, "alarm-nospace", wholeCluster, cause+".", "There is room again, so disarm the alarm.").offer(j.disarm(world.NoSpace))
 			return
 		}
 	}
-	j.add(Critical, "alarm-nospace", wholeCluster, cause+".", "Free space: this compacts the history, defragments the members and disarms the alarm.", j.upkeep("run", "free-space")...)
+	var downtime []string
+	if j.needsAll() {
+		downtime = []string{"allow_downtime=true"}
+	}
+	f := j.add(Critical, "alarm-nospace", wholeCluster, cause+".", "Free space: this compacts the history, defragments the members and disarms the alarm.").
+		offer(j.newRemedy("All keys stay, and their old revisions are dropped."+j.pause(), "free-space", downtime...))
+	if full.Quota < 8<<30 {
+		f.offer(j.newRemedy("If present keys fill the database: each member is restarted with a higher quota.",
+			"configure", append([]string{"set=quota-backend-bytes=8GiB"}, downtime...)...).leaveToPerson())
+	}
+}
+
+func (j *judge) disarm(alarm string) Remedy {
+	return j.newRemedy(costsNothing, "disarm-alarm", "alarm="+alarm)
 }
 
 // judgeCorrupt is for the alarm CORRUPT, for which the data has been compared.
@@ -57,10 +69,10 @@ func (j *judge) judgeCorrupt(from string) {
 	cause := fmt.Sprintf("The cluster refuses writes because of the alarm CORRUPT%s: members were found with different data.", from)
 	if d := j.Data; d != nil && d.Equal && len(d.Missing) == 0 {
 		j.add(Critical, "alarm-corrupt", wholeCluster, fmt.Sprintf("%s All voters have the same data now, at revision %d.", cause, d.Revision),
-			"Disarm the alarm.", j.etcdctl("alarm disarm"))
+			"Disarm the alarm.").offer(j.disarm(world.Corrupt))
 		return
 	}
-	j.add(Critical, "alarm-corrupt", wholeCluster, cause, "First replace the members with wrong data, then disarm the alarm.", j.etcdctl("alarm disarm"))
+	j.add(Critical, "alarm-corrupt", wholeCluster, cause, "First replace the members with wrong data, then disarm the alarm.", j.disarm(world.Corrupt).Command)
 }
 
 // judgeLostWrites is for members that lack writes which another one has. The one with the most data stays,
@@ -69,15 +81,21 @@ func (j *judge) judgeLostWrites() {
 	c := j.Cluster
 	for _, m := range c.Lacking() {
 		about := c.UniqueLabel(m)
-		cure, commands := "Replace it: it then gets the data of the leader.", j.replaceMember(m)
+		cure, remedy := "Replace it: it then gets the data of the leader.", j.replaceMember(m)
+		var commands []string
 		if better := c.BetterLeader(); better != nil {
 			cure = "Let " + c.UniqueLabel(*better) + " lead, which has the most data. Then replace " + about + ": it gets the data of the leader."
-			commands = slices.Insert(commands, len(commands)-1, j.moveLeader(*better))
+			replace := remedy
+			remedy = j.newRemedy(costsNothing, "move-leader", "to="+j.hostOf(*better))
+			commands = append(j.etcdplay("run", "move-leader", "--var", remedy.Vars[0]), replace.Command)
+			if j.hostOf(*better) == "" {
+				remedy, commands[len(commands)-2] = replace.leaveToPerson(), j.etcdctl("move-leader "+better.ID)
+			}
 		}
 		if b := c.Budget(); b.Healthy < b.Voters {
 			cure += " A voter that is down has to serve again, or be replaced, before " + about + " is."
 		}
-		j.add(Critical, "data-differs", about, "Member "+about+" "+m.DescribeLoss()+". Its clients read old data.", cure, commands...)
+		j.add(Critical, "data-differs", about, "Member "+about+" "+m.DescribeLoss()+". Its clients read old data.", cure, commands...).offer(remedy)
 	}
 }
 
@@ -95,11 +113,11 @@ func (j *judge) judgeData() {
 		}
 		about := j.Cluster.UniqueLabel(*m)
 		j.add(Critical, "data-differs", about, fmt.Sprintf("Member %s has different data from the majority of the voters, at revision %d.", about, d.Revision),
-			"Replace it: it then gets the data of the others.", j.replaceMember(*m)...)
+			"Replace it: it then gets the data of the others.").offer(j.replaceMember(*m))
 	}
-	if !d.Equal && len(d.Different) == 0 {
+	if !d.Equal && len(d.Different) == 0 && len(j.Cluster.Lacking()) == 0 {
 		j.add(Critical, "data-differs", wholeCluster, fmt.Sprintf("The voters have different data at revision %d, and no majority of them has the same.", d.Revision),
-			"Stop all clients that write. Save the data of each member, then choose the one that is right, and replace the others.", j.etcdctl("endpoint hashkv --cluster"))
+			"Stop all clients that write. Save the data of each member, then choose the one that is right, and replace the others.", j.etcdctl("endpoint hashkv --cluster")).require(NeedData)
 	}
 	if d.Denied != "" {
 		j.add(Note, "data-not-compared", wholeCluster, "The data was not compared: "+d.Denied+".", "Compare again with a user that has the role root.")

@@ -14,14 +14,14 @@ const minFree = 1 << 30
 // judgeHosts is for the hosts of members. If the members are not known, only a setting
 // that would destroy the cluster counts.
 func (j *judge) judgeHosts() {
-	var reasons, disabled, enable []string
+	var reasons, disabled []string
 	unread := map[string][]string{} // hosts by the reason
 	for i := range j.Hosts {
 		h := &j.Hosts[i]
 		m := j.Cluster.OnHost(h.Host)
 		if h.ForcesNew != "" && (m != nil || !j.Cluster.Known) {
 			j.add(Critical, "force-new-cluster", h.Host, fmt.Sprintf("The next start of etcd on %s removes all other members from the cluster (%s).", h.Host, h.ForcesNew),
-				"Remove that setting before etcd starts again. It is needed for one start only.")
+				"Remove that setting before etcd starts again. It is needed for one start only.").require(NeedSettings, h.Host)
 		}
 		if m == nil {
 			continue
@@ -38,12 +38,11 @@ func (j *judge) judgeHosts() {
 		if h.Manager != "" {
 			continue
 		}
-		if h.State != "" && !h.AtBoot && (h.Masked == "" || m.Health == world.Healthy) {
-			do := j.unmaskOn(h)
-			if h.Masked == "" {
-				do = []string{j.onHost(h.Host, "systemctl", "enable", h.Unit)}
-			}
-			disabled, enable = append(disabled, h.Host), append(enable, do...)
+		if h.State != "" && !h.AtBoot && m.Health == world.Healthy {
+			disabled = append(disabled, h.Host)
+		}
+		if h.NoData && h.State == "active" && m.Health == world.Healthy && h.start != nil && !h.start.InContainer() && h.otherDataDir == "" {
+			j.judgeDeletedData(h, *m)
 		}
 		j.judgeDisk(h, m)
 	}
@@ -51,7 +50,7 @@ func (j *judge) judgeHosts() {
 		j.add(Note, "host-unread", j.names(unread[why]), fmt.Sprintf("Could not read %s (%s).", j.names(unread[why]), why), "Check that sshd runs there, and the login that the inventory has for it.")
 	}
 	if len(disabled) > 0 {
-		j.add(Warning, "not-at-boot", j.names(disabled), fmt.Sprintf("After a boot, etcd does not start on %s: %s is not enabled.", j.names(disabled), j.Client.Unit), "Enable it.", enable...)
+		j.add(Warning, "not-at-boot", j.names(disabled), fmt.Sprintf("After a boot, etcd does not start on %s: %s is not enabled.", j.names(disabled), j.Client.Unit), "Enable it.").offer(j.startMembers(disabled...))
 	}
 	j.judgeInitialState()
 }
@@ -69,9 +68,23 @@ func (j *judge) judgeDisk(h *HostFacts, m *world.Member) {
 		level = Critical
 	}
 	if h.Free < needs {
-		j.add(level, "disk-full", h.Host, fmt.Sprintf("The disk with %s on %s has %s left.", h.DataDir, h.Host, size.Format(h.Free)),
+		f := j.add(level, "disk-full", h.Host, fmt.Sprintf("The disk with %s on %s has %s left.", h.DataDir, h.Host, size.Format(h.Free)),
 			"Remove what does not belong there, or enlarge the disk.", j.onHost(h.Host, "du", "-xahd2", h.DataDir))
+		if level == Critical {
+			f.require(NeedDisk, h.Host)
+		}
 	}
+}
+
+// judgeDeletedData is for a member that serves from files that were deleted or moved.
+func (j *judge) judgeDeletedData(h *HostFacts, m world.Member) {
+	cause := fmt.Sprintf("etcd on %s serves, but %s has no data any more. It is lost when etcd ends.", h.Host, h.DataDir)
+	if j.Cluster.Budget().Tolerance() > 0 {
+		j.add(Critical, "next-start-fails", h.Host, cause, "Replace the member: it then gets the data of the others.").offer(j.replaceMember(m))
+		return
+	}
+	j.add(Critical, "next-start-fails", h.Host, cause, "Do not restart it. Restore the cluster from a snapshot that is taken now.").
+		offer(j.newRemedy("Clients are stopped meanwhile, and what they write after the snapshot is lost. It has to be confirmed by typing.", "restore-v3", "even_if_healthy=true"))
 }
 
 // judgeInitialState is for settings that still call the cluster new. etcd notices that

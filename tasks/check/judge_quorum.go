@@ -1,34 +1,29 @@
 package check
 
 import (
-	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
-	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
-// judgeQuorum says whether the cluster accepts writes. If it does not, its finding names
-// the members that are down, so that they have no findings of their own.
+// judgeQuorum says whether the cluster accepts writes, and how many failures it tolerates.
 func (j *judge) judgeQuorum() {
 	c, b := j.Cluster, j.Cluster.Budget()
+	expired := j.explainsSilence(j.Certificates) || slices.ContainsFunc(j.Members, func(f etcd.MemberFacts) bool { return j.explainsSilence(f.Certificates) })
 	switch {
-	case !c.Known && (c.Refused && j.explainsRefusal(j.Certificates) || j.explainsSilence(j.Certificates)):
-	case !c.Known && c.Refused:
+	case !c.Known && c.Refused && j.explainsRefusal(j.Certificates), expired && !j.hasQuorum():
+		// The finding on the certificates says why.
+	case !c.Known && j.isUndecided():
+		j.judgeOtherClusters()
+	case !c.Known && c.Refused && !slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.runs() && h.outline() != nil && !j.isOwnData(&h) }):
 		j.add(Warning, "credentials-refused", wholeCluster, capital(c.Why)+".",
 			"Correct the certificates or the login. Until then nobody can tell from here whether the cluster is well.")
-	case !c.Known && c.ID != "" && j.isOther():
-		j.add(Critical, "wrong-cluster", wholeCluster, capital(c.Why)+".", "Check the endpoints, and the ID of the cluster in the inventory.")
-	case !c.Known && c.ID != "":
-		j.add(Critical, "several-clusters", wholeCluster, capital(c.Why)+".",
-			"Find out which cluster the clients should use, and stop etcd on the hosts of the other one.")
-	case !c.Known:
-		j.judgeSilence()
-	case !j.hasQuorum():
-		j.judgeLostQuorum()
+	case !c.Known || !j.hasQuorum():
+		j.judgeOutage()
 	case b.Voters == b.Healthy && b.Voters == 2:
 		j.add(Warning, "no-tolerance", wholeCluster, "The cluster has 2 voters and needs both: if either fails, it accepts no writes.",
 			"Add a third member.", j.etcdplay("run", "join-member", "--var", "new="+j.spare())...)
@@ -41,136 +36,34 @@ func (j *judge) judgeQuorum() {
 	}
 }
 
-// judgeSilence is for a cluster of which no member answers. Its hosts may say why.
-func (j *judge) judgeSilence() {
-	var states, starts, logs []string
-	hosts := map[string][]string{} // by state
-	members, empty := 0, 0
-	for i := range j.Hosts {
-		h := &j.Hosts[i]
-		if len(j.Client.Members) > 0 && !slices.Contains(j.Client.Members, h.Host) {
-			continue // a spare
-		}
-		if members++; h.NoData {
-			empty++
-		}
-		state := h.describe()
-		switch {
-		case state != "":
-			starts = append(starts, j.startOn(h)...)
-		case h.State == "active":
-			state, logs = h.Unit+" runs", append(logs, j.logOn(h)...)
-		default:
-			continue
-		}
-		if hosts[state] == nil {
-			states = append(states, state)
-		}
-		hosts[state] = append(hosts[state], h.Host)
-	}
-	cause := capital(j.Cluster.Why) + "."
-	for i, state := range states {
-		states[i] = list(hosts[state]) + ": " + state
-	}
-	if len(states) > 0 {
-		cause += " On the hosts: " + strings.Join(states, "; ") + "."
-	}
-	switch {
-	case empty > 0 && empty == members && j.Client.API != 2:
-		snapshot := "latest"
-		if len(j.Client.Backups) == 0 {
-			snapshot = "/PATH"
-		}
-		j.add(Critical, "unreachable", wholeCluster, cause+" None of them has data of a member.",
-			"If the cluster is new, create it. If its hosts or their data were lost, restore the newest backup. These plans change nothing yet.",
-			slices.Concat(j.etcdplay("plan", "bootstrap"), j.etcdplay("plan", "restore-v3", "--var", "snapshot="+snapshot))...)
-	case len(starts) > 0:
-		j.add(Critical, "unreachable", wholeCluster, cause, "Start etcd again. If it does not come back, its log says why.", lists.AppendNew(nil, starts...)...) // one run may be what several hosts need
-	case len(logs) > 0:
-		j.add(Critical, "unreachable", wholeCluster, cause, "Check that this machine reaches the client URLs, then what the logs say.", logs...)
-	default:
-		j.add(Critical, "unreachable", wholeCluster, cause, "Check the endpoints and the network, then whether etcd runs on the hosts.")
-	}
-}
-
 // isOther reports whether the members that answer belong to another cluster than the
 // inventory's.
-func (j *judge) isOther() bool {
-	want := strings.TrimLeft(strings.TrimPrefix(j.Client.ID, "0x"), "0")
-	return want != "" && !strings.EqualFold(want, j.Cluster.ID)
+func (j *judge) isOther() bool { return j.pinnedID() != "" && j.pinnedID() != j.Cluster.ID }
+
+// isUndecided reports whether only a person can say which cluster is the right one. Most hosts have another
+// one than the inventory names, as after a restore; or there are several, and nothing decides between them.
+func (j *judge) isUndecided() bool {
+	by, most := j.hostsByCluster(), j.findMostHeldID()
+	return j.Cluster.ID != "" && len(by) == 0 || most != "" && most != j.id || j.id == "" && len(by) > 1
 }
 
-// judgeLostQuorum tells apart a cluster whose members are down from one whose members run
-// and have no leader.
-func (j *judge) judgeLostQuorum() {
-	c, b := j.Cluster, j.Cluster.Budget()
-	var down, lost, unborn, starts []string
-	running, silent := 0, false
-	for _, m := range c.Members {
-		about := c.UniqueLabel(m)
-		switch {
-		case m.Learner || m.Health == world.Healthy:
-		case m.Version != "" || m.Refused || j.isStarting(m):
-			running++
-		default:
-			down = append(down, about+" ("+j.whyDown(m)+")")
-			silent = silent || m.Silent
-			if len(m.ClientURLs) == 0 {
-				unborn = append(unborn, about)
-			}
-			if slices.Contains(j.Client.Members, m.Host) {
-				lost = append(lost, m.Host)
-			}
-			starts = append(starts, j.startMember(m)...)
-			if h := j.hostFacts(m.Host); h != nil && h.State == "active" {
-				starts = append(starts, j.restartOn(h)...) // it hangs
-			}
-		}
+func (j *judge) judgeOtherClusters() {
+	cause, by := capital(j.Cluster.Why)+".", j.hostsByCluster()
+	if len(by) > 0 {
+		cause += " " + capital(strings.Join(lists.Map(slices.Sorted(maps.Keys(by)), func(id string) string {
+			return "the data on " + list(by[id]) + " is that of cluster " + id
+		}), "; ")) + "."
 	}
-	if len(down) == 0 || running+b.Healthy >= b.Quorum {
-		if slices.ContainsFunc(j.Members, func(f etcd.MemberFacts) bool { return j.explainsSilence(f.Certificates) }) {
-			return
-		}
-		cause := fmt.Sprintf("%s, which is enough for a quorum of %d, but have no leader.", plural(running+b.Healthy, "voter runs", "voters run"), b.Quorum)
-		if len(down) > 0 {
-			cause += " Down: " + strings.Join(down, ", ") + "."
-		}
-		j.add(Critical, "no-leader", wholeCluster, cause,
-			"An election takes a few seconds: check again. If there is still no leader, the members do not reach each other on their peer URLs: look at the network between them, and at their logs.", starts...)
+	if !j.isOther() && j.findMostHeldID() == "" {
+		j.add(Critical, "several-clusters", wholeCluster, cause,
+			"Find out which cluster the clients should use, write its ID into the inventory (id), and stop etcd on the hosts of the other one.").require(NeedData)
 		return
 	}
-	cause := fmt.Sprintf("%d of %s, and %d are needed. Down: %s.", b.Healthy+running, plural(b.Voters, "voter runs", "voters run"), b.Quorum, strings.Join(down, ", "))
-	cure := "Start the members that are down."
-	if silent {
-		cure = "Look whether the hosts that do not answer are off, cut off or overloaded, and start etcd there again."
+	f := j.add(Critical, "wrong-cluster", wholeCluster, cause, "Check the endpoints, and the ID of the cluster in the inventory.").require(NeedData)
+	for _, r := range j.listRecoveries(nil) {
+		r.Cost = "Only if cluster " + j.id + " is the right one: the other one is stopped, and its data is set aside. " + r.Cost
+		f.offer(r.leaveToPerson())
 	}
-	if len(unborn) > 0 {
-		cause += fmt.Sprintf(" %s counts since its addition, although it has never served.", list(unborn))
-		cure += fmt.Sprintf(" A new member starts on an empty data directory, with --initial-cluster-state=existing and --initial-cluster=%s.", j.initialCluster())
-	}
-	switch {
-	case len(starts) > 0:
-		j.add(Critical, "no-quorum", wholeCluster, cause, cure, lists.AppendNew(nil, starts...)...) // one run may be what several hosts need
-	case !j.inventory():
-		j.add(Critical, "no-quorum", wholeCluster, cause, cure+" With an inventory, the check also reads the hosts, and prints what helps.", j.etcdplay("check")...)
-	case len(lost) == 0:
-		j.add(Critical, "no-quorum", wholeCluster, cause, cure)
-	default:
-		j.add(Critical, "no-quorum", wholeCluster, cause,
-			cure+" Only if these hosts or their data are lost for good, continue with the data of a member that is left. The plan changes nothing yet.",
-			j.etcdplay("plan", "recover-quorum-v3", "--var", "lost="+strings.Join(lost, ","))...)
-	}
-}
-
-// initialCluster is the setting of that name with which a new member starts.
-func (j *judge) initialCluster() string {
-	var all []string
-	for _, m := range j.Cluster.Members {
-		for _, u := range m.PeerURLs {
-			all = append(all, cmp.Or(m.Name, m.Host, "NAME")+"="+u)
-		}
-	}
-	return strings.Join(all, ",")
 }
 
 // capital begins a reason like a sentence.

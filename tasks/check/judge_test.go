@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 var now = time.Date(2026, 12, 1, 12, 0, 0, 0, time.UTC)
@@ -87,7 +88,7 @@ func TestJudge(t *testing.T) {
 				f.Cluster, f.Members = world.Cluster{Why: "no endpoint answers"}, nil
 				f.Hosts[0].State = "failed"
 			},
-			want: "critical unreachable cluster", cause: "No endpoint answers. On the hosts: a: etcd.service has failed.", command: "ssh core@10.0.0.1 sudo systemctl start --no-block etcd.service",
+			want: "critical unreachable cluster", cause: "No endpoint answers. On the hosts: a (etcd.service has failed).", command: "etcdplay run start-member --var hosts=a",
 		},
 		"silent, and no host has data": {
 			members: 1,
@@ -96,7 +97,7 @@ func TestJudge(t *testing.T) {
 				f.Hosts[0].State, f.Hosts[0].NoData = "inactive", true
 				f.Client.Backups = []engine.BackupPlace{{Name: "nas"}}
 			},
-			want: "critical unreachable cluster", cause: "None of them has data of a member.", command: "etcdplay plan bootstrap ; etcdplay plan restore-v3 --var snapshot=latest",
+			want: "critical unreachable cluster", cause: "it has no data in /var/lib/etcd", command: "etcdplay plan bootstrap ; etcdplay plan restore-v3 --var snapshot=/PATH",
 		},
 		"refused": {
 			change: func(f *Facts) {
@@ -135,7 +136,7 @@ func TestJudge(t *testing.T) {
 		"a member is down": {
 			change: func(f *Facts) { f.stop(1) },
 			want:   "critical member-down b", cause: "Member b does not serve: on its host, etcd.service has failed. If one more voter fails, the cluster accepts no writes.",
-			command: "ssh core@10.0.0.2 sudo systemctl start etcd.service ; ssh core@10.0.0.2 sudo journalctl -u etcd.service -n 50 --no-pager",
+			command: "etcdplay run start-member --var hosts=b ; etcdplay run replace-member --var failed=b",
 			verdict: "etcd prod is in danger: 2 of 3 members serve, none may fail.",
 		},
 		"a member is masked": {
@@ -144,7 +145,7 @@ func TestJudge(t *testing.T) {
 				f.Hosts[1].State, f.Hosts[1].AtBoot, f.Hosts[1].Masked = "inactive", false, "masked-runtime"
 			},
 			want: "critical member-down b", cause: "on its host, etcd.service is stopped, and masked",
-			command: "ssh core@10.0.0.2 sudo systemctl unmask --runtime etcd.service ; ssh core@10.0.0.2 sudo systemctl start etcd.service",
+			command: "etcdplay run start-member --var hosts=b ; etcdplay run replace-member --var failed=b",
 		},
 		"members are masked by a run": {
 			change: func(f *Facts) {
@@ -154,7 +155,7 @@ func TestJudge(t *testing.T) {
 					f.Hosts[i].HeldBy = "r1"
 				}
 			},
-			want: "critical no-quorum cluster", cause: "b (on its host, etcd.service has failed, masked by run r1 of etcdplay)", command: "etcdplay resume r1",
+			want: "critical no-quorum cluster", cause: "b and c (etcd.service has failed, masked by run r1 of etcdplay)", command: "etcdplay resume r1",
 		},
 		"a member of kubeadm is down": {
 			change: func(f *Facts) { f.stop(1); f.Hosts[1].Manager = "kubeadm" },
@@ -163,14 +164,14 @@ func TestJudge(t *testing.T) {
 		},
 		"a member is starting": {
 			change: func(f *Facts) { f.stop(1); f.Hosts[1].State = "activating" },
-			want:   "warning member-down b", cause: "on its host, etcd.service is starting.", command: "ssh core@10.0.0.2 sudo journalctl -u etcd.service -n 50 --no-pager",
+			want:   "warning member-down b", cause: "on its host, etcd.service is starting.", command: "ssh core@10.0.0.2 sudo journalctl -u etcd.service -n 50 --no-pager ; etcdplay run start-member --var hosts=b --var restart=true ; etcdplay run replace-member --var failed=b",
 		},
 		"a member ends after each start": {
 			change: func(f *Facts) {
 				f.stop(1)
 				f.Hosts[1].State, f.Hosts[1].Loops, f.Hosts[1].Failure = "activating", true, "bind: address already in use"
 			},
-			want: "critical member-down b", cause: "on its host, etcd.service fails soon after each start (bind: address already in use).", command: "ssh core@10.0.0.2 sudo journalctl -u etcd.service -n 50 --no-pager",
+			want: "critical member-down b", cause: "on its host, etcd.service fails soon after each start (bind: address already in use).", command: "etcdplay run start-member --var hosts=b ; etcdplay run replace-member --var failed=b",
 		},
 		"one of five is down, without an inventory": {
 			members: 5, change: func(f *Facts) { f.stop(1); f.hostless() },
@@ -192,13 +193,13 @@ func TestJudge(t *testing.T) {
 				f.stop(1)
 				f.Hosts[1].Failure = "panic: failed to read WAL, cannot be repaired: walpb: crc mismatch"
 			},
-			want: "warning member-down b", cause: "etcd.service has failed (panic: failed to read WAL, cannot be repaired: walpb: crc mismatch).",
+			want: "warning member-down b", cause: "etcd.service has failed (panic: failed to read WAL, cannot be repaired: walpb: crc mismatch); its data is damaged or out of date.",
 			command: "etcdplay run replace-member --var failed=b",
 		},
 		"runs, and does not answer": {
 			members: 5, change: func(f *Facts) { f.stop(1); f.Hosts[1].State = "active" },
 			want: "warning member-down b", cause: "connection refused",
-			command: "ssh core@10.0.0.2 sudo journalctl -u etcd.service -n 50 --no-pager ; ssh core@10.0.0.2 sudo systemctl restart etcd.service",
+			command: "ssh core@10.0.0.2 sudo journalctl -u etcd.service -n 50 --no-pager ; etcdplay run start-member --var hosts=b --var restart=true ; etcdplay run replace-member --var failed=b",
 		},
 		"a host of a sandbox is off": {
 			members: 5, change: func(f *Facts) {
@@ -207,16 +208,16 @@ func TestJudge(t *testing.T) {
 				f.InventoryHosts[1].Connection = engine.Connection{Kind: "sandbox", Dir: "/tmp/my sandbox"}
 			},
 			want: "warning member-down b", cause: "connection refused; its host is unreachable.",
-			command: "etcdplay sandbox start b --dir '/tmp/my sandbox'",
+			command: "etcdplay sandbox start b --dir '/tmp/my sandbox' ; etcdplay run replace-member --var failed=b --var replacement=HOST",
 		},
 		"down, and its disk is full": {
 			members: 5, change: func(f *Facts) { f.stop(1); f.Hosts[1].Free = 0 },
-			want: "warning member-down b", cause: "the disk with its data is full", command: "ssh core@10.0.0.2 sudo df -h /var/lib/etcd ; ssh core@10.0.0.2 sudo systemctl start etcd.service",
+			want: "warning member-down b", cause: "the disk with its data is full", command: "ssh core@10.0.0.2 sudo df -h /var/lib/etcd",
 		},
 		"no quorum": {
 			change: func(f *Facts) { f.stop(1); f.stop(2); f.leaderless(0) },
-			want:   "critical no-quorum cluster", cause: "1 of 3 voters run, and 2 are needed. Down: b (on its host, etcd.service has failed), c (",
-			command: "ssh core@10.0.0.2 sudo systemctl start --no-block etcd.service ; ssh core@10.0.0.3 sudo systemctl start --no-block etcd.service",
+			want:   "critical no-quorum cluster", cause: "1 of 3 voters run, and 2 are needed. Down: b and c (etcd.service has failed).",
+			command: "etcdplay run start-member --var hosts=b,c",
 			verdict: "etcd prod is down: 0 of 3 members serve, and writes need 2.",
 		},
 		"no quorum, without an inventory": {
@@ -230,7 +231,7 @@ func TestJudge(t *testing.T) {
 				f.leaderless(0)
 				f.Hosts[1].State, f.Hosts[2].State = "active", "active"
 			},
-			want: "critical no-quorum cluster", command: "ssh core@10.0.0.2 sudo systemctl restart etcd.service ; ssh core@10.0.0.3 sudo systemctl restart etcd.service",
+			want: "critical no-leader cluster", command: "ssh core@10.0.0.2 sudo journalctl -u etcd.service -n 50 --no-pager ; ssh core@10.0.0.3 sudo journalctl -u etcd.service -n 50 --no-pager ; etcdplay run start-member --var hosts=b,c --var restart=true",
 		},
 		"no quorum since a second member was added": {
 			members: 2, change: func(f *Facts) {
@@ -240,7 +241,7 @@ func TestJudge(t *testing.T) {
 				m.Name, m.ClientURLs, m.Why = "", nil, "has not started"
 				f.Hosts[1].State, f.Hosts[1].Alone = "inactive", true
 			},
-			want: "critical no-quorum cluster", cause: "b counts since its addition, although it has never served.", command: "",
+			want: "critical no-quorum cluster", cause: "it counts since its addition, although it has never served", command: "",
 		},
 		"two of three refuse this program": {
 			change: func(f *Facts) {
@@ -283,7 +284,7 @@ func TestJudge(t *testing.T) {
 				m := &f.Cluster.Members[3]
 				m.Name, m.ClientURLs, m.Why, m.Host = "", nil, "has not started", ""
 			},
-			want: "critical member-not-started 4\nnote even-voters cluster\nnote not-in-inventory 4\nnote not-a-member d", command: "etcdctl --endpoints=https://10.0.0.1:2379 --cacert=ca.pem member remove 4",
+			want: "critical member-not-started 4\nwarning not-a-member d\nnote even-voters cluster\nnote not-in-inventory 4", command: "etcdplay run remove-member --var id=4",
 		},
 		"data of another cluster": {
 			members: 5, change: func(f *Facts) { f.stop(2); f.Cluster.Members[2].Foreign = "c2" },
@@ -322,17 +323,17 @@ func TestJudge(t *testing.T) {
 				f.Members[1].Size = 2 << 30
 			},
 			want: "critical alarm-nospace cluster", cause: "the alarm NOSPACE of b and 99 (no longer a member): the fullest database, that of b, has 2.0 GiB, and its quota is 2.0 GiB.",
-			command: "etcdplay run free-space", verdict: "etcd prod refuses writes: 3 of 3 members serve, 1 may fail.",
+			command: "etcdplay run free-space ; etcdplay run configure --var set=quota-backend-bytes=8GiB", verdict: "etcd prod refuses writes: 3 of 3 members serve, 1 may fail.",
 		},
 		"no space, and only two members": {
 			members: 2, change: func(f *Facts) {
 				f.Cluster.Alarms, f.Members[1].Size = []world.Alarm{{Member: "2", Kind: "NOSPACE"}}, 2<<30
 			},
-			want: "critical alarm-nospace cluster\nwarning no-tolerance cluster", command: "etcdplay run free-space --var allow_downtime=true",
+			want: "critical alarm-nospace cluster\nwarning no-tolerance cluster", command: "etcdplay run free-space --var allow_downtime=true ; etcdplay run configure --var set=quota-backend-bytes=8GiB --var allow_downtime=true",
 		},
 		"no space, left by a removed member": {
 			change: func(f *Facts) { f.Cluster.Alarms = []world.Alarm{{Member: "99", Kind: "NOSPACE"}} },
-			want:   "critical alarm-nospace cluster", cause: "has 600 MiB", command: "etcdctl --endpoints=https://10.0.0.1:2379 --cacert=ca.pem alarm disarm",
+			want:   "critical alarm-nospace cluster", cause: "has 600 MiB", command: "etcdplay run disarm-alarm --var alarm=NOSPACE",
 		},
 		"corrupt": {
 			change: func(f *Facts) {
@@ -346,7 +347,7 @@ func TestJudge(t *testing.T) {
 				f.Cluster.Alarms = []world.Alarm{{Kind: "CORRUPT"}}
 				f.Data = &etcd.Comparison{Revision: 7, Equal: true}
 			},
-			want: "critical alarm-corrupt cluster", cause: "the same data now", command: "etcdctl --endpoints=https://10.0.0.1:2379 --cacert=ca.pem alarm disarm",
+			want: "critical alarm-corrupt cluster", cause: "the same data now", command: "etcdplay run disarm-alarm --var alarm=CORRUPT",
 		},
 		"another alarm": {change: func(f *Facts) { f.Cluster.Alarms = []world.Alarm{{Kind: "TOOHOT"}} }, want: "critical alarm-unknown cluster"},
 		"equal data":    {change: func(f *Facts) { f.Data = &etcd.Comparison{Revision: 7, Equal: true} }},
@@ -445,7 +446,7 @@ func TestJudge(t *testing.T) {
 		},
 		"state new, alone": {change: func(f *Facts) { f.Hosts[0].NewCluster, f.Hosts[0].Alone = "x", true }, want: "warning initial-cluster-state-new a"},
 		"forces new":       {change: func(f *Facts) { f.Hosts[0].ForcesNew = "--force-new-cluster" }, want: "critical force-new-cluster a"},
-		"not at boot":      {change: func(f *Facts) { f.Hosts[0].AtBoot = false }, want: "warning not-at-boot a", command: "ssh core@10.0.0.1 sudo systemctl enable etcd.service"},
+		"not at boot":      {change: func(f *Facts) { f.Hosts[0].AtBoot = false }, want: "warning not-at-boot a", command: "etcdplay run start-member --var hosts=a"},
 		"disk nearly full": {change: func(f *Facts) { f.Hosts[0].Free = 500 << 20 }, want: "warning disk-full a", cause: "has 500 MiB left"},
 		"disk full":        {change: func(f *Facts) { f.Hosts[0].Free = 1 << 20 }, want: "critical disk-full a"},
 		"a host is unread": {change: func(f *Facts) { f.Hosts[0] = HostFacts{Host: "a", Why: "login failed"} }, want: "note host-unread a"},
@@ -517,7 +518,7 @@ func TestJudge(t *testing.T) {
 			if c.want != "" {
 				if first := r.Findings[0]; !strings.Contains(first.Cause, c.cause) {
 					t.Errorf("cause is %q, want %q in it", first.Cause, c.cause)
-				} else if got := strings.Join(first.Commands, " ; "); c.command != "" && got != c.command {
+				} else if got := strings.Join(listCommands(first), " ; "); c.command != "" && got != c.command {
 					t.Errorf("commands are\n%s, want\n%s", got, c.command)
 				}
 			}
@@ -526,6 +527,11 @@ func TestJudge(t *testing.T) {
 			}
 		})
 	}
+}
+
+// listCommands returns the commands of a finding, and then those of its further remedies.
+func listCommands(f Finding) []string {
+	return lists.AppendNew(slices.Clone(f.Commands), lists.Map(f.Remedies, func(r Remedy) string { return r.Command })...)
 }
 
 // leaderless lets the member run without a leader.

@@ -15,6 +15,8 @@ type Remedy struct {
 	Cost     string   // what it stops or loses, in one sentence
 	// Manual is set if only a person can know that this is right, such as that a machine is lost.
 	Manual bool
+	// Rejoins is the hosts whose members it removes only so that they can join again; see Options.
+	Rejoins []string
 }
 
 // Need is what only a person can do.
@@ -57,9 +59,15 @@ func (f *Finding) offer(remedies ...Remedy) *Finding {
 	return f
 }
 
-// require says that the finding lasts until a person has done something on these hosts.
+// require says that a person has to do something on these hosts, unless a remedy helps.
 func (f *Finding) require(need Need, hosts ...string) *Finding {
 	f.Need, f.Hosts = need, hosts
+	return f
+}
+
+// passes says that the finding may end by itself within seconds.
+func (f *Finding) passes() *Finding {
+	f.Passing = true
 	return f
 }
 
@@ -72,7 +80,7 @@ func (f Finding) IsFault() bool {
 
 // completeCommands gives a finding without commands that of its first remedy.
 func (j *judge) completeCommands(f *Finding) {
-	if len(f.Commands) > 0 || len(f.Remedies) == 0 || f.Need != "" {
+	if len(f.Commands) > 0 || len(f.Remedies) == 0 || f.Need != "" && f.Remedies[0].Manual {
 		return
 	}
 	if !j.inventory() {

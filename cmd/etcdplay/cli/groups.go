@@ -22,7 +22,7 @@ type commandGroup struct {
 // commandGroups returns all commands, in the order of the help text.
 func commandGroups(ui *console.Console) []commandGroup {
 	return []commandGroup{
-		{"cluster", "Cluster:", []*cobra.Command{clustercmd.Check(ui), clustercmd.Backups(ui)}},
+		{"cluster", "Cluster:", []*cobra.Command{clustercmd.Check(ui), clustercmd.Repair(ui), clustercmd.Backups(ui)}},
 		{"runs", "Runs:", append(runcmd.Commands(ui), schedulecmd.Schedule(ui), fleetcmd.Fleet(ui))},
 		{"playbooks", "Playbooks:", append([]*cobra.Command{clustercmd.Init(ui)}, playbookcmd.Commands(ui)...)},
 		{"try", "Practice:", []*cobra.Command{

@@ -2,6 +2,7 @@ package render
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/mitchellh/go-wordwrap"
@@ -64,6 +65,20 @@ func (p Paint) finding(f check.Finding, width int) string {
 	}
 	for _, command := range f.Commands {
 		text += checkMargin + "  " + p.cyan(command) + "\n"
+	}
+	for i, r := range f.Remedies {
+		switch {
+		case slices.Contains(f.Commands, r.Command):
+			text += checkMargin + p.faint(wrap(r.Cost)) + "\n"
+			continue
+		case r.Manual:
+			text += checkMargin + wrap("Another way. "+r.Cost) + "\n"
+		case i == 0:
+			text += checkMargin + wrap("Then: "+r.Cost) + "\n"
+		default:
+			text += checkMargin + wrap("If that does not help: "+r.Cost) + "\n"
+		}
+		text += checkMargin + "  " + p.cyan(r.Command) + "\n"
 	}
 	return text
 }

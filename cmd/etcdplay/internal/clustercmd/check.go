@@ -1,4 +1,5 @@
-// Package clustercmd has the commands that look at a cluster and change nothing: check, backups and init.
+// Package clustercmd has the commands that look at a cluster: check, backups and init, which change nothing,
+// and repair, which runs what check advises.
 package clustercmd
 
 import (
@@ -92,6 +93,9 @@ func runCheck(ui *console.Console, f checkFlags, args []string) error {
 		return err
 	}
 	printReport(ui, r)
+	if _, _, ok := r.ChooseRemedy(func(check.Remedy) bool { return false }); ok && !ui.Nagios && len(t.hosts) > 0 {
+		ui.Result(ui.Screen.Paint.RepairOffer(t.naming.Command("repair")))
+	}
 	return exit.With(checkExitCode(ui, r))
 }
 
@@ -119,7 +123,9 @@ func checkTextfile(file string) error {
 func checkOnce(ctx context.Context, ui *console.Console, f checkFlags, t *checkTarget) (check.Report, error) {
 	limited, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	r, err := check.Run(limited, t.look, t.endpoints, check.Options{Hash: f.hash, Hosts: t.hosts, Backups: &t.backups, Naming: t.naming})
+	r, err := check.Run(limited, t.look, t.endpoints, check.Options{
+		Hash: f.hash, Hosts: t.hosts, Backups: &t.backups, Naming: t.naming, SkipData: f.watch, Rejoining: t.rejoining,
+	})
 	switch {
 	case ctx.Err() != nil:
 		return r, runs.ErrInterrupted

@@ -29,8 +29,10 @@ type checkTarget struct {
 	hosts   []engine.HostSpec
 	backups check.Backups
 	naming  check.Naming
-	label   string // names the cluster in metrics, also if it does not answer
-	close   func()
+	// rejoining is the hosts whose members repair has removed, so that they join again.
+	rejoining []string
+	label     string // names the cluster in metrics, also if it does not answer
+	close     func()
 }
 
 // findCheckTarget returns the cluster that the command line means: the one at the addresses,
@@ -173,7 +175,8 @@ func targetOfInventory(ctx context.Context, ui *console.Console, f checkFlags, p
 			t.naming.Spares = append(t.naming.Spares, h.Name)
 		}
 	}
-	t.look = runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: inv.Hosts(c)}, runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept})
+	state, _ := ui.Site.StateDir() // without one, no runs are known
+	t.look = runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: inv.Hosts(c)}, runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept, StateDir: state})
 	t.naming.Select = flagsFor(f.Target, inv, c.Name)
 	return t, nil
 }

@@ -3,6 +3,7 @@ package console
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 )
 
@@ -25,4 +26,10 @@ func (ui *Console) AddValueFlags(cmd *cobra.Command, t *site.Target) {
 // AddPageFlag adds the flag of a command that can write a page.
 func AddPageFlag(cmd *cobra.Command, file *string) {
 	cmd.Flags().StringVar(file, "html", "", "write a page to read and to keep to `FILE`")
+}
+
+// AddAnswerFlags adds the flags that answer the questions of a run.
+func AddAnswerFlags(cmd *cobra.Command, req *operation.Request) {
+	cmd.Flags().BoolVar(&req.Yes, "yes", false, "answer all ordinary questions with yes")
+	cmd.Flags().StringArrayVar(&req.Confirm, "confirm", nil, "`TEXT` to type for a question that --yes does not answer; may be repeated")
 }

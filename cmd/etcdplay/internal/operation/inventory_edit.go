@@ -39,6 +39,9 @@ func (op *Operation) reviewInventory(end *Result) {
 	if facts.Members == nil {
 		return
 	}
+	if op.KeepsMembers {
+		facts.Members, facts.After = op.Program.Cluster.Members, facts.Before
+	}
 	if !slices.Equal(slices.Sorted(slices.Values(facts.Members)), slices.Sorted(slices.Values(op.Program.Cluster.Members))) {
 		end.Members = facts.Members
 	}

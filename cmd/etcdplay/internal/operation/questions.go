@@ -28,7 +28,7 @@ func (op *Operation) answerTask(ctx context.Context, q runs.Question) (string, b
 	case q.Typed == "" && (op.Yes || op.Rehearsal):
 		return answer("yes", "--yes")
 	case op.site.Ask == nil && q.Typed != "":
-		return "", false, errors.New(typedAnswerNeeded(q.Address, q.Typed))
+		return "", false, engine.Tag(errors.New(typedAnswerNeeded(q.Address, q.Typed)), ErrUnconfirmed)
 	case op.site.Ask == nil:
 		return "", false, errors.New("this needs confirmation, but stdin is not a terminal; --yes answers yes")
 	}

@@ -40,6 +40,8 @@ type Request struct {
 	Confirm []string // each answers a question that requires typing this text
 	// WritesInventory lets Run correct the inventory without a question, see Result.Inventory.
 	WritesInventory bool
+	// KeepsMembers says that the members in the inventory are the wanted ones, which later runs bring about.
+	KeepsMembers bool
 
 	// NeedsNoApproval is set for a shipped playbook that does not change the cluster itself.
 	NeedsNoApproval bool
@@ -61,6 +63,9 @@ type Job struct {
 
 // ErrMayRepeat is the answer of a job to the question whether to repeat a task.
 var ErrMayRepeat = errors.New("look at the host; fleet resume --repeat runs the task again")
+
+// ErrUnconfirmed is in the error of a run that has stopped at a question that has to be typed.
+var ErrUnconfirmed = errors.New("nobody has typed the confirmation")
 
 // ErrDone is the error of Open for a past run that was successful.
 var ErrDone = errors.New("the run was successful, so there is nothing to do")

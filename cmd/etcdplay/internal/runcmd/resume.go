@@ -47,7 +47,7 @@ that others have added since are left alone.`,
 
 // continueRun makes cmd carry out the request for the run that its argument names.
 func continueRun(ui *console.Console, cmd *cobra.Command, req *operation.Request) {
-	addAnswerFlags(cmd, req)
+	console.AddAnswerFlags(cmd, req)
 	cmd.Flags().StringArrayVar(&req.Vars, "var", nil, "set a sensitive variable again, `NAME=VALUE`; may be repeated")
 	cmd.RunE = func(_ *cobra.Command, args []string) (err error) {
 		if req.Past, err = ui.Site.OpenRun(args...); err != nil {

@@ -64,13 +64,8 @@ once.`,
 		},
 	}
 	ui.AddTargetFlags(cmd, &req.Target)
-	addAnswerFlags(cmd, &req)
+	console.AddAnswerFlags(cmd, &req)
 	cmd.Flags().BoolVar(&req.Dry, "dry-run", false, "show the plan, without running it")
 	cmd.Flags().BoolVar(&req.AcceptDrift, "accept-drift", false, "continue although the cluster has changed since the plan")
 	return cmd
-}
-
-func addAnswerFlags(cmd *cobra.Command, req *operation.Request) {
-	cmd.Flags().BoolVar(&req.Yes, "yes", false, "answer all ordinary questions with yes")
-	cmd.Flags().StringArrayVar(&req.Confirm, "confirm", nil, "`TEXT` to type for a question that --yes does not answer; may be repeated")
 }

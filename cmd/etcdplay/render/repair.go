@@ -1,0 +1,106 @@
+package render
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mitchellh/go-wordwrap"
+
+	"github.com/etcdplay/etcdplay/tasks/check"
+)
+
+// RepairOffer returns the last lines of a check whose faults repair has a remedy for.
+func (p Paint) RepairOffer(command string) string {
+	return "\nTo repair the cluster step by step, each with its plan and a question:\n  " + p.cyan(command) + "\n"
+}
+
+// RepairStep returns the heading of a step of repair.
+func (p Paint) RepairStep(number int, r check.Remedy, width int) string {
+	return "\n" + p.bold(fmt.Sprintf("Step %d: ", number)) + p.cyan(r.Command) + "\n" + wrapToScreen(r.Cost, width) + "\n\n"
+}
+
+// RepairStepRecord returns the record of type repair_step.
+func RepairStepRecord(number int, f check.Finding, r check.Remedy) Record {
+	return Record{Message: r.Command, Type: "repair_step", Data: struct {
+		Number int    `json:"number"` // a step whose plan fails is not counted
+		Code   string `json:"code"`
+		About  string `json:"about"`
+		RemedyRecord
+	}{number, f.Code, f.About, remedyRecord(r)}}
+}
+
+// How a repair can end.
+const (
+	RepairHealthy = "healthy"
+	RepairPerson  = "person"  // a person has to do something
+	RepairStuck   = "stuck"   // no remedy has helped
+	RepairPlanned = "planned" // of a dry run that has shown a step
+)
+
+// RepairEnd is how a repair has ended.
+type RepairEnd struct {
+	Result string
+	Steps  int             // that were run
+	Faults []check.Finding // that are left
+}
+
+// needs says what a person has to do for each need.
+var needs = map[check.Need]string{
+	check.NeedHost: "bring a host back, or say that it is lost", check.NeedDisk: "see to a disk", check.NeedCertificate: "see to certificates",
+	check.NeedNetwork: "see to the network", check.NeedProgram: "install the right etcd", check.NeedSettings: "correct settings",
+	check.NeedData: "decide which data the cluster continues with",
+}
+
+func (e RepairEnd) describe() string {
+	var todo []string
+	for _, f := range e.Faults {
+		text := needs[f.Need]
+		if len(f.Hosts) > 0 {
+			text += " (" + strings.Join(f.Hosts, ", ") + ")"
+		}
+		if f.Need != "" && !slices.Contains(todo, text) {
+			todo = append(todo, text)
+		}
+	}
+	switch {
+	case e.Result == RepairPlanned:
+		return "That would be the first step. Further ones depend on its result."
+	case e.Result == RepairPerson:
+		return "A person has to " + strings.Join(todo, ", and to ") + ": see above. Then type the same command again."
+	case e.Result == RepairStuck:
+		return "The cluster is not repaired, and no remedy is left that needs no decision of yours. The findings above name the other ways."
+	case e.Steps == 0:
+		return "There is nothing to repair."
+	}
+	return "Repaired in " + count(e.Steps, "step") + "."
+}
+
+// RepairEnd returns the last sentence of a repair.
+func (p Paint) RepairEnd(e RepairEnd, width int) string {
+	text := "\n"
+	for line := range strings.SplitSeq(wrapToScreen(e.describe(), width), "\n") {
+		text += p.bold(line) + "\n"
+	}
+	return text
+}
+
+// Record returns the record of type repair_end.
+func (e RepairEnd) Record() Record {
+	level, findings := "info", []FindingRecord{}
+	if e.Result == RepairPerson || e.Result == RepairStuck {
+		level = "error"
+	}
+	for _, f := range e.Faults {
+		findings = append(findings, findingRecord(f))
+	}
+	return Record{Level: level, Message: e.describe(), Type: "repair_end", Data: map[string]any{"result": e.Result, "steps": e.Steps, "findings": findings}}
+}
+
+// wrapToScreen wraps text to the width of the terminal, which is 0 if there is none.
+func wrapToScreen(text string, width int) string {
+	if width <= 0 {
+		width = 80
+	}
+	return wordwrap.WrapString(text, uint(max(min(width, 100)-1, 20)))
+}

@@ -1,0 +1,190 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/world"
+)
+
+// Two questions decide what helps a member that does not serve: whether its host can run etcd at all,
+// and whether its data can be used. Both are answered from the Evidence. What etcd has written to its
+// log counts only where that shows nothing.
+
+// obstacle is what keeps any etcd from serving on a host, and what a person has to do about it.
+type obstacle struct {
+	need      Need
+	why, cure string // why is "" if describe says it
+	commands  []string
+	elsewhere bool // another finding says it
+}
+
+// findObstacle returns nil if nothing is known to be in the way.
+func (j *judge) findObstacle(h *HostFacts) *obstacle {
+	if h == nil || h.Manager != "" {
+		return nil
+	}
+	e := h.evidence()
+	switch {
+	case h.Why != "":
+		o := &obstacle{need: NeedHost, cure: "Start its host again, or correct its connection in the inventory."}
+		if spec := j.hostSpec(h.Host); spec != nil && spec.Connection.Kind == "sandbox" {
+			o.commands = []string{j.sandbox("start", h.Host)}
+		}
+		return o
+	case h.State == "" && h.Unit != "":
+		return &obstacle{need: NeedProgram, cure: "Install etcd there, or correct the unit in the inventory."}
+	case e.ReadOnly:
+		return &obstacle{
+			need: NeedDisk, why: "the file system of " + h.DataDir + " is read-only",
+			cure: "Find out why, since Linux does that after errors of a disk. Then mount it for writing.", commands: []string{j.onHost(h.Host, "findmnt", "-T", h.DataDir)},
+		}
+	case h.isFull():
+		return &obstacle{need: NeedDisk, cure: "Free space on that disk.", commands: []string{j.onHost(h.Host, "df", "-h", h.DataDir)}}
+	case len(e.Program) > 0:
+		return &obstacle{need: NeedProgram, why: strings.Join(e.Program, "; "), cure: "Install etcd there again."}
+	case j.whyWrongRelease(h) != "":
+		return &obstacle{need: NeedProgram, why: j.whyWrongRelease(h), cure: "Install the release of the cluster there."}
+	case len(h.CertificateProblems) > 0:
+		return &obstacle{need: NeedCertificate, why: "its files for TLS do not work", cure: "Correct them.", elsewhere: true}
+	case h.ForcesNew != "":
+		return &obstacle{need: NeedSettings, why: "its next start would remove all other members", cure: "Remove that setting first.", elsewhere: true}
+	case len(e.Settings) > 0:
+		return &obstacle{need: NeedSettings, why: strings.Join(e.Settings, "; "), cure: "Correct that setting."}
+	case h.otherDataDir != "":
+		return &obstacle{need: NeedSettings, why: h.otherDataDir, cure: "Correct that setting, or the inventory."}
+	case e.Listening != "" && (!h.runs() && !h.Loops || h.Loops && strings.Contains(h.Failure, "address already in use")):
+		return &obstacle{
+			need: NeedNetwork, why: "another program listens at " + e.Listening,
+			cure: "End that program.", commands: []string{j.onHost(h.Host, "ss", "-tlnp")},
+		}
+	}
+	return nil
+}
+
+// whyWrongRelease says why the etcd that the host would start does not fit the cluster; "" if it does.
+func (j *judge) whyWrongRelease(h *HostFacts) string {
+	version, c := h.evidence().Version, j.Cluster
+	if version == "" || h.runs() && c.OnHost(h.Host) != nil && c.OnHost(h.Host).Version != "" {
+		return ""
+	}
+	if c.Version == "" { // no member answers
+		c = world.Cluster{}
+		for i := range j.Hosts {
+			if o := j.Hosts[i].outline(); o != nil && o.Version != "" && j.Hosts[i].Evidence.Data.Cluster == j.id {
+				c.Members = append(c.Members, world.Member{Name: j.Hosts[i].Host, Version: o.Version})
+			}
+		}
+		// A new cluster is at 3.0 until its first leader has spoken. In a downgrade, the data is ready for the lower release.
+		c.Members = slices.DeleteFunc(c.Members, func(m world.Member) bool { return m.Version == "3.0.0" })
+	}
+	if c.MayInstall(version).OK() {
+		return ""
+	}
+	return fmt.Sprintf("its program is etcd %s, which does not work in a cluster of release %s", version, strings.TrimSuffix(c.LowestRelease(), ".0"))
+}
+
+// damageWords match what etcd says at its end if its data is damaged or not its own.
+var damageWords = lazyregexp.New(`crc mismatch|cannot be repaired|tocommit\(\d+\) is out of range|invalid database|checksum error|` +
+	`failed to recover v3 backend|page \d+ already freed|permanently removed|must be removed|Page expected to be|fatal error: fault|` +
+	`cannot use none as id|failed to get all reachable pages|max entry size limit exceeded|illegal wireType|snapshot file doesn't exist`)
+
+// settingWords match what etcd says at its end if it refuses its settings.
+var settingWords = lazyregexp.New(`verify(ing)? flags|flag provided but not defined|invalid value|conflicting environment variable|cannot assign requested address`)
+
+// whyUnusable says why the data on its host cannot be that of the member; "" if nothing speaks against it.
+func (j *judge) whyUnusable(m world.Member) string {
+	h := j.hostFacts(m.Host)
+	d := h.evidence().Data
+	switch {
+	case m.Foreign != "":
+		return "it runs on the data of another cluster, " + m.Foreign
+	case h == nil:
+	case h.NoData, d != nil && !d.Exists:
+		if j.isUnborn(m) && !h.Alone && h.NewCluster == "" {
+			return "" // it is configured to join
+		}
+		return "it has no data in " + h.DataDir
+	case d == nil:
+	case d.Cluster != "" && j.id != "" && d.Cluster != j.id:
+		return "its data is that of another cluster, " + d.Cluster
+	case d.Problem != "":
+		return d.Problem
+	case d.Removed:
+		return "its data is that of a member that was removed"
+	case d.Member != "" && m.ID != "" && d.Member != m.ID:
+		return "its data is that of another member, " + d.Member
+	}
+	// Only the leader knows that a log has lost entries, and tells a member when it starts.
+	if h != nil && (d == nil || j.hasQuorum()) && damageWords.MatchString(h.Failure) {
+		return "its data is damaged or out of date"
+	}
+	return ""
+}
+
+// findCutHosts returns the hosts on which etcd runs, and to which the host gets no connection.
+func (j *judge) findCutHosts(h *HostFacts) (cut []string) {
+	for _, name := range h.evidence().Unreached {
+		other, m := j.hostFacts(name), j.memberOn(name)
+		if other != nil && m != nil && !j.hasMoved(*m) && (m.Health == world.Healthy || other.runs() && other.evidence().Listening != "") {
+			cut = append(cut, name)
+		}
+	}
+	return cut
+}
+
+// describeDown says why a member does not serve, as far as it and its host show.
+func (j *judge) describeDown(m world.Member) string {
+	h := j.hostFacts(m.Host)
+	why := m.Why
+	switch {
+	case h == nil || m.Version != "" || h.describe() == "":
+	case h.Why == "" && (h.State != "active" || !j.Cluster.Known):
+		why = "on its host, " + h.describe()
+	case h.Why == noAnswer:
+		why = "its host does not answer"
+	case h.Why != "" && strings.Contains(m.Why, h.Why): // the member was to be reached through its host
+		why = h.Why
+	case strings.HasPrefix(h.Why, "host is unreachable"):
+		why += "; its " + h.Why
+	default:
+		why += "; its host: " + h.describe()
+	}
+	found := j.whyUnusable(m)
+	if o := j.findObstacle(h); o != nil {
+		found = o.why
+	} else if found == "" {
+		found = h.evidence().Unowned
+	}
+	if found != "" && !strings.Contains(why, found) {
+		why += "; " + found
+	}
+	return why
+}
+
+// canStart reports whether the member does not run, and nothing is known that keeps it from serving.
+func (j *judge) canStart(m world.Member) bool {
+	h := j.hostFacts(m.Host)
+	return h != nil && h.Manager == "" && m.Health != world.Healthy && (!h.runs() || h.evidence().Frozen) &&
+		j.findObstacle(h) == nil && j.whyUnusable(m) == "" && j.findHolder(h) == nil
+}
+
+// startMembers returns the remedy that starts these hosts, or restarts those on which etcd runs.
+func (j *judge) startMembers(hosts ...string) Remedy {
+	vars := []string{"hosts=" + listHosts(hosts)}
+	has := func(is func(h *HostFacts) bool) bool {
+		return slices.ContainsFunc(hosts, func(name string) bool { return is(j.hostFacts(name)) })
+	}
+	if has(func(h *HostFacts) bool {
+		m := j.memberOn(h.Host)
+		return h.runs() && (m == nil || m.Health != world.Healthy)
+	}) {
+		vars = append(vars, "restart=true")
+	}
+	if has(func(h *HostFacts) bool { return h.evidence().Unowned != "" }) {
+		vars = append(vars, "own_data=true")
+	}
+	return j.newRemedy(costsNothing, "start-member", vars...)
+}

@@ -1,0 +1,227 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/snapshot"
+)
+
+// withData is healthy for a cluster at revision 50 and index 100, whose inventory has the addresses.
+func withData(n int) Facts {
+	f := healthy(n)
+	for i := range f.Cluster.Members {
+		m := &f.Cluster.Members[i]
+		m.Revision, m.Applied = 50, 100
+		f.InventoryHosts[i].Member.PeerURLs = slices.Clone(m.PeerURLs)
+	}
+	return f
+}
+
+// examine gives the host the evidence of whole data, and returns that data.
+func (f *Facts) examine(i int) *snapshot.Holdings {
+	d := &snapshot.Holdings{
+		Exists: true, LogReadable: true, Whole: true, Member: fmt.Sprint(i + 1), Cluster: "c1", Index: 100, Commit: 100, Applied: 100, Revision: 50,
+		Outline: &snapshot.Outline{Revision: 50, Applied: 100, Version: "3.7.0"},
+	}
+	for _, m := range healthy(len(f.Hosts)).Cluster.Members {
+		d.Outline.Members = append(d.Outline.Members, snapshot.OutlineMember{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs})
+	}
+	f.Hosts[i].Evidence = &Evidence{Data: d}
+	return d
+}
+
+// fail stops the member, and returns its data.
+func (f *Facts) fail(i int) *snapshot.Holdings {
+	f.stop(i)
+	return f.examine(i)
+}
+
+// cutPower lets no member answer, and returns the data of all.
+func (f *Facts) cutPower() (data []*snapshot.Holdings) {
+	for i := range f.Hosts {
+		data = append(data, f.fail(i))
+	}
+	f.Cluster, f.Members = world.Cluster{Why: "no endpoint answers"}, nil
+	return data
+}
+
+// wait lets etcd run on the host, and wait for a quorum.
+func (f *Facts) wait(i int) {
+	h := &f.Hosts[i]
+	h.State, h.Evidence.Listening = "activating", "its address"
+	h.Evidence.Data.Locked, h.Evidence.Data.Whole, h.Evidence.Data.Revision, h.Evidence.Data.Applied = true, false, 0, 0
+}
+
+func (f *Facts) addBackup(revision int64) {
+	record := backup.Record{Name: "night", ClusterID: "c1", Revision: revision, Taken: now.Add(-time.Hour)}
+	f.Backups = []backup.Contents{{Backups: []backup.Backup{{State: backup.Complete, Record: record}}}}
+}
+
+func damage(d *snapshot.Holdings) {
+	d.Problem, d.Whole, d.Outline = "the database is damaged", false, nil
+}
+
+func setProgress(d *snapshot.Holdings, index uint64, revision int64) {
+	d.Index, d.Commit, d.Applied, d.Outline.Applied, d.Revision, d.Outline.Revision = index, index, index, index, revision, revision
+}
+
+// TestDiagnosis has the remedies that repair would try if none helped, and then what it would ask of a person.
+func TestDiagnosis(t *testing.T) {
+	for name, c := range map[string]struct {
+		members int // 3 if zero
+		change  func(f *Facts)
+		want    string
+	}{
+		"healthy":                   {change: func(*Facts) {}},
+		"stopped":                   {change: func(f *Facts) { f.fail(1) }, want: "start-member hosts=b; replace-member failed=b"},
+		"damaged, whatever it says": {change: func(f *Facts) { damage(f.fail(1)) }, want: "replace-member failed=b"},
+		"data of another member":    {change: func(f *Facts) { f.fail(1).Member = "3" }, want: "replace-member failed=b"},
+		"its log has lost entries": {
+			change: func(f *Facts) { f.fail(1); f.Hosts[1].Failure = "tocommit(100) is out of range" }, want: "replace-member failed=b",
+		},
+		"frozen": {
+			change: func(f *Facts) { f.fail(1); f.wait(1); f.Hosts[1].State, f.Hosts[1].Evidence.Frozen = "active", true },
+			want:   "start-member hosts=b restart=true; replace-member failed=b",
+		},
+		"wrong owner": {
+			change: func(f *Facts) { f.fail(1); f.Hosts[1].Evidence.Unowned = "x" }, want: "start-member hosts=b own_data=true; replace-member failed=b",
+		},
+		"damaged, on a full disk": {change: func(f *Facts) { damage(f.fail(1)); f.Hosts[1].Free = 0 }, want: "disk b"},
+		"read-only":               {change: func(f *Facts) { f.fail(1); f.Hosts[1].Evidence.ReadOnly = true }, want: "disk b"},
+		"an older release":        {change: func(f *Facts) { f.fail(1); f.Hosts[1].Evidence.Version = "3.6.16" }, want: "program b"},
+		"its port is taken":       {change: func(f *Facts) { f.fail(1); f.Hosts[1].Evidence.Listening = "x" }, want: "network b"},
+		"etcd names a setting": {
+			change: func(f *Facts) { f.fail(1); f.Hosts[1].Failure = "failed to verify flags" }, want: "start-member hosts=b; settings b",
+		},
+		"cut off": {
+			change: func(f *Facts) { f.fail(1); f.wait(1); f.Hosts[1].Evidence.Unreached = []string{"a", "c"} }, want: "network b",
+		},
+		"a new address": {
+			change: func(f *Facts) {
+				f.examine(1)
+				f.Cluster.Members[1].Host, f.InventoryHosts[1].Member.PeerURLs = "", []string{"https://10.0.0.12:2380"}
+			},
+			want: "change-address hosts=b",
+		},
+		"one stopped and one damaged": {
+			members: 5, change: func(f *Facts) { damage(f.fail(1)); f.fail(3) },
+			want: "start-member hosts=d; replace-member failed=b; replace-member failed=d",
+		},
+		"masked by an open run": {
+			change: func(f *Facts) { f.fail(1); f.Hosts[1].HeldBy, f.Runs = "r1", []RunFacts{{ID: "r1", Open: true}} }, want: "resume r1; abort r1",
+		},
+		"masked by a closed run": {
+			change: func(f *Facts) { f.fail(1); f.Hosts[1].HeldBy, f.Runs = "r1", []RunFacts{{ID: "r1"}} },
+			want:   "start-member hosts=b; replace-member failed=b",
+		},
+		"removed by hand": {
+			change: func(f *Facts) { f.fail(2).Removed = true; f.Cluster.Members = f.Cluster.Members[:2] },
+			want:   "join-member new=c set_old_data_aside=true",
+		},
+		"removed by a run": {
+			change: func(f *Facts) {
+				f.fail(2)
+				f.Cluster.Members, f.Hosts[2].HeldBy, f.Runs = f.Cluster.Members[:2], "r1", []RunFacts{{ID: "r1", Succeeded: true}}
+			},
+		},
+		"only a stranger answers": {
+			change: func(f *Facts) { f.fail(1); f.fail(2); f.Cluster.ID, f.Cluster.Members = "c2", f.Cluster.Members[:1] }, want: "data b; data c",
+		},
+		"the member that is down has more": {
+			change: func(f *Facts) { setProgress(f.fail(1), 120, 70) },
+			want:   "restore-v3 snapshot=/var/lib/etcd/member/snap/db snapshot_on=b snapshot_from_data_dir=true even_if_healthy=true",
+		},
+		"it has more, and can catch up": {change: func(f *Facts) { setProgress(f.fail(1), 100, 70) }, want: "start-member hosts=b"},
+		"the backup has more":           {change: func(f *Facts) { f.addBackup(70) }, want: "restore-v3 snapshot=night even_if_healthy=true"},
+
+		"a power cut":              {change: func(f *Facts) { f.cutPower() }, want: "start-member hosts=a,b,c"},
+		"a power cut, one damaged": {change: func(f *Facts) { damage(f.cutPower()[1]) }, want: "start-member hosts=a,c"},
+		"two old copies": {
+			change: func(f *Facts) { d := f.cutPower(); setProgress(d[0], 20, 10); setProgress(d[1], 20, 10) }, want: "start-member hosts=a,c",
+		},
+		"two old copies, and the log of the third is damaged": {
+			change: func(f *Facts) {
+				d := f.cutPower()
+				setProgress(d[0], 20, 10)
+				setProgress(d[1], 20, 10)
+				d[2].Problem, d[2].LogReadable, d[2].Cluster, d[2].Member = "cannot read the log", false, "", ""
+			},
+			want: "recover-quorum-v3",
+		},
+		"the survivor waits": {
+			change: func(f *Facts) { d := f.cutPower(); damage(d[0]); damage(d[1]); f.wait(2); f.addBackup(30) },
+			want:   "recover-quorum-v3; restore-v3 snapshot=night",
+		},
+		"the survivor has less than the backup": {
+			change: func(f *Facts) { d := f.cutPower(); damage(d[0]); damage(d[1]); f.wait(2); f.addBackup(70) },
+			want:   "restore-v3 snapshot=night; recover-quorum-v3",
+		},
+		"the only member is damaged": {members: 1, change: func(f *Facts) { damage(f.cutPower()[0]); f.addBackup(30) }, want: "restore-v3 snapshot=night"},
+		"and there is no backup":     {members: 1, change: func(f *Facts) { damage(f.cutPower()[0]) }, want: "data"},
+		"one damaged and one off": {
+			change: func(f *Facts) { damage(f.cutPower()[0]); f.Hosts[1] = HostFacts{Host: "b", Why: noAnswer} }, want: "host b",
+		},
+		"two damaged, and a disk is full": {
+			change: func(f *Facts) { d := f.cutPower(); damage(d[0]); damage(d[1]); f.Hosts[0].Free = 0 }, want: "disk a",
+		},
+		"two have data of other clusters": {
+			change: func(f *Facts) {
+				d := f.cutPower()
+				d[0].Cluster, d[1].Cluster, f.Client.ID = "c2", "c3", "c1"
+				f.wait(0)
+			},
+			want: "recover-quorum-v3 even_if_other=true survivor=c",
+		},
+		"the inventory has the ID from before a restore": {
+			change: func(f *Facts) { d := f.cutPower(); d[0].Cluster, d[1].Cluster, f.Client.ID = "c2", "c2", "c1" }, want: "data",
+		},
+		"all have moved": {
+			change: func(f *Facts) {
+				f.cutPower()
+				for i := range f.Hosts {
+					f.wait(i)
+					f.InventoryHosts[i].Member.PeerURLs = []string{fmt.Sprintf("https://10.0.1.%d:2380", i)}
+				}
+			},
+			want: "change-address hosts=a,b,c; recover-quorum-v3",
+		},
+		"all wait, and are cut apart": {
+			members: 2, change: func(f *Facts) { f.cutPower(); f.wait(0); f.wait(1); f.Hosts[0].Evidence.Unreached = []string{"b"} }, want: "network b a",
+		},
+		"a restore is half done": {
+			change: func(f *Facts) { f.cutPower(); f.Hosts[1].HeldBy, f.Runs = "r1", []RunFacts{{ID: "r1", Open: true}} }, want: "resume r1",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := withData(3)
+			if c.members > 0 {
+				f = withData(c.members)
+			}
+			c.change(&f)
+			r := Judge(f)
+			var got, tried []string
+			for {
+				_, next, ok := r.ChooseRemedy(func(r Remedy) bool { return slices.Contains(tried, r.Command) })
+				if !ok {
+					break
+				}
+				tried = append(tried, next.Command)
+				got = append(got, strings.NewReplacer("etcdplay run ", "", "etcdplay ", "", "--var ", "").Replace(next.Command))
+			}
+			for _, found := range r.Faults() {
+				if found.Need != "" {
+					got = append(got, strings.Join(append([]string{string(found.Need)}, found.Hosts...), " "))
+				}
+			}
+			if text := strings.Join(got, "; "); text != c.want || (c.want == "") != (len(r.Faults()) == 0) {
+				t.Errorf("got  %s\nwant %s\nfindings: %+v", text, c.want, r.Findings)
+			}
+		})
+	}
+}

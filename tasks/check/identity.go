@@ -1,0 +1,151 @@
+package check
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/snapshot"
+)
+
+// hostsByCluster returns the hosts on which no member serves, by the ID of the cluster whose data they have.
+func (j *judge) hostsByCluster() map[string][]string {
+	by := map[string][]string{}
+	for _, h := range j.Hosts {
+		if d := h.evidence().Data; d != nil && d.Cluster != "" {
+			by[d.Cluster] = append(by[d.Cluster], h.Host)
+		}
+	}
+	return by
+}
+
+// pinnedID is the ID of the cluster in the inventory; "" if it has none.
+func (j *judge) pinnedID() string {
+	return strings.ToLower(strings.TrimLeft(strings.TrimPrefix(j.Client.ID, "0x"), "0"))
+}
+
+// findClusterID returns the ID of the cluster that the inventory means. It is "" if no data shows it,
+// or if the hosts have data of several clusters and nothing decides between them.
+func (j *judge) findClusterID() string {
+	by := j.hostsByCluster()
+	switch {
+	case j.pinnedID() != "":
+		return j.pinnedID()
+	case j.Cluster.Known:
+		return j.Cluster.ID
+	case j.findMostHeldID() != "":
+		return j.findMostHeldID()
+	}
+	newest := j.findNewestBackup("")
+	restored := slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { d := h.evidence().Data; return d != nil && d.RestoredFrom != "" })
+	switch {
+	case len(by) == 1:
+		return slices.Collect(maps.Keys(by))[0]
+	case newest != nil && !restored: // else the backup may be of the cluster before the restore
+		return newest.ClusterID
+	}
+	return ""
+}
+
+// findMostHeldID returns the ID of the cluster whose data a majority of the hosts has; "" if there is none.
+func (j *judge) findMostHeldID() string {
+	for id, hosts := range j.hostsByCluster() {
+		if len(hosts) >= world.Quorum(len(j.Hosts)) {
+			return id
+		}
+	}
+	return ""
+}
+
+// findNewestBackup returns the newest good backup of the cluster with this ID, or with "" of any. It
+// was complete before the check began. Nil if there is none.
+func (j *judge) findNewestBackup(id string) (newest *backup.Backup) {
+	for _, place := range j.Backups {
+		b := backup.NewestGood(backup.OfCluster(place.Backups, id), j.Now)
+		if b != nil && b.Taken.Before(j.Now) && (newest == nil || b.Taken.After(newest.Taken)) {
+			newest = b
+		}
+	}
+	return newest
+}
+
+// listMembers returns the members, each with its host as far as addresses or data show it. If no member
+// answers, the list is that of the database that goes furthest, or else the inventory's.
+func (j *judge) listMembers() []world.Member {
+	members := slices.Clone(j.Cluster.Members)
+	if !j.Cluster.Known {
+		members = j.listStoredMembers()
+	}
+	c := world.Cluster{Members: members}
+	for _, h := range j.Hosts {
+		if d := h.evidence().Data; d != nil && d.Cluster == j.id && c.OnHost(h.Host) == nil {
+			if m := c.Member(d.Member); m != nil && m.Host == "" {
+				m.Host = h.Host
+			}
+		}
+	}
+	return members
+}
+
+func (j *judge) listStoredMembers() (members []world.Member) {
+	var best *snapshot.Outline
+	for i := range j.Hosts {
+		h := &j.Hosts[i]
+		if o := h.outline(); o != nil && len(o.Members) > 0 && h.Evidence.Data.Cluster == j.id && (best == nil || o.Applied > best.Applied) {
+			best = o
+		}
+	}
+	const silent = "it does not answer"
+	if best == nil {
+		for _, h := range j.Hosts {
+			members = append(members, world.Member{Name: h.Host, Host: h.Host, Why: silent})
+		}
+		return members
+	}
+	for _, stored := range best.Members {
+		m := world.Member{ID: stored.ID, Name: stored.Name, PeerURLs: stored.PeerURLs, Learner: stored.Learner, Why: silent}
+		for _, h := range j.InventoryHosts {
+			if sharesURL(h.Member.PeerURLs, m.PeerURLs) {
+				m.Host = h.Name
+			}
+		}
+		members = append(members, m)
+	}
+	return members
+}
+
+func sharesURL(a, b []string) bool {
+	return slices.ContainsFunc(a, func(url string) bool { return slices.Contains(b, url) })
+}
+
+// hasMoved reports whether the member list has another address for the member than its host has.
+func (j *judge) hasMoved(m world.Member) bool {
+	spec := j.hostSpec(m.Host)
+	return spec != nil && len(spec.Member.PeerURLs) > 0 && len(m.PeerURLs) > 0 && !sharesURL(spec.Member.PeerURLs, m.PeerURLs)
+}
+
+// memberOn returns the member that listMembers has found on a host; nil if there is none.
+func (j *judge) memberOn(host string) *world.Member {
+	return (&world.Cluster{Members: j.members}).OnHost(host)
+}
+
+// isUnborn reports whether the member was added and has never served.
+func (j *judge) isUnborn(m world.Member) bool {
+	if j.Cluster.Known {
+		return len(m.ClientURLs) == 0
+	}
+	// Before etcd 3.5, a database has no name of a member that was added later.
+	d := j.hostFacts(m.Host).evidence().Data
+	return m.Name == "" && (d == nil || d.Member != m.ID)
+}
+
+// labelOf names a member of listMembers.
+func (j *judge) labelOf(m world.Member) string {
+	if j.Cluster.Known {
+		return j.Cluster.UniqueLabel(m)
+	}
+	return cmp.Or(m.Host, m.Label())
+}

@@ -1,0 +1,82 @@
+package check
+
+import (
+	"fmt"
+	"path"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine/world"
+)
+
+// A cluster can serve and have lost writes: a majority of its members has started on old copies of
+// their data, or on none. A member that is down, or a backup, then has a higher revision than the cluster.
+
+// findProgress returns the highest revision and the highest applied index of the members that answer.
+func (j *judge) findProgress() (revision int64, applied uint64) {
+	for _, m := range j.Cluster.Members {
+		revision, applied = max(revision, m.Revision), max(applied, m.Applied)
+	}
+	return revision, applied
+}
+
+// isAhead reports whether a database of this cluster, on a host where etcd does not run, has a higher
+// revision than the cluster.
+func (j *judge) isAhead(h *HostFacts) bool {
+	d := h.evidence().Data
+	revision, _ := j.findProgress()
+	return j.hasQuorum() && d != nil && d.Whole && !h.runs() && j.isOwnData(h) && d.Revision > revision
+}
+
+// isOwnData reports whether the data on a host is of this cluster. Its log has the ID; without a log,
+// the members in its database show it.
+func (j *judge) isOwnData(h *HostFacts) bool {
+	d := h.evidence().Data
+	if d == nil || d.Cluster != "" || d.Outline == nil {
+		return d != nil && (j.id == "" || d.Cluster == j.id)
+	}
+	listed := world.Cluster{Members: j.members}
+	for _, m := range d.Outline.Members {
+		if listed.Member(m.ID) != nil || listed.OnHost(h.Host) != nil && listed.OnHost(h.Host).ID == "" && sharesURL(m.PeerURLs, j.hostSpec(h.Host).Member.PeerURLs) {
+			return true
+		}
+	}
+	return false
+}
+
+// canCatchUp reports whether a member that is ahead can simply start: the cluster has all entries of its
+// log, and has only lost their effect. Once it serves, the others are replaced.
+func (j *judge) canCatchUp(m world.Member) bool {
+	_, applied := j.findProgress()
+	return j.whyUnusable(m) == "" && j.hostFacts(m.Host).Evidence.Data.Applied <= applied
+}
+
+// judgeHistory finds the database or the backup that has the most writes that the cluster lacks.
+func (j *judge) judgeHistory() {
+	if !j.hasQuorum() {
+		return
+	}
+	revision, _ := j.findProgress()
+	most, cause := revision, ""
+	var restore Remedy
+	const cost = "Clients are stopped meanwhile, and what they have written since the loss is lost. It has to be confirmed by typing."
+	if b := j.findNewestBackup(j.id); b != nil && b.ClusterID == j.id && b.Revision > most {
+		most, cause = b.Revision, "its backup of "+b.Taken.UTC().Format(time.DateTime)
+		restore = j.newRemedy(cost, "restore-v3", "snapshot="+b.Name, "even_if_healthy=true")
+	}
+	for i := range j.Hosts {
+		h := &j.Hosts[i]
+		if !j.isAhead(h) || h.Evidence.Data.Revision < most {
+			continue
+		}
+		if m := j.memberOn(h.Host); m != nil && j.canCatchUp(*m) && h.Failure == "" {
+			return
+		}
+		most, cause = h.Evidence.Data.Revision, "the database on "+h.Host
+		restore = j.newRemedy(cost, "restore-v3",
+			"snapshot="+path.Join(h.DataDir, "member/snap/db"), "snapshot_on="+h.Host, "snapshot_from_data_dir=true", "even_if_healthy=true")
+	}
+	if cause != "" {
+		j.add(Critical, "data-went-back", wholeCluster, fmt.Sprintf("The cluster has lost writes: it is at revision %d, but %s has revision %d.", revision, cause, most),
+			"Restore the cluster from that. If it was set back on purpose, make a new backup, and replace the members that are down.").offer(restore)
+	}
+}

@@ -1,0 +1,107 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
+)
+
+// RunFacts is a run on the cluster, as this machine has recorded it.
+type RunFacts struct {
+	ID, Playbook string
+	Going        bool // a process works on it
+	Open         bool // it has stopped, and can be resumed
+	Succeeded    bool
+}
+
+// readRuns returns the runs that are at work on the cluster, the last one if it was interrupted, and those
+// that have masked a unit.
+func readRuns(look engine.Look, hosts []HostFacts) (found []RunFacts) {
+	if look.StateDir == "" {
+		return nil
+	}
+	ids, _ := runs.FindGoing(look.StateDir) // a folder that cannot be read shows no runs
+	if r := runs.FindInterrupted(look.StateDir, look.Cluster.Name); r != nil {
+		ids = append(ids, r.Identity.ID)
+	}
+	for _, h := range hosts {
+		if h.HeldBy != "" {
+			ids = append(ids, h.HeldBy)
+		}
+	}
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
+		r, err := runs.OpenRun(look.StateDir, id)
+		if err != nil || r.Apart || r.Cluster != look.Cluster.Name {
+			continue
+		}
+		found = append(found, RunFacts{
+			ID: id, Playbook: r.Playbook.Name, Going: r.State == runs.RunGoing, Succeeded: r.State == runs.RunOK,
+			Open: slices.Contains([]runs.RunState{runs.RunFailed, runs.RunStopped, runs.RunUnknown, runs.RunRefused}, r.State),
+		})
+	}
+	return found
+}
+
+// findRun returns nil for a run that this machine does not have.
+func (j *judge) findRun(id string) *RunFacts {
+	if i := slices.IndexFunc(j.Runs, func(r RunFacts) bool { return r.ID == id }); i >= 0 {
+		return &j.Runs[i]
+	}
+	return nil
+}
+
+// findHolder returns the run that keeps etcd on the host from starting, unless it is known to have ended.
+// To start etcd with data that the run has not finished could split the cluster.
+func (j *judge) findHolder(h *HostFacts) *RunFacts {
+	if h == nil || h.HeldBy == "" {
+		return nil
+	}
+	switch run := j.findRun(h.HeldBy); {
+	case run == nil:
+		return &RunFacts{ID: h.HeldBy}
+	case run.Open || run.Going:
+		return run
+	}
+	return nil
+}
+
+// continueRun returns the remedies for a run that has not ended. Without a quorum it may be in the middle of
+// a restore, and only a person gives that up.
+func (j *judge) continueRun(run RunFacts) []Remedy {
+	remedy := func(verb, cost string) Remedy {
+		return Remedy{Verb: verb, Playbook: run.Playbook, RunID: run.ID, Command: command("etcdplay", verb, run.ID), Cost: cost}
+	}
+	resume, abort := remedy("resume", "It costs what is left of its plan."), remedy("abort", "The run is closed, and what it has half done is taken back as far as possible.")
+	switch {
+	case run.Going:
+		return nil
+	case !run.Open:
+		resume.Cost = "This machine does not have that run: type it where the run began."
+		return []Remedy{resume.leaveToPerson()}
+	case !j.hasQuorum():
+		return []Remedy{resume, abort.leaveToPerson()}
+	}
+	return []Remedy{resume, abort}
+}
+
+// judgeRuns names the runs that may explain the other findings, so it comes after them.
+func (j *judge) judgeRuns() {
+	level := Note
+	if slices.ContainsFunc(j.findings, Finding.IsFault) {
+		level = Warning
+	}
+	for _, run := range j.Runs {
+		switch holds := slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.HeldBy == run.ID }); {
+		case run.Going:
+			j.add(level, "run-at-work", wholeCluster, fmt.Sprintf("Run %s (%s) is at work on the cluster, and may stop members for a while.", run.ID, run.Playbook),
+				"Wait for its end before you change anything.")
+		case run.Open && !holds:
+			f := j.add(level, "run-open", wholeCluster, fmt.Sprintf("Run %s (%s) was interrupted, so its changes may be half done.", run.ID, run.Playbook), "Continue it, or close it.")
+			for _, r := range j.continueRun(run) {
+				f.offer(r.leaveToPerson())
+			}
+		}
+	}
+}
