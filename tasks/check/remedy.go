@@ -35,7 +35,7 @@ const (
 // Costs that several remedies have.
 const (
 	costsNothing = "Nothing is lost."
-	costsACopy   = "Nothing is lost: the member gets the data of the others, and its own is set aside."
+	costsACopy   = "Nothing is lost, and its old data is set aside."
 )
 
 // newRemedy returns a run of a shipped playbook. Each of vars is NAME=VALUE.
