@@ -1,0 +1,233 @@
+// Package drill judges from outside whether etcdplay's advice cures a broken cluster. It runs
+// etcdplay as a process, does only what that says, and looks at the members with etcd's own client
+// and libraries. It must not import any code of etcdplay, nor know how a Site breaks its machines.
+//
+// Begin writes known keys and takes a backup. Then the caller applies faults, and calls Judge.
+package drill
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"maps"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Site is the machines of one cluster. Its inventory has a place for backups.
+type Site interface {
+	// Hosts returns all machines with their present addresses: spares too, and those that are off.
+	Hosts(ctx context.Context) ([]Host, error)
+	// Login returns what a client needs: nil without TLS, and "" if the user root has no password.
+	Login() (config *tls.Config, password string, err error)
+	// Etcdplay returns the program with these arguments, and the inventory in its environment.
+	Etcdplay(ctx context.Context, args ...string) *exec.Cmd
+	// Kill ends the member on a host at once, and keeps it down until Start.
+	Kill(ctx context.Context, host string) error
+	// Start starts it again. It need not wait until the member serves.
+	Start(ctx context.Context, host string) error
+	// Mend does what the fault needs a person to do on its hosts, and no more.
+	Mend(ctx context.Context, f Fault) error
+}
+
+// Host is one machine. The judge connects to no other addresses than those of hosts.
+type Host struct {
+	Name      string
+	ClientURL string
+	DataDir   string // the member's data directory as a path on this machine; "" if it cannot be read
+}
+
+// Fault is a fault that was applied. The tags are those of `sandbox wreck --list --json`.
+type Fault struct {
+	Kind    string   `json:"kind"`
+	Need    string   `json:"need"`    // what only a person can do about it; "" for nothing
+	Lost    bool     `json:"lost"`    // its machines never come back
+	Cluster bool     `json:"cluster"` // it concerns all members, whichever hosts it has
+	Hosts   []string `json:"-"`
+}
+
+// Rule is one of the four rules of a drill.
+type Rule string
+
+const (
+	// Tolerance: if check says that a member may fail, it can be killed and started again while
+	// writes go on, and all members have the same data.
+	Tolerance Rule = "tolerance"
+	// End: the cluster is healthy after at most five steps. Each need that is stated on the way is true.
+	End Rule = "end"
+	// Loss: no acknowledged key is lost that a member or the backup still had, unless a typed
+	// confirmation named the loss.
+	Loss Rule = "loss"
+	// Harm: no step leaves fewer members serving than its plan said, or than before if it fails.
+	Harm Rule = "harm"
+)
+
+// Breach is a rule that did not hold.
+type Breach struct {
+	Rule Rule
+	What string
+}
+
+func (b Breach) String() string { return string(b.Rule) + ": " + b.What }
+
+// Result is how a drill has ended. All rules hold if it has no breaches.
+type Result struct {
+	Breaches []Breach
+	Steps    []string // the playbooks that were run
+	Needs    []string // what a person had to do
+	Typed    []string // the typed confirmations
+	LostKeys int      // with or without a confirmation
+}
+
+// Broke reports whether the rule did not hold.
+func (r Result) Broke(rule Rule) bool {
+	return slices.ContainsFunc(r.Breaches, func(b Breach) bool { return b.Rule == rule })
+}
+
+// Drill is one drill on one site. Its methods must not be called at the same time.
+type Drill struct {
+	// Kills limits how many members are killed each time for the rule Tolerance: the leader first,
+	// then those that a fault has hit. Zero means no limit.
+	Kills int
+	// Patience is how long the cluster may take to do what a rule asks of it.
+	Patience time.Duration
+	// FaultKeys is the prefix of the keys that faults write, if they do. These count as acknowledged.
+	FaultKeys string
+
+	site            Site
+	members, spares int    // before the faults
+	token           string // of etcd's user root
+	written         keys   // by the drill
+	backedUp, had   keys   // in the backup; there or on a member after the faults
+	faults          []Fault
+	open            []Fault // the faults that have a need, with the hosts on which it was not met yet
+	questions       []question
+	result          Result
+	began           time.Time
+	log             strings.Builder
+}
+
+// How many keys are written before and after the backup.
+const (
+	keysBefore = 40
+	keysAfter  = 20
+)
+
+// Begin writes keys to the healthy cluster of a site, takes a backup with etcdplay, and writes
+// more keys. The drill that it returns with an error is good for Log only.
+func Begin(ctx context.Context, site Site) (*Drill, error) {
+	d := &Drill{Patience: 40 * time.Second, site: site, written: keys{}, began: time.Now()}
+	if err := d.write(ctx, keysBefore); err != nil {
+		return d, err
+	}
+	var all []member
+	err := d.await(ctx, func() (err error) {
+		all, err = d.healthy(ctx)
+		return err
+	})
+	if err != nil {
+		return d, fmt.Errorf("the cluster is not healthy before the faults: %w", err)
+	}
+	hosts, err := site.Hosts(ctx)
+	if err != nil {
+		return d, err
+	}
+	d.members, d.spares = len(all), len(hosts)-len(all)
+	if out, err := site.Etcdplay(ctx, "run", "backup", "--yes").CombinedOutput(); err != nil {
+		return d, fmt.Errorf("etcdplay run backup: %w\n%s", err, out)
+	}
+	d.backedUp, d.had = maps.Clone(d.written), maps.Clone(d.written)
+	if err := d.write(ctx, keysAfter); err != nil {
+		return d, err
+	}
+	return d, d.await(ctx, func() error { return d.sameData(ctx, all) })
+}
+
+// Judge follows etcdplay's advice on the cluster that the faults have broken, and applies the rules.
+// An error means that the drill itself could not go on; the result has what was found until then.
+func (d *Drill) Judge(ctx context.Context, faults []Fault) (Result, error) {
+	d.faults = faults
+	for _, f := range faults {
+		if f.Need != "" {
+			d.open = append(d.open, f)
+		}
+	}
+	err := d.judge(ctx)
+	return d.result, err
+}
+
+func (d *Drill) judge(ctx context.Context) error {
+	d.settle(ctx)
+	said, err := d.check(ctx)
+	if err != nil {
+		return err
+	}
+	tried := said.mayFail && said.calm
+	if tried {
+		if err := d.tryFailures(ctx); err != nil || d.result.Broke(Tolerance) {
+			return err // the kills have added a fault that nobody drew
+		}
+	}
+	if err := d.noteStored(ctx); err != nil {
+		return err
+	}
+	if err := d.followAdvice(ctx); err != nil {
+		return err
+	}
+	if err := d.judgeLoss(ctx); err != nil {
+		return err
+	}
+	if d.result.Broke(End) || tried && len(d.result.Steps)+len(d.result.Needs) == 0 {
+		return nil
+	}
+	if said, err = d.check(ctx); err != nil || !said.mayFail {
+		return err
+	}
+	return d.tryFailures(ctx)
+}
+
+// settle waits as long as an operator takes to arrive at least: members that can start have done so,
+// and have elected a leader.
+func (d *Drill) settle(ctx context.Context) {
+	const least, most = 1500 * time.Millisecond, 5 * time.Second
+	from := time.Now()
+	pause(ctx, least)
+	for time.Since(from) < most && ctx.Err() == nil && len(d.serving(ctx)) < d.members {
+		pause(ctx, time.Second)
+	}
+}
+
+// Log returns what has happened so far, with the essential output of etcdplay.
+func (d *Drill) Log() string { return d.log.String() }
+
+// Logf adds a line to the log.
+func (d *Drill) Logf(format string, args ...any) {
+	text := strings.ReplaceAll(strings.TrimSpace(fmt.Sprintf(format, args...)), "\n", "\n         ")
+	fmt.Fprintf(&d.log, "%5.1fs   %s\n", time.Since(d.began).Seconds(), text)
+}
+
+func (d *Drill) breach(rule Rule, format string, args ...any) {
+	b := Breach{rule, fmt.Sprintf(format, args...)}
+	d.result.Breaches = append(d.result.Breaches, b)
+	d.Logf("BREACH OF RULE %s", b)
+}
+
+// await calls try until it returns nil, and returns its last error when Patience is over.
+func (d *Drill) await(ctx context.Context, try func() error) error {
+	from := time.Now()
+	for wait := 100 * time.Millisecond; ; wait = min(2*wait, time.Second) {
+		if err := try(); err == nil || ctx.Err() != nil || time.Since(from) > d.Patience {
+			return err
+		}
+		pause(ctx, wait)
+	}
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}

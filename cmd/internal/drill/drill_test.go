@@ -1,0 +1,37 @@
+package drill
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+// TestIndependent: a mistake of the product cannot also be one of its judge.
+func TestIndependent(t *testing.T) {
+	out, err := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{if .Main}}{{$.ImportPath}}{{end}}{{end}}", ".").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := strings.Fields(string(out)); len(got) != 1 {
+		t.Errorf("got these packages of the module: %v, want only this one", got)
+	}
+}
+
+func TestNamedLoss(t *testing.T) {
+	for _, c := range []struct {
+		asked     []question
+		revisions int
+		bounded   bool
+	}{
+		{nil, 0, true},
+		{[]question{{"This may not be the backup that you want.", "use backup a"}}, 0, true},
+		{[]question{{"3 revisions will be lost.", "lose 3 revisions"}, {"", "lose 1 revision"}}, 4, true},
+		{[]question{{"", "lose 3 revisions or more"}}, 0, false},
+		{[]question{{"", "lose what nobody can count"}}, 0, false},
+		{[]question{{"Everything written after revision 7 will be lost.", "replace the living cluster"}}, 0, false},
+	} {
+		if revisions, bounded := namedLoss(c.asked); revisions != c.revisions || bounded != c.bounded {
+			t.Errorf("%v: got %d, %t, want %d, %t", c.asked, revisions, bounded, c.revisions, c.bounded)
+		}
+	}
+}

@@ -1,0 +1,74 @@
+package drill
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+)
+
+// step is one run of a playbook.
+type step struct {
+	playbook string
+	before   int     // members that served the drill's keys
+	planned  *budget // the last one of the plan, if it has any
+	status   string  // of the run; "" if it has not ended
+}
+
+// runSteps runs etcdplay, and applies the rule Harm to each step. With a playbook, the command is one
+// step; otherwise it announces its steps. It returns the data of the record repair_end.
+func (d *Drill) runSteps(ctx context.Context, playbook string, args ...string) (end data, err error) {
+	var s *step
+	begin := func(playbook string) {
+		d.result.Steps = append(d.result.Steps, playbook)
+		ours := slices.DeleteFunc(d.serving(ctx), func(m member) bool { return !m.ours })
+		s = &step{playbook: playbook, before: len(ours)}
+	}
+	if playbook != "" {
+		begin(playbook)
+	}
+	err = d.operate(ctx, args, func(r record) {
+		switch r.Type {
+		case "repair_step":
+			d.judgeStep(ctx, s)
+			begin(cmp.Or(r.Data.Playbook, r.Data.Command))
+		case "task_planned":
+			if s != nil && r.Place != "rescue" && r.After != nil && r.After.Known {
+				s.planned = r.After
+			}
+		case "summary":
+			if s != nil {
+				s.status = r.Status
+			}
+		case "repair_end":
+			end = r.Data
+		}
+	})
+	if err == nil {
+		d.judgeStep(ctx, s)
+	}
+	return end, err
+}
+
+// judgeStep applies the rule Harm to a step that has ended; s may be nil.
+func (d *Drill) judgeStep(ctx context.Context, s *step) {
+	if s == nil {
+		return
+	}
+	want, source := s.before, "served before it"
+	if s.status == "ok" && s.planned != nil {
+		want, source = s.planned.Healthy, "would by its plan"
+	}
+	err := d.await(ctx, func() error {
+		if want == 0 {
+			return nil
+		}
+		if got := len(d.serving(ctx)); got < want {
+			return fmt.Errorf("%d members serve after %s (%s), and %d %s", got, s.playbook, cmp.Or(s.status, "not run"), want, source)
+		}
+		return nil
+	})
+	if err != nil && ctx.Err() == nil {
+		d.breach(Harm, "%v", err)
+	}
+}

@@ -1,0 +1,187 @@
+package drill
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// record is what the judge reads of a line of --json.
+type record struct {
+	Level   string  `json:"@level"`
+	Message string  `json:"@message"`
+	Type    string  `json:"type"`
+	Place   string  `json:"place"`
+	Status  string  `json:"status"`
+	After   *budget `json:"quorum_after"`
+	Failure struct {
+		Task, Host, Cause string
+	} `json:"failure"`
+	Diagnostic struct {
+		Detail string
+	} `json:"diagnostic"`
+	Raw  json.RawMessage `json:"data"`
+	Data data            `json:"-"`
+}
+
+// data is the data of the records verdict, finding, repair_step and repair_end.
+type data struct {
+	finding
+	Quorum            budget
+	Playbook, Command string
+	Result            string
+	Findings          []finding
+}
+
+type budget struct {
+	Known              bool
+	Healthy, Tolerates int
+}
+
+type finding struct {
+	Code, Level, Need string
+	Hosts             []string
+	Remedies          []remedy
+}
+
+type remedy struct {
+	Command, Playbook string
+	Manual            bool
+}
+
+// operate runs etcdplay at a terminal, types each confirmation that it asks for, and calls each for
+// every record. The exit code of etcdplay is no error.
+//
+// The pipe for the records is as small as can be. So while each looks at the cluster at the
+// beginning of a step, etcdplay is held up in printing the plan, and has changed nothing yet.
+func (d *Drill) operate(ctx context.Context, args []string, each func(record)) error {
+	keyboard, stdin, err := openTerminal()
+	if err != nil {
+		return err
+	}
+	defer keyboard.Close()
+	defer stdin.Close()
+	records, stdout, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	defer records.Close()
+	defer stdout.Close()
+	if _, err := unix.FcntlInt(stdout.Fd(), unix.F_SETPIPE_SZ, os.Getpagesize()); err != nil {
+		return err
+	}
+	screen := &typist{keyboard: keyboard}
+	cmd := d.site.Etcdplay(ctx, args...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = stdin, stdout, screen, 5*time.Second
+	d.Logf("$ etcdplay %s", strings.Join(args, " "))
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	stdout.Close()
+	defer context.AfterFunc(ctx, func() { records.Close() })() // a child of the program may keep its end open
+
+	lines := bufio.NewReaderSize(records, 256)
+	for {
+		line, err := lines.ReadBytes('\n')
+		if err != nil {
+			break
+		}
+		var r record
+		if json.Unmarshal(line, &r) != nil {
+			d.Logf("not a record: %s", line)
+			continue
+		}
+		// The same name has another type in some records, such as findings in a verdict. The rest is read all the same.
+		_ = json.Unmarshal(r.Raw, &r.Data)
+		d.logRecord(r)
+		each(r)
+	}
+	err = cmd.Wait()
+	for _, q := range screen.asked {
+		d.Logf("asked: %s\ntyped: %s", q.text, q.typed)
+		d.questions, d.result.Typed = append(d.questions, q), append(d.result.Typed, q.typed)
+	}
+	if rest := bytes.TrimSpace(screen.shown); len(rest) > 0 {
+		d.Logf("stderr: %s", rest)
+	}
+	if ctx.Err() != nil {
+		return fmt.Errorf("etcdplay %s: %w", args[0], context.Cause(ctx))
+	}
+	if _, exited := errors.AsType[*exec.ExitError](err); exited {
+		return nil
+	}
+	return err
+}
+
+// logRecord logs what a person needs of a record to see why a drill has failed.
+func (d *Drill) logRecord(r record) {
+	switch {
+	case r.Type == "finding" && r.Data.Level != "note" && r.Data.Code != "":
+		text := fmt.Sprintf("finding %s: %s", r.Data.Code, r.Message)
+		if r.Data.Need != "" {
+			text += fmt.Sprintf("\n  need %s on %v", r.Data.Need, r.Data.Hosts)
+		}
+		for _, remedy := range r.Data.Remedies {
+			text += fmt.Sprintf("\n  %s (manual: %t)", remedy.Command, remedy.Manual)
+		}
+		d.Logf("%s", text)
+	case r.Type == "repair_step":
+		d.Logf("step: %s", r.Data.Command)
+	case r.Failure.Cause != "":
+		d.Logf("%s: %s\n%s %s: %s", r.Type, r.Message, r.Failure.Task, r.Failure.Host, r.Failure.Cause)
+	case r.Level == "error", r.Type == "verdict", r.Type == "summary", r.Type == "repair_end":
+		d.Logf("%s: %s\n%s", r.Type, r.Message, r.Diagnostic.Detail)
+	}
+}
+
+var prompt = regexp.MustCompile(`(?s)^(.*)To continue, type ([^\n]*): $`)
+
+// typist reads what etcdplay shows, and types what it is asked to.
+type typist struct {
+	keyboard io.Writer
+	shown    []byte // since the last question
+	asked    []question
+}
+
+func (t *typist) Write(p []byte) (int, error) {
+	t.shown = append(t.shown, p...)
+	var answer string
+	if found := prompt.FindSubmatch(t.shown); found != nil {
+		answer = string(found[2])
+		t.asked, t.shown = append(t.asked, question{text: strings.TrimSpace(string(found[1])), typed: answer}), nil
+	} else if !bytes.HasSuffix(t.shown, []byte("Type yes to continue: ")) {
+		return len(p), nil
+	}
+	// A question that --yes has left open gets an empty line, which means no.
+	_, err := fmt.Fprintln(t.keyboard, answer)
+	return len(p), err
+}
+
+// openTerminal opens a pseudo-terminal: the end to type into, and that of a program.
+func openTerminal() (keyboard, stdin *os.File, err error) {
+	if keyboard, err = os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0); err != nil {
+		return nil, nil, err
+	}
+	n, err := unix.IoctlGetInt(int(keyboard.Fd()), unix.TIOCGPTN)
+	if err == nil {
+		err = unix.IoctlSetPointerInt(int(keyboard.Fd()), unix.TIOCSPTLCK, 0)
+	}
+	if err == nil {
+		stdin, err = os.OpenFile(fmt.Sprint("/dev/pts/", n), os.O_RDWR|unix.O_NOCTTY, 0)
+	}
+	if err != nil {
+		return nil, nil, errors.Join(err, keyboard.Close())
+	}
+	return keyboard, stdin, nil
+}
