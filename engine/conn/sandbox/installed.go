@@ -80,7 +80,7 @@ func (s *Sandbox) copyCertificates(h Host, root string) error {
 		return nil
 	}
 	for name, path := range s.meta.Layout.Certificates {
-		from := filepath.Join(root, certDir, name)
+		from := filepath.Join(root, CertDir, name)
 		info, err := os.Stat(from)
 		if err != nil {
 			return err

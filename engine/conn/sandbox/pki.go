@@ -31,9 +31,9 @@ const (
 	passwordFile = "etcd-password"
 )
 
-// certDir is the folder with the certificates of a member on its host. On Container Linux
+// CertDir is the folder with the certificates of a member on its host. On Container Linux
 // the wrapper mounts it into the container under the same name.
-const certDir = "/etc/ssl/certs/etcd"
+const CertDir = "/etc/ssl/certs/etcd"
 
 // certLife is the validity of the certificates of a sandbox.
 const certLife = 365 * 24 * time.Hour
@@ -100,7 +100,7 @@ func (s *Sandbox) issueCertificates() error {
 	}
 	for _, h := range s.meta.Hosts {
 		root := filepath.Join(s.Dir, supervisor.HostsDir, h.Name)
-		if err := a.issueHostCertificates(h, filepath.Join(root, certDir)); err != nil {
+		if err := a.issueHostCertificates(h, filepath.Join(root, CertDir)); err != nil {
 			return err
 		}
 		if err := s.copyCertificates(h, root); err != nil {
@@ -119,20 +119,26 @@ func (a *authority) issueHostCertificates(h Host, dir string) error {
 	if err := writePEM(filepath.Join(dir, caFile), "CERTIFICATE", a.cert.Raw, 0o644); err != nil {
 		return err
 	}
-	for _, name := range []string{"server", "peer"} {
-		_, err := a.issue(&x509.Certificate{
-			Subject: pkix.Name{CommonName: h.Name + " " + name}, NotBefore: a.cert.NotBefore, NotAfter: a.cert.NotAfter,
-			ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-			DNSNames:    []string{h.Name, "localhost"},
-			// Connections from a host of a sandbox have the source address 127.0.0.1, which
-			// peers compare with the certificate.
-			IPAddresses: []net.IP{net.ParseIP(h.Address), net.IPv4(127, 0, 0, 1)},
-		}, filepath.Join(dir, name+".pem"), filepath.Join(dir, name+"-key.pem"))
-		if err != nil {
+	for _, name := range hostCertificates {
+		if _, err := a.issue(a.hostCertificate(h, name), filepath.Join(dir, name+".pem"), filepath.Join(dir, name+"-key.pem")); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// hostCertificates are the names of the certificates that each host has.
+var hostCertificates = []string{"server", "peer"}
+
+func (a *authority) hostCertificate(h Host, name string) *x509.Certificate {
+	return &x509.Certificate{
+		Subject: pkix.Name{CommonName: h.Name + " " + name}, NotBefore: a.cert.NotBefore, NotAfter: a.cert.NotAfter,
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+		DNSNames:    []string{h.Name, "localhost"},
+		// Connections from a host of a sandbox have the source address 127.0.0.1, which
+		// peers compare with the certificate.
+		IPAddresses: []net.IP{net.ParseIP(h.Address), net.IPv4(127, 0, 0, 1)},
+	}
 }
 
 // issue creates a key and a certificate for it, signed by the authority. The certificate
@@ -185,14 +191,14 @@ func (s *Sandbox) writePassword() error {
 // requires certificates of its clients and peers.
 func certificateFlags() [][2]string {
 	return [][2]string{
-		{"cert-file", certDir + "/server.pem"},
-		{"key-file", certDir + "/server-key.pem"},
+		{"cert-file", CertDir + "/server.pem"},
+		{"key-file", CertDir + "/server-key.pem"},
 		{"client-cert-auth", "true"},
-		{"trusted-ca-file", certDir + "/" + caFile},
-		{"peer-cert-file", certDir + "/peer.pem"},
-		{"peer-key-file", certDir + "/peer-key.pem"},
+		{"trusted-ca-file", CertDir + "/" + caFile},
+		{"peer-cert-file", CertDir + "/peer.pem"},
+		{"peer-key-file", CertDir + "/peer-key.pem"},
 		{"peer-client-cert-auth", "true"},
-		{"peer-trusted-ca-file", certDir + "/" + caFile},
+		{"peer-trusted-ca-file", CertDir + "/" + caFile},
 	}
 }
 
@@ -216,7 +222,7 @@ func (s *Sandbox) securityBlocks() string {
     peer_key_file  = "%[4]s/peer-key.pem"
     peer_ca_file   = "%[4]s/%[5]s"
   }
-`, pkiDir+"/"+caFile, pkiDir+"/"+clientFile, pkiDir+"/"+clientKey, certDir, caFile)
+`, pkiDir+"/"+caFile, pkiDir+"/"+clientFile, pkiDir+"/"+clientKey, CertDir, caFile)
 	}
 	if s.meta.Auth {
 		fmt.Fprintf(&b, `

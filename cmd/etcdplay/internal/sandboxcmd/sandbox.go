@@ -73,10 +73,10 @@ that it writes.`,
 	cmd.AddCommand(
 		sandboxUpCommand(ui, &p), sandboxDownCommand(ui, &p), sandboxListCommand(ui, &p), sandboxExecCommand(ui, &p),
 		sandboxHostCommand(ui, &p, "kill HOST", "kill the etcd process on a host; it is restarted", "killed", (*sandbox.Sandbox).Kill),
-		sandboxHostCommand(ui, &p, "wreck HOST", "kill the member on a host and corrupt its data", "wrecked", (*sandbox.Sandbox).Wreck),
+		sandboxWreckCommand(ui, &p),
 		sandboxHostCommand(ui, &p, "stop HOST", "power off a host", "stopped", (*sandbox.Sandbox).StopHost),
 		sandboxStartCommand(ui, &p),
-		sandboxSuperviseCommand(ui), sandboxEtcdCommand(), replay,
+		sandboxSuperviseCommand(ui), sandboxEtcdCommand(), sandboxListenCommand(), replay,
 	)
 	return cmd
 }

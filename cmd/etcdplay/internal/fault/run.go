@@ -1,0 +1,81 @@
+package fault
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os/exec"
+	"strings"
+)
+
+func runFaults() []Fault {
+	member := []step{isOnlyHost, runs, isMember}
+	return []Fault{
+		{Kind: "replace-killed", Summary: "replace-member was killed after the removal of the member", MinMembers: 3, requires: member, apply: killReplace},
+		{Kind: "replace-aborted", Summary: "replace-member was killed after the removal, and then aborted", MinMembers: 3, requires: member, apply: abortReplace},
+		{Kind: "restart-killed", Summary: "rolling-restart was killed after the first member", MinMembers: 3, Cluster: true, apply: killRestart},
+	}
+}
+
+func killReplace(ctx context.Context, s *scene) error {
+	_, err := s.killReplace(ctx)
+	return err
+}
+
+func abortReplace(ctx context.Context, s *scene) error {
+	run, err := s.killReplace(ctx)
+	if err != nil {
+		return err
+	}
+	if out, err := exec.CommandContext(ctx, s.Sandbox.Program(), "abort", run, "--yes").CombinedOutput(); err != nil {
+		return fmt.Errorf("etcdplay abort %s: %w\n%s", run, err, out)
+	}
+	return nil
+}
+
+func killRestart(ctx context.Context, s *scene) error {
+	_, err := s.killRun(ctx, "systemd_unit", "rolling-restart")
+	return err
+}
+
+func (s *scene) killReplace(ctx context.Context) (run string, err error) {
+	return s.killRun(ctx, "etcd_member_remove", "replace-member", "--var", "failed="+s.hosts[0].Name, "--var", "even_if_healthy=true")
+}
+
+// killRun runs a playbook, and kills it when the first task of a type has ended. The run is in the state
+// folder of whoever causes the fault.
+func (s *scene) killRun(ctx context.Context, taskType string, args ...string) (run string, err error) {
+	cmd := exec.CommandContext(ctx, s.Sandbox.Program(), append([]string{"run", "--yes", "--json", "--inventory", s.Sandbox.Inventory()}, args...)...)
+	out, err := cmd.StdoutPipe()
+	if err != nil {
+		return "", err
+	}
+	if err := cmd.Start(); err != nil {
+		return "", err
+	}
+	began, why := false, ""
+	for records := json.NewDecoder(out); ; {
+		var r struct {
+			Type, Run, Effect string
+			TaskType          string `json:"task_type"`
+			Diagnostic        struct{ Summary, Detail string }
+		}
+		if records.Decode(&r) != nil {
+			break
+		}
+		if r.Type == "task_end" && r.TaskType == taskType {
+			err := cmd.Process.Kill()
+			_ = cmd.Wait() // reports the signal
+			return r.Run, err
+		}
+		began = began || r.Type == "task_start" && (r.Effect == "change" || r.Effect == "destroy")
+		if r.Diagnostic.Summary != "" {
+			why = strings.TrimSuffix(r.Diagnostic.Summary+": "+r.Diagnostic.Detail, ".")
+		}
+	}
+	if err := cmd.Wait(); began {
+		return "", errors.Join(fmt.Errorf("%s has ended early: %s", args[0], why), err)
+	}
+	return "", unfit("%s does not begin: %s", args[0], why)
+}

@@ -1,0 +1,199 @@
+package wrecktest
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+)
+
+// effect is what holds after a fault on the first host.
+type effect struct {
+	members int // if the effect needs more than the fault does
+	holds   []fact
+}
+
+func is(facts ...fact) effect { return effect{holds: facts} }
+
+func ofThree(facts ...fact) effect { return effect{3, facts} }
+
+// anew says that etcd has founded its cluster a second time, since it found no log.
+var anew = logs(`(?s)became follower at term 0.*became follower at term 0`)
+
+var effects = map[string]effect{
+	"data-damaged":          is(fails(`invalid database|failed to open database|cannot open database`)...),
+	"data-missing":          is(anew),
+	"data-emptied":          is(anew),
+	"data-old":              is(answers(1, "^1 keys", keys)),
+	"data-of-other-member":  is(sameID),
+	"data-of-other-cluster": is(hasMembers(1), answers(2, "^3 members", members)),
+
+	"database-page-zeroed":  is(fails(`panic|fatal error`)...),
+	"database-garbage":      is(fails(`panic|fatal error`)...),
+	"database-meta-damaged": is(fails(`invalid database`)...),
+	"database-cut":          is(fails(`panic|fatal error|too small`)...),
+	"database-empty":        is(unitIs("on active"), startsWithoutIndex),
+	"database-missing":      is(unitIs("on active"), startsWithoutIndex),
+	"database-old":          is(answers(1, "^20 keys", keys)), // etcd repeats its log
+	"writes-lost":           is(answers(2, "^20 keys", keys), answers(1, "^1 keys", keys)),
+	"value-changed":         is(differ(value)),
+
+	"log-garbage": is(fails(`(?i)(read|verify|open).*wal|proto:`)...),
+	"log-torn":    is(logs(`repair`), serves),
+	"log-cut":     is(logIsCut),
+	"log-empty":   is(fails(`panic|fatal`)...),
+	"log-missing": is(anew),
+	"log-old":     is(logLacks("/wreck/19")),
+
+	"raft-snapshot-damaged":    is(hasSnapshots("*.snap.broken", true)),
+	"raft-snapshot-missing":    is(logs(`saved snapshot`), hasSnapshots("*.snap", false)),
+	"database-behind-snapshot": is(fails(`snapshot file doesn't exist|failed to find`)...),
+
+	"stopped":    is(unitIs("on inactive enabled|on failed enabled")),
+	"masked":     is(unitIs("on (inactive|failed) masked")),
+	"disabled":   is(serves, reboot, unitIs("on inactive disabled")),
+	"frozen":     is(answers(1, "^error", status), unitIs("on active")),
+	"port-taken": is(fails(`address already in use`)...),
+	"host-off":   is(unitIs("off")),
+	"host-lost":  is(unitIs("off")),
+
+	"program-missing":        is(fails(`Failed to execute`)...),
+	"program-not-executable": is(fails(`Failed to execute`)...),
+	"program-damaged":        is(fails(`(?i)exec format error|cannot execute`)...),
+	"program-older":          ofThree(fails(`downgrade|unsupported|newer|higher`)...),
+	"program-newer":          ofThree(serves, reboot, differ(status)),
+	"upgrade-half-done":      is(differ(status)),
+
+	"flag-unknown":      is(fails(`flag provided but not defined`)...),
+	"value-bad":         is(fails(`should be at least`)...),
+	"force-new-cluster": is(hasMembers(3), settingsHave(`(?i)force.new.cluster`)),
+	"data-dir-wrong":    is(anew),
+
+	"address-changed":       ofThree(inFile("inventory.hcl", `\.5:\d+"`), answers(1, `demo-etcd-1 \S+ \S+\.1:`, members)),
+	"all-addresses-changed": is(inFile("inventory.hcl", `\.3:\d+"`), answers(1, `demo-etcd-1 \S+ \S+\.1:`, members)),
+	"peer-port-changed":     is(inFile("inventory.hcl", `2390"`), logs(`:\d?2390`), answers(1, `2380]`, members)),
+	"peer-url-wrong":        is(answers(1, `2381]`, members)),
+
+	"server-certificate-expired":       is(handshake("client", "expired")),
+	"server-certificate-wrong-name":    is(handshake("client", "valid for 127.0.0.254")),
+	"peer-certificate-expired":         is(handshake("peer", "expired")),
+	"peer-certificate-wrong-name":      is(handshake("peer", "valid for 127.0.0.254")),
+	"peer-certificate-wrong-authority": is(handshake("peer", "unknown authority")),
+	"peer-certificate-wrong-use":       ofThree(serves, reboot, logs(`bad certificate`)),
+	"peer-key-missing":                 is(fails(`peer-key.pem: no such file`)...),
+
+	"alarm-nospace":     is(answers(1, "database space exceeded", put)),
+	"alarm-corrupt":     is(answers(1, "corrupt cluster", put)),
+	"database-full":     is(answers(1, "database space exceeded", put)),
+	"downgrade-enabled": is(answers(1, "downgrade=true", status)),
+
+	"member-removed":      is(answers(2, "^2 members", members), logs(`permanently removed`)),
+	"learner-left":        is(answers(2, "demo-etcd-1 learner=true", members)),
+	"voter-never-started": ofThree(answers(1, "^4 members.*;  learner=false", members)),
+	"second-cluster":      is(answers(-1, "^1 members; demo-etcd-2", members), hasMembers(1)),
+
+	"replace-killed":  is(answers(2, "^2 members", members), prints(`interrupted +replace-member`, "runs")),
+	"replace-aborted": is(answers(2, "^2 members", members), prints(`aborted +replace-member`, "runs")),
+	"restart-killed":  is(prints(`interrupted +rolling-restart`, "runs")),
+}
+
+func value(ctx context.Context, c *clientv3.Client) (any, error) {
+	r, err := c.Get(ctx, "/wreck/0")
+	if err != nil {
+		return nil, err
+	}
+	return r.Kvs, nil
+}
+
+// sameID says that the first member has started with the ID of the second.
+func sameID(ctx context.Context, b *box) error {
+	var id string
+	err := answers(2, "^found", func(ctx context.Context, c *clientv3.Client) (any, error) {
+		r, err := c.Status(ctx, c.Endpoints()[0])
+		if err == nil {
+			id = strconv.FormatUint(r.Header.MemberId, 16)
+		}
+		return "found", err
+	})(ctx, b)
+	return errors.Join(err, logs(`newRaft `+id)(ctx, b))
+}
+
+// startsWithoutIndex says that the database was new at the second start.
+var startsWithoutIndex = logs(`(?s)Stopped .*(restarting member|restarting local member)`)
+
+func (b *box) dataFiles(pattern string) []string {
+	s := b.open()
+	files, err := filepath.Glob(filepath.Join(s.HostRoot(first), s.DataDir(), "member", pattern))
+	if err != nil {
+		b.Fatal(err)
+	}
+	return files
+}
+
+func hasSnapshots(pattern string, want bool) fact {
+	return func(_ context.Context, b *box) error {
+		if files := b.dataFiles("snap/" + pattern); (len(files) > 0) != want {
+			return fmt.Errorf("%s: got %v", pattern, files)
+		}
+		return nil
+	}
+}
+
+// logIsCut says that the log had no vote and no later term at the second start.
+var logIsCut = logs(`(?s)Stopped .*(newRaft \w+ \[peers: \[\w*\], term: [012],|panic)`)
+
+func logLacks(key string) fact {
+	return func(_ context.Context, b *box) error {
+		f, err := os.Open(b.dataFiles("wal/*.wal")[0])
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		log, err := io.ReadAll(io.LimitReader(f, 1<<20))
+		if bytes.Contains(log, []byte(key)) || !bytes.Contains(log, []byte("/wreck/0")) {
+			return fmt.Errorf("the log is not one from between /wreck/0 and %s", key)
+		}
+		return err
+	}
+}
+
+// settingsHave looks at the file with the settings, in either layout.
+func settingsHave(pattern string) fact {
+	return func(ctx context.Context, b *box) error {
+		if inFile("hosts/"+first+"/etc/default/etcd", pattern)(ctx, b) == nil {
+			return nil
+		}
+		return inFile("hosts/"+first+"/etc/systemd/system/"+sandbox.Unit+".d/"+sandbox.DropIn, pattern)(ctx, b)
+	}
+}
+
+// handshake looks at the error of a client that connects to the port for clients, or to that for peers.
+func handshake(port, pattern string) fact {
+	return matches(pattern, func(ctx context.Context, b *box) (string, error) {
+		s := b.open()
+		address := s.Hosts()[0].ClientURL()
+		if port == "peer" {
+			address = s.Hosts()[0].PeerURL()
+		}
+		config, err := programtest.ClientConfig(s, nil)
+		if err != nil {
+			return "", err
+		}
+		c, err := (&tls.Dialer{Config: config.TLS}).DialContext(ctx, "tcp", strings.TrimPrefix(address, "https://"))
+		if err != nil {
+			return err.Error(), nil
+		}
+		return "connected", c.Close()
+	})
+}

@@ -1,0 +1,77 @@
+package sandbox
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+)
+
+// This file has what an operator does to the hosts of a sandbox after it was created.
+
+// Move records the address and the ports of a host anew, and issues its certificates for a new address.
+// Its settings and the inventory stay as they are.
+func (s *Sandbox) Move(h Host) error {
+	at := slices.IndexFunc(s.meta.Hosts, func(old Host) bool { return old.Name == h.Name })
+	if at < 0 {
+		return fmt.Errorf("the sandbox has no host %q", h.Name)
+	}
+	if s.meta.TLS && h.Address != s.meta.Hosts[at].Address {
+		for _, name := range hostCertificates {
+			if err := s.Certify(h, name, nil); err != nil {
+				return err
+			}
+		}
+	}
+	s.meta.Hosts[at] = h
+	return s.meta.write(s.Dir)
+}
+
+// Certify issues the certificate "server" or "peer" of a host anew, with a new key. edit, if not nil,
+// changes it before it is signed. If it names an issuer, a new authority of that name signs it.
+func (s *Sandbox) Certify(h Host, name string, edit func(*x509.Certificate)) error {
+	pair, err := tls.LoadX509KeyPair(filepath.Join(s.PKI(), caFile), filepath.Join(s.PKI(), caKeyFile))
+	if err != nil {
+		return fmt.Errorf("the authority of the sandbox: %w", err)
+	}
+	key, ok := pair.PrivateKey.(*ecdsa.PrivateKey)
+	if !ok {
+		return fmt.Errorf("%s is not an ECDSA key", filepath.Join(s.PKI(), caKeyFile))
+	}
+	a := &authority{cert: pair.Leaf, key: key}
+	c := a.hostCertificate(h, name)
+	if edit != nil {
+		edit(c)
+	}
+	if c.Issuer.CommonName != "" {
+		a.cert = &x509.Certificate{Subject: c.Issuer}
+		if a.key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
+			return err
+		}
+	}
+	file := filepath.Join(s.HostRoot(h.Name), CertDir, name)
+	_, err = a.issue(c, file+".pem", file+"-key.pem")
+	return err
+}
+
+// InstallEtcd replaces the etcd of a host with the program at path. A host that starts an image
+// runs it only with its version as the tag. A member that runs is not restarted.
+func (s *Sandbox) InstallEtcd(ctx context.Context, name, path string) error {
+	etcd, err := findEtcd(ctx, path, "")
+	if err != nil {
+		return err
+	}
+	if err := os.RemoveAll(filepath.Join(s.HostRoot(name), s.programPath())); err != nil {
+		return err
+	}
+	return s.installEtcd(s.HostRoot(name), etcd)
+}
+
+// EtcdVersion returns the version that the etcd at path prints; "" if it prints none.
+func EtcdVersion(ctx context.Context, path string) string { return printedVersion(ctx, []string{path}) }
