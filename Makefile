@@ -29,7 +29,7 @@ TESTS      = $(GOTESTSUM) --format testname --format-hide-empty-pkg --hide-summa
 
 GOFILES  := $(shell git ls-files '*.go' 2>/dev/null)
 
-.PHONY: build dist quick test truth fleet-test bench-fleet how-long demo check check-code check-races fuzz bench vuln etcds lab lab-down lab-test bench-lab clean
+.PHONY: build dist quick test truth drill fleet-test bench-fleet how-long demo check check-code check-races fuzz bench vuln etcds lab lab-down lab-test bench-lab clean
 
 build: ## the programs bin/etcdplay and bin/etcdplay-fleet, as they are released
 	$(GO) run ./cmd/dist -version $(VERSION) -program bin/etcdplay
@@ -62,6 +62,14 @@ test: how-long build etcds $(GOTESTSUM) $(NFPM) $(VERSITYGW) $(TEMPORAL) ## ever
 
 truth: etcds ## whether plans are true: all generated clusters and playbooks, of which make test takes some each day
 	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_TRUTH=all $(GO) test -vet=off -count=1 -timeout 90m -parallel 8 -run TestPlansAreTrue ./cmd/internal/truthtest
+
+# Drills mostly wait, so many run at a time. With DRILL, only the one that it describes is run.
+SEED   ?= 0
+DRILLS ?= 10
+drill: etcds ## whether repair cures: each fault on each release, and 300 pairs; SEED=n draws others
+	rm -rf $(CACHE)/drill
+	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_DRILL='$(DRILL)' ETCDPLAY_DRILL_SEED=$(SEED) ETCDPLAY_DRILL_RESULTS=$(CACHE)/drill \
+		$(GO) test -vet=off -count=1 -v -timeout 3h -parallel $(DRILLS) -run '$(if $(DRILL),TestSample,TestSingleFaults|TestPairs)' ./cmd/internal/drilltest
 
 fleet-test: $(TEMPORAL) ## workers killed at many more moments, with Temporal on PostgreSQL; needs Debian's package postgresql
 	ETCDPLAY_TEMPORAL_SERVER=$(TEMPORAL) ETCDPLAY_FLEET=all $(GO) test -vet=off -count=1 -timeout 30m -parallel 8 ./cmd/internal/fleettest

@@ -1,0 +1,195 @@
+package drilltest
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/etcdplay/etcdplay/cmd/internal/drill"
+)
+
+var releases = []string{"3.4", "3.5", "3.6", "3.7"}
+
+// kind is an entry of `sandbox wreck --list --json`.
+type kind struct {
+	drill.Fault
+	TLS        bool   `json:"tls"`
+	MinMembers int    `json:"min_members"`
+	MinRelease string `json:"min_release"`
+	MaxRelease string `json:"max_release"`
+}
+
+func (k kind) fitsRelease(release string) bool {
+	return release >= k.MinRelease && release <= cmp.Or(k.MaxRelease, release)
+}
+
+func (k kind) fits(d draw) bool {
+	return k.fitsRelease(d.release) && d.members >= k.MinMembers && (d.tls || !k.TLS)
+}
+
+// draw is all that decides a drill.
+type draw struct {
+	seed              uint64
+	members           int
+	release           string
+	debian, tls, auth bool
+	id                bool // the inventory has the cluster's ID
+	cut               bool // the power is cut after the faults
+	faults            []hit
+}
+
+// hit is one fault. What is left out is drawn when the fault is applied.
+type hit struct {
+	kind  string
+	hosts []int // their numbers; the spare comes after the members
+}
+
+// newDraw draws a cluster with n faults.
+func newDraw(seed uint64, n int) draw {
+	r := rand.New(rand.NewPCG(seed, 0))
+	return draw{
+		seed:    seed,
+		members: []int{1, 1, 1, 5, 5, 3}[min(r.IntN(20), 5)],
+		release: releases[r.IntN(len(releases))],
+		debian:  r.IntN(3) == 0, tls: r.IntN(5) < 2, auth: r.IntN(5) == 0,
+		id: r.IntN(5) > 0, cut: r.IntN(3) == 0,
+		faults: make([]hit, n),
+	}
+}
+
+// hash returns a number that depends only on the values.
+func hash(values ...any) uint64 {
+	sum := sha256.Sum256(fmt.Appendln(nil, values...))
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+// candidates returns what to try for the i-th fault, in order, until one applies. Kinds are sorted
+// by a hash, so a new kind in the catalogue changes few draws.
+func (d draw) candidates(i int, catalogue []kind) []hit {
+	wanted := d.faults[i]
+	kinds := slices.DeleteFunc(slices.Clone(catalogue), func(k kind) bool {
+		if wanted.kind != "" {
+			return k.Kind != wanted.kind
+		}
+		return !k.fits(d)
+	})
+	slices.SortFunc(kinds, func(a, b kind) int { return cmp.Compare(hash(d.seed, i, a.Kind), hash(d.seed, i, b.Kind)) })
+
+	sets := [][]int{wanted.hosts}
+	if wanted.hosts == nil {
+		r := rand.New(rand.NewPCG(d.seed, uint64(i+1)))
+		order := r.Perm(d.members)
+		for j := range order {
+			order[j]++
+		}
+		n := min(d.members, []int{1, 1, 1, 2, d.members}[r.IntN(5)])
+		sets = [][]int{slices.Sorted(slices.Values(order[:n]))}
+		for _, host := range append(order, d.members+1) {
+			if n > 1 || host != order[0] {
+				sets = append(sets, []int{host})
+			}
+		}
+	}
+	var all []hit
+	for _, k := range kinds {
+		for _, hosts := range sets {
+			all = append(all, hit{k.Kind, hosts})
+		}
+	}
+	return all
+}
+
+// switches returns the parts of the draw that are true or false, in the order in which they are written.
+func (d *draw) switches() ([]string, []*bool) {
+	return []string{"debian", "tls", "auth", "id", "cut"}, []*bool{&d.debian, &d.tls, &d.auth, &d.id, &d.cut}
+}
+
+// String returns the draw as parseDraw reads it.
+func (d draw) String() string {
+	text := fmt.Sprintf("seed=%d members=%d release=%s", d.seed, d.members, d.release)
+	names, values := d.switches()
+	for i, name := range names {
+		text += fmt.Sprintf(" %s=%t", name, *values[i])
+	}
+	var faults []string
+	for _, h := range d.faults {
+		one := h.kind
+		if h.hosts != nil {
+			one += "@" + strings.ReplaceAll(strings.Trim(fmt.Sprint(h.hosts), "[]"), " ", ",")
+		}
+		faults = append(faults, one)
+	}
+	return text + " faults=" + strings.Join(faults, "+")
+}
+
+// parseDraw reads words such as "seed=7 release=3.5 cut=true faults=log-missing@1,2+frozen". What
+// is left out is drawn from the seed, as for a pair.
+func parseDraw(text string) (d draw, err error) {
+	given := map[string]string{}
+	for word := range strings.FieldsSeq(text) {
+		name, value, _ := strings.Cut(word, "=")
+		given[name] = value
+	}
+	seed, err := strconv.ParseUint(cmp.Or(given["seed"], "0"), 10, 64)
+	if err != nil {
+		return d, fmt.Errorf("seed: %w", err)
+	}
+	d = newDraw(seed, 2)
+	names, switches := d.switches()
+	for name, value := range given {
+		switch i := slices.Index(names, name); {
+		case i >= 0:
+			*switches[i], err = strconv.ParseBool(value)
+		case name == "members":
+			d.members, err = strconv.Atoi(value)
+		case name == "release":
+			d.release = value
+		case name == "faults":
+			d.faults, err = parseHits(value)
+		case name != "seed":
+			err = fmt.Errorf("a draw has only seed, members, release, faults, %s", strings.Join(names, ", "))
+		}
+		if err != nil {
+			return d, fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return d, nil
+}
+
+func parseHits(text string) ([]hit, error) {
+	var all []hit
+	for one := range strings.SplitSeq(text, "+") {
+		name, hosts, _ := strings.Cut(one, "@")
+		h := hit{kind: name}
+		for host := range strings.FieldsFuncSeq(hosts, func(r rune) bool { return r == ',' }) {
+			n, err := strconv.Atoi(host)
+			if err != nil {
+				return nil, err
+			}
+			h.hosts = append(h.hosts, n)
+		}
+		all = append(all, h)
+	}
+	return all, nil
+}
+
+// TestDraw: the text that a failure prints gives the same drill.
+func TestDraw(t *testing.T) {
+	for seed := range uint64(50) {
+		d := newDraw(seed, 2)
+		d.faults[0] = d.candidates(0, []kind{{Fault: drill.Fault{Kind: "a"}}})[0]
+		d.seed++ // nothing may be left to it
+		if got, err := parseDraw(d.String()); err != nil || fmt.Sprintf("%#v", got) != fmt.Sprintf("%#v", d) {
+			t.Errorf("got %v, %v, want %v", got, err, d)
+		}
+	}
+	if _, err := parseDraw("host=1"); err == nil {
+		t.Error("an unknown word is accepted")
+	}
+}

@@ -1,0 +1,143 @@
+// Package drilltest runs drills on sandboxes: it draws a cluster and faults from a seed, and has
+// package drill judge what etcdplay makes of them. It knows the faults only from
+// `etcdplay sandbox wreck --list`. CONTRIBUTING.md has the variables that steer it.
+//
+// Begin reading with TestPairs, then at bench.run.
+package drilltest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	"github.com/etcdplay/etcdplay/cmd/internal/drill"
+	"github.com/etcdplay/etcdplay/cmd/programtest"
+)
+
+// interrupted ends at a signal, so that drills remove their sandboxes, which would outlive the test.
+var interrupted context.Context
+
+func TestMain(m *testing.M) {
+	var stop func()
+	interrupted, stop = signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	code := programtest.Run(m)
+	stop()
+	os.Exit(code)
+}
+
+// sample are the drills of make test. They are written out, so that neither the day nor a new kind
+// of fault changes them.
+var sample = []string{}
+
+// TestSample: all rules hold in the sample, or in the one drill that $ETCDPLAY_DRILL describes.
+func TestSample(t *testing.T) {
+	t.Parallel()
+	b, draws := newBench(t), sample
+	catalogue := b.catalogue(t)
+	if one := os.Getenv("ETCDPLAY_DRILL"); one != "" {
+		draws = []string{one}
+	}
+	for _, text := range draws {
+		d, err := parseDraw(text)
+		if err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
+		t.Run(fmt.Sprint(d.seed), func(t *testing.T) {
+			t.Parallel()
+			o := b.run(d, catalogue, 0)
+			o.record(t)
+			if t.Log(o.report()); !o.passed() {
+				t.Fail()
+			}
+		})
+	}
+}
+
+// matrixSeed returns the seed of the large matrices, which run only if there is one.
+func matrixSeed(t *testing.T) uint64 {
+	t.Helper()
+	env := os.Getenv("ETCDPLAY_DRILL_SEED")
+	if env == "" {
+		t.Skip("takes long: make drill")
+	}
+	seed, err := strconv.ParseUint(env, 10, 32)
+	if err != nil {
+		t.Fatalf("ETCDPLAY_DRILL_SEED=%s: want a number", env)
+	}
+	return seed
+}
+
+// TestSingleFaults: all rules hold for each kind of fault on each release.
+func TestSingleFaults(t *testing.T) {
+	seed, b := matrixSeed(t), newBench(t)
+	catalogue := b.catalogue(t)
+	for _, release := range releases {
+		for _, k := range catalogue {
+			if !k.fitsRelease(release) {
+				continue
+			}
+			t.Run(release+"/"+k.Kind, func(t *testing.T) {
+				t.Parallel()
+				var o outcome
+				for attempt := range 6 { // a fault may need another layout, for example
+					d := newDraw(hash(seed, release, k.Kind, attempt)%1e6, 1)
+					d.release, d.faults[0].kind, d.tls = release, k.Kind, d.tls || k.TLS
+					if d.members < k.MinMembers {
+						d.members = k.MinMembers | 1
+					}
+					if o = b.run(d, catalogue, 0); !errors.Is(o.err, errUnfit) {
+						break
+					}
+				}
+				if o.record(t); !o.passed() {
+					t.Error(o.report())
+				}
+			})
+		}
+	}
+}
+
+// TestPairs: with two faults, the rules on loss and harm always hold, and the others in 95 % of the drills.
+func TestPairs(t *testing.T) {
+	const pairs = 300
+	seed, b := matrixSeed(t), newBench(t)
+	catalogue := b.catalogue(t)
+	var (
+		mu     sync.Mutex
+		ran    int
+		failed []string
+	)
+	t.Cleanup(func() {
+		slices.Sort(failed)
+		fmt.Printf("%d of %d pairs ended healthy, with all rules.\n", ran-len(failed), ran)
+		if len(failed) > 0 {
+			fmt.Printf("\n| draw | what did not hold |\n|---|---|\n%s\n", strings.Join(failed, ""))
+		}
+		if 100*len(failed) > 5*ran {
+			t.Error("want at least 95 %")
+		}
+	})
+	for i := range uint64(pairs) {
+		d := newDraw(seed*pairs+i, 2)
+		t.Run(fmt.Sprint(d.seed), func(t *testing.T) {
+			t.Parallel()
+			o := b.run(d, catalogue, 2)
+			if o.record(t); o.err != nil || o.Broke(drill.Loss) || o.Broke(drill.Harm) {
+				t.Error(o.report())
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if ran++; !o.passed() {
+				failed = append(failed, fmt.Sprintf("| `%s` | %s |\n", o.draw, o.problems()))
+			}
+		})
+	}
+}

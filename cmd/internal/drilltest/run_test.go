@@ -1,0 +1,189 @@
+package drilltest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/etcdplay/etcdplay/cmd/internal/drill"
+	"github.com/etcdplay/etcdplay/cmd/programtest"
+)
+
+// deadline is how long one drill may take. Most take less than half a minute.
+const deadline = 6 * time.Minute
+
+// bench is what the drills of a test share.
+type bench struct {
+	program string
+	etcds   map[string]string // by release; the paths have the version, so that a host can have the others
+}
+
+func newBench(t *testing.T) bench {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("starts clusters")
+	}
+	for _, release := range releases {
+		programtest.Etcd(t, release)
+	}
+	b := bench{program: os.Getenv("ETCDPLAY_PROGRAM")}
+	if b.program == "" {
+		b.program = programtest.Program(t)
+	}
+	var err error
+	if b.program, err = filepath.Abs(b.program); err != nil {
+		t.Fatal(err)
+	}
+	folder := t.TempDir()
+	if b.etcds, err = programtest.LinkReleases(folder); err != nil {
+		t.Fatal(err)
+	}
+	for release, version := range b.etcds {
+		b.etcds[release] = filepath.Join(folder, version, "etcd")
+	}
+	return b
+}
+
+func (b bench) catalogue(t *testing.T) []kind {
+	t.Helper()
+	all, err := readRecords[kind](exec.Command(b.program, "sandbox", "wreck", "--list", "--json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+// begin starts the cluster of a draw, with its keys and its backup. The caller removes the site, if
+// there is one, whatever the error.
+func (b bench) begin(ctx context.Context, d draw) (*site, *drill.Drill, error) {
+	// Not below the test's own folder: the path of a socket must be short.
+	dir, err := os.MkdirTemp("", "drill")
+	if err != nil {
+		return nil, nil, err
+	}
+	s := &site{program: b.program, dir: dir}
+	if err := s.up(ctx, d, b.etcds[d.release]); err != nil {
+		return s, nil, err
+	}
+	judge, err := drill.Begin(ctx, s)
+	judge.FaultKeys = "/wreck/"
+	return s, judge, err
+}
+
+// outcome is how one drill has ended.
+type outcome struct {
+	draw draw // with the faults that were applied
+	drill.Result
+	err  error // the drill could not be carried out
+	took time.Duration
+	log  string
+}
+
+// run carries out one drill. kills is drill.Drill.Kills.
+func (b bench) run(d draw, catalogue []kind, kills int) (o outcome) {
+	ctx, cancel := context.WithTimeoutCause(interrupted, deadline, fmt.Errorf("the drill has not ended after %v", deadline))
+	defer cancel()
+	began := time.Now()
+	o.draw = d
+	o.draw.faults = append([]hit(nil), d.faults...)
+	s, judge, err := b.begin(ctx, d)
+	defer func() {
+		if s != nil {
+			o.err = errors.Join(o.err, s.remove())
+		}
+		if judge != nil {
+			o.log = judge.Log()
+		}
+		o.took = time.Since(began)
+	}()
+	if o.err = err; err != nil {
+		return o
+	}
+	faults := make([]drill.Fault, len(d.faults))
+	for i := range faults {
+		applied, fault, err := s.wreck(ctx, d.candidates(i, catalogue), catalogue)
+		if errors.Is(err, errUnfit) && i > 0 && d.faults[i].kind == "" { // the first has left nothing to break
+			faults, o.draw.faults = faults[:i], o.draw.faults[:i]
+			break
+		}
+		if applied.kind != "" {
+			o.draw.faults[i], faults[i] = applied, fault
+		}
+		if o.err = err; err != nil {
+			return o
+		}
+		judge.Logf("fault %s on %v", fault.Kind, fault.Hosts)
+	}
+	if d.cut {
+		judge.Logf("power cut")
+		if o.err = s.cutPower(ctx); o.err != nil {
+			return o
+		}
+	}
+	judge.Kills = kills
+	o.Result, o.err = judge.Judge(ctx, faults)
+	return o
+}
+
+func (o outcome) passed() bool { return o.err == nil && len(o.Breaches) == 0 }
+
+// problems returns the first line of each.
+func (o outcome) problems() string {
+	var all []string
+	for _, b := range o.Breaches {
+		all = append(all, b.String())
+	}
+	if o.err != nil {
+		all = append(all, "error: "+o.err.Error())
+	}
+	for i := range all {
+		all[i], _, _ = strings.Cut(all[i], "\n")
+	}
+	return strings.Join(all, "; ")
+}
+
+// report is all that a person needs about a drill that has failed.
+func (o outcome) report() string {
+	text := fmt.Sprintf("%s\n\nTo repeat it:\n\n    make drill DRILL='%s'\n\n%s", cmp.Or(o.problems(), "all rules hold"), o.draw, o.log)
+	if o.err != nil {
+		text += fmt.Sprintf("\n%v\n", o.err)
+	}
+	return text
+}
+
+var results sync.Mutex // of the file
+
+// record adds a line to results.tsv in the folder $ETCDPLAY_DRILL_RESULTS, and writes the report of a drill
+// that has failed beside it.
+func (o outcome) record(t *testing.T) {
+	t.Helper()
+	folder := os.Getenv("ETCDPLAY_DRILL_RESULTS")
+	if folder == "" {
+		return
+	}
+	results.Lock()
+	defer results.Unlock()
+	name, verdict := strings.ReplaceAll(t.Name(), "/", "_"), "ok"
+	err := os.MkdirAll(folder, 0o755)
+	if !o.passed() {
+		verdict = "FAIL"
+		err = errors.Join(err, os.WriteFile(filepath.Join(folder, name+".log"), []byte(o.report()), 0o644))
+	}
+	f, openErr := os.OpenFile(filepath.Join(folder, "results.tsv"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	if err := errors.Join(err, openErr); err != nil {
+		t.Fatal(err)
+	}
+	_, err = fmt.Fprintf(f, "%s\t%s\t%.0fs\t%s\tsteps=%s\tneeds=%s\ttyped=%s\tlost=%d\t%s\n", verdict, name, o.took.Seconds(), o.draw,
+		strings.Join(o.Steps, ","), strings.Join(o.Needs, ","), strings.Join(o.Typed, ","), o.LostKeys, o.problems())
+	if err := errors.Join(err, f.Close()); err != nil {
+		t.Fatal(err)
+	}
+}
