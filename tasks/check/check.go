@@ -68,6 +68,8 @@ type Options struct {
 	// Hosts is the hosts of the inventory, which are read too. Without any, only etcd is
 	// asked, and the cures begin with the command that writes an inventory.
 	Hosts []engine.HostSpec
+	// SpareHosts belong to no cluster of the inventory. An etcd that runs there is reported.
+	SpareHosts []engine.HostSpec
 	// Backups is the same for all checks of one cluster; nil if its backups do not matter.
 	Backups *Backups
 	// SkipData leaves the data of members that are down unread, for which this program is sent to their hosts.
@@ -99,8 +101,10 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	if o.Backups != nil {
 		reading.Go(func() { backups = o.Backups.read(ctx, look) })
 	}
+	findStrays := seekStrays(ctx, look, o.SpareHosts)
 	examined, err := etcd.Examine(ctx, look, endpoints, o.Hash)
 	reading.Wait()
+	strays := findStrays(examined.Cluster)
 	if err != nil {
 		return Report{}, err
 	}
@@ -112,7 +116,7 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	compareCertificates(hosts, o.Hosts, examined, look.Cluster.TLS, start)
 	r := Judge(Facts{
 		Examination: examined, Endpoints: endpoints, Client: look.Cluster, ClientUntil: until,
-		InventoryHosts: o.Hosts, Hosts: hosts, Backups: backups, Naming: o.Naming, Now: start,
+		InventoryHosts: o.Hosts, Hosts: hosts, Strays: strays, Backups: backups, Naming: o.Naming, Now: start,
 		Runs: readRuns(look, hosts), Rejoining: o.Rejoining,
 	})
 	r.Took = time.Since(start)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/configure"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
 )
 
 // advice is a finding with what ends it, in one line.
@@ -22,6 +23,13 @@ func advice(f Finding) string {
 		}
 	}
 	return text
+}
+
+// connect sets for each member the IDs of those to which it has a connection, a digit each.
+func (f *Facts) connect(peers ...string) {
+	for i, ids := range peers {
+		f.Members[i].Connected, f.Members[i].ConnectedKnown = strings.Split(ids, ""), true
+	}
 }
 
 // TestJudgeEvidence changes one thing in a healthy cluster of three, and expects the findings on it.
@@ -66,6 +74,80 @@ func TestJudgeEvidence(t *testing.T) {
 		"a member has not read its authorities": {
 			change: func(f *Facts) { f.Hosts[1].certificates.Refuses = []string{"a", "c"} },
 			want:   "warning authority-not-loaded b, start-member hosts=b restart=true",
+		},
+		"a downgrade is enabled": {
+			change: func(f *Facts) { f.Cluster.Downgrade = "3.6.0" },
+			want:   "warning downgrade-enabled cluster, end-downgrade",
+		},
+		"a downgrade is half done": {
+			change: func(f *Facts) { f.Cluster.Downgrade, f.Cluster.Members[1].Version = "3.6.0", "3.6.16" },
+			want:   "warning downgrade-enabled cluster, downgrade to=3.6.16 by hand", says: "3.6.16 already runs on b",
+		},
+		"a removed member waits for its quorum": {
+			change: func(f *Facts) {
+				f.InventoryHosts[0].Member.PeerURLs = f.Cluster.Members[0].PeerURLs
+				f.Strays = []StrayFacts{{Host: "d", UnitRuns: true, Stray: etcd.Stray{ClusterID: "c0", PeerURLs: f.Cluster.Members[0].PeerURLs}}}
+			},
+			want: "critical stray-etcd d, stop-stray hosts=d", says: "old data of this cluster",
+		},
+		"another cluster without a quorum": {
+			change: func(f *Facts) {
+				f.Strays = []StrayFacts{{Host: "d", UnitRuns: true, Stray: etcd.Stray{ClusterID: "c0"}}}
+			},
+			want: "warning stray-etcd d, stop-stray hosts=d",
+		},
+		"another cluster serves": {
+			change: func(f *Facts) {
+				serves := etcd.Stray{ClusterID: "c0", Serves: true}
+				f.Strays = []StrayFacts{{Host: "d", UnitRuns: true, Stray: serves}, {Host: "e", UnitRuns: true, Stray: serves}}
+			},
+			want: "critical stray-etcd d and e, needs data [d e], stop-stray hosts=d,e by hand",
+		},
+		"another program listens on a spare, and a member on another": {
+			change: func(f *Facts) {
+				f.Strays = []StrayFacts{{Host: "d"}, {Host: "e", UnitRuns: true, Stray: etcd.Stray{ClusterID: "c1", MemberID: "2", Serves: true}}}
+			},
+		},
+		"the followers are apart": {
+			change: func(f *Facts) { f.connect("23", "1", "1") },
+			want:   "critical peers-apart b and c, needs network [b c]", says: "b has no connection to c",
+			verdict: "etcd prod is in danger: 3 of 3 members serve, none may fail.",
+		},
+		"only one of two says so": {change: func(f *Facts) { f.connect("23", "13", "1") }},
+		"two of five are apart": {
+			change: func(f *Facts) { *f = healthy(5); f.connect("2345", "1345", "1245", "123", "123") },
+			want:   "warning peers-apart d and e, needs network [d e]", verdict: "etcd prod needs attention: 5 of 5 members serve, 2 may fail.",
+		},
+		"five reach only the leader": {
+			change: func(f *Facts) { *f = healthy(5); f.connect("2345", "1", "1", "1", "1") },
+			want:   "critical peers-apart b, c, d and e, needs network [b c d e]", verdict: "etcd prod is in danger: 5 of 5 members serve, none may fail.",
+		},
+		"one is cut off": {
+			change: func(f *Facts) { f.connect("2", "1", ""); f.leaderless(2) },
+			only:   "peers-apart", want: "critical peers-apart c, needs network [c]",
+		},
+		"all are apart": {
+			change: func(f *Facts) { f.connect("", "", ""); f.leaderless(0); f.leaderless(1); f.leaderless(2) },
+			only:   "peers-apart", want: "critical peers-apart cluster, needs network [a b c]",
+		},
+		"apart because of a certificate": {
+			change: func(f *Facts) { f.connect("23", "1", "1"); f.Hosts[2].CertificateProblems = []string{usage} },
+			want:   "warning certificate-unusable c, needs certificate [c]", verdict: "etcd prod needs attention: 3 of 3 members serve, none may fail.",
+		},
+		"members advertise localhost": {
+			change: func(f *Facts) {
+				for _, i := range []int{1, 2} {
+					f.stop(i)
+					f.Cluster.Members[i].ClientURLs = []string{"http://localhost:2379"}
+				}
+				f.connect("23")
+				f.hostless()
+			},
+			want: "warning advertises-localhost b and c, needs settings []", says: "advertise-client-urls",
+		},
+		"sudo fails": {
+			change: func(f *Facts) { f.Hosts[1] = HostFacts{Host: "b", Why: "sudo requires a password"} },
+			want:   "warning host-unread b, needs host [b]",
 		},
 		"the program is gone": {
 			change: func(f *Facts) {

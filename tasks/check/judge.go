@@ -24,6 +24,7 @@ type Facts struct {
 	ClientUntil    time.Time // when the certificate of this program expires; zero without one
 	InventoryHosts []engine.HostSpec
 	Hosts          []HostFacts // in the order of InventoryHosts
+	Strays         []StrayFacts
 	Backups        []backup.Contents
 	Runs           []RunFacts
 	Rejoining      []string // see Options
@@ -42,8 +43,11 @@ func Judge(f Facts) Report {
 	j.judgeQuorum()
 	j.judgeHosts()
 	j.judgeCertificates()
+	j.judgeStrays()
 	if f.Cluster.Known {
 		j.judgeMembers()
+		j.judgePeers()
+		j.judgeUnasked()
 		j.judgeInventory()
 		j.judgeAlarms()
 		j.judgeData()
@@ -130,10 +134,10 @@ func (j *judge) verdict(worst Level) string {
 		return fmt.Sprintf("%s is down: %s, and writes need %d.", name, state, b.Quorum)
 	case b.Tolerance() < 0:
 		state += " this program, but the cluster has a quorum"
-	case b.Tolerance() == 0:
+	case j.tolerance() == 0:
 		state += ", none may fail"
 	default:
-		state += fmt.Sprintf(", %d may fail", b.Tolerance())
+		state += fmt.Sprintf(", %d may fail", j.tolerance())
 	}
 	switch {
 	case len(c.Alarms) > 0:

@@ -47,12 +47,24 @@ func (j *judge) judgeHosts() {
 		j.judgeDisk(h, m)
 	}
 	for _, why := range reasons {
-		j.add(Note, "host-unread", j.names(unread[why]), fmt.Sprintf("Could not read %s (%s).", j.names(unread[why]), why), "Check that sshd runs there, and the login that the inventory has for it.")
+		j.judgeUnread(unread[why], why)
 	}
 	if len(disabled) > 0 {
 		j.add(Warning, "not-at-boot", j.names(disabled), fmt.Sprintf("After a boot, etcd does not start on %s: %s is not enabled.", j.names(disabled), j.Client.Unit), "Enable it.").offer(j.startMembers(disabled...))
 	}
 	j.judgeInitialState()
+}
+
+// judgeUnread is for hosts whose members serve, and which could not be read for the same reason. Nothing is
+// hidden by that if the inventory names neither a unit nor a data directory.
+func (j *judge) judgeUnread(hosts []string, why string) {
+	const cure = "Check that sshd runs there, and the login that the inventory has for it."
+	cause := fmt.Sprintf("Could not read %s (%s).", j.names(hosts), why)
+	if j.Client.Unit == "" && j.Client.DataDir == "" {
+		j.add(Note, "host-unread", j.names(hosts), cause, cure)
+		return
+	}
+	j.add(Warning, "host-unread", j.names(hosts), cause+" So it is not known whether the disk has room, or whether etcd would start again.", cure).require(NeedHost, hosts...)
 }
 
 // judgeDisk is for the space on the disk of the data. A defragmentation writes a second

@@ -14,6 +14,7 @@ func (j *judge) judgeMembers() {
 	for _, m := range j.members {
 		about := j.labelOf(m)
 		switch {
+		case j.isUnasked(m): // has a finding of its own
 		case m.Refused:
 			j.judgeRefused(m)
 		case m.Health != world.Healthy && quorum && j.explainsSilence(j.facts(m.ID).Certificates):

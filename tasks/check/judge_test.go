@@ -449,12 +449,12 @@ func TestJudge(t *testing.T) {
 		"not at boot":      {change: func(f *Facts) { f.Hosts[0].AtBoot = false }, want: "warning not-at-boot a", command: "etcdplay run start-member --var hosts=a"},
 		"disk nearly full": {change: func(f *Facts) { f.Hosts[0].Free = 500 << 20 }, want: "warning disk-full a", cause: "has 500 MiB left"},
 		"disk full":        {change: func(f *Facts) { f.Hosts[0].Free = 1 << 20 }, want: "critical disk-full a"},
-		"a host is unread": {change: func(f *Facts) { f.Hosts[0] = HostFacts{Host: "a", Why: "login failed"} }, want: "note host-unread a"},
+		"a host is unread": {change: func(f *Facts) { f.Hosts[0] = HostFacts{Host: "a", Why: "login failed"} }, want: "warning host-unread a"},
 		"hosts are unread for the same reason": {
 			change: func(f *Facts) {
 				f.Hosts[0], f.Hosts[2] = HostFacts{Host: "a", Why: "no"}, HostFacts{Host: "c", Why: "no"}
 			},
-			want: "note host-unread a and c", cause: "Could not read a and c (no).",
+			want: "warning host-unread a and c", cause: "Could not read a and c (no).",
 		},
 		"a listed member is none": {
 			change: func(f *Facts) { f.InventoryHosts = append(f.InventoryHosts, engine.HostSpec{Name: "x"}) },

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-version"
 
 	"github.com/etcdplay/etcdplay/engine/releases"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
@@ -32,6 +33,10 @@ func (j *judge) judgeVersions() {
 	if len(running) == 0 {
 		return
 	}
+	if j.Cluster.Downgrade != "" { // other changes of the release are refused until it is over
+		j.judgeDowngrade(running, by)
+		return
+	}
 	cure, commands := j.update(running)
 	for _, release := range running {
 		j.judgeRelease(release, by[release], cure, commands)
@@ -46,6 +51,27 @@ func (j *judge) judgeVersions() {
 	}
 	j.add(level, "versions-differ", wholeCluster, "The members run different releases of etcd: "+strings.Join(which, "; ")+".",
 		"If no update is under way, finish it. "+cure, commands...)
+}
+
+// judgeDowngrade is for a downgrade that is enabled. running has the releases of the members, the oldest
+// first, and by their members.
+func (j *judge) judgeDowngrade(running []string, by map[string][]string) {
+	lowered := lists.Filter(running, func(release string) bool { return world.Release(release) == j.Cluster.Downgrade })
+	cause := fmt.Sprintf("A downgrade to %s is enabled. Until it is over, no member can be added, replaced or upgraded.", strings.TrimSuffix(j.Cluster.Downgrade, ".0"))
+	switch {
+	case len(lowered) == len(running): // etcd ends it within seconds
+	case len(lowered) == 0:
+		j.add(Warning, "downgrade-enabled", wholeCluster, cause+" No member runs that release yet.", "If nobody is going on with it, cancel it.").
+			offer(j.newRemedy(costsNothing, "end-downgrade"))
+	default:
+		to := lowered[len(lowered)-1]
+		vars := []string{"to=" + to}
+		if j.needsAll() {
+			vars = append(vars, "allow_downtime=true")
+		}
+		j.add(Warning, "downgrade-enabled", wholeCluster, fmt.Sprintf("%s etcd %s already runs on %s.", cause, to, list(by[to])), "Finish it."+j.pause()).
+			offer(j.newRemedy("The other members are restarted with etcd "+to+", one at a time.", "downgrade", vars...).leaveToPerson())
+	}
 }
 
 // judgeRelease is for the known faults of one release.

@@ -36,6 +36,11 @@ type MemberFacts struct {
 
 	Certificates []Certificate
 
+	// Connected has the IDs of the members to which it has a connection, if ConnectedKnown. A member that is
+	// cut off knows that it has none. Of one that hangs, nothing is known, and the others lose it within 5 s.
+	Connected      []string
+	ConnectedKnown bool
+
 	// ClockMin and ClockMax are the limits between which its clock is ahead of the clock of
 	// this machine. Both are zero if it is not known.
 	ClockMin, ClockMax time.Duration
@@ -98,6 +103,7 @@ func Examine(ctx context.Context, l engine.Look, endpoints []string, compare boo
 		all.Go(func() { e.Data = a.compareData(ctx, e.Cluster) })
 	}
 	all.Wait()
+	a.confirmApart(ctx, e.Cluster, e.Members)
 	return e, nil
 }
 
@@ -105,11 +111,19 @@ func Examine(ctx context.Context, l engine.Look, endpoints []string, compare boo
 const certificateTimeout = time.Second
 
 // examineMember reads the facts of one member. Of one that the survey has found silent, it
-// reads only the certificates for other members, since these refuse an expired one. It takes
-// no longer than a request of the survey.
+// reads only its connections, and the certificates for other members, since these refuse an
+// expired one. It takes no longer than a request of the survey.
 func (a *access) examineMember(ctx context.Context, m world.Member) MemberFacts {
 	if m.Silent || m.Version == "" && !m.Refused {
-		return MemberFacts{ID: m.ID, Certificates: a.readCertificates(ctx, certificateTimeout, nil, m.PeerURLs)}
+		facts := MemberFacts{ID: m.ID}
+		var asking sync.WaitGroup
+		if m.Silent {
+			asking.Go(func() { a.askForConnected(ctx, m, &facts) })
+		}
+		shown := a.readCertificates(ctx, certificateTimeout, nil, m.PeerURLs)
+		asking.Wait()
+		facts.Certificates = shown
+		return facts
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.readTimeout)
 	defer cancel()
@@ -131,7 +145,7 @@ func (a *access) askForFacts(ctx context.Context, m world.Member) MemberFacts {
 	for _, urls := range [][]string{m.ClientURLs, a.endpoints} {
 		answers := make(chan MemberFacts, len(urls))
 		for _, u := range urls {
-			go func() { answers <- a.askAt(ctx, u, m.ID) }()
+			go func() { answers <- a.askAt(ctx, u, m) }()
 		}
 		for range urls {
 			if got := <-answers; got.URL != "" {
@@ -144,19 +158,20 @@ func (a *access) askForFacts(ctx context.Context, m world.Member) MemberFacts {
 
 // askAt reads status and metrics at one URL. The facts have no URL if that is not the
 // member's.
-func (a *access) askAt(ctx context.Context, url, id string) MemberFacts {
+func (a *access) askAt(ctx context.Context, url string, m world.Member) MemberFacts {
 	var f MemberFacts
 	var all sync.WaitGroup
 	all.Go(func() {
-		got, err := a.readMetrics(ctx, url)
+		got, err := a.findMetrics(ctx, url, m.Host)
 		f.readMetrics(got.metrics, got.clock)
+		f.Quota = cmp.Or(f.Quota, got.configuredQuota)
 		if err != nil {
 			f.NoMetrics = describeConnectError(err)
 		}
 	})
 	status, err := a.readStatus(ctx, url)
 	all.Wait()
-	if err != nil || memberlist.HexID(status.Header.MemberId) != id {
+	if err != nil || memberlist.HexID(status.Header.MemberId) != m.ID {
 		return MemberFacts{}
 	}
 	f.URL, f.Size, f.InUse = url, status.DbSize, status.DbSizeInUse
@@ -176,6 +191,7 @@ func (f *MemberFacts) readMetrics(m metrics, clock clocks) {
 		f.Running = clock.host.Sub(time.Unix(int64(start), 0))
 	}
 	f.Quota = m.quota()
+	f.readConnected(m)
 	f.Fsync, f.Commit = m.latency("etcd_disk_wal_fsync_duration_seconds"), m.latency("etcd_disk_backend_commit_duration_seconds")
 	f.LeaderChanges = int(m.value("etcd_server_leader_changes_seen_total"))
 	f.Keys = int64(m.value("etcd_debugging_mvcc_keys_total"))

@@ -1,8 +1,11 @@
 package etcd
 
 import (
+	"bufio"
 	"cmp"
+	"compress/gzip"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -14,27 +17,62 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
+// dialer connects to an address, in the form host:port.
+type dialer func(ctx context.Context, addr string) (net.Conn, error)
+
 // get reads a page that a member serves over HTTP. The caller closes its body. It needs no
 // login, but the certificate that the member may require.
 func (a *access) get(ctx context.Context, url string) (*http.Response, error) {
-	transport := &http.Transport{
-		DialContext:       func(ctx context.Context, _, addr string) (net.Conn, error) { return a.dial(ctx, addr) },
-		DisableKeepAlives: true,
-	}
-	if a.tls != nil {
-		transport.TLSClientConfig = a.tls.Clone()
-	}
-	client := &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	return a.getThrough(ctx, a.dial, url)
+}
+
+// getThrough is get with another way to connect. It does not use an http.Transport, which writes to the
+// standard logger if the server speaks first, as a port for gRPC only does.
+func (a *access) getThrough(ctx context.Context, dial dialer, url string) (*http.Response, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
 	if err != nil {
 		return nil, err
 	}
-	response, err := client.Do(request)
-	if err != nil {
-		return nil, ExplainTLS(err, a.look.Cluster.TLS)
+	request.Close = true
+	request.Header.Set("Accept-Encoding", "gzip")
+	secure, port := request.URL.Scheme == "https", "80"
+	if secure {
+		port = "443"
 	}
+	raw, err := dial(ctx, net.JoinHostPort(request.URL.Hostname(), cmp.Or(request.URL.Port(), port)))
+	if err != nil {
+		return nil, err
+	}
+	stop := context.AfterFunc(ctx, func() { _ = raw.Close() }) // that ends a read
+	end := closeFunc(func() error { stop(); return raw.Close() })
+	c := raw
+	if secure {
+		config := cmp.Or(a.tls.Clone(), &tls.Config{MinVersion: tls.VersionTLS12})
+		config.ServerName = cmp.Or(config.ServerName, request.URL.Hostname())
+		c = tls.Client(raw, config)
+	}
+	_ = request.Write(c) // if that fails, the read says why
+	response, err := http.ReadResponse(bufio.NewReader(c), request)
+	var body io.Reader
+	if err == nil {
+		if body = response.Body; response.Header.Get("Content-Encoding") == "gzip" {
+			body, err = gzip.NewReader(body)
+		}
+	}
+	if err != nil {
+		_ = end() // the first error counts
+		return nil, ExplainTLS(fmt.Errorf("%s: %w", url, cmp.Or(ctx.Err(), err)), a.look.Cluster.TLS)
+	}
+	response.Body = struct {
+		io.Reader
+		io.Closer
+	}{body, end}
 	return response, nil
 }
+
+type closeFunc func() error
+
+func (f closeFunc) Close() error { return f() }
 
 // readClusterVersion reads the version that the members have agreed on, such as "3.6.0". From
 // etcd 3.6 on, the data of the members shows it, unless it is about to change. Else it is read

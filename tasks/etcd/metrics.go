@@ -3,6 +3,7 @@ package etcd
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +26,12 @@ type metrics map[string]*dto.MetricFamily
 type metricsAnswer struct {
 	metrics metrics
 	clock   clocks // when the answer began; its host is zero if the answer has no date
+	// configuredQuota is the quota in the settings of its host, if there are no metrics; else 0.
+	configuredQuota int64
 }
+
+// quota is the limit of the database in bytes; 0 if it is not known, and negative if there is none.
+func (got metricsAnswer) quota() int64 { return cmp.Or(got.metrics.quota(), got.configuredQuota) }
 
 // maxMetrics is more than any member publishes; etcd has about 200 kB.
 const maxMetrics = 16 << 20
@@ -33,9 +39,9 @@ const maxMetrics = 16 << 20
 // readMetrics reads the metrics at a URL such as http://10.0.0.1:2379: a client URL, or
 // one of the settings listen-metrics-urls and listen-client-http-urls. With an error, the
 // answer may still have the member's clock.
-func (a *access) readMetrics(ctx context.Context, url string) (got metricsAnswer, err error) {
+func (a *access) readMetrics(ctx context.Context, dial dialer, url string) (got metricsAnswer, err error) {
 	got.clock.before = time.Now()
-	response, err := a.get(ctx, strings.TrimSuffix(url, "/")+"/metrics")
+	response, err := a.getThrough(ctx, dial, strings.TrimSuffix(url, "/")+"/metrics")
 	if err != nil {
 		return got, err
 	}
@@ -61,7 +67,10 @@ var usedMetrics = []string{
 	"etcd_debugging_mvcc_keys_total",
 	"etcd_disk_backend_commit_duration_seconds",
 	"etcd_disk_wal_fsync_duration_seconds",
+	"etcd_network_active_peers",
 	"etcd_network_peer_round_trip_time_seconds",
+	"etcd_server_id",
+	"etcd_server_is_learner",
 	"etcd_server_leader_changes_seen_total",
 	"etcd_server_quota_backend_bytes",
 	"process_start_time_seconds",
@@ -101,6 +110,18 @@ func (m metrics) value(name string) float64 {
 	}
 	one := family.Metric[0]
 	return one.GetGauge().GetValue() + one.GetCounter().GetValue() + one.GetUntyped().GetValue()
+}
+
+// labelsOfSet returns the values of a label, of the gauges of this name that are above zero.
+func (m metrics) labelsOfSet(name, label string) (values []string) {
+	for _, one := range m[name].GetMetric() {
+		for _, l := range one.Label {
+			if l.GetName() == label && one.GetGauge().GetValue() > 0 {
+				values = append(values, l.GetValue())
+			}
+		}
+	}
+	return values
 }
 
 // quota is the limit of the database in bytes; 0 if the member does not publish it. A

@@ -113,8 +113,8 @@ func (a *access) readSpace(ctx context.Context, c world.Cluster) []MemberSpace {
 	return all
 }
 
-// readQuota reads the quota from the metrics of a member; 0 if it does not publish it, or has
-// none.
+// readQuota reads the quota from the metrics or the settings of a member; 0 if it is not known, or
+// if there is none.
 func (a *access) readQuota(ctx context.Context, m world.Member) int64 {
 	endpoint := a.endpointOf(ctx, m)
 	if endpoint == "" {
@@ -122,11 +122,8 @@ func (a *access) readQuota(ctx context.Context, m world.Member) int64 {
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.readTimeout)
 	defer cancel()
-	got, err := a.readMetrics(ctx, endpoint)
-	if err != nil {
-		return 0
-	}
-	return max(got.metrics.quota(), 0)
+	got, _ := a.findMetrics(ctx, endpoint, m.Host) // without metrics, its settings may have the quota
+	return max(got.quota(), 0)
 }
 
 // isFull reports whether the next write would raise the alarm NOSPACE. etcd adds the size of

@@ -124,7 +124,7 @@ func checkOnce(ctx context.Context, ui *console.Console, f checkFlags, t *checkT
 	limited, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	r, err := check.Run(limited, t.look, t.endpoints, check.Options{
-		Hash: f.hash, Hosts: t.hosts, Backups: &t.backups, Naming: t.naming, SkipData: f.watch, Rejoining: t.rejoining,
+		Hash: f.hash, Hosts: t.hosts, SpareHosts: t.spares, Backups: &t.backups, Naming: t.naming, SkipData: f.watch, Rejoining: t.rejoining,
 	})
 	switch {
 	case ctx.Err() != nil:

@@ -27,6 +27,7 @@ type checkTarget struct {
 	endpoints []string
 	// hosts are those of the members in the inventory; none without an inventory.
 	hosts   []engine.HostSpec
+	spares  []engine.HostSpec // belong to no cluster
 	backups check.Backups
 	naming  check.Naming
 	// rejoining is the hosts whose members repair has removed, so that they join again.
@@ -172,7 +173,7 @@ func targetOfInventory(ctx context.Context, ui *console.Console, f checkFlags, p
 	}
 	for _, h := range inv.Hosts(c) {
 		if !slices.ContainsFunc(inv.Clusters, func(c engine.Cluster) bool { return slices.Contains(c.Members, h.Name) }) {
-			t.naming.Spares = append(t.naming.Spares, h.Name)
+			t.naming.Spares, t.spares = append(t.naming.Spares, h.Name), append(t.spares, h)
 		}
 	}
 	state, _ := ui.Site.StateDir() // without one, no runs are known

@@ -1,0 +1,129 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+)
+
+// StrayFacts is what listens at the URLs of a host that belongs to no cluster of the inventory.
+type StrayFacts struct {
+	Host string
+	etcd.Stray
+	UnitRuns bool   // etcd is started by the unit that the inventory names, or is about to be
+	Why      string // why the unit could not be read; "" if it was
+}
+
+// spareGrace is how much longer than the members a spare may take to accept a connection. One that is off
+// delays a check by that.
+const spareGrace = 250 * time.Millisecond
+
+// seekStrays begins to connect to the spares, beside the look at the members. The function that it returns
+// examines those at which something listens, and on which the cluster has no member.
+func seekStrays(ctx context.Context, look engine.Look, spares []engine.HostSpec) func(world.Cluster) []StrayFacts {
+	dialing, stop := context.WithCancel(ctx)
+	listens := make([]bool, len(spares))
+	var all sync.WaitGroup
+	for i, spec := range spares {
+		all.Go(func() { listens[i] = etcd.IsListening(dialing, look, spec.Member) })
+	}
+	return func(c world.Cluster) []StrayFacts {
+		defer stop()
+		defer time.AfterFunc(spareGrace, stop).Stop()
+		all.Wait()
+		found := make([]StrayFacts, len(spares))
+		for i, spec := range spares {
+			if s := &found[i]; listens[i] && c.OnHost(spec.Name) == nil {
+				s.Host = spec.Name
+				all.Go(func() { s.Stray = etcd.ExamineStray(ctx, look, spec.Member) })
+				all.Go(func() { s.readUnit(ctx, look) })
+			}
+		}
+		all.Wait()
+		return lists.Filter(found, func(s StrayFacts) bool { return s.Host != "" })
+	}
+}
+
+func (s *StrayFacts) readUnit(ctx context.Context, look engine.Look) {
+	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
+	defer cancel()
+	if look.At == nil {
+		s.Why = "connections to hosts are not available here"
+		return
+	}
+	r, err := look.At(ctx, s.Host)
+	if err != nil {
+		s.Why = err.Error()
+		return
+	}
+	u, _ := r.Unit(ctx, look.Cluster.Unit) // one that cannot be read is not known to run
+	s.UnitRuns = u.ActiveState == "active" || u.ActiveState == "activating"
+}
+
+// judgeStrays has one finding for each other cluster that runs on hosts without a member.
+func (j *judge) judgeStrays() {
+	var ids []string
+	by := map[string][]StrayFacts{}
+	for _, s := range j.Strays {
+		switch {
+		case s.ClusterID == "" && !s.UnitRuns: // some other program
+		case j.Cluster.OnHost(s.Host) != nil, s.ClusterID == j.Cluster.ID && j.Cluster.Member(s.MemberID) != nil: // a member, perhaps at another address
+		case !j.hasQuorum() && !s.Serves: // it may be a member that those which answer do not know
+		default:
+			ids, by[s.ClusterID] = lists.AppendNew(ids, s.ClusterID), append(by[s.ClusterID], s)
+		}
+	}
+	for _, id := range ids {
+		j.judgeStray(id, by[id])
+	}
+}
+
+// judgeStray is for the hosts of one other cluster; id is "" if it is not known.
+func (j *judge) judgeStray(id string, strays []StrayFacts) {
+	hostsThat := func(fits func(StrayFacts) bool) []string {
+		return lists.Map(lists.Filter(strays, fits), func(s StrayFacts) string { return s.Host })
+	}
+	hosts := hostsThat(func(StrayFacts) bool { return true })
+	unread := hostsThat(func(s StrayFacts) bool { return s.Why != "" })
+	byHand := hostsThat(func(s StrayFacts) bool { return !s.UnitRuns })
+	level, cause := Warning, fmt.Sprintf("etcd runs on %s, where the cluster has no member.", list(hosts))
+	switch {
+	case slices.ContainsFunc(strays, j.isFormer):
+		level, cause = Critical, cause+" It has old data of this cluster, which clients with its address may read or change."
+	case id != "":
+		cause += " It belongs to the cluster " + id + "."
+	}
+	stop := j.newRemedy("Nothing is lost: that etcd is stopped, and its data is set aside.", "stop-stray", "hosts="+listHosts(hosts))
+	add := func(level Level, more, cure string) *Finding {
+		return j.add(level, "stray-etcd", list(hosts), cause+more, cure)
+	}
+	const ifUnused = "Find out whether clients use it, and keep what they wrote. Then stop it, or take its hosts out of the inventory."
+	switch inUse := "Its clients lose their service. Its data is set aside."; {
+	case slices.ContainsFunc(strays, func(s StrayFacts) bool { return s.Serves }):
+		stop.Cost = inUse
+		add(Critical, " It has a quorum and accepts writes.", ifUnused).require(NeedData, hosts...).offer(stop.leaveToPerson())
+	case slices.ContainsFunc(strays, func(s StrayFacts) bool { return s.Refused }):
+		stop.Cost = inUse
+		add(level, " It refuses this program, so it may serve others.", ifUnused).require(NeedData, hosts...).offer(stop.leaveToPerson())
+	case len(unread) > 0:
+		add(level, "", "Correct the login on "+list(unread)+", so that it can be stopped.").require(NeedHost, unread...).offer(stop.leaveToPerson())
+	case len(byHand) > 0:
+		add(level, " It was not started by "+j.Client.Unit+".", "Stop it on "+list(byHand)+", and keep it from starting again.").require(NeedHost, byHand...)
+	default:
+		add(level, " It has no quorum.", "Stop it for good.").offer(stop)
+	}
+}
+
+// isFormer reports whether the etcd was a member of this cluster: it has its ID, or knows one of its members.
+func (j *judge) isFormer(s StrayFacts) bool {
+	return s.ClusterID != "" && s.ClusterID == j.Cluster.ID || slices.ContainsFunc(j.InventoryHosts, func(h engine.HostSpec) bool {
+		return slices.ContainsFunc(h.Member.PeerURLs, func(u string) bool { return slices.Contains(s.PeerURLs, u) })
+	})
+}

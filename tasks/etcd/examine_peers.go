@@ -1,0 +1,69 @@
+package etcd
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine/world"
+)
+
+// IsApart reports whether two members say that they have no connection to each other. The word of one is
+// not enough: etcd may count a connection as lost that works again.
+func (f MemberFacts) IsApart(other MemberFacts) bool {
+	return f.ID != other.ID && f.ConnectedKnown && other.ConnectedKnown && !slices.Contains(f.Connected, other.ID) && !slices.Contains(other.Connected, f.ID)
+}
+
+// readConnected takes the member's connections from its metrics. etcd has none of this name until it has
+// reached a peer, and none at all before 3.4.
+func (f *MemberFacts) readConnected(m metrics) {
+	f.Connected, f.ConnectedKnown = m.labelsOfSet("etcd_network_active_peers", "Remote"), m["etcd_server_is_learner"] != nil
+}
+
+// A member that has just started tries to connect ten times a second. Members count as apart only if they
+// still are after these further looks.
+const (
+	apartLooks = 3
+	apartPause = 700 * time.Millisecond
+)
+
+// confirmApart asks members again that have no connection to another one which answers.
+func (a *access) confirmApart(ctx context.Context, c world.Cluster, all []MemberFacts) {
+	for range apartLooks {
+		var apart []int
+		for i, f := range all {
+			if slices.ContainsFunc(all, f.IsApart) {
+				apart = append(apart, i)
+			}
+		}
+		if len(apart) == 0 {
+			return
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(apartPause):
+		}
+		var asking sync.WaitGroup
+		for _, i := range apart {
+			asking.Go(func() { a.askForConnected(ctx, c.Members[i], &all[i]) })
+		}
+		asking.Wait()
+	}
+}
+
+// askForConnected reads only the connections of a member. etcd serves its metrics also where it serves
+// nothing else, as to a login without a leader.
+func (a *access) askForConnected(ctx context.Context, m world.Member, f *MemberFacts) {
+	ctx, cancel := context.WithTimeout(ctx, certificateTimeout)
+	defer cancel()
+	url := f.URL
+	if url == "" && len(m.ClientURLs) > 0 {
+		url = m.ClientURLs[0]
+	}
+	got, _ := a.findMetrics(ctx, url, m.Host) // without metrics, its connections are not known
+	if !slices.Contains(got.metrics.labelsOfSet("etcd_server_id", "server_id"), m.ID) {
+		got.metrics = nil
+	}
+	f.readConnected(got.metrics)
+}

@@ -1,0 +1,107 @@
+package etcd
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+)
+
+// Stray is what an etcd says of itself that runs at the URLs of a host without a member.
+type Stray struct {
+	ClusterID string   // "" if it does not say
+	MemberID  string   // "" if it does not say
+	PeerURLs  []string // of all members that it knows
+	Serves    bool     // it has a quorum, so somebody may use it
+	Refused   bool     // it refuses this program, so it may serve others
+}
+
+// IsListening reports whether anything accepts connections at a URL of a host's member. It returns when
+// ctx ends.
+func IsListening(ctx context.Context, l engine.Look, m engine.MemberSpec) bool {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	urls := slices.Concat(m.PeerURLs, m.ClientURLs)
+	answers := make(chan bool, len(urls))
+	for _, u := range urls {
+		go func() {
+			_, addr, err := hostAndAddress(u)
+			if err == nil {
+				var c io.Closer
+				if c, err = l.Dial(ctx, addr); err == nil {
+					_ = c.Close() // nothing was written
+				}
+			}
+			answers <- err == nil
+		}()
+	}
+	for range urls {
+		if <-answers {
+			return true
+		}
+	}
+	return false
+}
+
+// ExamineStray asks the etcd at the URLs of a host's member. One that waits for a quorum may answer only
+// at its peer URL. The result is zero if no etcd answers.
+func ExamineStray(ctx context.Context, l engine.Look, m engine.MemberSpec) (s Stray) {
+	a, err := newAccess(l, Reach{Endpoints: m.ClientURLs})
+	if err != nil {
+		return s // Examine reports it
+	}
+	ctx, cancel := context.WithTimeout(ctx, a.readTimeout)
+	defer cancel()
+	var asPeer Stray
+	var all sync.WaitGroup
+	if len(m.PeerURLs) > 0 {
+		all.Go(func() { asPeer = a.askAsPeer(ctx, m.PeerURLs[0]) })
+	}
+	if len(m.ClientURLs) > 0 {
+		all.Go(func() {
+			if status, err := a.readStatus(ctx, m.ClientURLs[0]); err == nil {
+				s.ClusterID, s.MemberID = memberlist.HexID(status.Header.ClusterId), memberlist.HexID(status.Header.MemberId)
+			}
+		})
+		all.Go(func() {
+			err := a.readFrom(ctx, m.ClientURLs[0], func(c *client) error {
+				_, err := a.reads.read(c)
+				return err
+			})
+			s.Serves = err == nil || errors.Is(err, rpctypes.ErrPermissionDenied)
+			s.Refused = !s.Serves && (CredentialsRefused(err) || errors.Is(err, rpctypes.ErrUserEmpty))
+		})
+	}
+	all.Wait()
+	if s.PeerURLs = asPeer.PeerURLs; s.ClusterID == "" {
+		s.ClusterID = asPeer.ClusterID
+	}
+	return s
+}
+
+// askAsPeer reads the member list that etcd serves to its peers. With TLS, it may refuse this program.
+func (a *access) askAsPeer(ctx context.Context, url string) (s Stray) {
+	response, err := a.get(ctx, strings.TrimSuffix(url, "/")+"/members")
+	if err != nil {
+		return s
+	}
+	defer response.Body.Close()
+	s.ClusterID = response.Header.Get("X-Etcd-Cluster-ID")
+	var members []struct {
+		PeerURLs []string `json:"peerURLs"`
+	}
+	if json.NewDecoder(io.LimitReader(response.Body, 1<<20)).Decode(&members) == nil {
+		for _, m := range members {
+			s.PeerURLs = append(s.PeerURLs, m.PeerURLs...)
+		}
+	}
+	return s
+}
