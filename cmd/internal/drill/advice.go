@@ -143,14 +143,20 @@ func (d *Drill) mend(ctx context.Context, findings []finding) error {
 	return d.noteStored(ctx) // data may be back that could not be read
 }
 
-// typeRemedy runs the command of a remedy as it is advised.
+// typeRemedy runs the command of a remedy as it is advised. With --yes it would not offer to
+// update the inventory.
 func (d *Drill) typeRemedy(ctx context.Context, r remedy) error {
 	words, err := shell.Fields(r.Command, func(string) string { return "" })
 	if err != nil || len(words) < 2 || words[0] != "etcdplay" {
 		d.breach(End, "the remedy %q cannot be typed", r.Command)
 		return nil
 	}
-	_, err = d.runSteps(ctx, r.Playbook, append(words[1:], "--yes", "--json")...)
+	if slices.Contains(d.commands, r.Command) {
+		d.breach(End, "the advice goes in circles: %s", r.Command)
+		return nil
+	}
+	d.commands = append(d.commands, r.Command)
+	_, err = d.runSteps(ctx, r.Playbook, append(words[1:], "--json")...)
 	return err
 }
 

@@ -102,7 +102,8 @@ type Drill struct {
 	written         keys   // by the drill
 	backedUp, had   keys   // in the backup; there or on a member after the faults
 	faults          []Fault
-	open            []Fault // the faults that have a need, with the hosts on which it was not met yet
+	open            []Fault  // the faults that have a need, with the hosts on which it was not met yet
+	commands        []string // the manual remedies that were typed
 	questions       []question
 	result          Result
 	began           time.Time
@@ -166,8 +167,8 @@ func (d *Drill) judge(ctx context.Context) error {
 	}
 	tried := said.mayFail && said.calm
 	if tried {
-		if err := d.tryFailures(ctx); err != nil || d.result.Broke(Tolerance) {
-			return err // the kills have added a fault that nobody drew
+		if err := d.tryFailures(ctx); err != nil {
+			return err
 		}
 	}
 	if err := d.noteStored(ctx); err != nil {
@@ -179,7 +180,7 @@ func (d *Drill) judge(ctx context.Context) error {
 	if err := d.judgeLoss(ctx); err != nil {
 		return err
 	}
-	if d.result.Broke(End) || tried && len(d.result.Steps)+len(d.result.Needs) == 0 {
+	if d.result.Broke(End) || d.result.Broke(Tolerance) || tried && len(d.result.Steps)+len(d.result.Needs) == 0 {
 		return nil
 	}
 	if said, err = d.check(ctx); err != nil || !said.mayFail {

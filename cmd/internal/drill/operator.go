@@ -150,20 +150,20 @@ var prompt = regexp.MustCompile(`(?s)^(.*)To continue, type ([^\n]*): $`)
 // typist reads what etcdplay shows, and types what it is asked to.
 type typist struct {
 	keyboard io.Writer
-	shown    []byte // since the last question
-	asked    []question
+	shown    []byte     // since the last question
+	asked    []question // the typed confirmations
 }
 
 func (t *typist) Write(p []byte) (int, error) {
 	t.shown = append(t.shown, p...)
-	var answer string
+	answer := "yes"
 	if found := prompt.FindSubmatch(t.shown); found != nil {
 		answer = string(found[2])
-		t.asked, t.shown = append(t.asked, question{text: strings.TrimSpace(string(found[1])), typed: answer}), nil
+		t.asked = append(t.asked, question{text: strings.TrimSpace(string(found[1])), typed: answer})
 	} else if !bytes.HasSuffix(t.shown, []byte("Type yes to continue: ")) {
 		return len(p), nil
 	}
-	// A question that --yes has left open gets an empty line, which means no.
+	t.shown = nil
 	_, err := fmt.Fprintln(t.keyboard, answer)
 	return len(p), err
 }
