@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
@@ -76,6 +77,9 @@ type Options struct {
 	SkipData bool
 	// Rejoining is the hosts whose members were removed only so that they can join again.
 	Rejoining []string
+	// FindWorking returns the run that works on the cluster, also from another machine. It may be nil, and
+	// is called only if members are missing.
+	FindWorking func(context.Context) *runs.Holder
 	Naming
 }
 
@@ -108,7 +112,12 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	if err != nil {
 		return Report{}, err
 	}
+	var working *runs.Holder
+	if b := examined.Cluster.Budget(); o.FindWorking != nil && (!b.Known || b.Healthy < max(len(hosts), b.Voters+b.Learners)) {
+		reading.Go(func() { working = o.FindWorking(ctx) })
+	}
 	gatherEvidence(ctx, look, examined.Cluster, hosts, o)
+	reading.Wait()
 	until, err := etcd.ClientCertificateUntil(look.Cluster.TLS)
 	if err != nil {
 		return Report{}, err
@@ -117,7 +126,7 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	r := Judge(Facts{
 		Examination: examined, Endpoints: endpoints, Client: look.Cluster, ClientUntil: until,
 		InventoryHosts: o.Hosts, Hosts: hosts, Strays: strays, Backups: backups, Naming: o.Naming, Now: start,
-		Runs: readRuns(look, hosts), Rejoining: o.Rejoining,
+		Runs: readRuns(look, hosts, working), Rejoining: o.Rejoining,
 	})
 	r.Took = time.Since(start)
 	return r, ctx.Err()

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -14,13 +15,17 @@ type RunFacts struct {
 	Going        bool // a process works on it
 	Open         bool // it has stopped, and can be resumed
 	Succeeded    bool
+	By           string // run, process and user, if it was found at work by its lock or lease
 }
 
 // readRuns returns the runs that are at work on the cluster, the last one if it was interrupted, and those
 // that have masked a unit.
-func readRuns(look engine.Look, hosts []HostFacts) (found []RunFacts) {
+func readRuns(look engine.Look, hosts []HostFacts, working *runs.Holder) (found []RunFacts) {
+	if working != nil {
+		found = append(found, RunFacts{ID: working.RunID, Going: true, By: working.String()})
+	}
 	if look.StateDir == "" {
-		return nil
+		return found
 	}
 	ids, _ := runs.FindGoing(look.StateDir) // a folder that cannot be read shows no runs
 	if r := runs.FindInterrupted(look.StateDir, look.Cluster.Name); r != nil {
@@ -33,7 +38,7 @@ func readRuns(look engine.Look, hosts []HostFacts) (found []RunFacts) {
 	}
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
 		r, err := runs.OpenRun(look.StateDir, id)
-		if err != nil || r.Apart || r.Cluster != look.Cluster.Name {
+		if err != nil || r.Apart || r.Cluster != look.Cluster.Name || working != nil && id == working.RunID {
 			continue
 		}
 		found = append(found, RunFacts{
@@ -95,7 +100,7 @@ func (j *judge) judgeRuns() {
 	for _, run := range j.Runs {
 		switch holds := slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.HeldBy == run.ID }); {
 		case run.Going:
-			j.add(level, "run-at-work", wholeCluster, fmt.Sprintf("Run %s (%s) is at work on the cluster, and may stop members for a while.", run.ID, run.Playbook),
+			j.add(level, "run-at-work", wholeCluster, "Another etcdplay is at work on the cluster, and may stop members for a while: "+cmp.Or(run.By, "run "+run.ID+" ("+run.Playbook+")")+".",
 				"Wait for its end before you change anything.")
 		case run.Open && !holds:
 			f := j.add(level, "run-open", wholeCluster, fmt.Sprintf("Run %s (%s) was interrupted, so its changes may be half done.", run.ID, run.Playbook), "Continue it, or close it.")

@@ -73,8 +73,8 @@ type Comparison struct {
 }
 
 // Examine surveys the cluster and asks all its members at once for their facts. It
-// compares their data if that is wanted, or if they have raised the alarm CORRUPT. The
-// error is for credentials that cannot be read.
+// compares their data if that is wanted, if they have raised the alarm CORRUPT, or if there
+// is little of it. The error is for credentials that cannot be read.
 func Examine(ctx context.Context, l engine.Look, endpoints []string, compare bool) (Examination, error) {
 	if l.Kept == nil {
 		l.Kept = &engine.Kept{} // the connections of the survey serve for the facts too
@@ -101,6 +101,8 @@ func Examine(ctx context.Context, l engine.Look, endpoints []string, compare boo
 	}
 	if compare || corrupt {
 		all.Go(func() { e.Data = a.compareData(ctx, e.Cluster) })
+	} else {
+		all.Go(func() { e.Data = a.compareLittleData(ctx, e.Cluster) })
 	}
 	all.Wait()
 	a.confirmApart(ctx, e.Cluster, e.Members)
@@ -214,10 +216,34 @@ func (a *access) compareData(ctx context.Context, c world.Cluster) *Comparison {
 	if errors.Is(err, context.Canceled) {
 		return nil
 	}
+	if !h.isComparable() { // compactions came between all tries
+		return &Comparison{Revision: h.Revision, Equal: true, Missing: append(h.Missing, h.listAnswered()...)}
+	}
 	answered := hashes{By: h.By}
 	found := &Comparison{Revision: h.Revision, Equal: len(h.By) == 0 || answered.allEqual(), Different: h.outliers(), Missing: h.Missing}
 	if errors.Is(err, conn.ErrNotPermitted) {
 		found.Denied = err.Error()
 	}
 	return found
+}
+
+// A database of littleData bytes is hashed in some hundredths of a second.
+const (
+	littleData    = 16 << 20
+	littleTimeout = 500 * time.Millisecond
+)
+
+// compareLittleData is compareData where that costs next to nothing. Nobody has asked for it, so the
+// result is nil unless it is a difference.
+func (a *access) compareLittleData(ctx context.Context, c world.Cluster) *Comparison {
+	if c.Budget().Healthy < 2 || slices.ContainsFunc(c.Members, func(m world.Member) bool { return m.InUse > littleData }) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, littleTimeout)
+	defer cancel()
+	if found := a.compareData(ctx, c); found != nil && !found.Equal {
+		found.Missing = nil
+		return found
+	}
+	return nil
 }

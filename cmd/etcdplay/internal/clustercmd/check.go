@@ -64,7 +64,7 @@ answers or the login is refused. With --nagios: 0, 1, 2 and 3, as monitoring exp
 	flags.StringVar(&f.Target.Cluster, "cluster", "", "`NAME` of the cluster, if the inventory has several")
 	flags.StringSliceVar(&f.endpoints, "endpoints", nil, "the same as `URL`s without a flag")
 	f.client.addFlags(flags)
-	flags.BoolVar(&f.hash, "hash", false, "also compare the data of all members, which reads all of it")
+	flags.BoolVar(&f.hash, "hash", false, "compare the data of all members even if it is large, which reads all of it")
 	flags.Bool("nagios", false, "print one line with performance data, for Nagios, Icinga and others")
 	flags.StringVar(&f.textfile, "textfile", "", "also write metrics to `FILE`.prom, for the textfile collector of Prometheus' node exporter")
 	flags.BoolVar(&f.watch, "watch", false, "check again and again, until q or Ctrl-C is pressed")
@@ -124,7 +124,8 @@ func checkOnce(ctx context.Context, ui *console.Console, f checkFlags, t *checkT
 	limited, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	r, err := check.Run(limited, t.look, t.endpoints, check.Options{
-		Hash: f.hash, Hosts: t.hosts, SpareHosts: t.spares, Backups: &t.backups, Naming: t.naming, SkipData: f.watch, Rejoining: t.rejoining,
+		Hash: f.hash, Hosts: t.hosts, SpareHosts: t.spares, Backups: &t.backups, Naming: t.naming,
+		SkipData: f.watch, Rejoining: t.rejoining, FindWorking: t.findWorking,
 	})
 	switch {
 	case ctx.Err() != nil:

@@ -31,9 +31,10 @@ type checkTarget struct {
 	backups check.Backups
 	naming  check.Naming
 	// rejoining is the hosts whose members repair has removed, so that they join again.
-	rejoining []string
-	label     string // names the cluster in metrics, also if it does not answer
-	close     func()
+	rejoining   []string
+	findWorking func(context.Context) *runs.Holder
+	label       string // names the cluster in metrics, also if it does not answer
+	close       func()
 }
 
 // findCheckTarget returns the cluster that the command line means: the one at the addresses,
@@ -177,7 +178,10 @@ func targetOfInventory(ctx context.Context, ui *console.Console, f checkFlags, p
 		}
 	}
 	state, _ := ui.Site.StateDir() // without one, no runs are known
-	t.look = runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: inv.Hosts(c)}, runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept, StateDir: state})
+	program := &engine.Program{Cluster: c, Hosts: inv.Hosts(c)}
+	env := runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept, StateDir: state, Lease: pool.Lease}
+	t.look = runs.ReadOnlyLook(program, env)
+	t.findWorking = func(ctx context.Context) *runs.Holder { return runs.FindWorking(ctx, program, env) }
 	t.naming.Select = flagsFor(f.Target, inv, c.Name)
 	return t, nil
 }
