@@ -156,13 +156,13 @@ func TestDiagnosis(t *testing.T) {
 		},
 		"the survivor waits": {
 			change: func(f *Facts) { d := f.cutPower(); damage(d[0]); damage(d[1]); f.wait(2); f.addBackup(30) },
-			want:   "recover-quorum-v3; restore-v3 snapshot=night",
+			want:   "recover-quorum-v3; restore-v3 snapshot=latest",
 		},
 		"the survivor has less than the backup": {
 			change: func(f *Facts) { d := f.cutPower(); damage(d[0]); damage(d[1]); f.wait(2); f.addBackup(70) },
-			want:   "restore-v3 snapshot=night; recover-quorum-v3",
+			want:   "restore-v3 snapshot=latest; recover-quorum-v3",
 		},
-		"the only member is damaged": {members: 1, change: func(f *Facts) { damage(f.cutPower()[0]); f.addBackup(30) }, want: "restore-v3 snapshot=night"},
+		"the only member is damaged": {members: 1, change: func(f *Facts) { damage(f.cutPower()[0]); f.addBackup(30) }, want: "restore-v3 snapshot=latest"},
 		"and there is no backup":     {members: 1, change: func(f *Facts) { damage(f.cutPower()[0]) }, want: "data"},
 		"one damaged and one off": {
 			change: func(f *Facts) { damage(f.cutPower()[0]); f.Hosts[1] = HostFacts{Host: "b", Why: noAnswer} }, want: "host b",

@@ -324,7 +324,7 @@ func (j *judge) listRecoveries(lost []string) (all []Remedy) {
 	}
 	if b := cmp.Or(j.findNewestBackup(j.id), j.findNewestBackup("")); b != nil {
 		cost := fmt.Sprintf("Writes are lost that are not in the backup of %s, which has revision %d.", b.Taken.UTC().Format(time.DateTime), b.Revision)
-		all = append(all, j.newRemedy(cost+typed, "restore-v3", append([]string{"snapshot=" + b.Name}, vars...)...))
+		all = append(all, j.newRemedy(cost+typed, "restore-v3", append([]string{"snapshot=latest"}, vars...)...))
 		if b.ClusterID == j.id && revision > 0 && b.Revision > revision {
 			slices.Reverse(all)
 		}
