@@ -116,7 +116,8 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	if b := examined.Cluster.Budget(); o.FindWorking != nil && (!b.Known || b.Healthy < max(len(hosts), b.Voters+b.Learners)) {
 		reading.Go(func() { working = o.FindWorking(ctx) })
 	}
-	gatherEvidence(ctx, look, examined.Cluster, hosts, o)
+	doubted := (&judge{Facts: Facts{Examination: examined, Client: look.Cluster, Backups: backups, Now: start}}).hasOtherBackup()
+	gatherEvidence(ctx, look, examined.Cluster, hosts, doubted, o)
 	reading.Wait()
 	until, err := etcd.ClientCertificateUntil(look.Cluster.TLS)
 	if err != nil {

@@ -7,7 +7,7 @@ import "slices"
 // of single members, which it makes needless. etcd adds no member while a dead one is listed.
 var order = []string{
 	"resume", "abort", "start-member", "recover-quorum-v3", "restore-v3", "stop-stray", "end-downgrade", "remove-member", "change-address",
-	"promote-member", "move-leader", "replace-member", "join-member", "free-space", "disarm-alarm",
+	"promote-member", "move-leader", "restart-member", "replace-member", "join-member", "free-space", "disarm-alarm",
 }
 
 func (r Remedy) rank() int {

@@ -94,6 +94,18 @@ var damageWords = lazyregexp.New(`crc mismatch|cannot be repaired|tocommit\(\d+\
 // settingWords match what etcd says at its end if it refuses its settings.
 var settingWords = lazyregexp.New(`verify(ing)? flags|flag provided but not defined|invalid value|conflicting environment variable|cannot assign requested address`)
 
+// suspectNeed returns what the last end of etcd on the host points to; "" if nothing. It may have been
+// mended since, so it counts only if another start fails.
+func (h *HostFacts) suspectNeed() Need {
+	switch {
+	case slices.Contains([]int{126, 127, 203}, h.exitCode): // a shell, or systemd, could not run a program
+		return NeedProgram
+	case settingWords.MatchString(h.Failure):
+		return NeedSettings
+	}
+	return ""
+}
+
 // whyUnusable says why the data on its host cannot be that of the member; "" if nothing speaks against it.
 func (j *judge) whyUnusable(m world.Member) string {
 	h := j.hostFacts(m.Host)
@@ -112,6 +124,8 @@ func (j *judge) whyUnusable(m world.Member) string {
 		return "its data is that of another cluster, " + d.Cluster
 	case d.Problem != "":
 		return d.Problem
+	case d.LogReadable && d.Outline != nil && d.Index < d.Outline.Applied: // while etcd has the database locked
+		return fmt.Sprintf("the log is cut: it ends at index %d, but the database at %d", d.Index, d.Outline.Applied)
 	case d.Removed:
 		return "its data is that of a member that was removed"
 	case d.Member != "" && m.ID != "" && d.Member != m.ID:

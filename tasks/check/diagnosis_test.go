@@ -78,10 +78,30 @@ func TestDiagnosis(t *testing.T) {
 		change  func(f *Facts)
 		want    string
 	}{
-		"healthy":                   {change: func(*Facts) {}},
-		"stopped":                   {change: func(f *Facts) { f.fail(1) }, want: "start-member hosts=b; replace-member failed=b"},
-		"damaged, whatever it says": {change: func(f *Facts) { damage(f.fail(1)) }, want: "replace-member failed=b"},
-		"data of another member":    {change: func(f *Facts) { f.fail(1).Member = "3" }, want: "replace-member failed=b"},
+		"healthy":                       {change: func(*Facts) {}},
+		"stopped":                       {change: func(f *Facts) { f.fail(1) }, want: "start-member hosts=b; replace-member failed=b"},
+		"damaged, whatever it says":     {change: func(f *Facts) { damage(f.fail(1)) }, want: "replace-member failed=b"},
+		"data of another member":        {change: func(f *Facts) { f.fail(1).Member = "3" }, want: "replace-member failed=b"},
+		"it acts as another member":     {change: func(f *Facts) { f.fail(1).Member = "3"; f.wait(1) }, want: "remove-member id=2 allow_no_tolerance=true"},
+		"its program cannot be run":     {change: func(f *Facts) { f.fail(1); f.Hosts[1].exitCode = 203 }, want: "start-member hosts=b; program b"},
+		"it waits on a log that is cut": {members: 1, change: func(f *Facts) { f.cutPower()[0].Index = 60; f.wait(0) }, want: "recover-quorum-v3"},
+		"it serves as another cluster": {
+			members: 1, change: func(f *Facts) { f.examine(0).Cluster, f.Cluster.ID = "c2", "c2"; f.addBackup(30) }, want: "data",
+		},
+		"it serves after a restore": {
+			members: 1, change: func(f *Facts) {
+				d := f.examine(0)
+				d.Cluster, d.RestoredFrom, f.Cluster.ID = "c2", "sum", "c2"
+				f.addBackup(30)
+			},
+		},
+		"restored without two hosts, and the inventory has the old ID": {
+			change: func(f *Facts) {
+				d := f.cutPower()
+				d[0].Cluster, d[0].RestoredFrom, f.Client.ID = "c2", "sum", "c1"
+			},
+			want: "data",
+		},
 		"its log has lost entries": {
 			change: func(f *Facts) { f.fail(1); f.Hosts[1].Failure = "tocommit(100) is out of range" }, want: "replace-member failed=b",
 		},
@@ -111,7 +131,7 @@ func TestDiagnosis(t *testing.T) {
 		},
 		"one stopped and one damaged": {
 			members: 5, change: func(f *Facts) { damage(f.fail(1)); f.fail(3) },
-			want: "start-member hosts=d; replace-member failed=b; replace-member failed=d",
+			want: "start-member hosts=d; replace-member failed=b; remove-member id=2 allow_no_tolerance=true; replace-member failed=d",
 		},
 		"masked by an open run": {
 			change: func(f *Facts) { f.fail(1); f.Hosts[1].HeldBy, f.Runs = "r1", []RunFacts{{ID: "r1", Open: true}} }, want: "resume r1; abort r1",

@@ -38,8 +38,9 @@ const (
 	mostPageBytes = 3 << 30
 )
 
-// gatherEvidence sets the Evidence of the hosts on which no member serves. A healthy cluster has none.
-func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, hosts []HostFacts, o Options) {
+// gatherEvidence sets the Evidence of the hosts on which no member serves, or with doubted of all. A
+// healthy cluster has none.
+func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, hosts []HostFacts, doubted bool, o Options) {
 	ctx, cancel := context.WithTimeout(ctx, evidenceTimeout)
 	defer cancel()
 	var all sync.WaitGroup
@@ -47,7 +48,7 @@ func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, host
 	for i := range hosts {
 		h := &hosts[i]
 		m := c.OnHost(h.Host)
-		if h.Why != "" || h.Manager != "" || h.start == nil || c.Known && m != nil && m.Health == world.Healthy {
+		if h.Why != "" || h.Manager != "" || h.start == nil || !doubted && c.Known && m != nil && m.Health == world.Healthy {
 			continue
 		}
 		r, err := look.At(ctx, h.Host)

@@ -53,13 +53,17 @@ type HostFacts struct {
 	Free      int64 // bytes on the disk of DataDir
 	FreeKnown bool
 
-	// Evidence is read only if no member serves on the host; else it is nil.
+	// Evidence is read if no member serves on the host, or the cluster may be the wrong one; else it is nil.
 	Evidence *Evidence
 
 	start        *etcdunit.Start // nil if the unit starts nothing
 	pid          int
+	exitCode     int    // of its last process
 	otherDataDir string // how the settings differ from the inventory in the data directory; "" if they do not
 }
+
+// isIdle reports whether the host shows that no etcd runs there.
+func (h HostFacts) isIdle() bool { return h.Why == "" && h.Manager == "" && h.State != "" && !h.runs() }
 
 // runs reports whether the unit has a process that does not end by itself.
 func (h *HostFacts) runs() bool { return h.State == "active" || h.isStarting() }
@@ -184,7 +188,7 @@ func (h *HostFacts) readUnit(ctx context.Context, r conn.Reader, c engine.Cluste
 	if err != nil {
 		return err
 	}
-	h.State, h.pid = u.ActiveState, u.MainPID
+	h.State, h.pid, h.exitCode = u.ActiveState, u.MainPID, u.ExecMainStatus
 	// The log also has the former failures of a unit that was just started by hand.
 	again := u.SubState == "auto-restart" || u.NRestarts > 0
 	if u.ActiveState == "failed" || u.ActiveState == "activating" && again {

@@ -40,7 +40,7 @@ func (j *judge) findClusterID() string {
 		return j.findMostHeldID()
 	}
 	newest := j.findNewestBackup("")
-	restored := slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { d := h.evidence().Data; return d != nil && d.RestoredFrom != "" })
+	restored := slices.ContainsFunc(j.Hosts, HostFacts.isRestored)
 	switch {
 	case len(by) == 1:
 		return slices.Collect(maps.Keys(by))[0]
@@ -48,6 +48,12 @@ func (j *judge) findClusterID() string {
 		return newest.ClusterID
 	}
 	return ""
+}
+
+// isRestored reports whether this program has restored the data on the host.
+func (h HostFacts) isRestored() bool {
+	d := h.evidence().Data
+	return d != nil && d.RestoredFrom != ""
 }
 
 // findMostHeldID returns the ID of the cluster whose data a majority of the hosts has; "" if there is none.
@@ -81,6 +87,9 @@ func (j *judge) listMembers() []world.Member {
 	}
 	c := world.Cluster{Members: members}
 	for _, h := range j.Hosts {
+		if m := c.OnHost(h.Host); m != nil && h.isIdle() {
+			m.Refused = false // by another program at its address
+		}
 		if d := h.evidence().Data; d != nil && d.Cluster == j.id && c.OnHost(h.Host) == nil {
 			if m := c.Member(d.Member); m != nil && m.Host == "" {
 				m.Host = h.Host

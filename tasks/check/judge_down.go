@@ -44,8 +44,6 @@ func (j *judge) judgeDown(m world.Member) {
 		add("On its host, "+h.Manager+" runs etcd. Correct what these logs name; it then starts etcd by itself.", j.logOn(h)...)
 	case obstacle != nil && obstacle.need == NeedHost:
 		add(obstacle.cure, obstacle.commands...).require(NeedHost, h.Host).offer(j.replaceMachine(m).leaveToPerson())
-	case obstacle != nil && obstacle.elsewhere:
-		add(obstacle.cure)
 	case obstacle != nil:
 		add(obstacle.cure, obstacle.commands...).require(obstacle.need, h.Host)
 	case j.findHolder(h) != nil:
@@ -55,7 +53,7 @@ func (j *judge) judgeDown(m world.Member) {
 	case m.Foreign != "":
 		add("If this cluster is the right one, replace the member: its data is then set aside.").offer(j.replaceMember(m))
 	case j.whyUnusable(m) != "":
-		add("Replace the member: it then gets the data of the others.").offer(j.replaceMember(m))
+		j.adviseReplacement(m, add)
 	case j.hasMoved(m):
 		add("Correct its address first.")
 	case j.canStart(m):
@@ -68,6 +66,23 @@ func (j *judge) judgeDown(m world.Member) {
 		}
 		add("etcd runs on its host. Check again in a minute. If it still does not serve, its log says what it waits for.", j.logOn(h)...).
 			offer(j.startMembers(h.Host), j.replaceMember(m).leaveToPerson()).passes()
+	}
+}
+
+// adviseReplacement is for a member whose data cannot be used. It is removed now and joins later if it
+// could not join at once: etcd adds no member while another voter is down, and none under a name in use.
+func (j *judge) adviseReplacement(m world.Member, add func(cure string, commands ...string) *Finding) {
+	remove := j.removeMember(m)
+	remove.Cost, remove.Rejoins = "Nothing is lost. The host joins again in a later step.", []string{m.Host}
+	d := j.hostFacts(m.Host).evidence().Data
+	if d != nil && d.Cluster == j.id && d.Member != m.ID && j.Cluster.Member(d.Member) != nil && (j.hostFacts(m.Host).runs() || j.Cluster.Member(d.Member).Name == m.Name) {
+		add("It acts as that other member. Remove it, and let the host join again.").offer(remove)
+		return
+	}
+	f := add("Replace the member: it then gets the data of the others.").offer(j.replaceMember(m))
+	down := lists.Filter(j.members, func(o world.Member) bool { return !o.Learner && o.Health != world.Healthy })
+	if len(down) > 1 && !slices.ContainsFunc(down, func(o world.Member) bool { return j.findObstacle(j.hostFacts(o.Host)) != nil }) {
+		f.offer(remove)
 	}
 }
 
@@ -88,8 +103,8 @@ func (j *judge) adviseStart(m world.Member, h *HostFacts, add func(cure string, 
 	})
 	f := add(cure).offer(j.startMembers(lists.Map(all, func(m world.Member) string { return m.Host })...))
 	switch {
-	case settingWords.MatchString(h.Failure):
-		f.require(NeedSettings, h.Host)
+	case h.suspectNeed() != "":
+		f.require(h.suspectNeed(), h.Host)
 	case !j.isAhead(h):
 		f.offer(j.replaceMember(m))
 	}

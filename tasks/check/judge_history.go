@@ -3,6 +3,7 @@ package check
 import (
 	"fmt"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -55,6 +56,7 @@ func (j *judge) judgeHistory() {
 	if !j.hasQuorum() {
 		return
 	}
+	j.judgeOrigin()
 	revision, _ := j.findProgress()
 	most, cause := revision, ""
 	var restore Remedy
@@ -79,4 +81,23 @@ func (j *judge) judgeHistory() {
 		j.add(Critical, "data-went-back", wholeCluster, fmt.Sprintf("The cluster has lost writes: it is at revision %d, but %s has revision %d.", revision, cause, most),
 			"Restore the cluster from that. If it was set back on purpose, make a new backup, and replace the members that are down.").offer(restore)
 	}
+}
+
+// hasOtherBackup reports whether the newest backup is of another cluster than the one that answers, and the
+// inventory does not say that this one is right.
+func (j *judge) hasOtherBackup() bool {
+	b := j.findNewestBackup("")
+	return j.Cluster.Known && j.pinnedID() == "" && b != nil && b.ClusterID != "" && j.findNewestBackup(j.Cluster.ID) == nil
+}
+
+// judgeOrigin is for members that serve on the data of a cluster that no backup is of, and no restore has made.
+func (j *judge) judgeOrigin() {
+	if !j.hasOtherBackup() || len(j.hostsByCluster()[j.id]) == 0 || slices.ContainsFunc(j.Hosts, HostFacts.isRestored) {
+		return
+	}
+	restore := j.newRemedy("Only if the backup is of the right cluster: the present data is set aside. It has to be confirmed by typing.",
+		"restore-v3", "snapshot=latest", "even_if_healthy=true")
+	j.add(Warning, "wrong-cluster", wholeCluster,
+		fmt.Sprintf("The members are those of cluster %s, but the backups are of cluster %s, and etcdplay has not restored one.", j.id, j.findNewestBackup("").ClusterID),
+		"If this cluster is the right one, write its ID into the inventory (id), or make a backup.").require(NeedData).offer(restore.leaveToPerson())
 }

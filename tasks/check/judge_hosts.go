@@ -19,7 +19,7 @@ func (j *judge) judgeHosts() {
 	for i := range j.Hosts {
 		h := &j.Hosts[i]
 		m := j.Cluster.OnHost(h.Host)
-		if h.ForcesNew != "" && (m != nil || !j.Cluster.Known) {
+		if h.ForcesNew != "" && (m != nil || !j.Cluster.Known || !j.isRetired(h)) {
 			j.add(Critical, "force-new-cluster", h.Host, fmt.Sprintf("The next start of etcd on %s removes all other members from the cluster (%s).", h.Host, h.ForcesNew),
 				"Remove that setting before etcd starts again. It is needed for one start only.").require(NeedSettings, h.Host)
 		}

@@ -28,6 +28,8 @@ func (j *judge) judgeMembers() {
 				"Check again in a minute. If it does not catch up, look at its disk and network, or replace it.").offer(j.replaceMember(m).leaveToPerson())
 		case m.Learner:
 			j.judgeLearner(m)
+		default:
+			j.judgeName(m)
 		}
 		switch {
 		case quorum && j.hasMoved(m) && j.whyUnusable(m) == "":
@@ -41,6 +43,22 @@ func (j *judge) judgeMembers() {
 		j.add(Warning, "address-changed", list(moved),
 			fmt.Sprintf("The inventory has another peer URL for %s than the member list, which has %s. The other members may not reach it.", list(moved), list(was)),
 			"If the inventory is right, update the member list (member update) and the settings.").offer(j.changeAddress(moved))
+	}
+}
+
+// judgeName is for a member that is listed under the name of another host, which has run on a copy of its
+// data. A member publishes its name and its client URLs at each start.
+func (j *judge) judgeName(m world.Member) {
+	for _, other := range j.InventoryHosts {
+		if m.Host == "" || other.Name == m.Host || other.Member.Name != m.Name || !sharesURL(other.Member.ClientURLs, m.ClientURLs) {
+			continue
+		}
+		vars := []string{"member=" + m.Host}
+		if j.needsAll() {
+			vars = append(vars, "allow_downtime=true")
+		}
+		j.add(Warning, "address-changed", m.Host, fmt.Sprintf("The member on %s is listed with the name and the client URL of %s, which has run on a copy of its data.", m.Host, other.Name),
+			"Restart it, once etcd on "+other.Name+" is stopped.").offer(j.newRemedy(costsNothing+j.pause(), "restart-member", vars...))
 	}
 }
 
@@ -62,6 +80,7 @@ func (j *judge) listStrangers() (strangers []string) {
 // unless somebody has ended etcd there for good, as remove-member does.
 func (j *judge) judgeInventory() {
 	var retired []string
+	revision, _ := j.findProgress()
 	for _, name := range j.listStrangers() {
 		h := j.hostFacts(name)
 		if h == nil || h.Why != "" || h.Manager != "" || j.isRetired(h) || !j.hasQuorum() {
@@ -83,16 +102,18 @@ func (j *judge) judgeInventory() {
 			add("Run " + h.HeldBy + " has stopped etcd there, and is still open. Continue it.").offer(j.continueRun(*j.findHolder(h))...)
 		case j.isAhead(h):
 			add("Do not let it join: it has writes that the cluster lacks.")
+		case j.isOwnData(h) && h.State == "active" && d.Outline != nil && d.Outline.Revision > revision:
+			cause += fmt.Sprintf(" etcd serves there as a cluster of its own with the same ID, as after force-new-cluster. It has revision %d, and this one %d.", d.Outline.Revision, revision)
+			join.Cost = "Only if this cluster is the right one: what clients have written on " + name + " is set aside."
+			add("Find out which of the two the clients should use, and stop etcd on the hosts of the other one.").require(NeedData, name).offer(join.leaveToPerson())
 		case d != nil && d.Cluster != "" && d.Cluster != j.id && j.pinnedID() == "" && (backup == nil || backup.ClusterID != j.id):
 			cause += fmt.Sprintf(" Its data is that of cluster %s, and the members that answer are of cluster %s.", d.Cluster, j.id)
 			add("Write the ID of the right cluster into the inventory (id).").require(NeedData, name).offer(join.leaveToPerson())
-		case obstacle != nil && obstacle.elsewhere:
-			add(obstacle.cure)
 		case obstacle != nil:
 			cause += " It cannot join: " + j.describeDown(world.Member{Host: name, Why: "etcd does not serve"}) + "."
 			add(obstacle.cure, obstacle.commands...).require(obstacle.need, name)
 		default:
-			add("Let it join. If it was removed on purpose, remove it from members in the inventory instead.").offer(join)
+			add("Let it join. If it was removed on purpose, remove it from members in the inventory instead.").offer(join).require(h.suspectNeed())
 		}
 	}
 	if len(retired) > 0 {

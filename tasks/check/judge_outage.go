@@ -185,18 +185,15 @@ func (j *judge) adviseOutageWithoutHosts(o outage, add func(cure string, command
 
 // adviseAfterStart adds what helps if members end again after their start, although host and data show no fault.
 func (j *judge) adviseAfterStart(f *Finding, starts []world.Member, obstacles []*HostFacts) {
-	var refusing, failing []string
+	failing := false
 	for _, name := range hostsOf(starts) {
-		if h := j.hostFacts(name); settingWords.MatchString(h.Failure) {
-			refusing = append(refusing, name)
-		} else if h.Failure != "" || h.Loops {
-			failing = append(failing, name)
+		h := j.hostFacts(name)
+		if need := h.suspectNeed(); need != "" && cmp.Or(f.Need, need) == need {
+			f.require(need, append(f.Hosts, name)...)
 		}
+		failing = failing || h.Failure != "" || h.Loops
 	}
-	switch {
-	case len(refusing) > 0:
-		f.require(NeedSettings, refusing...)
-	case len(failing) > 0 && len(obstacles) == 0:
+	if failing && f.Need == "" && len(obstacles) == 0 {
 		f.offer(j.listRecoveries(nil)...)
 	}
 }

@@ -19,7 +19,7 @@ func (j *judge) judgeQuorum() {
 		// The finding on the certificates says why.
 	case !c.Known && j.isUndecided():
 		j.judgeOtherClusters()
-	case !c.Known && c.Refused && !slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.runs() && h.outline() != nil && !j.isOwnData(&h) }):
+	case !c.Known && c.Refused && j.mayBeRefused():
 		j.add(Warning, "credentials-refused", wholeCluster, capital(c.Why)+".",
 			"Correct the certificates or the login. Until then nobody can tell from here whether the cluster is well.")
 	case !c.Known || !j.hasQuorum():
@@ -36,15 +36,24 @@ func (j *judge) judgeQuorum() {
 	}
 }
 
+// mayBeRefused reports whether what refuses this program can be a member of the cluster.
+func (j *judge) mayBeRefused() bool {
+	return len(j.Hosts) == 0 || slices.ContainsFunc(j.Hosts, func(h HostFacts) bool {
+		return !h.isIdle() && !h.isStarting() && (h.outline() == nil || j.isOwnData(&h))
+	})
+}
+
 // isOther reports whether the members that answer belong to another cluster than the
 // inventory's.
 func (j *judge) isOther() bool { return j.pinnedID() != "" && j.pinnedID() != j.Cluster.ID }
 
-// isUndecided reports whether only a person can say which cluster is the right one. Most hosts have another
+// isUndecided reports whether only a person can say which cluster is the right one. The hosts have another
 // one than the inventory names, as after a restore; or there are several, and nothing decides between them.
 func (j *judge) isUndecided() bool {
 	by, most := j.hostsByCluster(), j.findMostHeldID()
-	return j.Cluster.ID != "" && len(by) == 0 || most != "" && most != j.id || j.id == "" && len(by) > 1
+	restored := slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.isRestored() && !j.isOwnData(&h) })
+	held := slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return j.findHolder(&h) != nil }) // a restore is half done
+	return !held && (j.Cluster.ID != "" && len(by) == 0 || most != "" && most != j.id || j.id == "" && len(by) > 1 || restored)
 }
 
 func (j *judge) judgeOtherClusters() {
@@ -60,7 +69,8 @@ func (j *judge) judgeOtherClusters() {
 		return
 	}
 	f := j.add(Critical, "wrong-cluster", wholeCluster, cause, "Check the endpoints, and the ID of the cluster in the inventory.").require(NeedData)
-	for _, r := range j.listRecoveries(nil) {
+	unread := lists.Filter(j.Hosts, func(h HostFacts) bool { return h.Why != "" })
+	for _, r := range j.listRecoveries(lists.Map(unread, func(h HostFacts) string { return h.Host })) {
 		r.Cost = "Only if cluster " + j.id + " is the right one: the other one is stopped, and its data is set aside. " + r.Cost
 		f.offer(r.leaveToPerson())
 	}

@@ -293,6 +293,7 @@ func TestJudge(t *testing.T) {
 		"a member refuses the login": {
 			members: 5, change: func(f *Facts) {
 				f.stop(2)
+				f.Hosts[2].State = "active"
 				f.Cluster.Members[2].Refused, f.Cluster.Members[2].Why = true, "it refuses this program's certificate"
 			},
 			want: "warning credentials-refused c",
@@ -301,7 +302,7 @@ func TestJudge(t *testing.T) {
 			members: 5, change: func(f *Facts) {
 				shown := f.Members[2].Certificates
 				f.stop(2)
-				shown[0].Until = now.AddDate(0, 0, -3)
+				f.Hosts[2].State, shown[0].Until = "active", now.AddDate(0, 0, -3)
 				f.Cluster.Members[2].Refused, f.Members[2].Certificates = true, shown
 			},
 			want: "critical certificate-expires c", cause: "The certificate at https://10.0.0.3:2379 expired on 2026-11-28.",
