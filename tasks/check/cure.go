@@ -47,13 +47,17 @@ func (j *judge) etcdplay(words ...string) []string {
 	return []string{j.initCommand(), run}
 }
 
-// upkeep returns a command of etcdplay that takes one member at a time out of service. If
-// the cluster needs all its voters, the command says that the cluster may stop meanwhile.
-func (j *judge) upkeep(words ...string) []string {
+// upkeep returns a remedy that takes one member at a time out of service. A person chooses its time. If
+// the cluster needs all its voters, a variable says that the cluster may stop meanwhile.
+func (j *judge) upkeep(playbook string, vars ...string) Remedy {
 	if j.needsAll() {
-		words = append(words, "--var", "allow_downtime=true")
+		vars = append(vars, "allow_downtime=true")
 	}
-	return j.etcdplay(words...)
+	cost := costsNothing
+	if playbook == "free-space" {
+		cost = "Older revisions are dropped. Present keys stay."
+	}
+	return j.newRemedy(cost, playbook, vars...).leaveToPerson()
 }
 
 // pause is a sentence for cures with such a command; "" if the cluster serves throughout.

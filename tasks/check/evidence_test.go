@@ -75,6 +75,10 @@ func TestJudgeEvidence(t *testing.T) {
 			change: func(f *Facts) { f.Hosts[1].certificates.Refuses = []string{"a", "c"} },
 			want:   "warning authority-not-loaded b, start-member hosts=b restart=true",
 		},
+		"the database is near its quota": {
+			change: func(f *Facts) { f.Members[0].Size = 1900 << 20 },
+			want:   "warning database-near-quota a, defrag by hand",
+		},
 		"a downgrade is enabled": {
 			change: func(f *Facts) { f.Cluster.Downgrade = "3.6.0" },
 			want:   "warning downgrade-enabled cluster, end-downgrade",
@@ -124,7 +128,7 @@ func TestJudgeEvidence(t *testing.T) {
 		},
 		"one is cut off": {
 			change: func(f *Facts) { f.connect("2", "1", ""); f.leaderless(2) },
-			only:   "peers-apart", want: "critical peers-apart c, needs network [c]",
+			want:   "critical peers-apart c, needs network [c]\ncritical member-down c",
 		},
 		"all are apart": {
 			change: func(f *Facts) { f.connect("", "", ""); f.leaderless(0); f.leaderless(1); f.leaderless(2) },

@@ -92,7 +92,7 @@ func (j *judge) judgeCertificates() {
 	for name, until := range authorities {
 		if daysLeft(until, j.Now) < expiryWarning {
 			f := j.add(expiryLevel(until, j.Now), "authority-expires", wholeCluster, fmt.Sprintf("The authority %s %s. All certificates that it issued are refused from then on.", name, j.expiry(until)),
-				"Add a new authority to the trusted ones of all members and clients, and restart the members. Then issue new certificates, and remove the old authority at last."+j.pause(), j.upkeep("run", "rolling-restart")...)
+				"Add a new authority to the trusted ones of all members and clients, and restart the members. Then issue new certificates, and remove the old authority at last."+j.pause()).offer(j.upkeep("rolling-restart"))
 			if until.Before(j.Now) {
 				f.require(NeedCertificate, unauthorized...)
 			}

@@ -58,6 +58,8 @@ func (j *judge) judgeDown(m world.Member) {
 		add("Correct its address first.")
 	case j.canStart(m):
 		j.adviseStart(m, h, add)
+	case len(j.apartFrom(m)) > 0: // a restart does not help, and may end its answers
+		add("Let it reach the other members first.")
 	case len(j.findCutHosts(h)) > 0:
 		add(fmt.Sprintf("Its host gets no connection to the peer URLs of %s: look at the network and the firewalls between them.", list(j.findCutHosts(h)))).require(NeedNetwork, h.Host)
 	default: // as after each restart

@@ -43,7 +43,7 @@ func (j *judge) judgeSpace() {
 		j.judgeNearQuota(full, share)
 	case len(loose) > 0:
 		j.add(Note, "database-fragmented", j.names(loose), fmt.Sprintf("%s of the database files of %s is unused.", size.Format(unused), j.names(loose)),
-			"Defragment them in a quiet hour."+j.pause(), j.upkeep("run", "defrag")...)
+			"Defragment them in a quiet hour."+j.pause()).offer(j.upkeep("defrag"))
 	}
 }
 
@@ -56,21 +56,22 @@ func (j *judge) judgeNearQuota(f etcd.MemberFacts, share int64) {
 	}
 	about := j.label(f.ID)
 	cause := fmt.Sprintf("The database of %s has %s, which is %d %% of its quota of %s. When it is full, the cluster refuses writes.", about, size.Format(f.Size), share, size.Format(f.Quota))
-	defrag := []string{"run", "defrag"}
+	defrag := j.upkeep("defrag")
 	if f.Size-f.InUse < fragmented {
-		defrag = append(defrag, "--var", "min_free=0") // by default, it skips so little
+		defrag = j.upkeep("defrag", "min_free=0") // by default, it skips so little
 	}
 	switch {
 	case f.InUse > 0 && percent(f.InUse, f.Quota) < quotaWarning*3/4:
-		j.add(level, "database-near-quota", about, fmt.Sprintf("%s Only %s is in use.", cause, size.Format(f.InUse)), "Defragment the members."+j.pause(), j.upkeep(defrag...)...)
+		j.add(level, "database-near-quota", about, fmt.Sprintf("%s Only %s is in use.", cause, size.Format(f.InUse)), "Defragment the members."+j.pause()).offer(defrag)
 	case f.Revisions > f.Keys:
 		j.add(level, "database-near-quota", about, fmt.Sprintf("%s It has %d old revisions for %d keys.", cause, f.Revisions, f.Keys),
-			"Drop the history and defragment the members. Then let etcd or its clients compact the history regularly.", j.upkeep("run", "free-space")...)
+			"Drop the history and defragment the members. Then let etcd or its clients compact the history regularly.").offer(j.upkeep("free-space"))
 	case f.Quota < 8<<30:
+		raise, plan := j.upkeep("configure", "set=quota-backend-bytes=8GiB"), j.etcdplay("plan", "free-space")
 		j.add(level, "database-near-quota", about, cause+" Nearly all of it is present data.", "Raise the quota, or delete keys that are not needed. free-space names the largest prefixes."+j.pause(),
-			append(j.upkeep("run", "configure", "--var", "set=quota-backend-bytes=8GiB"), command(slices.Concat([]string{"etcdplay", "plan", "free-space"}, j.Select)...))...)
+			slices.Insert(plan, len(plan)-1, raise.Command)...).offer(raise)
 	default:
-		j.add(level, "database-near-quota", about, cause+" Nearly all of it is present data.", "Delete keys that are not needed. free-space names the largest prefixes.", j.upkeep("run", "free-space")...)
+		j.add(level, "database-near-quota", about, cause+" Nearly all of it is present data.", "Delete keys that are not needed. free-space names the largest prefixes.").offer(j.upkeep("free-space"))
 	}
 }
 
@@ -137,16 +138,16 @@ func (j *judge) judgeDiskSpeed(about string, f etcd.MemberFacts) {
 		}
 		return Critical
 	}
-	var commands []string
+	var remedies []Remedy
 	if j.Cluster.Leader == f.ID && len(j.Cluster.Members) > 1 {
-		commands = j.etcdplay("run", "move-leader")
+		remedies = append(remedies, j.newRemedy(costsNothing, "move-leader").leaveToPerson())
 	}
 	if l := level(f.Fsync, fsyncAdvised, fsyncAlert, fsyncCritical); l > Fine {
-		j.add(l, "fsync-slow", about, fmt.Sprintf("The disk of %s takes up to %s to store a write in the log (99 of 100, %s). More than 10 ms makes all writes slow.", about, round(f.Fsync.P99), since(f)), cure, commands...)
+		j.add(l, "fsync-slow", about, fmt.Sprintf("The disk of %s takes up to %s to store a write in the log (99 of 100, %s). More than 10 ms makes all writes slow.", about, round(f.Fsync.P99), since(f)), cure).offer(remedies...)
 		return
 	}
 	if l := min(level(f.Commit, commitAdvised, commitAlert, commitAlert), Warning); l > Fine {
-		j.add(l, "commit-slow", about, fmt.Sprintf("The disk of %s takes up to %s to store the database (99 of 100, %s). More than 25 ms makes all writes slow.", about, round(f.Commit.P99), since(f)), cure, commands...)
+		j.add(l, "commit-slow", about, fmt.Sprintf("The disk of %s takes up to %s to store the database (99 of 100, %s). More than 25 ms makes all writes slow.", about, round(f.Commit.P99), since(f)), cure).offer(remedies...)
 	}
 }
 

@@ -37,9 +37,9 @@ func (j *judge) judgeVersions() {
 		j.judgeDowngrade(running, by)
 		return
 	}
-	cure, commands := j.update(running)
+	cure, remedies := j.update(running)
 	for _, release := range running {
-		j.judgeRelease(release, by[release], cure, commands)
+		j.judgeRelease(release, by[release], cure, remedies)
 	}
 	if len(running) < 2 {
 		return
@@ -50,7 +50,7 @@ func (j *judge) judgeVersions() {
 		level = Warning
 	}
 	j.add(level, "versions-differ", wholeCluster, "The members run different releases of etcd: "+strings.Join(which, "; ")+".",
-		"If no update is under way, finish it. "+cure, commands...)
+		"If no update is under way, finish it. "+cure).offer(remedies...)
 }
 
 // judgeDowngrade is for a downgrade that is enabled. running has the releases of the members, the oldest
@@ -65,17 +65,13 @@ func (j *judge) judgeDowngrade(running []string, by map[string][]string) {
 			offer(j.newRemedy(costsNothing, "end-downgrade"))
 	default:
 		to := lowered[len(lowered)-1]
-		vars := []string{"to=" + to}
-		if j.needsAll() {
-			vars = append(vars, "allow_downtime=true")
-		}
 		j.add(Warning, "downgrade-enabled", wholeCluster, fmt.Sprintf("%s etcd %s already runs on %s.", cause, to, list(by[to])), "Finish it."+j.pause()).
-			offer(j.newRemedy("The other members are restarted with etcd "+to+", one at a time.", "downgrade", vars...).leaveToPerson())
+			offer(j.upkeep("downgrade", "to="+to))
 	}
 }
 
 // judgeRelease is for the known faults of one release.
-func (j *judge) judgeRelease(release string, members []string, cure string, commands []string) {
+func (j *judge) judgeRelease(release string, members []string, cure string, remedies []Remedy) {
 	found := j.flawsOf(release)
 	if len(found) == 0 {
 		return
@@ -92,7 +88,7 @@ func (j *judge) judgeRelease(release string, members []string, cure string, comm
 	if more := len(found) - len(faults); more > 0 {
 		cause += " It has " + plural(more, "more known fault", "more known faults") + "."
 	}
-	j.add(worst.level, worst.code, j.names(members), cause, cure, commands...)
+	j.add(worst.level, worst.code, j.names(members), cause, cure).offer(remedies...)
 }
 
 // flawsOf returns the known faults of a release that concern this cluster, the worst first.
@@ -106,10 +102,10 @@ func (j *judge) flawsOf(release string) []flaw {
 	return found
 }
 
-// update returns a sentence and the commands that bring all members to one release without
+// update returns a sentence and the remedy that brings all members to one release without
 // known faults: the newest one that runs, or else the nearest newer one. running has the
 // releases of the members, the oldest first.
-func (j *judge) update(running []string) (cure string, commands []string) {
+func (j *judge) update(running []string) (cure string, remedies []Remedy) {
 	latest := running[len(running)-1]
 	for _, release := range append([]string{latest}, releases.Newest()...) {
 		path, err := releases.Path(running, release, nil)
@@ -120,9 +116,9 @@ func (j *judge) update(running []string) (cure string, commands []string) {
 			return "Update " + j.Hosts[i].Manager + " to a release that brings etcd " + release + " or a later one.", nil
 		}
 		if len(path) > 0 {
-			commands = j.upkeep("run", "upgrade", "--var", "to="+release)
+			remedies = append(remedies, j.upkeep("upgrade", "to="+release))
 		}
-		return "Update to " + release + ", one member at a time." + j.pause(), commands
+		return "Update to " + release + ", one member at a time." + j.pause(), remedies
 	}
 	return "Update to the newest patch release first, then by one minor release at a time.", nil
 }

@@ -43,22 +43,22 @@ func (j *judge) judgeNextStart() {
 				"Correct that before the host reboots.").require(need, h.Host)
 			continue
 		}
-		restart := j.upkeep("run", "restart-member", "--var", "member="+h.Host)
+		restart := j.upkeep("restart-member", "member="+h.Host)
 		if next := h.Next.Version; next != "" && m.Version != "" && next != m.Version {
 			cause := fmt.Sprintf("%s runs etcd %s, but would start %s", h.Host, m.Version, next)
-			back := j.upkeep("run", "upgrade-member", "--var", "member="+h.Host, "--var", "to="+m.Version)
+			back := j.upkeep("upgrade-member", "member="+h.Host, "to="+m.Version)
 			switch {
 			case !j.Cluster.MayInstall(next).OK():
-				j.add(Warning, "next-start-fails", h.Host, cause+", which does not work in this cluster.", "Install the running version again before the host reboots.", back...).require(NeedProgram, h.Host)
+				j.add(Warning, "next-start-fails", h.Host, cause+", which does not work in this cluster.", "Install the running version again before the host reboots.", back.Command).offer(back).require(NeedProgram, h.Host)
 			case world.Release(next) != world.Release(m.Version):
 				j.add(Warning, "next-start-differs", h.Host, cause+". A reboot would change its release without any check.",
-					"Install the running version again, or change all members with the playbook upgrade.", back...).require(NeedProgram, h.Host)
+					"Install the running version again, or change all members with the playbook upgrade.", back.Command).offer(back).require(NeedProgram, h.Host)
 			default:
-				j.add(Note, "next-start-differs", h.Host, cause+".", "Restart it, if that is wanted.", restart...)
+				j.add(Note, "next-start-differs", h.Host, cause+".", "Restart it, if that is wanted.").offer(restart)
 			}
 		} else if len(h.Next.Settings) > 0 {
 			j.add(Note, "next-start-differs", h.Host, fmt.Sprintf("etcd on %s would start with other settings than it runs with: %s.", h.Host, list(h.Next.Settings)),
-				"Restart it, if they are wanted.", restart...)
+				"Restart it, if they are wanted.").offer(restart)
 		}
 	}
 }
