@@ -55,6 +55,12 @@ variable "grow" {
   description = "Start with one member, then add the others one at a time."
 }
 
+variable "even_if_other" {
+  type        = bool
+  default     = false
+  description = "Go on even if etcd of another cluster runs on hosts of members. It is stopped with the others, and its data is set aside."
+}
+
 variable "quarantine" {
   type        = bool
   default     = false
@@ -99,7 +105,9 @@ phase "evidence" {
   description = "Find out what is left of the cluster. Nothing is changed."
 
   task "etcd_remains" "before" {
-    lost = local.lost
+    lost          = local.lost
+    survivor      = var.survivor == null ? null : var.survivor.name
+    even_if_other = var.even_if_other
   }
 
   task "assert" "all_answer" {
@@ -164,6 +172,15 @@ phase "evidence" {
 phase "choose" {
   description = "Stop the surviving members, which cannot serve without a quorum, and compare their data."
 
+  task "confirm" "other_cluster" {
+    when = length(task.before.other_ids) > 0
+    message = join(" ", [
+      "etcd of another cluster runs on hosts of members. These have its data: ${join(", ", task.before.other)}.",
+      "It will be stopped, and its clients will get other data. Its own data is set aside.",
+    ])
+    typed = "replace cluster ${join(" and ", task.before.other_ids)}"
+  }
+
   task "confirm" "stop" {
     message = join(" ", [
       "Stop etcd on ${join(", ", local.reachable[*].name)},",
@@ -177,7 +194,7 @@ phase "choose" {
     unit                = cluster.unit
     state               = "masked"
     allow_downtime      = true
-    only_without_quorum = true
+    only_without_quorum = length(task.before.other_ids) == 0
   }
 
   task "etcd_data_dir" "left" {

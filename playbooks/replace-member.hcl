@@ -73,6 +73,14 @@ locals {
   other_versions = [for m in task.before_health.members : m.version if m.id != local.old.id]
   wrong_release  = etcd::why_not_join(task.settings.version, local.other_versions)
 
+  # What must hold again at the end. Members that were down, or had lost writes, are not waited for.
+  staying    = [for m in task.before_health.members : m if m.serves && m.id != local.old.id]
+  must_serve = concat(local.staying[*].id, [task.add.id])
+  witnesses  = [for m in local.staying : m.id if !m.learner && !contains(task.before_health.lacking, m.name)]
+
+  # The new member has a copy of the leader's data, so its hash is no vote. Most of the witnesses have to agree with it.
+  must_agree = floor(length(local.witnesses) / 2) + 2
+
   # The parent of the data directory.
   above = dirname(cluster.data_dir)
 
@@ -366,7 +374,7 @@ phase "join" {
 }
 
 phase "prove" {
-  description = "Check that every member is healthy and has the same data."
+  description = "Check that the new member serves with the data of the others, and that nothing is worse than before."
 
   task "etcd_health" "proof" {
     endpoints = concat(local.endpoints, local.target.member.client_urls)
@@ -378,16 +386,24 @@ phase "prove" {
       interval     = "10ms"
       backoff      = 1.25
       max_interval = "2s"
-      until        = (self.ok || length(self.alarms) > 0) && self.hash_equal || length(self.lacking) > 0
+      until = (
+        length(setsubtract(local.must_serve, [for m in self.members : m.id if m.serves])) == 0 && self.lag <= 1000
+        && contains(self.agreeing, task.add.id) && length(self.agreeing) >= local.must_agree
+        || length(setsubtract(self.lacking, task.before_health.lacking)) > 0
+      )
     }
 
     postcondition {
-      condition     = self.ok
+      condition = (
+        length(setsubtract(local.must_serve, [for m in self.members : m.id if m.serves])) == 0 && self.lag <= 1000
+        && length(setsubtract(self.lacking, task.before_health.lacking)) == 0
+        && length(self.alarms) <= length(task.before_health.alarms)
+      )
       error_message = "The member was replaced, but the cluster is not healthy: ${join("; ", self.problems)}."
     }
 
     postcondition {
-      condition = self.hash_equal
+      condition = contains(self.agreeing, task.add.id) && length(self.agreeing) >= local.must_agree
       error_message = join(" ", [
         "The members hold different data (HashKV). Do not write to the cluster: ${join("; ", self.problems)}.",
       ])
@@ -408,6 +424,11 @@ output "new_member_id" {
 output "old_data" {
   value       = task.old_data.moved ? task.old_data.to : null
   description = "Where the old data directory on the new member's host was moved to; null if there was none."
+}
+
+output "other_problems" {
+  value       = task.proof.ok && task.proof.hash_equal ? null : join("; ", task.proof.problems)
+  description = "What is still wrong with the cluster, besides the member that was replaced; null if nothing is."
 }
 
 output "inventory_members" {

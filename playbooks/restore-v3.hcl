@@ -73,6 +73,12 @@ variable "even_if_healthy" {
   description = "Restore even if the cluster has a quorum. Its current data is lost."
 }
 
+variable "even_if_other" {
+  type        = bool
+  default     = false
+  description = "Go on even if etcd of another cluster runs on hosts of members. It is stopped with the others, and its data is set aside."
+}
+
 variable "quarantine" {
   type        = bool
   default     = false
@@ -125,8 +131,12 @@ locals {
   snapshot = local.backup ? task.fetch.path : var.snapshot
   taken    = local.backup ? " (${task.fetch.taken})" : ""
 
+  # What is left of this cluster: at first, and once all members are stopped. Data of another cluster is no loss of it.
+  own_data      = { for name, d in task.data : name => d if !contains(task.before.other, name) }
+  own_last_data = [for name, d in task.last_data : d if !contains(task.before.other, name)]
+
   # The ID of the cluster that is replaced, as it answers or as all its data has it; empty if it is not known.
-  data_ids   = distinct([for name, d in task.data : d.cluster_id if d.cluster_id != ""])
+  data_ids   = distinct([for name, d in local.own_data : d.cluster_id if d.cluster_id != ""])
   id_of_data = length(local.data_ids) == 1 ? join("", local.data_ids) : ""
   old_id     = task.before.cluster_id != "" ? task.before.cluster_id : local.id_of_data
   doubts     = local.backup ? task.fetch.doubts : []
@@ -168,28 +178,28 @@ locals {
   ])
 
   # The best database, of a running member or a stopped one: its revision, and the index of the log that it includes.
-  best_revision = max(task.before.revision, [for d in task.data : d.revision if d.whole]...)
+  best_revision = max(task.before.revision, [for d in local.own_data : d.revision if d.whole]...)
   best_applied = max(
     task.before.revision == local.best_revision ? task.before.applied : 0,
-    [for d in task.data : d.applied if d.whole && d.revision == local.best_revision]...
+    [for d in local.own_data : d.applied if d.whole && d.revision == local.best_revision]...
   )
 
   # How far each log goes beyond that database. An entry raises the revision by one at most.
   beyond = [
-    for d in task.data :
+    for d in local.own_data :
     d.ahead >= 0 && d.revision == local.best_revision ? d.ahead : d.last_write - local.best_applied
   ]
 
   # Why more may be lost than is counted. Hosts without a log can have committed writes on their own if they are a
   # quorum. A restore gives the members new IDs, and after one of another snapshot the same revision can be another
   # write.
-  with_log      = [for name, d in task.data : name if d.log_readable]
+  with_log      = [for name, d in local.own_data : name if d.log_readable]
   no_log        = [for h in cluster.members : h.name if !contains(local.with_log, h.name)]
   snapshot_ids  = coalesce(task.offered_here.member_ids, task.offered_there.member_ids, [])
-  member_ids    = flatten([for d in task.data : d.member_ids])
+  member_ids    = flatten([for d in local.own_data : d.member_ids])
   same_members  = anytrue([for id in local.member_ids : contains(local.snapshot_ids, id)])
   checksum      = coalesce(task.offered_here.checksum, task.offered_there.checksum, "none")
-  same_again    = contains([for d in task.data : d.restored_from if d.restored_from != ""], local.checksum)
+  same_again    = contains([for d in local.own_data : d.restored_from if d.restored_from != ""], local.checksum)
   other_history = length(local.snapshot_ids) > 0 && !local.same_again && !local.same_members
   counted       = local.known > 0 && !local.other_history && length(local.no_log) < length(cluster.members)
   most_lack_log = 2 * length(local.no_log) > length(cluster.members)
@@ -226,8 +236,8 @@ locals {
   ])
 
   # The same once all members are stopped.
-  revision_at_last = max([for d in task.last_data : d.revision]...)
-  lacks_at_last    = max(local.lacks, [for d in task.last_data : d.revision + max(d.ahead, 0) - local.revision]...)
+  revision_at_last = max(0, [for d in local.own_last_data : d.revision]...)
+  lacks_at_last    = max(local.lacks, [for d in local.own_last_data : d.revision + max(d.ahead, 0) - local.revision]...)
 
   # The ID of the restored cluster. If another one answers, etcd does not use the restored data directory.
   cluster_id = task.restore[local.restored[0].name].cluster_id
@@ -290,7 +300,9 @@ phase "evidence" {
   description = "Find out what is left of the cluster, and what the snapshot contains. Nothing is changed."
 
   task "etcd_remains" "before" {
-    lost = local.lost
+    lost          = local.lost
+    survivor      = var.snapshot == "${cluster.data_dir}/member/snap/db" ? local.given_host : null
+    even_if_other = var.even_if_other
   }
 
   task "assert" "all_answer" {
@@ -549,6 +561,15 @@ phase "agree" {
     typed = "use backup ${task.fetch.name}"
   }
 
+  task "confirm" "other_cluster" {
+    when = length(task.before.other_ids) > 0
+    message = join(" ", [
+      "etcd of another cluster runs on hosts of members. These have its data: ${join(", ", task.before.other)}.",
+      "It will be stopped, and its clients will get other data. Its own data is set aside.",
+    ])
+    typed = "replace cluster ${join(" and ", task.before.other_ids)}"
+  }
+
   task "confirm" "sure" {
     message = join(" ", compact([
       "${join(" ", compact([local.stake, local.advice, local.space, local.clients]))}${local.login}",
@@ -569,7 +590,7 @@ phase "replace" {
     unit                = cluster.unit
     state               = "masked"
     allow_downtime      = true
-    only_without_quorum = !task.before.quorum
+    only_without_quorum = !task.before.quorum && length(task.before.other_ids) == 0
   }
 
   task "etcd_remains" "still" {

@@ -66,6 +66,13 @@ func (w *World) PromoteMember(id string) {
 	}
 }
 
+// SetPeerURLs gives the member that Find returns for id other peer URLs, and so another host.
+func (c *Cluster) SetPeerURLs(id string, urls []string) {
+	if m := c.Find(id); m != nil {
+		m.PeerURLs, m.Host = slices.Sorted(slices.Values(urls)), c.HostOf(urls)
+	}
+}
+
 // Replace replaces the whole cluster in the model by one with these members. None of
 // them has started; their hosts follow from the inventory where they are not given.
 // If the cluster keeps its ID (one member continues alone), id is that ID, and a

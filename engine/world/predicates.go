@@ -247,6 +247,10 @@ func (m Member) CaughtUp() Check {
 func (c *Cluster) MayRemove(id string, consent bool) Verdict {
 	m := c.Find(id)
 	v, final := c.checkPreconditions(m)
+	if m != nil && (m.Learner || m.Name == "") && !final {
+		// This ends an unfinished change. If there are two, neither could be ended otherwise.
+		v.Checks = slices.DeleteFunc(v.Checks, func(q Check) bool { return q.ID == "Q2" && !q.Holds })
+	}
 	switch {
 	case !c.Known:
 		return v

@@ -167,7 +167,7 @@ func checkRemove(t *testing.T, c *Cluster, ks []kind, i int, k kind) int {
 	now := commits(alive, voters)
 	aliveLeft, left := alive, voters
 	if k == blank || k == learnerUp || k == learnerNo {
-		unfinished--
+		unfinished = 0 // its removal ends one of the changes, however many there are
 	}
 	if k == up {
 		aliveLeft--

@@ -103,7 +103,7 @@ func (h HostEvidence) judgeVoter() Voter {
 		if !h.Refused {
 			v.Why += " (if it is gone for good, name it as lost)"
 		}
-	case h.Failing && h.Answers == "":
+	case h.Failing && h.Answers == "", h.Frozen, h.Other:
 		v.Standing = Down
 	case h.Starting:
 		v.Standing = Leaderless

@@ -30,6 +30,8 @@ type HostEvidence struct {
 	Starting bool `json:"starting,omitempty"` // its unit was started but is not ready yet
 	Failing  bool `json:"failing,omitempty"`  // its etcd exits by itself, and systemd restarts it each time
 	Mute     bool `json:"mute,omitempty"`     // connections to its peer URLs timed out instead of being refused
+	Frozen   bool `json:"frozen,omitempty"`   // its etcd was stopped by a signal, such as SIGSTOP
+	Other    bool `json:"other,omitempty"`    // it has the data of another cluster, which the user lets be replaced
 }
 
 // MayReplace is Q12: the verdict on replacing the data of the cluster. Nothing may

@@ -89,7 +89,7 @@ type Member struct {
 	Given      string // the name that it was added for, until it has started and published one
 
 	Health         Health
-	Standing       Standing      // what its own answers prove; never Down
+	Standing       Standing      // what its own answers prove; a survey never says Down
 	Refused        bool          // it answered but refused the credentials, so it may well serve
 	Silent         bool          // it gave no answer in time, not even a refusal, so it may only be slow or paused
 	Why            string        // when not Healthy: the reason, in one line

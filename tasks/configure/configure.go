@@ -45,6 +45,7 @@ type args struct {
 	Settings       map[string]string `play:"settings" doc:"Further settings: flags of etcd without dashes, and their values. Sizes and durations can have a unit, such as 8GiB or 500ms. An empty value removes the setting." default:"none"`
 	Version        *string           `play:"version,nosecret" doc:"The version that etcd will run after this, such as 3.6.16." default:"the one that the host has"`
 	Keep           bool              `play:"keep" doc:"Keep the former files on the host, for etcd_configure_undo. etcd_configure_done removes them." default:"false"`
+	Moves          bool              `play:"moves" doc:"The member keeps its data and only gets other URLs. etcd then ignores the initial cluster, so that is not compared with the member list, and the token is not touched." default:"false"`
 	Unit           *string           `play:"unit,unit,nosecret" doc:"The unit that runs etcd." default:"cluster.unit"`
 }
 
@@ -173,7 +174,7 @@ func guard(host string, a args, s state, w *world.World) (v world.Verdict) {
 		return v
 	}
 	v.Checks = checkQuota(host, s.Quota, &w.Cluster)
-	if s.InitialCluster == "" || a.Member == nil {
+	if s.InitialCluster == "" || a.Member == nil || a.Moves {
 		return v
 	}
 	if s.State == "existing" && w.Cluster.Known {

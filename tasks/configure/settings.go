@@ -102,7 +102,9 @@ func (a args) membership(cluster engine.Cluster, c *etcdunit.Configuration) (all
 		add("initial-cluster", *a.InitialCluster)
 	}
 	add("initial-cluster-state", ptr.Or(a.State, ""))
-	add("initial-cluster-token", ptr.Or(a.Token, cluster.Token))
+	if !a.Moves {
+		add("initial-cluster-token", ptr.Or(a.Token, cluster.Token))
+	}
 	return append(all, certificates(m.ServerTLS)...)
 }
 

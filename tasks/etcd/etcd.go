@@ -22,6 +22,7 @@ func Types() []*engine.Type {
 		memberAddType(settleFor),
 		memberRemoveType(settleFor),
 		memberPromoteType(settleFor),
+		memberUpdateType(settleFor),
 		moveLeaderType(settleFor),
 		defragmentType(),
 		certificatesType(),

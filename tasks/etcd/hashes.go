@@ -75,6 +75,18 @@ func (h *hashes) outliers() []string {
 	return nil
 }
 
+// agreeing is the IDs of the voters with the hash that most have; nil if there is no such hash. Unlike for
+// outliers, voters that gave none or have lost writes do not count.
+func (h *hashes) agreeing() []string {
+	whole := lists.Filter(h.listAnswered(), func(id string) bool { return !h.By[id].Behind })
+	for _, id := range whole {
+		if same := lists.Filter(whole, func(other string) bool { return h.By[other] == h.By[id] }); 2*len(same) > len(whole) {
+			return same
+		}
+	}
+	return nil
+}
+
 // describe is the result of the comparison in words.
 func (h *hashes) describe(c world.Cluster) string {
 	switch {

@@ -62,7 +62,7 @@ func healthType() *engine.Type {
 				unknown = append(unknown, "versions", "version", "members.version", "members.storage_version")
 			}
 			if a.hash() {
-				unknown = append(unknown, "hash_equal")
+				unknown = append(unknown, "hash_equal", "agreeing")
 			}
 			return r, unknown, w.Cluster.Known
 		},
@@ -96,6 +96,7 @@ type HealthResults struct {
 	Lag       uint64   `play:"lag" doc:"How many Raft entries the slowest answering member is behind the leader."`
 	Revision  int64    `play:"revision" doc:"The revision at which HashKV was compared; without hash, the highest revision of any member."`
 	HashEqual *bool    `play:"hash_equal" doc:"Whether all voters have the same HashKV; null without hash."`
+	Agreeing  []string `play:"agreeing" doc:"With hash: the IDs of the voters that have the HashKV which most of those have that gave one and have lost no writes."`
 
 	ClusterID string         `play:"cluster_id" doc:"The cluster's ID, hex."`
 	Members   []MemberHealth `play:"members" doc:"Every member with its ID, because two can have the same name. A member that serves counts for the quorum even if it is not healthy."`
@@ -216,7 +217,7 @@ func newHealthResults(s healthState) HealthResults {
 	}
 	if s.Hashes != nil {
 		equal := s.Hashes.allEqual()
-		r.HashEqual, r.Revision = &equal, s.Hashes.Revision
+		r.HashEqual, r.Revision, r.Agreeing = &equal, s.Hashes.Revision, s.Hashes.agreeing()
 	}
 	return r
 }

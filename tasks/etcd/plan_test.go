@@ -167,7 +167,7 @@ func TestTypes(t *testing.T) {
 	for _, typ := range Types() {
 		names = append(names, typ.Name)
 	}
-	if got, want := strings.Join(names, " "), "etcd_members etcd_health etcd_member_add etcd_member_remove etcd_member_promote "+
+	if got, want := strings.Join(names, " "), "etcd_members etcd_health etcd_member_add etcd_member_remove etcd_member_promote etcd_member_update "+
 		"etcd_move_leader etcd_defragment etcd_certificates etcd_space etcd_compact etcd_disarm etcd_downgrade"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,23 +25,30 @@ func electionTime(l engine.Look) time.Duration {
 
 // surveyRemains reads members and hosts until it is known whether there is a quorum. It
 // returns an error if this stays unknown, for example because of wrong credentials.
-func surveyRemains(ctx context.Context, l engine.Look, lost []string) (s remains, err error) {
+func surveyRemains(ctx context.Context, l engine.Look, a remainsArgs) (s remains, err error) {
 	if err := etcd.CheckCredentials(l.Cluster); err != nil {
 		return s, engine.Tag(fmt.Errorf("cannot determine whether the cluster has a quorum: %w", err), conn.ErrRefused)
 	}
 	for begun := time.Now(); ; {
 		surveyed := make(chan world.Cluster, 1)
-		go func() { surveyed <- surveyCluster(ctx, l, endpointsWithout(l.Cluster, lost)) }()
-		s.Hosts, s.Units, err = inspectHosts(ctx, l, lost)
-		s.Cluster = <-surveyed
-		switch {
-		case err != nil:
+		go func() { surveyed <- surveyCluster(ctx, l, endpointsWithout(l.Cluster, a.Lost)) }()
+		s.Hosts, s.Units, err = inspectHosts(ctx, l, a.Lost)
+		if s.Cluster = <-surveyed; err != nil {
 			return s, err
+		}
+		if others := s.markOthers(l.Cluster, a); len(others) > 0 {
+			s.Cluster = world.Cluster{Why: "all hosts have the data of another cluster, or are lost"}
+			if own := endpointsWithout(l.Cluster, append(others, a.Lost...)); len(own) > 0 {
+				s.Cluster = surveyCluster(ctx, l, own)
+			}
+		}
+		s.markUnstarted(ctx, l)
+		switch {
 		case s.packageError() != nil:
 			return s, s.packageError()
 		case s.Cluster.ID != "" && !s.Cluster.Known:
-			return s, errors.New(s.Cluster.Why) // another cluster answers
-		case s.quorumState() != world.NoLeader || time.Since(begun) >= electionTime(l):
+			return s, errors.New(s.Cluster.Why + ". To stop the other cluster and set its data aside, use --var even_if_other=true")
+		case !s.mayBecomeClear() || time.Since(begun) >= electionTime(l):
 			return s, s.unclearError()
 		}
 		l.Say("waiting for the members to elect a leader")
@@ -48,6 +56,25 @@ func surveyRemains(ctx context.Context, l engine.Look, lost []string) (s remains
 			return s, ctx.Err()
 		}
 		ctx = conn.Afresh(ctx)
+	}
+}
+
+// mayBecomeClear reports whether another look may say more: members may elect a leader, and an etcd that has
+// ended before may end again.
+func (s remains) mayBecomeClear() bool {
+	restarted := slices.ContainsFunc(s.Units, func(u unitFacts) bool { return u.Restarted })
+	return s.quorumState() == world.NoLeader || s.quorumState() == world.QuorumUnknown && restarted
+}
+
+// markUnstarted counts a member as down that has never started, has no host in the inventory that could prove
+// more, and accepts no connection at its peer URLs.
+func (s remains) markUnstarted(ctx context.Context, l engine.Look) {
+	for i, m := range s.Cluster.Members {
+		if m.Name == "" && m.Host == "" && l.Dial != nil {
+			if at, _, err := findListener(ctx, l.Dial, m.PeerURLs); at == "" && err == nil {
+				s.Cluster.Members[i].Standing = world.Down
+			}
+		}
 	}
 }
 

@@ -84,7 +84,7 @@ func TestElection(t *testing.T) {
 					},
 					Say: func(string, ...any) {},
 				}
-				s, err := surveyRemains(t.Context(), l, nil)
+				s, err := surveyRemains(t.Context(), l, remainsArgs{})
 				if took := time.Since(begun); err != nil || s.quorumState() != c.want || took < c.least || took > c.least+2*time.Second {
 					t.Errorf("got %+v after %s, %v; want %d after %s", s, took, err, c.want, c.least)
 				}

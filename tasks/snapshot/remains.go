@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -16,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/systemd"
 )
 
 // Remains finds out what is left of a failed cluster.
@@ -32,6 +35,9 @@ func Remains() *engine.Type {
 
 type remainsArgs struct {
 	Lost []string `play:"lost" doc:"Names of hosts that are permanently lost. etcdplay does not log in there, but checks whether a member answers at their peer URLs." default:"none"`
+
+	Survivor    string `play:"survivor" doc:"The name of a host whose data is that of the cluster. It counts only if the inventory has no id." default:"none"`
+	EvenIfOther bool   `play:"even_if_other" doc:"Count an etcd that runs on the data of another cluster as down. Without the inventory's id and a survivor, the cluster is that of most hosts' data." default:"false"`
 }
 
 type remainsResults struct {
@@ -40,6 +46,8 @@ type remainsResults struct {
 	Running     []string `play:"running" doc:"The hosts on which etcd is running or starting."`
 	Answering   []string `play:"answering" doc:"The hosts in lost on which a member still answers at a peer URL."`
 	WALDirs     []string `play:"wal_dirs" doc:"The hosts whose etcd keeps its log outside the data directory."`
+	Other       []string `play:"other" doc:"The hosts that are known to have the data of another cluster."`
+	OtherIDs    []string `play:"other_ids" doc:"With even_if_other: the IDs of the other clusters that run on these hosts."`
 	Quorum      bool     `play:"quorum" doc:"Whether the cluster has a quorum. If hosts are unreachable, false may also mean that this is unknown."`
 	Serving     []string `play:"serving" doc:"Names of the voters that answered a linearizable read, which needs a quorum."`
 	Healthy     []string `play:"healthy" doc:"Names of the members that are healthy."`
@@ -64,6 +72,10 @@ type remains struct {
 type unitFacts struct {
 	LogElsewhere bool // the log is outside the data directory
 	Unconfigured bool // etcd runs, but not as a member that others can reach: a package has just been installed
+	Restarted    bool // systemd has had to start it again
+
+	Cluster string // the ID in its data; "" if there is none
+	Other   bool   // that is not the cluster's
 }
 
 func observeRemains(ctx context.Context, l engine.Look, a remainsArgs) (s remains, err error) {
@@ -72,7 +84,7 @@ func observeRemains(ctx context.Context, l engine.Look, a remainsArgs) (s remain
 			return s, fmt.Errorf("lost contains %s, which is not a member of the cluster in the inventory (%s)", name, strings.Join(l.Cluster.Members, ", "))
 		}
 	}
-	s, err = surveyRemains(ctx, l, a.Lost)
+	s, err = surveyRemains(ctx, l, a)
 	s.Credentials = l.Cluster.Auth.Username != "" || l.Cluster.TLS.CertFile != ""
 	return s, err
 }
@@ -127,6 +139,7 @@ func reportRemains(_ remainsArgs, s remains) remainsResults {
 			r.Serving = append(r.Serving, m.Label())
 		}
 	}
+	s.reportOthers(&r)
 	if r.Quorum {
 		r.Problems = etcd.Problems(s.Cluster)
 	}
@@ -157,6 +170,10 @@ func describeHost(h world.HostEvidence) string {
 		parts = append(parts, "listed as lost")
 	case !h.Looked:
 		parts = append(parts, "unreachable: "+h.Why)
+	case h.Frozen:
+		parts = append(parts, "etcd is frozen")
+	case h.Running && h.Other:
+		parts = append(parts, "etcd is running with the data of another cluster")
 	case h.Running:
 		parts = append(parts, "etcd is running")
 	case h.Masked:
@@ -207,25 +224,33 @@ func inspectHost(ctx context.Context, l engine.Look, name string, dead bool) (b 
 			dial = l.Dial
 		}
 	}
-	for _, text := range l.Cluster.PeerURLs[name] {
+	if dial != nil {
+		b.Answers, b.Mute, err = findListener(ctx, dial, l.Cluster.PeerURLs[name])
+	}
+	return b, u, err
+}
+
+// findListener returns the first address in the URLs that accepts a connection; "" if none does. mute means
+// that one timed out. The only error is that the plan has changed the host that connects.
+func findListener(ctx context.Context, dial func(context.Context, string) (net.Conn, error), urls []string) (address string, mute bool, err error) {
+	for _, text := range urls {
 		at, err := url.Parse(text)
-		if err != nil || dial == nil {
+		if err != nil {
 			continue
 		}
 		dctx, cancel := context.WithTimeout(ctx, dialTimeout)
 		c, err := dial(dctx, at.Host)
-		b.Mute = b.Mute || err != nil && dctx.Err() != nil
+		mute = mute || err != nil && dctx.Err() != nil
 		cancel()
 		if errors.Is(err, engine.ErrImagined) {
-			return b, u, err
+			return "", mute, err
 		}
 		if err == nil {
 			_ = c.Close() // only the connection itself was tested
-			b.Answers = at.Host
-			break
+			return at.Host, mute, nil
 		}
 	}
-	return b, u, nil
+	return "", mute, nil
 }
 
 // inspectUnit reads the member's unit, data directory and settings on its host.
@@ -256,5 +281,18 @@ func inspectUnit(ctx context.Context, b *world.HostEvidence, r conn.Reader, l en
 	log, _ := start.LogOutside(l.Cluster.DataDir) // etcd_settings reports settings that cannot be determined
 	_, unclear := start.Setting("initial-cluster")
 	known := err == nil && len(start.Argv) > 0 && unclear == ""
-	return unitFacts{LogElsewhere: log.Name != "", Unconfigured: b.Running && known && !start.HasMember()}, nil
+	facts = unitFacts{LogElsewhere: log.Name != "", Unconfigured: b.Running && known && !start.HasMember(), Restarted: u.NRestarts > 0}
+	b.Frozen = isFrozen(ctx, r, u.MainPID)
+	data, _ := systemd.OwnerOfData(ctx, r, l.Cluster.DataDir, start) // data that cannot be read is nobody's
+	facts.Cluster = data.Cluster
+	return facts, nil
+}
+
+// isFrozen reports whether a process is known to be stopped by a signal.
+func isFrozen(ctx context.Context, r conn.Reader, pid int) bool {
+	if pid == 0 {
+		return false
+	}
+	result, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", `grep -q '^State:.T' "/proc/$1/status"`, "sh", strconv.Itoa(pid)}})
+	return err == nil && result.ExitCode == 0
 }

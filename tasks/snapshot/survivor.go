@@ -3,6 +3,7 @@ package snapshot
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -16,7 +17,8 @@ func Survivor() *engine.Type {
 		Doc: "Chooses the member whose data to continue with if the quorum is lost and there is no snapshot. Of the whole databases " +
 			"it takes the one with the highest revision, and of these one that most agree with. It fails if they are of different " +
 			"clusters, or differ without a majority. Without databases it takes the undamaged data directory with the longest log " +
-			"(highest term, then highest index). Another host is refused unless even_if_behind is set.",
+			"(highest term, then highest index). Another host is refused unless even_if_behind is set. Data of another " +
+			"cluster than the inventory's id, or than that of the given host, is ignored.",
 		Effect: engine.Read, Where: engine.Controller, Usual: engine.Usual{Seconds: 0.05},
 		Check: checkSurvivor, Observe: observeSurvivor, Report: reportSurvivor, Plan: planSurvivor,
 	})
@@ -77,6 +79,19 @@ func (a survivorArgs) candidates() []world.Remains {
 	return all
 }
 
+// dropOthers marks data as unusable that is of another cluster than the inventory's id or, without one, than
+// the data of the chosen host.
+func dropOthers(all []world.Remains, id, chosen string) {
+	if i := slices.IndexFunc(all, func(r world.Remains) bool { return r.Host == chosen }); id == "" && i >= 0 {
+		id = all[i].Cluster
+	}
+	for i, r := range all {
+		if world.IsOtherCluster(r.Cluster, id) {
+			all[i].Readable, all[i].Why = false, fmt.Sprintf("it is of cluster %s, not of %s", r.Cluster, id)
+		}
+	}
+}
+
 func checkSurvivor(a survivorArgs) error {
 	if len(a.Remains) == 0 {
 		return &engine.ArgError{Arg: "remains", Text: "remains is empty, so there is no host to choose."}
@@ -84,9 +99,10 @@ func checkSurvivor(a survivorArgs) error {
 	return nil
 }
 
-func observeSurvivor(_ context.Context, _ engine.Look, a survivorArgs) (s survivorState, err error) {
+func observeSurvivor(_ context.Context, l engine.Look, a survivorArgs) (s survivorState, err error) {
 	all := a.candidates()
 	chosen := ptr.Or(a.Host, "")
+	dropOthers(all, l.Cluster.ID, chosen)
 	if chosen == "" {
 		best := world.BestRemains(all)
 		if best < 0 {

@@ -6,7 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/url"
 	"path"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -15,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Service reads what the etcd of a host is to the cluster.
@@ -41,11 +45,16 @@ type serviceResults struct {
 	DataPath  string `play:"data_path" doc:"The data directory, after symbolic links; empty if it does not exist."`
 	LogPath   string `play:"log_path" doc:"The directory of the log, after symbolic links; empty if it does not exist."`
 	Answers   bool   `play:"answers" doc:"Whether any member of the cluster answers, so that the member list is known."`
+	Elsewhere bool   `play:"elsewhere" doc:"Whether it answers only at the client URLs in the host's settings, and at none of the inventory's."`
 	Quorum    bool   `play:"quorum" doc:"Whether the cluster has a quorum."`
 	Listed    bool   `play:"listed" doc:"Whether the member list has the member of this data, or one with the host's peer URLs."`
 	Serves    bool   `play:"serves" doc:"Whether that member serves."`
+	Needed    bool   `play:"needed" doc:"Whether it serves, and the cluster has no quorum without it."`
+	Listens   bool   `play:"listens" doc:"Whether it serves, and answers at a peer URL that the inventory has for the host."`
 	Obstacle  string `play:"obstacle" doc:"Why etcd must not be started there, and what to do: its data is missing or is not that of a member (Q20), or a run that is not over has masked it. Empty if it may be started."`
 	Waits     string `play:"waits" doc:"With wait: why the member runs without being seen to serve, such as too few other members for a quorum; empty if it serves."`
+
+	ClientURLs []string `play:"client_urls" doc:"The client URLs that the member has published, if it serves."`
 }
 
 func observeService(ctx context.Context, l engine.Look, a serviceArgs) (r serviceResults, err error) {
@@ -59,7 +68,12 @@ func observeService(ctx context.Context, l engine.Look, a serviceArgs) (r servic
 	if err != nil {
 		return r, err
 	}
-	data, err := r.readData(ctx, l, u)
+	start, err := etcdunit.ReadUnmasked(ctx, l.Host, u, l.Cluster.Unit)
+	if err != nil {
+		return r, err
+	}
+	etcdunit.ElectionsOf(l).Note(start)
+	data, err := r.readData(ctx, l.Host, l.Cluster.DataDir, start)
 	if err != nil {
 		return r, err
 	}
@@ -70,7 +84,16 @@ func observeService(ctx context.Context, l engine.Look, a serviceArgs) (r servic
 	if c.Refused {
 		return r, etcd.UnheardError(c)
 	}
+	if c.ID == "" && u.ActiveState == "active" {
+		c = surveyAtOldAddress(ctx, l, start, data)
+		r.Elsewhere = c.Known
+	}
 	m := r.findMember(&c, l.Host.Name(), data)
+	if r.Serves {
+		r.Needed = !m.Learner && c.Budget().Tolerance() == 0
+		r.ClientURLs = m.ClientURLs
+		r.Listens = slices.ContainsFunc(l.Cluster.PeerURLs[l.Host.Name()], func(u string) bool { return answersAt(ctx, l.Host, u) })
+	}
 	r.Foreign = isForeign(l, &c, data)
 	if r.Obstacle, err = whyHeld(ctx, l, u); r.Obstacle == "" && !r.Serves {
 		r.Obstacle = whyWrongData(l, &c, m, data)
@@ -78,24 +101,41 @@ func observeService(ctx context.Context, l engine.Look, a serviceArgs) (r servic
 	return r, err
 }
 
-// readData finds the host's data and log, and reads whose they are.
-func (r *serviceResults) readData(ctx context.Context, l engine.Look, u conn.Unit) (world.Data, error) {
-	start, err := etcdunit.ReadUnmasked(ctx, l.Host, u, l.Cluster.Unit)
-	if err != nil {
-		return world.Data{}, err
+// OwnerOfData reads whose data a host has in dir, wherever the settings of its etcd place the log.
+func OwnerOfData(ctx context.Context, host conn.Reader, dir string, start etcdunit.Start) (world.Data, error) {
+	return new(serviceResults).readData(ctx, host, dir, start)
+}
+
+// readData is OwnerOfData, and notes what it finds.
+func (r *serviceResults) readData(ctx context.Context, host conn.Reader, dir string, start etcdunit.Start) (data world.Data, err error) {
+	outside, _ := start.LogOutside(dir) // a start is refused if the settings are unclear (Q11)
+	log := cmp.Or(outside.Value, path.Join(dir, "member/wal"))
+	if r.DataPath, err = realPath(ctx, host, dir); err != nil {
+		return data, err
 	}
-	etcdunit.ElectionsOf(l).Note(start)
-	outside, _ := start.LogOutside(l.Cluster.DataDir) // the start is refused if the settings are unclear (Q11)
-	log := cmp.Or(outside.Value, path.Join(l.Cluster.DataDir, "member/wal"))
-	if r.DataPath, err = realPath(ctx, l.Host, l.Cluster.DataDir); err != nil {
-		return world.Data{}, err
+	if r.LogPath, err = realPath(ctx, host, log); err != nil {
+		return data, err
 	}
-	if r.LogPath, err = realPath(ctx, l.Host, log); err != nil {
-		return world.Data{}, err
-	}
-	data, err := readData(ctx, l.Host, cmp.Or(r.DataPath, l.Cluster.DataDir), cmp.Or(r.LogPath, log))
+	data, err = readData(ctx, host, cmp.Or(r.DataPath, dir), cmp.Or(r.LogPath, log))
 	r.MemberID, r.ClusterID = data.Member, data.Cluster
 	return data, err
+}
+
+// surveyAtOldAddress surveys the cluster at the client URLs in the settings of a host that runs etcd, if the
+// inventory has other ones. The cluster is not Known unless it is that of the host's data.
+func surveyAtOldAddress(ctx context.Context, l engine.Look, start etcdunit.Start, data world.Data) world.Cluster {
+	set, _ := start.Setting("advertise-client-urls") // without it there is nothing to ask
+	urls := lists.Filter(strings.Split(set.Value, ","), func(text string) bool {
+		u, err := url.Parse(text)
+		return err == nil && !slices.Contains(l.Cluster.Endpoints, text) &&
+			!slices.Contains([]string{"", "localhost", "127.0.0.1", "::1", "0.0.0.0", "::"}, u.Hostname())
+	})
+	if len(urls) > 0 {
+		if c := etcd.Survey(ctx, l, urls); c.Known && c.ID == data.Cluster {
+			return c
+		}
+	}
+	return world.Cluster{}
 }
 
 // realPath returns a path after its symbolic links; "" if nothing is there. A link that etcd's user could

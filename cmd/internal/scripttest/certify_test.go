@@ -64,7 +64,13 @@ func certify(ts *testscript.TestScript, neg bool, args []string) {
 		NotBefore: daysFromNow(-1), NotAfter: daysFromNow(100), KeyUsage: x509.KeyUsageDigitalSignature,
 		IPAddresses: []net.IP{net.ParseIP(address), net.IPv4(127, 0, 0, 1)},
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-		DNSNames:    args[3:],
+	}
+	for _, name := range args[3:] {
+		if ip := net.ParseIP(name); ip != nil {
+			c.IPAddresses = append(c.IPAddresses, ip)
+		} else {
+			c.DNSNames = append(c.DNSNames, name)
+		}
 	}
 	faults[args[2]](c)
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

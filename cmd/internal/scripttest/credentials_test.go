@@ -50,6 +50,7 @@ var securedClusters = map[string]secured{
 			{"scale", []string{"--var", "new=demo-etcd-4"}, ""},
 			{"provision-member", []string{"--var", "new=demo-etcd-4", "--var", "directory=/tmp"}, ""},
 			{"start-member", []string{"--var", "hosts=demo-etcd-2"}, ""},
+			{"change-address", []string{"--var", "hosts=demo-etcd-2"}, ""},
 			{"stop-stray", []string{"--var", "hosts=demo-etcd-4"}, ""},
 			{"disarm-alarm", []string{"--var", "alarm=NOSPACE"}, ""},
 			{"end-downgrade", nil, ""},
@@ -87,7 +88,7 @@ var securedClusters = map[string]secured{
 
 // withoutCredentials are the playbooks that speak to no cluster of the inventory, and those
 // that want the ID of a member, which a test learns only from the cluster. The others call them.
-var withoutCredentials = []string{"clear-package", "defrag-member", "leave-member", "schedule"}
+var withoutCredentials = []string{"change-address-member", "clear-package", "defrag-member", "leave-member", "schedule"}
 
 // TestUnusableCredentials runs every shipped playbook with credentials that are
 // wrong or cannot be read: each run ends before it changes anything, and names the

@@ -1,0 +1,85 @@
+playbook "change-address-member" {
+  language         = 1
+  required_version = ">= 0.1.0, < 2.0.0"
+  version          = "1.0.0"
+  description      = "Give one member of a cluster with a quorum the URLs of its host. change-address calls this playbook for each member."
+}
+
+variable "member" {
+  type        = host
+  description = "The host of the member."
+}
+
+variable "id" {
+  type        = string
+  description = "The ID of the member, hex, as the data on the host has it."
+}
+
+variable "restart" {
+  type        = bool
+  default     = true
+  description = "Restart etcd even if its settings have the URLs already. With false, it is restarted only if they change."
+}
+
+variable "allow_downtime" {
+  type        = bool
+  default     = false
+  description = "Restart the member even if the cluster may accept no writes without it."
+}
+
+variable "health_timeout" {
+  type        = string
+  default     = "1m"
+  description = "How long the member may take to serve at its new address."
+}
+
+phase "move" {
+  description = "Start the member at its new address, tell the others, and wait until it serves."
+
+  task "etcd_configure" "new_urls" {
+    on     = var.member
+    member = var.member.member
+    moves  = true
+  }
+
+  task "systemd_unit" "unmask" {
+    on    = var.member
+    unit  = cluster.unit
+    state = "unmasked"
+  }
+
+  # It may not become active before the others know its address, so this does not wait.
+  task "systemd_unit" "restart_moved" {
+    when           = var.restart || task.new_urls.restart
+    on             = var.member
+    unit           = cluster.unit
+    state          = "restarted"
+    wait           = false
+    keep_release   = true
+    allow_downtime = var.allow_downtime
+  }
+
+  task "etcd_health" "quorum" {
+    require = "quorum"
+    timeout = var.health_timeout
+
+    retry {
+      attempts     = 20
+      interval     = "100ms"
+      backoff      = 1.5
+      max_interval = "2s"
+    }
+  }
+
+  task "etcd_member_update" "update" {
+    id        = var.id
+    peer_urls = var.member.member.peer_urls
+    moved     = true
+  }
+
+  task "etcd_service" "serving" {
+    on      = var.member
+    wait    = true
+    timeout = var.health_timeout
+  }
+}

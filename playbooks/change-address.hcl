@@ -1,0 +1,205 @@
+playbook "change-address" {
+  language         = 1
+  required_version = ">= 0.1.0, < 2.0.0"
+  version          = "1.0.0"
+  description      = "Give members the peer and client URLs that the inventory now has for their hosts. They keep their data."
+}
+
+variable "hosts" {
+  type        = list(host)
+  description = "The hosts that have a new address. Their settings may have it already, and their etcd may run or not."
+
+  validation {
+    condition     = length(var.hosts) > 0
+    error_message = "Name at least one host: --var hosts=node1,node2."
+  }
+}
+
+variable "lost" {
+  type        = list(host)
+  default     = []
+  description = "Hosts of members that are permanently lost. This matters only if the members cannot find each other (see recover-quorum-v3)."
+}
+
+variable "allow_downtime" {
+  type        = bool
+  default     = false
+  description = "Restart a member even if the cluster accepts no writes without it. A single member is always restarted."
+}
+
+variable "health_timeout" {
+  type        = string
+  default     = "1m"
+  description = "How long each member may take to serve at its new address."
+}
+
+locals {
+  quorum    = anytrue([for s in task.found : s.quorum])
+  staying   = setsubtract(cluster.members[*].name, concat(var.hosts[*].name, var.lost[*].name))
+  obstacles = [for name, s in task.found : "On ${name}, ${s.obstacle}." if s.obstacle != ""]
+  strangers = [for h in var.hosts : h.name if !contains(cluster.members[*].name, h.name)]
+
+  # The hosts whose etcd serves at the new addresses already, so that only the member list is wrong.
+  arrived = [
+    for h in var.hosts : h.name
+    if task.found[h.name].listens && length(setsubtract(h.member.client_urls, task.found[h.name].client_urls)) == 0
+  ]
+
+  # Whether the cluster serves, but at none of the inventory's endpoints. The guard of a restart cannot see it then.
+  all_old = anytrue([for s in task.found : s.elsewhere])
+
+  # Members whose restart would cost the quorum. Those that are down are started first, and then it does not.
+  needed = [
+    for name, s in task.found : name
+    if s.needed && !contains(local.arrived, name) && alltrue([for other in task.found : other.serves])
+  ]
+
+  # Whether the members have found each other, so that the member list can be changed.
+  in_place = local.quorum ? true : task.after_start.quorum
+}
+
+phase "survey" {
+  description = "Find the members by their data, and check that their certificates fit the new addresses."
+
+  task "assert" "in_cluster" {
+    condition     = length(local.strangers) == 0
+    error_message = "Not a member of cluster ${cluster.name} in the inventory: ${join(", ", local.strangers)}."
+  }
+
+  task "etcd_service" "found" {
+    on_each  = var.hosts
+    parallel = length(var.hosts)
+  }
+
+  task "assert" "may_start" {
+    locked        = true
+    condition     = length(local.obstacles) == 0
+    error_message = "Nothing was changed. ${join(" ", local.obstacles)}"
+  }
+
+  task "assert" "others_first" {
+    condition = local.quorum || length(local.staying) < etcd::quorum(length(cluster.members))
+    error_message = join(" ", [
+      "The cluster has no quorum, although most members have kept their address. Start these first:",
+      "`etcdplay run start-member --var hosts=${join(",", local.staying)}`.",
+    ])
+  }
+
+  # Other guards know a member by its peer URLs, which the member list does not have yet.
+  task "assert" "can_restart" {
+    locked    = true
+    condition = length(local.needed) == 0 || length(cluster.members) == 1 || var.allow_downtime
+    error_message = join(" ", [
+      "The cluster accepts no writes while ${join(", ", local.needed)} restarts (Q8).",
+      "Start the members that are down first, or accept the interruption with --var allow_downtime=true.",
+    ])
+  }
+
+  task "etcd_certificates" "certificates" {
+    on_each  = var.hosts
+    parallel = length(var.hosts)
+    member   = target.member
+  }
+
+  task "assert" "certificates_fit" {
+    condition = alltrue([for name, r in task.certificates : r.ok])
+    error_message = format(
+      "Nothing was changed, because the certificates do not fit the new addresses: %s.",
+      join("; ", flatten([for name, r in task.certificates : [for p in r.problems : "${name}: ${p}"]])),
+    )
+  }
+}
+
+# A member that has moved still reaches those that have not, and these answer over its connections. Even without a
+# quorum, a member that starts writes what is committed in its log to its database, so that a recovery has it.
+phase "start" {
+  description = "Without a quorum: start the members at their new addresses, and see whether they find each other."
+  when        = !local.quorum
+
+  task "etcd_configure" "new_urls" {
+    on_each  = var.hosts
+    parallel = length(var.hosts)
+    member   = target.member
+    moves    = true
+  }
+
+  task "systemd_unit" "unmask" {
+    on_each  = var.hosts
+    parallel = length(var.hosts)
+    unit     = cluster.unit
+    state    = "unmasked"
+  }
+
+  task "systemd_unit" "restart_all" {
+    on_each        = var.hosts
+    parallel       = length(var.hosts)
+    unit           = cluster.unit
+    state          = "restarted"
+    wait           = false
+    keep_release   = true
+    allow_downtime = true
+  }
+
+  task "etcd_remains" "after_start" {
+    lost = var.lost[*].name
+  }
+}
+
+phase "move" {
+  description = "With a quorum: change one member at a time, in place."
+  when        = local.in_place
+
+  # Those that are down go first, since the quorum gains by that.
+  task "playbook" "move" {
+    for_each = concat(
+      [for h in var.hosts : h if !task.found[h.name].serves],
+      [for h in var.hosts : h if task.found[h.name].serves],
+    )
+    source = "change-address-member.hcl"
+    with = {
+      member         = each.value
+      id             = task.found[each.value.name].member_id
+      restart        = local.quorum && !contains(local.arrived, each.value.name)
+      allow_downtime = var.allow_downtime || length(cluster.members) == 1 || local.all_old
+      health_timeout = var.health_timeout
+    }
+  }
+}
+
+# etcd changes its member list only with a quorum, which members that look for each other at old addresses never get.
+phase "recover" {
+  description = "If the members cannot find each other: continue with the data of the one that has most."
+  when        = !local.in_place
+
+  task "playbook" "recover" {
+    source = "recover-quorum-v3.hcl"
+    with = {
+      lost = var.lost
+    }
+  }
+}
+
+output "lost_revisions" {
+  value       = local.in_place ? null : task.recover.lost_revisions
+  description = "After a recovery: how many revisions of the readable members are missing. Otherwise null, and nothing is lost."
+}
+
+output "clients" {
+  value       = local.in_place ? null : task.recover.clients
+  description = "After a recovery: what to do about clients that have simple tokens of the old cluster."
+}
+
+output "cluster_id" {
+  value       = local.in_place ? null : task.recover.cluster_id
+  description = "After a recovery: the ID of the new cluster, hex. Otherwise null, and the cluster keeps its ID."
+}
+
+output "token" {
+  value       = local.in_place ? null : task.recover.token
+  description = "After a recovery: the initial cluster token from now on."
+}
+
+output "inventory_members" {
+  value       = local.in_place ? null : task.recover.inventory_members
+  description = "After a recovery: the value that members of the cluster must have in the inventory from now on."
+}

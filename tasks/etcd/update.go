@@ -1,0 +1,120 @@
+package etcd
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+)
+
+func memberUpdateType(settle time.Duration) *engine.Type {
+	return engine.Define(engine.Spec[updateArgs, listing, memberlist.UpdateResults]{
+		Name:      "etcd_member_update",
+		Doc:       "Changes the peer URLs of a member in the member list. The URLs at which it listens do not change.",
+		Effect:    engine.Change,
+		Where:     engine.Controller,
+		Usual:     engine.Usual{Seconds: 0.08},
+		Retryable: true,
+		Timeout:   changeTimeout,
+		Surveyed:  true,
+		Check: func(a updateArgs) error {
+			_, err := memberlist.ParseID(a.ID)
+			return cmp.Or(err, memberlist.CheckPeerURLs(a.PeerURLs), a.check())
+		},
+		Observe: func(ctx context.Context, l engine.Look, a updateArgs) (listing, error) {
+			return observeList(ctx, l, a.Reach)
+		},
+		Plan: func(p engine.Planning, a updateArgs, s listing) (engine.Planned, memberlist.UpdateResults) {
+			return s.PlanUpdate(p, a.update())
+		},
+		Precheck: func(ctx context.Context, l engine.Look, a updateArgs, w *world.World) error {
+			if !w.Cluster.Known {
+				return nil // no member can be asked before the plan has started one
+			}
+			return requireRoot(ctx, l, a, w)
+		},
+		Guard: guardUpdate, Apply: applyUpdate, Longer: etcdunit.Longer,
+		Settle: func(ctx context.Context, l engine.Look, a updateArgs, s listing) (engine.Settlement, memberlist.UpdateResults, error) {
+			acc, err := newAccess(l, a.Reach)
+			if err != nil {
+				return "", memberlist.UpdateResults{}, err
+			}
+			_, last, err := acc.watchList(ctx, settle, func(now listing) bool { return now.Has(a.update()) })
+			return s.SettleUpdate(a.update(), last), s.Updated(a.update(), true), err
+		},
+		Verify: func(ctx context.Context, l engine.Look, a updateArgs, _ memberlist.UpdateResults) error {
+			return pollCluster(ctx, l, a.Reach, func(ctx context.Context, acc *access) (bool, error) {
+				list, err := acc.readAgreedList(ctx)
+				if err == nil {
+					err = list.Require(a.update())
+				}
+				return err == nil, err
+			})
+		},
+		Advance: func(_, _ string, a updateArgs, _ memberlist.UpdateResults, w *world.World) {
+			w.Cluster.SetPeerURLs(memberlist.CanonicalID(a.ID), a.PeerURLs)
+		},
+	})
+}
+
+type updateArgs struct {
+	ID       string   `play:"id,required,member" doc:"The member's ID, hex."`
+	PeerURLs []string `play:"peer_urls,required,url" doc:"The new peer URLs of the member in the member list."`
+	Moved    bool     `play:"moved" default:"false" doc:"The member has been given these URLs to listen at, so its peers cannot reach it at the old ones. The update then risks nothing: it is allowed even if the quorum needs the member, or another change is unfinished."`
+	Reach
+}
+
+func (a updateArgs) update() memberlist.Update {
+	return memberlist.Update{ID: memberlist.CanonicalID(a.ID), PeerURLs: a.PeerURLs}
+}
+
+func guardUpdate(_ string, a updateArgs, s listing, w *world.World) world.Verdict {
+	id := memberlist.CanonicalID(a.ID)
+	if !a.Moved {
+		return w.Cluster.MayUpdate(id, a.PeerURLs)
+	}
+	if s.ClusterID == "" && (!w.Cluster.Known || w.Cluster.Budget().LacksQuorum()) {
+		return world.Verdict{} // a plan cannot know whether the members find each other after their move
+	}
+	moved := w.Clone().Cluster
+	moved.SetPeerURLs(id, a.PeerURLs) // after a move of all hosts, the inventory has none of the old URLs (Q0)
+	v := moved.MayUpdate(id, a.PeerURLs)
+	v.Checks = slices.DeleteFunc(v.Checks, func(q world.Check) bool { return q.ID == "Q2" || q.ID == "Q8" })
+	return v
+}
+
+func applyUpdate(ctx context.Context, h engine.Hands, a updateArgs, s listing) (memberlist.UpdateResults, error) {
+	if s.Has(a.update()) && s.Linear {
+		return s.Updated(a.update(), false), nil
+	}
+	acc, err := newAccess(h.Look, a.Reach)
+	if err != nil {
+		return memberlist.UpdateResults{}, engine.Definite(err)
+	}
+	id, err := memberlist.ParseID(a.ID)
+	if err != nil {
+		return memberlist.UpdateResults{}, engine.Definite(err)
+	}
+	send := func(ctx context.Context, c *clientv3.Client) error {
+		_, err := c.MemberUpdate(ctx, id, a.PeerURLs)
+		return err
+	}
+	// A second update to the same URLs is refused, since they exist. So the list decides.
+	return s.Updated(a.update(), true), acc.sendUntilTaken(ctx, s, send, func(ctx context.Context, o outcome, err error) (bool, error) {
+		if l, listErr := acc.readAgreedList(ctx); listErr == nil && l.Has(a.update()) {
+			return true, nil
+		}
+		if o == outcomeUnknown {
+			return false, stopPolling("the answer to the update was lost: %w", err)
+		}
+		return false, stopPolling("%s", rpctypes.ErrorDesc(err))
+	})
+}
