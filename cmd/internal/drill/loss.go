@@ -47,7 +47,11 @@ func (d *Drill) noteStored(ctx context.Context) error {
 
 // undecidable reports whether only a person can choose the data to go on with: neither a member
 // nor the backup has all the keys that are left, or no majority of those members agrees on the values.
+// Nor can a program know whether another cluster on the hosts was put there on purpose.
 func (d *Drill) undecidable(ctx context.Context) (bool, error) {
+	if slices.ContainsFunc(d.faults, func(f Fault) bool { return f.Kind == "data-of-other-cluster" && 2*len(f.Hosts) > d.members }) {
+		return true, nil
+	}
 	all, err := d.holdings(ctx)
 	if err != nil || len(d.backedUp) == len(d.had) {
 		return false, err
