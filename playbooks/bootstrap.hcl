@@ -159,11 +159,12 @@ locals {
     ? "A cluster already exists"
     : "Cannot determine whether a cluster already exists"
   )
-  clear_package = "It is the unused cluster of an etcd package. To move it away: etcdplay run clear-package"
+  clear_package = "It is the unused cluster of an etcd package. To move it away:"
   not_empty = [
-    for name, r in task.hosts :
-    "${name}: ${join("; ", r.why)}.${r.untouched ? " ${local.clear_package} --var hosts=${name}" : ""}"
-    if !r.ready
+    for name, r in task.hosts : join("", [
+      "${name}: ${join("; ", r.why)}.",
+      r.untouched ? " ${local.clear_package} `etcdplay run clear-package --var hosts=${name}`" : "",
+    ]) if !r.ready
   ]
 
   # What follows a discovery that failed.

@@ -148,7 +148,7 @@ phase "survey" {
     condition = cluster.layout == "etcd-member"
     error_message = join(" ", [
       "These files provision only machines whose etcd is configured as on Container Linux, by a drop-in.",
-      "Install etcd on the machine, then add it: etcdplay run scale --var new=${var.new.name}.",
+      "Install etcd on the machine, then add it: `etcdplay run scale --var new=${var.new.name}`.",
     ])
   }
 }

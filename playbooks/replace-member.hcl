@@ -133,7 +133,7 @@ phase "survey" {
     condition = !contains(task.before_health.refused, local.old.name) || var.even_if_healthy
     error_message = join(" ", [
       "Cannot determine whether ${var.failed.name} has failed:",
-      "it answers, but refuses the certificate or login (etcdplay plan shows why).",
+      "it answers, but refuses the certificate or login (`etcdplay check` shows why).",
       "Correct these, or use --var even_if_healthy=true to replace it anyway.",
     ])
   }

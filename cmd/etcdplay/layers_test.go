@@ -15,6 +15,7 @@ const (
 	modulePath = "github.com/etcdplay/etcdplay/"
 	lazyRegexp = "engine/lazyregexp" // every package may import it
 	secrets    = "engine/secret"     // and this one
+	commands   = "engine/advice"     // and this one
 )
 
 // layer says what the packages below one path may import: of this module, and of
@@ -30,6 +31,7 @@ type layer struct {
 // tasks do not import each other.
 var layers = []layer{
 	{path: secrets},
+	{path: commands},
 	{path: "engine/journal", others: []string{"github.com/zclconf/go-cty", "golang.org/x/sys"}},
 	{path: "engine/world", others: []string{"github.com/zclconf/go-cty"}},
 	{path: "engine/etcdflags", others: []string{"github.com/agext/levenshtein"}},
@@ -171,7 +173,7 @@ func layerOf(path string) *layer {
 func (l *layer) allows(imp string) bool {
 	if path, ours := strings.CutPrefix(imp, modulePath); ours {
 		to := layerOf(path)
-		return to != nil && (to.path == l.path || to.path == lazyRegexp || to.path == secrets || slices.ContainsFunc(l.ours, func(o string) bool {
+		return to != nil && (to.path == l.path || to.path == lazyRegexp || to.path == secrets || to.path == commands || slices.ContainsFunc(l.ours, func(o string) bool {
 			return to.path == o || strings.HasSuffix(o, "/") && strings.HasPrefix(to.path, o)
 		}))
 	}

@@ -3,6 +3,8 @@ package etcdflags
 import (
 	"slices"
 	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/advice"
 )
 
 // Kind is what etcd takes as the value of a flag.
@@ -75,25 +77,26 @@ func Choices(flag string) []string {
 // Membership says how to change a flag that decides which member etcd is, of which cluster,
 // or where its data is; "" for a flag that can be changed by itself.
 func Membership(flag string) string {
-	const inventory = "Correct it in the inventory, and replace the member: etcdplay run replace-member."
+	inventory := "Correct it in the inventory, and replace the member: " + advice.Run("replace-member", "failed=HOST") + "."
 	switch flag {
 	case "name", "initial-cluster-token":
 		return "etcd reads it only when a member is new. " + inventory
 	case "initial-cluster":
-		return "etcd reads it only when a member is new, and the playbooks that add one write it: etcdplay run scale."
+		return "etcd reads it only when a member is new, and the playbooks that add one write it: " + advice.Run("scale", "new=HOST") + "."
 	case "initial-advertise-peer-urls", "listen-peer-urls":
-		return "The other members have to know the URL. Remove the member (etcdplay run remove-member), correct the inventory, and add it again (etcdplay run scale)."
+		return "The other members have to know the URL. Remove the member (" + advice.Run("remove-member", "member=HOST") +
+			"), correct the inventory, and add it again (" + advice.Run("scale", "new=HOST") + ")."
 	case "advertise-client-urls", "listen-client-urls":
 		return "Clients and etcdplay would lose the member. " + inventory
 	case "data-dir", "wal-dir":
 		return "The member would start without its data. Stop it, move the data and change the setting by hand, one member at a time."
 	case "force-new-cluster":
-		return "The next start would remove all other members. After the loss of a quorum, use etcdplay run recover-quorum-v3."
+		return "The next start would remove all other members. After the loss of a quorum, use " + advice.Run("recover-quorum-v3") + "."
 	case "config-file":
-		return "Another file would replace all settings at once. Change the settings in the present file: etcdplay run configure finds it."
+		return "Another file would replace all settings at once. Change the settings in the present file: " + advice.Run("configure", "set=NAME=VALUE") + " finds it."
 	}
 	if strings.HasPrefix(flag, "discovery") {
-		return "etcd reads it only when a cluster is new: etcdplay run bootstrap."
+		return "etcd reads it only when a cluster is new: " + advice.Run("bootstrap") + "."
 	}
 	return ""
 }

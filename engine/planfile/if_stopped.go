@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -59,8 +60,8 @@ func describeStops(p *runs.Plan) (always string, each []string) {
 	}
 	id := p.Identity.ID
 	return "The run may end at any step: its process is killed, or its machine fails. The cluster then stays as that step left it. " +
-		"To continue: `etcdplay resume " + id + "`. It finds out whether the step took effect, or asks if that cannot be seen. It repeats nothing that is done. " +
-		"To give up: `etcdplay abort " + id + "`. It does what the step says, and leaves the rest as it is. " +
+		"To continue: " + advice.Inline("resume", id) + ". It finds out whether the step took effect, or asks if that cannot be seen. It repeats nothing that is done. " +
+		"To give up: " + advice.Inline("abort", id) + ". It does what the step says, and leaves the rest as it is. " +
 		"Until then, do not add, remove, start or stop members by hand. " +
 		"A step that says nothing is like the one before it.", each
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/advice"
 )
 
 // Error says why there is no way to a release, and what to do instead.
@@ -168,7 +170,7 @@ func parseTarget(to string, latest release, stops []release) (release, error) {
 func checkEnds(oldest, latest, target release) error {
 	switch {
 	case latest.compare(target) > 0:
-		return refuse("to", "%s is older than %s, which a member runs; `etcdplay plan downgrade --var to=%s` shows the way back", target.text, latest.text, target.text)
+		return refuse("to", "%s is older than %s, which a member runs; %s shows the way back", target.text, latest.text, advice.Inline("plan", "downgrade", "--var", "to="+target.text))
 	case indexOf(target.minor) < 0:
 		return unknown(target, latest)
 	case indexOf(oldest.minor) < 0:

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/journal"
 )
 
@@ -64,7 +65,8 @@ func (r *runner) remainingWork() engine.Diagnostic {
 	if r.past.members != nil {
 		for _, m := range r.past.members.Members {
 			if r.past.own[m.ID] != "" && m.Learner {
-				d.Notes = append(d.Notes, fmt.Sprintf("member %s at %s was added by this run and is still a learner; to remove it: etcdplay run remove-member --var id=%[1]s", m.ID, strings.Join(m.PeerURLs, ", ")))
+				d.Detail += fmt.Sprintf("\n\nThe member %s at %s was added by this run and is still a learner; to remove it: %s",
+					m.ID, strings.Join(m.PeerURLs, ", "), advice.Run("remove-member", "id="+m.ID))
 			}
 		}
 	}

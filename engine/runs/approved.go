@@ -8,6 +8,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 )
 
 // An approved run makes no change that its plan does not have, however often it is resumed. Each
@@ -51,7 +52,7 @@ func refuseUnapprovedRest(approved, rest *Plan, past *journalState, scrub *Scrub
 
 func unapprovedError(run, why string) error {
 	return errorf(ErrDrift, "%s. This change needs new approval, and was not made. Either undo what has changed since the plan was made, and resume; "+
-		"or close the run with `etcdplay abort %s`, and have a new plan approved", why, run)
+		"or close the run with %s, and have a new plan approved", why, advice.Inline("abort", run))
 }
 
 // whyUnapproved returns in which point a change is another one than this plan has; "" if the plan

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/etcdplay/etcdplay/engine/advice"
 )
 
 // Fleet is the fleet run that a run is a part of.
@@ -44,8 +46,8 @@ func (r *Record) RefuseCopy() error {
 	}
 	owner, _ := os.ReadFile(filepath.Join(r.Dir, ownerName)) // without it, the journal says enough
 	return errorf(ErrLeftBehind, "run %s belongs to %s, and this folder is only a copy that may be out of date. "+
-		"`etcdplay fleet status %s` shows which worker has the run; `fleet resume` and `fleet abort` continue or close it",
-		r.Identity.ID, cmp.Or(oneLine(string(owner)), "the workers of fleet run "+r.Fleet), r.Fleet)
+		"%s shows which worker has the run; `fleet resume` and `fleet abort` continue or close it",
+		r.Identity.ID, cmp.Or(oneLine(string(owner)), "the workers of fleet run "+r.Fleet), advice.Inline("fleet", "status", r.Fleet))
 }
 
 // Folder returns the folder of a run.

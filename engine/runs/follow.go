@@ -9,6 +9,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -331,7 +332,7 @@ func (f *Follower) takeStop(l stopLine) []Event {
 	}
 	f.ended, f.code = true, l.exitCode()
 	return append(evs, f.summary(l.At, l.Status, &Failure{
-		Address: l.Task, Host: l.Host, Cause: l.Message, GoOn: "etcdplay resume " + f.state.head.ID,
+		Address: l.Task, Host: l.Host, Cause: l.Message, GoOn: advice.Command("resume", f.state.head.ID),
 	}))
 }
 
@@ -380,7 +381,7 @@ func (f *Follower) endKilled() []Event {
 		cause += "; resume finds out whether " + task + " took effect"
 	}
 	f.ended = true
-	end := f.summary(f.state.last, status, &Failure{Address: task, Cause: cause, GoOn: "etcdplay resume " + f.state.head.ID})
+	end := f.summary(f.state.last, status, &Failure{Address: task, Cause: cause, GoOn: advice.Command("resume", f.state.head.ID)})
 	end.Diagnostics = engine.Diagnostics{{Severity: engine.Error, Summary: "The run has stopped", Detail: sentence(cause), Task: task}}
 	return []Event{end}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -219,8 +220,8 @@ func (x *taskRun) skipForeignMember(member, host string) error {
 		final:   true,
 		summary: fmt.Sprintf("%s%s was not added by this run", member, on),
 		detail: fmt.Sprintf("%s would change %s%s, which was added by somebody else after this run began. "+
-			"Nothing was changed.\n\nClose this run with etcdplay abort %s. To change that member, begin a new run.",
-			x.address, member, on, x.env.Identity.ID),
+			"Nothing was changed.\n\nClose this run with %s. To change that member, begin a new run.",
+			x.address, member, on, advice.Command("abort", x.env.Identity.ID)),
 	}
 }
 

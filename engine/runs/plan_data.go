@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -42,14 +43,14 @@ func (w *planWalk) planDataOwner(ctx context.Context, t *engine.Task, e *Entry, 
 	if u, err := host.Reader.Unit(ctx, w.program.Cluster.Unit); err == nil && u.ActiveState != "active" && m.Health == world.Healthy {
 		return nil
 	}
-	remove := "etcdplay run remove-member --var id=" + m.ID
+	remove := []string{"id=" + m.ID}
 	if c.Budget().Voters <= 3 {
-		remove += " --var allow_no_tolerance=true"
+		remove = append(remove, "allow_no_tolerance=true")
 	}
 	return w.refuseChange(t, e, world.Check{
 		ID: "data-of-no-member",
 		Text: fmt.Sprintf("%s on %s has the data of %s (%s), which is still a member, with the peer URL %s",
 			w.program.Cluster.DataDir, e.Host, m.Label(), m.ID, strings.Join(m.PeerURLs, ", ")),
-		Help: fmt.Sprintf("correct the address of %s in the inventory. To give the member another address, first remove it: `%s`", e.Host, remove),
+		Help: fmt.Sprintf("correct the address of %s in the inventory. To give the member another address, first remove it: %s", e.Host, advice.Run("remove-member", remove...)),
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -341,7 +342,7 @@ func (e *taskError) cause() string {
 
 // newFailure returns why the run stopped, and how to continue it.
 func (r *runner) newFailure(err error) *Failure {
-	f := &Failure{Cause: oneLine(err.Error()), Undone: r.undone, Owing: r.owing, GoOn: "etcdplay resume " + r.env.Identity.ID}
+	f := &Failure{Cause: oneLine(err.Error()), Undone: r.undone, Owing: r.owing, GoOn: advice.Command("resume", r.env.Identity.ID)}
 	if te, ok := errors.AsType[*taskError](err); ok {
 		f.Address, f.Host, f.Cause = te.address, te.host, te.cause()
 		if te.task != nil {
@@ -352,13 +353,13 @@ func (r *runner) newFailure(err error) *Failure {
 		}
 	}
 	if len(r.spared) > 0 {
-		f.Spared, f.GoOn = r.spared, "etcdplay abort "+r.env.Identity.ID
+		f.Spared, f.GoOn = r.spared, advice.Command("abort", r.env.Identity.ID)
 	}
 	if drift, ok := errors.AsType[*driftError](err); ok && drift.final {
 		f.GoOn = ""
 	}
 	if r.env.Fleet.Mirror != nil {
-		f.GoOn = "etcdplay fleet status " + r.env.Fleet.ID
+		f.GoOn = advice.Command("fleet", "status", r.env.Fleet.ID)
 	}
 	f.Cause = r.scrub.String(f.Cause)
 	return f

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/advice"
 )
 
 // To serve, to be healthy and to have an alarm are three different things. A member
@@ -113,7 +115,7 @@ func (c *Cluster) AlarmAdvice(latest int64) []Advice {
 			a.What += ": the database is full"
 			a.Cure = "make room, then disarm it: "
 			if len(c.Inventory) > 0 {
-				a.Cure = "make room and disarm it: `etcdplay run free-space`, or by hand: "
+				a.Cure = "make room and disarm it: " + advice.Run("free-space") + ", or by hand: "
 			}
 			a.Cure += c.Etcdctl("compact "+revision) + ", " + c.Etcdctl("defrag --cluster") + ", " + c.Etcdctl("alarm disarm")
 		case Corrupt:
@@ -123,7 +125,7 @@ func (c *Cluster) AlarmAdvice(latest int64) []Advice {
 				break
 			}
 			a.Cure = "replace the one whose HashKV differs, if one still does (" + c.Etcdctl("endpoint hashkv --cluster") + "; " +
-				"`etcdplay run replace-member --var failed=HOST --var even_if_healthy=true`), then disarm it: " + c.Etcdctl("alarm disarm")
+				advice.Run("replace-member", "failed=HOST", "even_if_healthy=true") + "), then disarm it: " + c.Etcdctl("alarm disarm")
 		default:
 			a.Cure = "find out what raised it (" + c.Etcdctl("alarm list") + "), correct that, then disarm it: " + c.Etcdctl("alarm disarm")
 		}

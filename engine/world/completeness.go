@@ -3,6 +3,8 @@ package world
 import (
 	"fmt"
 	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/advice"
 )
 
 // A member can lose writes and still serve: its database says that it has applied entries whose
@@ -56,7 +58,7 @@ func (c *Cluster) AdviseLeader(m Member) string {
 	if m.Host == "" {
 		return c.Etcdctl("move-leader " + m.ID)
 	}
-	return "`etcdplay run move-leader --var to=" + m.Host + "`"
+	return advice.Run("move-leader", "to="+m.Host)
 }
 
 // checkSource is Q21 for an addition. It is empty if no member has lost writes.
@@ -100,7 +102,7 @@ func (c *Cluster) checkLastComplete(m Member) []Check {
 	return []Check{{
 		ID:   "Q21",
 		Text: m.Label() + " is the only voter with all data; " + describeLosses(lacking),
-		Help: "replace the members that have lost writes first; `etcdplay check` prints the commands",
+		Help: "replace the members that have lost writes first; " + advice.Inline("check") + " prints the commands",
 	}}
 }
 

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/advice"
 )
 
 // A downgrade begins with a request that names the minor release to which the cluster has to
@@ -79,7 +81,7 @@ func (c *Cluster) MayDowngrade(to string) Verdict {
 }
 
 // noDowngrade is what helps where etcd itself has no downgrade.
-const noDowngrade = "restore the snapshot that was taken before the upgrade, with `etcdplay run restore-v3`; writes since then are lost"
+var noDowngrade = "restore the snapshot that was taken before the upgrade, with " + advice.Run("restore-v3", "snapshot=FILE") + "; writes since then are lost"
 
 func (c *Cluster) checkDowngrade(to string) Check {
 	q := Check{ID: "can-downgrade"}
@@ -101,7 +103,7 @@ func (c *Cluster) checkDowngrade(to string) Check {
 		q.Holds, q.Text = true, fmt.Sprintf("a member runs %s already, so the others can too", minor(to))
 	case !isBefore(to, n[0], n[1]):
 		q.Text = fmt.Sprintf("%s is newer than %s, which runs", minor(to), minor(from))
-		q.Help = "this is an upgrade: `etcdplay run upgrade`"
+		q.Help = "this is an upgrade: " + advice.Run("upgrade", "to="+minor(to))
 	case isBefore(from, 3, 6) && to == "3.4.0":
 		q.Text = "etcd 3.5 accepts the request but never acts on it, and from then on none of its members could be restarted"
 		q.Help = "no request is needed: unless authentication is on, give the members, one at a time, etcd 3.4.32 or later with the setting next-cluster-version-compatible=true; or " + noDowngrade

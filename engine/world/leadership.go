@@ -1,6 +1,10 @@
 package world
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine/advice"
+)
 
 // NextLeader returns the voter that is best suited to lead instead of the present leader: of
 // those that serve and have lost no writes, the one that is furthest in the log. It takes over at once, while another
@@ -43,7 +47,7 @@ func (c *Cluster) MayMoveLeader(to string) Verdict {
 	}
 	q := Check{ID: "new-leader", Text: "no other voter can take over the leadership", Help: "start the voters that are down first"}
 	if lacking := c.Lacking(); len(lacking) > 0 {
-		q.Text, q.Help = q.Text+": "+describeLosses(lacking), "replace the members that have lost writes first; `etcdplay check` prints the commands"
+		q.Text, q.Help = q.Text+": "+describeLosses(lacking), "replace the members that have lost writes first; "+advice.Inline("check")+" prints the commands"
 	}
 	if m := c.NextLeader(); m != nil {
 		q = Check{ID: "new-leader", Holds: true, Text: m.Label() + " serves and can lead"}

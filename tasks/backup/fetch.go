@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
@@ -92,7 +93,7 @@ func observeFetch(ctx context.Context, l engine.Look, a fetchArgs) (fetched, err
 		return fetched{}, fmt.Errorf("backup %s in %s is another one than in the plan; begin a new run", f.Name, c.copies[0].Place)
 	}
 	if name := c.copies[0].Name; len(c.doubts) > 0 && !a.AllowDoubts && a.Name != name {
-		return fetched{}, fmt.Errorf("%s would be backup %s, but %s. Give the name of the right one; `etcdplay backups` lists them", a.Name, name, strings.Join(c.doubts, "; "))
+		return fetched{}, fmt.Errorf("%s would be backup %s, but %s. Give the name of the right one; %s lists them", a.Name, name, strings.Join(c.doubts, "; "), advice.Inline("backups"))
 	}
 	if missing != nil {
 		c.notes = append(c.notes, "not searched: "+oneLine(missing))

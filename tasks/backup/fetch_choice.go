@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
@@ -62,7 +63,7 @@ func choose(all []Backup, name string, w wanted) (c choice, err error) {
 		c.notes = append(c.notes, "not chosen, although newer: "+b.describe())
 	}
 	if n := len(c.notes); n > mostListed {
-		c.notes = append(c.notes[:mostListed], fmt.Sprintf("not chosen either: %d more, which etcdplay backups lists", n-mostListed))
+		c.notes = append(c.notes[:mostListed], fmt.Sprintf("not chosen either: %d more, which %s lists", n-mostListed, advice.Inline("backups")))
 	}
 	return c, err
 }
@@ -151,7 +152,7 @@ const mostListed = 10
 func listBackups(all []Backup) string {
 	lines := lists.AppendNew(nil, lists.Map(all, Backup.describe)...)
 	if len(lines) > mostListed {
-		lines = append(lines[:mostListed], fmt.Sprintf("and %d older ones, which etcdplay backups lists", len(lines)-mostListed))
+		lines = append(lines[:mostListed], fmt.Sprintf("and %d older ones, which %s lists", len(lines)-mostListed, advice.Inline("backups")))
 	}
 	return strings.Join(lines, "; ")
 }

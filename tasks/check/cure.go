@@ -3,38 +3,20 @@ package check
 import (
 	"cmp"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
-	"mvdan.cc/sh/v3/syntax"
-
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
-// plainWord matches words that every shell reads as they are.
-var plainWord = lazyregexp.New(`^[A-Za-z0-9_@%+=:,./-]+$`)
-
-// command writes a command so that a shell reads exactly these words.
-func command(words ...string) string {
-	quoted := make([]string, len(words))
-	for i, w := range words {
-		quoted[i] = w
-		if plainWord.MatchString(w) {
-			continue
-		}
-		if q, err := syntax.Quote(w, syntax.LangPOSIX); err == nil { // only a NUL cannot be quoted
-			quoted[i] = q
-		}
-	}
-	return strings.Join(quoted, " ")
-}
+// command writes a command of another program, so that a shell reads exactly these words.
+func command(words ...string) string { return advice.Shell(words...) }
 
 // Command returns a command of etcdplay that concerns this cluster.
 func (n Naming) Command(words ...string) string {
-	return command(slices.Concat([]string{"etcdplay"}, words, n.Select)...)
+	return advice.Selection(n.Select).Command(words...)
 }
 
 // etcdplay returns a command of etcdplay that needs an inventory, after the one that
@@ -73,7 +55,7 @@ func (j *judge) needsAll() bool { return j.Cluster.Budget().Voters <= 2 }
 
 // initCommand writes an inventory of this cluster, with the same credentials.
 func (j *judge) initCommand() string {
-	words := []string{"etcdplay", "init", "--endpoints", strings.Join(j.Endpoints, ",")}
+	words := []string{"init", "--endpoints", strings.Join(j.Endpoints, ",")}
 	for _, o := range [][2]string{
 		{"--cacert", j.Client.TLS.CAFile},
 		{"--cert", j.Client.TLS.CertFile},
@@ -87,7 +69,7 @@ func (j *judge) initCommand() string {
 			words = append(words, o[0], o[1])
 		}
 	}
-	return command(words...) + " > " + command(cmp.Or(j.Draft, "inventory.hcl"))
+	return advice.Command(words...) + " > " + command(cmp.Or(j.Draft, "inventory.hcl"))
 }
 
 // etcdctl returns a command of etcdctl with the endpoint and credentials that it needs.
@@ -171,5 +153,5 @@ func (j *judge) logOn(h *HostFacts) []string {
 
 // sandbox returns a command for a host of a sandbox.
 func (j *judge) sandbox(do, host string) string {
-	return command("etcdplay", "sandbox", do, host, "--dir", filepath.Clean(j.hostSpec(host).Connection.Dir))
+	return advice.Command("sandbox", do, host, "--dir", filepath.Clean(j.hostSpec(host).Connection.Dir))
 }

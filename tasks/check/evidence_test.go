@@ -10,8 +10,8 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 )
 
-// advice is a finding with what ends it, in one line.
-func advice(f Finding) string {
+// oneLine is a finding with what ends it, in one line.
+func oneLine(f Finding) string {
 	text := fmt.Sprintf("%s %s %s", f.Level, f.Code, f.About)
 	if f.Need != "" {
 		text += fmt.Sprintf(", needs %s %v", f.Need, f.Hosts)
@@ -38,7 +38,7 @@ func TestJudgeEvidence(t *testing.T) {
 	for name, c := range map[string]struct {
 		change  func(f *Facts)
 		only    string // the code of the findings that count; "" for all
-		want    string // as advice writes them, one a line
+		want    string // as oneLine writes them, one a line
 		says    string // a part of the cause and cure of the first one
 		verdict string
 	}{
@@ -176,7 +176,7 @@ func TestJudgeEvidence(t *testing.T) {
 				if text := found.Cause + " " + found.Cure; got == nil && !strings.Contains(text, c.says) {
 					t.Errorf("it says %q, want %q in it", text, c.says)
 				}
-				got = append(got, advice(found))
+				got = append(got, oneLine(found))
 			}
 			if text := strings.Join(got, "\n"); text != c.want {
 				t.Errorf("got  %s\nwant %s", text, c.want)

@@ -263,7 +263,7 @@ func (j *judge) adviseRecovery(add func(cure string, commands ...string) *Findin
 	empty := !slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return !h.NoData })
 	switch {
 	case j.Client.API == 2:
-		add("Too few members have their data for a quorum. Continue with the data of one of them.", j.etcdplay("plan", "force-new-cluster-v2")...).require(NeedData)
+		add("Too few members have their data for a quorum. Continue with the data of one of them.", j.etcdplay("plan", "force-new-cluster-v2", "--var", "survivor=HOST")...).require(NeedData)
 	case len(recoveries) > 0:
 		add("Too few members have their data for a quorum, so starting them does not help. Make a new cluster of the most data that is left.").offer(recoveries...)
 	case empty:

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -76,7 +77,7 @@ func (j *judge) findHolder(h *HostFacts) *RunFacts {
 // a restore, and only a person gives that up.
 func (j *judge) continueRun(run RunFacts) []Remedy {
 	remedy := func(verb, cost string) Remedy {
-		return Remedy{Verb: verb, Playbook: run.Playbook, RunID: run.ID, Command: command("etcdplay", verb, run.ID), Cost: cost}
+		return Remedy{Verb: verb, Playbook: run.Playbook, RunID: run.ID, Command: advice.Command(verb, run.ID), Cost: cost}
 	}
 	resume, abort := remedy("resume", "It costs what is left of its plan."), remedy("abort", "The run is closed, and what it has half done is taken back as far as possible.")
 	switch {

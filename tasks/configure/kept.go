@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
@@ -82,8 +83,8 @@ func refuseLeft(host string, others []left) state {
 	f := others[0]
 	return state{
 		Problem: fmt.Sprintf("on %s, run %s has changed %s and has not ended", host, f.run, f.path),
-		Help: fmt.Sprintf("no file was changed. To take that change back: `etcdplay abort %s`. To go on with it: `etcdplay resume %s`. "+
-			"If the machine that it was started on is lost, put back the former file, %s, by hand", f.run, f.run, keptName(f.path, f.run)),
+		Help: fmt.Sprintf("no file was changed. To take that change back: %s. To go on with it: %s. "+
+			"If the machine that it was started on is lost, put back the former file, %s, by hand", advice.Inline("abort", f.run), advice.Inline("resume", f.run), keptName(f.path, f.run)),
 	}
 }
 

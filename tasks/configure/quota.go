@@ -3,6 +3,7 @@ package configure
 import (
 	"fmt"
 
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -23,6 +24,6 @@ func checkQuota(host string, quota int64, c *world.Cluster) []world.Check {
 	return []world.Check{{
 		ID:   "quota-above-database",
 		Text: fmt.Sprintf("the quota on %s would be %s, but the database has %s, so etcd would refuse all writes", host, size.Format(quota), size.Format(database)),
-		Help: "set a higher quota-backend-bytes (a number without a unit means bytes), or make the database smaller first: `etcdplay run free-space`",
+		Help: "set a higher quota-backend-bytes (a number without a unit means bytes), or make the database smaller first: " + advice.Run("free-space"),
 	}}
 }

@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
@@ -185,12 +186,10 @@ func (a *access) checkRoom(ctx context.Context, c world.Cluster) error {
 	return world.Verdict{Checks: []world.Check{{
 		ID:   "has-room",
 		Text: "the database is as large as its quota on " + strings.Join(full, ", ") + ", so the next write would raise the alarm again",
-		Help: "Make room with `etcdplay run free-space`. If that does not suffice, delete keys, or raise the quota: `" + raiseQuota + "`.",
+		Help: "Make room with " + advice.Run("free-space") + ". If that does not suffice, delete keys, or raise the quota: " +
+			advice.Run("configure", "set=quota-backend-bytes=8GiB") + ".",
 	}}}.Err()
 }
-
-// raiseQuota is the command that lets databases become larger.
-const raiseQuota = `etcdplay run configure --var set=quota-backend-bytes=8GiB`
 
 // listAlarms reads the alarms of one kind that a quorum agrees on.
 func (a *access) listAlarms(ctx context.Context, kind string) (all []*clientv3.AlarmMember, err error) {
@@ -231,6 +230,6 @@ func (a *access) checkEqualData(ctx context.Context, c world.Cluster) error {
 			cures = append(cures, adviseReplacement(c, *m, true))
 		}
 	}
-	check.Help = cmp.Or(strings.Join(cures, "; "), "Bring every member back, or remove those that are gone for good, and see which one has different data: `etcdplay check --hash`.")
+	check.Help = cmp.Or(strings.Join(cures, "; "), "Bring every member back, or remove those that are gone for good, and see which one has different data: "+advice.Inline("check", "--hash")+".")
 	return world.Verdict{Checks: []world.Check{check}}.Err()
 }

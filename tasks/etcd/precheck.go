@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -113,7 +114,7 @@ func (h *hashes) judgeSource(c world.Cluster) world.Verdict {
 		Text: fmt.Sprintf("%s have different data (HashKV at revision %d), and the new member could get the wrong data",
 			strings.Join(memberLabels(c, h.listAnswered()), " and "), h.Revision),
 		Help: "stop the clients that write, and find out which member has the right data. Save that one " +
-			"(`etcdplay run snapshot-v3 --var node=HOST`), and restore its snapshot (restore-v3)",
+			"(" + advice.Run("snapshot-v3", "node=HOST") + "), and restore its snapshot (restore-v3)",
 	}
 	if odd == nil {
 		return world.Verdict{Checks: []world.Check{q}}

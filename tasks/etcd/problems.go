@@ -2,8 +2,8 @@ package etcd
 
 import (
 	"fmt"
-	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
@@ -76,7 +76,7 @@ func findProblems(s healthState) []problem {
 		if len(odd) == 0 && len(s.Hashes.Missing) == 0 {
 			all = append(all, problem{
 				"the members", fmt.Sprintf("have different data (HashKV at revision %d), and no majority has the same data", s.Hashes.Revision),
-				"stop all writes; choose the member with the right data, then replace the others (etcdplay run replace-member) or restore its snapshot (restore-v3)",
+				"stop all writes; choose the member with the right data, then replace the others (" + advice.Run("replace-member", "failed=HOST", "even_if_healthy=true") + ") or restore its snapshot (restore-v3)",
 			})
 		}
 	}
@@ -96,11 +96,11 @@ func adviseReplacement(c world.Cluster, m world.Member, serves bool) string {
 	if m.Host == "" {
 		remove := c.Etcdctl("member remove " + m.ID)
 		if len(c.Inventory) > 0 {
-			remove = "`etcdplay run remove-member --var id=" + m.ID + "`"
+			remove = advice.Run("remove-member", "id="+m.ID)
 		}
 		return "remove it: " + remove + " (no host of the inventory has its peer URLs)"
 	}
-	return "replace it: `etcdplay " + strings.Join(ReplacementWords(m.Host, serves), " ") + "`"
+	return "replace it: " + advice.Inline(ReplacementWords(m.Host, serves)...)
 }
 
 // advisePromotion is the command that gives a learner its vote.
@@ -108,7 +108,7 @@ func advisePromotion(c world.Cluster, m world.Member) string {
 	if m.Host == "" {
 		return "promote it: " + c.Etcdctl("member promote "+m.ID)
 	}
-	return "promote it: `etcdplay run promote-member --var member=" + m.Host + "`"
+	return "promote it: " + advice.Run("promote-member", "member="+m.Host)
 }
 
 // ReplacementWords is the arguments of etcdplay that replace the member on a host. One

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -42,6 +43,6 @@ func checkDisk(ctx context.Context, l engine.Look, m world.Member) error {
 		ID: "disk-space",
 		Text: fmt.Sprintf("the disk with %s on %s has %s free, but a defragmentation copies the %s in use of the database, and etcd's log needs %s",
 			l.Cluster.DataDir, m.Host, size.Format(int64(free)), size.Format(m.InUse), size.Format(diskReserve)),
-		Help: fmt.Sprintf("Free space on that disk, such as old data that is set aside next to %s, or remove history first with `etcdplay run free-space`.", l.Cluster.DataDir),
+		Help: fmt.Sprintf("Free space on that disk, such as old data that is set aside next to %s, or remove history first with %s.", l.Cluster.DataDir, advice.Run("free-space")),
 	}}}.Err()
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
@@ -70,8 +71,8 @@ func (s state) refuseLeft(host, run string) (state, bool) {
 		if k.Run == "" || k.Run == run {
 			continue
 		}
-		return s.refuse(fmt.Sprintf("to take that back: `etcdplay abort %s`. To go on with it: `etcdplay resume %s`. "+
-			"If the machine that it was started on is lost, decide which program is right: rename %s to %s, or remove it", k.Run, k.Run, k.name(), k.Path),
+		return s.refuse(fmt.Sprintf("to take that back: %s. To go on with it: %s. "+
+			"If the machine that it was started on is lost, decide which program is right: rename %s to %s, or remove it", advice.Inline("abort", k.Run), advice.Inline("resume", k.Run), k.name(), k.Path),
 			"on %s, run %s has replaced %s and has not ended", host, k.Run, k.Path), true
 	}
 	return s, false

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
@@ -101,8 +102,8 @@ func (s remains) packageError() error {
 	if len(names) == 0 {
 		return nil
 	}
-	return fmt.Errorf("etcd on %s is not configured as a member, but runs: a package starts it when it is installed. To stop it and move its data away: etcdplay run clear-package --var hosts=%s",
-		strings.Join(names, ", "), strings.Join(names, ","))
+	return fmt.Errorf("etcd on %s is not configured as a member, but runs: a package starts it when it is installed. To stop it and move its data away: %s",
+		strings.Join(names, ", "), advice.Run("clear-package", "hosts="+strings.Join(names, ",")))
 }
 
 // revision returns the highest revision of the members that answer.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
@@ -112,7 +113,7 @@ func observeSurvivor(_ context.Context, l engine.Look, a survivorArgs) (s surviv
 					text += fmt.Sprintf("; %s: %s", r.Host, r.Why)
 				}
 			}
-			return s, fmt.Errorf("%s; restore a backup instead: etcdplay run restore-v3 --var snapshot=latest", text)
+			return s, fmt.Errorf("%s; restore a backup instead: %s", text, advice.Run("restore-v3", "snapshot=latest"))
 		}
 		chosen = all[best].Host
 		if rival, why := all[best].Rival(all); why != "" {

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-version"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -173,9 +174,9 @@ func (n nextStart) check(host string, a unitArgs, w *world.World) (checks []worl
 		from = w.Cluster.Members[slices.IndexFunc(w.Cluster.Members, func(m world.Member) bool { return m.Version != "" })].Version
 		has = fmt.Sprintf("other members run etcd %s, but %s would start %s", from, host, n.Version)
 	}
-	help := fmt.Sprintf("give it the version of the cluster again: `etcdplay run upgrade-member --var member=%s --var to=%s`", host, from)
+	help := "give it the version of the cluster again: " + advice.Run("upgrade-member", "member="+host, "to="+from)
 	if isOlder(from, n.Version) {
-		help += fmt.Sprintf(". Or upgrade all members, with a snapshot and checks: `etcdplay run upgrade --var to=%s`", n.Version)
+		help += ". Or upgrade all members, with a snapshot and checks: " + advice.Run("upgrade", "to="+n.Version)
 	}
 	why := ""
 	switch v, floor := w.Cluster.MayInstall(n.Version), releases.Floor(releaseOf(n.Version)); {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -185,7 +186,7 @@ func whyHeld(ctx context.Context, l engine.Look, u conn.Unit) (string, error) {
 		return fmt.Sprintf("run %s has masked etcd, and this machine has no readable record of it. Resume or abort it where it was begun. If it is over, remove %s on the host",
 			id, maskPath(l.Cluster.Unit)), nil
 	case record.State != runs.RunOK && record.State != runs.RunAborted:
-		return fmt.Sprintf("run %[1]s has masked etcd, and is not over. Finish it with `etcdplay resume %[1]s`, or close it with `etcdplay abort %[1]s`", id), nil
+		return fmt.Sprintf("run %s has masked etcd, and is not over. Finish it with %s, or close it with %s", id, advice.Inline("resume", id), advice.Inline("abort", id)), nil
 	}
 	return "", nil
 }
@@ -193,7 +194,7 @@ func whyHeld(ctx context.Context, l engine.Look, u conn.Unit) (string, error) {
 // whyWrongData is Q20 for a member that has run before, also where no member answers: without its log, etcd
 // would then create an empty cluster in the place of the old one.
 func whyWrongData(l engine.Look, c *world.Cluster, m *world.Member, data world.Data) string {
-	const remedy = " (Q20). `etcdplay check` shows how the member gets the cluster's data again"
+	remedy := " (Q20). " + advice.Inline("check") + " shows how the member gets the cluster's data again"
 	switch {
 	case !data.Known:
 		return fmt.Sprintf("%s cannot be read, so it is unknown whose data is there (Q20). Check the disk, and that the login may read it", l.Cluster.DataDir)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
@@ -28,7 +29,7 @@ func (f *findings) findMembers(own string, members []etcd.Member, db database, v
 		case db.removed[m.ID] && m.ID != own:
 			// No release of 3.5 repairs that.
 			f.addProblem("etcd 3.6 on this host would shut down member %s, since the database lists its ID as removed, as after a restore with etcdctl 3.4. "+
-				"Replace that member, which gives it a new ID: etcdplay run replace-member --var failed=HOST --var even_if_healthy=true", describeMember(m))
+				"Replace that member, which gives it a new ID: %s", describeMember(m), advice.Run("replace-member", "failed=HOST", "even_if_healthy=true"))
 		case !listed:
 			missing = append(missing, describeMember(m))
 		case m.Learner:
@@ -75,7 +76,7 @@ func (f *findings) addRepaired(repaired bool, members []string, wrong string) {
 	case repaired:
 		f.addNote("%s. The step to a later 3.5 repairs its database first", text)
 	default:
-		f.addProblem("%s. Restart etcd on each host, which repairs its database: etcdplay run rolling-restart", text)
+		f.addProblem("%s. Restart etcd on each host, which repairs its database: %s", text, advice.Run("rolling-restart"))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
@@ -31,8 +32,8 @@ func (f *findings) findSettings(start etcdunit.Start, releases []string) {
 	for _, release := range releases {
 		changed, undecided := etcdflags.Translate(release, set)
 		for _, flag := range undecided {
-			f.addProblem("etcd %s does not have %s. %s To remove it: etcdplay run configure --var set=%s=",
-				release, describeSetting(written, flag, set[flag]), etcdflags.Advice(release, flag), flag)
+			f.addProblem("etcd %s does not have %s. %s To remove it: %s",
+				release, describeSetting(written, flag, set[flag]), etcdflags.Advice(release, flag), advice.Run("configure", "set="+flag+"="))
 			delete(set, flag)
 		}
 		var gone, added []string

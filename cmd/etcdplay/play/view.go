@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -17,6 +18,9 @@ type view struct {
 	warn  func(string) // may be nil
 	scrub atomic.Pointer[func(string) string]
 }
+
+// Select does nothing: the caller has no command line that a further command could repeat.
+func (v *view) Select(advice.Selection) {}
 
 func (v *view) Scrub(clean func(string) string) { v.scrub.Store(&clean) }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
@@ -116,9 +117,9 @@ func typed(args []string) string {
 	case slices.Equal(args, []string{"run"}):
 		return "the same etcdplay run again"
 	case args[0] != "run" && len(args) > 1:
-		return "etcdplay " + args[0] + " RUN"
+		return advice.Command(args[0], "RUN")
 	}
-	return "etcdplay " + strings.Join(args, " ")
+	return advice.Command(args...)
 }
 
 // status is how a run that failed has ended.
@@ -163,6 +164,8 @@ func (e Ending) recommended() []string {
 	return nil
 }
 
+// argsOf leaves out the flags that choose the cluster, which are last: the operator has its own.
 func argsOf(command string) []string {
+	command, _, _ = strings.Cut(command, " --inventory ")
 	return strings.Fields(strings.TrimPrefix(command, "etcdplay "))
 }

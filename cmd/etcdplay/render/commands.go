@@ -1,6 +1,10 @@
 package render
 
-import "github.com/etcdplay/etcdplay/engine/runs"
+import (
+	"github.com/etcdplay/etcdplay/engine/runs"
+
+	"github.com/etcdplay/etcdplay/engine/advice"
+)
 
 // Command is a command that an operator may type now.
 type Command struct {
@@ -11,13 +15,13 @@ type Command struct {
 // Commands returns the commands that continue or close a run that has stopped.
 func Commands(r *runs.Record) []Command {
 	if r.RefuseCopy() != nil {
-		return []Command{{"To see where it stands now", "etcdplay fleet status " + r.Fleet}}
+		return []Command{{"To see where it stands now", advice.Command("fleet", "status", r.Fleet)}}
 	}
 	switch r.State {
 	case runs.RunFailed, runs.RunStopped, runs.RunUnknown, runs.RunRefused:
 		return []Command{
-			{"To continue it", "etcdplay resume " + r.Identity.ID},
-			{"To clean up and close it", "etcdplay abort " + r.Identity.ID},
+			{"To continue it", advice.Command("resume", r.Identity.ID)},
+			{"To clean up and close it", advice.Command("abort", r.Identity.ID)},
 		}
 	}
 	return nil

@@ -234,6 +234,7 @@ func etcdplay(ts *testscript.TestScript, neg bool, args []string) {
 	case err == nil && neg:
 		ts.Fatalf("etcdplay %s succeeds, and must fail", strings.Join(args, " "))
 	}
+	checkAdvice(ts)
 }
 
 // exits runs a command that must end with the exit code given.
@@ -254,6 +255,7 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	if got != want {
 		ts.Fatalf("exit code %d, want %d", got, want)
 	}
+	checkAdvice(ts)
 }
 
 // capture keeps a piece of the last stdout for later commands.

@@ -18,7 +18,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/tasks/backup"
-	"github.com/etcdplay/etcdplay/tasks/check"
 )
 
 // backupsTimeout limits the reading of one place, which has a small file for each backup.
@@ -71,13 +70,13 @@ func listBackups(ui *console.Console, t site.Target, textfile string) error {
 		}
 	}
 	slices.SortStableFunc(all, func(x, y backup.Backup) int { return y.Taken.Compare(x.Taken) })
-	next := "No good backup was found. To make one: " + clusterCommand(t, inv, clusters[0].Name, "run", "backup")
+	next := "No good backup was found. To make one: " + selectionOf(ui, inv, clusters[0].Name).Command("run", "backup")
 	if newest := backup.NewestGood(slices.DeleteFunc(slices.Clone(all), func(b backup.Backup) bool { return b.SmallerThan != nil }), time.Now()); newest != nil {
 		name := "latest"
 		if newest.Trial == nil { // a restore takes it only by its name
 			name = newest.Name
 		}
-		next = "To restore the newest: " + clusterCommand(t, inv, newest.Cluster, "run", "restore-v3", "--var", "snapshot="+name)
+		next = "To restore the newest: " + selectionOf(ui, inv, newest.Cluster).Command("run", "restore-v3", "--var", "snapshot="+name)
 	}
 	if len(all) > 0 {
 		ui.Result(ui.Screen.Paint.Backups(all, time.Now())+"\n"+next+"\n", render.BackupRecords(all)...)
@@ -116,11 +115,6 @@ func findBackedUp(ui *console.Console, t site.Target) (*inventory.Inventory, []e
 			"The inventory %s has no backup block.", path)
 	}
 	return inv, clusters, nil
-}
-
-// clusterCommand returns a further command of etcdplay for one of the clusters.
-func clusterCommand(t site.Target, inv *inventory.Inventory, cluster string, words ...string) string {
-	return check.Naming{Select: flagsFor(t, inv, cluster)}.Command(words...)
 }
 
 // readBackupPlaces reads the backups of the clusters in all places at once.

@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine/advice"
 )
 
 // clientPort is where members serve clients, and peerPort where they speak to each other,
@@ -106,10 +107,10 @@ func isHostName(s string) bool {
 func explainNoAddress(args []string) error {
 	for _, arg := range args {
 		if info, err := os.Stat(arg); err == nil && !info.IsDir() {
-			return exit.Usagef("For an inventory: etcdplay check --inventory "+arg+"\nFor a playbook: etcdplay validate "+arg, "%s is a file. etcdplay check takes the addresses of members.", arg)
+			return exit.Usagef("For an inventory: "+advice.Command("check", "--inventory", arg)+"\nFor a playbook: "+advice.Command("validate", arg), "%s is a file. etcdplay check takes the addresses of members.", arg)
 		}
 		if slices.Contains(site.ShippedPlaybooks(), arg+".hcl") {
-			return exit.Usagef("See what it would do: etcdplay plan "+arg, "%s is a playbook. etcdplay check takes the addresses of members.", arg)
+			return exit.Usagef("See what it would do: "+advice.Command("plan", arg), "%s is a playbook. etcdplay check takes the addresses of members.", arg)
 		}
 	}
 	return nil

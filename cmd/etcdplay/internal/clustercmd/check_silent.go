@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/tasks/check"
 )
 
@@ -26,12 +27,12 @@ func explainSilence(ctx context.Context, endpoints []string, r *check.Report) {
 		}
 		if u.Port() == peerPort {
 			f.Cure = "Members use port " + peerPort + " among themselves. Clients usually use " + clientPort + "."
-			f.Commands = []string{"etcdplay check " + memberAddress{scheme: u.Scheme, host: u.Hostname(), port: clientPort}.url()}
+			f.Commands = []string{advice.Command("check", memberAddress{scheme: u.Scheme, host: u.Hostname(), port: clientPort}.url())}
 			return
 		}
 		if scheme := findScheme(ctx, u.Host); scheme != "" && scheme != u.Scheme {
 			f.Cure = "The server there speaks " + scheme + ", not " + u.Scheme + "."
-			f.Commands = []string{"etcdplay check " + scheme + "://" + u.Host}
+			f.Commands = []string{advice.Command("check", scheme+"://"+u.Host)}
 			return
 		}
 		if u.Scheme == "http" && isOtherServer(ctx, u.Host) {

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/tasks/check"
@@ -59,7 +60,8 @@ func findCheckTarget(ctx context.Context, ui *console.Console, f checkFlags, arg
 	if err != nil && len(members) == 0 {
 		members, err = parseAddresses([]string{ui.Site.Env["ETCDCTL_ENDPOINTS"]})
 		if err == nil && len(members) == 0 {
-			err = exit.Usagef("For example: etcdplay check http://10.0.0.1:2379\nWith an inventory, its cluster is checked: etcdplay check --inventory FILE", "Give the address of a member.")
+			err = exit.Usagef("For example: "+advice.Command("check", "http://10.0.0.1:2379")+
+				"\nWith an inventory, its cluster is checked: "+advice.Command("check", "--inventory", "FILE"), "Give the address of a member.")
 		}
 		if err != nil {
 			return nil, err
@@ -75,7 +77,7 @@ func findCheckTarget(ctx context.Context, ui *console.Console, f checkFlags, arg
 	if t != nil && path != "" {
 		// That inventory is of another cluster, and must stay.
 		file := strings.NewReplacer(":", "-", "%", "-").Replace(members[0].host) + ".hcl"
-		t.naming = check.Naming{Draft: file, Select: []string{"--inventory", file}}
+		t.naming = check.Naming{Draft: file, Select: advice.Select(file, "")}
 	}
 	return t, err
 }
@@ -182,20 +184,18 @@ func targetOfInventory(ctx context.Context, ui *console.Console, f checkFlags, p
 	env := runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept, StateDir: state, Lease: pool.Lease}
 	t.look = runs.ReadOnlyLook(program, env)
 	t.findWorking = func(ctx context.Context) *runs.Holder { return runs.FindWorking(ctx, program, env) }
-	t.naming.Select = flagsFor(f.Target, inv, c.Name)
+	t.naming.Select = selectionOf(ui, inv, c.Name)
 	return t, nil
 }
 
-// flagsFor returns the flags by which a further command concerns the same cluster.
-func flagsFor(t site.Target, inv *inventory.Inventory, cluster string) []string {
-	var flags []string
-	if t.Inventory != "" {
-		flags = append(flags, "--inventory", t.Inventory)
+// selectionOf returns the flags by which a further command concerns a cluster, also if the operator has
+// not named it.
+func selectionOf(ui *console.Console, inv *inventory.Inventory, cluster string) advice.Selection {
+	s := ui.Selection()
+	if len(inv.Clusters) > 1 && !slices.Contains(s, "--cluster") {
+		return slices.Concat(s, advice.Select("", cluster))
 	}
-	if len(inv.Clusters) > 1 {
-		flags = append(flags, "--cluster", cluster)
-	}
-	return flags
+	return s
 }
 
 // replaceLogin makes the flags win over what the inventory says about the login.

@@ -32,9 +32,10 @@ type Console struct {
 	// pass it on to another process, or where it changes what the command does.
 	JSON, Nagios bool
 
-	folds bool          // a phase that has succeeded is shown as one line
-	input *bufio.Reader // of Stdin
-	line  chan answer   // gets the line that is being read; nil if none is
+	advising *advisingOutput // Output
+	folds    bool            // a phase that has succeeded is shown as one line
+	input    *bufio.Reader   // of Stdin
+	line     chan answer     // gets the line that is being read; nil if none is
 }
 
 // New returns the console for a command line. Colour, a live line and questions are only for a stream
@@ -67,6 +68,9 @@ func New(args []string, stdin io.Reader, stdout, stderr io.Writer, environ []str
 	if ui.JSON {
 		ui.Output = jsonOutput{ui.Screen}
 	}
+	ui.advising = &advisingOutput{Output: ui.Output}
+	ui.Output = ui.advising
+	ui.Select(nil)
 	return ui
 }
 

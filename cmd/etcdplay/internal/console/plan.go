@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/page"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
@@ -42,6 +43,7 @@ func (ui *Console) PrintSavedPlan(f *planfile.File) error {
 	if err != nil {
 		return engine.Tag(err, runs.ErrInput)
 	}
+	ui.Select(site.SelectionOf(f.Plan.Invocation))
 	ui.PrintPlan(plan, "plan of "+report.Time(f.Plan.Made), f.Plan.Outlook(plan), nil)
 	ui.Result(ui.Screen.Paint.Origin(&f.Plan))
 	ui.printHash(f)
@@ -89,7 +91,7 @@ func (ui *Console) writePlan(path string, f *planfile.File) error {
 	if err := site.ReplaceFile(path, data); err != nil {
 		return engine.Tag(err, runs.ErrInput)
 	}
-	ui.Remark(fmt.Sprintf("The plan is in %s. To carry it out: etcdplay run %[1]s\n", path), render.Record{
+	ui.Remark("The plan is in "+path+". To carry it out: "+advice.Command("run", path)+"\n", render.Record{
 		Message: "plan " + planfile.ShortHash(f.Hash) + " is in " + path, Type: "plan", Run: f.Plan.Run.ID,
 		Data: map[string]any{"hash": f.Hash, "file": path},
 	})

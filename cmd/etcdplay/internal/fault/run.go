@@ -29,7 +29,7 @@ func abortReplace(ctx context.Context, s *scene) error {
 		return err
 	}
 	if out, err := exec.CommandContext(ctx, s.Sandbox.Program(), "abort", run, "--yes").CombinedOutput(); err != nil {
-		return fmt.Errorf("etcdplay abort %s: %w\n%s", run, err, out)
+		return fmt.Errorf("closing run %s: %w\n%s", run, err, out)
 	}
 	return nil
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
@@ -83,7 +84,7 @@ func (p *fleets) commandLine(words ...string) string {
 			words = append(words, flag[:]...)
 		}
 	}
-	return site.CommandLine(append([]string{"fleet"}, words...)...)
+	return advice.Command(append([]string{"fleet"}, words...)...)
 }
 
 func (p *fleets) listFleets() ([]fleet.Summary, error) {

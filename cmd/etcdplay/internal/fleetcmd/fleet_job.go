@@ -112,6 +112,7 @@ func (p *fleets) judgeJob(err error) (o fleet.Outcome, mayRetry bool) {
 		o.Note = strings.TrimPrefix(d.Task+": "+d.Detail, ": ")
 	}
 	o.Note = fmt.Sprintf("%.1000s", strings.Join(strings.Fields(p.job.Scrub.String(o.Note)), " "))
+	o.Note = p.ui.Selection().Complete(o.Note)
 	switch o.Exit {
 	case runs.ExitInterrupted:
 		o.State, mayRetry = fleet.Interrupted, true

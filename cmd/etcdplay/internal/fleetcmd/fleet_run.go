@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine/advice"
 )
 
 // defaultParallel is how many clusters are worked on at once. Each has a process.
@@ -147,7 +148,7 @@ func (p *fleets) prepareFleet(flags fleetFlags) (f *fleet.Fleet, in fleet.Inputs
 		return nil, in, exit.Usagef("", "--waves: %v.", err)
 	}
 	if files.playbook.AsksForText() && (len(names) > 1 || flags.cron != "") {
-		return nil, in, exit.Usagef("Run it on one cluster at a time: etcdplay run "+f.Playbook+" --cluster NAME", "%s asks for a typed text, so a person has to look at each cluster.", f.Playbook)
+		return nil, in, exit.Usagef("Run it on one cluster at a time: "+advice.Inline("run", f.Playbook, "--cluster", "NAME"), "%s asks for a typed text, so a person has to look at each cluster.", f.Playbook)
 	}
 	if err := files.takeValues(flags.Vars); err != nil {
 		return nil, in, err

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
@@ -70,7 +71,7 @@ func DescribeApprovals(valid []runs.Approval, problems []string, required int, f
 	if missing := required - len(valid); missing > 0 {
 		text += fmt.Sprintf("\nThe inventory demands that %s approve it. Missing: %d.", peopleCount(required), missing)
 		if file != "" {
-			text += " To approve it: " + site.CommandLine("approve", file)
+			text += " To approve it: " + advice.Command("approve", file)
 		}
 	}
 	return text
@@ -106,7 +107,7 @@ func (op *Operation) checkApprovals(plan *runs.Plan) error {
 	refusal := op.RefuseWithoutPlan(inv)
 	if d := &refusal.Findings[0]; op.Saved != nil {
 		d.Detail = DescribeApprovals(valid, problems, rule.Required, "") + " Nothing was done. Have it approved, and then run it:"
-		d.Notes = []string{site.CommandLine("approve", op.Playbook), site.CommandLine("run", op.Playbook)}
+		d.Notes = []string{advice.Command("approve", op.Playbook), advice.Command("run", op.Playbook)}
 	}
 	return refusal
 }
@@ -118,7 +119,7 @@ func (b *Binding) RefuseWithoutPlan(inv runs.Invocation) *exit.FindingsError {
 	return &exit.FindingsError{Code: runs.ExitRefused, Sources: b.Sources, Findings: engine.Diagnostics{{
 		Severity: engine.Error, Summary: "Approval missing", Subject: &rule.Range, In: "approval",
 		Detail: fmt.Sprintf("The inventory demands that %s approve a plan before it changes the cluster. Nothing was done. Save the plan, have it approved, and then run it:", peopleCount(rule.Required)),
-		Notes:  []string{planCommand(inv) + " -o " + file, site.CommandLine("approve", file), site.CommandLine("run", file)},
+		Notes:  []string{planCommand(inv) + " -o " + file, advice.Command("approve", file), advice.Command("run", file)},
 	}}}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
@@ -41,7 +42,7 @@ func (op *Operation) holdToPlan(plan func() (*runs.Plan, error)) error {
 		op.approved, err = saved.Plan.RestoreIn(op.state)
 	}
 	if err != nil {
-		return engine.Tag(fmt.Errorf("the plan of run %s cannot be read: %w. To close the run: `etcdplay abort %[1]s`", r.Identity.ID, err), runs.ErrState)
+		return engine.Tag(fmt.Errorf("the plan of run %s cannot be read: %w. To close the run: %s", r.Identity.ID, err, advice.Inline("abort", r.Identity.ID)), runs.ErrState)
 	}
 	if op.Program.Inventory == r.Inventory {
 		return nil

@@ -127,6 +127,14 @@ func (b *Binding) readFiles(src *Source) (err error) {
 	if err != nil {
 		return err
 	}
+	switch { // the operator's shell may be in another folder, with another environment
+	case src.job != nil:
+		b.site.View.Select(site.SelectionOf(runs.Invocation{Dir: src.job.Spec.Dir, Inventory: path, Cluster: src.job.Cluster}))
+	case src.Past != nil:
+		b.site.View.Select(site.SelectionOf(src.Past.Invocation))
+	case src.saved != nil:
+		b.site.View.Select(site.SelectionOf(src.saved.Invocation))
+	}
 	inv, ds, err := b.readInventory(src, path)
 	if err != nil {
 		return err

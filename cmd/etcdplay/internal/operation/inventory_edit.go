@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 )
@@ -189,7 +190,7 @@ func (op *Operation) describeEffects(old, now *inventory.Inventory) (effects []s
 	for _, r := range records {
 		isOpen := slices.Contains([]runs.RunState{runs.RunFailed, runs.RunStopped, runs.RunUnknown, runs.RunRefused}, r.State)
 		if isOpen && !r.Apart && r.Cluster == own && r.Inventory == old.DigestOf(own) {
-			effects = append(effects, fmt.Sprintf("Run %s (%s) is open and has the old values, so its resume may be refused. To close it: `etcdplay abort %[1]s`", r.Identity.ID, r.Playbook.Name))
+			effects = append(effects, fmt.Sprintf("Run %s (%s) is open and has the old values, so its resume may be refused. To close it: %s", r.Identity.ID, r.Playbook.Name, advice.Inline("abort", r.Identity.ID)))
 		}
 	}
 	if slices.ContainsFunc(records, func(r *runs.Record) bool { return r.Cluster == own && r.Playbook.Name == "schedule" }) {

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/notify"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -52,6 +53,12 @@ func (n *notices) message(event string) notify.Message {
 	}
 }
 
+// send sends a message. Its reader has another shell, so commands in it name the inventory.
+func (n *notices) send(m notify.Message) {
+	m.Error = site.SelectionOf(n.op.Invocation).Complete(m.Error)
+	n.sender.Send(m)
+}
+
 // sendQuestion reports a question that waits for the operator.
 func (n *notices) sendQuestion(q runs.Question) {
 	if n == nil {
@@ -61,7 +68,7 @@ func (n *notices) sendQuestion(q runs.Question) {
 	m.Status, m.Task, m.Error = "waiting", q.Address, q.Text
 	m.Next = cmp.Or(q.Typed, "yes")
 	m.Record = render.Record{Level: "info", Message: q.Text, Timestamp: time.Now().UTC(), Type: "question", Run: m.Run, Task: q.Address}.Line()
-	n.sender.Send(m)
+	n.send(m)
 }
 
 // sendEnd reports the end of the run.
@@ -75,7 +82,7 @@ func (n *notices) sendEnd(ev runs.Event) {
 	if f := ev.Failure; f != nil {
 		m.Task, m.Host, m.Error, m.Next = f.Address, f.Host, f.Cause, f.GoOn
 	}
-	n.sender.Send(m)
+	n.send(m)
 }
 
 // finish reports a run that could not begin because of failure, unless an operator is there, who
@@ -95,15 +102,15 @@ func (n *notices) sendNotBegun(err error) {
 	m := n.message("failure")
 	m.Status, m.Error, m.Next = string(runs.RunNotBegun), exit.Sentence(err), planCommand(n.op.Invocation)
 	if n.op.Abort {
-		m.Next = "etcdplay abort --dry-run " + m.Run
+		m.Next = advice.Command("abort", "--dry-run", m.Run)
 	} else if n.op.Past != nil {
-		m.Next = "etcdplay resume --dry-run " + m.Run
+		m.Next = advice.Command("resume", "--dry-run", m.Run)
 	}
 	if d := exit.FindRefusal(err); d != nil {
 		m.Task, m.Error = d.Task, strings.ReplaceAll(d.Detail, "\n", " ")
 	}
 	m.Record = render.Record{Level: "error", Message: m.Error, Timestamp: time.Now().UTC(), Type: "summary", Run: m.Run, Status: m.Status}.Line()
-	n.sender.Send(m)
+	n.send(m)
 }
 
 // planCommand returns the command that plans a run again, from any folder.
@@ -118,15 +125,12 @@ func planCommand(inv runs.Invocation) string {
 	if _, err := os.Stat(playbook); err == nil { // else it comes with the program
 		playbook = file(playbook)
 	}
-	words := []string{"plan", playbook, "--inventory", file(inv.Inventory)}
-	if inv.Cluster != "" {
-		words = append(words, "--cluster", inv.Cluster)
-	}
+	words := append([]string{"plan", playbook}, site.SelectionOf(inv)...)
 	for _, path := range inv.VarsFiles {
 		words = append(words, "--vars-file", file(path))
 	}
 	for _, v := range inv.Vars {
 		words = append(words, "--var", v)
 	}
-	return site.CommandLine(words...)
+	return advice.Command(words...)
 }

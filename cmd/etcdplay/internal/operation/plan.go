@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
@@ -119,8 +120,8 @@ func (op *Operation) planNew(ctx context.Context, look func(runs.Event)) (*Plan,
 func (op *Operation) warnOfInterrupted() {
 	if r := runs.FindInterrupted(op.state, op.Program.Cluster.Name); r != nil {
 		op.warn("An earlier run was interrupted", fmt.Sprintf(
-			"Run %s (%s) has not ended, so its changes may be half done. To take them back: `etcdplay abort %[1]s`. To continue: `etcdplay resume %[1]s`.",
-			r.Identity.ID, r.Playbook.Name))
+			"Run %s (%s) has not ended, so its changes may be half done. To take them back: %s. To continue: %s.",
+			r.Identity.ID, r.Playbook.Name, advice.Inline("abort", r.Identity.ID), advice.Inline("resume", r.Identity.ID)))
 	}
 }
 

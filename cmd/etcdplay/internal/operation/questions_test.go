@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 )
@@ -21,6 +22,7 @@ type silent struct{}
 
 func (silent) Findings(engine.Diagnostics, map[string][]byte) {}
 func (silent) Notice(_, _, _ string)                          {}
+func (silent) Select(advice.Selection)                        {}
 func (silent) Scrub(func(string) string)                      {}
 
 // TestTypedQuestions holds that what has to be typed is answered by nothing else.

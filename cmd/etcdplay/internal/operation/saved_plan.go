@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
@@ -121,7 +122,7 @@ func RefuseSecondRun(s *site.Site, f *planfile.File) error {
 	case runs.RunGoing:
 		next = "it is running now"
 	default:
-		next = fmt.Sprintf("to continue it: `etcdplay resume %s`; to clean up and close it: `etcdplay abort %[1]s`", id)
+		next = fmt.Sprintf("to continue it: %s; to clean up and close it: %s", advice.Inline("resume", id), advice.Inline("abort", id))
 	}
 	return exit.Refusef("this plan was carried out already: run %s began at %s, and its state is %s. A plan is carried out once; %s",
 		id, report.Time(r.Started), r.State, next)

@@ -3,6 +3,7 @@ package playbookcmd
 import (
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
@@ -20,7 +21,7 @@ type alert struct {
 	commands []string
 }
 
-const checkCommand = "etcdplay check URL"
+var checkCommand = advice.Command("check", "URL")
 
 // alerts returns all of them, the most urgent first.
 func alerts() []alert {
@@ -29,7 +30,7 @@ func alerts() []alert {
 			name:     "etcdInsufficientMembers",
 			meaning:  "For 3 minutes, half of the members or more did not answer Prometheus. If they are down, the cluster has no quorum and accepts no writes.",
 			first:    "the hosts of these members: start every member that still has its data. Only if too many are lost for good, continue with the data of one that is left.",
-			commands: []string{checkCommand, "etcdplay plan recover-quorum-v3 --var lost=HOST,HOST"},
+			commands: []string{checkCommand, advice.Command("plan", "recover-quorum-v3", "--var", "lost=HOST,HOST")},
 		},
 		{
 			name:     "etcdNoLeader",
@@ -41,32 +42,32 @@ func alerts() []alert {
 			name:     "etcdMembersDown",
 			meaning:  "For 20 minutes, a member has not answered Prometheus, or other members could not send to it. Clients are served as long as more than half of the voters run, but fewer further failures are tolerated.",
 			first:    "the unit and the log of etcd on that host, then the network. If the machine or its data is lost, replace the member.",
-			commands: []string{checkCommand, "etcdplay plan replace-member --var failed=HOST"},
+			commands: []string{checkCommand, advice.Command("plan", "replace-member", "--var", "failed=HOST")},
 		},
 		{
 			name:     "etcdDatabaseQuotaLowSpace",
 			older:    "etcdBackendQuotaLowSpace",
 			meaning:  "For 10 minutes, the database has filled more than 95 % of its quota. When it is full, etcd raises the alarm NOSPACE, and the whole cluster refuses writes until the alarm is disarmed.",
 			first:    "how much of the database is unused: compaction and defragmentation free that. If nearly all is in use, find the largest prefixes, or raise quota-backend-bytes.",
-			commands: []string{checkCommand, "etcdplay run free-space"},
+			commands: []string{checkCommand, advice.Command("run", "free-space")},
 		},
 		{
 			name:     "etcdExcessiveDatabaseGrowth",
 			meaning:  "If the database grows as in the last 4 hours, it reaches its quota within the next 4. Then the cluster refuses writes.",
 			first:    "which client writes so much, by the largest prefixes, and whether old revisions are compacted at all.",
-			commands: []string{checkCommand, "etcdplay run free-space"},
+			commands: []string{checkCommand, advice.Command("run", "free-space")},
 		},
 		{
 			name:     "etcdDatabaseHighFragmentationRatio",
 			meaning:  "For 10 minutes, less than half of a member's database file has been in use, with more than 100 MiB in use. The rest is free space that only a defragmentation returns to the disk. Clients notice nothing yet, but the free space counts for the quota.",
 			first:    "whether the file is near its quota. If not, it can wait for a quiet hour: a member serves nothing while it is defragmented.",
-			commands: []string{checkCommand, "etcdplay run defrag"},
+			commands: []string{checkCommand, advice.Command("run", "defrag")},
 		},
 		{
 			name:     "etcdHighFsyncDurations",
 			meaning:  "For 10 minutes, one in a hundred writes to the log took longer than 0.5 s (warning) or 1 s (critical) to reach the disk. Every write of a client waits for this, and a leader that is too slow is replaced by an election. On a disk that is fast enough, it takes less than 10 ms.",
 			first:    "what else uses the disk of that host, and whether it is a network or a shared disk. If the leader is the slow one, another member can lead meanwhile.",
-			commands: []string{checkCommand, "etcdplay run move-leader"},
+			commands: []string{checkCommand, advice.Command("run", "move-leader")},
 		},
 		{
 			name:     "etcdHighCommitDurations",

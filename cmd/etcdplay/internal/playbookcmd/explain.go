@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/hcl/reference"
 )
 
@@ -41,7 +42,7 @@ Without a topic it lists them.`,
 				return err
 			}
 			if slices.Contains(site.ShippedPlaybooks(), topic+".hcl") {
-				return exit.Usagef("", "%s is a playbook. etcdplay vars %[1]s lists its variables, etcdplay show %[1]s prints it.", topic)
+				return exit.Usagef("", "%s is a playbook. %s lists its variables, %s prints it.", topic, advice.Command("vars", topic), advice.Command("show", topic))
 			}
 			var b strings.Builder
 			if err := reference.Explain(&b, topic, ui.Site.Types()); err != nil {
@@ -51,7 +52,7 @@ Without a topic it lists them.`,
 				b.WriteString("\nSafety rules, codes of messages, findings of etcdplay check, and etcd's alerts:\n" +
 					"  etcdplay explain Q9, explain EP4003, explain member-down, explain etcdNoLeader\n" +
 					"  etcdplay explain rules, explain codes, explain findings, explain alerts\n" +
-					"\nThe way to a newer release of etcd, and what can go wrong on it:\n  etcdplay explain " + upgradeTopic + "\n")
+					"\nThe way to a newer release of etcd, and what can go wrong on it:\n  " + advice.Command("explain", upgradeTopic) + "\n")
 			}
 			ui.PrintText("explanation", topic, b.String())
 			return nil

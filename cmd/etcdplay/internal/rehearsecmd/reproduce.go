@@ -15,11 +15,11 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/sandboxcmd"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/reenact"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/rehearsal"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/runs"
@@ -196,7 +196,7 @@ func removeReproduced(dir string) error {
 		return err
 	}
 	if _, err := os.Stat(filepath.Join(dir, replayDir)); err != nil {
-		return exit.Usagef("etcdplay sandbox down --name "+s.Name()+" removes it.", "There is another sandbox called %s.", s.Name())
+		return exit.Usagef(advice.Command("sandbox", "down", "--name", s.Name())+" removes it.", "There is another sandbox called %s.", s.Name())
 	}
 	return sandboxcmd.Remove(context.Background(), s)
 }
@@ -208,7 +208,7 @@ func printReproduced(ui *console.Console, r *recording, b *reproduced, etcds []s
 		again = append(again, "--etcd", e)
 	}
 	state := "XDG_STATE_HOME=" + b.operator.State + " "
-	command := site.CommandLine
+	command := advice.Command
 	type line struct{ what, command string }
 	lines := []line{
 		{"find out which way out works", command(again...)},

@@ -20,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/hcl"
@@ -179,6 +180,6 @@ func printBugReport(ui *console.Console, f reproduction, c *bugreport.Content, e
 	} else {
 		fmt.Fprintf(&b, "\n%s\n", c.Names.Describe())
 	}
-	fmt.Fprintf(&b, "Read it before you send it:\n\n  tar -xzOf %s | less\n\nAnother person gets to the same step with\n\n  %s\n", f.export, site.CommandLine("reproduce", filepath.Base(f.export)))
+	fmt.Fprintf(&b, "Read it before you send it:\n\n  tar -xzOf %s | less\n\nAnother person gets to the same step with\n\n  %s\n", f.export, advice.Command("reproduce", filepath.Base(f.export)))
 	ui.Result(report.Table(b.String()), render.Record{Message: "bug report " + f.export, Type: "bug_report", Run: c.Run, Data: map[string]any{"file": f.export, "size": length, "files": entries}})
 }

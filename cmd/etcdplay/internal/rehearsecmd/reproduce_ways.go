@@ -16,9 +16,9 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/sandboxcmd"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/rehearsal"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -198,7 +198,7 @@ func printAdvice(ui *console.Console, r *recording, good []string) {
 		text += "\n"
 		means := map[string]string{"resume": "finishes the change", "abort": "takes back the interrupted phase, and closes the run"}
 		for _, command := range good {
-			text += fmt.Sprintf("\n  %-42s %s", site.CommandLine(command, r.Identity.ID), means[command])
+			text += fmt.Sprintf("\n  %-42s %s", advice.Command(command, r.Identity.ID), means[command])
 		}
 	}
 	ui.Result(text + "\n")

@@ -20,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn/ssh"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
@@ -124,7 +125,7 @@ func openForApproval(ui *console.Console, path, inventory string) (*approving, e
 		return nil, err
 	}
 	if f == nil {
-		return nil, exit.Usagef("To save a plan: etcdplay plan PLAYBOOK -o FILE", "%s is not a plan.", path)
+		return nil, exit.Usagef("To save a plan: "+advice.Command("plan", "PLAYBOOK", "-o", "FILE"), "%s is not a plan.", path)
 	}
 	if err := operation.RefuseSecondRun(&ui.Site, f); err != nil {
 		return nil, err
@@ -323,7 +324,7 @@ func (p *approving) print() {
 	valid, problems := operation.ValidApprovals(p.signers, p.plan)
 	text := operation.DescribeApprovals(valid, problems, p.rule.Required, p.path)
 	if p.rule.Required <= len(valid) {
-		text += "\nTo carry it out: " + site.CommandLine("run", p.path)
+		text += "\nTo carry it out: " + advice.Command("run", p.path)
 	}
 	p.ui.Result(text+"\n", render.Record{
 		Message: text, Type: "approval", Run: p.plan.Plan.Run.ID,

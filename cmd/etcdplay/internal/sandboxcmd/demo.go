@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
@@ -159,7 +160,7 @@ func (d *demonstration) wreckMember() error {
 
 func (d *demonstration) replaceMember() error {
 	d.printStep("Running the playbook replace-member: first its plan, then the run.")
-	d.printNote("etcdplay run replace-member --var failed=%s -i %s --yes", demoFailedHost, d.sandbox.Inventory())
+	d.printNote("%s", advice.Command("run", "replace-member", "--var", "failed="+demoFailedHost, "-i", d.sandbox.Inventory(), "--yes"))
 	d.ui.Result("\n")
 	t := site.Target{Inventory: d.sandbox.Inventory(), Vars: []string{"failed=" + demoFailedHost}}
 	return d.ui.Play(operation.Request{Playbook: "replace-member", Target: t, Yes: true})

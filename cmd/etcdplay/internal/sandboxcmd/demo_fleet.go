@@ -17,8 +17,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
@@ -89,7 +89,7 @@ func (d *fleetDemo) startClusters() (err error) {
 // typeCommand shows a command of etcdplay fleet, and returns it.
 func (d *fleetDemo) typeCommand(words ...string) *exec.Cmd {
 	words = append([]string{"fleet"}, words...)
-	if d.printNote("%s", site.CommandLine(words...)); d.ui.JSON {
+	if d.printNote("%s", advice.Command(words...)); d.ui.JSON {
 		words = append(words, "--json")
 	} else {
 		d.ui.Screen.Print("\n")

@@ -19,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
@@ -55,7 +56,7 @@ Without PLAYBOOK, lists what is scheduled on a host.`,
 		RunE: func(_ *cobra.Command, args []string) (err error) {
 			switch {
 			case len(args) == 0 && (f.remove || f.at != ""):
-				return exit.Usagef("", "Name the playbook: etcdplay schedule PLAYBOOK.")
+				return exit.Usagef("", "Name the playbook: %s.", advice.Command("schedule", "PLAYBOOK"))
 			case len(args) == 0:
 				return listSchedules(ui, f)
 			case f.on == "":

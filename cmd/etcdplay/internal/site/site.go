@@ -18,10 +18,10 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/playbooks"
 	"github.com/etcdplay/etcdplay/tasks"
-	"github.com/etcdplay/etcdplay/tasks/check"
 )
 
 // Site is what every command starts from. A copy may be changed without changing the original,
@@ -56,6 +56,8 @@ type View interface {
 	Notice(kind, task, text string)
 	// Scrub sets the function that has to remove secrets from all that is shown from now on.
 	Scrub(clean func(string) string)
+	// Select sets the flags that have to be added to the commands in messages from now on.
+	Select(s advice.Selection)
 }
 
 // New returns a site with the shipped task types and playbooks. environ is in the form of os.Environ.
@@ -126,8 +128,13 @@ func (s *Site) OpenRun(args ...string) (*runs.Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	return runs.OpenRun(dir, cmp.Or(args...))
+	r, err := runs.OpenRun(dir, cmp.Or(args...))
+	if err != nil {
+		return nil, err
+	}
+	selection := SelectionOf(r.Invocation)
+	if s.View.Select(selection); r.Failure != nil {
+		r.Failure.Message = selection.Complete(r.Failure.Message) // for status, reports and pages
+	}
+	return r, nil
 }
-
-// CommandLine returns a command of etcdplay as it can be typed.
-func CommandLine(words ...string) string { return check.Naming{}.Command(words...) }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
@@ -25,13 +26,18 @@ type Target struct {
 }
 
 // FindInventory returns the path of the inventory to use with the playbook, which may be "". The file
-// of a cluster also sets the cluster of t.
+// of a cluster also sets the cluster of t. Advised commands then concern the same inventory and cluster.
 func (s *Site) FindInventory(t *Target, playbook string) (string, error) {
 	path := cmp.Or(t.Inventory, s.Env["ETCDPLAY_INVENTORY"], searchInventory(playbook))
 	if path == "" {
 		return "", exit.Usagef("Give one with --inventory FILE or in ETCDPLAY_INVENTORY. To practice, etcdplay sandbox up creates a cluster with its inventory.",
 			"No inventory found: there is no inventory.hcl beside the playbook or in this folder.")
 	}
+	named := path
+	if t.Inventory == "" && path == cmp.Or(s.Env["ETCDPLAY_INVENTORY"], searchInventory("")) {
+		named = "" // a command with a shipped playbook finds it too
+	}
+	s.View.Select(advice.Select(named, t.Cluster))
 	path = ResolveInventory(path)
 	own := clusterOfFile(path)
 	if own != "" && t.Cluster != "" && t.Cluster != own {
@@ -40,6 +46,14 @@ func (s *Site) FindInventory(t *Target, playbook string) (string, error) {
 	}
 	t.Cluster = cmp.Or(own, t.Cluster)
 	return path, nil
+}
+
+// SelectionOf returns the flags that choose the cluster of a run or a saved plan, in any shell and folder.
+func SelectionOf(inv runs.Invocation) advice.Selection {
+	if inv.Inventory != "" && !filepath.IsAbs(inv.Inventory) {
+		inv.Inventory = filepath.Join(inv.Dir, inv.Inventory)
+	}
+	return advice.Select(inv.Inventory, inv.Cluster)
 }
 
 // searchInventory returns the inventory beside the playbook or in this folder; "" if there is none.
