@@ -2,7 +2,6 @@ package snapshot
 
 import (
 	"bytes"
-	"compress/gzip"
 	"crypto/sha256"
 	"errors"
 	"io/fs"
@@ -99,14 +98,6 @@ func TestOtherKinds(t *testing.T) {
 		t.Fatal(err)
 	}
 	bare := good[:len(good)-sumSize]
-	var packed bytes.Buffer
-	z := gzip.NewWriter(&packed)
-	if _, err := z.Write(good); err != nil {
-		t.Fatal(err)
-	}
-	if err := z.Close(); err != nil {
-		t.Fatal(err)
-	}
 	other := filepath.Join(t.TempDir(), "other.db")
 	db, err := bbolt.Open(other, 0o600, nil)
 	if err != nil {
@@ -132,7 +123,6 @@ func TestOtherKinds(t *testing.T) {
 		{"empty", nil, false, codeFormat},
 		{"text", []byte("not a snapshot\n"), false, codeFormat},
 		{"text of 32 bytes", bytes.Repeat([]byte("x"), 32), false, codeHash},
-		{"gzip", packed.Bytes(), false, codeFormat},
 		{"without checksum", bare, false, codeNoHash},
 		{"another database", foreign, true, codeFormat},
 		{"another database with a checksum", append(foreign, sum[:]...), false, codeFormat},

@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -37,8 +36,8 @@ func refuse(code, format string, args ...any) error {
 
 // Contents describes a snapshot.
 type Contents struct {
-	Size      int64    `json:"size"`       // of the file, in bytes
-	SHA256    string   `json:"sha256"`     // of the file
+	Size      int64    `json:"size"`       // of the file in bytes; of a packed one, after unpacking
+	SHA256    string   `json:"sha256"`     // of the file as it is
 	Sum       string   `json:"sum"`        // the checksum at the end of the file; "" if it has none
 	Hash      string   `json:"hash"`       // crc32 over all buckets, as etcdutl prints it
 	Revision  int64    `json:"revision"`   // the last one
@@ -63,15 +62,8 @@ func detectFormat(f *os.File, name string, size int64) (hashed bool, err error) 
 		return false, err
 	}
 	head = head[:n]
-	switch {
-	case size == 0:
+	if size == 0 {
 		return false, refuse(codeFormat, "%s is empty", name)
-	case bytes.HasPrefix(head, []byte{0x1f, 0x8b}):
-		return false, refuse(codeFormat, "%s is compressed with gzip. Unpack it first", name)
-	case bytes.HasPrefix(head, []byte{0x28, 0xb5, 0x2f, 0xfd}):
-		return false, refuse(codeFormat, "%s is compressed with zstd. Unpack it first", name)
-	case len(head) > 262 && string(head[257:262]) == "ustar":
-		return false, refuse(codeFormat, "%s is a tar archive. Unpack it first", name)
 	}
 	hashed = size%sector == sumSize
 	if !hashed && !hasMagic(head) {

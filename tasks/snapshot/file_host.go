@@ -6,10 +6,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"go.etcd.io/bbolt"
@@ -27,40 +24,40 @@ import (
 // the checksum before it opens the database, so that a damaged database is never mapped to
 // memory. With unhashed, a database without a checksum is accepted.
 func inspectSnapshot(ctx context.Context, root onhost.Root, path string, unhashed bool) (Contents, error) {
-	f, err := os.Open(root.Path(path))
-	if errors.Is(err, fs.ErrNotExist) {
-		return Contents{}, &onhost.Error{Code: codeFormat, Missing: true, Text: path + " does not exist"}
-	}
+	f, err := openSnapshot(ctx, root, path, "")
 	if err != nil {
 		return Contents{}, err
 	}
-	defer f.Close()
-	info, err := f.Stat()
-	switch {
-	case err != nil:
-		return Contents{}, err
-	case info.IsDir():
-		return Contents{}, refuse(codeFormat, "%s is a directory: a backup of API 2 or a data directory, not a snapshot. Use a file that etcdctl snapshot save has written", path)
-	case !info.Mode().IsRegular():
-		return Contents{}, refuse(codeFormat, "%s is not a file", path)
-	}
-	hashed, err := detectFormat(f, path, info.Size())
+	defer f.close()
+	return f.inspect(ctx, path, unhashed)
+}
+
+// inspect is inspectSnapshot for an open one. path is its name in errors.
+func (f plainFile) inspect(ctx context.Context, path string, unhashed bool) (Contents, error) {
+	hashed, err := detectFormat(f.File, path, f.size)
 	if err != nil {
 		return Contents{}, err
 	}
 	if !hashed && !unhashed {
 		return Contents{}, refuse(codeNoHash, "%s does not end with a checksum: it was copied from a data directory, or is incomplete. "+
-			"So damage cannot be detected. Use a complete snapshot, or set skip_hash_check = true if there is no other", path)
+			"So damage cannot be detected. Use a complete snapshot. If there is no other, give restore-v3 --var snapshot_from_data_dir=true, "+
+			"or a task of your own skip_hash_check = true", path)
 	}
-	whole, pages, said, err := computeSums(ctx, f, info.Size(), hashed)
+	whole, pages, said, err := computeSums(ctx, f.File, f.size, hashed)
 	if err != nil {
 		return Contents{}, err
 	}
 	if hashed && !bytes.Equal(pages, said) {
 		return Contents{}, refuse(codeHash, "%s is damaged: its content has sha256 %x, but the checksum at its end is %x", path, pages, said)
 	}
-	c := Contents{Size: info.Size(), SHA256: hex.EncodeToString(whole), Sum: hex.EncodeToString(said)}
-	err = c.readDatabase(root.Path(path), path)
+	c := Contents{Size: f.size, Sum: hex.EncodeToString(said)}
+	if f.packed != nil {
+		if whole, _, _, err = computeSums(ctx, f.packed, f.given, false); err != nil {
+			return Contents{}, err
+		}
+	}
+	c.SHA256 = hex.EncodeToString(whole)
+	err = c.readDatabase(f.path, path)
 	return c, err
 }
 

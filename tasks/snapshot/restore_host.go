@@ -37,8 +37,8 @@ func restoreOnHost(ctx context.Context, root onhost.Root, q restoreRequest) (m M
 	if err != nil {
 		return m, err
 	}
-	if m.Sum == "" { // a checksum is verified while the file is copied
-		if _, err := inspectSnapshot(ctx, root, m.Snapshot, q.Unhashed); err != nil {
+	if m.Sum == "" || isPacked(file) { // else the checksum is verified while the file is copied
+		if err := q.inspect(ctx, root); err != nil {
 			return m, err
 		}
 	}
@@ -81,6 +81,22 @@ func restoreOnHost(ctx context.Context, root onhost.Root, q restoreRequest) (m M
 	return m, syncDir(filepath.Dir(dir))
 }
 
+// open opens the snapshot. One that is packed is unpacked on the disk of the new data.
+func (q restoreRequest) open(ctx context.Context, root onhost.Root) (plainFile, error) {
+	return openSnapshot(ctx, root, q.Marker.Snapshot, filepath.Dir(root.Path(q.Staging)))
+}
+
+// inspect checks the whole snapshot.
+func (q restoreRequest) inspect(ctx context.Context, root onhost.Root) error {
+	f, err := q.open(ctx, root)
+	if err != nil {
+		return err
+	}
+	defer f.close()
+	_, err = f.inspect(ctx, q.Marker.Snapshot, q.Unhashed)
+	return err
+}
+
 // unpackAndVerify creates the data directory and verifies the snapshot's checksum at the
 // same time, since both steps have to read the whole file. A damaged database may crash the
 // process that opens it, so this is a separate one. Its result may be used only after the
@@ -102,8 +118,8 @@ func unpackAndVerify(ctx context.Context, root onhost.Root, q restoreRequest) er
 
 // verifyChecksum refuses a snapshot whose content does not match the checksum at its end.
 func verifyChecksum(ctx context.Context, root onhost.Root, m Marker) error {
-	if m.Sum == "" {
-		return nil // it has no checksum; all its pages were checked
+	if m.Sum == "" || isPacked(root.Path(m.Snapshot)) {
+		return nil // it was inspected as a whole
 	}
 	f, err := os.Open(root.Path(m.Snapshot))
 	if err != nil {
@@ -118,13 +134,18 @@ func verifyChecksum(ctx context.Context, root onhost.Root, m Marker) error {
 }
 
 // unpackSnapshot creates the data directory, without verifying the checksum.
-func unpackSnapshot(_ context.Context, root onhost.Root, q restoreRequest) (done struct{}, err error) {
+func unpackSnapshot(ctx context.Context, root onhost.Root, q restoreRequest) (done struct{}, err error) {
 	m := q.Marker
+	f, err := q.open(ctx, root)
+	if err != nil {
+		return done, err
+	}
+	defer f.close()
 	return done, etcdutl.NewV3(zap.NewNop()).Restore(etcdutl.RestoreConfig{
-		SnapshotPath: root.Path(m.Snapshot), Name: m.Name, OutputDataDir: root.Path(q.Staging), OutputWALDir: root.Path(q.log()), PeerURLs: m.PeerURLs,
+		SnapshotPath: f.path, Name: m.Name, OutputDataDir: root.Path(q.Staging), OutputWALDir: root.Path(q.log()), PeerURLs: m.PeerURLs,
 		InitialCluster: m.InitialCluster, InitialClusterToken: m.Token, SkipHashCheck: true,
 		// The default of 10 GiB fails if the address space is limited.
-		InitialMmapSize: uint64(m.Size) + 64<<20,
+		InitialMmapSize: uint64(f.size) + 64<<20,
 		RevisionBump:    uint64(m.RevisionBump), MarkCompacted: m.RevisionBump > 0,
 	})
 }

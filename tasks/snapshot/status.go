@@ -14,7 +14,8 @@ func Status() *engine.Type {
 	return engine.Define(engine.Spec[statusArgs, statusState, statusResults]{
 		Name: "etcd_snapshot_status",
 		Doc: "Checks a snapshot and describes its contents. It verifies the checksum at the end, then every page of the " +
-			"database, and never opens the file for writing. The task fails if the file is not a complete snapshot.",
+			"database, and never opens the file for writing. The task fails if the file is not a complete snapshot. " +
+			"Like the other types, it also reads one that is packed with zip, tar, gzip or zstd.",
 		Effect: engine.Read, Where: engine.Either, Retryable: true, Timeout: defaultTimeout,
 		Usual: engine.Usual{Seconds: 0.35, PerGiB: 2},
 		Check: checkStatus, Observe: observeStatus, Report: reportStatus, Plan: planStatus,
@@ -30,7 +31,7 @@ type statusArgs struct {
 type statusResults struct {
 	Path         string   `play:"path" doc:"The path of the snapshot."`
 	SHA256       string   `play:"sha256" doc:"The SHA-256 of the whole file."`
-	Size         int64    `play:"size" doc:"The size of the whole file in bytes."`
+	Size         int64    `play:"size" doc:"The size of the whole file in bytes; of a packed one, after unpacking."`
 	Hash         string   `play:"hash" doc:"The hash that etcdutl prints. A restored member has another one."`
 	Revision     int64    `play:"revision" doc:"The last revision in the snapshot."`
 	TotalKeys    int64    `play:"total_keys" doc:"The number of keys at that revision."`

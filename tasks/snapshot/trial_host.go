@@ -42,7 +42,12 @@ const (
 // tryOnHost restores the snapshot into the scratch directory, runs an etcd with it and reads
 // its state. It removes the directory before it returns.
 func tryOnHost(ctx context.Context, root onhost.Root, q trialRequest) (r TrialRecord, err error) {
-	c, err := inspectSnapshot(ctx, root, q.Snapshot, q.Unhashed)
+	f, err := openSnapshot(ctx, root, q.Snapshot, filepath.Dir(root.Path(q.Scratch)))
+	if err != nil {
+		return r, err
+	}
+	defer f.close()
+	c, err := f.inspect(ctx, q.Snapshot, q.Unhashed)
 	if err != nil {
 		return r, err
 	}
@@ -59,7 +64,7 @@ func tryOnHost(ctx context.Context, root onhost.Root, q trialRequest) (r TrialRe
 		return r, err
 	}
 	err = etcdutl.NewV3(zap.NewNop()).Restore(etcdutl.RestoreConfig{
-		SnapshotPath: root.Path(q.Snapshot), Name: trialName, OutputDataDir: s.data, PeerURLs: []string{s.peer},
+		SnapshotPath: f.path, Name: trialName, OutputDataDir: s.data, PeerURLs: []string{s.peer},
 		InitialCluster: trialName + "=" + s.peer, InitialClusterToken: s.token,
 		SkipHashCheck: c.Sum == "", InitialMmapSize: uint64(c.Size) + 64<<20,
 	})
@@ -77,7 +82,7 @@ func tryOnHost(ctx context.Context, root onhost.Root, q trialRequest) (r TrialRe
 	if r, err = s.run(ctx, root, q.Etcd, startTimeout(c.Size)); err != nil {
 		return r, err
 	}
-	r.Format, r.Run, r.Snapshot, r.Size, r.SHA256 = recordFormat, q.Run, q.Snapshot, c.Size, c.SHA256
+	r.Format, r.Run, r.Snapshot, r.Size, r.SHA256 = recordFormat, q.Run, q.Snapshot, f.given, c.SHA256
 	if r.Revision != c.Revision || r.TotalKeys != c.TotalKeys {
 		return r, refuse(codeCorrupt, "%s has revision %d and %d keys, but etcd %s found revision %d and %d keys",
 			q.Snapshot, c.Revision, c.TotalKeys, r.Etcd, r.Revision, r.TotalKeys)
@@ -85,15 +90,20 @@ func tryOnHost(ctx context.Context, root onhost.Root, q trialRequest) (r TrialRe
 	return r, writeTrialRecord(root.Path(trialPath(q.Snapshot)), r)
 }
 
-func seedPractice(_ context.Context, _ onhost.Root, m PracticeMember) (done struct{}, err error) {
+func seedPractice(ctx context.Context, _ onhost.Root, m PracticeMember) (done struct{}, err error) {
 	if err := checkServerFits(m.Contents.Version, m.Version); err != nil {
 		return done, err
 	}
 	if err := checkSpace(m.DataDir, m.Contents.Size+walSpace); err != nil {
 		return done, err
 	}
+	f, err := openSnapshot(ctx, "", m.Snapshot, "")
+	if err != nil {
+		return done, err
+	}
+	defer f.close()
 	err = etcdutl.NewV3(zap.NewNop()).Restore(etcdutl.RestoreConfig{
-		SnapshotPath: m.Snapshot, Name: m.Name, OutputDataDir: m.DataDir, PeerURLs: []string{m.PeerURL},
+		SnapshotPath: f.path, Name: m.Name, OutputDataDir: m.DataDir, PeerURLs: []string{m.PeerURL},
 		InitialCluster: m.InitialCluster, InitialClusterToken: m.Token, InitialMmapSize: uint64(m.Contents.Size) + 64<<20,
 	})
 	if err != nil {

@@ -52,9 +52,14 @@ func readPagesOnHost(ctx context.Context, _ onhost.Root, q pagesRequest) (Conten
 }
 
 func statusOf(ctx context.Context, root onhost.Root, q statusRequest) (a statusAnswer, err error) {
-	if a.Contents, err = inspectSnapshot(ctx, root, q.Path, q.Unhashed); err != nil || !a.Auth || q.User == "" {
+	f, err := openSnapshot(ctx, root, q.Path, "")
+	if err != nil {
 		return a, err
 	}
-	a.PasswordHash, a.HasUser, err = readPasswordHash(root.Path(q.Path), q.User)
+	defer f.close()
+	if a.Contents, err = f.inspect(ctx, q.Path, q.Unhashed); err != nil || !a.Auth || q.User == "" {
+		return a, err
+	}
+	a.PasswordHash, a.HasUser, err = readPasswordHash(f.path, q.User)
 	return a, err
 }

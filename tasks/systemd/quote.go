@@ -35,11 +35,11 @@ func entriesAfterStart(entries []conn.JournalEntry, before, now string) []conn.J
 			return entries[i+1:]
 		}
 	}
+	if i := firstEntry(entries, now); i >= 0 { // the one before may have been stopped before its first line
+		return entries[i:]
+	}
 	if before != "" {
 		return entries
-	}
-	if i := firstEntry(entries, now); i >= 0 {
-		return entries[i:]
 	}
 	// If a start fails at once, its process may end before the journal has found out
 	// the InvocationID, and its lines have none.
