@@ -63,9 +63,10 @@ test: how-long build etcds $(GOTESTSUM) $(NFPM) $(VERSITYGW) $(TEMPORAL) ## ever
 truth: etcds ## whether plans are true: all generated clusters and playbooks, of which make test takes some each day
 	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_TRUTH=all $(GO) test -vet=off -count=1 -timeout 90m -parallel 8 -run TestPlansAreTrue ./cmd/internal/truthtest
 
-# Drills mostly wait, so many run at a time. With DRILL, only the one that it describes is run.
+# Six drills at a time fill two cores. More take longer, since idle members cost time too.
+# With DRILL, only the one that it describes is run.
 SEED   ?= 0
-DRILLS ?= 10
+DRILLS ?= 6
 drill: etcds ## whether repair cures: each fault on each release, and 300 pairs; SEED=n draws others
 	rm -rf $(CACHE)/drill
 	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_DRILL='$(DRILL)' ETCDPLAY_DRILL_SEED=$(SEED) ETCDPLAY_DRILL_RESULTS=$(CACHE)/drill \

@@ -39,7 +39,10 @@ func (d *Drill) followAdvice(ctx context.Context) error {
 
 // judgeHealth holds repair to its word that the cluster is healthy.
 func (d *Drill) judgeHealth(ctx context.Context) {
-	want := d.members - max(0, len(d.lostHosts())-d.spares)
+	want := d.members
+	if left := d.members + d.spares - len(d.lostHosts()); left < want {
+		want = left - 1 + left%2 // an even number tolerates no more than one member less
+	}
 	err := d.await(ctx, func() error {
 		all, err := d.healthy(ctx)
 		if err != nil {

@@ -80,6 +80,7 @@ func (d *Drill) askAs(ctx context.Context, h Host, token string, r request) (str
 // member waits: after a restore, for ever.
 func needsLogin(err error) bool {
 	return status.Code(err) == grpccodes.DeadlineExceeded ||
+		strings.HasPrefix(status.Convert(err).Message(), "auth: ") || // etcd 3.4 has no code for some
 		slices.Contains([]error{rpctypes.ErrUserEmpty, rpctypes.ErrInvalidAuthToken, rpctypes.ErrPermissionDenied, rpctypes.ErrAuthOldRevision}, err)
 }
 

@@ -36,22 +36,19 @@ func TestMain(m *testing.M) {
 // sample are the drills of make test. They are written out, so that neither the day nor a new kind
 // of fault changes them.
 var sample = []string{
-	"seed=78912 members=3 release=3.6 debian=false tls=false auth=false id=true cut=false faults=voter-never-started@1,2,3",
+	"seed=0 members=5 release=3.5 debian=false tls=false auth=false id=false cut=false faults=replace-killed@2+database-old@1",
+	"seed=3 members=3 release=3.5 debian=true tls=false auth=false id=true cut=false faults=upgrade-half-done@3+stopped@1,2,3",
+	"seed=4 members=1 release=3.7 debian=true tls=true auth=false id=true cut=true faults=database-behind-snapshot@1+flag-unknown@1",
+	"seed=41138 members=3 release=3.6 debian=true tls=false auth=false id=true cut=false faults=host-lost@2,3",
+	"seed=2 members=3 release=3.4 debian=false tls=true auth=true id=true cut=true faults=database-behind-snapshot@3+database-page-zeroed@2,3",
 	"seed=902097 members=3 release=3.6 debian=false tls=true auth=false id=false cut=true faults=learner-left@3",
-	"seed=937351 members=3 release=3.6 debian=true tls=false auth=false id=true cut=false faults=replace-killed@2",
 	"seed=250821 members=3 release=3.6 debian=false tls=true auth=false id=true cut=true faults=host-off@1,3",
 	"seed=32525 members=3 release=3.6 debian=false tls=false auth=false id=false cut=true faults=alarm-corrupt@1",
 	"seed=211900 members=3 release=3.6 debian=true tls=false auth=false id=true cut=false faults=program-missing@1,3",
 	"seed=960937 members=3 release=3.6 debian=false tls=true auth=false id=true cut=false faults=member-removed@1",
 	"seed=374219 members=3 release=3.6 debian=false tls=true auth=false id=true cut=false faults=peer-key-missing@3",
-	"seed=178682 members=3 release=3.6 debian=false tls=true auth=false id=true cut=false faults=database-full@1,2,3",
-	"seed=364183 members=3 release=3.6 debian=false tls=true auth=false id=true cut=false faults=server-certificate-expired@3",
-	"seed=423539 members=1 release=3.6 debian=true tls=true auth=false id=true cut=false faults=disabled@1",
 	"seed=972801 members=1 release=3.6 debian=false tls=false auth=false id=true cut=true faults=masked@1",
-	"seed=905090 members=3 release=3.6 debian=false tls=false auth=false id=true cut=true faults=flag-unknown@1,2,3",
-	"seed=747502 members=3 release=3.6 debian=false tls=false auth=false id=true cut=false faults=stopped@1,2",
 	"seed=784475 members=3 release=3.6 debian=false tls=false auth=true id=true cut=false faults=log-missing@2",
-	"seed=253219 members=3 release=3.6 debian=true tls=false auth=false id=false cut=true faults=log-garbage@3",
 }
 
 // TestSample: all rules hold in the sample, or in the one drill that $ETCDPLAY_DRILL describes.
