@@ -63,6 +63,12 @@ func TestJudgeEvidence(t *testing.T) {
 			},
 			want: "critical certificate-expires b and c, needs certificate [b]",
 		},
+		"new certificates before the restarts": {
+			change: func(f *Facts) {
+				f.Hosts[1].CertificateProblems, f.Hosts[1].certificates.TooEarly = []string{"it is not trusted"}, true
+			},
+			want: "warning certificate-unusable b, needs certificate [b]", says: "Put the former certificates back",
+		},
 		"expires soon": {
 			change: func(f *Facts) { f.Members[2].Certificates[1].Until = now.AddDate(0, 0, 3) },
 			want:   "critical certificate-expires c",
@@ -73,7 +79,7 @@ func TestJudgeEvidence(t *testing.T) {
 		},
 		"a member has not read its authorities": {
 			change: func(f *Facts) { f.Hosts[1].certificates.Refuses = []string{"a", "c"} },
-			want:   "warning authority-not-loaded b, start-member hosts=b restart=true",
+			want:   "warning authority-not-loaded b, restart-member member=b",
 		},
 		"the database is near its quota": {
 			change: func(f *Facts) { f.Members[0].Size = 1900 << 20 },

@@ -73,16 +73,24 @@ func (j *judge) judgeCertificateFiles() {
 		return
 	}
 	causes := lists.Map(texts, func(text string) string { return fmt.Sprintf("On %s, %s.", j.names(on[text]), text) })
-	j.add(level, "certificate-unusable", j.names(hosts), strings.Join(causes, " "),
-		"Put the right certificates and keys into these files before a member restarts. etcd reads them at each connection, but a file of authorities only at its start.",
-	).require(NeedCertificate, hosts...)
+	cure := "Put the right certificates and keys into these files before a member restarts. etcd reads them at each connection, but a file of authorities only at its start."
+	if slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.certificates.TooEarly }) {
+		cure = "Put the former certificates back, and restart the members one at a time, so that they trust the new authority. Install the new certificates after that."
+	}
+	j.add(level, "certificate-unusable", j.names(hosts), strings.Join(causes, " "), cure).require(NeedCertificate, hosts...)
 }
 
 // judgeLoadedAuthorities is for a member that refuses others until it is restarted.
 func (j *judge) judgeLoadedAuthorities(h HostFacts) {
-	if refused := h.certificates.Refuses; len(refused) > 0 && len(h.CertificateProblems) == 0 {
-		j.add(Warning, "authority-not-loaded", h.Host,
-			fmt.Sprintf("etcd on %s refuses the certificate of %s. Its file of authorities has the issuer, but etcd reads that only at its start.", h.Host, list(refused)), "Restart it.",
-		).offer(j.newRemedy(costsNothing, "start-member", "hosts="+h.Host, "restart=true"))
+	refused := h.certificates.Refuses
+	if len(refused) == 0 || len(h.CertificateProblems) > 0 {
+		return
 	}
+	restart := j.newRemedy(costsNothing, "restart-member", "member="+h.Host)
+	if m := j.Cluster.OnHost(h.Host); m == nil || m.Health != world.Healthy {
+		restart = j.startMembers(h.Host)
+	}
+	j.add(Warning, "authority-not-loaded", h.Host,
+		fmt.Sprintf("etcd on %s refuses the certificate of %s. Its file of authorities has the issuer, but etcd reads that only at its start.", h.Host, list(refused)), "Restart it.",
+	).offer(restart)
 }

@@ -30,6 +30,8 @@ type CertificateProblems struct {
 	// Refuses lists the hosts whose certificates the member refuses only until its next start, at which it
 	// reads its authorities again. If most members do so, those certificates count as the problem instead.
 	Refuses []string
+	// TooEarly says that its certificate is such a one: it was installed before the members were restarted.
+	TooEarly bool
 }
 
 // CompareCertificates returns the problems of each host, in their order. Where the files of two hosts do
@@ -209,6 +211,7 @@ func (t *trust) checkRunning(members int) {
 	}
 	for _, h := range t.hosts {
 		if f := h.dialsWith(); slices.ContainsFunc(stale, func(o *trustee) bool { return slices.Contains(o.found.Refuses, h.Host.Name) }) {
+			h.found.TooEarly = true
 			addText(&h.found.Other, "the issuer %q of %s is not trusted by the members as they run, since they read their authorities only at their start", f.issuerName(), f.path)
 		}
 	}

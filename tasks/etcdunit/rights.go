@@ -6,7 +6,8 @@ import "slices"
 // user is "" if more does, or if this cannot be determined. group is "" for that of the user.
 func (s Start) PlainUser() (user, group string) {
 	more := []string{"SupplementaryGroups", "AmbientCapabilities", "BindPaths", "BindReadOnlyPaths", "ExecStartPre"}
-	if s.UserSetting() == "" || slices.ContainsFunc(more, func(name string) bool { return s.unit.last(name).Value != "" }) {
+	byWrapper := s.unit.last("User").Value == "" && !s.InContainer() && !s.hasDynamicUser() && s.Env["ETCD_USER"] != "" && s.User() != "root"
+	if s.UserSetting() == "" && !byWrapper || slices.ContainsFunc(more, func(name string) bool { return s.unit.last(name).Value != "" }) {
 		return "", ""
 	}
 	return s.User(), s.unit.last("Group").Value

@@ -30,6 +30,7 @@ var lifeSteps = []struct {
 	do   func(*life)
 }{
 	{"bootstrap", (*life).begin},
+	{"check", (*life).check},
 	{"scale", (*life).scale},
 	{"snapshot", (*life).snapshot},
 	{"provision", func(f *life) { f.provision(f.members + 1) }},
@@ -50,7 +51,7 @@ func TestLabSecured(t *testing.T) {
 	}{
 		{"3.4", "csh", nil}, // daily with API 2: TestLabForceNewCluster
 		{"3.5", "root", []string{"restore", "recover"}},
-		{"3.6", "core", []string{"scale", "replace"}},
+		{"3.6", "core", []string{"check", "scale", "replace"}},
 		{"3.7", "ops", []string{"bootstrap", "snapshot", "provision"}},
 	} {
 		all := os.Getenv("ETCDPLAY_LAB_MATRIX") == "all"
@@ -103,6 +104,15 @@ func (f *life) begin() {
 	f.shell(2, "chown etcd:etcd "+labCerts+"/member-key.pem")
 	f.etcdplay(0, run...)
 	f.inhabit()
+}
+
+// check finds a key of a running member that etcd's user cannot read.
+func (f *life) check() {
+	f.shell(2, "chown root:root "+labCerts+"/member-key.pem")
+	if out := f.etcdplay(1, "check", "--json", "-i", f.inventory()); !strings.Contains(out, "On "+hostName(2)+", etcd's user etcd cannot read "+labCerts+"/member-key.pem") {
+		f.t.Errorf("with a key of root's:\n%s", out)
+	}
+	f.shell(2, "chown etcd:etcd "+labCerts+"/member-key.pem")
 }
 
 // scale grows the cluster by one.
