@@ -82,7 +82,7 @@ func TestDiagnosis(t *testing.T) {
 		"stopped":                       {change: func(f *Facts) { f.fail(1) }, want: "start-member hosts=b; replace-member failed=b"},
 		"damaged, whatever it says":     {change: func(f *Facts) { damage(f.fail(1)) }, want: "replace-member failed=b"},
 		"data of another member":        {change: func(f *Facts) { f.fail(1).Member = "3" }, want: "replace-member failed=b"},
-		"it acts as another member":     {change: func(f *Facts) { f.fail(1).Member = "3"; f.wait(1) }, want: "remove-member id=2 allow_no_tolerance=true"},
+		"it acts as another member":     {change: func(f *Facts) { f.fail(1).Member = "3"; f.wait(1) }, want: "restore-v3 even_if_healthy=true"},
 		"its program cannot be run":     {change: func(f *Facts) { f.fail(1); f.Hosts[1].exitCode = 203 }, want: "start-member hosts=b; program b"},
 		"it waits on a log that is cut": {members: 1, change: func(f *Facts) { f.cutPower()[0].Index = 60; f.wait(0) }, want: "recover-quorum-v3"},
 		"it serves as another cluster": {
@@ -91,14 +91,14 @@ func TestDiagnosis(t *testing.T) {
 		"it serves after a restore": {
 			members: 1, change: func(f *Facts) {
 				d := f.examine(0)
-				d.Cluster, d.RestoredFrom, f.Cluster.ID = "c2", "sum", "c2"
+				d.Cluster, f.Hosts[0].Evidence.Restored, f.Cluster.ID = "c2", true, "c2"
 				f.addBackup(30)
 			},
 		},
 		"restored without two hosts, and the inventory has the old ID": {
 			change: func(f *Facts) {
 				d := f.cutPower()
-				d[0].Cluster, d[0].RestoredFrom, f.Client.ID = "c2", "sum", "c1"
+				d[0].Cluster, f.Hosts[0].Evidence.Restored, f.Client.ID = "c2", true, "c1"
 			},
 			want: "data",
 		},
@@ -214,8 +214,15 @@ func TestDiagnosis(t *testing.T) {
 		"all wait, and are cut apart": {
 			members: 2, change: func(f *Facts) { f.cutPower(); f.wait(0); f.wait(1); f.Hosts[0].Evidence.Unreached = []string{"b"} }, want: "network b a",
 		},
+		"a power cut during a replacement": {
+			change: func(f *Facts) { f.cutPower(); f.Hosts[1].HeldBy, f.Runs = "r1", []RunFacts{{ID: "r1", Open: true}} }, want: "start-member hosts=a,c",
+		},
 		"a restore is half done": {
-			change: func(f *Facts) { f.cutPower(); f.Hosts[1].HeldBy, f.Runs = "r1", []RunFacts{{ID: "r1", Open: true}} }, want: "resume r1",
+			change: func(f *Facts) {
+				f.cutPower()
+				f.Hosts[1].HeldBy, f.Hosts[2].HeldBy, f.Runs = "r1", "r1", []RunFacts{{ID: "r1", Open: true}}
+			},
+			want: "resume r1",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

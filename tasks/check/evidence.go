@@ -23,6 +23,7 @@ type Evidence struct {
 	configure.StartProblems
 	Data *snapshot.Holdings // nil if it was not read
 
+	Restored  bool     // this program has made the data from a snapshot
 	ReadOnly  bool     // the file system of the data is mounted so
 	Unowned   string   // a file of the data that belongs to another user than etcd's
 	Frozen    bool     // the process was stopped by a signal, and has not ended
@@ -38,8 +39,8 @@ const (
 	mostPageBytes = 3 << 30
 )
 
-// gatherEvidence sets the Evidence of the hosts on which no member serves, or with doubted of all. A
-// healthy cluster has none.
+// gatherEvidence sets the Evidence of the hosts on which no member serves, so a healthy cluster has
+// none. With doubted, the others say whether their data was restored.
 func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, hosts []HostFacts, doubted bool, o Options) {
 	ctx, cancel := context.WithTimeout(ctx, evidenceTimeout)
 	defer cancel()
@@ -48,7 +49,8 @@ func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, host
 	for i := range hosts {
 		h := &hosts[i]
 		m := c.OnHost(h.Host)
-		if h.Why != "" || h.Manager != "" || h.start == nil || !doubted && c.Known && m != nil && m.Health == world.Healthy {
+		serves := c.Known && m != nil && m.Health == world.Healthy
+		if h.Why != "" || h.Manager != "" || h.start == nil || serves && !doubted {
 			continue
 		}
 		r, err := look.At(ctx, h.Host)
@@ -58,6 +60,10 @@ func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, host
 		e := &Evidence{}
 		h.Evidence = e
 		// Whatever cannot be read proves nothing, and the rest still counts.
+		all.Go(func() { e.Restored, _ = snapshot.IsRestored(ctx, r, h.DataDir) })
+		if serves {
+			continue
+		}
 		all.Go(func() { e.StartProblems, _ = configure.FindStartProblems(ctx, r, *h.start) })
 		all.Go(func() { e.readHost(ctx, r, h) })
 		all.Go(func() { e.dialMembers(ctx, r, o.Hosts) })
@@ -94,9 +100,9 @@ echo "$(sed 's/.*) \(.\).*/\1/' "/proc/$2/stat" 2>/dev/null)"
 
 // readHost reads the disk, the process and the owner of the data.
 func (e *Evidence) readHost(ctx context.Context, r conn.Reader, h *HostFacts) {
-	user := ""
-	if h.start.UserSetting() != "" {
-		user = h.start.User()
+	user := h.start.User()
+	if user == "root" || user == "0" { // who may use all files
+		user = ""
 	}
 	said, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", hostScript, "sh", h.DataDir, strconv.Itoa(h.pid), user}})
 	lines := strings.Split(string(said.Stdout), "\n")

@@ -51,10 +51,7 @@ func (j *judge) findClusterID() string {
 }
 
 // isRestored reports whether this program has restored the data on the host.
-func (h HostFacts) isRestored() bool {
-	d := h.evidence().Data
-	return d != nil && d.RestoredFrom != ""
-}
+func (h HostFacts) isRestored() bool { return h.evidence().Restored }
 
 // findMostHeldID returns the ID of the cluster whose data a majority of the hosts has; "" if there is none.
 func (j *judge) findMostHeldID() string {

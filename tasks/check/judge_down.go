@@ -76,10 +76,16 @@ func (j *judge) judgeDown(m world.Member) {
 func (j *judge) adviseReplacement(m world.Member, add func(cure string, commands ...string) *Finding) {
 	remove := j.removeMember(m)
 	remove.Cost, remove.Rejoins = "Nothing is lost. The host joins again in a later step.", []string{m.Host}
-	d := j.hostFacts(m.Host).evidence().Data
-	if d != nil && d.Cluster == j.id && d.Member != m.ID && j.Cluster.Member(d.Member) != nil && (j.hostFacts(m.Host).runs() || j.Cluster.Member(d.Member).Name == m.Name) {
-		add("It acts as that other member. Remove it, and let the host join again.").offer(remove)
-		return
+	h := j.hostFacts(m.Host)
+	if d := h.evidence().Data; d != nil && d.Cluster == j.id && d.Member != m.ID && j.Cluster.Member(d.Member) != nil {
+		switch {
+		case h.runs() && d.Problem == "": // the leader counts what this etcd has stored as stored by the other one
+			add("Two hosts vote and store writes as that member, and the right one can fail as soon as this one stops. Make a new cluster of the present data.").offer(j.restorePresent())
+			return
+		case j.Cluster.Member(d.Member).Name == m.Name:
+			add("It has given its name to that member. Remove it, and let the host join again.").offer(remove)
+			return
+		}
 	}
 	f := add("Replace the member: it then gets the data of the others.").offer(j.replaceMember(m))
 	down := lists.Filter(j.members, func(o world.Member) bool { return !o.Learner && o.Health != world.Healthy })
@@ -144,6 +150,11 @@ func (j *judge) replaceMember(m world.Member) Remedy {
 		return j.newRemedy(costsACopy, "replace-member", "failed="+host, "even_if_healthy=true")
 	}
 	return j.newRemedy(costsACopy, "replace-member", "failed="+host)
+}
+
+// restorePresent returns the remedy that makes a new cluster of a snapshot of the one that serves.
+func (j *judge) restorePresent() Remedy {
+	return j.newRemedy("Clients are stopped meanwhile, and what they write after the snapshot is lost. It has to be confirmed by typing.", "restore-v3", "even_if_healthy=true")
 }
 
 // replaceMachine returns the remedy for a member whose machine is lost.

@@ -92,7 +92,8 @@ func (j *judge) hasOtherBackup() bool {
 
 // judgeOrigin is for members that serve on the data of a cluster that no backup is of, and no restore has made.
 func (j *judge) judgeOrigin() {
-	if !j.hasOtherBackup() || len(j.hostsByCluster()[j.id]) == 0 || slices.ContainsFunc(j.Hosts, HostFacts.isRestored) {
+	unread := slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.Evidence == nil })
+	if !j.hasOtherBackup() || unread || slices.ContainsFunc(j.Hosts, HostFacts.isRestored) {
 		return
 	}
 	restore := j.newRemedy("Only if the backup is of the right cluster: the present data is set aside. It has to be confirmed by typing.",

@@ -95,8 +95,7 @@ func (j *judge) judgeDeletedData(h *HostFacts, m world.Member) {
 		j.add(Critical, "next-start-fails", h.Host, cause, "Replace the member: it then gets the data of the others.").offer(j.replaceMember(m))
 		return
 	}
-	j.add(Critical, "next-start-fails", h.Host, cause, "Do not restart it. Restore the cluster from a snapshot that is taken now.").
-		offer(j.newRemedy("Clients are stopped meanwhile, and what they write after the snapshot is lost. It has to be confirmed by typing.", "restore-v3", "even_if_healthy=true"))
+	j.add(Critical, "next-start-fails", h.Host, cause, "Do not restart it. Restore the cluster from a snapshot that is taken now.").offer(j.restorePresent())
 }
 
 // judgeInitialState is for settings that still call the cluster new. etcd notices that

@@ -95,7 +95,7 @@ func (j *judge) judgeOutage() {
 	switch {
 	case !j.inventory():
 		j.adviseOutageWithoutHosts(o, add)
-	case held >= 0:
+	case held >= 0 && (len(able) < o.quorum || len(moved) > 0):
 		add("Continue the run that has masked them: it starts the members when their data is right.").offer(j.continueRun(*j.findHolder(&j.Hosts[held]))...)
 	case len(able) >= o.quorum && len(moved) > 0 && (len(starts) == 0 || len(moved) == len(able)):
 		cause += fmt.Sprintf(" The inventory has other peer URLs for %s than the member list.", list(hostsOf(moved)))

@@ -51,7 +51,7 @@ func (j *judge) isOther() bool { return j.pinnedID() != "" && j.pinnedID() != j.
 // one than the inventory names, as after a restore; or there are several, and nothing decides between them.
 func (j *judge) isUndecided() bool {
 	by, most := j.hostsByCluster(), j.findMostHeldID()
-	restored := slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.isRestored() && !j.isOwnData(&h) })
+	restored := slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.isRestored() && h.outline() != nil && !j.isOwnData(&h) })
 	held := slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return j.findHolder(&h) != nil }) // a restore is half done
 	return !held && (j.Cluster.ID != "" && len(by) == 0 || most != "" && most != j.id || j.id == "" && len(by) > 1 || restored)
 }

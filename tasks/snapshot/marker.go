@@ -159,3 +159,9 @@ func dirsWithToken(ctx context.Context, l engine.Look, a restoreArgs) (dirs []st
 	}
 	return dirs, nil
 }
+
+// IsRestored reports whether this program has made the data in dir from a snapshot.
+func IsRestored(ctx context.Context, r conn.Reader, dir string) (bool, error) {
+	_, ok, err := readMarker(ctx, r, dir)
+	return ok, err
+}
