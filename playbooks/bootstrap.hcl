@@ -573,3 +573,13 @@ output "endpoints" {
   value       = cluster.endpoints
   description = "The client URLs of the members."
 }
+
+output "cluster_id" {
+  value       = task.proof.cluster_id
+  description = "The ID of the new cluster, hex."
+}
+
+output "inventory_members" {
+  value       = cluster.members[*].name
+  description = "The value that members of the cluster must have in the inventory from now on."
+}

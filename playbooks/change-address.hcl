@@ -203,3 +203,8 @@ output "inventory_members" {
   value       = local.in_place ? null : task.recover.inventory_members
   description = "After a recovery: the value that members of the cluster must have in the inventory from now on."
 }
+
+output "old_client_urls" {
+  value       = { for name, s in task.found : name => s.client_urls }
+  description = "The client URLs that each host had before, if its member served. Clients have to use the new ones."
+}

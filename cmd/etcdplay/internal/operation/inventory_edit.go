@@ -73,9 +73,20 @@ func summarize(corrections []inventory.Correction) string {
 
 // readFacts returns what the outputs say about the cluster. A playbook names the members in
 // inventory_members. Only then cluster_id and token count: other playbooks may mean anything by them.
+// One that moves members has the client URLs that their hosts had in old_client_urls.
 func readFacts(p *engine.Program, outputs map[string]cty.Value) inventory.Facts {
 	f := inventory.Facts{Members: stringsOf(outputs["inventory_members"]), ID: stringOf(outputs["cluster_id"]), Token: stringOf(outputs["token"])}
 	f.Before = site.MemberHosts(p.Cluster, p.Hosts)
+	if moved := outputs["old_client_urls"]; isPlain(moved) && (moved.Type().IsObjectType() || moved.Type().IsMapType()) {
+		if f.Members == nil {
+			f = inventory.Facts{Members: p.Cluster.Members, Before: f.Before}
+		}
+		for i, h := range f.Before {
+			if urls := stringsOf(moved.AsValueMap()[h.Name]); urls != nil {
+				f.Before[i].Address, f.Before[i].Member.ClientURLs = "", urls
+			}
+		}
+	}
 	f.After = slices.DeleteFunc(slices.Clone(p.Hosts), func(h engine.HostSpec) bool { return !slices.Contains(f.Members, h.Name) })
 	return f
 }
