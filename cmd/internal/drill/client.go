@@ -49,7 +49,7 @@ func (d *Drill) askAs(ctx context.Context, h Host, token string, r request) (str
 	if err != nil {
 		return token, err
 	}
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{h.ClientURL}, TLS: config, Logger: zap.NewNop()})
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{h.ClientURL}, TLS: config, Logger: zap.NewNop(), DialOptions: h.Dial})
 	if err != nil {
 		return token, err
 	}

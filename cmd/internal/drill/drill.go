@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"google.golang.org/grpc"
 )
 
 // Site is the machines of one cluster. Its inventory has a place for backups.
@@ -36,7 +38,8 @@ type Site interface {
 type Host struct {
 	Name      string
 	ClientURL string
-	DataDir   string // the member's data directory as a path on this machine; "" if it cannot be read
+	DataDir   string            // the member's data directory as a path on this machine; "" if it cannot be read
+	Dial      []grpc.DialOption // for a host in another network than this process
 }
 
 // Fault is a fault that was applied. The tags are those of `sandbox wreck --list --json`.

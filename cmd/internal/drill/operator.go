@@ -66,7 +66,7 @@ type remedy struct {
 // The pipe for the records is as small as can be. So while each looks at the cluster at the
 // beginning of a step, etcdplay is held up in printing the plan, and has changed nothing yet.
 func (d *Drill) operate(ctx context.Context, args []string, each func(record)) error {
-	keyboard, stdin, err := openTerminal()
+	keyboard, stdin, err := OpenTerminal()
 	if err != nil {
 		return err
 	}
@@ -168,8 +168,8 @@ func (t *typist) Write(p []byte) (int, error) {
 	return len(p), err
 }
 
-// openTerminal opens a pseudo-terminal: the end to type into, and that of a program.
-func openTerminal() (keyboard, stdin *os.File, err error) {
+// OpenTerminal opens a pseudo-terminal: the end to type into, and that of a program.
+func OpenTerminal() (keyboard, stdin *os.File, err error) {
 	if keyboard, err = os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0); err != nil {
 		return nil, nil, err
 	}

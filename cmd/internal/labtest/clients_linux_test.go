@@ -27,9 +27,7 @@ func (l *lab) useMembers(members int) *load.Clients {
 	for host := 1; host <= members; host++ {
 		c := clientv3.Config{
 			Endpoints: []string{l.client(host)}, Logger: zap.NewNop(), TLS: l.clientTLS(),
-			DialOptions: []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
-				return l.dial(ctx, "tcp", address(host)+":2379")
-			})},
+			DialOptions: l.dialMember(host),
 		}
 		if l.locked {
 			c.Username, c.Password = "root", labPassword
@@ -42,6 +40,13 @@ func (l *lab) useMembers(members int) *load.Clients {
 	}
 	l.t.Cleanup(func() { _, _ = clients.Stop() }) // the test has stopped them, or has failed
 	return clients
+}
+
+// dialMember has a client connect to the member on a host from the operator's machine.
+func (l *lab) dialMember(host int) []grpc.DialOption {
+	return []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
+		return l.dial(ctx, "tcp", address(host)+":2379")
+	})}
 }
 
 // clientTLS is nil where clients need no certificate.

@@ -20,13 +20,16 @@ import (
 
 // effect is what holds after a fault on the first host.
 type effect struct {
-	members int // if the effect needs more than the fault does
+	members int  // if the effect needs more than the fault does
+	stopped bool // etcd is stopped before the fault, since its start would hide the effect
 	holds   []fact
 }
 
 func is(facts ...fact) effect { return effect{holds: facts} }
 
-func ofThree(facts ...fact) effect { return effect{3, facts} }
+func ofThree(facts ...fact) effect { return effect{members: 3, holds: facts} }
+
+func ofStopped(facts ...fact) effect { return effect{stopped: true, holds: facts} }
 
 // anew says that etcd has founded its cluster a second time, since it found no log.
 var anew = logs(`(?s)became follower at term 0.*became follower at term 0`)
@@ -43,21 +46,21 @@ var effects = map[string]effect{
 	"database-garbage":      is(fails(`panic|fatal error`)...),
 	"database-meta-damaged": is(fails(`invalid database`)...),
 	"database-cut":          is(fails(`panic|fatal error|too small`)...),
-	"database-empty":        is(unitIs("on active"), startsWithoutIndex),
-	"database-missing":      is(unitIs("on active"), startsWithoutIndex),
+	"database-empty":        ofStopped(hasFiles("snap/db", "^0 bytes$")),
+	"database-missing":      ofStopped(hasFiles("snap/db", "^$")),
 	"database-old":          is(answers(1, "^20 keys", keys)), // etcd repeats its log
 	"writes-lost":           is(answers(2, "^20 keys", keys), answers(1, "^1 keys", keys)),
 	"value-changed":         is(differ(value)),
 
 	"log-garbage": is(fails(`(?i)(read|verify|open).*wal|proto:`)...),
 	"log-torn":    is(logs(`repair`), serves),
-	"log-cut":     is(logIsCut),
+	"log-cut":     ofStopped(hasFiles("wal/*.wal", `^\d{3,4} bytes$`)),
 	"log-empty":   is(fails(`panic|fatal`)...),
 	"log-missing": is(anew),
 	"log-old":     is(logLacks("/wreck/19")),
 
-	"raft-snapshot-damaged":    is(hasSnapshots("*.snap.broken", true)),
-	"raft-snapshot-missing":    is(logs(`saved snapshot`), hasSnapshots("*.snap", false)),
+	"raft-snapshot-damaged":    is(hasFiles("snap/*.snap.broken", "bytes")),
+	"raft-snapshot-missing":    is(logs(`saved snapshot`), hasFiles("snap/*.snap", "^$")),
 	"database-behind-snapshot": is(fails(`snapshot file doesn't exist|failed to find`)...),
 
 	"stopped":    is(unitIs("on inactive enabled|on failed enabled")),
@@ -129,9 +132,6 @@ func sameID(ctx context.Context, b *box) error {
 	return errors.Join(err, logs(`newRaft `+id)(ctx, b))
 }
 
-// startsWithoutIndex says that the database was new at the second start.
-var startsWithoutIndex = logs(`(?s)Stopped .*(restarting member|restarting local member)`)
-
 func (b *box) dataFiles(pattern string) []string {
 	s := b.open()
 	files, err := filepath.Glob(filepath.Join(s.HostRoot(first), s.DataDir(), "member", pattern))
@@ -141,17 +141,19 @@ func (b *box) dataFiles(pattern string) []string {
 	return files
 }
 
-func hasSnapshots(pattern string, want bool) fact {
-	return func(_ context.Context, b *box) error {
-		if files := b.dataFiles("snap/" + pattern); (len(files) > 0) != want {
-			return fmt.Errorf("%s: got %v", pattern, files)
+// hasFiles looks at the sizes of files below the folder member: "20 bytes" for each.
+func hasFiles(files, pattern string) fact {
+	return matches(pattern, func(_ context.Context, b *box) (sizes string, err error) {
+		for _, file := range b.dataFiles(files) {
+			info, err := os.Stat(file)
+			if err != nil {
+				return "", err
+			}
+			sizes += fmt.Sprint(info.Size(), " bytes")
 		}
-		return nil
-	}
+		return sizes, nil
+	})
 }
-
-// logIsCut says that the log had no vote and no later term at the second start.
-var logIsCut = logs(`(?s)Stopped .*(newRaft \w+ \[peers: \[\w*\], term: [012],|panic)`)
 
 func logLacks(key string) fact {
 	return func(_ context.Context, b *box) error {

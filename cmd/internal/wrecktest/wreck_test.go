@@ -100,6 +100,9 @@ func testEffect(t *testing.T, exe string, f fault, release string, variant int) 
 	t.Log(up)
 	b.run(0, up...)
 	defer b.run(0, "sandbox", "down")
+	if e.stopped {
+		b.run(0, "sandbox", "wreck", first, "--how", "stopped")
+	}
 	b.run(0, "sandbox", "wreck", first, "--how", f.Kind)
 	b.expect(e.holds...)
 	if f.Need == "" || f.Lost {
