@@ -123,7 +123,12 @@ func TestJudgeEvidence(t *testing.T) {
 			want:   "critical peers-apart b and c, needs network [b c]", says: "b has no connection to c",
 			verdict: "etcd prod is in danger: 3 of 3 members serve, none may fail.",
 		},
-		"only one of two says so": {change: func(f *Facts) { f.connect("23", "13", "1") }},
+		"the followers are apart, and do not know it yet": {
+			change: func(f *Facts) { f.Hosts[1].cutOff, f.Hosts[2].cutOff = []string{"c"}, []string{"b"} },
+			want:   "critical peers-apart b and c, needs network [b c]",
+		},
+		"only one host gets no connection": {change: func(f *Facts) { f.Hosts[1].cutOff = []string{"c"} }},
+		"only one of two says so":          {change: func(f *Facts) { f.connect("23", "13", "1") }},
 		"two of five are apart": {
 			change: func(f *Facts) { *f = healthy(5); f.connect("2345", "1345", "1245", "123", "123") },
 			want:   "warning peers-apart d and e, needs network [d e]", verdict: "etcd prod needs attention: 5 of 5 members serve, 2 may fail.",

@@ -58,8 +58,9 @@ type HostFacts struct {
 
 	start        *etcdunit.Start // nil if the unit starts nothing
 	pid          int
-	exitCode     int    // of its last process
-	otherDataDir string // how the settings differ from the inventory in the data directory; "" if they do not
+	cutOff       []string // see findCutOff
+	exitCode     int      // of its last process
+	otherDataDir string   // how the settings differ from the inventory in the data directory; "" if they do not
 }
 
 // isIdle reports whether the host shows that no etcd runs there.
@@ -125,7 +126,7 @@ func readHosts(ctx context.Context, look engine.Look, specs []engine.HostSpec) [
 		all.Go(func() {
 			h := HostFacts{Host: spec.Name, Unit: look.Cluster.Unit, DataDir: look.Cluster.DataDir}
 			late := net.Error(nil) // also context.DeadlineExceeded
-			if err := h.read(ctx, look); errors.As(err, &late) && late.Timeout() {
+			if err := h.read(ctx, look, specs); errors.As(err, &late) && late.Timeout() {
 				h.Why = noAnswer
 			} else if err != nil {
 				h.Why = strings.TrimPrefix(strings.TrimPrefix(strings.TrimSuffix(err.Error(), "."), "host "), h.Host+": ")
@@ -137,7 +138,7 @@ func readHosts(ctx context.Context, look engine.Look, specs []engine.HostSpec) [
 	return found
 }
 
-func (h *HostFacts) read(ctx context.Context, look engine.Look) error {
+func (h *HostFacts) read(ctx context.Context, look engine.Look, all []engine.HostSpec) error {
 	if look.At == nil {
 		return errors.New("connections to hosts are not available here")
 	}
@@ -145,6 +146,9 @@ func (h *HostFacts) read(ctx context.Context, look engine.Look) error {
 	if err != nil {
 		return err
 	}
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	reading.Go(func() { h.cutOff = findCutOff(ctx, r, all) })
 	if h.Unit != "" {
 		if err := h.readUnit(ctx, r, look.Cluster); err != nil {
 			return err
@@ -160,8 +164,6 @@ func (h *HostFacts) read(ctx context.Context, look engine.Look) error {
 	if h.DataDir == "" {
 		return nil
 	}
-	var reading sync.WaitGroup
-	defer reading.Wait()
 	reading.Go(func() {
 		_, err := r.Stat(ctx, path.Join(h.DataDir, "member"))
 		h.NoData = errors.Is(err, fs.ErrNotExist)

@@ -12,7 +12,9 @@ import (
 )
 
 // areApart reports whether two members answer, and have no connection to each other.
-func (j *judge) areApart(a, b world.Member) bool { return j.facts(a.ID).IsApart(j.facts(b.ID)) }
+func (j *judge) areApart(a, b world.Member) bool {
+	return j.facts(a.ID).IsApart(j.facts(b.ID)) || j.areCutApart(a, b)
+}
 
 // apartFrom returns the members to which m has no connection, although they answer.
 func (j *judge) apartFrom(m world.Member) []world.Member {

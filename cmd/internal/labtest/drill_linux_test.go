@@ -141,6 +141,11 @@ func cutFollowersApart(l *lab) []int {
 		}
 	}
 	l.separate(followers[0], followers[1])
+	for i, host := range followers {
+		l.eventually("a heartbeat is stuck", func() bool {
+			return l.shell(host, "ss -Htn dst "+address(followers[1-i])+" | awk '$3 > 0'") != ""
+		})
+	}
 	return followers
 }
 
