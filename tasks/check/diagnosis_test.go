@@ -91,14 +91,14 @@ func TestDiagnosis(t *testing.T) {
 		"it serves after a restore": {
 			members: 1, change: func(f *Facts) {
 				d := f.examine(0)
-				d.Cluster, f.Hosts[0].Evidence.Restored, f.Cluster.ID = "c2", true, "c2"
+				d.Cluster, f.Hosts[0].Evidence.RestoredBy, f.Cluster.ID = "c2", "r0", "c2"
 				f.addBackup(30)
 			},
 		},
 		"restored without two hosts, and the inventory has the old ID": {
 			change: func(f *Facts) {
 				d := f.cutPower()
-				d[0].Cluster, f.Hosts[0].Evidence.Restored, f.Client.ID = "c2", true, "c1"
+				d[0].Cluster, f.Hosts[0].Evidence.RestoredBy, f.Client.ID = "c2", "r0", "c1"
 			},
 			want: "data",
 		},
@@ -216,6 +216,13 @@ func TestDiagnosis(t *testing.T) {
 		},
 		"a power cut during a replacement": {
 			change: func(f *Facts) { f.cutPower(); f.Hosts[1].HeldBy, f.Runs = "r1", []RunFacts{{ID: "r1", Open: true}} }, want: "start-member hosts=a,c",
+		},
+		"a restore has failed at the start of etcd": {
+			members: 1, change: func(f *Facts) {
+				f.cutPower()[0].Cluster, f.Client.ID = "c2", "c1"
+				f.Hosts[0].Evidence.RestoredBy, f.Hosts[0].exitCode, f.Runs = "r1", 126, []RunFacts{{ID: "r1", Open: true}}
+			},
+			want: "resume r1; program a",
 		},
 		"a restore is half done": {
 			change: func(f *Facts) {

@@ -23,12 +23,12 @@ type Evidence struct {
 	configure.StartProblems
 	Data *snapshot.Holdings // nil if it was not read
 
-	Restored  bool     // this program has made the data from a snapshot
-	ReadOnly  bool     // the file system of the data is mounted so
-	Unowned   string   // a file of the data that belongs to another user than etcd's
-	Frozen    bool     // the process was stopped by a signal, and has not ended
-	Listening string   // an address of its member at which something accepts connections
-	Unreached []string // the other hosts at whose peer URLs it gets no connection
+	RestoredBy string   // the run that has made the data from a snapshot
+	ReadOnly   bool     // the file system of the data is mounted so
+	Unowned    string   // a file of the data that belongs to another user than etcd's
+	Frozen     bool     // the process was stopped by a signal, and has not ended
+	Listening  string   // an address of its member at which something accepts connections
+	Unreached  []string // the other hosts at whose peer URLs it gets no connection
 }
 
 const (
@@ -60,7 +60,7 @@ func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, host
 		e := &Evidence{}
 		h.Evidence = e
 		// Whatever cannot be read proves nothing, and the rest still counts.
-		all.Go(func() { e.Restored, _ = snapshot.IsRestored(ctx, r, h.DataDir) })
+		all.Go(func() { e.RestoredBy, _ = snapshot.FindRestorer(ctx, r, h.DataDir) })
 		if serves {
 			continue
 		}

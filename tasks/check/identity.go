@@ -51,7 +51,7 @@ func (j *judge) findClusterID() string {
 }
 
 // isRestored reports whether this program has restored the data on the host.
-func (h HostFacts) isRestored() bool { return h.evidence().Restored }
+func (h HostFacts) isRestored() bool { return h.evidence().RestoredBy != "" }
 
 // findMostHeldID returns the ID of the cluster whose data a majority of the hosts has; "" if there is none.
 func (j *judge) findMostHeldID() string {

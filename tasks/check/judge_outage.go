@@ -96,7 +96,7 @@ func (j *judge) judgeOutage() {
 	case !j.inventory():
 		j.adviseOutageWithoutHosts(o, add)
 	case held >= 0 && (len(able) < o.quorum || len(moved) > 0):
-		add("Continue the run that has masked them: it starts the members when their data is right.").offer(j.continueRun(*j.findHolder(&j.Hosts[held]))...)
+		j.adviseResume(*j.findHolder(&j.Hosts[held]), o, obstacles, add)
 	case len(able) >= o.quorum && len(moved) > 0 && (len(starts) == 0 || len(moved) == len(able)):
 		cause += fmt.Sprintf(" The inventory has other peer URLs for %s than the member list.", list(hostsOf(moved)))
 		f := add("If the inventory is right, give the members their new addresses.")
@@ -195,6 +195,23 @@ func (j *judge) adviseAfterStart(f *Finding, starts []world.Member, obstacles []
 	}
 	if failing && f.Need == "" && len(obstacles) == 0 {
 		f.offer(j.listRecoveries(nil)...)
+	}
+}
+
+// adviseResume is for a cluster that a run has stopped, and not started again.
+func (j *judge) adviseResume(run RunFacts, o outage, obstacles []*HostFacts, add func(cure string, commands ...string) *Finding) {
+	if slices.ContainsFunc(obstacles, func(h *HostFacts) bool { return h.Why == "" }) {
+		j.adviseBlocked(o, obstacles, add)
+		return
+	}
+	f := add("Continue run " + run.ID + ", which has stopped them: it starts the members when their data is right.").offer(j.continueRun(run)...)
+	for _, h := range j.Hosts {
+		if need := h.suspectNeed(); need != "" && cmp.Or(f.Need, need) == need {
+			f.require(need, append(f.Hosts, h.Host)...)
+		}
+	}
+	if len(obstacles) > 0 && f.Need == "" { // the run may have been told that they are lost
+		f.require(NeedHost, lists.Map(obstacles, func(h *HostFacts) string { return h.Host })...)
 	}
 }
 

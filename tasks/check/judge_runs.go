@@ -20,7 +20,7 @@ type RunFacts struct {
 }
 
 // readRuns returns the runs that are at work on the cluster, the last one if it was interrupted, and those
-// that have masked a unit.
+// that have masked a unit or restored data.
 func readRuns(look engine.Look, hosts []HostFacts, working *runs.Holder) (found []RunFacts) {
 	if working != nil {
 		found = append(found, RunFacts{ID: working.RunID, Going: true, By: working.String()})
@@ -33,11 +33,12 @@ func readRuns(look engine.Look, hosts []HostFacts, working *runs.Holder) (found 
 		ids = append(ids, r.Identity.ID)
 	}
 	for _, h := range hosts {
-		if h.HeldBy != "" {
-			ids = append(ids, h.HeldBy)
-		}
+		ids = append(ids, h.HeldBy, h.evidence().RestoredBy)
 	}
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
+		if id == "" {
+			continue
+		}
 		r, err := runs.OpenRun(look.StateDir, id)
 		if err != nil || r.Apart || r.Cluster != look.Cluster.Name || working != nil && id == working.RunID {
 			continue
@@ -59,8 +60,12 @@ func (j *judge) findRun(id string) *RunFacts {
 }
 
 // findHolder returns the run that keeps etcd on the host from starting, unless it is known to have ended.
-// To start etcd with data that the run has not finished could split the cluster.
+// To start etcd with data that the run has not finished could split the cluster. A restore that has
+// stopped later, before the inventory got the new ID, counts too.
 func (j *judge) findHolder(h *HostFacts) *RunFacts {
+	if run := j.findRun(h.evidence().RestoredBy); run != nil && (run.Open || run.Going) && !j.Cluster.Known && !j.isOwnData(h) {
+		return run
+	}
 	if h == nil || h.HeldBy == "" {
 		return nil
 	}
@@ -99,7 +104,10 @@ func (j *judge) judgeRuns() {
 		level = Warning
 	}
 	for _, run := range j.Runs {
-		switch holds := slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.HeldBy == run.ID }); {
+		switch holds := slices.ContainsFunc(j.Hosts, func(h HostFacts) bool {
+			holder := j.findHolder(&h)
+			return holder != nil && holder.ID == run.ID
+		}); {
 		case run.Going:
 			j.add(level, "run-at-work", wholeCluster, "Another etcdplay is at work on the cluster, and may stop members for a while: "+cmp.Or(run.By, "run "+run.ID+" ("+run.Playbook+")")+".",
 				"Wait for its end before you change anything.")

@@ -23,6 +23,12 @@ func FindStartProblems(ctx context.Context, r conn.Reader, start etcdunit.Start)
 		return p, err
 	}
 	version, source, askErr := start.Version(ctx, r, nil)
+	if version == "" && !start.InContainer() && start.HostPath(start.Program()) != "" {
+		if why := whyNotExecutable(ctx, r, start.Program()); why != "" {
+			p.Program = []string{why}
+			return p, nil
+		}
+	}
 	if _, image := start.Image(); version == "" && !image && !start.InContainer() && path.Base(start.Program()) == "etcd" {
 		if askErr != nil {
 			source = askErr.Error()

@@ -160,8 +160,8 @@ func dirsWithToken(ctx context.Context, l engine.Look, a restoreArgs) (dirs []st
 	return dirs, nil
 }
 
-// IsRestored reports whether this program has made the data in dir from a snapshot.
-func IsRestored(ctx context.Context, r conn.Reader, dir string) (bool, error) {
-	_, ok, err := readMarker(ctx, r, dir)
-	return ok, err
+// FindRestorer returns the run that has made the data in dir from a snapshot; "" if none has.
+func FindRestorer(ctx context.Context, r conn.Reader, dir string) (run string, err error) {
+	m, _, err := readMarker(ctx, r, dir)
+	return m.Run, err
 }

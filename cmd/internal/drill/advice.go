@@ -86,6 +86,8 @@ func (d *Drill) meetNeeds(ctx context.Context, findings []finding) error {
 			if choice, err = d.undecidable(ctx); err != nil {
 				return err
 			}
+			// Only a person knows whether clients use a second cluster that serves.
+			choice = choice || f.Code == "stray-etcd" && slices.ContainsFunc(d.faults, func(o Fault) bool { return o.Kind == "second-cluster" })
 		}
 		switch {
 		case slices.ContainsFunc(d.open, func(o Fault) bool { return !o.Lost && len(f.meets(o)) > 0 }):

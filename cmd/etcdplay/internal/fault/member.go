@@ -86,6 +86,9 @@ func removeMember(ctx context.Context, h *host) error {
 
 // removeMembers removes them while they are stopped, so that their data does not have the removal.
 func removeMembers(ctx context.Context, s *scene) error {
+	if 2*len(s.others(ctx, runs, isMember)) <= len(s.members) {
+		return unfit("the other members are no quorum, which a removal needs")
+	}
 	if err := s.each(ctx, halt); err != nil {
 		return err
 	}
