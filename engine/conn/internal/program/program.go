@@ -21,6 +21,9 @@ import (
 // Path is the PATH of programs. That of this process is not used.
 const Path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
+// grandchildDelay is how long Run waits for children of the program that keep its pipes open.
+const grandchildDelay = 200 * time.Millisecond
+
 // Start says which program Run starts, and how.
 type Start struct {
 	Path  string   // of the program
@@ -37,16 +40,28 @@ func Run(ctx context.Context, s Start) (conn.Result, error) {
 	if err := ctx.Err(); err != nil {
 		return conn.Result{}, err
 	}
-	var stdout, stderr boundedBuffer
+	stdout, err := newOutput()
+	if err != nil {
+		return conn.Result{}, err
+	}
+	defer stdout.close()
+	stderr, err := newOutput()
+	if err != nil {
+		return conn.Result{}, err
+	}
+	defer stderr.close()
 	cmd := exec.Cmd{
 		Path: s.Path, Args: s.Argv, Env: s.Env, Dir: s.Dir,
-		Stdin: bytes.NewReader(s.Stdin), Stdout: &stdout, Stderr: &stderr,
+		Stdin: bytes.NewReader(s.Stdin), Stdout: stdout.write, Stderr: stderr.write,
 		SysProcAttr: groupOfItsOwn(),
-		// For grandchildren that keep the pipes open.
-		WaitDelay: 200 * time.Millisecond,
+		WaitDelay:   grandchildDelay,
 	}
 	if err := cmd.Start(); err != nil {
 		return conn.Result{}, err
+	}
+	for _, o := range []*output{stdout, stderr} {
+		_ = o.write.Close() // the program has its own
+		go o.collect()
 	}
 	killed := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
@@ -54,7 +69,11 @@ func Run(ctx context.Context, s Start) (conn.Result, error) {
 		// An error means that the group has ended already.
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 	})
-	err := cmd.Wait()
+	err = cmd.Wait()
+	stdout.stopAt(time.Now().Add(grandchildDelay))
+	stderr.stopAt(time.Now().Add(grandchildDelay))
+	<-stdout.done
+	<-stderr.done
 	if !stop() {
 		<-killed
 		return conn.Result{}, fmt.Errorf("%w: %s was killed: %w", conn.ErrOutcomeUnknown, s.Argv[0], context.Cause(ctx))
@@ -94,17 +113,4 @@ func Env(own map[string]string, extra ...string) []string {
 func assignedName(assignment string) []byte {
 	n, _, _ := bytes.Cut([]byte(assignment), []byte("="))
 	return n
-}
-
-// boundedBuffer keeps the first conn.MaxOutput bytes written to it.
-type boundedBuffer struct {
-	buf []byte
-	cut bool
-}
-
-func (b *boundedBuffer) Write(p []byte) (int, error) {
-	room := conn.MaxOutput - len(b.buf)
-	b.buf = append(b.buf, p[:min(room, len(p))]...)
-	b.cut = b.cut || len(p) > room
-	return len(p), nil
 }

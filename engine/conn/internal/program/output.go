@@ -1,0 +1,60 @@
+package program
+
+import (
+	"io"
+	"os"
+	"syscall"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine/conn"
+)
+
+// output collects what a program writes to a pipe. exec.Cmd would drop what is still in the pipe when its
+// WaitDelay is over, which on a busy machine can be the end of the program's own output.
+type output struct {
+	read, write *os.File
+	done        chan struct{}
+
+	buf []byte // the first conn.MaxOutput bytes
+	cut bool
+}
+
+func newOutput() (o *output, err error) {
+	o = &output{done: make(chan struct{})}
+	o.read, o.write, err = os.Pipe()
+	return o, err
+}
+
+func (o *output) Write(p []byte) (int, error) {
+	room := conn.MaxOutput - len(o.buf)
+	o.buf = append(o.buf, p[:min(room, len(p))]...)
+	o.cut = o.cut || len(p) > room
+	return len(p), nil
+}
+
+// collect reads until all writers have closed the pipe, or until the deadline and then what the pipe has.
+func (o *output) collect() {
+	defer close(o.done)
+	if _, err := io.Copy(o, o.read); err == nil {
+		return
+	}
+	raw, err := o.read.SyscallConn()
+	if err != nil {
+		return
+	}
+	rest := make([]byte, conn.MaxOutput) // no pipe holds more
+	// Unlike Read, Control knows no deadline. The pipe does not block, and an empty one gives an error.
+	_ = raw.Control(func(fd uintptr) {
+		if n, err := syscall.Read(int(fd), rest); err == nil {
+			_, _ = o.Write(rest[:n])
+		}
+	})
+}
+
+// stopAt ends collect at that time, for grandchildren that keep the pipe open.
+func (o *output) stopAt(t time.Time) { _ = o.read.SetReadDeadline(t) } // a pipe supports it
+
+func (o *output) close() {
+	// One of them may be closed already.
+	_, _ = o.read.Close(), o.write.Close()
+}
