@@ -2,6 +2,7 @@ package check
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -116,8 +117,13 @@ func (j *judge) judgeData() {
 			"Replace it: it then gets the data of the others.").offer(j.replaceMember(*m))
 	}
 	if !d.Equal && len(d.Different) == 0 && len(j.Cluster.Lacking()) == 0 {
-		j.add(Critical, "data-differs", wholeCluster, fmt.Sprintf("The voters have different data at revision %d, and no majority of them has the same.", d.Revision),
+		f := j.add(Critical, "data-differs", wholeCluster, fmt.Sprintf("The voters have different data at revision %d, and no majority of them has the same.", d.Revision),
 			"Stop all clients that write. Save the data of each member, then choose the one that is right, and replace the others.", j.etcdctl("endpoint hashkv --cluster")).require(NeedData)
+		if first := slices.IndexFunc(j.Hosts, func(h HostFacts) bool { m := j.Cluster.OnHost(h.Host); return m != nil && m.Health == world.Healthy }); first >= 0 {
+			restore := j.restorePresent()
+			restore.Cost = "Only if the data on " + j.Hosts[first].Host + " is right: all members get it. " + restore.Cost
+			f.offer(restore.leaveToPerson())
+		}
 	}
 	if d.Denied != "" {
 		j.add(Note, "data-not-compared", wholeCluster, "The data was not compared: "+d.Denied+".", "Compare again with a user that has the role root.")

@@ -64,7 +64,8 @@ func (j *judge) judgeUnread(hosts []string, why string) {
 		j.add(Note, "host-unread", j.names(hosts), cause, cure)
 		return
 	}
-	j.add(Warning, "host-unread", j.names(hosts), cause+" So it is not known whether the disk has room, or whether etcd would start again.", cure).require(NeedHost, hosts...)
+	f := j.add(Warning, "host-unread", j.names(hosts), cause+" So it is not known whether the disk has room, or whether etcd would start again.", cure)
+	f.require(NeedHost, hosts...).Passing = why == noAnswer // its member answers, so it may only be busy
 }
 
 // judgeDisk is for the space on the disk of the data. A defragmentation writes a second

@@ -1,6 +1,8 @@
 package configure
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"path"
 	"slices"
@@ -24,7 +26,7 @@ func FindStartProblems(ctx context.Context, r conn.Reader, start etcdunit.Start)
 	}
 	version, source, askErr := start.Version(ctx, r, nil)
 	if version == "" && !start.InContainer() && start.HostPath(start.Program()) != "" {
-		if why := whyNotExecutable(ctx, r, start.Program()); why != "" {
+		if why := cmp.Or(whyNotExecutable(ctx, r, start.Program()), whyNoProgram(ctx, r, start.Program())); why != "" {
 			p.Program = []string{why}
 			return p, nil
 		}
@@ -44,4 +46,13 @@ func FindStartProblems(ctx context.Context, r conn.Reader, start etcdunit.Start)
 	given := slices.DeleteFunc(start.Flags(), func(flag string) bool { return flag == "data-dir" || flag == "name" })
 	p.Settings, err = findUnusable(ctx, r, start, version, given, true)
 	return p, err
+}
+
+// whyNoProgram says that Linux cannot run a file, by its first bytes; "" if it can, or if they cannot be read.
+func whyNoProgram(ctx context.Context, r conn.Reader, file string) string {
+	head, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", `head -c 4 "$SANDBOX_ROOT$1"`, "sh", file}})
+	if err != nil || head.ExitCode != 0 || !path.IsAbs(file) || bytes.HasPrefix(head.Stdout, []byte("#!")) || string(head.Stdout) == "\x7fELF" {
+		return ""
+	}
+	return "the program " + file + " is damaged: it is neither a binary nor a script"
 }

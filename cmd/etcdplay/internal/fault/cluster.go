@@ -55,7 +55,7 @@ func fillDatabase(ctx context.Context, s *scene) error {
 	}
 	// The size counts only what is stored, so the pauses between the writes keep it near the quota.
 	value := strings.Repeat("history ", room/8/8)
-	return until(ctx, connectionTime, func(ctx context.Context) error {
+	return until(ctx, 6*connectionTime, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, electionTime)
 		defer cancel()
 		if _, err := s.client.Put(ctx, keyPrefix+"history", value); !errors.Is(err, rpctypes.ErrNoSpace) {
