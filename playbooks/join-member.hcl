@@ -166,13 +166,13 @@ phase "survey" {
     }
   }
 
-  # Before the first installation there may be no unit; etcd_configure then brings that of a member. Masked if there
-  # is old data, so that nothing starts etcd with the old configuration once the data is gone.
+  # Before the first installation there may be no unit; etcd_configure then brings that of a member. Masked if old
+  # data is set aside, so that nothing starts etcd with the old configuration once the data is gone.
   task "systemd_unit" "stop" {
     when  = task.settings.program != ""
     on    = var.new
     unit  = cluster.unit
-    state = task.old_data.exists ? "masked" : "stopped"
+    state = var.set_old_data_aside ? "masked" : "stopped"
   }
 
   # If etcd's user owns a directory, it could swap entries while root creates or moves them. Packages install the

@@ -91,9 +91,10 @@ phase "start" {
     recursive = true
   }
 
-  task "systemd_unit" "unmask" {
+  task "systemd_unit" "lift_mask" {
     on_each  = var.hosts
     parallel = length(var.hosts)
+    when     = task.found[target.name].masked
     unit     = cluster.unit
     state    = "unmasked"
   }
@@ -101,6 +102,7 @@ phase "start" {
   task "systemd_unit" "at_boot" {
     on_each  = var.hosts
     parallel = length(var.hosts)
+    when     = task.found[target.name].masked || task.found[target.name].disabled
     unit     = cluster.unit
     state    = "enabled"
   }

@@ -267,3 +267,22 @@ func TestGrowFromOne(t *testing.T) {
 		t.Errorf("nobody answers: got %v", err)
 	}
 }
+
+// TestUpdate gives a member other peer URLs, and none that another member has.
+func TestUpdate(t *testing.T) {
+	t.Parallel()
+	c := boot(t, 2)
+	update := memberUpdateType(time.Second)
+	w := &world.World{Cluster: Survey(within(t, time.Minute), c.look(), nil)}
+	first, second := w.Cluster.Members[0], w.Cluster.Members[1]
+	both := strs(first.PeerURLs[0], "http://127.0.4.99:2380")
+	for rule, given := range map[string]map[string]cty.Value{
+		"Q8":  {"id": str(first.ID), "peer_urls": both},
+		"Q16": {"id": str(second.ID), "peer_urls": both, "moved": cty.True},
+	} {
+		if err := update.Guard("", args(update, given), engine.State{}, w).Err(); err == nil || !strings.Contains(err.Error(), rule) {
+			t.Errorf("got %v, want a refusal by %s", err, rule)
+		}
+	}
+	c.hold(update, map[string]cty.Value{"id": str(first.ID), "peer_urls": both, "moved": cty.True})
+}

@@ -282,7 +282,7 @@ func inspectUnit(ctx context.Context, b *world.HostEvidence, r conn.Reader, l en
 	_, unclear := start.Setting("initial-cluster")
 	known := err == nil && len(start.Argv) > 0 && unclear == ""
 	facts = unitFacts{LogElsewhere: log.Name != "", Unconfigured: b.Running && known && !start.HasMember(), Restarted: u.NRestarts > 0}
-	b.Frozen = isFrozen(ctx, r, u.MainPID)
+	b.Frozen = l.Cluster.API != 2 && isFrozen(ctx, r, u.MainPID)
 	data, _ := systemd.OwnerOfData(ctx, r, l.Cluster.DataDir, start) // data that cannot be read is nobody's
 	facts.Cluster = data.Cluster
 	return facts, nil

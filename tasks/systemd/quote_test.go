@@ -19,6 +19,7 @@ func TestLater(t *testing.T) {
 	}{
 		{"a second attempt of the start", "old", "second", []string{"c", "d", "e"}},
 		{"the start before is forgotten", "", "second", []string{"e"}},
+		{"the start before has said nothing", "silent", "second", []string{"e"}},
 		{"the start has said nothing", "second", "third", nil},
 		{"forgotten, and nothing said", "", "third", []string{"a", "b", "c", "d", "e"}},
 		{"it was under way already", "second", "second", []string{"a", "b", "c", "d", "e"}},

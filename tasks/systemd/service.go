@@ -52,6 +52,8 @@ type serviceResults struct {
 	Serves    bool   `play:"serves" doc:"Whether that member serves."`
 	Needed    bool   `play:"needed" doc:"Whether it serves, and the cluster has no quorum without it."`
 	Listens   bool   `play:"listens" doc:"Whether it serves, and answers at a peer URL that the inventory has for the host."`
+	Masked    bool   `play:"masked" doc:"Whether the unit is masked."`
+	Disabled  bool   `play:"disabled" doc:"Whether the unit is known not to start at boot. A mask by systemctl hides that."`
 	Obstacle  string `play:"obstacle" doc:"Why etcd must not be started there, and what to do: its data is missing or is not that of a member (Q20), or a run that is not over has masked it. Empty if it may be started."`
 	Waits     string `play:"waits" doc:"With wait: why the member runs without being seen to serve, such as too few other members for a quorum; empty if it serves."`
 
@@ -69,6 +71,7 @@ func observeService(ctx context.Context, l engine.Look, a serviceArgs) (r servic
 	if err != nil {
 		return r, err
 	}
+	r.Masked, r.Disabled = etcdunit.IsMasked(u) || u.Held, stateOf(u).Disabled
 	start, err := etcdunit.ReadUnmasked(ctx, l.Host, u, l.Cluster.Unit)
 	if err != nil {
 		return r, err

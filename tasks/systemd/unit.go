@@ -253,6 +253,8 @@ func planUnit(p engine.Planning, a unitArgs, s unitState) (engine.Planned, unitR
 		}, unitResults{}
 	}
 	switch {
+	case s.satisfies(a) && a.State == "enabled" && isUnmaskedByPlan(p, a.Unit): // a mask hides whether it is enabled
+		return engine.Planned{Needed: true, Summary: a.Unit + ": start it at each boot", Unknown: append(unknown, "changed")}, unitResults{}
 	case s.satisfies(a) && a.State == "enabled":
 		return engine.Planned{Summary: a.Unit + ": not disabled"}, s.results(false)
 	case a.State == "enabled":
@@ -286,6 +288,14 @@ func planUnit(p engine.Planning, a unitArgs, s unitState) (engine.Planned, unitR
 	}
 	r.Changed = true
 	return planned, r
+}
+
+func isUnmaskedByPlan(p engine.Planning, unit string) bool {
+	if p.World == nil || p.World.Hosts[p.Host] == nil {
+		return false
+	}
+	masked, planned := p.World.Hosts[p.Host].Masked[unit]
+	return planned && !masked
 }
 
 // memberAction is what the change does to the member that the unit runs.
