@@ -126,8 +126,29 @@ func TestDiagnosis(t *testing.T) {
 			change: func(f *Facts) {
 				f.examine(1)
 				f.Cluster.Members[1].Host, f.InventoryHosts[1].Member.PeerURLs = "", []string{"https://10.0.0.12:2380"}
+				f.Hosts[1].advertised = f.InventoryHosts[1].Member.PeerURLs
 			},
 			want: "change-address hosts=b",
+		},
+		"a new address that only the inventory has": {
+			change: func(f *Facts) {
+				f.examine(1)
+				f.Cluster.Members[1].Host, f.InventoryHosts[1].Member.PeerURLs = "", []string{"https://10.0.0.12:2380"}
+			},
+			want: "settings b",
+		},
+		"the cluster has gone on without its last write": {change: func(f *Facts) { f.fail(1); f.Hosts[1].Evidence.Forked = true }, want: "data b"},
+		"another cluster serves on a listed host": {
+			change: func(f *Facts) {
+				f.examine(2).Cluster, f.Client.ID, f.Cluster.Members = "c2", "c1", f.Cluster.Members[:2]
+			}, want: "data c",
+		},
+		"restored by a run, which could not write the inventory": {
+			members: 1, change: func(f *Facts) {
+				f.cutPower()[0].Cluster, f.Client.ID = "c2", "c1"
+				f.Hosts[0].Evidence.RestoredBy, f.Runs = "r1", []RunFacts{{ID: "r1", Succeeded: true}}
+			},
+			want: "settings",
 		},
 		"one stopped and one damaged": {
 			members: 5, change: func(f *Facts) { damage(f.fail(1)); f.fail(3) },

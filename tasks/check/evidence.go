@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/configure"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
@@ -24,6 +25,7 @@ type Evidence struct {
 	Data *snapshot.Holdings // nil if it was not read
 
 	RestoredBy string   // the run that has made the data from a snapshot
+	Forked     bool     // the cluster has passed the revision of the last write in Data, and lacks that write
 	ReadOnly   bool     // the file system of the data is mounted so
 	Unowned    string   // a file of the data that belongs to another user than etcd's
 	Frozen     bool     // the process was stopped by a signal, and has not ended
@@ -68,7 +70,12 @@ func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, host
 		all.Go(func() { e.readHost(ctx, r, h) })
 		all.Go(func() { e.dialMembers(ctx, r, o.Hosts) })
 		if !o.SkipData {
-			all.Go(func() { e.Data = readData(ctx, r, h) })
+			all.Go(func() {
+				e.Data = readData(ctx, r, h)
+				if complete, o := c.Complete(), h.outline(); c.Known && len(complete) > 0 && o != nil && o.LastPut != nil {
+					e.Forked = etcd.LacksWrite(ctx, look, complete[0].Endpoint, *o.LastPut)
+				}
+			})
 		}
 	}
 }

@@ -58,6 +58,7 @@ type HostFacts struct {
 
 	start        *etcdunit.Start // nil if the unit starts nothing
 	pid          int
+	advertised   []string // the peer URLs in its settings
 	cutOff       []string // see findCutOff
 	exitCode     int      // of its last process
 	otherDataDir string   // how the settings differ from the inventory in the data directory; "" if they do not
@@ -219,6 +220,8 @@ func (h *HostFacts) readUnit(ctx context.Context, r conn.Reader, c engine.Cluste
 		}
 	}
 	h.start, h.otherDataDir = &start, start.DataDirConflict(c)
+	peerURLs, _ := start.Setting("initial-advertise-peer-urls")
+	h.advertised = strings.Split(peerURLs.Value, ",")
 	h.ForcesNew, _ = start.ForcesNewCluster()
 	if dir, _ := start.DataDir(); dir.Value != "" {
 		h.DataDir = dir.Value

@@ -50,6 +50,8 @@ func (j *judge) judgeDown(m world.Member) {
 		add("Continue that run: it starts the member when its data is right.").offer(j.continueRun(*j.findHolder(h))...)
 	case j.isAhead(h) && !j.canCatchUp(m):
 		add("Do not replace it: it has writes that the cluster lacks.")
+	case j.whyPrecious(h) != "":
+		j.adviseChoice(h, j.replaceMember(m), add)
 	case m.Foreign != "":
 		add("If this cluster is the right one, replace the member: its data is then set aside.").offer(j.replaceMember(m))
 	case j.whyUnusable(m) != "":
@@ -107,7 +109,7 @@ func (j *judge) adviseStart(m world.Member, h *HostFacts, add func(cure string, 
 		cure = "Correct what its log names, if that still holds. Then start it again."
 	}
 	all := lists.Filter(j.members, func(m world.Member) bool {
-		return j.canStart(m) && !j.hasMoved(m) && (!j.isAhead(j.hostFacts(m.Host)) || j.canCatchUp(m))
+		return j.canStart(m) && !j.hasMoved(m) && j.whyPrecious(j.hostFacts(m.Host)) == "" && (!j.isAhead(j.hostFacts(m.Host)) || j.canCatchUp(m))
 	})
 	f := add(cure).offer(j.startMembers(lists.Map(all, func(m world.Member) string { return m.Host })...))
 	switch {

@@ -28,6 +28,42 @@ func (j *judge) isAhead(h *HostFacts) bool {
 	return j.hasQuorum() && d != nil && d.Whole && !h.runs() && j.isOwnData(h) && d.Revision > revision
 }
 
+// whyPrecious says why the data on a host may have writes that are nowhere else, although the cluster is not
+// behind it; "" if nothing suggests that. Only a person can say whether they count.
+func (j *judge) whyPrecious(h *HostFacts) string {
+	o := h.outline()
+	revision, _ := j.findProgress()
+	switch {
+	case o == nil:
+	case !j.isOwnData(h) && h.State == "active" && o.Revision > 1:
+		return "etcd on " + h.Host + " runs as another cluster, " + h.Evidence.Data.Cluster + ", which has keys and may have clients."
+	case j.isOwnData(h) && h.Evidence.Forked:
+		return fmt.Sprintf("The cluster lacks the last write in the database on %s, at revision %d: the two have gone on apart.", h.Host, o.Revision)
+	case j.isOwnData(h) && h.State == "active" && j.memberOn(h.Host) == nil && o.Revision > revision:
+		return fmt.Sprintf("etcd on %s runs as a cluster of its own with the same ID, as after force-new-cluster. It has revision %d, and this one %d.", h.Host, o.Revision, revision)
+	}
+	return ""
+}
+
+// adviseChoice is for a host with precious data. setAside is the remedy by which it gets that of the cluster.
+func (j *judge) adviseChoice(h *HostFacts, setAside Remedy, add func(cure string, commands ...string) *Finding) {
+	setAside.Cost = "Only if the cluster's data is the right one: what only " + h.Host + " has is set aside, and lost to clients."
+	f := add("Find out which data the clients should have, and copy what is needed of the other.").require(NeedData, h.Host).offer(setAside.leaveToPerson())
+	if f.Cause += " " + j.whyPrecious(h); h.Evidence.Data.Whole && j.isOwnData(h) {
+		restore := j.restoreDatabase(h)
+		restore.Cost = "Only if the data on " + h.Host + " is the right one. " + restore.Cost
+		f.offer(restore.leaveToPerson())
+	}
+}
+
+const costsLaterWrites = "Clients are stopped meanwhile, and what they have written since the loss is lost. It has to be confirmed by typing."
+
+// restoreDatabase returns the remedy that replaces the cluster that serves by the database on a host.
+func (j *judge) restoreDatabase(h *HostFacts) Remedy {
+	return j.newRemedy(costsLaterWrites, "restore-v3",
+		"snapshot="+path.Join(h.DataDir, "member/snap/db"), "snapshot_on="+h.Host, "snapshot_from_data_dir=true", "even_if_healthy=true")
+}
+
 // isOwnData reports whether the data on a host is of this cluster. Its log has the ID; without a log,
 // the members in its database show it.
 func (j *judge) isOwnData(h *HostFacts) bool {
@@ -60,10 +96,9 @@ func (j *judge) judgeHistory() {
 	revision, _ := j.findProgress()
 	most, cause := revision, ""
 	var restore Remedy
-	const cost = "Clients are stopped meanwhile, and what they have written since the loss is lost. It has to be confirmed by typing."
 	if b := j.findNewestBackup(j.id); b != nil && b.ClusterID == j.id && b.Revision > most {
 		most, cause = b.Revision, "its backup of "+b.Taken.UTC().Format(time.DateTime)
-		restore = j.newRemedy(cost, "restore-v3", "snapshot="+b.Name, "even_if_healthy=true")
+		restore = j.newRemedy(costsLaterWrites, "restore-v3", "snapshot="+b.Name, "even_if_healthy=true")
 	}
 	for i := range j.Hosts {
 		h := &j.Hosts[i]
@@ -74,8 +109,7 @@ func (j *judge) judgeHistory() {
 			return
 		}
 		most, cause = h.Evidence.Data.Revision, "the database on "+h.Host
-		restore = j.newRemedy(cost, "restore-v3",
-			"snapshot="+path.Join(h.DataDir, "member/snap/db"), "snapshot_on="+h.Host, "snapshot_from_data_dir=true", "even_if_healthy=true")
+		restore = j.restoreDatabase(h)
 	}
 	if cause != "" {
 		j.add(Critical, "data-went-back", wholeCluster, fmt.Sprintf("The cluster has lost writes: it is at revision %d, but %s has revision %d.", revision, cause, most),

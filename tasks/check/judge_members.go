@@ -6,11 +6,12 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 func (j *judge) judgeMembers() {
 	quorum := j.hasQuorum()
-	var moved, was []string
+	var moved []world.Member
 	for _, m := range j.members {
 		about := j.labelOf(m)
 		switch {
@@ -33,16 +34,39 @@ func (j *judge) judgeMembers() {
 		}
 		switch {
 		case quorum && j.hasMoved(m) && j.whyUnusable(m) == "":
-			moved, was = append(moved, m.Host), append(was, m.PeerURLs...)
+			moved = append(moved, m)
 		case j.inventory() && m.Host == "":
 			j.add(Note, "not-in-inventory", about, "Member "+about+" belongs to no host of the inventory: none has one of its peer URLs, "+strings.Join(m.PeerURLs, ", ")+".",
 				"Add its host to the inventory.")
 		}
 	}
-	if len(moved) > 0 {
-		j.add(Warning, "address-changed", list(moved),
-			fmt.Sprintf("The inventory has another peer URL for %s than the member list, which has %s. The other members may not reach it.", list(moved), list(was)),
-			"If the inventory is right, update the member list (member update) and the settings.").offer(j.changeAddress(moved))
+	j.judgeMoved(moved)
+}
+
+// judgeMoved is for members that have another peer URL in the inventory than in the member list. If a member
+// serves, and its settings do not have the new one either, the inventory may have a typing error.
+func (j *judge) judgeMoved(moved []world.Member) {
+	var sure, doubted []string
+	causes := map[string]string{}
+	for _, m := range moved {
+		urls := j.hostSpec(m.Host).Member.PeerURLs
+		causes[m.Host] = fmt.Sprintf("The inventory has the peer URL %s for %s, but the member list has %s.", list(urls), m.Host, list(m.PeerURLs))
+		if h := j.hostFacts(m.Host); m.Health == world.Healthy && !sharesURL(urls, h.advertised) {
+			doubted = append(doubted, m.Host)
+		} else {
+			sure = append(sure, m.Host)
+		}
+	}
+	add := func(hosts []string, cure string) *Finding {
+		return j.add(Warning, "address-changed", list(hosts), strings.Join(lists.Map(hosts, func(h string) string { return causes[h] }), " "), cure)
+	}
+	if len(sure) > 0 {
+		add(sure, "If the inventory is right, update the member list (member update) and the settings.").offer(j.changeAddress(sure))
+	}
+	if len(doubted) > 0 {
+		change := j.changeAddress(doubted)
+		change.Cost = "Only if the inventory is right: the member is restarted at that address."
+		add(doubted, "The settings on the host do not have that URL either. If it is a typing error, correct the inventory.").require(NeedSettings, doubted...).offer(change.leaveToPerson())
 	}
 }
 
@@ -80,7 +104,6 @@ func (j *judge) listStrangers() (strangers []string) {
 // unless somebody has ended etcd there for good, as remove-member does.
 func (j *judge) judgeInventory() {
 	var retired []string
-	revision, _ := j.findProgress()
 	for _, name := range j.listStrangers() {
 		h := j.hostFacts(name)
 		if h == nil || h.Why != "" || h.Manager != "" || j.isRetired(h) || !j.hasQuorum() {
@@ -102,10 +125,8 @@ func (j *judge) judgeInventory() {
 			add("Run " + h.HeldBy + " has stopped etcd there, and is still open. Continue it.").offer(j.continueRun(*j.findHolder(h))...)
 		case j.isAhead(h):
 			add("Do not let it join: it has writes that the cluster lacks.")
-		case j.isOwnData(h) && h.State == "active" && d.Outline != nil && d.Outline.Revision > revision:
-			cause += fmt.Sprintf(" etcd serves there as a cluster of its own with the same ID, as after force-new-cluster. It has revision %d, and this one %d.", d.Outline.Revision, revision)
-			join.Cost = "Only if this cluster is the right one: what clients have written on " + name + " is set aside."
-			add("Find out which of the two the clients should use, and stop etcd on the hosts of the other one.").require(NeedData, name).offer(join.leaveToPerson())
+		case j.whyPrecious(h) != "":
+			j.adviseChoice(h, join, add)
 		case d != nil && d.Cluster != "" && d.Cluster != j.id && j.pinnedID() == "" && (backup == nil || backup.ClusterID != j.id):
 			cause += fmt.Sprintf(" Its data is that of cluster %s, and the members that answer are of cluster %s.", d.Cluster, j.id)
 			add("Write the ID of the right cluster into the inventory (id).").require(NeedData, name).offer(join.leaveToPerson())

@@ -63,6 +63,13 @@ func (j *judge) judgeOtherClusters() {
 			return "the data on " + list(by[id]) + " is that of cluster " + id
 		}), "; ")) + "."
 	}
+	for _, h := range j.Hosts {
+		if run := j.findRun(h.evidence().RestoredBy); run != nil && run.Succeeded && j.pinnedID() != "" && h.outline() != nil && !j.isOwnData(&h) {
+			j.add(Critical, "wrong-cluster", wholeCluster, fmt.Sprintf("Run %s has restored the cluster, and the inventory still has the ID from before, %s.", run.ID, j.id),
+				fmt.Sprintf("Write id = %q into the cluster's block, and remove lost hosts from its members.", h.Evidence.Data.Cluster)).require(NeedSettings)
+			return
+		}
+	}
 	if !j.isOther() && j.findMostHeldID() == "" {
 		j.add(Critical, "several-clusters", wholeCluster, cause,
 			"Find out which cluster the clients should use, write its ID into the inventory (id), and stop etcd on the hosts of the other one.").require(NeedData)

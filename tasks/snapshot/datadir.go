@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
@@ -74,6 +75,7 @@ type Outline struct {
 	Applied  uint64          `json:"applied"`
 	Version  string          `json:"version"` // of the cluster, such as 3.6.0
 	Members  []OutlineMember `json:"members"`
+	LastPut  *etcd.Write     `json:"last_put,omitempty"` // nil if it has no key
 }
 
 // OutlineMember is an entry of the member list in a database, with the names that it has there.
@@ -149,6 +151,7 @@ func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h Holdin
 	if h, err = ReadHoldings(ctx, l.Host, dir, log, a.SkipPages); err != nil {
 		return h, err
 	}
+	h.Outline = nil // a run records what it has observed, and must not record a user's key
 	i, err := statPath(ctx, l.Host, dir)
 	if err != nil {
 		return h, err

@@ -8,6 +8,12 @@ import (
 	"errors"
 	"os"
 	"slices"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdplay/etcdplay/tasks/etcd"
 )
 
 // An etcd that waits for a quorum answers nobody, and has its database locked, so that bbolt does not
@@ -44,8 +50,15 @@ func readOutline(file string) (o *Outline) {
 	buckets := map[string][]byte{}
 	db.visitLeaves(root, 0, func(name, value []byte) bool { buckets[string(name)] = value; return true })
 	o = &Outline{}
-	db.visitBucket(buckets["key"], func(revision, _ []byte) bool {
-		o.Revision = int64(binary.BigEndian.Uint64(revision))
+	db.visitBucket(buckets["key"], func(revision, value []byte) bool {
+		o.Revision = max(o.Revision, int64(binary.BigEndian.Uint64(revision)))
+		var kv mvccpb.KeyValue
+		if mvcc.IsTombstone(revision) {
+			return true
+		}
+		if proto.Unmarshal(value, &kv) == nil {
+			o.LastPut = &etcd.Write{Key: kv.Key, Revision: kv.ModRevision, Sum: etcd.SumValue(kv.Value)}
+		}
 		return false
 	})
 	db.visitBucket(buckets["meta"], func(name, value []byte) bool {

@@ -67,18 +67,16 @@ func (p Paint) finding(f check.Finding, width int) string {
 		text += checkMargin + "  " + p.cyan(command) + "\n"
 	}
 	for i, r := range f.Remedies {
-		switch {
-		case slices.Contains(f.Commands, r.Command):
-			text += checkMargin + p.faint(wrap(r.Cost)) + "\n"
-			continue
-		case r.Manual:
-			text += checkMargin + wrap("Another way. "+r.Cost) + "\n"
-		case i == 0:
-			text += checkMargin + wrap("Then: "+r.Cost) + "\n"
-		default:
-			text += checkMargin + wrap("If that does not help: "+r.Cost) + "\n"
+		if !slices.Contains(f.Commands, r.Command) {
+			intro := "If that does not help:"
+			if r.Manual {
+				intro = "Or, if you so decide:"
+			} else if i == 0 {
+				intro = "Then:"
+			}
+			text += checkMargin + intro + "\n" + checkMargin + "  " + p.cyan(r.Command) + "\n"
 		}
-		text += checkMargin + "  " + p.cyan(r.Command) + "\n"
+		text += checkMargin + p.faint(wrap(r.Cost)) + "\n"
 	}
 	return text
 }

@@ -69,7 +69,7 @@ func (e RepairEnd) describe() string {
 	case e.Result == RepairPerson:
 		return "A person has to " + strings.Join(todo, ", and to ") + ": see above. Then type the same command again."
 	case e.Result == RepairStuck:
-		return "The cluster is not repaired, and no remedy is left that needs no decision of yours. The findings above name the other ways."
+		return "The cluster is not repaired: etcdplay has no further step that it may take by itself. The findings above say what is left."
 	case e.Steps == 0:
 		return "There is nothing to repair."
 	}

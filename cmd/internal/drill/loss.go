@@ -49,7 +49,7 @@ func (d *Drill) noteStored(ctx context.Context) error {
 // nor the backup has all the keys that are left, or no majority of those members agrees on the values.
 // Nor can a program know whether another cluster on the hosts was put there on purpose.
 func (d *Drill) undecidable(ctx context.Context) (bool, error) {
-	if slices.ContainsFunc(d.faults, func(f Fault) bool { return f.Kind == "data-of-other-cluster" && 2*len(f.Hosts) > d.members }) {
+	if slices.ContainsFunc(d.faults, func(f Fault) bool { return f.Kind == "data-of-other-cluster" }) {
 		return true, nil
 	}
 	all, err := d.holdings(ctx)

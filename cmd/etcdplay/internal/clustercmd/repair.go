@@ -168,9 +168,10 @@ func (r *repair) runStep(report check.Report) (isRun bool, err error) {
 		switch code := exit.Diagnose(err).Code; {
 		case r.declined, errors.Is(err, operation.ErrUnconfirmed), !slices.Contains([]int{runs.ExitOK, runs.ExitFailed, runs.ExitRefused, runs.ExitUnreachable}, code):
 			return false, err
+		case exit.FindRefusal(err) != nil && !errors.As(err, new(*exit.ShownError)): // the plan holds, but needs approvals
+			return false, err
 		case exit.FindRefusal(err) != nil:
-			r.ui.ReportError(err)
-			r.refused = append(r.refused, remedy.Command)
+			r.noteRefusal(report, remedy)
 			continue
 		}
 		r.ui.ReportError(err)
@@ -182,6 +183,19 @@ func (r *repair) runStep(report check.Report) (isRun bool, err error) {
 		return true, nil
 	}
 	return false, nil
+}
+
+// noteRefusal records a remedy whose plan fails. A member is replaced only if its start has failed, and
+// not because it may not be started.
+func (r *repair) noteRefusal(report check.Report, refused check.Remedy) {
+	r.refused = append(r.refused, refused.Command)
+	for _, f := range report.Faults() {
+		if refused.Playbook == "start-member" && len(f.Remedies) > 0 && f.Remedies[0].Command == refused.Command {
+			for _, further := range f.Remedies {
+				r.refused = append(r.refused, further.Command)
+			}
+		}
+	}
 }
 
 // playRemedy plans the remedy, asks, and runs it.

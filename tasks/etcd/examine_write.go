@@ -1,0 +1,47 @@
+package etcd
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcdplay/etcdplay/engine"
+)
+
+// Write is a put that a database has stored.
+type Write struct {
+	Key      []byte `json:"key"`
+	Revision int64  `json:"revision"`
+	Sum      string `json:"sum"` // see SumValue
+}
+
+// SumValue returns what a Write has instead of the value.
+func SumValue(value []byte) string { return fmt.Sprintf("%x", sha256.Sum256(value)) }
+
+// LacksWrite reports whether the member at the endpoint proves that its cluster has passed the revision of
+// the write without it. The two then have different histories. It is false if that cannot be told.
+func LacksWrite(ctx context.Context, l engine.Look, endpoint string, w Write) (lacks bool) {
+	a, err := newAccess(l, Reach{Endpoints: []string{endpoint}})
+	if err != nil {
+		return false
+	}
+	has := func(r *clientv3.GetResponse) bool { return len(r.Kvs) == 1 && SumValue(r.Kvs[0].Value) == w.Sum }
+	_ = a.readFrom(ctx, endpoint, func(c *client) error { // an error proves nothing
+		now, err := c.Get(c.requestCtx, string(w.Key))
+		if err != nil || has(now) {
+			return err
+		}
+		then, err := c.Get(c.requestCtx, string(w.Key), clientv3.WithRev(w.Revision))
+		if errors.Is(err, rpctypes.ErrCompacted) {
+			lacks = len(now.Kvs) == 1 && now.Kvs[0].ModRevision <= w.Revision
+			return nil
+		}
+		lacks = err == nil && !has(then)
+		return err
+	})
+	return lacks
+}
