@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -25,12 +26,10 @@ type labFault struct {
 	mend       string // the shell command of a person, on each of the hosts
 }
 
-// Host 1 has its data on a file system of its own.
+// Host 1 has its data on a file system of its own. Its faults come in pairs, which saves two drills.
 var labFaults = []labFault{
-	{"disk-full", "disk", fillDisk, "mount -o remount,size=16G /var/lib/etcd"},
-	{"disk-read-only", "disk", protectDisk, "mount -o remount,rw /var/lib/etcd"},
-	{"wrong-owner", "", changeOwner, ""},
-	{"start-limit-hit", "", hitStartLimit, ""},
+	{"disk-full+start-limit-hit", "disk", fillDisk, "mount -o remount,size=16G /var/lib/etcd"},
+	{"disk-read-only+wrong-owner", "disk", protectDisk, "mount -o remount,rw /var/lib/etcd"},
 	{"member-cut-off", "network", cutOff, "ip route flush type blackhole"},
 	{"followers-cut-apart", "network", cutFollowersApart, "ip route flush type blackhole"},
 }
@@ -84,40 +83,29 @@ func (l *lab) drill(f labFault) {
 	if err != nil || len(result.Breaches) > 0 {
 		l.t.Fatalf("error %v, breaches %v", err, result.Breaches)
 	}
-	if f.need != "" && len(result.Needs) == 0 {
-		l.t.Errorf("repair has not asked for the need %q", f.need)
+	if len(result.Needs) == 0 || slices.Contains(result.Steps, "replace-member") {
+		l.t.Errorf("got the needs %v and the steps %v, want the need %q and no new member", result.Needs, result.Steps, f.need)
 	}
 }
 
-// fillDisk shrinks the disk to what is used, and writes until the database has to grow.
+// fillDisk shrinks the disk to what is used, and writes until the database has to grow. Then etcd fails
+// until systemd refuses to start it, also by hand, for an hour.
 func fillDisk(l *lab) []int {
+	l.addDropin(1, "limit", "RestartSec=0\n[Unit]\nStartLimitIntervalSec=1h\nStartLimitBurst=3")
 	l.shell(1, "mount -o remount,size=$(($(df -k --output=used /var/lib/etcd | tail -1) + 64))k /var/lib/etcd")
-	l.eventually("etcd finds the disk full", func() bool {
-		l.etcdctl(2, "put", "large", strings.Repeat("x", 100_000))
-		return strings.Contains(l.shell(1, "journalctl -u etcd-member -o cat"), "no space left on device")
-	})
-	return []int{1}
-}
-
-func protectDisk(l *lab) []int {
-	l.shell(1, "systemctl kill -s KILL etcd-member; systemctl stop etcd-member && mount -o remount,ro /var/lib/etcd && ! systemctl start etcd-member")
-	return []int{1}
-}
-
-// changeOwner leaves what a start of etcd by hand, as root, leaves.
-func changeOwner(l *lab) []int {
-	l.shell(2, "systemctl stop etcd-member && chown -R root:root /var/lib/etcd/member && ! systemctl start etcd-member")
-	return []int{2}
-}
-
-// hitStartLimit has etcd killed until systemd refuses to start it, also by hand, for an hour.
-func hitStartLimit(l *lab) []int {
-	l.addDropin(3, "limit", "RestartSec=0\n[Unit]\nStartLimitIntervalSec=1h\nStartLimitBurst=3")
 	l.eventually("systemd gives up", func() bool {
-		return l.shell(3, "systemctl kill -s KILL etcd-member; systemctl is-failed etcd-member; true") == "failed\n"
+		_, _ = l.try(2, "put", "large", strings.Repeat("x", 100_000), "--command-timeout=2s") // the leader may fail on it
+		return strings.Contains(l.shell(1, "journalctl -u etcd-member -o cat"), "Start request repeated too quickly")
 	})
-	l.shell(3, "! systemctl start etcd-member")
-	return []int{3}
+	l.shell(1, "! systemctl start etcd-member")
+	return []int{1}
+}
+
+// protectDisk also leaves what a start of etcd by hand, as root, leaves.
+func protectDisk(l *lab) []int {
+	l.shell(1, `systemctl kill -s KILL etcd-member; systemctl stop etcd-member && systemctl reset-failed &&
+		chown -R root:root /var/lib/etcd/member && mount -o remount,ro /var/lib/etcd && ! systemctl start etcd-member`)
+	return []int{1}
 }
 
 // separate has two hosts drop what they would send to each other.
@@ -185,10 +173,9 @@ func (l *lab) repairAtTerminal() {
 		l.t.Fatalf("etcdplay repair: got %v and %d questions, want one\n%s", err, asked, screen)
 	}
 	l.whole(1, 2, 3)
-	for range 6 {
+	for range 5 { // for the times in the log
 		l.etcdplay(0, "check", "--no-color")
 	}
-	l.t.Logf("%s", bytes.TrimSpace(screen))
 }
 
 // labSite is a lab as a drill.Site.
