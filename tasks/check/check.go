@@ -6,6 +6,7 @@ package check
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -116,6 +117,10 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	if b := examined.Cluster.Budget(); o.FindWorking != nil && (!b.Known || b.Healthy < max(len(hosts), b.Voters+b.Learners)) {
 		reading.Go(func() { working = o.FindWorking(ctx) })
 	}
+	var lostSpares []string
+	if slices.ContainsFunc(hosts, func(h HostFacts) bool { return h.Why != "" }) {
+		reading.Go(func() { lostSpares = findLostSpares(ctx, look, o.SpareHosts) })
+	}
 	doubted := (&judge{Facts: Facts{Examination: examined, Client: look.Cluster, Backups: backups, Now: start}}).hasOtherBackup()
 	gatherEvidence(ctx, look, examined.Cluster, hosts, doubted, o)
 	reading.Wait()
@@ -127,7 +132,7 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	r := Judge(Facts{
 		Examination: examined, Endpoints: endpoints, Client: look.Cluster, ClientUntil: until,
 		InventoryHosts: o.Hosts, Hosts: hosts, Strays: strays, Backups: backups, Naming: o.Naming, Now: start,
-		Runs: readRuns(look, hosts, working), Rejoining: o.Rejoining,
+		Runs: readRuns(look, hosts, working), Rejoining: o.Rejoining, LostSpares: lostSpares,
 	})
 	r.Took = time.Since(start)
 	return r, ctx.Err()

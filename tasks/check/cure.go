@@ -87,7 +87,7 @@ func (j *judge) hostOf(m world.Member) string {
 // spare is the name of a host that can get a new member, as far as the inventory has one.
 func (j *judge) spare() string {
 	for _, host := range j.Spares {
-		if j.Cluster.OnHost(host) == nil {
+		if j.Cluster.OnHost(host) == nil && !slices.Contains(j.LostSpares, host) {
 			return host
 		}
 	}

@@ -139,6 +139,19 @@ func readHosts(ctx context.Context, look engine.Look, specs []engine.HostSpec) [
 	return found
 }
 
+// findLostSpares returns the spares that cannot be read. A machine that was replaced stays in the inventory as one.
+func findLostSpares(ctx context.Context, look engine.Look, spares []engine.HostSpec) (lost []string) {
+	look.Cluster.Unit, look.Cluster.DataDir = "", "" // the login is enough
+	ctx, cancel := context.WithTimeout(ctx, hostTimeout/2)
+	defer cancel()
+	for _, h := range readHosts(ctx, look, spares) {
+		if h.Why != "" {
+			lost = append(lost, h.Host)
+		}
+	}
+	return lost
+}
+
 func (h *HostFacts) read(ctx context.Context, look engine.Look, all []engine.HostSpec) error {
 	if look.At == nil {
 		return errors.New("connections to hosts are not available here")

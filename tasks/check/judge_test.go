@@ -188,6 +188,13 @@ func TestJudge(t *testing.T) {
 			},
 			want: "warning member-down b", command: "etcdplay run replace-member --var failed=b --var replacement=s",
 		},
+		"down with its host, and the spare is a machine that was lost before": {
+			members: 5, change: func(f *Facts) {
+				f.stop(1)
+				f.Hosts[1], f.Spares, f.LostSpares = HostFacts{Host: "b", Why: "host is unreachable"}, []string{"s"}, []string{"s"}
+			},
+			want: "warning member-down b", command: "etcdplay run remove-member --var member=b --var lost=true --var allow_no_tolerance=true",
+		},
 		"down with damaged data": {
 			members: 5, change: func(f *Facts) {
 				f.stop(1)
