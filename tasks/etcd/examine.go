@@ -230,7 +230,7 @@ func (a *access) compareData(ctx context.Context, c world.Cluster) *Comparison {
 // A database of littleData bytes is hashed in some hundredths of a second.
 const (
 	littleData    = 16 << 20
-	littleTimeout = 500 * time.Millisecond
+	littleTimeout = 3 * time.Second
 )
 
 // compareLittleData is compareData where that costs next to nothing. Nobody has asked for it, so the
