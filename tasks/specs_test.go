@@ -30,11 +30,12 @@ func TestSpecs(t *testing.T) {
 func TestNoCodeNamesTypes(t *testing.T) {
 	// These files compare the name of a type with something else, or have the reason in a comment.
 	allowed := map[string]string{
-		"engine/planfile/commands.go": "exec",     // the format of an earlier release
-		"hcl/inventory/read.go":       "playbook", // the type of an HCL block, as in the next three
-		"hcl/syntax/decode.go":        "playbook",
-		"hcl/syntax/header.go":        "playbook",
-		"hcl/syntax/resolve.go":       "playbook",
+		"engine/planfile/commands.go":        "exec",                            // the format of an earlier release
+		"cmd/etcdplay/internal/fault/run.go": "systemd_unit etcd_member_remove", // reads the output of shipped playbooks
+		"hcl/inventory/read.go":              "playbook",                        // the type of an HCL block, as in the next three
+		"hcl/syntax/decode.go":               "playbook",
+		"hcl/syntax/header.go":               "playbook",
+		"hcl/syntax/resolve.go":              "playbook",
 	}
 	types := Types()
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
@@ -52,7 +53,7 @@ func TestNoCodeNamesTypes(t *testing.T) {
 			return err
 		}
 		for _, found := range namedTypes(file, types) {
-			if allowed[name] != found {
+			if !slices.Contains(strings.Fields(allowed[name]), found) {
 				t.Errorf("%s names the task type %q", name, found)
 			}
 		}

@@ -19,6 +19,7 @@ type step struct {
 // step; otherwise it announces its steps. It returns the data of the record repair_end.
 func (d *Drill) runSteps(ctx context.Context, playbook string, args ...string) (end data, err error) {
 	var s *step
+	number := 0 // of s, as repair counts
 	begin := func(playbook string) {
 		d.result.Steps = append(d.result.Steps, playbook)
 		ours := slices.DeleteFunc(d.serving(ctx), func(m member) bool { return !m.ours })
@@ -31,6 +32,10 @@ func (d *Drill) runSteps(ctx context.Context, playbook string, args ...string) (
 		switch r.Type {
 		case "repair_step":
 			d.judgeStep(ctx, s)
+			if s != nil && r.Data.Number != 0 && r.Data.Number == number { // the plan before was refused, so there was no run
+				d.result.Steps = d.result.Steps[:len(d.result.Steps)-1]
+			}
+			number = r.Data.Number
 			begin(cmp.Or(r.Data.Playbook, r.Data.Command))
 		case "task_planned":
 			if s != nil && r.Place != "rescue" && r.After != nil && r.After.Known {

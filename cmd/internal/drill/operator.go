@@ -37,6 +37,7 @@ type record struct {
 
 // data is the data of the records verdict, finding, repair_step and repair_end.
 type data struct {
+	Number int
 	finding
 	Quorum            budget
 	Playbook, Command string

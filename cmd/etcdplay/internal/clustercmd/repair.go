@@ -203,7 +203,7 @@ func (r *repair) playRemedy(remedy check.Remedy) (err error) {
 	req := r.request
 	req.WritesInventory, req.KeepsMembers = true, remedy.RunID == ""
 	if remedy.RunID == "" {
-		req.Playbook, req.Target = remedy.Playbook, site.Target{Inventory: r.inventory, Cluster: r.target.Cluster, Vars: remedy.Vars}
+		req.Playbook, req.Target = remedy.Playbook, site.Target{Inventory: r.target.Inventory, Cluster: r.target.Cluster, Vars: remedy.Vars}
 		return r.ui.Play(req)
 	}
 	if req.Past, err = r.ui.Site.OpenRun(remedy.RunID); err != nil {

@@ -77,6 +77,9 @@ func isOn(ctx context.Context, h *host) error {
 
 // runs requires an etcd that has started and is not frozen.
 func runs(ctx context.Context, h *host) error {
+	if err := isOn(ctx, h); err != nil {
+		return err
+	}
 	u, err := h.unit(ctx)
 	if err != nil {
 		return err
