@@ -47,7 +47,7 @@ func (j *judge) findObstacle(h *HostFacts) *obstacle {
 		return &obstacle{need: NeedProgram, why: strings.Join(e.Program, "; "), cure: "Install etcd there again."}
 	case j.whyWrongRelease(h) != "":
 		return &obstacle{need: NeedProgram, why: j.whyWrongRelease(h), cure: "Install the release of the cluster there."}
-	case len(h.CertificateProblems) > 0:
+	case len(h.details().certificateProblems) > 0:
 		return &obstacle{need: NeedCertificate, why: "its files for TLS do not work", cure: "Correct them.", elsewhere: true}
 	case h.ForcesNew != "":
 		return &obstacle{need: NeedSettings, why: "its next start would remove all other members", cure: "Remove that setting first.", elsewhere: true}

@@ -126,7 +126,7 @@ func TestDiagnosis(t *testing.T) {
 			change: func(f *Facts) {
 				f.examine(1)
 				f.Cluster.Members[1].Host, f.InventoryHosts[1].Member.PeerURLs = "", []string{"https://10.0.0.12:2380"}
-				f.Hosts[1].advertised = f.InventoryHosts[1].Member.PeerURLs
+				f.Hosts[1].details().advertised = f.InventoryHosts[1].Member.PeerURLs
 			},
 			want: "change-address hosts=b",
 		},

@@ -44,20 +44,20 @@ func TestJudgeEvidence(t *testing.T) {
 	}{
 		"wrong files on two hosts": {
 			change: func(f *Facts) {
-				f.Hosts[0].CertificateProblems, f.Hosts[2].CertificateProblems = []string{usage}, []string{usage}
+				f.Hosts[0].details().certificateProblems, f.Hosts[2].details().certificateProblems = []string{usage}, []string{usage}
 			},
 			want: "warning certificate-unusable a and c, needs certificate [a c]", says: "On a and c, " + usage + ". Put",
 		},
 		"wrong files, and no member answers": {
 			change: func(f *Facts) {
 				f.Cluster, f.Members = world.Cluster{Why: "no endpoint answers"}, nil
-				f.Hosts[1].CertificateProblems = []string{usage}
+				f.Hosts[1].details().certificateProblems = []string{usage}
 			},
 			only: "certificate-unusable", want: "critical certificate-unusable b, needs certificate [b]",
 		},
 		"expired in the file, and shown": {
 			change: func(f *Facts) {
-				f.Hosts[1].CertificateProblems, f.Hosts[1].certificates.Expired = []string{expired}, []string{expired}
+				f.Hosts[1].details().certificateProblems, f.Hosts[1].details().certificates.Expired = []string{expired}, []string{expired}
 				f.Members[1].Certificates[1].Until = now.AddDate(0, 0, -1)
 				f.Members[2].Certificates[1].Until = now.AddDate(0, 0, 3)
 			},
@@ -65,7 +65,7 @@ func TestJudgeEvidence(t *testing.T) {
 		},
 		"new certificates before the restarts": {
 			change: func(f *Facts) {
-				f.Hosts[1].CertificateProblems, f.Hosts[1].certificates.TooEarly = []string{"it is not trusted"}, true
+				f.Hosts[1].details().certificateProblems, f.Hosts[1].details().certificates.TooEarly = []string{"it is not trusted"}, true
 			},
 			want: "warning certificate-unusable b, needs certificate [b]", says: "Put the former certificates back",
 		},
@@ -78,7 +78,7 @@ func TestJudgeEvidence(t *testing.T) {
 			want:   "warning certificate-name c, needs certificate [c]",
 		},
 		"a member has not read its authorities": {
-			change: func(f *Facts) { f.Hosts[1].certificates.Refuses = []string{"a", "c"} },
+			change: func(f *Facts) { f.Hosts[1].details().certificates.Refuses = []string{"a", "c"} },
 			want:   "warning authority-not-loaded b, restart-member member=b",
 		},
 		"the database is near its quota": {
@@ -124,10 +124,12 @@ func TestJudgeEvidence(t *testing.T) {
 			verdict: "etcd prod is in danger: 3 of 3 members serve, none may fail.",
 		},
 		"the followers are apart, and do not know it yet": {
-			change: func(f *Facts) { f.Hosts[1].cutOff, f.Hosts[2].cutOff = []string{"c"}, []string{"b"} },
-			want:   "critical peers-apart b and c, needs network [b c]",
+			change: func(f *Facts) {
+				f.Hosts[1].details().cutOff, f.Hosts[2].details().cutOff = []string{"c"}, []string{"b"}
+			},
+			want: "critical peers-apart b and c, needs network [b c]",
 		},
-		"only one host gets no connection": {change: func(f *Facts) { f.Hosts[1].cutOff = []string{"c"} }},
+		"only one host gets no connection": {change: func(f *Facts) { f.Hosts[1].details().cutOff = []string{"c"} }},
 		"only one of two says so":          {change: func(f *Facts) { f.connect("23", "13", "1") }},
 		"two of five are apart": {
 			change: func(f *Facts) { *f = healthy(5); f.connect("2345", "1345", "1245", "123", "123") },
@@ -146,7 +148,7 @@ func TestJudgeEvidence(t *testing.T) {
 			only:   "peers-apart", want: "critical peers-apart cluster, needs network [a b c]",
 		},
 		"apart because of a certificate": {
-			change: func(f *Facts) { f.connect("23", "1", "1"); f.Hosts[2].CertificateProblems = []string{usage} },
+			change: func(f *Facts) { f.connect("23", "1", "1"); f.Hosts[2].details().certificateProblems = []string{usage} },
 			want:   "warning certificate-unusable c, needs certificate [c]", verdict: "etcd prod needs attention: 3 of 3 members serve, none may fail.",
 		},
 		"members advertise localhost": {

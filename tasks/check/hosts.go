@@ -43,11 +43,6 @@ type HostFacts struct {
 	// Next is what etcd would start with, if it runs; nil if that is not known.
 	Next *configure.NextStart
 
-	// CertificateProblems says what in the host's files for TLS keeps its member from starting, from
-	// joining or from serving clients, now or after its next start.
-	CertificateProblems []string
-	certificates        hostCertificates
-
 	DataDir   string
 	NoData    bool  // DataDir has no data of a member
 	Free      int64 // bytes on the disk of DataDir
@@ -58,10 +53,26 @@ type HostFacts struct {
 
 	start        *etcdunit.Start // nil if the unit starts nothing
 	pid          int
-	advertised   []string // the peer URLs in its settings
-	cutOff       []string // see findCutOff
-	exitCode     int      // of its last process
-	otherDataDir string   // how the settings differ from the inventory in the data directory; "" if they do not
+	more         *hostDetails // see details
+	exitCode     int          // of its last process
+	otherDataDir string       // how the settings differ from the inventory in the data directory; "" if they do not
+}
+
+// hostDetails are the facts that are lists. They are apart so that HostFacts can be compared.
+type hostDetails struct {
+	certificates hostCertificates
+	// certificateProblems says what in the host's files for TLS keeps its member from starting, from
+	// joining or from serving clients, now or after its next start.
+	certificateProblems []string
+	advertised          []string // the peer URLs in its settings
+	cutOff              []string // see findCutOff
+}
+
+func (h *HostFacts) details() *hostDetails {
+	if h.more == nil {
+		h.more = &hostDetails{}
+	}
+	return h.more
 }
 
 // isIdle reports whether the host shows that no etcd runs there.
@@ -125,7 +136,7 @@ func readHosts(ctx context.Context, look engine.Look, specs []engine.HostSpec) [
 	var all sync.WaitGroup
 	for i, spec := range specs {
 		all.Go(func() {
-			h := HostFacts{Host: spec.Name, Unit: look.Cluster.Unit, DataDir: look.Cluster.DataDir}
+			h := HostFacts{Host: spec.Name, Unit: look.Cluster.Unit, DataDir: look.Cluster.DataDir, more: &hostDetails{}}
 			late := net.Error(nil) // also context.DeadlineExceeded
 			if err := h.read(ctx, look, specs); errors.As(err, &late) && late.Timeout() {
 				h.Why = noAnswer
@@ -162,7 +173,7 @@ func (h *HostFacts) read(ctx context.Context, look engine.Look, all []engine.Hos
 	}
 	var reading sync.WaitGroup
 	defer reading.Wait()
-	reading.Go(func() { h.cutOff = findCutOff(ctx, r, all) })
+	reading.Go(func() { h.details().cutOff = findCutOff(ctx, r, all) })
 	if h.Unit != "" {
 		if err := h.readUnit(ctx, r, look.Cluster); err != nil {
 			return err
@@ -234,7 +245,7 @@ func (h *HostFacts) readUnit(ctx context.Context, r conn.Reader, c engine.Cluste
 	}
 	h.start, h.otherDataDir = &start, start.DataDirConflict(c)
 	peerURLs, _ := start.Setting("initial-advertise-peer-urls")
-	h.advertised = strings.Split(peerURLs.Value, ",")
+	h.details().advertised = strings.Split(peerURLs.Value, ",")
 	h.ForcesNew, _ = start.ForcesNewCluster()
 	if dir, _ := start.DataDir(); dir.Value != "" {
 		h.DataDir = dir.Value

@@ -18,7 +18,7 @@ type hostCertificates struct {
 	etcd.CertificateProblems
 }
 
-// compareCertificates sets the CertificateProblems of the hosts. A host on which the cluster has no
+// compareCertificates sets the certificateProblems of the hosts. A host on which the cluster has no
 // member, and which has no data, is left out.
 func compareCertificates(hosts []HostFacts, specs []engine.HostSpec, e etcd.Examination, own engine.TLS, now time.Time) {
 	shown := (&judge{Facts: Facts{Examination: e, InventoryHosts: specs}}).shown()
@@ -30,11 +30,11 @@ func compareCertificates(hosts []HostFacts, specs []engine.HostSpec, e etcd.Exam
 			continue
 		}
 		compared = append(compared, h)
-		all = append(all, etcd.HostCertificates{Host: specs[i], Files: h.certificates.files, Shown: shownOn(shown, h.Host)})
+		all = append(all, etcd.HostCertificates{Host: specs[i], Files: h.details().certificates.files, Shown: shownOn(shown, h.Host)})
 	}
 	for i, found := range etcd.CompareCertificates(all, own, now) {
-		compared[i].certificates.CertificateProblems = found
-		compared[i].CertificateProblems = slices.Concat(found.Other, found.Expired, found.Names)
+		compared[i].details().certificates.CertificateProblems = found
+		compared[i].details().certificateProblems = slices.Concat(found.Other, found.Expired, found.Names)
 	}
 }
 
@@ -59,8 +59,8 @@ func (j *judge) judgeCertificateFiles() {
 		shown := shownOn(j.shown(), h.Host)
 		expired := slices.ContainsFunc(shown, j.hasExpired)
 		misnamed := slices.ContainsFunc(shown, func(c etcd.Certificate) bool { return c.WrongName != "" })
-		for _, text := range h.CertificateProblems {
-			if expired && slices.Contains(h.certificates.Expired, text) || misnamed && slices.Contains(h.certificates.Names, text) {
+		for _, text := range h.details().certificateProblems {
+			if expired && slices.Contains(h.details().certificates.Expired, text) || misnamed && slices.Contains(h.details().certificates.Names, text) {
 				continue
 			}
 			hosts, texts, on[text] = lists.AppendNew(hosts, h.Host), lists.AppendNew(texts, text), append(on[text], h.Host)
@@ -74,7 +74,7 @@ func (j *judge) judgeCertificateFiles() {
 	}
 	causes := lists.Map(texts, func(text string) string { return fmt.Sprintf("On %s, %s.", j.names(on[text]), text) })
 	cure := "Put the right certificates and keys into these files before a member restarts. etcd reads them at each connection, but a file of authorities only at its start."
-	if slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.certificates.TooEarly }) {
+	if slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.details().certificates.TooEarly }) {
 		cure = "Put the former certificates back, and restart the members one at a time, so that they trust the new authority. Install the new certificates after that."
 	}
 	j.add(level, "certificate-unusable", j.names(hosts), strings.Join(causes, " "), cure).require(NeedCertificate, hosts...)
@@ -82,8 +82,8 @@ func (j *judge) judgeCertificateFiles() {
 
 // judgeLoadedAuthorities is for a member that refuses others until it is restarted.
 func (j *judge) judgeLoadedAuthorities(h HostFacts) {
-	refused := h.certificates.Refuses
-	if len(refused) == 0 || len(h.CertificateProblems) > 0 {
+	refused := h.details().certificates.Refuses
+	if len(refused) == 0 || len(h.details().certificateProblems) > 0 {
 		return
 	}
 	restart := j.newRemedy(costsNothing, "restart-member", "member="+h.Host)

@@ -51,7 +51,7 @@ func (j *judge) judgeMoved(moved []world.Member) {
 	for _, m := range moved {
 		urls := j.hostSpec(m.Host).Member.PeerURLs
 		causes[m.Host] = fmt.Sprintf("The inventory has the peer URL %s for %s, but the member list has %s.", list(urls), m.Host, list(m.PeerURLs))
-		if h := j.hostFacts(m.Host); m.Health == world.Healthy && !sharesURL(urls, h.advertised) {
+		if h := j.hostFacts(m.Host); m.Health == world.Healthy && !sharesURL(urls, h.details().advertised) {
 			doubted = append(doubted, m.Host)
 		} else {
 			sure = append(sure, m.Host)
@@ -159,7 +159,7 @@ func (j *judge) isRetired(h *HostFacts) bool {
 // judgeRefused is for a member that answers but does not accept this program, or the
 // other way round. If its certificate explains that, the finding on the certificate does.
 func (j *judge) judgeRefused(m world.Member) {
-	if h := j.hostFacts(m.Host); j.explainsRefusal(j.facts(m.ID).Certificates) || h != nil && len(h.CertificateProblems) > 0 {
+	if h := j.hostFacts(m.Host); j.explainsRefusal(j.facts(m.ID).Certificates) || h != nil && len(h.details().certificateProblems) > 0 {
 		return
 	}
 	about := j.labelOf(m)

@@ -91,7 +91,7 @@ func (j *judge) judgePeers() {
 
 // hasCertificateFault reports whether a finding on certificates says why the member refuses others, or is refused.
 func (j *judge) hasCertificateFault(m world.Member) bool {
-	if h := j.hostFacts(m.Host); h != nil && len(h.CertificateProblems)+len(h.certificates.Refuses) > 0 {
+	if h := j.hostFacts(m.Host); h != nil && len(h.details().certificateProblems)+len(h.details().certificates.Refuses) > 0 {
 		return true
 	}
 	return j.explainsSilence(j.facts(m.ID).Certificates)

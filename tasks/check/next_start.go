@@ -18,7 +18,7 @@ import (
 func (h *HostFacts) readStart(ctx context.Context, r conn.Reader, start etcdunit.Start, u conn.Unit) {
 	var reading sync.WaitGroup
 	defer reading.Wait()
-	reading.Go(func() { h.certificates.files = etcd.ReadCertificateFiles(ctx, r, start) })
+	reading.Go(func() { h.details().certificates.files = etcd.ReadCertificateFiles(ctx, r, start) })
 	if u.ActiveState != "active" {
 		return
 	}

@@ -35,7 +35,7 @@ func findCutOff(ctx context.Context, r conn.Reader, hosts []engine.HostSpec) []s
 func (j *judge) areCutApart(a, b world.Member) bool {
 	misses := func(from, to world.Member) bool {
 		h := j.hostFacts(from.Host)
-		return from.Version != "" && h != nil && slices.Contains(h.cutOff, to.Host)
+		return from.Version != "" && h != nil && slices.Contains(h.details().cutOff, to.Host)
 	}
 	return misses(a, b) && misses(b, a)
 }
