@@ -118,7 +118,7 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 		reading.Go(func() { working = o.FindWorking(ctx) })
 	}
 	var lostSpares []string
-	if slices.ContainsFunc(hosts, func(h HostFacts) bool { return h.Why != "" }) {
+	if len(examined.Cluster.Members) == 2 || slices.ContainsFunc(hosts, func(h HostFacts) bool { return h.Why != "" }) {
 		reading.Go(func() { lostSpares = findLostSpares(ctx, look, o.SpareHosts) })
 	}
 	doubted := (&judge{Facts: Facts{Examination: examined, Client: look.Cluster, Backups: backups, Now: start}}).hasOtherBackup()

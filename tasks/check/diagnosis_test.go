@@ -171,6 +171,7 @@ func TestDiagnosis(t *testing.T) {
 				f.Cluster.Members, f.Hosts[2].HeldBy, f.Runs = f.Cluster.Members[:2], "r1", []RunFacts{{ID: "r1", Succeeded: true}}
 			},
 		},
+		"two voters and a spare": {members: 2, change: func(f *Facts) { f.Spares = []string{"s"} }, want: "host"},
 		"only a stranger answers": {
 			change: func(f *Facts) { f.fail(1); f.fail(2); f.Cluster.ID, f.Cluster.Members = "c2", f.Cluster.Members[:1] }, want: "data b; data c",
 		},

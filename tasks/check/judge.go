@@ -26,7 +26,7 @@ type Facts struct {
 	Hosts          []HostFacts // in the order of InventoryHosts
 	Strays         []StrayFacts
 	Backups        []backup.Contents
-	LostSpares     []string // that do not answer; read only if a member's host does not either
+	LostSpares     []string // that do not answer; read only if a spare may be advised
 	Runs           []RunFacts
 	Rejoining      []string // see Options
 	Naming

@@ -25,8 +25,11 @@ func (j *judge) judgeQuorum() {
 	case !c.Known || !j.hasQuorum():
 		j.judgeOutage()
 	case b.Voters == b.Healthy && b.Voters == 2:
-		j.add(Warning, "no-tolerance", wholeCluster, "The cluster has 2 voters and needs both: if either fails, it accepts no writes.",
-			"Add a third member.", j.etcdplay("run", "join-member", "--var", "new="+j.spare())...)
+		f := j.add(Warning, "no-tolerance", wholeCluster, "The cluster has 2 voters and needs both: if either fails, it accepts no writes.",
+			"Add a third member.", j.etcdplay("run", "scale", "--var", "new="+j.spare())...)
+		if j.spare() != "HOST" && len(j.listStrangers()) == 0 { // as after a recovery without a lost machine
+			f.require(NeedHost).offer(j.newRemedy("The spare becomes a member.", "scale", "new="+j.spare()).leaveToPerson())
+		}
 	case b.Voters == b.Healthy && b.Voters == 1:
 		j.add(Note, "no-tolerance", wholeCluster, "The cluster has a single voter: if it fails, nothing serves.",
 			"If others depend on this cluster, add two members.", j.etcdplay("run", "join-member", "--var", "new="+j.spare())...)

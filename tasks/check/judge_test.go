@@ -323,7 +323,7 @@ func TestJudge(t *testing.T) {
 			want: "warning learner-left d", command: "etcdplay run promote-member --var member=d", verdict: "etcd prod needs attention: 4 of 4 members serve, 1 may fail.",
 		},
 		"one member":   {members: 1, change: func(*Facts) {}, want: "note no-tolerance cluster", verdict: "etcd prod is healthy: 1 of 1 member serves, none may fail."},
-		"two members":  {members: 2, change: func(f *Facts) { f.Spares = []string{"s"} }, want: "warning no-tolerance cluster", command: "etcdplay run join-member --var new=s"},
+		"two members":  {members: 2, change: func(f *Facts) { f.Spares = []string{"s"} }, want: "warning no-tolerance cluster", command: "etcdplay run scale --var new=s"},
 		"four members": {members: 4, change: func(*Facts) {}, want: "note even-voters cluster"},
 		"no space": {
 			change: func(f *Facts) {

@@ -47,7 +47,7 @@ type RepairEnd struct {
 
 // needs says what a person has to do for each need.
 var needs = map[check.Need]string{
-	check.NeedHost: "bring a host back, or say that it is lost", check.NeedDisk: "see to a disk", check.NeedCertificate: "see to certificates",
+	check.NeedHost: "bring a host back, or replace it", check.NeedDisk: "see to a disk", check.NeedCertificate: "see to certificates",
 	check.NeedNetwork: "see to the network", check.NeedProgram: "install the right etcd", check.NeedSettings: "correct settings",
 	check.NeedData: "decide which data the cluster continues with",
 }

@@ -55,9 +55,6 @@ func (s *service) enterSignal(to state, result string) {
 	case s.main != nil:
 		sendSignal(s.main.pid, sig)
 	}
-	if s.main != nil {
-		sendSignal(s.main.pid, syscall.SIGCONT) // as systemd does, so that a frozen process gets the signal
-	}
 	if s.control != nil {
 		sendSignal(-s.control.pid, sig)
 	}
