@@ -1,7 +1,7 @@
 // Package check says whether a cluster is well, and what to do if it is not. It reads
 // the facts of all members at once, and judges them. It changes nothing, and does not
 // know how a report is shown. Begin reading at Run for the facts, and at Judge for the
-// findings.
+// findings: judgeDown is for one member, and judgeOutage for a cluster without a quorum.
 package check
 
 import (

@@ -5,79 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
-
-// outage sorts the voters of a cluster without a quorum by what they can do for a new one.
-type outage struct {
-	voters, quorum int
-	running        []world.Member // on their own data, and wait for the others
-	stopped        []world.Member // can be started
-	blocked        []world.Member // may have their data, but a person has to do something first
-	dead           []world.Member // have no data that they could start with
-}
-
-func (j *judge) sortVoters() (o outage) {
-	for _, m := range j.members {
-		h := j.hostFacts(m.Host)
-		switch {
-		case m.Learner:
-			continue
-		case m.Version != "":
-			o.running = append(o.running, m)
-		case j.whyUnusable(m) != "", h == nil && j.isUnborn(m):
-			o.dead = append(o.dead, m)
-		case m.Refused:
-			o.running = append(o.running, m)
-		case h == nil || h.Manager != "" || j.findObstacle(h) != nil:
-			o.blocked = append(o.blocked, m)
-		case j.canStart(m):
-			o.stopped = append(o.stopped, m)
-		case h.runs():
-			o.running = append(o.running, m)
-		default: // a run has masked it
-			o.blocked = append(o.blocked, m)
-		}
-		o.voters++
-	}
-	o.quorum = world.Quorum(o.voters)
-	return o
-}
-
-// findCommitted returns the highest index that any data of this cluster knows to be committed.
-func (j *judge) findCommitted() uint64 {
-	_, committed := j.findProgress()
-	for i := range j.Hosts {
-		if h := &j.Hosts[i]; j.isOwnData(h) {
-			committed = max(committed, h.Evidence.Data.Commit, h.Evidence.Data.Applied)
-		}
-	}
-	return committed
-}
-
-// isBehind reports whether the log of the member lacks entries that were committed.
-func (j *judge) isBehind(m world.Member) bool {
-	d := j.hostFacts(m.Host).evidence().Data
-	return d != nil && d.LogReadable && d.Index < j.findCommitted()
-}
-
-// chooseStarts returns the stopped members that may be started. A quorum of members that are behind could
-// elect one of them, and overwrite what was committed. So of these, one less than a quorum may run.
-func (j *judge) chooseStarts(o outage) (starts []world.Member) {
-	behind := len(lists.Filter(o.running, j.isBehind))
-	for _, m := range o.stopped {
-		if j.isBehind(m) {
-			if behind++; behind >= o.quorum {
-				continue
-			}
-		}
-		starts = append(starts, m)
-	}
-	return starts
-}
 
 // judgeOutage is for a cluster without a quorum, also if no member answers. Its finding names all voters
 // that are down, so that these have findings of their own only for what a person has to do.
@@ -272,78 +203,6 @@ func (j *judge) adviseBlocked(o outage, obstacles []*HostFacts, add func(cure st
 	default:
 		add("Start " + list(lists.Map(o.blocked, j.labelOf)) + " again. Add the hosts to the inventory, so that the check reads them too.").require(NeedHost)
 	}
-}
-
-// adviseRecovery is for a cluster of which too few members have data for a quorum.
-func (j *judge) adviseRecovery(add func(cure string, commands ...string) *Finding) {
-	recoveries := j.listRecoveries(nil)
-	empty := !slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return !h.NoData })
-	switch {
-	case j.Client.API == 2:
-		add("Too few members have their data for a quorum. Continue with the data of one of them.", j.etcdplay("plan", "force-new-cluster-v2", "--var", "survivor=HOST")...).require(NeedData)
-	case len(recoveries) > 0:
-		add("Too few members have their data for a quorum, so starting them does not help. Make a new cluster of the most data that is left.").offer(recoveries...)
-	case empty:
-		add("If the cluster is new, create it. If its hosts or their data were lost, restore a snapshot. These plans change nothing yet.",
-			slices.Concat(j.etcdplay("plan", "bootstrap"), j.etcdplay("plan", "restore-v3", "--var", "snapshot=/PATH"))...).require(NeedData)
-	default:
-		add("No member has a whole database, and the inventory knows no backup. Restore a snapshot from elsewhere. The plan changes nothing yet.",
-			j.etcdplay("plan", "restore-v3", "--var", "snapshot=/PATH")...).require(NeedData)
-	}
-}
-
-// findSurvivor returns the host whose database has the most writes, and their revision; "" if no database is
-// of use. The revision is 0 if it was not read.
-func (j *judge) findSurvivor() (host string, revision int64) {
-	for i := range j.Hosts {
-		h := &j.Hosts[i]
-		d, m := h.evidence().Data, j.memberOn(h.Host)
-		switch {
-		case h.Why != "" || h.NoData:
-		case d == nil && m != nil && j.whyUnusable(*m) == "":
-			if host == "" || m.Revision > revision {
-				host, revision = h.Host, m.Revision
-			}
-		case j.isOwnData(h) && !d.Removed && (d.Whole || d.Locked) && d.Outline != nil && (host == "" || d.Outline.Revision > revision):
-			host, revision = h.Host, d.Outline.Revision
-		}
-	}
-	return host, revision
-}
-
-// listRecoveries returns the ways to a new cluster without the lost hosts, the one that loses least first.
-func (j *judge) listRecoveries(lost []string) (all []Remedy) {
-	if j.Client.API == 2 || len(lost) == len(j.Hosts) {
-		return nil
-	}
-	var vars []string
-	if len(lost) > 0 {
-		vars = append(vars, "lost="+listHosts(lost))
-	}
-	foreign := lists.Filter(j.Hosts, func(h HostFacts) bool { return h.outline() != nil && !j.isOwnData(&h) })
-	if slices.ContainsFunc(foreign, func(h HostFacts) bool { return h.runs() }) {
-		vars = append(vars, "even_if_other=true")
-	}
-	const typed = " That has to be confirmed by typing."
-	survivor, revision := j.findSurvivor()
-	if survivor != "" {
-		own, upTo := slices.Clone(vars), ""
-		if len(foreign) > 0 {
-			own = append(own, "survivor="+survivor)
-		}
-		if revision > 0 {
-			upTo = fmt.Sprintf(", which has revision %d", revision)
-		}
-		all = append(all, j.newRemedy("Writes are lost that are not in the database on "+survivor+upTo+"."+typed, "recover-quorum-v3", own...))
-	}
-	if b := cmp.Or(j.findNewestBackup(j.id), j.findNewestBackup("")); b != nil {
-		cost := fmt.Sprintf("Writes are lost that are not in the backup of %s, which has revision %d.", b.Taken.UTC().Format(time.DateTime), b.Revision)
-		all = append(all, j.newRemedy(cost+typed, "restore-v3", append([]string{"snapshot=latest"}, vars...)...))
-		if b.ClusterID == j.id && revision > 0 && b.Revision > revision {
-			slices.Reverse(all)
-		}
-	}
-	return all
 }
 
 // initialCluster is the setting of that name with which a new member starts.

@@ -2,6 +2,7 @@ package render
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -53,15 +54,19 @@ var needs = map[check.Need]string{
 }
 
 func (e RepairEnd) describe() string {
-	var todo []string
+	hosts := map[check.Need][]string{}
 	for _, f := range e.Faults {
-		text := needs[f.Need]
-		if len(f.Hosts) > 0 {
-			text += " (" + strings.Join(f.Hosts, ", ") + ")"
+		if f.Need != "" {
+			hosts[f.Need] = append(hosts[f.Need], f.Hosts...)
 		}
-		if f.Need != "" && !slices.Contains(todo, text) {
-			todo = append(todo, text)
+	}
+	var todo []string
+	for _, need := range slices.Sorted(maps.Keys(hosts)) {
+		text := needs[need]
+		if on := slices.Compact(slices.Sorted(slices.Values(hosts[need]))); len(on) > 0 {
+			text += " (" + strings.Join(on, ", ") + ")"
 		}
+		todo = append(todo, text)
 	}
 	switch {
 	case e.Result == RepairPlanned:

@@ -1,0 +1,82 @@
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+)
+
+// adviseRecovery is for a cluster of which too few members have data for a quorum.
+func (j *judge) adviseRecovery(add func(cure string, commands ...string) *Finding) {
+	recoveries := j.listRecoveries(nil)
+	empty := !slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return !h.NoData })
+	switch {
+	case j.Client.API == 2:
+		add("Too few members have their data for a quorum. Continue with the data of one of them.", j.etcdplay("plan", "force-new-cluster-v2", "--var", "survivor=HOST")...).require(NeedData)
+	case len(recoveries) > 0:
+		add("Too few members have their data for a quorum, so starting them does not help. Make a new cluster of the most data that is left.").offer(recoveries...)
+	case empty:
+		add("If the cluster is new, create it. If its hosts or their data were lost, restore a snapshot. These plans change nothing yet.",
+			slices.Concat(j.etcdplay("plan", "bootstrap"), j.etcdplay("plan", "restore-v3", "--var", "snapshot=/PATH"))...).require(NeedData)
+	default:
+		add("No member has a whole database, and the inventory knows no backup. Restore a snapshot from elsewhere. The plan changes nothing yet.",
+			j.etcdplay("plan", "restore-v3", "--var", "snapshot=/PATH")...).require(NeedData)
+	}
+}
+
+// findSurvivor returns the host whose database has the most writes, and their revision; "" if no database is
+// of use. The revision is 0 if it was not read.
+func (j *judge) findSurvivor() (host string, revision int64) {
+	for i := range j.Hosts {
+		h := &j.Hosts[i]
+		d, m := h.evidence().Data, j.memberOn(h.Host)
+		switch {
+		case h.Why != "" || h.NoData:
+		case d == nil && m != nil && j.whyUnusable(*m) == "":
+			if host == "" || m.Revision > revision {
+				host, revision = h.Host, m.Revision
+			}
+		case j.isOwnData(h) && !d.Removed && (d.Whole || d.Locked) && d.Outline != nil && (host == "" || d.Outline.Revision > revision):
+			host, revision = h.Host, d.Outline.Revision
+		}
+	}
+	return host, revision
+}
+
+// listRecoveries returns the ways to a new cluster without the lost hosts, the one that loses least first.
+func (j *judge) listRecoveries(lost []string) (all []Remedy) {
+	if j.Client.API == 2 || len(lost) == len(j.Hosts) {
+		return nil
+	}
+	var vars []string
+	if len(lost) > 0 {
+		vars = append(vars, "lost="+listHosts(lost))
+	}
+	foreign := lists.Filter(j.Hosts, func(h HostFacts) bool { return h.outline() != nil && !j.isOwnData(&h) })
+	if slices.ContainsFunc(foreign, func(h HostFacts) bool { return h.runs() }) {
+		vars = append(vars, "even_if_other=true")
+	}
+	const typed = " That has to be confirmed by typing."
+	survivor, revision := j.findSurvivor()
+	if survivor != "" {
+		own, upTo := slices.Clone(vars), ""
+		if len(foreign) > 0 {
+			own = append(own, "survivor="+survivor)
+		}
+		if revision > 0 {
+			upTo = fmt.Sprintf(", which has revision %d", revision)
+		}
+		all = append(all, j.newRemedy("Writes are lost that are not in the database on "+survivor+upTo+"."+typed, "recover-quorum-v3", own...))
+	}
+	if b := cmp.Or(j.findNewestBackup(j.id), j.findNewestBackup("")); b != nil {
+		cost := fmt.Sprintf("Writes are lost that are not in the backup of %s, which has revision %d.", b.Taken.UTC().Format(time.DateTime), b.Revision)
+		all = append(all, j.newRemedy(cost+typed, "restore-v3", append([]string{"snapshot=latest"}, vars...)...))
+		if b.ClusterID == j.id && revision > 0 && b.Revision > revision {
+			slices.Reverse(all)
+		}
+	}
+	return all
+}
