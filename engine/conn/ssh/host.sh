@@ -265,9 +265,12 @@ fence() {
 # host's clock, or removes it if CLAIM is empty. Prints the clock and the line afterwards.
 # It locks the folder, since a change can hold the other lock for a long time.
 lease() {
-	room
-	exec 9<"$R"
-	flock -w 5 9 || die busy "the lease of the host is locked"
+	# Without the folder there is no line to replace, and a look must not create it.
+	if [ -z "$1" ] || [ -e "$R" ]; then
+		room
+		exec 9<"$R"
+		flock -w 5 9 || die busy "the lease of the host is locked"
+	fi
 	read -r b </proc/sys/kernel/random/boot_id
 	read -r u _ </proc/uptime
 	c='' s=kept

@@ -30,13 +30,20 @@ func Dir() (string, error) {
 }
 
 // Swap is SwapLease of conn.Leaser for the line in the folder dir. It creates the folder
-// if it is missing.
+// if it is missing and old is empty.
 func Swap(ctx context.Context, dir, old, claim string) (conn.Lease, error) {
 	if err := ctx.Err(); err != nil {
 		return conn.Lease{}, err
 	}
 	if strings.Contains(claim, "\n") {
 		return conn.Lease{}, errors.New("the claim has more than one line")
+	}
+	if _, err := os.Stat(dir); old != "" && errors.Is(err, fs.ErrNotExist) { // there is no line, and a look creates nothing
+		now, uptime, err := bootAndUptime()
+		if err != nil {
+			return conn.Lease{}, err
+		}
+		return conn.ParseLease(false, now, uptime, "")
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return conn.Lease{}, err
