@@ -26,15 +26,19 @@ import (
 // A learner accepts no logins, only tokens of a voter. It knows such a token a moment
 // later than the voters, and never one that is older than the learner itself.
 //
+// etcd 3.4 and 3.5 do not accept each other's simple tokens. So each connection keeps the token of
+// its own login, and logs in itself if two tokens of others were refused.
+//
 // Without a quorum no member accepts logins. But a member answers requests about itself
 // without a token, so these are sent without one until there is a login. Since 3.5.28 and
 // 3.6.10 it wants a user for them too: then only a client certificate helps, and a password
 // ends in a withheldError.
 type sharedToken struct {
 	mu    sync.Mutex
-	known bool          // there was a login
-	token string        // "" if authentication is off
-	login chan struct{} // closed when the login that is under way ends; nil if none is
+	known bool              // there was a login
+	token string            // "" if authentication is off
+	own   map[string]string // by the target of the connection that has logged in
+	login chan struct{}     // closed when the login that is under way ends; nil if none is
 }
 
 func (*sharedToken) Close() error { return nil }
@@ -52,7 +56,7 @@ func ForgetLogin(l engine.Look) {
 	t := keptToken(l)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.token, t.known = "", false
+	t.token, t.known, t.own = "", false, nil
 }
 
 // How often a request is sent with one token to a learner that does not know it yet, the
@@ -87,6 +91,7 @@ func (a *access) addToken(ctx context.Context, method string, req, reply any, cc
 		if err = invoke(withToken(ctx, token), method, req, reply, cc, opts...); !isTokenRejected(err) {
 			return err
 		}
+		a.sharedToken.dropOwn(cc, token)
 		switch {
 		case try == triesPerToken*maxTokens, !borrowed && try == maxTokens:
 			return err
@@ -94,6 +99,8 @@ func (a *access) addToken(ctx context.Context, method string, req, reply any, cc
 			if engine.Sleep(ctx, learnerPause) {
 				err = nil
 			}
+		case try >= 2*triesPerToken:
+			token, borrowed, err = a.logIn(ctx, cc)
 		default:
 			token, borrowed, err = a.obtainToken(ctx, cc, &token)
 		}
@@ -117,11 +124,30 @@ func (l *sharedToken) read() (token string, known bool) {
 	return l.token, l.known
 }
 
-// write records the token of a login.
-func (l *sharedToken) write(token string) {
+// write records the token of a login for the connection with this target.
+func (l *sharedToken) write(target, token string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.token, l.known = token, true
+	if l.own == nil {
+		l.own = map[string]string{}
+	}
+	l.token, l.known, l.own[target] = token, true, token
+}
+
+// readOwn returns the token of the last login for a connection; "" if there is none.
+func (l *sharedToken) readOwn(cc *grpc.ClientConn) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.own[cc.Target()]
+}
+
+// dropOwn forgets the token of a connection if it is the one that was refused.
+func (l *sharedToken) dropOwn(cc *grpc.ClientConn, refused string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.own[cc.Target()] == refused {
+		delete(l.own, cc.Target())
+	}
 }
 
 // loginPatience is how long a request waits for the login of another one. The member that was
@@ -191,6 +217,9 @@ func isTokenRejected(err error) bool {
 // another member gave the token.
 func (a *access) obtainToken(ctx context.Context, cc *grpc.ClientConn, not *string) (token string, borrowed bool, err error) {
 	isNew := func(known bool) bool { return known && (not == nil || *not != token) }
+	if token = a.sharedToken.readOwn(cc); token != "" && not == nil {
+		return token, true, nil // a learner's is that of a voter
+	}
 	token, known := a.sharedToken.read()
 	if isNew(known) {
 		return token, true, nil
@@ -199,6 +228,11 @@ func (a *access) obtainToken(ctx context.Context, cc *grpc.ClientConn, not *stri
 	if token, known = a.sharedToken.read(); isNew(known) {
 		return token, true, nil
 	}
+	return a.logIn(ctx, cc)
+}
+
+// logIn returns a new token: of the member, or of a voter if cc leads to a learner.
+func (a *access) logIn(ctx context.Context, cc *grpc.ClientConn) (token string, borrowed bool, err error) {
 	if token, err = a.authenticate(ctx, cc); rpctypes.ErrorDesc(err) == learnerRefusal {
 		token, err = a.tokenFromVoter(ctx, cc, err)
 		borrowed = true
@@ -206,7 +240,7 @@ func (a *access) obtainToken(ctx context.Context, cc *grpc.ClientConn, not *stri
 	if err != nil {
 		return "", borrowed, err
 	}
-	a.sharedToken.write(token)
+	a.sharedToken.write(cc.Target(), token)
 	return token, borrowed, nil
 }
 

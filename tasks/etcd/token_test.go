@@ -90,7 +90,7 @@ func TestLogin(t *testing.T) {
 
 	// A token that the servers have forgotten, or that expired, is replaced; also
 	// that of a change, which was refused with the old one.
-	root.sharedToken.write(before + ".worn")
+	root.sharedToken.token, root.sharedToken.own = before+".worn", nil
 	if list, err := root.readAgreedList(ctx); err != nil || len(list.Members) != 2 {
 		t.Errorf("with a token that no longer counts: %+v, %v", list, err)
 	}
@@ -117,7 +117,7 @@ func TestAwaitLogin(t *testing.T) {
 	for waiting.Load() < 3 {
 		time.Sleep(time.Millisecond)
 	}
-	login.write("shared")
+	login.write("a", "shared")
 	end()
 	all.Wait()
 	if after.Load() != 3 {
