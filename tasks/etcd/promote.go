@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
@@ -200,6 +201,10 @@ func (a *access) awaitLearner(ctx context.Context, id string) (votes bool, err e
 		}
 		a.leader = c.Member(c.Leader)
 		ready := m.CaughtUp()
+		if m.Health == world.Healthy && m.Lacks > 0 { // it does not get them by waiting
+			return false, stopPolling("%s. If the leader has all data, its log does not lead to that data. Then make a new cluster of it: %s",
+				ready.Text, advice.Inline("run", "restore-v3", "--var", "even_if_healthy=true"))
+		}
 		if !ready.Holds {
 			a.look.Say("%s", ready.Text)
 			return false, fmt.Errorf("%s", ready.Text)
