@@ -350,3 +350,12 @@ output "initial_cluster" {
   value       = task.add.initial_cluster
   description = "The initial cluster that the new member was configured with."
 }
+
+output "inventory_members" {
+  value = distinct(concat(
+    [for h in cluster.members : h.name if contains(task.before_health.members[*].host, h.name)],
+    [for m in task.before_health.members : m.host if m.host != ""],
+    [var.new.name],
+  ))
+  description = "The value that members of the cluster must have in the inventory from now on."
+}
