@@ -61,6 +61,12 @@ variable "even_if_other" {
   description = "Go on even if etcd of another cluster runs on hosts of members. It is stopped with the others, and its data is set aside."
 }
 
+variable "even_if_alarm" {
+  type        = bool
+  default     = false
+  description = "End well even if the data has an alarm, so that the new cluster refuses writes. The output alarms then says so."
+}
+
 variable "quarantine" {
   type        = bool
   default     = false
@@ -82,6 +88,7 @@ variable "form_timeout" {
 locals {
   lost      = var.lost[*].name
   reachable = [for h in cluster.members : h if !contains(local.lost, h.name)]
+  hosts     = [for h in local.reachable : h if contains(coalesce(var.hosts, local.reachable)[*].name, h.name)]
 
   # The parent of the data directory.
   above = dirname(cluster.data_dir)
@@ -160,6 +167,23 @@ phase "evidence" {
       "The settings of etcd do not match the inventory: ${join("; ", local.settings_problems)}.",
       "Correct them, or the inventory, first.",
     ])
+  }
+
+  # restore-v3 checks them too, but only after the members were stopped.
+  task "etcd_certificates" "certificates" {
+    on_each   = local.hosts
+    parallel  = length(local.hosts)
+    member    = target.member
+    alone     = length(local.hosts) == 1
+    valid_for = "1h"
+  }
+
+  task "assert" "certificates_fit" {
+    condition = alltrue([for name, r in task.certificates : r.ok])
+    error_message = format(
+      "The certificates do not allow these hosts to run the restored cluster: %s.",
+      join("; ", flatten([for name, r in task.certificates : [for p in r.problems : "${name}: ${p}"]])),
+    )
   }
 
   # The database of a running member is locked, but its log can be read.
@@ -263,6 +287,7 @@ phase "restore" {
       lost                   = var.lost
       hosts                  = var.hosts
       grow                   = var.grow
+      even_if_alarm          = var.even_if_alarm
       quarantine             = var.quarantine
       revision_bump          = var.revision_bump
       form_timeout           = var.form_timeout
@@ -298,6 +323,11 @@ output "watchers" {
 output "space" {
   value       = task.restore.space
   description = "What to do about a database that is larger than etcd's quota; null if it is not."
+}
+
+output "alarms" {
+  value       = task.restore.alarms
+  description = "What to do about alarms that came with the data; null if there are none."
 }
 
 output "boot" {

@@ -79,6 +79,12 @@ variable "even_if_other" {
   description = "Go on even if etcd of another cluster runs on hosts of members. It is stopped with the others, and its data is set aside."
 }
 
+variable "even_if_alarm" {
+  type        = bool
+  default     = false
+  description = "End well even if the data has an alarm, so that the new cluster refuses writes. The output alarms then says so."
+}
+
 variable "quarantine" {
   type        = bool
   default     = false
@@ -409,9 +415,11 @@ phase "evidence" {
 
   # With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the member.
   task "etcd_certificates" "certificates" {
-    on_each  = local.hosts
-    parallel = length(local.hosts)
-    member   = target.member
+    on_each   = local.hosts
+    parallel  = length(local.hosts)
+    member    = target.member
+    alone     = length(local.hosts) == 1
+    valid_for = "1h"
   }
 
   task "assert" "certificates_fit" {
@@ -773,7 +781,10 @@ phase "start" {
     }
 
     postcondition {
-      condition     = self.ok && self.hash_equal && length(self.healthy) == length(local.restored)
+      condition = (
+        (self.ok || var.even_if_alarm && length(self.alarms) > 0)
+        && self.hash_equal && length(self.healthy) == length(local.restored)
+      )
       error_message = "The restored cluster is not healthy: ${join("; ", self.problems)}."
     }
   }
@@ -871,7 +882,9 @@ phase "prove" {
     }
 
     postcondition {
-      condition     = self.ok && length(self.healthy) == length(local.hosts)
+      condition = (
+        (self.ok || var.even_if_alarm && length(self.alarms) > 0) && length(self.healthy) == length(local.hosts)
+      )
       error_message = "The cluster is not healthy after the restore: ${join("; ", self.problems)}."
     }
 
@@ -936,6 +949,14 @@ output "watchers" {
 output "space" {
   value       = local.space == "" ? null : local.space
   description = "What to do about a database that is larger than etcd's quota; null if it is not."
+}
+
+output "alarms" {
+  value = !var.even_if_alarm ? null : length(task.proof.alarms) == 0 ? null : join(" ", [
+    "The cluster refuses writes, because its data has an alarm (${join(", ", task.proof.alarms)}).",
+    "`etcdplay repair` ends it.",
+  ])
+  description = "What to do about alarms that came with the data; null if there are none."
 }
 
 output "boot" {

@@ -65,7 +65,7 @@ func (x *certificateChecker) checkServerSide(ctx context.Context, urls []string)
 		x.found.addProblem("its client URLs are https, but server_tls has no cert_file")
 		return nil
 	}
-	cert, err := x.loadCertificate(ctx, *files.CertFile, files.KeyFile)
+	cert, err := x.loadCertificate(ctx, *files.CertFile, files.KeyFile, true)
 	if err != nil || cert == nil {
 		return err
 	}
@@ -119,8 +119,14 @@ func (x *certificateChecker) checkPeerSide(ctx context.Context, urls []string) e
 		x.found.addProblem("its peer URLs are https, but server_tls has no peer_cert_file")
 		return nil
 	}
-	cert, err := x.loadCertificate(ctx, *files.PeerCertFile, files.PeerKeyFile)
+	cert, err := x.loadCertificate(ctx, *files.PeerCertFile, files.PeerKeyFile, !x.args.Alone)
 	if err != nil || cert == nil {
+		return err
+	}
+	if x.args.Alone {
+		if files.PeerCAFile != nil {
+			_, err = x.loadAuthorities(ctx, *files.PeerCAFile)
+		}
 		return err
 	}
 	cert.checkNames(x, urls, x.args.Domain)

@@ -83,8 +83,8 @@ func (x *certificateChecker) readFile(ctx context.Context, name string) ([]byte,
 }
 
 // loadCertificate reads a certificate and checks its key. It is nil if there is no
-// certificate, which is reported.
-func (x *certificateChecker) loadCertificate(ctx context.Context, name string, key *string) (*certificate, error) {
+// certificate, which is reported. Its dates count only if it isShown to somebody.
+func (x *certificateChecker) loadCertificate(ctx context.Context, name string, key *string, isShown bool) (*certificate, error) {
 	x.found.Files = lists.AppendNew(x.found.Files, name)
 	text, _, err := x.readFile(ctx, name)
 	if err != nil || text == nil {
@@ -94,7 +94,9 @@ func (x *certificateChecker) loadCertificate(ctx context.Context, name string, k
 	if cert == nil {
 		return nil, nil
 	}
-	cert.checkValidity(x)
+	if isShown {
+		cert.checkValidity(x)
+	}
 	if end := cert.leaf.NotAfter; x.found.Expires.IsZero() || end.Before(x.found.Expires) {
 		x.found.Expires = end
 	}

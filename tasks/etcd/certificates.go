@@ -53,6 +53,7 @@ type CertificatesArgs struct {
 	Peers    []string  `play:"peers,url" default:"none" doc:"Peer URLs of running members. The host makes a TLS handshake with each, as its member will."`
 	Domain   *string   `play:"domain" default:"none" doc:"The domain of --discovery-srv, if members find each other by it. Peer certificates have to cover it."`
 	ValidFor *string   `play:"valid_for,duration" default:"24h" doc:"How long the certificates have to remain valid."`
+	Alone    bool      `play:"alone" default:"false" doc:"The member has no peers, so etcd only has to load its files for them."`
 	MaxSkew  *string   `play:"max_skew,duration" default:"10s" doc:"The largest allowed difference between the clocks of the host and of this machine."`
 }
 
