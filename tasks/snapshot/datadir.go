@@ -66,6 +66,9 @@ type Holdings struct {
 	Learners     []string `json:"learners,omitempty"`      // those without a vote
 	Gone         []string `json:"gone,omitempty"`          // the IDs of removed members
 
+	// LogLacksWrites is set if the log has no raft snapshot, and too few entries for the revision of the database.
+	LogLacksWrites bool `json:"log_lacks_writes,omitempty"`
+
 	Outline *Outline `json:"outline,omitempty"` // nil if the database is missing or damaged
 }
 
@@ -76,6 +79,7 @@ type Outline struct {
 	Version  string          `json:"version"` // of the cluster, such as 3.6.0
 	Members  []OutlineMember `json:"members"`
 	LastPut  *etcd.Write     `json:"last_put,omitempty"` // nil if it has no key
+	HasAlarm bool            `json:"has_alarm,omitempty"`
 }
 
 // OutlineMember is an entry of the member list in a database, with the names that it has there.

@@ -158,9 +158,10 @@ func (h *Holdings) readLog(dir string) error {
 	// Each entry between the database and the beginning of the log may have been a write.
 	h.LastWrite = from.GetIndex()
 	ahead := max(int64(from.GetIndex())-int64(h.Applied), 0)
+	highest := int64(1) // revision that the entries can lead to
 	for _, e := range entries {
 		if e.GetType() == 0 && mayRaiseRevision(e.GetData()) {
-			h.LastWrite = e.GetIndex()
+			h.LastWrite, highest = e.GetIndex(), highest+1
 			if e.GetIndex() > h.Applied {
 				ahead++
 			}
@@ -169,6 +170,7 @@ func (h *Holdings) readLog(dir string) error {
 	if h.Whole {
 		h.Ahead = ahead
 	}
+	h.LogLacksWrites = from.GetIndex() == 0 && h.Outline != nil && highest < h.Outline.Revision
 	return nil
 }
 

@@ -49,7 +49,7 @@ func readOutline(file string) (o *Outline) {
 	db, root := openPages(f)
 	buckets := map[string][]byte{}
 	db.visitLeaves(root, 0, func(name, value []byte) bool { buckets[string(name)] = value; return true })
-	o = &Outline{}
+	o = &Outline{Revision: 1} // of a database without keys
 	db.visitBucket(buckets["key"], func(revision, value []byte) bool {
 		o.Revision = max(o.Revision, int64(binary.BigEndian.Uint64(revision)))
 		var kv mvccpb.KeyValue
@@ -76,6 +76,9 @@ func readOutline(file string) (o *Outline) {
 		}
 		return true
 	})
+	if alarms := buckets["alarm"]; alarms != nil {
+		db.visitBucket(alarms, func(_, _ []byte) bool { o.HasAlarm = true; return false })
+	}
 	db.visitBucket(buckets["members"], func(id, value []byte) bool {
 		var m OutlineMember
 		if json.Unmarshal(value, &m) != nil {

@@ -67,11 +67,11 @@ func (s remains) mayBecomeClear() bool {
 	return s.quorumState() == world.NoLeader || s.quorumState() == world.QuorumUnknown && restarted
 }
 
-// markUnstarted counts a member as down that has never started, has no host in the inventory that could prove
-// more, and accepts no connection at its peer URLs.
+// markUnstarted counts a member as down that has never started, is on none of the hosts that are read,
+// and accepts no connection at its peer URLs.
 func (s remains) markUnstarted(ctx context.Context, l engine.Look) {
 	for i, m := range s.Cluster.Members {
-		if m.Name == "" && m.Host == "" && l.Dial != nil {
+		if m.Name == "" && !slices.Contains(l.Cluster.Members, m.Host) && l.Dial != nil {
 			if at, _, err := findListener(ctx, l.Dial, m.PeerURLs); at == "" && err == nil {
 				s.Cluster.Members[i].Standing = world.Down
 			}
