@@ -143,6 +143,42 @@ func TestDiagnosis(t *testing.T) {
 				f.examine(2).Cluster, f.Client.ID, f.Cluster.Members = "c2", "c1", f.Cluster.Members[:2]
 			}, want: "data c",
 		},
+		"the survivor has an alarm": {
+			change: func(f *Facts) { d := f.cutPower(); damage(d[0]); damage(d[1]); d[2].Outline.HasAlarm = true }, want: "recover-quorum-v3 even_if_alarm=true",
+		},
+		"the only whole database is that of a member that began anew": {
+			change: func(f *Facts) {
+				d := f.cutPower()
+				damage(d[0])
+				damage(d[1])
+				setProgress(d[2], 3, 1)
+				f.wait(2)
+				f.addBackup(30)
+			},
+			want: "restore-v3 snapshot=latest",
+		},
+		"it serves from an empty directory, beside its data": {
+			members: 1, change: func(f *Facts) { f.Hosts[0].otherDataDir, f.Hosts[0].leftData = "x", true }, want: "settings a",
+		},
+		"only the inventory has another data directory": {change: func(f *Facts) { f.Hosts[0].otherDataDir = "x" }},
+		"the same, and a member is damaged": {
+			change: func(f *Facts) { f.Hosts[0].otherDataDir = "x"; damage(f.fail(1)) }, want: "replace-member failed=b; settings a",
+		},
+		"two logs are damaged, one of them at a new address": {
+			change: func(f *Facts) {
+				for _, d := range f.cutPower()[1:] {
+					d.Problem, d.LogReadable, d.Member, d.Cluster = "cannot read the log", false, "", ""
+				}
+				f.InventoryHosts[2].Member.PeerURLs = []string{"https://10.0.0.13:2380"}
+			},
+			want: "recover-quorum-v3",
+		},
+		"a member is damaged, and the log of the leader was cut": {
+			change: func(f *Facts) { damage(f.fail(1)); f.Hosts[0].logLacksWrites = true }, want: "restore-v3 even_if_healthy=true; replace-member failed=b",
+		},
+		"a listed host is off, and has no member": {
+			change: func(f *Facts) { f.Cluster.Members, f.Hosts[2].Why = f.Cluster.Members[:2], noAnswer }, want: "host c",
+		},
 		"restored by a run, which could not write the inventory": {
 			members: 1, change: func(f *Facts) {
 				f.cutPower()[0].Cluster, f.Client.ID = "c2", "c1"
@@ -202,7 +238,7 @@ func TestDiagnosis(t *testing.T) {
 		},
 		"the survivor has less than the backup": {
 			change: func(f *Facts) { d := f.cutPower(); damage(d[0]); damage(d[1]); f.wait(2); f.addBackup(70) },
-			want:   "restore-v3 snapshot=latest; recover-quorum-v3",
+			want:   "restore-v3 snapshot=latest",
 		},
 		"the only member is damaged": {members: 1, change: func(f *Facts) { damage(f.cutPower()[0]); f.addBackup(30) }, want: "restore-v3 snapshot=latest"},
 		"and there is no backup":     {members: 1, change: func(f *Facts) { damage(f.cutPower()[0]) }, want: "data"},

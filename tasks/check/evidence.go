@@ -52,12 +52,20 @@ func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, host
 		h := &hosts[i]
 		m := c.OnHost(h.Host)
 		serves := c.Known && m != nil && m.Health == world.Healthy
-		if h.Why != "" || h.Manager != "" || h.start == nil || serves && !doubted {
+		// The log of the leader matters if a member may have to join, or if it is too short for the revision.
+		sendsLog := serves && m.ID == c.Leader && !o.SkipData && (c.Budget().Healthy < len(hosts) || uint64(m.Revision) > m.Applied)
+		if h.Why != "" || h.Manager != "" || h.start == nil || serves && !doubted && !sendsLog {
 			continue
 		}
 		r, err := look.At(ctx, h.Host)
 		if err != nil {
 			continue // it was read a moment ago, and the next check says why
+		}
+		if sendsLog {
+			all.Go(func() { h.logLacksWrites = lacksWritesInLog(ctx, r, h) })
+		}
+		if serves && !doubted {
+			continue
 		}
 		e := &Evidence{}
 		h.Evidence = e
@@ -78,6 +86,17 @@ func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, host
 			})
 		}
 	}
+}
+
+// lacksWritesInLog reads the data of a leader, unless it has a raft snapshot. Until the first one, a new member
+// gets nothing but the log. A restored cluster has one from its beginning.
+func lacksWritesInLog(ctx context.Context, r conn.Reader, h *HostFacts) bool {
+	files, err := r.ReadDir(ctx, path.Join(h.DataDir, "member/snap"))
+	if err != nil || slices.ContainsFunc(files, func(f conn.Info) bool { return path.Ext(f.Path) == ".snap" }) {
+		return false
+	}
+	d := readData(ctx, r, h)
+	return d != nil && d.LogLacksWrites
 }
 
 // readData reads log and database of a host; nil if that is not possible.

@@ -51,11 +51,13 @@ type HostFacts struct {
 	// Evidence is read if no member serves on the host, or the cluster may be the wrong one; else it is nil.
 	Evidence *Evidence
 
-	start        *etcdunit.Start // nil if the unit starts nothing
-	pid          int
-	more         *hostDetails // see details
-	exitCode     int          // of its last process
-	otherDataDir string       // how the settings differ from the inventory in the data directory; "" if they do not
+	start          *etcdunit.Start // nil if the unit starts nothing
+	pid            int
+	more           *hostDetails // see details
+	exitCode       int          // of its last process
+	otherDataDir   string       // how the settings differ from the inventory in the data directory; "" if they do not
+	leftData       bool         // they do, and the inventory's data directory has data
+	logLacksWrites bool         // see snapshot.Holdings; read only of the leader, and only if there is a reason
 }
 
 // hostDetails are the facts that are lists. They are apart so that HostFacts can be compared.
@@ -244,6 +246,10 @@ func (h *HostFacts) readUnit(ctx context.Context, r conn.Reader, c engine.Cluste
 		}
 	}
 	h.start, h.otherDataDir = &start, start.DataDirConflict(c)
+	if h.otherDataDir != "" {
+		_, err := r.Stat(ctx, path.Join(c.DataDir, "member"))
+		h.leftData = err == nil
+	}
 	peerURLs, _ := start.Setting("initial-advertise-peer-urls")
 	h.details().advertised = strings.Split(peerURLs.Value, ",")
 	h.ForcesNew, _ = start.ForcesNewCluster()

@@ -120,6 +120,15 @@ func (j *judge) listStoredMembers() (members []world.Member) {
 		}
 		members = append(members, m)
 	}
+	// A host with a new address and a damaged log shows its member only by the name.
+	for i, m := range members {
+		for _, h := range j.InventoryHosts {
+			d := j.hostFacts(h.Name).evidence().Data
+			if m.Host == "" && m.Name == cmp.Or(h.Member.Name, h.Name) && d != nil && d.Member == "" && (&world.Cluster{Members: members}).OnHost(h.Name) == nil {
+				members[i].Host = h.Name
+			}
+		}
+	}
 	return members
 }
 

@@ -60,6 +60,7 @@ func Judge(f Facts) Report {
 		j.judgeClocks()
 		j.judgeBackups()
 	}
+	j.judgeDataDirs()
 	j.judgeRuns()
 	for i := range j.findings {
 		j.completeCommands(&j.findings[i])
@@ -125,6 +126,8 @@ func (j *judge) verdict(worst Level) string {
 		return name + " does not answer at these endpoints, but another cluster does."
 	case !c.Known && c.ID != "":
 		return name + " is more than one cluster."
+	case !c.Known && len(j.Hosts) > 0 && !slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return !h.isIdle() }):
+		return name + " is down: etcd runs on none of its hosts."
 	case !c.Known:
 		return name + " does not answer, so its state cannot be told."
 	}

@@ -156,7 +156,7 @@ func (j *judge) replaceMember(m world.Member) Remedy {
 
 // restorePresent returns the remedy that makes a new cluster of a snapshot of the one that serves.
 func (j *judge) restorePresent() Remedy {
-	return j.newRemedy("Clients are stopped meanwhile, and what they write after the snapshot is lost. It has to be confirmed by typing.", "restore-v3", "even_if_healthy=true")
+	return j.newRecovery("Clients are stopped meanwhile, and what they write after the snapshot is lost. It has to be confirmed by typing.", "restore-v3", "even_if_healthy=true")
 }
 
 // replaceMachine returns the remedy for a member whose machine is lost.

@@ -60,7 +60,7 @@ const costsLaterWrites = "Clients are stopped meanwhile, and what they have writ
 
 // restoreDatabase returns the remedy that replaces the cluster that serves by the database on a host.
 func (j *judge) restoreDatabase(h *HostFacts) Remedy {
-	return j.newRemedy(costsLaterWrites, "restore-v3",
+	return j.newRecovery(costsLaterWrites, "restore-v3",
 		"snapshot="+path.Join(h.DataDir, "member/snap/db"), "snapshot_on="+h.Host, "snapshot_from_data_dir=true", "even_if_healthy=true")
 }
 
@@ -93,6 +93,7 @@ func (j *judge) judgeHistory() {
 		return
 	}
 	j.judgeOrigin()
+	j.judgeLeaderLog()
 	revision, _ := j.findProgress()
 	most, cause := revision, ""
 	var restore Remedy
@@ -114,6 +115,15 @@ func (j *judge) judgeHistory() {
 	if cause != "" {
 		j.add(Critical, "data-went-back", wholeCluster, fmt.Sprintf("The cluster has lost writes: it is at revision %d, but %s has revision %d.", revision, cause, most),
 			"Restore the cluster from that. If it was set back on purpose, make a new backup, and replace the members that are down.").offer(restore)
+	}
+}
+
+// judgeLeaderLog is for a leader that was started on a log that had lost entries, beside a whole database.
+func (j *judge) judgeLeaderLog() {
+	if i := slices.IndexFunc(j.Hosts, func(h HostFacts) bool { return h.logLacksWrites }); i >= 0 {
+		j.add(Critical, "log-incomplete", j.Hosts[i].Host,
+			"The log of the leader, on "+j.Hosts[i].Host+", lacks writes that its database has. A member that joins would not get them.",
+			"Make a new cluster of the present data.").offer(j.restorePresent())
 	}
 }
 

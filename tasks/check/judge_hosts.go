@@ -2,6 +2,7 @@ package check
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -97,6 +98,23 @@ func (j *judge) judgeDeletedData(h *HostFacts, m world.Member) {
 		return
 	}
 	j.add(Critical, "next-start-fails", h.Host, cause, "Do not restart it. Restore the cluster from a snapshot that is taken now.").offer(j.restorePresent())
+}
+
+// judgeDataDirs is for members that serve from another data directory than the inventory's. No playbook
+// moves their data, so this counts with any other fault, and comes after those.
+func (j *judge) judgeDataDirs() {
+	broken := slices.ContainsFunc(j.findings, Finding.IsFault)
+	for _, h := range j.Hosts {
+		if m := j.Cluster.OnHost(h.Host); m == nil || m.Health != world.Healthy || h.otherDataDir == "" || !broken && !h.leftData {
+			continue
+		}
+		cause, cure := fmt.Sprintf("On %s, %s.", h.Host, h.otherDataDir), "Correct the inventory, or that setting."
+		if h.leftData {
+			cause += " That directory has data too."
+			cure = "If etcd was started on the wrong one, correct that setting, and restart it. Otherwise correct the inventory."
+		}
+		j.add(Warning, "data-dir-differs", h.Host, cause, cure).require(NeedSettings, h.Host)
+	}
 }
 
 // judgeInitialState is for settings that still call the cluster new. etcd notices that

@@ -106,7 +106,9 @@ func (j *judge) judgeInventory() {
 	var retired []string
 	for _, name := range j.listStrangers() {
 		h := j.hostFacts(name)
-		if h == nil || h.Why != "" || h.Manager != "" || j.isRetired(h) || !j.hasQuorum() {
+		// If the cluster has as many members as the inventory, a host that cannot be read has a successor.
+		missed := h != nil && h.Why != "" && len(j.members) < len(j.InventoryHosts)
+		if h == nil || h.Manager != "" || !j.hasQuorum() || !missed && (h.Why != "" || j.isRetired(h)) {
 			retired = append(retired, name)
 			continue
 		}
@@ -121,6 +123,12 @@ func (j *judge) judgeInventory() {
 		}
 		join := j.newRemedy(costsACopy, "join-member", vars...)
 		switch backup := j.findNewestBackup(""); {
+		case missed:
+			cause += " Its host cannot be read: " + h.Why + "."
+			f := add(obstacle.cure+" If it was removed on purpose, remove it from members in the inventory instead.", obstacle.commands...).require(NeedHost, name)
+			if j.spare() != "HOST" {
+				f.offer(j.newRemedy("Only if the machine is lost for good: the spare becomes a member.", "scale", "new="+j.spare()).leaveToPerson())
+			}
 		case j.findHolder(h) != nil:
 			add("Run " + h.HeldBy + " has stopped etcd there, and is still open. Continue it.").offer(j.continueRun(*j.findHolder(h))...)
 		case j.isAhead(h):

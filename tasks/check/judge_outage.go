@@ -119,9 +119,7 @@ func (j *judge) adviseAfterStart(f *Finding, starts []world.Member, obstacles []
 	failing := false
 	for _, name := range hostsOf(starts) {
 		h := j.hostFacts(name)
-		if need := h.suspectNeed(); need != "" && cmp.Or(f.Need, need) == need {
-			f.require(need, append(f.Hosts, name)...)
-		}
+		f.requireSuspected(h)
 		failing = failing || h.Failure != "" || h.Loops
 	}
 	if failing && f.Need == "" && len(obstacles) == 0 {
@@ -137,9 +135,7 @@ func (j *judge) adviseResume(run RunFacts, o outage, obstacles []*HostFacts, add
 	}
 	f := add("Continue run " + run.ID + ", which has stopped them: it starts the members when their data is right.").offer(j.continueRun(run)...)
 	for _, h := range j.Hosts {
-		if need := h.suspectNeed(); need != "" && cmp.Or(f.Need, need) == need {
-			f.require(need, append(f.Hosts, h.Host)...)
-		}
+		f.requireSuspected(&h)
 	}
 	if len(obstacles) > 0 && f.Need == "" { // the run may have been told that they are lost
 		f.require(NeedHost, lists.Map(obstacles, func(h *HostFacts) string { return h.Host })...)
@@ -191,7 +187,11 @@ func (j *judge) adviseBlocked(o outage, obstacles []*HostFacts, add func(cure st
 	}
 	switch managed := slices.IndexFunc(j.Hosts, func(h HostFacts) bool { return h.Manager != "" }); {
 	case len(unread) > 0:
-		f := add("Look whether the hosts that cannot be read are off, cut off or overloaded, and start them again.", commands...).require(NeedHost, unread...)
+		cure := "Look whether the hosts that cannot be read are off, cut off or overloaded, and start them again."
+		if len(unread) == len(j.Hosts) {
+			cure += " If none will ever come back, write other hosts into members in the inventory. The next check then says how to restore a backup there."
+		}
+		f := add(cure, commands...).require(NeedHost, unread...)
 		for _, r := range j.listRecoveries(unread) {
 			r.Cost = "Only if " + list(unread) + " will never come back: " + strings.ToLower(r.Cost[:1]) + r.Cost[1:]
 			f.offer(r.leaveToPerson())

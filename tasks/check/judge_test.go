@@ -89,6 +89,7 @@ func TestJudge(t *testing.T) {
 				f.Hosts[0].State = "failed"
 			},
 			want: "critical unreachable cluster", cause: "No endpoint answers. On the hosts: a (etcd.service has failed).", command: "etcdplay run start-member --var hosts=a",
+			verdict: "etcd prod is down: etcd runs on none of its hosts.",
 		},
 		"silent, and no host has data": {
 			members: 1,

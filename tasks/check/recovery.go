@@ -69,14 +69,24 @@ func (j *judge) listRecoveries(lost []string) (all []Remedy) {
 		if revision > 0 {
 			upTo = fmt.Sprintf(", which has revision %d", revision)
 		}
-		all = append(all, j.newRemedy("Writes are lost that are not in the database on "+survivor+upTo+"."+typed, "recover-quorum-v3", own...))
+		all = append(all, j.newRecovery("Writes are lost that are not in the database on "+survivor+upTo+"."+typed, "recover-quorum-v3", own...))
 	}
 	if b := cmp.Or(j.findNewestBackup(j.id), j.findNewestBackup("")); b != nil {
 		cost := fmt.Sprintf("Writes are lost that are not in the backup of %s, which has revision %d.", b.Taken.UTC().Format(time.DateTime), b.Revision)
 		all = append(all, j.newRemedy(cost+typed, "restore-v3", append([]string{"snapshot=latest"}, vars...)...))
 		if b.ClusterID == j.id && revision > 0 && b.Revision > revision {
-			slices.Reverse(all)
+			all[0].Cost = "Only if the backup cannot be used. " + all[0].Cost
+			all = []Remedy{all[1], all[0].leaveToPerson()}
 		}
 	}
 	return all
+}
+
+// newRecovery is newRemedy for a playbook that makes a new cluster of present data. An alarm in that data
+// is left to a later step, which needs the new ID in the inventory, and so a run that has ended well.
+func (j *judge) newRecovery(cost, playbook string, vars ...string) Remedy {
+	if len(j.Cluster.Alarms) > 0 || slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.outline() != nil && h.outline().HasAlarm }) {
+		vars = append(vars, "even_if_alarm=true")
+	}
+	return j.newRemedy(cost, playbook, vars...)
 }

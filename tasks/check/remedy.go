@@ -65,6 +65,13 @@ func (f *Finding) require(need Need, hosts ...string) *Finding {
 	return f
 }
 
+// requireSuspected adds the need that the last end of etcd on a host points to, unless the finding has another.
+func (f *Finding) requireSuspected(h *HostFacts) {
+	if need := h.suspectNeed(); need != "" && (f.Need == "" || f.Need == need) {
+		f.require(need, append(f.Hosts, h.Host)...)
+	}
+}
+
 // passes says that the finding may end by itself within seconds.
 func (f *Finding) passes() *Finding {
 	f.Passing = true
