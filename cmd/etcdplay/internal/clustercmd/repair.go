@@ -63,8 +63,7 @@ type repair struct {
 	cluster   string            // its name
 	request   operation.Request // what all steps have in common
 
-	steps     int             // that were run
-	ran       []string        // their commands
+	ran       []string        // the commands of the steps that were run
 	refused   []string        // commands whose plan has failed since the last step
 	open      map[string]bool // the runs that were open at the first check
 	rejoining []string        // see check.Options
@@ -88,13 +87,14 @@ func (r *repair) run() (err error) {
 		if slices.ContainsFunc(report.Findings, func(f check.Finding) bool { return f.Code == "run-at-work" && f.Level > check.Note }) {
 			return &runs.LockedError{Cluster: r.cluster}
 		}
-		if isRun, err := r.runStep(report); err != nil {
+		refused := len(r.refused)
+		switch isRun, err := r.runStep(report); {
+		case err != nil:
 			return err
-		} else if !isRun {
-			return r.finish(report, false)
-		}
-		if r.request.Dry {
+		case isRun && r.request.Dry:
 			return r.finish(report, true)
+		case !isRun && len(r.refused) == refused: // else a plan has failed, perhaps since the cluster has changed
+			return r.finish(report, false)
 		}
 	}
 }
@@ -158,12 +158,12 @@ func (r *repair) wasTried(remedy check.Remedy) bool {
 // runStep runs the best remedy whose plan holds, and reports whether there was one. A run that fails
 // is a step too: the next check shows what it has left. The error ends the repair.
 func (r *repair) runStep(report check.Report) (isRun bool, err error) {
-	for r.steps < mostSteps {
+	for len(r.ran) < mostSteps {
 		found, remedy, ok := report.ChooseRemedy(r.wasTried)
 		if !ok {
 			break
 		}
-		r.ui.Result(r.ui.Screen.Paint.RepairStep(r.steps+1, remedy, r.ui.Screen.Width), render.RepairStepRecord(r.steps+1, found, remedy))
+		r.ui.Result(r.ui.Screen.Paint.RepairStep(len(r.ran)+1, remedy, r.ui.Screen.Width), render.RepairStepRecord(len(r.ran)+1, found, remedy))
 		err := r.playRemedy(remedy)
 		switch code := exit.Diagnose(err).Code; {
 		case r.declined, errors.Is(err, operation.ErrUnconfirmed), !slices.Contains([]int{runs.ExitOK, runs.ExitFailed, runs.ExitRefused, runs.ExitUnreachable}, code):
@@ -176,7 +176,7 @@ func (r *repair) runStep(report check.Report) (isRun bool, err error) {
 		}
 		r.ui.ReportError(err)
 		if !r.request.Dry {
-			r.steps, r.ran, r.refused = r.steps+1, append(r.ran, remedy.Command), nil
+			r.ran, r.refused = append(r.ran, remedy.Command), nil
 			r.rejoining = append(r.rejoining, remedy.Rejoins...)
 			r.ui.Result("\n")
 		}
@@ -235,7 +235,7 @@ func (r *repair) finish(report check.Report, planned bool) error {
 	case slices.ContainsFunc(faults, func(f check.Finding) bool { return f.Need != "" }):
 		result = render.RepairPerson
 	}
-	end := render.RepairEnd{Result: result, Steps: r.steps, Faults: faults}
+	end := render.RepairEnd{Result: result, Steps: len(r.ran), Faults: faults}
 	r.ui.Result(r.ui.Screen.Paint.RepairEnd(end, r.ui.Screen.Width), end.Record())
 	if result == render.RepairPerson || result == render.RepairStuck {
 		return exit.With(runs.ExitFailed)
