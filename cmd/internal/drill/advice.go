@@ -108,8 +108,31 @@ func (d *Drill) meetNeeds(ctx context.Context, findings []finding) error {
 			return d.typeRemedy(ctx, f.Remedies[i])
 		}
 	}
+	if slices.ContainsFunc(choices, func(f finding) bool { return len(f.Hosts) == d.members && !slices.Contains(d.result.Needs, needHosts) }) {
+		return d.listSpares(ctx)
+	}
 	d.breach(End, "repair asks for a person, but names nothing that one can do: %s", codes(findings))
 	return nil
+}
+
+// needHosts stands in Result.Needs if all machines of the members are lost.
+const needHosts = "other hosts"
+
+// listSpares writes the machines that are left into the inventory, in place of the members.
+func (d *Drill) listSpares(ctx context.Context) error {
+	hosts, err := d.site.Hosts(ctx)
+	if err != nil {
+		return err
+	}
+	var left []string
+	for _, h := range hosts {
+		if !slices.Contains(d.lostHosts(), h.Name) {
+			left = append(left, h.Name)
+		}
+	}
+	d.Logf("a person writes %v into the inventory", left)
+	d.result.Needs = append(d.result.Needs, needHosts)
+	return d.site.ListMembers(left)
 }
 
 // meets returns the hosts of a fault on which the finding asks for what the fault needs.

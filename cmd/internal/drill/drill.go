@@ -32,6 +32,8 @@ type Site interface {
 	Start(ctx context.Context, host string) error
 	// Mend does what the fault needs a person to do on its hosts, and no more.
 	Mend(ctx context.Context, f Fault) error
+	// ListMembers makes these hosts the members in the inventory.
+	ListMembers(hosts []string) error
 }
 
 // Host is one machine. The judge connects to no other addresses than those of hosts.

@@ -49,6 +49,10 @@ var sample = []string{
 	"seed=374219 members=3 release=3.6 debian=false tls=true auth=false id=true cut=false faults=peer-key-missing@3",
 	"seed=972801 members=1 release=3.6 debian=false tls=false auth=false id=true cut=true faults=masked@1",
 	"seed=784475 members=3 release=3.6 debian=false tls=false auth=true id=true cut=false faults=log-missing@2",
+	"seed=169 members=1 release=3.7 debian=false tls=true auth=false id=true cut=true faults=log-garbage@1+peer-certificate-wrong-use@1",
+	"seed=279 members=3 release=3.4 debian=false tls=false auth=false id=false cut=false faults=log-cut@1,2,3+database-garbage@2",
+	"seed=295 members=1 release=3.6 debian=true tls=false auth=false id=true cut=false faults=host-lost@1",
+	"seed=5 members=1 release=3.6 debian=false tls=false auth=false id=true cut=false faults=alarm-nospace@1+voter-never-started@1",
 }
 
 // TestSample: all rules hold in the sample, or in the one drill that $ETCDPLAY_DRILL describes.

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -230,4 +231,13 @@ func (s *site) Start(ctx context.Context, host string) error { return s.sandbox(
 
 func (s *site) Mend(ctx context.Context, f drill.Fault) error {
 	return s.sandbox(ctx, "wreck", strings.Join(f.Hosts, ","), "--how", f.Kind, "--undo")
+}
+
+func (s *site) ListMembers(hosts []string) error {
+	text, err := os.ReadFile(s.path("inventory.hcl"))
+	if err != nil {
+		return err
+	}
+	text = regexp.MustCompile(`(?m)^(  members +=) .*`).ReplaceAll(text, []byte(`$1 ["`+strings.Join(hosts, `", "`)+`"]`))
+	return os.WriteFile(s.path("inventory.hcl"), text, 0o600)
 }

@@ -232,3 +232,7 @@ func (s labSite) shell(name, command string) error {
 	}
 	return err
 }
+
+func (labSite) ListMembers([]string) error {
+	return errors.New("no fault of the lab loses all machines")
+}

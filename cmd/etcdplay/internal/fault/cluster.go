@@ -39,6 +39,9 @@ func fillDatabase(ctx context.Context, s *scene) error {
 	if err := s.takeAllMembers(ctx, runs); err != nil {
 		return err
 	}
+	if err := s.each(ctx, keepsMembers); err != nil {
+		return err
+	}
 	if _, err := s.write(ctx, 1); err != nil {
 		return err
 	}
@@ -79,4 +82,16 @@ func enableDowngrade(ctx context.Context, s *scene) error {
 		}
 		return err
 	})
+}
+
+// keepsMembers refuses a host whose restart would split the cluster.
+func keepsMembers(ctx context.Context, h *host) error {
+	c, err := h.settings(ctx)
+	if err != nil {
+		return err
+	}
+	if at, _ := c.Start().ForcesNewCluster(); at != "" {
+		return unfit("a restart of %s would make a new cluster", h.Name)
+	}
+	return nil
 }

@@ -20,7 +20,7 @@ func processFaults() []Fault {
 		{Kind: "masked", Summary: "etcd is stopped, and its unit is masked", requires: []step{hasData, isEnabled}, apply: each(halt, mask)},
 		{Kind: "disabled", Summary: "etcd runs, but does not start at the next boot", requires: []step{hasData, isEnabled}, apply: each(disable)},
 		{Kind: "frozen", Summary: "the process of etcd is stopped by SIGSTOP", requires: []step{runs}, apply: each(signal(syscall.SIGSTOP))},
-		{Kind: "port-taken", Summary: "another program listens on the port for clients", Need: "network", requires: []step{runs}, apply: offline(takePort), undo: freePort},
+		{Kind: "port-taken", Summary: "another program listens on the port for clients, until the next boot", Need: "network", requires: []step{runs}, apply: offline(takePort), undo: freePort},
 		{Kind: "host-off", Summary: "the host is switched off", Need: "host", apply: each(switchOff), undo: switchOn},
 		{Kind: "host-lost", Summary: "the host is gone for good, with its data", Need: "host", Lost: true, apply: each(disable, switchOff, remove("."))},
 	}
@@ -72,15 +72,16 @@ func signal(sig syscall.Signal) step {
 // webUnit is the unit of the program that takes the port.
 const webUnit = "web.service"
 
+// takePort does not enable its unit: at a boot, chance would decide which program gets the port.
 func takePort(ctx context.Context, h *host) error {
 	address := net.JoinHostPort(h.Address, strconv.Itoa(h.ClientPort))
 	program := strings.ReplaceAll(h.scene.Sandbox.Program(), "%", "%%")
-	text := fmt.Sprintf("[Service]\nExecStart=%q sandbox listen %s\n\n[Install]\nWantedBy=multi-user.target\n", program, address)
+	text := fmt.Sprintf("[Service]\nExecStart=%q sandbox listen %s\n", program, address)
 	if err := os.WriteFile(h.path(unitDir+webUnit), []byte(text), 0o644); err != nil {
 		return err
 	}
 	err := h.systemctl(ctx, func(units conn.Units, _ string) error {
-		return errors.Join(units.Enable(ctx, webUnit), units.Start(ctx, webUnit, true))
+		return errors.Join(units.Reload(ctx), units.Start(ctx, webUnit, true))
 	})
 	if err != nil {
 		return err
@@ -99,7 +100,7 @@ func freePort(ctx context.Context, h *host) error {
 		return nil
 	}
 	return h.systemctl(ctx, func(units conn.Units, _ string) error {
-		return errors.Join(units.Stop(ctx, webUnit), os.RemoveAll(h.path(wantsDir+webUnit)), os.Remove(h.path(unitDir+webUnit)), units.Reload(ctx))
+		return errors.Join(units.Stop(ctx, webUnit), os.Remove(h.path(unitDir+webUnit)), units.Reload(ctx))
 	})
 }
 

@@ -124,11 +124,18 @@ func (s *scene) write(ctx context.Context, count int) (string, error) {
 	if err := s.connect(ctx); err != nil {
 		return "", err
 	}
+	// The keys are new, or this would overwrite what an earlier fault has changed.
+	counting, cancel := context.WithTimeout(ctx, electionTime)
+	defer cancel()
+	earlier, err := s.client.Get(counting, keyPrefix, clientv3.WithPrefix(), clientv3.WithCountOnly())
+	if err != nil {
+		return "", unfit("the cluster does not serve: %v", err)
+	}
 	var value string
-	for i := range count {
+	for i := range int64(count) {
 		value = rand.Text()
 		ctx, cancel := context.WithTimeout(ctx, electionTime)
-		_, err := s.client.Put(ctx, fmt.Sprint(keyPrefix, i), value)
+		_, err := s.client.Put(ctx, fmt.Sprint(keyPrefix, earlier.Count+i), value)
 		cancel()
 		if err != nil {
 			return "", unfit("the cluster takes no writes: %v", err)
