@@ -99,6 +99,7 @@ phase "survey" {
     on_each  = var.hosts
     parallel = length(var.hosts)
     member   = target.member
+    alone    = length(cluster.members) == 1
   }
 
   task "assert" "certificates_fit" {
