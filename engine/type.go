@@ -193,6 +193,7 @@ type Look struct {
 	Host    conn.Reader // the task's host; nil for a task that has none
 	Cluster Cluster
 	RunID   string
+	Task    string // its address; "" in a plan
 	// StateDir is the folder of etcdplay's own on the machine that it runs on: absolute, and
 	// perhaps not there yet. It is "" for a command that has none.
 	StateDir string

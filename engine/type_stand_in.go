@@ -13,6 +13,11 @@ type Reach struct {
 	Does  string   // such as "runs a command"; "" if it does nothing of that kind
 	Paths []string // what it writes, if it runs on the machine that etcdplay runs on
 	Asked bool     // the author has asked that it runs in a rehearsal all the same
+	// Replaceable says that the task reaches out only by commands on its host, and by requests to its
+	// arguments of the kind url. A scenario then runs it, and answers these itself.
+	Replaceable bool
+	// Replaced says that this is arranged. Only WithDetour sets it.
+	Replaced bool
 }
 
 // ReachOf is the reach with these arguments, which need not be known.
@@ -24,13 +29,16 @@ func (t *Type) ReachOf(args cty.Value) Reach {
 }
 
 // StandIn returns a copy of the type that reads nothing and changes nothing. Its results are empty,
-// or those that the arguments alone give. What Around has added stays.
+// or those that the arguments alone give. What Around or WithDetour has added stays.
 func (t *Type) StandIn() *Type {
 	c := *t
 	c.Surveyed, c.Volatile = false, false
-	if around, ok := t.impl.(applyAround); ok {
-		c.impl = applyAround{standIn{around.taskImpl, t.Opaque}, around.around}
-	} else {
+	switch outer := t.impl.(type) {
+	case applyAround:
+		c.impl = applyAround{standIn{outer.taskImpl, t.Opaque}, outer.around}
+	case detoured:
+		c.impl = detoured{standIn{outer.taskImpl, t.Opaque}, outer.detour}
+	default:
 		c.impl = standIn{t.impl, t.Opaque}
 	}
 	return &c

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,7 +18,7 @@ import (
 // means text that is left out: alone on a line for any lines, within a line for the rest of a
 // word or a path. A block that begins with a comment with a file's name is that file.
 func TestDocs(t *testing.T) {
-	for page, commands := range map[string]int{"README.md": 5, "docs/guide.md": 5, "docs/playbooks.md": 7, "docs/inventory.md": 0, "docs/backups.md": 0, "docs/changes.md": 6} {
+	for page, commands := range map[string]int{"README.md": 5, "docs/guide.md": 5, "docs/playbooks.md": 7, "docs/inventory.md": 0, "docs/backups.md": 0, "docs/changes.md": 6, "docs/testing.md": 1} {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
 			typePage(t, page, commands)
@@ -50,7 +52,7 @@ func typePage(t *testing.T, document string, least int) {
 		if err := os.WriteFile(path, []byte(block), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		if strings.HasPrefix(block, "inventory ") {
+		if strings.HasPrefix(block, "inventory ") || strings.HasPrefix(block, "# inventory.hcl\n") {
 			if _, ds := inventory.Load(path, []byte(block)); len(ds) > 0 {
 				t.Errorf("the inventory in %s: %v", document, ds)
 			}
@@ -61,12 +63,13 @@ func typePage(t *testing.T, document string, least int) {
 			t.Errorf("the playbook in %s is not formatted:\n%s", document, out)
 		}
 	}
-	for _, block := range append(fenced(string(text), "yaml"), fenced(string(text), "hcl")...) {
+	for _, block := range slices.Concat(fenced(string(text), "yaml"), fenced(string(text), "hcl"), fenced(string(text), "txtar")) {
 		name, _, _ := strings.Cut(strings.TrimPrefix(block, "# "), "\n")
 		if !strings.HasPrefix(block, "# ") {
 			continue
 		}
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(block), 0o644); err != nil {
+		path := filepath.Join(dir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(block), 0o644)); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -89,6 +89,7 @@ var layers = []layer{
 	{path: inner + "fault", ours: libraries, others: []string{"go.etcd.io/etcd/api/v3", "go.etcd.io/etcd/client/v3", "golang.org/x/mod", "golang.org/x/sync"}},
 	{path: inner + "sandboxcmd", ours: append([]string{inner + "fault"}, commandsMay...), any: true},
 	{path: inner + "rehearsecmd", ours: append([]string{inner + "sandboxcmd"}, commandsMay...), any: true},
+	{path: inner + "testcmd", ours: append([]string{inner + "sandboxcmd"}, commandsMay...), any: true},
 	{path: inner[:len(inner)-1]}, // a new package there needs a row of its own
 	{path: "cmd/etcdplay/cli", ours: append([]string{inner}, libraries...), any: true},
 	{path: "cmd", ours: libraries, any: true},

@@ -17,6 +17,9 @@ type Env struct {
 	Operator string // who runs this process; "" means the user of Identity
 	StateDir string // see engine.Look
 	Version  string // of etcdplay
+	// Scenario says that this is a site's test. Like a rehearsal it leaves out what a sandbox cannot
+	// contain, unless that is replaced (see engine.Reach). But the playbook cannot tell, nor ask to run it.
+	Scenario bool
 	// Host returns the connection to a host of the program's inventory. It may
 	// be called often and from several goroutines; connections are shared.
 	Host func(ctx context.Context, spec engine.HostSpec) (conn.Host, error)

@@ -16,15 +16,15 @@ import (
 // shown as usual, with a stand-in for its type.
 
 // whyLeftOut returns what a task does that a rehearsal must not do, such as "runs a command". It is ""
-// for a task that runs, and outside of rehearsals.
+// for a task that runs, and outside of rehearsals and scenarios.
 func whyLeftOut(env Env, p *engine.Program, t *engine.Type, host string, args cty.Value) string {
-	if !env.Identity.Rehearsal || t.Role != engine.Plain {
+	if !env.Identity.Rehearsal && !env.Scenario || t.Role != engine.Plain {
 		return ""
 	}
 	args, _ = args.UnmarkDeep()
 	reach := t.ReachOf(args)
 	switch {
-	case reach.Asked:
+	case reach.Replaced, reach.Asked && !env.Scenario:
 		return ""
 	case reach.Does != "":
 		return reach.Does

@@ -62,7 +62,7 @@ func effectOfExec(a execArgs) engine.Effect {
 }
 
 func reachOfExec(a execArgs) engine.Reach {
-	return engine.Reach{Does: "runs a command", Asked: a.InRehearsal}
+	return engine.Reach{Does: "runs a command", Asked: a.InRehearsal, Replaceable: true}
 }
 
 func checkExec(a execArgs) error {

@@ -22,9 +22,11 @@ func Download() *engine.Type {
 			"With member, only that file of a .tar.gz, .tgz or .zip archive is installed. No proxy is used. " +
 			"With member, the archive is also downloaded in a plan if path exists, to compare the file.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: downloadTimeout, Writes: []string{"path"},
-		Usual:   engine.Usual{Seconds: 1, Unsure: true},
-		ReachOf: func(a downloadArgs) engine.Reach { return engine.Reach{Does: "downloads a file", Asked: a.InRehearsal} },
-		Check:   checkDownload, Observe: observeDownload, Plan: planDownload, Guard: guardDownload, Apply: applyDownload,
+		Usual: engine.Usual{Seconds: 1, Unsure: true},
+		ReachOf: func(a downloadArgs) engine.Reach {
+			return engine.Reach{Does: "downloads a file", Asked: a.InRehearsal, Replaceable: true}
+		},
+		Check: checkDownload, Observe: observeDownload, Plan: planDownload, Guard: guardDownload, Apply: applyDownload,
 		Settle: settleDownload, Verify: verifyDownload, Advance: advanceDownload,
 		Footprint: atPath[downloadArgs, downloadState](func(a downloadArgs) string { return a.Path }),
 	})

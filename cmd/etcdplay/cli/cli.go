@@ -21,9 +21,10 @@ type Options struct {
 }
 
 // Main runs the command of os.Args and returns the exit code. Call it first in main: the program
-// also starts itself, on hosts, in sandboxes and for the clusters of a fleet run.
+// also starts itself, on hosts, in sandboxes, for scenarios and for the clusters of a fleet run.
 func Main(o Options) int {
 	server.ServeHost()
+	server.ServeScenario()
 	return run(o, os.Args[1:], os.Stdin, os.Stdout, os.Stderr, os.Environ())
 }
 

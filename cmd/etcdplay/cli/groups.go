@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/runcmd"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/sandboxcmd"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/schedulecmd"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/testcmd"
 )
 
 // commandGroup is a section of commands in the help text.
@@ -26,7 +27,8 @@ func commandGroups(ui *console.Console) []commandGroup {
 		{"runs", "Runs:", append(runcmd.Commands(ui), schedulecmd.Schedule(ui), fleetcmd.Fleet(ui))},
 		{"playbooks", "Playbooks:", append([]*cobra.Command{clustercmd.Init(ui)}, playbookcmd.Commands(ui)...)},
 		{"try", "Practice:", []*cobra.Command{
-			sandboxcmd.Demo(ui), rehearsecmd.Rehearse(ui), rehearsecmd.Reproduce(ui), sandboxcmd.Sandbox(ui, rehearsecmd.Replay(ui)),
+			sandboxcmd.Demo(ui), rehearsecmd.Rehearse(ui), rehearsecmd.Reproduce(ui), testcmd.Test(ui),
+			sandboxcmd.Sandbox(ui, rehearsecmd.Replay(ui)),
 		}},
 		{"program", "This program:", []*cobra.Command{versionCommand(ui), completionCommand(ui), manCommand(ui)}},
 	}

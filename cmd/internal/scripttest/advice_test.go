@@ -10,6 +10,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"mvdan.cc/sh/v3/shell"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
@@ -18,6 +19,14 @@ var advised = regexp.MustCompile("`etcdplay ([^`\n]+)`|^ {12}etcdplay ([^`\n>]+)
 
 // parsed has the commands, without their values, that the program has accepted.
 var parsed sync.Map
+
+// withAdvice returns a command that also checks what the program advises.
+func withAdvice(run script.Command) script.Command {
+	return func(ts *testscript.TestScript, neg bool, args []string) {
+		run(ts, neg, args)
+		checkAdvice(ts)
+	}
+}
 
 // checkAdvice parses the commands that the last output advises. With --help the program reads a
 // command's flags, and does nothing.

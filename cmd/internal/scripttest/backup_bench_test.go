@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
@@ -93,7 +94,7 @@ backup "offsite" {
 // load writes that many MiB in values of 64 KiB, half of which can be compressed.
 func (u upkeep) load(mib int) {
 	u.Helper()
-	client, err := newClient(u.box, u.urls())
+	client, err := script.NewClient(u.box, u.urls())
 	if err != nil {
 		u.Fatal(err)
 	}

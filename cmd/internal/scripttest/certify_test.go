@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
 )
 
 // faults is what may be wrong with a certificate that certify issues.
@@ -37,7 +39,7 @@ func certify(ts *testscript.TestScript, neg bool, args []string) {
 	if len(args) < 3 || neg || faults[args[2]] == nil {
 		ts.Fatalf("usage: certify HOST server|peer FAULT [NAME…]")
 	}
-	s := box(ts)
+	s := script.Sandbox(ts)
 	block := func(file string) []byte {
 		text, err := os.ReadFile(file)
 		ts.Check(err)

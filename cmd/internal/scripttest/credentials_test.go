@@ -19,6 +19,7 @@ import (
 	"time"
 	"unicode/utf16"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/playbooks"
@@ -136,7 +137,7 @@ func (c secured) test(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	before, err := invocationsOf(box)
+	before, err := script.InvocationsOf(box)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -158,7 +159,7 @@ func (c secured) test(t *testing.T) {
 			}
 		}
 	}
-	after, err := invocationsOf(box)
+	after, err := script.InvocationsOf(box)
 	if err != nil {
 		t.Fatal(err)
 	}

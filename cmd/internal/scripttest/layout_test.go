@@ -17,6 +17,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"go.etcd.io/etcd/api/v3/version"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
@@ -141,7 +142,7 @@ func settings(ts *testscript.TestScript, neg bool, args []string) {
 	if len(args) != 1 || neg {
 		ts.Fatalf("usage: settings HOST")
 	}
-	s := box(ts)
+	s := script.Sandbox(ts)
 	i := slices.IndexFunc(s.Hosts(), func(h sandbox.Host) bool { return h.Name == args[0] })
 	if i < 0 {
 		ts.Fatalf("there is no host %s", args[0])

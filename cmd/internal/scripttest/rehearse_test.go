@@ -10,6 +10,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/supervisor"
@@ -32,7 +33,7 @@ func shrink(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	free, err := strconv.ParseInt(args[1], 10, 64)
 	ts.Check(err)
-	s := box(ts)
+	s := script.Sandbox(ts)
 	text, err := json.Marshal(map[string]supervisor.TwinHost{args[0]: {FileSystems: []sandbox.FileSystem{{Dirs: []string{"/"}, Free: free}}}})
 	ts.Check(err)
 	ts.Check(os.WriteFile(filepath.Join(s.Dir, supervisor.TwinFile), text, 0o600))

@@ -13,6 +13,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
@@ -193,7 +194,7 @@ func (u upkeep) fill() {
 func (u upkeep) put(value string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	client, err := newClient(u.box, u.urls()[:1])
+	client, err := script.NewClient(u.box, u.urls()[:1])
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/cmd/programtest/load"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
@@ -29,7 +30,7 @@ func writerCommand(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	if args[0] == "start" {
 		var err error
-		w.clients, err = useMembers(box(ts))
+		w.clients, err = useMembers(script.Sandbox(ts))
 		ts.Check(err)
 		return
 	}
@@ -43,7 +44,7 @@ func writerCommand(ts *testscript.TestScript, neg bool, args []string) {
 func useMembers(s *sandbox.Sandbox) (*load.Clients, error) {
 	var members []clientv3.Config
 	for _, h := range s.Hosts() {
-		if list, _ := membersOf(s, h.ClientURL()); list == "" {
+		if list, _ := script.MembersOf(s, h.ClientURL()); list == "" {
 			continue // a spare host
 		}
 		config, err := programtest.ClientConfig(s, []string{h.ClientURL()})

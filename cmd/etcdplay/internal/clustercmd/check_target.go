@@ -54,7 +54,7 @@ func findCheckTarget(ctx context.Context, ui *console.Console, f checkFlags, arg
 		find = ui.Site.ChooseInventory
 	}
 	path, err := find(&f.Target, "")
-	if errors.Is(err, site.ErrSandboxes) {
+	if errors.Is(err, site.ErrSandboxes) || errors.Is(err, site.ErrScenario) {
 		return nil, err
 	}
 	if err != nil && len(members) == 0 {

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/scenario"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
@@ -59,12 +60,14 @@ func (s *scene) move(ctx context.Context, change func(*sandbox.Host)) error {
 		}
 	}
 	moved := strings.NewReplacer(pairs...)
-	inventory, err := os.ReadFile(s.Sandbox.Inventory())
-	if err != nil {
-		return err
-	}
-	if err := os.WriteFile(s.Sandbox.Inventory(), []byte(moved.Replace(string(inventory))), 0o600); err != nil {
-		return err
+	for _, file := range []string{s.Sandbox.Inventory(), scenario.Sandbox(s.Sandbox.Dir).Inventory()} {
+		text, err := os.ReadFile(file)
+		if err == nil {
+			err = os.WriteFile(file, []byte(moved.Replace(string(text))), 0o600)
+		}
+		if err != nil && !errors.Is(err, os.ErrNotExist) { // only a scenario has the second
+			return err
+		}
 	}
 	return s.offline(ctx, func(ctx context.Context, h *host) error {
 		return h.configure(ctx, func(c *etcdunit.Configuration) (err error) {

@@ -63,6 +63,7 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 		}
 	}
 	b := &Binding{site: s, Identity: src.id, Sources: map[string][]byte{}, Scrub: &runs.Scrubber{}}
+	b.site.UseStandIns(func(text string) string { return b.Scrub.String(text) })
 	if b.state, err = s.StateDir(); err != nil {
 		return nil, err
 	}
@@ -74,7 +75,7 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 	if err := b.readFiles(&src); err != nil {
 		return nil, err
 	}
-	b.Identity.Rehearsal = src.Rehearsed || site.IsRehearsal(b.Bound)
+	b.Identity.Rehearsal = src.Rehearsed || site.IsRehearsal(b.Bound) && !s.IsOfScenario(b.Bound)
 	b.values = hcl.Values{Files: b.Invocation.VarsFiles, Env: s.Environ, Vars: src.Vars, Cluster: src.Cluster, SecretsLater: src.WithoutSecrets}
 	program, ds := b.playbook.Bind(b.Bound, b.values, b.Identity)
 	maps.Copy(b.Sources, b.playbook.Sources()) // Bind has read the variable files too

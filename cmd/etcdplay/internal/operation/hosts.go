@@ -18,6 +18,7 @@ func (b *Binding) Env() runs.Env {
 		Operator: b.site.User(),
 		StateDir: b.state,
 		Version:  site.Version(),
+		Scenario: b.site.Scenario() != "",
 		Lease:    b.Hosts.Lease,
 		Host:     b.Hosts.Host,
 		Prepare:  b.Hosts.Prepare,

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -33,18 +32,7 @@ func readSite(ui *console.Console, ref string, r *rehearsing) error {
 		return err
 	}
 	r.Inventory, r.inv, r.site = path, inv, cluster
-	o := &r.options
-	o.Cluster, o.Token, o.Members, o.Names = cluster.Name, cluster.Token, len(cluster.Members), slices.Clone(cluster.Members)
-	o.API, o.Debian = cluster.API, cluster.Layout == "debian"
-	o.TLS, o.Auth = cluster.Scheme == "https", cluster.Auth.Username != ""
-	o.Settings = map[string]map[string]string{}
-	for _, h := range inv.Hosts(cluster) {
-		o.Settings[h.Name] = h.Settings
-		if !slices.Contains(o.Names, h.Name) {
-			o.Names = append(o.Names, h.Name)
-			o.Spares++
-		}
-	}
+	sandboxcmd.Resemble(&r.options, inv, cluster)
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/scenario"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -14,6 +15,12 @@ import (
 // runVerb runs a verb of tasks/onhost. It returns only if that cannot be started.
 func runVerb(args []string) int {
 	fmt.Fprintln(os.Stderr, "etcdplay:", onhost.RunCompanion("", append([]string{onhost.Command}, args...)...))
+	return 2
+}
+
+// runScenario runs one scenario. It returns only if that cannot be started.
+func runScenario(args []string) int {
+	fmt.Fprintln(os.Stderr, "etcdplay:", onhost.RunCompanion("", append([]string{scenario.Command}, args...)...))
 	return 2
 }
 

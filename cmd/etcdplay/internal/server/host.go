@@ -1,10 +1,12 @@
 // Package server starts what needs etcd's server: the verbs of tasks/onhost, and the etcd of a sandbox.
-// A release has them in its companion program, see cmd/companion; any other build links them.
+// It also starts scenarios. A release has all these in its companion program, see cmd/companion; any
+// other build links them.
 package server
 
 import (
 	"os"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/scenario"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -13,5 +15,12 @@ import (
 func ServeHost() {
 	if len(os.Args) > 1 && os.Args[1] == onhost.Command {
 		os.Exit(runVerb(os.Args[2:]))
+	}
+}
+
+// ServeScenario ends the process if etcdplay test has started it for one scenario, after it has run that.
+func ServeScenario() {
+	if len(os.Args) > 1 && os.Args[1] == scenario.Command {
+		os.Exit(runScenario(os.Args[2:]))
 	}
 }

@@ -23,7 +23,7 @@ func ResolveInventory(given string) string {
 		if name == "" || name == "." || name == ".." {
 			dir, name = path, ""
 		}
-		dir, err := realPath(dir)
+		dir, err := RealPath(dir)
 		if err != nil {
 			break // reading it reports that
 		}
@@ -52,8 +52,8 @@ func hasMainFile(path string) bool {
 	return err == nil && !info.IsDir()
 }
 
-// realPath returns the absolute path of a folder, without links.
-func realPath(dir string) (string, error) {
+// RealPath returns the absolute path of a folder, without links.
+func RealPath(dir string) (string, error) {
 	if !filepath.IsAbs(dir) {
 		here, err := os.Getwd()
 		if err != nil {

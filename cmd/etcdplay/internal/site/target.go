@@ -45,6 +45,9 @@ func (s *Site) FindInventory(t *Target, playbook string) (string, error) {
 		return "", exit.Usagef("For all clusters: --inventory "+main, "%s is the file of cluster %s, not of %s.", path, own, t.Cluster)
 	}
 	t.Cluster = cmp.Or(own, t.Cluster)
+	if err := s.refuseRealHosts(path, t.Cluster); err != nil {
+		return "", engine.Tag(err, ErrScenario)
+	}
 	return path, nil
 }
 
@@ -56,11 +59,28 @@ func SelectionOf(inv runs.Invocation) advice.Selection {
 	return advice.Select(inv.Inventory, inv.Cluster)
 }
 
+// The names by which an inventory is found.
+const inventoryFile, inventoryFolder = "inventory.hcl", "inventory.d"
+
+// FindSite returns the nearest folder with an inventory: dir, which is absolute, or one above it. It is ""
+// if there is none.
+func FindSite(dir string) string {
+	for ; ; dir = filepath.Dir(dir) {
+		for _, name := range []string{inventoryFile, inventoryFolder} {
+			if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
+				return dir
+			}
+		}
+		if dir == filepath.Dir(dir) {
+			return ""
+		}
+	}
+}
+
 // searchInventory returns the inventory beside the playbook or in this folder; "" if there is none.
 func searchInventory(playbook string) string {
-	const file, folder = "inventory.hcl", "inventory.d"
 	beside := filepath.Dir(playbook)
-	for _, path := range []string{filepath.Join(beside, file), file, filepath.Join(beside, folder), folder} {
+	for _, path := range []string{filepath.Join(beside, inventoryFile), inventoryFile, filepath.Join(beside, inventoryFolder), inventoryFolder} {
 		if _, err := os.Stat(path); err == nil {
 			return path
 		}
@@ -75,7 +95,7 @@ var ErrSandboxes = errors.New("several sandboxes are up")
 // the one sandbox that is up, and says so. Who names a cluster may mean a real one, and gets no sandbox.
 func (s *Site) ChooseInventory(t *Target, playbook string) (string, error) {
 	path, err := s.FindInventory(t, playbook)
-	if err == nil || t.Cluster != "" || !s.TakesSandbox {
+	if err == nil || errors.Is(err, ErrScenario) || t.Cluster != "" || !s.TakesSandbox {
 		return path, err
 	}
 	all, _ := sandbox.Find() // if they cannot be listed, none is taken

@@ -1,4 +1,4 @@
-package scripttest
+package script
 
 import (
 	"bytes"
@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/etcdplay/etcdplay/cmd/internal/scenario"
 )
 
 // background is a command of a script that runs beside it.
@@ -67,7 +69,7 @@ func begin(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 	b := &background{cmd: exec.Command(path, args[2:]...), ended: make(chan struct{})}
 	b.cmd.Dir = ts.MkAbs(".")
-	for _, name := range []string{"HOME", "XDG_STATE_HOME", "TMPDIR", "PATH", "ETCDPLAY_INVENTORY"} {
+	for _, name := range []string{"HOME", "XDG_STATE_HOME", "TMPDIR", "PATH", "ETCDPLAY_INVENTORY", scenario.Variable} {
 		b.cmd.Env = append(b.cmd.Env, name+"="+ts.Getenv(name))
 	}
 	b.cmd.Stdout, b.cmd.Stderr = shared{b, &b.stdout}, shared{b, &b.stderr}

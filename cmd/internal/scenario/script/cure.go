@@ -1,4 +1,4 @@
-package scripttest
+package script
 
 import (
 	"encoding/json"
@@ -26,6 +26,8 @@ func cure(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 1 || len(args) > 2 {
 		ts.Fatalf("usage: cure CODE [REGEXP]")
 	}
+	wanted, err := regexp.Compile(strings.Join(args[1:], ""))
+	ts.Check(err)
 	found := findings(ts)
 	typed := 0
 	for _, f := range found {
@@ -33,7 +35,7 @@ func cure(ts *testscript.TestScript, neg bool, args []string) {
 			continue
 		}
 		for _, command := range f.Data.Commands {
-			if len(args) == 2 && !regexp.MustCompile(args[1]).MatchString(command) {
+			if !wanted.MatchString(command) {
 				continue
 			}
 			if strings.HasPrefix(command, "etcdplay run ") {

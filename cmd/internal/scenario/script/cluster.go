@@ -1,4 +1,4 @@
-package scripttest
+package script
 
 import (
 	"context"
@@ -7,10 +7,8 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -19,24 +17,24 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/scenario"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 
 // answerTimeout is for what a script asks of a cluster.
 const answerTimeout = 30 * time.Second
 
-// box is the sandbox of the script.
-func box(ts *testscript.TestScript) *sandbox.Sandbox {
-	s, err := sandbox.Open(filepath.Join(ts.Getenv("XDG_STATE_HOME"), "etcdplay", "sandboxes", "demo"))
+// Sandbox is the sandbox of the script.
+func Sandbox(ts *testscript.TestScript) *sandbox.Sandbox {
+	s, err := sandbox.Open(string(scenario.SandboxIn(ts.Getenv("XDG_STATE_HOME"))))
 	ts.Check(err)
 	return s
 }
 
-// clientURLs are the addresses of the hosts named, or of all.
-func clientURLs(ts *testscript.TestScript, names []string) []string {
+// ClientURLs are the addresses of the hosts named, or of all.
+func ClientURLs(ts *testscript.TestScript, names []string) []string {
 	var urls []string
-	for _, h := range box(ts).Hosts() {
+	for _, h := range Sandbox(ts).Hosts() {
 		if len(names) == 0 || slices.Contains(names, h.Name) {
 			urls = append(urls, h.ClientURL())
 		}
@@ -47,66 +45,6 @@ func clientURLs(ts *testscript.TestScript, names []string) []string {
 	return urls
 }
 
-// etcdctlCommand runs the etcdctl of one release against the host named, from
-// outside: with what the inventory of the script's sandbox names, and with none
-// of our code.
-func etcdctlCommand(ts *testscript.TestScript, neg bool, args []string) {
-	if len(args) < 3 {
-		ts.Fatalf("usage: [!] etcdctl VERSION HOST ARGUMENT…")
-	}
-	s := box(ts)
-	cmd := exec.Command(filepath.Join(os.Getenv("ETCDPLAY_ETCDS"), args[0], "etcdctl"), args[2:]...)
-	names := []string{"CACERT", "CERT", "KEY", "USER"}
-	if s.API() == 2 {
-		names = []string{"CA_FILE", "CERT_FILE", "KEY_FILE", "USERNAME"}
-	}
-	cmd.Env = []string{"ETCDCTL_ENDPOINTS=" + clientURLs(ts, args[1:2])[0]}
-	if args[0] == "3.4" {
-		cmd.Env = append(cmd.Env, fmt.Sprintf("ETCDCTL_API=%d", s.API()))
-	}
-	ca, cert, key := s.ClientFiles()
-	user, err := programtest.Password(s)
-	ts.Check(err)
-	if user != "" {
-		user = "root:" + user
-	}
-	for i, value := range []string{ca, cert, key, user} {
-		if value != "" {
-			cmd.Env = append(cmd.Env, "ETCDCTL_"+names[i]+"="+value)
-		}
-	}
-	cmd.Stdout, cmd.Stderr = ts.Stdout(), ts.Stderr()
-	if err := cmd.Run(); (err != nil) != neg {
-		ts.Fatalf("etcdctl %s: %v", strings.Join(args, " "), err)
-	}
-}
-
-// keysCommand writes keys, and finds them again.
-func keysCommand(ts *testscript.TestScript, neg bool, args []string) {
-	if len(args) < 2 || neg {
-		ts.Fatalf("usage: keys write|read COUNT [HOST…]")
-	}
-	count, err := strconv.Atoi(args[1])
-	ts.Check(err)
-	ctx, cancel := context.WithTimeout(context.Background(), answerTimeout)
-	defer cancel()
-	urls := clientURLs(ts, args[2:])
-	client, err := newClient(box(ts), urls)
-	ts.Check(err)
-	defer client.Close()
-	switch args[0] {
-	case "write":
-		ts.Check(writeKeys(ctx, client, count))
-	case "read":
-		ts.Check(checkKeys(ctx, client, count))
-		if len(args) > 2 {
-			ts.Check(compareHashes(ctx, client, urls))
-		}
-	default:
-		ts.Fatalf("keys %s?", args[0])
-	}
-}
-
 // alarm raises an alarm for the member of a host, without its cause.
 func alarm(ts *testscript.TestScript, neg bool, args []string) {
 	if len(args) != 2 || neg {
@@ -114,8 +52,8 @@ func alarm(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), answerTimeout)
 	defer cancel()
-	urls := clientURLs(ts, args[:1])
-	client, err := newClient(box(ts), urls)
+	urls := ClientURLs(ts, args[:1])
+	client, err := NewClient(Sandbox(ts), urls)
 	ts.Check(err)
 	defer client.Close()
 	status, err := client.Status(ctx, urls[0])
@@ -131,8 +69,8 @@ func membersCommand(ts *testscript.TestScript, neg bool, args []string) {
 	if neg {
 		ts.Fatalf("usage: members [HOST…]")
 	}
-	for _, url := range clientURLs(ts, args) {
-		if text, _ := membersOf(box(ts), url); text != "" {
+	for _, url := range ClientURLs(ts, args) {
+		if text, _ := MembersOf(Sandbox(ts), url); text != "" {
 			fmt.Fprint(ts.Stdout(), text)
 			return
 		}
@@ -140,9 +78,9 @@ func membersCommand(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Fatalf("nobody answers")
 }
 
-// membersOf is one line a member, as the server at url remembers them, and its
+// MembersOf is one line a member, as the server at url remembers them, and its
 // revision. Without an answer both are empty.
-func membersOf(s *sandbox.Sandbox, url string) (members, revision string) {
+func MembersOf(s *sandbox.Sandbox, url string) (members, revision string) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
 	_, addr, _ := strings.Cut(url, "://")
@@ -151,7 +89,7 @@ func membersOf(s *sandbox.Sandbox, url string) (members, revision string) {
 		return "", "" // the client would try again until the end of its time
 	}
 	_ = c.Close()
-	client, err := newClient(s, []string{url})
+	client, err := NewClient(s, []string{url})
 	if err != nil {
 		return "", ""
 	}
@@ -186,7 +124,7 @@ func fingerprint(ts *testscript.TestScript, neg bool, args []string) {
 	if len(args) != 1 || neg {
 		ts.Fatalf("usage: fingerprint FILE")
 	}
-	s := box(ts)
+	s := Sandbox(ts)
 	var b strings.Builder
 	root := filepath.Join(s.Dir, "hosts")
 	ts.Check(filepath.WalkDir(root, func(path string, e fs.DirEntry, err error) error {
@@ -217,7 +155,7 @@ func fingerprint(ts *testscript.TestScript, neg bool, args []string) {
 	}))
 	for _, h := range s.Hosts() {
 		catchUp(s, h.ClientURL())
-		members, revision := membersOf(s, h.ClientURL())
+		members, revision := MembersOf(s, h.ClientURL())
 		fmt.Fprint(&b, h.Name, "\n", members, revision)
 	}
 	ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(b.String()), 0o600))
@@ -229,12 +167,13 @@ func invocations(ts *testscript.TestScript, neg bool, args []string) {
 	if len(args) != 1 || neg {
 		ts.Fatalf("usage: invocations FILE")
 	}
-	text, err := invocationsOf(box(ts))
+	text, err := InvocationsOf(Sandbox(ts))
 	ts.Check(err)
 	ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(text), 0o600))
 }
 
-func invocationsOf(s *sandbox.Sandbox) (string, error) {
+// InvocationsOf returns a line for each host with the state of its unit.
+func InvocationsOf(s *sandbox.Sandbox) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), answerTimeout)
 	defer cancel()
 	var b strings.Builder
@@ -254,10 +193,10 @@ func invocationsOf(s *sandbox.Sandbox) (string, error) {
 
 // catchUp waits until a member has applied what was written before, if it can.
 func catchUp(s *sandbox.Sandbox, url string) {
-	if members, _ := membersOf(s, url); members == "" {
+	if members, _ := MembersOf(s, url); members == "" {
 		return // it does not answer
 	}
-	client, err := newClient(s, []string{url})
+	client, err := NewClient(s, []string{url})
 	if err != nil {
 		return
 	}
@@ -275,9 +214,9 @@ func freeze(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), answerTimeout)
 	defer cancel()
-	host, err := box(ts).Host(ctx, args[0])
+	host, err := Sandbox(ts).Host(ctx, args[0])
 	ts.Check(err)
-	unit, err := host.Unit(ctx, box(ts).Unit())
+	unit, err := host.Unit(ctx, Sandbox(ts).Unit())
 	ts.Check(err)
 	if unit.MainPID <= 0 {
 		ts.Fatalf("%s runs no etcd", args[0])

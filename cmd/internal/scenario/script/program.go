@@ -1,0 +1,88 @@
+package script
+
+import (
+	"errors"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+)
+
+// varying is what differs from run to run, and what stands for it.
+var varying = []struct {
+	pattern *lazyregexp.Regexp
+	stands  string
+}{
+	{lazyregexp.New(`\d{8}T\d{6}Z-[0-9a-f]{4}`), "RUN"},
+	{lazyregexp.New(`127\.0\.0\.1:\d+`), "127.0.0.1:PORT"},
+	{lazyregexp.New(`\b\d+(\.\d+)?m?s\b`), "TIME"},
+}
+
+// steady is text with all that varies replaced.
+func steady(ts *testscript.TestScript, text string) string {
+	text = strings.ReplaceAll(text, ts.Getenv("WORK"), "WORK")
+	for _, v := range varying {
+		text = v.pattern.ReplaceAllString(text, v.stands)
+	}
+	return text
+}
+
+func compare(ts *testscript.TestScript, neg bool, args []string, which string) {
+	if len(args) != 1 || neg {
+		ts.Fatalf("usage: cmpout FILE")
+	}
+	got, want := steady(ts, ts.ReadFile(which)), steady(ts, ts.ReadFile(args[0]))
+	if got == want {
+		return
+	}
+	ts.Fatalf("%s is not %s:\n%s\nwant:\n%s", which, args[0], got, want)
+}
+
+// etcdplay runs the program.
+func etcdplay(ts *testscript.TestScript, neg bool, args []string) {
+	err := ts.Exec("etcdplay", args...)
+	switch {
+	case err != nil && !neg:
+		ts.Fatalf("etcdplay %s: %v", strings.Join(args, " "), err)
+	case err == nil && neg:
+		ts.Fatalf("etcdplay %s succeeds, and must fail", strings.Join(args, " "))
+	}
+}
+
+// exits runs a command that must end with the exit code given.
+func exits(ts *testscript.TestScript, neg bool, args []string) {
+	if len(args) < 2 || neg {
+		ts.Fatalf("usage: exits CODE COMMAND…")
+	}
+	want, err := strconv.Atoi(args[0])
+	ts.Check(err)
+	got := 0
+	if err := ts.Exec(args[1], args[2:]...); err != nil {
+		var ended *exec.ExitError
+		if !errors.As(err, &ended) {
+			ts.Fatalf("%v", err)
+		}
+		got = ended.ExitCode()
+	}
+	if got != want {
+		ts.Fatalf("exit code %d, want %d", got, want)
+	}
+}
+
+// capture keeps a piece of the last stdout for later commands.
+func capture(ts *testscript.TestScript, neg bool, args []string) {
+	if len(args) != 2 || neg {
+		ts.Fatalf("usage: capture NAME REGEXP")
+	}
+	pattern, err := regexp.Compile("(?m)" + args[1])
+	ts.Check(err)
+	found := pattern.FindStringSubmatch(ts.ReadFile("stdout"))
+	if found == nil {
+		ts.Fatalf("no match for %q in stdout", args[1])
+	}
+	ts.Setenv(args[0], found[len(found)-1])
+}
