@@ -31,6 +31,7 @@ func Define[A, S, R any](s Spec[A, S, R]) *Type {
 		Name: s.Name, Doc: s.Doc, Effect: s.Effect, Where: s.Where, Role: s.Role,
 		Retryable: s.Retryable, Timeout: s.Timeout, Volatile: s.Volatile, Opaque: s.Opaque, Surveyed: s.Surveyed, Thorough: s.Thorough, Adapts: s.Adapts, Writes: s.Writes, Sets: s.Sets,
 		Independent: s.Independent, KeepsMembers: s.KeepsMembers, Aside: s.Aside, Purpose: s.Purpose, Remedy: s.Remedy,
+		Example: s.Example, MayRead: s.EffectOf != nil, Declares: s.Declares,
 	}
 	t.Timeout = cmp.Or(t.Timeout, time.Minute)
 	var err error
@@ -248,7 +249,16 @@ func (d defined[A, S, R]) plan(p Planning, args cty.Value, s State) (Planned, ct
 		var r R
 		return Planned{Needed: true, Unknown: all}, d.out(r, all)
 	}
-	p.Unknown, p.Observed = unknown, s.known
+	p.Unknown, p.Observed, p.Sensitive = unknown, s.known, map[string]bool{}
+	var marks []cty.PathValueMarks
+	if args != cty.NilVal && args.ContainsMarked() {
+		_, marks = args.UnmarkDeepWithPaths()
+	}
+	for _, arg := range d.args {
+		p.Sensitive[arg.Name] = slices.ContainsFunc(marks, func(m cty.PathValueMarks) bool {
+			return len(m.Path) == 0 || m.Path.HasPrefix(cty.GetAttrPath(arg.Name))
+		})
+	}
 	planned, r := d.spec.Plan(p, a, d.st(s))
 	return planned, d.out(r, planned.Unknown)
 }

@@ -72,6 +72,8 @@ func argsOf(t reflect.Type) ([]Arg, error) {
 				a.Nullable = true
 			case "nosecret":
 				a.NoSecret = true
+			case "secret":
+				a.Secret = true
 			case string(Duration), string(Mode), string(AbsPath), string(URL), string(SHA256),
 				string(UnitName), string(FileName), string(MemberID):
 				if a.Kind != AnyString {

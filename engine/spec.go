@@ -28,8 +28,8 @@ import (
 //
 // A few names have the same meaning in every type. The result problems is a list of sentences that say
 // what is wrong; a retry and a rehearsal show them. The result size of a read is in bytes, and stands in
-// for the size of the database when no member answers. The argument shell is a script, which is checked
-// for values without quotes. Tasks that differ in the argument state are timed apart.
+// for the size of the database when no member answers. The arguments shell and unless are scripts, which
+// are checked for values without quotes. Tasks that differ in the argument state are timed apart.
 //
 // A nil function means: Observe — there is nothing to read; Plan — the task is shown by
 // its name alone and its results are unknown; Guard — always safe; Settle — the effect
@@ -38,6 +38,7 @@ import (
 type Spec[A, S, R any] struct {
 	Name      string
 	Doc       string
+	Example   string // whole task blocks, for the command explain; "" means one with only the required arguments
 	Effect    Effect
 	Where     Where
 	Role      Role
@@ -50,6 +51,7 @@ type Spec[A, S, R any] struct {
 	Adapts    bool     // what it does depends on the moment, not on the plan; see Type
 	Writes    []string // the arguments that together name the one file that it writes, if it does
 	Sets      []string // the arguments that together name what it brings into a state; with Gone
+	Declares  []string // the arguments that together name what it declares in the cluster's data; see Type
 	// Independent says that the type changes nothing of the cluster; see Type.
 	Independent bool
 	// KeepsMembers says that no member joins, leaves, starts or stops; see Type.
@@ -63,7 +65,8 @@ type Spec[A, S, R any] struct {
 	// UsualOf replaces Usual for particular arguments, unless it returns zero. Unknown arguments are zero.
 	UsualOf func(a A) Usual
 
-	// EffectOf narrows Effect for particular arguments (exec with read_only).
+	// EffectOf narrows Effect for particular arguments (exec with read_only). A task that
+	// only reads may have a retry block.
 	EffectOf func(a A) Effect
 
 	// ReachOf says what the task does that a sandbox cannot contain. Unknown arguments are zero. It is not

@@ -23,6 +23,10 @@ var (
 	// answer is known only during the run. An Observe that gets it returns it.
 	ErrImagined = errors.New("known only during the run")
 
+	// ErrNotYet is wrapped by the error of a read whose answer may be another one later. A plan goes on
+	// if the task has a retry block, and leaves the waiting to the run.
+	ErrNotYet = errors.New("not yet")
+
 	// ErrPresent is an ErrImagined of Stat: the path will exist, and nothing else is known of it.
 	ErrPresent = Tag(errors.New("it exists; what it is is known only during the run"), ErrImagined)
 )

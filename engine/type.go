@@ -87,16 +87,20 @@ type Usual struct {
 type Type struct {
 	Name      string
 	Doc       string // one paragraph
+	Example   string // whole task blocks; may be ""
 	Effect    Effect
 	Where     Where
 	Role      Role
 	Retryable bool
 	Timeout   time.Duration // for the whole task, retries included
+	// MayRead says that its arguments can make a task a read, which may be retried.
+	MayRead bool
 	// Volatile results (health, free space) are read again when a resumed run
 	// still needs them; others come from the journal.
 	Volatile bool
 	// Opaque types run something that the engine cannot judge, such as a command: it
-	// may also change the cluster's members.
+	// may also change the cluster's members, unless it KeepsMembers. The top of a plan names each such
+	// task. If Where is Either, a task without a host runs on localhost.
 	Opaque bool
 	// Surveyed types have the cluster read anew immediately before their Guard.
 	Surveyed bool
@@ -119,6 +123,9 @@ type Type struct {
 	// Sets is the arguments that together name what, on the task's host, a type
 	// brings into a state: of two tasks that set the same, the later one counts.
 	Sets []string
+	// Declares is the arguments that together name what, in the cluster's data, a type brings into a
+	// state, such as a key. A plan observes such a task also behind changes that leave that alone.
+	Declares []string
 	// Aside is the results that are paths on the task's host to which it has moved old data. The command
 	// purge removes those whose name contains the ID of the run.
 	Aside   []string
@@ -141,6 +148,7 @@ type Arg struct {
 	Whole      bool     // its numbers are whole, and fit 64 bits with a sign
 	Default    string   // in words, for the reference
 	NoSecret   bool     // a sensitive value here is an error
+	Secret     bool     // a value that is not sensitive is an error here
 	Deprecated string   // what to use instead; "" means it is not
 	Doc        string
 }
@@ -245,6 +253,8 @@ type Planning struct {
 	// Unknown holds the names of the arguments whose value is not known yet.
 	// Their fields are zero.
 	Unknown map[string]bool
+	// Sensitive holds the names of the arguments that have a sensitive value, which a plan must not show.
+	Sensitive map[string]bool
 	// Observed is false where Observe could not be carried out, because an
 	// argument is unknown or the model cannot answer it; the state is then zero.
 	Observed bool

@@ -10,7 +10,7 @@ import (
 )
 
 // The functions of a type's Spec behind cty values. Arguments are objects of
-// ArgType; marks on them are ignored. They must be wholly known except for
+// ArgType; marks on them matter only to Plan. They must be wholly known except for
 // EffectOf, Check, Plan, Precheck, Advance and Model. None may be called on a type whose
 // Role is not Plain.
 
@@ -48,7 +48,7 @@ func (t *Type) Observe(ctx context.Context, l Look, args cty.Value) (State, erro
 // Report yields the results of a read type.
 func (t *Type) Report(args cty.Value, s State) cty.Value { return t.impl.report(args, s) }
 
-// Plan says what would be done, and the results it predicts. Unknown and
+// Plan says what would be done, and the results it predicts. Unknown, Sensitive and
 // Observed of p are filled in here.
 func (t *Type) Plan(p Planning, args cty.Value, s State) (Planned, cty.Value) {
 	return t.impl.plan(p, args, s)

@@ -26,6 +26,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd2"
 	"github.com/etcdplay/etcdplay/tasks/file"
 	"github.com/etcdplay/etcdplay/tasks/flags"
+	"github.com/etcdplay/etcdplay/tasks/network"
 	"github.com/etcdplay/etcdplay/tasks/program"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 	"github.com/etcdplay/etcdplay/tasks/systemd"
@@ -47,6 +48,7 @@ func Types() []*engine.Type {
 		program.Types(),
 		upgrade.Types(),
 		control.Types(),
+		network.Types(),
 	)
 }
 

@@ -59,6 +59,7 @@ var layers = []layer{
 	{path: "tasks/internal", ours: []string{"engine/conn"}},
 	{path: "tasks/program", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/fetch", "tasks/upgrade"}, tasksMay...)},
 	{path: "tasks/file", ours: append([]string{"tasks/etcdunit", "tasks/fetch"}, tasksMay...), others: taskLibraries},
+	{path: "tasks/network", ours: append([]string{"tasks/etcd"}, tasksMay...), others: []string{"golang.org/x/net/http/httpguts"}},
 	{path: "tasks/control", ours: tasksMay, others: taskLibraries},
 	{path: "tasks/backup/store/s3test", ours: []string{"engine", "engine/conn/conntest"}},
 	{path: "tasks/backup/store", ours: []string{"tasks/internal", "engine", "engine/conn", "engine/conn/local"}, others: []string{"github.com/minio/minio-go/v7", "golang.org/x/sync"}},

@@ -51,6 +51,7 @@ type Case struct {
 	World   *world.World // the cluster as a survey would find it; nil means empty
 	Dial    func(ctx context.Context, addr string) (net.Conn, error)
 	Args    map[string]cty.Value // missing ones are null
+	Began   time.Time            // see engine.Look; zero means that a type which asks finds itself in a plan
 
 	// Fingerprint returns a digest of everything that the task could change. It must
 	// differ after any change, even after writing the same content again.
@@ -58,7 +59,10 @@ type Case struct {
 
 	Already      bool // the task has nothing to do here
 	AlwaysNeeded bool // the task has its effect each time it runs, like a restart, so it is never done already
-	// Blind names results that Settle cannot determine, such as the output of a
+	// Blind says that the effect cannot be seen, as that of a request: Settle must never report it as
+	// Done or NotDone.
+	Blind bool
+	// NotSettled names results that Settle cannot determine, such as the output of a
 	// program, or that differ each time.
 	NotSettled []string
 	// Advanced, if not nil, checks the model after Advance has applied the task to it.
@@ -140,7 +144,7 @@ func Args(typ *engine.Type, given map[string]cty.Value) cty.Value {
 
 func (b *suite) look() engine.Look {
 	l := engine.Look{
-		Cluster: b.Cluster, RunID: "20261122T095500Z-7f3a", Dial: b.Dial,
+		Cluster: b.Cluster, RunID: "20261122T095500Z-7f3a", Dial: b.Dial, Began: b.Began,
 		Say: func(string, ...any) {}, Progress: func(int64, int64) {},
 	}
 	if b.Host != nil {

@@ -2,6 +2,7 @@ package enginetest
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -59,7 +60,7 @@ func (b *suite) testBeforeApply(t testing.TB, s engine.State, predicted cty.Valu
 			}
 		})
 	}
-	if !b.typ.Settles() {
+	if !b.typ.Settles() || b.Blind {
 		return
 	}
 	found, _, err := b.settle(t, s)
@@ -75,6 +76,12 @@ func (b *suite) testSettle(t testing.TB, before engine.State, results cty.Value)
 		return
 	}
 	found, r, err := b.settle(t, before)
+	if b.Blind {
+		if !errors.Is(err, engine.ErrBlind) && (err != nil || found != engine.Partial) {
+			t.Errorf("Settle of an effect that cannot be seen: %q, %v; want ErrBlind or %q", found, err, engine.Partial)
+		}
+		return
+	}
 	if err != nil || found != engine.Done {
 		t.Errorf("Settle after Apply: %q, %v; want %q", found, err, engine.Done)
 		return

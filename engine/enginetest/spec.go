@@ -13,7 +13,7 @@ import (
 //
 //   - It says what its Effect is and Where it runs. Only the engine's own types have a Role.
 //   - Every argument and result has a doc tag, for the command explain.
-//   - Writes and Sets name arguments, and Aside names results that are strings.
+//   - Writes, Sets and Declares name arguments, and Aside names results that are strings.
 //   - The result problems is a list of strings. A Remedy needs that result.
 //   - Its usual time is below its Timeout.
 func CheckSpec(t testing.TB, typ *engine.Type) {
@@ -35,8 +35,8 @@ func CheckSpec(t testing.TB, typ *engine.Type) {
 	for _, r := range typ.Results {
 		expect(r.Doc != "", "the result %s has no doc tag", r.Name)
 	}
-	for _, name := range slices.Concat(typ.Writes, typ.Sets) {
-		expect(slices.Contains(args, name), "Writes or Sets names %s, which is not an argument", name)
+	for _, name := range slices.Concat(typ.Writes, typ.Sets, typ.Declares) {
+		expect(slices.Contains(args, name), "Writes, Sets or Declares names %s, which is not an argument", name)
 	}
 	results := typ.ResultType().AttributeTypes()
 	for _, name := range typ.Aside {

@@ -327,7 +327,7 @@ func (x *taskRun) planNow(state engine.State) (engine.Planned, cty.Value) {
 	defer x.mu.Unlock()
 	return x.t.Type.Plan(engine.Planning{
 		World: x.world, Host: x.host, Cluster: x.runWalk.program.Cluster, RunID: x.env.Identity.ID, Address: x.address,
-	}, x.plain, state)
+	}, x.args, state)
 }
 
 // recordIntent writes to disk what is about to be done, with everything that is needed

@@ -79,6 +79,9 @@ type Invocation struct {
 	Cluster   string   `json:"cluster"`   // name, where the inventory has several
 	Vars      []string `json:"vars"`      // --var as given; the caller leaves out sensitive values
 	VarsFiles []string `json:"vars_files"`
+	// AbsolutePaths says that the playbook asks for its own folder, and gets an absolute path. Earlier
+	// releases gave it the path as it was typed.
+	AbsolutePaths bool `json:"absolute_paths,omitempty"`
 	// Installations is what was read from the members' hosts to complete the inventory,
 	// by the name of the host.
 	Installations map[string]engine.Installation `json:"installations,omitempty"`

@@ -144,6 +144,9 @@ func targetHost(t *engine.Task, s *engine.Scope) (host string, in *engine.Scope,
 		}
 		s = s.With(func(s *engine.Scope) { s.Target = v })
 	}
+	if s.Target == cty.NilVal && t.Type.Opaque && t.Type.Where == engine.Either {
+		return localhost, s, true, nil
+	}
 	if s.Target == cty.NilVal {
 		return "", s, true, nil
 	}

@@ -24,7 +24,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 	}
 	planned, results := t.Type.Plan(engine.Planning{
 		World: w.world, Host: e.Host, Cluster: w.program.Cluster, RunID: w.env.Identity.ID, Address: e.Address,
-	}, args, state)
+	}, e.Args, state)
 	e.Summary, e.Action, e.Details = planned.Summary, planned.Action, maskDetails(planned.Details)
 	e.Bytes, e.Secrets = w.dataSize(), planned.Secrets
 	e.Diff, e.Diffs, e.Needed, e.Evidence = planned.Diff, planned.Diffs, planned.Needed, planned.Evidence
@@ -89,7 +89,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 // after that through planReader. A state that is not Known is known only during the run.
 func (w *planWalk) observe(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope, args cty.Value, hostKnown bool) (engine.State, error) {
 	imagined := w.changed && (e.Host == "" || e.Effect == engine.Read)
-	if !args.IsWhollyKnown() || !hostKnown || imagined {
+	if !args.IsWhollyKnown() || !hostKnown || imagined && !w.leavesAlone(t.Type, args) {
 		return engine.State{}, nil
 	}
 	look, found := w.looked[e.Address]
@@ -101,7 +101,11 @@ func (w *planWalk) observe(ctx context.Context, t *engine.Task, e *Entry, s *eng
 		}
 	}
 	state, err := look(ctx)
-	if errors.Is(err, engine.ErrImagined) {
+	if errors.Is(err, engine.ErrImagined) || err != nil && imagined { // a planned change may be the cure
+		return engine.State{}, nil
+	}
+	if errors.Is(err, engine.ErrNotYet) && t.Retry != nil {
+		e.Checks = append(e.Checks, "the run waits for it; now: "+oneLine(err.Error()))
 		return engine.State{}, nil
 	}
 	if err != nil {

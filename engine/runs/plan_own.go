@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -25,10 +26,12 @@ func (w *planWalk) noteOwn(t *engine.Task, e *Entry) {
 	switch {
 	case t.Type.Opaque && e.Effect == engine.Read:
 		what = "read with `" + what + "`"
+	case t.Type.Opaque && e.Args == cty.NilVal && t.Type.KeepsMembers:
+		what = fmt.Sprintf("do task.%s (%s)", t.Name, t.Type.Name)
 	case t.Type.Opaque && e.Args == cty.NilVal:
 		what = "run the commands of task." + t.Name
 	case t.Type.Opaque:
-		what = "run `" + what + "`"
+		what = cmp.Or(e.Action.Do, "run") + " `" + what + "`"
 	case added && t.Type.Role == engine.Confirm:
 		e.Own, e.Action = true, engine.Action{Do: "ask", Whom: fmt.Sprintf("%q", what)}
 		return
@@ -48,8 +51,11 @@ func (w *planWalk) noteOwn(t *engine.Task, e *Entry) {
 	default:
 		e.Action.Whom = localhost
 	}
-	e.Unjudged = t.Type.Opaque && e.Effect != engine.Read && e.Needed && w.mayHaveMember(e.Host)
+	e.Unjudged = runsCommand(t.Type) && e.Effect != engine.Read && e.Needed && w.mayHaveMember(e.Host)
 }
+
+// runsCommand reports whether a task of the type may do anything, also to the members.
+func runsCommand(t *engine.Type) bool { return t.Opaque && !t.KeepsMembers }
 
 // noteOwnCall is noteOwn for a playbook that is called for each element of an unknown list: its tasks are
 // not in the plan.
@@ -75,7 +81,7 @@ func runsCommands(t *engine.Task, s *engine.Scope) bool {
 	inner := &engine.Scope{Run: s.Run, Tasks: map[string]cty.Value{}}
 	for _, ph := range called.Phases {
 		for _, t := range slices.Concat(ph.Tasks, ph.Always) {
-			if t.Type.Opaque || t.Call != nil && runsCommands(t, inner) {
+			if runsCommand(t.Type) || t.Call != nil && runsCommands(t, inner) {
 				return true
 			}
 			inner.Tasks[t.Name] = cty.DynamicVal

@@ -149,7 +149,7 @@ func (x *taskRun) finishTask(results cty.Value, advance func(*world.World)) (cty
 		before, after = x.advanceModel(advance)
 	}
 	members := x.membersAfter(x.address, advance)
-	if x.changed && x.isChange() && x.t.Type.Opaque {
+	if x.changed && x.isChange() && runsCommand(x.t.Type) {
 		x.mu.Lock()
 		x.opaque = true
 		x.mu.Unlock()

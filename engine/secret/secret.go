@@ -16,10 +16,10 @@ import (
 const Masked = "(sensitive)"
 
 // name is what may be the name of a secret; IsName decides.
-const name = `([\w-]*(?:passw(?:or)?d|passphrase|pass|pwd?|secret|key|token))`
+const name = `([\w-]*(?:passw(?:or)?d|passphrase|pass|pwd?|secret|key|token|authorization|cookie))`
 
 var (
-	secretName = lazyregexp.New(`(?:passw(?:or)?d|passphrase|_(?:pass|pwd?)|secret|(?:secret|access|api)_?key|\w_token)$`)
+	secretName = lazyregexp.New(`(?:passw(?:or)?d|passphrase|_(?:pass|pwd?)|secret|(?:secret|access|api)_?key|\w_token|^(?:proxy_)?authorization|^cookie)$`)
 	// etcd's own tokens name a cluster, or a kind of login.
 	harmlessName = lazyregexp.New(`(?:cluster|discovery)_token$|^(?:etcd_)?auth_token$|^nopasswd$`)
 	// harmlessValue is an expression of a playbook, a placeholder, or the end of a string in JSON.
@@ -72,8 +72,8 @@ func find(text string) (found []span) {
 	has := func(words ...string) bool { // much faster than the patterns
 		return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(lower, word) })
 	}
-	hasName := has("pass", "pw", "secret", "key", "token")
-	if !hasName && !has("@", "?", "&", "\\u0026", "hook", "/services/", "user", " -u", "authorization", "anchor", "alias") {
+	hasName := has("pass", "pw", "secret", "key", "token", "authorization", "cookie")
+	if !hasName && !has("@", "?", "&", "\\u0026", "hook", "/services/", "user", " -u", "anchor", "alias") {
 		return nil
 	}
 	add := func(m []int) {

@@ -12,6 +12,7 @@ var withSecret = []string{
 	`{"variable-name":"ETCD_DISCOVERY_PASSWORD","variable-value":"Zq9"}`, `password = "Zq9`,
 	`parse "http://root:Zq9/Zq9@Zq9@h:1": no`, `https://Zq9@h/`, `https://h/x?a=b&X-Amz-Signature=Zq9`,
 	`https://hooks.slack.com/services/T00/B00/Zq9Zq9Zq9`, `curl -H 'Authorization: Bearer Zq9Zq9' h`, `etcdctl --user root:Zq9 get`,
+	`{"Authorization":"Bearer Zq9"}`, `Cookie = "id=Zq9"`,
 	`yaml: unknown anchor 'Zq9' referenced`, `AGE-SECRET-KEY-1Zq9`, "-----BEGIN EC PRIVATE KEY-----\nZq9\nZq9==\n-----END EC PRIVATE KEY-----",
 }
 

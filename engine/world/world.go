@@ -18,6 +18,9 @@ import (
 type World struct {
 	Cluster Cluster
 	Hosts   map[string]*Host // by inventory name; a host of which nothing is known is absent
+
+	// Roles has the roles of etcd that tasks have declared, and whether each exists then.
+	Roles map[string]bool
 }
 
 // Cluster is the membership of one etcd cluster and the state of its members.
@@ -214,7 +217,7 @@ func (c *Cluster) Budget() Budget {
 
 // Clone returns a deep copy of w.
 func (w *World) Clone() *World {
-	c := &World{Cluster: w.Cluster, Hosts: map[string]*Host{}}
+	c := &World{Cluster: w.Cluster, Hosts: map[string]*Host{}, Roles: maps.Clone(w.Roles)}
 	c.Cluster.Members = slices.Clone(w.Cluster.Members)
 	c.Cluster.Alarms = slices.Clone(w.Cluster.Alarms)
 	c.Cluster.Inventory = maps.Clone(w.Cluster.Inventory)

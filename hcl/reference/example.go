@@ -6,10 +6,13 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 )
 
-// exampleTask returns a task of the type with its required arguments. Each is set to a
+// exampleTask returns the type's own example, or else a task with its required arguments. Each is set to a
 // variable of its name, or to its first choice: the kind of an argument does not say which
 // value would make sense.
 func exampleTask(t *engine.Type) string {
+	if t.Example != "" {
+		return t.Example
+	}
 	type line struct{ name, value string }
 	var lines []line
 	if t.Where == engine.OnHost {

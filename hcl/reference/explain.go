@@ -252,7 +252,11 @@ func (p *page) writeType(t *engine.Type) {
 	p.line("    status  string")
 	p.paragraph(8, `"ok", "skipped" or "failed".`)
 	p.line("")
-	p.line("  With only the required arguments")
+	if t.Example == "" {
+		p.line("  With only the required arguments")
+	} else {
+		p.line("  Example")
+	}
 	p.verbatim(4, exampleTask(t))
 	p.line("")
 	p.paragraph(2, "Every task also takes "+strings.Join(argumentNames(TaskArguments()), ", ")+", and the blocks precondition, postcondition and retry: see etcdplay explain task.")
@@ -272,7 +276,11 @@ func typeFacts(t *engine.Type) [][2]string {
 		engine.Either:     "on a host if on or on_each is given, else on the machine that runs etcdplay",
 	}[t.Where]
 	retry := "a retry block is possible"
-	if !t.Retryable {
+	switch {
+	case t.Retryable:
+	case t.MayRead:
+		retry = "a retry block is possible if the task only reads"
+	default:
 		retry = "no retry block: repeating the task blindly is not safe"
 	}
 	list := [][2]string{{"effect", effect}, {"runs", where}, {"retry", retry}}

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/eval"
 	"github.com/etcdplay/etcdplay/hcl/reference"
 	"github.com/etcdplay/etcdplay/hcl/syntax"
@@ -135,6 +136,10 @@ func checkExample(t *testing.T, ty *engine.Type, src string) {
 		t.Errorf("%s: %v", src, found)
 		return
 	}
+	if ty.Example != "" {
+		checkOwnExample(t, ty)
+		return
+	}
 	attrs := file.Body.Blocks[0].Body.Attributes
 	for _, a := range ty.Args {
 		written, ok := attrs[a.Name]
@@ -151,6 +156,24 @@ func checkExample(t *testing.T, ty *engine.Type, src string) {
 		if got := string(written.Expr.Range().SliceBytes([]byte(src))); got != want {
 			t.Errorf("%s.%s: got %s, want %s", ty.Name, a.Name, got, want)
 		}
+	}
+}
+
+// checkOwnExample checks that an example is a valid and formatted part of a playbook.
+func checkOwnExample(t *testing.T, ty *engine.Type) {
+	t.Helper()
+	src := []byte("playbook \"example\" {\n  language = 1\n}\n\n" + ty.Example + "\n")
+	read := func(path string) ([]byte, error) {
+		if strings.HasSuffix(path, ".sh") {
+			return []byte("#!/bin/sh\n"), nil
+		}
+		return src, nil
+	}
+	if _, found := hcl.Load(ty.Name+".hcl", hcl.Options{Types: tasks.Types(), ReadFile: read}); len(found) > 0 {
+		t.Errorf("example of %s: %v", ty.Name, found)
+	}
+	if formatted, _ := hcl.Format(ty.Name+".hcl", src); !bytes.Equal(formatted, src) {
+		t.Errorf("example of %s: want\n%s", ty.Name, formatted)
 	}
 }
 

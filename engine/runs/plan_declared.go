@@ -1,0 +1,35 @@
+package runs
+
+import (
+	"slices"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
+)
+
+// leavesAlone reports whether what a task declares in the cluster's data is, after the changes that are
+// planned so far, as it is now: see Type.Declares.
+func (w *planWalk) leavesAlone(t *engine.Type, args cty.Value) bool {
+	c := &w.plan.Cluster
+	if len(t.Declares) == 0 || !c.Known || c.Budget().LacksQuorum() || w.world.Cluster.Replaced {
+		return false
+	}
+	for e := range w.plan.usualEntries() {
+		switch {
+		case e.Kind == CallEntry && e.Later: // its tasks are not in the plan
+			return false
+		case !e.Needed || e.Definition == nil:
+		case runsCommand(e.Definition), e.Type == t.Name && mayNameSame(t.Declares, e.Args, args):
+			return false
+		}
+	}
+	return true
+}
+
+// mayNameSame reports whether the arguments of an earlier task may have the same values under these names.
+func mayNameSame(names []string, earlier, args cty.Value) bool {
+	return earlier == cty.NilVal || !slices.ContainsFunc(names, func(name string) bool {
+		return !MatchesPlan(earlier.GetAttr(name), args.GetAttr(name))
+	})
+}
