@@ -93,8 +93,8 @@ type Type struct {
 	Role      Role
 	Retryable bool
 	Timeout   time.Duration // for the whole task, retries included
-	// MayRead says that its arguments can make a task a read, which may be retried.
-	MayRead bool
+	// EffectVaries says that the arguments decide on the effect. A task that they make a read may be retried.
+	EffectVaries bool
 	// Volatile results (health, free space) are read again when a resumed run
 	// still needs them; others come from the journal.
 	Volatile bool

@@ -14,7 +14,14 @@ import (
 	"github.com/etcdplay/etcdplay/hcl/syntax"
 )
 
-func slashDir(file string) string { return filepath.ToSlash(filepath.Dir(file)) }
+// folderOf returns path.playbook for a file. For base, see Values.Dir.
+func folderOf(file, base string) string {
+	dir := filepath.Dir(file)
+	if !filepath.IsAbs(dir) && !isShipped(file) {
+		dir = filepath.Join(base, dir)
+	}
+	return filepath.ToSlash(dir)
+}
 
 // Bind gives a checked playbook its hosts and the values of its variables. id is the
 // identity of the run, which expressions see as run. The program is nil if there are
@@ -31,7 +38,7 @@ func (p *Playbook) Bind(inv *inventory.Inventory, v Values, id engine.Identity) 
 	if found = append(found, more...); more.HasErrors() {
 		return nil, found
 	}
-	b.names["run"] = runValue(id)
+	b.names["run"], b.dir = runValue(id), v.Dir
 	a := b.newAssigner(p)
 	inputs, more := a.assignAll(v)
 	found = append(found, more...)
@@ -53,6 +60,7 @@ func (b binder) bindPlaybook(p *Playbook, names map[string]cty.Value, inputs []e
 		vars[i.Name] = i.Value
 	}
 	bound := p.newBindings(names, vars)
+	bound.dir = b.dir
 	found := bound.checkValidations()
 	for i := range found {
 		found[i].Notes = append(found[i].Notes, notes...)
@@ -75,6 +83,7 @@ type binder struct {
 	hosts   []engine.HostSpec
 	cluster engine.Cluster
 	digest  string // of what the inventory says about it
+	dir     string // see Values.Dir
 }
 
 // newBinder returns a binder for the cluster of that name in an inventory; "" means its

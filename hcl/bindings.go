@@ -24,6 +24,7 @@ type bindings struct {
 	playbook *Playbook
 	vars     map[string]cty.Value
 	roots    map[string]cty.Value // host, group, cluster, localhost, run
+	dir      string               // see Values.Dir
 
 	locals sync.Map // *syntax.Expr to cty.Value, of constant locals
 	latest sync.Map // *syntax.Expr to evaluatedLocal, of all locals
@@ -180,7 +181,7 @@ func (v valueSource) RootValue(root string) cty.Value {
 		}
 	}
 	if root == "path" {
-		return cty.ObjectVal(map[string]cty.Value{"playbook": cty.StringVal(slashDir(v.file.Name))})
+		return cty.ObjectVal(map[string]cty.Value{"playbook": cty.StringVal(folderOf(v.file.Name, v.dir))})
 	}
 	if val, ok := v.roots[root]; ok {
 		return val

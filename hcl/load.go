@@ -18,6 +18,7 @@ import (
 	"io/fs"
 	"maps"
 	"path/filepath"
+	"slices"
 	"sync"
 
 	"github.com/hashicorp/hcl/v2"
@@ -154,6 +155,10 @@ func (s *loader) newFolder(file *syntax.File) *check.Folder {
 			_, err := s.templates.Load(dir, name)
 			return err
 		},
+		Text: func(name string) error {
+			_, err := s.templates.Text(dir, name)
+			return err
+		},
 	}
 }
 
@@ -173,6 +178,11 @@ func (p *Playbook) computeDigest() string {
 		}
 	}
 	return "sha256:" + hex.EncodeToString(h.Sum(nil))
+}
+
+// UsesPath reports whether the playbook, or one that it calls, refers to path.playbook.
+func (p *Playbook) UsesPath() bool {
+	return p.Playbook.UsesPath || slices.ContainsFunc(slices.Collect(maps.Values(p.callees)), (*Playbook).UsesPath)
 }
 
 // Sources returns every file that was read by its path, with \n as line ends. Findings show

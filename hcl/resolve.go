@@ -128,7 +128,7 @@ type pathMover struct {
 func (m *pathMover) visitNode(n hclsyntax.Node) hcl.Diagnostics {
 	switch n := n.(type) {
 	case *hclsyntax.FunctionCallExpr:
-		if n.Name != "templatefile" || len(n.Args) == 0 {
+		if n.Name != "templatefile" && n.Name != "file" || len(n.Args) == 0 {
 			break
 		}
 		if name, ok := literalString(n.Args[0]); ok {

@@ -28,6 +28,8 @@ type Values struct {
 	Env     []string // like os.Environ; only ETCDPLAY_VAR_name is used
 	Vars    []string // name=value, of --var
 	Cluster string   // of --cluster; "" if the inventory has one only
+	// Dir is the absolute folder at which the paths of playbooks begin. If it is "", path.playbook is as relative as they are.
+	Dir string
 	// SecretsLater leaves sensitive variables without a value unknown. Such a program can only be checked.
 	SecretsLater bool
 }

@@ -3,6 +3,7 @@ package check
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -72,7 +73,7 @@ func adviseQuotes(x *syntax.Expr, text string) string {
 }
 
 func secretArgumentFinding(t *engine.Type, a engine.Arg, x *syntax.Expr) engine.Diagnostics {
-	if a.Name == "argv" || a.Name == "shell" {
+	if slices.Contains([]string{"argv", "shell", "script", "unless"}, a.Name) {
 		return single(diag.New(diag.SecretOnCommandLine, "Sensitive value on a command line", x.Range(), x.Place,
 			"Every user of the host can see command lines (ps, /proc). Pass the value in env or stdin."))
 	}

@@ -41,6 +41,8 @@ type Folder struct {
 	// Template reads and checks a template file; name is its path as the author wrote
 	// it. If nil, templates are not checked.
 	Template func(name string) error
+	// Text is the same for a file that is taken as it is.
+	Text func(name string) error
 }
 
 // Playbook is a checked playbook: all but values is known.
@@ -54,6 +56,8 @@ type Playbook struct {
 	// InventoryNames are the hosts and groups that expressions name, to be looked up when
 	// there is an inventory.
 	InventoryNames []InventoryName
+	// UsesPath says that an expression refers to path.
+	UsesPath bool
 
 	variables map[string]*Variable
 	locals    map[string]*local

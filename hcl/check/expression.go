@@ -190,7 +190,9 @@ func (c *checker) checkFunction(x *syntax.Expr, n *hclsyntax.FunctionCallExpr) b
 		c.reportUnknownFunction(x, n)
 		return false
 	case n.Name == "templatefile" && len(n.Args) > 0:
-		return c.checkTemplate(x, n.Args[0])
+		return c.checkFile(x, n, "template", c.Folders[x.File].Template)
+	case n.Name == "file" && len(n.Args) > 0:
+		return c.checkFile(x, n, "file", c.Folders[x.File].Text)
 	case n.Name == "nonsensitive":
 		c.add(diag.Warn(diag.New(diag.SecretUncovered, "Value no longer sensitive", n.NameRange, x.Place,
 			"nonsensitive() lets plans, logs and the journal show this value.")))
@@ -198,15 +200,15 @@ func (c *checker) checkFunction(x *syntax.Expr, n *hclsyntax.FunctionCallExpr) b
 	return true
 }
 
-// checkTemplate checks the path of a template file, and the file.
-func (c *checker) checkTemplate(x *syntax.Expr, path hclsyntax.Expression) bool {
+// checkFile checks the path in a call that reads a file, and the file. what names its kind.
+func (c *checker) checkFile(x *syntax.Expr, call *hclsyntax.FunctionCallExpr, what string, read func(name string) error) bool {
+	path := call.Args[0]
 	v, found := path.Value(nil)
 	if found.HasErrors() || v.Type() != cty.String || v.IsNull() || !v.IsKnown() || v.IsMarked() {
 		c.add(diag.New(diag.NotLiteral, "Literal required", path.Range(), x.Place,
-			"The path of a template must be a string in quotes, because the file is read before any name has a value. To choose between templates, write CONDITION ? templatefile(...) : templatefile(...)."))
+			"The path of a %s must be a string in quotes, because the file is read before any name has a value. To choose between %[1]ss, write CONDITION ? %[2]s(...) : %[2]s(...).", what, call.Name))
 		return false
 	}
-	read := c.Folders[x.File].Template
 	if read == nil {
 		return true
 	}

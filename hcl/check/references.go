@@ -61,6 +61,7 @@ func (c *checker) checkReference(x *syntax.Expr, r scope.Reference, at nameScope
 		}
 		return c.checkSteps(x, r.Traversal[1:], r.Root, eval.RunType)
 	case "path":
+		c.out.UsesPath = true
 		return c.checkSteps(x, r.Traversal[1:], r.Root, pathType())
 	case "each", "target", "self", "error":
 		return c.checkContextName(x, r, at)

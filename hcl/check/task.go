@@ -32,8 +32,9 @@ func (c *checker) checkTask(t *Task) {
 	c.checkOptional(t.Become, at, Flag)
 	c.checkOptional(t.When, at, Condition)
 	c.checkOptional(t.Timeout, at, Duration)
+	reads := false
 	if t.Type != nil {
-		c.checkArguments(t, at)
+		reads = t.Type.EffectOf(c.checkArguments(t, at)) == engine.Read && t.Type.EffectVaries
 	}
 	for _, p := range t.Pre {
 		c.checkCondition(p, at)
@@ -43,7 +44,7 @@ func (c *checker) checkTask(t *Task) {
 	for _, p := range t.Post {
 		c.checkCondition(p, after)
 	}
-	c.checkRetry(t, at, after)
+	c.checkRetry(t, reads, at, after)
 	c.resultValue(t)
 }
 
@@ -123,7 +124,8 @@ func (c *checker) checkExclusive(t *Task, a, b *syntax.Expr, detail string) {
 	c.add(diag.New(diag.TwoTargets, fmt.Sprintf("Both %s and %s", a.Name, b.Name), b.NameRange, b.Place, "%s", detail))
 }
 
-func (c *checker) checkArguments(t *Task, at nameScope) {
+// checkArguments returns the arguments, as far as they are valid.
+func (c *checker) checkArguments(t *Task, at nameScope) cty.Value {
 	args := c.Types.args[t.Type]
 	given := make(map[string]cty.Value, len(t.Type.Args))
 	for _, a := range t.Type.Args {
@@ -155,7 +157,7 @@ func (c *checker) checkArguments(t *Task, at nameScope) {
 			continue
 		}
 		given[x.Name] = v
-		if x.Name == "shell" && a.Type == cty.String {
+		if (x.Name == "shell" || x.Name == "unless") && a.Type == cty.String {
 			c.checkScript(x, at)
 		}
 	}
@@ -170,6 +172,7 @@ func (c *checker) checkArguments(t *Task, at nameScope) {
 	} else if good {
 		c.checkArgumentsTogether(t, cty.ObjectVal(given))
 	}
+	return cty.ObjectVal(given)
 }
 
 // checkArgumentsTogether lets the task type check its arguments as a whole. The type does
@@ -200,18 +203,19 @@ func (c *checker) reportUnknownArgument(t *Task, x *syntax.Expr) {
 	c.add(diag.New(diag.UnsupportedArgument, "Unsupported argument", x.NameRange, x.Place, "%s", detail))
 }
 
-func (c *checker) checkRetry(t *Task, at, after nameScope) {
+// checkRetry checks a retry block. reads says that the task's arguments make it a read.
+func (c *checker) checkRetry(t *Task, reads bool, at, after nameScope) {
 	r := t.Retry
 	if r == nil {
 		return
 	}
-	if t.Type != nil && !t.Type.Retryable {
+	if t.Type != nil && !t.Type.Retryable && !reads {
 		detail := fmt.Sprintf("%s is not safe to repeat: if the answer to an attempt is lost, the change may still have been made. etcdplay checks that itself and continues. Remove the retry block.", t.Task.Type)
 		switch {
 		case t.Type.Role == engine.Calls:
 			detail = "A called playbook cannot be retried as a whole. Remove the retry block, and write one in the task of that playbook that needs it."
 		case t.Type.Opaque:
-			detail = "A command is not safe to repeat: if the connection is lost, it may still have finished. Remove the retry block. To wait for something, write a task that reads it."
+			detail = "A command is not safe to repeat: if the connection is lost, it may still have finished. Remove the retry block, or set read_only = true if the command changes nothing."
 		case t.Type.Role != engine.Plain, t.Type.Effect == engine.Control:
 			detail = fmt.Sprintf("%s would give the same result again. Remove the retry block.", t.Task.Type)
 		}

@@ -66,7 +66,6 @@ func RefusedFunctions() map[string]string {
 		"plantimestamp":  "Use run.started_at, which stays the same when a run is resumed.",
 		"uuid":           "Use run.id, which stays the same when a run is resumed.",
 		"env":            "Declare a variable, and set it with the environment variable ETCDPLAY_VAR_name.",
-		"file":           "Use templatefile or a variable. To read a file of a host, use a task.",
 		"fileexists":     "Use a task of type stat.",
 		"try":            "It would hide misspelled names. Test with can, or give a default with coalesce.",
 		"lookup":         "Write map[key]. If the key may be missing, test with contains(keys(map), key) first.",

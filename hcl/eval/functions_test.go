@@ -325,7 +325,7 @@ func TestFunctionsAreTotal(t *testing.T) {
 					t.Fatalf("%s: %s\nbefore %#v\nthen   %#v\nwith   %#v", f.Name, why, before, v, args)
 				}
 			}
-			if good == 0 && f.Name != "templatefile" {
+			if good == 0 && f.Group != "files" {
 				t.Error("no call was good: the test shows nothing")
 			}
 		})

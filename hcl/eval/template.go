@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"unicode/utf8"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -38,6 +39,7 @@ type Templates struct {
 
 	mu     sync.Mutex
 	loaded map[string]loadedTemplate // by path
+	texts  map[string]string         // of the function file, by path
 }
 
 type loadedTemplate struct {
@@ -68,7 +70,7 @@ func NewTemplates(read func(dir, name string) ([]byte, error)) *Templates {
 	if read == nil {
 		read = ReadBelow
 	}
-	return &Templates{read: read, loaded: map[string]loadedTemplate{}}
+	return &Templates{read: read, loaded: map[string]loadedTemplate{}, texts: map[string]string{}}
 }
 
 // ReadBelow reads a file in dir or below it. Neither dots nor symbolic links
@@ -107,6 +109,9 @@ func (t *Templates) Digests() map[string]string {
 			out[p] = l.template.Digest
 		}
 	}
+	for p, text := range t.texts {
+		out[p] = digestOf([]byte(text))
+	}
 	return out
 }
 
@@ -120,25 +125,54 @@ func (t *Templates) Load(dir, name string) (*Template, error) {
 	if l, ok := t.loaded[key]; ok {
 		return l.template, l.err
 	}
-	tmpl, err := t.load(dir, name)
+	var tmpl *Template
+	src, err := t.readChecked("template", dir, name)
+	if err == nil {
+		tmpl, err = parseTemplate(name, src)
+	}
 	t.loaded[key] = loadedTemplate{tmpl, err}
 	return tmpl, err
 }
 
-func (t *Templates) load(dir, name string) (*Template, error) {
+// Text is Load for a file that is taken as it is.
+func (t *Templates) Text(dir, name string) (string, error) {
+	key := path.Join(filepath.ToSlash(dir), name)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if text, ok := t.texts[key]; ok {
+		return text, nil
+	}
+	src, err := t.readChecked("file", dir, name)
+	if err != nil {
+		return "", err
+	}
+	if !utf8.Valid(src) {
+		return "", inputErrorf("the file %s is not UTF-8 text; copy it with a task of type upload", quote(name))
+	}
+	t.texts[key] = string(src)
+	return string(src), nil
+}
+
+// readChecked reads a file. what names its kind in errors.
+func (t *Templates) readChecked(what, dir, name string) ([]byte, error) {
 	if name == "" || path.IsAbs(name) || path.Clean(name) != name || name == ".." || strings.HasPrefix(name, "../") {
-		return nil, inputErrorf("%s is not a valid template path: write a relative path that stays in the directory of this file", quote(name))
+		return nil, inputErrorf("%s is not a valid %s path: write a relative path that stays in the directory of this file", quote(name), what)
 	}
 	src, err := t.read(dir, name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, inputErrorf("template %s not found; the path is relative to the directory of this file", quote(name))
+		return nil, inputErrorf("%s %s not found; the path is relative to the directory of this file", what, quote(name))
 	case err != nil:
-		return nil, inputErrorf("cannot read the template %s: %s", quote(name), errorWithoutPath(err))
+		return nil, inputErrorf("cannot read the %s %s: %s", what, quote(name), errorWithoutPath(err))
 	case len(src) > MaxTemplate:
-		return nil, inputErrorf("the template %s is larger than %d MiB", quote(name), MaxTemplate>>20)
+		return nil, inputErrorf("the %s %s is larger than %d MiB", what, quote(name), MaxTemplate>>20)
 	}
-	return parseTemplate(name, src)
+	return src, nil
+}
+
+func digestOf(src []byte) string {
+	sum := sha256.Sum256(src)
+	return "sha256:" + hex.EncodeToString(sum[:])
 }
 
 // errorWithoutPath returns the text of err without the path, which the caller
@@ -155,8 +189,7 @@ func parseTemplate(name string, src []byte) (*Template, error) {
 	if found.HasErrors() {
 		return nil, templateParseError(name, found)
 	}
-	sum := sha256.Sum256(src)
-	t := &Template{Path: name, Digest: "sha256:" + hex.EncodeToString(sum[:]), expr: expr, functions: Table(nil, "")}
+	t := &Template{Path: name, Digest: digestOf(src), expr: expr, functions: Table(nil, "")}
 	if err := t.checkFunctions(); err != nil {
 		return nil, err
 	}
@@ -209,8 +242,8 @@ func (t *Template) checkFunctions() error {
 			return
 		}
 		line := call.NameRange.Start.Line
-		if call.Name == "templatefile" {
-			err = inputErrorf("%s line %d: a template cannot use templatefile", t.Path, line)
+		if call.Name == "templatefile" || call.Name == "file" {
+			err = inputErrorf("%s line %d: a template cannot use %s", t.Path, line, call.Name)
 		} else if _, known := t.functions[call.Name]; !known {
 			err = inputErrorf("%s line %d: unknown function %s.%s", t.Path, line, quote(call.Name), diag.DidYouMean(call.Name, slices.Collect(maps.Keys(t.functions))))
 		}
@@ -270,7 +303,25 @@ func fileFunctions(files *Templates, dir string) []Function {
 		Doc:     "The text of the template file with the values inserted. The path is relative to the file that calls templatefile. The template must be in the directory of that file or below it, and the path must not depend on results of tasks. The template can use only the given values.",
 		Example: `templatefile("templates/etcd-member.conf.tmpl", { name = "node4" })`,
 		Impl:    bounded(templateFile(files, dir), nil),
+	}, {
+		Name: "file", Group: "files", Signature: "file(path string) string",
+		Doc:     "The text of a file, such as a script, as it is. The path is like that of templatefile. The file belongs to the playbook: an approval covers it, and a run keeps a copy. So it must not contain secrets.",
+		Example: `file("scripts/cmdb.sh")`,
+		Impl:    bounded(textFile(files, dir), nil),
 	}}
+}
+
+func textFile(files *Templates, dir string) function.Function {
+	return pureFunction(cty.String, func(args []cty.Value) (cty.Value, error) {
+		if files == nil {
+			return cty.NilVal, errors.New("file cannot be used here")
+		}
+		text, err := files.Text(dir, args[0].AsString())
+		if err != nil {
+			return cty.NilVal, function.NewArgError(0, err)
+		}
+		return cty.StringVal(text), nil
+	}, param("path", cty.String))
 }
 
 func templateFile(files *Templates, dir string) function.Function {

@@ -278,7 +278,7 @@ func typeFacts(t *engine.Type) [][2]string {
 	retry := "a retry block is possible"
 	switch {
 	case t.Retryable:
-	case t.MayRead:
+	case t.EffectVaries:
 		retry = "a retry block is possible if the task only reads"
 	default:
 		retry = "no retry block: repeating the task blindly is not safe"

@@ -24,6 +24,6 @@ func Names() []Name {
 		{"self", "object with the results of its type", "In a postcondition and in until of a retry block: the results of the task itself."},
 		{"error.task, error.message", "string", "In a rescue block: the name of the task that failed, and its error message."},
 		{"run", eval.TypeText(eval.RunType), "The current run: its ID, its start time, the user who started it, and whether it is a rehearsal or a reproduction. They stay the same when the run is resumed."},
-		{"path.playbook", "string", "The directory of the file that contains this expression. A site playbook and its base can have different ones."},
+		{"path.playbook", "string", "The absolute path of the directory that has the file with this expression. A site playbook and its base can have different ones."},
 	}
 }

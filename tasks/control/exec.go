@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,9 +22,31 @@ import (
 func Exec() *engine.Type {
 	return engine.Define(engine.Spec[execArgs, execState, execResults]{
 		Name: "exec",
-		Doc: "Runs a program on a host (on = localhost for this machine). Use it only if no other type fits: its " +
-			"changes cannot be planned, and only creates shows whether it took effect. " +
-			"With read_only it counts as a read, and also runs in a plan. A rehearsal leaves it out, unless in_rehearsal is set.",
+		Doc: "Runs a program or a script, on a host or on this machine. Use it only if no other type fits: its " +
+			"changes cannot be planned, and only creates and unless show whether it took effect. " +
+			"With read_only it counts as a read, and also runs in a plan; with a retry block as well, the run waits until it " +
+			"succeeds. A rehearsal leaves it out, unless in_rehearsal is set.",
+		Example: `task "exec" "chrony" {
+  on_each = cluster.members
+  argv    = ["apt-get", "install", "-y", "chrony"]
+  unless  = "command -v chronyc"
+}
+
+task "exec" "in_sync" {
+  on_each   = cluster.members
+  argv      = ["chronyc", "waitsync", "1"]
+  read_only = true
+
+  retry {
+    attempts = 30
+    interval = "2s"
+  }
+}
+
+task "exec" "cmdb" {
+  script = file("scripts/cmdb.sh")
+  argv   = ["--cluster", cluster.name]
+}`,
 		Effect: engine.Change, Where: engine.Either, Timeout: 5 * time.Minute, Opaque: true,
 		Usual:    engine.Usual{Seconds: 1, Unsure: true},
 		EffectOf: effectOfExec, ReachOf: reachOfExec, Check: checkExec, Observe: observeExec, Report: reportExec, Plan: planExec,
@@ -32,11 +55,13 @@ func Exec() *engine.Type {
 }
 
 type execArgs struct {
-	Argv         []string          `play:"argv,nosecret" doc:"The program and its arguments, which no shell interprets. Set either argv or shell."`
-	Shell        *string           `play:"shell,nosecret" doc:"A command for /bin/sh -c. Quote words with shellquote(). Set either shell or argv."`
+	Argv         []string          `play:"argv,nosecret" doc:"The program and its arguments, which no shell interprets; with script, only the arguments. Set argv, shell or script."`
+	Shell        *string           `play:"shell,nosecret" doc:"A command for /bin/sh -c. Quote words with shellquote()."`
+	Script       *string           `play:"script,nosecret" doc:"The text of a script that begins with #!, usually from file(). The host needs only its interpreter: no file is written there. At most 100 KiB."`
+	Unless       *string           `play:"unless,nosecret" doc:"A command for /bin/sh -c that changes nothing, and succeeds only if the program is not needed. It runs in a plan, before the program, and after it, with the same dir and env."`
 	Creates      *string           `play:"creates,abspath,nosecret" doc:"A path that exists only after the program has succeeded. If it exists, the program is not run."`
 	Dir          *string           `play:"dir,abspath,nosecret" doc:"The working directory." default:"/"`
-	Env          map[string]string `play:"env" doc:"Environment variables, in addition to a small fixed set."`
+	Env          map[string]string `play:"env" doc:"Environment variables, in addition to a fixed PATH and a few others. Those of etcdplay itself, such as HOME, are not passed on."`
 	InRehearsal  bool              `play:"in_rehearsal" doc:"Also run it in a rehearsal and in reproduce. There it runs on this machine, whatever its host is, and reaches all that this machine reaches." default:"false"`
 	ReadOnly     bool              `play:"read_only" doc:"The program changes nothing, so it also runs in a plan." default:"false"`
 	Stdin        *string           `play:"stdin" doc:"The program's standard input." default:"nothing"`
@@ -50,8 +75,9 @@ type execResults struct {
 }
 
 type execState struct {
-	Created bool        `json:"created"` // the path in creates exists
-	Answer  execResults `json:"-"`       // of a read; not recorded, since it may be long and is read again
+	Created bool        `json:"created"`           // the path in creates exists, or unless succeeds
+	Checked bool        `json:"checked,omitempty"` // unless was run; a rehearsal leaves that out
+	Answer  execResults `json:"-"`                 // of a read; not recorded, since it may be long and is read again
 }
 
 func effectOfExec(a execArgs) engine.Effect {
@@ -67,11 +93,21 @@ func reachOfExec(a execArgs) engine.Reach {
 
 func checkExec(a execArgs) error {
 	switch {
-	case len(a.Argv) == 0 && a.Shell == nil:
+	case len(a.Argv) == 0 && a.Shell == nil && a.Script == nil:
 		return &engine.ArgError{Arg: "argv", Text: "Set the program to run: argv = [\"program\", \"argument\"], or shell = \"command\"."}
+	case a.Script != nil && a.Shell != nil:
+		return &engine.ArgError{Arg: "script", Text: "Set either script or shell, not both."}
+	case a.Script != nil && len(interpreterOf(*a.Script)) == 0:
+		return &engine.ArgError{Arg: "script", Text: "This must be the text of a script, with a first line such as #!/bin/sh. For a file beside the playbook, write script = file(\"NAME\")."}
+	case a.Script != nil && len(*a.Script) > longestScript:
+		return &engine.ArgError{Arg: "script", Text: "The script is larger than 100 KiB. Copy it with a task of type upload, and run it with argv."}
+	case a.Unless != nil && strings.TrimSpace(*a.Unless) == "":
+		return &engine.ArgError{Arg: "unless", Text: "An empty command always succeeds, so the program would never run. Write a command, or remove unless."}
+	case a.ReadOnly && a.Unless != nil:
+		return &engine.ArgError{Arg: "unless", Text: "A read_only program is always run. Remove read_only or unless."}
 	case a.Argv != nil && a.Shell != nil:
 		return &engine.ArgError{Arg: "shell", Text: "Set either argv or shell, not both."}
-	case a.Argv != nil && a.Argv[0] == "":
+	case a.Script == nil && a.Argv != nil && a.Argv[0] == "":
 		return &engine.ArgError{Arg: "argv", Text: "The first element names the program and cannot be empty."}
 	case a.ReadOnly && a.Creates != nil:
 		return &engine.ArgError{Arg: "creates", Text: "A read_only program creates nothing. Remove read_only or creates."}
@@ -81,7 +117,7 @@ func checkExec(a execArgs) error {
 			return &engine.ArgError{Arg: "env", Text: fmt.Sprintf("%q is not a valid environment variable.", name)}
 		}
 	}
-	if strings.Contains(strings.Join(a.Argv, "")+ptr.Or(a.Shell, ""), "\x00") {
+	if strings.Contains(strings.Join(a.Argv, "")+ptr.Or(a.Shell, "")+ptr.Or(a.Script, "")+ptr.Or(a.Unless, ""), "\x00") {
 		return &engine.ArgError{Arg: "argv", Text: "A zero byte cannot be passed to a program."}
 	}
 	return nil
@@ -92,8 +128,14 @@ func (a execArgs) command() conn.Command {
 	if a.Shell != nil {
 		c.Argv = []string{"/bin/sh", "-c", *a.Shell}
 	}
+	if a.Script != nil {
+		c.Argv = scriptCommand(*a.Script, a.Argv)
+	}
 	return c
 }
+
+// hasProof reports whether the task says how to see that the program is not needed.
+func (a execArgs) hasProof() bool { return a.Creates != nil || a.Unless != nil }
 
 func observeExec(ctx context.Context, l engine.Look, a execArgs) (s execState, err error) {
 	switch {
@@ -102,19 +144,30 @@ func observeExec(ctx context.Context, l engine.Look, a execArgs) (s execState, e
 	case a.ReadOnly:
 		res, err := l.Host.Query(ctx, a.command())
 		if err != nil {
-			return s, err
+			return s, a.explainMissing(err)
 		}
-		s.Answer, err = a.resultsOf(res)
-		return s, err
+		if s.Answer, err = a.resultsOf(res); err != nil {
+			return s, engine.Tag(err, engine.ErrNotYet)
+		}
+		return s, nil
 	case a.Creates != nil:
 		_, err := l.Host.Stat(ctx, *a.Creates)
 		s.Created = err == nil || errors.Is(err, engine.ErrPresent)
 		if s.Created || errors.Is(err, fs.ErrNotExist) {
 			err = nil
 		}
-		return s, err
+		if err != nil {
+			return s, err
+		}
 	}
-	return s, nil
+	if s.Created || a.Unless == nil {
+		return s, nil
+	}
+	res, err := l.Host.Query(ctx, conn.Command{Argv: []string{"/bin/sh", "-c", *a.Unless}, Env: a.Env, Dir: ptr.Or(a.Dir, "")})
+	if err != nil {
+		return s, fmt.Errorf("the command in unless: %w", err)
+	}
+	return execState{Created: res.ExitCode == 0, Checked: true}, nil
 }
 
 func reportExec(_ execArgs, s execState) execResults { return s.Answer }
@@ -122,8 +175,10 @@ func reportExec(_ execArgs, s execState) execResults { return s.Answer }
 func planExec(p engine.Planning, a execArgs, s execState) (engine.Planned, execResults) {
 	all := []string{"exit_code", "stderr", "stdout"}
 	switch {
-	case p.Unknown["argv"] || p.Unknown["shell"]:
+	case p.Unknown["argv"] || p.Unknown["shell"] || p.Unknown["script"]:
 		return engine.Planned{Needed: true, Summary: "run a program (known during the run)", Unknown: all}, execResults{}
+	case p.Observed && s.Checked && s.Created:
+		return engine.Planned{Summary: "not needed: " + firstLine(*a.Unless) + " succeeds"}, execResults{}
 	case p.Observed && a.Creates != nil && s.Created:
 		return engine.Planned{Summary: fmt.Sprintf("%q already exists", *a.Creates)}, execResults{}
 	case p.Observed && a.ReadOnly:
@@ -133,17 +188,16 @@ func planExec(p engine.Planning, a execArgs, s execState) (engine.Planned, execR
 	if !p.Observed && a.Creates != nil {
 		planned.Summary += fmt.Sprintf(", unless %q exists", *a.Creates)
 	}
+	if !p.Observed && a.Unless != nil {
+		planned.Summary += ", unless " + firstLine(*a.Unless) + " succeeds"
+	}
 	return planned, execResults{}
 }
 
 // commandLine returns the command on one line.
 func (a execArgs) commandLine() string {
 	if a.Shell != nil {
-		first, rest, more := strings.Cut(strings.TrimSpace(*a.Shell), "\n")
-		if more && strings.TrimSpace(rest) != "" {
-			first += " …"
-		}
-		return "sh: " + first
+		return "sh: " + firstLine(*a.Shell)
 	}
 	words := make([]string, len(a.Argv))
 	for i, w := range a.Argv {
@@ -152,7 +206,31 @@ func (a execArgs) commandLine() string {
 			words[i] = strconv.Quote(w)
 		}
 	}
+	if a.Script != nil {
+		words = slices.Insert(words, 0, describeScript(*a.Script))
+	}
 	return strings.Join(words, " ")
+}
+
+// firstLine returns the beginning of a shell command.
+func firstLine(command string) string {
+	first, rest, _ := strings.Cut(strings.TrimSpace(command), "\n")
+	if strings.TrimSpace(rest) != "" {
+		first += " …"
+	}
+	return first
+}
+
+// explainMissing adds the likely cause to the error about a program that was not found.
+func (a execArgs) explainMissing(err error) error {
+	switch program := a.command().Argv[0]; {
+	case !errors.Is(err, fs.ErrNotExist):
+	case a.Dir != nil:
+		return fmt.Errorf("%w; the program or the directory %q does not exist on the host", err, *a.Dir)
+	case strings.Contains(program, "/") && !path.IsAbs(program):
+		return fmt.Errorf("%w; commands start in /, so for a script beside the playbook, write script = file(%q)", err, path.Clean(program))
+	}
+	return err
 }
 
 func applyExec(ctx context.Context, h engine.Hands, a execArgs, s execState) (execResults, error) {
@@ -165,8 +243,8 @@ func applyExec(ctx context.Context, h engine.Hands, a execArgs, s execState) (ex
 	res, err := h.Host.Run(ctx, a.command())
 	switch {
 	case err == nil:
-	case errors.Is(err, fs.ErrNotExist) && a.Dir != nil:
-		return execResults{}, engine.Definite(fmt.Errorf("%w; the program or the directory %q does not exist on the host", err, *a.Dir))
+	case errors.Is(err, fs.ErrNotExist):
+		return execResults{}, engine.Definite(a.explainMissing(err))
 	case !errors.Is(err, conn.ErrOutcomeUnknown) && ctx.Err() == nil:
 		return execResults{}, engine.Definite(err) // conn.Host guarantees that the program did not start
 	default:
@@ -208,11 +286,14 @@ func lastLine(b []byte) string {
 	return strings.TrimSpace(lines[len(lines)-1])
 }
 
-// settleExec uses creates to determine whether the program took effect. Without creates
+// settleExec uses creates and unless to determine whether the program took effect. Without them
 // this is unknown, and the operator has to check.
-func settleExec(ctx context.Context, l engine.Look, a execArgs, _ execState) (engine.Settlement, execResults, error) {
-	if a.Creates == nil {
-		return "", execResults{}, fmt.Errorf("%w whether %s took effect, since the task has no creates", engine.ErrBlind, a.commandLine())
+func settleExec(ctx context.Context, l engine.Look, a execArgs, before execState) (engine.Settlement, execResults, error) {
+	if !a.hasProof() {
+		return "", execResults{}, fmt.Errorf("%w whether %s took effect, since the task has no creates or unless", engine.ErrBlind, a.commandLine())
+	}
+	if !before.Checked {
+		a.Unless = nil
 	}
 	s, err := observeExec(ctx, l, a)
 	switch {
@@ -225,14 +306,16 @@ func settleExec(ctx context.Context, l engine.Look, a execArgs, _ execState) (en
 }
 
 func verifyExec(ctx context.Context, l engine.Look, a execArgs, _ execResults) error {
-	if a.Creates == nil {
+	if !a.hasProof() {
 		return nil
 	}
-	s, err := observeExec(ctx, l, a)
-	if err == nil && !s.Created {
-		return fmt.Errorf("%s succeeded, but %q does not exist", a.commandLine(), *a.Creates)
+	switch s, err := observeExec(ctx, l, a); {
+	case err != nil || s.Created:
+		return err
+	case a.Unless != nil:
+		return fmt.Errorf("%s succeeded, but %s (unless) still fails", a.commandLine(), firstLine(*a.Unless))
 	}
-	return err
+	return fmt.Errorf("%s succeeded, but %q does not exist", a.commandLine(), *a.Creates)
 }
 
 func advanceExec(host, _ string, a execArgs, _ execResults, w *world.World) {

@@ -58,6 +58,15 @@ func TestExecLaws(t *testing.T) {
 				"env": cty.MapVal(map[string]cty.Value{"F": str("f")}), "creates": str(dir + "/f"),
 			}
 		}},
+		{"unless", false, func(dir string) map[string]cty.Value {
+			return map[string]cty.Value{"argv": words("touch", "f"), "unless": str("test -e f"), "dir": str(dir)}
+		}},
+		{"unless succeeds", true, func(dir string) map[string]cty.Value {
+			return map[string]cty.Value{"argv": words("touch", "there"), "unless": str("test -e there"), "dir": str(dir)}
+		}},
+		{"a script", false, func(dir string) map[string]cty.Value {
+			return map[string]cty.Value{"script": str("#!/bin/sh\ntouch \"$1\""), "argv": words(dir + "/f"), "creates": str(dir + "/f")}
+		}},
 		{"reads", false, func(dir string) map[string]cty.Value {
 			return map[string]cty.Value{"argv": words("ls", dir), "read_only": cty.True}
 		}},
@@ -87,6 +96,10 @@ func TestExecCheck(t *testing.T) {
 		"empty name":  {map[string]cty.Value{"argv": words("", "x")}, "argument argv"},
 		"zero byte":   {map[string]cty.Value{"argv": words("ls", "a\x00b")}, "argument argv"},
 		"bad env":     {map[string]cty.Value{"shell": str("ls"), "env": cty.MapVal(map[string]cty.Value{"A=B": str("c")})}, "argument env"},
+		"a path":      {map[string]cty.Value{"script": str("scripts/a.sh")}, "argument script"},
+		"large":       {map[string]cty.Value{"script": str("#!/bin/sh\n" + strings.Repeat("#", 100<<10))}, "argument script"},
+		"no unless":   {map[string]cty.Value{"shell": str("ls"), "unless": str(" ")}, "argument unless"},
+		"read unless": {map[string]cty.Value{"shell": str("ls"), "read_only": cty.True, "unless": str("ls")}, "argument unless"},
 		"read writes": {map[string]cty.Value{"shell": str("ls"), "read_only": cty.True, "creates": str("/a")}, "argument creates"},
 	}
 	for name, test := range tests {
@@ -118,6 +131,12 @@ func TestExecAnswers(t *testing.T) {
 	}{
 		"arguments are not for a shell": {map[string]cty.Value{"argv": words("printf", "%s|", "a b", "$HOME", "*")}, "a b|$HOME|*|", 0, ""},
 		"an allowed exit code":          {map[string]cty.Value{"shell": str("exit 3"), "success_codes": codes(3)}, "", 3, ""},
+		"a script has its text, arguments and input": {
+			map[string]cty.Value{"script": str("#! /usr/bin/env sh\nprintf '%s|' '$x\\ā`' \"$@\"\n" + strings.Repeat("#\n", 45000) + "cat\n"), "argv": words("", "a b"), "stdin": str("in")},
+			"$x\\ā`||a b|in", 0, "",
+		},
+		"a script has the options of its first line": {map[string]cty.Value{"script": str("#!/bin/sh -e\nfalse\ntrue\n")}, "", 0, "ended with exit code 1"},
+		"a relative path": {map[string]cty.Value{"argv": words("./scripts/none.sh")}, "", 0, `write script = file("scripts/none.sh")`},
 		"another exit code": {
 			map[string]cty.Value{"shell": str("echo one >&2; echo why >&2; exit 3")},
 			"", 0,
@@ -171,6 +190,16 @@ func TestExecCannotSettle(t *testing.T) {
 	found, _, err := typ.Settle(t.Context(), engine.Look{Host: here(t)}, args, engine.State{})
 	if err == nil {
 		t.Errorf("got %q, want an error", found)
+	}
+}
+
+// TestExecLeftOut expects that a resumed rehearsal does not run the command in unless.
+func TestExecLeftOut(t *testing.T) {
+	typ, dir := control.Exec().StandIn(), t.TempDir()
+	args := enginetest.Args(typ, map[string]cty.Value{"shell": str("true"), "unless": str("touch f"), "dir": str(dir)})
+	before := enginetest.Tree(t, dir)
+	if found, _, err := typ.Settle(t.Context(), engine.Look{Host: here(t)}, args, engine.State{}); found != engine.Partial || enginetest.Tree(t, dir) != before {
+		t.Errorf("got %q, %v; want partial, and no file", found, err)
 	}
 }
 

@@ -77,6 +77,7 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 	}
 	b.Identity.Rehearsal = src.Rehearsed || site.IsRehearsal(b.Bound) && !s.IsOfScenario(b.Bound)
 	b.values = hcl.Values{Files: b.Invocation.VarsFiles, Env: s.Environ, Vars: src.Vars, Cluster: src.Cluster, SecretsLater: src.WithoutSecrets}
+	b.makePathsAbsolute(&src)
 	program, ds := b.playbook.Bind(b.Bound, b.values, b.Identity)
 	maps.Copy(b.Sources, b.playbook.Sources()) // Bind has read the variable files too
 	if err := exit.CheckFindings(ds, b.Sources); err != nil {
@@ -98,6 +99,18 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 		}
 	}
 	return b, nil
+}
+
+// makePathsAbsolute makes path.playbook absolute, except in a run or a saved plan that has it relative.
+func (b *Binding) makePathsAbsolute(src *Source) {
+	b.Invocation.AbsolutePaths = b.playbook.UsesPath() && (src.saved == nil || src.saved.Invocation.AbsolutePaths)
+	inv := b.Invocation
+	if src.Past != nil {
+		inv = src.Past.Invocation
+	}
+	if b.Invocation.AbsolutePaths = inv.AbsolutePaths; inv.AbsolutePaths {
+		b.values.Dir = inv.Dir
+	}
 }
 
 // takeRecorded sets the files of the past run. Their paths begin at the folder where it was started.
