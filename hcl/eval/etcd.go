@@ -50,6 +50,12 @@ func etcdFunctions() []Function {
 			Example: `etcd::member_named([{ id = "1f", name = "a" }], "a").id`, Yields: `"1f"`, Impl: bounded(memberNamed(), nil),
 		},
 		{
+			Name: "etcd::leader_last", Group: "etcd::", Signature: "etcd::leader_last(hosts list(host), health object) list(host)",
+			Doc:     "The hosts in the order in which to take them down: those without a voter first, the leader's last, and otherwise as given. health is the results of a task of type etcd_health.",
+			Example: `etcd::leader_last([{ name = "a" }, { name = "b" }], { leader_id = "1f", members = [{ id = "1f", host = "a", learner = false }] })[*].name`,
+			Yields:  `["b", "a"]`, Impl: bounded(leaderLast(), nil),
+		},
+		{
 			Name: "etcd::member_id", Group: "etcd::", Signature: "etcd::member_id(id string or number) string",
 			Doc:     "The member ID in lower-case hex without leading zeros. A string is read as hex; a number, as in the JSON of etcdctl, is converted to hex.",
 			Example: `etcd::member_id(1588000058001375783)`, Yields: `"1609b5a3a078c227"`, Impl: bounded(memberID(), nil),

@@ -33,6 +33,7 @@ func Functions() []Function {
 		fileFunctions(nil, ""),
 		versionFunctions(),
 		sizeFunctions(),
+		timeFunctions(),
 		netFunctions(),
 		etcdFunctions(),
 		systemdFunctions(),

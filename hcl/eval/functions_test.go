@@ -220,6 +220,14 @@ func TestFunctions(t *testing.T) {
 		{`base64decode("/w==")`, `error: Invalid value`},
 		{`shellquote("a\u0000b")`, `error: Invalid value`},
 		{`coalesce(null, secret)`, `(sensitive)`},
+		{`timeadd("2026-01-01T00:00:00Z", "-90m")`, `"2025-12-31T22:30:00Z"`},
+		{`timeadd("tomorrow", "1h")`, `error:`},
+		{`urlencode(secret)`, `(sensitive)`},
+		{`join(" ", etcd::leader_last([for n in ["a", "b", "c", "d", "e"] : { name = n }], { leader_id = "1", members = [
+			{ id = "1", host = "a", learner = false }, { id = "2", host = "b", learner = false },
+			{ id = "3", host = "c", learner = true }, { id = "4", host = "d", learner = false }] })[*].name)`, `"c e b d a"`},
+		{`etcd::leader_last([host], { members = members })`, `error: Invalid value for "health" parameter: the results of a task of type etcd_health`},
+		{`etcd::leader_last(["a"], {})`, `error: Invalid value for "hosts" parameter`},
 		{`templatefile("x", {})`, `error: templatefile cannot be used here`},
 	} {
 		v, err := evaluate(t, test.src, names)

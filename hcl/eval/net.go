@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/url"
 	"strconv"
+	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
@@ -20,6 +21,16 @@ func netFunctions() []Function {
 			Name: "url_scheme", Group: "net", Signature: "url_scheme(url string) string",
 			Doc:     "The scheme of a URL, in lower case.",
 			Example: `url_scheme("https://10.240.0.1:2379")`, Yields: `"https"`, Impl: bounded(urlScheme(), nil),
+		},
+		{
+			Name: "url_host", Group: "net", Signature: "url_host(url string) string",
+			Doc:     "The name or the address in a URL, without port and brackets.",
+			Example: `url_host("https://[fd00::1]:2379")`, Yields: `"fd00::1"`, Impl: bounded(urlHost(), nil),
+		},
+		{
+			Name: "urlencode", Group: "net", Signature: "urlencode(text string) string",
+			Doc:     "The text escaped for a URL, as one element of its path or as a name or value of its query.",
+			Example: `urlencode("a b/c&d+e")`, Yields: `"a%20b%2Fc%26d%2Be"`, Impl: bounded(urlEncode(), nil),
 		},
 		{
 			Name: "url_with_port", Group: "net", Signature: "url_with_port(url string, port number) string",
@@ -42,6 +53,16 @@ func urlScheme() function.Function {
 	return urlFunction(func(u *url.URL, args []cty.Value) (cty.Value, error) {
 		return cty.StringVal(u.Scheme), nil
 	})
+}
+
+func urlHost() function.Function {
+	return urlFunction(func(u *url.URL, _ []cty.Value) (cty.Value, error) { return cty.StringVal(u.Hostname()), nil })
+}
+
+func urlEncode() function.Function {
+	return pureFunction(cty.String, func(args []cty.Value) (cty.Value, error) {
+		return cty.StringVal(strings.ReplaceAll(url.QueryEscape(args[0].AsString()), "+", "%20")), nil // only a query has + for a space
+	}, param("text", cty.String))
 }
 
 func urlWithPort() function.Function {
