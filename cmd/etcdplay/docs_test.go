@@ -18,7 +18,7 @@ import (
 // means text that is left out: alone on a line for any lines, within a line for the rest of a
 // word or a path. A block that begins with a comment with a file's name is that file.
 func TestDocs(t *testing.T) {
-	for page, commands := range map[string]int{"README.md": 5, "docs/guide.md": 5, "docs/playbooks.md": 7, "docs/inventory.md": 0, "docs/backups.md": 0, "docs/changes.md": 6, "docs/testing.md": 1} {
+	for page, commands := range map[string]int{"README.md": 5, "docs/guide.md": 5, "docs/playbooks.md": 7, "docs/inventory.md": 0, "docs/backups.md": 0, "docs/changes.md": 6, "docs/testing.md": 3} {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
 			typePage(t, page, commands)
@@ -61,6 +61,9 @@ func typePage(t *testing.T, document string, least int) {
 		}
 		if out := run("fmt", "-check", path); out != "" {
 			t.Errorf("the playbook in %s is not formatted:\n%s", document, out)
+		}
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
 		}
 	}
 	for _, block := range slices.Concat(fenced(string(text), "yaml"), fenced(string(text), "hcl"), fenced(string(text), "txtar")) {

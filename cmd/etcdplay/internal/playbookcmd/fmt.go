@@ -17,15 +17,24 @@ import (
 func fmtCommand(ui *console.Console) *cobra.Command {
 	var check, diffs bool
 	cmd := &cobra.Command{
-		Use:   "fmt [-check] [-diff] FILE…",
+		Use:   "fmt [-check] [-diff] FILE|FOLDER…",
 		Short: "format playbooks, inventories and variable files",
 		Long: `Rewrites files in the standard format, without changing their meaning, and
-prints the names of those that it changed. The file - is stdin, formatted to
-stdout.`,
-		Args: console.Takes(1, -1, "at least one file, or - for stdin"),
+prints the names of those that it changed. A folder stands for all files *.hcl in
+it and below it, except hidden ones. The file - is stdin, formatted to stdout.`,
+		Args: console.Takes(1, -1, "at least one file or folder, or - for stdin"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			code := runs.ExitOK
-			for _, path := range args {
+			var paths []string
+			for _, arg := range args {
+				if !site.IsFolder(arg) {
+					paths = append(paths, arg)
+					continue
+				}
+				found, err := site.ListFiles(arg, ".hcl")
+				paths, code = append(paths, found...), max(code, ui.ReportError(err))
+			}
+			for _, path := range paths {
 				changed, err := formatFile(ui, path, check, diffs)
 				switch {
 				case err != nil:

@@ -3,11 +3,13 @@ package playbookcmd
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl"
@@ -23,30 +25,66 @@ func Commands(ui *console.Console) []*cobra.Command {
 
 func validateCommand(ui *console.Console) *cobra.Command {
 	return &cobra.Command{
-		Use:   "validate PLAYBOOK…",
-		Short: "check playbooks, without an inventory or hosts",
-		Long: `Checks everything that can be checked without an inventory and without hosts,
-and prints all errors at once. For a site playbook it also lists the changes to
-the playbook that it extends.`,
-		Args:              console.Takes(1, -1, "at least one playbook"),
+		Use:   "validate PLAYBOOK|INVENTORY|FOLDER…",
+		Short: "check playbooks and inventories, without hosts",
+		Long: `Checks everything that can be checked without hosts, and prints all errors at
+once. For a site playbook it also lists the changes to the playbook that it
+extends. An inventory is checked with all its clusters.
+
+A folder stands for all files *.hcl in it and below it, except hidden ones. Of a
+file with values of variables, only the syntax is checked.`,
+		Example: `  etcdplay validate restart.hcl
+  etcdplay validate .`,
+		Args:              console.Takes(1, -1, "at least one playbook, inventory or folder"),
 		ValidArgsFunction: console.CompletePlaybooks,
 		RunE: func(_ *cobra.Command, args []string) error {
-			code := runs.ExitOK
-			for _, ref := range args {
-				pb, path, err := ui.Site.LoadPlaybook(ref)
-				if err != nil {
-					code = max(code, ui.ReportError(err))
+			code, seen := runs.ExitOK, map[string]bool{}
+			for _, arg := range args {
+				if !site.IsFolder(arg) || slices.Contains(site.ShippedPlaybooks(), arg+".hcl") {
+					code = max(code, ui.ReportError(validateFile(ui, arg)))
 					continue
 				}
-				text := fmt.Sprintf("%s is valid: %s.", path, hcl.Summary(pb))
-				lines, data := text+"\n", map[string]any{"playbook": path}
-				for _, c := range pb.Changes() {
-					lines += "  " + render.Change(c) + "\n"
-					data["changes"] = pb.Changes()
+				paths, err := site.ListFiles(arg, ".hcl")
+				code = max(code, ui.ReportError(err))
+				for _, path := range paths {
+					if path = wholeInventoryOf(path); !seen[path] {
+						seen[path], code = true, max(code, ui.ReportError(validateFound(ui, path)))
+					}
 				}
-				ui.Result(lines, render.Record{Message: text, Type: "valid", Data: data})
 			}
 			return exit.With(code)
 		},
 	}
+}
+
+// validateFound checks a file of a folder, which may also have values of variables.
+func validateFound(ui *console.Console, path string) error {
+	if src, err := site.ReadFile(path); err == nil && len(blockTypesOf(src)) == 0 {
+		_, ds := hcl.Format(path, src)
+		if err := exit.CheckFindings(ds, map[string][]byte{path: src}); err != nil {
+			return err
+		}
+		text := path + " has no blocks, like a file of values. Its syntax is valid."
+		ui.Result(text+"\n", render.Record{Message: text, Type: "valid", Data: map[string]any{"values": path}})
+		return nil
+	}
+	return validateFile(ui, path)
+}
+
+func validateFile(ui *console.Console, ref string) error {
+	if isInventory(ref) {
+		return validateInventory(ui, ref)
+	}
+	pb, path, err := ui.Site.LoadPlaybook(ref)
+	if err != nil {
+		return err
+	}
+	text := fmt.Sprintf("%s is valid: %s.", path, hcl.Summary(pb))
+	lines, data := text+"\n", map[string]any{"playbook": path}
+	for _, c := range pb.Changes() {
+		lines += "  " + render.Change(c) + "\n"
+		data["changes"] = pb.Changes()
+	}
+	ui.Result(lines, render.Record{Message: text, Type: "valid", Data: data})
+	return nil
 }
