@@ -237,7 +237,7 @@ func FindInterrupted(stateDir, cluster string) *Record {
 	return nil
 }
 
-// OpenRun reads one run: by its ID, by a unique prefix of it, or with "" the last one. The
+// OpenRun reads one run: by its ID, by a unique beginning or end of it, or with "" the last one. The
 // last one may be RunNotBegun: an older run must not be mistaken for the one that was just
 // killed. The error wraps ErrInput if there is no such run, and ErrState if its journal
 // cannot be read.
@@ -249,22 +249,14 @@ func OpenRun(stateDir, id string) (*Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	var fits []string
-	for _, have := range ids {
-		if have == id {
-			return readRun(stateDir, have)
-		}
-		if strings.HasPrefix(have, id) {
-			fits = append(fits, have)
-		}
-	}
+	fits := MatchIDs(ids, id)
 	switch {
 	case len(fits) == 0 && id == "":
 		return nil, errorf(ErrInput, "there is no run yet")
 	case len(fits) == 0:
 		return nil, errorf(ErrInput, "there is no run %s; etcdplay runs lists them", id)
 	case len(fits) > 1 && id != "":
-		return nil, errorf(ErrInput, "several runs begin with %s: %s", id, strings.Join(fits, ", "))
+		return nil, errorf(ErrInput, "several runs fit %s: %s", id, strings.Join(fits, ", "))
 	}
 	return readRun(stateDir, fits[0])
 }

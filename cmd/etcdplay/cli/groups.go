@@ -39,10 +39,12 @@ func versionCommand(ui *console.Console) *cobra.Command {
 		Use:   "version",
 		Short: "print the program's version",
 		Args:  console.Takes(0, 0, ""),
-		RunE: func(*cobra.Command, []string) error {
-			r := console.VersionRecord()
-			ui.Result(r.Message+"\n", r)
-			return nil
-		},
+		RunE:  func(*cobra.Command, []string) error { return printVersion(ui) },
 	}
+}
+
+func printVersion(ui *console.Console) error {
+	r := console.VersionRecord()
+	ui.Result(r.Message+"\n", r)
+	return nil
 }

@@ -2,12 +2,14 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/playbookcmd"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/hcl/eval"
 )
 
@@ -47,10 +49,15 @@ func setHelpLayout(ui *console.Console, root *cobra.Command) {
 	}
 	root.SetUsageTemplate(usage)
 	fillLongHelp(root)
+	listIfNoPlaybook(ui, root)
 	help := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
 		if strings.Contains(cmd.Use, "PLAYBOOK") {
-			cmd.Long += "\n\n" + shippedList(ui)
+			if printPlaybookHelp(ui, cmd, cmd.Flags().Arg(0)) {
+				return
+			}
+			cmd.Long += "\n\n" + advice.Command("explain", "playbooks") + " lists those that come with the program.\n" +
+				"With the name or the file of one, --help describes it and its variables."
 		}
 		help(cmd, args)
 		if cmd == root {
@@ -70,26 +77,26 @@ func fillLongHelp(cmd *cobra.Command) {
 	}
 }
 
-// shippedList lists the playbooks that come with the program, with their descriptions.
-func shippedList(ui *console.Console) string {
-	var b strings.Builder
-	b.WriteString("Playbooks that come with the program:\n")
-	const column = 21
-	for _, file := range site.ShippedPlaybooks() {
-		name := strings.TrimSuffix(file, ".hcl")
-		about := ""
-		if pb, _, err := ui.Site.LoadPlaybook(name); err == nil {
-			about, _, _ = strings.Cut(strings.Join(strings.Fields(pb.Header.Description), " "), ". ")
-		}
-		line := fmt.Sprintf("  %-*s", column, name)
-		for _, word := range strings.Fields(strings.TrimSuffix(about, ".")) {
-			if len(line)+1+len(word) > helpWidth {
-				b.WriteString(line + "\n")
-				line = strings.Repeat(" ", column+2)
-			}
-			line += " " + word
-		}
-		b.WriteString(line + "\n")
+// printPlaybookHelp prints the help of a playbook for a command that takes it. It reports false if ref is
+// not a valid playbook, such as "" or a saved plan.
+func printPlaybookHelp(ui *console.Console, cmd *cobra.Command, ref string) bool {
+	text, err := playbookcmd.DescribePlaybook(ui, ref)
+	if err == nil {
+		fmt.Fprintf(cmd.OutOrStdout(), "%s\nFor the flags: %s --help\n", text, cmd.CommandPath())
 	}
-	return strings.TrimSuffix(b.String(), "\n")
+	return err == nil
+}
+
+// listIfNoPlaybook has the commands that run a playbook list the shipped ones if none is named.
+func listIfNoPlaybook(ui *console.Console, root *cobra.Command) {
+	for _, cmd := range root.Commands() {
+		if takes := cmd.Args; slices.Contains([]string{"plan", "run", "rehearse"}, cmd.Name()) {
+			cmd.Args = func(cmd *cobra.Command, args []string) error {
+				if len(args) == 0 {
+					ui.Remark(playbookcmd.ListPlaybooks() + "\n")
+				}
+				return takes(cmd, args)
+			}
+		}
+	}
 }

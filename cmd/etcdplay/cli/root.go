@@ -28,6 +28,9 @@ it and resume it.`,
 		Args:              cobra.ArbitraryArgs,
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if wanted, _ := cmd.Flags().GetBool("version"); wanted && len(args) == 0 { // the flag is defined below
+				return printVersion(ui)
+			}
 			if len(args) == 0 && !ui.JSON {
 				cmd.SetOut(ui.Screen.Err)
 				return errors.Join(cmd.Help(), exit.With(runs.ExitInput))
@@ -35,13 +38,17 @@ it and resume it.`,
 			return console.RefuseWithoutCommand(cmd, args)
 		},
 	}
+	root.Flags().Bool("version", false, "print the program's version")
 	root.PersistentFlags().Bool("json", false, "print one JSON object per line")
 	root.PersistentFlags().Bool("no-color", false, "do not use colour, even on a terminal")
 	root.PersistentFlags().Bool("verbose", false, "list all tasks, also those that only read or check")
 	root.SetFlagErrorFunc(console.FlagError)
-	root.SetHelpCommand(&cobra.Command{Use: "help [COMMAND]", Short: "show the help of a command", Hidden: true, RunE: func(cmd *cobra.Command, args []string) error {
+	root.SetHelpCommand(&cobra.Command{Use: "help [COMMAND]", Short: "show the help of a command or a playbook", Hidden: true, RunE: func(cmd *cobra.Command, args []string) error {
 		target, _, err := root.Find(args)
 		if err != nil || (target == root && len(args) > 0) {
+			if run, _, _ := root.Find([]string{"run"}); len(args) == 1 && printPlaybookHelp(ui, run, args[0]) {
+				return nil
+			}
 			return console.UnknownCommand(root, strings.Join(args, " "))
 		}
 		return target.Help()

@@ -30,6 +30,6 @@ func AddPageFlag(cmd *cobra.Command, file *string) {
 
 // AddAnswerFlags adds the flags that answer the questions of a run.
 func AddAnswerFlags(cmd *cobra.Command, req *operation.Request) {
-	cmd.Flags().BoolVar(&req.Yes, "yes", false, "answer all ordinary questions with yes")
+	cmd.Flags().BoolVarP(&req.Yes, "yes", "y", false, "answer all ordinary questions with yes")
 	cmd.Flags().StringArrayVar(&req.Confirm, "confirm", nil, "`TEXT` to type for a question that --yes does not answer; may be repeated")
 }

@@ -32,7 +32,7 @@ func (ui *Console) PrintPlan(plan *runs.Plan, title string, outlook *planfile.Ou
 	ui.printPlan(plan, title, outlook)
 	if len(plan.Failed) > 0 {
 		ui.Remark("\n")
-		ui.Findings(plan.Failed, sources)
+		ui.PrintRefusal(plan.Failed, sources)
 	}
 }
 

@@ -25,7 +25,7 @@ func RefuseWithoutCommand(cmd *cobra.Command, args []string) error {
 // UnknownCommand returns the error for a name that is no command of cmd.
 func UnknownCommand(cmd *cobra.Command, name string) error {
 	if slices.Contains(site.ShippedPlaybooks(), name+".hcl") {
-		return exit.Usagef("See: "+cmd.CommandPath()+" run --help", "%s is a playbook, not a command. Use %s or %s.", name, advice.Command("plan", name), advice.Command("run", name))
+		return exit.Usagef("See: "+advice.Command("explain", name), "%s is a playbook, not a command. Use %s or %s.", name, advice.Command("plan", name), advice.Command("run", name))
 	}
 	text := fmt.Sprintf("%s has no command %q.", cmd.CommandPath(), name)
 	if best := diag.Closest(name, commandNames(cmd)); best != "" {

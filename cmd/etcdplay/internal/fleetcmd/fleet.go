@@ -103,7 +103,7 @@ func (p *fleets) readFleet(id string) (*fleet.Fleet, error) {
 	return reply.Fleet, err
 }
 
-// findFleet reads the fleet run whose ID begins with the argument; without one, the last.
+// findFleet reads the fleet run whose ID begins or ends with the argument; without one, the last.
 func (p *fleets) findFleet(args []string) (*fleet.Fleet, error) {
 	given := strings.Join(args, "")
 	if engine.IsRunID(given) {
@@ -113,17 +113,16 @@ func (p *fleets) findFleet(args []string) (*fleet.Fleet, error) {
 	if err != nil {
 		return nil, err
 	}
-	var fits []string
+	var ids []string
 	for _, s := range list {
-		if strings.HasPrefix(s.ID, given) {
-			fits = append(fits, s.ID)
-		}
+		ids = append(ids, s.ID)
 	}
+	fits := runs.MatchIDs(ids, given)
 	switch {
 	case len(fits) == 0:
 		return nil, exit.Usagef(p.commandLine("list")+" lists them.", "There is no fleet run %s.", cmp.Or(given, "yet"))
 	case len(fits) > 1 && given != "":
-		return nil, exit.Usagef("", "Several fleet runs begin with %s: %s.", given, fleet.ListNames(fits))
+		return nil, exit.Usagef("", "Several fleet runs fit %s: %s.", given, fleet.ListNames(fits))
 	}
 	return p.readFleet(fits[0])
 }

@@ -28,7 +28,7 @@ func (d *decisionFlags) addTo(cmd *cobra.Command, p *fleets) *cobra.Command {
 	cmd.RunE = func(_ *cobra.Command, args []string) error { return p.continueFleet(args, *d) }
 	cmd.Flags().StringArrayVar(&d.vars, "var", nil, "set a sensitive variable again, `NAME=VALUE`; may be repeated")
 	cmd.Flags().BoolVar(&d.Accepts.Changes, "accept-changes", false, "go on although the playbook or a template has changed")
-	cmd.Flags().BoolVar(&d.yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVarP(&d.yes, "yes", "y", false, "do not ask")
 	addWaitFlag(cmd, &d.wait)
 	return cmd
 }

@@ -64,7 +64,7 @@ etcdplay fleet resume goes on.`,
 	flags.StringArrayVar(&f.spec.Confirm, "confirm", nil, "`TEXT` to type for a question, if only one cluster is chosen; may be repeated")
 	flags.StringVar(&f.cron, "cron", "", "run it regularly at these `TIMES`, as in a crontab; off ends that")
 	flags.StringVar(&f.unitDir, "unit-dir", "", "`FOLDER` for the timer of --cron (default: that of systemd, for root or for the user)")
-	flags.BoolVar(&f.yes, "yes", false, "do not ask")
+	flags.BoolVarP(&f.yes, "yes", "y", false, "do not ask")
 	addWaitFlag(cmd, &f.wait)
 	return cmd
 }

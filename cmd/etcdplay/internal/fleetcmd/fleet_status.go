@@ -26,7 +26,7 @@ func (p *fleets) statusCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status [FLEET]",
 		Short: "show the state of each cluster of a fleet run",
-		Long: `Shows a fleet run; without FLEET, the last one. The beginning of its ID is enough.
+		Long: `Shows a fleet run; without FLEET, the last one. The end of its ID is enough.
 Of many clusters it lists those that need attention, and with --verbose all.`,
 		Args: console.Takes(0, 1, "one fleet run"),
 		RunE: func(_ *cobra.Command, args []string) error {

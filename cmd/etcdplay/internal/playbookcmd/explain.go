@@ -1,6 +1,7 @@
 package playbookcmd
 
 import (
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -9,55 +10,79 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/reference"
 )
 
 func explainCommand(ui *console.Console) *cobra.Command {
 	return &cobra.Command{
 		Use:   "explain [TOPIC]",
-		Short: "describe a task type, a function, a safety rule, a code or an alert",
-		Long: `Describes a task type, a function or a block of the language, a safety rule (Q9),
-the code of a message (EP4003), a finding of etcdplay check (member-down), one of etcd's
-alerts for Prometheus (etcdNoLeader), or the way to a newer release of etcd (upgrade).
-Without a topic it lists them.`,
+		Short: "describe a playbook, a task type, a function, a rule or a code",
+		Long: `Describes a playbook (upgrade, or a file), a task type, a function or a block of
+the language, a safety rule (Q9), the code of a message (EP4003), a finding of
+etcdplay check (member-down), or one of etcd's alerts for Prometheus
+(etcdNoLeader). Without a topic it lists them.`,
 		Args: console.Takes(0, 1, "one topic"),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-			topics := reference.Topics(ui.Site.Types())
+			topics := slices.Concat(reference.Topics(ui.Site.Types()), shippedNames(), []string{playbooksTopic})
 			for name, list := range codeTopics {
 				topics = append(topics, name)
 				for _, c := range list() {
 					topics = append(topics, c.id)
 				}
 			}
-			return topics, cobra.ShellCompDirectiveNoFileComp
+			slices.Sort(topics)
+			return slices.Compact(topics), cobra.ShellCompDirectiveNoFileComp
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
 			topic := strings.Join(args, "")
-			if text, known, err := explainCode(topic); known {
-				if err == nil {
-					ui.PrintText("explanation", topic, text)
-				}
-				return err
+			text, err := explainTopic(ui, topic)
+			if err == nil {
+				ui.PrintText("explanation", topic, text)
 			}
-			if slices.Contains(site.ShippedPlaybooks(), topic+".hcl") {
-				return exit.Usagef("", "%s is a playbook. %s lists its variables, %s prints it.", topic, advice.Command("vars", topic), advice.Command("show", topic))
-			}
-			var b strings.Builder
-			if err := reference.Explain(&b, topic, ui.Site.Types()); err != nil {
-				return exit.Usagef("", "%s", exit.Sentence(err)+suggestAlert(topic))
-			}
-			if topic == "" {
-				b.WriteString("\nSafety rules, codes of messages, findings of etcdplay check, and etcd's alerts:\n" +
-					"  etcdplay explain Q9, explain EP4003, explain member-down, explain etcdNoLeader\n" +
-					"  etcdplay explain rules, explain codes, explain findings, explain alerts\n" +
-					"\nThe way to a newer release of etcd, and what can go wrong on it:\n  " + advice.Command("explain", upgradeTopic) + "\n")
-			}
-			ui.PrintText("explanation", topic, b.String())
-			return nil
+			return err
 		},
 	}
+}
+
+// explainTopic describes all that has this name. A playbook may share it: backup is also a block.
+func explainTopic(ui *console.Console, topic string) (string, error) {
+	if topic == playbooksTopic {
+		return explainPlaybooks(), nil
+	}
+	other, otherErr := explainReference(ui, topic)
+	if !slices.Contains(shippedNames(), topic) && filepath.Ext(topic) != ".hcl" {
+		return other, otherErr
+	}
+	text, err := DescribePlaybook(ui, topic)
+	if otherErr == nil {
+		text += "\n" + other
+	}
+	return text, err
+}
+
+// explainReference describes a topic that is not a playbook.
+func explainReference(ui *console.Console, topic string) (string, error) {
+	if text, known, err := explainCode(topic); known {
+		return text, err
+	}
+	var b strings.Builder
+	if err := reference.Explain(&b, topic, ui.Site.Types()); err != nil {
+		hint := ""
+		if name := diag.Closest(topic, shippedNames()); name != "" {
+			hint = "There is a playbook with a similar name: " + advice.Command("explain", name)
+		}
+		return "", exit.Usagef(hint, "%s", exit.Sentence(err)+suggestAlert(topic))
+	}
+	if topic == "" {
+		b.WriteString("\nSafety rules, codes of messages, findings of etcdplay check, and etcd's alerts:\n" +
+			"  etcdplay explain Q9, explain EP4003, explain member-down, explain etcdNoLeader\n" +
+			"  etcdplay explain rules, explain codes, explain findings, explain alerts\n" +
+			"\nThe playbooks that come with the program:\n  " + advice.Command("explain", playbooksTopic) + "\n" +
+			"\nThe way to a newer release of etcd, and what can go wrong on it:\n  " + advice.Command("explain", upgradeTopic) + "\n")
+	}
+	return b.String(), nil
 }
 
 func schemaCommand(ui *console.Console) *cobra.Command {

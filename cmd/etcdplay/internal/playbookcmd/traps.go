@@ -6,7 +6,6 @@ import (
 
 	"github.com/mitchellh/go-wordwrap"
 
-	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/releases"
 )
 
@@ -45,7 +44,6 @@ func explainUpgrade() string {
 		}
 		fmt.Fprintf(&b, "  %-11s  %-9s  %s\n", minorOf(from)+" to "+minorOf(r), floor, r)
 	}
-	fmt.Fprintf(&b, "\n  %s\n  %s\n", advice.Command("plan", "upgrade", "--var", "to="+newest[len(newest)-1]), advice.Command("vars", "upgrade"))
 	for i, r := range newest[1:] {
 		fmt.Fprintf(&b, "\nWhat can go wrong from %s to %s:\n\n", minorOf(newest[i]), minorOf(r))
 		for _, t := range traps {

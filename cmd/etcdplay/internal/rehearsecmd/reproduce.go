@@ -64,7 +64,7 @@ report, from which another person gets to the same step.`,
 	cmd.Flags().BoolVar(&f.abort, "abort", false, "try whether abort would succeed")
 	cmd.Flags().StringVar(&f.export, "export", "", "write a bug report to `FILE` instead")
 	cmd.Flags().BoolVar(&f.keepNames, "keep-names", false, "with --export, leave names of hosts and users, addresses and domains as they are")
-	cmd.Flags().BoolVar(&f.yes, "yes", false, "run the playbook of a bug report without asking")
+	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "run the playbook of a bug report without asking")
 	cmd.Flags().StringArrayVar(&f.sensitive, "var", nil, "set a sensitive variable again, `NAME=VALUE`; may be repeated")
 	sandboxcmd.AddEtcdFlag(cmd, &f.etcds)
 	return cmd

@@ -54,7 +54,7 @@ approvals of another copy of the plan.`,
 	cmd.Flags().StringVarP(&f.inventory, "inventory", "i", "", "inventory `FILE` that says who may approve (default: the one of the plan)")
 	cmd.Flags().StringVar(&f.key, "key", "", "`FILE` with the private key to sign with, or with its public key if an SSH agent has it")
 	cmd.Flags().StringVar(&f.signature, "signature", "", "add the signature in `FILE`, made by ssh-keygen -Y sign, or the approvals of another copy of the plan")
-	cmd.Flags().BoolVar(&f.yes, "yes", false, "approve without asking")
+	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "approve without asking")
 	return cmd
 }
 

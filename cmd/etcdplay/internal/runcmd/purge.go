@@ -37,7 +37,7 @@ If the inventory demands approvals, it prints the commands for a plan instead.`,
 			return purgeRun(ui, args, yes)
 		},
 	}
-	cmd.Flags().BoolVar(&yes, "yes", false, "remove without asking")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "remove without asking")
 	return cmd
 }
 

@@ -80,7 +80,7 @@ Without PLAYBOOK, lists what is scheduled on a host.`,
 	cmd.Flags().StringVar(&f.at, "at", "", "`TIME` as OnCalendar= of systemd takes it (default: every night between 2 and 3)")
 	cmd.Flags().StringVar(&f.textfile, "textfile", "", "`FOLDER` of the textfile collector of Prometheus' node exporter, for metrics of backups (default: the usual one, if it exists)")
 	cmd.Flags().BoolVar(&f.remove, "remove", false, "remove the timer and everything that belongs to it; backups stay")
-	cmd.Flags().BoolVar(&f.yes, "yes", false, "answer all ordinary questions with yes")
+	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "answer all ordinary questions with yes")
 	cmd.Flags().BoolVar(&f.dry, "dry-run", false, "show the plan, without changing anything")
 	return cmd
 }
@@ -198,7 +198,7 @@ func planScheduled(ctx context.Context, ui *console.Console, op *operation.Bindi
 		return nil, err
 	}
 	if len(plan.Failed) > 0 {
-		ui.Findings(plan.Failed, op.Sources)
+		ui.PrintRefusal(plan.Failed, op.Sources)
 		ui.Notice("schedule", "", "Nothing was scheduled, since "+ref+" would fail now.")
 		return nil, exit.With(plan.ExitCode())
 	}

@@ -122,7 +122,7 @@ func (s *Site) StateDir() (string, error) {
 	return "", exit.Usagef("", "Neither XDG_STATE_HOME nor HOME is set, so runs cannot be recorded. Set XDG_STATE_HOME to a folder that you can write to.")
 }
 
-// OpenRun returns the recorded run whose ID begins with the first argument; without one, the last.
+// OpenRun returns the recorded run whose ID begins or ends with the first argument; without one, the last.
 func (s *Site) OpenRun(args ...string) (*runs.Record, error) {
 	dir, err := s.StateDir()
 	if err != nil {

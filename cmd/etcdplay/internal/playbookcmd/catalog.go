@@ -1,0 +1,104 @@
+package playbookcmd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine/advice"
+)
+
+// job is a shipped playbook that people run.
+type job struct {
+	name, summary string // for one line of the list
+	Example       string // TestAdvice parses it
+}
+
+// purpose is a section of the list.
+type purpose struct {
+	title string
+	jobs  []job
+}
+
+var purposes = []purpose{
+	{"Upkeep", []job{
+		{name: "backup", summary: "store a tested snapshot where the inventory says", Example: `etcdplay run backup
+etcdplay schedule backup --at 02:30 --on etcd-1`},
+		{name: "snapshot-v3", summary: "take one snapshot, and test it", Example: `etcdplay run snapshot-v3
+etcdplay run snapshot-v3 --var to_controller=true --var backup_dir=/srv/backups`},
+		{name: "defrag", summary: "return unused space of the databases to the disk", Example: `etcdplay run defrag
+etcdplay run defrag --var keep_revisions=10000`},
+		{name: "configure", summary: "change settings of etcd on all members", Example: `etcdplay run configure --var set=quota-backend-bytes=8GiB,pre-vote=true
+etcdplay plan configure --detailed-exitcode`},
+		{name: "rolling-restart", summary: "restart the members, one at a time", Example: `etcdplay run rolling-restart
+etcdplay run rolling-restart --var members=etcd-1,etcd-2`},
+		{name: "upgrade", summary: "go to a newer version of etcd", Example: `etcdplay plan upgrade --var to=3.7
+etcdplay run upgrade --var to=3.7.3 --var 'source=/srv/etcd/{version}/etcd'`},
+		{name: "downgrade", summary: "go back by one minor release", Example: `etcdplay run downgrade --var to=3.6.16`},
+		{name: "move-leader", summary: "make another member the leader", Example: `etcdplay run move-leader --var from=etcd-1
+etcdplay run move-leader --var to=etcd-2`},
+	}},
+	{"Members", []job{
+		{name: "replace-member", summary: "replace a failed member", Example: `etcdplay run replace-member --var failed=etcd-2
+etcdplay run replace-member --var failed=etcd-2 --var replacement=etcd-4`},
+		{name: "scale", summary: "add members", Example: `etcdplay run scale --var new=etcd-4,etcd-5`},
+		{name: "remove-member", summary: "remove members", Example: `etcdplay run remove-member --var member=etcd-4,etcd-5
+etcdplay run remove-member --var member=etcd-4 --var lost=true`},
+		{name: "change-address", summary: "give members the addresses of the inventory", Example: `etcdplay run change-address --var hosts=etcd-2`},
+		{name: "promote-member", summary: "make a learner a voter", Example: `etcdplay run promote-member --var member=etcd-4`},
+		{name: "provision-member", summary: "add a machine that does not exist yet", Example: `etcdplay run provision-member --var new=etcd-4 --var directory=/srv/provision`},
+		{name: "bootstrap", summary: "create a new cluster", Example: `etcdplay run bootstrap`},
+		{name: "clear-package", summary: "remove the cluster that an etcd package creates", Example: `etcdplay run clear-package --var hosts=etcd-4`},
+	}},
+	{"Emergencies", []job{
+		{name: "start-member", summary: "start members that are down", Example: `etcdplay run start-member --var hosts=etcd-2,etcd-3`},
+		{name: "free-space", summary: "make a full database accept writes again", Example: `etcdplay run free-space`},
+		{name: "disarm-alarm", summary: "end an alarm whose cause is gone", Example: `etcdplay run disarm-alarm --var alarm=NOSPACE`},
+		{name: "end-downgrade", summary: "cancel a downgrade that was left enabled", Example: `etcdplay run end-downgrade`},
+		{name: "stop-stray", summary: "stop etcd on hosts that are not members", Example: `etcdplay run stop-stray --var hosts=etcd-4`},
+		{name: "restore-v3", summary: "restore a lost cluster from a snapshot", Example: `etcdplay run restore-v3 --var snapshot=latest
+etcdplay run restore-v3 --var snapshot=/backup/etcd.db --var lost=etcd-3`},
+		{name: "recover-quorum-v3", summary: "continue with the data of a surviving member", Example: `etcdplay run recover-quorum-v3 --var lost=etcd-2,etcd-3`},
+		{name: "force-new-cluster-v2", summary: "the same for a cluster of API 2", Example: `etcdplay run force-new-cluster-v2 --var survivor=etcd-1 --var lost=etcd-2,etcd-3`},
+	}},
+}
+
+// findJob returns the zero job for a playbook that only others call.
+func findJob(name string) job {
+	for _, p := range purposes {
+		if i := slices.IndexFunc(p.jobs, func(j job) bool { return j.name == name }); i >= 0 {
+			return p.jobs[i]
+		}
+	}
+	return job{}
+}
+
+// ListPlaybooks lists the shipped playbooks that people run, by purpose.
+func ListPlaybooks() string {
+	var b strings.Builder
+	for _, p := range purposes {
+		fmt.Fprintf(&b, "%s:\n", p.title)
+		for _, j := range p.jobs {
+			fmt.Fprintf(&b, "  %-21s %s\n", j.name, j.summary)
+		}
+		b.WriteString("\n")
+	}
+	return b.String() + "For the variables and examples of one: " + advice.Command("explain", "PLAYBOOK") + "\n"
+}
+
+// playbooksTopic is the topic of explain that lists all shipped playbooks.
+const playbooksTopic = "playbooks"
+
+func shippedNames() (names []string) {
+	for _, file := range site.ShippedPlaybooks() {
+		names = append(names, strings.TrimSuffix(file, ".hcl"))
+	}
+	return names
+}
+
+// explainPlaybooks is ListPlaybooks with the names of the others.
+func explainPlaybooks() string {
+	inner := slices.DeleteFunc(shippedNames(), func(name string) bool { return findJob(name).name != "" })
+	return ListPlaybooks() + "\nCalled by other playbooks and by commands:\n" + wrap(strings.Join(inner, ", "), "  ")
+}
