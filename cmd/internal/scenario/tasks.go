@@ -97,7 +97,7 @@ func (in *standIns) answer(c Call) (rule Rule, err error) {
 // maskByName hides the value of a header or a variable whose name suggests a secret. It may be from a
 // file of the site, which the run does not know to be one.
 func maskByName(name, value string) string {
-	if lower := strings.ToLower(name); secret.IsName(name) || strings.HasSuffix(lower, "authorization") || strings.HasSuffix(lower, "token") || lower == "cookie" {
+	if secret.IsName(name) || strings.EqualFold(name, "token") {
 		return secret.Masked
 	}
 	return value
