@@ -26,7 +26,7 @@ var purposes = []purpose{
 		{name: "backup", summary: "store a tested snapshot where the inventory says", Example: `etcdplay run backup
 etcdplay schedule backup --at 02:30 --on etcd-1`},
 		{name: "snapshot-v3", summary: "take one snapshot, and test it", Example: `etcdplay run snapshot-v3
-etcdplay run snapshot-v3 --var to_controller=true --var backup_dir=/srv/backups`},
+etcdplay run snapshot-v3 --var to_controller=true --var backup_dir=/backup`},
 		{name: "defrag", summary: "return unused space of the databases to the disk", Example: `etcdplay run defrag
 etcdplay run defrag --var keep_revisions=10000`},
 		{name: "configure", summary: "change settings of etcd on all members", Example: `etcdplay run configure --var set=quota-backend-bytes=8GiB,pre-vote=true
@@ -60,7 +60,7 @@ etcdplay run remove-member --var member=etcd-4 --var lost=true`},
 		{name: "restore-v3", summary: "restore a lost cluster from a snapshot", Example: `etcdplay run restore-v3 --var snapshot=latest
 etcdplay run restore-v3 --var snapshot=/backup/etcd.db --var lost=etcd-3`},
 		{name: "recover-quorum-v3", summary: "continue with the data of a surviving member", Example: `etcdplay run recover-quorum-v3 --var lost=etcd-2,etcd-3`},
-		{name: "force-new-cluster-v2", summary: "the same for a cluster of API 2", Example: `etcdplay run force-new-cluster-v2 --var survivor=etcd-1 --var lost=etcd-2,etcd-3`},
+		{name: "force-new-cluster-v2", summary: "the same for a cluster of API 2", Example: `etcdplay run force-new-cluster-v2 --var survivor=etcd-1 --var lost=etcd-2`},
 	}},
 }
 
