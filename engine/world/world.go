@@ -120,6 +120,9 @@ type Host struct {
 	// Reloaded says that a task of the plan has systemd read its files again.
 	Reloaded bool
 
+	// Enabled says that a task of the plan makes the unit of the cluster start at each boot.
+	Enabled bool
+
 	// Program is the version of etcd that the plan installs there; "" if it installs none.
 	Program string
 }
@@ -243,7 +246,7 @@ func (w *World) Host(name string) *Host {
 }
 
 func (h *Host) clone() *Host {
-	c := &Host{Units: map[string]string{}, Masked: maps.Clone(h.Masked), Files: h.Files.clone(), Program: h.Program, Reloaded: h.Reloaded}
+	c := &Host{Units: map[string]string{}, Masked: maps.Clone(h.Masked), Files: h.Files.clone(), Program: h.Program, Reloaded: h.Reloaded, Enabled: h.Enabled}
 	maps.Copy(c.Units, h.Units)
 	return c
 }

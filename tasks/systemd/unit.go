@@ -499,6 +499,8 @@ func goneUnit(ctx context.Context, l engine.Look, a unitArgs) (string, error) {
 
 func advanceUnit(host, _ string, a unitArgs, r unitResults, w *world.World) {
 	switch state := a.State; {
+	case state == "enabled" && a.Unit == w.Cluster.Unit:
+		w.Host(host).Enabled = true
 	case state == "enabled":
 	case state == "masked":
 		w.MaskUnit(host, a.Unit, true)

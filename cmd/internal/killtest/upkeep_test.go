@@ -14,6 +14,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 
@@ -33,6 +34,18 @@ func TestKillUpkeep(t *testing.T) {
 					}
 				}
 				return restarted
+			}
+		},
+		"rolling-reboot": func(s *scenario) {
+			before := map[string]int{}
+			s.usual = 2
+			s.prepare = func(s *scenario) { before = s.countStarts() }
+			s.want = []string{"demo-etcd-1 booted 1", "demo-etcd-2 booted 1", "demo-etcd-3 booted 1"}
+			s.more = func(s *scenario) (booted []string) {
+				for host, n := range s.countStarts() {
+					booted = append(booted, fmt.Sprint(host, " booted ", n-before[host]))
+				}
+				return booted
 			}
 		},
 		"configure": func(s *scenario) {
@@ -211,6 +224,28 @@ func (s *scenario) invocations() map[string]string {
 		ids[name] = unit.InvocationID
 	}
 	return ids
+}
+
+// countStarts returns how often each host has started its etcd.
+func (s *scenario) countStarts() map[string]int {
+	s.t.Helper()
+	starts := map[string]int{}
+	for _, name := range s.voters() {
+		host, err := s.box.Host(s.context(), name)
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		entries, err := host.Journal(s.context(), conn.JournalQuery{Unit: s.box.Unit(), PID1: true})
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		for _, e := range entries {
+			if strings.HasPrefix(e.Message, "Starting ") {
+				starts[name]++
+			}
+		}
+	}
+	return starts
 }
 
 func (s *scenario) memberID(host string) uint64 {

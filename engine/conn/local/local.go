@@ -70,6 +70,9 @@ func (h *host) Run(ctx context.Context, c conn.Command) (conn.Result, error) {
 	if len(c.Argv) == 0 {
 		return conn.Result{}, errors.New("the command is empty")
 	}
+	if _, reboots := c.EndsBoot(); reboots {
+		return conn.Result{}, fmt.Errorf("%w: etcdplay does not reboot the machine that it runs on", conn.ErrUnsupported)
+	}
 	path, err := findProgram(c.Argv[0])
 	if err != nil {
 		return conn.Result{}, err

@@ -63,8 +63,12 @@ func (h *host) checkOn(ctx context.Context) error {
 }
 
 func (h *host) ReadFile(ctx context.Context, path string) ([]byte, error) {
-	if err := h.checkOn(ctx); err != nil {
+	reply, err := h.call(ctx, supervisor.Request{Op: supervisor.Up})
+	if err != nil {
 		return nil, err
+	}
+	if path == conn.BootIDFile && reply.Boot != "" {
+		return []byte(reply.Boot + "\n"), nil
 	}
 	return h.root.ReadFile(ctx, path, conn.MaxFile)
 }
@@ -134,6 +138,9 @@ func (h *host) Query(ctx context.Context, c conn.Command) (conn.Result, error) {
 func (h *host) Run(ctx context.Context, c conn.Command) (conn.Result, error) {
 	if len(c.Argv) == 0 {
 		return conn.Result{}, fmt.Errorf("host %s: the command is empty", h.name)
+	}
+	if boot, reboots := c.EndsBoot(); reboots {
+		return conn.Result{}, h.do(ctx, supervisor.Request{Op: supervisor.Reboot, Boot: boot})
 	}
 	wire := supervisor.Command{Env: map[string][]byte{}, Dir: c.Dir, Stdin: c.Stdin}
 	for _, a := range c.Argv {

@@ -33,6 +33,8 @@ etcdplay run defrag --var keep_revisions=10000`},
 etcdplay plan configure --detailed-exitcode`},
 		{name: "rolling-restart", summary: "restart the members, one at a time", Example: `etcdplay run rolling-restart
 etcdplay run rolling-restart --var members=etcd-1,etcd-2`},
+		{name: "rolling-reboot", summary: "patch and reboot the hosts, one at a time", Example: `etcdplay run rolling-reboot
+etcdplay run rolling-reboot --var 'command=apt-get -y upgrade'`},
 		{name: "upgrade", summary: "go to a newer version of etcd", Example: `etcdplay plan upgrade --var to=3.7
 etcdplay run upgrade --var to=3.7.3 --var 'source=/srv/etcd/{version}/etcd'`},
 		{name: "downgrade", summary: "go back by one minor release", Example: `etcdplay run downgrade --var to=3.6.16`},

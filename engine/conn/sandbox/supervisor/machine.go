@@ -154,6 +154,9 @@ func (m *machine) handleRequest(ctx context.Context, req Request) (Reply, error)
 		m.mu.Unlock()
 		defer m.programs.Done()
 		return m.runProgram(ctx, on, req.Command)
+	case Reboot:
+		m.mu.Unlock()
+		return Reply{}, m.reboot(req.Boot)
 	case Unit, Start, Stop, Restart, Kill, Wreck:
 		if err := unitfile.CheckName(req.Unit); err != nil {
 			m.mu.Unlock()
@@ -166,7 +169,7 @@ func (m *machine) handleRequest(ctx context.Context, req Request) (Reply, error)
 	defer m.mu.Unlock()
 	switch req.Op {
 	case Up:
-		return Reply{}, nil
+		return Reply{Boot: m.bootID}, nil
 	case Reload:
 		m.reloadUnits()
 		return Reply{}, nil

@@ -28,7 +28,8 @@ const (
 	Shutdown Op = "shutdown" // switch all hosts off and end the supervisor
 	PowerOn  Op = "power-on"
 	PowerOff Op = "power-off"
-	Up       Op = "up" // only checks that the host is switched on
+	Reboot   Op = "reboot" // if the host is still in the boot with the ID Boot
+	Up       Op = "up"     // only checks that the host is switched on
 	Run      Op = "run"
 	Unit     Op = "unit"
 	Start    Op = "start"
@@ -54,6 +55,7 @@ type Request struct {
 	Wait    bool               `json:",omitempty"` // Start, Restart
 	Runtime bool               `json:",omitempty"` // Mask, Unmask
 	Path    string             `json:",omitempty"` // Wreck
+	Boot    string             `json:",omitempty"` // Reboot
 	Command *Command           `json:",omitempty"`
 	Journal *conn.JournalQuery `json:",omitempty"`
 }
@@ -71,6 +73,7 @@ type Reply struct {
 	Error   string              `json:",omitempty"`
 	Kind    string              `json:",omitempty"` // the text of the one of errorKinds that Error wraps
 	PID     int                 `json:",omitempty"` // Ping: the supervisor's
+	Boot    string              `json:",omitempty"` // Up: the ID of the host's boot
 	Unit    *conn.Unit          `json:",omitempty"`
 	Result  *conn.Result        `json:",omitempty"`
 	Journal []conn.JournalEntry `json:",omitempty"`

@@ -1,0 +1,56 @@
+package systemd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/world"
+)
+
+// atBoot is what makes the start of a unit by a boot differ from a restart.
+type atBoot struct {
+	NotEnabled string   `json:"not_enabled,omitempty"` // its UnitFileState, if no boot is known to start it
+	Lost       []string `json:"lost,omitempty"`        // its files that a boot removes
+	Unread     bool     `json:"unread,omitempty"`      // its files have changed since systemd read them
+}
+
+func readAtBoot(ctx context.Context, r conn.Reader, u conn.Unit) (atBoot, error) {
+	b := atBoot{Unread: u.NeedDaemonReload}
+	for _, file := range append([]string{u.FragmentPath}, u.DropInPaths...) {
+		if strings.HasPrefix(file, "/run/systemd/system/") || strings.HasPrefix(file, "/run/systemd/transient/") {
+			b.Lost = append(b.Lost, file)
+		}
+	}
+	if slices.Contains([]string{"enabled", "generated"}, u.UnitFileState) {
+		return b, nil
+	}
+	// A link that a package ships does not count as enabled.
+	_, err := r.Stat(ctx, path.Join("/usr/lib/systemd/system/multi-user.target.wants", u.Name))
+	if errors.Is(err, fs.ErrNotExist) {
+		b.NotEnabled, err = u.UnitFileState, nil
+	}
+	return b, err
+}
+
+// check returns why the member would not come back as it is.
+func (b atBoot) check(host, unit string, w *world.World) (checks []world.Check) {
+	refuse := func(text, help string) {
+		checks = append(checks, world.Check{ID: "starts-at-boot", Text: fmt.Sprintf("%s on %s %s", unit, host, text), Help: help})
+	}
+	if planned := w.Hosts[host]; b.NotEnabled != "" && (planned == nil || !planned.Enabled) {
+		refuse("would not start at boot: it is "+b.NotEnabled, "run there: systemctl enable "+unit)
+	}
+	if len(b.Lost) > 0 {
+		refuse("has settings that a boot removes: "+strings.Join(b.Lost, ", "), "move them to /etc/systemd/system, or remove them")
+	}
+	if b.Unread {
+		refuse("has files that systemd has not read yet, so it is not known what a boot would start", "run there: systemctl daemon-reload")
+	}
+	return checks
+}
