@@ -259,6 +259,9 @@ type Planning struct {
 	// argument is unknown or the model cannot answer it; the state is then zero.
 	Observed bool
 	Address  string // of the task
+	// Behind says, for an Opaque type in a plan, that an earlier change of its host or of the cluster is
+	// planned. What a command has answered may then be another answer in the run.
+	Behind bool
 }
 
 // Planned is what Plan says a task would do.

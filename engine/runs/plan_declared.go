@@ -27,6 +27,16 @@ func (w *planWalk) leavesAlone(t *engine.Type, args cty.Value) bool {
 	return true
 }
 
+// changesBefore reports whether a change of the host, or one that has no host, is planned so far.
+func (w *planWalk) changesBefore(host string) bool {
+	for e := range w.plan.usualEntries() {
+		if e.Needed && (e.Host == host || e.Host == "") {
+			return true
+		}
+	}
+	return false
+}
+
 // mayNameSame reports whether the arguments of an earlier task may have the same values under these names.
 func mayNameSame(names []string, earlier, args cty.Value) bool {
 	return earlier == cty.NilVal || !slices.ContainsFunc(names, func(name string) bool {

@@ -24,6 +24,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 	}
 	planned, results := t.Type.Plan(engine.Planning{
 		World: w.world, Host: e.Host, Cluster: w.program.Cluster, RunID: w.env.Identity.ID, Address: e.Address,
+		Behind: t.Type.Opaque && w.changesBefore(e.Host),
 	}, e.Args, state)
 	e.Summary, e.Action, e.Details = planned.Summary, planned.Action, maskDetails(planned.Details)
 	e.Bytes, e.Secrets = w.dataSize(), planned.Secrets

@@ -174,6 +174,7 @@ func reportExec(_ execArgs, s execState) execResults { return s.Answer }
 
 func planExec(p engine.Planning, a execArgs, s execState) (engine.Planned, execResults) {
 	all := []string{"exit_code", "stderr", "stdout"}
+	p.Observed = p.Observed && !(s.Checked && p.Behind)
 	switch {
 	case p.Unknown["argv"] || p.Unknown["shell"] || p.Unknown["script"]:
 		return engine.Planned{Needed: true, Summary: "run a program (known during the run)", Unknown: all}, execResults{}
