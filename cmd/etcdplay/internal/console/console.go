@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -64,7 +65,11 @@ func New(args []string, stdin io.Reader, stdout, stderr io.Writer, environ []str
 	}
 	ui.Screen.Width, ui.Screen.Height = TerminalSize(stderr)
 	ui.folds = ui.Screen.Live && IsTerminal(stdout) && !verbose
-	ui.Output = &textOutput{screen: ui.Screen}
+	text := &textOutput{screen: ui.Screen}
+	if ui.Site.Scenario() != "" { // its patterns must not depend on where lines break
+		text.width = math.MaxInt32
+	}
+	ui.Output = text
 	if ui.JSON {
 		ui.Output = jsonOutput{ui.Screen}
 	}

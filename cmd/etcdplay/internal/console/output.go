@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -35,6 +36,7 @@ type Output interface {
 // textOutput is the output for people.
 type textOutput struct {
 	screen    *render.Screen
+	width     int         // of messages; 0 means the usual one
 	separates atomic.Bool // a blank line precedes further findings
 }
 
@@ -57,7 +59,13 @@ func (o *textOutput) Findings(ds engine.Diagnostics, sources map[string][]byte) 
 	if o.separates.Swap(true) {
 		o.screen.Tell("\n")
 	}
-	o.screen.Tell(report.FindingsText(ds, sources, o.screen.Warn.On))
+	o.screen.Tell(o.formatFindings(ds, sources))
+}
+
+func (o *textOutput) formatFindings(ds engine.Diagnostics, sources map[string][]byte) string {
+	var b strings.Builder
+	_ = diag.Write(&b, ds, sources, diag.Options{Color: o.screen.Warn.On, Width: o.width}) // to memory
+	return b.String()
 }
 
 func (o *textOutput) printPlan(plan *runs.Plan, title string, outlook *planfile.Outlook) {
@@ -67,7 +75,7 @@ func (o *textOutput) printPlan(plan *runs.Plan, title string, outlook *planfile.
 func (o *textOutput) showLooks(l *render.Looks) func(runs.Event) { return l.Event }
 
 func (o *textOutput) showEvents(r *render.Reporter, sources map[string][]byte) func(runs.Event) {
-	r.Findings = func(ds engine.Diagnostics) string { return report.FindingsText(ds, sources, o.screen.Warn.On) }
+	r.Findings = func(ds engine.Diagnostics) string { return o.formatFindings(ds, sources) }
 	return r.Event
 }
 
