@@ -39,6 +39,7 @@ type Program struct {
 	Notices []Notice
 	// Approval is what the inventory demands before a plan is carried out.
 	Approval ApprovalRule
+	Hooks    []*Hook  // of the inventory, in their written order; none in a called playbook
 	Phases   []*Phase // tasks written outside any phase are in a phase without a name
 	Outputs  []*Output
 }
@@ -63,7 +64,7 @@ type Input struct {
 
 // SiteChange is one thing in which a site playbook deviates from the one it extends.
 type SiteChange struct {
-	Kind string `json:"kind"`           // "preset", "added", "changed", "dropped"
+	Kind string `json:"kind"`           // "preset", "added", "changed", "dropped"; of the inventory "hook", "skipped"
 	Task string `json:"task,omitempty"` // address without keys; "" of a preset
 	What string `json:"what"`           // one line: `exec "silence" before old`
 	Why  string `json:"why,omitempty"`  // of a dropped task, the author's reason
@@ -183,6 +184,9 @@ type Task struct {
 	Description string
 	Locked      bool
 	KeepGoing   bool // a failed round does not keep further ones from being started
+	// StaysDone says that the task is not run again if its phase begins again. It was written for a phase
+	// without rescue and always, and a site has added them.
+	StaysDone bool
 
 	On       Expr // nil, or yields one host
 	OnEach   Expr // nil, or yields a list of hosts

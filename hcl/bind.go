@@ -3,6 +3,7 @@ package hcl
 import (
 	"maps"
 	"path/filepath"
+	"slices"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -188,11 +189,15 @@ func (b binder) buildProgram(bound *bindings) *engine.Program {
 		Approval:  b.inv.Approval,
 	}
 	for _, ph := range p.Phases {
+		tasks := b.buildTasks(bound, ph.Tasks)
+		for _, t := range tasks {
+			t.StaysDone = slices.Contains(ph.Kept, t.Name)
+		}
 		prog.Phases = append(prog.Phases, &engine.Phase{
 			Name:        ph.Name,
 			Description: ph.Description,
 			When:        bound.engineExpr(ph.When, check.Condition),
-			Tasks:       b.buildTasks(bound, ph.Tasks),
+			Tasks:       tasks,
 			Rescue:      b.buildTasks(bound, ph.Rescue),
 			Always:      b.buildTasks(bound, ph.Always),
 			Range:       *diag.Range(ph.Range),

@@ -54,9 +54,16 @@ func (s *loader) loadCallee(x *syntax.Expr, t *syntax.Task, stack []string) (*Pl
 	case name == "" || filepath.IsAbs(name):
 		return nil, finding(diag.CallUnreadable, "Relative path required", "source must be a path relative to the file that it is written in, for example \"scale.hcl\".")
 	}
+	var warning *engine.Diagnostic
 	path := filepath.Join(filepath.Dir(x.File.Name), filepath.FromSlash(name))
 	if strings.HasPrefix(name, Shipped+"/") {
 		path = name
+	} else if shipped := s.findShipped(path, name); shipped != "" {
+		if _, err := s.read(path + ".hcl"); err == nil && !slices.Contains(stack, path+".hcl") {
+			warning = new(diag.Warn(*finding(diag.CallUnreadable, "A file of that name is not used",
+				"This calls the playbook that comes with etcdplay, not %s.hcl. Write source = \"%s.hcl\" for the file, or %q.", path, name, shipped)))
+		}
+		path = shipped
 	}
 	if i := slices.Index(stack, path); i >= 0 {
 		return nil, finding(diag.CallCycle, "Playbook calls itself", "%s calls itself: %s. Remove one of these calls.",
@@ -72,16 +79,45 @@ func (s *loader) loadCallee(x *syntax.Expr, t *syntax.Task, stack []string) (*Pl
 			maxDepth, path, strings.Join(append(slices.Clone(stack), path), " -> "))
 	}
 	if known {
-		return callee, nil // nil if it has errors, which were reported
+		return callee, warning // nil if it has errors, which were reported
 	}
 	src, err := s.read(path)
+	if err != nil && s.shipped != nil && !strings.ContainsAny(name, `/\.`) {
+		return nil, finding(diag.CallUnreadable, "Called playbook cannot be read", "There is no file %s, and etcdplay has no playbook of that name.%s", path, s.suggestShipped(name))
+	}
 	if err != nil {
 		return nil, finding(diag.CallUnreadable, "Called playbook cannot be read", "%s: %s.", path, withoutPath(err))
 	}
 	callee, found := s.loadPlaybook(path, src, stack)
 	s.loaded[path] = callee
 	s.calleeFindings = append(s.calleeFindings, found...)
-	return callee, nil
+	return callee, warning
+}
+
+// findShipped returns the path of the shipped playbook that source names; "" if it names none, or if there
+// is a file at path, which source means otherwise.
+func (s *loader) findShipped(path, source string) string {
+	if s.shipped == nil || strings.ContainsAny(source, `/\.`) {
+		return ""
+	}
+	shipped := Shipped + "/" + source + ".hcl"
+	if _, err := s.read(shipped); err != nil {
+		return ""
+	}
+	if _, err := s.read(path); err == nil {
+		return ""
+	}
+	return shipped
+}
+
+// Calls reports whether the playbook calls the one at this path, directly or through others.
+func (p *Playbook) Calls(path string) bool {
+	for _, callee := range p.callees {
+		if callee.File.Name == path || callee.Calls(path) {
+			return true
+		}
+	}
+	return false
 }
 
 // callHeight returns the length of the longest chain of calls that starts with this

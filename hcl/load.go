@@ -70,15 +70,7 @@ type loader struct {
 // is never nil: with errors it still has its sources and the declarations that could be
 // read.
 func Load(path string, o Options) (*Playbook, engine.Diagnostics) {
-	s := &loader{
-		types:   check.NewTypes(o.Types),
-		tool:    o.ToolVersion,
-		read:    o.ReadFile,
-		shipped: o.Shipped,
-		sources: map[string][]byte{},
-		loaded:  map[string]*Playbook{},
-	}
-	s.setReaders()
+	s := newLoader(o)
 	src, err := s.read(path)
 	if err != nil {
 		return s.emptyPlaybook(path), engine.Diagnostics{unreadableFile(path, err)}
@@ -90,6 +82,19 @@ func Load(path string, o Options) (*Playbook, engine.Diagnostics) {
 	}
 	p.valid = !found.HasErrors()
 	return p, found
+}
+
+func newLoader(o Options) *loader {
+	s := &loader{
+		types:   check.NewTypes(o.Types),
+		tool:    o.ToolVersion,
+		read:    o.ReadFile,
+		shipped: o.Shipped,
+		sources: map[string][]byte{},
+		loaded:  map[string]*Playbook{},
+	}
+	s.setReaders()
+	return s
 }
 
 // emptyPlaybook returns a playbook without content, for a file that could not be read.
@@ -109,6 +114,12 @@ func (s *loader) loadPlaybook(path string, src []byte, stack []string) (*Playboo
 	if decoded == nil {
 		return nil, diag.Sort(found)
 	}
+	return s.checkPlaybook(decoded, append(stack, filepath.Clean(path)), found)
+}
+
+// checkPlaybook loads what a playbook calls, and checks it. stack ends with its own file; found is what
+// was found in it so far.
+func (s *loader) checkPlaybook(decoded *syntax.Playbook, stack []string, found engine.Diagnostics) (*Playbook, engine.Diagnostics) {
 	p := &Playbook{
 		callees: map[*syntax.Task]*Playbook{},
 		folders: map[*syntax.File]*check.Folder{},
@@ -117,7 +128,12 @@ func (s *loader) loadPlaybook(path string, src []byte, stack []string) (*Playboo
 	for layer := decoded; layer != nil; layer = layer.Base {
 		p.folders[layer.File] = s.newFolder(layer.File)
 	}
-	found = append(found, s.loadCallees(p, decoded, append(stack, filepath.Clean(path)))...)
+	for _, l := range decoded.Locals { // a hook has those of both files of its inventory
+		if p.folders[l.Expr.File] == nil {
+			p.folders[l.Expr.File] = s.newFolder(l.Expr.File)
+		}
+	}
+	found = append(found, s.loadCallees(p, decoded, stack)...)
 	in := check.Input{
 		Playbook:  decoded,
 		Types:     s.types,

@@ -49,7 +49,8 @@ func (p *Playbook) Resolve() (text []byte, dir string, found engine.Diagnostics)
 			continue
 		}
 		if to, err := relativeFolder(dir, x.File.Name); err == nil && to != "." {
-			if name, ok := literalString(x.Expression); ok {
+			name, ok := literalString(x.Expression)
+			if byName := p.callees[t.Task].File.Name == Shipped+"/"+name+".hcl"; ok && !byName {
 				paths[x.File] = append(paths[x.File], replaceRange(x.Range(), quoteString(relocatePath(to, name))))
 			}
 		}

@@ -221,6 +221,9 @@ func (j *Journal) Append(record any) error {
 	return nil
 }
 
+// Reopen lets records follow an "end". The run stays over for every reader, since it has that record.
+func (j *Journal) Reopen() { j.ended = false }
+
 // Tear writes only the first half of the line that Append would write, like a process
 // that is killed during the write. It exists for tests.
 func (j *Journal) Tear(record any) error {

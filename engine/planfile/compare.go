@@ -225,14 +225,18 @@ func (ds *differences) compareSteps(then, now []Step) {
 		a := &then[i]
 		before[a.Address] = true
 		b := after[a.Address]
-		if b == nil {
+		switch isHook := runs.IsHook(a.Address); {
+		case b == nil && isHook: // whether it runs follows from the other steps, of which some adapt
+		case b == nil:
 			ds.note(a.Address, a.describe(), "not in the plan")
-			continue
+		case isHook && !a.Skipped && !b.Skipped:
+			ds.compareAttributes(a.Address+": argument ", a.Args, b.Args)
+		default:
+			ds.compareStep(a, b)
 		}
-		ds.compareStep(a, b)
 	}
 	for i := range now {
-		if b := &now[i]; !before[b.Address] {
+		if b := &now[i]; !before[b.Address] && !runs.IsHook(b.Address) {
 			ds.note(b.Address, "not in the plan", b.describe())
 		}
 	}

@@ -34,7 +34,7 @@ func describeStops(p *runs.Plan) (always string, each []string) {
 	now := (&world.World{Cluster: p.Cluster}).HalfwayFrom(&p.Cluster, "", "")
 	last := ""
 	for i := 0; i < len(p.Entries); {
-		rounds := p.Entries[i : i+countRounds(p.Entries[i:])]
+		rounds := p.Entries[i : i+runs.CountRounds(p.Entries[i:])]
 		if e := &rounds[0]; e.Kind != runs.TaskEntry || e.Skipped || e.Place == engine.InRescue {
 			i++
 			continue
@@ -64,17 +64,6 @@ func describeStops(p *runs.Plan) (always string, each []string) {
 		"To give up: " + advice.Inline("abort", id) + ". It does what the step says, and leaves the rest as it is. " +
 		"Until then, do not add, remove, start or stop members by hand. " +
 		"A step that says nothing is like the one before it.", each
-}
-
-// countRounds returns how many of the entries, from the first on, are rounds of one task that run
-// at the same time. It is at least one.
-func countRounds(entries []runs.Entry) int {
-	task, _, _ := strings.Cut(entries[0].Name, "[")
-	n := 1
-	for entries[0].Parallel > 1 && n < len(entries) && entries[n].Depth == entries[0].Depth && strings.HasPrefix(entries[n].Name, task+"[") {
-		n++
-	}
-	return n
 }
 
 // stop is what is known of a run that ended at a task.

@@ -42,7 +42,7 @@ func SumUp(p *runs.Plan, expected []*Expected, done func(e *runs.Entry) bool) Fo
 	var f Forecast
 	now := p.Before
 	for i := 0; i < len(p.Entries); {
-		n := countRounds(p.Entries[i:])
+		n := runs.CountRounds(p.Entries[i:])
 		var sum, longest time.Duration
 		exposed := now.IsExposed()
 		for j := i; j < i+n; j++ {

@@ -27,6 +27,7 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	err := m.surveyAtStart(ctx)
 	if err == nil {
 		err = w.runPhases(ctx, newScope(r.Identity))
+		_ = m.endHooks(ctx, err) // the run is closed all the same, and reportHooks says what is left
 	}
 	if !errors.Is(err, errAborted) {
 		return m.finish(nil, err)
@@ -37,6 +38,7 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	if err := m.recordEnd(RunAborted, nil, exposed, now); err != nil {
 		out.Status, out.Err, out.Failure = statusOf(err), err, m.newFailure(err)
 	}
+	out.LeftHooks = m.reportHooks(nil, true)
 	if payloads, err := journal.Read(r.Dir); err == nil { // else only what earlier processes recorded is listed
 		if all, err := readLines(payloads); err == nil {
 			m.past = all
@@ -84,7 +86,7 @@ func (f *journalState) describeChanges(except []string) (notes []string) {
 		told[address] = true
 	}
 	for _, address := range f.order {
-		if l := f.done[address]; l.Changed && !told[address] {
+		if l := f.done[address]; l.Changed && !told[address] && !IsHook(address) {
 			told[address], notes = true, append(notes, l.describe())
 		}
 	}
@@ -96,7 +98,7 @@ func (f *journalState) describeChanges(except []string) (notes []string) {
 		case l == nil || !l.Changed:
 			continue
 		}
-		if told[l.Task] || l.Place != engine.InPhase {
+		if told[l.Task] || l.Place != engine.InPhase || IsHook(l.Task) {
 			continue
 		}
 		cleaned := slices.ContainsFunc(f.history[i:], func(a attempt) bool {

@@ -14,12 +14,12 @@ import (
 // An approved run makes no change that its plan does not have, however often it is resumed. Each
 // change is compared with Env.Approved twice: in the plan of a resume, as far as it is known then,
 // and immediately before it is made. Tasks of rescue are not compared, since they depend on how far
-// the run has come. They are approved together with the playbook.
+// the run has come. They are approved together with the playbook, and hooks with the inventory.
 
 // refuseUnapproved returns an error if the change that the task is about to make is not in the
 // approved plan. predicted is its results.
 func (x *taskRun) refuseUnapproved(predicted cty.Value) error {
-	if x.env.Approved == nil || x.aborting {
+	if x.env.Approved == nil || x.aborting || x.inHook() {
 		return nil
 	}
 	e := Entry{Address: x.address, Type: x.t.Type.Name, Host: x.host, Place: x.place, Adapts: x.t.Type.Adapts, Needed: true, Args: x.args, Results: predicted}
@@ -38,7 +38,7 @@ func refuseUnapprovedRest(approved, rest *Plan, past *journalState, scrub *Scrub
 	for usual := range rest.usualEntries() {
 		e := *usual
 		certain = certain && !e.Open && !(e.Later && e.Needed) && e.Doubt == ""
-		if !e.mayChange() || !e.Needed || e.Perhaps || e.Place != engine.InPhase || strings.HasSuffix(e.Address, "[*]") {
+		if !e.mayChange() || !e.Needed || e.Perhaps || e.Place != engine.InPhase || strings.HasSuffix(e.Address, "[*]") || IsHook(e.Address) {
 			continue
 		}
 		e.Needed = certain

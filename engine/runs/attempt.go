@@ -160,7 +160,7 @@ func (x *taskRun) waitUnlessStopped(ctx context.Context, d time.Duration) error 
 	select {
 	case <-time.After(d):
 		return nil
-	case <-x.stop:
+	case <-x.stopped():
 		return ErrInterrupted
 	case <-ctx.Done():
 		return ctx.Err()
@@ -169,7 +169,7 @@ func (x *taskRun) waitUnlessStopped(ctx context.Context, d time.Duration) error 
 
 // mayRetry reports whether a further attempt may help and cannot harm.
 func mayRetry(ctx context.Context, err error) bool {
-	if ExitCode(err) == ExitLocked {
+	if ExitCode(err) == ExitLocked || isHooksDue(err) {
 		return false
 	}
 	var ds engine.Diagnostics
@@ -198,7 +198,7 @@ func (x *taskRun) attemptOnce(ctx context.Context) (cty.Value, func(*world.World
 			return cty.NilVal, nil, err
 		}
 	}
-	if x.aborting && x.place == engine.InPhase {
+	if x.closes() && x.place == engine.InPhase {
 		return cty.NilVal, nil, errAborted
 	}
 	if err := x.checkEffects(ctx, look); err != nil {
@@ -266,6 +266,9 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		}
 	}
 	verdict, budget, err := x.checkGuard(ctx, state)
+	if err == nil && (planned.Needed || verdict.Stops) {
+		err = x.checkHooks(verdict)
+	}
 	if err != nil {
 		return cty.NilVal, err
 	}

@@ -85,6 +85,8 @@ type Invocation struct {
 	// Installations is what was read from the members' hosts to complete the inventory,
 	// by the name of the host.
 	Installations map[string]engine.Installation `json:"installations,omitempty"`
+	// SkipHooks says that the inventory has hooks, and the program was made without them.
+	SkipHooks bool `json:"skip_hooks,omitempty"`
 }
 
 // RunOptions is what a run needs besides program and environment.

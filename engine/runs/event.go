@@ -106,6 +106,8 @@ type Outcome struct {
 	Exposed time.Duration
 	Failure *Failure // nil exactly if Status is OK
 	Err     error    // nil exactly if Status is OK
+	// LeftHooks have not finished their after tasks. A run that is OK may have left a member stopped.
+	LeftHooks []LeftHook
 
 	sent bool // an effect was begun
 }

@@ -173,7 +173,7 @@ func (f *Follower) takeProcess(l incarnationLine) []Event {
 func (f *Follower) enter(ev Event) []Event {
 	var evs []Event
 	path := CallPath(ev.Address)
-	if path != "" {
+	if path != "" && !IsHook(path) {
 		call := strings.TrimSuffix(path, "/")
 		above := Event{Time: ev.Time, Address: call, Type: engine.Calls.TypeName()}
 		if e := f.planned[call]; e != nil {

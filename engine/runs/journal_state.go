@@ -33,6 +33,7 @@ type journalState struct {
 	paused    time.Time       // when a task ended last, or a phase or process began
 	budgets   []BudgetAt      // each that differs from the one before
 	overrides []string
+	pairs     hookPairs
 	outside   []OutsideTask
 	contacts  map[string]Contact // by host, or by address of a jump host
 	members   *membersLine       // what the run expects; nil if nothing
@@ -137,7 +138,8 @@ func (f *journalState) addLine(p json.RawMessage) error {
 		return decodeLine(p, func(l intentLine) {
 			delete(f.failing, l.Task)
 			f.noteTrace(l)
-			f.open[l.Task], f.args[l.Task], f.phase = l, l.Args, l.Phase
+			f.open[l.Task], f.args[l.Task] = l, l.Args
+			f.notePhase(l.Task, l.Phase)
 			f.noteBudget(l.budgetDuring(), l.At)
 		})
 	case "done":
@@ -166,6 +168,8 @@ func (f *journalState) addLine(p json.RawMessage) error {
 				delete(f.open, l.Task)
 			}
 		})
+	case "hook":
+		return decodeLine(p, f.addPair)
 	case "gone":
 		return decodeLine(p, f.markLost)
 	case "cluster":
@@ -218,7 +222,15 @@ func (f *journalState) addDone(l doneLine) {
 	if _, ok := f.done[l.Task]; !ok {
 		f.order = append(f.order, l.Task)
 	}
-	f.done[l.Task], f.phase = l, l.Phase
+	f.done[l.Task] = l
+	f.notePhase(l.Task, l.Phase)
+}
+
+// notePhase notes the phase of a task as the present one. A hook runs within the phase of another task.
+func (f *journalState) notePhase(address, name string) {
+	if !IsHook(address) {
+		f.phase = name
+	}
 }
 
 func (f *journalState) addPhase(l phaseLine) {
@@ -226,7 +238,8 @@ func (f *journalState) addPhase(l phaseLine) {
 	if l.State == phaseBegun {
 		deleteTasks(f.traces, f.phases[l.Key].Tasks)
 	}
-	f.phases[l.Key], f.phase = l, l.Name
+	f.phases[l.Key] = l
+	f.notePhase(l.Key, l.Name)
 	f.stages = append(f.stages, Stage{Key: l.Key, Name: l.Name, State: string(l.State), Task: l.Task, At: l.At})
 	if l.State == phaseRescuing {
 		f.addFailureOnce(failLine{Task: l.Task, Message: l.Message, At: l.At}, Failed)

@@ -44,7 +44,7 @@ type phaseEffects struct {
 // checkEffects checks, once in this walk, the effects of the phase on the task's host.
 // errGone means that some tasks have to be run again first.
 func (x *taskRun) checkEffects(ctx context.Context, look engine.Look) error {
-	if x.past.n == 0 || x.host == "" || x.place != engine.InPhase {
+	if x.past.n == 0 || x.host == "" || x.place != engine.InPhase || x.inHook() {
 		return nil
 	}
 	x.mu.Lock()

@@ -207,7 +207,7 @@ func (x *taskRun) membersAsLeft(ctx context.Context) error {
 	x.mu.Lock()
 	waits := x.place != engine.InPhase && len(x.past.open) > 0
 	x.mu.Unlock()
-	if waits {
+	if waits || x.inHook() {
 		return nil
 	}
 	return x.sameMembers(ctx)

@@ -148,7 +148,7 @@ func (x *taskRun) refuseForeignMember(ctx context.Context, look engine.Look) err
 	tells, began := x.past.knowsOwnMembers(), x.past.began != "" && !x.past.replaced
 	old := time.Since(x.seen) > maxSurveyAge || x.suspensions.countNow() != x.seenWake
 	x.mu.Unlock()
-	if !began || x.place == engine.InPhase && x.mustCheckData() {
+	if !began || x.inHook() || x.place == engine.InPhase && x.mustCheckData() {
 		return nil
 	}
 	if old {

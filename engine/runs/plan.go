@@ -127,6 +127,8 @@ type Entry struct {
 	Secrets []string  // see engine.Planned
 
 	Definition *engine.Type // the type that Type names; nil for a phase, and in a plan that was read from a file
+
+	hooks hookMoment
 }
 
 // Cleanup is a task of rescue or always that runs if a run is aborted.

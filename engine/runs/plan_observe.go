@@ -36,7 +36,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		if err := w.precheck(ctx, t, e, args); err != nil {
 			return cty.NilVal, err
 		}
-	} else if e.Needed {
+	} else if e.Needed && !IsHook(e.Address) {
 		if why := w.foreignMemberReason(e, t, args); why != "" && e.Place == engine.InPhase {
 			return cty.NilVal, w.stopPlan(nil, taskFinding(t, codeMembers, "Member added by somebody else", why+", so nothing is changed there.", e.Address, nil))
 		} else if why != "" {
@@ -57,6 +57,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 			during := w.world.WithStopped(append([]string{e.Host}, w.alongside...)).Cluster.Budget()
 			e.During = &during
 		}
+		e.hooks = hookMoment{isChange: !t.Type.Independent, interrupts: findInterrupted(w.program, &w.world.Cluster, e.Host, e.Verdict)}
 		if !w.changed {
 			w.begun = w.world.Clone().Cluster
 		}
@@ -66,7 +67,9 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 				model.Host(e.Host).Write(d.Path, []byte(d.After))
 			}
 		})
-		w.changed = true
+		if w.changed = true; len(w.world.Cluster.Elsewhere) == 0 { // else they are kept from their clients
+			e.hooks.serving = listServing(&w.world.Cluster)
+		}
 		if after, still := w.budget(); after != before && certain && still {
 			e.Before, e.After = &before, &after
 		}
@@ -90,7 +93,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 // after that through planReader. A state that is not Known is known only during the run.
 func (w *planWalk) observe(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope, args cty.Value, hostKnown bool) (engine.State, error) {
 	imagined := w.changed && (e.Host == "" || e.Effect == engine.Read)
-	if !args.IsWhollyKnown() || !hostKnown || imagined && !w.leavesAlone(t.Type, args) {
+	if !args.IsWhollyKnown() || !hostKnown || IsHook(e.Address) || imagined && !w.leavesAlone(t.Type, args) {
 		return engine.State{}, nil
 	}
 	look, found := w.looked[e.Address]
@@ -240,7 +243,7 @@ func (w *planWalk) planGuard(ctx context.Context, t *engine.Task, e *Entry, args
 // after its first changes. That holds for a task that only perhaps runs, too. A rescue is left out: the
 // tasks that it undoes were checked.
 func (w *planWalk) precheck(ctx context.Context, t *engine.Task, e *Entry, args cty.Value) error {
-	if e.Place != engine.InPhase || w.isAbort() {
+	if e.Place != engine.InPhase || w.isAbort() || IsHook(e.Address) {
 		return nil
 	}
 	err := t.Type.Precheck(ctx, newLook(w.program, w.env, nil), args, w.world)

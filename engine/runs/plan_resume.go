@@ -3,7 +3,6 @@ package runs
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -159,10 +158,7 @@ func (w *planWalk) planUnfinishedRescue(ctx context.Context, ph *engine.Phase, k
 		return err
 	}
 	w.number = number
-	again := phaseLine{Key: key, Name: ph.Name, State: phaseFailed}
-	for _, t := range slices.Concat(ph.Tasks, ph.Rescue, ph.Always) {
-		again.Tasks = append(again.Tasks, w.prefix+"task."+t.Name)
-	}
+	again := phaseLine{Key: key, Name: ph.Name, State: phaseFailed, Tasks: listRepeated(ph, w.prefix)}
 	f.addPhase(again)
 	delete(f.failed, key)
 	deleteTasks(f.open, again.Tasks)

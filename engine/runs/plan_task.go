@@ -92,6 +92,7 @@ func (w *planWalk) planUnknownRounds(t *engine.Task, s *engine.Scope, place engi
 			model.Cluster.Uncertain = model.Cluster.Uncertain || !keeps
 		})
 	}
+	e.hooks.isChange = taskMayChange(t) && !t.Type.Independent
 	if e.Parallel = parallelRounds(t, s); t.Call != nil {
 		w.noteOwnCall(t, e, s)
 	} else {

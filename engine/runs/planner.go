@@ -81,7 +81,10 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 	m.survey(ctx)
 	s := newScope(m.env.Identity)
 	w := planWalk{planner: m, program: p}
-	err := w.planPhases(ctx, s)
+	err := errAborted // of a run that has ended, only hooks are left
+	if m.resumed == nil || m.resumed.past.end == nil {
+		err = w.planPhases(ctx, s)
+	}
 	if ctx.Err() != nil {
 		return nil, fmt.Errorf("%w: %w", ErrInterrupted, ctx.Err())
 	}
@@ -89,6 +92,9 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 		m.plan.Outputs, err = w.planOutputs(s)
 	}
 	if err != nil && !errors.Is(err, errPlanned) && !errors.Is(err, errAborted) {
+		return nil, err
+	}
+	if err := m.planHooks(ctx); err != nil {
 		return nil, err
 	}
 	m.countEntries()

@@ -79,7 +79,7 @@ func (x *taskRun) takeRecorded(l doneLine) (v cty.Value, again bool, err error) 
 // needs the results, and has to be possible whatever was edited.
 func (x *taskRun) checkArguments() error {
 	l, ok := x.past.args[x.address]
-	if !x.changesAccepted && !x.inventoryChanged || x.aborting || !ok || len(l.Sensitive) > 0 {
+	if !x.changesAccepted && !x.inventoryChanged || x.aborting || x.inHook() || !ok || len(l.Sensitive) > 0 {
 		return nil
 	}
 	before, err := l.Decode()
@@ -255,7 +255,7 @@ func (x *taskRun) readAgain(ctx context.Context) (cty.Value, error) {
 		return cty.NilVal, err
 	}
 	look := x.readOnlyLook(h)
-	if !x.aborting { // what it reads may be the effect of a task before it
+	if !x.closes() { // what it reads may be the effect of a task before it
 		if err := x.checkEffects(ctx, look); err != nil {
 			return cty.NilVal, err
 		}
@@ -333,7 +333,7 @@ func (x *taskRun) settleOpen(ctx context.Context, look engine.Look, l intentLine
 	}
 	switch found {
 	case engine.Conflict:
-		if x.aborting && x.place == engine.InPhase {
+		if x.closes() && x.place == engine.InPhase {
 			return cty.NilVal, false, errLeft
 		}
 		return cty.NilVal, false, errConflict
@@ -365,12 +365,12 @@ func (r *runner) hasBegun(address string) bool {
 }
 
 // openIntent returns the intent of a task that an earlier process began and that is not
-// settled yet.
+// settled yet. The task of a hook is not settled, but run again.
 func (x *taskRun) openIntent() (intentLine, bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	l, ok := x.past.open[x.address]
-	return l, ok
+	return l, ok && !x.inHook()
 }
 
 // clearOpen notes that the task is settled.
@@ -405,7 +405,7 @@ func (x *taskRun) intendedArguments(l intentLine) (cty.Value, error) {
 // failOpen decides on a task if it cannot be seen whether it took effect. An abort leaves
 // it as it is; else the operator is asked.
 func (x *taskRun) failOpen(ctx context.Context) error {
-	if x.aborting && x.place == engine.InPhase {
+	if x.closes() && x.place == engine.InPhase {
 		return errLeft
 	}
 	return x.askToRepeat(ctx)

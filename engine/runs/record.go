@@ -59,6 +59,9 @@ type Record struct {
 	PlanHash  string               // of the plan that it carried out; "" if an older version began it
 	Approvals []Approval           // of that plan
 	Outside   []OutsideTask        // of a rehearsal
+	LeftHooks []LeftHook           // also of a run that has ended: resume runs them
+
+	pairs hookPairs
 }
 
 // Process is one that has worked on a run.
@@ -355,7 +358,7 @@ func (f *journalState) newRecord(dir string) (*Record, error) {
 		},
 		Cluster: h.Cluster, Inventory: h.Inventory, Templates: h.Templates, Changes: h.Changes, Apart: h.Apart, Phase: f.phase,
 		Started: h.StartedAt, Ended: f.last, Exposed: f.exposed, NoQuorum: f.outage, Overrides: f.overrides, Contacts: f.allContacts(),
-		Fleet: h.Fleet, Mirrored: h.Mirrored, Outside: f.outside,
+		Fleet: h.Fleet, Mirrored: h.Mirrored, Outside: f.outside, LeftHooks: f.pairs.listLeft(), pairs: f.pairs,
 		PlanHash: h.PlanHash, Approvals: h.Approvals, Processes: f.processes, Budgets: f.budgets, Answers: f.asked, Stages: f.stages,
 	}
 	if len(f.processes) > 0 { // the time in the run's ID may be days before, when the plan was made

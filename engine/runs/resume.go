@@ -17,12 +17,15 @@ import (
 
 // Resume continues an interrupted or failed run. p is built again from r.Invocation, with
 // r's inputs; env.Identity is set to r's. For a run that has succeeded, it does nothing and
-// returns OK.
+// returns OK. Of a run that has ended, it only runs the after tasks that hooks have left.
 func Resume(ctx context.Context, p *engine.Program, env Env, r *Record, opts ResumeOptions) Outcome {
 	m, release, o := reopenRun(ctx, p, env, r, opts, "resume")
 	defer release()
 	if o != nil {
 		return *o
+	}
+	if m.past.end != nil {
+		return m.finishClosedRun(ctx)
 	}
 	return m.run(ctx)
 }
@@ -59,9 +62,10 @@ func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts 
 	if m.past.head.ID == "" {
 		return nil, release, over(errorf(ErrInput, "the process of run %s died before it changed anything; run the playbook again", r.Identity.ID))
 	}
-	if end := m.past.end; end != nil {
+	if end := m.past.end; end != nil && (operation != "resume" || len(m.past.pairs.listLeft()) == 0) {
 		return nil, release, endedOutcome(r, end, over)
 	}
+	j.Reopen() // for hooks that are left
 	if err := m.acceptChanges(opts.AcceptChanges); err != nil {
 		return nil, release, over(err)
 	}
@@ -69,6 +73,9 @@ func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts 
 		m.emit(Event{Kind: Finding, Message: fmt.Sprintf("the journal's last line was incomplete and was removed; the original file is kept as %s", repair.Copy)})
 	}
 	if err := m.recordStart(operation); err != nil {
+		return nil, release, over(err)
+	}
+	if err := m.noteSkippedHooks(opts.Invocation); err != nil {
 		return nil, release, over(err)
 	}
 	return m, release, nil
@@ -108,6 +115,9 @@ func (r *runner) findChanges(accept bool) ([]string, error) {
 	h, p := r.past.head, r.program
 	var other []string
 	r.inventoryChanged = h.Inventory != p.Inventory
+	if r.past.end != nil {
+		return nil, nil // only hooks are left
+	}
 	if h.Cluster != p.Cluster.Name {
 		other = append(other, "the cluster")
 	}
@@ -234,7 +244,7 @@ func (r *runner) checkDoneTasks(p *engine.Program, prefix string) error {
 		}
 		i, ok := at[base]
 		switch {
-		case !inside || aside[base] || !ok && place != engine.InPhase:
+		case !inside || IsHook(rest) || aside[base] || !ok && place != engine.InPhase:
 			return nil
 		case !ok:
 			return errorf(ErrDrift, "%s was begun, and the playbook no longer has it", base)

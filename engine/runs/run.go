@@ -110,6 +110,9 @@ func (r *runner) createRun(ctx context.Context, opts RunOptions) (release func()
 	if err := r.recordStart("run"); err != nil {
 		return release, err
 	}
+	if err := r.noteSkippedHooks(inv); err != nil {
+		return release, err
+	}
 	if len(opts.Approvals) > 0 {
 		r.noteUse(ctx)
 	}
@@ -151,9 +154,15 @@ func newRunner(p *engine.Program, env Env, stop <-chan struct{}, scrub *Scrubber
 	for _, in := range p.Inputs {
 		scrub.AddValue(in.Value)
 	}
+	for _, h := range p.Hooks {
+		for _, in := range h.Inputs {
+			scrub.AddValue(in.Value)
+		}
+	}
 	return &runner{
 		env: env, program: p, by: cmp.Or(env.Operator, env.Identity.User), stop: stop, scrub: scrub, past: newFold(), began: env.now(),
 		world: &world.World{Hosts: map[string]*world.Host{}}, served: map[string]bool{}, missed: map[string]bool{},
+		hooks: hookRuns{progress: map[string]*pairProgress{}, held: map[string]int{}},
 	}
 }
 

@@ -36,10 +36,14 @@ func (x *taskRun) emitStart(planned engine.Planned) {
 	if e := x.planned[x.address]; e != nil && e.Own { // the plan has named it
 		planned.Action = e.Action
 	}
+	name := x.address[len(x.prefix):]
+	if x.inHook() {
+		name = x.address
+	}
 	x.emit(x.newEvent(TaskStart, func(e *Event) {
 		e.Message = planned.Summary
 		e.Entry = &Entry{
-			Kind: kind, Address: x.address, Name: x.address[len(x.prefix):], Type: x.t.Type.Name,
+			Kind: kind, Address: x.address, Name: name, Type: x.t.Type.Name,
 			Effect: x.effect, Role: x.t.Type.Role, Host: x.host, Place: x.place, Needed: planned.Needed,
 			Summary: planned.Summary, Action: planned.Action, Details: maskDetails(planned.Details), Diff: planned.Diff, Diffs: planned.Diffs, Args: x.args,
 		}
@@ -149,7 +153,7 @@ func (x *taskRun) finishTask(results cty.Value, advance func(*world.World)) (cty
 		before, after = x.advanceModel(advance)
 	}
 	members := x.membersAfter(x.address, advance)
-	if x.changed && x.isChange() && runsCommand(x.t.Type) {
+	if x.changed && x.isChange() && runsCommand(x.t.Type) && !x.inHook() {
 		x.mu.Lock()
 		x.opaque = true
 		x.mu.Unlock()

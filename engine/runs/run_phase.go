@@ -25,7 +25,7 @@ func (w *runWalk) runPhases(ctx context.Context, s *engine.Scope) error {
 			return err
 		}
 	}
-	if w.aborting {
+	if w.closes() {
 		return errAborted
 	}
 	return nil
@@ -67,9 +67,19 @@ func (p *runPhase) allTasks() []*engine.Task {
 	return slices.Concat(p.ph.Tasks, p.ph.Rescue, p.ph.Always)
 }
 
+// listRepeated returns the addresses of the tasks that count as not run after the phase has failed.
+func listRepeated(ph *engine.Phase, prefix string) (addresses []string) {
+	for _, t := range slices.Concat(ph.Tasks, ph.Rescue, ph.Always) {
+		if !t.StaysDone {
+			addresses = append(addresses, prefix+"task."+t.Name)
+		}
+	}
+	return addresses
+}
+
 func (p *runPhase) run(ctx context.Context, s *engine.Scope) error {
 	owes := p.past.hasUnfinishedRescue(p.ph, p.prefix, p.key)
-	if state := p.past.phases[p.key].State; p.aborting && !owes && (state == "" || state == phaseFailed) {
+	if state := p.past.phases[p.key].State; p.closes() && !owes && (state == "" || state == phaseFailed) {
 		return errAborted
 	} else if owes && state == phaseFailed {
 		if err := p.reopenRescue(); err != nil {
@@ -86,7 +96,7 @@ func (p *runPhase) run(ctx context.Context, s *engine.Scope) error {
 		if err := p.finishRescue(ctx, s); err != nil {
 			return err
 		}
-		if p.aborting {
+		if p.closes() {
 			return errAborted
 		}
 	}
@@ -114,7 +124,7 @@ func (p *runPhase) run(ctx context.Context, s *engine.Scope) error {
 	if _, cerr := p.cleanUp(ctx, s, err); cerr != nil {
 		return cerr
 	}
-	if p.aborting && len(p.undone) == 0 {
+	if p.closes() && len(p.undone) == 0 || slices.ContainsFunc(p.ph.Tasks, func(t *engine.Task) bool { return t.StaysDone }) {
 		p.emitEnd(Failed) // nothing was taken back
 	} else {
 		p.emitEnd(Rescued)
@@ -191,9 +201,7 @@ func (p *runPhase) recordState(state phaseState, err error) error {
 		l.Message = p.scrub.String(oneLine(err.Error()))
 	}
 	if state == phaseFailed {
-		for _, t := range p.allTasks() {
-			l.Tasks = append(l.Tasks, p.prefix+"task."+t.Name)
-		}
+		l.Tasks = listRepeated(p.ph, p.prefix)
 	}
 	if err := p.record(l); err != nil {
 		return err
@@ -206,7 +214,7 @@ func (p *runPhase) runTasks(ctx context.Context, s *engine.Scope) error {
 	for i := 0; i < len(p.ph.Tasks); i++ {
 		t := p.ph.Tasks[i]
 		address := p.prefix + "task." + t.Name
-		if p.aborting && !p.hasBegun(address) {
+		if p.closes() && !p.hasBegun(address) {
 			return errAborted
 		}
 		if p.stopping() && !p.past.isDone(address) {
@@ -228,7 +236,7 @@ func (p *runPhase) runTasks(ctx context.Context, s *engine.Scope) error {
 	for _, t := range p.ph.Rescue {
 		s.Tasks[t.Name] = skippedResults(t)
 	}
-	if p.aborting && p.past.phases[p.key].State != phaseOK {
+	if p.closes() && p.past.phases[p.key].State != phaseOK {
 		return errAborted
 	}
 	return nil

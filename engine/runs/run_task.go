@@ -74,7 +74,7 @@ func (p *runPhase) runRounds(ctx context.Context, t *engine.Task, rs []round, pl
 		}
 		if !quit && place == engine.InPhase && !p.past.isDone(r.address) {
 			switch {
-			case p.aborting && !p.hasBegun(r.address):
+			case p.closes() && !p.hasBegun(r.address):
 				errs[i] = errAborted
 			case p.stopping():
 				errs[i] = ErrInterrupted
@@ -135,6 +135,7 @@ func (p *runPhase) runOrRestore(ctx context.Context, t *engine.Task, r round, pl
 	v, err := x.runRound(ctx)
 	switch {
 	case err == nil:
+		x.endHooksOfServing(ctx)
 		return v, nil
 	case errors.Is(err, errAnotherRun):
 		return nullResults(t, Skipped), x.skipTask()
@@ -179,7 +180,8 @@ type taskRun struct {
 	others  <-chan struct{} // see Look.Failed
 	changed bool
 	how     How
-	leftOut string // what it would do, if a rehearsal leaves it out
+	leftOut string   // what it would do, if a rehearsal leaves it out
+	holds   []string // the hosts whose hooks have begun for it
 }
 
 func (p *runPhase) newTaskRun(t *engine.Task, address string, place engine.Place, s *engine.Scope) *taskRun {
@@ -230,7 +232,7 @@ func (x *taskRun) runRound(ctx context.Context) (cty.Value, error) {
 	if err := x.recordOutside(); err != nil {
 		return cty.NilVal, err
 	}
-	return x.withTimeout(ctx)
+	return x.withHooks(ctx)
 }
 
 func (x *taskRun) checkPreconditions() error {
@@ -310,7 +312,7 @@ func (x *taskRun) bindArguments() error {
 // ones: the arguments, and, if given, the results that the type predicts now.
 func (x *taskRun) checkAgainstPlan(predicted *cty.Value) error {
 	e := x.planned[x.address]
-	if e == nil || x.acceptDrift || e.Perhaps || x.place != engine.InPhase {
+	if e == nil || x.acceptDrift || e.Perhaps || x.place != engine.InPhase || x.inHook() {
 		return nil
 	}
 	planned, now, what := e.Args, x.args, "argument"

@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,6 +37,8 @@ type runner struct {
 	by               string // who runs this process
 	began            time.Time
 	past             *journalState // from the lines of earlier processes
+	skipsHooks       bool
+	hooks            hookRuns
 
 	mu       sync.Mutex
 	journal  *journal.Journal
@@ -91,16 +94,6 @@ func statusOf(err error) Status {
 		return Interrupted
 	}
 	return Failed
-}
-
-// stopping reports whether the operator has stopped the run.
-func (r *runner) stopping() bool {
-	select {
-	case <-r.stop:
-		return true
-	default:
-		return false
-	}
 }
 
 // record writes a line, on disk when it returns. Its error ends the run.
@@ -239,6 +232,7 @@ func (r *runner) run(ctx context.Context) Outcome {
 	if err == nil {
 		end := r.watchQuorum(ctx)
 		err = w.runPhases(ctx, s)
+		err = cmp.Or(err, r.endHooks(ctx, err))
 		end()
 	}
 	var outs []PlannedOutput
@@ -284,7 +278,7 @@ func (r *runner) finish(outs []PlannedOutput, err error) Outcome {
 			err = serr
 		}
 	}
-	o.Status, o.Err = statusOf(err), err
+	o.Status, o.Err, o.LeftHooks = statusOf(err), err, r.reportHooks(err, err == nil)
 	if err != nil {
 		o.Failure = r.newFailure(err)
 	} else if len(outs) > 0 {

@@ -124,7 +124,7 @@ func (p *runPhase) reopenRescue() error {
 // it has added could still not be removed; nil if it can. stuck is the error of a rescue task
 // that should have changed a member.
 func (p *runPhase) rescueBlocker(stuck error) error {
-	if stuck == nil || p.aborting {
+	if stuck == nil || p.closes() {
 		return nil
 	}
 	var tasks []string

@@ -281,6 +281,7 @@ func (c *Cluster) MayRemove(id string, consent bool) Verdict {
 	}
 	v.Checks = append(v.Checks, q)
 	if m.Health == Healthy {
+		v.Interrupts = m.Host
 		v.Checks = append(v.Checks, checkHealthyRemoval(*m, left, serving, consent)...)
 		v.Checks = append(v.Checks, c.checkLastComplete(*m)...)
 	}

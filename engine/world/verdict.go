@@ -11,6 +11,8 @@ type Verdict struct {
 	Checks []Check `json:"checks,omitempty"`
 	// Stops says that the change stops the member on its host while it is made.
 	Stops bool `json:"stops,omitempty"`
+	// Interrupts is the host of a voter that serves, and that the change keeps from serving without a stop.
+	Interrupts string `json:"interrupts,omitempty"`
 }
 
 // Check is the result of one rule.

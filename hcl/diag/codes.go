@@ -286,7 +286,7 @@ func playbookCodes() []Entry {
 		{MisplacedTask, "a site playbook does not say where to add a task, or says it wrongly", "write before = task.NAME or after = task.NAME"},
 		{DroppedUsed, "a site playbook drops a task whose results are still used", "change the tasks that use them, or keep the task"},
 		{NoChange, "a part of a site playbook has no effect", "remove it"},
-		{SitePhase, "a site playbook contains a phase", "add its tasks to the phases of the base, or call a playbook"},
+		{SitePhase, "a phase of a site playbook has no valid position, or changes a phase of the base", "write after = phase.NAME in a new phase; add only rescue and always to one of the base"},
 	}
 }
 

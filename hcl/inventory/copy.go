@@ -21,6 +21,7 @@ type Copy struct {
 	Hosts   []engine.HostSpec
 	Groups  []Group
 	Notices []engine.Notice
+	Hooks   []byte // as HookText returns them; Copy leaves them out
 
 	serverTLS *engine.ServerTLS
 }
@@ -74,6 +75,7 @@ func (c Copy) Write() ([]byte, error) {
 		writeAttribute(&b, "template", n.Template)
 		b.WriteString("}\n")
 	}
+	b.Write(c.Hooks)
 	src := hclwrite.Format([]byte(strings.TrimPrefix(b.String(), "\n")))
 	if _, found := Load("/inventory.hcl", src); found.HasErrors() {
 		return nil, fmt.Errorf("cannot write a copy of the inventory: %s", found.Error())

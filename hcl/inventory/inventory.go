@@ -41,6 +41,8 @@ type Inventory struct {
 	Groups     []Group
 	Notices    []engine.Notice
 	Approval   engine.ApprovalRule
+	Hooks      []*syntax.Hook         // their tasks are checked by package hcl
+	Playbooks  map[string]OwnPlaybook // by the name of the shipped playbook
 	// Read says in a few words what Complete has added that differs from the defaults;
 	// "" if nothing does.
 	Read string

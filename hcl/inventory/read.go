@@ -35,6 +35,8 @@ type reader struct {
 	backups          []*backup
 	notices          []engine.Notice
 	approval         engine.ApprovalRule
+	hooks            []*syntax.Hook
+	playbooks        map[string]OwnPlaybook
 
 	clusterNamed  map[string]*cluster
 	hostNamed     map[string]*host
@@ -53,7 +55,7 @@ func (r *reader) addHidden(code diag.Code, summary string, at hcl.Range, place d
 
 // blockTypes lists the top-level blocks of an inventory.
 func blockTypes() []string {
-	return []string{"inventory", "connection", "cluster", "host", "group", "backup", "notify", "approval", "locals"}
+	return []string{"inventory", "connection", "cluster", "host", "group", "backup", "notify", "approval", "hook", "playbooks", "locals"}
 }
 
 // read reads all blocks of the files, then checks what concerns several of them.
@@ -77,7 +79,7 @@ func (r *reader) read() *Inventory {
 func (r *reader) readBlocks() {
 	for _, a := range sortedAttributes(r.file.Body) {
 		r.add(diag.UnsupportedArgument, "Unsupported argument", a.NameRange, diag.Place{},
-			"%q is outside of any block. An inventory consists of the blocks inventory, connection, cluster, host, group, backup, notify, approval and locals.", a.Name)
+			"%q is outside of any block. An inventory consists of the blocks inventory, connection, cluster, host, group, backup, notify, approval, hook, playbooks and locals.", a.Name)
 	}
 	r.readLocals()
 	for _, b := range r.file.Body.Blocks {
@@ -101,6 +103,10 @@ func (r *reader) readBlocks() {
 			r.readBackup(b)
 		case "notify":
 			r.readNotify(b)
+		case "playbooks":
+			r.readPlaybooks(b)
+		case "hook":
+			r.readHook(b)
 		case "approval":
 			r.readApproval(b)
 		default:
@@ -111,7 +117,9 @@ func (r *reader) readBlocks() {
 
 func notInInventory(word string) string {
 	switch word {
-	case "variable", "task", "phase", "output", "playbook":
+	case "task":
+		return "An inventory cannot have a task. Write it in a playbook, or in a hook block."
+	case "variable", "phase", "output", "playbook":
 		return fmt.Sprintf("An inventory cannot have a %s. Write it in a playbook.", word)
 	case "member":
 		return "Write the member block inside of a host block."
@@ -180,7 +188,7 @@ func (r *reader) buildInventory() *Inventory {
 	r.checkHosts(memberOf)
 	r.checkBackups()
 	inv := &Inventory{
-		File: cmp.Or(r.own, r.main).Name, Digest: digestFiles(r.main, r.own), Notices: r.notices, Approval: r.approval,
+		File: cmp.Or(r.own, r.main).Name, Digest: digestFiles(r.main, r.own), Notices: r.notices, Approval: r.approval, Hooks: r.hooks, Playbooks: r.playbooks,
 		hosts: r.hosts, hostNamed: r.hostNamed, clusters: r.clusterNamed, memberOf: memberOf, main: r.main, own: r.own,
 	}
 	if r.main != nil && !r.found.HasErrors() {

@@ -50,6 +50,8 @@ func Blocks() []Block {
 		{Name: "s3", Doc: "In a backup block: a bucket of an S3-compatible storage. The inventory only says where the access keys are.", Arguments: argumentsOf(s3Fields())},
 		{Name: `notify "NAME"`, Doc: "Sends notices about runs to a URL, with POST. A notice that cannot be delivered changes nothing in the run, and causes a warning. There can be several blocks.", Arguments: argumentsOf(notifyFields()), Example: "notify \"ops\" {\n  url_file = \"~/.config/etcdplay/slack-url\"\n  template = \"slack\"\n}"},
 		{Name: "approval", Doc: "Demands that people approve a plan before a run changes the cluster: see etcdplay approve. It applies to all clusters of the inventory.", Arguments: argumentsOf(approvalFields()), Example: "approval {\n  required        = 2\n  allowed_signers = \"approvers\"\n}"},
+		{Name: `hook "KIND" "NAME"`, Doc: hookDoc, Blocks: []string{"variable", "before", "after"}, Example: hookExample},
+		{Name: "playbooks", Doc: "Files that take the place of shipped playbooks. Each argument is the name of one, and its value a path, relative to the inventory. Commands with that name, and repair, then use the file.", Example: "playbooks {\n  replace-member = \"replace-fra1.hcl\"\n}"},
 		{Name: "locals", Doc: "Named values, used as local.NAME in the inventory."},
 	}
 }

@@ -78,6 +78,8 @@ func playbookBlocks() []Block {
 		{Name: `phase "NAME"`, Doc: "A named group of tasks, with rescue and always tasks of its own. The plan shows the tasks by phase. If a phase that has a rescue fails, resume starts it again from its first task.", Arguments: []Argument{
 			text("description", "What the phase is for."),
 			{Name: "when", Type: "bool", Default: "true", Doc: "Whether the phase runs. If false, its rescue and always tasks are skipped too."},
+			{Name: "before", Type: "phase", Default: "none", Doc: "In a site playbook: the phase of the base that this new phase precedes, as phase.NAME. A block with the name of a phase of the base has neither before nor after, and adds its rescue and always tasks to that phase."},
+			{Name: "after", Type: "phase", Default: "none", Doc: "In a site playbook: the phase of the base that this new phase follows."},
 		}, Blocks: []string{"task", "rescue", "always"}, Example: "phase \"join\" {\n  task \"etcd_members\" \"before\" {}\n}"},
 		{Name: "rescue", Doc: "In a phase: tasks that run, in order, if a task of the phase fails. The run still counts as failed, and ends after them.", Blocks: []string{"task"}},
 		{Name: "always", Doc: "In a phase: tasks that run at the end of the phase, whether it failed or not.", Blocks: []string{"task"}},

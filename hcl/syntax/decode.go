@@ -124,14 +124,15 @@ func (d *decoder) decodeOutput(b *hclsyntax.Block, p *Playbook) {
 
 func (d *decoder) decodePhase(b *hclsyntax.Block, p *Playbook) {
 	place := diag.Place{In: blockTitle(b)}
+	allowed, list := []string{"description", "when"}, &p.Phases
 	if p.Site != nil {
-		d.add(diag.New(diag.SitePhase, "Phase in a site playbook", headerRange(b), place,
-			"A site playbook can add tasks to the phases of its base, but no phases. Place each task with before or after. To keep several tasks together, write them in a playbook of their own and call it with task \"playbook\"."))
-		return
+		allowed, list = append(allowed, "before", "after"), &p.Site.Phases
+		d.isSite = false // the tasks of a phase run in their written order
+		defer func() { d.isSite = true }()
 	}
-	o := d.openBlock(b, place, "description", "when")
+	o := d.openBlock(b, place, allowed...)
 	o.allowBlocks("task", "rescue", "always")
-	ph := &Phase{Block: b, Range: headerRange(b), Place: place}
+	ph := &Phase{Block: b, Range: headerRange(b), Place: place, Anchor: d.decodePhaseAnchor(o)}
 	if labels, ok := o.requireLabels("NAME"); ok {
 		ph.Name, ph.NameRange = labels[0], b.LabelRanges[0]
 		o.checkName("phase", ph.Name, ph.NameRange)
@@ -165,13 +166,13 @@ func (d *decoder) decodePhase(b *hclsyntax.Block, p *Playbook) {
 			}
 		}
 	}
-	if len(ph.Tasks) == 0 && len(ph.Rescue) > 0 && len(ph.Always) == 0 {
+	if len(ph.Tasks) == 0 && len(ph.Rescue) > 0 && len(ph.Always) == 0 && (p.Site == nil || ph.Anchor != nil) {
 		d.add(diag.Warn(diag.New(diag.EmptyPhase, "Rescue block never runs", ph.Range, place, "This phase has no tasks that could fail. Write them before the rescue block.")))
 	}
 	if len(b.Body.Blocks) == 0 {
 		d.add(diag.New(diag.EmptyPhase, "Empty phase", ph.Range, place, "This phase has no tasks. Write one, or remove the phase."))
 	}
-	p.Phases = append(p.Phases, ph)
+	*list = append(*list, ph)
 }
 
 func (d *decoder) decodeTasks(b *hclsyntax.Block, place diag.Place) []*Task {

@@ -37,7 +37,11 @@ func (d *decoder) checkDuplicateNames(p *Playbook) {
 		}
 		tasks[t.Name] = t.NameRange
 	}
-	for _, ph := range p.Phases {
+	phases := p.Phases
+	if p.Site != nil {
+		phases = p.Site.Phases
+	}
+	for _, ph := range phases {
 		if ph.Name != "" {
 			twice("phase", ph.Name, ph.NameRange, ph.Place)
 		}

@@ -38,6 +38,9 @@ func Extend(site, base *Playbook) (*Playbook, engine.Diagnostics) {
 	x.checkDuplicateNames()
 	x.applyPresets()
 	x.out.Variables = append(x.out.Variables, site.Variables...)
+	for _, ph := range site.Site.Phases {
+		x.placePhase(ph)
+	}
 	for _, t := range site.Site.Added {
 		x.placeTask(t)
 	}

@@ -78,6 +78,8 @@ type Phase struct {
 	Tasks       []*Task
 	Rescue      []*Task
 	Always      []*Task
+	Anchor      *Anchor  // where a site playbook adds the phase; else nil
+	Kept        []string // names of the tasks that stay done after a failure; see engine.Task
 	Range       hcl.Range
 	NameRange   hcl.Range
 	Place       diag.Place

@@ -40,6 +40,7 @@ func Resolve(p *Playbook, paths map[*File][]Edit, head []string) []byte {
 			r.edits = append(r.edits, r.variableEdits(v)...)
 		}
 	}
+	r.insertAddedPhases()
 	for _, ph := range root.Phases {
 		r.editPhase(ph)
 	}

@@ -18,8 +18,8 @@ func (r *resolver) editPhase(ph *Phase) {
 	}
 	now := r.p.Phases[i]
 	r.editTasks(ph.Tasks, now.Tasks)
-	r.editTasks(ph.Rescue, now.Rescue)
-	r.editTasks(ph.Always, now.Always)
+	r.editPart(ph, "rescue", ph.Rescue, now.Rescue)
+	r.editPart(ph, "always", ph.Always, now.Always)
 }
 
 // removePhase replaces a phase that has no tasks left by comments.

@@ -17,6 +17,7 @@ type Site struct {
 	Extends   *Extends
 	Presets   []*Expr // new defaults; each Expr has the name of its variable
 	Added     []*Task // each with its anchor
+	Phases    []*Phase
 	Overrides []*Override
 	Drops     []*Drop
 }
@@ -31,7 +32,7 @@ type Extends struct {
 	Place      diag.Place
 }
 
-// Anchor is the task of the base that an added task is placed next to.
+// Anchor is the task of the base that an added task is placed next to, or the phase for an added phase.
 type Anchor struct {
 	Before bool // false means after
 	Task   string

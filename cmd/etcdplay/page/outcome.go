@@ -66,5 +66,8 @@ func plannedOutcome(p *planfile.Step) outcome {
 // shortName returns the name of a task without that of the playbooks that call it:
 // `add`, `restart["b"]`.
 func shortName(address string) string {
+	if runs.IsHook(address) {
+		return strings.ReplaceAll(address, "/task.", "/")
+	}
 	return strings.TrimPrefix(address[len(runs.CallPath(address)):], "task.")
 }

@@ -32,6 +32,7 @@ type step struct {
 	Plan    *planfile.Step    // nil if no plan was saved
 	Tries   []runs.RecordedTask
 	Open    bool // begun, and its end is not recorded
+	in      *group
 }
 
 // tree puts steps into groups. Which phase and call a task is in is taken from the plan. Without one,
@@ -43,11 +44,12 @@ type tree struct {
 	calls  map[string]*group // by the path of their tasks: `task.join["b"]/`
 	phases map[string]*group // by path and name
 	stages []runs.Stage
+	last   *group // of the phase or step before; a hook belongs there
 }
 
 func newTree(plan *planfile.Plan, run *runs.Record) *tree {
 	t := &tree{byTask: map[string]*step{}, calls: map[string]*group{}, phases: map[string]*group{}}
-	t.calls[""] = &t.root
+	t.calls[""], t.last = &t.root, &t.root
 	if plan != nil {
 		t.addPlan(plan.Steps)
 	}
@@ -57,11 +59,13 @@ func newTree(plan *planfile.Plan, run *runs.Record) *tree {
 	t.stages = run.Stages
 	for _, task := range run.History {
 		if engine.RoleOf(task.Type) == engine.Calls {
-			t.callOf(task.Address + "/")
+			if !runs.IsHook(task.Address) {
+				t.callOf(task.Address + "/")
+			}
 			continue
 		}
 		s := t.stepOf(task)
-		s.Tries, s.Task = append(s.Tries, task), task
+		s.Tries, s.Task, t.last = append(s.Tries, task), task, s.in
 	}
 	if o := run.Open; o != nil && t.calls[o.Address+"/"] == nil {
 		s := t.stepOf(runs.RecordedTask{Address: o.Address, At: o.At})
@@ -80,10 +84,14 @@ func (t *tree) addPlan(steps []planfile.Step) {
 	for i := range steps {
 		s := &steps[i]
 		path := runs.CallPath(s.Address)
-		switch s.Kind {
-		case runs.PhaseEntry:
+		switch isHook := runs.IsHook(s.Address); {
+		case isHook && s.Kind == runs.CallEntry: // its tasks follow
+		case isHook:
+			t.addStep(t.last, s.Address).Plan = s
+		case s.Kind == runs.PhaseEntry:
 			phases[path] = t.addPhase(path, s.Name, s.Summary)
-		case runs.CallEntry:
+			t.last = phases[path]
+		case s.Kind == runs.CallEntry:
 			into := phases[path]
 			if into == nil {
 				into = t.callOf(path)
@@ -94,13 +102,13 @@ func (t *tree) addPlan(steps []planfile.Step) {
 			if into == nil {
 				into = t.callOf(path)
 			}
-			t.addStep(into, s.Address).Plan = s
+			t.addStep(into, s.Address).Plan, t.last = s, into
 		}
 	}
 }
 
 func (t *tree) addStep(into *group, address string) *step {
-	s := &step{Index: len(t.steps) + 1, Address: address}
+	s := &step{Index: len(t.steps) + 1, Address: address, in: into}
 	t.steps = append(t.steps, s)
 	t.byTask[address] = s
 	into.Items = append(into.Items, item{Step: s})
@@ -126,6 +134,9 @@ func (t *tree) addCall(into *group, address, name, about string) *group {
 func (t *tree) stepOf(task runs.RecordedTask) *step {
 	if s := t.byTask[task.Address]; s != nil {
 		return s
+	}
+	if runs.IsHook(task.Address) {
+		return t.addStep(t.last, task.Address)
 	}
 	path := runs.CallPath(task.Address)
 	phase := task.Phase

@@ -159,7 +159,7 @@ func originRows(r *runs.Record, plan *planfile.Plan) [][]string {
 		add("Inventory "+r.Invocation.Inventory, r.Inventory)
 		templates = r.Templates
 		for _, c := range r.Changes {
-			add("Site playbook", render.Change(c))
+			add("Site", render.Change(c))
 		}
 	case plan != nil:
 		add("etcdplay", plan.Etcdplay)
@@ -167,7 +167,7 @@ func originRows(r *runs.Record, plan *planfile.Plan) [][]string {
 		add("Inventory "+plan.Invocation.Inventory, plan.Inventory)
 		templates = plan.Templates
 		for _, c := range plan.Changes {
-			add("Site playbook", render.Change(c))
+			add("Site", render.Change(c))
 		}
 	}
 	for _, path := range slices.Sorted(maps.Keys(templates)) {

@@ -148,7 +148,9 @@ func Read(payloads []json.RawMessage) (Stop, error) {
 		if err != nil {
 			return Stop{}, fmt.Errorf("journal line %d: %w", i+1, err)
 		}
-		lines = append(lines, l)
+		if !runs.IsHook(l.Task) && !runs.IsHook(l.Key) { // a sandbox has no hooks
+			lines = append(lines, l)
+		}
 	}
 	if len(lines) == 0 {
 		return Stop{Killed: &After{}}, nil

@@ -23,6 +23,10 @@ func Commands(r *runs.Record) []Command {
 			{"To continue it", advice.Command("resume", r.Identity.ID)},
 			{"To clean up and close it", advice.Command("abort", r.Identity.ID)},
 		}
+	case runs.RunOK, runs.RunAborted:
+		if len(r.LeftHooks) > 0 {
+			return []Command{{"To finish its hooks, once the members serve", advice.Command("resume", r.Identity.ID)}}
+		}
 	}
 	return nil
 }

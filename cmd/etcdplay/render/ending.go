@@ -16,9 +16,12 @@ func (r *Reporter) rememberFailure(e *runs.Entry, ev runs.Event) {
 	if e.Kind == runs.CallEntry && len(ev.Diagnostics) == 0 {
 		return // the task in the called playbook has reported the reason
 	}
+	if runs.IsHook(ev.Address) { // only its last try counts
+		r.failed = slices.DeleteFunc(r.failed, func(before runs.Event) bool { return before.Address == ev.Address })
+	}
 	if ev.Status != runs.OK && ev.Status != runs.Skipped && ev.Place == engine.InPhase {
 		r.failed = append(r.failed, ev)
-		if e.Kind != runs.CallEntry { // else it is the phase that has called the one that was rescued
+		if e.Kind != runs.CallEntry && !runs.IsHook(ev.Address) { // else it is the phase that has called the one that was rescued
 			r.phase = ev.Phase
 		}
 	}

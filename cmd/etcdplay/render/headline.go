@@ -193,7 +193,7 @@ func whatRemains(entries []runs.Entry) []string {
 		var undo engine.Actions
 		for _, e := range tasks {
 			switch {
-			case !willChange(&e):
+			case !willChange(&e) || runs.IsHook(e.Address):
 			case e.Place == engine.InPhase:
 				changes = true
 			case e.Place == engine.InRescue:

@@ -17,6 +17,7 @@ func willRun(e *runs.Entry) bool {
 func ownAction(plan *runs.Plan, e *runs.Entry) engine.Action {
 	a := e.Action
 	switch n := plan.AtOnce(e); {
+	case runs.IsHook(e.Address):
 	case n > 1:
 		a.Do = fmt.Sprintf("%s, %d at once, on", strings.TrimSuffix(a.Do, " on"), n)
 	case strings.Contains(e.Address, "[") && e.Role != engine.Confirm:

@@ -187,6 +187,9 @@ func (r *Reporter) startTask(ev runs.Event) {
 // sectionHeading returns what is between a task and the one before it: a blank line, the
 // heading of a part of their phase, or nothing.
 func (r *Reporter) sectionHeading(ev runs.Event) string {
+	if runs.IsHook(ev.Address) { // it runs in the middle of a phase
+		return ""
+	}
 	gap := ""
 	if part := runs.CallPath(ev.Address) + ev.Phase; part != r.part {
 		// Back from a called playbook, or a task outside any phase.
@@ -227,7 +230,7 @@ func (r *Reporter) endTask(ev runs.Event) {
 	r.folding.countTask(e, ev)
 
 	r.rememberFailure(e, ev)
-	if ev.Changed && ev.Place == engine.InPhase && e.Kind != runs.CallEntry {
+	if ev.Changed && ev.Place == engine.InPhase && e.Kind != runs.CallEntry && !runs.IsHook(ev.Address) {
 		if r.changes == nil {
 			r.changes = map[string]int{}
 		}
@@ -247,6 +250,9 @@ func (r *Reporter) endTask(ev runs.Event) {
 	shown.Perhaps, shown.Needed = false, ev.How != runs.Already
 	shown.Skipped, shown.Recorded = ev.Status == runs.Skipped, ev.How == runs.Recorded
 	margin := indentOf(ev.Address)
+	if runs.IsHook(ev.Address) {
+		margin, shown.Name = indentOf(strings.TrimPrefix(r.part, "/")), ev.Address
+	}
 	var b strings.Builder
 	b.WriteString(r.sectionHeading(ev))
 	b.WriteString(margin + r.Screen.Paint.taskLine(&shown, r.describeEnd(&shown, ev)) + "\n")

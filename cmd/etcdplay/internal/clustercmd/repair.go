@@ -52,6 +52,7 @@ interrupted, it is that of run.`,
 	flags.StringVar(&r.target.Cluster, "cluster", "", "`NAME` of the cluster, if the inventory has several")
 	flags.BoolVar(&r.request.Dry, "dry-run", false, "show the first step and its plan, and change nothing")
 	console.AddAnswerFlags(cmd, &r.request)
+	console.AddHookFlag(cmd, &r.request)
 	return cmd
 }
 

@@ -28,6 +28,11 @@ func AddPageFlag(cmd *cobra.Command, file *string) {
 	cmd.Flags().StringVar(file, "html", "", "write a page to read and to keep to `FILE`")
 }
 
+// AddHookFlag adds the flag that leaves out the hooks of the inventory.
+func AddHookFlag(cmd *cobra.Command, req *operation.Request) {
+	cmd.Flags().BoolVar(&req.SkipHooks, "skip-hooks", false, "in an emergency: run no hooks of the inventory; the journal records that")
+}
+
 // AddAnswerFlags adds the flags that answer the questions of a run.
 func AddAnswerFlags(cmd *cobra.Command, req *operation.Request) {
 	cmd.Flags().BoolVarP(&req.Yes, "yes", "y", false, "answer all ordinary questions with yes")

@@ -23,6 +23,7 @@ import (
 type fleetSite struct {
 	*fleets
 	spec      *fleet.Spec
+	named     string // the playbook as the operator has named it; "" unless the fleet run is new
 	playbook  *hcl.Playbook
 	files     fleet.Files // of the playbook, without those that come with the program
 	inventory *site.WholeInventory
@@ -36,21 +37,39 @@ func (p *fleets) openSite(spec *fleet.Spec) (_ *fleetSite, err error) {
 		debug.SetGCPercent(40)
 	}
 	s := &fleetSite{fleets: p, spec: spec, machines: inventory.Machines{}}
-	if s.playbook, _, err = p.ui.Site.LoadPlaybook(spec.Playbook); err != nil {
+	if err := s.readPlaybook(); err != nil {
 		return nil, err
 	}
-	if _, shipped, _ := p.ui.Site.FindPlaybook(spec.Playbook); shipped == nil { // it was found just now
-		s.files = site.OwnSources(s.playbook, nil)
-	}
-	if where := s.playbook.FindSecret(); where != "" && p.usesTemporal() {
-		return nil, exit.Usagef("Use a sensitive variable without a default, and set "+hcl.EnvPrefix+"NAME on each worker.", "The playbook would take a secret to Temporal: %s.", where)
-	}
-	spec.Name, spec.Digest = s.playbook.Header.Name, fmt.Sprintf("sha256:%x", sha256.Sum256(report.JSON(s.files)))
 	if s.inventory, err = site.OpenWholeInventory(spec.Inventory); err != nil {
 		return nil, err
 	}
 	p.ui.Findings(s.inventory.Warnings, map[string][]byte{s.inventory.Main.Path: s.inventory.Main.Text})
 	return s, nil
+}
+
+// readPlaybook reads the playbook, and sets the name and the digest of the spec.
+func (s *fleetSite) readPlaybook() (err error) {
+	spec := s.spec
+	if s.playbook, _, err = s.ui.Site.LoadPlaybook(spec.Playbook); err != nil {
+		return err
+	}
+	if _, shipped, _ := s.ui.Site.FindPlaybook(spec.Playbook); shipped == nil { // it was found just now
+		s.files = site.OwnSources(s.playbook, nil)
+	}
+	if where := s.playbook.FindSecret(); where != "" && s.usesTemporal() {
+		return exit.Usagef("Use a sensitive variable without a default, and set "+hcl.EnvPrefix+"NAME on each worker.", "The playbook would take a secret to Temporal: %s.", where)
+	}
+	spec.Name, spec.Digest = s.playbook.Header.Name, fmt.Sprintf("sha256:%x", sha256.Sum256(report.JSON(s.files)))
+	return nil
+}
+
+// choosePlaybook takes the file that the main file of the inventory has for the playbook's name.
+func (s *fleetSite) choosePlaybook() (err error) {
+	s.named = s.spec.Playbook
+	if s.spec.Playbook, err = s.ui.Site.ChoosePlaybook(s.named, s.inventory.Shared()); err != nil || s.spec.Playbook == s.named {
+		return err
+	}
+	return s.readPlaybook()
 }
 
 // takeValues sets the values of a new fleet run, from --var and from the environment. Of sensitive ones it
@@ -139,11 +158,17 @@ func (s *fleetSite) readCluster(name string, files fleet.Files) error {
 	if err != nil {
 		return engine.Tag(err, runs.ErrInput)
 	}
+	if own, has := inv.Playbooks[s.named]; has && own.Path != s.spec.Playbook {
+		return exit.Usagef("Leave the cluster out with --select, and run that file for it.", "%s has its own file for %s, %s, and a fleet run has one playbook.", own.Range.File, s.named, own.Path)
+	}
 	values := hcl.Values{Files: site.ExpandVarsFiles(s.spec.VarsFiles, name), Env: s.ui.Site.Environ, Vars: s.spec.Vars, Cluster: name}
 	changes, ds := s.checkValues(inv, values)
 	if ds = append(ds, s.machines.Add(inv, cluster)...); ds.HasErrors() {
 		maps.Copy(files, s.playbook.Sources())
 		return exit.CheckFindings(ds, files)
+	}
+	if err := s.addHookFiles(inv, files); err != nil {
+		return err
 	}
 	s.spec.Changes = changes
 	if changes && inv.Approval.Required > 0 && !s.spec.Dry {
@@ -164,6 +189,16 @@ func (s *fleetSite) readCluster(name string, files fleet.Files) error {
 		}
 	}
 	return nil
+}
+
+// addHookFiles checks the hooks of an inventory, and adds the files that they need.
+func (s *fleetSite) addHookFiles(inv *inventory.Inventory, files fleet.Files) error {
+	hooks, err := s.ui.Site.LoadHooks(inv, nil, files)
+	if where := hooks.FindSecret(); err == nil && where != "" && s.usesTemporal() {
+		return exit.Usagef("Use a sensitive variable without a default, and set "+hcl.EnvPrefix+"NAME on each worker.", "A hook would take a secret to Temporal: %s.", where)
+	}
+	maps.DeleteFunc(files, func(name string, _ []byte) bool { return strings.HasPrefix(name, hcl.Shipped+"/") })
+	return err
 }
 
 // hasSecret reports whether a file of values has a sensitive one.

@@ -134,6 +134,9 @@ func (p *fleets) prepareFleet(flags fleetFlags) (f *fleet.Fleet, in fleet.Inputs
 	f = &fleet.Fleet{Spec: flags.spec}
 	f.ID, f.Created, f.User, f.VarsFiles = id.ID, time.Now().UTC(), id.User, flags.VarsFiles
 	files, err := p.openSite(&f.Spec)
+	if err == nil {
+		err = files.choosePlaybook()
+	}
 	if err != nil {
 		return nil, in, err
 	}

@@ -50,14 +50,18 @@ func (op *Operation) holdToPlan(plan func() (*runs.Plan, error)) error {
 	if _, err := plan(); err != nil {
 		return err
 	}
-	began, err := Bind(op.site, Source{Past: r, Target: op.Target, asBegun: true, job: op.Job})
+	began, err := Bind(op.site, Source{Past: r, Target: op.Target, asBegun: true, skipsHooks: op.SkipHooks, job: op.Job})
 	if err != nil {
 		return err
 	}
 	defer began.Close()
 	op.site.View.Scrub(op.Scrub.String)
-	op.Program, op.Sources = began.Program, began.Sources
+	op.Program, op.Sources, op.Invocation.SkipHooks = began.Program, began.Sources, began.Invocation.SkipHooks
+	op.scrubHookValues()
 	op.Hosts.SetHosts(op.Program.Hosts)
+	if op.Program.Inventory != r.Inventory && op.Bound.Digest == began.Bound.Digest {
+		return nil // only the files of skipped hooks are missing in its digest
+	}
 	op.warn("The inventory has changed",
 		"Nobody has approved that, so the run continues with the inventory with which it began. Only addresses, logins and notices are taken from the present one.")
 	return nil

@@ -32,6 +32,9 @@ type Source struct {
 	saved   *planfile.Plan  // with which the files have to agree; may be nil
 	asBegun bool            // see readInventory
 	job     *Job
+
+	skipsHooks    bool
+	leavesCluster bool // the playbook changes hosts, but not the cluster, so it has no hooks
 }
 
 // Binding is a playbook bound to a cluster, with the connections to its hosts. It can be planned;
@@ -49,6 +52,7 @@ type Binding struct {
 	site           site.Site
 	state          string
 	playbook       *hcl.Playbook
+	hooks          *hcl.Hooks // nil if there are none, or if they are left out
 	values         hcl.Values
 	inventoryFiles []string        // those of the sources that are the inventory
 	ended          context.Context // by end: at Close, after a refused host key, or when a job is lost
@@ -85,6 +89,9 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 	}
 	s.View.Findings(ds, b.Sources)
 	b.Program = program
+	if err := b.addHooks(b.Bound); err != nil {
+		return nil, err
+	}
 	if src.job != nil {
 		b.Scrub = &src.job.Scrub
 	}
@@ -127,7 +134,7 @@ func (src *Source) takeRecorded(s *site.Site) error {
 			return engine.Tag(fmt.Errorf("cannot change to the folder in which the run was started, %s: %w", inv.Dir, err), runs.ErrInput)
 		}
 	}
-	src.id, src.Playbook = r.Identity, inv.Playbook
+	src.id, src.Playbook, src.skipsHooks = r.Identity, inv.Playbook, src.skipsHooks || inv.SkipHooks
 	src.Target = site.Target{Inventory: inv.Inventory, Cluster: r.Cluster, VarsFiles: inv.VarsFiles, Vars: slices.Concat(inv.Vars, src.Vars)}
 	return nil
 }
@@ -155,9 +162,15 @@ func (b *Binding) readFiles(src *Source) (err error) {
 	}
 	b.site.View.Findings(ds, b.Sources)
 	b.Bound, b.inventoryFiles = inv, slices.Collect(maps.Keys(b.Sources))
+	if err := b.choosePlaybook(src); err != nil {
+		return err
+	}
 	b.Invocation = runs.Invocation{Tool: site.Version(), Playbook: src.Playbook, Inventory: path, Cluster: src.Cluster, VarsFiles: src.VarsFiles}
 	if c, err := inv.Choose(src.Cluster); err == nil { // else Bind reports it
 		b.Invocation.VarsFiles = site.ExpandVarsFiles(src.VarsFiles, c.Name)
+	}
+	if err := b.loadHooks(src); err != nil {
+		return err
 	}
 	if b.Invocation.Dir, err = os.Getwd(); err != nil || src.saved == nil {
 		return err
@@ -165,9 +178,25 @@ func (b *Binding) readFiles(src *Source) (err error) {
 	// They are compared now, since otherwise a playbook that does not fit the inventory would be blamed.
 	inv.DigestsAll = src.saved.Inventory == inv.Digest
 	return refuseDifferences(src.saved, planfile.CompareFiles(src.saved, &planfile.Plan{
-		Etcdplay: site.Version(), Invocation: runs.Invocation{Dir: b.Invocation.Dir, Inventory: path}, Inventory: inv.DigestOf(src.Cluster),
+		Etcdplay: site.Version(), Invocation: runs.Invocation{Dir: b.Invocation.Dir, Inventory: path}, Inventory: b.hooks.DigestWith(inv.DigestOf(src.Cluster)),
 		Playbook: planfile.Playbook{Name: b.playbook.Header.Name, Version: b.playbook.Header.Version, Digest: b.playbook.Digest()},
 	}))
+}
+
+// choosePlaybook takes the file that the inventory has for the playbook's name. A past run, a saved plan, a job
+// and a rehearsal have made that choice before.
+func (b *Binding) choosePlaybook(src *Source) (err error) {
+	if src.Past != nil || src.saved != nil || src.job != nil || src.Rehearsed || site.IsRehearsal(b.Bound) {
+		return nil
+	}
+	named := src.Playbook
+	if src.Playbook, err = b.site.ChoosePlaybook(named, b.Bound); err == nil && src.Playbook != named {
+		b.playbook, _, err = b.site.LoadPlaybook(src.Playbook)
+	}
+	if err == nil {
+		b.site.WarnOfShippedCalls(b.playbook, b.Bound)
+	}
+	return err
 }
 
 // readInventory reads the inventory at path. With asBegun it is the past run's copy, and the files

@@ -99,11 +99,12 @@ func (b *Binding) ReadHosts(ctx context.Context) error {
 
 // complete binds the playbook again, with what was read from the hosts.
 func (b *Binding) complete(found map[string]engine.Installation) error {
-	full, ds := b.playbook.Bind(b.Bound.Complete(b.Program.Cluster.Name, found), b.values, b.Identity)
+	inv := b.Bound.Complete(b.Program.Cluster.Name, found)
+	full, ds := b.playbook.Bind(inv, b.values, b.Identity)
 	if err := exit.CheckFindings(ds, b.Sources); err != nil {
 		return err
 	}
 	b.Program, b.Invocation.Installations = full, found
 	b.Hosts.SetHosts(full.Hosts)
-	return nil
+	return b.addHooks(inv)
 }

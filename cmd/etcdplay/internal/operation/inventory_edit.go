@@ -200,7 +200,7 @@ func (op *Operation) describeEffects(old, now *inventory.Inventory) (effects []s
 	records, _ := runs.Runs(op.state) // without them there is only less to say
 	for _, r := range records {
 		isOpen := slices.Contains([]runs.RunState{runs.RunFailed, runs.RunStopped, runs.RunUnknown, runs.RunRefused}, r.State)
-		if isOpen && !r.Apart && r.Cluster == own && r.Inventory == old.DigestOf(own) {
+		if isOpen && !r.Apart && r.Cluster == own && r.Inventory == op.hooks.DigestWith(old.DigestOf(own)) {
 			effects = append(effects, fmt.Sprintf("Run %s (%s) is open and has the old values, so its resume may be refused. To close it: %s", r.Identity.ID, r.Playbook.Name, advice.Inline("abort", r.Identity.ID)))
 		}
 	}

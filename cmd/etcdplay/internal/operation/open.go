@@ -59,7 +59,7 @@ func Open(s site.Site, req Request) (_ *Operation, err error) {
 
 // openNew opens a playbook, or a saved plan.
 func (op *Operation) openNew(s site.Site) (err error) {
-	src := Source{Playbook: op.Playbook, Target: op.Target, job: op.Job}
+	src := Source{Playbook: op.Playbook, Target: op.Target, skipsHooks: op.SkipHooks, leavesCluster: op.NeedsNoApproval, job: op.Job}
 	if op.Job != nil {
 		src.id = op.Job.Identity
 	} else if op.Saved, err = ReadPlan(op.Playbook); err != nil {
@@ -89,18 +89,19 @@ func (op *Operation) openNew(s site.Site) (err error) {
 // keeps its identity.
 func (op *Operation) openPast(s site.Site) (err error) {
 	r := op.Past
-	switch r.State {
-	case runs.RunOK:
+	switch finishesHooks := len(r.LeftHooks) > 0 && !op.Abort && op.Job == nil; {
+	case finishesHooks:
+	case r.State == runs.RunOK:
 		return ErrDone
-	case runs.RunAborted:
+	case r.State == runs.RunAborted:
 		return exit.Usagef("", "Run %s was closed by etcdplay abort and cannot be continued.", r.Identity.ID)
-	case runs.RunNotBegun: // the run before is not taken instead: its good end could be mistaken for this one's
+	case r.State == runs.RunNotBegun: // the run before is not taken instead: its good end could be mistaken for this one's
 		return exit.Usagef("", "Run %s was never begun: etcdplay ended before the first task. Run the playbook again.", r.Identity.ID)
 	}
 	if err := r.RefuseCopy(); err != nil && op.Job == nil {
 		return err
 	}
-	if op.Binding, err = Bind(s, Source{Past: r, Target: op.Target, asBegun: op.Abort, job: op.Job}); err != nil {
+	if op.Binding, err = Bind(s, Source{Past: r, Target: op.Target, asBegun: op.Abort, skipsHooks: op.SkipHooks, job: op.Job}); err != nil {
 		return err
 	}
 	op.Hosts.ExpectKeys(r.Contacts)

@@ -78,6 +78,9 @@ func (op *Operation) planNew(ctx context.Context, look func(runs.Event)) (*Plan,
 	var expect func(*runs.Entry) *planfile.Expected
 	if op.Job == nil { // else each of a thousand runs would read all those before it
 		op.warnOfInterrupted()
+		if len(op.Program.Hooks) > 0 {
+			op.site.View.Findings(runs.FindLeftHooks(op.state, op.Program.Cluster.Name), nil)
+		}
 		expect = planfile.ReadDurations(op.state, op.Program.Cluster.Name)
 	}
 	plan, err := op.MakePlan(ctx, look)

@@ -36,6 +36,9 @@ type Request struct {
 
 	AcceptDrift, AcceptChanges bool // see runs.ResumeOptions
 
+	// SkipHooks leaves out the hooks of the inventory. A run or a saved plan that began so stays so.
+	SkipHooks bool
+
 	Yes     bool     // answers ordinary questions
 	Confirm []string // each answers a question that requires typing this text
 	// WritesInventory lets Run correct the inventory without a question, see Result.Inventory.

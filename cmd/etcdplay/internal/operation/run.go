@@ -72,6 +72,9 @@ func (op *Operation) Run(ctx context.Context, p *Plan, emit func(runs.Event)) (R
 	if !op.Rehearsal {
 		op.reviewInventory(&end)
 	}
+	if op.Job != nil && len(end.LeftHooks) > 0 {
+		op.Job.Note = "unfinished: " + end.LeftHooks[0].String()
+	}
 	return end, nil
 }
 

@@ -47,6 +47,9 @@ func (op *Operation) openSavedPlan(s *site.Site) (Source, error) {
 	if op.AcceptDrift {
 		return Source{}, exit.Usagef("If something has changed on purpose, make a new plan.", "--accept-drift cannot be used with a saved plan, which is carried out as it is or not at all.")
 	}
+	if op.SkipHooks && !op.Saved.Plan.Invocation.SkipHooks {
+		return Source{}, exit.Usagef("Make a new plan with --skip-hooks.", "--skip-hooks cannot be added to a saved plan, which is carried out as it is or not at all.")
+	}
 	if err := RefuseSecondRun(s, op.Saved); err != nil {
 		return Source{}, err
 	}
@@ -65,7 +68,7 @@ func (op *Operation) openSavedPlan(s *site.Site) (Source, error) {
 			t.Vars = append(t.Vars, v) // another value is refused with both sides shown
 		}
 	}
-	return Source{Playbook: saved.Invocation.Playbook, Target: t, id: saved.Identity(), saved: saved}, nil
+	return Source{Playbook: saved.Invocation.Playbook, Target: t, id: saved.Identity(), saved: saved, skipsHooks: saved.Invocation.SkipHooks}, nil
 }
 
 // enterFolder changes to the folder in which the plan was made, unless the files that it names are

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
+	"github.com/etcdplay/etcdplay/hcl/syntax"
 )
 
 // blockTypesOf returns the types of a file's blocks, as far as it can be parsed.
@@ -89,5 +90,13 @@ func validateCluster(ui *console.Console, whole *site.WholeInventory, name strin
 	if err != nil {
 		return engine.Tag(err, runs.ErrInput)
 	}
-	return exit.CheckFindings(machines.Add(inv, cluster), sources)
+	isFirst := len(machines) == 0
+	if err := exit.CheckFindings(machines.Add(inv, cluster), sources); err != nil {
+		return err
+	}
+	if !isFirst { // the hooks of the main file are checked
+		inv.Hooks = slices.DeleteFunc(inv.Hooks, func(h *syntax.Hook) bool { return h.File.Name == whole.Main.Path })
+	}
+	_, err = ui.Site.LoadHooks(inv, nil, sources)
+	return err
 }

@@ -95,6 +95,13 @@ version there that can read the snapshot.`,
 // and shows what was found.
 func rehearsePlaybook(ui *console.Console, ref string, r rehearsing) error {
 	r.readHosts = r.readHosts || r.faults
+	err := readSite(ui, ref, &r)
+	if err == nil {
+		ref, err = ui.Site.ChoosePlaybook(ref, r.inv)
+	}
+	if err != nil {
+		return err
+	}
 	pb, err := checkRehearsal(ui, ref, &r)
 	if err != nil {
 		return err
@@ -148,9 +155,6 @@ func rehearsePlaybook(ui *console.Console, ref string, r rehearsing) error {
 // checkRehearsal checks the flags against the inventory and the playbook, and sets the options of the
 // sandboxes.
 func checkRehearsal(ui *console.Console, ref string, r *rehearsing) (*hcl.Playbook, error) {
-	if err := readSite(ui, ref, r); err != nil {
-		return nil, err
-	}
 	o := &r.options
 	if err := sandboxcmd.ChooseEtcd(o, r.etcds); err != nil {
 		return nil, err

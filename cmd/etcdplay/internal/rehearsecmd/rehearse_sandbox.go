@@ -32,6 +32,9 @@ func readSite(ui *console.Console, ref string, r *rehearsing) error {
 		return err
 	}
 	r.Inventory, r.inv, r.site = path, inv, cluster
+	if len(inv.Hooks) > 0 {
+		ui.Notice("rehearsal", "", "The hooks of the inventory are left out of the rehearsal.")
+	}
 	sandboxcmd.Resemble(&r.options, inv, cluster)
 	return nil
 }

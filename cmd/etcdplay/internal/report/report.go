@@ -98,6 +98,8 @@ type runRecord struct {
 	Failed    string        `json:"failed_task,omitempty"`
 	Why       string        `json:"failure,omitempty"`
 	Overrides []string      `json:"overrides,omitempty"`
+	// LeftHooks have not finished their after tasks.
+	LeftHooks []runs.LeftHook `json:"left_hooks,omitempty"`
 	// Hosts are the machines that the run connected to.
 	Hosts []runs.Contact `json:"hosts,omitempty"`
 	// Plan is the hash of the plan, and Approvals who has approved it.
@@ -110,7 +112,7 @@ func Record(r *runs.Record) render.Record {
 	rec := runRecord{
 		Run: r.Identity.ID, State: r.State, Playbook: r.Playbook.Name, Version: r.Playbook.Version, Cluster: r.Cluster,
 		User: r.Identity.User, Started: r.Started, Ended: r.Ended, Phase: r.Phase, Folder: r.Dir, Overrides: r.Overrides, Hosts: r.Contacts,
-		Fleet: r.Fleet, Plan: r.PlanHash, Approvals: r.Approvals,
+		Fleet: r.Fleet, Plan: r.PlanHash, Approvals: r.Approvals, LeftHooks: r.LeftHooks,
 	}
 	if r.Open != nil {
 		rec.Open = r.Open.Address

@@ -61,6 +61,9 @@ func Status(r *runs.Record) string {
 	if r.NoQuorum > 0 {
 		fmt.Fprintf(&b, "            for %s of that it had no quorum\n", render.Span(r.NoQuorum))
 	}
+	for _, h := range r.LeftHooks {
+		fmt.Fprintf(&b, "  left      the after tasks of %s\n", h)
+	}
 	b.WriteString(contactsText(r.Contacts))
 	for _, o := range r.Overrides {
 		fmt.Fprintf(&b, "  override  %s\n", o)

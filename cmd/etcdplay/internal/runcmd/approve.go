@@ -24,6 +24,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/ssh"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/hcl/inventory"
 )
 
 // approveFlags are those of etcdplay approve.
@@ -168,7 +169,7 @@ func (p *approving) readRule(given string) (known bool, err error) {
 		}
 		sources := map[string][]byte{}
 		found, _, err := site.ReadInventory(site.ResolveInventory(path), p.plan.Plan.Cluster.Name, sources)
-		isOther := err == nil && found.DigestOf(p.plan.Plan.Cluster.Name) != p.plan.Plan.Inventory && found.Digest != p.plan.Plan.Inventory
+		isOther := err == nil && !p.isInventoryOfPlan(found, sources)
 		switch {
 		case err != nil && given != "":
 			return false, err
@@ -186,6 +187,12 @@ func (p *approving) readRule(given string) (known bool, err error) {
 		return true, err
 	}
 	return false, nil
+}
+
+func (p *approving) isInventoryOfPlan(inv *inventory.Inventory, sources map[string][]byte) bool {
+	hooks, _ := p.ui.Site.LoadHooks(inv, nil, sources) // hooks with a mistake are not those of the plan
+	digest := inv.DigestOf(p.plan.Plan.Cluster.Name)
+	return slices.Contains([]string{digest, inv.Digest, hooks.DigestWith(digest)}, p.plan.Plan.Inventory)
 }
 
 // read returns the approvals in a file, which is a signature of ssh-keygen or another copy of the

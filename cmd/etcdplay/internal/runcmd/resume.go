@@ -16,7 +16,9 @@ func resumeCommand(ui *console.Console) *cobra.Command {
 finished, started and left, and asks before it continues. Finished tasks are not
 repeated; for a task that was started but not finished, it checks the live
 cluster to find out whether the task took effect. Without RUN it continues the
-last run. Sensitive variables that were set with --var must be set again.`,
+last run. Sensitive variables that were set with --var must be set again.
+
+For a run that has ended, it runs the after tasks that its hooks have left.`,
 		Args:              console.Takes(0, 1, "one run"),
 		ValidArgsFunction: ui.CompleteRuns,
 	}
@@ -48,6 +50,7 @@ that others have added since are left alone.`,
 // continueRun makes cmd carry out the request for the run that its argument names.
 func continueRun(ui *console.Console, cmd *cobra.Command, req *operation.Request) {
 	console.AddAnswerFlags(cmd, req)
+	console.AddHookFlag(cmd, req)
 	cmd.Flags().StringArrayVar(&req.Vars, "var", nil, "set a sensitive variable again, `NAME=VALUE`; may be repeated")
 	cmd.RunE = func(_ *cobra.Command, args []string) (err error) {
 		if req.Past, err = ui.Site.OpenRun(args...); err != nil {

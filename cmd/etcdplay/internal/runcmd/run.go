@@ -40,6 +40,7 @@ should be.`,
 	ui.AddTargetFlags(cmd, &req.Target)
 	cmd.Flags().StringVarP(&out.File, "out", "o", "", "save the plan in `FILE`, to be approved and run later")
 	console.AddPageFlag(cmd, &out.Page)
+	console.AddHookFlag(cmd, &req)
 	cmd.Flags().BoolVar(&out.ReportsChanges, "detailed-exitcode", false, "end with exit code 8 if a run would change something")
 	return cmd
 }
@@ -65,6 +66,7 @@ once.`,
 	}
 	ui.AddTargetFlags(cmd, &req.Target)
 	console.AddAnswerFlags(cmd, &req)
+	console.AddHookFlag(cmd, &req)
 	cmd.Flags().BoolVar(&req.Dry, "dry-run", false, "show the plan, without running it")
 	cmd.Flags().BoolVar(&req.AcceptDrift, "accept-drift", false, "continue although the cluster has changed since the plan")
 	return cmd

@@ -102,7 +102,11 @@ func schedulePlaybook(ui *console.Console, ref string, f scheduleFlags) error {
 // prepareSchedule plans the playbook, to learn what it needs, and returns the values of the
 // variables of the playbook schedule.
 func prepareSchedule(ui *console.Console, ref string, f scheduleFlags) (job schedule.Job, vars map[string]cty.Value, err error) {
-	pb, file, _, err := ui.Site.ReadPlaybook(ref) // Bind prints its warnings
+	chosen := ref
+	if inv, _, err := site.ReadCluster(f.Inventory, f.Cluster); err == nil && inv.Playbooks[ref].Path != "" { // else Bind reports it
+		chosen = inv.Playbooks[ref].Path
+	}
+	pb, file, _, err := ui.Site.ReadPlaybook(chosen) // Bind prints its warnings
 	if err != nil {
 		return job, nil, err
 	}
@@ -147,12 +151,15 @@ func prepareSchedule(ui *console.Console, ref string, f scheduleFlags) (job sche
 	}
 	target.Logins = neededLogins(pb, plan, op.Program.Cluster.Members, target.Host)
 	copied := op.Bound.Copy(job.Cluster)
+	if copied.Hooks, err = op.CopyHooks(); err != nil {
+		return job, nil, err
+	}
 	copied.Comment = "Copied by etcdplay schedule. To update it, run that command again."
 	files, problems := schedule.Prepare(copied, target, job.Settings())
 	if err := exit.CheckFindings(problems, op.Sources); err != nil {
 		return job, nil, err
 	}
-	if _, read, err := ui.Site.FindPlaybook(ref); err != nil {
+	if _, read, err := ui.Site.FindPlaybook(chosen); err != nil {
 		return job, nil, err
 	} else if read == nil { // it does not come with the program
 		if job.Source, err = files.AddSite(job.Settings(), file, site.OwnSources(pb, f.VarsFiles)); err != nil {

@@ -151,6 +151,9 @@ func compareNumbered(a, b string) int {
 	return cmp.Or(strings.Compare(strings.TrimRight(a, digits), strings.TrimRight(b, digits)), len(a)-len(b))
 }
 
+// Shared returns what the main file says; nil if there is none.
+func (w *WholeInventory) Shared() *inventory.Inventory { return w.loaded }
+
 // ListClusters returns the names of all clusters, those of the main file first.
 func (w *WholeInventory) ListClusters() (names []string) {
 	if w.only != "" {

@@ -1,0 +1,74 @@
+package site
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/hcl"
+	"github.com/etcdplay/etcdplay/hcl/diag"
+	"github.com/etcdplay/etcdplay/hcl/inventory"
+)
+
+// ChoosePlaybook returns the file that the inventory has for the name ref, or else ref. It says so, and warns
+// of a file that the operator may have meant. inv may be nil.
+func (s *Site) ChoosePlaybook(ref string, inv *inventory.Inventory) (string, error) {
+	if inv == nil {
+		inv = &inventory.Inventory{}
+	}
+	var names []string
+	for _, file := range ShippedPlaybooks() {
+		names = append(names, strings.TrimSuffix(file, ".hcl"))
+	}
+	for _, name := range slices.Sorted(maps.Keys(inv.Playbooks)) {
+		if !slices.Contains(names, name) {
+			s.warn("Unknown playbook in the inventory", "%s names a file for %s, and no playbook of that name comes with the program.%s", describeLine(inv.Playbooks[name].Range), name, diag.DidYouMean(name, names))
+		}
+	}
+	if !slices.Contains(names, ref) {
+		return ref, nil
+	}
+	if own, has := inv.Playbooks[ref]; has {
+		if _, err := ReadFile(own.Path); err != nil {
+			return "", exit.Usagef("To take the shipped one, name it as "+ShippedDir+ref+".", "%s names a file for %s, but %v.", describeLine(own.Range), ref, err)
+		}
+		s.View.Notice("playbook", "", fmt.Sprintf("Using %s for %s, as the inventory says.", own.Path, ref))
+		return own.Path, nil
+	}
+	for _, path := range []string{ref + ".hcl", filepath.Join(filepath.Dir(inv.File), ref+".hcl")} {
+		if text, err := ReadFile(path); err == nil && s.isOtherPlaybook(ref, text) {
+			s.warn("A file of that name is not used", "%s is the playbook that comes with the program, not the file %s. To run the file, give its path. "+
+				"To have it used for this name, also by repair, write playbooks { %[1]s = %[3]q } in the inventory.", ref, path, ref+".hcl")
+			break
+		}
+	}
+	return ref, nil
+}
+
+// isOtherPlaybook reports whether text is a playbook, and not the shipped one. It may be a file of values.
+func (s *Site) isOtherPlaybook(name string, text []byte) bool {
+	shipped, _ := s.readShipped(ShippedDir + name + ".hcl") // the program has it
+	return bytes.Contains(text, []byte(`playbook "`)) && !bytes.Equal(shipped, text)
+}
+
+// WarnOfShippedCalls warns if pb calls a shipped playbook for which the inventory has another file.
+func (s *Site) WarnOfShippedCalls(pb *hcl.Playbook, inv *inventory.Inventory) {
+	for _, name := range slices.Sorted(maps.Keys(inv.Playbooks)) {
+		own := inv.Playbooks[name]
+		if _, uses := pb.Sources()[own.Path]; !uses && (pb.Calls(ShippedDir+name+".hcl") || pb.Calls(hcl.Shipped+"/"+name+".hcl")) {
+			s.warn("A shipped playbook is called", "%s calls the %s that comes with the program, not %s: the inventory only decides what a name on the command line means. "+
+				"For steps around each stop of a member, write a hook.", pb.Header.Name, name, own.Path)
+		}
+	}
+}
+
+func describeLine(r engine.Range) string { return fmt.Sprintf("%s line %d", r.File, r.Start.Line) }
+
+func (s *Site) warn(summary, format string, args ...any) {
+	s.View.Findings(engine.Diagnostics{{Severity: engine.Warning, Summary: summary, Detail: fmt.Sprintf(format, args...)}}, nil)
+}
