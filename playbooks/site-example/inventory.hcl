@@ -28,3 +28,20 @@ host "fra1-etcd-2" {
 host "fra1-etcd-3" {
   address = "10.240.0.3"
 }
+
+# Every playbook takes a member out of the load balancer before it stops it.
+hook "member" "balancer" {
+  before {
+    task "http" "drain" {
+      method = "POST"
+      url    = "https://lb.fra1.example/drain/${var.member.name}"
+    }
+  }
+
+  after {
+    task "http" "enable" {
+      method = "POST"
+      url    = "https://lb.fra1.example/enable/${var.member.name}"
+    }
+  }
+}

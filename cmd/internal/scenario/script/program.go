@@ -46,7 +46,7 @@ func compare(ts *testscript.TestScript, neg bool, args []string, which string) {
 func etcdplay(ts *testscript.TestScript, neg bool, args []string) {
 	err := ts.Exec("etcdplay", args...)
 	switch {
-	case err != nil && !neg:
+	case err != nil && (!neg || !errors.As(err, new(*exec.ExitError))): // a timeout is not the expected failure
 		ts.Fatalf("etcdplay %s: %v", strings.Join(args, " "), err)
 	case err == nil && neg:
 		ts.Fatalf("etcdplay %s succeeds, and must fail", strings.Join(args, " "))
