@@ -48,8 +48,8 @@ var effects = map[string]effect{
 	"database-cut":          is(fails(`panic|fatal error|too small`)...),
 	"database-empty":        ofStopped(hasFiles("snap/db", "^0 bytes$")),
 	"database-missing":      ofStopped(hasFiles("snap/db", "^$")),
-	"database-old":          is(answers(1, "^20 keys", keys)), // etcd repeats its log
-	"writes-lost":           is(answers(2, "^20 keys", keys), answers(1, "^1 keys", keys)),
+	"database-old":          is(answers(1, "^21 keys", keys)), // etcd repeats its log
+	"writes-lost":           is(answers(2, "^21 keys", keys), answers(1, "^1 keys", keys)),
 	"value-changed":         is(differ(value)),
 
 	"log-garbage": is(fails(`(?i)(read|verify|open).*wal|proto:`)...),

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 )
@@ -34,14 +36,23 @@ func (h *host) snapshotFiles() (files []string) {
 
 // takeSnapshot runs a stopped member until it has written a raft snapshot.
 func takeSnapshot(ctx context.Context, h *host) error {
-	before := h.snapshotFiles()
+	c, err := h.scene.Sandbox.Host(ctx, h.Name)
+	if err != nil {
+		return err
+	}
+	begun := time.Now()
 	return h.runWith(ctx, func(ctx context.Context, h *host) error {
 		// It takes one as it repeats its log, for which it needs no quorum.
 		if err := h.systemctl(ctx, func(units conn.Units, etcd string) error { return units.Start(ctx, etcd, false) }); err != nil {
 			return err
 		}
-		return until(ctx, connectionTime, func(context.Context) error {
-			if slices.Equal(h.snapshotFiles(), before) {
+		return until(ctx, connectionTime, func(ctx context.Context) error {
+			// Its file is there earlier, before the log refers to it.
+			lines, err := c.Journal(ctx, conn.JournalQuery{Unit: h.scene.Sandbox.Unit(), Since: begun})
+			if err != nil {
+				return err
+			}
+			if !slices.ContainsFunc(lines, func(l conn.JournalEntry) bool { return strings.Contains(l.Message, "saved snapshot") }) {
 				return fmt.Errorf("etcd takes no raft snapshot on %s", h.Name)
 			}
 			return nil
