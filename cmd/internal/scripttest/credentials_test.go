@@ -58,6 +58,8 @@ var securedClusters = map[string]secured{
 			{"snapshot-v3", nil, ""},
 			{"backup", nil, "does not say where to keep backups"},
 			{"rolling-restart", nil, ""},
+			{"rolling-reboot", nil, ""},
+			{"reboot-member", []string{"--var", "member=demo-etcd-2"}, ""},
 			{"restart-member", []string{"--var", "member=demo-etcd-2"}, ""},
 			{"configure", []string{"--var", `set={"max-txn-ops"="256"}`}, ""},
 			{"configure-member", []string{"--var", "member=demo-etcd-2", "--var", `set={"max-txn-ops"="256"}`}, ""},
