@@ -2,9 +2,7 @@ package hcl
 
 import (
 	"errors"
-	"io"
 	"io/fs"
-	"os"
 	"path"
 	"path/filepath"
 	"strings"
@@ -12,7 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/eval"
-	"github.com/etcdplay/etcdplay/hcl/syntax"
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // setReaders sets how playbooks and templates are read: those that come with the program
@@ -55,6 +53,9 @@ func (s *loader) setReaders() {
 }
 
 func unreadableFile(path string, err error) engine.Diagnostic {
+	if errors.Is(err, input.ErrTooLarge) {
+		return diag.Bare(diag.FileTooBig, "File too large", "%s: %s.", path, withoutPath(err))
+	}
 	return diag.Bare(diag.FileUnreadable, "File cannot be read", "%s: %s.", path, withoutPath(err))
 }
 
@@ -66,22 +67,4 @@ func withoutPath(err error) string {
 	return err.Error()
 }
 
-// readFile reads a regular file; others could block or have no end. It reads at most one
-// byte more than syntax.MaxSize, so that the parser reports a file that is too large.
-func readFile(path string) ([]byte, error) {
-	info, err := os.Stat(path)
-	switch {
-	case err != nil:
-		return nil, err
-	case info.IsDir():
-		return nil, errors.New("this is a directory, not a file")
-	case !info.Mode().IsRegular():
-		return nil, errors.New("this is not a regular file")
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close() // only read, so an error loses no data
-	return io.ReadAll(io.LimitReader(f, syntax.MaxSize+1))
-}
+func readFile(path string) ([]byte, error) { return input.Read(input.Source, path) }

@@ -115,7 +115,7 @@ func TestFiles(t *testing.T) {
 	}
 	for path, want := range map[string]string{
 		filepath.Join(dir, "none.hcl"): "no such file",
-		dir:                            "a directory",
+		dir:                            "a folder",
 		fifo:                           "not a regular file",
 		"/dev/zero":                    "not a regular file",
 		big:                            "1 MiB",

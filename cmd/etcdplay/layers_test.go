@@ -16,6 +16,7 @@ const (
 	lazyRegexp = "engine/lazyregexp" // every package may import it
 	secrets    = "engine/secret"     // and this one
 	commands   = "engine/advice"     // and this one
+	reader     = "internal/input"    // and this one
 )
 
 // layer says what the packages below one path may import: of this module, and of
@@ -32,6 +33,7 @@ type layer struct {
 var layers = []layer{
 	{path: secrets},
 	{path: commands},
+	{path: reader, ours: []string{"engine/size"}},
 	{path: "engine/journal", others: []string{"github.com/zclconf/go-cty", "golang.org/x/sys"}},
 	{path: "engine/world", others: []string{"github.com/zclconf/go-cty"}},
 	{path: "engine/etcdflags", others: []string{"github.com/agext/levenshtein"}},
@@ -175,7 +177,7 @@ func layerOf(path string) *layer {
 func (l *layer) allows(imp string) bool {
 	if path, ours := strings.CutPrefix(imp, modulePath); ours {
 		to := layerOf(path)
-		return to != nil && (to.path == l.path || to.path == lazyRegexp || to.path == secrets || to.path == commands || slices.ContainsFunc(l.ours, func(o string) bool {
+		return to != nil && (to.path == l.path || to.path == lazyRegexp || to.path == secrets || to.path == commands || to.path == reader || slices.ContainsFunc(l.ours, func(o string) bool {
 			return to.path == o || strings.HasSuffix(o, "/") && strings.HasPrefix(to.path, o)
 		}))
 	}

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -26,10 +25,11 @@ import (
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/scope"
 	"github.com/etcdplay/etcdplay/hcl/syntax"
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // MaxTemplate is the maximum size of a template file, in bytes.
-const MaxTemplate = 1 << 20
+const MaxTemplate = input.MaxSource
 
 // Templates reads the template files of a playbook and of all playbooks that it
 // calls. It reads each file once, so that every use sees the same text and the
@@ -74,9 +74,8 @@ func NewTemplates(read func(dir, name string) ([]byte, error)) *Templates {
 }
 
 // ReadBelow reads a file in dir or below it. Neither dots nor symbolic links
-// can lead out of dir, and only regular files are read. The contents are cut
-// off after MaxTemplate+1 bytes, so that the caller can tell that the file is
-// too large.
+// can lead out of dir, and only regular files are read. A file above
+// MaxTemplate bytes is an error.
 func ReadBelow(dir, name string) ([]byte, error) {
 	root, err := os.OpenRoot(cmp.Or(dir, "."))
 	if err != nil {
@@ -95,7 +94,7 @@ func ReadBelow(dir, name string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close() // read only: nothing can be lost
-	return io.ReadAll(io.LimitReader(f, MaxTemplate+1))
+	return input.ReadFrom(input.Source, name, f)
 }
 
 // Digests returns the digest of every template loaded so far. The keys are the
@@ -162,10 +161,10 @@ func (t *Templates) readChecked(what, dir, name string) ([]byte, error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, inputErrorf("%s %s not found; the path is relative to the directory of this file", what, quote(name))
+	case errors.Is(err, input.ErrTooLarge), len(src) > MaxTemplate:
+		return nil, inputErrorf("the %s %s is larger than %d MiB; copy large files with a task of type upload", what, quote(name), MaxTemplate>>20)
 	case err != nil:
 		return nil, inputErrorf("cannot read the %s %s: %s", what, quote(name), errorWithoutPath(err))
-	case len(src) > MaxTemplate:
-		return nil, inputErrorf("the %s %s is larger than %d MiB", what, quote(name), MaxTemplate>>20)
 	}
 	return src, nil
 }

@@ -75,7 +75,7 @@ func TestTemplatefile(t *testing.T) {
 		{`templatefile("function.tmpl", { b = 1 })`, `error: Invalid value for "path" parameter: function.tmpl line 2: unknown function "joi". Did you mean "join"?`},
 		{`templatefile("self.tmpl", {})`, `error: Invalid value for "path" parameter: self.tmpl line 1: a template cannot use templatefile.`},
 		{`templatefile("deep.tmpl", {})`, `error: Invalid value for "path" parameter: deep.tmpl line 1: `},
-		{`templatefile("big.tmpl", {})`, `error: Invalid value for "path" parameter: the template "big.tmpl" is larger than 1 MiB.`},
+		{`templatefile("big.tmpl", {})`, `error: Invalid value for "path" parameter: the template "big.tmpl" is larger than 1 MiB; copy large files with a task of type upload.`},
 		{`templatefile("latin1.tmpl", {})`, `error: Invalid value for "path" parameter: latin1.tmpl`},
 	} {
 		expr, diags := hclsyntax.ParseExpression([]byte(test.call), "x.hcl", hcl.InitialPos)

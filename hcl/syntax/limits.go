@@ -1,21 +1,20 @@
 package syntax
 
 import (
-	"bytes"
-
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/hcl/diag"
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // The parser, and whatever later walks an expression, recurses once per level, and Go
 // cannot recover from a stack overflow. So the levels are counted on the tokens, without
 // recursion, before anything is parsed.
 const (
-	MaxSize  = 1 << 20 // bytes of one file
-	maxDepth = 100     // brackets, blocks, templates, unary operators and conditionals inside each other
-	maxChain = 1000    // operators and indexes in a row within one expression
+	MaxSize  = input.MaxSource // bytes of one file
+	maxDepth = 100             // brackets, blocks, templates, unary operators and conditionals inside each other
+	maxChain = 1000            // operators and indexes in a row within one expression
 )
 
 // normalizeText checks the size and encoding of a text, and returns it without a byte
@@ -28,14 +27,7 @@ func normalizeText(filename string, src []byte) ([]byte, engine.Diagnostics) {
 	if problem := diag.EncodingProblem(src); problem != "" {
 		return nil, engine.Diagnostics{diag.Bare(diag.FileEncoding, "Not UTF-8 text", "%s %s", filename, problem)}
 	}
-	src = bytes.TrimPrefix(src, []byte("\ufeff"))
-	if bytes.IndexByte(src, '\r') >= 0 {
-		src = bytes.ReplaceAll(src, []byte("\r\n"), []byte("\n"))
-		if bytes.IndexByte(src, '\n') < 0 { // the line ends of old Macs
-			src = bytes.ReplaceAll(src, []byte("\r"), []byte("\n"))
-		}
-	}
-	return src, nil
+	return input.Text(src), nil
 }
 
 // level is one open bracket, block, template sequence or string.

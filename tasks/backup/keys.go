@@ -5,10 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
 	"filippo.io/age"
+
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // parseRecipients returns the public keys that backups are encrypted for; nil if there are none.
@@ -48,7 +49,7 @@ func readIdentities(files []string) ([]age.Identity, error) {
 	var all []age.Identity
 	var errs []error
 	for _, file := range files {
-		text, err := os.ReadFile(file)
+		text, err := input.Read(input.Key, file)
 		if err != nil {
 			errs = append(errs, err)
 			continue

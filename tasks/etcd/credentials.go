@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/internal/input"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/textfile"
 )
@@ -110,7 +111,7 @@ func describeNonPEM(text []byte) string {
 	switch {
 	case len(bytes.TrimSpace(text)) == 0:
 		return ": it is empty"
-	case !bytes.Equal(text, textfile.Decode(text)): // a file of a host, which etcd reads as it is
+	case !bytes.Equal(text, input.Decode(text)): // a file of a host, which etcd reads as it is
 		return ": it begins with a byte order mark, which etcd does not accept; save it as UTF-8 without one"
 	case block != nil:
 		return fmt.Sprintf(": it contains %q", block.Type)

@@ -19,6 +19,7 @@ import (
 	"sync"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/internal/input"
 	"github.com/etcdplay/etcdplay/tasks/fetch"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
@@ -192,7 +193,7 @@ func findSums(ctx context.Context, l engine.Look, location, given string) (sumLi
 	} else if _, err := os.Lstat(name); given == "" && errors.Is(err, fs.ErrNotExist) {
 		return sumList{}, nil
 	}
-	text, err := os.ReadFile(name)
+	text, err := input.Read(input.List, name)
 	if err != nil {
 		return list, unreadable(list.from, err)
 	}

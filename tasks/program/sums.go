@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
-	"github.com/etcdplay/etcdplay/tasks/internal/textfile"
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // The lines of sha256sum, with or without --binary; and of its --tag, of BSD and of openssl.
@@ -23,7 +23,7 @@ func sumsIn(list []byte, location string) (own, elsewhere []string) {
 	if u, err := url.Parse(location); err == nil && isURL(location) {
 		location = u.Path
 	}
-	for _, line := range strings.FieldsFunc(string(textfile.Decode(list)), func(r rune) bool { return r == '\n' || r == '\r' || r == 0 }) {
+	for _, line := range strings.FieldsFunc(string(input.Decode(list)), func(r rune) bool { return r == '\n' || r == '\r' || r == 0 }) {
 		line = strings.Trim(line, " \t\ufeff")
 		var sum, name string
 		if m := plainSum.FindStringSubmatch(line); m != nil {

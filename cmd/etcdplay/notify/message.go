@@ -5,9 +5,10 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"os"
 	"strings"
 	"text/template"
+
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // Message is a notice. Templates see its fields with the names that they have in JSON.
@@ -102,7 +103,7 @@ func encodeJSON(v any) ([]byte, error) {
 
 // readTemplate reads a template, and tries it, so that its mistakes are found before a run.
 func readTemplate(path string) (*template.Template, error) {
-	text, err := os.ReadFile(path)
+	text, err := input.Read(input.Settings, path)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the template: %w", err)
 	}

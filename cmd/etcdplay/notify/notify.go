@@ -11,13 +11,13 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"text/template"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // Sender sends notices.
@@ -61,7 +61,7 @@ func newTarget(n engine.Notice, getenv func(string) string) (t target, err error
 	case n.URLEnv != "":
 		t.url, from = getenv(n.URLEnv), "the variable "+n.URLEnv
 	case n.URLFile != "":
-		text, err := os.ReadFile(n.URLFile)
+		text, err := input.Read(input.Key, n.URLFile)
 		if err != nil {
 			return t, fmt.Errorf("cannot read the URL: %w", err)
 		}

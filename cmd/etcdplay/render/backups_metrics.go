@@ -1,13 +1,14 @@
 package render
 
 import (
-	"os"
+	"bytes"
 	"time"
 
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
+	"github.com/etcdplay/etcdplay/internal/input"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 )
 
@@ -45,13 +46,12 @@ func WriteBackupMetrics(file string, all []backup.Contents, now time.Time) error
 
 // readMetrics reads the metrics of a file. What cannot be read is as good as missing.
 func readMetrics(file string) map[string]*dto.MetricFamily {
-	f, err := os.Open(file)
+	text, err := input.Read(input.List, file)
 	if err != nil {
 		return nil
 	}
-	defer f.Close()
 	parser := expfmt.NewTextParser(model.LegacyValidation)
-	families, err := parser.TextToMetricFamilies(f)
+	families, err := parser.TextToMetricFamilies(bytes.NewReader(text))
 	if err != nil {
 		return nil
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // Target is where a job will run, and what its playbook needs there.
@@ -135,7 +135,7 @@ func (p *preparing) accessKeys(b *engine.BackupPlace) {
 	case file == "":
 		file = filepath.Join(p.Env["HOME"], ".aws", "credentials")
 	}
-	text, err := os.ReadFile(file)
+	text, err := input.Read(input.Settings, file)
 	if errors.Is(err, fs.ErrNotExist) {
 		p.add(&b.Range, "There is no file %s with the access keys of backup %q. %s", file, b.Name, advice)
 		return

@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/internal/input"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -86,8 +87,8 @@ func (c *Cluster) seen() (all []*x509.Certificate) {
 // clientCertificates returns the certificates on this machine with which the cluster is reached.
 func (c *Cluster) clientCertificates() (ca, client []*x509.Certificate) {
 	// What cannot be read has stopped the plan against the real hosts.
-	text, _ := os.ReadFile(c.Spec.TLS.CAFile)
-	own, _ := os.ReadFile(c.Spec.TLS.CertFile)
+	text, _ := input.Read(input.Key, c.Spec.TLS.CAFile)
+	own, _ := input.Read(input.Key, c.Spec.TLS.CertFile)
 	return parsePEM(text), parsePEM(own)
 }
 

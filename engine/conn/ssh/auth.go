@@ -14,6 +14,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
+
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // defaultIdentities are tried if no identity file is configured.
@@ -203,7 +205,7 @@ func (s *Shared) loadSigner(ctx context.Context, file string, ask func(context.C
 	if held != nil {
 		return held, nil
 	}
-	pem, err := os.ReadFile(file)
+	pem, err := input.Read(input.Key, file)
 	if err != nil {
 		return nil, err
 	}
@@ -225,7 +227,7 @@ func (s *Shared) loadSigner(ctx context.Context, file string, ask func(context.C
 }
 
 func readPublicKey(file string) (ssh.PublicKey, error) {
-	data, err := os.ReadFile(file)
+	data, err := input.Read(input.Key, file)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // hostBlocks is what client configurations tell hosts apart by: the patterns of their Host lines.
@@ -50,7 +52,7 @@ func readHostBlocks(program string, args []string) *hostBlocks {
 // read adds a file. dir is where it includes files from that have no absolute path; "" if that is not
 // known.
 func (b *hostBlocks) read(file, dir string, depth int) {
-	text, err := os.ReadFile(file)
+	text, err := input.Read(input.SSHConfig, file)
 	if errors.Is(err, os.ErrNotExist) {
 		return
 	}

@@ -14,6 +14,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
+
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // knownHostsEntry is one line of a known_hosts file.
@@ -37,11 +39,11 @@ type knownHosts struct {
 func readKnownHosts(files []string) *knownHosts {
 	k := &knownHosts{files: files}
 	for _, file := range files {
-		data, err := os.ReadFile(file)
+		data, err := input.Read(input.List, file)
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			k.ignored = append(k.ignored, err.Error())
 		}
-		k.parseFile(file, bytes.TrimPrefix(data, []byte("\ufeff")))
+		k.parseFile(file, data)
 	}
 	return k
 }

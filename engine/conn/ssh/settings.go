@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/kevinburke/ssh_config"
+
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // settings is what the OpenSSH client configuration says about one host: the values
@@ -61,7 +63,7 @@ func clientConfigArgs(path string) (args []string, exists bool, err error) {
 	if path == "" {
 		return nil, false, nil
 	}
-	text, err := os.ReadFile(path)
+	text, err := input.Read(input.SSHConfig, path)
 	missing := errors.Is(err, os.ErrNotExist)
 	if err != nil && !missing {
 		return nil, false, err
@@ -137,7 +139,7 @@ func runLocal(program string, args ...string) (out, said string, err error) {
 // readPlainConfig reads a client configuration on a machine without the ssh program.
 // It refuses what it would read differently than ssh.
 func readPlainConfig(path, host string) (settings, error) {
-	text, err := os.ReadFile(path)
+	text, err := input.Read(input.SSHConfig, path)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, nil
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/secret"
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // logIn returns the credentials that s names. They are never asked of a machine's metadata service:
@@ -101,9 +102,9 @@ func (f *loginFile) RetrieveWithCredContext(cc *credentials.CredContext) (creden
 		return v, err
 	}
 	name := cmp.Or(f.Filename, os.Getenv("AWS_SHARED_CREDENTIALS_FILE"), filepath.Join(os.Getenv("HOME"), ".aws", "credentials"))
-	text, _ := os.ReadFile(name) // without it there is no line to name
+	text, _ := input.Read(input.Settings, name) // without it there is no line to name
 	profile := cmp.Or(f.Profile, os.Getenv("AWS_PROFILE"), "default")
-	for i, line := range strings.Split(strings.TrimPrefix(string(text), "\ufeff"), "\n") {
+	for i, line := range strings.Split(string(text), "\n") {
 		if line = strings.TrimSpace(line); !iniLine.MatchString(line) {
 			return v, fmt.Errorf("line %d is neither NAME = VALUE nor [PROFILE] (it is not shown, because it may contain a secret)", i+1)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // ReadSigners reads the file of allowed signers that an approval block names. sources has the text
@@ -26,7 +27,7 @@ func ReadSigners(view site.View, rule engine.ApprovalRule, sources map[string][]
 			Severity: engine.Error, Summary: "Plans cannot be approved", Detail: fmt.Sprintf(format, args...), Subject: &rule.Range, In: "approval",
 		}}, sources)
 	}
-	text, err := site.ReadFile(rule.Signers)
+	text, err := site.ReadInput(input.List, rule.Signers)
 	if err != nil {
 		return nil, wrongBlock("%s It has to say who may approve plans. Write a line for each person, with a name and the content of the person's file .pub: `ops@example.com ssh-ed25519 AAAA…`", exit.Sentence(err))
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // A saved plan is carried out as it is, or not at all: `run FILE` reads playbook, inventory and
@@ -29,7 +30,10 @@ func ReadPlan(path string) (*planfile.File, error) {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return nil, nil
 	}
-	data, err := site.ReadFile(path)
+	data, err := site.ReadInput(input.Plan, path)
+	if errors.Is(err, input.ErrTooLarge) && !strings.HasSuffix(path, ".json") {
+		return nil, nil // it is refused as a playbook
+	}
 	if err != nil || !planfile.IsPlan(data) {
 		return nil, err
 	}

@@ -1,7 +1,6 @@
 package playbookcmd
 
 import (
-	"io"
 	"slices"
 	"strings"
 
@@ -54,13 +53,7 @@ but etcd does not start with. The file - is stdin.`,
 
 // transpileConfig prints one converted config, after its errors and warnings.
 func transpileConfig(ui *console.Console, path string, f clct.Flavour, r clct.Rendering, output string, strict bool) error {
-	var src []byte
-	var err error
-	if path == "-" {
-		src, err = io.ReadAll(io.LimitReader(ui.Stdin, clct.MaxSize+1))
-	} else {
-		src, err = site.ReadFile(path)
-	}
+	src, err := site.ReadFileOrStdin(path, ui.Stdin)
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package playbookcmd
 
 import (
 	"bytes"
-	"io"
 
 	"github.com/rogpeppe/go-internal/diff"
 	"github.com/spf13/cobra"
@@ -53,13 +52,7 @@ it and below it, except hidden ones. The file - is stdin, formatted to stdout.`,
 
 // formatFile formats one file, and reports whether that changed it.
 func formatFile(ui *console.Console, path string, check, diffs bool) (bool, error) {
-	var src []byte
-	var err error
-	if path == "-" {
-		src, err = io.ReadAll(ui.Stdin)
-	} else {
-		src, err = site.ReadFile(path)
-	}
+	src, err := site.ReadFileOrStdin(path, ui.Stdin)
 	if err != nil {
 		return false, err
 	}

@@ -25,6 +25,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // approveFlags are those of etcdplay approve.
@@ -118,7 +119,7 @@ func approvePlan(ui *console.Console, path string, f approveFlags) error {
 
 // openForApproval reads a plan, and what its inventory demands.
 func openForApproval(ui *console.Console, path, inventory string) (*approving, error) {
-	if _, err := site.ReadFile(path); err != nil {
+	if _, err := site.ReadInput(input.Plan, path); err != nil {
 		return nil, err
 	}
 	f, err := operation.ReadPlan(path)
@@ -198,7 +199,7 @@ func (p *approving) isInventoryOfPlan(inv *inventory.Inventory, sources map[stri
 // read returns the approvals in a file, which is a signature of ssh-keygen or another copy of the
 // plan.
 func (p *approving) read(path string) ([]planfile.Signature, error) {
-	text, err := site.ReadFile(path)
+	text, err := site.ReadInput(input.Plan, path)
 	if err != nil {
 		return nil, err
 	}
@@ -212,7 +213,7 @@ func (p *approving) read(path string) ([]planfile.Signature, error) {
 		}
 		return other.Approvals, nil
 	}
-	s, err := approval.Read(p.plan.Hash, text)
+	s, err := approval.Read(p.plan.Hash, input.TrimLines(text))
 	if err != nil {
 		return nil, engine.Tag(fmt.Errorf("the file %s: %w", path, err), runs.ErrInput)
 	}

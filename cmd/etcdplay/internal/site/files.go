@@ -4,12 +4,14 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // missingFileError is a file that the operator named and that does not exist.
@@ -19,25 +21,37 @@ func (e *missingFileError) Error() string { return "there is no file " + e.path 
 
 func (e *missingFileError) Unwrap() []error { return []error{runs.ErrInput, fs.ErrNotExist} }
 
-// ReadFile reads a file that the operator named. It refuses folders and pipes, since a
-// command could hang on a pipe.
-func ReadFile(path string) ([]byte, error) {
-	info, err := os.Stat(path)
+// ReadFile reads a playbook, an inventory or another source file that the operator named.
+func ReadFile(path string) ([]byte, error) { return ReadInput(input.Source, path) }
+
+// ReadInput is input.Read with errors that wrap runs.ErrInput.
+func ReadInput(kind input.Kind, path string) ([]byte, error) {
+	text, err := input.Read(kind, path)
 	switch {
+	case err == nil:
+		return text, nil
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, &missingFileError{path}
-	case err != nil:
-		return nil, engine.Tag(err, runs.ErrInput)
-	case info.IsDir():
-		return nil, engine.Tag(fmt.Errorf("%s is a folder, not a file", path), runs.ErrInput)
-	case !info.Mode().IsRegular():
-		return nil, engine.Tag(fmt.Errorf("%s is not a regular file", path), runs.ErrInput)
+	case errors.Is(err, input.ErrFolder):
+		err = fmt.Errorf("%s is a folder, not a file", path)
+	case errors.Is(err, input.ErrNotRegular):
+		err = fmt.Errorf("%s is not a regular file", path)
+	case errors.Is(err, input.ErrTooLarge):
+		err = fmt.Errorf("cannot %w", err)
 	}
-	src, err := os.ReadFile(path)
+	return nil, engine.Tag(err, runs.ErrInput)
+}
+
+// ReadFileOrStdin is ReadFile for an argument that may be "-".
+func ReadFileOrStdin(path string, stdin io.Reader) ([]byte, error) {
+	if path != "-" {
+		return ReadFile(path)
+	}
+	text, err := input.ReadFrom(input.Source, "stdin", stdin)
 	if err != nil {
-		return nil, engine.Tag(err, runs.ErrInput)
+		return nil, engine.Tag(fmt.Errorf("cannot %w", err), runs.ErrInput)
 	}
-	return src, nil
+	return text, nil
 }
 
 // Reader returns the content of a file. If there is none, the error wraps fs.ErrNotExist.

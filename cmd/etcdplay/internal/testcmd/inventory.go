@@ -3,7 +3,6 @@ package testcmd
 import (
 	"bytes"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // siteInventory is the inventory in the copy of a site, with one cluster.
@@ -56,7 +56,7 @@ func (inv siteInventory) moveTo(s *sandbox.Sandbox, files mirror) (chosen string
 		return "", err
 	}
 	for _, path := range inv.files {
-		text, err := os.ReadFile(path)
+		text, err := input.Read(input.Source, path)
 		if err != nil {
 			return "", err
 		}

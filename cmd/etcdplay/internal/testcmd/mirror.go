@@ -95,12 +95,8 @@ func (m mirror) copyFolder(ctx context.Context, dir string) error {
 }
 
 // unpack writes the files of a scenario's archive into the copy of a folder.
-func (m mirror) unpack(archive, dir string) error {
-	a, err := txtar.ParseFile(archive)
-	if err != nil {
-		return err
-	}
-	for _, f := range a.Files {
+func (m mirror) unpack(archive string, text []byte, dir string) error {
+	for _, f := range txtar.Parse(text).Files {
 		if !filepath.IsLocal(f.Name) || strings.Contains(f.Name, "$") {
 			return fmt.Errorf("%s has a file %s; its path must be within the site, and without variables", archive, f.Name)
 		}

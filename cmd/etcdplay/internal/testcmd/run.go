@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/sandboxcmd"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario"
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // rootPrefix begins the name of the folder of a scenario. A CI may have $TMPDIR within the site.
@@ -35,7 +36,7 @@ func (t test) run(ctx context.Context, ui *console.Console, f flags) (result, er
 		return r, nil
 	}
 	files := mirror(filepath.Join(root, "files"))
-	job := scenario.Job{File: t.file, Root: root, Work: files.path(t.site), Timeout: f.timeout, Verbose: f.verbose}
+	job := scenario.Job{File: t.scriptIn(root), Root: root, Work: files.path(t.site), Timeout: f.timeout, Verbose: f.verbose}
 	if job.Inventory, err = t.prepare(ctx, ui, f, root, files); err == nil {
 		r.Status, r.Log, err = runScript(ctx, job, ui.Site.Env["PATH"])
 	}
@@ -43,7 +44,7 @@ func (t test) run(ctx context.Context, ui *console.Console, f flags) (result, er
 		d := exit.Diagnose(err)
 		r.Log += report.FindingsText(d.Findings, d.Sources, false)
 	}
-	r.Log = strings.TrimSpace(strings.ReplaceAll(r.Log, job.Work, "$WORK"))
+	r.Log = strings.TrimSpace(strings.NewReplacer(job.Work, "$WORK", job.File, t.file).Replace(r.Log))
 	r.Seconds = time.Since(began).Seconds()
 	if err := errors.Join(scenario.RemoveSandboxes(root), os.RemoveAll(root)); err != nil {
 		return r, fmt.Errorf("cannot remove %s, the folder of %s: %w", root, t.file, err)
@@ -51,12 +52,24 @@ func (t test) run(ctx context.Context, ui *console.Console, f flags) (result, er
 	return r, nil
 }
 
+// scriptIn returns the path of the scenario's copy, which has the plain text that testscript needs.
+func (t test) scriptIn(root string) string {
+	return filepath.Join(root, "script", filepath.Base(t.file))
+}
+
 // prepare copies the site, and starts its sandbox. It returns the path of the inventory in the copy.
 func (t test) prepare(ctx context.Context, ui *console.Console, f flags, root string, files mirror) (string, error) {
 	if err := files.copyFolder(ctx, t.site); err != nil {
 		return "", err
 	}
-	if err := files.unpack(t.file, t.site); err != nil {
+	script, err := site.ReadInput(input.Scenario, t.file)
+	if err != nil {
+		return "", err
+	}
+	if err := errors.Join(os.Mkdir(filepath.Dir(t.scriptIn(root)), 0o700), os.WriteFile(t.scriptIn(root), script, 0o600)); err != nil {
+		return "", err
+	}
+	if err := files.unpack(t.file, script, t.site); err != nil {
 		return "", err
 	}
 	inv, err := readInventory(files, t.inventory, t.cluster)

@@ -20,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // flags are those of etcdplay test.
@@ -162,7 +163,7 @@ func findTests(ui *console.Console, target site.Target, args []string) (tests []
 // findSite finds the inventory of a scenario, and its site: the nearest folder with an inventory, or
 // else the current one.
 func findSite(ui *console.Console, target site.Target, file string) (t test, err error) {
-	if _, err := site.ReadFile(file); err != nil {
+	if _, err := site.ReadInput(input.Scenario, file); err != nil {
 		return t, err
 	}
 	dir, err := site.RealPath(filepath.Dir(file))

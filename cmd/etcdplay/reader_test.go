@@ -1,0 +1,83 @@
+package main
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// ownFiles are the beginnings of the paths of the sources that may open files themselves. None of them
+// loads a text that a person has supplied.
+var ownFiles = []string{
+	"internal/input/",
+	// Tools and tests of this repository.
+	"cmd/dist/", "cmd/internal/", "cmd/programtest/", "engine/conn/conntest/", "engine/enginetest/",
+	// The state folder and sandboxes.
+	"engine/journal/", "engine/runs/", "engine/conn/sandbox/", "tasks/backup/fetch_dir.go",
+	"cmd/etcdplay/internal/fault/", "cmd/etcdplay/internal/sandboxcmd/", "cmd/etcdplay/internal/rehearsecmd/reproduce_replay.go", "cmd/etcdplay/twin/repair.go",
+	// Files of hosts and of the kernel, and folders that are locked.
+	"engine/conn/internal/", "tasks/onhost/", "tasks/systemd/reboot.go", "tasks/upgrade/api2_host.go",
+	"cmd/etcdplay/rehearsal/capacity.go", "cmd/etcdplay/internal/site/edit_file.go",
+	// Data of any size, which is streamed or copied as it is: snapshots, programs, uploads, bug reports.
+	"tasks/snapshot/", "tasks/backup/pack.go", "tasks/backup/store_apply.go", "tasks/backup/store/directory.go",
+	"tasks/fetch/archive.go", "tasks/file/download.go", "tasks/file/upload.go", "tasks/program/install.go", "tasks/program/source.go",
+	"cmd/etcdplay/bugreport/extract.go", "cmd/etcdplay/internal/testcmd/mirror.go",
+}
+
+// opensFiles are the functions that read a file by its name.
+var opensFiles = []string{
+	"os.ReadFile", "os.Open", "os.OpenInRoot", "ioutil.ReadFile", "tls.LoadX509KeyPair", "knownhosts.New", "txtar.ParseFile",
+	"template.ParseFiles", "ini.Load", "hclsimple.DecodeFile", "credentials.NewFileAWSCredentials",
+}
+
+// TestOneReader finds code that reads a file past package input.
+func TestOneReader(t *testing.T) {
+	root, files := filepath.Join("..", ".."), token.NewFileSet()
+	err := filepath.WalkDir(root, func(path string, e fs.DirEntry, err error) error {
+		name := strings.TrimPrefix(filepath.ToSlash(path), "../../")
+		switch {
+		case err != nil:
+			return err
+		case e.IsDir() && path != root && (e.Name() == "testdata" || e.Name()[0] == '.'):
+			return filepath.SkipDir
+		case !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go"),
+			slices.ContainsFunc(ownFiles, func(own string) bool { return strings.HasPrefix(name, own) }):
+			return nil
+		}
+		file, err := parser.ParseFile(files, path, nil, parser.SkipObjectResolution)
+		if err != nil {
+			return err
+		}
+		for n := range ast.Preorder(file) {
+			if readsFile(n) {
+				t.Errorf("%s:%d: use input.Read, or add the source to ownFiles if no person supplies the file", name, files.Position(n.Pos()).Line)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func readsFile(n ast.Node) bool {
+	switch n := n.(type) {
+	case *ast.SelectorExpr:
+		pkg, ok := n.X.(*ast.Ident)
+		return ok && slices.Contains(opensFiles, pkg.Name+"."+n.Sel.Name)
+	case *ast.CallExpr:
+		switch types.ExprString(n.Fun) {
+		case "os.OpenFile":
+			return strings.Contains(types.ExprString(n.Args[1]), "O_RDONLY")
+		case "io.ReadAll":
+			return strings.Contains(types.ExprString(n.Args[0]), "Stdin")
+		}
+	}
+	return false
+}
