@@ -29,7 +29,7 @@ TESTS      = $(GOTESTSUM) --format testname --format-hide-empty-pkg --hide-summa
 
 GOFILES  := $(shell git ls-files '*.go' 2>/dev/null)
 
-.PHONY: build dist quick test truth drill fleet-test bench-fleet how-long demo check check-code check-races fuzz bench vuln etcds lab lab-down lab-test bench-lab clean
+.PHONY: build dist quick test matrix truth drill fleet-test bench-fleet how-long demo check check-code check-races fuzz bench vuln etcds lab lab-down lab-test bench-lab clean
 
 build: ## the programs bin/etcdplay and bin/etcdplay-fleet, as they are released
 	$(GO) run ./cmd/dist -version $(VERSION) -program bin/etcdplay
@@ -49,16 +49,18 @@ how-long:
 	@echo 'make test takes about 20 minutes on two cores, and some minutes more the first time.'
 	@echo 'make quick runs the unit tests in about two minutes.'
 
-# ETCDPLAY_MATRIX=all runs the scripts of cmd/internal/scripttest/testdata/matrix with every
-# release, plain and secured, in both layouts, instead of with a few of them. Two
-# packages are tested at a time, each with four tests, which mostly wait: a script
+# Two packages are tested at a time, each with four tests, which mostly wait: a script
 # takes a fifth of a core. With many more clusters at once, etcd's timers suffer on
 # two cores. `make check` vets the code, and CI leaves out of PACKAGES what it tests
-# with the race detector.
+# with the race detector. The longest package goes first, so that it does not run alone at the end.
 PACKAGES := ./...
+TIMEOUT  := 40m
 test: how-long build etcds $(GOTESTSUM) $(NFPM) $(VERSITYGW) $(TEMPORAL) ## everything, against genuine etcd of every supported version
 	$(FORGET)
-	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_LAB= ETCDPLAY_NFPM=$(NFPM) ETCDPLAY_TEMPORAL_SERVER=$(TEMPORAL) ETCDPLAY_VERSITYGW=$(VERSITYGW) $(TESTS) --packages '$(PACKAGES)' -- -vet=off -timeout 40m -parallel 4
+	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_LAB= ETCDPLAY_NFPM=$(NFPM) ETCDPLAY_TEMPORAL_SERVER=$(TEMPORAL) ETCDPLAY_VERSITYGW=$(VERSITYGW) $(TESTS) --packages './cmd/internal/scripttest $(PACKAGES)' -- -vet=off -timeout $(TIMEOUT) -parallel 4
+
+matrix: ## make test and make lab-test with whole matrices, of which they take a sample each day
+	ETCDPLAY_MATRIX=all $(MAKE) test lab-test TIMEOUT=3h
 
 truth: etcds ## whether plans are true: all generated clusters and playbooks, of which make test takes some each day
 	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_TRUTH=all $(GO) test -vet=off -count=1 -timeout 90m -parallel 8 -run TestPlansAreTrue ./cmd/internal/truthtest
@@ -80,7 +82,7 @@ bench-fleet: $(TEMPORAL) ## 300 and 1,000 simulated clusters, with and without w
 
 lab-test: etcds $(GOTESTSUM) $(VERSITYGW) $(LAB)/rootfs/.complete ## real hosts: containers with systemd, sshd and networks of their own; needs root
 	$(FORGET)
-	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_LAB=$(LAB) ETCDPLAY_VERSITYGW=$(VERSITYGW) $(TESTS) --rerun-fails-run-root-test --packages ./cmd/internal/labtest -- -vet=off -count=1 -timeout 30m -parallel 5
+	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_LAB=$(LAB) ETCDPLAY_VERSITYGW=$(VERSITYGW) $(TESTS) --rerun-fails-run-root-test --packages ./cmd/internal/labtest -- -vet=off -count=1 -timeout $(TIMEOUT) -parallel 5
 
 lab: build etcds $(LAB)/rootfs/.complete ## boot a lab of LAB_HOSTS hosts with etcd LAB_ETCD to try things in
 	@test ! -e $(LAB)/up || { echo "it is up already; make lab-down ends it"; exit 1; }

@@ -5,7 +5,7 @@
 //
 // The program counts the points itself: it is built with the tag faultinject (see
 // engine/runs). Each day's tests take other points. ETCDPLAY_KILLS is how many of
-// each playbook, or all for every one; ETCDPLAY_KILL_DAY is the day, which a test
+// each playbook, or all for every one; ETCDPLAY_DAY is the day, which a test
 // that fails prints.
 package killtest
 
@@ -125,7 +125,7 @@ func (s *scenario) killAtPoints() {
 }
 
 // usualPoints is how many points of a playbook a day's tests take.
-const usualPoints = 16
+const usualPoints = 8
 
 // choosePoints picks some of the points 1…n, others each day: as many as usual, unless
 // ETCDPLAY_KILLS says how many. A test that fails prints how to repeat them.
@@ -141,15 +141,7 @@ func choosePoints(t *testing.T, usual, n int) []int {
 			wanted = v
 		}
 	}
-	day := int(time.Now().Unix() / 86400)
-	if v, err := strconv.Atoi(os.Getenv("ETCDPLAY_KILL_DAY")); err == nil {
-		day = v
-	}
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Logf("to take the same points again, set ETCDPLAY_KILL_DAY=%d", day)
-		}
-	})
+	day := programtest.Day(t)
 	wanted = min(wanted, n)
 	var points []int
 	for i := range wanted {

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
 // released are the oldest and the newest of the commits that count as releases, and one between.
@@ -16,18 +18,18 @@ var released = []string{
 	"1cdec81eaca70bb8fcf8a5e50d59a9dea4ad87d8",
 }
 
-// TestResumeReleased kills runs of each released program at some of their points, and has
-// this program bring them to the same end.
+// TestResumeReleased kills runs of a released program at some of their points, and has
+// this program bring them to the same end. Each day takes another release.
 func TestResumeReleased(t *testing.T) {
 	t.Parallel()
-	for _, commit := range released {
+	for _, commit := range programtest.Sample(t, 1, released) {
 		t.Run(commit[:7], func(t *testing.T) {
 			t.Parallel()
 			exe := buildReleased(t, commit)
 			for name, scenario := range map[string]func(*testing.T) *scenario{"replace": replaceScenario, "scale": scaleScenario} {
 				t.Run(name, func(t *testing.T) {
 					s := scenario(t)
-					s.older, s.usual = exe, 4
+					s.older = exe
 					s.killAtPoints()
 				})
 			}

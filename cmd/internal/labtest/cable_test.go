@@ -11,13 +11,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
 // TestLabCable pulls the cables of all hosts for 20 s in the middle of a task,
 // and has resume finish what is left.
 func TestLabCable(t *testing.T) {
 	tasks := []string{"task.add", "task.config", "task.start"}
-	if os.Getenv("ETCDPLAY_LAB_MATRIX") == "all" {
+	if programtest.TakesAll() {
 		tasks = []string{
 			"task.before", "task.data", "task.stop", "task.old", "task.old_data",
 			"task.data_dir", "task.add", "task.config", "task.start", "task.promote", "task.proof",

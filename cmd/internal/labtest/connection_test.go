@@ -5,10 +5,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
 // TestLabConnection holds the connections to a host with a systemd of its own to their whole
-// suite: two of them each day, and all with ETCDPLAY_LAB_MATRIX=all.
+// suite: two of them each day, and all with ETCDPLAY_MATRIX=all.
 func TestLabConnection(t *testing.T) {
 	l := newFreshLab(t, "3.6", 1)
 	folder, err := filepath.Abs("../../../engine/conn/ssh")
@@ -20,7 +22,7 @@ func TestLabConnection(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	which := "^TestLab(UnitCut)?$/^(core_native|ops_openssh)?$"
-	if os.Getenv("ETCDPLAY_LAB_MATRIX") == "all" {
+	if programtest.TakesAll() {
 		which = "^TestLab"
 	}
 	cmd := exec.Command(l.script, l.inHub(suite, "-test.v", "-test.run="+which)...)

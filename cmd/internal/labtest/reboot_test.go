@@ -3,11 +3,12 @@ package labtest
 import (
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
 // TestLabReboot takes the power of the new member's host away after a task and
@@ -16,7 +17,7 @@ import (
 // and what a half-made start left behind does no harm.
 func TestLabReboot(t *testing.T) {
 	tasks := []string{"task.old_data", "task.config", "task.start"}
-	if os.Getenv("ETCDPLAY_LAB_MATRIX") == "all" {
+	if programtest.TakesAll() {
 		tasks = []string{
 			"task.before", "task.data", "task.stop", "task.old", "task.old_data",
 			"task.data_dir", "task.add", "task.config", "task.start", "task.promote",

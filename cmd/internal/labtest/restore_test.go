@@ -3,12 +3,13 @@ package labtest
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
 // labKeys is all that a member has, with revisions, as etcdctl tells it.
@@ -38,13 +39,13 @@ func (l *lab) labKeys(host int) []string {
 // TestLabRestore restores a cluster of which one machine is gone and one member's
 // data is damaged, and then recovers it once more without a snapshot.
 func TestLabRestore(t *testing.T) {
-	if os.Getenv("ETCDPLAY_LAB_MATRIX") != "all" {
+	if !programtest.TakesAll() {
 		// Without a subtest, which would begin when all others have begun: this is a long one.
 		restoreAndRecover(t, "3.6", "core")
 		return
 	}
 	t.Parallel()
-	for _, c := range labCases() {
+	for _, c := range labCases(t) {
 		t.Run(c[0]+"-"+c[1], func(t *testing.T) { restoreAndRecover(t, c[0], c[1]) })
 	}
 }

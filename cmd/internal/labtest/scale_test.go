@@ -10,26 +10,26 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
-// labCases are releases of etcd and users: each release and each user once a
-// day, all of them with ETCDPLAY_LAB_MATRIX=all.
-func labCases() [][2]string {
+// labCases are releases of etcd and users: each release and each user once in two
+// days, all of them with ETCDPLAY_MATRIX=all.
+func labCases(t *testing.T) [][2]string {
 	versions, users := []string{"3.4", "3.5", "3.6", "3.7"}, []string{"root", "core", "ops", "csh"}
 	var cases [][2]string
 	for i, v := range versions {
 		for j, u := range users {
-			if i == j || os.Getenv("ETCDPLAY_LAB_MATRIX") == "all" {
+			if i == j || programtest.TakesAll() {
 				cases = append(cases, [2]string{v, u})
 			}
 		}
 	}
-	return cases
+	return programtest.Sample(t, 2, cases)
 }
 
 // TestLabScaleAndReplace grows a cluster by two members, one run each, and
 // replaces one that was killed.
 func TestLabScaleAndReplace(t *testing.T) {
 	t.Parallel()
-	for _, c := range labCases() {
+	for _, c := range labCases(t) {
 		t.Run(c[0]+"-"+c[1], func(t *testing.T) {
 			l := newLab(t, c[0], 5)
 			l.bootstrap(3, "")

@@ -42,19 +42,19 @@ var lifeSteps = []struct {
 // TestLabSecured runs every playbook for API 3 on clusters with certificates and
 // a password: on real hosts, where the keys are etcd's alone and the operator
 // becomes root by sudo. Each playbook comes once a day, each release with some
-// of them; with ETCDPLAY_LAB_MATRIX=all each release has all of them.
+// of them; with ETCDPLAY_MATRIX=all each release has all of them.
 func TestLabSecured(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		version, user string
 		daily         []string
 	}{
-		{"3.4", "csh", nil}, // daily with API 2: TestLabForceNewCluster
+		{"3.4", "csh", nil}, // with API 2: TestLabForceNewCluster
 		{"3.5", "root", []string{"restore", "recover"}},
 		{"3.6", "core", []string{"check", "scale", "replace"}},
 		{"3.7", "ops", []string{"bootstrap", "snapshot", "provision"}},
 	} {
-		all := os.Getenv("ETCDPLAY_LAB_MATRIX") == "all"
+		all := programtest.TakesAll()
 		if !all && c.daily == nil {
 			continue
 		}
@@ -276,7 +276,7 @@ func (f *life) keptSecret() {
 func TestLabProvision(t *testing.T) {
 	t.Parallel()
 	versions := []string{"3.5"}
-	if os.Getenv("ETCDPLAY_LAB_MATRIX") == "all" {
+	if programtest.TakesAll() {
 		versions = []string{"3.4", "3.5", "3.6", "3.7"}
 	}
 	for _, version := range versions {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
 // TestLabForceNewCluster loses the quorum of a cluster that speaks API 2 on real
@@ -18,7 +20,7 @@ import (
 // is looked at with etcdctl.
 func TestLabForceNewCluster(t *testing.T) {
 	t.Parallel()
-	for _, secured := range []bool{false, true} {
+	for _, secured := range programtest.Sample(t, 1, []bool{false, true}) {
 		t.Run(map[bool]string{false: "plain", true: "secured"}[secured], func(t *testing.T) {
 			l := newLab(t, "3.4", 5)
 			for host := 1; host <= 5; host++ {

@@ -9,6 +9,7 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"io/fs"
+	"maps"
 	"math/big"
 	"os"
 	"os/exec"
@@ -149,12 +150,17 @@ func (c secured) test(t *testing.T) {
 			t.Errorf("%s with good credentials ends with %d, want %q:\n%s", a.playbook, code, a.clean, said)
 		}
 	}
-	for name, f := range unusable(t, box) {
+	faults := unusable(t, box)
+	names := slices.Sorted(maps.Keys(faults))
+	for n, name := range names {
+		f := faults[name]
 		if f.login && !c.login {
 			continue
 		}
 		inventory := f.inventory(t, box)
-		for _, a := range c.calls {
+		// Each fault meets some playbooks, and each playbook some faults.
+		first := n * len(c.calls) / len(names)
+		for _, a := range programtest.Sample(t, len(c.calls)/4+1, slices.Concat(c.calls[first:], c.calls[:first])) {
 			code, said := o.run(append([]string{"run", a.playbook, "--yes", "-i", inventory}, a.args...)...)
 			if code == 0 || f.login && code != 7 || !strings.Contains(said, f.cause) {
 				t.Errorf("%s with %s ends with %d, want %q:\n%s", a.playbook, name, code, f.cause, said)

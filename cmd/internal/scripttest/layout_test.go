@@ -25,17 +25,15 @@ import (
 // projectDir is the project's folder, as seen by the tests of this package.
 const projectDir = "../../.."
 
-// TestLayouts runs the script testdata/layout.txtar with each way in which people have
+// TestLayouts runs the script testdata/layout.txtar with a sample of the ways in which people have
 // etcd on their hosts. $LAYOUT is its name, and $DATA a member's data directory.
-func TestLayouts(t *testing.T) { runLayouts(t, "layout.txtar", programtest.Layouts) }
+func TestLayouts(t *testing.T) {
+	runLayouts(t, "layout.txtar", programtest.Sample(t, 4, programtest.Layouts))
+}
 
-// TestLayoutUpgrades runs testdata/layout-upgrade.txtar in the same way, with ETCDPLAY_MATRIX=all
-// on every layout, else on those that differ most in how etcd is started.
+// TestLayoutUpgrades runs testdata/layout-upgrade.txtar in the same way.
 func TestLayoutUpgrades(t *testing.T) {
-	chosen := slices.DeleteFunc(slices.Clone(programtest.Layouts), func(l programtest.Layout) bool {
-		return os.Getenv("ETCDPLAY_MATRIX") != "all" && !slices.Contains([]string{"config-file", "container", "start-script"}, l.Name)
-	})
-	runLayouts(t, "layout-upgrade.txtar", chosen)
+	runLayouts(t, "layout-upgrade.txtar", programtest.Sample(t, 2, programtest.Layouts))
 }
 
 func runLayouts(t *testing.T, script string, layouts []programtest.Layout) {

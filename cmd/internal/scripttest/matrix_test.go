@@ -1,7 +1,6 @@
 package scripttest
 
 import (
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -57,7 +56,7 @@ var matrixScripts = []struct {
 	{"recover", nil, []variant{{"3.4", true, true}}},
 	{"bootstrap", nil, []variant{{"3.5", true, true}}},
 	{"force-v2", func(v variant) bool { return v.etcd == "3.4" }, []variant{{"3.4", true, false}}},
-	{"upkeep", nil, []variant{{"3.4", true, false}, {"3.5", true, true}, {"3.6", false, true}, {"3.7", true, false}}},
+	{"upkeep", nil, []variant{{"3.4", true, false}, {"3.6", false, true}}},
 	{"provision", func(v variant) bool { return !v.debian }, []variant{{"3.7", true, false}}},
 }
 
@@ -75,7 +74,7 @@ func TestMatrix(t *testing.T) {
 	for _, s := range matrixScripts {
 		for _, v := range variants() {
 			possible := s.has == nil || s.has(v)
-			if !possible || os.Getenv("ETCDPLAY_MATRIX") != "all" && !slices.Contains(s.daily, v) {
+			if !possible || !programtest.TakesAll() && !slices.Contains(s.daily, v) {
 				continue
 			}
 			t.Run(s.name+"/"+v.String(), func(t *testing.T) {

@@ -20,7 +20,7 @@ import (
 // which people have etcd on their hosts, else on one.
 func TestLayoutRehearsals(t *testing.T) {
 	chosen := slices.DeleteFunc(slices.Clone(programtest.Layouts), func(l programtest.Layout) bool {
-		return os.Getenv("ETCDPLAY_MATRIX") != "all" && l.Name != "kubespray"
+		return !programtest.TakesAll() && l.Name != "kubespray"
 	})
 	runLayouts(t, "layout-rehearse.txtar", chosen)
 }

@@ -5,7 +5,7 @@
 //
 // A case has a number, CLUSTER.PLAYBOOK, from which everything in it is derived. The playbooks of
 // a cluster are run one after the other, each on what the ones before have left. Each day's tests
-// take other clusters. ETCDPLAY_TRUTH is how many, or all; ETCDPLAY_TRUTH_DAY is the day; and
+// take other clusters. ETCDPLAY_TRUTH is how many, or all; ETCDPLAY_DAY is the day; and
 // ETCDPLAY_TRUTH_CASE takes one cluster, up to one playbook: 17.4.
 //
 // Begin reading with TestPlansAreTrue, then at trial.differences.
@@ -20,8 +20,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/sandboxtest"
 	"github.com/etcdplay/etcdplay/tasks"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
@@ -87,10 +87,7 @@ func chooseClusters(t *testing.T) (chosen []int, last int) {
 			t.Fatalf("ETCDPLAY_TRUTH=%s: want a number, or all", env)
 		}
 	}
-	day := int(time.Now().Unix() / 86400)
-	if v, err := strconv.Atoi(os.Getenv("ETCDPLAY_TRUTH_DAY")); err == nil {
-		day = v
-	}
+	day := programtest.Day(t)
 	for i := range wanted {
 		chosen = append(chosen, (day*clustersADay+i)%clusters)
 	}

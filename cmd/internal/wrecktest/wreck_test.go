@@ -68,7 +68,7 @@ func TestEffects(t *testing.T) {
 			return r < f.MinRelease || r > cmp.Or(f.MaxRelease, r)
 		})
 		for j, release := range releases {
-			if j != i%len(releases) && os.Getenv("ETCDPLAY_MATRIX") != "all" {
+			if j != i%len(releases) && !programtest.TakesAll() {
 				continue
 			}
 			slots <- struct{}{}
