@@ -175,7 +175,8 @@ phase "recover" {
   task "playbook" "recover" {
     source = "recover-quorum-v3.hcl"
     with = {
-      lost = var.lost
+      lost          = var.lost
+      even_if_alarm = true # an alarm that the data had is no failure of the move
     }
   }
 }
@@ -188,6 +189,11 @@ output "lost_revisions" {
 output "clients" {
   value       = local.in_place ? null : task.recover.clients
   description = "After a recovery: what to do about clients that have simple tokens of the old cluster."
+}
+
+output "alarms" {
+  value       = local.in_place ? null : task.recover.alarms
+  description = "After a recovery: what to do about alarms that came with the data."
 }
 
 output "cluster_id" {

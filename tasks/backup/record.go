@@ -23,6 +23,8 @@ type Record struct {
 	Version   string    `json:"version"` // the storage version of the snapshot; "" before etcd 3.6
 
 	Kubernetes bool `json:"kubernetes"`
+	// HasAlarm says that a cluster with this data refuses writes. The first releases did not record it.
+	HasAlarm bool `json:"has_alarm,omitempty"`
 
 	Snapshot Sum `json:"snapshot"` // as etcd gave it
 	Object   Sum `json:"object"`   // as it is stored

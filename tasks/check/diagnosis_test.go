@@ -240,6 +240,10 @@ func TestDiagnosis(t *testing.T) {
 			change: func(f *Facts) { d := f.cutPower(); damage(d[0]); damage(d[1]); f.wait(2); f.addBackup(70) },
 			want:   "restore-v3 snapshot=latest",
 		},
+		"the backup has an alarm": {
+			members: 1, want: "restore-v3 snapshot=latest even_if_alarm=true",
+			change: func(f *Facts) { damage(f.cutPower()[0]); f.addBackup(30); f.Backups[0].Backups[0].HasAlarm = true },
+		},
 		"the only member is damaged": {members: 1, change: func(f *Facts) { damage(f.cutPower()[0]); f.addBackup(30) }, want: "restore-v3 snapshot=latest"},
 		"and there is no backup":     {members: 1, change: func(f *Facts) { damage(f.cutPower()[0]) }, want: "data"},
 		"one damaged and one off": {

@@ -54,7 +54,8 @@ func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, host
 		serves := c.Known && m != nil && m.Health == world.Healthy
 		// The log of the leader matters if a member may have to join, or if it is too short for the revision.
 		sendsLog := serves && m.ID == c.Leader && !o.SkipData && (c.Budget().Healthy < len(hosts) || uint64(m.Revision) > m.Applied)
-		if h.Why != "" || h.Manager != "" || h.start == nil || serves && !doubted && !sendsLog {
+		suspect := !serves || doubted
+		if h.Why != "" || h.Manager != "" || h.start == nil || !suspect && !sendsLog {
 			continue
 		}
 		r, err := look.At(ctx, h.Host)
@@ -64,7 +65,7 @@ func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, host
 		if sendsLog {
 			all.Go(func() { h.logLacksWrites = lacksWritesInLog(ctx, r, h) })
 		}
-		if serves && !doubted {
+		if !suspect {
 			continue
 		}
 		e := &Evidence{}

@@ -99,7 +99,7 @@ func (j *judge) judgeHistory() {
 	var restore Remedy
 	if b := j.findNewestBackup(j.id); b != nil && b.ClusterID == j.id && b.Revision > most {
 		most, cause = b.Revision, "its backup of "+b.Taken.UTC().Format(time.DateTime)
-		restore = j.newRemedy(costsLaterWrites, "restore-v3", "snapshot="+b.Name, "even_if_healthy=true")
+		restore = j.newRestore(costsLaterWrites, b, b.Name, "even_if_healthy=true")
 	}
 	for i := range j.Hosts {
 		h := &j.Hosts[i]
@@ -140,8 +140,8 @@ func (j *judge) judgeOrigin() {
 	if !j.hasOtherBackup() || unread || slices.ContainsFunc(j.Hosts, HostFacts.isRestored) {
 		return
 	}
-	restore := j.newRemedy("Only if the backup is of the right cluster: the present data is set aside. It has to be confirmed by typing.",
-		"restore-v3", "snapshot=latest", "even_if_healthy=true")
+	restore := j.newRestore("Only if the backup is of the right cluster: the present data is set aside. It has to be confirmed by typing.",
+		j.findNewestBackup(""), "latest", "even_if_healthy=true")
 	j.add(Warning, "wrong-cluster", wholeCluster,
 		fmt.Sprintf("The members are those of cluster %s, but the backups are of cluster %s, and etcdplay has not restored one.", j.id, j.findNewestBackup("").ClusterID),
 		"If this cluster is the right one, write its ID into the inventory (id), or make a backup.").require(NeedData).offer(restore.leaveToPerson())

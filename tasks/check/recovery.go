@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
@@ -73,13 +74,22 @@ func (j *judge) listRecoveries(lost []string) (all []Remedy) {
 	}
 	if b := cmp.Or(j.findNewestBackup(j.id), j.findNewestBackup("")); b != nil {
 		cost := fmt.Sprintf("Writes are lost that are not in the backup of %s, which has revision %d.", b.Taken.UTC().Format(time.DateTime), b.Revision)
-		all = append(all, j.newRemedy(cost+typed, "restore-v3", append([]string{"snapshot=latest"}, vars...)...))
+		all = append(all, j.newRestore(cost+typed, b, "latest", vars...))
 		if b.ClusterID == j.id && revision > 0 && b.Revision > revision {
 			all[0].Cost = "Only if the backup cannot be used. " + all[0].Cost
 			all = []Remedy{all[1], all[0].leaveToPerson()}
 		}
 	}
 	return all
+}
+
+// newRestore is newRemedy for the restore of a backup, which the playbook finds by name. See newRecovery.
+func (j *judge) newRestore(cost string, b *backup.Backup, name string, vars ...string) Remedy {
+	vars = append([]string{"snapshot=" + name}, vars...)
+	if b.HasAlarm {
+		vars = append(vars, "even_if_alarm=true")
+	}
+	return j.newRemedy(cost, "restore-v3", vars...)
 }
 
 // newRecovery is newRemedy for a playbook that makes a new cluster of present data. An alarm in that data

@@ -305,7 +305,7 @@ func TestAlarm(t *testing.T) {
 	if err != nil || len(c.Alarms) != 1 || !strings.HasPrefix(c.Alarms[0], "NOSPACE of member ") {
 		t.Errorf("got %+v, %v", c, err)
 	}
-	if ws := strings.Join(c.warnings(), "; "); !strings.Contains(ws, "disarm them after the restore") {
+	if ws := strings.Join(c.warnings(), "; "); !strings.Contains(ws, "even_if_alarm=true") {
 		t.Errorf("warnings: %s", ws)
 	}
 }
