@@ -26,25 +26,34 @@ func Main(args []string) int {
 	}
 	testing.Init() // else the conditions [short] and [net] panic
 	_ = flag.CommandLine.Parse(nil)
-	t := &outcome{verbose: job.Verbose}
-	t.Run("", func(t testscript.T) {
+	result := &outcome{verbose: job.Verbose}
+	result.Run("", func(t testscript.T) {
 		testscript.RunT(t, testscript.Params{
-			Files: []string{job.File}, Cmds: Commands(), RequireUniqueNames: true, Deadline: time.Now().Add(job.Timeout),
+			Files: []string{job.File}, Cmds: strictCommands(), RequireUniqueNames: true, Deadline: time.Now().Add(job.Timeout),
 			Setup: func(env *testscript.Env) error {
 				env.Cd = job.Work
 				env.Setenv("WORK", job.Work)
 				env.Setenv("ETCDPLAY_INVENTORY", job.Inventory)
 				env.Setenv(scenario.Variable, string(scenario.SandboxIn(scenario.StateHome(job.Root))))
-				return SetUp(env, job.Root)
+				if err := checkHasCommands(job.File); err != nil {
+					return err
+				}
+				err := SetUp(env, job.Root)
+				env.Defer(func() {
+					if result.code == 0 { // else it has ended early
+						checkAllEnded(env)
+					}
+				})
+				return err
 			},
 		})
 	})
-	for _, text := range slices.Backward(t.log) { // testscript logs the steps last, after what was found at the end
+	for _, text := range slices.Backward(result.log) { // testscript logs the steps last, after what was found at the end
 		if text = strings.TrimSpace(strings.TrimSuffix(text, "PASS\n")); text != "" {
 			fmt.Println(text)
 		}
 	}
-	return t.code
+	return result.code
 }
 
 // outcome is to testscript what a *testing.T is.

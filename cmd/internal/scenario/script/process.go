@@ -21,9 +21,10 @@ import (
 
 // background is a command of a script that runs beside it.
 type background struct {
-	cmd   *exec.Cmd
-	ended chan struct{}
-	err   error // of its end
+	cmd    *exec.Cmd
+	ended  chan struct{}
+	err    error // of its end
+	judged bool  // the script has checked that
 
 	mu             sync.Mutex
 	stdout, stderr bytes.Buffer
@@ -141,6 +142,7 @@ func ends(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("usage: ends CODE NAME")
 	}
 	b := ts.Value(processesKey{}).(processes).named(ts, args[1])
+	b.judged = true
 	select {
 	case <-b.ended:
 	case <-time.After(2 * answerTimeout):

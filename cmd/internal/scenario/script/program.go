@@ -44,7 +44,11 @@ func compare(ts *testscript.TestScript, neg bool, args []string, which string) {
 
 // etcdplay runs the program.
 func etcdplay(ts *testscript.TestScript, neg bool, args []string) {
-	err := ts.Exec("etcdplay", args...)
+	checkEnd(ts, neg, args, ts.Exec("etcdplay", args...))
+}
+
+// checkEnd fails unless the program has ended as the script expects.
+func checkEnd(ts *testscript.TestScript, neg bool, args []string, err error) {
 	switch {
 	case err != nil && (!neg || !errors.As(err, new(*exec.ExitError))): // a timeout is not the expected failure
 		ts.Fatalf("etcdplay %s: %v", strings.Join(args, " "), err)
