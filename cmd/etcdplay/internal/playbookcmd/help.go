@@ -20,7 +20,7 @@ import (
 
 // DescribePlaybook returns the help of a playbook, shipped or own: what it does, its variables, and examples.
 func DescribePlaybook(ui *console.Console, ref string) (string, error) {
-	pb, path, _, err := ui.Site.ReadPlaybook(ref) // a plan shows its warnings
+	pb, path, _, err := ui.Site.ReadPlaybook(ui.Site.FindOwnPlaybook(ref, site.Target{})) // a plan shows its warnings
 	if err != nil {
 		return "", err
 	}

@@ -2,6 +2,7 @@ package playbookcmd
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -94,8 +95,12 @@ func validateCluster(ui *console.Console, whole *site.WholeInventory, name strin
 	if err := exit.CheckFindings(machines.Add(inv, cluster), sources); err != nil {
 		return err
 	}
-	if !isFirst { // the hooks of the main file are checked
+	if !isFirst { // what the main file has is checked
 		inv.Hooks = slices.DeleteFunc(inv.Hooks, func(h *syntax.Hook) bool { return h.File.Name == whole.Main.Path })
+		maps.DeleteFunc(inv.Playbooks, func(_ string, p inventory.OwnPlaybook) bool { return p.Range.File == whole.Main.Path })
+	}
+	if err := ui.Site.CheckOwnPlaybooks(inv); err != nil {
+		return err
 	}
 	_, err = ui.Site.LoadHooks(inv, nil, sources)
 	return err

@@ -2,11 +2,14 @@ package site
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/engine"
@@ -21,16 +24,8 @@ func (s *Site) ChoosePlaybook(ref string, inv *inventory.Inventory) (string, err
 	if inv == nil {
 		inv = &inventory.Inventory{}
 	}
-	var names []string
-	for _, file := range ShippedPlaybooks() {
-		names = append(names, strings.TrimSuffix(file, ".hcl"))
-	}
-	for _, name := range slices.Sorted(maps.Keys(inv.Playbooks)) {
-		if !slices.Contains(names, name) {
-			s.warn("Unknown playbook in the inventory", "%s names a file for %s, and no playbook of that name comes with the program.%s", describeLine(inv.Playbooks[name].Range), name, diag.DidYouMean(name, names))
-		}
-	}
-	if !slices.Contains(names, ref) {
+	s.warnOfUnknownNames(inv)
+	if !slices.Contains(listShippedNames(), ref) {
 		return ref, nil
 	}
 	if own, has := inv.Playbooks[ref]; has {
@@ -48,6 +43,61 @@ func (s *Site) ChoosePlaybook(ref string, inv *inventory.Inventory) (string, err
 		}
 	}
 	return ref, nil
+}
+
+func listShippedNames() (names []string) {
+	for _, file := range ShippedPlaybooks() {
+		names = append(names, strings.TrimSuffix(file, ".hcl"))
+	}
+	return names
+}
+
+func (s *Site) warnOfUnknownNames(inv *inventory.Inventory) {
+	names := listShippedNames()
+	for _, name := range slices.Sorted(maps.Keys(inv.Playbooks)) {
+		if !slices.Contains(names, name) {
+			s.warn("Unknown playbook in the inventory", "%s names a file for %s, and no playbook of that name comes with the program.%s", describeLine(inv.Playbooks[name].Range), name, diag.DidYouMean(name, names))
+		}
+	}
+}
+
+// FindOwnPlaybook is ChoosePlaybook for a command that needs no inventory: if none can be read, it returns ref.
+func (s *Site) FindOwnPlaybook(ref string, t Target) string {
+	if path, err := s.FindInventory(&t, ""); err == nil {
+		if inv, _, err := ReadCluster(path, t.Cluster); err == nil {
+			return cmp.Or(inv.Playbooks[ref].Path, ref)
+		}
+	}
+	return ref
+}
+
+// CheckOwnPlaybooks fails if a file that the inventory has for a name cannot be run with the variables of that name.
+func (s *Site) CheckOwnPlaybooks(inv *inventory.Inventory) error {
+	s.warnOfUnknownNames(inv)
+	for _, name := range listShippedNames() {
+		own, has := inv.Playbooks[name]
+		if !has {
+			continue
+		}
+		if _, err := ReadFile(own.Path); err != nil {
+			return exit.Usagef("Correct the path, which is relative to the inventory.", "%s names a file for %s, but %v.", describeLine(own.Range), name, err)
+		}
+		pb, _, _, err := s.ReadPlaybook(own.Path)
+		if err != nil {
+			return err
+		}
+		shipped, _, _, err := s.ReadPlaybook(ShippedDir + name)
+		if err != nil {
+			return err
+		}
+		for _, v := range shipped.Variables() {
+			if v.Default == cty.NilVal && !slices.ContainsFunc(pb.Variables(), func(o hcl.Variable) bool { return o.Name == v.Name }) {
+				return exit.Usagef("Let it extend "+name+", or declare the variable.", "%s names %s for %s, but that file has no variable %q, which check and repair pass to it.",
+					describeLine(own.Range), own.Path, name, v.Name)
+			}
+		}
+	}
+	return nil
 }
 
 // isOtherPlaybook reports whether text is a playbook, and not the shipped one. It may be a file of values.
