@@ -134,8 +134,12 @@ func (p *runPhase) run(ctx context.Context, s *engine.Scope) error {
 
 // mayCleanUp reports whether rescue and always run after err. They do not if the journal
 // cannot be written, if the operator said to stop at once, or if it is not known whether the
-// last task took effect: without that knowledge they could do harm.
+// last task took effect: without that knowledge they could do harm. After Ctrl-C, neither does a
+// rescue that only reads: it takes nothing back, and a resume would repeat the phase's changes.
 func (p *runPhase) mayCleanUp(ctx context.Context, err error) bool {
+	if errors.Is(err, ErrInterrupted) && len(p.ph.Always) == 0 && !slices.ContainsFunc(p.ph.Rescue, taskMayChange) {
+		return false
+	}
 	return p.hasCleanup() && ctx.Err() == nil && !errors.Is(err, ErrState) && !p.lostLease(ctx, err) &&
 		!errors.Is(err, ErrUnknownEffect) && !errors.Is(err, errConflict) && !errors.Is(err, errOtherPlaybook) && driftFindings(err) == nil
 }

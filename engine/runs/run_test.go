@@ -386,6 +386,24 @@ func TestStopOnce(t *testing.T) {
 	}
 }
 
+// TestStopSkipsReadingRescue holds that a resume after Ctrl-C repeats no change that nothing has taken back.
+func TestStopSkipsReadingRescue(t *testing.T) {
+	b := newBench(t)
+	stop := make(chan struct{})
+	b.site.before = func(string) error {
+		b.site.before = nil
+		close(stop)
+		return nil
+	}
+	look := b.add("look", "look")
+	reading := *look.Type
+	reading.Effect, look.Type = engine.Read, &reading
+	p := b.program(&engine.Phase{Tasks: []*engine.Task{b.add("one", "one"), b.add("two", "two")}, Rescue: []*engine.Task{look}})
+	wantCode(t, Run(context.Background(), p, b.env, nil, RunOptions{StateDir: b.state, Stop: stop}), ExitInterrupted)
+	wantCode(t, b.resume(p), ExitOK)
+	want(t, "tasks", b.ends(), "one ok executed; one ok recorded; two ok executed")
+}
+
 func TestStopTwice(t *testing.T) {
 	b := newBench(t)
 	ctx, cancel := context.WithCancel(context.Background())
