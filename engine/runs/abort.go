@@ -24,10 +24,11 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	defer m.suspensions.startWatching()()
 	m.emit(Event{Kind: RunStart, Message: p.Name})
 	w := runWalk{runner: m, program: p}
+	var hooksErr error // the run is closed all the same
 	err := m.surveyAtStart(ctx)
 	if err == nil {
 		err = w.runPhases(ctx, newScope(r.Identity))
-		_ = m.endHooks(ctx, err) // the run is closed all the same, and reportHooks says what is left
+		hooksErr = m.endHooks(ctx, err)
 	}
 	if !errors.Is(err, errAborted) {
 		return m.finish(nil, err)
@@ -37,6 +38,8 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	out := Outcome{RunID: r.Identity.ID, Status: OK, Exposed: m.past.exposed + exposed, sent: m.sent}
 	if err := m.recordEnd(RunAborted, nil, exposed, now); err != nil {
 		out.Status, out.Err, out.Failure = statusOf(err), err, m.newFailure(err)
+	} else if hooksErr != nil {
+		out.Status, out.Err, out.Failure = statusOf(hooksErr), hooksErr, m.newHookFailure(hooksErr)
 	}
 	out.LeftHooks = m.reportHooks(nil, true)
 	if payloads, err := journal.Read(r.Dir); err == nil { // else only what earlier processes recorded is listed

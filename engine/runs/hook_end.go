@@ -35,7 +35,7 @@ func (r *runner) endHooks(ctx context.Context, cause error) (err error) {
 		err = r.endServed(ctx, func(l hookLine) bool { return r.aborting || r.past.end != nil || r.mayEnd(l) })
 	}
 	if cause == nil {
-		if err = cmp.Or(err, r.dropRemoved(ctx)); err != nil {
+		if err = cmp.Or(err, r.dropRemoved(ctx), r.checkHooksExist()); err != nil {
 			status = string(Failed)
 		}
 	}
@@ -48,6 +48,16 @@ func (r *runner) endHooks(ctx context.Context, cause error) (err error) {
 		return fmt.Errorf("%w: %w", ErrInterrupted, err)
 	}
 	return err
+}
+
+// checkHooksExist fails if an open pair has after tasks, and the inventory no longer has its hook.
+func (r *runner) checkHooksExist() error {
+	for _, l := range r.past.pairs.listOpen() {
+		if l.Owes && !r.skipsHooks && findHook(r.program, l) == nil {
+			return fmt.Errorf("%s is unfinished, and the inventory no longer has it. %s", LeftHook{l.Hook, l.Host}, r.adviseOnLostHook())
+		}
+	}
+	return nil
 }
 
 // awaitStarted waits a while for the members of open pairs that this process has started.
@@ -81,11 +91,11 @@ func (r *runner) dropRemoved(ctx context.Context) error {
 		if c.OnHost(l.Host) != nil {
 			continue
 		}
+		if l.Owes { // first, since no later process would say it
+			r.emit(Event{Kind: Finding, Host: l.Host, Message: fmt.Sprintf("%s is no longer a member, so the after tasks of hook %q are not run for it.", l.Host, l.Hook)})
+		}
 		if err := r.dropPair(l, "the host has no member"); err != nil {
 			return err
-		}
-		if l.Owes {
-			r.emit(Event{Kind: Finding, Host: l.Host, Message: fmt.Sprintf("%s is no longer a member, so the after tasks of hook %q are not run for it.", l.Host, l.Hook)})
 		}
 	}
 	return nil
@@ -123,7 +133,7 @@ func (r *runner) whyLeft(l hookLine, cause error) string {
 	case progress.err != nil && l.State == pairEnding:
 		return "one has failed"
 	case errors.Is(cause, ErrUnknownEffect):
-		return "the member may be about to stop"
+		return "it is not known whether the last change took effect"
 	}
 	return "the run has stopped before them"
 }
@@ -170,8 +180,13 @@ func (r *runner) finishClosedRun(ctx context.Context) Outcome {
 		err = fmt.Errorf("the after tasks of %s are not done", o.LeftHooks[0])
 	}
 	if o.Status, o.Err = statusOf(err), err; err != nil {
-		o.Failure = &Failure{Cause: r.scrub.String(oneLine(err.Error())), GoOn: advice.Command("resume", o.RunID)}
+		o.Failure = r.newHookFailure(err)
 	}
 	r.emit(Event{Kind: Summary, Status: o.Status, Elapsed: end.At.Sub(r.began), Exposed: r.exposure.end(end.At), Blind: r.exposure.blind, Failure: o.Failure})
 	return o
+}
+
+// newHookFailure is for a run that is closed, but for its hooks.
+func (r *runner) newHookFailure(err error) *Failure {
+	return &Failure{Cause: r.scrub.String(oneLine(err.Error())), GoOn: advice.Command("resume", r.env.Identity.ID)}
 }

@@ -162,9 +162,38 @@ func (ps hookPairs) listLeft() (left []LeftHook) {
 	return left
 }
 
-// FindLeftHooks returns a warning for each of the newest runs on a cluster that has left after tasks,
-// unless a later run has used the same hook for the same member.
+// LeftHooks is the after tasks that one run has left.
+type LeftHooks struct {
+	RunID  string
+	Hooks  []LeftHook
+	Closed bool // the run was successful or aborted
+}
+
+// Describe says in a sentence what is left.
+func (l LeftHooks) Describe() string {
+	var names []string
+	for _, h := range l.Hooks {
+		names = append(names, h.String())
+	}
+	return fmt.Sprintf("Run %s has not finished the after tasks of %s.", l.RunID, joinNames(names))
+}
+
+// Advise says how to get them run.
+func (l LeftHooks) Advise() string { return adviseOnHooks(l.RunID, l.Closed) }
+
+// FindLeftHooks returns a warning for each run of ListLeftHooks.
 func FindLeftHooks(stateDir, cluster string) (warnings engine.Diagnostics) {
+	for _, l := range ListLeftHooks(stateDir, cluster) {
+		warnings = append(warnings, engine.Diagnostic{
+			Severity: engine.Warning, Summary: "An earlier run has left hooks unfinished", Detail: l.Describe() + " " + l.Advise(),
+		})
+	}
+	return warnings
+}
+
+// ListLeftHooks returns what the newest runs on a cluster have left, unless a later run has used the same
+// hook for the same member.
+func ListLeftHooks(stateDir, cluster string) (all []LeftHooks) {
 	ids, _ := runIDs(stateDir) // without them there is nothing to warn of
 	later, looked := map[LeftHook]bool{}, 0
 	for _, id := range ids {
@@ -182,23 +211,14 @@ func FindLeftHooks(stateDir, cluster string) (warnings engine.Diagnostics) {
 		if err != nil || r.State == RunGoing {
 			continue
 		}
-		var names []string
-		for _, h := range r.LeftHooks {
-			if !later[h] {
-				names = append(names, h.String())
-			}
+		if left := slices.DeleteFunc(r.LeftHooks, func(h LeftHook) bool { return later[h] }); len(left) > 0 {
+			all = append(all, LeftHooks{id, left, r.State == RunOK || r.State == RunAborted})
 		}
 		for _, l := range r.pairs {
 			later[LeftHook{l.Hook, l.Host}] = true
 		}
-		if len(names) > 0 {
-			warnings = append(warnings, engine.Diagnostic{
-				Severity: engine.Warning, Summary: "An earlier run has left hooks unfinished",
-				Detail: fmt.Sprintf("Run %s has not finished the after tasks of %s. %s", id, joinNames(names), adviseOnHooks(id, r.State == RunOK || r.State == RunAborted)),
-			})
-		}
 	}
-	return warnings
+	return all
 }
 
 // adviseOnHooks says how to get the after tasks run that a run has left.

@@ -29,7 +29,8 @@ type hookRuns struct {
 	mu       sync.Mutex // one hook runs at a time. It also guards past.pairs, and is taken before runner.mu.
 	progress map[string]*pairProgress
 	held     map[string]int // by host: how many running tasks are going to interrupt its member
-	begun    atomic.Bool    // the before tasks of the run's own hooks are done
+	rounds   roundGroups
+	begun    atomic.Bool // the before tasks of the run's own hooks are done
 }
 
 // pairProgress is what this process has done of a pair.
@@ -83,13 +84,14 @@ func (w *runWalk) stopping() bool {
 
 // checkHooks returns hooksDue unless all before tasks for the change have run.
 func (x *taskRun) checkHooks(v world.Verdict) error {
-	if len(x.runner.program.Hooks) == 0 || x.inHook() || x.t.Type.Independent {
+	if x.round == nil || x.t.Type.Independent {
 		return nil
 	}
 	x.mu.Lock()
 	host := findInterrupted(x.runner.program, &x.world.Cluster, x.host, v)
 	x.mu.Unlock()
 	if x.hooks.begun.Load() && (host == "" || slices.Contains(x.holds, host)) {
+		x.round.finishHooks(nil)
 		return nil
 	}
 	return &hooksDue{host}
@@ -97,6 +99,11 @@ func (x *taskRun) checkHooks(v world.Verdict) error {
 
 // withHooks runs the task, and the before tasks of hooks that it turns out to need.
 func (x *taskRun) withHooks(ctx context.Context) (cty.Value, error) {
+	if len(x.runner.program.Hooks) == 0 || x.inHook() {
+		return x.withTimeout(ctx)
+	}
+	x.round = x.hooks.rounds.join(x.prefix + x.t.Name)
+	defer x.round.finishHooks(nil)
 	defer x.releaseMembers()
 	for {
 		v, err := x.withTimeout(ctx)
@@ -105,7 +112,11 @@ func (x *taskRun) withHooks(ctx context.Context) (cty.Value, error) {
 			return v, err
 		}
 		x.changed = false
-		if err := x.beginHooks(ctx, due.host); err != nil {
+		err = x.beginHooks(ctx, due.host)
+		if x.round.finishHooks(err); err == nil {
+			err = x.round.awaitOthers(ctx)
+		}
+		if err != nil {
 			return cty.NilVal, err
 		}
 		if x.place == engine.InPhase && x.stopping() {
@@ -230,11 +241,16 @@ func (r *runner) runHookTasks(ctx context.Context, p *engine.Program, l hookLine
 	walk, progress := r.hookPhase(p, l), r.hooks.progressOf(l, r.env.Identity)
 	for _, t := range tasks {
 		var err error
+		var missing *engine.Task
+		if l.State == pairEnding {
+			missing = findMissingResults(t, p.Phases[0].Tasks, progress.scope)
+		}
 		switch {
 		case progress.done[t.Name]:
 		case r.past.isDone(walk.prefix + "task." + t.Name):
 			err = walk.restoreResults(t, progress.scope)
-		case l.State == pairEnding && lacksResults(t, p.Phases[0].Tasks, progress.scope):
+		case missing != nil:
+			r.warnOfSkipped(l, t, missing, progress.scope.Tasks[missing.Name])
 			progress.scope.Tasks[t.Name] = skippedResults(t)
 			err = walk.newTaskRun(t, walk.prefix+"task."+t.Name, engine.InPhase, nil).skipTask()
 		default:
@@ -248,14 +264,6 @@ func (r *runner) runHookTasks(ctx context.Context, p *engine.Program, l hookLine
 	return nil
 }
 
-// lacksResults reports whether an after task needs the results of a before task that has none, and has no
-// condition of its own. It could never succeed.
-func lacksResults(t *engine.Task, before []*engine.Task, s *engine.Scope) bool {
-	return t.When == nil && slices.ContainsFunc(before, func(b *engine.Task) bool {
-		return !b.Looping() && taskRefersTo(t, b.Name) && !s.Tasks[b.Name].GetAttr("status").RawEquals(cty.StringVal(string(OK)))
-	})
-}
-
 // endPair runs what is missing of a pair's after tasks. The caller holds hooks.mu.
 func (r *runner) endPair(ctx context.Context, l hookLine, status string) (err error) {
 	progress := r.hooks.progressOf(l, r.env.Identity)
@@ -263,6 +271,9 @@ func (r *runner) endPair(ctx context.Context, l hookLine, status string) (err er
 	p, err := r.bindHook(findHook(r.program, l), l, status)
 	if err != nil {
 		return err
+	}
+	if name := r.findLostTask(l, p); name != "" {
+		return fmt.Errorf("%s has run task.%s, which the inventory no longer has, and whose results its after tasks may need. %s", LeftHook{l.Hook, l.Host}, name, r.adviseOnLostHook())
 	}
 	for _, t := range p.Phases[0].Tasks {
 		if _, known := progress.scope.Tasks[t.Name]; known {
@@ -283,7 +294,7 @@ func (r *runner) endPair(ctx context.Context, l hookLine, status string) (err er
 		return err
 	}
 	if err := r.runHookTasks(ctx, p, l, p.Phases[1].Tasks); err != nil {
-		return err
+		return r.explainWithheld(l, p.Phases[0].Tasks, err)
 	}
 	return r.recordPair(l, pairEnded)
 }

@@ -180,8 +180,9 @@ type taskRun struct {
 	others  <-chan struct{} // see Look.Failed
 	changed bool
 	how     How
-	leftOut string   // what it would do, if a rehearsal leaves it out
-	holds   []string // the hosts whose hooks have begun for it
+	leftOut string        // what it would do, if a rehearsal leaves it out
+	holds   []string      // the hosts whose hooks have begun for it
+	round   *groupedRound // nil if it runs no hooks
 }
 
 func (p *runPhase) newTaskRun(t *engine.Task, address string, place engine.Place, s *engine.Scope) *taskRun {

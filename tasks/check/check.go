@@ -81,6 +81,8 @@ type Options struct {
 	// FindWorking returns the run that works on the cluster, also from another machine. It may be nil, and
 	// is called only if members are missing.
 	FindWorking func(context.Context) *runs.Holder
+	// HasHooks says that the inventory has hooks, which a run may have left unfinished.
+	HasHooks bool
 	Naming
 }
 
@@ -129,10 +131,14 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 		return Report{}, err
 	}
 	compareCertificates(hosts, o.Hosts, examined, look.Cluster.TLS, start)
+	var left []runs.LeftHooks
+	if o.HasHooks && look.StateDir != "" {
+		left = runs.ListLeftHooks(look.StateDir, look.Cluster.Name)
+	}
 	r := Judge(Facts{
 		Examination: examined, Endpoints: endpoints, Client: look.Cluster, ClientUntil: until,
 		InventoryHosts: o.Hosts, Hosts: hosts, Strays: strays, Backups: backups, Naming: o.Naming, Now: start,
-		Runs: readRuns(look, hosts, working), Rejoining: o.Rejoining, LostSpares: lostSpares,
+		Runs: readRuns(look, hosts, working), LeftHooks: left, Rejoining: o.Rejoining, LostSpares: lostSpares,
 	})
 	r.Took = time.Since(start)
 	return r, ctx.Err()

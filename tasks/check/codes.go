@@ -44,6 +44,7 @@ var codes = []Code{
 	{"data-dir-differs", "The settings of a member name another data directory than the inventory. It may run on the wrong data, and no playbook replaces or restores it.", ""},
 	{"run-at-work", "A run of etcdplay is working on the cluster. Members that are down may be part of its plan.", ""},
 	{"run-open", "A run of etcdplay on the cluster was interrupted, and was neither resumed nor closed.", ""},
+	{"hooks-left", "A run of etcdplay has not finished the after tasks of a hook. A member may still be drained, or alerts silenced.", ""},
 	{"certificate-expires", "The certificate of a member expires. Clients or other members refuse it from then on.", ""},
 	{"authority-expires", "An authority that issued certificates of members expires. From then on, all of these are refused.", ""},
 	{"certificate-name", "The certificate of a member is not valid for the address at which clients or other members reach it.", ""},

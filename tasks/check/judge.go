@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
@@ -28,6 +29,7 @@ type Facts struct {
 	Backups        []backup.Contents
 	LostSpares     []string // that do not answer; read only if a spare may be advised
 	Runs           []RunFacts
+	LeftHooks      []runs.LeftHooks
 	Rejoining      []string // see Options
 	Naming
 	Now time.Time

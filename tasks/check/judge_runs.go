@@ -118,4 +118,8 @@ func (j *judge) judgeRuns() {
 			}
 		}
 	}
+	for _, left := range j.LeftHooks {
+		resume := Remedy{Verb: "resume", RunID: left.RunID, Command: advice.Command("resume", left.RunID), Cost: "It costs what is left of its plan."}
+		j.add(Warning, "hooks-left", wholeCluster, left.Describe(), "Once the members serve, resume runs them. If you have done it by hand, add --skip-hooks.").offer(resume.leaveToPerson())
+	}
 }

@@ -84,7 +84,7 @@ func (c hooked) runUndisturbed(t *testing.T, points string) {
 	if code != 0 {
 		t.Fatalf("exit code %d\n%s", code, out)
 	}
-	b.judge(out, c.removes, false)
+	b.judge(out, out, c.removes, false)
 	want := map[string]int{"drain": c.pairs, "enable": c.pairs, "silence": 1, "unsilence": 1}
 	if c.removes != "" {
 		want["enable"]--
@@ -117,7 +117,7 @@ func (c hooked) runKilled(t *testing.T, point int, command string) {
 			break
 		}
 	}
-	if b.judge(out, c.removes, command == "abort"); t.Failed() {
+	if b.judge(history, out, c.removes, command == "abort"); t.Failed() {
 		t.Log(history)
 	}
 }
@@ -236,7 +236,7 @@ func (b *balancer) checkUntouched(host string) {
 }
 
 // judge looks at the end. A member may stay drained if it does not serve, and the last output says so.
-func (b *balancer) judge(out, removed string, aborted bool) {
+func (b *balancer) judge(history, out, removed string, aborted bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	t, words := b.s.t, strings.Join(strings.Fields(out), " ")
@@ -246,13 +246,13 @@ func (b *balancer) judge(out, removed string, aborted bool) {
 		switch {
 		case !b.drained[host]:
 		case aborted && left:
-		case host == removed && !b.serves(host) && (strings.Contains(words, host+" is no longer a member") || strings.Contains(words, "nothing to do") || !aborted):
+		case host == removed && !b.serves(host) && (strings.Contains(history, host+" is no longer a member") || strings.Contains(words, "nothing to do") || !aborted):
 		default:
 			t.Errorf("%s stays drained: %v", host, b.calls)
 		}
 	}
-	// The answer with the ID of a silence may be lost with the process. An abort cannot end that one.
-	if b.silenced && !(aborted && len(b.calls) == 1) {
+	// The answer with the ID of a silence may be lost with the process. An abort cannot end that one, and says so.
+	if b.silenced && !(aborted && len(b.calls) == 1 && strings.Contains(words, "task.silence may have taken effect")) {
 		t.Errorf("the alerts stay silenced: %v", b.calls)
 	}
 }

@@ -34,6 +34,7 @@ type checkTarget struct {
 	// rejoining is the hosts whose members repair has removed, so that they join again.
 	rejoining   []string
 	findWorking func(context.Context) *runs.Holder
+	hasHooks    bool
 	label       string // names the cluster in metrics, also if it does not answer
 	close       func()
 }
@@ -184,7 +185,7 @@ func targetOfInventory(ctx context.Context, ui *console.Console, f checkFlags, p
 	env := runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept, StateDir: state, Lease: pool.Lease}
 	t.look = runs.ReadOnlyLook(program, env)
 	t.findWorking = func(ctx context.Context) *runs.Holder { return runs.FindWorking(ctx, program, env) }
-	t.naming.Select = selectionOf(ui, inv, c.Name)
+	t.naming.Select, t.hasHooks = selectionOf(ui, inv, c.Name), len(inv.Hooks) > 0
 	return t, nil
 }
 

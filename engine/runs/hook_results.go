@@ -1,0 +1,84 @@
+package runs
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+)
+
+// The after tasks of a pair may need results of its before tasks that are not there. This file says why.
+
+// findMissingResults returns a before task that has no results, if the after task t needs them and has no
+// condition of its own. It could never succeed.
+func findMissingResults(t *engine.Task, before []*engine.Task, s *engine.Scope) *engine.Task {
+	for _, b := range before {
+		if t.When == nil && !b.Looping() && taskRefersTo(t, b.Name) && !hasStatus(s.Tasks[b.Name], OK) {
+			return b
+		}
+	}
+	return nil
+}
+
+func hasStatus(results cty.Value, status Status) bool {
+	return results.GetAttr("status").RawEquals(cty.StringVal(string(status)))
+}
+
+// warnOfSkipped says that an after task is skipped, if the before task without results may have taken effect.
+func (r *runner) warnOfSkipped(l hookLine, after, before *engine.Task, results cty.Value) {
+	if !hasStatus(results, Failed) || !results.Type().HasAttribute("changed") || results.GetAttr("changed").RawEquals(cty.False) {
+		return
+	}
+	d := engine.Diagnostic{
+		Severity: engine.Warning, Summary: "A hook cannot be finished",
+		Detail: fmt.Sprintf("In %s, task.%s may have taken effect, but its results are lost. Without them task.%s cannot run. Check that by hand.",
+			LeftHook{l.Hook, l.Host}, before.Name, after.Name),
+	}
+	r.emit(Event{Kind: Finding, Message: d.Summary, Diagnostics: engine.Diagnostics{d}})
+}
+
+// explainWithheld adds to the error of a pair's after tasks that an earlier process has not recorded all
+// results of the before tasks.
+func (r *runner) explainWithheld(l hookLine, before []*engine.Task, err error) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, t := range before {
+		if done := r.past.done[l.Pair+"/task."+t.Name]; len(done.Results.Sensitive) > 0 && !r.hooks.progress[l.Pair].done[t.Name] {
+			return fmt.Errorf("%w. The results of task.%s had a secret, so they were not recorded. If the after tasks need them, do these by hand, and then %s",
+				err, t.Name, advice.Inline("resume", r.env.Identity.ID, "--skip-hooks"))
+		}
+	}
+	return err
+}
+
+// findLostTask returns the name of a task that the pair has run and its hook no longer has, if an after
+// task would be skipped for want of results; else "". The task was probably renamed.
+func (r *runner) findLostTask(l hookLine, p *engine.Program) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	prefix, before, after := l.Pair+"/task.", p.Phases[0].Tasks, p.Phases[1].Tasks
+	needsMissing := func(t *engine.Task) bool {
+		return slices.ContainsFunc(before, func(b *engine.Task) bool {
+			return !b.Looping() && taskRefersTo(t, b.Name) && !r.past.isDone(prefix+b.Name)
+		})
+	}
+	if !r.inventoryChanged || !slices.ContainsFunc(after, needsMissing) {
+		return ""
+	}
+	for _, address := range slices.Sorted(maps.Keys(r.past.done)) {
+		name, ok := strings.CutPrefix(address, prefix)
+		if ok && !strings.ContainsAny(name, "[/") && !slices.ContainsFunc(slices.Concat(before, after), func(t *engine.Task) bool { return t.Name == name }) {
+			return name
+		}
+	}
+	return ""
+}
+
+func (r *runner) adviseOnLostHook() string {
+	return "Put it back, and resume. Or do the after tasks by hand, and then " + advice.Inline("resume", r.env.Identity.ID, "--skip-hooks")
+}
