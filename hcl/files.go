@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/eval"
-	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // setReaders sets how playbooks and templates are read: those that come with the program

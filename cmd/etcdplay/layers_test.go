@@ -16,7 +16,7 @@ const (
 	lazyRegexp = "engine/lazyregexp" // every package may import it
 	secrets    = "engine/secret"     // and this one
 	commands   = "engine/advice"     // and this one
-	reader     = "internal/input"    // and this one
+	reader     = "engine/input"      // and this one
 )
 
 // layer says what the packages below one path may import: of this module, and of

@@ -15,7 +15,7 @@ import (
 // ownFiles are the beginnings of the paths of the sources that may open files themselves. None of them
 // loads a text that a person has supplied.
 var ownFiles = []string{
-	"internal/input/",
+	"engine/input/",
 	// Tools and tests of this repository.
 	"cmd/dist/", "cmd/internal/", "cmd/programtest/", "engine/conn/conntest/", "engine/enginetest/",
 	// The state folder and sandboxes.

@@ -22,10 +22,10 @@ import (
 	"github.com/zclconf/go-cty/cty/function"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/scope"
 	"github.com/etcdplay/etcdplay/hcl/syntax"
-	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // MaxTemplate is the maximum size of a template file, in bytes.

@@ -4,8 +4,8 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/hcl/diag"
-	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // The parser, and whatever later walks an expression, recurses once per level, and Go

@@ -9,7 +9,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/etcdplay/etcdplay/internal/input"
+	"github.com/etcdplay/etcdplay/engine/input"
 )
 
 // parseRecipients returns the public keys that backups are encrypted for; nil if there are none.

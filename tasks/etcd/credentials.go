@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/internal/input"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/textfile"
 )

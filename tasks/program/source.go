@@ -19,7 +19,7 @@ import (
 	"sync"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/internal/input"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/tasks/fetch"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )

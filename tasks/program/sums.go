@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
-	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // The lines of sha256sum, with or without --binary; and of its --tag, of BSD and of openssl.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"text/template"
 
-	"github.com/etcdplay/etcdplay/internal/input"
+	"github.com/etcdplay/etcdplay/engine/input"
 )
 
 // Message is a notice. Templates see its fields with the names that they have in JSON.

@@ -17,7 +17,7 @@ import (
 	"text/template"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/internal/input"
+	"github.com/etcdplay/etcdplay/engine/input"
 )
 
 // Sender sends notices.

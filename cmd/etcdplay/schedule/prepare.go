@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
-	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // Target is where a job will run, and what its playbook needs there.

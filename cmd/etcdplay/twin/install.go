@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
-	"github.com/etcdplay/etcdplay/internal/input"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcdplay/etcdplay/internal/input"
+	"github.com/etcdplay/etcdplay/engine/input"
 )
 
 // hostBlocks is what client configurations tell hosts apart by: the patterns of their Host lines.

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
 
-	"github.com/etcdplay/etcdplay/internal/input"
+	"github.com/etcdplay/etcdplay/engine/input"
 )
 
 // knownHostsEntry is one line of a known_hosts file.

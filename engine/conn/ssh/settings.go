@@ -17,7 +17,7 @@ import (
 
 	"github.com/kevinburke/ssh_config"
 
-	"github.com/etcdplay/etcdplay/internal/input"
+	"github.com/etcdplay/etcdplay/engine/input"
 )
 
 // settings is what the OpenSSH client configuration says about one host: the values

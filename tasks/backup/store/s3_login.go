@@ -17,9 +17,9 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/secret"
-	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // logIn returns the credentials that s names. They are never asked of a machine's metadata service:

@@ -4,7 +4,7 @@ package textfile
 import (
 	"fmt"
 
-	"github.com/etcdplay/etcdplay/internal/input"
+	"github.com/etcdplay/etcdplay/engine/input"
 )
 
 // ReadCredential reads a password, a key or a certificate. arg is the name of the argument, for errors.

@@ -14,9 +14,9 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
-	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // ReadSigners reads the file of allowed signers that an approval block names. sources has the text

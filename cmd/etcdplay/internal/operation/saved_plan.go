@@ -16,9 +16,9 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
-	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // A saved plan is carried out as it is, or not at all: `run FILE` reads playbook, inventory and

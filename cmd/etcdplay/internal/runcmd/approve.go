@@ -22,10 +22,10 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn/ssh"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
-	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // approveFlags are those of etcdplay approve.

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/runs"
-	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // missingFileError is a file that the operator named and that does not exist.

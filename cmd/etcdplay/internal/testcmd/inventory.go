@@ -13,8 +13,8 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
-	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // siteInventory is the inventory in the copy of a site, with one cluster.

@@ -18,7 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/sandboxcmd"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario"
-	"github.com/etcdplay/etcdplay/internal/input"
+	"github.com/etcdplay/etcdplay/engine/input"
 )
 
 // rootPrefix begins the name of the folder of a scenario. A CI may have $TMPDIR within the site.

@@ -19,8 +19,8 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/sandboxcmd"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/runs"
-	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // flags are those of etcdplay test.
