@@ -22,6 +22,13 @@ var usualUnits = []string{"etcd.service", "etcd-member.service", "etcd3.service"
 // unitDir has the units of a site, some of which have names of their own.
 const unitDir = "/etc/systemd/system"
 
+// An instance of a template, such as etcd@pg.service, has no unit file. It has a link in enabledDir if
+// it is enabled, and one in startedDir while it runs.
+const (
+	enabledDir = unitDir + "/multi-user.target.wants"
+	startedDir = "/run/systemd/units"
+)
+
 // coreosWrapper is the script that starts etcd on Container Linux and Flatcar.
 const coreosWrapper = "/usr/lib/coreos/etcd-wrapper"
 
@@ -39,15 +46,25 @@ func FindInstallation(ctx context.Context, r conn.Reader, named string) (engine.
 	}
 	managed := managedGlances()
 	site := conn.Glance{What: conn.ReadDir, Path: unitDir}
+	enabled := conn.Glance{What: conn.ReadDir, Path: enabledDir}
 	var looks sync.WaitGroup
-	looks.Go(func() { conn.LookAt(ctx, r, slices.Concat(managed, []*conn.Glance{&site}, usualGlances())...) })
+	looks.Go(func() {
+		conn.LookAt(ctx, r, slices.Concat(managed, []*conn.Glance{&site, &enabled}, usualGlances())...)
+	})
 	units, err := readUnits(ctx, r, names)
 	looks.Wait()
 	if err != nil {
 		return engine.Installation{}, err
 	}
 	if named == "" && !slices.ContainsFunc(units, isRunning) {
-		others, err := readUnits(ctx, r, siteUnits(site.Infos))
+		started := conn.Glance{What: conn.ReadDir, Path: startedDir}
+		if slices.ContainsFunc(site.Infos, isEtcdTemplate) {
+			conn.LookAt(ctx, r, &started)
+		}
+		others, err := readUnits(ctx, r, siteUnits(slices.Concat(site.Infos, enabled.Infos, started.Infos)))
+		if err == nil {
+			err = checkOneInstance(others)
+		}
 		if err != nil {
 			return engine.Installation{}, err
 		}
@@ -83,18 +100,44 @@ func usualGlances() []*conn.Glance {
 	return all
 }
 
-// siteUnits returns the units in a directory that may run etcd and have an unusual name.
+// siteUnits returns the units that may run etcd and have an unusual name: those with a file in unitDir,
+// and instances with a link or drop-ins. Jobs are left out: those of etcdplay, and all that have a timer.
 func siteUnits(files []conn.Info) (names []string) {
 	for _, f := range files {
 		name := path.Base(f.Path)
-		if !strings.Contains(name, "etcd") || !strings.HasSuffix(name, ".service") || strings.HasSuffix(name, "@.service") {
+		if strings.Contains(name, "@") {
+			name = strings.TrimSuffix(strings.TrimPrefix(name, "invocation:"), ".d")
+		} else if path.Dir(f.Path) != unitDir {
 			continue
 		}
-		if !slices.Contains(usualUnits, name) && engine.ManagerOf(name) == "" {
+		stem, isService := strings.CutSuffix(name, ".service")
+		if !isService || !strings.Contains(stem, "etcd") || strings.HasSuffix(stem, "@") || strings.HasPrefix(stem, "etcdplay") {
+			continue
+		}
+		hasTimer := slices.ContainsFunc(files, func(o conn.Info) bool { return path.Base(o.Path) == stem+".timer" })
+		if !hasTimer && !slices.Contains(usualUnits, name) && !slices.Contains(names, name) && engine.ManagerOf(name) == "" {
 			names = append(names, name)
 		}
 	}
 	return names
+}
+
+func isEtcdTemplate(f conn.Info) bool {
+	return strings.Contains(path.Base(f.Path), "etcd") && strings.HasSuffix(f.Path, "@.service")
+}
+
+// checkOneInstance refuses two instances of one template. They are members of different clusters, and
+// their names do not say which one is meant.
+func checkOneInstance(units []conn.Unit) error {
+	seen := map[string]string{}
+	for _, u := range units {
+		template, _, _ := strings.Cut(u.Name, "@")
+		if other, taken := seen[template]; taken {
+			return fmt.Errorf("the host has both %s and %s; write the one of this cluster in the inventory, such as unit = %[1]q", other, u.Name)
+		}
+		seen[template] = u.Name
+	}
+	return nil
 }
 
 // readUnits returns those of the units that exist and start something, in the same order. A

@@ -90,6 +90,7 @@ func TestFindInstallation(t *testing.T) {
 	peer := engine.MemberSpec{Name: "n1", PeerURLs: []string{"http://10.0.0.1:2380"}}
 	flags := []string{"/usr/local/bin/etcd", "--name", "n1", "--data-dir", "/data/etcd", "--initial-advertise-peer-urls", "http://10.0.0.1:2380"}
 	flagsFile := "[Service]\nExecStart=/usr/local/bin/etcd --name n1 --data-dir /data/etcd --initial-advertise-peer-urls http://10.0.0.1:2380\n"
+	instance := service("etcd@.service", program, "--data-dir=/d", "--name=n1", "--initial-advertise-peer-urls=http://10.0.0.1:2380")
 	for name, c := range map[string]struct {
 		m     machine
 		named string
@@ -172,6 +173,30 @@ func TestFindInstallation(t *testing.T) {
 			}},
 			want: engine.Installation{Unit: "my-etcd.service", Layout: "other", DataDir: "/d", Member: peer},
 		},
+		"an enabled instance": {
+			m: machine{
+				host:  host{files: files{"/etc/systemd/system/multi-user.target.wants/etcd@pg.service": ""}},
+				units: map[string]conn.Unit{"etcd@pg.service": instance},
+			},
+			want: engine.Installation{Unit: "etcd@pg.service", Layout: "other", DataDir: "/d", Member: peer},
+		},
+		"an instance that was only started": {
+			m: machine{
+				host:   host{files: files{"/run/systemd/units/invocation:etcd@pg.service": ""}},
+				owners: map[string]string{"/run/systemd/units": "root"},
+				units:  map[string]conn.Unit{"etcd@pg.service": with(instance, running)},
+			},
+			want: engine.Installation{Unit: "etcd@pg.service", Running: true, Layout: "other", DataDir: "/d", Member: peer},
+		},
+		"only jobs": {
+			m: machine{
+				host: host{files: files{"/etc/systemd/system/etcd-defrag.timer": ""}},
+				units: map[string]conn.Unit{
+					"etcdplay-backup-pg.service": service("etcdplay-backup-pg.service", "/usr/local/bin/etcdplay", "run", "backup"),
+					"etcd-defrag.service":        service("etcd-defrag.service", "/usr/bin/etcdctl", "defrag"),
+				},
+			},
+		},
 		"a masked unit": {
 			m: machine{
 				host:  host{files: files{packaged: "[Service]\nEnvironmentFile=/etc/default/etcd\nExecStart=/usr/bin/etcd\n", "/etc/default/etcd": variable + "ETCD_DATA_DIR=/data\n"}},
@@ -246,5 +271,17 @@ spec:
 				t.Errorf("(-want +got):\n%s", d)
 			}
 		})
+	}
+}
+
+func TestFindInstallationOfTwoInstances(t *testing.T) {
+	const wants = "/etc/systemd/system/multi-user.target.wants/"
+	instance := service("etcd@.service", "/usr/bin/etcd", "--initial-advertise-peer-urls=http://10.0.0.1:2380")
+	m := machine{
+		host:  host{files: files{wants + "etcd@a.service": "", wants + "etcd@b.service": ""}},
+		units: map[string]conn.Unit{"etcd@a.service": instance, "etcd@b.service": instance},
+	}
+	if got, err := etcdunit.FindInstallation(t.Context(), conn.Remember(m), ""); err == nil || !strings.Contains(err.Error(), "both etcd@a.service and etcd@b.service") {
+		t.Errorf("got %+v, %v", got, err)
 	}
 }
