@@ -11,6 +11,7 @@ import (
 	"github.com/zclconf/go-cty/cty/convert"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/hcl/check"
@@ -134,6 +135,7 @@ var pairForm = lazyregexp.New(`^\s*([\w.-]+)\s*=\s*([^"{}]*?)\s*$`)
 // mapOfStrings returns a map of strings. Its text can be an expression, in which numbers and
 // truth values need no quotes, or plain words such as a=b,c=d. Then a part without a name
 // belongs to the value before it, as in log-outputs=stderr,/var/log/etcd.log.
+// So does an option of a flag of etcd, as in auth-token=jwt,pub-key=FILE.
 func mapOfStrings(text string, val cty.Value, isExpression bool) (cty.Value, bool) {
 	if isExpression {
 		m, err := convert.Convert(val, cty.Map(cty.String))
@@ -146,6 +148,9 @@ func mapOfStrings(text string, val cty.Value, isExpression bool) (cty.Value, boo
 	values, name := map[string]cty.Value{}, ""
 	for part := range strings.SplitSeq(text, ",") {
 		m := pairForm.FindStringSubmatch(part)
+		if m != nil && etcdflags.IsOptionOf(name, m[1]) {
+			m = nil
+		}
 		switch {
 		case m != nil && values[m[1]] == cty.NilVal:
 			name = m[1]

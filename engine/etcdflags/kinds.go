@@ -100,3 +100,15 @@ func Membership(flag string) string {
 	}
 	return ""
 }
+
+// IsOptionOf reports whether NAME=VALUE is a part of the value of a flag, after a comma, and not another
+// flag: feature-gates=A=true,B=true, or auth-token=jwt,pub-key=FILE. The flag is written as for Name.
+func IsOptionOf(flag, name string) bool {
+	switch Name(flag) {
+	case "feature-gates":
+		return !IsKnown(Name(name)) && !strings.ContainsAny(name, "-_")
+	case "auth-token":
+		return slices.Contains([]string{"pub-key", "priv-key", "sign-method", "ttl"}, name)
+	}
+	return false
+}

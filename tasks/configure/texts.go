@@ -25,6 +25,8 @@ func checkText(flag, value string) error {
 		return checkRetention(value)
 	case flag == "listen-metrics-urls", flag == "listen-client-http-urls":
 		return checkEach(value, checkListenURL)
+	case flag == "feature-gates":
+		return checkEach(value, checkGate)
 	case flag == "cipher-suites":
 		return checkEach(value, checkCipher)
 	case flag == "log-outputs" && value != "default" && slices.Contains(strings.Split(value, ","), "default"):
@@ -52,6 +54,14 @@ func checkEach(list string, check func(string) error) error {
 		if err := check(item); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+func checkGate(gate string) error {
+	_, value, _ := strings.Cut(gate, "=")
+	if _, err := strconv.ParseBool(strings.TrimSpace(value)); err != nil && gate != "" {
+		return errors.New("write each feature with true or false, such as InitialCorruptCheck=true,CompactHashCheck=true")
 	}
 	return nil
 }

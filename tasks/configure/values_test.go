@@ -225,3 +225,11 @@ func TestUnsupported(t *testing.T) {
 		t.Errorf("got %q, %v", s.Problem, err)
 	}
 }
+
+func TestFeatureGates(t *testing.T) {
+	for value, fits := range map[string]bool{"A=true,B=false": true, "A": false, "A=true,B=yes": false} {
+		if _, err := spell("feature-gates", value, false); fits != (err == nil) {
+			t.Errorf("%s: got %v", value, err)
+		}
+	}
+}
