@@ -12,7 +12,7 @@ import (
 )
 
 // sudoersUserPattern allows only names that have no other meaning in a sudoers file.
-var sudoersUserPattern = lazyregexp.New(`^[a-z_][a-z0-9_-]{0,31}$`)
+var sudoersUserPattern = lazyregexp.New(`^\w[\w.@-]{0,255}$`)
 
 // Sudoers returns the sudoers lines for a host on which connections log in as this
 // user and become root. They allow one command, a shell, which reads all scripts
@@ -21,8 +21,11 @@ var sudoersUserPattern = lazyregexp.New(`^[a-z_][a-z0-9_-]{0,31}$`)
 // The lines are for sudo and for sudo-rs, which compares arguments literally and refuses
 // the setting requiretty.
 func Sudoers(user string, password bool) (string, error) {
-	if !sudoersUserPattern.MatchString(user) {
-		return "", fmt.Errorf("%q is not a valid user name for sudoers: it may contain lower-case letters, digits, - and _, at most 32 characters, and must begin with a letter or _", user)
+	if !sudoersUserPattern.MatchString(user) || user == "ALL" {
+		return "", fmt.Errorf("%q is not a valid user name for sudoers: it may contain letters, digits and _, and after the first character also . @ and -", user)
+	}
+	if first := user[0]; first < 'a' && first != '_' { // aliases and keywords begin with a capital
+		user = `"` + user + `"`
 	}
 	tag := "NOPASSWD: "
 	if password {

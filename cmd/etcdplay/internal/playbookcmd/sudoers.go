@@ -27,7 +27,7 @@ done.`,
 			if err != nil {
 				return exit.Usagef("", "%s", exit.Sentence(err))
 			}
-			ui.PrintText("sudoers", args[0], text)
+			ui.PrintText("sudoers", args[0], "# This allows a shell as root, and so everything that root may do.\n"+text)
 			return nil
 		},
 	}
