@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclwrite"
+	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
 )
@@ -270,7 +270,7 @@ func writeAttribute(b *strings.Builder, name, value string) {
 
 // quoteHCL returns s as a string literal of the language.
 func quoteHCL(s string) string {
-	return strings.NewReplacer("${", "$${", "%{", "%%{").Replace(strconv.Quote(s))
+	return string(hclwrite.TokensForValue(cty.StringVal(s)).Bytes())
 }
 
 func quoteList(of []string) string {

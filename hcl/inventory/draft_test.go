@@ -93,3 +93,12 @@ func TestDraftOfInstalled(t *testing.T) {
 		t.Errorf("%d hosts could not be read, want 1, in\n%s", n, src)
 	}
 }
+
+// TestDraftOfOddName has a member whose name has characters that Go and HCL escape differently.
+func TestDraftOfOddName(t *testing.T) {
+	const name = "a\x1b[2J\a\x7f${b}"
+	d := Draft{Name: "c", ID: "1", Members: []engine.MemberSpec{{Name: name, PeerURLs: []string{"http://10.0.0.1:2380"}, ClientURLs: []string{"http://10.0.0.1:2379"}}}}
+	if _, err := d.Write(); err == nil || !strings.Contains(err.Error(), "it has a control character") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -150,7 +150,9 @@ func checkMemberName(s string) string {
 	switch {
 	case s == "":
 		return "the name is empty."
-	case strings.ContainsAny(s, "=,") || strings.ContainsFunc(s, func(c rune) bool { return c <= 0x20 || c == 0x7f }):
+	case strings.ContainsFunc(s, func(c rune) bool { return c < 0x20 || c == 0x7f }):
+		return quoted(s) + " is not a valid name for a member, because it has a control character. Correct the name in the settings of etcd too."
+	case strings.ContainsAny(s, "=, "):
 		return quoted(s) + " is not a valid name for a member. Spaces and the characters = and , are not allowed, since --initial-cluster uses them as separators."
 	}
 	return ""

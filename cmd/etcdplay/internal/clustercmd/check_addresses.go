@@ -44,6 +44,9 @@ func (m memberAddress) url() string { return m.scheme + "://" + m.hostPort() }
 func parseAddresses(written []string) ([]memberAddress, error) {
 	var all []memberAddress
 	for _, w := range written {
+		if strings.Contains(w, "@") { // before any part of it is quoted in an error
+			return nil, exit.Usagef("Use --etcd-user with --etcd-password-env or --etcd-password-file.", "An address with a user or a password is not accepted.")
+		}
 		for _, word := range strings.FieldsFunc(w, func(r rune) bool { return strings.ContainsRune(" \t\r\n,;\"'", r) }) {
 			m, err := parseAddress(word)
 			if err != nil {
@@ -74,8 +77,6 @@ func parseAddress(word string) (memberAddress, error) {
 	switch {
 	case err != nil:
 		return memberAddress{}, exit.Usagef(addressHint, "%q is not the address of a member.", word)
-	case u.User != nil:
-		return memberAddress{}, exit.Usagef("Use --etcd-user with --etcd-password-env or --etcd-password-file.", "An address with a user or a password is not accepted.")
 	case u.Scheme != "" && u.Scheme != "http" && u.Scheme != "https":
 		return memberAddress{}, exit.Usagef(addressHint, "%q does not begin with http:// or https://.", word)
 	}

@@ -107,6 +107,8 @@ func targetOfAddresses(ctx context.Context, ui *console.Console, client clientFl
 	}, nil
 }
 
+const etcdctlPassword = "ETCDCTL_PASSWORD"
+
 // addEtcdctlLogin adds what etcdctl reads from its environment variables, unless a flag says
 // it.
 func addEtcdctlLogin(ui *console.Console, c *clientFlags) error {
@@ -116,15 +118,14 @@ func addEtcdctlLogin(ui *console.Console, c *clientFlags) error {
 	if c.auth != (engine.Auth{}) || ui.Site.Env["ETCDCTL_USER"] == "" {
 		return nil
 	}
-	const variable = "ETCDCTL_PASSWORD"
 	user, password, both := strings.Cut(ui.Site.Env["ETCDCTL_USER"], ":")
-	if both && ui.Site.Env[variable] == "" {
+	if both && ui.Site.Env[etcdctlPassword] == "" {
 		// A login takes its password from a variable, so this process gets one.
-		if err := os.Setenv(variable, password); err != nil {
+		if err := os.Setenv(etcdctlPassword, password); err != nil {
 			return err
 		}
 	}
-	c.auth = engine.Auth{Username: user, PasswordEnv: variable}
+	c.auth = engine.Auth{Username: user, PasswordEnv: etcdctlPassword}
 	return nil
 }
 

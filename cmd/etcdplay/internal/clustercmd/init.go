@@ -2,8 +2,11 @@ package clustercmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"net/url"
+	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -15,10 +18,12 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
+	"github.com/etcdplay/etcdplay/internal/input"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 )
 
@@ -31,20 +36,24 @@ func Init(ui *console.Console) *cobra.Command {
 	var client clientFlags
 	var skip bool
 	cmd := &cobra.Command{
-		Use:   "init --endpoints URL,…",
+		Use:   "init [URL…]",
 		Short: "generate an inventory from a running cluster",
 		Long: `Reads the members of a running cluster, and from their hosts, over SSH, how etcd
 is installed there: unit, data directory, form and files of the settings, URLs
 and certificates. Prints an inventory that states all of it. A host that cannot
-be read is reported on stderr. Nothing is changed.`,
-		Example: "  etcdplay init --endpoints http://10.240.0.1:2379 --user core > inventory.hcl",
-		Args:    console.Takes(0, 0, ""),
-		RunE: func(*cobra.Command, []string) error {
-			return printInventory(ui, endpoints, client, d, skip)
+be read is reported on stderr. Nothing is changed.
+
+It takes the same addresses as check: one URL is enough, and 10.0.0.1:2379 and
+10.0.0.1 work too. What the flags do not say is taken from etcdctl's variables
+(ETCDCTL_ENDPOINTS, ETCDCTL_CACERT and so on).`,
+		Example: "  etcdplay init http://10.240.0.1:2379 --user core > inventory.hcl",
+		Args:    cobra.ArbitraryArgs,
+		RunE: func(_ *cobra.Command, args []string) error {
+			return printInventory(ui, append(args, endpoints...), client, d, skip)
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&endpoints, "endpoints", nil, "client `URL`s of the cluster; one reachable member is enough")
+	f.StringSliceVar(&endpoints, "endpoints", nil, "the same as `URL`s without a flag")
 	f.StringVar(&d.Name, "name", "etcd", "`NAME` of the cluster in the inventory")
 	f.StringVar(&d.User, "user", "", "`USER` for the SSH login on the hosts")
 	f.StringArrayVar(&d.Identities, "identity", nil, "`FILE` with a private key for the SSH login; may be repeated")
@@ -55,39 +64,55 @@ be read is reported on stderr. Nothing is changed.`,
 
 // printInventory prints an inventory of the cluster at these endpoints.
 func printInventory(ui *console.Console, endpoints []string, client clientFlags, d inventory.Draft, skip bool) error {
-	if len(endpoints) == 0 {
-		return exit.Usagef("For example: etcdplay init --endpoints http://10.240.0.1:2379", "--endpoints is required.")
+	if i := slices.IndexFunc(endpoints, func(e string) bool { return strings.HasSuffix(e, ".hcl") }); i >= 0 {
+		return exit.Usagef("The inventory is printed. Redirect it to the file with >.", "%s is not the address of a member.", endpoints[i])
 	}
-	for _, e := range endpoints {
-		if strings.Contains(e, "@") {
-			return exit.Usagef("Write --etcd-user USER, and --etcd-password-file FILE or --etcd-password-env VARIABLE.", "An endpoint must not contain a user or a password.")
-		}
-		if u, err := url.Parse(e); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Port() == "" {
-			return exit.Usagef("An endpoint looks like http://10.240.0.1:2379.", "%q is not a client URL with scheme and port.", e)
-		}
+	members, err := parseAddresses(endpoints)
+	if err == nil && len(members) == 0 {
+		members, err = parseAddresses([]string{ui.Site.Env["ETCDCTL_ENDPOINTS"]})
+	}
+	if err != nil {
+		return err
+	}
+	if len(members) == 0 {
+		return exit.Usagef("For example: "+advice.Command("init", "http://10.240.0.1:2379"), "Give the address of a member.")
+	}
+	if err := addEtcdctlLogin(ui, &client); err != nil {
+		return err
 	}
 	if err := client.checkCombination(); err != nil {
 		return err
 	}
-	files := client.files()
-	for i := range d.Identities {
+	d.TLS, d.Auth = client.tls, client.auth
+	files := []*string{&d.TLS.CAFile, &d.TLS.CertFile, &d.TLS.KeyFile, &d.Auth.PasswordFile}
+	for i, file := range d.Identities {
+		if _, err := site.ReadInput(input.Key, file); errors.Is(err, input.ErrTooLarge) {
+			return err
+		}
 		files = append(files, &d.Identities[i])
 	}
-	if err := site.MakeAbsolute(files...); err != nil {
+	relative := slices.DeleteFunc(files, func(p *string) bool { return *p == "" || filepath.IsAbs(*p) })
+	if err := site.MakeAbsolute(relative...); err != nil {
 		return err
 	}
-	d.TLS, d.Auth = client.tls, client.auth
 	in := ui.CatchSignals()
 	defer in.Stop()
 	ctx, cancel := context.WithTimeout(in.Ctx, initTimeout)
 	defer cancel()
+	findSchemes(ctx, members)
+	var urls []string
+	for _, m := range members {
+		urls = append(urls, m.url())
+	}
 	c := etcd.Survey(ctx, engine.Look{
 		Cluster: engine.Cluster{API: 3, TLS: d.TLS, Auth: d.Auth}, Dial: hosts.DialDirectly,
 		Say: func(string, ...any) {}, Progress: func(int64, int64) {},
-	}, endpoints)
+	}, urls)
 	switch {
 	case in.Ctx.Err() != nil:
 		return runs.ErrInterrupted
+	case c.Refused && etcd.CheckCredentials(engine.Cluster{TLS: d.TLS, Auth: d.Auth}) != nil:
+		return engine.Tag(errors.New(c.Why), runs.ErrInput)
 	case !c.Known:
 		return fmt.Errorf("%w: %s", conn.ErrUnreachable, c.Why)
 	}
@@ -104,12 +129,51 @@ func printInventory(ui *console.Console, endpoints []string, client clientFlags,
 			return err
 		}
 	}
+	makeRelative(relative, findFolderOf(ui.Screen.Out))
 	src, err := d.Write()
 	if err != nil {
 		return err
 	}
 	ui.PrintText("inventory", "inventory.hcl", string(src))
+	if name := d.Auth.PasswordEnv; name == etcdctlPassword && ui.Site.Env[name] == "" {
+		ui.Notice("password", "", "An inventory has no password in it. Set "+name+" to the one in ETCDCTL_USER before you use it.")
+	}
 	return nil
+}
+
+// findFolderOf returns the folder of the file that the shell has redirected out to, if that is an .hcl
+// file in the working folder or directly below it; else "".
+func findFolderOf(out io.Writer) string {
+	f, ok := out.(*os.File)
+	if !ok {
+		return ""
+	}
+	written, err := f.Stat()
+	if err != nil || !written.Mode().IsRegular() {
+		return ""
+	}
+	for _, pattern := range []string{"*.hcl", "*/*.hcl"} {
+		paths, _ := filepath.Glob(pattern) // the pattern is valid
+		for _, path := range paths {
+			folder, _ := os.Lstat(filepath.Dir(path)) // ".." does not lead back from a link
+			if info, err := os.Lstat(path); err == nil && os.SameFile(info, written) && folder != nil && folder.IsDir() {
+				return filepath.Dir(path)
+			}
+		}
+	}
+	return ""
+}
+
+// makeRelative has absolute paths begin at the folder of the inventory. If that is "", they stay.
+func makeRelative(paths []*string, folder string) {
+	if folder == "" || site.MakeAbsolute(&folder) != nil {
+		return
+	}
+	for _, p := range paths {
+		if rel, err := filepath.Rel(folder, *p); err == nil {
+			*p = rel
+		}
+	}
 }
 
 // nameBySandbox names the members that have no name, because they have never started, like
