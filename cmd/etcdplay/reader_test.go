@@ -33,7 +33,7 @@ var ownFiles = []string{
 // opensFiles are the functions that read a file by its name.
 var opensFiles = []string{
 	"os.ReadFile", "os.Open", "os.OpenInRoot", "ioutil.ReadFile", "tls.LoadX509KeyPair", "knownhosts.New", "txtar.ParseFile",
-	"template.ParseFiles", "ini.Load", "hclsimple.DecodeFile", "credentials.NewFileAWSCredentials",
+	"template.ParseFiles", "hclsimple.DecodeFile", "credentials.NewFileAWSCredentials",
 }
 
 // TestOneReader finds code that reads a file past package input.

@@ -80,6 +80,9 @@ func read(data []byte) (*File, error) {
 	}
 	f.written = compact.Bytes()
 	if got := hashOf(f.written); got != f.Hash {
+		if !bytes.HasPrefix(f.written, []byte(`{"etcdplay":`)) && bytes.Contains(f.written, []byte(`,"etcdplay":`)) {
+			return nil, errors.New("the plan was changed after it was made: its keys are in another order, as after jq -S; use the file that etcdplay has written, or make a new plan")
+		}
 		return nil, fmt.Errorf("the plan was changed after it was made: its content has the hash %s, but the file says %s; make a new plan", ShortHash(got), ShortHash(f.Hash))
 	}
 	if err := decodeStrictly(f.written, &f.Plan); err != nil {

@@ -2,6 +2,7 @@ package planfile
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"os"
 	"strings"
@@ -220,5 +221,17 @@ func TestOtherState(t *testing.T) {
 	}
 	if ds := Compare(in("/home/eva/.local/state/etcdplay"), in("/root/.local/state/etcdplay")); len(ds) > 0 {
 		t.Errorf("got %v", ds)
+	}
+}
+
+func TestSortedKeys(t *testing.T) {
+	_, text := saved(t, small())
+	var doc map[string]any
+	if err := json.Unmarshal(text, &doc); err != nil {
+		t.Fatal(err)
+	}
+	sorted, _ := json.Marshal(doc)
+	if _, err := Read(sorted); err == nil || !strings.Contains(err.Error(), "another order") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
+	"gopkg.in/ini.v1"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/input"
@@ -97,13 +98,20 @@ type loginFile struct{ credentials.FileAWSCredentials }
 func (f *loginFile) Retrieve() (credentials.Value, error) { return f.RetrieveWithCredContext(nil) }
 
 func (f *loginFile) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
+	name := cmp.Or(f.Filename, os.Getenv("AWS_SHARED_CREDENTIALS_FILE"), filepath.Join(os.Getenv("HOME"), ".aws", "credentials"))
+	profile := cmp.Or(f.Profile, os.Getenv("AWS_PROFILE"), "default")
+	text, err := input.Read(input.Settings, name)
+	if errors.Is(err, input.ErrTooLarge) {
+		return credentials.Value{}, err
+	}
+	if v, ok := findKeys(text, profile); ok {
+		return v, nil
+	}
+	// The library also knows ~/.aws/config, credential_process and single sign-on.
 	v, err := f.FileAWSCredentials.RetrieveWithCredContext(cc)
 	if err == nil || errors.As(err, new(*fs.PathError)) || errors.As(err, new(*exec.ExitError)) {
 		return v, err
 	}
-	name := cmp.Or(f.Filename, os.Getenv("AWS_SHARED_CREDENTIALS_FILE"), filepath.Join(os.Getenv("HOME"), ".aws", "credentials"))
-	text, _ := input.Read(input.Settings, name) // without it there is no line to name
-	profile := cmp.Or(f.Profile, os.Getenv("AWS_PROFILE"), "default")
 	for i, line := range strings.Split(string(text), "\n") {
 		if line = strings.TrimSpace(line); !iniLine.MatchString(line) {
 			return v, fmt.Errorf("line %d is neither NAME = VALUE nor [PROFILE] (it is not shown, because it may contain a secret)", i+1)
@@ -113,6 +121,20 @@ func (f *loginFile) RetrieveWithCredContext(cc *credentials.CredContext) (creden
 		return v, fmt.Errorf("it has no profile %q", profile)
 	}
 	return v, errors.New("it cannot be read as a credentials file of AWS, or its credential_process has failed")
+}
+
+// findKeys returns the access keys that are written in a profile of a credentials file.
+func findKeys(text []byte, profile string) (_ credentials.Value, ok bool) {
+	file, err := ini.Load(text)
+	if err != nil {
+		return credentials.Value{}, false
+	}
+	keys := file.Section(profile).KeysHash()
+	v := credentials.Value{
+		AccessKeyID: keys["aws_access_key_id"], SecretAccessKey: keys["aws_secret_access_key"], SessionToken: keys["aws_session_token"],
+		SignerType: credentials.SignatureV4,
+	}
+	return v, v.AccessKeyID != "" && v.SecretAccessKey != "" && keys["credential_process"] == ""
 }
 
 // iniLine matches a line that is empty, a comment, a section or a setting.

@@ -31,9 +31,6 @@ func ReadPlan(path string) (*planfile.File, error) {
 		return nil, nil
 	}
 	data, err := site.ReadInput(input.Plan, path)
-	if errors.Is(err, input.ErrTooLarge) && !strings.HasSuffix(path, ".json") {
-		return nil, nil // it is refused as a playbook
-	}
 	if err != nil || !planfile.IsPlan(data) {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ package rehearsecmd
 
 import (
 	"cmp"
+	"errors"
 	"os"
 	"slices"
 	"strings"
@@ -23,6 +24,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
+	"github.com/etcdplay/etcdplay/internal/input"
 )
 
 // rehearsing is what the flags of rehearse say, and what became of it.
@@ -95,6 +97,11 @@ version there that can read the snapshot.`,
 // and shows what was found.
 func rehearsePlaybook(ui *console.Console, ref string, r rehearsing) error {
 	r.readHosts = r.readHosts || r.faults
+	for _, file := range r.VarsFiles { // their values are only read once the sandbox is up
+		if _, err := site.ReadFile(file); errors.Is(err, input.ErrTooLarge) {
+			return err
+		}
+	}
 	err := readSite(ui, ref, &r)
 	if err == nil {
 		ref, err = ui.Site.ChoosePlaybook(ref, r.inv)
