@@ -37,8 +37,8 @@ func run(o Options, args []string, stdin io.Reader, stdout, stderr io.Writer, en
 	root := rootCommand(ui)
 	root.SetArgs(normalizeFlags(args))
 	root.SetIn(stdin)
-	root.SetOut(stdout)
-	root.SetErr(stderr)
+	root.SetOut(console.Writer(ui.Screen.Print))
+	root.SetErr(console.Writer(ui.Screen.Tell))
 	return ui.ReportError(root.Execute())
 }
 

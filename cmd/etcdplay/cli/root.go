@@ -32,7 +32,7 @@ it and resume it.`,
 				return printVersion(ui)
 			}
 			if len(args) == 0 && !ui.JSON {
-				cmd.SetOut(ui.Screen.Err)
+				cmd.SetOut(cmd.ErrOrStderr())
 				return errors.Join(cmd.Help(), exit.With(runs.ExitInput))
 			}
 			return console.RefuseWithoutCommand(cmd, args)

@@ -11,6 +11,7 @@ import (
 
 // Screen writes results to one writer, and findings and progress to another, with live lines
 // at the bottom of a terminal. Secrets are removed from everything that it writes, see Scrub.
+// It is the one place where text from users and hosts is kept from controlling the terminal.
 // It may be used from several goroutines.
 type Screen struct {
 	Out   io.Writer // results, for people or with JSON
@@ -34,11 +35,17 @@ func (s *Screen) Scrub(clean func(string) string) {
 	s.clean = clean
 }
 
-// Print writes text as it is to Out.
-func (s *Screen) Print(text string) { s.write(s.Out, text) }
+// Print writes text to Out, with control characters as visible signs.
+func (s *Screen) Print(text string) { s.write(s.Out, text, s.Paint.makeSafe) }
 
-// Tell writes text as it is to Err.
-func (s *Screen) Tell(text string) { s.write(s.Err, text) }
+// Tell is Print for Err.
+func (s *Screen) Tell(text string) { s.write(s.Err, text, s.Warn.makeSafe) }
+
+// PrintJSON writes JSON to Out. Control characters become escapes, so its values stay as they are.
+func (s *Screen) PrintJSON(doc string) { s.write(s.Out, doc, escapeControls) }
+
+// PrintExact writes text as it is to Out, which must not be a terminal.
+func (s *Screen) PrintExact(text string) { s.write(s.Out, text, func(t string) string { return t }) }
 
 // Prompt writes a question to Err and leaves the cursor behind it. There are no live lines
 // until answered is called.
@@ -55,7 +62,7 @@ func (s *Screen) setAsking(asks bool) {
 }
 
 // write ignores errors: a closed pipe must not stop a run.
-func (s *Screen) write(w io.Writer, text string) {
+func (s *Screen) write(w io.Writer, text string, makeSafe func(string) string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.clean != nil {
@@ -63,7 +70,7 @@ func (s *Screen) write(w io.Writer, text string) {
 	}
 	shown := s.live
 	s.eraseLines()
-	_, _ = io.WriteString(w, text)
+	_, _ = io.WriteString(w, makeSafe(text))
 	if strings.HasSuffix(text, "\n") && !s.asks {
 		s.drawLines(shown)
 	}
@@ -89,7 +96,7 @@ func (s *Screen) Show(lines ...string) {
 		if s.clean != nil {
 			line = s.clean(line)
 		}
-		fitting = append(fitting, s.fitLine(line))
+		fitting = append(fitting, s.fitLine(Paint{On: s.Paint.On || s.Warn.On}.makeSafe(line)))
 	}
 	if !slices.Equal(fitting, s.live) {
 		s.eraseLines()

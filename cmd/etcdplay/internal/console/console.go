@@ -97,7 +97,30 @@ func (ui *Console) Notice(kind, task, text string) {
 
 // PrintText prints a result that is the text of name; with --json as a record of type kind.
 func (ui *Console) PrintText(kind, name, text string) {
-	ui.Result(text, render.Record{Message: name, Type: kind, Data: map[string]any{"file": name, "text": text}})
+	ui.Result(text, TextRecord(kind, name, text))
+}
+
+// TextRecord is the record of type kind for the text of name.
+func TextRecord(kind, name, text string) render.Record {
+	return render.Record{Message: name, Type: kind, Data: map[string]any{"file": name, "text": text}}
+}
+
+// PrintFile prints a result that is the content of a file, or a patch for one. Only a terminal gets
+// signs for its control characters.
+func (ui *Console) PrintFile(text string, record render.Record) {
+	if ui.JSON || IsTerminal(ui.Screen.Out) {
+		ui.Result(text, record)
+	} else {
+		ui.Screen.PrintExact(text)
+	}
+}
+
+// Writer gives what is written to a function such as Screen.Print, for code that needs an io.Writer.
+type Writer func(text string)
+
+func (w Writer) Write(p []byte) (int, error) {
+	w(string(p))
+	return len(p), nil
 }
 
 // ReportError prints err, unless it was shown before, and returns the exit code.

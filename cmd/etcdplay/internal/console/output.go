@@ -87,7 +87,7 @@ type jsonOutput struct{ screen *render.Screen }
 func (o jsonOutput) Result(_ string, records ...render.Record) {
 	for _, r := range records {
 		r.Level, r.Timestamp = cmp.Or(r.Level, "info"), time.Now().UTC()
-		o.screen.Print(r.Line())
+		o.screen.PrintJSON(r.Line())
 	}
 }
 
@@ -104,7 +104,7 @@ func (o jsonOutput) printPlan(plan *runs.Plan, _ string, _ *planfile.Outlook) {
 func (o jsonOutput) showLooks(*render.Looks) func(runs.Event) { return nil }
 
 func (o jsonOutput) showEvents(_ *render.Reporter, sources map[string][]byte) func(runs.Event) {
-	return func(ev runs.Event) { o.screen.Print(report.EventLine(ev, sources)) }
+	return func(ev runs.Event) { o.screen.PrintJSON(report.EventLine(ev, sources)) }
 }
 
 func (o jsonOutput) beginParagraph() {}

@@ -153,7 +153,7 @@ func (p *fleets) askTemporal(req fleet.Request) (reply fleet.Reply, err error) {
 		return reply, err
 	}
 	cmd := exec.Command(program, "request")
-	cmd.Env, cmd.Stdin, cmd.Stderr = p.ui.Site.Environ, bytes.NewReader(text), p.ui.Screen.Err
+	cmd.Env, cmd.Stdin, cmd.Stderr = p.ui.Site.Environ, bytes.NewReader(text), console.Writer(p.ui.Screen.Tell)
 	out, err := cmd.Output()
 	if err == nil {
 		err = json.Unmarshal(out, &reply)

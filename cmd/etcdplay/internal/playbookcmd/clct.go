@@ -9,7 +9,6 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/hcl/clct"
 )
@@ -88,6 +87,6 @@ func transpileConfig(ui *console.Console, path string, f clct.Flavour, r clct.Re
 		text = clct.Butane(text)
 	}
 	ui.Findings(ds, sources)
-	ui.Result(text, render.Record{Message: path, Type: output, Data: map[string]any{"file": path, "text": text}})
+	ui.PrintFile(text, console.TextRecord(output, path, text))
 	return nil
 }

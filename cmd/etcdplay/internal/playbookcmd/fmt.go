@@ -62,11 +62,12 @@ func formatFile(ui *console.Console, path string, check, diffs bool) (bool, erro
 	}
 	changed := !bytes.Equal(src, laid)
 	if diffs && changed {
-		ui.PrintText("diff", path, string(diff.Diff(path, src, path+" (formatted)", laid)))
+		patch := string(diff.Diff(path, src, path+" (formatted)", laid))
+		ui.PrintFile(patch, console.TextRecord("diff", path, patch))
 	}
 	switch {
 	case path == "-" && !check && !diffs:
-		ui.PrintText("formatted", path, string(laid))
+		ui.PrintFile(string(laid), console.TextRecord("formatted", path, string(laid)))
 		return changed, nil
 	case !changed:
 		return false, nil

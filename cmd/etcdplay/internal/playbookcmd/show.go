@@ -37,7 +37,7 @@ change of the site playbook: a preset, an override, an added or dropped task.`,
 				}
 			}
 			data["text"] = string(text)
-			ui.Result(strings.TrimSuffix(string(text), "\n")+"\n", render.Record{Message: fmt.Sprintf("%s: %s", path, hcl.Summary(pb)), Type: "playbook", Data: data})
+			ui.PrintFile(strings.TrimSuffix(string(text), "\n")+"\n", render.Record{Message: fmt.Sprintf("%s: %s", path, hcl.Summary(pb)), Type: "playbook", Data: data})
 			return nil
 		},
 	}
