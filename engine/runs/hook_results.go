@@ -18,20 +18,19 @@ import (
 // condition of its own. It could never succeed.
 func findMissingResults(t *engine.Task, before []*engine.Task, s *engine.Scope) *engine.Task {
 	for _, b := range before {
-		if t.When == nil && !b.Looping() && taskRefersTo(t, b.Name) && !hasStatus(s.Tasks[b.Name], OK) {
+		if t.When == nil && !b.Looping() && taskRefersTo(t, b.Name) && !s.Tasks[b.Name].GetAttr("status").RawEquals(cty.StringVal(string(OK))) {
 			return b
 		}
 	}
 	return nil
 }
 
-func hasStatus(results cty.Value, status Status) bool {
-	return results.GetAttr("status").RawEquals(cty.StringVal(string(status)))
-}
-
 // warnOfSkipped says that an after task is skipped, if the before task without results may have taken effect.
-func (r *runner) warnOfSkipped(l hookLine, after, before *engine.Task, results cty.Value) {
-	if !hasStatus(results, Failed) || !results.Type().HasAttribute("changed") || results.GetAttr("changed").RawEquals(cty.False) {
+func (r *runner) warnOfSkipped(l hookLine, after, before *engine.Task) {
+	r.mu.Lock()
+	untouched := r.past.traces[l.Pair+"/task."+before.Name] == trace{}
+	r.mu.Unlock()
+	if untouched {
 		return
 	}
 	d := engine.Diagnostic{

@@ -250,7 +250,7 @@ func (r *runner) runHookTasks(ctx context.Context, p *engine.Program, l hookLine
 		case r.past.isDone(walk.prefix + "task." + t.Name):
 			err = walk.restoreResults(t, progress.scope)
 		case missing != nil:
-			r.warnOfSkipped(l, t, missing, progress.scope.Tasks[missing.Name])
+			r.warnOfSkipped(l, t, missing)
 			progress.scope.Tasks[t.Name] = skippedResults(t)
 			err = walk.newTaskRun(t, walk.prefix+"task."+t.Name, engine.InPhase, nil).skipTask()
 		default:
