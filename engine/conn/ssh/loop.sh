@@ -4,6 +4,10 @@
 # for long scripts.
 # The word after $READY is printf only if that is a builtin: the arguments of a program
 # would be visible to all users.
+if ! stat --printf '' / 2>/dev/null; then
+	echo "the host's stat has no --printf, as in BusyBox; install coreutils and util-linux there" >&2
+	exit 1
+fi
 printf '\n%s ' "$READY"
 command -v printf
 while IFS=' ' read -r N L K A <&3; do
