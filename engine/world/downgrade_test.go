@@ -24,6 +24,7 @@ func TestMayDowngrade(t *testing.T) {
 		{versions: "3.7.3 3.8.0 3.7.3", to: "3.6.0", want: "different releases: a 3.7.3, b 3.8.0, c 3.7.3"},
 		{versions: "3.7.3 - 3.7.3", to: "3.6.0", want: "b does not"},
 		{versions: "3.5.35 3.5.35 3.5.35", to: "3.4.0", want: "etcd 3.5 accepts the request but never acts on it"},
+		{versions: "3.5.35 3.5.35 3.5.35", to: "3.4.0", want: "unless authentication is on, give the members, one at a time, etcd 3.4.32 or later"},
 		{versions: "3.4.23 3.4.23 3.4.23", to: "3.3.0", want: "etcd 3.4 has no downgrade"},
 	} {
 		c := Cluster{Known: true, ID: "c1", Downgrade: x.downgrade}

@@ -3,6 +3,7 @@ package approval
 import (
 	"crypto/ed25519"
 	"crypto/sha256"
+	"io"
 	"net"
 	"strings"
 	"testing"
@@ -14,10 +15,11 @@ import (
 )
 
 // hardwareKey is an agent that has one key of the type sk-ssh-ed25519, and signs as the device of such
-// a key does once it is touched.
+// a key does.
 type hardwareKey struct {
 	agent.Agent
 	private ed25519.PrivateKey
+	flags   byte // 1 if it was touched
 }
 
 const keyType, application = "sk-ssh-ed25519@openssh.com", "ssh:"
@@ -32,11 +34,20 @@ func (k hardwareKey) List() ([]*agent.Key, error) {
 }
 
 func (k hardwareKey) Sign(_ gossh.PublicKey, data []byte) (*gossh.Signature, error) {
-	const touched = 1
-	state := []byte{touched, 0, 0, 0, 7} // with a counter
+	state := []byte{k.flags, 0, 0, 0, 7} // with a counter
 	app, text := sha256.Sum256([]byte(application)), sha256.Sum256(data)
 	signed := append(append(app[:], state...), text[:]...)
 	return &gossh.Signature{Format: keyType, Blob: ed25519.Sign(k.private, signed), Rest: state}, nil
+}
+
+// untouchedKey signs as a key with no-touch-required does.
+type untouchedKey struct {
+	gossh.Signer
+	device hardwareKey
+}
+
+func (k untouchedKey) Sign(_ io.Reader, data []byte) (*gossh.Signature, error) {
+	return k.device.Sign(nil, data)
 }
 
 func TestHardwareKey(t *testing.T) {
@@ -56,12 +67,20 @@ func TestHardwareKey(t *testing.T) {
 			if err != nil {
 				return
 			}
-			go func() { _ = agent.ServeAgent(hardwareKey{agent.NewKeyring(), private}, c) }() // it ends with the connection
+			go func() { _ = agent.ServeAgent(hardwareKey{agent.NewKeyring(), private, 1}, c) }() // it ends with the connection
 		}
 	}()
 	key := f.signers(ssh.Config{AgentSocket: f.path("agent")})[0]
 	public := strings.TrimSpace(string(gossh.MarshalAuthorizedKey(key.PublicKey())))
 	f.both(keyType, "alice@example.com "+public, key)
+
+	untouched, err := Sign(hash, untouchedKey{key, hardwareKey{private: private}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := f.check("alice@example.com "+public, untouched)[0]; !strings.Contains(got.Problem, "no-touch-required") {
+		t.Errorf("without a touch: got %+v", got)
+	}
 
 	// Its files, as ssh-keygen has made them, only name the key.
 	f.write("id_sk.pub", public+"\n")
