@@ -15,7 +15,7 @@ variable "node" {
 variable "to_controller" {
   type        = bool
   default     = false
-  description = "Save the snapshot to the machine that etcdplay runs on. Otherwise it stays on the member's host."
+  description = "Save the snapshot to the machine that etcdplay runs on; backup_dir is then a directory there. Otherwise it stays on the member's host."
 }
 
 variable "backup_dir" {
