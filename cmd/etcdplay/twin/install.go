@@ -64,6 +64,9 @@ func (c *Cluster) install(s *sandbox.Sandbox) error {
 			return err
 		}
 	}
+	if err := c.installTokenKeys(s); err != nil {
+		return err
+	}
 	if err := here.installClient(s); err != nil {
 		return err
 	}

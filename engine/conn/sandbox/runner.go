@@ -46,13 +46,23 @@ mapped() {
   esac
 }
 
+root=$(printf %s "$SANDBOX_ROOT" | sed 's/[\\&#]/\\&/g')
+keys="s#(,(pub|priv)-key=)/#\1$root/#g" # in a value of auth-token
+
+# keyed prints such a value with the paths of its keys mapped.
+keyed() {
+  case $1 in
+    *"$box"/*) printf %s "$1" ;;
+    *) printf %s "$1" | sed -E "$keys" ;;
+  esac
+}
+
 # copied prints the path of a copy of a configuration file, whose own paths are below the root directory, too.
 # It is in no host's directory: whoever reads the host finds only the original.
 copied() {
   case $1 in "$box"/configuration-of-*) printf %s "$1"; return ;; esac
-  root=$(printf %s "$SANDBOX_ROOT" | sed 's/[\\&#]/\\&/g')
   copy=$box/configuration-of-${SANDBOX_ROOT##*/}.yml
-  sed -E "s#^([[:space:]]*[a-z-]+-(dir|file): *[\"']?)/#\1$root/#" "$(mapped "$1")" >"$copy"
+  sed -E "s#^([[:space:]]*[a-z-]+-(dir|file): *[\"']?)/#\1$root/#; $keys" "$(mapped "$1")" >"$copy"
   if [ -f "$first" ]; then
     sed -i -E "/^[\"']?(initial-cluster(-state|-token)?|discovery[a-z-]*)[\"']?:/d" "$copy"
     printf "\ninitial-cluster: '%s'\ninitial-cluster-token: '%s'\ninitial-cluster-state: new\n" "$initial_cluster" "$token" >>"$copy"
@@ -73,6 +83,7 @@ for name in DATA_DIR WAL_DIR CERT_FILE KEY_FILE TRUSTED_CA_FILE PEER_CERT_FILE P
   eval "value=\${ETCD_$name:-}"
   case $value in /*) export "ETCD_$name=$(mapped "$value")" ;; esac
 done
+[ -z "$ETCD_AUTH_TOKEN" ] || ETCD_AUTH_TOKEN=$(keyed "$ETCD_AUTH_TOKEN")
 [ -z "$ETCD_CONFIG_FILE" ] || ETCD_CONFIG_FILE=$(copied "$ETCD_CONFIG_FILE")
 
 previous=
@@ -87,6 +98,7 @@ for arg do
   fi
   case $previous$arg in
     --config-file=/* | -config-file=/*) arg=${arg%%=*}=$(copied "${arg#*=}") ;;
+    *jwt,*-key=/*) arg=$(keyed "$arg") ;;
     --data-dir=/* | -data-dir=/* | --wal-dir=/* | -wal-dir=/* | -*-file=/* | \
       -*-cacert=/* | -*-cert=/* | -*-key=/*) arg=${arg%%=*}=$(mapped "${arg#*=}") ;;
     'config '/*) arg=$(copied "$arg") ;;
