@@ -55,6 +55,11 @@ func Types() []*engine.Type {
 // DataOf reads which member and cluster the data directory on the look's host belongs to.
 func DataOf(ctx context.Context, l engine.Look) (world.Data, error) { return systemd.DataOf(ctx, l) }
 
+// HasSimpleTokens is for runs.Env.SimpleTokens.
+func HasSimpleTokens(ctx context.Context, l engine.Look, c world.Cluster) bool {
+	return etcd.HasSimpleTokens(ctx, l, c)
+}
+
 // Survey reads the state of the cluster, over the API that the inventory names.
 func Survey(ctx context.Context, l engine.Look, endpoints []string) world.Cluster {
 	if l.Cluster.API == 2 {

@@ -131,6 +131,11 @@ var traps = []Trap{
 		Cure: "Give all clients the client URLs.",
 	},
 	{
+		Code: "gateway-errors", Step: "3.6", Source: "https://github.com/etcd-io/etcd/issues/21100",
+		What: "Errors of the JSON gateway (/v3/…) have another form. Clients that use it, such as Patroni 3.0, may then not notice that they have to log in again.",
+		Cure: "Update these clients first.",
+	},
+	{
 		Code: "too-old-for-3.7", Step: "3.7", LeaveFrom: "3.6.11", Source: docs + "v3.7/upgrades/upgrade_3_7/",
 		What: "Members of an older 3.6 may not work together with those of 3.7.",
 	},

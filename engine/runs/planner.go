@@ -97,6 +97,7 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 	if err := m.planHooks(ctx); err != nil {
 		return nil, err
 	}
+	m.warnOfLogouts(ctx)
 	m.countEntries()
 	return m.plan, nil
 }

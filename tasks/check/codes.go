@@ -73,6 +73,7 @@ var codes = []Code{
 	{"leader-changes", "The leader changes often. Writes pause during each election.", "etcdHighNumberOfLeaderChanges"},
 	{"version-blocks-upgrade", "A release of etcd has a known fault that shows when it is updated to the next minor release. A patch release mends it.", ""},
 	{"database-fragmented", "Most of a database file is unused. Only a defragmentation returns that to the disk.", "etcdDatabaseHighFragmentationRatio"},
+	{"simple-tokens", "Authentication is on, with etcd's default tokens. A member forgets them when it restarts, and its clients have to log in again.", ""},
 	{"even-voters", "With an even number of voters, the cluster tolerates no more failures than with one voter less.", ""},
 	{"not-in-inventory", "A member belongs to no host of the inventory, so playbooks do not look after it.", ""},
 	{"not-a-member", "The inventory lists a host as a member that is none, as after a removal by hand. Playbooks may expect a member there.", ""},

@@ -61,6 +61,7 @@ func Judge(f Facts) Report {
 		j.judgeSpeed()
 		j.judgeClocks()
 		j.judgeBackups()
+		j.judgeTokens()
 	}
 	j.judgeDataDirs()
 	j.judgeRuns()

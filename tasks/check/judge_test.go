@@ -76,6 +76,11 @@ func TestJudge(t *testing.T) {
 	}{
 		"healthy":             {change: func(*Facts) {}, verdict: "etcd prod is healthy: 3 of 3 members serve, 1 may fail."},
 		"healthy, only a URL": {change: func(f *Facts) { f.hostless(); f.Client.Name = "" }, verdict: "etcd is healthy: 3 of 3 members serve, 1 may fail."},
+		"simple tokens": {
+			change: func(f *Facts) { f.SimpleTokens = true },
+			want:   "note simple-tokens cluster", cause: "each restart of a member logs clients out", verdict: "etcd prod is healthy: 3 of 3 members serve, 1 may fail.",
+			command: `openssl genrsa -out jwt.key 2048 ; etcdplay run enable-jwt --var key="$PWD"/jwt.key --var ttl=87600h`,
+		},
 		"silent": {
 			change: func(f *Facts) {
 				f.Cluster, f.Members, f.Hosts = world.Cluster{Why: "no endpoint answers"}, nil, nil

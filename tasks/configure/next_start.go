@@ -35,6 +35,11 @@ func ReadNextStart(ctx context.Context, r conn.Reader, start etcdunit.Start, pid
 		n.ProgramFails = len(n.Problems) > 0 && whyNotExecutable(ctx, r, start.Program()) != ""
 		return n, err
 	}
+	if pid != 0 {
+		if n.Problems = findMissingKeys(ctx, r, start); len(n.Problems) > 0 {
+			return n, nil
+		}
+	}
 	version, source, askErr := start.Version(ctx, r, nil)
 	n.Version = version
 	if n.Changes, err = start.Changes(ctx, r, pid); err != nil {
@@ -65,6 +70,20 @@ func ReadNextStart(ctx context.Context, r conn.Reader, start etcdunit.Start, pid
 	}
 	n.Problems, err = findUnusable(ctx, r, start, version, changed, len(n.Files) == 0)
 	return n, err
+}
+
+// findMissingKeys returns a problem for each key for JWTs that the settings name and the host lacks.
+func findMissingKeys(ctx context.Context, r conn.Reader, start etcdunit.Start) (problems []string) {
+	tokens, _ := start.Setting("auth-token")
+	for _, file := range filesIn("auth-token", tokens.Value) {
+		if file = start.HostPath(file); !path.IsAbs(file) {
+			continue
+		}
+		if _, err := r.Stat(ctx, file); errors.Is(err, fs.ErrNotExist) {
+			problems = append(problems, fmt.Sprintf("%s does not exist, the key for JWTs that all members need (auth-token in %s)", file, tokens.At))
+		}
+	}
+	return problems
 }
 
 // whyNotExecutable says why nobody can run a program; "" if somebody can, or if that is not known.

@@ -166,6 +166,7 @@ func (a args) observeSettings(ctx context.Context, l engine.Look, c *etcdunit.Co
 // files of a model, it may still have another release of etcd, or another unit of a package.
 func findObstacles(ctx context.Context, l engine.Look, m model, copied bool, start etcdunit.Start) ([]string, error) {
 	reasons, err := start.FindObstacles(ctx, l.Host)
+	reasons = append(reasons, findMissingKeys(ctx, l.Host, start)...)
 	if err != nil || len(reasons) > 0 || !copied {
 		return reasons, err
 	}

@@ -94,6 +94,10 @@ func observeDeclared[A declaration[S], S any](ctx context.Context, l engine.Look
 		s, err = a.read(c)
 		return err
 	})
+	if logins, ok := any(&s).(interface{ noteToken(string) }); ok {
+		token, _ := acc.sharedToken.read()
+		logins.noteToken(token)
+	}
 	return s, err
 }
 
@@ -116,6 +120,9 @@ func planDeclared[A declaration[S], S any](p engine.Planning, a A, s S) (engine.
 		planned = engine.Planned{Summary: fmt.Sprintf("%s %s: as declared", kind, name)}
 	default:
 		planned.Summary = fmt.Sprintf("%s %s: %s", kind, name, describeEdits(edits))
+	}
+	if logins, ok := any(s).(interface{ describeLogouts() []engine.Detail }); ok && planned.Needed {
+		planned.Details = logins.describeLogouts()
 	}
 	return planned, declaredResults{planned.Needed}
 }

@@ -22,6 +22,7 @@ type Examination struct {
 	// Certificates is what is shown at the endpoints and at the members' peer URLs in the inventory, if
 	// the members are not known. Else each member has its own.
 	Certificates []Certificate
+	SimpleTokens bool // see HasSimpleTokens
 }
 
 // MemberFacts is what a member says of itself, beside its state in the survey. A value
@@ -99,6 +100,7 @@ func Examine(ctx context.Context, l engine.Look, endpoints []string, compare boo
 	for i, m := range e.Cluster.Members {
 		all.Go(func() { e.Members[i] = a.examineMember(ctx, m) })
 	}
+	all.Go(func() { e.SimpleTokens = HasSimpleTokens(ctx, l, e.Cluster) })
 	if compare || corrupt {
 		all.Go(func() { e.Data = a.compareData(ctx, e.Cluster) })
 	} else {

@@ -48,6 +48,7 @@ type roleArgs struct {
 }
 
 type roleState struct {
+	jwtLogins
 	Exists      bool         `json:"exists"`
 	Permissions []permission `json:"-"` // keys need not be text
 }

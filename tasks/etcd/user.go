@@ -51,6 +51,7 @@ type userArgs struct {
 }
 
 type userState struct {
+	jwtLogins
 	Exists  bool     `json:"exists"`
 	Roles   []string `json:"roles"`
 	Missing []string `json:"missing"` // the declared roles that do not exist

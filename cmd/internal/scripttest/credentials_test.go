@@ -92,7 +92,7 @@ var securedClusters = map[string]secured{
 
 // withoutCredentials are the playbooks that speak to no cluster of the inventory, and those
 // that want the ID of a member, which a test learns only from the cluster. The others call them.
-var withoutCredentials = []string{"change-address-member", "clear-package", "defrag-member", "leave-member", "schedule"}
+var withoutCredentials = []string{"change-address-member", "clear-package", "defrag-member", "enable-jwt", "leave-member", "schedule"}
 
 // TestUnusableCredentials runs every shipped playbook with credentials that are
 // wrong or cannot be read: each run ends before it changes anything, and names the

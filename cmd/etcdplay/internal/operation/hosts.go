@@ -29,6 +29,8 @@ func (b *Binding) Env() runs.Env {
 		Kept:     &b.Hosts.Kept,
 		Emit:     func(runs.Event) {},
 		Now:      time.Now,
+
+		SimpleTokens: tasks.HasSimpleTokens,
 	}
 }
 

@@ -1,0 +1,26 @@
+package check
+
+import (
+	"slices"
+	"strings"
+)
+
+// judgeTokens is for authentication with etcd's default tokens.
+func (j *judge) judgeTokens() {
+	if !j.SimpleTokens {
+		return
+	}
+	const cause = "etcd has authentication with simple tokens, so each restart of a member logs clients out. Patroni can demote PostgreSQL then."
+	if i := slices.IndexFunc(j.Hosts, func(h HostFacts) bool { return h.Manager != "" }); i >= 0 {
+		j.add(Note, "simple-tokens", wholeCluster, cause, "Change to JWTs, which stay valid: set etcd's auth-token in the configuration of "+j.Hosts[i].Manager+".")
+		return
+	}
+	// The playbook needs an absolute path, which the shell has to make.
+	enable := strings.Replace(j.upkeep("enable-jwt", "key=jwt.key", "ttl=87600h").Command, "key=jwt.key", `key="$PWD"/jwt.key`, 1)
+	commands := []string{command("openssl", "genrsa", "-out", "jwt.key", "2048"), enable}
+	if !j.inventory() {
+		commands = slices.Insert(commands, 0, j.initCommand())
+	}
+	j.add(Note, "simple-tokens", wholeCluster, cause, "Change to JWTs, which stay valid. That restarts each member once."+j.pause()+
+		" From then on, a change of users or roles logs clients out, and Patroni before 3.2 needs a restart after it.", commands...)
+}
