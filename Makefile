@@ -29,7 +29,7 @@ TESTS      = $(GOTESTSUM) --format testname --format-hide-empty-pkg --hide-summa
 
 GOFILES  := $(shell git ls-files '*.go' 2>/dev/null)
 
-.PHONY: build dist quick test matrix truth drill fleet-test bench-fleet how-long demo check check-code check-races fuzz bench vuln etcds lab lab-down lab-test bench-lab clean
+.PHONY: build dist quick test matrix truth drill fleet-test bench-fleet how-long demo check check-code check-races fuzz bench vuln etcds lab lab-down lab-test patroni-test bench-lab clean
 
 build: ## the programs bin/etcdplay and bin/etcdplay-fleet, as they are released
 	$(GO) run ./cmd/dist -version $(VERSION) -program bin/etcdplay
@@ -84,6 +84,10 @@ lab-test: etcds $(GOTESTSUM) $(VERSITYGW) $(LAB)/rootfs/.complete ## real hosts:
 	$(FORGET)
 	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_LAB=$(LAB) ETCDPLAY_VERSITYGW=$(VERSITYGW) $(TESTS) --rerun-fails-run-root-test --packages ./cmd/internal/labtest -- -vet=off -count=1 -timeout $(TIMEOUT) -parallel 5
 
+patroni-test: etcds $(LAB)/rootfs/.complete ## what each job does to Debian's Patroni and PostgreSQL: the figures of docs/patroni.md; needs root
+	testdata/lab/layer.sh $(LAB)/rootfs $(LAB)/patroni patroni python3-etcd postgresql
+	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_LAB=$(LAB) ETCDPLAY_LAB_PATRONI=$(LAB)/patroni $(GO) test -vet=off -count=1 -v -timeout 60m -parallel 3 -run TestPatroni ./cmd/internal/labtest
+
 lab: build etcds $(LAB)/rootfs/.complete ## boot a lab of LAB_HOSTS hosts with etcd LAB_ETCD to try things in
 	@test ! -e $(LAB)/up || { echo "it is up already; make lab-down ends it"; exit 1; }
 	testdata/lab/lab.sh up $(LAB)/up $(LAB)/rootfs $(ETCDS)/$(LAB_ETCD) $(LAB_HOSTS)
@@ -127,7 +131,7 @@ bench: build etcds $(VERSITYGW) $(RCLONE) ## Go benchmarks
 	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_VERSITYGW=$(VERSITYGW) ETCDPLAY_RCLONE=$(RCLONE) $(GO) test -run '^$$' -bench . -benchmem ./...
 
 bench-lab: build etcds $(VERSITYGW) $(RCLONE) $(LAB)/rootfs/.complete ## beside bash, Ansible and bare Go on real hosts: writes docs/benchmarks.md; needs root
-	cmd/internal/labbench/rootfs.sh $(LAB)/rootfs $(LAB)/python
+	testdata/lab/layer.sh $(LAB)/rootfs $(LAB)/python python3
 	$(GO) build -trimpath -o bin/bench-bare ./cmd/internal/labbench/bare
 	$(GO) build -trimpath -o bin/bench-lab ./cmd/internal/labbench
 	ETCDPLAY_VERSITYGW=$(VERSITYGW) ETCDPLAY_RCLONE=$(RCLONE) bin/bench-lab -rootfs $(LAB)/python:$(LAB)/rootfs -etcd $(ETCDS)/$(LAB_ETCD) $(FLAGS)

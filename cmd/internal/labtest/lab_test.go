@@ -141,7 +141,8 @@ func newFreshLab(t *testing.T, version string, hosts int) *lab {
 	return bootLab(t, version, hosts, false)
 }
 
-func bootLab(t *testing.T, version string, hosts int, program bool) *lab {
+// bootLab lays layers, made by testdata/lab/layer.sh, over the file system of the hosts.
+func bootLab(t *testing.T, version string, hosts int, program bool, layers ...string) *lab {
 	t.Helper()
 	root := os.Getenv("ETCDPLAY_LAB")
 	switch {
@@ -173,7 +174,7 @@ func bootLab(t *testing.T, version string, hosts int, program bool) *lab {
 			t.Errorf("the lab does not go down: %v\n%s", err, out)
 		}
 	})
-	system := filepath.Join(root, "rootfs")
+	system := strings.Join(append(layers, filepath.Join(root, "rootfs")), ":")
 	if program {
 		installed.once.Do(func() { installed.err = installProgram(l.exe, root) })
 		if installed.err != nil {
@@ -273,7 +274,10 @@ func (l *lab) try(host int, args ...string) (string, error) {
 	cmd.Stderr = &errs
 	cmd.Env = append(os.Environ(), "ETCDCTL_API=3")
 	if l.pki != "" {
-		cmd.Env = append(cmd.Env, "ETCDCTL_CACERT="+l.pki+"/ca.pem", "ETCDCTL_CERT="+l.pki+"/client.pem", "ETCDCTL_KEY="+l.pki+"/client-key.pem", "ETCDCTL_USER=root:"+labPassword)
+		cmd.Env = append(cmd.Env, "ETCDCTL_CACERT="+l.pki+"/ca.pem", "ETCDCTL_CERT="+l.pki+"/client.pem", "ETCDCTL_KEY="+l.pki+"/client-key.pem")
+	}
+	if l.pki != "" || l.locked {
+		cmd.Env = append(cmd.Env, "ETCDCTL_USER=root:"+labPassword)
 	}
 	out, err := cmd.Output()
 	if err != nil {

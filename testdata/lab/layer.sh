@@ -1,9 +1,10 @@
 #!/bin/bash
-# Makes the layer $2 over the root file system $1 of the lab: python3, which
-# Ansible needs on the hosts. Once; the hosts of the benchmark use both.
+# layer.sh ROOTFS LAYER PACKAGE… installs Debian's packages into the folder LAYER,
+# once. Hosts that need them boot from LAYER:ROOTFS. No service is started.
 set -euo pipefail
 base=$(realpath "$1") layer=$2
-made=$(cat "$0" "$base/.complete" | sha256sum)
+shift 2
+made=$(cat "$0" "$base/.complete" - <<<"$*" | sha256sum)
 [ "$(cat "$layer/.complete" 2>/dev/null)" = "$made" ] && exit 0
 rm -rf "$layer"
 mkdir -p "$layer"
@@ -14,9 +15,10 @@ trap 'umount "$work/root" 2>/dev/null || true; rm -rf "$work"' EXIT
 mkdir -p "$work/root" "$work/work" "$work/debs/partial"
 apt-get install -qq --yes --no-install-recommends --download-only \
 	-o Dir::State::status="$base/var/lib/dpkg/status" -o Dir::Cache::archives="$work/debs" -o APT::Sandbox::User=root -o Debug::NoLocking=1 \
-	python3 >/dev/null
+	"$@" >/dev/null
 mount -t overlay overlay -o "lowerdir=$base,upperdir=$layer,workdir=$work/work" "$work/root"
 cp "$work"/debs/*.deb "$work/root/tmp/"
+printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$work/root/usr/sbin/policy-rc.d"
 DEBIAN_FRONTEND=noninteractive chroot "$work/root" sh -c 'dpkg --unpack --force-depends /tmp/*.deb && dpkg --configure -a' >"$work/log" 2>&1 || { cat "$work/log" >&2; exit 1; }
-rm -f "$work"/root/tmp/*.deb
+rm -f "$work"/root/tmp/*.deb "$work/root/usr/sbin/policy-rc.d"
 echo "$made" >"$work/root/.complete"
