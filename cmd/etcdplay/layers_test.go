@@ -80,7 +80,7 @@ var layers = []layer{
 	{path: inner + "exit", ours: libraries},
 	{path: inner + "server", ours: libraries},
 	{path: inner + "report", ours: andLibraries("exit"), others: []string{"github.com/zclconf/go-cty"}},
-	{path: inner + "site", ours: andLibraries("exit"), others: []string{"golang.org/x/mod", "golang.org/x/sys"}},
+	{path: inner + "site", ours: andLibraries("exit"), others: []string{"github.com/zclconf/go-cty", "golang.org/x/mod", "golang.org/x/sys"}},
 	{path: inner + "operation", ours: andLibraries("exit", "report", "site"), others: []string{"github.com/zclconf/go-cty", "golang.org/x/crypto/ssh"}},
 	{path: "cmd/etcdplay/play", ours: andLibraries("exit", "report", "site", "operation", "server"), others: []string{"github.com/zclconf/go-cty"}},
 	{path: inner + "console", ours: andLibraries("exit", "report", "site", "operation"), any: true},
