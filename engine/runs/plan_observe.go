@@ -154,7 +154,9 @@ func (w *planWalk) failLook(t *engine.Task, e *Entry, err error) error {
 // stopLook stops the plan at an entry whose state cannot be read.
 func (w *planWalk) stopLook(t *engine.Task, e *Entry, err error) error {
 	switch {
-	case errors.Is(err, conn.ErrRefused) && e.Host != "":
+	case e.Host == localhost && errors.Is(err, conn.ErrUnreachable): // it is what the task connects to, such as a storage
+		return w.stopPlan(err, taskFinding(t, codeUnreachable, "Unreachable", sentence(err.Error()), e.Address, nil))
+	case errors.Is(err, conn.ErrRefused) && e.Host != "" && e.Host != localhost:
 		return w.stopPlan(err, taskFinding(t, codeUnreachable, cannotConnect, fmt.Sprintf("Cannot connect to host %s: %s.", e.Host, oneLine(err.Error())), e.Address, t.On))
 	case errors.Is(err, conn.ErrRefused):
 		return w.stopPlan(err, taskFinding(t, codeUnreachable, refusalSummary(err), sentence(err.Error()), e.Address, nil))

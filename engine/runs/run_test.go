@@ -277,6 +277,22 @@ func TestNoNewHostAfterFailure(t *testing.T) {
 	want(t, "effects", b.effects("a", "b", "c", "d"), "a=1 b=1 c=1 d=1")
 }
 
+// What a task on this machine cannot reach, such as a storage, is not blamed on this machine.
+func TestPlanDoesNotBlameLocalhost(t *testing.T) {
+	for _, why := range []error{conn.ErrUnreachable, conn.ErrRefused} {
+		b := newBench(t)
+		b.env.Host = func(context.Context, engine.HostSpec) (conn.Host, error) { return nil, fmt.Errorf("bucket b: %w", why) }
+		only := b.add("only", "only")
+		only.On = onHost(localhost)
+		p := b.program(&engine.Phase{Name: "only", Tasks: []*engine.Task{only}})
+		p.Hosts = append(p.Hosts, engine.HostSpec{Name: localhost})
+		plan, err := MakePlan(t.Context(), p, b.env)
+		if err != nil || plan.ExitCode() != ExitUnreachable || !strings.HasPrefix(plan.Failed[0].Detail, "Bucket b") {
+			t.Errorf("got %v, %v", plan.Failed, err)
+		}
+	}
+}
+
 // A host that does not answer, or does not let in, is named; the first with what
 // its task is for.
 func TestPlanNamesTheHost(t *testing.T) {
