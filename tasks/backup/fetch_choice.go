@@ -89,17 +89,24 @@ func chooseNamed(all []Backup, name string) (c choice, err error) {
 	why := fmt.Sprintf("there is no backup %q", name)
 	if strings.ContainsAny(name, "/.") {
 		why += "; for a snapshot in a file, give its absolute path"
+	} else if !engine.IsRunID(name) {
+		why += "; a time is written with its zone, such as 2026-12-24T02:00Z"
 	}
 	return c, fmt.Errorf("%w: %s", errNoBackup, why)
 }
 
-// parseTime reads a time, or a day, which stands for its last moment in UTC.
+// parseTime reads a time in one of the forms that etcdplay prints. A minute, and a day in UTC, stand for
+// their last second. A time needs its zone: to guess it could choose a backup from after the damage.
 func parseTime(text string) (until time.Time, ok bool) {
-	if t, err := time.Parse(time.RFC3339, text); err == nil {
-		return t, true
+	text = strings.Replace(strings.Replace(strings.TrimSpace(text), " UTC", "Z", 1), " ", "T", 1)
+	for layout, length := range map[string]time.Duration{
+		time.RFC3339: time.Second, engine.IDTime: time.Second, "2006-01-02T15:04Z07:00": time.Minute, time.DateOnly: 24 * time.Hour,
+	} {
+		if t, err := time.Parse(layout, text); err == nil {
+			return t.Add(length - time.Second), true
+		}
 	}
-	t, err := time.Parse(time.DateOnly, text)
-	return t.AddDate(0, 0, 1).Add(-time.Second), err == nil
+	return time.Time{}, false
 }
 
 func showTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
