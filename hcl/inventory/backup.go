@@ -51,7 +51,7 @@ func s3Fields() []field {
 		{name: "path_style", ty: cty.Bool, def: "as the storage needs it", doc: "Whether the name of the bucket is in the path of URLs, and not in their host name."},
 		{name: "ca_file", ty: cty.String, check: checkLocalPath, def: "the CA certificates of the system", doc: "The CA certificates that etcdplay verifies the storage with."},
 		{name: "credentials_file", ty: cty.String, check: checkLocalPath, def: "the variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; without them, ~/.aws/credentials", doc: "The file with the access keys, in the format of AWS."},
-		{name: "profile", ty: cty.String, check: checkWord, def: "that in AWS_PROFILE; else default", doc: "The profile in that file."},
+		{name: "profile", ty: cty.String, check: checkWord, def: "that in AWS_PROFILE; else default", doc: "The profile in that file. With it, the variables with access keys are not used."},
 		{name: "credentials_command", ty: cty.List(cty.String), def: "none", doc: "A command that prints the access keys, with its arguments. It prints JSON like the credential_process of AWS, and is run without a shell."},
 	}
 }

@@ -190,7 +190,7 @@ func (d *directory) explain(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, syscall.ENOSPC) || strings.Contains(err.Error(), "No space left"):
-		remedy = "; free some space, or keep fewer backups"
+		remedy = "; " + adviseOnSpace()
 	case errors.Is(err, fs.ErrPermission):
 		remedy = "; give the user that etcdplay has there the permission to read and write this directory"
 	}

@@ -34,6 +34,10 @@ type bucket struct {
 	// it has, and to move a file.
 	askFor, moveFor time.Duration
 	silence         time.Duration // how long a connection may transfer nothing
+
+	busyUntil atomic.Int64 // the time in the storage's last Retry-After, in Unix nanoseconds
+	// withoutSums is set once the storage has refused the headers x-amz-checksum-*.
+	withoutSums atomic.Bool
 }
 
 const (
@@ -72,7 +76,7 @@ func openBucket(l engine.Look, p engine.BackupPlace) (*bucket, error) {
 		}
 	}
 	core, err := minio.NewCore(endpoint.Host, &minio.Options{
-		Creds: b.login, Secure: endpoint.Scheme == "https", Transport: b.http, Region: p.S3.Region, BucketLookup: style,
+		Creds: b.login, Secure: endpoint.Scheme == "https", Transport: b, Region: p.S3.Region, BucketLookup: style,
 		MaxRetries: 1, // retry does that
 	})
 	if err != nil {
@@ -225,14 +229,15 @@ func (b *bucket) Remove(ctx context.Context, name string) error {
 	}))
 }
 
-// abort removes the parts of unfinished uploads of an object.
+// abort removes the parts of unfinished uploads of an object, as far as the storage allows that.
 func (b *bucket) abort(ctx context.Context, key string) error {
 	uploads, err := b.uploads(ctx, key)
 	for _, u := range uploads {
 		if u.Key != key {
 			continue
 		}
-		if e := b.client.AbortMultipartUpload(ctx, b.place.S3.Bucket, key, u.UploadID); e != nil && minio.ToErrorResponse(e).Code != minio.NoSuchUpload {
+		e := b.client.AbortMultipartUpload(ctx, b.place.S3.Bucket, key, u.UploadID)
+		if code := answerOf(e).Code; code != minio.NoSuchUpload && code != minio.AccessDenied {
 			err = errors.Join(err, e)
 		}
 	}

@@ -71,8 +71,6 @@ func (b *bucket) adviseOn(err error) (remedy string, kind error) {
 		return "the storage does not know the access key from " + describeLogin(b.place.S3), conn.ErrRefused
 	case minio.SignatureDoesNotMatch:
 		return "the secret key from " + describeLogin(b.place.S3) + " does not belong to the access key", conn.ErrRefused
-	case "ExpiredToken":
-		return "renew the credentials from " + describeLogin(b.place.S3), conn.ErrRefused
 	case minio.RequestTimeTooSkewed:
 		return "correct the clock of this machine", conn.ErrRefused
 	case minio.AuthorizationHeaderMalformed, minio.InvalidRegion, "PermanentRedirect", "TemporaryRedirect", "IllegalLocationConstraintException":
@@ -81,14 +79,16 @@ func (b *bucket) adviseOn(err error) (remedy string, kind error) {
 		}
 		return "correct the region", nil
 	case "InsufficientStorage", "QuotaExceeded", "XMinioStorageFull", "XMinioAdminBucketQuotaExceeded":
-		return "the storage has no space left: free some, or keep fewer backups", nil
+		return "the storage has no space left; " + adviseOnSpace() + ". A bucket with versions also needs a rule that expires old ones", nil
 	}
 	switch {
+	case hasExpired(err):
+		return "the keys from " + describeLogin(b.place.S3) + " have expired: renew them, or name a program that prints new ones in credentials_command", conn.ErrRefused
 	case r.StatusCode == http.StatusInsufficientStorage:
-		return "the storage has no space left: free some, or keep fewer backups", nil
+		return "the storage has no space left; " + adviseOnSpace() + ". A bucket with versions also needs a rule that expires old ones", nil
 	case r.StatusCode == http.StatusForbidden || r.StatusCode == http.StatusUnauthorized:
 		return "the credentials from " + describeLogin(b.place.S3) +
-			" need permission to list the bucket and its unfinished uploads, and to read, write and delete the objects that begin with the prefix", conn.ErrRefused
+			" need permission to list the bucket (s3:ListBucket), and to read, write and delete the objects that begin with the prefix (s3:GetObject, s3:PutObject, s3:DeleteObject)", conn.ErrRefused
 	case isDamaged(err):
 		return "check the network and the disks of the storage", nil
 	case isTemporary(err) && r.StatusCode != 0:

@@ -30,16 +30,22 @@ func logIn(s *engine.S3) *credentials.Credentials {
 	switch {
 	case len(s.CredentialsCommand) > 0:
 		p = &loginCommand{argv: s.CredentialsCommand}
-	case s.CredentialsFile == "" && hasLoginVariables():
+	case usesVariables(s):
 		p = &credentials.EnvAWS{}
 	default: // without a name: the files of AWS
 		p = &loginFile{credentials.FileAWSCredentials{Filename: s.CredentialsFile, Profile: s.Profile}}
 	}
-	return credentials.New(&checkedLogin{Provider: p, from: describeLogin(s)})
+	remedy := "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or write credentials_file or credentials_command in the inventory"
+	if s.Profile != "" {
+		remedy = "put the keys into that profile, or correct profile in the inventory. A profile that assumes a role needs credentials_command"
+	}
+	return credentials.New(&checkedLogin{Provider: p, from: describeLogin(s), remedy: remedy})
 }
 
-func hasLoginVariables() bool {
-	return os.Getenv("AWS_ACCESS_KEY_ID") != "" || os.Getenv("AWS_SECRET_ACCESS_KEY") != ""
+// usesVariables reports whether the keys are those of the environment. What the inventory names comes first:
+// the variables of a shell may be those of another account.
+func usesVariables(s *engine.S3) bool {
+	return s.CredentialsFile == "" && s.Profile == "" && (os.Getenv("AWS_ACCESS_KEY_ID") != "" || os.Getenv("AWS_SECRET_ACCESS_KEY") != "")
 }
 
 // describeLogin says where the credentials come from.
@@ -53,7 +59,7 @@ func describeLogin(s *engine.S3) string {
 		return "the command " + s.CredentialsCommand[0]
 	case s.CredentialsFile != "":
 		return s.CredentialsFile + profile
-	case hasLoginVariables():
+	case usesVariables(s):
 		return "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
 	}
 	return "~/.aws/credentials" + profile
@@ -67,9 +73,9 @@ func (e *loginError) Error() string { return e.text }
 // checkedLogin refuses incomplete credentials, which would be taken as a wish to log in without any.
 type checkedLogin struct {
 	credentials.Provider
-	from  string
-	last  credentials.Value
-	known bool
+	from, remedy string
+	last         credentials.Value
+	known        bool
 }
 
 // IsExpired is true a minute early, since requests take time.
@@ -83,8 +89,7 @@ func (c *checkedLogin) RetrieveWithCredContext(cc *credentials.CredContext) (cre
 		err = errors.New("access key or secret key is missing")
 	}
 	if err != nil {
-		return credentials.Value{}, &loginError{fmt.Sprintf("no credentials from %s: %v; "+
-			"set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or write credentials_file or credentials_command in the inventory", c.from, err)}
+		return credentials.Value{}, &loginError{fmt.Sprintf("no credentials from %s: %v; %s", c.from, err, c.remedy)}
 	}
 	c.last, c.known = v, true
 	return v, nil

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
@@ -22,10 +23,11 @@ var errDamaged = errors.New("the data was changed on its way to the storage, or 
 const maxDamaged = 3
 
 // retry calls do again while the storage cannot be reached or says that it is busy, with longer and
-// longer pauses. It gives up when that has lasted for limit.
+// longer pauses. It gives up when that has lasted for limit. A storage that says how long to wait gets as
+// much time as for moving a file. Keys that have expired are read again, once.
 func (b *bucket) retry(ctx context.Context, limit time.Duration, do func(context.Context) error) error {
 	var since time.Time
-	pause, damaged, redirected := 200*time.Millisecond, 0, false
+	pause, damaged, redirected, renewed := 200*time.Millisecond, 0, false, false
 	for {
 		err := do(ctx)
 		switch {
@@ -35,6 +37,10 @@ func (b *bucket) retry(ctx context.Context, limit time.Duration, do func(context
 			return context.Cause(ctx)
 		case b.place.S3.Region == "" && answerOf(err).Region != "" && !redirected:
 			redirected = true // the client has noted the region in the answer
+			continue
+		case hasExpired(err) && !renewed:
+			renewed = true
+			b.login.Expire()
 			continue
 		case isDamaged(err):
 			if damaged++; damaged == maxDamaged {
@@ -46,18 +52,43 @@ func (b *bucket) retry(ctx context.Context, limit time.Duration, do func(context
 		if since.IsZero() {
 			since = time.Now()
 		}
-		if failing := time.Since(since); failing+pause > limit {
+		asked := max(0, time.Until(time.Unix(0, b.busyUntil.Load())))
+		if asked > 0 {
+			limit = max(limit, b.moveFor)
+		}
+		switch failing := time.Since(since); {
+		case asked > limit:
+			return fmt.Errorf("the storage asks to wait for %v: %w", asked.Round(time.Second), err)
+		case failing+asked+pause > limit:
 			return fmt.Errorf("after trying for %v: %w", failing.Round(time.Second), err)
 		}
-		if answerOf(err).Code == "ExpiredToken" {
-			b.login.Expire() // the next request gets a new one
-		}
 		b.say("waiting for %s: %s", describe(b.place), causeOf(err))
-		if !engine.Sleep(ctx, pause/2+rand.N(pause/2)) {
+		if !engine.Sleep(ctx, asked+pause/2+rand.N(pause/2)) {
 			return context.Cause(ctx)
 		}
 		pause = min(2*pause, 15*time.Second)
 	}
+}
+
+// RoundTrip sends a request, and notes the Retry-After of its answer, which the client does not pass on.
+func (b *bucket) RoundTrip(r *http.Request) (*http.Response, error) {
+	answer, err := b.http.RoundTrip(r)
+	if err != nil || answer.StatusCode < http.StatusBadRequest {
+		return answer, err
+	}
+	after := answer.Header.Get("Retry-After")
+	if seconds, err := strconv.ParseUint(after, 10, 31); err == nil {
+		b.busyUntil.Store(time.Now().Add(time.Duration(seconds) * time.Second).UnixNano())
+	} else if at, err := http.ParseTime(after); err == nil {
+		b.busyUntil.Store(at.UnixNano())
+	}
+	return answer, nil
+}
+
+// hasExpired reports whether the storage has refused short-lived keys.
+func hasExpired(err error) bool {
+	code := answerOf(err).Code
+	return code == "ExpiredToken" || code == "TokenRefreshRequired" || code == "InvalidTokenId"
 }
 
 // answerOf returns the error that the storage has answered, or a zero one.
@@ -83,7 +114,7 @@ func isTemporary(err error) bool {
 			!strings.Contains(err.Error(), "server gave HTTP response to HTTPS client")
 	}
 	switch r.Code {
-	case "SlowDown", "ServiceUnavailable", minio.InternalError, "RequestTimeout", minio.IncompleteBody, "OperationAborted", "ExpiredToken":
+	case "SlowDown", "ServiceUnavailable", minio.InternalError, "RequestTimeout", minio.IncompleteBody, "OperationAborted":
 		return true // perhaps in an answer whose status is 200 or 400
 	}
 	switch r.StatusCode {

@@ -32,7 +32,7 @@ const (
 var sha256Header = minio.ChecksumSHA256.KeyCapitalized()
 
 // Write sends a small file in one request, and a large one in parts. The storage compares each request
-// with the SHA-256 that was signed with it.
+// with the SHA-256 that was signed with it. One that refuses the headers x-amz-checksum-* gets Content-MD5.
 func (b *bucket) Write(ctx context.Context, name string, c Content) error {
 	if err := checkName(name); err != nil {
 		return b.explain(err)
@@ -40,13 +40,36 @@ func (b *bucket) Write(ctx context.Context, name string, c Content) error {
 	if c.Progress == nil {
 		c.Progress = func(int64) {}
 	}
+	write := b.writeWhole
 	if c.Size > smallestPart {
-		return b.explain(b.writeParts(ctx, b.key(name), c))
+		write = b.writeParts
 	}
-	return b.explain(b.writeWhole(ctx, b.key(name), c))
+	err := write(ctx, b.key(name), c)
+	if mayRefuseSums(err) && !b.withoutSums.Swap(true) {
+		if again := write(ctx, b.key(name), c); mayRefuseSums(again) {
+			b.withoutSums.Store(false) // they were not the cause
+		} else {
+			err = again
+		}
+	}
+	return b.explain(err)
 }
 
-func (b *bucket) writeWhole(ctx context.Context, key string, c Content) error {
+// mayRefuseSums reports whether the headers x-amz-checksum-* can be the cause of an error. Storages have no
+// common code for that.
+func mayRefuseSums(err error) bool {
+	status := answerOf(err).StatusCode
+	return (status == http.StatusBadRequest || status == http.StatusNotImplemented) && !isDamaged(err) && !isTemporary(err) && !hasExpired(err)
+}
+
+// sumMD5 returns the value of Content-MD5.
+func sumMD5(content *io.SectionReader) (string, error) {
+	h := md5.New()
+	_, err := io.Copy(h, io.NewSectionReader(content, 0, content.Size()))
+	return base64.StdEncoding.EncodeToString(h.Sum(nil)), err
+}
+
+func (b *bucket) writeWhole(ctx context.Context, key string, c Content) (err error) {
 	h := sha256.New()
 	if err := c.hash(h, 0, c.Size); err != nil {
 		return err
@@ -56,8 +79,15 @@ func (b *bucket) writeWhole(ctx context.Context, key string, c Content) error {
 	}
 	encoded := base64.StdEncoding.EncodeToString(h.Sum(nil))
 	options := minio.PutObjectOptions{UserMetadata: map[string]string{sha256Header: encoded}, DisableContentSha256: true}
-	err := b.retry(ctx, b.moveFor, func(ctx context.Context) error {
-		if _, err := b.client.PutObject(ctx, b.place.S3.Bucket, key, c.section(0, c.Size), c.Size, "", c.SHA256, options); err != nil {
+	contentMD5 := ""
+	if b.withoutSums.Load() {
+		options.UserMetadata = nil
+		if contentMD5, err = sumMD5(c.section(0, c.Size)); err != nil {
+			return err
+		}
+	}
+	err = b.retry(ctx, b.moveFor, func(ctx context.Context) error {
+		if _, err := b.client.PutObject(ctx, b.place.S3.Bucket, key, c.section(0, c.Size), c.Size, contentMD5, c.SHA256, options); err != nil {
 			return err
 		}
 		return b.checkStored(ctx, key, c.Size, encoded)
@@ -122,6 +152,11 @@ func (b *bucket) writeParts(ctx context.Context, key string, c Content) error {
 	if err := c.check(whole); err != nil {
 		return err
 	}
+	if b.withoutSums.Load() {
+		for i := range parts {
+			parts[i].ChecksumSHA256 = ""
+		}
+	}
 	return b.complete(ctx, key, id, parts, c.Size, base64.StdEncoding.EncodeToString(sums.Sum(nil)))
 }
 
@@ -158,9 +193,11 @@ func (b *bucket) begin(ctx context.Context, key string) (id string, have map[int
 	}
 	uploads = slices.DeleteFunc(uploads, func(u minio.ObjectMultipartInfo) bool { return u.Key != key })
 	if len(uploads) == 0 {
-		id, err = b.client.NewMultipartUpload(ctx, b.place.S3.Bucket, key, minio.PutObjectOptions{
-			UserMetadata: map[string]string{"X-Amz-Checksum-Algorithm": minio.ChecksumSHA256.String()},
-		})
+		var options minio.PutObjectOptions
+		if !b.withoutSums.Load() {
+			options.UserMetadata = map[string]string{"X-Amz-Checksum-Algorithm": minio.ChecksumSHA256.String()}
+		}
+		id, err = b.client.NewMultipartUpload(ctx, b.place.S3.Bucket, key, options)
 		return id, nil, err
 	}
 	id = slices.MaxFunc(uploads, func(a, b minio.ObjectMultipartInfo) int {
@@ -169,6 +206,9 @@ func (b *bucket) begin(ctx context.Context, key string) (id string, have map[int
 	have = map[int]minio.ObjectPart{}
 	for after := 0; ; {
 		page, err := b.client.ListObjectParts(ctx, b.place.S3.Bucket, key, id, after, 1000)
+		if answerOf(err).Code == minio.AccessDenied { // a permission of its own; all parts are sent again
+			return id, nil, nil
+		}
 		if err != nil {
 			return "", nil, err
 		}
@@ -192,13 +232,18 @@ func isSame(old minio.ObjectPart, sum string, content io.Reader) bool {
 	return err == nil && strings.Trim(old.ETag, `"`) == hex.EncodeToString(h.Sum(nil))
 }
 
-func (b *bucket) sendPart(ctx context.Context, key, id string, p *minio.CompletePart, sum string, content *io.SectionReader) error {
+func (b *bucket) sendPart(ctx context.Context, key, id string, p *minio.CompletePart, sum string, content *io.SectionReader) (err error) {
+	options := minio.PutObjectPartOptions{Sha256Hex: sum, CustomHeader: http.Header{sha256Header: {p.ChecksumSHA256}}, DisableContentSha256: true}
+	if b.withoutSums.Load() {
+		options.CustomHeader = nil
+		if options.Md5Base64, err = sumMD5(content); err != nil {
+			return err
+		}
+	}
 	return b.retry(ctx, b.moveFor, func(ctx context.Context) error {
 		// What a broken request still reads is not this reader.
 		body := io.NewSectionReader(content, 0, content.Size())
-		got, err := b.client.PutObjectPart(ctx, b.place.S3.Bucket, key, id, p.PartNumber, body, body.Size(), minio.PutObjectPartOptions{
-			Sha256Hex: sum, CustomHeader: http.Header{sha256Header: {p.ChecksumSHA256}}, DisableContentSha256: true,
-		})
+		got, err := b.client.PutObjectPart(ctx, b.place.S3.Bucket, key, id, p.PartNumber, body, body.Size(), options)
 		if err == nil && got.ChecksumSHA256 != "" && got.ChecksumSHA256 != p.ChecksumSHA256 {
 			err = errDamaged
 		}
@@ -232,12 +277,12 @@ func (b *bucket) complete(ctx context.Context, key, id string, parts []minio.Com
 // checkStored compares an object with what was sent, and removes it if it is damaged. Some storages
 // do not keep the sum.
 func (b *bucket) checkStored(ctx context.Context, key string, size int64, sum string) error {
-	o, err := b.client.StatObject(ctx, b.place.S3.Bucket, key, minio.StatObjectOptions{Checksum: true})
+	o, err := b.client.StatObject(ctx, b.place.S3.Bucket, key, minio.StatObjectOptions{Checksum: !b.withoutSums.Load()})
 	if err != nil {
 		return err
 	}
 	got, _, _ := strings.Cut(o.ChecksumSHA256, "-") // the number of parts may follow
-	if o.Size == size && (got == "" || got == sum) {
+	if o.Size == size && (got == "" || got == sum || b.withoutSums.Load()) {
 		return nil
 	}
 	err = fmt.Errorf("%w: it has %d bytes with checksum %q, expected %d bytes with %q", errDamaged, o.Size, got, size, sum)

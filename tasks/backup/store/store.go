@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn/local"
 )
 
@@ -113,6 +114,11 @@ func describe(p engine.BackupPlace) string {
 		where += " on " + p.Host
 	}
 	return fmt.Sprintf("backup place %q (%s)", p.Name, where)
+}
+
+// adviseOnSpace says what to do about a full place. A backup removes old ones only after it has stored its own.
+func adviseOnSpace() string {
+	return "free some space, or lower keep in the inventory and remove old backups with " + advice.Run("prune-backups")
 }
 
 // checkName returns an error if name does not have the form FOLDER/FILE. Names that begin with a dot

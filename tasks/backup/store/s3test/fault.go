@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httputil"
 	"regexp"
@@ -17,11 +18,15 @@ import (
 // others concern the body: that of the answer to a GET, else that of the request.
 type Fault struct {
 	Requests string // a regular expression for METHOD URI, such as "^PUT .*partNumber=2"; "" means all
+	Header   string // only requests with a header whose name begins so, such as X-Amz-Checksum
 	Skip     int    // that many are answered properly first
 	Times    int    // that many then have the fault; 0 means all
 
-	Status int    // the answer, such as 503
-	Code   string // in that answer, such as SlowDown; "" for the page of a web server
+	Status     int    // the answer, such as 503
+	Code       string // in that answer, such as SlowDown; "" for the page of a web server
+	RetryAfter string // in that answer
+
+	Replace [2]string // a text in the answer to a GET, and what it is replaced by
 
 	Break  int64 // closes the connection after that many bytes, if not 0
 	Change int64 // inverts that byte, which counts from 1
@@ -69,12 +74,15 @@ func (s *Server) Requests() []string {
 }
 
 // next returns the fault of a request, or nil.
-func (s *Server) next(request string) *Fault {
+func (s *Server) next(r *http.Request) *Fault {
+	request := r.Method + " " + r.URL.RequestURI()
+	headers := slices.Collect(maps.Keys(r.Header))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.requests = append(s.requests, request)
 	for i, f := range s.faults {
-		if !regexp.MustCompile(f.Requests).MatchString(request) {
+		if !regexp.MustCompile(f.Requests).MatchString(request) ||
+			!slices.ContainsFunc(headers, func(name string) bool { return strings.HasPrefix(name, f.Header) }) {
 			continue
 		}
 		if f.Skip > 0 {
@@ -93,7 +101,7 @@ func (s *Server) next(request string) *Fault {
 type faultKey struct{}
 
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, forward *httputil.ReverseProxy) {
-	f := s.next(r.Method + " " + r.URL.RequestURI())
+	f := s.next(r)
 	switch {
 	case f == nil:
 	case f.Status != 0:
@@ -103,6 +111,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, forward *httputil
 			kind, page = "text/html", fmt.Sprintf("<html><body><h1>%d %s</h1><hr>nginx</body></html>", f.Status, http.StatusText(f.Status))
 		}
 		w.Header().Set("Content-Type", kind)
+		if f.RetryAfter != "" {
+			w.Header().Set("Retry-After", f.RetryAfter)
+		}
 		w.WriteHeader(f.Status)
 		_, _ = io.WriteString(w, page) // nothing, for HEAD
 		return
@@ -115,9 +126,19 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, forward *httputil
 }
 
 func breakResponse(r *http.Response) error {
-	if f, ok := r.Request.Context().Value(faultKey{}).(*Fault); ok {
-		r.Body = &faulty{ReadCloser: r.Body, f: f}
+	f, ok := r.Request.Context().Value(faultKey{}).(*Fault)
+	if !ok {
+		return nil
 	}
+	if f.Replace[0] != "" {
+		text, err := io.ReadAll(r.Body)
+		if err := errors.Join(err, r.Body.Close()); err != nil {
+			return err
+		}
+		r.Header.Del("Content-Length")
+		r.Body = io.NopCloser(strings.NewReader(strings.ReplaceAll(string(text), f.Replace[0], f.Replace[1])))
+	}
+	r.Body = &faulty{ReadCloser: r.Body, f: f}
 	return nil
 }
 

@@ -18,6 +18,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -39,8 +40,10 @@ const (
 
 // Options says what kind of server is needed.
 type Options struct {
-	TLS    bool   // https, with a certificate for 127.0.0.1 and example.com
-	Domain string // also serves the bucket as BUCKET.DOMAIN
+	TLS      bool   // https, with a certificate for 127.0.0.1 and example.com
+	Domain   string // also serves the bucket as BUCKET.DOMAIN
+	Users    bool   // AddUser can be called
+	Versions bool   // versioning can be turned on
 }
 
 // Server is an S3 server.
@@ -102,8 +105,19 @@ func Start(o Options) (s *Server, err error) {
 	if o.Domain != "" {
 		args = append(args, "--virtual-domain", o.Domain)
 	}
+	backend := []string{"posix", "--sidecar", attributes}
+	users, versions := filepath.Join(folder, "users"), filepath.Join(folder, "versions")
+	if err := errors.Join(os.Mkdir(users, 0o700), os.Mkdir(versions, 0o700)); err != nil {
+		return s, err
+	}
+	if o.Users {
+		args = append(args, "--iam-dir", users)
+	}
+	if o.Versions {
+		backend = append(backend, "--versioning-dir", versions)
+	}
 	args = append([]string{"-c", `"$0" "$@" & read -r _; kill $!; wait`, os.Getenv(Variable)}, args...)
-	s.gateway = exec.Command("/bin/sh", append(args, "posix", "--sidecar", attributes, s.Dir)...)
+	s.gateway = exec.Command("/bin/sh", slices.Concat(args, backend, []string{s.Dir})...)
 	s.gateway.Env = append(os.Environ(), "ROOT_ACCESS_KEY="+AccessKey, "ROOT_SECRET_KEY="+SecretKey)
 	s.gateway.Stdout, s.gateway.Stderr = &s.output, &s.output
 	if s.alive, err = s.gateway.StdinPipe(); err != nil {
@@ -157,6 +171,16 @@ func (s *Server) startProxy(o Options, socket string) error {
 	s.proxy.StartTLS()
 	s.URL, s.CAFile = s.proxy.URL, filepath.Join(s.folder, "ca.pem")
 	return os.WriteFile(s.CAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.proxy.Certificate().Raw}), 0o600)
+}
+
+// AddUser adds a user who may do only what the bucket's policy allows. It needs a server without TLS.
+func (s *Server) AddUser(accessKey, secretKey string) error {
+	out, err := exec.Command(os.Getenv(Variable), "admin", "--access", AccessKey, "--secret", SecretKey, "--region", Region, "--endpoint-url", s.URL,
+		"create-user", "--access", accessKey, "--secret", secretKey, "--role", "user").CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("%w: %s", err, out)
+	}
+	return nil
 }
 
 // Close ends the server and removes its files.
