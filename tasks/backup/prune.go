@@ -55,8 +55,12 @@ type pruneState struct {
 // expired is a backup to delete.
 type expired struct {
 	Name  string    `json:"name"`
-	File  string    `json:"file"`
+	File  string    `json:"file"` // "" if its record cannot be read
 	Taken time.Time `json:"taken"`
+}
+
+func (x expired) detail() engine.Detail {
+	return engine.Detail{Name: x.Name, Value: "taken " + x.Taken.UTC().Format("2006-01-02 15:04Z")}
 }
 
 func (s pruneState) results() pruneResults {
@@ -163,7 +167,7 @@ func planPrune(p engine.Planning, a pruneArgs, s pruneState) (engine.Planned, pr
 		planned.Action = engine.Action{Do: "delete old backups in", Whom: a.Place}
 	}
 	for _, x := range s.Expired {
-		planned.Details = append(planned.Details, engine.Detail{Name: x.Name, Value: "taken " + x.Taken.UTC().Format("2006-01-02 15:04Z")})
+		planned.Details = append(planned.Details, x.detail())
 	}
 	for _, name := range s.Leftovers {
 		planned.Details = append(planned.Details, engine.Detail{Name: path.Base(name), Value: "has no record"})
@@ -171,9 +175,6 @@ func planPrune(p engine.Planning, a pruneArgs, s pruneState) (engine.Planned, pr
 	return planned, s.results()
 }
 
-// applyPrune deletes the oldest first, and of each the object first. An interruption between the two
-// leaves a record that the next attempt removes, and not an object that looks like a backup whose record
-// was lost.
 func applyPrune(ctx context.Context, h engine.Hands, a pruneArgs, s pruneState) (pruneResults, error) {
 	p, err := findPlace(h.Cluster, a.Place)
 	if err != nil {
@@ -187,21 +188,36 @@ func applyPrune(ctx context.Context, h engine.Hands, a pruneArgs, s pruneState) 
 		return pruneResults{}, engine.Definite(err)
 	}
 	defer w.Close()
-	folder := h.Cluster.Name
+	err = removeBackups(ctx, h, w, s.Expired)
+	if ctx.Err() != nil || errors.Is(err, conn.ErrUnreachable) {
+		return pruneResults{}, cmp.Or(err, ctx.Err())
+	}
+	return s.results(), errors.Join(err, removeLeftovers(ctx, w, h.Cluster.Name, a.Stored))
+}
+
+// removeBackups deletes the oldest first, and of each the object first. An interruption between the two
+// leaves a record that the next attempt removes, and not an object that looks like a backup whose record
+// was lost.
+func removeBackups(ctx context.Context, h engine.Hands, w store.Writer, old []expired) error {
 	var errs []error
-	for i, x := range slices.Backward(s.Expired) {
-		h.Say("deleting backup %s, %d of %d", x.Name, len(s.Expired)-i, len(s.Expired))
-		err := w.Remove(ctx, folder+"/"+x.File)
-		if err == nil {
-			err = w.Remove(ctx, recordName(folder, x.Name))
+	for i, x := range slices.Backward(old) {
+		h.Say("deleting backup %s, %d of %d", x.Name, len(old)-i, len(old))
+		files := []string{x.File, x.Name + ".json"}
+		if x.File == "" {
+			files = []string{x.Name + ".db.zst", x.Name + ".db.zst.age", x.Name + ".json"}
+		}
+		var err error
+		for _, file := range files {
+			if err == nil {
+				err = w.Remove(ctx, h.Cluster.Name+"/"+file)
+			}
+		}
+		if ctx.Err() != nil || errors.Is(err, conn.ErrUnreachable) {
+			return cmp.Or(err, ctx.Err())
 		}
 		errs = append(errs, err)
-		if ctx.Err() != nil || errors.Is(err, conn.ErrUnreachable) {
-			return pruneResults{}, cmp.Or(err, ctx.Err())
-		}
 	}
-	errs = append(errs, removeLeftovers(ctx, w, folder, a.Stored))
-	return s.results(), errors.Join(errs...)
+	return errors.Join(errs...)
 }
 
 func missingError(a pruneArgs) error {

@@ -22,6 +22,7 @@ func Types() []*engine.Type {
 		Begin(),
 		Store(),
 		Prune(),
+		Remove(),
 		Done(),
 		Fetch(),
 	}

@@ -58,6 +58,7 @@ var securedClusters = map[string]secured{
 			{"end-downgrade", nil, ""},
 			{"snapshot-v3", nil, ""},
 			{"backup", nil, "does not say where to keep backups"},
+			{"prune-backups", nil, "does not say where to keep backups"},
 			{"rolling-restart", nil, ""},
 			{"rolling-reboot", nil, ""},
 			{"reboot-member", []string{"--var", "member=demo-etcd-2"}, ""},

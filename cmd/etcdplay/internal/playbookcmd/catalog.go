@@ -25,6 +25,8 @@ var purposes = []purpose{
 	{"Upkeep", []job{
 		{name: "backup", summary: "store a tested snapshot where the inventory says", Example: `etcdplay run backup
 etcdplay schedule backup --at 02:30 --on etcd-1`},
+		{name: "prune-backups", summary: "remove backups without making a new one", Example: `etcdplay run prune-backups
+etcdplay run prune-backups --var earlier=cdf818194e3a8c32`},
 		{name: "snapshot-v3", summary: "take one snapshot, and test it", Example: `etcdplay run snapshot-v3
 etcdplay run snapshot-v3 --var to_controller=true --var backup_dir=/backup`},
 		{name: "defrag", summary: "return unused space of the databases to the disk", Example: `etcdplay run defrag

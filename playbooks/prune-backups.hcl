@@ -1,0 +1,77 @@
+playbook "prune-backups" {
+  language         = 1
+  required_version = ">= 0.1.0, < 2.0.0"
+  version          = "1.0.0"
+  description      = "Permanently remove backups without making a new one: those that keep in the inventory no longer asks for, those with certain names, or those from before a restore. The newest good one stays."
+}
+
+variable "places" {
+  type        = list(string)
+  default     = null
+  nullable    = true
+  description = "The names of the backup blocks in the inventory to remove backups from. Default: all."
+}
+
+variable "names" {
+  type        = list(string)
+  default     = []
+  description = "Remove the backups with these names, and none because of keep."
+
+  validation {
+    condition     = alltrue([for name in var.names : can(regex("^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}$", name))])
+    error_message = "Each has to be the whole name of a backup, as `etcdplay backups` shows it."
+  }
+}
+
+variable "earlier" {
+  type        = list(string)
+  default     = []
+  description = "Remove all backups with these cluster IDs, which the cluster had before a restore, and none because of keep."
+
+  validation {
+    condition     = alltrue([for id in var.earlier : can(regex("^[0-9a-f]{1,16}$", id))])
+    error_message = "Each has to be a cluster ID, as `etcdplay backups` shows it."
+  }
+}
+
+locals {
+  names   = [for p in cluster.backups : p.name]
+  unknown = setsubtract(coalesce(var.places, []), local.names)
+  places  = [for p in cluster.backups : p if var.places == null || contains(coalesce(var.places, []), p.name)]
+
+  # The messages if there is no such place.
+  no_places     = "The inventory does not say where to keep backups."
+  no_such_place = "The inventory has no backup block ${join(", ", local.unknown)}. It has: ${join(", ", local.names)}."
+}
+
+phase "survey" {
+  description = "Check that the cluster serves: without a quorum, any backup may be needed."
+
+  task "etcd_health" "health" {
+    require = "quorum"
+  }
+
+  task "assert" "has_places" {
+    condition     = length(local.places) > 0 && length(local.unknown) == 0
+    error_message = length(local.names) == 0 ? local.no_places : local.no_such_place
+  }
+}
+
+phase "remove" {
+  description = "Remove the backups from each place."
+
+  task "etcd_backup_remove" "remove" {
+    for_each   = local.places
+    keep_going = true
+    on         = each.value.host == "" ? localhost : host[each.value.host]
+    place      = each.key
+    cluster_id = task.health.cluster_id
+    names      = var.names
+    earlier    = var.earlier
+  }
+}
+
+output "removed" {
+  value       = { for name, r in task.remove : name => r.removed }
+  description = "The backups that were removed, by place."
+}

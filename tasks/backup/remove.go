@@ -1,0 +1,183 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/size"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/backup/store"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+)
+
+// Remove removes backups from a place, without a new one.
+func Remove() *engine.Type {
+	return engine.Define(engine.Spec[removeArgs, removeState, removeResults]{
+		Name: "etcd_backup_remove",
+		Doc: "Permanently deletes backups of the cluster from a place: those in names and those of the IDs in earlier. Without both, it deletes " +
+			"those that keep of the backup block no longer asks for, counted from the cluster's newest good backup. That one always stays. " +
+			"Unlike etcd_backup_prune it needs no new backup, so it also works in a place that is full.",
+		Effect: engine.Destroy, Where: engine.Either, Retryable: true, Independent: true, Timeout: 10 * time.Minute,
+		Usual: engine.Usual{Seconds: 0.2}, Purpose: engine.KeepsBackups,
+		Observe: observeRemove, Plan: planRemove, Guard: guardRemove, Apply: applyRemove, Settle: settleRemove, Verify: verifyRemove,
+	})
+}
+
+type removeArgs struct {
+	Place     string   `play:"place,required,nosecret" doc:"The name of a backup block of the inventory. If it has a host, that host has to be in on."`
+	ClusterID string   `play:"cluster_id,required,nosecret" doc:"The ID of the cluster as it runs, hex."`
+	Names     []string `play:"names,nosecret" doc:"The names of backups to delete, also of damaged ones." default:"none"`
+	Earlier   []string `play:"earlier,nosecret" doc:"IDs that the cluster had before a restore. All backups with them are deleted, if the place has a later good backup with cluster_id that is not much smaller." default:"none"`
+}
+
+type removeResults struct {
+	Removed []string `play:"removed" doc:"The names of the backups that were deleted, newest first."`
+}
+
+type removeState struct {
+	Expired []expired `json:"expired"` // newest first
+	Bytes   int64     `json:"bytes"`   // of their objects
+	Kept    int       `json:"kept"`
+	// Problem says why nothing may be deleted, and Help what to do then.
+	Problem string `json:"problem"`
+	Help    string `json:"help"`
+}
+
+func (s removeState) results() removeResults {
+	return removeResults{Removed: pruneState{Expired: s.Expired}.results().Removed}
+}
+
+func observeRemove(ctx context.Context, l engine.Look, a removeArgs) (s removeState, err error) {
+	p, err := findPlace(l.Cluster, a.Place)
+	if err != nil {
+		return s, err
+	}
+	all, err := List(ctx, l, []engine.BackupPlace{p}, l.Cluster.Name)
+	if err != nil {
+		return s, err
+	}
+	var old []Backup
+	old, s.Problem, s.Help = a.choose(all, p.Keep, time.Now())
+	slices.SortFunc(old, compareAge)
+	for _, b := range old {
+		s.Expired, s.Bytes = append(s.Expired, expired{b.Name, b.File, b.Taken}), s.Bytes+b.Object.Size
+	}
+	s.Kept = len(all) - len(old)
+	return s, nil
+}
+
+// choose returns the backups to delete, or why none may be. all is sorted, newest first.
+func (a removeArgs) choose(all []Backup, keep engine.BackupKeep, now time.Time) (old []Backup, problem, help string) {
+	byName := "to delete some all the same, name them: " + advice.Run("prune-backups", "names=NAME,NAME")
+	good := lists.Filter(all, func(b Backup) bool { return b.Trial != nil && b.SmallerThan == nil })
+	own := NewestGood(lists.Filter(good, func(b Backup) bool { return b.ClusterID == a.ClusterID }), now)
+	earlier := lists.Filter(all, func(b Backup) bool { return b.ClusterID != "" && slices.Contains(a.Earlier, b.ClusterID) })
+	byKeep := len(a.Names)+len(a.Earlier) == 0
+	switch {
+	case slices.Contains(a.Earlier, a.ClusterID):
+		return nil, a.ClusterID + " is the ID that the cluster has now", advice.Inline("backups") + " shows the ID of each backup"
+	case own == nil && (len(earlier) > 0 || byKeep && len(all) > 0):
+		return nil, fmt.Sprintf("%s has no good backup with the cluster's ID %s, so the others may be needed", a.Place, a.ClusterID), byName
+	case own != nil && byKeep:
+		return slices.Concat(listExpired(all, *own, keep), listHalfDeleted(all, *own, keep)), "", ""
+	case len(earlier) > 0 && earlier[0].Taken.After(own.Taken):
+		return nil, fmt.Sprintf("backup %s with the ID %s is newer than this cluster's, so it may be of another cluster that still runs", earlier[0].Name, earlier[0].ClusterID), byName
+	}
+	for _, id := range a.Earlier {
+		if last := NewestGood(lists.Filter(good, func(b Backup) bool { return b.ClusterID == id }), now); last != nil && own != nil && isMuchSmaller(own.TotalKeys, last.TotalKeys) {
+			return nil, fmt.Sprintf("the cluster's newest good backup has %s, and %s with the ID %s has %d", keyCount(own.TotalKeys), last.Name, id, last.TotalKeys), byName
+		}
+	}
+	last := cmp.Or(own, NewestGood(good, now), NewestGood(all, now))
+	for _, b := range all {
+		switch {
+		case !slices.Contains(a.Names, b.Name) && !slices.ContainsFunc(earlier, func(e Backup) bool { return e.Name == b.Name }):
+		case last != nil && b.Name == last.Name:
+			return nil, fmt.Sprintf("%s is the newest good backup in %s", b.Name, a.Place), "leave it out, or make a new one first: " + advice.Run("backup")
+		case b.State == Newer:
+			return nil, fmt.Sprintf("%s was stored by etcdplay %s, and may have files that this release does not know", b.Name, b.Etcdplay), "use that release, or a later one"
+		case len(old) == 0 || old[len(old)-1].Name != b.Name:
+			old = append(old, b)
+		}
+	}
+	return old, "", ""
+}
+
+func planRemove(p engine.Planning, a removeArgs, s removeState) (engine.Planned, removeResults) {
+	switch {
+	case !p.Observed:
+		return engine.Planned{Needed: true, Summary: "deletes backups", Unknown: []string{"removed"}}, removeResults{}
+	case s.Problem != "": // the guard refuses it
+		return engine.Planned{Needed: true, Summary: a.Place + ": delete backups"}, s.results()
+	case len(s.Expired) == 0:
+		return engine.Planned{Summary: fmt.Sprintf("%s: none of its %d backups is to be deleted", a.Place, s.Kept)}, s.results()
+	}
+	return engine.Planned{
+		Needed: true, Summary: fmt.Sprintf("%s: delete %d of %d backups, %s", a.Place, len(s.Expired), len(s.Expired)+s.Kept, size.Format(s.Bytes)),
+		Action: engine.Action{Do: "delete backups in", Whom: a.Place}, Details: lists.Map(s.Expired, expired.detail),
+	}, s.results()
+}
+
+func guardRemove(_ string, _ removeArgs, s removeState, _ *world.World) (v world.Verdict) {
+	if s.Problem != "" {
+		v.Checks = append(v.Checks, world.Check{ID: "last-backup-stays", Text: s.Problem, Help: s.Help})
+	}
+	return v
+}
+
+func applyRemove(ctx context.Context, h engine.Hands, a removeArgs, s removeState) (removeResults, error) {
+	p, err := findPlace(h.Cluster, a.Place)
+	if err != nil {
+		return removeResults{}, engine.Definite(err)
+	}
+	w, err := store.OpenWriter(ctx, h, p)
+	if err != nil {
+		return removeResults{}, engine.Definite(err)
+	}
+	defer w.Close()
+	return s.results(), removeBackups(ctx, h, w, s.Expired)
+}
+
+func settleRemove(ctx context.Context, l engine.Look, a removeArgs, before removeState) (engine.Settlement, removeResults, error) {
+	r := before.results()
+	left, err := findRemains(ctx, l, a.Place, r.Removed)
+	switch {
+	case err != nil:
+		return "", removeResults{}, err
+	case len(left) == 0:
+		return engine.Done, r, nil
+	case len(left) < len(r.Removed):
+		return engine.Partial, removeResults{}, nil
+	}
+	return engine.NotDone, removeResults{}, nil
+}
+
+func verifyRemove(ctx context.Context, l engine.Look, a removeArgs, r removeResults) error {
+	left, err := findRemains(ctx, l, a.Place, r.Removed)
+	if err == nil && len(left) > 0 {
+		return fmt.Errorf("%s still has %s", a.Place, strings.Join(left, ", "))
+	}
+	return err
+}
+
+// findRemains returns those of the names of which a place has a record or an object.
+func findRemains(ctx context.Context, l engine.Look, place string, names []string) ([]string, error) {
+	p, err := findPlace(l.Cluster, place)
+	if err != nil {
+		return nil, err
+	}
+	files, err := listFiles(ctx, l, p)
+	has := map[string]bool{}
+	for _, f := range files {
+		if m := filePattern.FindStringSubmatch(strings.TrimPrefix(f.Name, l.Cluster.Name+"/")); m != nil {
+			has[m[1]] = true
+		}
+	}
+	return lists.Filter(names, func(name string) bool { return has[name] }), err
+}

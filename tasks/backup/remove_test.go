@@ -1,0 +1,126 @@
+package backup
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/enginetest"
+)
+
+func TestRemoveLaws(t *testing.T) {
+	w, c := openPlace(t, engine.BackupKeep{Daily: 2})
+	for n := range 5 {
+		put(t, w, day(n+1), nil)
+	}
+	law := enginetest.Case{
+		Cluster: c, Args: map[string]cty.Value{"place": cty.StringVal("here"), "cluster_id": cty.StringVal("c1")},
+		Fingerprint: func(t testing.TB) string { return enginetest.Tree(t, c.Backups[0].Directory) },
+	}
+	t.Run("removes three", func(t *testing.T) { enginetest.Run(t, Remove(), law) })
+	law.Already = true
+	t.Run("has nothing to remove", func(t *testing.T) { enginetest.Run(t, Remove(), law) })
+}
+
+// tryRemove observes, guards, applies and verifies as a run does.
+func tryRemove(t testing.TB, c engine.Cluster, a removeArgs) ([]string, error) {
+	t.Helper()
+	a.Place = c.Backups[0].Name
+	h := engine.Hands{Look: engine.Look{Cluster: c, Say: func(string, ...any) {}}}
+	s, err := observeRemove(t.Context(), h.Look, a)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := guardRemove("", a, s, nil).Err(); err != nil {
+		return nil, err
+	}
+	r, err := applyRemove(t.Context(), h, a, s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r.Removed, verifyRemove(t.Context(), h.Look, a, r)
+}
+
+// TestRemove has a place with backups of days 1 to 9. The cluster was restored on day 3, and emptied on day 7.
+func TestRemove(t *testing.T) {
+	names := func(days ...int) (all []string) {
+		for _, n := range days {
+			all = append(all, smallRecord(day(n)).Name)
+		}
+		return all
+	}
+	for name, c := range map[string]struct {
+		args    removeArgs
+		earlier int64 // keys before the restore
+		removed []string
+		refusal string
+	}{
+		"by keep":                 {args: removeArgs{ClusterID: "c1"}, removed: names(5, 3)},
+		"by keep, no own backup":  {args: removeArgs{ClusterID: "c2"}, refusal: "no good backup with the cluster's ID c2"},
+		"by name":                 {args: removeArgs{ClusterID: "c1", Names: names(1, 7, 20)}, removed: names(7, 1)},
+		"by name, damaged":        {args: removeArgs{ClusterID: "c1", Names: names(4, 8)}, removed: names(8, 4)},
+		"by name, no own backup":  {args: removeArgs{ClusterID: "c2", Names: names(1, 3)}, removed: names(3, 1)},
+		"the last good one":       {args: removeArgs{ClusterID: "c1", Names: names(1, 6)}, refusal: "is the newest good backup"},
+		"the last good of all":    {args: removeArgs{ClusterID: "c2", Names: names(6)}, refusal: "is the newest good backup"},
+		"of a later release":      {args: removeArgs{ClusterID: "c1", Names: names(9)}, refusal: "this release does not know"},
+		"earlier":                 {args: removeArgs{ClusterID: "c1", Earlier: []string{"c0"}}, earlier: 100, removed: names(2, 1)},
+		"earlier, unknown":        {args: removeArgs{ClusterID: "c1", Earlier: []string{"c9", ""}}},
+		"earlier, with more keys": {args: removeArgs{ClusterID: "c1", Earlier: []string{"c0"}}, earlier: 1000, refusal: "has 100 keys"},
+		"earlier, but newer":      {args: removeArgs{ClusterID: "c0", Earlier: []string{"c1"}}, refusal: "another cluster that still runs"},
+		"earlier, no own backup":  {args: removeArgs{ClusterID: "c2", Earlier: []string{"c0"}}, refusal: "no good backup"},
+		"earlier, but present":    {args: removeArgs{ClusterID: "c1", Earlier: []string{"c1"}}, refusal: "has now"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, cluster := openPlace(t, engine.BackupKeep{Daily: 1})
+			for n := 1; n <= 9; n++ {
+				put(t, w, day(n), func(r *Record) {
+					switch r.TotalKeys = 100; n {
+					case 1, 2:
+						r.ClusterID, r.TotalKeys = "c0", c.earlier
+					case 7:
+						r.TotalKeys = 0
+					case 9:
+						r.Format++
+					}
+				})
+			}
+			dir := cluster.Backups[0].Directory
+			writeFile(t, filepath.Join(dir, "demo", names(4)[0]+".json"), []byte("garbage"))
+			writeFile(t, filepath.Join(dir, "demo", names(4)[0]+".txt"), []byte("of somebody else"))
+			if err := os.Remove(filepath.Join(dir, "demo", names(8)[0]+".json")); err != nil {
+				t.Fatal(err)
+			}
+			want := slices.DeleteFunc(listNames(t, dir), func(file string) bool {
+				name, ending, _ := strings.Cut(filepath.Base(file), ".")
+				return ending != "txt" && slices.Contains(c.removed, name)
+			})
+			removed, err := tryRemove(t, cluster, c.args)
+			if c.refusal != "" {
+				wantError(t, err, c.refusal)
+			} else if err != nil || !slices.Equal(removed, c.removed) {
+				t.Errorf("removed %q, %v, want %q", removed, err, c.removed)
+			}
+			if got := listNames(t, dir); !slices.Equal(got, want) {
+				t.Errorf("the place has %q, want %q", got, want)
+			}
+		})
+	}
+}
+
+// TestRemoveWithWrongClock counts from the newest backup that is not in the future.
+func TestRemoveWithWrongClock(t *testing.T) {
+	w, c := openPlace(t, engine.BackupKeep{Daily: 1})
+	now := time.Now()
+	old := put(t, w, now.AddDate(0, 0, -3), nil)
+	put(t, w, now.AddDate(0, 0, -1), nil)
+	put(t, w, now.AddDate(1, 0, 0), nil)
+	if removed, err := tryRemove(t, c, removeArgs{ClusterID: "c1"}); err != nil || !slices.Equal(removed, []string{old}) {
+		t.Errorf("removed %q, %v, want %s", removed, err, old)
+	}
+}
