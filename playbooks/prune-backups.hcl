@@ -62,7 +62,6 @@ phase "remove" {
 
   task "etcd_backup_remove" "remove" {
     for_each   = local.places
-    keep_going = true
     on         = each.value.host == "" ? localhost : host[each.value.host]
     place      = each.key
     cluster_id = task.health.cluster_id
