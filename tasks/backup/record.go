@@ -21,6 +21,8 @@ type Record struct {
 	Revision  int64     `json:"revision"`
 	TotalKeys int64     `json:"total_keys"`
 	Version   string    `json:"version"` // the storage version of the snapshot; "" before etcd 3.6
+	// Server is the version of the member's etcd, such as 3.5.21; "" in the records of the first releases.
+	Server string `json:"server,omitempty"`
 
 	Kubernetes bool `json:"kubernetes"`
 	// HasAlarm says that a cluster with this data refuses writes. The first releases did not record it.

@@ -79,7 +79,7 @@ func makeRecord(l engine.Look, s storeState, p packed) Record {
 	r := Record{
 		Format: Format, Etcdplay: l.Version, Name: l.RunID, Cluster: l.Cluster.Name,
 		ClusterID: s.Record.ClusterID, MemberID: s.Record.MemberID, Taken: s.Record.TakenAt.UTC(), Revision: s.Record.Revision,
-		TotalKeys: s.Record.TotalKeys, Version: s.Record.Version, Kubernetes: s.Record.Kubernetes, HasAlarm: len(s.Record.Alarms) > 0,
+		TotalKeys: s.Record.TotalKeys, Version: s.Record.Version, Server: s.Record.Server, Kubernetes: s.Record.Kubernetes, HasAlarm: len(s.Record.Alarms) > 0,
 		Snapshot: p.Snapshot, Object: p.Object, File: l.RunID + ".db.zst", Recipients: p.Recipients,
 	}
 	if len(p.Recipients) > 0 {

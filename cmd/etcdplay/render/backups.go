@@ -32,6 +32,7 @@ type BackupRecord struct {
 	Version   string       `json:"version"` // of the snapshot's storage; "" before etcd 3.6
 	Small     bool         `json:"small"`   // empty, or much smaller than the good one before it
 	Archived  bool         `json:"archived"`
+	Server    string       `json:"server,omitempty"` // the version of the member's etcd, if the record has it
 }
 
 // BackupRecords returns a record for each backup.
@@ -41,7 +42,7 @@ func BackupRecords(all []backup.Backup) []Record {
 		r := Record{Level: "info", Message: b.Name + ": " + backupState(b), Type: "backup", Data: BackupRecord{
 			Name: b.Name, Cluster: b.Cluster, Place: b.Place, State: b.State, Problem: b.Problem, Taken: b.Taken.UTC(), Revision: b.Revision,
 			Size: b.Object.Size, Snapshot: b.Snapshot.Size, SHA256: b.Snapshot.SHA256, Tried: b.Trial != nil, Encrypted: len(b.Recipients) > 0, Seconds: b.Seconds,
-			ClusterID: b.ClusterID, TotalKeys: b.TotalKeys, Version: b.Version, Small: b.SmallerThan != nil, Archived: b.Archived,
+			ClusterID: b.ClusterID, TotalKeys: b.TotalKeys, Version: b.Version, Small: b.SmallerThan != nil, Archived: b.Archived, Server: b.Server,
 		}}
 		if b.State == backup.Damaged || b.SmallerThan != nil {
 			r.Level = "warn"
@@ -56,7 +57,7 @@ func (p Paint) Backups(all []backup.Backup, now time.Time) string {
 	rows := [][]string{{"BACKUP", "CLUSTER", "TAKEN", "AGE", "REVISION", "SIZE", "PLACE", "STATE", "ENCRYPTED", "KEYS", "ETCD", "CLUSTER ID"}}
 	for _, x := range all {
 		revision, encrypted := fmt.Sprint(x.Revision), yesNo(len(x.Recipients) > 0)
-		keys, etcd := fmt.Sprint(x.TotalKeys), cmp.Or(strings.TrimSuffix(x.Version, ".0"), "<3.6")
+		keys, etcd := fmt.Sprint(x.TotalKeys), cmp.Or(x.Server, strings.TrimSuffix(x.Version, ".0"), "<3.6")
 		if x.Revision == 0 { // its record cannot be read
 			revision, encrypted, keys, etcd = "-", "-", "-", "-"
 		}
