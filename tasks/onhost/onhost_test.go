@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/local"
@@ -126,6 +127,27 @@ func TestElsewhere(t *testing.T) {
 	}
 	if err := tool.Do(t.Context(), here(t), func(done, _ int64) { sent = done }, "echo", question{"hello"}, &r); err != nil || sent != 0 {
 		t.Errorf("sent again: %d bytes, %v", sent, err)
+	}
+}
+
+// TestOlderVersions installs the program on a host that has four others.
+func TestOlderVersions(t *testing.T) {
+	tool := elsewhere(t, t.TempDir())
+	bin := filepath.Dir(filepath.Dir(tool.path))
+	older := []string{strings.Repeat("a", 64), strings.Repeat("b", 64), strings.Repeat("c", 64), strings.Repeat("d", 64), "not-ours"}
+	for i, name := range older {
+		dir := filepath.Join(bin, name)
+		if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(dir+"/etcdplay", nil, 0o700), os.Chtimes(dir, time.Time{}, time.Now().AddDate(0, -i-1, 0))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := tool.Install(t.Context(), here(t), func(int64, int64) {}); err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range []bool{true, true, false, false, true} {
+		if _, err := os.Stat(filepath.Join(bin, older[i])); (err == nil) != want {
+			t.Errorf("%s: got %v, want that it stays: %t", older[i], err, want)
+		}
 	}
 }
 

@@ -2,6 +2,8 @@ package onhost
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"os"
@@ -10,6 +12,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 
@@ -270,7 +273,28 @@ func (t *Tool) Install(ctx context.Context, h conn.Host, progress func(done, tot
 		return fmt.Errorf("installing etcdplay on host %s: %w", t.Host, err)
 	}
 	t.installed = true
+	t.removeOlder(ctx, h)
 	return nil
+}
+
+// keptVersions is how many other versions of the program stay on a host: other operators may be using them.
+const keptVersions = 2
+
+// removeOlder removes the versions that were installed before those. A run that needs one installs it
+// again. An error only leaves one in place.
+func (t *Tool) removeOlder(ctx context.Context, h conn.Host) {
+	own := path.Dir(t.path)
+	others, _ := h.ReadDir(ctx, path.Dir(own))
+	others = slices.DeleteFunc(others, func(i conn.Info) bool {
+		sum, err := hex.DecodeString(path.Base(i.Path))
+		return i.Path == own || !i.Mode.IsDir() || err != nil || len(sum) != sha256.Size
+	})
+	slices.SortFunc(others, func(a, b conn.Info) int { return b.MTime.Compare(a.MTime) })
+	for _, old := range others[min(len(others), keptVersions):] {
+		if h.Remove(ctx, path.Join(old.Path, path.Base(t.path)), false) == nil {
+			_ = h.Remove(ctx, old.Path, false)
+		}
+	}
 }
 
 // Here runs a verb in a separate process on this machine, which ends with this process.
