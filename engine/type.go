@@ -126,8 +126,8 @@ type Type struct {
 	// Declares is the arguments that together name what, in the cluster's data, a type brings into a
 	// state, such as a key. A plan observes such a task also behind changes that leave that alone.
 	Declares []string
-	// Aside is the results that are paths on the task's host to which it has moved old data. The command
-	// purge removes those whose name contains the ID of the run.
+	// Aside is the results that are paths on the task's host to which it has moved old data; of an Independent
+	// type, snapshots with the size in the result size. The command purge removes those whose name has the run's ID.
 	Aside   []string
 	Purpose Purpose
 	Remedy  string   // what to do about the result problems, if these do not say it

@@ -65,7 +65,7 @@ var layers = []layer{
 	{path: "tasks/control", ours: tasksMay, others: taskLibraries},
 	{path: "tasks/backup/store/s3test", ours: []string{"engine", "engine/conn/conntest"}},
 	{path: "tasks/backup/store", ours: []string{"tasks/internal", "engine", "engine/conn", "engine/conn/local"}, others: []string{"github.com/minio/minio-go/v7", "gopkg.in/ini.v1", "golang.org/x/sync"}},
-	{path: "tasks/backup", ours: append([]string{"tasks/backup/", "tasks/snapshot"}, tasksMay...), others: []string{"filippo.io/age", "github.com/klauspost/compress", "golang.org/x/sync"}},
+	{path: "tasks/backup", ours: append([]string{"engine/journal", "tasks/backup/", "tasks/snapshot"}, tasksMay...), others: []string{"filippo.io/age", "github.com/klauspost/compress", "golang.org/x/sync"}},
 	{path: "tasks/onhost", ours: []string{"engine/conn"}, others: []string{"github.com/klauspost/compress", "golang.org/x/sys"}},
 	{path: "tasks/snapshot", ours: append(tasksMay, "tasks/onhost", "tasks/etcd", "tasks/etcd2", "tasks/etcdunit", "tasks/systemd"), others: append(taskLibraries, "github.com/klauspost/compress", "go.etcd.io/bbolt", "golang.org/x/crypto/bcrypt", "google.golang.org/protobuf")},
 	{path: "tasks/upgrade", ours: append([]string{"tasks/onhost", "tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
@@ -81,7 +81,8 @@ var layers = []layer{
 	{path: inner + "server", ours: libraries},
 	{path: inner + "report", ours: andLibraries("exit"), others: []string{"github.com/zclconf/go-cty"}},
 	{path: inner + "site", ours: andLibraries("exit"), others: []string{"github.com/zclconf/go-cty", "golang.org/x/mod", "golang.org/x/sys"}},
-	{path: inner + "operation", ours: andLibraries("exit", "report", "site"), others: []string{"github.com/zclconf/go-cty", "golang.org/x/crypto/ssh"}},
+	{path: inner + "retention", ours: andLibraries("report"), others: []string{"github.com/zclconf/go-cty"}},
+	{path: inner + "operation", ours: andLibraries("exit", "report", "retention", "site"), others: []string{"github.com/zclconf/go-cty", "golang.org/x/crypto/ssh"}},
 	{path: "cmd/etcdplay/play", ours: andLibraries("exit", "report", "site", "operation", "server"), others: []string{"github.com/zclconf/go-cty"}},
 	{path: inner + "console", ours: andLibraries("exit", "report", "site", "operation"), any: true},
 	{path: inner + "runcmd", ours: commandsMay, any: true},
@@ -112,7 +113,7 @@ func andLibraries(names ...string) []string {
 
 var (
 	libraries     = []string{"cmd", "engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "playbooks"}
-	commandsMay   = andLibraries("console", "exit", "operation", "report", "server", "site")
+	commandsMay   = andLibraries("console", "exit", "operation", "report", "retention", "server", "site")
 	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/size", "engine/world", "tasks/internal"}
 	taskLibraries = []string{
 		"github.com/zclconf/go-cty", "go.etcd.io/etcd/", "google.golang.org/grpc", "google.golang.org/protobuf/encoding/protowire", "go.uber.org/zap",

@@ -7,8 +7,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/size"
 )
 
@@ -95,4 +98,19 @@ func settleBegin(ctx context.Context, l engine.Look, a beginArgs, _ beginState) 
 func verifyBegin(_ context.Context, _ engine.Look, _ beginArgs, r beginResults) error {
 	_, err := os.Stat(filepath.Dir(r.Snapshot))
 	return err
+}
+
+// MakeRoom removes the snapshots that etcd_backup_begin will remove in the run of a plan, for a state folder that
+// is too full for the run to begin. It leaves those of runs that are at work. What remains is left to that task.
+func MakeRoom(stateDir string, plan *runs.Plan) {
+	begin := Begin().Name
+	if !slices.ContainsFunc(plan.Entries, func(e runs.Entry) bool {
+		return e.Type == begin && !e.Skipped && !e.Perhaps && e.Args.Type().IsObjectType() && e.Args.GetAttr("dir").IsNull()
+	}) {
+		return
+	}
+	s, err := observeBegin(context.Background(), engine.Look{StateDir: stateDir, Cluster: plan.Program.Cluster, RunID: plan.Identity.ID}, beginArgs{})
+	if err == nil {
+		_ = removeLocal(s.Folder, slices.DeleteFunc(s.Removes, func(o localSnapshot) bool { return journal.InUse(runs.Folder(stateDir, o.Run)) }))
+	}
 }

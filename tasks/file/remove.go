@@ -6,11 +6,15 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 	"unicode"
 
+	"github.com/zclconf/go-cty/cty"
+
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -20,7 +24,7 @@ func Remove() *engine.Type {
 		Name: "remove",
 		Doc: "Permanently deletes a file or a directory. Use move if it may be needed again. Only paths below the cluster's " +
 			"remove_roots can be deleted (by default the data directory, and paths with its name and a suffix, such as " +
-			"/var/lib/etcd.old), paths with the run's own ID in their name, and the directories of etcdplay schedule. Mount " +
+			"/var/lib/etcd.old), paths with the run's own ID in their name, what a finished run on this cluster has made with its ID in the name, and the directories of etcdplay schedule. Mount " +
 			"points, and paths through a symbolic link other than one to the data directory, are refused.",
 		Effect: engine.Destroy, Where: engine.OnHost, Retryable: true, Usual: engine.Usual{Seconds: 0.05},
 		Check: checkRemove, Observe: observeRemove, Plan: planRemove, Guard: guardRemove, Apply: applyRemove,
@@ -67,7 +71,7 @@ func observeRemove(ctx context.Context, l engine.Look, a removeArgs) (removeStat
 	for _, root := range s.Roots {
 		s.Allowed = s.Allowed || isWithin(a.Path, root)
 	}
-	if !s.Allowed {
+	if s.Allowed = s.Allowed || isLeftByRun(l, a.Path); !s.Allowed {
 		return s, nil // the path is not even read
 	}
 	var err error
@@ -83,6 +87,32 @@ func observeRemove(ctx context.Context, l engine.Look, a removeArgs) (removeStat
 	}
 	s.Entries = len(entries)
 	return s, err
+}
+
+var runInName = lazyregexp.New(`[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}`)
+
+// isLeftByRun reports whether the journal of a finished run shows that it has made this path on the host, or
+// the snapshot that the path is a record of.
+func isLeftByRun(l engine.Look, p string) bool {
+	id := runInName.FindString(path.Base(p))
+	if id == "" || l.StateDir == "" {
+		return false
+	}
+	r, err := runs.OpenRun(l.StateDir, id)
+	if err != nil || r.Cluster != l.Cluster.Name || r.State != runs.RunOK && r.State != runs.RunAborted {
+		return false
+	}
+	for _, t := range r.History {
+		if !t.Changed || t.Host != l.Host.Name() || t.Results.IsNull() || !t.Results.Type().IsObjectType() {
+			continue
+		}
+		for _, v := range t.Results.AsValueMap() {
+			if v.Type() == cty.String && !v.IsNull() && slices.Contains([]string{v.AsString(), v.AsString() + ".json", v.AsString() + ".trial.json"}, p) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // scheduled matches the directories that the playbook schedule creates, and the metrics that its

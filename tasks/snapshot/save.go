@@ -26,7 +26,7 @@ func Save() *engine.Type {
 			"PATH.json next to it describes its contents and the member. Nothing is overwritten. A snapshot has all data of etcd, " +
 			"including secrets, so both files have mode 0600.",
 		Effect: engine.Change, Where: engine.Either, Retryable: true, Timeout: defaultTimeout, Thorough: true, Independent: true,
-		Usual:   engine.Usual{Seconds: 1, PerGiB: 8},
+		Usual: engine.Usual{Seconds: 1, PerGiB: 8}, Aside: []string{"path"},
 		ReachOf: func(a saveArgs) engine.Reach { return engine.Reach{Paths: []string{a.Path}} },
 		Observe: observeSave, Plan: planSave, Precheck: precheckSave, Guard: guardSave, Apply: applySave,
 		Settle: settleSave, Verify: verifySave, Advance: advanceSave,

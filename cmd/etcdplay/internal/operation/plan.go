@@ -30,6 +30,7 @@ func (op *Operation) Plan(ctx context.Context, look func(runs.Event)) (p *Plan, 
 		return nil, errors.New("the operation was planned or closed already; open another one")
 	}
 	op.planned = true
+	op.markLogs()
 	if !op.Dry && !op.Rehearsal {
 		op.notices = op.startNotices()
 	}

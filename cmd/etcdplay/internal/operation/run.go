@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/retention"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 )
@@ -59,8 +60,12 @@ func (op *Operation) Run(ctx context.Context, p *Plan, emit func(runs.Event)) (R
 		op.notices.sendEnd(ev)
 		emit(ev)
 	}
+	op.prepareState(p)
 	op.Hosts.AllowChanges()
 	end := Result{Outcome: op.runEngine(op.limit(ctx), env, p)}
+	if retention.IsFull(end.Err) {
+		end.Err, shown = retention.ExplainFull(op.state, op.Identity.ID, end.Err), false
+	}
 	op.failure = end.Err
 	if end.Err != nil {
 		if shown {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/retention"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
@@ -115,6 +116,9 @@ func RefuseSecondRun(s *site.Site, f *planfile.File) error {
 	r, err := s.OpenRun(id)
 	switch {
 	case errors.Is(err, runs.ErrInput), errors.Is(err, fs.ErrNotExist), err == nil && (r.Identity.ID != id || r.State == runs.RunNotBegun):
+		if state, err := s.StateDir(); err == nil && retention.MayBePurged(state, id) {
+			return exit.Refusef("this plan may have been carried out already: the records of its time were purged. Make a new plan")
+		}
 		return nil
 	}
 	if err != nil {

@@ -2,52 +2,86 @@ package runcmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
-	"path"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/retention"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks"
 )
 
+type purgeFlags struct {
+	yes, dry  bool
+	olderThan string
+}
+
 func purgeCommand(ui *console.Console) *cobra.Command {
-	var yes bool
+	var flags purgeFlags
 	cmd := &cobra.Command{
-		Use:   "purge RUN",
-		Short: "permanently remove the old data that a run has moved aside",
-		Long: `Permanently removes the data directories that a run has moved aside. It refuses
-to do so unless all members are healthy, since the old data may still be needed.
-If the inventory demands approvals, it prints the commands for a plan instead.`,
-		Args:              console.Takes(1, 1, "the ID of a run, see etcdplay runs"),
+		Use:   "purge RUN | --older-than DAYS",
+		Short: "permanently remove old data, snapshots and records that runs have left",
+		Long: `Permanently removes the data directories that a run has moved aside, and the
+snapshots that it has left on hosts. It refuses to do so unless all members are
+healthy, since they may still be needed. The newest snapshot of each playbook
+stays. If the inventory demands approvals, it prints the commands for a plan
+instead.
+
+With --older-than it does that for all runs that ended so long ago, and then
+removes their records, and the logs of fleet runs. Open runs stay, and so does
+what the newest run of each playbook has left. Backups are not touched.`,
+		Example: `  etcdplay purge 7f3a
+  etcdplay purge --older-than 90d --dry-run`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("older-than") {
+				return console.Takes(0, 0, "")(cmd, args)
+			}
+			return console.Takes(1, 1, "the ID of a run, see etcdplay runs")(cmd, args)
+		},
 		ValidArgsFunction: ui.CompleteRuns,
 		RunE: func(_ *cobra.Command, args []string) error {
-			if !yes && !ui.CanAsk() {
+			if !flags.yes && !flags.dry && !ui.CanAsk() {
 				return exit.Usagef("--yes removes without asking.", "This needs confirmation, but stdin is not a terminal. Nothing was removed.")
 			}
-			return purgeRun(ui, args, yes)
+			if len(args) > 0 {
+				return purgeRun(ui, args, flags)
+			}
+			age, err := parseAge(flags.olderThan)
+			if err != nil {
+				return err
+			}
+			return purgeOld(ui, time.Now().Add(-age), flags)
 		},
 	}
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "remove without asking")
+	cmd.Flags().StringVar(&flags.olderThan, "older-than", "", "all runs that ended more than `DAYS` ago, such as 90d")
+	cmd.Flags().BoolVar(&flags.dry, "dry-run", false, "only list what would be removed")
+	cmd.Flags().BoolVarP(&flags.yes, "yes", "y", false, "remove without asking")
 	return cmd
 }
 
-// movedPath is where a run has moved old data to.
-type movedPath struct {
-	host engine.HostSpec
-	path string
+// confirm reports whether what was listed is to be removed.
+func (f purgeFlags) confirm(ctx context.Context, ui *console.Console) (bool, error) {
+	switch {
+	case f.dry:
+		ui.Notice("summary", "", "Nothing was removed.")
+		return false, nil
+	case f.yes:
+		return true, nil
+	}
+	err := ui.Confirm(ctx, "Remove this permanently?", "Nothing was removed.")
+	return err == nil, err
 }
 
-func purgeRun(ui *console.Console, args []string, yes bool) error {
+func purgeRun(ui *console.Console, args []string, flags purgeFlags) error {
 	r, err := ui.Site.OpenRun(args...)
 	if err != nil {
 		return err
@@ -56,6 +90,14 @@ func purgeRun(ui *console.Console, args []string, yes bool) error {
 	case runs.RunOK, runs.RunAborted:
 	default:
 		return exit.Refusef("run %s is %s, so the data that it moved aside may still be needed. Resume or abort the run first.", r.Identity.ID, r.State)
+	}
+	state, err := ui.Site.StateDir()
+	if err != nil {
+		return err
+	}
+	run, cluster, err := retention.ReadRun(state, r.Identity.ID, ui.Site.Types())
+	if err != nil {
+		return err
 	}
 	op, err := operation.Bind(ui.Site, operation.Source{Past: r, WithoutSecrets: true})
 	if err != nil {
@@ -67,43 +109,67 @@ func purgeRun(ui *console.Console, args []string, yes bool) error {
 	if err := checkAllHealthy(in.Ctx, op); err != nil {
 		return err
 	}
-	there, err := movedAside(in.Ctx, ui, op, r)
-	if err != nil {
-		return err
+	retention.Look(in.Ctx, cluster, connectorOf(op))
+	var there []*retention.Leftover
+	for _, l := range run.Left {
+		if l.Err != nil {
+			return fmt.Errorf("%s: %s: %w", l.Host, l.Path, l.Err)
+		}
+		goes := l.Fate == retention.Spare || l.Fate == retention.Kept && !l.IsSnapshot // the operator has named the run
+		if reportLeftover(ui, l, goes); goes {
+			there = append(there, l)
+		}
 	}
 	if len(there) == 0 {
 		ui.Notice("summary", "", "Run "+r.Identity.ID+" has no old data left to remove.")
 		return nil
 	}
-	for _, t := range there {
-		ui.Notice("aside", "", t.host.Name+": "+t.path)
-	}
 	if op.Program.Approval.Required > 0 {
 		return refuseUnapprovedPurge(op, there)
 	}
-	if !yes {
-		if err := ui.Confirm(in.Ctx, "Remove this permanently?", "Nothing was removed."); err != nil {
+	if goOn, err := flags.confirm(in.Ctx, ui); !goOn {
+		return err
+	}
+	return removeLeftovers(in.Ctx, ui, op, there)
+}
+
+func connectorOf(op *operation.Binding) retention.Connect {
+	return func(ctx context.Context, host string) (conn.Host, error) {
+		i := slices.IndexFunc(op.Program.Hosts, func(h engine.HostSpec) bool { return h.Name == host })
+		if i < 0 {
+			return nil, retention.ErrNoHost
+		}
+		return op.Hosts.Host(ctx, op.Program.Hosts[i])
+	}
+}
+
+// reportLeftover lists a path that is to be removed, or says why it stays.
+func reportLeftover(ui *console.Console, l *retention.Leftover, goes bool) {
+	switch {
+	case goes:
+		ui.Notice("aside", "", l.Host+": "+l.Path)
+	case l.Why != "":
+		ui.Notice("kept", "", l.Host+": "+l.Path+" stays: "+l.Why)
+	}
+}
+
+func removeLeftovers(ctx context.Context, ui *console.Console, op *operation.Binding, all []*retention.Leftover) error {
+	for _, l := range all {
+		if err := l.Remove(ctx, connectorOf(op)); err != nil {
 			return err
 		}
-	}
-	for _, t := range there {
-		host, err := op.Hosts.Host(in.Ctx, t.host)
-		if err == nil {
-			err = host.Remove(in.Ctx, t.path, true)
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("%s: %s: %w", t.host.Name, t.path, err)
-		}
-		ui.Result(t.host.Name+": removed "+t.path+"\n", render.Record{Message: "removed " + t.path, Type: "removed", Host: t.host.Name, Data: map[string]any{"path": t.path}})
+		ui.Result(l.Host+": removed "+l.Path+"\n", render.Record{Message: "removed " + l.Path, Type: "removed", Host: l.Host, Data: map[string]any{"path": l.Path}})
 	}
 	return nil
 }
 
 // refuseUnapprovedPurge says how to remove the old data by a plan, which people can approve.
-func refuseUnapprovedPurge(op *operation.Binding, there []movedPath) error {
+func refuseUnapprovedPurge(op *operation.Binding, there []*retention.Leftover) error {
 	var old []string
-	for _, t := range there {
-		old = append(old, t.host.Name+":"+t.path)
+	for _, l := range there {
+		for _, path := range l.Paths() {
+			old = append(old, l.Host+":"+path)
+		}
 	}
 	inv := op.Invocation
 	inv.Playbook, inv.Vars, inv.VarsFiles = "purge", []string{"old=" + strings.Join(old, ",")}, nil
@@ -134,44 +200,4 @@ func checkAllHealthy(ctx context.Context, op *operation.Binding) error {
 		return exit.Refusef("cluster %s is not fully healthy (%s), so the old data may still be needed.", cluster.Name, strings.Join(why, "; "))
 	}
 	return nil
-}
-
-// movedAside returns the paths that the run's finished tasks have moved data to and that
-// still exist. A path without the run's ID in its name is left out: it may not be ours.
-func movedAside(ctx context.Context, ui *console.Console, op *operation.Binding, r *runs.Record) ([]movedPath, error) {
-	specs := map[string]engine.HostSpec{}
-	for _, h := range op.Program.Hosts {
-		specs[h.Name] = h
-	}
-	aside := map[string][]string{}
-	for _, t := range ui.Site.Types() {
-		aside[t.Name] = t.Aside
-	}
-	var there []movedPath
-	seen := map[string]bool{}
-	for _, t := range r.History {
-		spec, known := specs[t.Host]
-		if !t.Changed || !known {
-			continue
-		}
-		for _, result := range aside[t.Type] {
-			to := report.StringAttr(t.Results, result)
-			if !path.IsAbs(to) || path.Clean(to) != to || !strings.Contains(path.Base(to), r.Identity.ID) || seen[t.Host+to] {
-				continue
-			}
-			seen[t.Host+to] = true
-			host, err := op.Hosts.Host(ctx, spec)
-			if err != nil {
-				return nil, err
-			}
-			switch _, err := host.Stat(ctx, to); {
-			case errors.Is(err, fs.ErrNotExist):
-			case err != nil:
-				return nil, fmt.Errorf("%s: %s: %w", t.Host, to, err)
-			default:
-				there = append(there, movedPath{spec, to})
-			}
-		}
-	}
-	return there, nil
 }
