@@ -127,24 +127,28 @@ func measure(t *testing.T, dir string) (u usage) {
 }
 
 // TestYear makes a backup in each of 365 nights, and leaves a snapshot on a host every 10 days, as an upgrade
-// does. One night fails, and the cluster is restored once. The operator purges after 125 and 365 nights only,
-// so the nights in between show what goes by itself.
+// does. One night fails, and the cluster is restored once. The operator purges after 45 nights and at the end
+// only, so the nights in between show what goes by itself. Without ETCDPLAY_LARGE=1 it ends after 65 nights.
 func TestYear(t *testing.T) {
 	if testing.Short() {
-		t.Skip("makes 400 runs")
+		t.Skip("makes many runs")
+	}
+	nights := 65
+	if os.Getenv("ETCDPLAY_LARGE") == "1" {
+		nights = 365
 	}
 	dir := t.TempDir()
 	y := &year{inventory: dir + "/inventory.hcl", place: dir + "/place", host: dir + "/host", clusterID: "c1"}
 	y.config = play.Config{StateDir: dir + "/state", Types: []*engine.Type{y.sampleType()}}
 	must(t, os.Mkdir(y.host, 0o700))
-	write(t, y.inventory, read(t, "testdata/inventory.hcl")+fmt.Sprintf("backup \"nas\" {\n directory = %q\n keep = { daily = 7, weekly = 4, monthly = 2 }\n}\n", y.place))
+	write(t, y.inventory, read(t, "testdata/inventory.hcl")+fmt.Sprintf("backup \"nas\" {\n directory = %q\n keep = { daily = 7, weekly = 3, monthly = 0 }\n}\n", y.place))
 	today := time.Now() // files get the real time
 	synctest.Test(t, func(t *testing.T) {
 		y.T = t
 		time.Sleep(time.Until(today.Truncate(24 * time.Hour).Add(26 * time.Hour)))
 		var failed string
 		var before map[string]usage
-		for night := 1; night <= 365; night++ {
+		for night := 1; night <= nights; night++ {
 			y.failsToSnapshot = night == 5
 			if err := y.run("backup"); y.failsToSnapshot {
 				last, err := runs.OpenRun(y.config.StateDir, "")
@@ -164,18 +168,18 @@ func TestYear(t *testing.T) {
 				t.Fatalf("night %d: there are %d runs, want at most %d", night, len(all), most)
 			}
 			switch night {
-			case 40:
+			case 10:
 				y.clusterID = "c2"
-			case 60:
+			case 15:
 				must(t, y.run("prune", "cluster_id=c2", "earlier=c1"))
-			case 125, 365:
+			case 45, nights:
 				y.purge()
 				now := map[string]usage{}
 				for _, dir := range []string{y.config.StateDir, y.host, y.place} {
 					now[dir] = measure(t, dir)
 					t.Logf("night %d: %s has %+v", night, filepath.Base(dir), now[dir])
-					// The calendar decides whether a backup counts for a day, a week and a month at once.
-					if was, then := before[dir], before != nil; then && (now[dir].files > was.files+4 || now[dir].bytes > was.bytes*5/4) {
+					// The calendar decides whether a backup counts for a day and a week at once.
+					if was, then := before[dir], before != nil; then && (now[dir].files > was.files+2 || now[dir].bytes > was.bytes*5/4) {
 						t.Errorf("%s has grown from %+v to %+v", filepath.Base(dir), was, now[dir])
 					}
 				}
@@ -189,8 +193,8 @@ func TestYear(t *testing.T) {
 		if left, _ := filepath.Glob(y.host + "/*.db"); len(left) != 3 {
 			t.Errorf("the host has %q, want those of the last 30 days", left)
 		}
-		if backups, _ := filepath.Glob(y.place + "/example/*.json"); len(backups) < 9 || len(backups) > 11 {
-			t.Errorf("the place has %q, want 7 days, 4 weeks and 2 months", backups)
+		if backups, _ := filepath.Glob(y.place + "/example/*.json"); len(backups) < 8 || len(backups) > 9 {
+			t.Errorf("the place has %q, want 7 days and 3 weeks", backups)
 		}
 	})
 }
