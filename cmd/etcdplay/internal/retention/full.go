@@ -52,7 +52,7 @@ func ExplainFull(state, id string, cause error) error {
 	if lines, err := journal.Read(dir); len(lines) == 0 && (err == nil || errors.Is(err, os.ErrNotExist)) && !journal.InUse(dir) {
 		_ = removeFolder(dir) // it is of no use
 	}
-	text := fmt.Sprintf("The disk of the state folder %s is full. %s removes old records.", state, advice.Inline("purge", "--older-than", "7d"))
+	text := fmt.Sprintf("The disk of the state folder %s is full. %s removes old records, if it is run by this user with the same HOME and XDG_STATE_HOME.", state, advice.Inline("purge", "--older-than", "7d"))
 	for _, pattern := range []string{"backup/*/*/snapshot.db", "fetched/*.db"} {
 		files, _ := filepath.Glob(filepath.Join(state, pattern)) // the pattern is correct
 		for _, file := range files[:min(len(files), 3)] {
