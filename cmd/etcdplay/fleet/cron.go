@@ -3,6 +3,8 @@ package fleet
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -28,15 +30,25 @@ func ParseCron(text string) (*Cron, error) {
 		}
 		fields = fields[1:]
 	}
-	if len(fields) == 5 && !strings.Contains(fields[4], "/") { // Sunday is 7 too
-		fields[4] = strings.NewReplacer("-7", "-6,0", "7", "0").Replace(fields[4])
+	// For cron, either the day or the weekday is enough, unless one of these fields begins with *.
+	either := false
+	if len(fields) == 5 {
+		either = !strings.ContainsAny(fields[2][:1]+fields[4][:1], "*?")
+		fields[4] = replaceSunday(fields[4])
 	}
 	parsed, err := cron.ParseStandard(strings.Join(fields, " "))
 	if err != nil {
 		return nil, err
 	}
 	s, ok := parsed.(*cron.SpecSchedule)
-	if !ok || s.Next(time.Now()).IsZero() {
+	if !ok {
+		return nil, errors.New("an interval is not a time of a crontab")
+	}
+	probe := *s
+	if !either {
+		probe.Dow |= starBit // the library then demands both
+	}
+	if probe.Next(time.Now()).IsZero() {
 		return nil, errors.New("no date and time match it")
 	}
 	number := func(n int) string { return fmt.Sprintf("%02d", n) }
@@ -45,16 +57,43 @@ func ParseCron(text string) (*Cron, error) {
 		Weekday: listBits(s.Dow, func(n int) string { return time.Weekday(n).String()[:3] }),
 	}
 	c.Times = []CronTime{t}
-	if t.Day != "*" && t.Weekday != "*" { // for cron, one of the two is enough
+	if either {
 		c.Times = append(c.Times, t)
 		c.Times[0].Weekday, c.Times[1].Day = "*", "*"
 	}
 	return c, nil
 }
 
-// listBits returns a field of CronTime. Bit n is set if the value n matches; the highest bit means *.
+// replaceSunday rewrites the weekdays for the library, whose week ends on Saturday. In a crontab,
+// Sunday is 7 too.
+func replaceSunday(field string) string {
+	parts := strings.Split(strings.ToLower(field), ",")
+	for i, part := range parts {
+		days, stepText, hasStep := strings.Cut(part, "/")
+		from, to, _ := strings.Cut(days, "-")
+		first := max(slices.Index(strings.Fields("0 1 2 3 4 5 6 7"), from), slices.Index(strings.Fields("sun mon tue wed thu fri sat"), from))
+		step, err := strconv.Atoi(stepText)
+		if !hasStep {
+			step, err = 1, nil
+		}
+		if first < 0 || err != nil || step < 1 || to != "7" && (to != "sun" || first == 0) && days != "7" {
+			continue
+		}
+		var numbers []string
+		for day := first; day <= 7; day += min(step, 8) {
+			numbers = append(numbers, strconv.Itoa(day%7))
+		}
+		parts[i] = strings.Join(numbers, ",")
+	}
+	return strings.Join(parts, ",")
+}
+
+// starBit means * in a field of the library.
+const starBit = 1 << 63
+
+// listBits returns a field of CronTime. Bit n is set if the value n matches.
 func listBits(bits uint64, name func(int) string) string {
-	if bits>>63 == 1 {
+	if bits&starBit != 0 {
 		return "*"
 	}
 	var names []string
