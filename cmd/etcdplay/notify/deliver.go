@@ -8,8 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"net/http"
+	"strconv"
 	"syscall"
 	"time"
 )
@@ -18,10 +20,17 @@ import (
 type limits struct {
 	attempt time.Duration   // for one attempt
 	pauses  []time.Duration // between attempts, of which there is one more
+	told    time.Duration   // for all pauses that the server asks for; their attempts are not counted
 }
 
-// usual gives up after 19 seconds.
-var usual = limits{attempt: 5 * time.Second, pauses: []time.Duration{time.Second, 3 * time.Second}}
+// usual gives up after about 20 seconds, and waits a minute more if the server asks for that.
+var usual = limits{attempt: 5 * time.Second, pauses: []time.Duration{time.Second, 3 * time.Second}, told: time.Minute}
+
+// laterError is an answer with Retry-After.
+type laterError struct {
+	error
+	wait time.Duration
+}
 
 // deliver sends body to a URL, again if that can help. Its error does not show the URL, nor its
 // host.
@@ -31,16 +40,35 @@ func (l limits) deliver(url string, body []byte) error {
 		CheckRedirect: checkRedirect,
 		Timeout:       l.attempt,
 	}
-	for i := 0; ; i++ {
+	for attempts := 1; ; attempts++ {
 		again, err := post(client, url, body)
+		later, isTold := errors.AsType[*laterError](err)
+		var pause time.Duration
 		switch {
 		case err == nil || !again:
 			return err
-		case i == len(l.pauses):
-			return fmt.Errorf("%w, %d times", err, i+1)
+		case isTold && later.wait > l.told:
+			return fmt.Errorf("%w, and asks to wait for another %s", err, later.wait)
+		case isTold:
+			pause, l.told = later.wait, l.told-later.wait
+		case len(l.pauses) == 0:
+			return fmt.Errorf("%w, %d times", err, attempts)
+		default:
+			pause, l.pauses = l.pauses[0], l.pauses[1:]
 		}
-		time.Sleep(l.pauses[i])
+		time.Sleep(pause + rand.N(pause/2+1)) // the runs of a fleet must not try again in step
 	}
+}
+
+// parseRetryAfter returns the wait that the header names, in seconds or as a date; 0 if it names none.
+func parseRetryAfter(header string, now time.Time) time.Duration {
+	if seconds, err := strconv.ParseUint(header, 10, 31); err == nil {
+		return time.Duration(seconds) * time.Second
+	}
+	if at, err := http.ParseTime(header); err == nil && at.After(now) {
+		return at.Sub(now).Truncate(time.Second) + time.Second
+	}
+	return 0
 }
 
 // checkRedirect follows a redirect only if it sends the same notice to the same server: another
@@ -77,7 +105,11 @@ func post(client *http.Client, url string, body []byte) (again bool, err error) 
 		return false, fmt.Errorf("the server redirects to another address (%d), which is not followed", code)
 	default:
 		again = code >= 500 || code == http.StatusTooManyRequests || code == http.StatusRequestTimeout
-		return again, fmt.Errorf("the server answered %d %s", code, http.StatusText(code))
+		err := fmt.Errorf("the server answered %d %s", code, http.StatusText(code))
+		if wait := parseRetryAfter(resp.Header.Get("Retry-After"), time.Now()); wait > 0 {
+			err = &laterError{err, wait}
+		}
+		return again, err
 	}
 }
 

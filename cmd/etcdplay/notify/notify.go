@@ -108,7 +108,7 @@ func (s *Sender) Send(m Message) {
 	}
 }
 
-// Wait waits until every notice is delivered or given up, which takes some seconds at most. It
+// Wait waits until every notice is delivered or given up, which takes two minutes at most. It
 // returns why notices were not delivered.
 func (s *Sender) Wait() []error {
 	s.sending.Wait()

@@ -53,7 +53,7 @@ func (s *server) received() []string {
 // patient and impatient are usual with shorter pauses. An impatient sender is for servers that
 // never answer.
 var (
-	patient   = limits{attempt: 30 * time.Second, pauses: []time.Duration{time.Millisecond, time.Millisecond}}
+	patient   = limits{attempt: 30 * time.Second, pauses: []time.Duration{time.Millisecond, time.Millisecond}, told: time.Second}
 	impatient = limits{attempt: 300 * time.Millisecond, pauses: patient.pauses}
 )
 
@@ -152,6 +152,11 @@ func TestDelivery(t *testing.T) {
 				w.WriteHeader(http.StatusServiceUnavailable)
 			}
 		}, "", 2},
+		{"busy for a second", busyForASecond(), "", 2},
+		{"busy for ever", func(_ int, w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Retry-After", "1")
+			w.WriteHeader(http.StatusTooManyRequests)
+		}, "the server answered 429 Too Many Requests, and asks to wait for another 1s", 2},
 		{"broken", func(_ int, w http.ResponseWriter, _ *http.Request) { w.WriteHeader(500) }, "the server answered 500 Internal Server Error, 3 times", 3},
 		{"refusing", func(_ int, w http.ResponseWriter, _ *http.Request) { w.WriteHeader(403) }, "the server answered 403 Forbidden", 1},
 		{"slow", func(_ int, _ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, "no answer within 300ms, 3 times", 0},
@@ -181,6 +186,29 @@ func TestDelivery(t *testing.T) {
 			t.Errorf("the other server got %q", got)
 		}
 	})
+}
+
+// busyForASecond answers like a server that allows one message a second, and has just had one.
+func busyForASecond() func(int, http.ResponseWriter, *http.Request) {
+	first := sync.OnceValue(time.Now)
+	return func(_ int, w http.ResponseWriter, _ *http.Request) {
+		if time.Since(first()) < time.Second {
+			w.Header().Set("Retry-After", "1")
+			w.WriteHeader(http.StatusTooManyRequests)
+		}
+	}
+}
+
+func TestParseRetryAfter(t *testing.T) {
+	now := time.Date(2027, 1, 1, 4, 0, 0, 5e8, time.UTC)
+	for header, want := range map[string]time.Duration{
+		"6": 6 * time.Second, "Fri, 01 Jan 2027 04:00:30 GMT": 30 * time.Second,
+		"": 0, "-1": 0, "soon": 0, "99999999999999999999": 0, "Fri, 01 Jan 2027 03:00:00 GMT": 0,
+	} {
+		if got := parseRetryAfter(header, now); got != want {
+			t.Errorf("%q: got %s, want %s", header, got, want)
+		}
+	}
 }
 
 // TestGone sends notices where no server is, and where one does not speak TLS.
