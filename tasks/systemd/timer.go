@@ -17,7 +17,7 @@ func Timer() *engine.Type {
 	return engine.Define(engine.Spec[timerArgs, timerState, timerResults]{
 		Name: "systemd_timer",
 		Doc: "Writes a timer and its service, reloads systemd, and enables and starts the timer; or removes all of " +
-			"that. The service itself is not started. A timer whose service is running is not removed.",
+			"that. The service itself is not started, also not for a new time that has passed since its last run. A timer whose service is running is not removed.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Writes: []string{"name"}, Usual: engine.Usual{Seconds: 0.4},
 		Check: checkTimer, Observe: observeTimer, Plan: planTimer, Guard: guardTimer, Apply: applyTimer,
 		Settle: settleTimer, Verify: verifyTimer, Advance: advanceTimer,
@@ -209,6 +209,13 @@ func applyTimer(ctx context.Context, h engine.Hands, a timerArgs, s timerState) 
 	if a.absent() {
 		return timerResults{Changed: true}, removeTimer(ctx, h.Host, a, s)
 	}
+	// systemd counts from the last run, at each reload and start. It would take a new time that has passed
+	// since then for a missed one, and start the service at once.
+	if !s.written(a, 1) || !s.Active || s.Reload {
+		if err := forgetLastRun(ctx, h.Host, a, s); err != nil {
+			return timerResults{}, err
+		}
+	}
 	for i, file := range a.paths() {
 		if s.written(a, i) {
 			continue
@@ -221,18 +228,28 @@ func applyTimer(ctx context.Context, h engine.Hands, a timerArgs, s timerState) 
 	if err := units.Enable(ctx, a.timer()); err != nil { // this also reloads
 		return timerResults{}, err
 	}
-	// A timer that is active keeps its old times until it is started again.
-	return timerResults{Changed: true}, units.Restart(ctx, a.timer(), true)
+	return timerResults{Changed: true}, units.Start(ctx, a.timer(), true)
 }
 
-func removeTimer(ctx context.Context, h conn.Host, a timerArgs, s timerState) error {
+// forgetLastRun stops the timer, and removes its stamp.
+func forgetLastRun(ctx context.Context, h conn.Host, a timerArgs, s timerState) error {
 	if s.Active {
 		if err := h.Units().Stop(ctx, a.timer()); err != nil {
 			return err
 		}
 	}
+	if err := h.Remove(ctx, a.stamp(), false); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+func removeTimer(ctx context.Context, h conn.Host, a timerArgs, s timerState) error {
+	if err := forgetLastRun(ctx, h, a, s); err != nil {
+		return err
+	}
 	files := a.paths()
-	for _, file := range []string{a.link(), files[1], files[0], a.stamp()} {
+	for _, file := range []string{a.link(), files[1], files[0]} {
 		if err := h.Remove(ctx, file, false); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
