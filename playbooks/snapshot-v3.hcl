@@ -80,18 +80,17 @@ phase "survey" {
 phase "save" {
   description = "Stream the snapshot to a file, and check every page of it."
 
+  # A new directory gets the mode 0700. One that exists stays as it is: the member may need it.
   task "directory" "node_dir" {
     on   = local.node
     when = !var.to_controller
     path = var.backup_dir
-    mode = "0700"
   }
 
   task "directory" "controller_dir" {
     on   = localhost
     when = var.to_controller
     path = var.backup_dir
-    mode = "0700"
   }
 
   task "etcd_snapshot_save" "to_node" {

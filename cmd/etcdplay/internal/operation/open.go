@@ -79,7 +79,7 @@ func (op *Operation) openNew(s site.Site) (err error) {
 		}
 	}
 	exempt := op.NeedsNoApproval && op.Program.File == site.ShippedDir+src.Playbook+".hcl" // not a site's file of that name
-	if !op.Rehearsal && !exempt && op.Program.Approval.Required > 0 && runs.ChangesCluster(op.Program) {
+	if !op.Rehearsal && !exempt && op.Program.Approval.Required > 0 && !op.LeavesCluster() {
 		op.signers, err = ReadSigners(s.View, op.Program.Approval, op.Sources)
 	}
 	return err
