@@ -29,7 +29,7 @@ TESTS      = $(GOTESTSUM) --format testname --format-hide-empty-pkg --hide-summa
 
 GOFILES  := $(shell git ls-files '*.go' 2>/dev/null)
 
-.PHONY: build dist quick test matrix truth drill fleet-test bench-fleet how-long demo check check-code check-races fuzz bench vuln etcds lab lab-down lab-test patroni-test bench-lab clean
+.PHONY: build dist quick test matrix truth drill fleet-test bench-fleet how-long demo check check-code check-races fuzz bench vuln etcds lab lab-down lab-test lab-story patroni-test bench-lab clean
 
 build: ## the programs bin/etcdplay and bin/etcdplay-fleet, as they are released
 	$(GO) run ./cmd/dist -version $(VERSION) -program bin/etcdplay
@@ -87,6 +87,9 @@ lab-test: etcds $(GOTESTSUM) $(VERSITYGW) $(LAB)/rootfs/.complete ## real hosts:
 patroni-test: etcds $(LAB)/rootfs/.complete ## what each job does to Debian's Patroni and PostgreSQL: the figures of docs/patroni.md; needs root
 	testdata/lab/layer.sh $(LAB)/rootfs $(LAB)/patroni patroni python3-etcd postgresql
 	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_LAB=$(LAB) ETCDPLAY_LAB_PATRONI=$(LAB)/patroni $(GO) test -vet=off -count=1 -v -timeout 60m -parallel 3 -run TestPatroni ./cmd/internal/labtest
+
+lab-story: etcds $(VERSITYGW) $(LAB)/rootfs/.complete ## a nightly backup on real hosts, through a move, an upgrade, a restore and full disks; needs root
+	ETCDPLAY_STORY=1 ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_LAB=$(LAB) ETCDPLAY_VERSITYGW=$(VERSITYGW) $(GO) test -vet=off -count=1 -v -timeout 30m -run TestStory ./cmd/internal/labtest
 
 lab: build etcds $(LAB)/rootfs/.complete ## boot a lab of LAB_HOSTS hosts with etcd LAB_ETCD to try things in
 	@test ! -e $(LAB)/up || { echo "it is up already; make lab-down ends it"; exit 1; }

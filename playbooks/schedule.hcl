@@ -1,7 +1,7 @@
 playbook "schedule" {
   language         = 1
   required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
+  version          = "1.1.0"
   description      = "Run a playbook regularly on a host, or end that. The command etcdplay schedule runs this playbook, with its variables."
 }
 
@@ -101,6 +101,36 @@ variable "trial" {
   description = "The command that plans the playbook on the host, as the service will run it."
 }
 
+variable "trial_script" {
+  type        = string
+  default     = ""
+  description = "The content of trial.sh beside the program."
+}
+
+variable "trial_runs" {
+  type        = bool
+  default     = false
+  description = "Let the trial run the playbook. Otherwise it only plans it."
+}
+
+variable "origin" {
+  type        = string
+  default     = ""
+  description = "The content of origin.json beside the program: the command and the inventory that the timer comes from."
+}
+
+variable "user" {
+  type        = string
+  default     = "etcdplay"
+  description = "The user of the service. It is created if it does not exist."
+}
+
+variable "closed" {
+  type        = map(string)
+  default     = {}
+  description = "The directories above backups that the service cannot enter, with the modes that let it."
+}
+
 variable "metrics" {
   type        = string
   default     = ""
@@ -109,7 +139,8 @@ variable "metrics" {
 
 locals {
   host     = coalesce(var.host, localhost)
-  user     = "etcdplay"
+  user     = var.user
+  group    = var.user == "etcdplay" ? var.user : null
   settings = "/etc/${var.name}"
   program  = "/opt/${var.name}"
   state    = "/var/lib/${var.name}"
@@ -139,7 +170,7 @@ phase "install" {
     env     = { NAME = local.user, STATE = local.state }
     shell   = <<-EOT
       id "$NAME" >/dev/null 2>&1 || useradd --system --user-group --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin "$NAME" &&
-        install -d -m 0700 -o "$NAME" -g "$NAME" "$STATE"
+        install -d -m 0700 -o "$NAME" -g "$(id -g "$NAME")" "$STATE"
     EOT
   }
 }
@@ -209,6 +240,13 @@ phase "backups" {
   description = "Let the service write to the directories of backups on this host."
   when        = length(var.backups) > 0
 
+  task "directory" "closed" {
+    for_each = var.closed
+    on       = local.host
+    path     = each.key
+    mode     = each.value
+  }
+
   task "directory" "backups" {
     for_each = var.backups
     on       = local.host
@@ -220,33 +258,55 @@ phase "backups" {
     on        = local.host
     path      = each.value
     owner     = local.user
-    group     = local.user
+    group     = local.group
     recursive = true
   }
 }
 
 phase "try" {
-  description = "Plan the playbook on the host, as the service will run it."
+  description = "Try the playbook on the host, with the user and the limits of the service."
   when        = !var.remove
 
   task "chown" "settings_owner" {
     on        = local.host
     path      = local.settings
     owner     = local.user
-    group     = local.user
+    group     = local.group
     recursive = true
+  }
+
+  task "file" "trial_script" {
+    on      = local.host
+    path    = "${local.program}/trial.sh"
+    content = var.trial_script
+    mode    = "0644"
   }
 
   task "exec" "plan" {
     on        = local.host
+    when      = !var.trial_runs
     argv      = var.trial
     read_only = true
+  }
+
+  task "exec" "run" {
+    on      = local.host
+    when    = var.trial_runs
+    argv    = concat(var.trial, ["run"])
+    timeout = "8h"
   }
 }
 
 phase "start" {
   description = "Install the timer."
   when        = !var.remove
+
+  task "file" "origin" {
+    on      = local.host
+    path    = "${local.program}/origin.json"
+    content = var.origin
+    mode    = "0644"
+  }
 
   task "systemd_timer" "timer" {
     on      = local.host

@@ -82,7 +82,8 @@ var layers = []layer{
 	{path: inner + "report", ours: andLibraries("exit"), others: []string{"github.com/zclconf/go-cty"}},
 	{path: inner + "site", ours: andLibraries("exit"), others: []string{"github.com/zclconf/go-cty", "golang.org/x/mod", "golang.org/x/sys"}},
 	{path: inner + "retention", ours: andLibraries("report"), others: []string{"github.com/zclconf/go-cty"}},
-	{path: inner + "operation", ours: andLibraries("exit", "report", "retention", "site"), others: []string{"github.com/zclconf/go-cty", "golang.org/x/crypto/ssh"}},
+	{path: inner + "timers", ours: libraries},
+	{path: inner + "operation", ours: andLibraries("exit", "report", "retention", "site", "timers"), others: []string{"github.com/zclconf/go-cty", "golang.org/x/crypto/ssh"}},
 	{path: "cmd/etcdplay/play", ours: andLibraries("exit", "report", "site", "operation", "server"), others: []string{"github.com/zclconf/go-cty"}},
 	{path: inner + "console", ours: andLibraries("exit", "report", "site", "operation"), any: true},
 	{path: inner + "runcmd", ours: commandsMay, any: true},
@@ -113,7 +114,7 @@ func andLibraries(names ...string) []string {
 
 var (
 	libraries     = []string{"cmd", "engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "playbooks"}
-	commandsMay   = andLibraries("console", "exit", "operation", "report", "retention", "server", "site")
+	commandsMay   = andLibraries("console", "exit", "operation", "report", "retention", "server", "site", "timers")
 	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/size", "engine/world", "tasks/internal"}
 	taskLibraries = []string{
 		"github.com/zclconf/go-cty", "go.etcd.io/etcd/", "google.golang.org/grpc", "google.golang.org/protobuf/encoding/protowire", "go.uber.org/zap",

@@ -20,6 +20,7 @@ var ownFiles = []string{
 	"cmd/dist/", "cmd/internal/", "cmd/programtest/", "engine/conn/conntest/", "engine/enginetest/",
 	// The state folder and sandboxes.
 	"engine/journal/", "engine/runs/", "engine/conn/sandbox/", "tasks/backup/fetch_dir.go",
+	"cmd/etcdplay/internal/timers/",
 	"cmd/etcdplay/internal/fault/", "cmd/etcdplay/internal/sandboxcmd/", "cmd/etcdplay/internal/rehearsecmd/reproduce_replay.go", "cmd/etcdplay/twin/repair.go",
 	// Files of hosts and of the kernel, and folders that are locked.
 	"engine/conn/internal/", "tasks/onhost/", "tasks/systemd/reboot.go", "tasks/upgrade/api2_host.go",
@@ -27,6 +28,7 @@ var ownFiles = []string{
 	// Data of any size, which is streamed or copied as it is: snapshots, programs, uploads, bug reports.
 	"tasks/snapshot/", "tasks/backup/pack.go", "tasks/backup/store_apply.go", "tasks/backup/store/directory.go",
 	"tasks/fetch/archive.go", "tasks/file/download.go", "tasks/file/upload.go", "tasks/program/install.go", "tasks/program/source.go",
+	"cmd/etcdplay/internal/schedulecmd/schedule_trial.go",
 	"cmd/etcdplay/bugreport/extract.go", "cmd/etcdplay/internal/testcmd/mirror.go",
 }
 

@@ -83,6 +83,8 @@ type Options struct {
 	FindWorking func(context.Context) *runs.Holder
 	// HasHooks says that the inventory has hooks, which a run may have left unfinished.
 	HasHooks bool
+	// ReadTimers returns the timers that run playbooks on the cluster. It may be nil.
+	ReadTimers func(context.Context) []TimerFacts
 	Naming
 }
 
@@ -107,6 +109,10 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	reading.Go(func() { hosts = readHosts(ctx, look, o.Hosts) })
 	if o.Backups != nil {
 		reading.Go(func() { backups = o.Backups.read(ctx, look) })
+	}
+	var timers []TimerFacts
+	if o.ReadTimers != nil {
+		reading.Go(func() { timers = o.ReadTimers(ctx) })
 	}
 	findStrays := seekStrays(ctx, look, o.SpareHosts)
 	examined, err := etcd.Examine(ctx, look, endpoints, o.Hash)
@@ -138,7 +144,7 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	r := Judge(Facts{
 		Examination: examined, Endpoints: endpoints, Client: look.Cluster, ClientUntil: until,
 		InventoryHosts: o.Hosts, Hosts: hosts, Strays: strays, Backups: backups, Naming: o.Naming, Now: start,
-		Runs: readRuns(look, hosts, working), LeftHooks: left, Rejoining: o.Rejoining, LostSpares: lostSpares,
+		Runs: readRuns(look, hosts, working), LeftHooks: left, Rejoining: o.Rejoining, LostSpares: lostSpares, Timers: timers,
 	})
 	r.Took = time.Since(start)
 	return r, ctx.Err()

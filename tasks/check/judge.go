@@ -30,6 +30,7 @@ type Facts struct {
 	LostSpares     []string // that do not answer; read only if a spare may be advised
 	Runs           []RunFacts
 	LeftHooks      []runs.LeftHooks
+	Timers         []TimerFacts
 	Rejoining      []string // see Options
 	Naming
 	Now time.Time
@@ -62,6 +63,7 @@ func Judge(f Facts) Report {
 		j.judgeClocks()
 		j.judgeBackups()
 		j.judgeTokens()
+		j.judgeTimers()
 	}
 	j.judgeDataDirs()
 	j.judgeRuns()

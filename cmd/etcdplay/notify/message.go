@@ -54,6 +54,9 @@ func (m Message) text() string {
 	}[m.Status]
 	what = cmp.Or(what, "has failed")
 	text := fmt.Sprintf("etcdplay: %s on cluster %s %s.", m.Playbook, m.Cluster, what)
+	if m.Cluster == "" { // a fleet, or an inventory that cannot be read
+		text = fmt.Sprintf("etcdplay: %s %s.", m.Playbook, what)
+	}
 	if m.Error != "" {
 		text += "\n"
 		if m.Task != "" {

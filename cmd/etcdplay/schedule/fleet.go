@@ -13,6 +13,8 @@ type Fleet struct {
 	Dir       string
 	Env       []string
 	Command   []string
+	// Name is that of the units, without suffix, and Systemctl the command that manages them.
+	Name, Systemctl string
 }
 
 func (f Fleet) header() string {
@@ -26,7 +28,14 @@ func (f Fleet) Timer() string {
 }
 
 // Service returns the content of the service's file. A stop lets the runs that have begun finish.
+//
+// If a time passes while the service runs, systemd starts it again as soon as it ends, at any hour. A timer
+// that is restarted counts from now. DeferReactivation= does the same, but needs systemd 257.
 func (f Fleet) Service() string {
+	restart := ""
+	if f.Name != "" {
+		restart = fmt.Sprintf("ExecStopPost=-%s try-restart %s.timer\n", f.Systemctl, f.Name)
+	}
 	return f.header() + fmt.Sprintf(`Wants=network-online.target
 After=network-online.target
 
@@ -35,7 +44,7 @@ Type=oneshot
 WorkingDirectory=%s
 Environment=%s
 ExecStart=%s
-KillMode=mixed
+%sKillMode=mixed
 TimeoutStopSec=15min
-`, strings.ReplaceAll(f.Dir, "%", "%%"), strings.ReplaceAll(commandLine(f.Env), "$$", "$"), commandLine(f.Command))
+`, strings.ReplaceAll(f.Dir, "%", "%%"), strings.ReplaceAll(commandLine(f.Env), "$$", "$"), commandLine(f.Command), restart)
 }

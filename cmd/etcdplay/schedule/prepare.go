@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/input"
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 )
 
@@ -113,6 +114,9 @@ func (p *preparing) places(c *engine.Cluster) {
 			p.add(&b.Range, "Backup %q is a directory on this machine, which %s cannot reach. If the directory is on %[2]s, write host = %[2]q.", b.Name, p.Host)
 		case b.Host == p.Host:
 			b.Host = ""
+			if i := slices.IndexFunc(hiddenFolders, func(f string) bool { return strings.HasPrefix(path.Clean(b.Directory)+"/", f+"/") }); i >= 0 {
+				p.add(&b.Range, "Backup %q is in %s, and the service has no access to %s. Choose another directory, such as /srv/etcd-backups.", b.Name, b.Directory, hiddenFolders[i])
+			}
 			p.Backups = append(p.Backups, path.Join(b.Directory, c.Name))
 		}
 		used = append(used, b)
@@ -129,7 +133,7 @@ func (p *preparing) accessKeys(b *engine.BackupPlace) {
 	case s.CredentialsCommand != nil:
 		p.add(&b.Range, "The access keys of backup %q come from a command, %s, which a service cannot run as you. %s", b.Name, s.CredentialsCommand[0], advice)
 		return
-	case file == "" && p.Env["AWS_ACCESS_KEY_ID"] != "":
+	case file == "" && s.Profile == "" && p.Env["AWS_ACCESS_KEY_ID"] != "":
 		p.add(&b.Range, "The access keys of backup %q are in the variable AWS_ACCESS_KEY_ID, which a service does not have. %s", b.Name, advice)
 		return
 	case file == "":
@@ -149,9 +153,15 @@ func (p *preparing) accessKeys(b *engine.BackupPlace) {
 		p.add(&b.Range, "%s has no profile %q with the access keys of backup %q.", file, profile, b.Name)
 		return
 	}
+	if sessionToken.MatchString(keys) {
+		p.add(&b.Range, "The access keys of backup %q, in profile %q of %s, have a session token, so they expire within hours. The service needs keys that last. %s", b.Name, profile, file, advice)
+		return
+	}
 	p.Hidden[credentials] += "[" + b.Name + "]\n" + keys
 	s.CredentialsFile, s.Profile = path.Join(p.dir, credentials), b.Name
 }
+
+var sessionToken = lazyregexp.New(`(?im)^aws_(session|security)_token[ \t]*=[ \t]*\S`)
 
 // readProfile returns the lines of one section of a credentials file; "" if it has none.
 func readProfile(text, profile string) string {

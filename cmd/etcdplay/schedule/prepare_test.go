@@ -148,11 +148,24 @@ func TestPrepareRefuses(t *testing.T) {
 		{[]string{"KEYS", `credentials_command = ["pass", "s3"]`}, Target{Host: "nas"}, "come from a command, pass"},
 		{nil, Target{Host: "nas"}, "There is no file"},
 		{[]string{`host      = "nas"`, ""}, Target{Host: "nas", Places: []string{"nas"}}, "is a directory on this machine, which nas cannot reach"},
+		{[]string{"/srv/backups", "/home/backup/etcd"}, Target{Host: "nas", Places: []string{"nas"}}, "the service has no access to /home"},
+		{[]string{"/srv/backups", "/var/tmp"}, Target{Host: "nas", Places: []string{"nas"}}, "the service has no access to /var/tmp"},
 		{[]string{`identity_files = ["id"]`, ""}, Target{Places: []string{}, Logins: map[string]bool{"a": true}}, "Write identity_files in the connection"},
 	} {
 		if _, got := prepare(t, t.TempDir(), test.change, test.target); !strings.Contains(got, test.want) {
 			t.Errorf("%v: got %q, want %q", test.change, got, test.want)
 		}
+	}
+}
+
+func TestPrepareRefusesSessionToken(t *testing.T) {
+	dir := t.TempDir()
+	keys := "[default]\naws_access_key_id = A\naws_secret_access_key = S\naws_session_token = T\n"
+	if err := os.WriteFile(filepath.Join(dir, "aws"), []byte(keys), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, got := prepare(t, dir, nil, Target{Host: "nas"}); !strings.Contains(got, "have a session token") {
+		t.Errorf("got %q", got)
 	}
 }
 

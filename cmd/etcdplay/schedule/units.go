@@ -4,6 +4,7 @@
 package schedule
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"strings"
@@ -14,7 +15,7 @@ import (
 // Prefix begins the names of all units and directories.
 const Prefix = "etcdplay-"
 
-// User is the system user that all scheduled runs of a host have. It stays when they are removed,
+// User is the system user of the scheduled runs of a host, unless Job.User names another. It stays when they are removed,
 // since backups may belong to it.
 const User = "etcdplay"
 
@@ -28,7 +29,10 @@ type Job struct {
 	At       string   // as OnCalendar= takes it; "" means every night
 	Backups  []string // directories on the host that have backups of the cluster, and no others
 	Textfile string   // the folder that Prometheus' node exporter reads; "" for no metrics
+	User     string   // that the service runs as; "" means User
 }
+
+func (j Job) user() string { return cmp.Or(j.User, User) }
 
 // Name is the name of the units, without suffix, and of the directories.
 func (j Job) Name() string { return Prefix + j.Playbook + "-" + j.Cluster }
@@ -47,6 +51,17 @@ const LastResult = "last-result"
 // when etcdplay is updated for another one.
 func (j Job) Program() string { return "/opt/" + j.Name() + "/etcdplay" }
 
+// Origin is the file that says where the job comes from. Everybody on the host can read it.
+func (j Job) Origin() string { return "/opt/" + j.Name() + "/origin.json" }
+
+// OriginVariable is the environment variable of the service that names Job.Origin. In a trial, it is InTrial.
+const OriginVariable, InTrial = "ETCDPLAY_SCHEDULE", "trial"
+
+// Shell returns what root types on the host in the place of the word etcdplay, to work with the job's runs.
+func (j Job) Shell() string {
+	return fmt.Sprintf("runuser -u %s -- env XDG_STATE_HOME=%s %s=%s %s", j.user(), j.State(), OriginVariable, j.Origin(), j.Program())
+}
+
 // Metrics is the file for the node exporter; "" for none.
 func (j Job) Metrics() string {
 	if j.Textfile == "" {
@@ -57,12 +72,6 @@ func (j Job) Metrics() string {
 
 func (j Job) inventory() []string {
 	return []string{"--inventory=" + j.Settings() + "/inventory.hcl", "--cluster=" + j.Cluster}
-}
-
-// Trial is a command for the host that plans the playbook as the service will run it.
-func (j Job) Trial() []string {
-	argv := []string{"runuser", "-u", User, "--", "env", "HOME=" + j.State(), "XDG_STATE_HOME=" + j.State(), j.Program(), "plan", j.Source}
-	return append(append(argv, j.inventory()...), j.Arguments...)
 }
 
 // description is in both units. ParseDescription reads it.
@@ -82,15 +91,15 @@ func ParseDescription(text string) (playbook, cluster string, ok bool) {
 	return m[1], m[2], true
 }
 
-// nightly is the default of Job.At. The spread must not make a backup older than the default of
-// max_age in an inventory.
-const nightly = "*-*-* 02:00:00"
+// nightly is the default of Job.At. No change to summer time leaves it out. With the spread and a day of 25
+// hours, a backup must not get older than the default of max_age in an inventory.
+const nightly = "*-*-* 04:00:00"
 
 // Timer returns the content of the timer's file.
 func (j Job) Timer() string {
 	at, spread := j.At, ""
 	if at == "" {
-		at, spread = nightly, "RandomizedDelaySec=1h\n"
+		at, spread = nightly, "RandomizedDelaySec=30min\n"
 	}
 	return fmt.Sprintf(`# Written by etcdplay schedule, which also changes and removes it.
 [Unit]
@@ -116,19 +125,17 @@ Wants=network-online.target
 After=network-online.target
 
 [Service]
-Type=oneshot
-User=%s
-Environment=HOME=%[3]s XDG_STATE_HOME=%[3]s
-`, j.description(), User, j.State())
+`, j.description())
 	for _, dir := range j.Backups {
-		// Backups that root has made by hand would be out of reach.
-		fmt.Fprintf(&b, "ExecStartPre=+%s\n", commandLine([]string{"/bin/chown", "-R", "-h", User + ":" + User, dir}))
+		// Backups that root has made by hand would be out of reach. If the directory is gone, the run
+		// reports that, and stores the backup in the other places.
+		fmt.Fprintf(&b, "ExecStartPre=-+%s\n", commandLine([]string{"/bin/chown", "-R", "-h", j.user() + ":", dir}))
 	}
 	fmt.Fprintf(&b, "ExecStart=%s\n", commandLine(run))
-	resume := fmt.Sprintf("runuser -u %s -- env XDG_STATE_HOME=%s %s resume", User, j.State(), j.Program())
-	help := fmt.Sprintf(`echo "$SERVICE_RESULT" >%s; [ "$SERVICE_RESULT" = success ] || echo "<3>%s has failed; the reason is above. To run it again: systemctl start %s. To continue a run that was interrupted: %s"`,
-		path.Join(j.State(), LastResult), j.description(), j.Name(), resume)
+	help := fmt.Sprintf(`echo "$SERVICE_RESULT" >%s; [ "$SERVICE_RESULT" = success ] || echo "<3>%s has failed; the reason is above. To run it again: systemctl start %s. To continue a run that was interrupted: %s resume"`,
+		path.Join(j.State(), LastResult), j.description(), j.Name(), j.Shell())
 	fmt.Fprintf(&b, "ExecStopPost=%s\n", commandLine([]string{"/bin/sh", "-c", help}))
+	fmt.Fprintf(&b, "ExecStopPost=-%s schedule --report-kill\n", j.Program())
 	if j.Textfile != "" {
 		// Only root may write to the exporter's folder. It copies a link as a link, so that the
 		// user of the service cannot have it read another file.
@@ -136,16 +143,34 @@ Environment=HOME=%[3]s XDG_STATE_HOME=%[3]s
 		fmt.Fprintf(&b, "ExecStopPost=-%s\n", commandLine(append([]string{j.Program(), "backups", "--textfile=" + own}, j.inventory()...)))
 		fmt.Fprintf(&b, "ExecStopPost=+%s\n", commandLine([]string{"/bin/sh", "-c", fmt.Sprintf("umask 022 && cp -P %s %s && mv -f %[2]s %s", own, temporary, j.Metrics())}))
 	}
-	b.WriteString(`TimeoutStartSec=8h
+	b.WriteString("\n" + strings.ReplaceAll(strings.Join(j.settings(j.Origin()), "\n"), "%", "%%") + "\n")
+	return b.String()
+}
+
+// settings are those of the service but for its commands. The trial has them too. origin is the value of
+// OriginVariable.
+func (j Job) settings(origin string) []string {
+	all := []string{
+		"Type=oneshot",
+		"User=" + j.user(),
+		fmt.Sprintf("Environment=HOME=%[1]s XDG_STATE_HOME=%[1]s %s=%s", j.State(), OriginVariable, origin),
+		"StateDirectory=" + j.Name(),
+	}
+	for _, dir := range j.Backups {
+		all = append(all, "ReadWritePaths="+strings.NewReplacer("%%", "%", "$$", "$").Replace(word("-"+dir)))
+	}
+	if j.user() == User { // a person may have other processes
+		all = append(all, "RemoveIPC=yes")
+	}
+	return append(all, strings.Split(limits, "\n")...)
+}
+
+const limits = `StateDirectoryMode=0700
+TimeoutStartSec=8h
 TimeoutStopSec=15min
 KillMode=mixed
 Nice=10
-`)
-	fmt.Fprintf(&b, "\nStateDirectory=%s\nStateDirectoryMode=0700\n", j.Name())
-	for _, dir := range j.Backups {
-		fmt.Fprintf(&b, "ReadWritePaths=%s\n", word(dir))
-	}
-	b.WriteString(`UMask=0077
+UMask=0077
 ProtectSystem=strict
 ProtectHome=yes
 PrivateTmp=yes
@@ -160,14 +185,13 @@ RestrictNamespaces=yes
 RestrictRealtime=yes
 LockPersonality=yes
 MemoryDenyWriteExecute=yes
-RemoveIPC=yes
 SystemCallArchitectures=native
 SystemCallFilter=@system-service
 SystemCallFilter=~@privileged @resources
-SystemCallErrorNumber=EPERM
-`)
-	return b.String()
-}
+SystemCallErrorNumber=EPERM`
+
+// hiddenFolders are those that the limits take away from the service, or replace by empty ones.
+var hiddenFolders = []string{"/home", "/root", "/run/user", "/tmp", "/var/tmp", "/dev"}
 
 // metricsForm matches the path of Job.Metrics in a service.
 var metricsForm = lazyregexp.New(`(?m)^ExecStopPost=\+.* && mv -f \S+ (/\S+\.prom)"$`)

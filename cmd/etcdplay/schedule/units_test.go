@@ -20,7 +20,7 @@ func jobs() map[string]Job {
 		"everything": {
 			Playbook: "nightly", Cluster: "prod", Source: "/etc/etcdplay-nightly-prod/site/nightly.hcl", At: "Mon..Fri 03:00",
 			Arguments: []string{`--var=note=it's "50%" of $HOME`},
-			Backups:   []string{"/srv/etcd backups"}, Textfile: "/var/lib/prometheus/node-exporter",
+			Backups:   []string{"/srv/etcd backups"}, Textfile: "/var/lib/prometheus/node-exporter", User: "alice",
 		},
 	}
 }
@@ -30,7 +30,7 @@ func TestUnits(t *testing.T) {
 	for name, job := range jobs() {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			for suffix, text := range map[string]string{".service": job.Service(), ".timer": job.Timer()} {
+			for suffix, text := range map[string]string{".service": job.Service(), ".timer": job.Timer(), ".sh": job.TrialScript()} {
 				golden := filepath.Join("testdata", name+suffix)
 				if *update {
 					if err := os.WriteFile(golden, []byte(text), 0o644); err != nil {

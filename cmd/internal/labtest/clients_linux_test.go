@@ -65,11 +65,18 @@ func (l *lab) clientTLS() *tls.Config {
 	return config
 }
 
-// dial connects to an address from the operator's machine. A socket stays in the network in which
+// dial connects to an address from the operator's machine.
+func (l *lab) dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
+	err = l.inHubNetwork(func() (err error) {
+		conn, err = (&net.Dialer{}).DialContext(ctx, network, address)
+		return err
+	})
+	return conn, err
+}
+
+// inHubNetwork calls open in the network of the operator's machine. A socket stays in the network in which
 // it was made, and the thread that made it there ends with its goroutine.
-func (l *lab) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	var conn net.Conn
-	var err error
+func (l *lab) inHubNetwork(open func() error) (err error) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -80,11 +87,11 @@ func (l *lab) dial(ctx context.Context, network, address string) (net.Conn, erro
 		}
 		defer hub.Close()
 		if err = unix.Setns(int(hub.Fd()), unix.CLONE_NEWNET); err == nil {
-			conn, err = (&net.Dialer{}).DialContext(ctx, network, address)
+			err = open()
 		}
 	}()
 	<-done
-	return conn, err
+	return err
 }
 
 // versions is what a member says of its program, and of the whole cluster.

@@ -32,6 +32,29 @@ func (l *lab) gateway(at string) string {
 	return bucket
 }
 
+// passNight has systemd start the service of a timer, for a time that it has missed. It returns the state of the
+// service at its end.
+func (l *lab) passNight(host int, unit string) (state string) {
+	l.t.Helper()
+	show := func(property string) string {
+		return strings.TrimSpace(l.shell(host, "systemctl show --value -p "+property+" "+unit))
+	}
+	before := show("InactiveExitTimestampMonotonic")
+	l.ageTimer(host, unit)
+	l.eventually("the timer starts the service", func() bool { return show("InactiveExitTimestampMonotonic") != before })
+	l.eventually("the service ends", func() bool {
+		state = show("ActiveState")
+		return state == "inactive" || state == "failed"
+	})
+	return state
+}
+
+// ageTimer makes it two days ago that a timer has last started its service.
+func (l *lab) ageTimer(host int, unit string) {
+	l.t.Helper()
+	l.shell(host, "systemctl stop "+unit+".timer && touch -d '2 days ago' /var/lib/systemd/timers/stamp-"+unit+".timer && systemctl start "+unit+".timer")
+}
+
 // TestLabSchedule has a host that is no member make backups regularly, to its own disk and to S3. It
 // can log in to no host.
 func TestLabSchedule(t *testing.T) {
@@ -87,7 +110,6 @@ approval {
 	schedule := func(code int, more ...string) string {
 		return l.etcdplay(code, append([]string{"schedule", "backup", "--on", hostName(2), "-i", inventory, "--yes"}, more...)...)
 	}
-	// Of one day, only the newest backup is kept.
 	backup := func() string { return l.shell(2, "ls /srv/backups/lab") }
 
 	if out := schedule(2); !strings.Contains(out, "is in the variable LAB_ETCD_PASSWORD") {
@@ -100,7 +122,16 @@ approval {
 	write(filepath.Base(inventory), strings.Replace(string(text), `password_env = "LAB_ETCD_PASSWORD"`, `password_file = "password"`, 1))
 	write("password", labPassword)
 
-	out := schedule(0)
+	// A backup by hand creates the place, for root alone. The trial is the service's first backup.
+	byHand := func() string {
+		l.etcdplay(0, "run", "backup", "--yes", "-i", inventory, "--var", "places=nas")
+		return backup()
+	}
+	own := byHand()
+	out := schedule(0, "--at=2099-01-01")
+	if backup() == own {
+		t.Error("the trial has made no backup")
+	}
 	if strings.Contains(out, "lab-secret") || strings.Contains(out, labPassword) {
 		t.Errorf("the plan shows a secret: %s", out)
 	}
@@ -110,24 +141,29 @@ approval {
 	if found, err := l.tryShell(2, "grep -rlE 'not-needed|PRIVATE KEY' /etc/"+name); err != nil || strings.TrimSpace(found) != "/etc/"+name+"/etcd-client-key.pem" {
 		t.Errorf("files with more than the host needs: %s, %v", found, err)
 	}
+	if before := backup(); byHand() == before {
+		t.Error("beside the timer, there is no backup by hand")
+	}
 	if _, err := l.tryShell(2, "systemctl start "+name); err != nil {
 		t.Fatalf("%v\n%s", err, l.shell(2, "journalctl -u "+name))
 	}
 	first := backup()
-	if strings.Count(first, ".json") != 1 {
-		t.Errorf("there should be one backup: %s", first)
+	if strings.Count(first, ".json") != 4 {
+		t.Errorf("there should be four backups: %s", first)
 	}
-	if stored, err := filepath.Glob(filepath.Join(bucket, "lab", "*.json")); err != nil || len(stored) != 1 {
+	if stored, err := filepath.Glob(filepath.Join(bucket, "lab", "*.json")); err != nil || len(stored) != 2 {
 		t.Errorf("the bucket has %v, %v", stored, err)
 	}
 	if out := l.shell(2, "runuser -u nobody cat "+metrics+"/"+name+".prom"); !strings.Contains(out, `etcdplay_backup_newest_tried{cluster="lab",place="s3"} 1`) {
 		t.Errorf("metrics: %s", out)
 	}
-	if out := schedule(0); !strings.Contains(out, "change nothing") {
+	if out := schedule(0, "--at=2099-01-01"); !strings.Contains(out, "change nothing") {
 		t.Errorf("the second time: %s", out)
 	}
 
-	// A run that was missed while the host was off. A key that is no longer needed does not stay.
+	// Another time starts nothing, although it has passed since the last run. A key that is no longer needed
+	// does not stay.
+	l.ageTimer(2, name)
 	l.shell(2, "touch /etc/"+name+"/ssh-key")
 	if out := schedule(0, "--at=daily"); !strings.Contains(out, "+ OnCalendar=daily") {
 		t.Errorf("another time: %s", out)
@@ -135,23 +171,28 @@ approval {
 	if out := l.shell(2, "ls /etc/"+name); strings.Contains(out, "ssh-key") {
 		t.Errorf("the host still has %s", out)
 	}
-	l.shell(2, "systemctl stop "+name+".timer && touch -d '2 days ago' /var/lib/systemd/timers/stamp-"+name+".timer && systemctl start "+name+".timer")
-	l.eventually("the missed run is caught up", func() bool { return strings.Contains(backup(), ".json") && backup() != first })
-	l.eventually("it has ended", func() bool {
-		return strings.Contains(l.shell(2, "systemctl show -p ActiveState "+name), "inactive")
-	})
+	if state := l.shell(2, "systemctl show --value -p ActiveState "+name); state != "inactive\n" || backup() != first {
+		t.Errorf("another time has started the service: %s", state)
+	}
+	// A run that was missed while the host was off is caught up.
+	if state := l.passNight(2, name); state != "inactive" || backup() == first {
+		t.Errorf("the missed run is %s", state)
+	}
 	last := backup()
 
-	// Another playbook, by the host itself.
+	// Another playbook, by the host itself. The service cannot write to its usual directory.
 	here := "XDG_STATE_HOME=/tmp/state /opt/" + name + "/etcdplay schedule snapshot-v3 --on here --yes -i /etc/" + name + "/inventory.hcl --var to_controller=true"
-	l.shell(2, here)
+	if _, err := l.tryShell(2, here); err == nil || !strings.Contains(err.Error(), "read-only") {
+		t.Errorf("the trial has not the limits of the service: %v", err)
+	}
+	l.shell(2, here+" --var try=false --var backup_dir=/var/lib/etcdplay-snapshot-v3-lab/snapshots")
 	if out := l.shell(2, "/opt/"+name+"/etcdplay schedule"); !strings.Contains(out, "etcdplay-snapshot-v3-lab") || !strings.Contains(out, name) {
 		t.Errorf("the list: %s", out)
 	}
 	l.shell(2, here+" --remove")
 
-	// Another cluster of the same name.
-	l.shell(2, "sed -i.old 's/10.240.0.1/10.240.0.77/' /etc/"+name+"/inventory.hcl")
+	// Another cluster of the same name, whose timer is from an earlier release.
+	l.shell(2, "rm /opt/"+name+"/origin.json && sed -i.old 's/10.240.0.1/10.240.0.77/' /etc/"+name+"/inventory.hcl")
 	if out := schedule(2); !strings.Contains(out, "for another cluster") {
 		t.Errorf("another cluster: %s", out)
 	}

@@ -126,7 +126,11 @@ func (d *directory) Write(ctx context.Context, name string, c Content) error {
 
 func (d *directory) write(ctx context.Context, name string, c Content) error {
 	to, folder := d.path(name), d.partFolder(name)
-	for _, dir := range []string{d.place.Directory, path.Dir(to)} {
+	dirs := []string{d.place.Directory, path.Dir(to)}
+	if _, err := d.host.Stat(ctx, dirs[1]); err == nil {
+		dirs = dirs[1:] // the service of a timer may only pass through the place
+	}
+	for _, dir := range dirs {
 		if err := d.host.Mkdir(ctx, dir, conn.Attr{}); err != nil {
 			return err
 		}
@@ -191,6 +195,8 @@ func (d *directory) explain(err error) error {
 		return nil
 	case errors.Is(err, syscall.ENOSPC) || strings.Contains(err.Error(), "No space left"):
 		remedy = "; " + adviseOnSpace()
+	case errors.Is(err, syscall.EROFS): // also what the service of a timer gets for a directory that is missing
+		remedy = "; see that the directory exists, and that its disk is mounted for writing"
 	case errors.Is(err, fs.ErrPermission):
 		remedy = "; give the user that etcdplay has there the permission to read and write this directory"
 	}

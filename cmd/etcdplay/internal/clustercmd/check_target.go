@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
@@ -35,6 +36,7 @@ type checkTarget struct {
 	rejoining   []string
 	findWorking func(context.Context) *runs.Holder
 	hasHooks    bool
+	readTimers  func(context.Context) []check.TimerFacts
 	label       string // names the cluster in metrics, also if it does not answer
 	close       func()
 }
@@ -187,6 +189,11 @@ func targetOfInventory(ctx context.Context, ui *console.Console, f checkFlags, p
 	t.look = runs.ReadOnlyLook(program, env)
 	t.findWorking = func(ctx context.Context) *runs.Holder { return runs.FindWorking(ctx, program, env) }
 	t.naming.Select, t.hasHooks = selectionOf(ui, inv, c.Name), len(inv.Hooks) > 0
+	if !f.watch {
+		t.readTimers = func(ctx context.Context) []check.TimerFacts {
+			return readTimers(ctx, pool, state, operation.SubjectOf(inv, path, c), t.naming.Select)
+		}
+	}
 	return t, nil
 }
 

@@ -22,6 +22,9 @@ func (ui *Console) showRun(in *Interrupts, op *operation.Operation, plan *operat
 		in.startRun(nil) // Ctrl-C now ends the question
 		ui.offerEdit(in.Ctx, op, end.Inventory)
 	}
+	for _, sentence := range end.Timers {
+		ui.Remark("\n" + sentence + "\n") // the last record of a run stays its summary
+	}
 	return err
 }
 

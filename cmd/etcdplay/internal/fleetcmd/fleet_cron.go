@@ -9,12 +9,15 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/timers"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
@@ -31,13 +34,18 @@ func (p *fleets) scheduleFleet(flags fleetFlags) error {
 	}
 	times, err := fleet.ParseCron(flags.cron)
 	if err != nil {
-		return exit.Usagef("Write minute, hour, day, month and day of the week, in quotes: --cron '0 2 * * *'", "--cron %q: %v.", flags.cron, err)
+		return exit.Usagef("Write minute, hour, day, month and day of the week, in quotes: --cron '0 4 * * *'", "--cron %q: %v.", flags.cron, err)
 	}
 	f, inputs, err := p.prepareFleet(flags)
 	if err != nil {
 		return err
 	}
 	f.ID = "" // each time has its own
+	zone := time.Local
+	if p.usesTemporal() {
+		zone = time.UTC
+	}
+	p.ui.Findings(timers.WarnOfSkipped(times.Calendars(), zone, time.Now()), nil)
 	if !p.usesTemporal() {
 		return p.writeTimer(name, times, f, flags)
 	}
@@ -55,6 +63,14 @@ func (p *fleets) scheduleFleet(flags fleetFlags) error {
 	p.ui.PrintText("schedule", name, fmt.Sprintf("Schedule %s runs it at %s.\nIt has the clusters and files of today: the same command updates it, and --cron off removes it.\n",
 		name, strings.Join(times.Calendars(), " and ")))
 	return nil
+}
+
+// reportNotBegun sends a notice about a fleet run that nobody watches and that cannot begin. It returns err.
+func (p *fleets) reportNotBegun(flags fleetFlags, err error) error {
+	if flags.yes && !flags.spec.Dry {
+		operation.ReportUnopened(p.ui.Site, flags.spec.Playbook, flags.Target, err)
+	}
+	return err
 }
 
 // nameSchedule returns a name that is the same for the same playbook and selection. At a Temporal, it does
@@ -97,7 +113,12 @@ func (p *fleets) writeTimer(name string, times *fleet.Cron, f *fleet.Fleet, flag
 		Env: []string{"HOME=" + p.ui.Site.Env["HOME"], "XDG_STATE_HOME=" + filepath.Dir(p.state)},
 	}
 	dir, systemctl := p.findUnitDir(flags.unitDir)
-	file := filepath.Join(dir, name)
+	timer.Name, timer.Systemctl = name, systemctl
+	file, stop := filepath.Join(dir, name), ""
+	if _, err := os.Stat(file + ".timer"); err == nil {
+		// At a reload, a timer that is active takes a new time that has passed since its last run for a missed one.
+		stop = "  " + systemctl + " stop " + name + ".timer\n"
+	}
 	if err = os.MkdirAll(dir, 0o755); err == nil {
 		err = site.ReplaceFile(file+".service", []byte(timer.Service()))
 	}
@@ -107,8 +128,8 @@ func (p *fleets) writeTimer(name string, times *fleet.Cron, f *fleet.Fleet, flag
 	if err != nil {
 		return engine.Tag(fmt.Errorf("%w; --unit-dir names another folder", err), runs.ErrInput)
 	}
-	text := fmt.Sprintf("Wrote %s.timer and its service, for %s.\nThe service has no SSH agent and none of this shell's variables. It runs once you have typed:\n\n  %s daemon-reload\n  %[3]s enable --now %s.timer\n",
-		file, strings.Join(timer.Calendars, " and "), systemctl, name)
+	text := fmt.Sprintf("Wrote %s.timer and its service, for %s.\nThe service has no SSH agent and none of this shell's variables. It runs once you have typed:\n\n%s  %s daemon-reload\n  %[4]s enable --now %s.timer\n",
+		file, strings.Join(timer.Calendars, " and "), stop, systemctl, name)
 	if os.Geteuid() != 0 {
 		text += "  loginctl enable-linger\n"
 	}
@@ -142,7 +163,7 @@ func (p *fleets) unscheduleFleet(name string, flags fleetFlags) error {
 		return err
 	}
 	dir, systemctl := p.findUnitDir(flags.unitDir)
-	for i, file := range []string{name + ".timer", name + ".service", "timers.Target.wants/" + name + ".timer"} {
+	for i, file := range []string{name + ".timer", name + ".service", "timers.target.wants/" + name + ".timer"} {
 		switch err := os.Remove(filepath.Join(dir, file)); {
 		case errors.Is(err, fs.ErrNotExist) && i == 0:
 			return exit.Usagef("Give the same playbook, inventory and --select as when it was written.", "There is no %s in %s.", file, dir)

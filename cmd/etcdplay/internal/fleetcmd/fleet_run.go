@@ -44,7 +44,7 @@ After a failure, the runs that have begun are finished, and no other is begun.
 etcdplay fleet resume goes on.`,
 		Example: `  etcdplay fleet run upgrade --var to=3.7 --select 'test-*,pg-*' --pause
   etcdplay fleet run configure --vars-file 'vars/{cluster}.hcl' --dry-run
-  etcdplay fleet run backup --canary 0 --keep-going --cron '0 2 * * *'`,
+  etcdplay fleet run backup --canary 0 --keep-going --cron '0 4 * * *'`,
 		Args:              console.Takes(1, 1, "one playbook"),
 		ValidArgsFunction: console.CompletePlaybooks,
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -106,7 +106,7 @@ func (p *fleets) runFleet(flags fleetFlags) (err error) {
 	}
 	f, inputs, err := p.prepareFleet(flags)
 	if err != nil {
-		return err
+		return p.reportNotBegun(flags, err)
 	}
 	if !flags.yes && !p.ui.CanAsk() {
 		return console.NoTerminal("--yes runs without asking; --dry-run shows what it would do on each cluster.")
@@ -120,7 +120,7 @@ func (p *fleets) runFleet(flags fleetFlags) (err error) {
 	}
 	local, err := fleet.Create(p.state, f)
 	if err != nil {
-		return err
+		return p.reportNotBegun(flags, err)
 	}
 	return p.runWaves(local, inputs)
 }

@@ -46,6 +46,7 @@ func (op *Operation) reviewInventory(end *Result) {
 	if !slices.Equal(slices.Sorted(slices.Values(facts.Members)), slices.Sorted(slices.Values(op.Program.Cluster.Members))) {
 		end.Members = facts.Members
 	}
+	end.Timers = op.findOutdatedTimers(facts)
 	edit := op.prepareEdit(facts)
 	if len(edit.Corrections) == 0 {
 		return
@@ -204,7 +205,8 @@ func (op *Operation) describeEffects(old, now *inventory.Inventory) (effects []s
 			effects = append(effects, fmt.Sprintf("Run %s (%s) is open and has the old values, so its resume may be refused. To close it: %s", r.Identity.ID, r.Playbook.Name, advice.Inline("abort", r.Identity.ID)))
 		}
 	}
-	if slices.ContainsFunc(records, func(r *runs.Record) bool { return r.Cluster == own && r.Playbook.Name == "schedule" }) {
+	// For the timers of this release, see findOutdatedTimers.
+	if i := slices.IndexFunc(records, func(r *runs.Record) bool { return r.Cluster == own && r.Playbook.Name == "schedule" }); i >= 0 && records[i].Playbook.Version == "1.0.0" {
 		effects = append(effects, "A timer of this cluster has a copy of the old inventory. To update it, repeat the command that has scheduled it.")
 	}
 	if len(others) > 0 {

@@ -56,6 +56,9 @@ func (n *notices) message(event string) notify.Message {
 // send sends a message. Its reader has another shell, so commands in it name the inventory.
 func (n *notices) send(m notify.Message) {
 	m.Error = site.SelectionOf(n.op.Invocation).Complete(m.Error)
+	if o := originOf(n.op.site); o != nil {
+		adviseOnHost(&m, o, runs.ChangesCluster(n.op.Program))
+	}
 	n.sender.Send(m)
 }
 

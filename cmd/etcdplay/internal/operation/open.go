@@ -49,6 +49,9 @@ func Open(s site.Site, req Request) (_ *Operation, err error) {
 		if op.Binding != nil {
 			op.Binding.Close()
 		}
+		if req.Yes && !req.Dry && !req.Rehearsal && req.Past == nil && (req.Job == nil || op.Binding != nil) {
+			op.reportUnopened(s, err)
+		}
 		return nil, err
 	}
 	if req.Job != nil {

@@ -31,9 +31,10 @@ func (op *Operation) Plan(ctx context.Context, look func(runs.Event)) (p *Plan, 
 	}
 	op.planned = true
 	op.markLogs()
-	if !op.Dry && !op.Rehearsal {
+	if !op.Dry && !op.Rehearsal && !isTrial(op.site) {
 		op.notices = op.startNotices()
 	}
+	op.followCluster(ctx)
 	switch {
 	case op.Stage != nil:
 		p, err = &Plan{}, op.ReadHosts(ctx)

@@ -32,6 +32,8 @@ type Result struct {
 	Members []string
 	// Inventory is what the run has made wrong in the inventory; nil if there is nothing.
 	Inventory *InventoryEdit
+	// Timers are sentences about the timers whose copy of the inventory is outdated now.
+	Timers []string
 }
 
 // Run carries the plan out. emit gets each event. The error is a *exit.ShownError if the events have

@@ -3,9 +3,7 @@ package schedulecmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"slices"
 
@@ -17,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/timers"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
@@ -30,10 +29,8 @@ type scheduleFlags struct {
 	site.Target
 	on, at, textfile string
 	remove, yes, dry bool
+	reportKill       bool
 }
-
-// thisMachine is the value of --on for the machine that runs etcdplay.
-const thisMachine = "here"
 
 func Schedule(ui *console.Console) *cobra.Command {
 	var f scheduleFlags
@@ -43,10 +40,12 @@ func Schedule(ui *console.Console) *cobra.Command {
 		Long: `Installs a timer of systemd on a host, which runs a playbook every night, and
 shows all files first. The host gets this program, a copy of the inventory, and
 the certificates and keys that the playbook needs, but no private keys of age.
-Missed runs are caught up. The same command again updates all of that, and
---remove removes it.
+Before the timer starts, a backup is run once as the service; a playbook that
+changes the cluster is only planned so. Missed runs are caught up. The same
+command again updates all of that, and --remove removes it.
 
-Without PLAYBOOK, lists what is scheduled on a host.`,
+Without PLAYBOOK, lists the timers of a host, also those of fleet runs, and says
+which have an outdated copy of the inventory.`,
 		Example: `  etcdplay schedule backup --on nas
   sudo etcdplay schedule defrag --on here --at "Sun 04:00"
   etcdplay schedule --on nas
@@ -55,12 +54,15 @@ Without PLAYBOOK, lists what is scheduled on a host.`,
 		ValidArgsFunction: console.CompletePlaybooks,
 		RunE: func(_ *cobra.Command, args []string) (err error) {
 			switch {
+			case f.reportKill:
+				operation.ReportKill(ui.Site)
+				return nil
 			case len(args) == 0 && (f.remove || f.at != ""):
 				return exit.Usagef("", "Name the playbook: %s.", advice.Command("schedule", "PLAYBOOK"))
 			case len(args) == 0:
 				return listSchedules(ui, f)
 			case f.on == "":
-				return exit.Usagef("", "Name the host with --on HOST, or write --on %s for this machine.", thisMachine)
+				return exit.Usagef("", "Name the host with --on HOST, or write --on %s for this machine.", timers.Here)
 			case !site.FitsUnit.MatchString(site.UnitName(args[0])):
 				return exit.Usagef("", "Units of systemd cannot have the name %q. Rename the playbook, with letters, digits, dots and dashes.", site.UnitName(args[0]))
 			case !f.dry && !f.yes && !ui.CanAsk():
@@ -76,126 +78,171 @@ Without PLAYBOOK, lists what is scheduled on a host.`,
 		},
 	}
 	ui.AddTargetFlags(cmd, &f.Target)
-	cmd.Flags().StringVar(&f.on, "on", "", "`HOST` of the inventory that runs the playbook, or "+thisMachine)
-	cmd.Flags().StringVar(&f.at, "at", "", "`TIME` as OnCalendar= of systemd takes it (default: every night between 2 and 3)")
+	cmd.Flags().StringVar(&f.on, "on", "", "`HOST` of the inventory that runs the playbook, or "+timers.Here)
+	cmd.Flags().StringVar(&f.at, "at", "", "`TIME` as OnCalendar= of systemd takes it (default: every night between 4:00 and 4:30)")
 	cmd.Flags().StringVar(&f.textfile, "textfile", "", "`FOLDER` of the textfile collector of Prometheus' node exporter, for metrics of backups (default: the usual one, if it exists)")
 	cmd.Flags().BoolVar(&f.remove, "remove", false, "remove the timer and everything that belongs to it; backups stay")
 	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "answer all ordinary questions with yes")
 	cmd.Flags().BoolVar(&f.dry, "dry-run", false, "show the plan, without changing anything")
+	cmd.Flags().BoolVar(&f.reportKill, "report-kill", false, "for the service: send a notice if its run was killed")
+	cmd.Flags().Lookup("report-kill").Hidden = true
 	return cmd
 }
 
 // schedulePlaybook installs the timer of a playbook.
 func schedulePlaybook(ui *console.Console, ref string, f scheduleFlags) error {
-	job, vars, err := prepareSchedule(ui, ref, f)
+	origin, vars, err := prepareSchedule(ui, ref, f)
 	if err != nil {
 		return err
 	}
-	if err := runSchedule(ui, job, f, vars); err != nil || f.dry {
+	if err := runSchedule(ui, origin.Job(), f, vars); err != nil || f.dry {
 		return err
 	}
-	ui.Notice("schedule", "", fmt.Sprintf("%s now runs regularly on %s. To run it at once, there: systemctl start %s. Its messages: journalctl -u %[3]s.",
-		ref, hostTitle(f.on), job.Name()))
-	return nil
+	ui.Notice("schedule", "", fmt.Sprintf("%s now runs regularly on %s, as user %s. To run it at once, there: systemctl start %s. Its messages: journalctl -u %[4]s.",
+		ref, timers.HostTitle(f.on), origin.User, origin.Job().Name()))
+	state, err := ui.Site.StateDir()
+	if err != nil {
+		return err
+	}
+	return timers.Note(state, origin)
 }
 
 // prepareSchedule plans the playbook, to learn what it needs, and returns the values of the
 // variables of the playbook schedule.
-func prepareSchedule(ui *console.Console, ref string, f scheduleFlags) (job schedule.Job, vars map[string]cty.Value, err error) {
+func prepareSchedule(ui *console.Console, ref string, f scheduleFlags) (origin *timers.Origin, vars map[string]cty.Value, err error) {
 	chosen := ref
 	if inv, _, err := site.ReadCluster(f.Inventory, f.Cluster); err == nil && inv.Playbooks[ref].Path != "" { // else Bind reports it
 		chosen = inv.Playbooks[ref].Path
 	}
 	pb, file, _, err := ui.Site.ReadPlaybook(chosen) // Bind prints its warnings
 	if err != nil {
-		return job, nil, err
+		return nil, nil, err
 	}
 	if pb.Runs(engine.Confirm.TypeName()) {
-		return job, nil, exit.Usagef("", "%s asks questions, which nobody would answer.", ref)
+		return nil, nil, exit.Usagef("", "%s asks questions, which nobody would answer.", ref)
 	}
 	op, err := operation.Bind(ui.Site, operation.Source{Playbook: ref, Target: f.Target})
 	if err != nil {
-		return job, nil, err
+		return nil, nil, err
 	}
 	defer op.Close()
 	f.VarsFiles = op.Invocation.VarsFiles
-	if op.Program.Approval.Required > 0 && runs.ChangesCluster(op.Program) {
-		return job, nil, exit.Refusef("%s can change the cluster, and the inventory demands that people approve each such run. Only playbooks that leave the cluster as it is, such as backup, can be scheduled", ref)
+	if op.Program.Approval.Required > 0 && !op.LeavesCluster() {
+		return nil, nil, exit.Refusef("%s can change the cluster, and the inventory demands that people approve each such run. Only playbooks that leave the cluster as it is, such as backup, can be scheduled", ref)
 	}
 	if err := checkScheduledInputs(op.Program.Inputs); err != nil {
-		return job, nil, err
+		return nil, nil, err
 	}
 	spec, err := scheduleHost(f.on, op.Program.Hosts)
 	if err != nil {
-		return job, nil, err
+		return nil, nil, err
 	}
 	in := ui.CatchSignals()
 	defer in.Stop()
 	host, err := op.Hosts.Host(in.Ctx, spec)
 	if err != nil {
-		return job, nil, err
+		return nil, nil, err
 	}
-	folder, err := lookAtScheduleHost(in.Ctx, host, f)
+	folder, err := lookAtScheduleHost(in.Ctx, ui, host, f)
 	if err != nil {
-		return job, nil, err
+		return nil, nil, err
 	}
 	plan, err := planScheduled(in.Ctx, ui, op, ref)
 	if err != nil {
-		return job, nil, err
+		return nil, nil, err
 	}
 
-	job = schedule.Job{Playbook: site.UnitName(ref), Cluster: op.Program.Cluster.Name, Source: site.UnitName(ref), At: f.at}
+	job := schedule.Job{Playbook: site.UnitName(ref), Cluster: op.Program.Cluster.Name, Source: site.UnitName(ref), At: f.at}
 	target := schedule.Target{Places: usedPlaces(pb, op.Program.Inputs), Env: ui.Site.Env}
-	if f.on != thisMachine {
+	if f.on != timers.Here {
 		target.Host = spec.Name
 	}
 	target.Logins = neededLogins(pb, plan, op.Program.Cluster.Members, target.Host)
 	copied := op.Bound.Copy(job.Cluster)
 	if copied.Hooks, err = op.CopyHooks(); err != nil {
-		return job, nil, err
+		return nil, nil, err
 	}
 	copied.Comment = "Copied by etcdplay schedule. To update it, run that command again."
 	files, problems := schedule.Prepare(copied, target, job.Settings())
 	if err := exit.CheckFindings(problems, op.Sources); err != nil {
-		return job, nil, err
+		return nil, nil, err
 	}
-	if _, read, err := ui.Site.FindPlaybook(chosen); err != nil {
-		return job, nil, err
-	} else if read == nil { // it does not come with the program
+	_, read, err := ui.Site.FindPlaybook(chosen)
+	if err != nil {
+		return nil, nil, err
+	}
+	if read == nil { // it does not come with the program
 		if job.Source, err = files.AddSite(job.Settings(), file, site.OwnSources(pb, f.VarsFiles)); err != nil {
-			return job, nil, err
+			return nil, nil, err
 		}
 	}
 	if job.Arguments, err = files.AddValues(job.Settings(), f.VarsFiles, f.Vars); err != nil {
-		return job, nil, err
+		return nil, nil, err
 	}
 	job.Backups = files.Backups
-
 	if pb.Serves(engine.KeepsBackups) {
 		job.Textfile = folder
 	}
-	if err := checkOtherCluster(in.Ctx, host, job, op.Program.Cluster); err != nil {
-		return job, nil, err
+
+	origin = newOrigin(op, job, f, ref, read == nil && chosen == ref, pb.Serves(engine.KeepsBackups), plan.Cluster.ID)
+	for _, n := range copied.Notices { // Prepare has put their URLs into files
+		n.Range = engine.Range{}
+		origin.Notices = append(origin.Notices, n)
 	}
-	obsolete, err := obsoleteFiles(in.Ctx, host, job, files)
+	subject := operation.SubjectOf(op.Bound, op.Invocation.Inventory, op.Program.Cluster)
+	subject.Cluster.ID = plan.Cluster.ID
+	earlier, err := readEarlier(in.Ctx, host, job, subject)
 	if err != nil {
-		return job, nil, err
+		return nil, nil, err
 	}
-	tool, err := onhost.Find(in.Ctx, host)
+	var operators []string
+	if f.on == timers.Here {
+		operators = append(operators, ui.Site.Env["SUDO_USER"])
+	}
+	if earlier != nil {
+		operators = append(operators, earlier.User)
+	}
+	if job.User, err = chooseUser(in.Ctx, host, job.Backups, operators...); err != nil {
+		return nil, nil, err
+	}
+	origin.User = job.User
+	if vars, err = listVariables(in.Ctx, host, job, files, op.LeavesCluster()); err != nil {
+		return nil, nil, err
+	}
+	vars["origin"] = cty.StringVal(origin.Text())
+	return origin, vars, nil
+}
+
+// listVariables returns the values with which the playbook schedule installs a job on a host. mayRun says that
+// the job does no harm at any time, so that the trial can be a real run.
+func listVariables(ctx context.Context, host conn.Host, job schedule.Job, files schedule.Files, mayRun bool) (map[string]cty.Value, error) {
+	obsolete, err := obsoleteFiles(ctx, host, job, files)
 	if err != nil {
-		return job, nil, err
+		return nil, err
+	}
+	closed, err := findClosed(ctx, host, job)
+	if err != nil {
+		return nil, err
+	}
+	tool, err := onhost.Find(ctx, host)
+	if err != nil {
+		return nil, err
 	}
 	program, err := tool.File()
 	if err != nil {
-		return job, nil, err
+		return nil, err
 	}
-	vars = map[string]cty.Value{
+	proven, err := isProven(ctx, host, job, files, program)
+	if err != nil {
+		return nil, err
+	}
+	return map[string]cty.Value{
 		"program": cty.StringVal(program), "service": cty.StringVal(job.Service()), "timer": cty.StringVal(job.Timer()),
-		"folders": stringList(files.Folders()), "backups": stringList(files.Backups), "trial": stringList(job.Trial()),
+		"user": cty.StringVal(job.User), "folders": stringList(files.Folders()), "backups": stringList(files.Backups), "closed": stringMap(closed),
+		"trial": stringList(job.Trial()), "trial_script": cty.StringVal(job.TrialScript()), "trial_runs": cty.BoolVal(mayRun && !proven),
 		"files": stringMap(files.Texts), "copies": stringMap(files.Copies), "secrets": stringMap(files.Secrets),
 		"obsolete": stringList(obsolete), "hidden": stringMap(files.Hidden), "hidden_names": stringList(slices.Sorted(maps.Keys(files.Hidden))),
-	}
-	return job, vars, nil
+	}, nil
 }
 
 // planScheduled plans the playbook. One that would fail now is not scheduled.
@@ -218,22 +265,27 @@ func unschedule(ui *console.Console, ref string, f scheduleFlags) error {
 	var service []byte
 	err := onScheduleHost(ui, f, func(ctx context.Context, host conn.Host, cluster string) (err error) {
 		job.Cluster = cluster
-		service, err = host.ReadFile(ctx, "/etc/systemd/system/"+job.Name()+".service")
-		if errors.Is(err, fs.ErrNotExist) {
-			err = nil
-		}
+		service, err = readIfThere(ctx, host, "/etc/systemd/system/"+job.Name()+".service")
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	return runSchedule(ui, job, f, map[string]cty.Value{"remove": cty.True, "metrics": cty.StringVal(schedule.MetricsOf(string(service)))})
+	err = runSchedule(ui, job, f, map[string]cty.Value{"remove": cty.True, "metrics": cty.StringVal(schedule.MetricsOf(string(service)))})
+	if err != nil || f.dry {
+		return err
+	}
+	state, err := ui.Site.StateDir()
+	if err != nil {
+		return err
+	}
+	return timers.Forget(state, job.Name(), f.on)
 }
 
 // runSchedule runs the playbook schedule with these values of its variables.
 func runSchedule(ui *console.Console, job schedule.Job, f scheduleFlags, vars map[string]cty.Value) error {
 	t := site.Target{Inventory: f.Inventory, Cluster: f.Cluster, Vars: []string{"name=" + job.Name()}}
-	if f.on != thisMachine {
+	if f.on != timers.Here {
 		t.Vars = append(t.Vars, "host="+f.on)
 	}
 	for name, v := range vars {
@@ -245,13 +297,6 @@ func runSchedule(ui *console.Console, job schedule.Job, f scheduleFlags, vars ma
 	}
 	slices.Sort(t.Vars)
 	return ui.Play(operation.Request{Playbook: "schedule", Target: t, Yes: f.yes, Dry: f.dry, NeedsNoApproval: true})
-}
-
-func hostTitle(on string) string {
-	if on == thisMachine {
-		return "this machine"
-	}
-	return on
 }
 
 func stringList(list []string) cty.Value {

@@ -7,12 +7,13 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"slices"
 	"strings"
+	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/timers"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -23,7 +24,7 @@ import (
 
 // scheduleHost returns the host that --on names.
 func scheduleHost(on string, all []engine.HostSpec) (engine.HostSpec, error) {
-	if on == "" || on == thisMachine {
+	if on == "" || on == timers.Here {
 		if os.Geteuid() != 0 && on != "" {
 			return engine.HostSpec{}, exit.Usagef("With sudo, paths that begin with ~/ are those of root.", "Only root can install a timer on this machine. Use sudo.")
 		}
@@ -36,7 +37,7 @@ func scheduleHost(on string, all []engine.HostSpec) (engine.HostSpec, error) {
 		}
 		names = append(names, h.Name)
 	}
-	return engine.HostSpec{}, exit.Usagef("Its hosts are: "+strings.Join(names, ", ")+". This machine is --on "+thisMachine+".", "The inventory has no host %q.%s", on, diag.DidYouMean(on, names))
+	return engine.HostSpec{}, exit.Usagef("Its hosts are: "+strings.Join(names, ", ")+". This machine is --on "+timers.Here+".", "The inventory has no host %q.%s", on, diag.DidYouMean(on, names))
 }
 
 // onScheduleHost calls do with the host that --on names, and with the cluster's name. An inventory is
@@ -66,13 +67,16 @@ func onScheduleHost(ui *console.Console, f scheduleFlags, do func(ctx context.Co
 	return do(in.Ctx, host, cluster.Name)
 }
 
-// scheduleScript checks the time, and prints the folder for metrics. $1 is the time, and $2 the
+// scheduleScript checks the time, and prints three lines: its normalized form, the host's time zone, and the
+// folder for metrics. $1 is the time, and $2 the
 // folder that the operator wants.
 const scheduleScript = `
 [ -z "$SANDBOX_ROOT" ] && [ -d /run/systemd/system ] || exit 3
 if [ -n "$1" ] && command -v systemd-analyze >/dev/null; then
   said=$(systemd-analyze calendar "$1" 2>&1) || { echo "$said" | head -n 1 >&2; exit 4; }
 fi
+echo "$(echo "$said" | sed -n 's/^ *Normalized form: //p')"
+echo "$(readlink /etc/localtime | sed 's|.*zoneinfo/||')"
 if [ -n "$2" ]; then
   [ -d "$2" ] || exit 5
   echo "$2"
@@ -86,8 +90,8 @@ exit 0
 
 // lookAtScheduleHost checks that the host can have the timer, and returns the folder for metrics; ""
 // for none. It changes nothing.
-func lookAtScheduleHost(ctx context.Context, host conn.Host, f scheduleFlags) (string, error) {
-	title := hostTitle(f.on)
+func lookAtScheduleHost(ctx context.Context, ui *console.Console, host conn.Host, f scheduleFlags) (string, error) {
+	title := timers.HostTitle(f.on)
 	res, err := host.Query(ctx, conn.Command{Argv: []string{"/bin/sh", "-c", scheduleScript, "sh", f.at, f.textfile}})
 	if err != nil {
 		return "", err
@@ -95,38 +99,19 @@ func lookAtScheduleHost(ctx context.Context, host conn.Host, f scheduleFlags) (s
 	said := strings.TrimSpace(string(res.Stderr))
 	switch res.ExitCode {
 	case 0:
-		return strings.TrimSpace(string(res.Stdout)), nil
+		calendar, rest, _ := strings.Cut(string(res.Stdout), "\n")
+		name, folder, _ := strings.Cut(rest, "\n")
+		zone, _ := time.LoadLocation(name) // nil if this machine does not know it
+		ui.Findings(timers.WarnOfSkipped([]string{calendar}, zone, time.Now()), nil)
+		return strings.TrimSpace(folder), nil
 	case 3:
 		return "", exit.Usagef("", "A timer needs systemd, which does not run on %s.", title)
 	case 4:
-		return "", exit.Usagef(`Write for example "03:30", "Sun 04:00" or "*-*-* 00/6:00".`, "--at %q is not a time that systemd understands: %s.", f.at, said)
+		return "", exit.Usagef(`Write for example "04:30", "Sun 04:00" or "*-*-* 00/6:00".`, "--at %q is not a time that systemd understands: %s.", f.at, said)
 	case 5:
 		return "", exit.Usagef("", "There is no folder %s on %s.", f.textfile, title)
 	}
 	return "", fmt.Errorf("checking %s ended with exit code %d: %s", title, res.ExitCode, said)
-}
-
-// checkOtherCluster refuses to replace the timer of another cluster that has the same name. It is
-// another one if none of its members is known.
-func checkOtherCluster(ctx context.Context, host conn.Host, job schedule.Job, c engine.Cluster) error {
-	file := job.Settings() + "/inventory.hcl"
-	text, err := host.ReadFile(ctx, file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	inv, found := inventory.Load(file, text)
-	if found.HasErrors() {
-		return nil // it is damaged, and will be replaced
-	}
-	other := inv.Clusters[0]
-	if other.Name == c.Name && slices.ContainsFunc(other.Endpoints, func(e string) bool { return slices.Contains(c.Endpoints, e) }) {
-		return nil
-	}
-	return exit.Usagef("Give one of the clusters another name in its inventory, which their backups need too. If it is the same cluster with other members, first use --remove.",
-		"%s already has a timer %s, for another cluster: %s with %s.", host.Name(), job.Name(), other.Name, strings.Join(other.Endpoints, ", "))
 }
 
 // obsoleteFiles returns the names of the job's earlier files on the host that it no longer has. They

@@ -1,0 +1,66 @@
+package clustercmd
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/timers"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/hcl/inventory"
+	"github.com/etcdplay/etcdplay/tasks/check"
+)
+
+// timersTimeout limits how long a check waits for the hosts of timers: no longer than for a member.
+const timersTimeout = 3 * time.Second
+
+// readTimers returns the timers of a cluster. It asks the hosts that are known to have one, and those of the
+// backup places, where another operator may have installed one. A host that does not answer is left out: the
+// age of the backups shows whether its timer works.
+func readTimers(ctx context.Context, pool *hosts.Pool, state string, s timers.Subject, selection advice.Selection) []check.TimerFacts {
+	asked := map[string]bool{}
+	for _, o := range timers.FindNoted(state, s) {
+		asked[o.On] = true
+	}
+	for _, place := range s.Cluster.Backups {
+		asked[place.Host] = true
+	}
+	specs := slices.DeleteFunc(slices.Clone(s.Hosts), func(h engine.HostSpec) bool {
+		return !asked[h.Name] || h.Name == timers.Here || h.Connection.Kind != "ssh"
+	})
+	if asked[timers.Here] {
+		specs = append(specs, inventory.LocalhostSpec())
+	}
+	ctx, cancel := context.WithTimeout(ctx, timersTimeout)
+	defer cancel()
+	found := make([][]check.TimerFacts, len(specs))
+	var reading sync.WaitGroup
+	for i, spec := range specs {
+		reading.Go(func() {
+			host, err := pool.Host(ctx, spec)
+			if err != nil {
+				return
+			}
+			on := spec.Name
+			if on == inventory.Localhost {
+				on = timers.Here
+			}
+			list, _ := timers.List(ctx, host, s.Cluster.Name, nil) // like a host that does not answer
+			for _, t := range list {
+				if t.Origin != nil && !t.Origin.IsFor(s) {
+					continue
+				}
+				facts := check.TimerFacts{Playbook: t.Playbook, Host: timers.HostTitle(on), Unit: t.Unit, Failed: t.Result == "failed", Off: !t.Active}
+				if t.Compare(on, s); len(t.Outdated) > 0 {
+					facts.Outdated, facts.Update = t.Origin.DescribeOutdated(t.Outdated), t.Origin.Update(selection)
+				}
+				found[i] = append(found[i], facts)
+			}
+		})
+	}
+	reading.Wait()
+	return slices.Concat(found...)
+}

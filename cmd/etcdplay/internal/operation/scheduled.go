@@ -1,0 +1,91 @@
+package operation
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"syscall"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/timers"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/notify"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/hcl/inventory"
+	"github.com/etcdplay/etcdplay/tasks"
+)
+
+// originOf returns the timer whose service this process is; nil if it is none.
+func originOf(s site.Site) *timers.Origin {
+	if file := s.Env[schedule.OriginVariable]; file != "" && !isTrial(s) {
+		return timers.ReadOrigin(file)
+	}
+	return nil
+}
+
+// isTrial reports whether etcdplay schedule tries the service. Its operator sees the result, so it sends no notices.
+func isTrial(s site.Site) bool { return s.Env[schedule.OriginVariable] == schedule.InTrial }
+
+// followCluster lets the run of a timer find the present members. One that changes the cluster needs their
+// hosts too, so it keeps to its inventory.
+func (op *Operation) followCluster(ctx context.Context) {
+	o := originOf(op.site)
+	if o == nil || o.Cluster != op.Program.Cluster.Name || runs.ChangesCluster(op.Program) {
+		return
+	}
+	followed, err := o.Follow(op.Program.Cluster, op.state, func(id string, endpoints []string) world.Cluster {
+		env := op.Env()
+		env.Kept = &engine.Kept{} // the run must not get the token of another cluster
+		defer env.Kept.Close()
+		look := runs.ReadOnlyLook(op.Program, env)
+		look.Cluster.ID = id
+		return tasks.Survey(ctx, look, endpoints)
+	})
+	if op.Program.Cluster = followed; err != nil {
+		op.warn("The members were not recorded", exit.Sentence(err))
+	}
+}
+
+// adviseOnHost makes the commands of a notice work on the host of a timer, where etcdplay is not in the search
+// path and the runs belong to the service. resumes says that a run that has begun has to be continued.
+func adviseOnHost(m *notify.Message, o *timers.Origin, resumes bool) {
+	job, hasBegun := o.Job(), m.Status != string(runs.RunNotBegun)
+	m.Error = strings.ReplaceAll(m.Error, "`etcdplay ", "`"+job.Shell()+" ")
+	if !hasBegun && !strings.Contains(m.Error, syscall.ENOSPC.Error()) {
+		m.Error += fmt.Sprintf("\nThe timer has a copy of the inventory. If it is damaged, or the cluster or its keys have changed, correct the inventory on %s, and update the copy from there: `%s`",
+			o.Machine, o.Update(advice.Select(o.Inventory, o.Cluster)))
+	}
+	switch rest, isOurs := strings.CutPrefix(m.Next, "etcdplay "); {
+	case m.Event == "end":
+	case resumes && hasBegun && isOurs:
+		m.Next = job.Shell() + " " + rest
+	default:
+		m.Next = "systemctl start " + job.Name()
+	}
+}
+
+// SubjectOf returns a cluster of the inventory at path, to compare it with timers.
+func SubjectOf(inv *inventory.Inventory, path string, c engine.Cluster) timers.Subject {
+	return timers.Subject{Inventory: path, Cluster: c, Hosts: inv.Hosts(c), Notices: inv.Notices}
+}
+
+// findOutdatedTimers returns a sentence about each timer whose copy of the inventory does not describe the
+// cluster after a run. It contacts no host.
+func (op *Operation) findOutdatedTimers(facts inventory.Facts) (sentences []string) {
+	s := SubjectOf(op.Bound, op.Invocation.Inventory, op.Program.Cluster)
+	noted := timers.FindNoted(op.state, s)
+	s.Cluster.Members = facts.Members
+	if s.Cluster.ID != "" && facts.ID != "" {
+		s.Cluster.ID = facts.ID
+	}
+	for _, o := range noted {
+		if parts := o.FindOutdated(s); len(parts) > 0 {
+			sentences = append(sentences, o.DescribeOutdated(parts)+" When the inventory is correct, update the copy: `"+o.Update(site.SelectionOf(op.Invocation))+"`")
+		}
+	}
+	return sentences
+}

@@ -1,0 +1,93 @@
+package schedulecmd
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/timers"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/hcl/inventory"
+)
+
+// newOrigin returns the origin of a job, without its user and its notices. clusterID is the one that the members
+// have answered with. ref is the playbook as it was typed, and isFile says that it is a path.
+func newOrigin(op *operation.Binding, job schedule.Job, f scheduleFlags, ref string, isFile, keepsBackups bool, clusterID string) *timers.Origin {
+	absolute := func(path string) string {
+		if filepath.IsAbs(path) {
+			return path
+		}
+		return filepath.Join(op.Invocation.Dir, path)
+	}
+	if isFile {
+		ref = absolute(ref)
+	}
+	s := operation.SubjectOf(op.Bound, op.Invocation.Inventory, op.Program.Cluster)
+	o := &timers.Origin{
+		Playbook: job.Playbook, Cluster: job.Cluster, On: f.on, Arguments: []string{ref, "--on", f.on},
+		ClusterID: clusterID, Endpoints: s.Cluster.Endpoints, Digests: s.Digests(keepsBackups),
+	}
+	o.Machine, o.Inventory = s.Locate()
+	add := func(flag, value string) {
+		if value != "" {
+			o.Arguments = append(o.Arguments, flag, value)
+		}
+	}
+	add("--at", f.at)
+	add("--textfile", f.textfile)
+	for _, file := range f.VarsFiles {
+		add("--vars-file", absolute(file))
+	}
+	for _, v := range f.Vars {
+		add("--var", v)
+	}
+	for _, h := range op.Program.Hosts {
+		if !slices.ContainsFunc(op.Bound.Clusters, func(c engine.Cluster) bool { return slices.Contains(c.Members, h.Name) }) {
+			o.Spares = append(o.Spares, h.Member.ClientURLs...)
+		}
+	}
+	return o
+}
+
+// readIfThere returns nil for a file that does not exist.
+func readIfThere(ctx context.Context, host conn.Reader, file string) ([]byte, error) {
+	text, err := host.ReadFile(ctx, file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return text, err
+}
+
+// readEarlier returns the origin of the timer that the job replaces; nil if there is none. It refuses to replace
+// the timer of another cluster that has the same name.
+func readEarlier(ctx context.Context, host conn.Host, job schedule.Job, s timers.Subject) (*timers.Origin, error) {
+	text, err := readIfThere(ctx, host, job.Origin())
+	if err != nil {
+		return nil, err
+	}
+	earlier := timers.ParseOrigin(text)
+	if earlier == nil { // an earlier release has left only the inventory
+		file := job.Settings() + "/inventory.hcl"
+		if text, err = readIfThere(ctx, host, file); err != nil {
+			return nil, err
+		}
+		inv, found := inventory.Load(file, text)
+		if found.HasErrors() {
+			return nil, nil // there is none, or it is damaged and will be replaced
+		}
+		c := inv.Clusters[0]
+		earlier = &timers.Origin{Cluster: c.Name, ClusterID: c.ID, Endpoints: c.Endpoints}
+	}
+	if earlier.IsFor(s) {
+		return earlier, nil
+	}
+	return nil, exit.Usagef("Give one of the clusters another name in its inventory, which their backups need too. If it is the same cluster with other members, first use --remove.",
+		"%s already has a timer %s, for another cluster: %s with %s.", host.Name(), job.Name(), earlier.Cluster, strings.Join(earlier.Endpoints, ", "))
+}

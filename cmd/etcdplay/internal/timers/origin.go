@@ -1,0 +1,161 @@
+// Package timers knows the timers of etcdplay once they are installed: where each comes from, how its last
+// run has ended, whether its copy of the inventory is outdated, and how it finds a cluster that has moved.
+// It must not know how they are installed, or how a playbook is run. Begin reading at Origin.
+package timers
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/conn"
+)
+
+// Here is the value of --on for the machine that runs etcdplay.
+const Here = "here"
+
+// Origin says how a timer was installed. Its host has it in the file schedule.Job.Origin, and the
+// operator's state folder has a copy. It contains no secret.
+type Origin struct {
+	Playbook  string   `json:"playbook"` // as in the name of the units
+	Cluster   string   `json:"cluster"`
+	User      string   `json:"user"`      // of the service
+	On        string   `json:"on"`        // the value of --on
+	Arguments []string `json:"arguments"` // of etcdplay schedule, but for inventory and cluster
+	Machine   string   `json:"machine"`   // on which that was typed
+	Inventory string   `json:"inventory"` // its absolute path there
+
+	ClusterID string            `json:"cluster_id"` // that the members answered with
+	Endpoints []string          `json:"endpoints"`
+	Spares    []string          `json:"spares"`  // client URLs of the hosts that belonged to no cluster
+	Digests   map[string]string `json:"digests"` // see Subject.Digests
+	Notices   []engine.Notice   `json:"notices"` // of the copy, for the case that it cannot be read
+}
+
+// Job returns the job, as far as its names and paths need it.
+func (o *Origin) Job() schedule.Job {
+	return schedule.Job{Playbook: o.Playbook, Cluster: o.Cluster, User: o.User}
+}
+
+// Text returns the content of the file.
+func (o *Origin) Text() string {
+	text, _ := json.MarshalIndent(o, "", "  ") // has only strings and numbers
+	return string(text) + "\n"
+}
+
+// ParseOrigin returns nil for a text that is not an origin. A timer of an earlier release has none.
+func ParseOrigin(text []byte) *Origin {
+	var o Origin
+	if json.Unmarshal(text, &o) != nil || len(o.Arguments) == 0 {
+		return nil
+	}
+	return &o
+}
+
+// ReadOrigin is ParseOrigin for a file of this machine.
+func ReadOrigin(file string) *Origin {
+	text, _ := os.ReadFile(file) // nothing is not an origin
+	return ParseOrigin(text)
+}
+
+// Update returns the command that updates the timer from the inventory that s selects.
+func (o *Origin) Update(s advice.Selection) string {
+	return s.Command(append([]string{"schedule"}, o.Arguments...)...)
+}
+
+// Title names the timer in a sentence.
+func (o *Origin) Title() string { return "timer of " + o.Playbook + " on " + HostTitle(o.On) }
+
+// HostTitle names the host of --on in a sentence.
+func HostTitle(on string) string {
+	if on == Here {
+		return "this machine"
+	}
+	return on
+}
+
+// Subject is a cluster as the operator's inventory describes it now.
+type Subject struct {
+	Inventory string // its path
+	Cluster   engine.Cluster
+	Hosts     []engine.HostSpec
+	Notices   []engine.Notice
+}
+
+// The parts of an inventory that outdate a copy when they change.
+const (
+	partMembers = "members"
+	partID      = "cluster ID"
+	partPlaces  = "backup blocks"
+	partNotices = "notify blocks"
+)
+
+// Digests returns a digest of each part that a timer depends on. Paths of the operator's own files are
+// left out, so that all operators of a site get the same ones.
+func (s Subject) Digests(keepsBackups bool) map[string]string {
+	parts := map[string][]string{partMembers: nil, partNotices: nil}
+	for _, h := range s.Hosts {
+		if slices.Contains(s.Cluster.Members, h.Name) {
+			parts[partMembers] = append(parts[partMembers], h.Name+" "+h.Address)
+		}
+	}
+	if s.Cluster.ID != "" {
+		parts[partID] = []string{plainID(s.Cluster.ID)}
+	}
+	for _, n := range s.Notices {
+		parts[partNotices] = append(parts[partNotices], fmt.Sprint(n.Name, n.On))
+	}
+	for _, b := range s.Cluster.Backups {
+		text := fmt.Sprintln(b.Name, b.Host, b.Directory, b.Recipients, b.Keep.Hourly, b.Keep.Daily, b.Keep.Weekly, b.Keep.Monthly)
+		if b.S3 != nil {
+			text += fmt.Sprintln(b.S3.Endpoint, b.S3.Region, b.S3.Bucket, b.S3.Prefix)
+		}
+		if keepsBackups {
+			parts[partPlaces] = append(parts[partPlaces], text)
+		}
+	}
+	digests := map[string]string{}
+	for part, lines := range parts {
+		slices.Sort(lines)
+		digests[part] = conn.HashText(strings.Join(lines, "\n"))[:16]
+	}
+	return digests
+}
+
+func plainID(id string) string { return strings.TrimLeft(strings.ToLower(id), "0x") }
+
+// Locate returns the name of this machine, and the absolute path of the inventory.
+func (s Subject) Locate() (machine, inventory string) {
+	machine, _ = os.Hostname()               // without either, a timer is recognized by its members
+	inventory, _ = filepath.Abs(s.Inventory) // the same
+	return machine, inventory
+}
+
+// IsFor reports whether the timer is one of this cluster, and not of another with the same name. Its
+// members or its ID may have changed since.
+func (o *Origin) IsFor(s Subject) bool {
+	machine, inventory := s.Locate()
+	return o.Cluster == s.Cluster.Name && (o.Machine == machine && o.Inventory == inventory ||
+		s.Cluster.ID != "" && plainID(s.Cluster.ID) == plainID(o.ClusterID) ||
+		slices.ContainsFunc(slices.Concat(o.Endpoints, o.Spares), func(url string) bool { return slices.Contains(s.Cluster.Endpoints, url) }))
+}
+
+// FindOutdated returns the parts in which the timer's copy differs from the inventory.
+func (o *Origin) FindOutdated(s Subject) []string {
+	now := s.Digests(true)
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(o.Digests)), func(part string) bool {
+		return now[part] == o.Digests[part] || !slices.Contains([]string{partMembers, partID, partPlaces, partNotices}, part)
+	})
+}
+
+// DescribeOutdated returns a sentence about the result of FindOutdated.
+func (o *Origin) DescribeOutdated(parts []string) string {
+	return "The " + o.Title() + " has a copy of the inventory that is outdated in: " + strings.Join(parts, ", ") + "."
+}

@@ -1,0 +1,193 @@
+package timers
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+	_ "time/tzdata"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/world"
+)
+
+// network has the ID of the cluster that serves at each endpoint.
+type network map[string]string
+
+func (n network) survey(id string, endpoints []string) (c world.Cluster) {
+	for _, e := range endpoints {
+		if n[e] != "" && (id == "" || id == n[e]) {
+			c.Known, c.ID = true, n[e]
+		}
+	}
+	for e, of := range n {
+		if of == c.ID {
+			c.Members = append(c.Members, world.Member{ID: e, Endpoint: e, ClientURLs: []string{e}, Health: world.Healthy})
+		}
+	}
+	return c
+}
+
+func TestFollow(t *testing.T) {
+	type night struct {
+		network
+		want string // ID and endpoints
+	}
+	for name, test := range map[string]struct {
+		stated string // the ID in the inventory
+		nights []night
+	}{
+		"to hosts that it never knew": {"", []night{{network{"b": "1", "x": "1"}, "1 [b x]"}, {network{"x": "1", "y": "1"}, "1 [x y]"}, {network{"y": "1"}, "1 [y]"}}},
+		"to a spare in one day":       {"1", []night{{network{"spare": "1", "a": "other"}, "1 [spare]"}}},
+		"old hosts are used again":    {"", []night{{network{"spare": "1", "a": "other", "b": "other"}, "1 [spare]"}, {network{"a": "other"}, " [spare]"}}},
+		"another cluster on a spare":  {"", []night{{network{"spare": "other"}, " [a b]"}}},
+		"a night of outage":           {"", []night{{network{"a": "1", "x": "1"}, "1 [a x]"}, {nil, " [a x]"}, {network{"x": "1"}, "1 [x]"}}},
+		"restored":                    {"", []night{{network{"a": "2"}, "2 [a]"}, {network{"spare": "2"}, "2 [spare]"}}},
+		"restored, with a stated ID":  {"1", []night{{network{"a": "2"}, "1 [a b]"}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o, state := &Origin{ClusterID: "1", Spares: []string{"spare"}}, t.TempDir()
+			for i, n := range test.nights {
+				c, err := o.Follow(engine.Cluster{ID: test.stated, Endpoints: []string{"a", "b"}}, state, n.survey)
+				if got := fmt.Sprint(c.ID, " ", c.Endpoints); err != nil || got != n.want {
+					t.Errorf("night %d: got %q, %v; want %q", i+1, got, err, n.want)
+				}
+			}
+			// An updated timer forgets the past.
+			o.ClusterID = "3"
+			if c, _ := o.Follow(engine.Cluster{Endpoints: []string{"new"}}, state, network{"new": "3"}.survey); c.ID != "3" {
+				t.Errorf("after an update: got %+v", c)
+			}
+		})
+	}
+}
+
+func subject() Subject {
+	return Subject{
+		Inventory: "/site/inventory.hcl",
+		Cluster:   engine.Cluster{Name: "pg", ID: "0A", Members: []string{"a"}, Endpoints: []string{"a"}, Backups: []engine.BackupPlace{{Name: "nas"}}},
+		Hosts:     []engine.HostSpec{{Name: "a", Address: "10.0.0.1"}, {Name: "b", Address: "10.0.0.2"}},
+	}
+}
+
+func origin() *Origin {
+	o := &Origin{Playbook: "backup", Cluster: "pg", On: "nas", Arguments: []string{"backup"}, ClusterID: "a", Endpoints: []string{"a"}, Digests: subject().Digests(true)}
+	o.Machine, o.Inventory = subject().Locate()
+	return o
+}
+
+func TestCompare(t *testing.T) {
+	for i, test := range []struct {
+		change func(*Subject)
+		want   string
+	}{
+		{func(s *Subject) { s.Cluster.ID, s.Hosts[1].Address = "0xa", "10.0.0.3" }, ""},
+		{func(s *Subject) { s.Cluster.Backups[0].IdentityFiles = []string{"/home/other/key"} }, ""},
+		{func(s *Subject) { s.Hosts[0].Address = "10.0.0.3" }, "members"},
+		{func(s *Subject) {
+			s.Cluster.ID, s.Cluster.Members, s.Cluster.Endpoints = "b", []string{"b"}, []string{"b"}
+		}, "cluster ID, members"},
+		{func(s *Subject) { s.Cluster.Backups[0].Keep.Daily = 3 }, "backup blocks"},
+		{func(s *Subject) { s.Notices = []engine.Notice{{Name: "ops"}} }, "notify blocks"},
+		// Another operator, and then another cluster of the same name.
+		{func(s *Subject) {
+			s.Inventory, s.Cluster.Members, s.Cluster.Endpoints = "/other", []string{"b"}, []string{"b"}
+		}, "members"},
+		{func(s *Subject) { s.Inventory, s.Cluster.ID, s.Cluster.Endpoints = "/other", "b", []string{"b"} }, ""},
+	} {
+		s, timer := subject(), Timer{Origin: origin()}
+		test.change(&s)
+		if timer.Compare("nas", s); strings.Join(timer.Outdated, ", ") != test.want {
+			t.Errorf("change %d: got %q, want %q", i, timer.Outdated, test.want)
+		}
+	}
+}
+
+func TestNote(t *testing.T) {
+	state, o := t.TempDir(), origin()
+	if err := Note(state, o); err != nil {
+		t.Fatal(err)
+	}
+	if found := FindNoted(state, subject()); len(found) != 1 || found[0].Text() != o.Text() {
+		t.Errorf("got %+v", found)
+	}
+	if err := Forget(state, o.Job().Name(), "nas"); err != nil || len(FindNoted(state, subject())) > 0 {
+		t.Errorf("it is not forgotten: %v", err)
+	}
+}
+
+func TestWarnOfSkipped(t *testing.T) {
+	now := time.Date(2026, 12, 26, 0, 0, 0, 0, time.UTC)
+	warn := func(calendar, zone string) string {
+		location, err := time.LoadLocation(zone)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if found := WarnOfSkipped([]string{calendar}, location, now); len(found) > 0 {
+			return strings.Replace(strings.Split(found[0].Detail, ",")[0], " does not exist on", "", 1)
+		}
+		return ""
+	}
+	for _, test := range [][3]string{
+		{"*-*-* 02:00:00", "Europe/Berlin", "02:00 2027-03-28"},
+		{"*-*-* 02:30:00 America/New_York", "UTC", "02:30 2027-03-14"},
+		{"*-*-* 02:30:00 UTC", "Europe/Berlin", ""},
+		{"*-*-* 03:00:00", "Europe/Berlin", ""},
+		{"*-*-* 03:00:00", "Europe/Helsinki", "03:00 2027-03-28"},
+		{"Mon..Fri *-*-* 02:00:00", "Europe/Berlin", ""},
+		{"Sat,Sun *-*-* 01,02:15:00", "Europe/Berlin", "02:15 2027-03-28"},
+		{"*-*-01 02:00:00", "Europe/Berlin", ""},
+		{"*-*-* 00/2:00:00", "Europe/Berlin", "02:00 2027-03-28"},
+		{"*-*-* 00/6:00:00", "Europe/Berlin", ""},
+		{"*-*-* *:00:00", "Europe/Berlin", ""},
+		{"", "Europe/Berlin", ""},
+	} {
+		if got := warn(test[0], test[1]); got != test[2] {
+			t.Errorf("%q in %s: got %q, want %q", test[0], test[1], got, test[2])
+		}
+	}
+	usual := regexp.MustCompile(`OnCalendar=(.*)`).FindStringSubmatch(schedule.Job{}.Timer())[1]
+	for _, zone := range strings.Fields(`Europe/London Europe/Berlin Europe/Helsinki America/New_York America/Santiago America/Nuuk
+		Africa/Cairo Asia/Jerusalem Australia/Sydney Australia/Lord_Howe Pacific/Chatham Antarctica/Troll`) {
+		if got := warn(usual, zone); got != "" {
+			t.Errorf("the default in %s: %s", zone, got)
+		}
+	}
+}
+
+func TestParseList(t *testing.T) {
+	var got []string
+	for _, timer := range parseList(`
+Id=etcdplay-fleet-defrag-1.timer
+Description=Fleet run of etcdplay: defrag
+
+Id=etcdplay-fleet-backup-2.timer
+Description=Fleet run of etcdplay: backup
+ActiveState=active
+
+Id=etcdplay-fleet-backup-2.service
+ActiveState=failed
+
+Id=etcdplay-backup-pg.timer
+Description=etcdplay run backup on cluster pg
+ActiveState=active
+
+Id=etcdplay-other.timer
+Description=Somebody else's
+
+Id=etcdplay-backup-pg.timer
+Ended=1798000000
+Result=success
+
+Id=etcdplay-backup-pg.timer
+Origin={"arguments": ["backup"]}
+`) {
+		got = append(got, fmt.Sprintf("%s %q %q %t %t", timer.Playbook, timer.Cluster, timer.Result, timer.Active, timer.Origin != nil))
+	}
+	if want := []string{`backup "pg" "ok" true true`, `backup "" "failed" true false`, `defrag "" "" false false`}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
