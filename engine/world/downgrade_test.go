@@ -35,12 +35,16 @@ func TestMayDowngrade(t *testing.T) {
 			}
 			c.Members = append(c.Members, m)
 		}
-		err := c.MayDowngrade(x.to).Err()
+		verdict := c.MayDowngrade(x.to)
+		err, help := verdict.Err(), ""
+		for _, q := range verdict.Checks {
+			help += q.Help
+		}
 		switch {
 		case x.want == "" && err != nil:
 			t.Errorf("%s to %q: refused: %v", x.versions, x.to, err)
-		case x.want != "" && (err == nil || !strings.Contains(err.Error(), x.want)):
-			t.Errorf("%s to %q: got %v, want %q", x.versions, x.to, err, x.want)
+		case x.want != "" && (err == nil || !strings.Contains(err.Error()+help, x.want)):
+			t.Errorf("%s to %q: got %v (%s), want %q", x.versions, x.to, err, help, x.want)
 		}
 	}
 }

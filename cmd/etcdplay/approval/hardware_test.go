@@ -50,6 +50,10 @@ func (k untouchedKey) Sign(_ io.Reader, data []byte) (*gossh.Signature, error) {
 	return k.device.Sign(nil, data)
 }
 
+func (k untouchedKey) SignWithAlgorithm(random io.Reader, data []byte, _ string) (*gossh.Signature, error) {
+	return k.Sign(random, data)
+}
+
 func TestHardwareKey(t *testing.T) {
 	f := newFolder(t)
 	_, private, err := ed25519.GenerateKey(nil)
