@@ -42,6 +42,14 @@ type Program struct {
 	Hooks    []*Hook  // of the inventory, in their written order; none in a called playbook
 	Phases   []*Phase // tasks written outside any phase are in a phase without a name
 	Outputs  []*Output
+	Headline *Headline // nil if the playbook states none
+}
+
+// Headline is a playbook's own words for the summary of its plans. Each expression yields a string.
+type Headline struct {
+	Text        Expr // what a run does
+	WayBack     Expr // how to undo it; may be nil
+	NothingToDo Expr // why a run changes nothing; may be nil
 }
 
 // ApprovalRule is how many people have to approve a plan, and who may.
@@ -283,6 +291,7 @@ type Scope struct {
 	Target cty.Value            // a host object; cty.NilVal where there is none
 	Self   cty.Value            // this task's results; cty.NilVal but in postconditions and until
 	Error  cty.Value            // object({task, message}); cty.NilVal but in rescue
+	Plan   cty.Value            // object({versions, hosts}); cty.NilVal but in a headline
 	// Kept is where an Expr keeps values that depend on Tasks alone, for the rounds of one loop:
 	// Tasks does not change meanwhile. Nil keeps none.
 	Kept *sync.Map

@@ -209,6 +209,13 @@ func (b binder) buildProgram(bound *bindings) *engine.Program {
 			Sensitive: o.Sensitive, Range: *diag.Range(o.Range),
 		})
 	}
+	if h := p.Headline; h != nil {
+		prog.Headline = &engine.Headline{
+			Text:        bound.engineExpr(h.Text, check.Headline),
+			WayBack:     bound.engineExpr(h.WayBack, check.Headline),
+			NothingToDo: bound.engineExpr(h.NothingToDo, check.Headline),
+		}
+	}
 	return prog
 }
 

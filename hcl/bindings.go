@@ -175,6 +175,8 @@ func (v valueSource) RootValue(root string) cty.Value {
 			val = v.scope.Error
 		case "run":
 			val = v.scope.Run
+		case "plan":
+			val = v.scope.Plan
 		}
 		if val != cty.NilVal {
 			return val

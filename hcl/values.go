@@ -69,7 +69,7 @@ func (a *assigner) assignAll(v Values) ([]engine.Input, engine.Diagnostics) {
 		case !ok || name == "":
 			a.add(diag.Bare(diag.BadAssignment, "Invalid --var", "--var %s: write --var NAME=VALUE.", s))
 		case seen[name]:
-			a.add(diag.Bare(diag.BadAssignment, "Value given twice", "--var %s is given twice. Keep one of the two.", name))
+			a.add(diag.Bare(diag.BadAssignment, "Value given twice", "--var %s is given twice. %s", name, adviseOneValue(p.Variable(name))))
 		case p.Variable(name) == nil:
 			a.add(a.undeclaredVariable("--var "+name+": ", name))
 		default:
@@ -95,6 +95,14 @@ type assigner struct {
 
 func (a *assigner) add(d engine.Diagnostic) { a.found = append(a.found, d) }
 
+// adviseOneValue says how to give a variable once. v is nil if it is not declared.
+func adviseOneValue(v *check.Variable) string {
+	if v != nil && v.Type.IsCollectionType() {
+		return fmt.Sprintf("Join the values with a comma: --var %s=FIRST,SECOND.", v.Name)
+	}
+	return "Keep one of the two."
+}
+
 func (a *assigner) undeclaredVariable(prefix, name string) engine.Diagnostic {
 	var names []string
 	for _, v := range a.p.Playbook.Variables {
@@ -103,6 +111,9 @@ func (a *assigner) undeclaredVariable(prefix, name string) engine.Diagnostic {
 	hint := diag.DidYouMean(name, names)
 	if hint == "" && len(names) > 0 {
 		hint = fmt.Sprintf(" Its variables are %s.", strings.Join(names, ", "))
+	}
+	if set := a.p.Variable("set"); set != nil && set.Type.IsMapType() && strings.Contains(name, "-") {
+		hint += fmt.Sprintf(" For a setting of etcd, write --var set=%s=VALUE.", name)
 	}
 	return diag.Bare(diag.UndeclaredValue, "Undeclared variable", "%s%s declares no variable %q.%s", prefix, a.p.File.Name, name, hint)
 }
@@ -275,6 +286,17 @@ func (a *assigner) hostByName(name string) (cty.Value, error) {
 			return eval.HostValue(h), nil
 		}
 	}
+	hint := diag.DidYouMean(name, a.inv.HostNames())
+	var names []string
+	for _, h := range a.hosts {
+		if h.Address == name {
+			return cty.DynamicVal, unknownHostError{fmt.Sprintf("%s is the address of host %s. Write its name.", name, h.Name)}
+		}
+		names = append(names, h.Name)
+	}
+	if hint == "" && len(names) > 0 && len(names) <= 10 {
+		hint = " It has " + strings.Join(names, ", ") + "."
+	}
 	return cty.DynamicVal, unknownHostError{fmt.Sprintf("the inventory %s has no host %q.%s A host that will become a member needs a block too: host %[2]q { address = \"...\" }.",
-		a.inv.File, name, diag.DidYouMean(name, a.inv.HostNames()))}
+		a.inv.File, name, hint)}
 }

@@ -5,6 +5,10 @@ playbook "backup" {
   description      = "Take a snapshot of a healthy member, test-restore it with a real etcd, and store it in the places that the inventory names. Old backups are removed."
 }
 
+headline {
+  text = "store a tested snapshot in ${join(", ", local.places[*].name)}"
+}
+
 variable "places" {
   type        = list(string)
   default     = null

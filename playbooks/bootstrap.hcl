@@ -5,6 +5,10 @@ playbook "bootstrap" {
   description      = "Create a new cluster on the hosts that the inventory lists as members."
 }
 
+headline {
+  text = "create a new, empty cluster on ${join(", ", local.names)}"
+}
+
 variable "method" {
   type        = string
   default     = "static"

@@ -5,6 +5,14 @@ playbook "change-address" {
   description      = "Give members the peer and client URLs that the inventory now has for their hosts. They keep their data."
 }
 
+headline {
+  text = join("", [
+    "give ${join(", ", var.hosts[*].name)} the addresses of the inventory",
+    local.quorum ? "" : "; if the members do not find each other, build a new cluster from the data of one",
+  ])
+  nothing_to_do = "the members have these addresses already"
+}
+
 variable "hosts" {
   type        = list(host)
   description = "The hosts that have a new address. Their settings may have it already, and their etcd may run or not."

@@ -5,6 +5,12 @@ playbook "clear-package" {
   description      = "Stop the single-member cluster that an etcd package creates when it is installed, and move its data away. A cluster that was used is refused."
 }
 
+headline {
+  text          = "stop the unused cluster of the etcd package on ${join(", ", var.hosts[*].name)}"
+  way_back      = "its data is set aside, not deleted"
+  nothing_to_do = "these hosts have no such cluster"
+}
+
 variable "hosts" {
   type        = list(host)
   description = "The hosts that the package was installed on."

@@ -5,6 +5,12 @@ playbook "configure" {
   description      = "Change settings of etcd on all members, one at a time, the leader last. The first member that does not come back gets its old settings again."
 }
 
+headline {
+  text          = "change the settings of ${length(plan.hosts)} of ${task.before.count} members, one at a time"
+  way_back      = "run configure with the old values, which the plan shows"
+  nothing_to_do = "the members have these settings already"
+}
+
 variable "set" {
   type        = map(string)
   default     = {}

@@ -5,6 +5,15 @@ playbook "defrag" {
   description      = "Return unused space of the database files to the disk, one member at a time, the leader last."
 }
 
+headline {
+  text = join("", [
+    var.keep_revisions == null ? "" : "remove old revisions, and ",
+    "defragment ${length(local.order)} of ${length(task.space.members)} members, one at a time",
+  ])
+  way_back      = var.keep_revisions == null ? "none is needed" : "none: removed revisions are gone"
+  nothing_to_do = "each member has less than ${var.min_free} of unused space; --var min_free=0 takes all"
+}
+
 variable "members" {
   type        = list(host)
   default     = null

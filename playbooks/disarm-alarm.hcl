@@ -5,6 +5,11 @@ playbook "disarm-alarm" {
   description      = "Make a cluster accept writes again after the cause of an alarm is gone."
 }
 
+headline {
+  text          = "end the alarm ${var.alarm}"
+  nothing_to_do = "the cluster has no alarm ${var.alarm}"
+}
+
 variable "alarm" {
   type        = string
   description = "NOSPACE, which is disarmed only if every database has room, or CORRUPT, which is disarmed only if all voters have the same data."

@@ -5,6 +5,12 @@ playbook "downgrade" {
   description      = "Take the cluster back to the minor release of etcd before the present one, with etcd's own procedure and without losing data. Possible from 3.6 on."
 }
 
+headline {
+  text          = "etcd ${join(" and ", plan.versions)} → ${local.to}, one member at a time"
+  way_back      = "upgrade again"
+  nothing_to_do = "all members run etcd ${local.to} already"
+}
+
 variable "to" {
   type        = string
   description = "The version, such as 3.5.35 for a cluster that runs 3.6."

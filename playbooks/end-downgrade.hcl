@@ -5,6 +5,11 @@ playbook "end-downgrade" {
   description      = "Cancel a downgrade that was left enabled before any member got the lower release. Until then, etcd takes no new member and no upgrade."
 }
 
+headline {
+  text          = "cancel the downgrade that was left enabled"
+  nothing_to_do = "no downgrade is enabled"
+}
+
 variable "health_timeout" {
   type        = string
   default     = "1m"

@@ -5,6 +5,11 @@ playbook "force-new-cluster-v2" {
   description      = "Recover a cluster with API 2 that has permanently lost its quorum: continue with the data of one member, then add the others again."
 }
 
+headline {
+  text     = "force a new cluster from the data of ${var.survivor.name}; writes that it lacks are lost"
+  way_back = "a backup of its data is saved in ${var.backup_dir}"
+}
+
 variable "survivor" {
   type        = host
   description = "The member whose data is kept."

@@ -5,6 +5,11 @@ playbook "free-space" {
   description      = "Make a cluster with a full database accept writes again, and name the keys that filled it."
 }
 
+headline {
+  text     = "remove old revisions, and defragment${local.blocked ? ", so that the cluster accepts writes again" : ""}"
+  way_back = "none: removed revisions are gone. The present values stay"
+}
+
 variable "keep_revisions" {
   type        = number
   default     = 0

@@ -5,6 +5,11 @@ playbook "move-leader" {
   description      = "Let another member lead the cluster, for example before a host is rebooted."
 }
 
+headline {
+  text          = var.to == null ? "let another member lead" : "let ${coalesce(var.to, localhost).name} lead"
+  nothing_to_do = "the leadership need not move"
+}
+
 variable "to" {
   type        = host
   default     = null

@@ -5,6 +5,12 @@ playbook "promote-member" {
   description      = "Make a learner that was left over a voter, once it has caught up."
 }
 
+headline {
+  text          = "make the learner ${join(", ", local.chosen[*].name)} a voter"
+  way_back      = "none: a voter can only be removed"
+  nothing_to_do = "the cluster has no such learner"
+}
+
 variable "member" {
   type        = host
   default     = null

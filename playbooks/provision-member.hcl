@@ -5,6 +5,11 @@ playbook "provision-member" {
   description      = "Add a machine that does not exist yet: write the files to provision it with, and wait until it joins."
 }
 
+headline {
+  text     = "add ${var.new.name}, and wait up to ${var.arrival_timeout} for its machine"
+  way_back = "`etcdplay run remove-member --var member=${var.new.name}`"
+}
+
 variable "new" {
   type        = host
   description = "The new machine, as the inventory describes it: its name, address and member. etcdplay does not contact it before it has joined."

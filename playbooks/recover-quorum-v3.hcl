@@ -5,6 +5,11 @@ playbook "recover-quorum-v3" {
   description      = "Continue with the data of a surviving member if the quorum is lost and there is no snapshot."
 }
 
+headline {
+  text     = "build a new cluster from the data of one surviving member; writes that it lacks are lost"
+  way_back = "the old data is set aside, not deleted"
+}
+
 variable "lost" {
   type        = list(host)
   default     = []

@@ -5,6 +5,11 @@ playbook "remove-member" {
   description      = "Make a cluster smaller: remove one or more members, one at a time, the leader last."
 }
 
+headline {
+  text     = "shrink from ${task.before.count} to ${task.before.count - length(local.leaving)} members, one at a time"
+  way_back = "none: a removed member cannot return. scale adds a new one"
+}
+
 variable "member" {
   type        = list(host)
   default     = []

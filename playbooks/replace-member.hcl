@@ -5,6 +5,11 @@ playbook "replace-member" {
   description      = "Replace a failed member while the cluster still has a quorum."
 }
 
+headline {
+  text     = "replace ${var.failed.name} by a new member on ${local.reused ? "the same host" : local.target.name}"
+  way_back = "none: a removed member cannot return. Its old data is not deleted"
+}
+
 variable "failed" {
   type        = host
   description = "The host whose member failed. Unless a replacement is given, the new member runs on the same host."

@@ -5,6 +5,11 @@ playbook "restore-v3" {
   description      = "Replace a lost cluster with one restored from a snapshot."
 }
 
+headline {
+  text     = "replace the cluster by a new one from ${coalesce(var.snapshot, "a new snapshot")}; later writes are lost"
+  way_back = "the old data is set aside, not deleted"
+}
+
 variable "snapshot" {
   type        = string
   default     = null

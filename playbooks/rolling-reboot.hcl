@@ -5,6 +5,13 @@ playbook "rolling-reboot" {
   description      = "Reboot the hosts of a healthy cluster one at a time, the leader last. A command can patch each host first."
 }
 
+headline {
+  text = join("", [
+    "reboot ${length(local.hosts)} of ${task.before.count} hosts, one at a time",
+    var.command == "" ? "" : ", each after your command",
+  ])
+}
+
 variable "members" {
   type        = list(host)
   default     = null

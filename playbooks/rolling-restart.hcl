@@ -5,6 +5,10 @@ playbook "rolling-restart" {
   description      = "Restart the members of a healthy cluster one at a time, the leader last."
 }
 
+headline {
+  text = "restart ${length(local.hosts)} of ${task.before.count} members, one at a time"
+}
+
 variable "members" {
   type        = list(host)
   default     = null

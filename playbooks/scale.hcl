@@ -5,6 +5,11 @@ playbook "scale" {
   description      = "Grow a healthy cluster by one or more members, one at a time."
 }
 
+headline {
+  text     = "grow from ${task.before.count} to ${local.size} members, one at a time"
+  way_back = "`etcdplay run remove-member --var member=${join(",", var.new[*].name)}`"
+}
+
 variable "new" {
   type        = list(host)
   description = "The hosts to add as members, in this order. They must be in the inventory and have etcd installed."

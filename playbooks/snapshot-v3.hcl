@@ -5,6 +5,10 @@ playbook "snapshot-v3" {
   description      = "Take a snapshot of the cluster, check all of it, and test-restore it with a real etcd."
 }
 
+headline {
+  text = "save a snapshot in ${var.backup_dir} on ${var.to_controller ? "this machine" : local.node.name}"
+}
+
 variable "node" {
   type        = host
   default     = null

@@ -5,6 +5,11 @@ playbook "start-member" {
   description      = "Start etcd on hosts whose member is down, now and at each boot, also if the cluster has no quorum. No data is changed."
 }
 
+headline {
+  text          = "start etcd on ${join(", ", plan.hosts)}, now and at each boot"
+  nothing_to_do = "etcd runs on these hosts, and starts at boot"
+}
+
 variable "hosts" {
   type        = list(host)
   description = "The hosts whose members are started, side by side. A member that serves is only unmasked and enabled."

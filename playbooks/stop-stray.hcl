@@ -5,6 +5,12 @@ playbook "stop-stray" {
   description      = "Stop etcd for good on hosts that are not members, such as a removed machine that came back, and set its data aside."
 }
 
+headline {
+  text          = "stop etcd for good on ${join(", ", var.hosts[*].name)}, outside of the cluster"
+  way_back      = "its data is set aside, not deleted"
+  nothing_to_do = "etcd is masked on these hosts, and has no data there"
+}
+
 variable "hosts" {
   type        = list(host)
   description = "Hosts of the inventory with the etcd of a removed member, or of an old or another cluster."

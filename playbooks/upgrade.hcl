@@ -5,6 +5,17 @@ playbook "upgrade" {
   description      = "Take the cluster to another version of etcd, through the releases in between, one member at a time, the leader last. A member that does not come back gets its old program again."
 }
 
+headline {
+  text = "etcd ${join(" and ", plan.versions)} → ${join(" → ", task.check.path)}, one member at a time"
+  way_back = join("; ", compact([
+    anytrue([
+      for v in task.check.path : version_matches(v, ">= 3.6.0-0") if version_minor(v) != version_minor(plan.versions[0])
+    ]) ? "downgrade, by one release at a time, as far as 3.5" : "",
+    task.snapshot.status == "skipped" ? "no snapshot is taken" : "restore-v3 with the snapshot, losing later writes",
+  ]))
+  nothing_to_do = "all members run etcd ${join(" and ", plan.versions)} already"
+}
+
 variable "to" {
   type        = string
   description = "The version, such as 3.7.3. With 3.7, the newest known version of that release."

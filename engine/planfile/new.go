@@ -51,6 +51,7 @@ func (w writer) plan(p *runs.Plan, o Origin) (Plan, error) {
 		Invocation: o.Invocation, StateDir: o.StateDir, Inventory: pr.Inventory, Templates: pr.Templates, Changes: pr.Changes, Read: pr.Read,
 		Cluster: newCluster(pr.Cluster.Name, &p.Cluster, p.Before), Counts: p.Counts,
 	}
+	plan.Headline = runs.Headline{Text: w.scrub.String(p.Headline.Text), WayBack: w.scrub.String(p.Headline.WayBack)}
 	plan.Invocation.Vars = nil
 	for _, v := range o.Invocation.Vars { // they are used again, so only what is certainly a secret is removed
 		plan.Invocation.Vars = append(plan.Invocation.Vars, w.scrub.Known(v))

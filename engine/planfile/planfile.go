@@ -58,6 +58,7 @@ type Plan struct {
 	Outputs    []Output            `json:"outputs,omitempty"`
 	Counts     runs.Counts         `json:"counts"`
 	Notes      []string            `json:"notes,omitempty"` // warnings
+	Headline   runs.Headline       `json:"headline,omitzero"`
 }
 
 // Run is the identity that the run will have. A plan is carried out once.

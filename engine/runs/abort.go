@@ -108,7 +108,7 @@ func (f *journalState) describeChanges(except []string) (notes []string) {
 			return a.done != nil && a.done.Changed && a.done.Place != engine.InPhase
 		})
 		if cleaned {
-			how += ", unless the cleaning up of its phase took it back"
+			how += "; the rescue of its phase may have undone it"
 		}
 		told[l.Task], notes = true, append(notes, l.describe()+how)
 	}

@@ -21,6 +21,7 @@ type Plan struct {
 	Entries  []Entry         // in the order in which they would run
 	Outputs  []PlannedOutput
 	Counts   Counts
+	Headline Headline // zero if the playbook states none, and for the rest of a past run
 	// Failed is the first thing that would stop the run: a condition that does not hold,
 	// a refusal, an unreachable host. Entries ends there.
 	Failed engine.Diagnostics

@@ -99,6 +99,9 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 	}
 	m.warnOfLogouts(ctx)
 	m.countEntries()
+	if m.resumed == nil && len(m.plan.Failed) == 0 {
+		m.planHeadline(s)
+	}
 	return m.plan, nil
 }
 

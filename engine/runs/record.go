@@ -60,6 +60,7 @@ type Record struct {
 	Approvals []Approval           // of that plan
 	Outside   []OutsideTask        // of a rehearsal
 	LeftHooks []LeftHook           // also of a run that has ended: resume runs them
+	Remains   []string             // of an aborted run: the tasks whose changes may be left
 
 	pairs hookPairs
 }
@@ -360,6 +361,9 @@ func (f *journalState) newRecord(dir string) (*Record, error) {
 		Started: h.StartedAt, Ended: f.last, Exposed: f.exposed, NoQuorum: f.outage, Overrides: f.overrides, Contacts: f.allContacts(),
 		Fleet: h.Fleet, Mirrored: h.Mirrored, Outside: f.outside, LeftHooks: f.pairs.listLeft(), pairs: f.pairs,
 		PlanHash: h.PlanHash, Approvals: h.Approvals, Processes: f.processes, Budgets: f.budgets, Answers: f.asked, Stages: f.stages,
+	}
+	if f.end != nil && f.end.State == RunAborted {
+		r.Remains = f.describeChanges(nil)
 	}
 	if len(f.processes) > 0 { // the time in the run's ID may be days before, when the plan was made
 		r.Started = f.processes[0].At

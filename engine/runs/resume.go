@@ -139,7 +139,7 @@ func (r *runner) findChanges(accept bool) ([]string, error) {
 		return nil, nil
 	}
 	if !accept {
-		return nil, errorf(ErrDrift, "%s changed since the run was begun; the original files are in the run's folder, and --accept-changes continues with the changed ones if they differ only in tasks that have not run", joinWithHave(other))
+		return nil, errorf(ErrDrift, "%s changed since the run was begun. To go on with the new text, add --accept-changes; tasks that have run must be the same. The run's folder has the old text", joinWithHave(other))
 	}
 	if err := r.checkDoneTasks(p, ""); err != nil {
 		return nil, err

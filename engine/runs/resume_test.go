@@ -302,7 +302,7 @@ func TestAbort(t *testing.T) {
 			remains = e.Diagnostics
 		}
 	}
-	if len(remains) == 1 && !slices.Contains(remains[0].Notes, "task.one (add), unless the cleaning up of its phase took it back") {
+	if len(remains) == 1 && !slices.Contains(remains[0].Notes, "task.one (add); the rescue of its phase may have undone it") {
 		t.Errorf("what the phase had changed is not told: %q", remains[0].Notes)
 	}
 	if len(remains) != 1 || remains[0].Code != CodeRemains || remains[0].Notes[0] != "task.zero (add)" {

@@ -4,8 +4,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/etcdplay/etcdplay/engine"
 )
@@ -17,10 +15,7 @@ func sentence(text string) string {
 	if text == "" {
 		return text
 	}
-	if first, _, _ := strings.Cut(text, " "); !strings.ContainsAny(first, ".-_/0123456789") {
-		r, n := utf8.DecodeRuneInString(text)
-		text = string(unicode.ToUpper(r)) + text[n:]
-	}
+	text = engine.Capitalize(text)
 	if strings.HasSuffix(text, ".") || strings.HasSuffix(text, ":") {
 		return text
 	}

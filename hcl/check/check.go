@@ -145,6 +145,7 @@ func Check(in Input) (*Playbook, engine.Diagnostics) {
 		c.checkOutput(o)
 	}
 	c.reportDroppedUses()
+	c.checkHeadline()
 	c.warnUnused()
 	c.warnWrittenTwice()
 	return c.out, diag.Sort(c.found)

@@ -101,6 +101,8 @@ func (u unknownValues) RootValue(root string) cty.Value {
 		return unknownObject(eval.RunType)
 	case "path":
 		return unknownObject(pathType())
+	case "plan":
+		return unknownObject(planType())
 	case "error":
 		return unknownObject(eval.ErrorType)
 	case "each":

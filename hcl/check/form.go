@@ -25,6 +25,7 @@ const (
 	Count           // number, whole, at least 1
 	Factor          // number, at least 1
 	Duration        // string that is a duration
+	Headline        // like Message
 )
 
 // Convert converts a value to the form, or reports why it cannot. Of unknown values only
@@ -34,6 +35,11 @@ func (f Form) Convert(x *syntax.Expr, v cty.Value) (cty.Value, engine.Diagnostic
 	case Condition, Flag:
 		return f.convertBool(x, v)
 	case Message:
+		return convertMessage(x, v)
+	case Headline:
+		if eval.IsSensitive(v) {
+			return cty.NilVal, shownSecretFinding(x, "A headline")
+		}
 		return convertMessage(x, v)
 	case OneHost:
 		return convertHost(x, v)

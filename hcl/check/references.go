@@ -23,6 +23,7 @@ type nameScope struct {
 	each   cty.Value // cty.NilVal outside a task with for_each
 	target bool
 	self   bool
+	plan   bool
 	what   string // "a validation", for messages
 }
 
@@ -65,6 +66,10 @@ func (c *checker) checkReference(x *syntax.Expr, r scope.Reference, at nameScope
 		return c.checkSteps(x, r.Traversal[1:], r.Root, pathType())
 	case "each", "target", "self", "error":
 		return c.checkContextName(x, r, at)
+	case "plan":
+		if at.plan {
+			return c.checkSteps(x, r.Traversal[1:], r.Root, planType())
+		}
 	}
 	c.reportUnknownName(x, r)
 	return false
@@ -125,6 +130,8 @@ func foreignName(root string) string {
 		return "The results of a task are task.NAME.RESULT."
 	case "hostvars", "inventory_hostname", "ansible_host", "ansible_facts":
 		return "Write host[\"NAME\"] for a host of the inventory, and target for the host that the task works on."
+	case "plan":
+		return "Only a headline block can use it."
 	case "env":
 		return "Playbooks cannot read the environment. Declare a variable, and set ETCDPLAY_VAR_NAME."
 	}

@@ -101,6 +101,11 @@ func playbookBlocks() []Block {
 			text("description", "What the value is."),
 			{Name: "sensitive", Type: "bool", Default: "false", Doc: "Must be true if the value is sensitive. The value is then not shown."},
 		}, Example: "output \"member_id\" {\n  value = task.add.id\n}"},
+		{Name: "headline", Doc: "The playbook's own words for the summary of a plan. They can use variables, the results of tasks as the plan knows them, plan.versions (of etcd on the members now) and plan.hosts (on which a task changes something). A site playbook without a headline has that of its base.", Arguments: []Argument{
+			{Name: "text", Type: "string", Required: true, Doc: "What a run does. The plan adds the number of restarts, and whether the cluster serves meanwhile."},
+			text("way_back", "How to undo a run that has ended well."),
+			text("nothing_to_do", "Why nothing is changed. It replaces the others in such a plan."),
+		}, Example: "headline {\n  text     = \"restart ${var.member.name}\"\n  way_back = \"none is needed\"\n}"},
 	}
 }
 

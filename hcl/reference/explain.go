@@ -1,5 +1,5 @@
 // Package reference describes the language: task types, blocks, names and
-// functions, as text for people (etcdplay explain) and as data for editors
+// functions, as text for people (etcdplay explain) and as data for generators
 // (etcdplay schema). It gets them from the registry of task types, the tables
 // of the inventory and the list of functions. It does not know any particular
 // playbook.

@@ -44,7 +44,7 @@ type (
 	}
 )
 
-// Schema returns the language as data for editors, to be marshalled as JSON:
+// Schema returns the language as data for generators, to be marshalled as JSON:
 // task types, blocks, names and functions, in the order of the reference.
 func Schema(types []*engine.Type) any {
 	s := schema{Language: syntax.Language, Task: TaskArguments(), Blocks: Blocks(), Names: Names()}

@@ -19,7 +19,7 @@ func Decode(f *File, tool string) (*Playbook, engine.Diagnostics) {
 		return nil, diag.Sort(d.found)
 	}
 	for _, a := range sortedAttributes(f.Body) {
-		if slices.Contains([]string{"variable", "locals", "task", "phase", "output", "presets", "override", "drop"}, a.Name) {
+		if slices.Contains([]string{"variable", "locals", "task", "phase", "output", "headline", "presets", "override", "drop"}, a.Name) {
 			d.add(diag.New(diag.UnsupportedArgument, "Unsupported argument", a.NameRange, diag.Place{},
 				"%s is a block, so it has no equals sign. Write %s { … }.", a.Name, a.Name))
 			continue
@@ -37,6 +37,8 @@ func Decode(f *File, tool string) (*Playbook, engine.Diagnostics) {
 			d.decodeLocals(b, p)
 		case "output":
 			d.decodeOutput(b, p)
+		case "headline":
+			d.decodeHeadline(b, p)
 		case "phase":
 			loose = nil
 			d.decodePhase(b, p)

@@ -20,6 +20,7 @@ func Extend(site, base *Playbook) (*Playbook, engine.Diagnostics) {
 		Variables: slices.Clone(base.Variables),
 		Locals:    append(slices.Clone(base.Locals), site.Locals...),
 		Outputs:   append(slices.Clone(base.Outputs), site.Outputs...),
+		Headline:  cmp.Or(site.Headline, base.Headline),
 		Site:      site.Site,
 		Base:      base,
 		Dropped:   slices.Clone(base.Dropped),

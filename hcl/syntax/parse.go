@@ -27,7 +27,7 @@ type File struct {
 	Name   string
 	Source []byte // as parsed: without byte order mark, lines ended by \n
 	Body   *hclsyntax.Body
-	Digest string // "sha256:…" over the tokens without comments and line breaks
+	Digest string // "sha256:…" over the tokens without comments, line breaks and the headline
 
 	splitSequences []hcl.Range // the "${" and "%{" of sequences that span several lines
 	renames        []Edit      // what RenameHiddenLocals changed in Body, for Resolve
@@ -54,7 +54,8 @@ func Parse(filename string, src []byte) (*File, engine.Diagnostics) {
 	if found.HasErrors() {
 		return nil, syntaxFindings(src, file, found)
 	}
-	return &File{Name: filename, Source: src, Body: file.Body.(*hclsyntax.Body), Digest: digestTokens(tokens), splitSequences: findSplitSequences(tokens)}, nil
+	body := file.Body.(*hclsyntax.Body)
+	return &File{Name: filename, Source: src, Body: body, Digest: digestTokens(withoutHeadline(tokens, body)), splitSequences: findSplitSequences(tokens)}, nil
 }
 
 // findSplitSequences returns where template sequences start that span several lines;

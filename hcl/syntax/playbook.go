@@ -15,7 +15,8 @@ type Playbook struct {
 	Locals    []*Local
 	Phases    []*Phase // in source order; tasks outside any phase are in phases without a name
 	Outputs   []*Output
-	Site      *Site // what a site playbook changes in its base; nil in any other
+	Headline  *Headline // nil if it has none
+	Site      *Site     // what a site playbook changes in its base; nil in any other
 
 	// Base is the playbook that a site playbook extends, merged with its own base if it
 	// has one. Extend sets it, and Changes and Dropped: those of this playbook and of

@@ -44,12 +44,14 @@ func Resolve(p *Playbook, paths map[*File][]Edit, head []string) []byte {
 	for _, ph := range root.Phases {
 		r.editPhase(ph)
 	}
+	headline := r.replaceHeadline()
 	var out bytes.Buffer
 	out.WriteString(strings.TrimRight(r.editedText(root.File, 0, len(root.File.Source), r.edits), "\n"))
 	out.WriteString("\n")
 	for _, text := range r.addedDeclarations(p) {
 		out.WriteString("\n" + text + "\n")
 	}
+	out.WriteString(headline)
 	return out.Bytes()
 }
 

@@ -65,7 +65,7 @@ var codes = []Code{
 	{"backups-unread", "A place for backups could not be read, so nothing is known of the backups there.", ""},
 	{"database-near-quota", "A database is near its quota. When it reaches it, the cluster refuses writes.", "etcdDatabaseQuotaLowSpace"},
 	{"learner-left", "A member is a learner. It has no vote, so it does not help to tolerate a failure.", ""},
-	{"initial-cluster-state-new", "A configuration still calls the cluster new. If the data of this member is lost, it may start another, empty cluster.", ""},
+	{"initial-cluster-state-new", "A member still has --initial-cluster-state=new. If the data of this member is lost, it may start another, empty cluster.", ""},
 	{"next-start-fails", "The program or the settings on a host were changed, and its member would not come back after a restart or a reboot.", ""},
 	{"next-start-differs", "The program or the settings on a host are not those that its member runs. The next restart or reboot applies them.", ""},
 	{"not-at-boot", "The host does not start etcd when it boots.", ""},

@@ -121,7 +121,7 @@ func TestJudgeEvidence(t *testing.T) {
 		"the followers are apart": {
 			change: func(f *Facts) { f.connect("23", "1", "1") },
 			want:   "critical peers-apart b and c, needs network [b c]", says: "b has no connection to c",
-			verdict: "etcd prod is in danger: 3 of 3 members serve, none may fail.",
+			verdict: "etcd prod is at risk: 3 of 3 members serve; the next failure stops all writes.",
 		},
 		"the followers are apart, and do not know it yet": {
 			change: func(f *Facts) {
@@ -137,7 +137,7 @@ func TestJudgeEvidence(t *testing.T) {
 		},
 		"five reach only the leader": {
 			change: func(f *Facts) { *f = healthy(5); f.connect("2345", "1", "1", "1", "1") },
-			want:   "critical peers-apart b, c, d and e, needs network [b c d e]", verdict: "etcd prod is in danger: 5 of 5 members serve, none may fail.",
+			want:   "critical peers-apart b, c, d and e, needs network [b c d e]", verdict: "etcd prod is at risk: 5 of 5 members serve; the next failure stops all writes.",
 		},
 		"one is cut off": {
 			change: func(f *Facts) { f.connect("2", "1", ""); f.leaderless(2) },
@@ -149,7 +149,7 @@ func TestJudgeEvidence(t *testing.T) {
 		},
 		"apart because of a certificate": {
 			change: func(f *Facts) { f.connect("23", "1", "1"); f.Hosts[2].details().certificateProblems = []string{usage} },
-			want:   "warning certificate-unusable c, needs certificate [c]", verdict: "etcd prod needs attention: 3 of 3 members serve, none may fail.",
+			want:   "warning certificate-unusable c, needs certificate [c]", verdict: "etcd prod needs attention: 3 of 3 members serve; the next failure stops all writes.",
 		},
 		"members advertise localhost": {
 			change: func(f *Facts) {

@@ -137,6 +137,7 @@ func (j *judge) verdict(worst Level) string {
 		return name + " does not answer, so its state cannot be told."
 	}
 	serving := len(lists.Filter(c.Members, func(m world.Member) bool { return m.Health == world.Healthy }))
+	const lastFailure = "; the next failure stops all writes"
 	state := fmt.Sprintf("%d of %s", serving, plural(len(c.Members), "member serves", "members serve"))
 	switch {
 	case !j.hasQuorum():
@@ -144,15 +145,15 @@ func (j *judge) verdict(worst Level) string {
 	case b.Tolerance() < 0:
 		state += " this program, but the cluster has a quorum"
 	case j.tolerance() == 0:
-		state += ", none may fail"
+		state += lastFailure
 	default:
 		state += fmt.Sprintf(", %d may fail", j.tolerance())
 	}
 	switch {
 	case len(c.Alarms) > 0:
-		return name + " refuses writes: " + state + "."
+		return name + " refuses writes: " + strings.TrimSuffix(state, lastFailure) + "."
 	case worst == Critical:
-		return name + " is in danger: " + state + "."
+		return name + " is at risk: " + state + "."
 	case worst == Warning:
 		return name + " needs attention: " + state + "."
 	}

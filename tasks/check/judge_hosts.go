@@ -136,6 +136,6 @@ func (j *judge) judgeInitialState() {
 		return
 	}
 	j.add(level, "initial-cluster-state-new", j.names(hosts),
-		fmt.Sprintf("The settings on %s still call the cluster new (%s). If the data there is lost, etcd may start another, empty cluster.", j.names(hosts), places[0]),
+		fmt.Sprintf("On %s, etcd is still set to start a new cluster (%s). If the data there is lost, etcd may start another, empty cluster.", j.names(hosts), places[0]),
 		"Set it to existing. No member is restarted for that.", j.etcdplay("run", "configure", "--var", "set=initial-cluster-state=existing")...)
 }

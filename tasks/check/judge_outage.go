@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
@@ -67,9 +68,9 @@ func (j *judge) describeOutage(o outage) (code, cause string) {
 	down := strings.Join(lists.Map(states, func(state string) string { return list(by[state]) + " (" + state + ")" }), ", ")
 	switch {
 	case !j.Cluster.Known && down == "":
-		return "unreachable", capital(j.Cluster.Why) + "."
+		return "unreachable", engine.Capitalize(j.Cluster.Why) + "."
 	case !j.Cluster.Known:
-		return "unreachable", capital(j.Cluster.Why) + ". On the hosts: " + down + "."
+		return "unreachable", engine.Capitalize(j.Cluster.Why) + ". On the hosts: " + down + "."
 	case len(o.running) < o.quorum:
 		return "no-quorum", fmt.Sprintf("%d of %s, and %d are needed. Down: %s.", len(o.running), plural(o.voters, "voter runs", "voters run"), o.quorum, down)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
@@ -20,7 +21,7 @@ func (j *judge) judgeQuorum() {
 	case !c.Known && j.isUndecided():
 		j.judgeOtherClusters()
 	case !c.Known && c.Refused && j.mayBeRefused():
-		j.add(Warning, "credentials-refused", wholeCluster, capital(c.Why)+".",
+		j.add(Warning, "credentials-refused", wholeCluster, engine.Capitalize(c.Why)+".",
 			"Correct the certificates or the login. Until then nobody can tell from here whether the cluster is well.")
 	case !c.Known || !j.hasQuorum():
 		j.judgeOutage()
@@ -60,9 +61,9 @@ func (j *judge) isUndecided() bool {
 }
 
 func (j *judge) judgeOtherClusters() {
-	cause, by := capital(j.Cluster.Why)+".", j.hostsByCluster()
+	cause, by := engine.Capitalize(j.Cluster.Why)+".", j.hostsByCluster()
 	if len(by) > 0 {
-		cause += " " + capital(strings.Join(lists.Map(slices.Sorted(maps.Keys(by)), func(id string) string {
+		cause += " " + engine.Capitalize(strings.Join(lists.Map(slices.Sorted(maps.Keys(by)), func(id string) string {
 			return "the data on " + list(by[id]) + " is that of cluster " + id
 		}), "; ")) + "."
 	}
@@ -84,9 +85,4 @@ func (j *judge) judgeOtherClusters() {
 		r.Cost = "Only if cluster " + j.id + " is the right one: the other one is stopped, and its data is set aside. " + r.Cost
 		f.offer(r.leaveToPerson())
 	}
-}
-
-// capital begins a reason like a sentence.
-func capital(text string) string {
-	return strings.ToUpper(text[:min(1, len(text))]) + text[min(1, len(text)):]
 }

@@ -143,7 +143,7 @@ func TestJudge(t *testing.T) {
 			change: func(f *Facts) { f.stop(1) },
 			want:   "critical member-down b", cause: "Member b does not serve: on its host, etcd.service has failed. If one more voter fails, the cluster accepts no writes.",
 			command: "etcdplay run start-member --var hosts=b ; etcdplay run replace-member --var failed=b",
-			verdict: "etcd prod is in danger: 2 of 3 members serve, none may fail.",
+			verdict: "etcd prod is at risk: 2 of 3 members serve; the next failure stops all writes.",
 		},
 		"a member is masked": {
 			change: func(f *Facts) {
@@ -328,7 +328,7 @@ func TestJudge(t *testing.T) {
 			members: 4, change: func(f *Facts) { f.Cluster.Members[3].Learner = true },
 			want: "warning learner-left d", command: "etcdplay run promote-member --var member=d", verdict: "etcd prod needs attention: 4 of 4 members serve, 1 may fail.",
 		},
-		"one member":   {members: 1, change: func(*Facts) {}, want: "note no-tolerance cluster", verdict: "etcd prod is healthy: 1 of 1 member serves, none may fail."},
+		"one member":   {members: 1, change: func(*Facts) {}, want: "note no-tolerance cluster", verdict: "etcd prod is healthy: 1 of 1 member serves; the next failure stops all writes."},
 		"two members":  {members: 2, change: func(f *Facts) { f.Spares = []string{"s"} }, want: "warning no-tolerance cluster", command: "etcdplay run scale --var new=s"},
 		"four members": {members: 4, change: func(*Facts) {}, want: "note even-voters cluster"},
 		"no space": {

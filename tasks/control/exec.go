@@ -266,13 +266,13 @@ func (a execArgs) resultsOf(res conn.Result) (execResults, error) {
 	}
 	switch {
 	case !slices.Contains(codes, res.ExitCode):
-		text := fmt.Sprintf("%s ended with exit code %d", a.commandLine(), res.ExitCode)
+		text := fmt.Sprintf("the command %s ended with exit code %d", a.commandLine(), res.ExitCode)
 		if tail := lastLine(res.Stderr); tail != "" {
 			text += ": " + tail
 		}
 		return r, errors.New(text)
 	case res.Truncated:
-		return r, fmt.Errorf("%s wrote more than %d bytes; redirect its output to a file", a.commandLine(), conn.MaxOutput)
+		return r, fmt.Errorf("the command %s wrote more than %d bytes; redirect its output to a file", a.commandLine(), conn.MaxOutput)
 	case !utf8.Valid(res.Stdout):
 		return r, fmt.Errorf("the output of %s on stdout is not UTF-8 text; encode it with base64", a.commandLine())
 	case !utf8.Valid(res.Stderr):

@@ -55,7 +55,7 @@ func findProblems(s healthState) []problem {
 		case quorum && len(m.ClientURLs) == 0:
 			p.cure = "start etcd there, or " + adviseReplacement(c, m, false)
 		case quorum:
-			p.cure = "bring it back, or " + adviseReplacement(c, m, false)
+			p.cure = "for the cause and the remedy, see " + advice.Inline("check")
 		}
 		if p.what != "" {
 			all = append(all, p)
