@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/playbookcmd"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/playbooks"
@@ -30,6 +31,9 @@ func TestShippedPlaybooks(t *testing.T) {
 					t.Fatal(err)
 				}
 				t.Errorf("findings:\n%s", text.String())
+			}
+			if book.Headline == nil && strings.Contains(playbookcmd.ListPlaybooks(), "\n  "+book.Header.Name+" ") {
+				t.Error("people run it, and it has no headline")
 			}
 			for _, lack := range undescribed(book) {
 				t.Errorf("%s has no description", lack)

@@ -25,7 +25,7 @@ func commandGroups(ui *console.Console) []commandGroup {
 	return []commandGroup{
 		{"cluster", "Cluster:", []*cobra.Command{clustercmd.Check(ui), clustercmd.Repair(ui), clustercmd.Backups(ui)}},
 		{"runs", "Runs:", append(runcmd.Commands(ui), schedulecmd.Schedule(ui), fleetcmd.Fleet(ui))},
-		{"playbooks", "Playbooks:", append([]*cobra.Command{clustercmd.Init(ui)}, playbookcmd.Commands(ui)...)},
+		{"playbooks", "Inventories and playbook files:", append([]*cobra.Command{clustercmd.Init(ui)}, playbookcmd.Commands(ui)...)},
 		{"try", "Practice:", []*cobra.Command{
 			sandboxcmd.Demo(ui), rehearsecmd.Rehearse(ui), rehearsecmd.Reproduce(ui), testcmd.Test(ui),
 			sandboxcmd.Sandbox(ui, rehearsecmd.Replay(ui)),

@@ -40,7 +40,7 @@ func (p Paint) Check(r check.Report, width int) string {
 		b.WriteString(p.faint(count(notes, "note")+", shown with --verbose.") + "\n")
 	}
 	if p.Verbose && len(r.Cluster.Members) > 0 {
-		b.WriteString("\n" + memberTable(r))
+		b.WriteString("\n" + p.memberTable(r))
 	}
 	return b.String()
 }

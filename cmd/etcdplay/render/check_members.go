@@ -12,7 +12,7 @@ import (
 )
 
 // memberTable lists the members with their figures. A dash is what a member does not say.
-func memberTable(r check.Report) string {
+func (p Paint) memberTable(r check.Report) string {
 	certificates := slices.ContainsFunc(r.Members, func(f check.MemberFacts) bool { return !firstExpiry(f).IsZero() })
 	rows := [][]string{{"member", "role", "serves", "version", "behind", "database", "in use", "quota", "fsync", "commit"}}
 	if certificates {
@@ -29,7 +29,7 @@ func memberTable(r check.Report) string {
 		}
 		rows = append(rows, row)
 	}
-	return columns(rows)
+	return p.fitColumns(rows)
 }
 
 // factsOf returns what the member with this ID says of itself; zero values if nothing.

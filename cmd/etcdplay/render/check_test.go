@@ -20,7 +20,7 @@ func checkedCluster() check.Report {
 		return world.Member{ID: id, Name: name, Health: health, Version: "3.6.16"}
 	}
 	r := check.Report{
-		Verdict: "etcd demo needs attention: 2 of 3 members serve, none may fail.",
+		Verdict: "etcd demo needs attention: 2 of 3 members serve; the next failure stops all writes.",
 		Level:   check.Warning,
 		Cluster: world.Cluster{Known: true, ID: "c1", Leader: "a1", Version: "3.6.0", Members: []world.Member{
 			member("a1", "demo-etcd-1", world.Healthy), member("a2", "demo-etcd-2", world.Healthy), member("a3", "demo-etcd-3", world.Unhealthy),

@@ -27,6 +27,36 @@ func (r *Reporter) rememberFailure(e *runs.Entry, ev runs.Event) {
 	}
 }
 
+// change is a task that has changed something, with the address of its phase.
+type change struct{ phase, task string }
+
+// rememberChange keeps a change for the end of the run.
+func (r *Reporter) rememberChange(e *runs.Entry, ev runs.Event) {
+	switch {
+	case !ev.Changed || e.Kind == runs.CallEntry || runs.IsHook(ev.Address):
+	case ev.Place == engine.InPhase:
+		r.changes = append(r.changes, change{runs.CallPath(ev.Address) + "phase." + ev.Phase, e.Name + onHost(ev.Host, e.Name)})
+	default:
+		r.undoes = r.undoes || ev.Place == engine.InRescue
+	}
+}
+
+// onHost returns " on HOST", unless there is no host or the task's name has it.
+func onHost(host, name string) string {
+	if host == "" || strings.Contains(name, host) {
+		return ""
+	}
+	return " on " + host
+}
+
+// forgetRescued forgets the changes of a phase whose rescue has run, unless that has only read.
+func (r *Reporter) forgetRescued(phase string) {
+	if r.undoes {
+		r.changes = slices.DeleteFunc(r.changes, func(c change) bool { return c.phase == phase })
+	}
+	r.undoes = false
+}
+
 // summaryText returns the end of a run: outputs, duration, and for how long the cluster could
 // not tolerate a failure.
 func (r *Reporter) summaryText(ev runs.Event) string {
@@ -95,6 +125,8 @@ func (r *Reporter) failureText(ev runs.Event) string {
 			Severity: engine.Error, Summary: "Run " + string(ev.Status), Detail: f.Cause, Subject: f.Subject, Task: f.Address,
 		}}))
 	}
+	findings := b.String()
+	b.Reset()
 	if len(f.Undone) > 0 {
 		var undone []string // a resumed run may have rescued the phase before
 		for _, address := range f.Undone {
@@ -124,23 +156,26 @@ func (r *Reporter) failureText(ev runs.Event) string {
 		}
 		b.WriteString("\n")
 	}
-	return b.String()
+	return findings + r.Screen.Warn.Wrap(b.String())
 }
 
 // describeRest says what became of the changes that the run had made before it stopped, without
 // those of phases that were rescued.
 func (r *Reporter) describeRest() string {
-	changes := 0
-	for _, n := range r.changes {
-		changes += n
+	const mostNamed = 4
+	var names []string
+	for _, c := range r.changes {
+		names = append(names, c.task)
 	}
-	switch changes {
-	case 0:
+	switch n := len(names); {
+	case n == 0:
 		return "Nothing else was changed."
-	case 1:
-		return "The change that the run had completed before was not undone."
+	case n == 1:
+		return "The change that the run had completed before was not undone: " + names[0] + "."
+	case n > mostNamed:
+		return fmt.Sprintf("The %d changes that the run had completed before were not undone; the last was %s.", n, names[n-1])
 	}
-	return fmt.Sprintf("The %d changes that the run had completed before were not undone.", changes)
+	return fmt.Sprintf("The %d changes that the run had completed before were not undone: %s.", len(names), strings.Join(names, ", "))
 }
 
 // Failure describes a failed task: its findings, and below their first line the task, its

@@ -5,8 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/charmbracelet/x/ansi"
-
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
@@ -17,17 +15,18 @@ type folding struct {
 	phase   string // "" if no phase is being folded
 	began   time.Time
 	lines   []string
-	actions engine.Actions // of the tasks that were done
+	actions Deeds // of the tasks that were done
 	counts  struct{ changes, others int }
 }
 
 // printOrFold prints text, or adds it to the phase that is being folded.
 func (r *Reporter) printOrFold(text string) {
 	if r.folding.phase == "" {
-		r.Screen.Print(text)
+		r.Screen.Print(r.Screen.Paint.Wrap(text))
 		return
 	}
-	r.folding.lines = append(r.folding.lines, strings.Split(strings.TrimSuffix(text, "\n"), "\n")...)
+	live := Paint{Width: r.Screen.width() - 1} // see Screen.fitLine
+	r.folding.lines = append(r.folding.lines, strings.Split(strings.TrimSuffix(live.Wrap(text), "\n"), "\n")...)
 }
 
 // beginFolding begins to fold a phase. The phases of a called playbook belong to the one that
@@ -56,7 +55,7 @@ func (f *folding) countTask(e *runs.Entry, ev runs.Event) {
 		f.counts.others++
 	default:
 		f.counts.changes++
-		f.actions.Add(e.Action)
+		f.actions.Add(e.Action, e.Own)
 	}
 }
 
@@ -87,7 +86,7 @@ func (r *Reporter) foldPhase(ev runs.Event) bool {
 	const margin = 28
 	line := fmt.Sprintf("%-19s %s", "Phase "+f.phase, p.faint(fmt.Sprintf("%6s", Span(ev.Time.Sub(f.began)))))
 	width := max(r.Screen.width()-margin, 20)
-	what = strings.ReplaceAll(ansi.Wordwrap(what, width, ""), "\n", "\n"+strings.Repeat(" ", margin))
+	what = strings.Join(breakLine(what, width, 0), "\n"+strings.Repeat(" ", margin))
 	r.folding = folding{}
 	r.Screen.Show()
 	r.Screen.Print(p.bold(line) + "  " + what + "\n")

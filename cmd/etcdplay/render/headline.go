@@ -16,14 +16,17 @@ type Fact struct {
 	Texts []string
 }
 
-// Headline returns the top of a plan, to be understood in a few seconds: what happens to which
+// Headline returns the facts of a plan's summary, to be understood in a few seconds: what happens to which
 // member, how many failures the cluster tolerates meanwhile, and what remains if the run
 // fails. It is empty for a plan that changes nothing, or that would not run to its end.
-func Headline(plan *runs.Plan) []Fact {
+func Headline(plan *runs.Plan) []Fact { return describePlan(plan, false) }
+
+// describePlan is Headline, perhaps in fewer lines.
+func describePlan(plan *runs.Plan, isBrief bool) []Fact {
 	if len(plan.Failed) > 0 {
 		return nil
 	}
-	var does engine.Actions
+	var does Deeds
 	var hosts []string
 	changes, unnamed, builtIn := 0, 0, false
 	for i := range plan.Entries {
@@ -32,7 +35,7 @@ func Headline(plan *runs.Plan) []Fact {
 			continue
 		}
 		if e.Own && willRun(e) {
-			does.Add(ownAction(plan, e))
+			does.Add(ownAction(plan, e), true)
 		}
 		if !willChange(e) {
 			continue
@@ -40,13 +43,16 @@ func Headline(plan *runs.Plan) []Fact {
 		if changes++; e.Own {
 			continue
 		}
-		does.Add(e.Action)
+		does.Add(e.Action, false)
 		unnamed, builtIn = unnamed+1, builtIn || e.Action != engine.Action{}
 		if e.Host != "" {
 			hosts = appendOnce(hosts, e.Host)
 		}
 	}
 	will := does.Describe()
+	if isBrief {
+		will = does.describeBriefly(plan)
+	}
 	if !builtIn && unnamed > 0 {
 		text := count(unnamed, "change")
 		if len(will) > 0 {
@@ -70,21 +76,10 @@ func Headline(plan *runs.Plan) []Fact {
 	if texts := whatRemains(plan.Entries); len(texts) > 0 {
 		facts = append(facts, Fact{"If it fails", texts})
 	}
-	return facts
-}
-
-// headlineText returns the lines of the top of a plan.
-func headlineText(plan *runs.Plan) []string {
-	var lines []string
-	for _, f := range Headline(plan) {
-		for i, text := range f.Texts {
-			if i > 0 {
-				f.Label = ""
-			}
-			lines = append(lines, fmt.Sprintf("  %-12s %s", f.Label, text))
-		}
+	if text := plan.Headline.WayBack; text != "" {
+		facts = append(facts, Fact{"Way back", []string{text}})
 	}
-	return lines
+	return facts
 }
 
 // willChange reports whether a task of the plan changes something when it runs.
@@ -96,6 +91,7 @@ func willChange(e *runs.Entry) bool {
 type step struct {
 	budget world.Budget
 	task   string // in the playbook itself, not in one that it calls; "" at the beginning
+	isDown bool   // a task has stopped a member
 }
 
 // lowestTolerance returns the lowest number of failures that the cluster tolerates during the
@@ -115,13 +111,13 @@ func lowestTolerance(plan *runs.Plan) string {
 			continue
 		}
 		if e.During != nil {
-			steps = append(steps, step{*e.During, task})
+			steps = append(steps, step{*e.During, task, true})
 		}
 		switch {
 		case e.After != nil:
-			steps = append(steps, step{*e.After, task})
+			steps = append(steps, step{*e.After, task, false})
 		case e.During != nil: // a restart: the member is back
-			steps = append(steps, step{steps[len(steps)-2].budget, task})
+			steps = append(steps, step{steps[len(steps)-2].budget, task, false})
 		}
 	}
 	last := steps[len(steps)-1].budget
@@ -136,18 +132,23 @@ func lowestTolerance(plan *runs.Plan) string {
 
 // describeSteps returns the lowest tolerance of the steps, and from which task to which.
 func describeSteps(steps []step) string {
-	lowest, first, last := 0, -1, -1
+	lowest, first, last, dips := 0, -1, -1, 0
 	for i, s := range steps {
 		switch t := s.budget.Tolerance(); {
 		case first < 0 || t < lowest:
-			lowest, first, last = t, i, i
+			lowest, first, last, dips = t, i, i, 1
 		case t == lowest:
+			if last < i-1 {
+				dips++
+			}
 			last = i
 		}
 	}
 	text := describeFailures(lowest)
 	end := steps[len(steps)-1].budget.Tolerance()
 	switch {
+	case dips > 1 && first > 0 && end > lowest && steps[first].isDown:
+		return fmt.Sprintf("%s while a member is down (%d times), else %s", text, dips, describeFailures(end))
 	case first == 0 && last == len(steps)-1:
 		return text + " throughout"
 	case last == len(steps)-1:
@@ -206,7 +207,7 @@ func whatRemains(entries []runs.Entry) []string {
 		case !changes:
 			continue
 		case !rescues:
-			text = "what was changed stays, resume continues"
+			text = changesStay
 		case text == "":
 			text = "its rescue cleans up"
 		}
@@ -226,19 +227,43 @@ func whatRemains(entries []runs.Entry) []string {
 		}
 	}
 	var lines []string
+	stays := false
 	for _, a := range answers {
-		text := a.text
-		if len(a.undo) > 0 {
-			for i, u := range a.undo {
-				if a.rounds > 1 && strings.HasSuffix(u.Do, " on") { // it is undone for the one that failed
-					a.undo[i].Whom = []string{"that host"}
-				}
-			}
-			text = strings.Join(a.undo.Describe(), ", ")
+		where := "in phase " + strings.Join(a.phases, " or ")
+		switch {
+		case a.text == changesStay:
+			stays = true
+		case len(a.undo) > 0 && a.rounds > 1: // it is undone for the one that failed
+			lines = append(lines, where+", on that host: "+describeOnOneHost(a.undo))
+		case len(a.undo) > 0:
+			lines = append(lines, where+": "+strings.Join(a.undo.Describe(), ", "))
+		default:
+			lines = append(lines, where+": "+a.text)
 		}
-		lines = append(lines, "in "+strings.Join(a.phases, ", ")+": "+text)
+	}
+	switch {
+	case stays && len(lines) > 0:
+		return append(lines, "elsewhere: "+changesStay)
+	case stays:
+		return []string{changesStay}
 	}
 	return lines
+}
+
+// changesStay is what holds after a failure in a phase whose rescue changes nothing.
+const changesStay = "the changes stay, and the run can be resumed"
+
+// describeOnOneHost lists actions without the hosts that they are done on.
+func describeOnOneHost(actions engine.Actions) string {
+	texts := actions.Describe()
+	for i, a := range actions {
+		if do, ok := strings.CutSuffix(a.Do, " on"); ok {
+			texts[i] = do
+		} else if len(a.Whom) > 1 {
+			texts[i] = a.Do
+		}
+	}
+	return strings.Join(texts, ", ")
 }
 
 func appendOnce(texts []string, text string) []string {

@@ -239,6 +239,9 @@ func headlineRecord(p *runs.Plan) map[string][]string {
 	for _, f := range Headline(p) {
 		m[strings.ReplaceAll(strings.ToLower(f.Label), " ", "_")] = f.Texts
 	}
+	if p.Headline.Text != "" {
+		m["text"] = []string{Lead(p)}
+	}
 	return m
 }
 

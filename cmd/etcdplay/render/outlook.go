@@ -31,17 +31,17 @@ func describeExpected(x *planfile.Expected) string {
 
 // Forecast returns what is left of a run, in one line.
 func Forecast(f planfile.Forecast) string {
-	return count(f.Tasks, "task") + ", " + describeForecast(f)
+	return count(f.Tasks, "task") + ", " + Duration(f)
 }
 
-// describeForecast returns how long a run takes, and for how long there is no spare member.
-func describeForecast(f planfile.Forecast) string {
+// Duration returns how long a run takes, and for how long the cluster tolerates no failure.
+func Duration(f planfile.Forecast) string {
 	text := "about " + Span(f.Takes)
 	if f.Unsure {
 		text = "at least " + Span(f.Takes)
 	}
 	if f.Exposed > 0 {
-		text += fmt.Sprintf(", %s of it without a spare member", Span(f.Exposed))
+		text += fmt.Sprintf("; for %s of that, no member may fail", Span(f.Exposed))
 	}
 	return text
 }

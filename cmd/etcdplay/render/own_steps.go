@@ -2,6 +2,7 @@ package render
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -58,4 +59,14 @@ func describeTolerance(plan *runs.Plan) string {
 		return unknown
 	}
 	return unknown + "; by the other steps alone, " + text
+}
+
+// runsOnThisMachine reports whether the run has a command for a host of a sandbox. Such a host is only a folder.
+func runsOnThisMachine(plan *runs.Plan) bool {
+	return !plan.Identity.Rehearsal && slices.ContainsFunc(plan.Entries, func(e runs.Entry) bool {
+		isCommand := e.Unjudged || e.Definition != nil && e.Definition.Opaque && !e.Definition.KeepsMembers
+		return isCommand && willRun(&e) && slices.ContainsFunc(plan.Program.Hosts, func(h engine.HostSpec) bool {
+			return h.Connection.Kind == "sandbox" && (h.Name == e.Host || e.Host == "")
+		})
+	})
 }

@@ -16,6 +16,9 @@ import (
 type Paint struct {
 	On      bool // use colour
 	Verbose bool // list every task of a plan and of a run, also those that only read
+	// Width and Height are the terminal's, in cells and lines. With zero, as for a pipe, the lines of plans
+	// and runs are neither broken nor shortened.
+	Width, Height int
 }
 
 func (p Paint) applyStyle(s lipgloss.Style, text string) string {

@@ -2,11 +2,10 @@ package render
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/charmbracelet/x/ansi"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/planfile"
@@ -14,11 +13,19 @@ import (
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
-// Plan returns the text of a plan: its title, what it does, the tasks that change something
-// with their diffs, the outputs and the counts. With p.Verbose every task is listed. last
+// Plan returns the text of a plan: its title, the tasks that change something with their
+// diffs, the outputs, the counts, and its Summary. With p.Verbose every task is listed. last
 // is added to the title: that this is a dry run, or which run it would be. The findings
 // that would stop the run are not in it; they are printed after it, with their source. o may be nil.
 func (p Paint) Plan(plan *runs.Plan, last string, o *planfile.Outlook) string {
+	if len(plan.Failed) > 0 {
+		return p.Tasks(plan, last, o)
+	}
+	return p.Tasks(plan, last, o) + p.Summary(plan, o)
+}
+
+// Tasks is Plan without the summary.
+func (p Paint) Tasks(plan *runs.Plan, last string, o *planfile.Outlook) string {
 	plan = cleanPlan(plan)
 	w := planWriter{Paint: p}
 	w.writeLine("", p.bold(cleanLine(Title(plan.Program)))+"  "+last)
@@ -27,12 +34,6 @@ func (p Paint) Plan(plan *runs.Plan, last string, o *planfile.Outlook) string {
 	}
 	for _, c := range plan.Program.Changes {
 		w.writeLine("  ", Change(c))
-	}
-	if top := headlineText(plan); len(top) > 0 {
-		w.writeLine("", "")
-		for _, s := range top {
-			w.writeLine("", s)
-		}
 	}
 	listed := listedEntries(plan, p.Verbose)
 	for i := 0; i < len(plan.Entries); i++ {
@@ -57,25 +58,25 @@ func (p Paint) Plan(plan *runs.Plan, last string, o *planfile.Outlook) string {
 		}
 	}
 	if len(plan.Failed) > 0 {
-		return w.text.String()
+		return p.Wrap(w.text.String())
 	}
 	w.foldCall()
-	w.writeOutputs(plan.Outputs)
+	outputs := plan.Outputs
+	if plan.HasNothingToDo() && plan.Headline.Text != "" && !p.Verbose { // the headline says it better
+		outputs = slices.DeleteFunc(slices.Clone(outputs), isEmptyOutput)
+	}
+	w.writeOutputs(outputs)
 	w.writeLine("", "")
 	counts := Counts(plan.Counts)
 	if slices.Contains(listed, false) {
 		counts += " --verbose lists all."
 	}
-	counts = p.bold(counts)
-	if o != nil && o.Total.Tasks > 0 && plan.ChangesSomething() {
-		counts += " It takes " + describeForecast(o.Total) + "."
-	}
 	w.writeLine("", counts)
 	if o != nil && p.Verbose && o.IfStopped != "" {
 		w.writeLine("", "")
-		w.writeLine("", ansi.Wordwrap(o.IfStopped, 100, ""))
+		w.writeLine("", strings.Join(breakLine(o.IfStopped, cmp.Or(p.Width, 100), 0), "\n"))
 	}
-	return w.text.String()
+	return p.Wrap(w.text.String())
 }
 
 // writeOutlook writes how long a task takes, and what holds if the run ends there.
@@ -84,13 +85,11 @@ func (w *planWriter) writeOutlook(e *runs.Entry, x *planfile.Expected, stopped s
 	if x != nil && willChange(e) {
 		w.writeLine(margin, "takes "+describeExpected(x))
 	}
-	for line := range strings.SplitSeq(ansi.Wordwrap(stopped, 90, ""), "\n") {
-		if stopped != "" {
-			w.writeLine(margin, w.faint("if it stops here: "+line))
-			stopped = ""
-		} else if line != "" {
-			w.writeLine(margin, w.faint("  "+line))
-		}
+	if stopped == "" {
+		return
+	}
+	for _, line := range breakLine(margin+"if it stops here: "+stopped, cmp.Or(w.Width, len(margin)+100), len(margin)+2) {
+		w.writeLine("", w.faint(line))
 	}
 }
 
@@ -293,6 +292,11 @@ func (w *planWriter) writeOutputs(outs []runs.PlannedOutput) {
 	for _, o := range outs {
 		w.writeLine("", Output(o))
 	}
+}
+
+// isEmptyOutput reports whether an output is an empty list or map.
+func isEmptyOutput(o runs.PlannedOutput) bool {
+	return !o.Sensitive && slices.Contains([]string{"[]", "{}"}, Value(o.Value, nil))
 }
 
 // Output is one output on one line.

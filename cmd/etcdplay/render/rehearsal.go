@@ -8,6 +8,8 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"charm.land/lipgloss/v2"
+
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/rehearsal"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
@@ -23,14 +25,14 @@ func (p Paint) Rehearsal(r *rehearsal.Result) string {
 		parts = append(parts, p.rehearsedStops(r.Stops))
 	}
 	if text := Outside(r.LeftOut, r.RanOutside); text != "" {
-		parts = append(parts, text)
+		parts = append(parts, p.Wrap(text))
 	}
 	for _, f := range r.Findings {
 		parts = append(parts, p.rehearsedFinding(f))
 	}
 	switch {
 	case r.Fails() && len(r.LeftOut) > 0:
-		parts = append(parts, "A task that is left out has empty results, which can be the cause. A playbook can test run.rehearsal.\n")
+		parts = append(parts, p.Wrap("A task that is left out has empty results, which can be the cause. A playbook can test run.rehearsal.\n"))
 	case len(r.LeftOut) > 0:
 		parts = append(parts, p.green("Nothing was found that would fail, in the steps that were run.")+"\n")
 	case !r.Fails():
@@ -68,18 +70,18 @@ func (p Paint) rehearsedFinding(f rehearsal.Finding) string {
 	if f.Help != "" {
 		text += "  " + f.Help + "\n"
 	}
-	return text
+	return p.Wrap(text)
 }
 
 // rehearsedSteps lists the steps that changed something; with --verbose all.
 func (p Paint) rehearsedSteps(r *rehearsal.Result) string {
-	rows := [][]string{{"STEP", "HOST", "TOOK", "WITHOUT A SPARE MEMBER", "NO WRITES FOR"}}
+	rows := [][]string{{"STEP", "HOST", "TOOK", "NONE MAY FAIL FOR", "NO WRITES FOR"}}
 	for _, s := range r.Steps {
 		if s.Changed || p.Verbose {
 			rows = append(rows, []string{s.Address, cmp.Or(s.Host, "-"), seconds(s.Seconds), secondsOrDash(s.Exposed), secondsOrDash(s.Stall)})
 		}
 	}
-	return columns(append(rows, []string{"the whole run", "", seconds(r.Seconds), secondsOrDash(r.Exposed), secondsOrDash(r.Stall)}))
+	return p.fitColumns(append(rows, []string{"the whole run", "", seconds(r.Seconds), secondsOrDash(r.Exposed), secondsOrDash(r.Stall)}))
 }
 
 func (p Paint) rehearsedStops(stops []rehearsal.Stop) string {
@@ -100,7 +102,28 @@ func (p Paint) rehearsedStops(stops []rehearsal.Stop) string {
 		}
 		rows = append(rows, []string{s.Address, cmp.Or(s.Killed, "none to spare"), do, secondsOrDash(s.Seconds)})
 	}
-	return columns(rows) + strings.Join(notes, "")
+	return p.fitColumns(rows) + p.Wrap(strings.Join(notes, ""))
+}
+
+// fitColumns is columns for the terminal. Columns that do not fit follow in a further table, with the first one again.
+func (p Paint) fitColumns(rows [][]string) string {
+	pick := func(from, to int) (part [][]string) {
+		for _, cells := range rows {
+			part = append(part, slices.Concat(cells[:1], cells[from:to]))
+		}
+		return part
+	}
+	all := len(rows[0])
+	for n := all; p.Width > 0 && n >= 2; n-- {
+		switch text := columns(pick(1, n)); {
+		case lipgloss.Width(text) > p.Width:
+		case n == all:
+			return text
+		default:
+			return text + "\n" + p.fitColumns(pick(n, all))
+		}
+	}
+	return columns(rows)
 }
 
 // columns aligns rows of cells.

@@ -18,9 +18,9 @@ func TestRehearsal(t *testing.T) {
 		Stops: []rehearsal.Stop{{Address: "task.add", Killed: "e1", Status: runs.OK, Seconds: 7, Commands: []string{"etcdplay resume"}}},
 	}
 	want := `
-STEP           HOST  TOOK  WITHOUT A SPARE MEMBER  NO WRITES FOR
-task.add       -     4s    4s                      -
-the whole run        9s    4s                      -
+STEP           HOST  TOOK  NONE MAY FAIL FOR  NO WRITES FOR
+task.add       -     4s    4s                 -
+the whole run        9s    4s                 -
 
 IF THE RUN STOPS AT  AND A MEMBER DIES  DO               WHICH TAKES
 task.add             e1                 etcdplay resume  7s

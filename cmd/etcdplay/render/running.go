@@ -47,7 +47,8 @@ type Reporter struct {
 	failed  []runs.Event      // ends of tasks that failed outside rescue and always
 	phase   string            // that the failure happened in
 	undid   map[string]string // what rescue and always tasks have done, by address
-	changes map[string]int    // that the run has made, by the address of their phase; none of one that was rescued
+	changes []change          // that the run has made; none of a phase whose rescue has changed something
+	undoes  bool              // the rescue that runs has changed something
 	folding folding
 }
 
@@ -59,7 +60,7 @@ func (r *Reporter) Event(ev runs.Event) {
 	switch ev.Kind {
 	case runs.RunStart:
 		r.forgetProcess()
-		s.Print(r.runTitle(ev))
+		s.Print(s.Paint.Wrap(r.runTitle(ev)))
 	case runs.PhaseStart:
 		r.place = engine.InPhase
 		r.beginFolding(ev)
@@ -75,13 +76,13 @@ func (r *Reporter) Event(ev runs.Event) {
 	case runs.PhaseEnd:
 		if ev.Status == runs.Rescued {
 			r.phase = ev.Phase // also where the operator stopped it, and no task failed
-			delete(r.changes, ev.Address)
+			r.forgetRescued(ev.Address)
 		}
 		if r.foldPhase(ev) {
 			break
 		}
 		if ev.Status != runs.OK && ev.Status != runs.Skipped {
-			r.printOrFold(fmt.Sprintf("%sPhase %s: %s\n", indentOf(ev.Address), ev.Phase, phaseStatus(ev)))
+			r.printOrFold(fmt.Sprintf("%sPhase %s: %s\n", indentOf(ev.Address), ev.Phase, r.phaseStatus(ev)))
 		}
 	case runs.Finding:
 		s.Tell(r.findingText(ev))
@@ -95,7 +96,7 @@ func (r *Reporter) Event(ev runs.Event) {
 	case runs.Summary:
 		r.printFolded()
 		s.Show()
-		s.Print(r.summaryText(ev))
+		s.Print(s.Paint.Wrap(r.summaryText(ev)))
 		s.Tell(r.failureText(ev))
 	}
 }
@@ -105,7 +106,7 @@ func (r *Reporter) forgetProcess() {
 	r.printFolded()
 	r.Screen.Show()
 	r.part, r.place = "/", engine.InPhase // no phase is called so
-	r.entries, r.running, r.failed, r.undid, r.changes = nil, nil, nil, nil, nil
+	r.entries, r.running, r.failed, r.undid, r.changes, r.undoes = nil, nil, nil, nil, nil, false
 }
 
 // Tick redraws the live line, for its clock.
@@ -135,7 +136,7 @@ func (r *Reporter) findingText(ev runs.Event) string {
 	return r.Findings(ev.Diagnostics)
 }
 
-func phaseStatus(ev runs.Event) string {
+func (r *Reporter) phaseStatus(ev runs.Event) string {
 	word := map[runs.Status]string{
 		runs.Failed:      "failed",
 		runs.Rescued:     "failed, and was rescued",
@@ -143,6 +144,9 @@ func phaseStatus(ev runs.Event) string {
 		runs.Interrupted: "interrupted",
 		runs.Refused:     "refused",
 	}[ev.Status]
+	if ev.Status == runs.Rescued && !slices.ContainsFunc(r.failed, func(end runs.Event) bool { return end.Status != runs.Interrupted }) {
+		word = "stopped, and its rescue has run"
+	}
 	word = cmp.Or(word, string(ev.Status))
 	if ev.Message != "" {
 		word += " (" + ev.Message + ")"
@@ -230,12 +234,7 @@ func (r *Reporter) endTask(ev runs.Event) {
 	r.folding.countTask(e, ev)
 
 	r.rememberFailure(e, ev)
-	if ev.Changed && ev.Place == engine.InPhase && e.Kind != runs.CallEntry && !runs.IsHook(ev.Address) {
-		if r.changes == nil {
-			r.changes = map[string]int{}
-		}
-		r.changes[runs.CallPath(ev.Address)+"phase."+ev.Phase]++
-	}
+	r.rememberChange(e, ev)
 	if e.Place != engine.InPhase && ev.Status == runs.OK {
 		if r.undid == nil {
 			r.undid = map[string]string{}

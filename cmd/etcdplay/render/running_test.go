@@ -209,6 +209,7 @@ func TestFailureAfterChanges(t *testing.T) {
 	rescued := slices.Concat(
 		phase(runs.PhaseStart, "task.call/phase.change", "change", ""),
 		change("task.call/task.program", "change"),
+		[]runs.Event{{Kind: runs.TaskEnd, Address: "task.call/task.undo", Phase: "change", Place: engine.InRescue, Status: runs.OK, Changed: true}},
 		phase(runs.PhaseEnd, "task.call/phase.change", "change", runs.Rescued),
 		[]runs.Event{{Kind: runs.TaskStart, Address: "task.call", Phase: "all", Place: engine.InPhase, Type: "playbook", Entry: &runs.Entry{Kind: runs.CallEntry}}},
 		[]runs.Event{{Kind: runs.TaskEnd, Address: "task.call", Phase: "all", Place: engine.InPhase, Status: runs.Interrupted, Diagnostics: engine.Diagnostics{{}}}},
@@ -219,9 +220,9 @@ func TestFailureAfterChanges(t *testing.T) {
 	)
 	begun := phase(runs.PhaseStart, "phase.all", "all", "")
 	for want, before := range map[string][]runs.Event{
-		"Nothing else was changed. Mend the cause,":                             begun,
-		"The change that the run had completed before was not undone. Mend":     slices.Concat(begun, change("task.one", "all")),
-		"The 2 changes that the run had completed before were not undone. Mend": slices.Concat(begun, change("task.one", "all"), change("task.earlier/task.program", "change")),
+		"Nothing else was changed. Mend the cause,":                                                     begun,
+		"The change that the run had completed before was not undone: task.one. Mend":                   slices.Concat(begun, change("task.one", "all")),
+		"The 2 changes that the run had completed before were not undone: task.one, task.program. Mend": slices.Concat(begun, change("task.one", "all"), change("task.earlier/task.program", "change")),
 	} {
 		_, stderr := tell(slices.Concat(before, rescued), false)
 		for _, want := range []string{want, `begins again with phase "change"`} {

@@ -32,8 +32,7 @@ func (p Paint) Origin(plan *planfile.Plan) string {
 		}
 		line("Variable", fmt.Sprintf("%s = %s  (%s)", in.Name, value, in.Source))
 	}
-	b.WriteString("\n")
-	return b.String()
+	return p.Wrap(b.String())
 }
 
 // mostDifferences is how many Differences shows: the first ones tell the cause.

@@ -57,11 +57,12 @@ func (o *advisingOutput) Findings(ds engine.Diagnostics, sources map[string][]by
 
 func (o *advisingOutput) completeFinding(d *engine.Diagnostic) { o.complete(&d.Summary, &d.Detail) }
 
-func (o *advisingOutput) printPlan(plan *runs.Plan, title string, outlook *planfile.Outlook) {
+func (o *advisingOutput) printPlan(plan *runs.Plan, title, origin string, outlook *planfile.Outlook) {
 	o.isShipped.Store(strings.HasPrefix(plan.Program.File, site.ShippedDir))
 	shown := *plan
+	o.complete(&shown.Headline.Text, &shown.Headline.WayBack)
 	shown.Entries, shown.Outputs = changeEach(plan.Entries, o.completeEntry), changeEach(plan.Outputs, o.completeOutput)
-	o.Output.printPlan(&shown, title, outlook)
+	o.Output.printPlan(&shown, title, origin, outlook)
 }
 
 func (o *advisingOutput) completeEntry(e *runs.Entry) {

@@ -24,7 +24,8 @@ type Output interface {
 	// Findings prints diagnostics like a remark. sources has the files that they refer to.
 	Findings(ds engine.Diagnostics, sources map[string][]byte)
 
-	printPlan(plan *runs.Plan, title string, outlook *planfile.Outlook)
+	// printPlan prints a plan. origin is a text for the place between its tasks and its summary.
+	printPlan(plan *runs.Plan, title, origin string, outlook *planfile.Outlook)
 	// showLooks returns the function that gets what a plan reads, see runs.Env.Looking.
 	showLooks(l *render.Looks) func(runs.Event)
 	// showEvents returns the function that prints the events of a run.
@@ -68,14 +69,22 @@ func (o *textOutput) formatFindings(ds engine.Diagnostics, sources map[string][]
 	return b.String()
 }
 
-func (o *textOutput) printPlan(plan *runs.Plan, title string, outlook *planfile.Outlook) {
-	o.screen.Print(o.screen.Paint.Plan(plan, title, outlook))
+func (o *textOutput) printPlan(plan *runs.Plan, title, origin string, outlook *planfile.Outlook) {
+	o.screen.Print(o.screen.Paint.Tasks(plan, title, outlook) + origin)
+	if len(plan.Failed) == 0 {
+		o.screen.Print(o.screen.Paint.Summary(plan, outlook))
+	}
 }
 
 func (o *textOutput) showLooks(l *render.Looks) func(runs.Event) { return l.Event }
 
 func (o *textOutput) showEvents(r *render.Reporter, sources map[string][]byte) func(runs.Event) {
-	r.Findings = func(ds engine.Diagnostics) string { return o.formatFindings(ds, sources) }
+	r.Findings = func(ds engine.Diagnostics) string {
+		if !o.screen.Warn.Verbose {
+			ds = changeEach(ds, shortenFailure)
+		}
+		return o.formatFindings(ds, sources)
+	}
 	return r.Event
 }
 
@@ -97,7 +106,7 @@ func (o jsonOutput) Findings(ds engine.Diagnostics, sources map[string][]byte) {
 	o.Result("", findingRecords(ds, sources)...)
 }
 
-func (o jsonOutput) printPlan(plan *runs.Plan, _ string, _ *planfile.Outlook) {
+func (o jsonOutput) printPlan(plan *runs.Plan, _, _ string, _ *planfile.Outlook) {
 	o.Result("", render.PlanRecords(plan, time.Now().UTC())...)
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
@@ -28,8 +29,15 @@ func (ui *Console) ShowPlanning(doing string, plan func(look func(runs.Event))) 
 
 // PrintPlan prints a plan with its notes, and why it cannot be run. outlook may be nil.
 func (ui *Console) PrintPlan(plan *runs.Plan, title string, outlook *planfile.Outlook, sources map[string][]byte) {
+	plan = new(*plan)
+	if !ui.JSON && !ui.Screen.Warn.Verbose {
+		plan.Notes = slices.DeleteFunc(slices.Clone(plan.Notes), isShippedEmptyLoop)
+	}
 	ui.Findings(plan.Notes, sources)
-	ui.printPlan(plan, title, outlook)
+	if ui.Site.Scenario() != "" { // as in a rehearsal, its commands are not run
+		plan.Identity.Rehearsal = true
+	}
+	ui.printPlan(plan, title, "", outlook)
 	if len(plan.Failed) > 0 {
 		ui.Remark("\n")
 		ui.PrintRefusal(plan.Failed, sources)
@@ -44,8 +52,8 @@ func (ui *Console) PrintSavedPlan(f *planfile.File) error {
 		return engine.Tag(err, runs.ErrInput)
 	}
 	ui.Select(site.SelectionOf(f.Plan.Invocation))
-	ui.PrintPlan(plan, "plan of "+report.Time(f.Plan.Made), f.Plan.Outlook(plan), nil)
-	ui.Result(ui.Screen.Paint.Origin(&f.Plan))
+	ui.Findings(plan.Notes, nil)
+	ui.printPlan(plan, "plan of "+report.Time(f.Plan.Made), ui.Screen.Paint.Origin(&f.Plan), f.Plan.Outlook(plan))
 	ui.printHash(f)
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -57,7 +58,11 @@ func (ui *Console) PlayTo(req operation.Request, out PlanOutput) error {
 		if op.Saved != nil && err != nil {
 			words.title = "the saved plan does not hold now"
 		}
-		ui.PrintPlan(plan.Plan, words.title, plan.Outlook, op.Sources)
+		shown := *plan.Plan
+		if !ui.JSON && op.Past == nil && op.Saved == nil && !op.Rehearsal {
+			shown.Failed = changeEach(shown.Failed, func(d *engine.Diagnostic) { addWholeCommands(d, op, out) })
+		}
+		ui.PrintPlan(&shown, words.title, plan.Outlook, op.Sources)
 	}
 	if err != nil {
 		return err
@@ -72,7 +77,7 @@ func (ui *Console) PlayTo(req operation.Request, out PlanOutput) error {
 	if err := op.Check(plan); err != nil {
 		return err
 	}
-	if !answered && plan.Plan != nil && plan.MayChange() {
+	if !answered && (req.IsLastRun || plan.Plan != nil && plan.MayChange()) {
 		if err := ui.Confirm(in.Ctx, words.question, "Nothing was done."); err != nil {
 			return err
 		}

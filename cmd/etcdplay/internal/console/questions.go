@@ -35,12 +35,12 @@ func (ui *Console) Confirm(ctx context.Context, question, declined string) error
 
 // askTask asks a question, and returns what was typed and whether that means yes.
 func (ui *Console) askTask(ctx context.Context, q runs.Question) (string, bool, error) {
-	q.Text = ui.Selection().Complete(q.Text)
+	q.Text = ui.Screen.Warn.Wrap(ui.Selection().Complete(q.Text))
 	if q.Typed != "" {
 		typed, err := ui.askLine(ctx, fmt.Sprintf("%s\nTo continue, type %s: ", q.Text, q.Typed))
 		return typed, typed == q.Typed, err
 	}
-	typed, err := ui.askLine(ctx, q.Text+" Type yes to continue: ")
+	typed, err := ui.askLine(ctx, ui.Screen.Warn.Wrap(q.Text+" Type yes to continue:")+" ")
 	return typed, strings.EqualFold(typed, "yes"), err
 }
 

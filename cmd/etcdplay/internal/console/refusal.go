@@ -1,10 +1,14 @@
 package console
 
 import (
+	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -17,13 +21,74 @@ func (ui *Console) PrintRefusal(failed engine.Diagnostics, sources map[string][]
 	ui.Findings(failed, sources)
 }
 
+// isCheck reports whether a finding is a condition of the playbook that does not hold, and has a message. Without
+// one, only the source says what is wrong.
+func isCheck(d *engine.Diagnostic) bool {
+	return (d.Code == runs.CodeAssert || d.Code == runs.CodeCondition) && d.Detail != "The condition does not hold."
+}
+
+// isShippedRefusal reports whether a safety rule refuses a task whose source the operator has not written.
+func isShippedRefusal(d *engine.Diagnostic) bool {
+	return d.Summary == "Refused" && isShipped(d)
+}
+
+// isShippedEmptyLoop reports whether a warning is for the author of a shipped playbook, who has meant it so.
+func isShippedEmptyLoop(d engine.Diagnostic) bool {
+	return d.Summary == "Nothing to do" && isShipped(&d)
+}
+
+func isShipped(d *engine.Diagnostic) bool {
+	return d.Subject != nil && strings.HasPrefix(strings.TrimPrefix(d.Subject.File, "etcdplay:"), site.ShippedDir)
+}
+
 func shortenRefusal(d *engine.Diagnostic) {
-	// Without a message, only the source says what is wrong.
-	if d.Code != runs.CodeAssert && d.Code != runs.CodeCondition || d.Detail == "The condition does not hold." {
+	if isShippedRefusal(d) {
+		d.Summary, d.Subject = "Refused at "+d.Task, nil
+	}
+	if !isCheck(d) {
 		return
 	}
 	d.Summary, d.Subject, d.Values = "Refused by "+d.Task, nil, nil
 	if !strings.Contains(d.Detail, "`etcdplay ") && !strings.Contains(d.Detail, "--var ") {
 		d.Detail += "\n\nFor the state of the cluster: " + advice.Inline("check") + "\nFor the condition that does not hold, add --verbose."
+	}
+}
+
+// shortenFailure is shortenRefusal during a run, which names the task itself and says how to go on.
+func shortenFailure(d *engine.Diagnostic) {
+	switch {
+	case isCheck(d):
+		d.Summary, d.Subject, d.Values = "A check does not hold", nil, nil
+	case isShippedRefusal(d):
+		d.Subject = nil
+	}
+}
+
+// advisedValue matches a command in backquotes, or a value that a message advises. With the first group, the
+// value belongs to those before it.
+var advisedValue = lazyregexp.New("`[^`]*`" + `|(, with )?--var (\w+=[^\s;]*[^\s;.,:])`)
+
+// addWholeCommands adds to a finding the operator's command with each value that it advises.
+func addWholeCommands(d *engine.Diagnostic, op *operation.Operation, out PlanOutput) {
+	var choices [][]string
+	for _, m := range advisedValue.FindAllStringSubmatch(d.Detail, -1) {
+		name, _, _ := strings.Cut(m[2], "=")
+		switch {
+		case !slices.ContainsFunc(op.Program.Inputs, func(in engine.Input) bool { return in.Name == name }): // of another playbook
+		case slices.Contains(op.Vars, m[2]): // the advice is to leave it out
+		case m[1] != "" && len(choices) > 0:
+			choices = changeEach(choices, func(values *[]string) { *values = append(*values, m[2]) })
+		default:
+			choices = append(choices, []string{m[2]})
+		}
+	}
+	flags := ""
+	if out.File != "" {
+		flags = " " + advice.Shell("-o", out.File)
+	}
+	intro := "\n\nThe whole command:\n"
+	for _, values := range choices {
+		d.Detail += intro + "`" + op.CommandWith(values) + flags + "`"
+		intro = "\nor:\n"
 	}
 }

@@ -28,7 +28,9 @@ func UnknownCommand(cmd *cobra.Command, name string) error {
 		return exit.Usagef("See: "+advice.Command("explain", name), "%s is a playbook, not a command. Use %s or %s.", name, advice.Command("plan", name), advice.Command("run", name))
 	}
 	text := fmt.Sprintf("%s has no command %q.", cmd.CommandPath(), name)
-	if best := diag.Closest(name, commandNames(cmd)); best != "" {
+	if instead := adviseCommand(name); instead != "" && !cmd.HasParent() {
+		text += " " + instead
+	} else if best := diag.Closest(name, commandNames(cmd)); best != "" {
 		text += fmt.Sprintf(" Did you mean %q?", best)
 	} else {
 		text += " It has: " + strings.Join(commandNames(cmd), ", ") + "."
@@ -62,7 +64,11 @@ func FlagError(cmd *cobra.Command, err error) error {
 		text = fmt.Sprintf("%s has no flag --%s.", cmd.CommandPath(), name)
 		if best := diag.Closest(name, names); best != "" {
 			text += fmt.Sprintf(" Did you mean --%s?", best)
+		} else if instead := adviseFlag(cmd, name); instead != "" {
+			text += " " + instead
 		}
+	} else if name := findSingleDash(cmd, text); name != "" {
+		text = fmt.Sprintf("Write --%s, with two dashes.", name)
 	} else {
 		text = exit.Sentence(err)
 	}
@@ -78,6 +84,9 @@ func Takes(least, most int, what string) cobra.PositionalArgs {
 			return exit.Usagef(hint, "%s needs %s.", cmd.CommandPath(), what)
 		case most == 0 && len(args) > 0:
 			return exit.Usagef(hint, "%s takes no arguments, but got %q.", cmd.CommandPath(), args[0])
+		case most >= 0 && len(args) > most && strings.Contains(args[most], "=") && cmd.Flags().Lookup("var") != nil:
+			name, _, _ := strings.Cut(args[most], "=") // the value may be a secret
+			return exit.Usagef(hint, "To set a variable, write --var before it: --var %s=VALUE.", name)
 		case most >= 0 && len(args) > most:
 			return exit.Usagef(hint, "%s takes only %s, but also got %q.", cmd.CommandPath(), what, args[most])
 		}

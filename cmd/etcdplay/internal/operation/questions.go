@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/engine"
@@ -55,7 +54,7 @@ func (op *Operation) checkAnswers(plan *runs.Plan) error {
 		v, _ := e.Args.GetAttr("typed").Unmark()
 		if v.IsKnown() && !v.IsNull() && !slices.Contains(op.Confirm, v.AsString()) {
 			text := typedAnswerNeeded(e.Address, v.AsString())
-			return exit.Usagef("", "%s. Nothing was done.", strings.ToUpper(text[:1])+text[1:])
+			return exit.Usagef("", "%s. Nothing was done.", engine.Capitalize(text))
 		}
 	}
 	return nil

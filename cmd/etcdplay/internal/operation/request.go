@@ -30,6 +30,8 @@ type Request struct {
 	// run: the request has only sensitive Vars, since the journal lacks them.
 	Past  *runs.Record
 	Abort bool
+	// IsLastRun says that the operator has not named the run to close, so there is a question in any case.
+	IsLastRun bool
 
 	Dry       bool // only plan: Run refuses, and no notices are sent
 	SavesPlan bool // with Dry: the plan has its saved form all the same

@@ -88,7 +88,7 @@ func explainReference(ui *console.Console, topic string) (string, error) {
 func schemaCommand(ui *console.Console) *cobra.Command {
 	return &cobra.Command{
 		Use:   "schema",
-		Short: "print the language as JSON, for editors and generators",
+		Short: "print the language as JSON, for generators",
 		Long:  "Prints all blocks, arguments, task types and functions as one JSON object on one\nline, with or without --json.",
 		Args:  console.Takes(0, 0, ""),
 		RunE: func(*cobra.Command, []string) error {

@@ -32,13 +32,21 @@ For a run that has ended, it runs the after tasks that its hooks have left.`,
 func abortCommand(ui *console.Console) *cobra.Command {
 	req := operation.Request{Abort: true}
 	cmd := &cobra.Command{
-		Use:   "abort RUN",
+		Use:   "abort [RUN]",
 		Short: "clean up after an interrupted or failed run, and close it",
 		Long: `Runs the remaining rescue and always tasks of the interrupted phase, then closes
 the run, which cannot be resumed any more, and lists what is left to do by hand.
 It shows these tasks first and asks; without a terminal it does not ask. Members
-that others have added since are left alone.`,
-		Args:              console.Takes(1, 1, "the ID of a run, see etcdplay runs"),
+that others have added since are left alone.
+
+Without RUN it takes the last run, but only where it can ask: on a terminal, and
+without --yes.`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if req.IsLastRun = len(args) == 0 && (req.Dry || ui.CanAsk() && !req.Yes); req.IsLastRun {
+				return nil
+			}
+			return console.Takes(1, 1, "the ID of a run, see etcdplay runs")(cmd, args)
+		},
 		ValidArgsFunction: ui.CompleteRuns,
 	}
 	continueRun(ui, cmd, &req)

@@ -2,8 +2,6 @@ package runcmd
 
 import (
 	"errors"
-	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -40,15 +38,11 @@ func printRuns(ui *console.Console, records []*runs.Record) {
 		ui.Remark("There are no runs yet.\n")
 		return
 	}
-	var b strings.Builder
-	fmt.Fprintln(&b, "RUN\tSTATE\tPLAYBOOK\tCLUSTER\tSTARTED\tTOOK")
 	var listed []render.Record
 	for _, r := range records {
 		listed = append(listed, report.Record(r))
-		fmt.Fprintf(&b, "%s\t%s\t%s\t%s\t%s\t%s\n", r.Identity.ID, r.State, r.Playbook.Name, r.Cluster,
-			report.Time(r.Started), render.Span(r.Ended.Sub(r.Started)))
 	}
-	ui.Result(report.Table(b.String()), listed...)
+	ui.Result(report.List(records, ui.Screen.Paint.Width), listed...)
 }
 
 func statusCommand(ui *console.Console) *cobra.Command {

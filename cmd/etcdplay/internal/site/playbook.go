@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/diag"
@@ -69,8 +70,20 @@ func (s *Site) FindPlaybook(ref string) (path string, read func(string) ([]byte,
 	for _, n := range ShippedPlaybooks() {
 		names = append(names, strings.TrimSuffix(n, ".hcl"))
 	}
-	hint := "These come with the program: " + strings.Join(names, ", ") + "."
-	return "", nil, exit.Usagef(hint, "There is no file %s, and no playbook of that name comes with the program.%s", ref, diag.DidYouMean(strings.TrimSuffix(name, ".hcl"), names))
+	hint := "For those that come with the program: " + advice.Inline("explain", "playbooks")
+	return "", nil, exit.Usagef(hint, "There is no file %s, and no playbook of that name comes with the program.%s", ref, suggestPlaybook(strings.TrimSuffix(name, ".hcl"), names))
+}
+
+// suggestPlaybook names the playbook that is spelled like name, or those whose names have it, or are a part of it.
+func suggestPlaybook(name string, names []string) string {
+	if near := diag.DidYouMean(name, names); near != "" || len(name) < 4 {
+		return near
+	}
+	related := slices.DeleteFunc(names, func(n string) bool { return !strings.Contains(n, name) && !strings.HasPrefix(name, n) })
+	if len(related) == 0 {
+		return ""
+	}
+	return " Did you mean " + strings.Join(related, " or ") + "?"
 }
 
 // readShipped reads a file that comes with the program, or else from disk: variable files
