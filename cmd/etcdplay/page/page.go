@@ -40,7 +40,7 @@ func Write(w io.Writer, c Content) error {
 	if err != nil {
 		return err
 	}
-	return writeLayout(w, layout, v, template.FuncMap{"utc": utc, "span": span, "prose": prose})
+	return writeLayout(w, layout, v, template.FuncMap{"utc": utc, "span": span, "prose": prose, "pieces": pieces, "names": names})
 }
 
 func writeLayout(w io.Writer, layout string, v any, funcs template.FuncMap) error {

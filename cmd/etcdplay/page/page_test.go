@@ -83,7 +83,7 @@ func TestRun(t *testing.T) {
 		"limits made 3 changes on cluster demo, and ended well after 3.9s. It was resumed once.",
 		"Run by ada and grace",
 		"Hash of the plan "+c.Plan.Hash,
-		"Without a spare member 3.3s",
+		"Tolerated no failure for 3.3s",
 		"Phase change 5 steps, 3 changes, 3.5s; failed once before it ended well",
 		"failed 2026-12-24 17:35:58 UTC, after 29ms: sh: test -e",
 		"+# <b>raised</b> for the winter",
@@ -271,7 +271,7 @@ func TestRehearsal(t *testing.T) {
 		"1 task.old 2s 1s 1.5s",
 	)
 	text := textOf(page)
-	if strings.Index(text, "Findings") > strings.Index(text, "Without a spare member") {
+	if strings.Index(text, "Findings") > strings.Index(text, "Tolerated no failure") {
 		t.Error("the findings do not come first")
 	}
 	if d := dataOf(t, page); d.Rehearsal == nil || d.Rehearsal.Stops[1].Commands[0] != "etcdplay run recover-quorum-v3" {

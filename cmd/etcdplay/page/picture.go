@@ -3,6 +3,7 @@ package page
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/rehearsal"
@@ -59,7 +60,7 @@ type bar struct {
 	step     int
 }
 
-// lanesOf puts bars into lanes, in the order in which each host was needed first. Tasks that
+// lanesOf puts bars into lanes: that of the cluster, then the hosts by name. Tasks that
 // run at the same time are below each other.
 func lanesOf(bars []bar, a *axis) []lane {
 	slices.SortStableFunc(bars, func(a, b bar) int { return a.from.Compare(b.from) })
@@ -96,6 +97,7 @@ func lanesOf(bars []bar, a *axis) []lane {
 		lanes[i].Bars = append(lanes[i].Bars, m)
 		lanes[i].Height = len(rows)*rowHeight + 2
 	}
+	slices.SortFunc(lanes, func(a, b lane) int { return strings.Compare(a.Name, b.Name) })
 	return lanes
 }
 

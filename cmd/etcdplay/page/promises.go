@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/zclconf/go-cty/cty"
@@ -163,8 +164,9 @@ func promisesOf(r *runs.Record, plan *planfile.Plan, restored *runs.Plan, t *tre
 			}
 		}
 	}
-	if d := expected(t); d > 0 {
-		out = append(out, promise{"Duration of all steps", "about " + span(d), span(took), tookAsExpected(d.Seconds(), took), true})
+	if total := plan.Outlook(restored).Total; total.Takes > 0 {
+		promised, _, _ := strings.Cut(render.Duration(total), ";")
+		out = append(out, promise{"Duration of all steps", promised, span(took), tookAsExpected(total.Takes.Seconds(), took), true})
 	}
 	out = append(out, promise{"Changes", orMore(fmt.Sprint(planned), perhaps), fmt.Sprint(made), planned <= made && made <= planned+perhaps, false})
 	if text, kept := lowestMeasured(r, plan); text != "" {
@@ -184,9 +186,9 @@ func promisesOf(r *runs.Record, plan *planfile.Plan, restored *runs.Plan, t *tre
 			out = append(out, p)
 		}
 	}
-	values := promise{"Values that the plan had stated", "these", "all came out so", true, false}
+	values := promise{"Results that differ from the plan", "none", "none", true, false}
 	if otherwise > 0 {
-		values.Measured, values.Kept = fmt.Sprintf("%d came out otherwise; see the steps", otherwise), false
+		values.Measured, values.Kept = fmt.Sprintf("%d; see the steps", otherwise), false
 	}
 	return append(out, values)
 }
@@ -222,9 +224,9 @@ func lowestMeasured(r *runs.Record, plan *planfile.Plan) (text string, kept bool
 	kept = !known || lowest >= least
 	switch {
 	case lowest < 0:
-		return "no quorum for some time, and no failure for " + span(r.Exposed), kept
+		return "for " + span(r.Exposed) + " no member could fail; for a part of that, there was no quorum", kept
 	case lowest == 0:
-		return "no failure for " + span(r.Exposed), kept
+		return "for " + span(r.Exposed) + ", one more failure would have stopped all writes", kept
 	}
 	return "at least " + count(lowest, "failure"), kept
 }

@@ -120,7 +120,7 @@ func rehearsalTop(r *rehearsal.Result) top {
 	x.add("Cluster", r.Cluster)
 	x.add("Hosts", strings.Join(r.Hosts, ", "))
 	x.add("Data", r.Data)
-	x.add("Without a spare member", dash(r.Exposed))
+	x.add("Tolerated no failure", dash(r.Exposed))
 	x.add("Longest time without a write", dash(r.Stall))
 	x.add("Began", utc(r.Began))
 	return x

@@ -67,7 +67,7 @@ func tablesOf(c *Content, plan *planfile.Plan) []table {
 		add("Machines contacted", false, []string{"Host", "Address", "Host key"}, rows)
 	}
 	add("Members as the plan found them", false, []string{"Member", "ID", "State", "Release", "Peer URLs"}, memberRows(plan))
-	add("Versions and digests", false, []string{"What", "Version or digest"}, originRows(r, plan))
+	add("Versions and digests", false, []string{"What", "Version or digest"}, originRows(r, plan, hashOf(c)))
 	return all
 }
 
@@ -144,13 +144,14 @@ func memberRows(plan *planfile.Plan) [][]string {
 	return rows
 }
 
-func originRows(r *runs.Record, plan *planfile.Plan) [][]string {
+func originRows(r *runs.Record, plan *planfile.Plan, hash string) [][]string {
 	var rows [][]string
 	add := func(what, value string) {
 		if value != "" {
 			rows = append(rows, []string{what, value})
 		}
 	}
+	add("Hash of the plan", hash)
 	var templates map[string]string
 	switch {
 	case r != nil:
@@ -174,4 +175,15 @@ func originRows(r *runs.Record, plan *planfile.Plan) [][]string {
 		add("Template "+path, templates[path])
 	}
 	return rows
+}
+
+// hashOf returns the whole hash of the plan; the top of the page has its beginning.
+func hashOf(c *Content) string {
+	switch {
+	case c.Run != nil:
+		return c.Run.PlanHash
+	case c.Plan != nil:
+		return c.Plan.Hash
+	}
+	return ""
 }

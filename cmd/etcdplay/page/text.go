@@ -70,3 +70,17 @@ func prose(s string) []part {
 	}
 	return parts
 }
+
+// pieces splits the address of a task where a line may break: after a slash, and before a key.
+func pieces(address string) []string {
+	return strings.Split(strings.NewReplacer("/task.", "/\x00task.", `["`, "\x00"+`["`).Replace(address), "\x00")
+}
+
+// names marks the words of a text that a browser would break at a dash, unless a phone has no room for them.
+func names(s string) (parts []part) {
+	for word := range strings.SplitAfterSeq(s, " ") {
+		name := strings.TrimSuffix(word, " ")
+		parts = append(parts, part{strings.Contains(name, "-") && len(name) <= 32, name}, part{Text: word[len(name):]})
+	}
+	return parts
+}

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"fmt"
 	"html/template"
 	"slices"
@@ -78,11 +79,13 @@ type top struct {
 	Class string // of the colour: "good", "bad", "busy", "plan"
 	State string // "ended well"
 	Name  string // "replace-member on cluster demo"
-	Lead  string
-	Why   string // it stopped; "" if it did not
-	Next  []render.Command
-	Lists []render.Fact
-	Facts []planfile.Detail
+	// Headline is the playbook's own, as it was planned; "" if there is none.
+	Headline string
+	Lead     string
+	Why      string // it stopped; "" if it did not
+	Next     []render.Command
+	Lists    []render.Fact
+	Facts    []planfile.Detail
 }
 
 func newTop(c *Content, t *tree, plan *runs.Plan) top {
@@ -90,7 +93,11 @@ func newTop(c *Content, t *tree, plan *runs.Plan) top {
 	case c.Rehearsal != nil:
 		return rehearsalTop(c.Rehearsal)
 	case c.Run != nil:
-		return runTop(c.Run, t)
+		x := runTop(c.Run, t)
+		if plan != nil && plan.Headline.Text != "" {
+			x.Headline = "Planned: " + render.Lead(plan) + "."
+		}
+		return x
 	}
 	return planTop(c.Plan, t, plan)
 }
@@ -119,19 +126,25 @@ func planTop(f *planfile.File, t *tree, plan *runs.Plan) top {
 		}
 		x.Lead = orMore(x.Lead, perhaps) + ". Nothing has been changed yet."
 	}
+	if p.Headline.Text != "" {
+		x.Headline = engine.Capitalize(render.Lead(plan)) + "."
+	}
 	for _, l := range render.Headline(plan) {
 		if l.Label == "Will" {
 			l.Label = "It will"
 		}
 		x.Lists = append(x.Lists, l)
 	}
+	if len(p.Notes) > 0 {
+		x.Lists = append(x.Lists, render.Fact{Label: "Warnings", Texts: p.Notes})
+	}
 	x.add("Cluster", p.Cluster.Name)
 	x.add("Members", describeBudget(p.Cluster.Budget))
 	x.add("Playbook", title(p.Playbook.Name, p.Playbook.Version))
 	x.add("Planned by", p.Run.User)
 	x.add("Planned at", utc(p.Made))
-	if d := expected(t); d > 0 {
-		x.add("Expected to take", "about "+span(d))
+	if total := p.Outlook(plan).Total; total.Takes > 0 {
+		x.add("Expected to take", render.Duration(total))
 	}
 	for _, a := range f.Approvals {
 		if key, err := approval.Verify(f.Hash, a); err != nil {
@@ -140,32 +153,37 @@ func planTop(f *planfile.File, t *tree, plan *runs.Plan) top {
 			x.add("Approved with the SSH key", ssh.FingerprintSHA256(key))
 		}
 	}
-	x.add("Hash of the plan", f.Hash)
+	x.add("Hash of the plan", planfile.ShortHash(f.Hash))
 	return x
-}
-
-// expected returns how long the steps of a plan are expected to take.
-func expected(t *tree) time.Duration {
-	_, total := schedule(t, expectedOf)
-	return total
 }
 
 func runTop(r *runs.Record, t *tree) top {
 	x := top{Kind: "Run " + r.Identity.ID, Class: "bad", Name: nameOf(r.Playbook.Name, r.Cluster), Next: render.Commands(r)}
-	var did engine.Actions
+	var did render.Deeds
 	changes := 0
 	for _, s := range t.steps {
 		if s.change() == nil || s.place() == engine.InRescue {
 			continue
 		}
 		changes++
-		if s.Plan != nil && s.Plan.Action != nil {
-			did.Add(engine.Action{Do: s.Plan.Action.Do, Whom: s.Plan.Action.Whom})
+		switch {
+		case s.Plan == nil || s.Plan.Action == nil:
+		case s.Plan.Own && len(r.Overrides) > 0 && !runs.IsHook(s.Address): // its command may not be the planned one
+			did.Add(engine.Action{Do: "do task." + shortName(s.Address) + " on", Whom: cmp.Or(s.host(), "localhost")}, true)
+		default:
+			did.Add(engine.Action{Do: s.Plan.Action.Do, Whom: s.Plan.Action.Whom}, s.Plan.Own)
 		}
 	}
-	if len(did) > 0 {
-		x.Lists = []render.Fact{{Label: "It did", Texts: did.Describe()}}
+	var hooks []string
+	for _, h := range r.LeftHooks {
+		hooks = append(hooks, "the after tasks of "+h.String())
 	}
+	x.Lists = slices.DeleteFunc([]render.Fact{
+		{Label: "It did", Texts: did.Describe()},
+		{Label: "Changes that remain", Texts: r.Remains},
+		{Label: "Not finished", Texts: hooks},
+		{Label: "Accepted by the operator", Texts: r.Overrides},
+	}, func(f render.Fact) bool { return len(f.Texts) == 0 })
 	worked := time.Duration(0)
 	for _, p := range r.Processes {
 		worked += p.Ended.Sub(p.At)
@@ -195,6 +213,9 @@ func runTop(r *runs.Record, t *tree) top {
 	case runs.RunAborted:
 		x.State = "aborted"
 		x.Lead = fmt.Sprintf("%s was aborted%s, and cannot be continued.", r.Playbook.Name, on)
+		if len(r.Remains)+len(r.LeftHooks) > 0 {
+			x.Lead += " Not all that it did was undone: see below."
+		}
 	case runs.RunRefused:
 		x.State = "refused"
 		x.Lead = fmt.Sprintf("%s was stopped%s by a safety rule or a difference from its plan%s.", r.Playbook.Name, on, at)
@@ -215,9 +236,9 @@ func runTop(r *runs.Record, t *tree) top {
 	}
 	switch {
 	case r.Exposed > 0:
-		x.add("Without a spare member", span(r.Exposed))
+		x.add("Tolerated no failure", "for "+span(r.Exposed))
 	case len(r.Budgets) > 0:
-		x.add("Without a spare member", "never")
+		x.add("Tolerated no failure", "never")
 	}
 	x.add("Playbook", title(r.Playbook.Name, r.Playbook.Version))
 	x.add("Run by", list(usersOf(r)))
@@ -233,13 +254,17 @@ func runTop(r *runs.Record, t *tree) top {
 	if len(r.Approvals) == 0 && r.PlanHash != "" {
 		x.add("Approved by", "no approval was required")
 	}
-	x.add("Hash of the plan", r.PlanHash)
+	x.add("Hash of the plan", planfile.ShortHash(r.PlanHash))
 	return x
 }
 
 // resumed says how often the run was resumed before it ended well.
 func resumed(r *runs.Record) string {
-	if n := len(r.Processes) - 1; n > 0 {
+	n := len(r.Processes) - 1
+	switch {
+	case n > 0 && len(r.Overrides) > 0:
+		return fmt.Sprintf(" It was resumed %s, and the operator accepted %s: see below.", times(n), count(len(r.Overrides), "difference"))
+	case n > 0:
 		return fmt.Sprintf(" It was resumed %s.", times(n))
 	}
 	return ""
