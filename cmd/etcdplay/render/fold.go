@@ -25,7 +25,7 @@ func (r *Reporter) printOrFold(text string) {
 		r.Screen.Print(r.Screen.Paint.Wrap(text))
 		return
 	}
-	live := Paint{Width: r.Screen.width() - 1} // see Screen.fitLine
+	live := Paint{Width: r.Screen.width() - 1, screen: r.Screen} // see Screen.fitLine
 	r.folding.lines = append(r.folding.lines, strings.Split(strings.TrimSuffix(live.Wrap(text), "\n"), "\n")...)
 }
 
@@ -86,7 +86,7 @@ func (r *Reporter) foldPhase(ev runs.Event) bool {
 	const margin = 28
 	line := fmt.Sprintf("%-19s %s", "Phase "+f.phase, p.faint(fmt.Sprintf("%6s", Span(ev.Time.Sub(f.began)))))
 	width := max(r.Screen.width()-margin, 20)
-	what = strings.Join(breakLine(what, width, 0), "\n"+strings.Repeat(" ", margin))
+	what = strings.Join(breakLine(p.withoutSecrets(what), width, 0), "\n"+strings.Repeat(" ", margin))
 	r.folding = folding{}
 	r.Screen.Show()
 	r.Screen.Print(p.bold(line) + "  " + what + "\n")

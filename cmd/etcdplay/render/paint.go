@@ -19,6 +19,8 @@ type Paint struct {
 	// Width and Height are the terminal's, in cells and lines. With zero, as for a pipe, the lines of plans
 	// and runs are neither broken nor shortened.
 	Width, Height int
+
+	screen *Screen // knows the secrets; may be nil
 }
 
 func (p Paint) applyStyle(s lipgloss.Style, text string) string {

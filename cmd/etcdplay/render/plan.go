@@ -74,7 +74,7 @@ func (p Paint) Tasks(plan *runs.Plan, last string, o *planfile.Outlook) string {
 	w.writeLine("", counts)
 	if o != nil && p.Verbose && o.IfStopped != "" {
 		w.writeLine("", "")
-		w.writeLine("", strings.Join(breakLine(o.IfStopped, cmp.Or(p.Width, 100), 0), "\n"))
+		w.writeLine("", strings.Join(breakLine(p.withoutSecrets(o.IfStopped), cmp.Or(p.Width, 100), 0), "\n"))
 	}
 	return p.Wrap(w.text.String())
 }
@@ -88,7 +88,7 @@ func (w *planWriter) writeOutlook(e *runs.Entry, x *planfile.Expected, stopped s
 	if stopped == "" {
 		return
 	}
-	for _, line := range breakLine(margin+"if it stops here: "+stopped, cmp.Or(w.Width, len(margin)+100), len(margin)+2) {
+	for _, line := range breakLine(margin+"if it stops here: "+w.withoutSecrets(stopped), cmp.Or(w.Width, len(margin)+100), len(margin)+2) {
 		w.writeLine("", w.faint(line))
 	}
 }

@@ -43,7 +43,7 @@ func (p Paint) Summary(plan *runs.Plan, o *planfile.Outlook) string {
 	if name := plan.Program.Cluster.Name; name != "" {
 		lead += " on cluster " + name
 	}
-	title := breakLine(cleanLine(lead+": "+Lead(plan)+"."), p.Width, 0)
+	title := breakLine(p.withoutSecrets(cleanLine(lead+": "+Lead(plan)+".")), p.Width, 0)
 	rows := max(p.Height, 24) - afterSummary
 	facts := p.breakFacts(summaryFacts(plan, o, false))
 	isTooLong := func() bool { return p.Width > 0 && countRows(slices.Concat(title, factLines(facts)), p.Width) > rows }
@@ -91,7 +91,7 @@ func (p Paint) breakFacts(facts []Fact) []Fact {
 	for i, f := range facts {
 		facts[i].Texts = nil
 		for _, text := range f.Texts {
-			facts[i].Texts = append(facts[i].Texts, breakLine(text, width, 2)...)
+			facts[i].Texts = append(facts[i].Texts, breakLine(p.withoutSecrets(text), width, 2)...)
 		}
 	}
 	return facts

@@ -89,3 +89,15 @@ func TestChangesOutliveARescueThatReads(t *testing.T) {
 		t.Errorf("no %q in:\n%s", want, stderr)
 	}
 }
+
+func TestSecretIsNotBrokenIntoLines(t *testing.T) {
+	secret := strings.Repeat("horse ", 20) + "staple"
+	s := &Screen{}
+	s.Scrub(func(text string) string { return strings.ReplaceAll(text, secret, "(sensitive)") })
+	s.Paint.Fit(s, 80, 24)
+	p := manySteps(1)
+	p.Entries[0].Summary, p.Entries[0].Action.Do = secret, "say "+secret+" on"
+	if text := s.Paint.Plan(p, "run", nil); strings.Contains(text, "horse") {
+		t.Errorf("a part of the secret is shown:\n%s", text)
+	}
+}

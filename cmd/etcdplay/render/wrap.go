@@ -33,6 +33,22 @@ func breakLine(line string, width, hang int) []string {
 	return append(lines, part)
 }
 
+// Fit makes the text of p fit a terminal of this size, for this screen.
+func (p *Paint) Fit(s *Screen, width, height int) { p.screen, p.Width, p.Height = s, width, height }
+
+// withoutSecrets removes them before lines are broken: the screen would not find one that is on two lines.
+func (p Paint) withoutSecrets(text string) string {
+	if p.screen == nil {
+		return text
+	}
+	p.screen.mu.Lock()
+	defer p.screen.mu.Unlock()
+	if p.screen.clean == nil {
+		return text
+	}
+	return p.screen.clean(text)
+}
+
 // padding matches the spaces that align the last column of a task's line.
 var padding = lazyregexp.New(`([^ ])   +`)
 
@@ -42,7 +58,7 @@ func (p Paint) Wrap(text string) string {
 	if p.Width <= 0 {
 		return text
 	}
-	lines := strings.Split(text, "\n")
+	lines := strings.Split(p.withoutSecrets(text), "\n")
 	for i, line := range lines {
 		plain := ansi.Strip(line)
 		words := strings.TrimLeft(plain, " ")

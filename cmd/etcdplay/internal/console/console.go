@@ -65,8 +65,8 @@ func New(args []string, stdin io.Reader, stdout, stderr io.Writer, environ []str
 		Live:  !plain && IsTerminal(stderr),
 	}
 	ui.Screen.Width, ui.Screen.Height = TerminalSize(stderr)
-	ui.Screen.Paint.Width, ui.Screen.Paint.Height = ui.sizeOf(stdout)
-	ui.Screen.Warn.Width, ui.Screen.Warn.Height = ui.sizeOf(stderr)
+	ui.fit(&ui.Screen.Paint, stdout)
+	ui.fit(&ui.Screen.Warn, stderr)
 	ui.folds = ui.Screen.Live && IsTerminal(stdout) && !verbose
 	text := &textOutput{screen: ui.Screen}
 	if ui.Site.Scenario() != "" { // its patterns must not depend on where lines break
@@ -164,15 +164,14 @@ func IsTerminal(f any) bool {
 	return ok && term.IsTerminal(int(file.Fd()))
 }
 
-// sizeOf returns the size that text for f has to fit: the terminal's, or else that of COLUMNS and LINES. It is zero
-// for no limit.
-func (ui *Console) sizeOf(f any) (width, height int) {
-	if width, height = TerminalSize(f); width > 0 {
-		return width, height
+// fit gives the paint of a stream the size of its terminal, or else that of COLUMNS and LINES.
+func (ui *Console) fit(p *render.Paint, stream io.Writer) {
+	width, height := TerminalSize(stream)
+	if width == 0 {
+		width, _ = strconv.Atoi(ui.Site.Env["COLUMNS"]) // what is not a number is no limit
+		height, _ = strconv.Atoi(ui.Site.Env["LINES"])
 	}
-	width, _ = strconv.Atoi(ui.Site.Env["COLUMNS"]) // what is not a number is no limit
-	height, _ = strconv.Atoi(ui.Site.Env["LINES"])
-	return max(width, 0), height
+	p.Fit(ui.Screen, max(width, 0), height)
 }
 
 // TerminalSize returns the width and height of the terminal in cells, zero if f is none.
