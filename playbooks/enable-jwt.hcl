@@ -5,6 +5,10 @@ playbook "enable-jwt" {
   description      = "Let etcd give JWTs to clients that log in, so that a restart logs nobody out. Copies the key to the hosts, and restarts one member at a time. Clients have to log in again once, and from then on after each change of users or roles. Patroni before 3.2 needs a restart after such a change."
 }
 
+headline {
+  text = "give clients JWTs that are signed with this key, one member at a time; they have to log in again once"
+}
+
 variable "key" {
   type        = string
   description = "The absolute path of a private RSA key on this machine, as from: openssl genrsa -out jwt.key 2048. Whoever has it can act as any user of etcd. Another key replaces the one on the hosts."
