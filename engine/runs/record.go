@@ -213,32 +213,40 @@ const mostLooked = 20
 // ended well since; nil if there is none. Its changes may be half done. Runs that change nothing
 // that another one depends on do not count, however many there were since.
 func FindInterrupted(stateDir, cluster string) *Record {
-	ids, err := runIDs(stateDir)
-	if err != nil {
-		return nil
-	}
-	looked := 0
+	return collectInterrupted(stateDir, func(name string) bool { return name == cluster })[cluster]
+}
+
+// FindAllInterrupted returns what FindInterrupted returns for each cluster, and reads the folder once. The
+// map has a key for each cluster of the recent runs, so ListLeftHooks finds nothing for any other.
+func FindAllInterrupted(stateDir string) map[string]*Record {
+	return collectInterrupted(stateDir, func(string) bool { return true })
+}
+
+func collectInterrupted(stateDir string, wants func(cluster string) bool) map[string]*Record {
+	ids, _ := runIDs(stateDir) // a folder that cannot be read shows no runs
+	found, isDecided, looked := map[string]*Record{}, map[string]bool{}, 0
 	for _, id := range ids {
 		if looked == mostLooked {
-			return nil
+			break
 		}
 		head, _ := readHead(runDir(stateDir, id))
 		if head.Apart {
 			continue
 		}
 		looked++
-		if head.Cluster != cluster || head.Mirrored {
+		if isDecided[head.Cluster] || !wants(head.Cluster) || head.Mirrored {
 			continue
 		}
+		found[head.Cluster] = nil
 		switch r, err := readRunIn(stateDir, id, readLinesOfEnded); {
 		case err != nil:
 		case r.State == RunStopped, r.State == RunUnknown:
-			return r
+			found[head.Cluster], isDecided[head.Cluster] = r, true
 		case r.State == RunOK:
-			return nil
+			isDecided[head.Cluster] = true
 		}
 	}
-	return nil
+	return found
 }
 
 // OpenRun reads one run: by its ID, by a unique beginning or end of it, or with "" the last one. The

@@ -85,6 +85,8 @@ type Options struct {
 	HasHooks bool
 	// ReadTimers returns the timers that run playbooks on the cluster. It may be nil.
 	ReadTimers func(context.Context) []TimerFacts
+	// Recent lets the checks of many clusters share one reading of the state folder. It may be nil.
+	Recent *RecentRuns
 	Naming
 }
 
@@ -138,13 +140,13 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	}
 	compareCertificates(hosts, o.Hosts, examined, look.Cluster.TLS, start)
 	var left []runs.LeftHooks
-	if o.HasHooks && look.StateDir != "" {
+	if o.HasHooks && look.StateDir != "" && o.Recent.mayHave(look.Cluster.Name) {
 		left = runs.ListLeftHooks(look.StateDir, look.Cluster.Name)
 	}
 	r := Judge(Facts{
 		Examination: examined, Endpoints: endpoints, Client: look.Cluster, ClientUntil: until,
 		InventoryHosts: o.Hosts, Hosts: hosts, Strays: strays, Backups: backups, Naming: o.Naming, Now: start,
-		Runs: readRuns(look, hosts, working), LeftHooks: left, Rejoining: o.Rejoining, LostSpares: lostSpares, Timers: timers,
+		Runs: readRuns(look, hosts, working, o.Recent), LeftHooks: left, Rejoining: o.Rejoining, LostSpares: lostSpares, Timers: timers,
 	})
 	r.Took = time.Since(start)
 	return r, ctx.Err()

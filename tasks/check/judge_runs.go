@@ -19,17 +19,44 @@ type RunFacts struct {
 	By           string // run, process and user, if it was found at work by its lock or lease
 }
 
+// RecentRuns is the runs of this machine that are at work or were interrupted, of all clusters.
+type RecentRuns struct {
+	going       []string
+	interrupted map[string]*runs.Record
+}
+
+// ReadRecentRuns reads them from a state folder, which may be "".
+func ReadRecentRuns(stateDir string) *RecentRuns {
+	if stateDir == "" {
+		return &RecentRuns{}
+	}
+	going, _ := runs.FindGoing(stateDir) // a folder that cannot be read shows no runs
+	return &RecentRuns{going, runs.FindAllInterrupted(stateDir)}
+}
+
+// mayHave reports whether the cluster has a recent run; true if r is nil.
+func (r *RecentRuns) mayHave(cluster string) bool {
+	if r == nil {
+		return true
+	}
+	_, has := r.interrupted[cluster]
+	return has
+}
+
 // readRuns returns the runs that are at work on the cluster, the last one if it was interrupted, and those
 // that have masked a unit or restored data.
-func readRuns(look engine.Look, hosts []HostFacts, working *runs.Holder) (found []RunFacts) {
+func readRuns(look engine.Look, hosts []HostFacts, working *runs.Holder, recent *RecentRuns) (found []RunFacts) {
 	if working != nil {
 		found = append(found, RunFacts{ID: working.RunID, Going: true, By: working.String()})
 	}
 	if look.StateDir == "" {
 		return found
 	}
-	ids, _ := runs.FindGoing(look.StateDir) // a folder that cannot be read shows no runs
-	if r := runs.FindInterrupted(look.StateDir, look.Cluster.Name); r != nil {
+	if recent == nil {
+		recent = ReadRecentRuns(look.StateDir)
+	}
+	ids := slices.Clone(recent.going)
+	if r := recent.interrupted[look.Cluster.Name]; r != nil {
 		ids = append(ids, r.Identity.ID)
 	}
 	for _, h := range hosts {
