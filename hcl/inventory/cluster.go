@@ -22,6 +22,7 @@ type cluster struct {
 	block     *block
 	serverTLS *engine.ServerTLS // of members whose host has no server_tls of its own
 	settings  map[string]string // of all members
+	labels    map[string]string
 
 	// What Complete has read from the hosts.
 	found map[string]engine.Installation // by the name of the host
@@ -45,6 +46,7 @@ func clusterFields() []field {
 		{name: "endpoints", ty: cty.List(cty.String), def: "the client URLs of the members", doc: "The URLs that etcdplay connects to."},
 		{name: "remove_roots", ty: cty.List(cty.String), kind: engine.AbsPath, check: checkRoot, def: "the data directory, and its path with .* appended", doc: "The directories that tasks may delete, or delete files in. A path that ends in .* matches any suffix after the dot."},
 		settingsField("Further settings of all members", "members"),
+		labelsField(),
 	}
 }
 
@@ -60,7 +62,7 @@ func (r *reader) readCluster(b *hclsyntax.Block) {
 		return
 	}
 	o := r.readBlock(b, place, clusterFields(), "tls", "auth", "server_tls")
-	c := &cluster{block: o, settings: r.readSettings(o), stated: engine.Cluster{
+	c := &cluster{block: o, settings: r.readSettings(o), labels: r.readLabels(o), stated: engine.Cluster{
 		Name:        name,
 		ID:          o.stringOr("id", ""),
 		Token:       o.stringOr("token", ""),
