@@ -79,6 +79,32 @@ func (a *activities) runJob(ctx context.Context, work assignment) (result, error
 	return result{o, packed}, nil
 }
 
+// recheck checks the clusters that are done, before a wave. It returns what is wrong with some of them.
+func (a *activities) recheck(ctx context.Context, job fleet.Job) (map[string]string, error) {
+	defer keepBeating(ctx)()
+	return a.runner.Recheck(ctx, job), nil
+}
+
+// notify sends the notice about a fleet run. The job has tried several times, so its failure is only logged.
+func (a *activities) notify(ctx context.Context, job fleet.Job) error {
+	defer keepBeating(ctx)()
+	if err := a.runner.Notify(ctx, job); err != nil {
+		a.log.Warn("notice not delivered", "fleet", job.Spec.ID, "cause", err)
+	}
+	return nil
+}
+
+// keepBeating sends the heartbeats of an activity until stop is called.
+func keepBeating(ctx context.Context) (stop func()) {
+	ctx, stop = context.WithCancel(ctx)
+	go func() {
+		for engine.Sleep(ctx, fleet.Beat) {
+			activity.RecordHeartbeat(ctx)
+		}
+	}()
+	return stop
+}
+
 // runMirrored does the job, and copies its journal to the store. It stops with an error when the store fails,
 // for example because another worker has taken over the run.
 func (a *activities) runMirrored(job fleet.Job, s *store) (fleet.Outcome, error) {

@@ -33,14 +33,18 @@ func answerRequest(ctx context.Context, req fleet.Request) (reply fleet.Reply, e
 		queue = s.Queue
 		_, err = s.ExecuteWorkflow(ctx, client.StartWorkflowOptions{
 			ID: fleetWorkflowID(req.Fleet.ID), TaskQueue: queue, Memo: map[string]any{summaryMemo: req.Fleet.Summarize()},
-			WorkflowExecutionErrorWhenAlreadyStarted: true,
-		}, fleetType, fleetState{Fleet: req.Fleet, Inputs: *req.Inputs})
+			WorkflowExecutionErrorWhenAlreadyStarted: true, WorkflowIDReusePolicy: enums.WORKFLOW_ID_REUSE_POLICY_REJECT_DUPLICATE,
+		}, fleetType, newFleetState(req))
+		if isError[*serviceerror.WorkflowExecutionAlreadyStarted](err) {
+			return reply, inputErrorf("fleet run %s was begun already, and a plan is carried out once", req.Fleet.ID)
+		}
 	case fleet.VerbSchedule:
 		queue, err = s.Queue, s.writeSchedule(ctx, req)
 	case fleet.VerbUnschedule:
 		subject, err = "schedule", s.ScheduleClient().GetHandle(ctx, req.ID).Delete(ctx)
 	case fleet.VerbList:
 		reply.List, err = s.listFleets(ctx)
+		reply.IdleSchedules = s.findIdleSchedules(ctx)
 	case fleet.VerbRead:
 		reply.Fleet, queue, err = s.readFleet(ctx, req.ID)
 	case fleet.VerbResume:
@@ -76,18 +80,63 @@ func (s *server) writeSchedule(ctx context.Context, req fleet.Request) error {
 		spec.CronExpressions = append(spec.CronExpressions, strings.Join([]string{t.Minute, t.Hour, t.Day, t.Month, t.Weekday}, " "))
 	}
 	action := &client.ScheduleWorkflowAction{
-		ID: req.ID, Workflow: scheduledType, TaskQueue: s.Queue, Args: []any{fleetState{Fleet: req.Fleet, Inputs: *req.Inputs}},
+		ID: req.ID, Workflow: scheduledType, TaskQueue: s.Queue, Args: []any{newFleetState(req)},
 	}
 	_, err := s.ScheduleClient().Create(ctx, client.ScheduleOptions{
-		ID: req.ID, Spec: spec, Action: action, Overlap: enums.SCHEDULE_OVERLAP_POLICY_SKIP, CatchupWindow: time.Hour,
+		ID: req.ID, Spec: spec, Action: action, Overlap: enums.SCHEDULE_OVERLAP_POLICY_SKIP, CatchupWindow: catchUp,
 	})
 	if !errors.Is(err, temporal.ErrScheduleAlreadyRunning) {
 		return err
 	}
-	return s.ScheduleClient().GetHandle(ctx, req.ID).Update(ctx, client.ScheduleUpdateOptions{
+	schedule := s.ScheduleClient().GetHandle(ctx, req.ID)
+	err = schedule.Update(ctx, client.ScheduleUpdateOptions{
 		DoUpdate: func(in client.ScheduleUpdateInput) (*client.ScheduleUpdate, error) {
 			in.Description.Schedule.Spec, in.Description.Schedule.Action = &spec, action
 			return &client.ScheduleUpdate{Schedule: &in.Description.Schedule}, nil
 		},
 	})
+	if err != nil {
+		return err
+	}
+	return s.endStrays(ctx, schedule)
+}
+
+// endStrays terminates what a schedule has started on another queue, which is that of an earlier release. Without
+// workers there it would never end, and the schedule would skip all later times. A fleet run that it has begun goes on.
+func (s *server) endStrays(ctx context.Context, schedule client.ScheduleHandle) error {
+	about, err := schedule.Describe(ctx)
+	if err != nil {
+		return err
+	}
+	for _, started := range about.Info.RunningWorkflows {
+		w, err := s.DescribeWorkflowExecution(ctx, started.WorkflowID, "")
+		if err == nil && w.WorkflowExecutionInfo.GetTaskQueue() != s.Queue {
+			err = s.TerminateWorkflow(ctx, started.WorkflowID, "", "the schedule has moved to the queue "+s.Queue)
+		}
+		if err != nil && !isError[*serviceerror.NotFound](err) { // which means that it has ended
+			return err
+		}
+	}
+	return nil
+}
+
+// findIdleSchedules returns the queue of each schedule of fleet runs that has no worker. It leaves out what it
+// cannot read in a few seconds: a server need not have schedules.
+func (s *server) findIdleSchedules(ctx context.Context) map[string]string {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	idle := map[string]string{}
+	all, err := s.ScheduleClient().List(ctx, client.ScheduleListOptions{})
+	for err == nil && all.HasNext() {
+		var entry *client.ScheduleListEntry
+		if entry, err = all.Next(); err != nil || entry.WorkflowType.Name != scheduledType || entry.Paused {
+			continue
+		}
+		if about, err := s.ScheduleClient().GetHandle(ctx, entry.ID).Describe(ctx); err == nil {
+			if action, ok := about.Schedule.Action.(*client.ScheduleWorkflowAction); ok && !s.hasWorker(ctx, action.TaskQueue) {
+				idle[entry.ID] = action.TaskQueue
+			}
+		}
+	}
+	return idle
 }

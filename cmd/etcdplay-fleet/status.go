@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"go.temporal.io/api/enums/v1"
@@ -26,8 +27,12 @@ func (s *server) readFleet(ctx context.Context, id string) (f *fleet.Fleet, queu
 			var e fleet.Event
 			err = decoder.FromPayload(h.GetWorkflowPropertiesModifiedEventAttributes().UpsertedMemo.Fields[eventMemo], &e)
 			f.Apply(e)
-		case enums.EVENT_TYPE_WORKFLOW_EXECUTION_TERMINATED, enums.EVENT_TYPE_WORKFLOW_EXECUTION_CANCELED, enums.EVENT_TYPE_WORKFLOW_EXECUTION_FAILED:
-			markEnded(f)
+		case enums.EVENT_TYPE_WORKFLOW_EXECUTION_TERMINATED:
+			markEnded(f, "terminated", h.GetWorkflowExecutionTerminatedEventAttributes().GetReason())
+		case enums.EVENT_TYPE_WORKFLOW_EXECUTION_FAILED:
+			markEnded(f, "ended by an error", h.GetWorkflowExecutionFailedEventAttributes().GetFailure().GetMessage())
+		case enums.EVENT_TYPE_WORKFLOW_EXECUTION_CANCELED:
+			markEnded(f, "cancelled", "")
 		}
 		if err != nil {
 			return nil, "", err
@@ -49,8 +54,8 @@ func (s *server) readFleet(ctx context.Context, id string) (f *fleet.Fleet, queu
 }
 
 // markEnded marks a fleet run as aborted. Its workflow has failed, or was terminated or cancelled at Temporal.
-func markEnded(f *fleet.Fleet) {
-	f.IsAborted = true
+func markEnded(f *fleet.Fleet, how, reason string) {
+	f.IsAborted, f.Why = true, strings.TrimSuffix("Its workflow at Temporal was "+how+": "+reason, ": ")
 	for i, c := range f.Clusters {
 		if !c.State.IsFinal() {
 			f.Clusters[i].State, f.Clusters[i].Note = fleet.Skipped, "it was "+string(c.State)+" when the fleet run was ended at Temporal"

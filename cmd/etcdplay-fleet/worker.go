@@ -46,6 +46,8 @@ func runWorker(req fleet.Request, log *slog.Logger) error {
 	}
 	a := &activities{name: settings.Name, server: s, log: log, runner: &fleet.Runner{Machine: settings.Machine, Env: os.Environ()}}
 	w.RegisterActivityWithOptions(a.runJob, activity.RegisterOptions{Name: jobActivity})
+	w.RegisterActivityWithOptions(a.recheck, activity.RegisterOptions{Name: recheckActivity})
+	w.RegisterActivityWithOptions(a.notify, activity.RegisterOptions{Name: noticeActivity})
 	if err := w.Start(); err != nil {
 		return s.explainError(err)
 	}

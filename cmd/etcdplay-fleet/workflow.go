@@ -17,11 +17,13 @@ import (
 
 // Names at Temporal. The ID of a workflow is its type, a dash, and the fleet run's ID or the cluster.
 const (
-	fleetType     = "etcdplay-fleet"
-	clusterType   = "etcdplay-cluster"
-	scheduledType = "etcdplay-scheduled"
-	jobActivity   = "etcdplay-job"
-	runFailed     = "RunFailed" // type of an error
+	fleetType       = "etcdplay-fleet"
+	clusterType     = "etcdplay-cluster"
+	scheduledType   = "etcdplay-scheduled"
+	jobActivity     = "etcdplay-job"
+	recheckActivity = "etcdplay-recheck"
+	noticeActivity  = "etcdplay-notice"
+	runFailed       = "RunFailed" // type of an error
 
 	resumeSignal = "resume" // its argument is a resumption; the web interface sends none
 	stopSignal   = "stop"
@@ -40,6 +42,16 @@ type fleetState struct {
 	Fleet    *fleet.Fleet
 	Inputs   fleet.Inputs
 	Journals map[string][]byte // of runs that have stopped, by cluster: see store
+	// IsCurrent is false if an earlier release has begun the fleet run. Its history then has to replay as it
+	// was written, so it sends no notice, and the rules of limits.go do not apply.
+	IsCurrent bool `json:",omitempty"`
+
+	limits   limits
+	isAtGate bool // a timer or a check is under way
+}
+
+func newFleetState(req fleet.Request) fleetState {
+	return fleetState{Fleet: req.Fleet, Inputs: *req.Inputs, IsCurrent: true}
 }
 
 // resumption is the argument of resumeSignal.
@@ -88,20 +100,34 @@ func runFleet(cancellable workflow.Context, s fleetState) (fleet.Summary, error)
 	events.AddFuture(cancelled, func(workflow.Future) { s.record(ctx, fleet.Event{Stop: true}) })
 
 	parent := workflow.GetInfo(ctx).ParentWorkflowExecution // nil unless a schedule has started it
+	noticed := -1                                           // Resumes at the last notice
 	for {
-		next, isIdle, isLong := f.Next(), f.Count(fleet.Running) == 0, s.needsNewHistory(ctx)
+		next, gate, isIdle, isLong := f.Next(), f.NextGate(), f.Count(fleet.Running) == 0, s.needsNewHistory(ctx)
+		hasWork := next != nil || gate != nil && !s.isAtGate
 		switch {
 		case events.HasPending(): // learn of a failure before another cluster begins
 			events.Select(ctx)
+		case s.IsCurrent && len(s.Inputs.Shared) > 0 && noticed != f.Resumes && f.State() != fleet.Running:
+			noticed = f.Resumes
+			// If no worker can send it, fleet status still shows the state.
+			_ = workflow.ExecuteActivity(withAsideOptions(ctx), noticeActivity, f.NewNoticeJob(s.Inputs)).Get(ctx, nil)
 		case f.State().IsFinal():
 			return f.Summarize(), nil
 		case isIdle && cancellable.Err() != nil:
 			return f.Summarize(), cancellable.Err()
-		case next != nil && !isLong:
+		case hasWork && isLong && isIdle:
+			if s.shrinkToFit() {
+				return fleet.Summary{}, workflow.NewContinueAsNewError(ctx, fleetType, s)
+			}
+		case hasWork && isLong:
+			events.Select(ctx)
+		case hasWork && s.isHistoryFull(ctx):
+			s.record(ctx, fleet.Event{Stop: true, Why: historyFull})
+		case next != nil:
 			s.beginCluster(ctx, events, next)
-		case next != nil && isIdle:
-			return fleet.Summary{}, workflow.NewContinueAsNewError(ctx, fleetType, s)
-		case isIdle && parent != nil:
+		case hasWork:
+			s.beginGate(ctx, events, gate)
+		case isIdle && gate == nil && parent != nil:
 			workflow.SignalExternalWorkflow(ctx, parent.ID, parent.RunID, idleSignal, nil) // it may have ended
 			parent = nil
 		default:
@@ -110,13 +136,38 @@ func runFleet(cancellable workflow.Context, s fleetState) (fleet.Summary, error)
 	}
 }
 
-// needsNewHistory reports whether the history is long, and the state fits into the beginning of a new one.
-func (s *fleetState) needsNewHistory(ctx workflow.Context) bool {
-	size := 0
-	for _, journal := range s.Journals {
-		size += len(journal)
+// beginGate begins what is next at a gate: the wait or, after that, the check.
+func (s *fleetState) beginGate(ctx workflow.Context, events workflow.Selector, g *fleet.Gate) {
+	if wait := g.Until.Sub(workflow.Now(ctx)); wait > 0 {
+		s.isAtGate = true
+		events.AddFuture(workflow.NewTimer(ctx, wait), func(workflow.Future) { s.isAtGate = false })
+		return
 	}
-	return workflow.GetInfo(ctx).GetContinueAsNewSuggested() && size < maxPayload/4
+	passage := &fleet.Passage{Wave: g.Wave}
+	if len(g.Serving) == 0 {
+		s.record(ctx, fleet.Event{Passage: passage})
+		return
+	}
+	s.isAtGate = true
+	job, resumes := s.Fleet.NewRecheck(g, s.Inputs), s.Fleet.Resumes
+	events.AddFuture(workflow.ExecuteActivity(withAsideOptions(ctx), recheckActivity, job), func(result workflow.Future) {
+		s.isAtGate = false
+		if err := result.Get(ctx, &passage.Unwell); err != nil {
+			passage.Unwell = job.BlameFirst(err)
+		}
+		if !s.Fleet.IsStopped && s.Fleet.Resumes == resumes { // else it is out of date when the wave begins
+			s.record(ctx, fleet.Event{Passage: passage})
+		}
+	})
+}
+
+// withAsideOptions is for activities that have no run. They are repeated only if a worker is lost.
+func withAsideOptions(ctx workflow.Context) workflow.Context {
+	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
+		StartToCloseTimeout: 24 * time.Hour, // the job has its own timeouts
+		HeartbeatTimeout:    fleet.Patience,
+		RetryPolicy:         &temporal.RetryPolicy{InitialInterval: time.Second, MaximumAttempts: 3},
+	})
 }
 
 func (s *fleetState) record(ctx workflow.Context, e fleet.Event) {
@@ -136,8 +187,10 @@ func (s *fleetState) resume(ctx workflow.Context, r resumption) {
 		return
 	}
 	if r.Inputs != nil {
+		r.Inputs.Saved = s.Inputs.Saved
 		s.Inputs = *r.Inputs
 	}
+	s.limits = limits{}
 	s.record(ctx, fleet.Event{Decision: r.Decision})
 	for _, c := range f.Clusters {
 		if c.Run == "" || c.State.IsFinal() {
@@ -175,10 +228,13 @@ func (s *fleetState) beginCluster(ctx workflow.Context, events workflow.Selector
 		s.Journals[c.Name] = r.Journal
 		if r.Outcome.State.IsFinal() {
 			delete(s.Journals, c.Name)
-			delete(s.Inputs.Clusters, c.Name)
 		}
 		s.record(ctx, fleet.Event{Cluster: c.Name, Outcome: &r.Outcome})
+		if !s.Fleet.NeedsFiles(*c) {
+			delete(s.Inputs.Clusters, c.Name)
+		}
 	})
+	s.limitMessage(ctx, work, child)
 }
 
 // runCluster is the workflow of one cluster. Temporal repeats its activity only if a worker is lost: a run
@@ -206,12 +262,19 @@ func (r *result) readFromError(err error) error {
 	return err
 }
 
+// catchUp is how late a schedule may begin a fleet run.
+const catchUp = time.Hour
+
 // runScheduled is what a schedule starts. It begins a fleet run, and ends when that ends or waits for a
 // person. So a schedule skips a time while its last fleet run still works, but a failed fleet run
 // does not block all later backups.
 func runScheduled(ctx workflow.Context, s fleetState) (id string, err error) {
 	f, sum := s.Fleet, sha256.Sum256([]byte(workflow.GetInfo(ctx).WorkflowExecution.ID))
 	f.Created = workflow.Now(ctx).UTC()
+	// A restart that was meant for the night must not begin at noon, when the workers are back.
+	if late := f.Created.Sub(workflow.GetInfo(ctx).WorkflowStartTime); s.IsCurrent && f.Changes && late > catchUp {
+		return "", fmt.Errorf("this time is skipped, since no worker took it for %s", late.Round(time.Minute))
+	}
 	f.ID = fmt.Sprintf("%s-%x", f.Created.Format(engine.IDTime), sum[:2])
 	child := workflow.ExecuteChildWorkflow(workflow.WithChildOptions(ctx, workflow.ChildWorkflowOptions{
 		WorkflowID: fleetWorkflowID(f.ID), ParentClosePolicy: enums.PARENT_CLOSE_POLICY_ABANDON, Memo: map[string]any{summaryMemo: f.Summarize()},

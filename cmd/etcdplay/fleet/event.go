@@ -1,17 +1,22 @@
 package fleet
 
 import (
+	"cmp"
 	"slices"
 	"time"
+
+	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
-// Event is a change of a fleet run. It has an outcome of a cluster, a decision, or Stop.
+// Event is a change of a fleet run. It has an outcome of a cluster, a decision, a passage, or Stop.
 type Event struct {
 	At       time.Time `json:"at"`
 	Cluster  string    `json:"cluster,omitempty"`
 	Outcome  *Outcome  `json:"outcome,omitempty"`
 	Decision *Decision `json:"decision,omitempty"`
+	Passage  *Passage  `json:"passage,omitempty"`
 	Stop     bool      `json:"stop,omitempty"`
+	Why      string    `json:"why,omitempty"` // with Stop, if no person has asked for it
 }
 
 // Decision is how a person resumes or aborts a fleet run that is not running.
@@ -26,6 +31,9 @@ type Decision struct {
 	Anew    []string `json:"anew,omitempty"`   // clusters that get a new run
 	Accepts Accepts  `json:"accepts,omitzero"`
 	Digest  string   `json:"digest"` // the new Spec.Digest
+	// Values has the new Cluster.Values, and Broken why the files of a cluster cannot be used; both by cluster.
+	Values map[string]string `json:"values,omitempty"`
+	Broken map[string]string `json:"broken,omitempty"`
 }
 
 // Begin returns the event that marks the cluster as running.
@@ -33,9 +41,18 @@ func (c *Cluster) Begin(now time.Time) Event {
 	return Event{At: now, Cluster: c.Name, Outcome: &Outcome{State: Running, Run: c.Run}}
 }
 
+// FailUnbegun marks a cluster as failed because its files cannot be used.
+func (c *Cluster) FailUnbegun(why string) {
+	c.Outcome = Outcome{State: Failed, Run: c.Run, Exit: runs.ExitInput, Note: why}
+	c.Began, c.Ended = time.Time{}, time.Time{}
+}
+
 // Apply changes the fleet run by an event.
 func (f *Fleet) Apply(e Event) {
-	f.IsStopped = f.IsStopped || e.Stop
+	f.IsStopped, f.Why = f.IsStopped || e.Stop, cmp.Or(e.Why, f.Why)
+	if e.Passage != nil {
+		f.applyPassage(e.Passage)
+	}
 	if e.Decision != nil {
 		f.applyDecision(e.Decision)
 	}
@@ -58,7 +75,7 @@ func (f *Fleet) applyDecision(d *Decision) {
 		f.ApprovedBy = d.By
 	}
 	f.Resumes++
-	f.IsStopped, f.Digest = false, d.Digest
+	f.IsStopped, f.Why, f.Digest = false, "", d.Digest
 	f.IsAborted = f.IsAborted || d.Closes
 	for i := range f.Clusters {
 		c := &f.Clusters[i]
@@ -66,12 +83,21 @@ func (f *Fleet) applyDecision(d *Decision) {
 			continue
 		}
 		c.Abort = f.IsAborted || slices.Contains(d.Abort, c.Name)
-		if slices.Contains(d.Skip, c.Name) || c.Abort && c.Run == "" {
+		wasUnwell := c.IsUnwell
+		c.IsUnwell, c.Values = false, cmp.Or(d.Values[c.Name], c.Values)
+		if slices.Contains(d.Skip, c.Name) || c.Abort && (c.Run == "" || wasUnwell) {
 			c.State, c.Note = Skipped, "left out by "+d.By
 			continue
 		}
 		if slices.Contains(d.Anew, c.Name) && !c.Abort {
 			c.Run = ""
+		} else if wasUnwell { // the gate checks it again
+			c.State, c.Exit, c.Note = OK, 0, ""
+			continue
+		}
+		if why, isBroken := d.Broken[c.Name]; isBroken {
+			c.FailUnbegun(why)
+			continue
 		}
 		c.Outcome = Outcome{State: Waiting, Run: c.Run}
 		if c.Run != "" {

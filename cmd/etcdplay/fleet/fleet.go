@@ -2,13 +2,16 @@
 // comes next, how a process of etcdplay is started for one, and what may be tried again. It must not
 // know Temporal, HCL, or what a run does.
 //
-// Begin reading with Fleet.Next and Fleet.Apply, which decide everything, both for Local and for the
-// workflow in cmd/etcdplay-fleet. Runner.Run is the work on one cluster.
+// Begin reading with Fleet.Next, Fleet.NextGate and Fleet.Apply, which decide everything, both for Local and
+// for the workflow in cmd/etcdplay-fleet. Runner.Run is the work on one cluster.
 package fleet
 
 import (
 	"slices"
 	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/planfile"
 )
 
 // Spec is what a fleet run does on each of its clusters. It has no sensitive value.
@@ -33,6 +36,13 @@ type Spec struct {
 	Pause     bool `json:"pause,omitempty"`      // after the canary
 	KeepGoing bool `json:"keep_going,omitempty"` // after a failure outside the canary
 	Dry       bool `json:"dry,omitempty"`        // only plan
+
+	Between    time.Duration `json:"between,omitempty"` // the wait between two waves
+	Recheck    bool          `json:"recheck,omitempty"` // of the clusters that are done, before each wave
+	SkipHooks  bool          `json:"skip_hooks,omitempty"`
+	SavesPlans bool          `json:"saves_plans,omitempty"` // with Dry: each job writes its plan to PlanPath
+	Plan       string        `json:"plan,omitempty"`        // the hash of the saved plan that it carries out
+	Flags      []string      `json:"flags,omitempty"`       // by which a command finds it at Temporal
 }
 
 // Files are texts by their paths.
@@ -42,6 +52,22 @@ type Files = map[string][]byte
 type Inputs struct {
 	Playbook Files            `json:"playbook,omitempty"` // none if it comes with the program
 	Clusters map[string]Files `json:"clusters,omitempty"` // inventory and values, by cluster
+	// Shared is what the main file of the inventory says for all clusters, if it has a notify block.
+	Shared Files  `json:"shared,omitempty"`
+	Saved  *Saved `json:"saved,omitempty"` // nil unless Spec.Plan is set
+}
+
+// Saved is a saved plan of a fleet run. Its documents are texts, since their hashes depend on each byte.
+type Saved struct {
+	Manifest  string               `json:"manifest"` // has the hash of each cluster's plan; people sign its own hash
+	Approvals []planfile.Signature `json:"approvals,omitempty"`
+	Plans     map[string]SavedPlan `json:"plans"` // by cluster
+}
+
+// SavedPlan is the plan for one cluster.
+type SavedPlan struct {
+	Identity engine.Identity `json:"identity"` // of its run
+	Document string          `json:"document"`
 }
 
 // State is the state of a cluster or of a whole fleet run.
@@ -70,6 +96,8 @@ type Outcome struct {
 	Exit   int    `json:"exit,omitempty"` // the exit code, as of etcdplay run
 	Note   string `json:"note,omitempty"` // what it does now, why it has failed, or what is left to do
 	Worker string `json:"worker,omitempty"`
+	// Serving is the most voters that served before or during a run that has succeeded; see CountServing.
+	Serving int `json:"serving,omitempty"`
 }
 
 // Accepts is what a person has allowed for a run that has stopped.
@@ -88,6 +116,9 @@ type Cluster struct {
 	Ended   time.Time `json:"ended,omitzero"`
 	Abort   bool      `json:"abort,omitempty"` // its run is to be aborted
 	Accepts Accepts   `json:"accepts,omitzero"`
+	Values  string    `json:"values,omitempty"` // a digest of its values; "" if they are not known
+	// IsUnwell means that it has failed a check before a wave, after its run had succeeded.
+	IsUnwell bool `json:"unwell,omitempty"`
 }
 
 // Fleet is the present state of a fleet run. Apply keeps it up to date.
@@ -98,12 +129,22 @@ type Fleet struct {
 	ApprovedBy string    `json:"approved_by,omitempty"` // who ended the pause after the canary
 	IsStopped  bool      `json:"stopped,omitempty"`
 	IsAborted  bool      `json:"aborted,omitempty"`
+	Cleared    int       `json:"cleared,omitempty"` // the last wave whose Gate was passed
+	Why        string    `json:"why,omitempty"`     // it has stopped or ended, if no cluster and no person is the cause
 	// IsUnattended means that no process runs its waves. It is not stored; Read sets it.
 	IsUnattended bool `json:"-"`
 }
 
 // Next returns the cluster to begin now; nil if there is none, or if others have to end first.
 func (f *Fleet) Next() *Cluster {
+	if next := f.findNext(); next != nil && f.findGate(next) == nil {
+		return next
+	}
+	return nil
+}
+
+// findNext is Next without regard to gates.
+func (f *Fleet) findNext() *Cluster {
 	at := slices.IndexFunc(f.Clusters, func(c Cluster) bool { return c.State == Waiting })
 	if at < 0 || f.IsHeld() || f.Count(Running) >= f.Parallel {
 		return nil
@@ -147,7 +188,7 @@ func (f *Fleet) ListUnfinished() (names []string) {
 // State returns the state of the whole fleet run.
 func (f *Fleet) State() State {
 	isOver := f.Count(OK)+f.Count(Skipped) == len(f.Clusters)
-	hasWork := f.Count(Running) > 0 || f.Next() != nil
+	hasWork := f.Count(Running) > 0 || f.findNext() != nil
 	switch {
 	case isOver && f.IsAborted:
 		return Aborted

@@ -52,6 +52,21 @@ func TestSelect(t *testing.T) {
 	}
 }
 
+func TestChoose(t *testing.T) {
+	labels := map[string]map[string]string{"a": {"env": "prod", "site": "bern"}, "b": {"env": "test", "site": "berlin"}, "c": nil}
+	for patterns, want := range map[string]string{
+		"env=test env=prod": "{[b broken a] []}", "site=ber*+env=prod": "{[a broken] []}", "!env=*": "{[c broken] []}",
+		"a+env=prod": "{[a] []}", "a !d e": "{[a] [!d e]}", "a+env=test": "{[] []}", "env=[": "{[] []}",
+	} {
+		got, err := Choose([]string{"a", "b", "c", "broken"}, strings.Fields(patterns), func(name string) (map[string]string, bool) {
+			return labels[name], name != "broken"
+		})
+		if fmt.Sprint(got) != want || (err != nil) != (want == "{[] []}") {
+			t.Errorf("%q: got %v, %v; want %s", patterns, got, err, want)
+		}
+	}
+}
+
 func TestParseCron(t *testing.T) {
 	for text, want := range map[string]string{
 		"0 2 * * *":          "*-*-* 02:00:00",

@@ -22,7 +22,11 @@ type Job struct {
 	Abort   bool    `json:"abort,omitempty"`
 	Accepts Accepts `json:"accepts,omitzero"`
 	// IsTakenOver means that the run is continued after a crash, not by a person. A failed run then stays failed.
-	IsTakenOver bool `json:"taken_over,omitempty"`
+	IsTakenOver bool   `json:"taken_over,omitempty"`
+	Saved       *Saved `json:"saved,omitempty"` // has only the plan of this cluster
+	// A job with one of these has no run: it checks clusters that are done, or sends a notice.
+	Recheck map[string]Done `json:"recheck,omitempty"`
+	Notice  *Notice         `json:"notice,omitempty"`
 
 	// Runner sets these.
 	Identity   engine.Identity `json:"identity,omitzero"` // of a new run
@@ -35,7 +39,11 @@ func (f *Fleet) NewJob(c *Cluster, in Inputs) Job {
 	files := Files{}
 	maps.Copy(files, in.Playbook)
 	maps.Copy(files, in.Clusters[c.Name])
-	return Job{Spec: f.Spec, Cluster: c.Name, Files: files, Run: c.Run, Abort: c.Abort, Accepts: c.Accepts}
+	job := Job{Spec: f.Spec, Cluster: c.Name, Files: files, Run: c.Run, Abort: c.Abort, Accepts: c.Accepts}
+	if s := in.Saved; s != nil {
+		job.Saved = &Saved{Manifest: s.Manifest, Approvals: s.Approvals, Plans: map[string]SavedPlan{c.Name: s.Plans[c.Name]}}
+	}
+	return job
 }
 
 // Patience is how long a worker or its store may be silent before the run belongs to another worker.
@@ -57,7 +65,8 @@ type report struct {
 	Payload []byte   `json:"payload,omitempty"`
 	Outcome *Outcome `json:"outcome,omitempty"`
 	// MayRetry is set for a failure that no person has to judge.
-	MayRetry bool `json:"may_retry,omitempty"`
+	MayRetry bool              `json:"may_retry,omitempty"`
+	Unwell   map[string]string `json:"unwell,omitempty"` // see Passage
 }
 
 // Link is the connection of a job's process to the Runner that has started it.
@@ -114,6 +123,11 @@ func (l *Link) Finish(o Outcome, mayRetry bool) {
 	if l.Owned.Err() == nil {
 		_ = l.reports.Encode(report{Outcome: &o, MayRetry: mayRetry}) // without a Runner, the journal has it
 	}
+}
+
+// FinishRecheck reports what is wrong with some of the clusters of Job.Recheck.
+func (l *Link) FinishRecheck(unwell map[string]string) {
+	_ = l.reports.Encode(report{Outcome: &Outcome{State: OK}, Unwell: unwell}) // without a Runner, nobody needs it
 }
 
 // DescribeProgress returns which task a run is at, from payloads of its journal; "" if they name no task.

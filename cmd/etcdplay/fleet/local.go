@@ -116,20 +116,29 @@ func (l *Local) Fleet() *Fleet {
 // further cluster, and waits for the others. changed is called after each event.
 func (l *Local) Run(ctx context.Context, r *Runner, in Inputs, changed func()) (err error) {
 	ended := make(chan Event)
-	running := 0
+	running, stopFile := 0, filepath.Join(Folder(l.stateDir, l.Fleet().ID), stopName)
+	mustStop := func() bool {
+		_, err := os.Stat(stopFile)
+		return err == nil || ctx.Err() != nil
+	}
 	for {
 		f := l.Fleet()
-		next := f.Next()
-		_, statErr := os.Stat(filepath.Join(Folder(l.stateDir, f.ID), stopName))
-		mustStop := statErr == nil || ctx.Err() != nil
+		next, gate := f.Next(), f.NextGate()
 		switch {
-		case mustStop && !f.IsStopped:
+		case mustStop() && !f.IsStopped:
 			err = l.record(Event{At: time.Now(), Stop: true})
 		case next != nil && err == nil:
 			err = l.record(next.Begin(time.Now()))
 			if err == nil {
 				running++
 				go func() { ended <- l.runJob(ctx, r, f.NewJob(next, in)) }()
+			}
+		case gate != nil && err == nil && time.Now().Before(gate.Until):
+			engine.Sleep(ctx, min(time.Until(gate.Until), 250*time.Millisecond)) // then look for the file that stops it
+			continue
+		case gate != nil && err == nil:
+			if unwell := r.Recheck(ctx, f.NewRecheck(gate, in)); !mustStop() { // else it is out of date when the wave begins
+				err = l.record(Event{At: time.Now(), Passage: &Passage{Wave: gate.Wave, Unwell: unwell}})
 			}
 		case running > 0:
 			running--

@@ -101,7 +101,7 @@ func replayJournal(id string, payloads []json.RawMessage) (*Fleet, error) {
 // readOutcome returns the state of a cluster while no process drives the fleet run. The cluster's run may
 // have outlived that process, or a person may have resumed it with etcdplay resume.
 func readOutcome(stateDir string, c Cluster) (o Outcome, ended time.Time) {
-	if c.State.IsFinal() {
+	if c.State.IsFinal() || c.IsUnwell {
 		return c.Outcome, c.Ended
 	}
 	r := &runs.Record{}
@@ -111,7 +111,7 @@ func readOutcome(stateDir string, c Cluster) (o Outcome, ended time.Time) {
 	}
 	switch {
 	case r.State == runs.RunOK:
-		return Outcome{State: OK, Run: c.Run}, r.Ended
+		return Outcome{State: OK, Run: c.Run, Serving: CountServing(r)}, r.Ended
 	case r.State == runs.RunGoing:
 		return Outcome{State: Running, Run: c.Run}, r.Ended
 	case c.State != Running:

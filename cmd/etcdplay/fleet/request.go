@@ -5,8 +5,11 @@ package fleet
 // worker, etcdplay replaces itself with that program, with the arguments "worker" and a Request.
 const WorkerProgram = "etcdplay-fleet"
 
-// Protocol changes with the meaning of requests, jobs and events. Both programs must have the same.
+// Protocol is the first value of Request.Protocol.
 const Protocol = 1
+
+// CurrentProtocol changes with the meaning of requests, jobs and events. Both programs must have the same.
+const CurrentProtocol = 2
 
 // FromEnvironment is the address that stands for the one in the configuration of Temporal's SDK.
 const FromEnvironment = "env"
@@ -61,4 +64,6 @@ type Reply struct {
 	List  []Summary
 	// IdleQueue is the queue of the fleet run if no worker has asked it for work lately.
 	IdleQueue string
+	// IdleSchedules has, for VerbList, such a queue for each schedule that starts fleet runs on one.
+	IdleSchedules map[string]string
 }

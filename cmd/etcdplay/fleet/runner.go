@@ -88,6 +88,27 @@ func (r *Runner) Run(ctx context.Context, job Job, k Keeper) Outcome {
 	}
 }
 
+// ownLog is the name of the log of jobs that concern the whole fleet run. No cluster can have it.
+const ownLog = "_fleet"
+
+// runAside does a job that has no run.
+func (r *Runner) runAside(ctx context.Context, job Job) (report, error) {
+	log, err := r.lockLog(ctx, job)
+	if err != nil {
+		return report{}, err
+	}
+	defer log.Close() // only the process writes to it
+	job.Release = r.Release
+	switch last, err := r.runProcess(ctx, job, nil, log); {
+	case last.Outcome == nil:
+		return last, fmt.Errorf("the process has ended without a result (%v); see %s", err, log.Name())
+	case last.Outcome.State != OK:
+		return last, errors.New(last.Outcome.Note)
+	default:
+		return last, nil
+	}
+}
+
 func failJob(job Job, err error) Outcome {
 	if errors.Is(err, context.Canceled) {
 		return Outcome{State: Interrupted, Run: job.Run, Exit: runs.ExitInterrupted}
@@ -98,6 +119,11 @@ func failJob(job Job, err error) Outcome {
 // Folder returns the folder of a fleet run. It has what the processes on this machine have printed, in
 // CLUSTER.log.
 func Folder(stateDir, id string) string { return filepath.Join(stateDir, "fleets", id) }
+
+// PlanPath returns where the job of a cluster writes its plan, see Spec.SavesPlans.
+func PlanPath(stateDir, id, cluster string) string {
+	return filepath.Join(Folder(stateDir, id), filepath.Base(cluster)+".plan.json")
+}
 
 // lockLog opens and locks the log of a job. The job's process inherits the lock. So lockLog waits for a
 // process that has outlived an earlier Runner, even if its run has no journal yet.
@@ -136,6 +162,9 @@ func (r *Runner) findRun(job *Job, k Keeper) (err error) {
 		}
 	}
 	job.Run, job.Identity = "", r.newIdentity(job.Spec.User)
+	if job.Saved != nil { // the process refuses to carry it out twice
+		job.Identity = job.Saved.Plans[job.Cluster].Identity
+	}
 	if k.Begin == nil || job.Abort {
 		return nil
 	}

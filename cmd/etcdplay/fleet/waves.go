@@ -2,45 +2,9 @@ package fleet
 
 import (
 	"fmt"
-	"path"
-	"slices"
 	"strconv"
 	"strings"
 )
-
-// Select returns the names that match one of the patterns, such as pg-*: first those of the first
-// pattern. A pattern that begins with ! leaves names out. One that matches nothing is an error.
-func Select(names, patterns []string) ([]string, error) {
-	if !slices.ContainsFunc(patterns, func(p string) bool { return !strings.HasPrefix(strings.TrimSpace(p), "!") }) {
-		patterns = append([]string{"*"}, patterns...)
-	}
-	var chosen []string
-	taken, excluded := map[string]bool{}, map[string]bool{}
-	for _, given := range patterns {
-		pattern, excludes := strings.CutPrefix(strings.TrimSpace(given), "!")
-		found := false
-		for _, name := range names {
-			matches, err := path.Match(pattern, name)
-			found = found || matches
-			switch {
-			case err != nil:
-				return nil, fmt.Errorf("%q is not a pattern; write a name with *, ? or [a-z]", given)
-			case matches && excludes:
-				excluded[name] = true
-			case matches && !taken[name]:
-				chosen, taken[name] = append(chosen, name), true
-			}
-		}
-		if !found {
-			return nil, fmt.Errorf("%q matches none of %s", given, ListNames(names))
-		}
-	}
-	chosen = slices.DeleteFunc(chosen, func(name string) bool { return excluded[name] })
-	if len(chosen) == 0 {
-		return nil, fmt.Errorf("%q leaves out all clusters", strings.Join(patterns, ","))
-	}
-	return chosen, nil
-}
 
 // ListNames joins names for a message. A long list is cut: "a, b, c, d, e and 7 more".
 func ListNames(names []string) string {

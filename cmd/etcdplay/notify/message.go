@@ -26,6 +26,7 @@ type Message struct {
 	Next     string `json:"next"`  // the command to type next, on that machine, or the answer that continues; "" if there is none
 
 	Record string `json:"-"` // the line of --json about the event, whose other fields are sent too
+	Text   string `json:"-"` // describes an event that is not of one run; "" for the usual lines
 }
 
 // fields returns everything that is known about the event, without secrets: the fields of the
@@ -38,7 +39,7 @@ func (m Message) fields(clean func(string) string) map[string]any {
 		d.UseNumber()
 		_ = d.Decode(&all) // without a record, there are only the fields of the message
 	}
-	all["text"] = clean(m.text())
+	all["text"] = clean(cmp.Or(m.Text, m.text()))
 	return all
 }
 

@@ -17,7 +17,7 @@ import (
 // are in the file, so that the age of its newest backup goes on growing.
 func WriteBackupMetrics(file string, all []backup.Contents, now time.Time) error {
 	g, before := newGauges("backup"), readMetrics(file)
-	for _, x := range all {
+	for _, x := range withEarlierPlaces(all, before["etcdplay_backup_read_success"]) {
 		labels := []string{"cluster", x.Cluster, "place", x.Place.Name}
 		g.set("read_success", "Whether the backups could be read when this file was written.", oneIf(x.Err == nil), labels...)
 		newest := backup.NewestGood(backup.OfCluster(x.Backups, x.ClusterID), now)
@@ -44,6 +44,33 @@ func WriteBackupMetrics(file string, all []backup.Contents, now time.Time) error
 	return g.write(file)
 }
 
+// withEarlierPlaces gives a cluster whose file cannot be read the places that it has in earlier metrics.
+func withEarlierPlaces(all []backup.Contents, earlier *dto.MetricFamily) (placed []backup.Contents) {
+	places := map[string][]string{}
+	for _, m := range earlier.GetMetric() {
+		labels := labelsOf(m)
+		places[labels["cluster"]] = append(places[labels["cluster"]], labels["place"])
+	}
+	for _, x := range all {
+		if x.Err == nil || x.Place.Name != "" || len(places[x.Cluster]) == 0 {
+			placed = append(placed, x)
+			continue
+		}
+		for _, x.Place.Name = range places[x.Cluster] {
+			placed = append(placed, x)
+		}
+	}
+	return placed
+}
+
+func labelsOf(m *dto.Metric) map[string]string {
+	labels := map[string]string{}
+	for _, l := range m.GetLabel() {
+		labels[l.GetName()] = l.GetValue()
+	}
+	return labels
+}
+
 // readMetrics reads the metrics of a file. What cannot be read is as good as missing.
 func readMetrics(file string) map[string]*dto.MetricFamily {
 	text, err := input.Read(input.List, file)
@@ -61,11 +88,7 @@ func readMetrics(file string) map[string]*dto.MetricFamily {
 // gaugeOf returns the value for a place; 0 if there is none.
 func gaugeOf(f *dto.MetricFamily, cluster, place string) float64 {
 	for _, m := range f.GetMetric() {
-		labels := map[string]string{}
-		for _, l := range m.GetLabel() {
-			labels[l.GetName()] = l.GetValue()
-		}
-		if labels["cluster"] == cluster && labels["place"] == place {
+		if labels := labelsOf(m); labels["cluster"] == cluster && labels["place"] == place {
 			return m.GetGauge().GetValue()
 		}
 	}

@@ -11,14 +11,7 @@ import (
 // exporter, which never sees half of it. r is nil if there is no report: then only the time
 // and the failure are written, so that nobody takes old values for new ones.
 func WriteMetrics(file, cluster string, r *check.Report, now time.Time) error {
-	m := checkMetrics{gauges: newGauges("check"), cluster: cluster}
-	m.add("timestamp_seconds", "When the cluster was checked last, as Unix time.", float64(now.Unix()))
-	known := r != nil && r.Cluster.Known
-	m.add("success", "Whether the state of the cluster could be read.", oneIf(known))
-	if r != nil {
-		m.addReport(r)
-	}
-	return m.write(file)
+	return WriteAllMetrics(file, []Checked{{Cluster: cluster, Report: r}}, now)
 }
 
 // checkMetrics collects the gauges of one report.

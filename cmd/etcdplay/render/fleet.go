@@ -43,7 +43,21 @@ func (p Paint) Waves(f *fleet.Fleet) string {
 			rows = append(rows, []string{p.cyan("pause"), "until etcdplay fleet resume"})
 		}
 	}
-	return title + "\n\n" + strings.Join(alignRows(rows), "\n") + "\n\n"
+	text := title + "\n\n" + strings.Join(alignRows(rows), "\n") + "\n\n"
+	var between []string
+	if f.Between > 0 {
+		between = append(between, "waits "+Span(f.Between))
+	}
+	if f.Recheck {
+		between = append(between, "checks the clusters that are done")
+	}
+	if len(between) > 0 && len(waves) > 1 && !f.Dry {
+		text += "Between waves it " + strings.Join(between, ", and then ") + ".\n\n"
+	}
+	if f.SkipHooks {
+		text += p.yellow("The hooks of the inventory are skipped.") + "\n\n"
+	}
+	return text
 }
 
 func clusterNames(clusters []fleet.Cluster) (names []string) {
@@ -87,6 +101,12 @@ func (p Paint) fleetLines(f *fleet.Fleet, now time.Time, hasAll, hasWaves bool) 
 		}
 	}
 	lines = append(lines, alignRows(bars)...)
+	if gate := DescribeGate(f, now); gate != "" {
+		lines = append(lines, "", "  "+gate)
+	}
+	if f.Why != "" {
+		lines = append(lines, "", "  "+p.yellow(cleanLine(f.Why)))
+	}
 	var rows [][]string
 	for _, c := range f.Clusters {
 		if !hasAll && (c.State == fleet.Waiting || c.State == fleet.Skipped || c.State == fleet.OK && c.Note == "") {
@@ -95,6 +115,9 @@ func (p Paint) fleetLines(f *fleet.Fleet, now time.Time, hasAll, hasWaves bool) 
 		note := cleanLine(c.Note)
 		if c.State == fleet.Failed {
 			note = fmt.Sprint("exit code ", c.Exit)
+		}
+		if c.IsUnwell {
+			note = "not well after its run"
 		}
 		if c.State != fleet.Running {
 			note = strings.TrimSpace(p.faint(c.Run) + "  " + note)
@@ -105,6 +128,19 @@ func (p Paint) fleetLines(f *fleet.Fleet, now time.Time, hasAll, hasWaves bool) 
 		lines = append(append(lines, ""), alignRows(rows)...)
 	}
 	return lines
+}
+
+// DescribeGate returns what a fleet run does between two waves; "" if it is not there.
+func DescribeGate(f *fleet.Fleet, now time.Time) string {
+	switch g := f.NextGate(); {
+	case g == nil || f.IsUnattended:
+		return ""
+	case now.Before(g.Until):
+		return fmt.Sprintf("before wave %d: waiting until %s", g.Wave, g.Until.UTC().Format("2006-01-02 15:04:05Z"))
+	case len(g.Serving) > 0:
+		return fmt.Sprintf("before wave %d: checking %s again", g.Wave, count(len(g.Serving), "cluster"))
+	}
+	return ""
 }
 
 // ClusterTime returns how long the work on a cluster has taken; "" if that is not known.

@@ -24,6 +24,7 @@ type Record struct {
 	Timestamp time.Time `json:"@timestamp"`
 	Type      string    `json:"type"`
 
+	Cluster  string `json:"cluster,omitempty"` // only if a command concerns several
 	Run      string `json:"run,omitempty"`
 	Phase    string `json:"phase,omitempty"`
 	Place    string `json:"place,omitempty"`

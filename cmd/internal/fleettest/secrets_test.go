@@ -2,6 +2,7 @@ package fleettest
 
 import (
 	"bytes"
+	"cmp"
 	"compress/flate"
 	"crypto/x509"
 	"encoding/base64"
@@ -24,8 +25,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
-func dial(t *testing.T, server *temporal) client.Client {
-	c, err := client.Dial(client.Options{HostPort: server.address(), Logger: sdklog.NewStructuredLogger(slog.New(slog.DiscardHandler))})
+func dial(t *testing.T, server *temporal, namespace ...string) client.Client {
+	c, err := client.Dial(client.Options{HostPort: server.address(), Namespace: cmp.Or(namespace...), Logger: sdklog.NewStructuredLogger(slog.New(slog.DiscardHandler))})
 	must(t, err)
 	t.Cleanup(c.Close)
 	return c

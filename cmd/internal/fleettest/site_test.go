@@ -63,6 +63,11 @@ func (s *site) writeFile(name, text string) {
 	must(s, os.WriteFile(name, []byte(text), 0o600))
 }
 
+func (s *site) appendFile(name, text string) {
+	s.Helper()
+	s.writeFile(name, readText(filepath.Join(s.dir, name))+text)
+}
+
 func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 
+	"go.temporal.io/sdk/client"
+
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/runs"
@@ -75,7 +77,7 @@ func TestWorkers(t *testing.T) {
 	server := startTemporal(t)
 	for name, test := range map[string]func(*testing.T, *temporal){
 		"waves": testWaves, "queued clusters": testQueued, "stop and abort": testStop, "unknown effect": testUnknownEffect,
-		"schedule": testSchedule, "secrets": testSecrets,
+		"schedule": testSchedule, "secrets": testSecrets, "gate": testGate, "approved": testApproved,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -93,7 +95,19 @@ func testWaves(t *testing.T, server *temporal) {
 	s.writeFile("site.hcl", `playbook "site" { language = 1 }
 task "playbook" "work" { source = "work.hcl" }
 output "done" { value = templatefile("texts/done.tmpl", { name = cluster.name }) }`)
-	id := s.begin(0, "No worker takes work", "./site.hcl", "--waves", "2,1,2", "--pause")
+	s.writeFile("hook.hcl", fmt.Sprintf(`playbook "hook" { language = 1 }
+task "exec" "note" {
+  on    = localhost
+  shell = "echo ${shellquote(cluster.name)} >>%s/hooks.log"
+}`, s.out))
+	s.appendFile("inventory.hcl", `playbooks { defrag = "site.hcl" }
+hook "run" "note" {
+  before {
+    task "playbook" "note" { source = "hook.hcl" }
+  }
+}
+`)
+	id := s.begin(0, "No worker takes work", "defrag", "--waves", "2,1,2", "--pause")
 	s.run(0, "7 waiting", "fleet", "status", id)
 	a := s.startWorker("a", nil)
 	s.run(runs.ExitPaused, "1 ok, 6 waiting", "fleet", "status", id, "--watch")
@@ -113,6 +127,9 @@ output "done" { value = templatefile("texts/done.tmpl", { name = cluster.name })
 	s.wantLogs(once, once, once, once+" second", once, once, once)
 	if got := s.readClusters(id)[3]; got.Run != failed.Run || got.Worker != "b" {
 		t.Errorf("got %+v, want run %s on b", got, failed.Run)
+	}
+	if got := slices.Compact(slices.Sorted(strings.FieldsSeq(readText(s.out + "/hooks.log")))); len(got) != 7 {
+		t.Errorf("the hook has run on %v, want all clusters", got)
 	}
 	await(t, "the list", func() bool { return strings.Contains(s.run(0, id, "fleet", "list"), "7 ok") })
 
@@ -195,13 +212,34 @@ func testSchedule(t *testing.T, server *temporal) {
 	out := s.run(0, `\*-01-01 02:30:00 UTC and Sun `, append(slices.Clone(command), "30 2 1 1 7")...)
 	s.run(0, "Schedule", append(slices.Clone(command), "* * * * *")...)
 
-	// One that has failed does not hold up the next.
 	_, name, _ := strings.Cut(out, "Schedule ")
 	schedule := dial(t, server).ScheduleClient().GetHandle(t.Context(), strings.Fields(name)[0])
 	if about, err := schedule.Describe(t.Context()); err != nil || about.Info.NextActionTimes[1].Sub(about.Info.NextActionTimes[0]).Minutes() != 1 {
 		t.Fatalf("got the schedule %+v, %v; want one for every minute", about, err)
 	}
-	for i := 1; i <= 2; i++ {
+
+	// A time has come while the schedule was still on the queue of an earlier release, which has no workers.
+	must(t, schedule.Update(t.Context(), client.ScheduleUpdateOptions{DoUpdate: func(in client.ScheduleUpdateInput) (*client.ScheduleUpdate, error) {
+		in.Description.Schedule.Action.(*client.ScheduleWorkflowAction).TaskQueue = "earlier"
+		return &client.ScheduleUpdate{Schedule: &in.Description.Schedule}, nil
+	}}))
+	await(t, "a workflow without a worker", func() bool {
+		triggerSchedule(t, schedule)
+		about, err := schedule.Describe(t.Context())
+		must(t, err)
+		return slices.ContainsFunc(about.Info.RunningWorkflows, func(w client.ScheduleWorkflowExecution) bool {
+			started, err := dial(t, server).DescribeWorkflowExecution(t.Context(), w.WorkflowID, "")
+			return err == nil && started.WorkflowExecutionInfo.TaskQueue == "earlier"
+		})
+	})
+	await(t, "a warning", func() bool {
+		return strings.Contains(strings.Join(strings.Fields(s.run(0, "", "fleet", "list")), " "), "No worker takes work from earlier")
+	})
+	before := strings.Count(s.readLog(1), once)
+	s.run(0, "Schedule", append(slices.Clone(command), "* * * * *")...)
+
+	// That one does not hold up the next, and neither does one that has failed.
+	for i := before + 1; i <= before+2; i++ {
 		await(t, "a scheduled run", func() bool {
 			triggerSchedule(t, schedule)
 			return strings.Count(s.readLog(1), once) >= i

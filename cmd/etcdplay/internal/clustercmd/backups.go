@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -25,6 +24,7 @@ const backupsTimeout = 30 * time.Second
 
 func Backups(ui *console.Console) *cobra.Command {
 	var t site.Target // only inventory and cluster
+	var many manyFlags
 	textfile := ""
 	cmd := &cobra.Command{
 		Use:   "backups",
@@ -32,32 +32,58 @@ func Backups(ui *console.Console) *cobra.Command {
 		Long: `Lists the backups in the places that the inventory names, newest first. Nothing is
 changed. A backup is tried if an etcd has run with its data before it was stored.
 
-Exit code: 0, or 7 if a place does not answer. The backups in the others are listed.`,
+Of several clusters it prints one table with the newest good backup of each, worst
+first; --verbose also lists all backups.
+
+Exit code: 0, or 7 if a place does not answer. The backups in the others are listed.
+So are those of the other clusters if the file of one is wrong, which ends with 2.`,
 		Example: `  etcdplay backups
   etcdplay backups --textfile /var/lib/node_exporter/textfile/etcd-backups.prom`,
 		Args: console.Takes(0, 0, ""),
-		RunE: func(*cobra.Command, []string) error { return listBackups(ui, t, textfile) },
+		RunE: func(*cobra.Command, []string) error { return listBackups(ui, t, many, textfile) },
 	}
 	flags := cmd.Flags()
 	flags.StringVarP(&t.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl in this folder)")
 	flags.StringVar(&t.Cluster, "cluster", "", "only the cluster of this `NAME`")
+	many.addTo(cmd)
 	flags.StringVar(&textfile, "textfile", "", "also write metrics to `FILE`.prom, for the textfile collector of Prometheus' node exporter")
 	return cmd
 }
 
 // listBackups prints the backups. If it fails before it has read any place, an older file of metrics
 // stays: the age of its newest backup goes on growing.
-func listBackups(ui *console.Console, t site.Target, textfile string) error {
+func listBackups(ui *console.Console, t site.Target, f manyFlags, textfile string) error {
 	if err := checkTextfile(textfile); err != nil {
 		return err
 	}
-	inv, clusters, err := findBackedUp(ui, t)
+	path, err := ui.Site.ChooseInventory(&t, "")
 	if err != nil {
 		return err
 	}
 	in := ui.CatchSignals()
 	defer in.Stop()
-	places := readBackupPlaces(in.Ctx, ui, inv, clusters)
+	switch whole, err := site.OpenWholeInventory(path); {
+	case err != nil && f.wantsTable():
+		return err
+	case f.wantsTable(), err == nil && t.Cluster == "" && len(whole.ListClusters()) > 1:
+		many, err := f.choose(ui, whole, t.Cluster)
+		if err != nil {
+			return err
+		}
+		return listManyBackups(in.Ctx, many, textfile)
+	}
+	inv, _, err := site.ReadInventory(path, t.Cluster, map[string][]byte{})
+	if err != nil {
+		return err
+	}
+	cluster, err := inv.Choose(t.Cluster)
+	if err != nil {
+		return exit.Usagef("", "%s", exit.Sentence(err))
+	}
+	if len(cluster.Backups) == 0 {
+		return refuseWithoutPlace(path)
+	}
+	places := readBackupPlaces(in.Ctx, ui, inv, cluster, ui.Site.NewScrubber())
 	if in.Ctx.Err() != nil {
 		return runs.ErrInterrupted
 	}
@@ -65,12 +91,12 @@ func listBackups(ui *console.Console, t site.Target, textfile string) error {
 	var failed []error
 	for _, p := range places {
 		all = append(all, p.Backups...)
-		if p.Err != nil && !slices.ContainsFunc(failed, func(err error) bool { return err.Error() == p.Err.Error() }) {
-			failed = append(failed, p.Err) // once, if it is the same for all clusters
+		if p.Err != nil {
+			failed = append(failed, p.Err)
 		}
 	}
 	slices.SortStableFunc(all, func(x, y backup.Backup) int { return y.Taken.Compare(x.Taken) })
-	next := "No good backup was found. To make one: " + selectionOf(ui, inv, clusters[0].Name).Command("run", "backup")
+	next := "No good backup was found. To make one: " + selectionOf(ui, inv, cluster.Name).Command("run", "backup")
 	if newest := backup.NewestGood(slices.DeleteFunc(slices.Clone(all), func(b backup.Backup) bool { return b.SmallerThan != nil }), time.Now()); newest != nil {
 		name := "latest"
 		if newest.Trial == nil { // a restore takes it only by its name
@@ -91,46 +117,18 @@ func listBackups(ui *console.Console, t site.Target, textfile string) error {
 	return errors.Join(failed...)
 }
 
-// findBackedUp returns the inventory and its clusters, or the one that is asked for. All have the same
-// places for backups, and there is at least one of each.
-func findBackedUp(ui *console.Console, t site.Target) (*inventory.Inventory, []engine.Cluster, error) {
-	path, err := ui.Site.ChooseInventory(&t, "")
-	if err != nil {
-		return nil, nil, err
-	}
-	inv, _, err := site.ReadInventory(path, t.Cluster, map[string][]byte{})
-	if err != nil {
-		return nil, nil, err
-	}
-	clusters := inv.Clusters
-	if t.Cluster != "" || len(clusters) == 0 {
-		c, err := inv.Choose(t.Cluster)
-		if err != nil {
-			return nil, nil, exit.Usagef("", "%s", exit.Sentence(err))
-		}
-		clusters = []engine.Cluster{c}
-	}
-	if len(clusters[0].Backups) == 0 {
-		return nil, nil, exit.Usagef("Add one, for example:\n\n  backup \"offsite\" {\n    directory = \"/srv/etcd-backups\"\n  }\n\netcdplay explain backup lists its arguments.",
-			"The inventory %s has no backup block.", path)
-	}
-	return inv, clusters, nil
+// refuseWithoutPlace returns the error for an inventory in which no chosen cluster has a place for backups.
+func refuseWithoutPlace(path string) error {
+	return exit.Usagef("Add one, for example:\n\n  backup \"offsite\" {\n    directory = \"/srv/etcd-backups\"\n  }\n\netcdplay explain backup lists its arguments.",
+		"The inventory %s has no backup block.", path)
 }
 
-// readBackupPlaces reads the backups of the clusters in all places at once.
-func readBackupPlaces(ctx context.Context, ui *console.Console, inv *inventory.Inventory, clusters []engine.Cluster) []backup.Contents {
+// readBackupPlaces reads the backups of a cluster in all its places at once.
+func readBackupPlaces(ctx context.Context, ui *console.Console, inv *inventory.Inventory, c engine.Cluster, scrub *runs.Scrubber) []backup.Contents {
 	ctx, cancel := context.WithTimeout(ctx, backupsTimeout)
 	defer cancel()
-	scrub := ui.Site.NewScrubber()
-	pool := ui.Site.NewPool(inv.Hosts(clusters[0]), scrub)
+	pool := ui.Site.NewPool(inv.Hosts(c), scrub)
 	pool.KeysApart = true // a refused host key is the problem of one place
 	defer pool.Close()
-	byCluster := make([][]backup.Contents, len(clusters))
-	var reading sync.WaitGroup
-	for i, c := range clusters {
-		look := runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: inv.Hosts(c)}, runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept})
-		reading.Go(func() { byCluster[i] = backup.ReadPlaces(ctx, look) })
-	}
-	reading.Wait()
-	return slices.Concat(byCluster...)
+	return backup.ReadPlaces(ctx, runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: inv.Hosts(c)}, runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept}))
 }

@@ -34,6 +34,7 @@ type checkFlags struct {
 	textfile    string
 	watch       bool
 	interval    time.Duration
+	many        manyFlags
 }
 
 func Check(ui *console.Console) *cobra.Command {
@@ -48,11 +49,15 @@ One URL is enough; 10.0.0.1:2379 and 10.0.0.1 work too. With an inventory, no UR
 needed, and the hosts are read as well. Without both, etcdctl's variables are used
 (ETCDCTL_ENDPOINTS, ETCDCTL_CACERT and so on).
 
+Of an inventory with several clusters it checks all, or those of --select, and prints
+one table, worst first. It ends with 1 unless all of them are well.
+
 Exit code: 0 if nothing is wrong, 1 if something is, 2 for wrong input, 7 if no member
 answers or the login is refused. With --nagios: 0, 1, 2 and 3, as monitoring expects.`,
 		Example: `  etcdplay check http://10.0.0.1:2379
   etcdplay check https://10.0.0.1:2379 --cacert ca.pem --cert client.pem --key client-key.pem
-  etcdplay check --watch`,
+  etcdplay check --watch
+  etcdplay check --select env=prod --html clusters.html`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(_ *cobra.Command, args []string) error {
 			return endCheck(ui, f, runCheck(ui, f, args))
@@ -61,7 +66,8 @@ answers or the login is refused. With --nagios: 0, 1, 2 and 3, as monitoring exp
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return endCheck(ui, f, console.FlagError(cmd, err)) })
 	flags := cmd.Flags()
 	flags.StringVarP(&f.Target.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl in this folder)")
-	flags.StringVar(&f.Target.Cluster, "cluster", "", "`NAME` of the cluster, if the inventory has several")
+	flags.StringVar(&f.Target.Cluster, "cluster", "", "only the cluster of this `NAME`")
+	f.many.addTo(cmd)
 	flags.StringSliceVar(&f.endpoints, "endpoints", nil, "the same as `URL`s without a flag")
 	f.client.addFlags(flags)
 	flags.BoolVar(&f.hash, "hash", false, "compare the data of all members even if it is large, which reads all of it")
@@ -80,6 +86,12 @@ func runCheck(ui *console.Console, f checkFlags, args []string) error {
 	}
 	in := ui.CatchSignals()
 	defer in.Stop()
+	switch many, err := findManyToCheck(ui, f, args); {
+	case err != nil:
+		return err
+	case many != nil:
+		return checkMany(in.Ctx, many, f)
+	}
 	t, err := findCheckTarget(in.Ctx, ui, f, args)
 	if err != nil {
 		return err
@@ -125,7 +137,7 @@ func checkOnce(ctx context.Context, ui *console.Console, f checkFlags, t *checkT
 	defer cancel()
 	r, err := check.Run(limited, t.look, t.endpoints, check.Options{
 		Hash: f.hash, Hosts: t.hosts, SpareHosts: t.spares, Backups: &t.backups, Naming: t.naming,
-		SkipData: f.watch, Rejoining: t.rejoining, FindWorking: t.findWorking, HasHooks: t.hasHooks, ReadTimers: t.readTimers,
+		SkipData: f.watch, Rejoining: t.rejoining, FindWorking: t.findWorking, HasHooks: t.hasHooks, ReadTimers: t.readTimers, Recent: t.recent,
 	})
 	switch {
 	case ctx.Err() != nil:

@@ -37,7 +37,8 @@ type checkTarget struct {
 	findWorking func(context.Context) *runs.Holder
 	hasHooks    bool
 	readTimers  func(context.Context) []check.TimerFacts
-	label       string // names the cluster in metrics, also if it does not answer
+	recent      *check.RecentRuns // nil unless several checks share them
+	label       string            // names the cluster in metrics, also if it does not answer
 	close       func()
 }
 
@@ -157,7 +158,11 @@ func targetOfInventory(ctx context.Context, ui *console.Console, f checkFlags, p
 	if err != nil {
 		return nil, exit.Usagef("", "%s", exit.Sentence(err))
 	}
-	scrub := ui.Site.NewScrubber()
+	return targetOfCluster(ctx, ui, f, path, inv, c, ui.Site.NewScrubber())
+}
+
+// targetOfCluster returns a cluster of the inventory at path. Its passwords are added to scrub.
+func targetOfCluster(ctx context.Context, ui *console.Console, f checkFlags, path string, inv *inventory.Inventory, c engine.Cluster, scrub *runs.Scrubber) (_ *checkTarget, err error) {
 	if password, err := etcd.Password(c.Auth); err == nil {
 		scrub.Add(password)
 	}
@@ -166,11 +171,13 @@ func targetOfInventory(ctx context.Context, ui *console.Console, f checkFlags, p
 	if inv.NeedsHosts(c.Name) {
 		inv = inv.Complete(c.Name, site.ReadMembers(ctx, pool, inv, c))
 		if c, err = inv.Choose(c.Name); err != nil {
+			pool.Close()
 			return nil, err
 		}
 		pool.SetHosts(inv.Hosts(c))
 	}
 	if err := f.client.replaceLogin(&c); err != nil {
+		pool.Close()
 		return nil, err
 	}
 	early, stop := context.WithCancel(ctx) // a host that does not answer must not delay the end

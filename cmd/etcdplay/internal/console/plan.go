@@ -58,6 +58,29 @@ func (ui *Console) PrintSavedPlan(f *planfile.File) error {
 	return nil
 }
 
+// PrintFleetPlan prints the plan of each cluster, and then the waves.
+func (ui *Console) PrintFleetPlan(p *operation.FleetPlan) error {
+	for _, c := range p.Fleet.Clusters {
+		f, err := p.PlanOf(c.Name)
+		if err == nil {
+			err = ui.PrintSavedPlan(f)
+		}
+		if err != nil {
+			return err
+		}
+		ui.Result("\n")
+	}
+	ui.Result(ui.Screen.Paint.Waves(p.Fleet), render.WaveRecords(p.Fleet)...)
+	ui.PrintFleetHash(p)
+	return nil
+}
+
+// PrintFleetHash prints the short hash of a fleet run's plan.
+func (ui *Console) PrintFleetHash(p *operation.FleetPlan) {
+	short := planfile.ShortHash(p.Hash)
+	ui.Result("Plan of the fleet run "+short+"\n", render.Record{Message: "plan " + short, Type: "fleet_plan", Data: map[string]any{"hash": p.Hash, "fleet": p.Fleet.ID}})
+}
+
 // printHash prints the short hash of a plan, with which people compare it by eye.
 func (ui *Console) printHash(f *planfile.File) {
 	short := planfile.ShortHash(f.Hash)

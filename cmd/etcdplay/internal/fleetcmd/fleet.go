@@ -8,9 +8,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -79,12 +81,17 @@ func (p *fleets) usesTemporal() bool { return p.address() != "" }
 
 // CommandLine returns a command of etcdplay fleet that finds the same fleet runs.
 func (p *fleets) commandLine(words ...string) string {
-	for _, flag := range [][2]string{{"--temporal", p.temporal.Address}, {"--namespace", p.temporal.Namespace}, {"--queue", p.temporal.Queue}} {
+	return advice.Command(slices.Concat([]string{"fleet"}, words, listFlags(p.temporal))...)
+}
+
+// listFlags returns the flags that give these settings.
+func listFlags(t fleet.Temporal) (words []string) {
+	for _, flag := range [][2]string{{"--temporal", t.Address}, {"--namespace", t.Namespace}, {"--queue", t.Queue}} {
 		if flag[1] != "" {
 			words = append(words, flag[:]...)
 		}
 	}
-	return advice.Command(append([]string{"fleet"}, words...)...)
+	return words
 }
 
 func (p *fleets) listFleets() ([]fleet.Summary, error) {
@@ -92,6 +99,13 @@ func (p *fleets) listFleets() ([]fleet.Summary, error) {
 		return fleet.List(p.state)
 	}
 	reply, err := p.askTemporal(fleet.Request{Verb: fleet.VerbList})
+	for _, name := range slices.Sorted(maps.Keys(reply.IdleSchedules)) {
+		if !p.reportedIdle {
+			p.ui.Findings(engine.Diagnostics{{Severity: engine.Warning, Summary: "A schedule does not run", Detail: fmt.Sprintf(
+				"No worker takes work from %s, the queue of schedule %s. Start a worker. After an upgrade, type the command with --cron again.", reply.IdleSchedules[name], name)}}, nil)
+		}
+	}
+	p.reportedIdle = p.reportedIdle || len(reply.IdleSchedules) > 0
 	return reply.List, err
 }
 
@@ -127,6 +141,28 @@ func (p *fleets) findFleet(args []string) (*fleet.Fleet, error) {
 	return p.readFleet(fits[0])
 }
 
+// refuseLast returns an error if the last fleet run was taken for want of an argument, and the verb only fits
+// earlier ones. It does not choose among them, since the operator may not know of them.
+func (p *fleets) refuseLast(args []string, last *fleet.Fleet, verb string, fits func(fleet.State) bool) error {
+	if len(args) > 0 || fits(last.State()) {
+		return nil
+	}
+	list, err := p.listFleets()
+	list = slices.DeleteFunc(list, func(s fleet.Summary) bool { return s.ID == last.ID || !fits(s.State) })
+	if err != nil || len(list) == 0 {
+		return err
+	}
+	const most = 5
+	hint := "Name the one that you mean:"
+	for _, s := range list[:min(len(list), most)] {
+		hint += fmt.Sprintf("\n  %s  # %s: %s", p.commandLine(verb, s.ID), s.Playbook, s.State)
+	}
+	if len(list) > most {
+		hint += "\nMore are listed by " + p.commandLine("list")
+	}
+	return exit.Usagef(hint, "The last fleet run, %s, has the state %s, so there is nothing to %s. Earlier ones have not ended.", last.ID, last.State(), verb)
+}
+
 // encodeRequest returns the program that speaks to Temporal, and a request for it.
 func (p *fleets) encodeRequest(req fleet.Request) (program string, text []byte, err error) {
 	self, err := os.Executable()
@@ -141,7 +177,7 @@ func (p *fleets) encodeRequest(req fleet.Request) (program string, text []byte, 
 			"Temporal needs the program %s, which is neither in %s nor in the search path.", fleet.WorkerProgram, filepath.Dir(self))
 	}
 	// Each release has its own queue: its workers have the same playbooks inside, and the same workflows.
-	req.Protocol = fleet.Protocol
+	req.Protocol = fleet.CurrentProtocol
 	req.Temporal = fleet.Temporal{Address: p.address(), Namespace: p.temporal.Namespace, Queue: cmp.Or(p.temporal.Queue, "etcdplay") + "-" + site.Version()}
 	return program, report.JSON(req), nil
 }

@@ -36,7 +36,7 @@ func (p *fleets) scheduleFleet(flags fleetFlags) error {
 	if err != nil {
 		return exit.Usagef("Write minute, hour, day, month and day of the week, in quotes: --cron '0 4 * * *'", "--cron %q: %v.", flags.cron, err)
 	}
-	f, inputs, err := p.prepareFleet(flags)
+	f, inputs, _, err := p.prepareFleet(flags)
 	if err != nil {
 		return err
 	}
@@ -142,6 +142,12 @@ func scheduledArguments(f *fleet.Fleet, flags fleetFlags) []string {
 	words := []string{
 		"fleet", "run", f.Playbook, "--yes", "--inventory=" + f.Inventory, fmt.Sprint("--canary=", flags.canary), "--waves=" + flags.waves,
 		fmt.Sprint("--parallel=", f.Parallel), fmt.Sprint("--pause=", f.Pause), fmt.Sprint("--keep-going=", f.KeepGoing),
+	}
+	if f.Between > 0 {
+		words = append(words, fmt.Sprint("--between=", f.Between))
+	}
+	if flags.noRecheck {
+		words = append(words, "--no-recheck")
 	}
 	add := func(flag string, values []string) {
 		for _, v := range values {

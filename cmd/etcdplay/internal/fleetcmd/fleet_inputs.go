@@ -29,6 +29,15 @@ type fleetSite struct {
 	inventory *site.WholeInventory
 	machines  inventory.Machines
 	withheld  []string // files of values that are not sent
+
+	// keepsGoing makes a cluster whose files cannot be used one of the broken ones, instead of an error.
+	keepsGoing bool
+	broken     map[string]string // why, by cluster
+	values     map[string]string // see fleet.Cluster.Values, by cluster
+	strictest  string            // a cluster that needs the most approvals
+	required   int               // how many
+	// checkPlan compares a cluster with the saved plan of a new fleet run; nil if there is none.
+	checkPlan func(p *engine.Program, inventoryDigest string, files fleet.Files) error
 }
 
 // openSite reads playbook and inventory, and sets the name and the digest of spec.
@@ -36,7 +45,7 @@ func (p *fleets) openSite(spec *fleet.Spec) (_ *fleetSite, err error) {
 	if p.ui.Site.Env["GOGC"] == "" { // the runs do the work, and need the memory more
 		debug.SetGCPercent(40)
 	}
-	s := &fleetSite{fleets: p, spec: spec, machines: inventory.Machines{}}
+	s := &fleetSite{fleets: p, spec: spec, machines: inventory.Machines{}, broken: map[string]string{}, values: map[string]string{}}
 	if err := s.readPlaybook(); err != nil {
 		return nil, err
 	}
@@ -124,59 +133,87 @@ func (p *fleets) moveSecrets(given []string, secrets map[string]bool) (others []
 const mostReported = 3
 
 // readInputs reads the files of these clusters, and checks all that needs no host. So a mistake in the
-// values of the last cluster is found before the first is changed.
+// values of the last cluster is found before the first is changed. With keepsGoing, only a mistake that
+// leaves no cluster is an error.
 func (s *fleetSite) readInputs(clusters []string) (fleet.Inputs, error) {
-	in := fleet.Inputs{Playbook: s.files, Clusters: map[string]fleet.Files{}}
+	in := fleet.Inputs{Playbook: s.files, Clusters: map[string]fleet.Files{}, Shared: readShared(s.inventory)}
 	var wrong, reported []string
 	code := 0
 	for _, name := range clusters {
-		in.Clusters[name] = fleet.Files{}
-		err := s.readCluster(name, in.Clusters[name])
+		files := fleet.Files{}
+		err := s.readCluster(name, files)
 		if err == nil {
+			in.Clusters[name] = files // those of a broken one may have a secret that was not found
 			continue
 		}
-		wrong = append(wrong, name)
+		wrong, s.broken[name] = append(wrong, name), shortenNote(err.Error())
 		if len(reported) < mostReported && !slices.Contains(reported, err.Error()) {
 			reported, code = append(reported, err.Error()), s.ui.ReportError(err)
 		}
 	}
-	if len(wrong) > 0 {
+	if len(wrong) > 0 && (!s.keepsGoing || len(wrong) == len(clusters)) {
 		s.ui.Notice("fleet_notice", "", "Nothing was done. This concerns "+fleet.ListNames(wrong)+".")
-	} else if len(s.withheld) > 0 {
+		return in, &exit.ShownError{Code: code, Cause: fmt.Errorf("%s: %s", fleet.ListNames(wrong), s.broken[wrong[0]])}
+	}
+	if len(wrong) > 0 {
+		s.ui.Notice("fleet_notice", "", "This counts as a failure of "+fleet.ListNames(wrong)+". The other clusters go on.")
+	}
+	if len(s.withheld) > 0 {
 		s.ui.Notice("fleet_notice", "", "Files with sensitive values are not sent to Temporal. Each worker needs its own "+fleet.ListNames(s.withheld)+".")
 	}
-	return in, exit.With(code)
+	return in, nil
+}
+
+// addDone adds the inventories of the clusters that are done, and that later gates check again.
+func (s *fleetSite) addDone(f *fleet.Fleet, in fleet.Inputs) {
+	for _, c := range f.Clusters {
+		if !c.State.IsFinal() || !f.NeedsFiles(c) {
+			continue
+		}
+		// Without its files, the gate reports that it cannot check the cluster.
+		files := fleet.Files{}
+		if inv, _, err := s.inventory.OpenCluster(c.Name, files); err == nil && s.refuseSecrets(inv, maps.Clone(files)) == nil {
+			in.Clusters[c.Name] = files
+		}
+	}
 }
 
 // readCluster adds the inventory and the values of a cluster to files.
 func (s *fleetSite) readCluster(name string, files fleet.Files) error {
-	inv, _, err := s.inventory.LoadCluster(name, files) // its run prints the warnings
+	inv, cluster, err := s.inventory.OpenCluster(name, files)
 	if err != nil {
 		return err
-	}
-	cluster, err := inv.Choose(name)
-	if err != nil {
-		return engine.Tag(err, runs.ErrInput)
 	}
 	if own, has := inv.Playbooks[s.named]; has && own.Path != s.spec.Playbook {
 		return exit.Usagef("Leave the cluster out with --select, and run that file for it.", "%s has its own file for %s, %s, and a fleet run has one playbook.", own.Range.File, s.named, own.Path)
 	}
-	values := hcl.Values{Files: site.ExpandVarsFiles(s.spec.VarsFiles, name), Env: s.ui.Site.Environ, Vars: s.spec.Vars, Cluster: name}
-	changes, ds := s.checkValues(inv, values)
+	values := hcl.Values{Files: site.ExpandVarsFiles(s.spec.VarsFiles, name), Env: s.ui.Site.Environ, Vars: s.spec.Vars, Cluster: name, Dir: s.spec.Dir}
+	if s.named == "" { // the values of the environment were recorded at the beginning
+		values.Env = keepSecrets(values.Env, *s.spec)
+	}
+	program, ds := s.checkValues(inv, values)
 	if ds = append(ds, s.machines.Add(inv, cluster)...); ds.HasErrors() {
 		maps.Copy(files, s.playbook.Sources())
 		return exit.CheckFindings(ds, files)
 	}
-	if err := s.addHookFiles(inv, files); err != nil {
+	if err := s.refuseSecrets(inv, maps.Clone(files)); err != nil {
 		return err
 	}
-	s.spec.Changes = changes
-	if changes && inv.Approval.Required > 0 && !s.spec.Dry {
-		return exit.Refusef("the inventory demands that people approve each plan that changes a cluster, and a fleet run makes its plans as it goes. Use plan -o, approve and run for such a cluster, and leave it out with --select")
+	hooks, err := s.addHookFiles(inv, files)
+	if err != nil {
+		return err
 	}
-	for _, n := range inv.Notices {
-		if n.URL != "" && s.usesTemporal() {
-			return exit.Usagef("Write url_env or url_file, and give each worker that variable or file.", "The url of notify %q in %s may be a secret, so the inventory is not sent to Temporal.", n.Name, n.Range.File)
+	changes := runs.ChangesCluster(program)
+	s.spec.Changes, s.values[name] = s.spec.Changes || changes, digestValues(program, inv, hooks, changes)
+	if s.strictest == "" || inv.Approval.Required > s.required {
+		s.strictest, s.required = name, inv.Approval.Required
+	}
+	if changes && inv.Approval.Required > 0 && !s.spec.Dry && s.spec.Plan == "" {
+		return refuseWithoutPlan()
+	}
+	if s.checkPlan != nil {
+		if err := s.checkPlan(program, hooks.DigestWith(inv.DigestOf(name)), files); err != nil {
+			return err
 		}
 	}
 	for _, path := range values.Files {
@@ -191,14 +228,32 @@ func (s *fleetSite) readCluster(name string, files fleet.Files) error {
 	return nil
 }
 
-// addHookFiles checks the hooks of an inventory, and adds the files that they need.
-func (s *fleetSite) addHookFiles(inv *inventory.Inventory, files fleet.Files) error {
+// refuseSecrets returns an error if the inventory, whose files are given, would take a secret to Temporal.
+// Skipped hooks count too, since their text is sent.
+func (s *fleetSite) refuseSecrets(inv *inventory.Inventory, files fleet.Files) error {
+	if !s.usesTemporal() {
+		return nil
+	}
+	for _, n := range inv.Notices {
+		if n.URL != "" {
+			return exit.Usagef("Write url_env or url_file, and give each worker that variable or file.", "The url of notify %q in %s may be a secret, so the inventory is not sent to Temporal.", n.Name, n.Range.File)
+		}
+	}
 	hooks, err := s.ui.Site.LoadHooks(inv, nil, files)
-	if where := hooks.FindSecret(); err == nil && where != "" && s.usesTemporal() {
+	if where := hooks.FindSecret(); err == nil && where != "" {
 		return exit.Usagef("Use a sensitive variable without a default, and set "+hcl.EnvPrefix+"NAME on each worker.", "A hook would take a secret to Temporal: %s.", where)
 	}
-	maps.DeleteFunc(files, func(name string, _ []byte) bool { return strings.HasPrefix(name, hcl.Shipped+"/") })
 	return err
+}
+
+// addHookFiles checks the hooks of an inventory, and adds the files that they need. It returns nil if they are skipped.
+func (s *fleetSite) addHookFiles(inv *inventory.Inventory, files fleet.Files) (*hcl.Hooks, error) {
+	if s.spec.SkipHooks {
+		return nil, nil
+	}
+	hooks, err := s.ui.Site.LoadHooks(inv, nil, files)
+	maps.DeleteFunc(files, func(name string, _ []byte) bool { return strings.HasPrefix(name, hcl.Shipped+"/") })
+	return hooks, err
 }
 
 // hasSecret reports whether a file of values has a sensitive one.
@@ -207,10 +262,8 @@ func (s *fleetSite) hasSecret(inv *inventory.Inventory, cluster, path string) bo
 	return slices.ContainsFunc(inputs, func(in engine.Input) bool { return in.Sensitive && strings.HasPrefix(in.Source, path+" line ") })
 }
 
-// checkValues binds the playbook to a cluster, and reports whether it may change that. Sensitive values
-// may be known to workers only.
-func (s *fleetSite) checkValues(inv *inventory.Inventory, values hcl.Values) (changes bool, ds engine.Diagnostics) {
+// checkValues binds the playbook to a cluster. Sensitive values may be known to workers only.
+func (s *fleetSite) checkValues(inv *inventory.Inventory, values hcl.Values) (*engine.Program, engine.Diagnostics) {
 	values.SecretsLater = s.usesTemporal()
-	program, ds := s.playbook.Bind(inv, values, engine.Identity{ID: s.spec.ID, StartedAt: s.spec.Created, User: s.spec.User})
-	return program != nil && runs.ChangesCluster(program), ds
+	return s.playbook.Bind(inv, values, engine.Identity{ID: s.spec.ID, StartedAt: s.spec.Created, User: s.spec.User})
 }

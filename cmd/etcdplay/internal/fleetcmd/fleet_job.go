@@ -1,6 +1,7 @@
 package fleetcmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -36,7 +37,16 @@ func (p *fleets) jobCommand() *cobra.Command {
 				return err
 			}
 			p.job = &operation.Job{Link: link}
+			if len(link.Recheck) > 0 {
+				link.FinishRecheck(p.recheckClusters())
+				return nil
+			}
 			o, mayRetry := p.doJob()
+			if o.State == fleet.OK && link.Spec.Recheck && !link.Spec.Dry && link.Notice == nil {
+				if r, err := runs.OpenRun(p.state, cmp.Or(link.Run, link.Identity.ID)); err == nil {
+					o.Serving = fleet.CountServing(r)
+				}
+			}
 			link.Finish(o, mayRetry)
 			return exit.With(o.Exit)
 		},
@@ -46,6 +56,9 @@ func (p *fleets) jobCommand() *cobra.Command {
 // doJob begins, continues or closes the run of the job.
 func (p *fleets) doJob() (o fleet.Outcome, mayRetry bool) {
 	j := p.job
+	if j.Notice != nil {
+		return p.judgeJob(p.sendNoticeOfJob())
+	}
 	if j.Release != site.Version() { // its playbooks may not be those of the canary
 		return p.judgeJob(&exit.RefusedError{Text: fmt.Sprintf("etcdplay %s was replaced by %s on this machine while the worker or fleet run was running; start that again", j.Release, site.Version())})
 	}
@@ -53,10 +66,17 @@ func (p *fleets) doJob() (o fleet.Outcome, mayRetry bool) {
 		return p.judgeJob(err)
 	}
 	req := operation.Request{Job: j, Yes: true, Confirm: j.Spec.Confirm}
-	if j.Run == "" {
-		req.Playbook, req.Dry = j.Spec.Playbook, j.Spec.Dry
-		req.Target = site.Target{Inventory: j.Spec.Inventory, Cluster: j.Cluster, Vars: j.Spec.Vars, VarsFiles: j.Spec.VarsFiles}
+	if j.Run == "" && j.Saved != nil { // the plan has playbook, inventory and values
 		return p.judgeJob(p.ui.Play(req))
+	}
+	if j.Run == "" {
+		req.Playbook, req.Dry, req.SkipHooks = j.Spec.Playbook, j.Spec.Dry, j.Spec.SkipHooks
+		req.Target = site.Target{Inventory: j.Spec.Inventory, Cluster: j.Cluster, Vars: j.Spec.Vars, VarsFiles: j.Spec.VarsFiles}
+		var out console.PlanOutput
+		if j.Spec.SavesPlans {
+			out.File = fleet.PlanPath(p.state, j.Spec.ID, j.Cluster)
+		}
+		return p.judgeJob(p.ui.PlayTo(req, out))
 	}
 	r, err := runs.OpenRun(p.state, j.Run)
 	req.Past, req.Abort, req.AcceptChanges, req.AcceptDrift = r, j.Abort, j.Accepts.Changes, j.Accepts.Drift
@@ -77,19 +97,24 @@ func (p *fleets) doJob() (o fleet.Outcome, mayRetry bool) {
 
 // takeSecrets leaves only sensitive values in the environment: all others are the same on every worker.
 func (p *fleets) takeSecrets() error {
-	p.ui.Site.Environ = slices.DeleteFunc(slices.Clone(p.ui.Site.Environ), func(e string) bool {
-		variable, value, _ := strings.Cut(e, "=")
-		name, isValue := strings.CutPrefix(variable, hcl.EnvPrefix)
-		_, isSecret := p.job.Spec.Secrets[name]
-		if isValue && isSecret {
-			p.job.Scrub.Add(value)
-		}
-		return isValue && !isSecret
-	})
+	p.ui.Site.Environ = keepSecrets(p.ui.Site.Environ, p.job.Spec)
+	for name := range p.job.Spec.Secrets {
+		p.job.Scrub.Add(p.ui.Site.Env[hcl.EnvPrefix+name])
+	}
 	if name := p.findMissingSecret(p.job.Spec); name != "" {
 		return engine.Tag(fmt.Errorf("the worker has no value for the sensitive var.%s; start it with %s%[1]s", name, hcl.EnvPrefix), runs.ErrInput)
 	}
 	return nil
+}
+
+// keepSecrets returns an environment without the values of variables that are not sensitive.
+func keepSecrets(environ []string, spec fleet.Spec) []string {
+	return slices.DeleteFunc(slices.Clone(environ), func(e string) bool {
+		variable, _, _ := strings.Cut(e, "=")
+		name, isValue := strings.CutPrefix(variable, hcl.EnvPrefix)
+		_, isSecret := spec.Secrets[name]
+		return isValue && !isSecret
+	})
 }
 
 // findMissingSecret returns a sensitive variable that the environment has to have, and has not; else "".
@@ -111,8 +136,7 @@ func (p *fleets) judgeJob(err error) (o fleet.Outcome, mayRetry bool) {
 	if d := exit.FindRefusal(err); d != nil {
 		o.Note = strings.TrimPrefix(d.Task+": "+d.Detail, ": ")
 	}
-	o.Note = fmt.Sprintf("%.1000s", strings.Join(strings.Fields(p.job.Scrub.String(o.Note)), " "))
-	o.Note = p.ui.Selection().Complete(o.Note)
+	o.Note = p.ui.Selection().Complete(shortenNote(p.job.Scrub.String(o.Note)))
 	switch o.Exit {
 	case runs.ExitInterrupted:
 		o.State, mayRetry = fleet.Interrupted, true
@@ -120,4 +144,9 @@ func (p *fleets) judgeJob(err error) (o fleet.Outcome, mayRetry bool) {
 		mayRetry = !errors.Is(err, operation.ErrMayRepeat) && !errors.Is(err, conn.ErrRefused) // a login, or a host key
 	}
 	return o, mayRetry
+}
+
+// shortenNote returns a text as one line of limited length.
+func shortenNote(text string) string {
+	return fmt.Sprintf("%.1000s", strings.Join(strings.Fields(text), " "))
 }

@@ -1,6 +1,7 @@
 package fleetcmd
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl"
@@ -27,7 +29,7 @@ type decisionFlags struct {
 func (d *decisionFlags) addTo(cmd *cobra.Command, p *fleets) *cobra.Command {
 	cmd.RunE = func(_ *cobra.Command, args []string) error { return p.continueFleet(args, *d) }
 	cmd.Flags().StringArrayVar(&d.vars, "var", nil, "set a sensitive variable again, `NAME=VALUE`; may be repeated")
-	cmd.Flags().BoolVar(&d.Accepts.Changes, "accept-changes", false, "go on although the playbook or a template has changed")
+	cmd.Flags().BoolVar(&d.Accepts.Changes, "accept-changes", false, "go on although the playbook, a template or values have changed")
 	cmd.Flags().BoolVarP(&d.yes, "yes", "y", false, "do not ask")
 	addWaitFlag(cmd, &d.wait)
 	return cmd
@@ -40,7 +42,8 @@ func (p *fleets) resumeCommand() *cobra.Command {
 		Short: "go on after a pause, a failure or an interruption",
 		Long: `Goes on with a fleet run; without FLEET, with the last one. Runs that have failed
 or were interrupted continue from their own journals. Clusters that are done are
-not touched. Inventory and values are read again, so they may be corrected.
+not touched. Inventory and values are read again, so they may be corrected; other
+values than those of the canary need --accept-changes.
 It asks first; without a terminal it does not ask.`,
 		Args: console.Takes(0, 1, "one fleet run"),
 	}
@@ -71,6 +74,9 @@ func (p *fleets) stopCommand() *cobra.Command {
 		Args:  console.Takes(0, 1, "one fleet run"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			f, err := p.findFleet(args)
+			if err == nil {
+				err = p.refuseLast(args, f, "stop", func(s fleet.State) bool { return s == fleet.Running })
+			}
 			switch {
 			case err != nil:
 			case f.State() != fleet.Running:
@@ -92,9 +98,14 @@ func (p *fleets) stopCommand() *cobra.Command {
 // continueFleet resumes or aborts a fleet run.
 func (p *fleets) continueFleet(args []string, flags decisionFlags) error {
 	f, err := p.findFleet(args)
+	if err == nil {
+		err = p.refuseLast(args, f, "resume", func(s fleet.State) bool { return !s.IsFinal() && s != fleet.State(runs.RunUnreadable) })
+	}
 	switch {
 	case err != nil:
 		return err
+	case f.Plan != "" && len(flags.Anew) > 0:
+		return exit.Refusef("the fleet run carries out a saved plan, and the plan of a cluster is carried out once. Go on with --abort in place of --anew, and make a new plan for that cluster")
 	case f.State().IsFinal():
 		p.ui.Notice("fleet_notice", "", fmt.Sprintf("Fleet run %s has ended: %s. There is nothing to do.", f.ID, fleet.Tally(f.Clusters)))
 		return nil
@@ -116,7 +127,7 @@ func (p *fleets) continueFleet(args []string, flags decisionFlags) error {
 	}
 	after := f.Clone()
 	after.Apply(fleet.Event{Decision: &d})
-	inputs, err := p.readAgain(after, flags.vars)
+	inputs, err := p.readAgain(after, &d, flags.vars)
 	if err != nil {
 		return err
 	}
@@ -126,6 +137,9 @@ func (p *fleets) continueFleet(args []string, flags decisionFlags) error {
 	d.Digest = after.Digest
 	if d.Digest != f.Digest && !d.Accepts.Changes {
 		return exit.Refusef("the playbook or a template has changed since the fleet run was begun, and no canary has tried that. Begin a new fleet run, or go on with --accept-changes")
+	}
+	if err := refuseOtherValues(f, d); err != nil {
+		return err
 	}
 	if p.ui.CanAsk() && !flags.yes {
 		p.ui.Screen.Tell(p.ui.Screen.Warn.Fleet(f, time.Now(), nil))
@@ -150,39 +164,74 @@ func describeDecision(after *fleet.Fleet) string {
 	return "Close the fleet run?"
 }
 
-// readAgain reads the files of the unfinished clusters, and sets the digest of f. It returns nil if
-// Temporal has them, and this machine has not.
-func (p *fleets) readAgain(f *fleet.Fleet, vars []string) (*fleet.Inputs, error) {
+// readAgain reads the files that the rest of a fleet run needs. It sets the digest of f, and in d what it has
+// found about the clusters. It returns nil if Temporal has the files, and this machine has not.
+func (p *fleets) readAgain(f *fleet.Fleet, d *fleet.Decision, vars []string) (*fleet.Inputs, error) {
+	if err := p.takeSecretsAgain(f, vars); err != nil {
+		return nil, err
+	}
+	main := locate(f.Dir, f.Inventory)
+	_, noFolder := os.Stat(f.Dir)
+	_, noFile := os.Stat(main)
+	switch missing := cmp.Or(noFolder, noFile); {
+	case f.State().IsFinal() && p.usesTemporal():
+		return nil, nil
+	case f.State().IsFinal(): // only the notice needs a file
+		in := &fleet.Inputs{}
+		if whole, err := site.OpenWholeInventory(main); err == nil {
+			in.Shared = readShared(whole)
+		}
+		return in, nil
+	case missing != nil && p.usesTemporal():
+		p.ui.Notice("fleet_notice", "", "This machine does not have the files of the fleet run, so it goes on with those that were sent.")
+		return nil, nil
+	case missing != nil:
+		return nil, engine.Tag(fmt.Errorf("the fleet run was begun in %s, and needs its files there: %w", f.Dir, missing), runs.ErrInput)
+	}
+	var in fleet.Inputs
+	err := inFolder(f.Dir, func() error {
+		files, err := p.openSite(&f.Spec)
+		if err != nil {
+			return err
+		}
+		files.keepsGoing = f.KeepGoing
+		if in, err = files.readInputs(f.ListUnfinished()); err != nil {
+			return err
+		}
+		files.addDone(f, in)
+		d.Values, d.Broken = files.values, files.broken
+		return nil
+	})
+	if err == nil && !p.usesTemporal() { // else the workflow keeps it
+		in.Saved, err = p.readKeptPlan(f)
+	}
+	return &in, err
+}
+
+// takeSecretsAgain takes the sensitive values of a fleet run, which were not recorded. vars may have no others.
+func (p *fleets) takeSecretsAgain(f *fleet.Fleet, vars []string) error {
 	others, err := p.moveSecrets(vars, f.Secrets)
 	switch name := p.findMissingSecret(f.Spec); {
 	case err != nil:
-		return nil, err
+		return err
 	case len(others) > 0:
-		return nil, exit.Usagef("For other values, begin a new fleet run.", "--var %s: only sensitive variables are given again.", others[0])
-	case f.State().IsFinal():
-		return &fleet.Inputs{}, nil
-	case name != "" && !p.usesTemporal():
-		return nil, exit.Usagef("", "var.%s is sensitive, so it was not recorded. Give it again with --var %[1]s=... or as %s%[1]s.", name, hcl.EnvPrefix)
+		return exit.Usagef("For other values, begin a new fleet run.", "--var %s: only sensitive variables are given again.", others[0])
+	case name != "" && !p.usesTemporal() && !f.State().IsFinal():
+		return exit.Usagef("", "var.%s is sensitive, so it was not recorded. Give it again with --var %[1]s=... or as %s%[1]s.", name, hcl.EnvPrefix)
 	}
+	return nil
+}
+
+// inFolder calls do with dir as the working folder. It then returns to the present one, at which the paths in
+// Temporal's configuration may begin.
+func inFolder(dir string, do func() error) error {
 	here, err := filepath.Abs(".")
 	if err != nil {
-		return nil, err
+		return err
 	}
-	defer func() { _ = os.Chdir(here) }() // the paths in Temporal's configuration may begin there
-	if err = os.Chdir(f.Dir); err == nil {
-		_, err = os.Stat(f.Inventory)
+	if err := os.Chdir(dir); err != nil {
+		return engine.Tag(fmt.Errorf("the files of the fleet run are neither in this folder nor where it was planned: %w", err), runs.ErrInput)
 	}
-	if err != nil && p.usesTemporal() {
-		p.ui.Notice("fleet_notice", "", "This machine does not have the files of the fleet run, so it goes on with those that were sent.")
-		return nil, nil
-	}
-	if err != nil {
-		return nil, engine.Tag(fmt.Errorf("the fleet run was begun in %s, and needs its files there: %w", f.Dir, err), runs.ErrInput)
-	}
-	files, err := p.openSite(&f.Spec)
-	if err != nil {
-		return nil, err
-	}
-	inputs, err := files.readInputs(f.ListUnfinished())
-	return &inputs, err
+	defer func() { _ = os.Chdir(here) }() // if it is gone, no path begins there
+	return do()
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine/advice"
@@ -28,37 +29,54 @@ type fleetFlags struct {
 	canary        int
 	waves         string
 	cron, unitDir string
+	out           string
 	yes, wait     bool
+	noRecheck     bool
 }
 
 func (p *fleets) runCommand() *cobra.Command {
 	var f fleetFlags
 	cmd := &cobra.Command{
-		Use:   "run PLAYBOOK",
+		Use:   "run PLAYBOOK|PLAN",
 		Short: "run a playbook on the clusters of the inventory",
 		Long: `Checks the playbook and its values for all chosen clusters, shows the waves, asks,
 and runs it. Each cluster has a run of its own, which is planned when its turn
 comes. Ordinary questions of the playbook are answered with yes.
 
 After a failure, the runs that have begun are finished, and no other is begun.
-etcdplay fleet resume goes on.`,
+etcdplay fleet resume goes on. Before each wave, the clusters that are done are
+checked again, if the playbook may change them.
+
+With --out, it only saves the plans of all clusters in one file, for etcdplay
+approve. Given such a file, it does on each cluster what is in it, or nothing.`,
 		Example: `  etcdplay fleet run upgrade --var to=3.7 --select 'test-*,pg-*' --pause
   etcdplay fleet run configure --vars-file 'vars/{cluster}.hcl' --dry-run
+  etcdplay fleet run defrag --select env=prod --between 10m -o fleet.json
   etcdplay fleet run backup --canary 0 --keep-going --cron '0 4 * * *'`,
 		Args:              console.Takes(1, 1, "one playbook"),
 		ValidArgsFunction: console.CompletePlaybooks,
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			f.spec.Playbook = args[0]
+			switch saved, err := operation.ReadFleetPlan(args[0]); {
+			case err != nil:
+				return err
+			case saved != nil:
+				return p.runSaved(cmd, saved, f)
+			}
 			return p.runFleet(f)
 		},
 	}
 	p.ui.AddValueFlags(cmd, &f.Target)
 	flags := cmd.Flags()
-	flags.StringSliceVar(&f.patterns, "select", nil, "`PATTERNS` of clusters in their order, such as 'pg-*,!pg-7' (default: all)")
+	flags.StringSliceVar(&f.patterns, "select", nil, "`PATTERNS` of clusters or labels in their order, such as 'env=test,pg-*,!pg-7' (default: all)")
 	flags.IntVar(&f.canary, "canary", 1, "`NUMBER` of clusters before the first wave")
 	flags.StringVar(&f.waves, "waves", "10%", "`SIZES` of the waves: a number of clusters, a share of all, or several such as 5,25%")
 	flags.IntVar(&f.spec.Parallel, "parallel", defaultParallel, "`NUMBER` of clusters of a wave that are worked on at once")
 	flags.BoolVar(&f.spec.Pause, "pause", false, "wait for fleet resume after the canary")
+	flags.DurationVar(&f.spec.Between, "between", 0, "`TIME` to wait after the canary and between two waves, such as 10m")
+	flags.BoolVar(&f.noRecheck, "no-recheck", false, "do not check the clusters that are done again before each wave")
+	flags.BoolVar(&f.spec.SkipHooks, "skip-hooks", false, "in an emergency: run no hooks of the inventory; the journals record that")
+	flags.StringVarP(&f.out, "out", "o", "", "only plan it for each cluster, and save that in `FILE`, to be approved and run later")
 	flags.BoolVar(&f.spec.KeepGoing, "keep-going", false, "go on after failures outside the canary; only for playbooks such as backup that change no cluster")
 	flags.BoolVar(&f.spec.Dry, "dry-run", false, "plan it for each cluster from this machine, without changing anything")
 	flags.StringArrayVar(&f.spec.Confirm, "confirm", nil, "`TEXT` to type for a question, if only one cluster is chosen; may be repeated")
@@ -79,8 +97,10 @@ func (f *fleetFlags) check() error {
 		return exit.Usagef("", "--canary must be at least 0, and --parallel at least 1.")
 	case f.spec.Pause && f.canary == 0:
 		return exit.Usagef("", "--pause waits after the canary, so it cannot be used with --canary 0.")
-	case f.cron != "" && (f.spec.Dry || f.wait || len(f.spec.Confirm) > 0):
-		return exit.Usagef("", "--cron cannot be used with --dry-run, --wait or --confirm.")
+	case f.spec.Between < 0:
+		return exit.Usagef("", "--between must not be negative.")
+	case f.cron != "" && (f.spec.Dry || f.out != "" || f.wait || f.spec.SkipHooks || len(f.spec.Confirm) > 0):
+		return exit.Usagef("", "--cron cannot be used with --dry-run, --out, --wait, --skip-hooks or --confirm.")
 	case f.cron == "" && f.unitDir != "":
 		return exit.Usagef("", "--unit-dir needs --cron.")
 	}
@@ -100,14 +120,23 @@ func (p *fleets) runFleet(flags fleetFlags) (err error) {
 	if flags.cron != "" {
 		return p.scheduleFleet(flags)
 	}
-	if flags.spec.Dry {
-		p.temporal, flags.yes, flags.spec.Pause = fleet.Temporal{}, true, false
+	if flags.spec.Dry = flags.spec.Dry || flags.out != ""; flags.spec.Dry {
+		p.temporal, flags.yes = fleet.Temporal{}, true
 		delete(p.ui.Site.Env, "ETCDPLAY_TEMPORAL")
 	}
-	f, inputs, err := p.prepareFleet(flags)
-	if err != nil {
+	f, inputs, strictest, err := p.prepareFleet(flags)
+	switch {
+	case err != nil:
 		return p.reportNotBegun(flags, err)
+	case flags.out != "":
+		return p.savePlans(f, inputs, strictest, flags.out)
 	}
+	return p.startFleet(f, inputs, flags, nil)
+}
+
+// startFleet shows a new fleet run, asks, and runs it or hands it to the workers. saved may be nil.
+func (p *fleets) startFleet(f *fleet.Fleet, inputs fleet.Inputs, flags fleetFlags, saved *operation.FleetPlan) error {
+	f.Pause = f.Pause && !f.Dry
 	if !flags.yes && !p.ui.CanAsk() {
 		return console.NoTerminal("--yes runs without asking; --dry-run shows what it would do on each cluster.")
 	}
@@ -122,44 +151,87 @@ func (p *fleets) runFleet(flags fleetFlags) (err error) {
 	if err != nil {
 		return p.reportNotBegun(flags, err)
 	}
+	if saved != nil { // for fleet resume
+		if err := writeFleetPlan(p.locateKeptPlan(f.ID), saved); err != nil {
+			local.Close()
+			return err
+		}
+	}
 	return p.runWaves(local, inputs)
 }
 
-// prepareFleet reads and checks all that a new fleet run needs. It contacts no host.
-func (p *fleets) prepareFleet(flags fleetFlags) (f *fleet.Fleet, in fleet.Inputs, err error) {
+// prepareFleet reads and checks all that a new fleet run needs. It contacts no host. It also returns a
+// cluster that needs the most approvals.
+func (p *fleets) prepareFleet(flags fleetFlags) (f *fleet.Fleet, in fleet.Inputs, strictest string, err error) {
 	id, err := p.ui.Site.NewIdentity()
 	if err != nil {
-		return nil, in, err
+		return nil, in, "", err
 	}
 	f = &fleet.Fleet{Spec: flags.spec}
-	f.ID, f.Created, f.User, f.VarsFiles = id.ID, time.Now().UTC(), id.User, flags.VarsFiles
+	f.ID, f.Created, f.User, f.VarsFiles, f.Flags = id.ID, time.Now().UTC(), id.User, flags.VarsFiles, p.flagsForOthers()
 	files, err := p.openSite(&f.Spec)
 	if err == nil {
 		err = files.choosePlaybook()
 	}
+	if err == nil {
+		in, err = files.chooseClusters(f, flags)
+	}
 	if err != nil {
-		return nil, in, err
+		return nil, in, "", err
 	}
-	names := files.inventory.ListClusters()
-	if len(names) == 0 {
-		return nil, in, exit.Usagef("etcdplay init writes the file of a cluster.", "The inventory %s has no cluster.", f.Inventory)
+	if f.KeepGoing && f.Changes {
+		return nil, in, "", exit.Usagef("", "%s may change a cluster, so it has to stop at the first failure. Leave out --keep-going.", f.Playbook)
 	}
-	if names, err = fleet.Select(names, flags.patterns); err != nil {
-		return nil, in, exit.Usagef("", "--select: %v.", err)
+	f.Recheck = f.Changes && !flags.noRecheck
+	return f, in, files.strictest, nil
+}
+
+// chooseClusters puts the clusters of a new fleet run into waves, and reads their files. Those with a mistake,
+// which --keep-going allows, have failed already. They come last, since a failed canary would hold all others.
+func (s *fleetSite) chooseClusters(f *fleet.Fleet, flags fleetFlags) (in fleet.Inputs, err error) {
+	var warns site.View
+	if s.keepsGoing = f.KeepGoing && flags.cron == "" && flags.out == ""; s.keepsGoing { // who makes a schedule or a plan can mend it
+		warns = s.ui
 	}
-	if f.Clusters, err = fleet.CutWaves(names, flags.canary, flags.waves); err != nil {
-		return nil, in, exit.Usagef("", "--waves: %v.", err)
+	names, err := s.inventory.Select(flags.patterns, warns)
+	if err != nil {
+		return in, err
 	}
-	if files.playbook.AsksForText() && (len(names) > 1 || flags.cron != "") {
-		return nil, in, exit.Usagef("Run it on one cluster at a time: "+advice.Inline("run", f.Playbook, "--cluster", "NAME"), "%s asks for a typed text, so a person has to look at each cluster.", f.Playbook)
+	if _, err := fleet.CutWaves(names, flags.canary, flags.waves); err != nil {
+		return in, exit.Usagef("", "--waves: %v.", err)
 	}
-	if err := files.takeValues(flags.Vars); err != nil {
-		return nil, in, err
+	if s.playbook.AsksForText() && (len(names) > 1 || flags.cron != "") {
+		return in, exit.Usagef("Run it on one cluster at a time: "+advice.Inline("run", f.Playbook, "--cluster", "NAME"), "%s asks for a typed text, so a person has to look at each cluster.", f.Playbook)
 	}
-	if in, err = files.readInputs(names); err == nil && f.KeepGoing && f.Changes {
-		err = exit.Usagef("", "%s may change a cluster, so it has to stop at the first failure. Leave out --keep-going.", f.Playbook)
+	if err := s.takeValues(flags.Vars); err != nil {
+		return in, err
 	}
-	return f, in, err
+	if in, err = s.readInputs(names); err != nil {
+		return in, err
+	}
+	var good, broken []string
+	for _, name := range names {
+		if _, isBroken := s.broken[name]; isBroken {
+			broken = append(broken, name)
+		} else {
+			good = append(good, name)
+		}
+	}
+	f.Clusters, err = fleet.CutWaves(append(good, broken...), min(flags.canary, len(good)), flags.waves)
+	for i := range f.Clusters {
+		c := &f.Clusters[i]
+		if c.Values = s.values[c.Name]; i >= len(good) {
+			c.FailUnbegun(s.broken[c.Name])
+		}
+	}
+	return in, err
+}
+
+// flagsForOthers returns the flags by which a command in another shell finds the fleet runs of this one.
+func (p *fleets) flagsForOthers() []string {
+	t := p.temporal
+	t.Address = p.address()
+	return listFlags(t)
 }
 
 // printWaves shows what a new fleet run is going to do.
@@ -230,7 +302,12 @@ func (p *fleets) runWaves(local *fleet.Local, inputs fleet.Inputs) error {
 			if err != nil {
 				return err
 			}
-			return p.printEnd(local.Fleet())
+			f := local.Fleet()
+			err = p.printEnd(f)
+			if !f.Dry {
+				p.notifyOrWarn(f.Spec, inputs.Shared, f.NewNotice())
+			}
+			return err
 		}
 	}
 }

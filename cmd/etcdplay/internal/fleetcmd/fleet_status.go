@@ -110,6 +110,11 @@ func (p *fleets) watchFleet(before *fleet.Fleet, html string) error {
 
 // printChanges prints the clusters whose state or worker has changed, unless a terminal shows the table.
 func (p *fleets) printChanges(before, now *fleet.Fleet) {
+	defer func() {
+		if gate := render.DescribeGate(now, time.Now()); gate != "" && before.NextGate() == nil && !p.ui.Screen.Live {
+			p.ui.Notice("fleet_notice", "", "  "+gate)
+		}
+	}()
 	for i, c := range now.Clusters {
 		if old := &before.Clusters[i]; !p.ui.Screen.Live && (old.State != c.State || old.Worker != c.Worker) {
 			p.ui.Remark(p.ui.Screen.Warn.ClusterChange(c), render.ClusterRecord(now, c))
@@ -150,7 +155,12 @@ func (p *fleets) nextCommands(f *fleet.Fleet) (next []render.Command) {
 	add("To go on", "resume", f.ID)
 	if at := slices.IndexFunc(f.Clusters, func(c fleet.Cluster) bool { return c.State == fleet.Failed }); at >= 0 {
 		c := f.Clusters[at]
-		if c.Run != "" && c.Exit == runs.ExitRefused {
+		if c.IsUnwell || c.Began.IsZero() { // its log says nothing about that
+			add("To go on without "+c.Name, "resume", f.ID, "--skip", c.Name)
+			add("To clean up and close it", "abort", f.ID)
+			return next
+		}
+		if c.Run != "" && c.Exit == runs.ExitRefused && f.Plan == "" {
 			add("To begin a new run on "+c.Name, "resume", f.ID, "--anew", c.Name)
 		}
 		add("To go on without "+c.Name, "resume", f.ID, "--abort", c.Name)

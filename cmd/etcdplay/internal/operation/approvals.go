@@ -93,7 +93,7 @@ func (op *Operation) DescribeApprovals(plan *runs.Plan, file string) string {
 	if !op.needsApproval(plan) {
 		return ""
 	}
-	valid, problems := ValidApprovals(op.signers, op.Saved)
+	valid, problems := ValidApprovals(op.signers, op.signed)
 	return DescribeApprovals(valid, problems, op.Program.Approval.Required, file)
 }
 
@@ -103,7 +103,7 @@ func (op *Operation) checkApprovals(plan *runs.Plan) error {
 	if op.Past != nil {
 		return nil // see holdToPlan
 	}
-	valid, problems := ValidApprovals(op.signers, op.Saved)
+	valid, problems := ValidApprovals(op.signers, op.signed)
 	rule := op.Program.Approval
 	if len(valid) >= rule.Required || !op.needsApproval(plan) {
 		op.approvals = valid
@@ -115,7 +115,9 @@ func (op *Operation) checkApprovals(plan *runs.Plan) error {
 	inv := op.Invocation
 	inv.Dir = "" // the command is typed here
 	refusal := op.RefuseWithoutPlan(inv)
-	if d := &refusal.Findings[0]; op.Saved != nil {
+	if d := &refusal.Findings[0]; op.Saved != nil && op.Job != nil {
+		d.Detail, d.Notes = DescribeApprovals(valid, problems, rule.Required, "")+" Nothing was done on this cluster. Make a new plan for the remaining clusters, and have it approved.", nil
+	} else if op.Saved != nil {
 		d.Detail = DescribeApprovals(valid, problems, rule.Required, "") + " Nothing was done. Have it approved, and then run it:"
 		d.Notes = []string{advice.Command("approve", op.Playbook), advice.Command("run", op.Playbook)}
 	}

@@ -21,6 +21,7 @@ type Operation struct {
 	Saved *planfile.File
 
 	signers   *approval.Signers // nil if the run needs no approval
+	signed    *planfile.File    // has the approvals: Saved, or those of a fleet run's plan
 	approved  *runs.Plan        // see runs.Env
 	approvals []runs.Approval
 	notices   *notices
@@ -63,15 +64,23 @@ func Open(s site.Site, req Request) (_ *Operation, err error) {
 // openNew opens a playbook, or a saved plan.
 func (op *Operation) openNew(s site.Site) (err error) {
 	src := Source{Playbook: op.Playbook, Target: op.Target, skipsHooks: op.SkipHooks, leavesCluster: op.NeedsNoApproval, job: op.Job}
-	if op.Job != nil {
+	switch {
+	case op.Job == nil:
+		op.Saved, err = ReadPlan(op.Playbook)
+		op.signed = op.Saved
+	case op.Job.Saved != nil:
+		err = op.openPlanOfJob()
+	default:
 		src.id = op.Job.Identity
-	} else if op.Saved, err = ReadPlan(op.Playbook); err != nil {
+	}
+	if err != nil {
 		return err
 	}
 	if op.Saved != nil {
 		if src, err = op.openSavedPlan(&s); err != nil {
 			return err
 		}
+		src.job = op.Job
 	}
 	if op.Binding, err = Bind(s, src); err != nil {
 		return err

@@ -35,6 +35,9 @@ func ReadPlan(path string) (*planfile.File, error) {
 	if err != nil || !planfile.IsPlan(data) {
 		return nil, err
 	}
+	if IsFleetPlan(data) {
+		return nil, exit.Usagef("To carry it out: "+advice.Command("fleet", "run", path), "%s is the plan of a fleet run.", path)
+	}
 	f, err := planfile.Read(data)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
@@ -59,8 +62,10 @@ func (op *Operation) openSavedPlan(s *site.Site) (Source, error) {
 	if t.Cluster != "" && t.Cluster != saved.Cluster.Name {
 		return Source{}, exit.Usagef("", "The plan is for cluster %s, not for %s.", saved.Cluster.Name, t.Cluster)
 	}
-	if err := enterFolder(s, saved.Invocation, &t); err != nil {
-		return Source{}, err
+	if op.Job == nil { // which brings its files along
+		if err := enterFolder(s, saved.Invocation, &t); err != nil {
+			return Source{}, err
+		}
 	}
 	t.Cluster, t.Inventory = saved.Cluster.Name, cmp.Or(t.Inventory, saved.Invocation.Inventory)
 	t.VarsFiles = slices.Concat(saved.Invocation.VarsFiles, t.VarsFiles)

@@ -47,6 +47,9 @@ func describeFirstError(err error) string {
 		}
 		return text
 	}
+	if shown, ok := errors.AsType[*exit.ShownError](err); ok && shown.Cause != nil {
+		return shown.Cause.Error()
+	}
 	return "Its input is wrong. The output of the command says where; that of a timer is in the journal."
 }
 

@@ -41,7 +41,8 @@ func approveCommand(ui *console.Console) *cobra.Command {
 		Short: "approve a saved plan, with your SSH key",
 		Long: `Shows a plan that etcdplay plan -o has saved, asks, and adds your approval to the
 file: a signature with your SSH key. No host is contacted. It takes the first key
-of your SSH agent or of ~/.ssh that the inventory allows.
+of your SSH agent or of ~/.ssh that the inventory allows. The plan of
+etcdplay fleet run -o is approved in the same way, for all its clusters at once.
 
 With --signature, it adds a signature that somebody else has made, or all
 approvals of another copy of the plan.`,
@@ -65,7 +66,10 @@ type approving struct {
 	ui   *console.Console
 	path string
 	plan *planfile.File
-	rule engine.ApprovalRule // zero if the inventory demands nothing, or is not known
+	// fleet is nil unless the file is the plan of a fleet run. plan then has its hash and its approvals, and
+	// the content of the plan whose inventory has the rule.
+	fleet *operation.FleetPlan
+	rule  engine.ApprovalRule // zero if the inventory demands nothing, or is not known
 	// signers is nil if the rule is zero.
 	signers *approval.Signers
 }
@@ -96,7 +100,7 @@ func approvePlan(ui *console.Console, path string, f approveFlags) error {
 		ui.Notice("approval", "", "You have approved this plan already.")
 		return p.add(nil)
 	}
-	if err := ui.PrintSavedPlan(p.plan); err != nil {
+	if err := p.show(); err != nil {
 		return err
 	}
 	if !f.yes {
@@ -122,7 +126,7 @@ func openForApproval(ui *console.Console, path, inventory string) (*approving, e
 	if _, err := site.ReadInput(input.Plan, path); err != nil {
 		return nil, err
 	}
-	f, err := operation.ReadPlan(path)
+	f, whole, err := readAnyPlan(path)
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +136,7 @@ func openForApproval(ui *console.Console, path, inventory string) (*approving, e
 	if err := operation.RefuseSecondRun(&ui.Site, f); err != nil {
 		return nil, err
 	}
-	p := &approving{ui: ui, path: path, plan: f}
+	p := &approving{ui: ui, path: path, plan: f, fleet: whole}
 	known, err := p.readRule(inventory)
 	if !known && err == nil {
 		ui.Findings(engine.Diagnostics{{
@@ -141,6 +145,40 @@ func openForApproval(ui *console.Console, path, inventory string) (*approving, e
 		}}, nil)
 	}
 	return p, err
+}
+
+// readAnyPlan reads a file as approving has it. It returns nil if that is no plan.
+func readAnyPlan(path string) (*planfile.File, *operation.FleetPlan, error) {
+	whole, err := operation.ReadFleetPlan(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	if whole == nil {
+		f, err := operation.ReadPlan(path)
+		return f, nil, err
+	}
+	f, err := whole.PlanOf(whole.Strictest)
+	if err != nil {
+		return nil, nil, err
+	}
+	return &planfile.File{Hash: whole.Hash, Approvals: whole.Approvals, Plan: f.Plan}, whole, nil
+}
+
+// show prints what is to be approved.
+func (p *approving) show() error {
+	if p.fleet != nil {
+		return p.ui.PrintFleetPlan(p.fleet)
+	}
+	return p.ui.PrintSavedPlan(p.plan)
+}
+
+// write returns the document with the approvals that the plan has now.
+func (p *approving) write() ([]byte, error) {
+	if p.fleet != nil {
+		p.fleet.Approvals = p.plan.Approvals
+		return p.fleet.Write()
+	}
+	return p.plan.Write()
 }
 
 // printApprovals says who has approved a saved plan, if anybody has or has to.
@@ -204,7 +242,7 @@ func (p *approving) read(path string) ([]planfile.Signature, error) {
 		return nil, err
 	}
 	if planfile.IsPlan(text) {
-		other, err := planfile.Read(text)
+		other, err := operation.ReadSigned(text)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
@@ -287,7 +325,7 @@ func (p *approving) hasPerson(key gossh.PublicKey) bool {
 // add adds approvals to the file, unless it has them, and says who has approved the plan by now.
 func (p *approving) add(approvals []planfile.Signature) error {
 	// Somebody else may have approved meanwhile.
-	now, err := operation.ReadPlan(p.path)
+	now, _, err := readAnyPlan(p.path)
 	if err != nil {
 		return err
 	}
@@ -306,7 +344,7 @@ func (p *approving) add(approvals []planfile.Signature) error {
 		}
 	}
 	if changed {
-		data, err := now.Write()
+		data, err := p.write()
 		if err != nil {
 			return err
 		}
@@ -331,7 +369,9 @@ type approvalRecord struct {
 func (p *approving) print() {
 	valid, problems := operation.ValidApprovals(p.signers, p.plan)
 	text := operation.DescribeApprovals(valid, problems, p.rule.Required, p.path)
-	if p.rule.Required <= len(valid) {
+	if p.rule.Required <= len(valid) && p.fleet != nil {
+		text += "\nTo carry it out: " + advice.Command("fleet", "run", p.path)
+	} else if p.rule.Required <= len(valid) {
 		text += "\nTo carry it out: " + advice.Command("run", p.path)
 	}
 	p.ui.Result(text+"\n", render.Record{

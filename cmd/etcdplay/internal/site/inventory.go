@@ -3,6 +3,7 @@ package site
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
@@ -85,9 +87,11 @@ func ReadInventory(path, cluster string, sources map[string][]byte) (*inventory.
 	case allErr != nil || len(all.inFolder) == 0:
 		return nil, nil, err
 	case cluster == "" && len(all.inFolder) == 1:
-		return Reader(ReadFile).LoadInventory(path, all.inFolder[0], sources)
+		return ReadInventory(path, all.inFolder[0], sources)
 	case cluster == "":
 		return nil, nil, exit.Usagef("Name one with --cluster, or use etcdplay fleet run.", "The inventory %s has %d clusters, such as %s.", path, len(all.inFolder), all.inFolder[0])
+	case slices.Contains(all.inFolder, cluster):
+		return nil, nil, cmp.Or(explainDeadLink(inventory.ClusterPath(path, cluster)), err)
 	case errors.Is(err, fs.ErrNotExist) || ds.HasErrors():
 		return nil, nil, exit.Usagef("", "The inventory %s has no cluster %q.%s", path, cluster, diag.DidYouMean(cluster, all.inFolder))
 	}
@@ -101,6 +105,7 @@ type WholeInventory struct {
 	loaded   *inventory.Inventory // of the main file; nil if there is none
 	Warnings engine.Diagnostics   // about it
 	inFolder []string             // the clusters that have their own file, by name
+	has      map[string]bool      // all clusters
 	only     string               // the cluster whose own file path is; "" if it is the whole inventory
 }
 
@@ -110,12 +115,15 @@ func OpenWholeInventory(path string) (*WholeInventory, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &WholeInventory{path: path, Main: main, only: only}
+	w := &WholeInventory{path: path, Main: main, only: only, has: map[string]bool{}}
 	if main.Path != "" {
 		w.loaded, w.Warnings = inventory.LoadMain(main)
 		if err := exit.CheckFindings(w.Warnings, map[string][]byte{main.Path: main.Text}); err != nil {
 			return nil, err
 		}
+	}
+	for _, name := range w.ListClusters() {
+		w.has[name] = true
 	}
 	if only != "" {
 		return w, nil
@@ -125,19 +133,47 @@ func OpenWholeInventory(path string) (*WholeInventory, error) {
 	if err != nil && (!errors.Is(err, fs.ErrNotExist) || main.Path == "") {
 		return nil, engine.Tag(err, runs.ErrInput)
 	}
+	var others []string
 	for _, e := range entries {
 		switch name, ok := strings.CutSuffix(e.Name(), ".hcl"); {
 		case strings.HasPrefix(e.Name(), "."): // of editors, and of macOS
-		case ok:
-			w.inFolder = append(w.inFolder, name)
-		case e.IsDir() && hasInventories(filepath.Join(folder, name)), strings.EqualFold(filepath.Ext(name), ".hcl"):
+		case !ok:
+			others = append(others, filepath.Join(folder, name))
+		case !w.has[name]: // else LoadCluster reports that it is there twice
+			w.inFolder, w.has[name] = append(w.inFolder, name), true
+		}
+	}
+	for _, other := range others {
+		if w.hidesCluster(other) {
 			w.Warnings = append(w.Warnings, engine.Diagnostic{
-				Severity: engine.Warning, Summary: "Not read", Detail: filepath.Join(folder, name) + " is left out. The file of a cluster is " + inventory.ClusterPath(path, "NAME") + ".",
+				Severity: engine.Warning, Summary: "Not read", Detail: other + " is left out. The file of a cluster is " + inventory.ClusterPath(path, "NAME") + ".",
 			})
 		}
 	}
 	slices.SortStableFunc(w.inFolder, compareNumbered)
 	return w, nil
+}
+
+// clusterBlock matches the beginning of a cluster's block, and its name.
+var clusterBlock = lazyregexp.New(`(?m)^\s*cluster\s+"([^"]+)"`)
+
+// hidesCluster reports whether something in the folder that is not read seems to be meant for a cluster.
+// Keys, certificates and an editor's copy of a file that is read are not.
+func (w *WholeInventory) hidesCluster(path string) bool {
+	if strings.EqualFold(filepath.Ext(path), ".hcl") || hasInventories(path) {
+		return true
+	}
+	text, _ := ReadFile(path) // what cannot be read has no cluster
+	return slices.ContainsFunc(clusterBlock.FindAllStringSubmatch(string(text), -1), func(found []string) bool { return !w.has[found[1]] })
+}
+
+// explainDeadLink returns an error if path is a link to a file that does not exist.
+func explainDeadLink(path string) error {
+	target, err := os.Readlink(path)
+	if _, missing := os.Stat(path); err != nil || !errors.Is(missing, fs.ErrNotExist) {
+		return nil
+	}
+	return engine.Tag(fmt.Errorf("%s is a link to %s, which does not exist; put that file back, or remove the link", path, target), runs.ErrInput)
 }
 
 func hasInventories(folder string) bool {
@@ -150,6 +186,12 @@ func compareNumbered(a, b string) int {
 	const digits = "0123456789"
 	return cmp.Or(strings.Compare(strings.TrimRight(a, digits), strings.TrimRight(b, digits)), len(a)-len(b))
 }
+
+// Path returns the path by which the inventory was opened.
+func (w *WholeInventory) Path() string { return w.path }
+
+// Has reports whether the inventory has a cluster of this name.
+func (w *WholeInventory) Has(cluster string) bool { return w.has[cluster] }
 
 // Shared returns what the main file says; nil if there is none.
 func (w *WholeInventory) Shared() *inventory.Inventory { return w.loaded }
@@ -173,6 +215,10 @@ func (w *WholeInventory) LoadCluster(name string, sources map[string][]byte) (*i
 		if path == w.Main.Path {
 			return w.loaded.Excerpt(name), nil
 		}
-		return ReadFile(path)
+		text, err := ReadFile(path)
+		if err != nil {
+			err = cmp.Or(explainDeadLink(path), err)
+		}
+		return text, err
 	}).LoadInventory(w.path, name, sources)
 }
