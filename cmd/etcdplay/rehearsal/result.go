@@ -29,7 +29,7 @@ type Result struct {
 	Status  runs.Status `json:"status"`            // of the run without faults
 	Message string      `json:"message,omitempty"` // why it did not succeed
 	Seconds float64     `json:"seconds"`
-	Exposed float64     `json:"exposed_seconds"` // without a spare member
+	Exposed float64     `json:"exposed_seconds"` // in which the cluster tolerated no failure
 	Stall   float64     `json:"stall_seconds"`   // the longest time in which no write was accepted
 	Steps   []Step      `json:"steps"`
 	// LeftOut is the tasks that were not run, and RanOutside those that ran although the sandbox cannot contain them.
