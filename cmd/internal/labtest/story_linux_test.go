@@ -86,7 +86,7 @@ func TestStory(t *testing.T) {
 	for _, dir := range []string{nasFolder + "/etcd", nightState} {
 		t.Log("the disk of " + dir + " is full")
 		s.shell(nas, fmt.Sprintf("cp -a %[1]s /srv/kept && mount -t tmpfs -o size=16m,mode=0700 small %[1]s && cp -a /srv/kept/. %[1]s && rm -r /srv/kept && ! cat /dev/zero >%[1]s/filler", dir))
-		s.cure(s.badNight("space"), "mount -o remount,size=1g "+dir)
+		s.cure(s.badNight(strings.TrimSuffix(dir, "/etcd")), "mount -o remount,size=1g "+dir)
 	}
 
 	t.Log("the copy of the inventory is damaged")
