@@ -16,22 +16,12 @@ variable "names" {
   type        = list(string)
   default     = []
   description = "Remove the backups with these names, and none because of keep."
-
-  validation {
-    condition     = alltrue([for name in var.names : can(regex("^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}$", name))])
-    error_message = "Each has to be the whole name of a backup, as `etcdplay backups` shows it."
-  }
 }
 
 variable "earlier" {
   type        = list(string)
   default     = []
   description = "Remove all backups with these cluster IDs, which the cluster had before a restore, and none because of keep."
-
-  validation {
-    condition     = alltrue([for id in var.earlier : can(regex("^[0-9a-f]{1,16}$", id))])
-    error_message = "Each has to be a cluster ID, as `etcdplay backups` shows it."
-  }
 }
 
 locals {
@@ -47,7 +37,7 @@ locals {
 phase "survey" {
   description = "Check that the cluster serves: without a quorum, any backup may be needed."
 
-  task "etcd_health" "health" {
+  task "etcd_health" "serving" {
     require = "quorum"
   }
 
@@ -64,7 +54,7 @@ phase "remove" {
     for_each   = local.places
     on         = each.value.host == "" ? localhost : host[each.value.host]
     place      = each.key
-    cluster_id = task.health.cluster_id
+    cluster_id = task.serving.cluster_id
     names      = var.names
     earlier    = var.earlier
   }

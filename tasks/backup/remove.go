@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -25,7 +26,7 @@ func Remove() *engine.Type {
 			"Unlike etcd_backup_prune it needs no new backup, so it also works in a place that is full.",
 		Effect: engine.Destroy, Where: engine.Either, Retryable: true, Independent: true, Timeout: 10 * time.Minute,
 		Usual: engine.Usual{Seconds: 0.2}, Purpose: engine.KeepsBackups,
-		Observe: observeRemove, Plan: planRemove, Guard: guardRemove, Apply: applyRemove, Settle: settleRemove, Verify: verifyRemove,
+		Check: checkRemove, Observe: observeRemove, Plan: planRemove, Guard: guardRemove, Apply: applyRemove, Settle: settleRemove, Verify: verifyRemove,
 	})
 }
 
@@ -51,6 +52,20 @@ type removeState struct {
 
 func (s removeState) results() removeResults {
 	return removeResults{Removed: pruneState{Expired: s.Expired}.results().Removed}
+}
+
+func checkRemove(a removeArgs) error {
+	for _, name := range a.Names {
+		if !engine.IsRunID(name) {
+			return &engine.ArgError{Arg: "names", Text: fmt.Sprintf("%q is not the whole name of a backup. %s lists them.", name, advice.Inline("backups"))}
+		}
+	}
+	for _, id := range a.Earlier {
+		if _, err := strconv.ParseUint(id, 16, 64); err != nil {
+			return &engine.ArgError{Arg: "earlier", Text: fmt.Sprintf("%q is not a cluster ID. %s shows that of each backup.", id, advice.Inline("backups"))}
+		}
+	}
+	return nil
 }
 
 func observeRemove(ctx context.Context, l engine.Look, a removeArgs) (s removeState, err error) {

@@ -28,6 +28,14 @@ func TestRemoveLaws(t *testing.T) {
 	t.Run("has nothing to remove", func(t *testing.T) { enginetest.Run(t, Remove(), law) })
 }
 
+func TestRemoveChecks(t *testing.T) {
+	wantError(t, checkRemove(removeArgs{Names: []string{"48c6"}}), "not the whole name")
+	wantError(t, checkRemove(removeArgs{Earlier: []string{"demo"}}), "not a cluster ID")
+	if err := checkRemove(removeArgs{Names: []string{testRun}, Earlier: []string{"cdf818194e3a8c32"}}); err != nil {
+		t.Error(err)
+	}
+}
+
 // tryRemove observes, guards, applies and verifies as a run does.
 func tryRemove(t testing.TB, c engine.Cluster, a removeArgs) ([]string, error) {
 	t.Helper()
