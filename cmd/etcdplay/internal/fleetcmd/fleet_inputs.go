@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
@@ -208,7 +209,7 @@ func (s *fleetSite) readCluster(name string, files fleet.Files) error {
 	if s.strictest == "" || inv.Approval.Required > s.required {
 		s.strictest, s.required = name, inv.Approval.Required
 	}
-	if changes && inv.Approval.Required > 0 && !s.spec.Dry && s.spec.Plan == "" {
+	if inv.Approval.Required > 0 && !operation.LeavesCluster(program) && !s.spec.Dry && s.spec.Plan == "" {
 		return refuseWithoutPlan()
 	}
 	if s.checkPlan != nil {

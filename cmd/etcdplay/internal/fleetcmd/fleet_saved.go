@@ -138,7 +138,7 @@ func (p *fleets) readSaved(f *fleet.Fleet, saved *operation.FleetPlan, file stri
 			return refuseOther("the inventory has")
 		case f.Clusters[at].Values != s.values[name]:
 			return refuseOther("values or hooks have")
-		case rule.Required == 0 || !runs.ChangesCluster(program):
+		case rule.Required == 0 || operation.LeavesCluster(program):
 			return nil
 		}
 		key := fmt.Sprint(rule.Required, rule.Signers)

@@ -57,9 +57,9 @@ func peopleCount(n int) string {
 // LeavesCluster reports whether the playbook is known to leave the cluster as it is, so that it needs no
 // approval. The engine cannot tell that of snapshot-v3, which creates a directory on a member's host. With
 // its variable etcd, it would run any program there.
-func (b *Binding) LeavesCluster() bool {
-	runsProgram := slices.ContainsFunc(b.Program.Inputs, func(in engine.Input) bool { return in.Name == "etcd" && !in.Value.IsNull() })
-	return !runs.ChangesCluster(b.Program) || b.Program.File == site.ShippedDir+"snapshot-v3.hcl" && !runsProgram
+func LeavesCluster(p *engine.Program) bool {
+	runsProgram := slices.ContainsFunc(p.Inputs, func(in engine.Input) bool { return in.Name == "etcd" && !in.Value.IsNull() })
+	return !runs.ChangesCluster(p) || p.File == site.ShippedDir+"snapshot-v3.hcl" && !runsProgram
 }
 
 // needsApproval reports whether people have to approve the plan.

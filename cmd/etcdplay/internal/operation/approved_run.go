@@ -18,7 +18,7 @@ import (
 
 // isHeldToPlan reports whether the past run was approved, or would need approval now.
 func (op *Operation) isHeldToPlan() bool {
-	return !op.Rehearsal && runs.ChangesCluster(op.Program) && (len(op.Past.Approvals) > 0 || op.Program.Approval.Required > 0 && !op.LeavesCluster())
+	return !op.Rehearsal && runs.ChangesCluster(op.Program) && (len(op.Past.Approvals) > 0 || op.Program.Approval.Required > 0 && !LeavesCluster(op.Program))
 }
 
 // refuseOtherPlaybook returns an error if the playbook or a template is not the one of the past run.

@@ -91,7 +91,7 @@ func (op *Operation) openNew(s site.Site) (err error) {
 		}
 	}
 	exempt := op.NeedsNoApproval && op.Program.File == site.ShippedDir+src.Playbook+".hcl" // not a site's file of that name
-	if !op.Rehearsal && !exempt && op.Program.Approval.Required > 0 && !op.LeavesCluster() {
+	if !op.Rehearsal && !exempt && op.Program.Approval.Required > 0 && !LeavesCluster(op.Program) {
 		op.signers, err = ReadSigners(s.View, op.Program.Approval, op.Sources)
 	}
 	return err

@@ -127,7 +127,7 @@ func prepareSchedule(ui *console.Console, ref string, f scheduleFlags) (origin *
 	}
 	defer op.Close()
 	f.VarsFiles = op.Invocation.VarsFiles
-	if op.Program.Approval.Required > 0 && !op.LeavesCluster() {
+	if op.Program.Approval.Required > 0 && !operation.LeavesCluster(op.Program) {
 		return nil, nil, exit.Refusef("%s can change the cluster, and the inventory demands that people approve each such run. Only playbooks that leave the cluster as it is, such as backup, can be scheduled", ref)
 	}
 	if err := checkScheduledInputs(op.Program.Inputs); err != nil {
@@ -206,7 +206,7 @@ func prepareSchedule(ui *console.Console, ref string, f scheduleFlags) (origin *
 		return nil, nil, err
 	}
 	origin.User = job.User
-	if vars, err = listVariables(in.Ctx, host, job, files, op.LeavesCluster()); err != nil {
+	if vars, err = listVariables(in.Ctx, host, job, files, operation.LeavesCluster(op.Program)); err != nil {
 		return nil, nil, err
 	}
 	vars["origin"] = cty.StringVal(origin.Text())
