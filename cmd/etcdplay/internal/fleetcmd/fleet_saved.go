@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/retention"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
@@ -94,6 +95,9 @@ func (p *fleets) runSaved(cmd *cobra.Command, saved *operation.FleetPlan, flags 
 	f.Confirm = flags.spec.Confirm // as with the plan of a run, they are typed by whoever runs it
 	if _, err := fleet.Read(p.state, f.ID); !errors.Is(err, runs.ErrInput) {
 		return exit.Refusef("this plan was carried out already, and a plan is carried out once. %s shows how it stands", advice.Inline("fleet", "status", f.ID))
+	}
+	if retention.MayBePurged(p.state, f.ID) {
+		return exit.Refusef("this plan may have been carried out already: the records of its time were purged. Make a new plan")
 	}
 	if _, missing := os.Stat(f.Inventory); missing == nil { // else the files may be where the plan was made
 		if f.Dir, err = os.Getwd(); err != nil {

@@ -8,9 +8,9 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/backup"
 )
 
-// markLogs lets the logs of a fleet run expire that leaves its clusters as they are.
+// markLogs lets the logs of a fleet run expire that leaves its clusters as they are, and has no saved plan.
 func (op *Operation) markLogs() {
-	if op.Job != nil && (op.Dry || !runs.ChangesCluster(op.Program)) {
+	if op.Job != nil && op.Saved == nil && (op.Dry || !runs.ChangesCluster(op.Program)) {
 		now := time.Now()
 		retention.MarkFleet(op.state, op.Job.Spec.ID, now)
 		retention.Expire(op.state, op.site.Types(), now)

@@ -125,23 +125,31 @@ func (p *Purge) ListFleets() (ids []string) {
 // RemoveRecords removes those of ListRecords and ListFleets, and returns how many they are.
 func (p *Purge) RemoveRecords() (ofRuns, ofFleets int, err error) {
 	for _, id := range p.ListFleets() { // first, since the state of one may come from its runs
-		if err := p.fleets[id].remove(); err != nil {
-			return 0, ofFleets, engine.Tag(err, runs.ErrState)
+		if err := p.removeNoted(id, p.fleets[id].remove); err != nil {
+			return 0, ofFleets, err
 		}
 		ofFleets++
 	}
 	for _, r := range p.ListRecords(nil) {
-		noted := notePurged(p.state, r.ID)
-		err := removeFolder(r.dir)
-		if noted != nil { // the disk was full
-			noted = notePurged(p.state, r.ID)
-		}
-		if err := cmp.Or(err, noted); err != nil {
-			return ofRuns, ofFleets, engine.Tag(err, runs.ErrState)
+		if err := p.removeNoted(r.ID, func() error { return removeFolder(r.dir) }); err != nil {
+			return ofRuns, ofFleets, err
 		}
 		ofRuns++
 	}
 	return ofRuns, ofFleets, nil
+}
+
+// removeNoted notes that a record is purged, and removes it. On a full disk the note may have to come second.
+func (p *Purge) removeNoted(id string, remove func() error) error {
+	noted := notePurged(p.state, id)
+	err := remove()
+	if noted != nil {
+		noted = notePurged(p.state, id)
+	}
+	if err := cmp.Or(err, noted); err != nil {
+		return engine.Tag(err, runs.ErrState)
+	}
+	return nil
 }
 
 // startOf returns the time in an ID; zero if it is no date.

@@ -222,6 +222,9 @@ func TestFleetLogs(t *testing.T) {
 	b.wantDays(b.state+"/fleets/%s/other.log", 2, 6, 20)
 	b.wantDays(b.state+"/fleets/%s", 2, 3, 5, 6, 20)
 	b.wantDays(b.state+"/runs/%s", 2, 5)
+	if !MayBePurged(b.state, b.id(6)) {
+		t.Error("the saved plan of a purged fleet run could be carried out again")
+	}
 }
 
 func TestExpire(t *testing.T) {
