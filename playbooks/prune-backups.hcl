@@ -5,6 +5,11 @@ playbook "prune-backups" {
   description      = "Permanently remove backups without making a new one: those that keep in the inventory no longer asks for, those with certain names, or those from before a restore. The newest good one stays."
 }
 
+headline {
+  text          = "permanently remove backups from ${join(", ", local.places[*].name)}"
+  nothing_to_do = "no backup is to be removed"
+}
+
 variable "places" {
   type        = list(string)
   default     = null
