@@ -7,6 +7,7 @@ playbook "prune-backups" {
 
 headline {
   text          = "permanently remove backups from ${join(", ", local.places[*].name)}"
+  way_back      = "none: a removed backup is gone"
   nothing_to_do = "no backup is to be removed"
 }
 

@@ -6,7 +6,10 @@ playbook "restore-v3" {
 }
 
 headline {
-  text     = "replace the cluster by a new one from ${coalesce(var.snapshot, "a new snapshot")}; later writes are lost"
+  text = format(
+    "replace the cluster by a new one from %s; all later writes are lost",
+    local.backup ? "backup ${task.fetch.name}, taken ${task.fetch.taken}" : coalesce(var.snapshot, "a new snapshot"),
+  )
   way_back = "the old data is set aside, not deleted"
 }
 

@@ -103,9 +103,9 @@ func (p *Plan) describeService() []string {
 			now = *e.After
 		}
 		switch {
-		case now.LacksQuorum(), e.During != nil && e.During.LacksQuorum():
-			return []string{"for a part of the run, the cluster accepts no writes"}
-		case e.Unjudged, hasUnknownRounds(*e), pauses && (e.Verdict.Stops || now.IsExposed()):
+		case now.LacksQuorum(), e.During != nil && e.During.LacksQuorum(), pauses && !e.Verdict.Stops && now.IsExposed():
+			return []string{"for a part of the run, the cluster serves no clients"}
+		case e.Unjudged, hasUnknownRounds(*e), pauses && e.Verdict.Stops:
 			isSure = false
 		case e.hooks.interrupts != "":
 			text = []string{"the other members go on serving clients"}

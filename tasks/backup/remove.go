@@ -135,7 +135,7 @@ func planRemove(p engine.Planning, a removeArgs, s removeState) (engine.Planned,
 	}
 	return engine.Planned{
 		Needed: true, Summary: fmt.Sprintf("%s: delete %d of %d backups, %s", a.Place, len(s.Expired), len(s.Expired)+s.Kept, size.Format(s.Bytes)),
-		Action: engine.Action{Do: "delete backups in", Whom: a.Place}, Details: lists.Map(s.Expired, expired.detail),
+		Action: engine.Action{Do: fmt.Sprintf("delete %d of %d backups in", len(s.Expired), len(s.Expired)+s.Kept), Whom: a.Place}, Details: lists.Map(s.Expired, expired.detail),
 	}, s.results()
 }
 

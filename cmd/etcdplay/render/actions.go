@@ -30,9 +30,14 @@ func (d *Deeds) Add(a engine.Action, isOwn bool) {
 func (d *Deeds) Describe() []string {
 	texts := d.actions.Describe()
 	for i := range texts {
-		texts[i] += d.describeOrder(i)
+		texts[i] = joinMoments(texts[i]) + d.describeOrder(i)
 	}
 	return texts
+}
+
+// joinMoments makes a sentence of the two moments of a run's hook.
+func joinMoments(text string) string {
+	return strings.Replace(text, "first change, at the end", "first change and at the end", 1)
 }
 
 // describeOrder adds what the order of the list would otherwise hide.
@@ -66,7 +71,7 @@ func (d *Deeds) describeBriefly(plan *runs.Plan) (texts []string) {
 		sorted := slices.Sorted(slices.Values(a.Whom))
 		switch {
 		case !isOnHosts:
-			texts, hosts = append(texts, a.Do+" "+whom+d.describeOrder(i)), nil
+			texts, hosts = append(texts, joinMoments(a.Do+" "+whom)+d.describeOrder(i)), nil
 		case slices.Equal(hosts, sorted):
 			texts[len(texts)-1] += "; " + do
 		default:

@@ -110,13 +110,18 @@ func lowestTolerance(plan *runs.Plan) string {
 		if !willChange(e) || e.Place == engine.InRescue {
 			continue
 		}
-		if e.During != nil {
-			steps = append(steps, step{*e.During, task, true})
+		during := e.During
+		if now := steps[len(steps)-1].budget; e.Action.Do == "defragment" && now.Known { // it runs, but does not serve
+			now.Healthy--
+			during = &now
+		}
+		if during != nil {
+			steps = append(steps, step{*during, task, true})
 		}
 		switch {
 		case e.After != nil:
 			steps = append(steps, step{*e.After, task, false})
-		case e.During != nil: // a restart: the member is back
+		case during != nil: // a restart: the member is back
 			steps = append(steps, step{steps[len(steps)-2].budget, task, false})
 		}
 	}
@@ -213,7 +218,10 @@ func whatRemains(entries []runs.Entry) []string {
 		}
 		name := entries[i].Name
 		at := slices.IndexFunc(answers, func(a *answer) bool {
-			return a.text == text && (len(undo) == 0 || slices.Contains(a.phases, name))
+			if len(undo) > 0 {
+				return len(a.undo) > 0 && slices.Contains(a.phases, name)
+			}
+			return a.text == text && len(a.undo) == 0
 		})
 		if at < 0 {
 			answers, at = append(answers, &answer{text: text}), len(answers)

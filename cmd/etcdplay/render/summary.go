@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
@@ -68,8 +69,15 @@ func summaryFacts(plan *runs.Plan, o *planfile.Outlook, isBrief bool) []Fact {
 	if o != nil && o.Total.Tasks > 0 && plan.ChangesSomething() {
 		facts = append(facts, Fact{"Takes", []string{Duration(o.Total)}})
 	}
+	var risks []string
 	if runsOnThisMachine(plan) {
-		facts = append(facts, Fact{"Careful", []string{"a sandbox does not contain commands: they run on this machine"}})
+		risks = append(risks, "a sandbox does not contain commands: they run on this machine")
+	}
+	if slices.ContainsFunc(plan.Program.Changes, func(c engine.SiteChange) bool { return c.Kind == "skipped" }) {
+		risks = append(risks, "the hooks of the inventory are skipped")
+	}
+	if len(risks) > 0 {
+		facts = append(facts, Fact{"Careful", risks})
 	}
 	var warnings []string
 	for _, d := range plan.Notes {

@@ -18,6 +18,9 @@ func (ui *Console) showRun(in *Interrupts, op *operation.Operation, plan *operat
 	in.startRun(op.Stop)
 	end, err := op.Run(in.Ctx, plan, show)
 	stop()
+	if p := plan.Plan; err == nil && p != nil && p.Headline.Text != "" && p.HasNothingToDo() { // the plan has scrolled away
+		ui.Result(ui.Screen.Paint.Wrap("There was " + render.Lead(p) + ".\n"))
+	}
 	if end.Inventory != nil {
 		in.startRun(nil) // Ctrl-C now ends the question
 		ui.offerEdit(in.Ctx, op, end.Inventory)
