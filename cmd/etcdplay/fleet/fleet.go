@@ -96,8 +96,9 @@ type Outcome struct {
 	Exit   int    `json:"exit,omitempty"` // the exit code, as of etcdplay run
 	Note   string `json:"note,omitempty"` // what it does now, why it has failed, or what is left to do
 	Worker string `json:"worker,omitempty"`
-	// Serving is the most voters that served before or during a run that has succeeded; see CountServing.
-	Serving int `json:"serving,omitempty"`
+	// Later gates compare the cluster with these; see AddBaseline.
+	Serving   int    `json:"serving,omitempty"`    // the most voters that served before or during the run
+	ClusterID string `json:"cluster_id,omitempty"` // when the run was planned
 }
 
 // Accepts is what a person has allowed for a run that has stopped.

@@ -74,31 +74,33 @@ func (f *Fleet) applyPassage(p *Passage) {
 	}
 }
 
-// CountServing returns the most voters that served when a run was planned or while it ran; 0 if the cluster
-// has never answered.
-func CountServing(r *runs.Record) (most int) {
+// AddBaseline sets Serving and ClusterID from a run that has succeeded. They stay zero if the cluster has
+// never answered.
+func (o *Outcome) AddBaseline(r *runs.Record) {
 	if plan, _ := planfile.OfRun(r); plan != nil { // without it, the journal has to do
-		most = plan.Plan.Cluster.Budget.Healthy
+		o.Serving, o.ClusterID = plan.Plan.Cluster.Budget.Healthy, plan.Plan.Cluster.ID
 	}
 	for _, b := range r.Budgets {
-		most = max(most, b.Healthy)
+		o.Serving = max(o.Serving, b.Healthy)
 	}
-	return most
 }
 
 // NewRecheck returns the job that checks the clusters of a gate.
 func (f *Fleet) NewRecheck(g *Gate, in Inputs) Job {
 	job := Job{Spec: f.Spec, Cluster: ownLog, Recheck: map[string]Done{}}
-	for name, serving := range g.Serving {
-		job.Recheck[name] = Done{Serving: serving, Files: in.Clusters[name]}
+	for _, c := range f.Clusters {
+		if serving, has := g.Serving[c.Name]; has {
+			job.Recheck[c.Name] = Done{Serving: serving, ClusterID: c.ClusterID, Files: in.Clusters[c.Name]}
+		}
 	}
 	return job
 }
 
 // Done is a cluster in a job that checks it again.
 type Done struct {
-	Serving int   `json:"serving"`
-	Files   Files `json:"files"`
+	Serving   int    `json:"serving"`
+	ClusterID string `json:"cluster_id,omitempty"`
+	Files     Files  `json:"files"`
 }
 
 // Recheck does a job of NewRecheck, and returns what is wrong with some of its clusters.

@@ -111,7 +111,9 @@ func readOutcome(stateDir string, c Cluster) (o Outcome, ended time.Time) {
 	}
 	switch {
 	case r.State == runs.RunOK:
-		return Outcome{State: OK, Run: c.Run, Serving: CountServing(r)}, r.Ended
+		o = Outcome{State: OK, Run: c.Run}
+		o.AddBaseline(r)
+		return o, r.Ended
 	case r.State == runs.RunGoing:
 		return Outcome{State: Running, Run: c.Run}, r.Ended
 	case c.State != Running:

@@ -35,7 +35,7 @@ func (f *manyFlags) addTo(cmd *cobra.Command) {
 }
 
 // wantsTable reports whether the table is wanted also for one cluster.
-func (f manyFlags) wantsTable() bool { return len(f.patterns) > 0 || f.html != "" }
+func (f manyFlags) wantsTable() bool { return f.patterns != nil || f.html != "" }
 
 // manyClusters is the chosen clusters of an inventory.
 type manyClusters struct {
@@ -51,7 +51,7 @@ func (f manyFlags) choose(ui *console.Console, whole *site.WholeInventory, only 
 	switch {
 	case f.parallel < 1:
 		return nil, exit.Usagef("", "--parallel must be at least 1.")
-	case only != "" && len(f.patterns) > 0:
+	case only != "" && f.patterns != nil:
 		return nil, exit.Usagef("", "--select needs the whole inventory, so it cannot be used with --cluster or the file of a cluster.")
 	case only != "":
 		f.patterns = []string{only}

@@ -44,7 +44,7 @@ func (p *fleets) jobCommand() *cobra.Command {
 			o, mayRetry := p.doJob()
 			if o.State == fleet.OK && link.Spec.Recheck && !link.Spec.Dry && link.Notice == nil {
 				if r, err := runs.OpenRun(p.state, cmp.Or(link.Run, link.Identity.ID)); err == nil {
-					o.Serving = fleet.CountServing(r)
+					o.AddBaseline(r)
 				}
 			}
 			link.Finish(o, mayRetry)

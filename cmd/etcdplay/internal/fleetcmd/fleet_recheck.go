@@ -75,20 +75,22 @@ func (p *fleets) recheckCluster(name string, done fleet.Done) (problem string, e
 	}
 	look := runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: inv.Hosts(c)}, runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept})
 	for n := 1; ; n++ {
-		problem = judgeSurvey(tasks.Survey(ctx, look, c.Endpoints), done.Serving)
+		problem = judgeSurvey(tasks.Survey(ctx, look, c.Endpoints), done)
 		if problem == "" || n == recheckSurveys || !engine.Sleep(ctx, recheckPause) {
 			return problem, nil
 		}
 	}
 }
 
-// judgeSurvey returns what is wrong with a cluster of which so many voters have served; "" if nothing is. A
+// judgeSurvey returns what is wrong with a cluster, compared with the time of its run; "" if nothing is. A
 // member that was down all the time does not count, and neither does one that the run has removed.
-func judgeSurvey(c world.Cluster, served int) string {
+func judgeSurvey(c world.Cluster, done fleet.Done) string {
 	switch b := c.Budget(); {
 	case !c.Known:
 		return "it does not answer: " + c.Why
-	case b.Healthy < min(served, b.Voters):
+	case done.ClusterID != "" && c.ID != done.ClusterID:
+		return fmt.Sprintf("it is another cluster: its ID is %s, and was %s", c.ID, done.ClusterID)
+	case b.Healthy < min(done.Serving, b.Voters):
 		return fmt.Sprintf("only %d of its %d voters serve", b.Healthy, b.Voters)
 	case len(c.Alarms) > 0:
 		return "it has the alarm " + c.Alarms[0].Kind

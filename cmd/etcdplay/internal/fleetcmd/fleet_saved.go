@@ -135,6 +135,9 @@ func (p *fleets) readSaved(f *fleet.Fleet, saved *operation.FleetPlan, file stri
 	s.checkPlan = func(program *engine.Program, inventoryDigest string, files fleet.Files) error {
 		name, rule := program.Cluster.Name, program.Approval
 		plan, err := saved.PlanOf(name)
+		if err == nil {
+			err = p.refuseSecondRun(plan)
+		}
 		switch at := slices.IndexFunc(f.Clusters, func(c fleet.Cluster) bool { return c.Name == name }); {
 		case err != nil:
 			return err
@@ -155,6 +158,14 @@ func (p *fleets) readSaved(f *fleet.Fleet, saved *operation.FleetPlan, file stri
 		in.Saved, err = saved.ForJobs()
 	}
 	return in, err
+}
+
+// refuseSecondRun returns an error if the plan of a cluster was carried out. Its record may outlast that of the fleet run.
+func (p *fleets) refuseSecondRun(plan *planfile.File) error {
+	if _, err := os.Lstat(runs.Folder(p.state, plan.Plan.Run.ID)); err != nil {
+		return nil // without listing all runs for each cluster
+	}
+	return operation.RefuseSecondRun(&p.ui.Site, plan)
 }
 
 // checkApprovals returns an error if a rule demands more approvals than the plan in file has.

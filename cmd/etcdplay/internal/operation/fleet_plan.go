@@ -91,7 +91,8 @@ func ReadFleetPlan(path string) (*FleetPlan, error) {
 	}
 	p, err := parseFleetPlan(data)
 	if err != nil {
-		return nil, engine.Tag(fmt.Errorf("%s: %w; make a new plan", path, err), runs.ErrInput)
+		const remedy = "; make a new plan" // which the error about a cluster's plan may have already
+		return nil, engine.Tag(errors.New(path+": "+strings.TrimSuffix(err.Error(), remedy)+remedy), runs.ErrInput)
 	}
 	return p, nil
 }

@@ -12,11 +12,14 @@ import (
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 )
 
-// Select returns the clusters that the patterns of --select choose, see fleet.Choose.
+// Select returns the clusters that the patterns of --select choose, see fleet.Choose; nil chooses all.
 //
 // With a view, a pattern that matches nothing does not end a command that runs every night. If it leaves
 // clusters out, the view gets a warning. Else it is returned as a name, for which OpenCluster fails.
 func (w *WholeInventory) Select(patterns []string, view View) ([]string, error) {
+	if patterns != nil && len(patterns) == 0 || slices.Contains(patterns, "") { // as from a variable that is not set
+		return nil, exit.Usagef("Leave out the flag for all clusters.", "--select has an empty pattern.")
+	}
 	names := w.ListClusters()
 	if len(names) == 0 {
 		return nil, exit.Usagef("etcdplay init writes the file of a cluster.", "The inventory %s has no cluster.", w.path)
