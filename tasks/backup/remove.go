@@ -3,7 +3,9 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,9 +24,9 @@ func Remove() *engine.Type {
 	return engine.Define(engine.Spec[removeArgs, removeState, removeResults]{
 		Name: "etcd_backup_remove",
 		Doc: "Permanently deletes backups of the cluster from a place: those in names and those of the IDs in earlier. Without both, it deletes " +
-			"those that keep of the backup block no longer asks for, counted from the cluster's newest good backup. That one always stays. " +
+			"those that keep of the backup block no longer asks for, counted from the cluster's newest good backup. That one always stays, and is read in full first. " +
 			"Unlike etcd_backup_prune it needs no new backup, so it also works in a place that is full.",
-		Effect: engine.Destroy, Where: engine.Either, Retryable: true, Independent: true, Timeout: 10 * time.Minute,
+		Effect: engine.Destroy, Where: engine.Either, Retryable: true, Independent: true, Timeout: 2 * time.Hour,
 		Usual: engine.Usual{Seconds: 0.2}, Purpose: engine.KeepsBackups,
 		Check: checkRemove, Observe: observeRemove, Plan: planRemove, Guard: guardRemove, Apply: applyRemove, Settle: settleRemove, Verify: verifyRemove,
 	})
@@ -42,9 +44,10 @@ type removeResults struct {
 }
 
 type removeState struct {
-	Expired []expired `json:"expired"` // newest first
-	Bytes   int64     `json:"bytes"`   // of their objects
-	Kept    int       `json:"kept"`
+	Expired []expired       `json:"expired"` // newest first
+	Bytes   int64           `json:"bytes"`   // of their objects
+	Kept    int             `json:"kept"`
+	Details []engine.Detail `json:"details"` // for the plan
 	// Problem says why nothing may be deleted, and Help what to do then.
 	Problem string `json:"problem"`
 	Help    string `json:"help"`
@@ -78,20 +81,68 @@ func observeRemove(ctx context.Context, l engine.Look, a removeArgs) (s removeSt
 		return s, err
 	}
 	var old []Backup
-	old, s.Problem, s.Help = a.choose(all, p.Keep, time.Now())
+	for now := time.Now(); ; {
+		if old, s.Problem, s.Help = a.choose(all, p.Keep, now); len(old) == 0 {
+			break
+		}
+		last := a.findLast(all, now)
+		if last == nil {
+			break
+		}
+		intact, err := isIntact(ctx, l, p, *last)
+		if err != nil {
+			return s, err
+		}
+		if intact {
+			break
+		}
+		all[slices.IndexFunc(all, func(b Backup) bool { return b.Name == last.Name })].State = Damaged
+	}
 	slices.SortFunc(old, compareAge)
 	for _, b := range old {
 		s.Expired, s.Bytes = append(s.Expired, expired{b.Name, b.File, b.Taken}), s.Bytes+b.Object.Size
+		s.Details = append(s.Details, engine.Detail{Name: b.Name, Value: strings.TrimPrefix(b.describe(), b.Name+" ")})
 	}
 	s.Kept = len(all) - len(old)
 	return s, nil
 }
 
+func isGood(b Backup) bool { return b.Trial != nil && b.SmallerThan == nil }
+
+// findNewestOf returns the newest good backup with a cluster ID; nil if there is none.
+func findNewestOf(all []Backup, id string, now time.Time) *Backup {
+	return NewestGood(lists.Filter(all, func(b Backup) bool { return isGood(b) && b.ClusterID == id }), now)
+}
+
+// findLast returns the backup because of which others may go; nil if none can be restored.
+func (a removeArgs) findLast(all []Backup, now time.Time) *Backup {
+	return cmp.Or(findNewestOf(all, a.ClusterID, now), NewestGood(lists.Filter(all, isGood), now), NewestGood(all, now))
+}
+
+// isIntact reports whether the object of a backup can be read, and has the checksum in its record.
+func isIntact(ctx context.Context, l engine.Look, p engine.BackupPlace, b Backup) (bool, error) {
+	r, err := store.Open(ctx, l, p)
+	if err != nil {
+		return false, err
+	}
+	defer r.Close()
+	object, err := r.Read(ctx, b.Cluster+"/"+b.File)
+	if errors.Is(err, store.ErrArchived) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	defer object.Close()
+	read := newCounter()
+	_, err = io.Copy(read, object)
+	return read.sum() == b.Object, err
+}
+
 // choose returns the backups to delete, or why none may be. all is sorted, newest first.
 func (a removeArgs) choose(all []Backup, keep engine.BackupKeep, now time.Time) (old []Backup, problem, help string) {
 	byName := "to delete some all the same, name them: " + advice.Run("prune-backups", "names=NAME,NAME")
-	good := lists.Filter(all, func(b Backup) bool { return b.Trial != nil && b.SmallerThan == nil })
-	own := NewestGood(lists.Filter(good, func(b Backup) bool { return b.ClusterID == a.ClusterID }), now)
+	own := findNewestOf(all, a.ClusterID, now)
 	earlier := lists.Filter(all, func(b Backup) bool { return b.ClusterID != "" && slices.Contains(a.Earlier, b.ClusterID) })
 	byKeep := len(a.Names)+len(a.Earlier) == 0
 	switch {
@@ -101,20 +152,23 @@ func (a removeArgs) choose(all []Backup, keep engine.BackupKeep, now time.Time) 
 		return nil, fmt.Sprintf("%s has no good backup with the cluster's ID %s, so the others may be needed", a.Place, a.ClusterID), byName
 	case own != nil && byKeep:
 		return slices.Concat(listExpired(all, *own, keep), listHalfDeleted(all, *own, keep)), "", ""
-	case len(earlier) > 0 && earlier[0].Taken.After(own.Taken):
-		return nil, fmt.Sprintf("backup %s with the ID %s is newer than this cluster's, so it may be of another cluster that still runs", earlier[0].Name, earlier[0].ClusterID), byName
+	case len(earlier) > 0 && slices.ContainsFunc(all, func(b Backup) bool { return b.ClusterID == a.ClusterID && b.Taken.Before(earlier[0].Taken) }):
+		return nil, fmt.Sprintf("backup %s with the ID %s is newer than one of this cluster, so it may be of another cluster that still runs", earlier[0].Name, earlier[0].ClusterID), byName
 	}
 	for _, id := range a.Earlier {
-		if last := NewestGood(lists.Filter(good, func(b Backup) bool { return b.ClusterID == id }), now); last != nil && own != nil && isMuchSmaller(own.TotalKeys, last.TotalKeys) {
+		if last := findNewestOf(all, id, now); last != nil && own != nil && isMuchSmaller(own.TotalKeys, last.TotalKeys) {
 			return nil, fmt.Sprintf("the cluster's newest good backup has %s, and %s with the ID %s has %d", keyCount(own.TotalKeys), last.Name, id, last.TotalKeys), byName
 		}
 	}
-	last := cmp.Or(own, NewestGood(good, now), NewestGood(all, now))
+	last := a.findLast(all, now)
 	for _, b := range all {
-		switch {
+		switch ofID := findNewestOf(all, b.ClusterID, now); {
 		case !slices.Contains(a.Names, b.Name) && !slices.ContainsFunc(earlier, func(e Backup) bool { return e.Name == b.Name }):
 		case last != nil && b.Name == last.Name:
 			return nil, fmt.Sprintf("%s is the newest good backup in %s", b.Name, a.Place), "leave it out, or make a new one first: " + advice.Run("backup")
+		case ofID != nil && b.Name == ofID.Name && !slices.Contains(a.Earlier, b.ClusterID):
+			return nil, fmt.Sprintf("%s is the newest good backup with the ID %s in %s", b.Name, b.ClusterID, a.Place),
+				"leave it out. If that is this cluster before a restore, " + advice.Run("prune-backups", "earlier="+b.ClusterID) + " removes all its backups"
 		case b.State == Newer:
 			return nil, fmt.Sprintf("%s was stored by etcdplay %s, and may have files that this release does not know", b.Name, b.Etcdplay), "use that release, or a later one"
 		case len(old) == 0 || old[len(old)-1].Name != b.Name:
@@ -135,7 +189,7 @@ func planRemove(p engine.Planning, a removeArgs, s removeState) (engine.Planned,
 	}
 	return engine.Planned{
 		Needed: true, Summary: fmt.Sprintf("%s: delete %d of %d backups, %s", a.Place, len(s.Expired), len(s.Expired)+s.Kept, size.Format(s.Bytes)),
-		Action: engine.Action{Do: fmt.Sprintf("delete %d of %d backups in", len(s.Expired), len(s.Expired)+s.Kept), Whom: a.Place}, Details: lists.Map(s.Expired, expired.detail),
+		Action: engine.Action{Do: fmt.Sprintf("delete %d of %d backups in", len(s.Expired), len(s.Expired)+s.Kept), Whom: a.Place}, Details: s.Details,
 	}, s.results()
 }
 

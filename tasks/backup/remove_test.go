@@ -76,6 +76,7 @@ func TestRemove(t *testing.T) {
 		"by name, no own backup":  {args: removeArgs{ClusterID: "c2", Names: names(1, 3)}, removed: names(3, 1)},
 		"the last good one":       {args: removeArgs{ClusterID: "c1", Names: names(1, 6)}, refusal: "is the newest good backup"},
 		"the last good of all":    {args: removeArgs{ClusterID: "c2", Names: names(6)}, refusal: "is the newest good backup"},
+		"the last of another ID":  {args: removeArgs{ClusterID: "c1", Names: names(2)}, refusal: "newest good backup with the ID c0"},
 		"of a later release":      {args: removeArgs{ClusterID: "c1", Names: names(9)}, refusal: "this release does not know"},
 		"earlier":                 {args: removeArgs{ClusterID: "c1", Earlier: []string{"c0"}}, earlier: 100, removed: names(2, 1)},
 		"earlier, unknown":        {args: removeArgs{ClusterID: "c1", Earlier: []string{"c9", ""}}},
@@ -118,6 +119,20 @@ func TestRemove(t *testing.T) {
 				t.Errorf("the place has %q, want %q", got, want)
 			}
 		})
+	}
+}
+
+// TestRemoveReadsTheLast has a newest backup with a changed byte, and another cluster that uses the same folder.
+func TestRemoveReadsTheLast(t *testing.T) {
+	w, c := openPlace(t, engine.BackupKeep{Daily: 1})
+	oldest := put(t, w, day(1), nil)
+	put(t, w, day(2), func(r *Record) { r.ClusterID = "c0" })
+	put(t, w, day(3), nil)
+	writeFile(t, filepath.Join(c.Backups[0].Directory, "demo", put(t, w, day(5), nil)+".db.zst"), []byte(strings.ToUpper(smallObject)))
+	_, err := tryRemove(t, c, removeArgs{ClusterID: "c1", Earlier: []string{"c0"}})
+	wantError(t, err, "another cluster that still runs")
+	if removed, err := tryRemove(t, c, removeArgs{ClusterID: "c1"}); err != nil || !slices.Equal(removed, []string{oldest}) {
+		t.Errorf("removed %q, %v, want only %s", removed, err, oldest)
 	}
 }
 
