@@ -45,10 +45,11 @@ type removeResults struct {
 
 type removeState struct {
 	pathState
-	Entries int      `json:"entries"` // directly in the directory
-	Allowed bool     `json:"allowed"` // within the roots
-	Roots   []string `json:"roots"`   // nil only if not observed
-	Link    string   `json:"link"`    // the first parent that is a symbolic link
+	Entries int      `json:"entries"`       // directly in the directory
+	Allowed bool     `json:"allowed"`       // within the roots
+	Roots   []string `json:"roots"`         // nil only if not observed
+	Link    string   `json:"link"`          // the first parent that is a symbolic link
+	Use     string   `json:"use,omitempty"` // why what another run has moved aside is in use again
 }
 
 func checkRemove(a removeArgs) error {
@@ -80,6 +81,11 @@ func observeRemove(ctx context.Context, l engine.Look, a removeArgs) (removeStat
 	}
 	if s.pathState, err = statPath(ctx, l.Host, a.Path); err != nil || !s.Exists || !s.Mode.IsDir() {
 		return s, err
+	}
+	if id := runInName.FindString(path.Base(a.Path)); id != "" && id != l.RunID {
+		if s.Use, err = FindUse(ctx, l.Host, l.Cluster, a.Path); err != nil {
+			return s, err
+		}
 	}
 	entries, err := l.Host.ReadDir(ctx, a.Path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -169,6 +175,9 @@ func guardRemove(_ string, a removeArgs, s removeState, _ *world.World) (v world
 	}
 	v.Checks = append(v.Checks, newCheck("no-mount-point", !s.Mount,
 		"unmount it first, or delete its files by name", "%q is %s", a.Path, mountText(s.pathState)))
+	if s.Use != "" {
+		v.Checks = append(v.Checks, newCheck("not-in-use", false, "leave it where it is", "%q is not old data any more: %s", a.Path, s.Use))
+	}
 	if s.Mode.IsDir() && !a.Recursive && s.Entries > 0 {
 		v.Checks = append(v.Checks, newCheck("empty", false,
 			"set recursive = true to delete everything in it", "%q is a directory with %d entries", a.Path, s.Entries))

@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks"
+	"github.com/etcdplay/etcdplay/tasks/file"
 )
 
 type purgeFlags struct {
@@ -116,6 +117,11 @@ func purgeRun(ui *console.Console, args []string, flags purgeFlags) error {
 			return fmt.Errorf("%s: %s: %w", l.Host, l.Path, l.Err)
 		}
 		goes := l.Fate == retention.Spare || l.Fate == retention.Kept && !l.IsSnapshot // the operator has named the run
+		if goes {
+			if err := checkUnused(in.Ctx, op, l); err != nil {
+				return err
+			}
+		}
 		if reportLeftover(ui, l, goes); goes {
 			there = append(there, l)
 		}
@@ -143,6 +149,22 @@ func connectorOf(op *operation.Binding) retention.Connect {
 	}
 }
 
+// checkUnused returns an error unless it is known that no etcd has gone back to data that was moved aside.
+func checkUnused(ctx context.Context, op *operation.Binding, l *retention.Leftover) error {
+	if l.IsSnapshot {
+		return nil
+	}
+	host, err := connectorOf(op)(ctx, l.Host)
+	if err != nil {
+		return err
+	}
+	why, err := file.FindUse(ctx, host, op.Program.Cluster, l.Path)
+	if why != "" {
+		return exit.Refusef("%s on %s is not old data any more: %s", l.Path, l.Host, why)
+	}
+	return err
+}
+
 // reportLeftover lists a path that is to be removed, or says why it stays.
 func reportLeftover(ui *console.Console, l *retention.Leftover, goes bool) {
 	switch {
@@ -155,6 +177,9 @@ func reportLeftover(ui *console.Console, l *retention.Leftover, goes bool) {
 
 func removeLeftovers(ctx context.Context, ui *console.Console, op *operation.Binding, all []*retention.Leftover) error {
 	for _, l := range all {
+		if err := checkUnused(ctx, op, l); err != nil { // the question may have been open for long
+			return err
+		}
 		if err := l.Remove(ctx, connectorOf(op)); err != nil {
 			return err
 		}

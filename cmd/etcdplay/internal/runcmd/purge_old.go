@@ -107,7 +107,11 @@ func findSpare(ctx context.Context, ui *console.Console, p *retention.Purge, clu
 	retention.Look(ctx, cluster, connectorOf(op))
 	for _, l := range old {
 		if l.Fate == retention.Spare {
-			spare = append(spare, l)
+			if err := checkUnused(ctx, op, l); err != nil {
+				l.Fate, l.Why = retention.Kept, err.Error()
+			} else {
+				spare = append(spare, l)
+			}
 		}
 		reportLeftover(ui, l, l.Fate == retention.Spare)
 	}

@@ -1,0 +1,89 @@
+package file
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+)
+
+// FindUse says why data that was moved aside to p is in use again; "" if it is not. To go back to it, people
+// link to it, or point the unit at it. The member is healthy then, so its health says nothing about p.
+func FindUse(ctx context.Context, r conn.Reader, c engine.Cluster, p string) (why string, err error) {
+	dirs, err := listMemberDirs(ctx, r, c)
+	if err != nil {
+		return "", err
+	}
+	real, err := conn.Resolve(ctx, r, p)
+	if err != nil {
+		return "", err
+	}
+	for _, dir := range dirs {
+		for _, part := range []string{dir, dir + "/member", dir + "/member/snap", dir + "/member/wal"} {
+			leadsTo, err := conn.Resolve(ctx, r, part)
+			if err != nil {
+				return "", err
+			}
+			if isWithin(leadsTo, real) || isWithin(part, p) {
+				return fmt.Sprintf("etcd uses it, as %s", part), nil
+			}
+		}
+	}
+	return findLock(ctx, r, real)
+}
+
+// listMemberDirs returns the directories of data and log, as the inventory and the host's unit have them now.
+func listMemberDirs(ctx context.Context, r conn.Reader, c engine.Cluster) (dirs []string, err error) {
+	named := []string{c.DataDir}
+	if c.Unit != "" {
+		switch u, err := r.Unit(ctx, c.Unit); {
+		case errors.Is(err, conn.ErrNoUnit), errors.Is(err, conn.ErrUnsupported):
+		case err != nil:
+			return nil, err
+		default:
+			start, err := etcdunit.Read(ctx, r, u)
+			if err != nil {
+				return nil, err
+			}
+			data, _ := start.DataDir() // if that is not known, the locks tell
+			log, _ := start.LogOutside(c.DataDir)
+			named = append(named, data.Value, log.Value)
+		}
+	}
+	for _, dir := range named {
+		if path.IsAbs(dir) {
+			dirs = append(dirs, path.Clean(dir))
+		}
+	}
+	return dirs, nil
+}
+
+// findLock looks for a lock on a database or a log in dir, which every etcd holds while it runs. It compares
+// inodes only, since some file systems give stat another device than the kernel's list has.
+func findLock(ctx context.Context, r conn.Reader, dir string) (why string, err error) {
+	locks, err := r.Query(ctx, conn.Command{Argv: []string{"/bin/sh", "-c", "cat /proc/locks"}})
+	if err != nil {
+		return "", err
+	}
+	if info, err := r.Stat(ctx, dir); err != nil || !info.Mode.IsDir() {
+		return "", nil // it has no files
+	}
+	for _, below := range []string{"", "snap", "member/snap"} {
+		files, err := r.ReadDir(ctx, path.Join(dir, below))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return "", err
+		}
+		for _, f := range files {
+			if f.Mode.IsRegular() && strings.Contains(string(locks.Stdout), fmt.Sprintf(":%d ", f.Inode)) {
+				return "a process that runs has locked " + f.Path, nil
+			}
+		}
+	}
+	return "", nil
+}
