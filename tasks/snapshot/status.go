@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -117,7 +118,7 @@ func (c Contents) warnings() []string {
 		ws = append(ws, "it has no checksum: its pages are valid, but its content cannot be verified")
 	}
 	if len(c.Alarms) > 0 {
-		ws = append(ws, "it has alarms: "+strings.Join(c.Alarms, ", ")+"; a restore ends well only with --var even_if_alarm=true, and `etcdplay repair` then ends them")
+		ws = append(ws, "it has alarms: "+strings.Join(c.Alarms, ", ")+"; a restore ends well only with --var even_if_alarm=true, and "+advice.Inline("repair")+" then ends them")
 	}
 	if c.Auth {
 		ws = append(ws, fmt.Sprintf("authentication is enabled: clients must log in as one of its %d users", c.Users))
