@@ -3,6 +3,7 @@ package fleettest
 import (
 	"fmt"
 	"net"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -24,11 +25,17 @@ func BenchmarkCheck(b *testing.B) {
 		silent += fmt.Sprintf("host \"m%d\" { address = \"127.0.1.%[1]d\" }\n", i+1)
 	}
 	silent += fmt.Sprintf("cluster \"demo\" {\n  members = [\"m1\", \"m2\", \"m3\"]\n  endpoints = [%s]\n}\n", strings.Join(endpoints, ", "))
-	for _, n := range []int{200, 1000} {
-		b.Run(fmt.Sprint(n), func(b *testing.B) {
+	// What a host does to answer takes far more processor time than the check, and here it is on the same machine.
+	membersOnly := regexp.MustCompile(`connection "sandbox" \{[^}]*\}`).ReplaceAllString(inventory, `connection "none" {}`)
+	for _, c := range []struct {
+		name, inventory string
+		n               int
+	}{{"members", membersOnly, 200}, {"members", membersOnly, 1000}, {"hosts", inventory, 200}, {"hosts", inventory, 1000}} {
+		n := c.n
+		b.Run(fmt.Sprint(c.name, "/", n), func(b *testing.B) {
 			s := newSite(b, nil)
 			for i := 1; i <= n; i++ {
-				text := inventory
+				text := c.inventory
 				if i%20 == 0 {
 					text = silent
 				}
