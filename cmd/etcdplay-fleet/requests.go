@@ -44,7 +44,7 @@ func answerRequest(ctx context.Context, req fleet.Request) (reply fleet.Reply, e
 		subject, err = "schedule", s.ScheduleClient().GetHandle(ctx, req.ID).Delete(ctx)
 	case fleet.VerbList:
 		reply.List, err = s.listFleets(ctx)
-		reply.IdleSchedules = s.findIdleSchedules(ctx)
+		reply.Schedules = s.listSchedules(ctx)
 	case fleet.VerbRead:
 		reply.Fleet, queue, err = s.readFleet(ctx, req.ID)
 	case fleet.VerbResume:
@@ -120,23 +120,32 @@ func (s *server) endStrays(ctx context.Context, schedule client.ScheduleHandle) 
 	return nil
 }
 
-// findIdleSchedules returns the queue of each schedule of fleet runs that has no worker. It leaves out what it
-// cannot read in a few seconds: a server need not have schedules.
-func (s *server) findIdleSchedules(ctx context.Context) map[string]string {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+// listSchedules returns the schedules of fleet runs. It leaves out what it cannot read in a few seconds: a
+// server need not have schedules.
+func (s *server) listSchedules(ctx context.Context) (found []fleet.Schedule) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	idle := map[string]string{}
 	all, err := s.ScheduleClient().List(ctx, client.ScheduleListOptions{})
 	for err == nil && all.HasNext() {
 		var entry *client.ScheduleListEntry
-		if entry, err = all.Next(); err != nil || entry.WorkflowType.Name != scheduledType || entry.Paused {
+		if entry, err = all.Next(); err != nil || entry.WorkflowType.Name != scheduledType {
 			continue
 		}
-		if about, err := s.ScheduleClient().GetHandle(ctx, entry.ID).Describe(ctx); err == nil {
-			if action, ok := about.Schedule.Action.(*client.ScheduleWorkflowAction); ok && !s.hasWorker(ctx, action.TaskQueue) {
-				idle[entry.ID] = action.TaskQueue
-			}
+		about, err := s.ScheduleClient().GetHandle(ctx, entry.ID).Describe(ctx)
+		if err != nil {
+			continue
 		}
+		one := fleet.Schedule{ID: entry.ID, Paused: entry.Paused}
+		if action, ok := about.Schedule.Action.(*client.ScheduleWorkflowAction); ok {
+			one.Queue, one.Idle = action.TaskQueue, !s.hasWorker(ctx, action.TaskQueue)
+		}
+		if recent := about.Info.RecentActions; len(recent) > 0 {
+			one.Last = recent[len(recent)-1].ActualTime
+		}
+		if next := about.Info.NextActionTimes; len(next) > 0 && !one.Paused {
+			one.Next = next[0]
+		}
+		found = append(found, one)
 	}
-	return idle
+	return found
 }

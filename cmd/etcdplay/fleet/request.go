@@ -1,5 +1,7 @@
 package fleet
 
+import "time"
+
 // WorkerProgram is the name of the program that speaks to Temporal, whose SDK etcdplay does not link.
 // etcdplay runs it with the argument "request", writes a Request to its stdin and reads a Reply. To start a
 // worker, etcdplay replaces itself with that program, with the arguments "worker" and a Request.
@@ -64,6 +66,15 @@ type Reply struct {
 	List  []Summary
 	// IdleQueue is the queue of the fleet run if no worker has asked it for work lately.
 	IdleQueue string
-	// IdleSchedules has, for VerbList, such a queue for each schedule that starts fleet runs on one.
-	IdleSchedules map[string]string
+	Schedules []Schedule // for VerbList
+}
+
+// Schedule is one of Temporal that starts fleet runs.
+type Schedule struct {
+	ID     string    `json:"id"`
+	Queue  string    `json:"queue"`
+	Last   time.Time `json:"last,omitzero"`
+	Next   time.Time `json:"next,omitzero"`
+	Paused bool      `json:"paused"`
+	Idle   bool      `json:"idle"` // no worker has asked its queue for work lately
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -235,6 +236,11 @@ func testSchedule(t *testing.T, server *temporal) {
 	await(t, "a warning", func() bool {
 		return strings.Contains(strings.Join(strings.Fields(s.run(0, "", "fleet", "list")), " "), "No worker takes work from earlier")
 	})
+	list := s.command("schedule")
+	list.Env = append(list.Env, "ETCDPLAY_TEMPORAL="+server.address())
+	if out, _ := list.CombinedOutput(); !regexp.MustCompile(regexp.QuoteMeta(schedule.GetID()) + ` .* earlier\n`).Match(out) { // this machine may have no systemd
+		t.Errorf("schedule does not list it:\n%s", out)
+	}
 	before := strings.Count(s.readLog(1), once)
 	s.run(0, "Schedule", append(slices.Clone(command), "* * * * *")...)
 

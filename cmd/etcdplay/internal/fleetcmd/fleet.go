@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -99,13 +98,7 @@ func (p *fleets) listFleets() ([]fleet.Summary, error) {
 		return fleet.List(p.state)
 	}
 	reply, err := p.askTemporal(fleet.Request{Verb: fleet.VerbList})
-	for _, name := range slices.Sorted(maps.Keys(reply.IdleSchedules)) {
-		if !p.reportedIdle {
-			p.ui.Findings(engine.Diagnostics{{Severity: engine.Warning, Summary: "A schedule does not run", Detail: fmt.Sprintf(
-				"No worker takes work from %s, the queue of schedule %s. Start a worker. After an upgrade, type the command with --cron again.", reply.IdleSchedules[name], name)}}, nil)
-		}
-	}
-	p.reportedIdle = p.reportedIdle || len(reply.IdleSchedules) > 0
+	p.warnOfIdle(reply.Schedules)
 	return reply.List, err
 }
 

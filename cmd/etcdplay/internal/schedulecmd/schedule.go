@@ -3,6 +3,7 @@ package schedulecmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -32,7 +33,8 @@ type scheduleFlags struct {
 	reportKill       bool
 }
 
-func Schedule(ui *console.Console) *cobra.Command {
+// Schedule returns the command. listAtTemporal prints the schedules that are no timers.
+func Schedule(ui *console.Console, listAtTemporal func(*console.Console) error) *cobra.Command {
 	var f scheduleFlags
 	cmd := &cobra.Command{
 		Use:   "schedule [PLAYBOOK]",
@@ -45,7 +47,8 @@ changes the cluster is only planned so. Missed runs are caught up. The same
 command again updates all of that, and --remove removes it.
 
 Without PLAYBOOK, lists the timers of a host, also those of fleet runs, and says
-which have an outdated copy of the inventory.`,
+which have an outdated copy of the inventory. With $ETCDPLAY_TEMPORAL, it also
+lists the schedules at that server.`,
 		Example: `  etcdplay schedule backup --on nas
   sudo etcdplay schedule defrag --on here --at "Sun 04:00"
   etcdplay schedule --on nas
@@ -59,6 +62,8 @@ which have an outdated copy of the inventory.`,
 				return nil
 			case len(args) == 0 && (f.remove || f.at != ""):
 				return exit.Usagef("", "Name the playbook: %s.", advice.Command("schedule", "PLAYBOOK"))
+			case len(args) == 0 && f.on == "":
+				return errors.Join(listSchedules(ui, f), listAtTemporal(ui))
 			case len(args) == 0:
 				return listSchedules(ui, f)
 			case f.on == "":

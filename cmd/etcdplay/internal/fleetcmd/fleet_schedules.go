@@ -1,0 +1,57 @@
+package fleetcmd
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine"
+)
+
+// PrintSchedules lists the schedules at the Temporal that $ETCDPLAY_TEMPORAL names, if it names one.
+func PrintSchedules(ui *console.Console) error {
+	p := &fleets{ui: ui}
+	if !p.usesTemporal() {
+		return nil
+	}
+	reply, err := p.askTemporal(fleet.Request{Verb: fleet.VerbList})
+	if err != nil {
+		return err
+	}
+	if len(reply.Schedules) == 0 {
+		ui.Remark("Nothing is scheduled at Temporal.\n")
+		return nil
+	}
+	at := func(t time.Time, otherwise string) string {
+		if t.IsZero() {
+			return otherwise
+		}
+		return report.Time(t)
+	}
+	table := "SCHEDULE AT TEMPORAL\tLAST\tNEXT\tQUEUE\n"
+	var records []render.Record
+	for _, s := range reply.Schedules {
+		table += fmt.Sprintf("%s\t%s\t%s\t%s\n", s.ID, at(s.Last, "-"), at(s.Next, "paused"), s.Queue)
+		records = append(records, render.Record{Message: s.ID, Type: "fleet_schedule", Data: s})
+	}
+	ui.Result(report.Table(table), records...)
+	p.warnOfIdle(reply.Schedules)
+	return nil
+}
+
+// warnOfIdle names the schedules that have no worker, once.
+func (p *fleets) warnOfIdle(all []fleet.Schedule) {
+	if p.reportedIdle {
+		return
+	}
+	for _, s := range all {
+		if s.Idle && !s.Paused {
+			p.reportedIdle = true
+			p.ui.Findings(engine.Diagnostics{{Severity: engine.Warning, Summary: "A schedule does not run", Detail: fmt.Sprintf(
+				"No worker takes work from %s, the queue of schedule %s. Start a worker. After an upgrade, type the command with --cron again.", s.Queue, s.ID)}}, nil)
+		}
+	}
+}
