@@ -139,7 +139,7 @@ func (c *cluster) twins() {
 			c.t.Errorf("b with ID %s is down: got %+v", id, r.Members)
 		}
 	}
-	if len(r.Problems) != 1 || !strings.HasPrefix(r.Problems[0], "b ("+id+") ") || !strings.HasSuffix(r.Problems[0], "--var failed=host-b`") {
+	if len(r.Problems) != 1 || !strings.HasPrefix(r.Problems[0], "b ("+id+") ") || !strings.HasSuffix(r.Problems[0], "`etcdplay check`") {
 		c.t.Errorf("one b is down: got %q", r.Problems)
 	}
 	b.start(c.t, "b="+b.peer, "existing")

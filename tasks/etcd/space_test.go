@@ -41,18 +41,29 @@ func TestFullDatabase(t *testing.T) {
 		}
 		_, err = cl.Put(ctx, "app:state", strings.Repeat("x", length))
 	}
-	if !errors.Is(err, rpctypes.ErrNoSpace) {
+	awaitAlarm := func(refusal error) {
+		t.Helper()
+		if !errors.Is(refusal, rpctypes.ErrNoSpace) {
+			t.Fatal(refusal)
+		}
+		// The write is refused a moment before the alarm is there.
+		err := engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
+			raised, err := cl.AlarmList(ctx)
+			return err == nil && len(raised.Alarms) > 0, err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	awaitAlarm(err)
+	// etcd refuses what would not fit, so room for small values may be left. These use it up.
+	if _, err = cl.AlarmDisarm(ctx, &clientv3.AlarmMember{}); err != nil {
 		t.Fatal(err)
 	}
-
-	// The write is refused a moment before the alarm is there.
-	err = engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
-		raised, err := cl.AlarmList(ctx)
-		return err == nil && len(raised.Alarms) > 0, err
-	})
-	if err != nil {
-		t.Fatal(err)
+	for err == nil {
+		_, err = cl.Put(ctx, "app:user:0", strings.Repeat("x", 1<<10))
 	}
+	awaitAlarm(err)
 
 	text, r, err := c.read(spaceType(), map[string]cty.Value{"prefixes": cty.True})
 	if err != nil {
