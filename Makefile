@@ -46,7 +46,7 @@ quick: ## all unit tests, in about two minutes
 	ETCDPLAY_ETCDS= ETCDPLAY_VERSITYGW= ETCDPLAY_NOSKIP= $(GO) test -short $$($(GO) list ./... | grep -v '/cmd/internal/[a-z]*test$$')
 
 how-long:
-	@echo 'make test takes about 20 minutes on two cores, and some minutes more the first time.'
+	@echo 'make test takes about 30 minutes on two cores, and some minutes more the first time.'
 	@echo 'make quick runs the unit tests in about two minutes.'
 
 # Two packages are tested at a time, each with four tests, which mostly wait: a script
