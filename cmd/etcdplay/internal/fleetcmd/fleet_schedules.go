@@ -2,7 +2,6 @@ package fleetcmd
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
@@ -25,16 +24,10 @@ func PrintSchedules(ui *console.Console) error {
 		ui.Remark("Nothing is scheduled at Temporal.\n")
 		return nil
 	}
-	at := func(t time.Time, otherwise string) string {
-		if t.IsZero() {
-			return otherwise
-		}
-		return report.Time(t)
-	}
 	table := "SCHEDULE AT TEMPORAL\tLAST\tNEXT\tQUEUE\n"
 	var records []render.Record
 	for _, s := range reply.Schedules {
-		table += fmt.Sprintf("%s\t%s\t%s\t%s\n", s.ID, at(s.Last, "-"), at(s.Next, "paused"), s.Queue)
+		table += fmt.Sprintf("%s\t%s\t%s\t%s\n", s.ID, report.TimeOr(s.Last, "-"), report.TimeOr(s.Next, "paused"), s.Queue)
 		records = append(records, render.Record{Message: s.ID, Type: "fleet_schedule", Data: s})
 	}
 	ui.Result(report.Table(table), records...)

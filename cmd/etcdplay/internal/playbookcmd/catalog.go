@@ -95,15 +95,8 @@ func ListPlaybooks() string {
 // playbooksTopic is the topic of explain that lists all shipped playbooks.
 const playbooksTopic = "playbooks"
 
-func shippedNames() (names []string) {
-	for _, file := range site.ShippedPlaybooks() {
-		names = append(names, strings.TrimSuffix(file, ".hcl"))
-	}
-	return names
-}
-
 // explainPlaybooks is ListPlaybooks with the names of the others.
 func explainPlaybooks() string {
-	inner := slices.DeleteFunc(shippedNames(), func(name string) bool { return findJob(name).name != "" })
+	inner := slices.DeleteFunc(site.ListShippedNames(), func(name string) bool { return findJob(name).name != "" })
 	return ListPlaybooks() + "\nCalled by other playbooks and by commands:\n" + wrap(strings.Join(inner, ", "), "  ")
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/reference"
@@ -25,7 +26,7 @@ etcdplay check (member-down), or one of etcd's alerts for Prometheus
 (etcdNoLeader). Without a topic it lists them.`,
 		Args: console.Takes(0, 1, "one topic"),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-			topics := slices.Concat(reference.Topics(ui.Site.Types()), shippedNames(), []string{playbooksTopic})
+			topics := slices.Concat(reference.Topics(ui.Site.Types()), site.ListShippedNames(), []string{playbooksTopic})
 			for name, list := range codeTopics {
 				topics = append(topics, name)
 				for _, c := range list() {
@@ -52,7 +53,7 @@ func explainTopic(ui *console.Console, topic string) (string, error) {
 		return explainPlaybooks(), nil
 	}
 	other, otherErr := explainReference(ui, topic)
-	if !slices.Contains(shippedNames(), topic) && filepath.Ext(topic) != ".hcl" {
+	if !slices.Contains(site.ListShippedNames(), topic) && filepath.Ext(topic) != ".hcl" {
 		return other, otherErr
 	}
 	text, err := DescribePlaybook(ui, topic)
@@ -70,7 +71,7 @@ func explainReference(ui *console.Console, topic string) (string, error) {
 	var b strings.Builder
 	if err := reference.Explain(&b, topic, ui.Site.Types()); err != nil {
 		hint := ""
-		if name := diag.Closest(topic, shippedNames()); name != "" {
+		if name := diag.Closest(topic, site.ListShippedNames()); name != "" {
 			hint = "There is a playbook with a similar name: " + advice.Command("explain", name)
 		}
 		return "", exit.Usagef(hint, "%s", exit.Sentence(err)+suggestAlert(topic))

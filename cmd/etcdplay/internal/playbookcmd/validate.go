@@ -40,7 +40,7 @@ file with values of variables, only the syntax is checked.`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			code, seen := runs.ExitOK, map[string]bool{}
 			for _, arg := range args {
-				if !site.IsFolder(arg) || slices.Contains(shippedNames(), arg) {
+				if !site.IsFolder(arg) || slices.Contains(site.ListShippedNames(), arg) {
 					code = max(code, ui.ReportError(validateFile(ui, arg)))
 					continue
 				}

@@ -57,6 +57,14 @@ func Table(lines string) string {
 // Time returns a time as commands print it, in UTC.
 func Time(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
 
+// TimeOr is Time, or otherwise for the zero time.
+func TimeOr(t time.Time, otherwise string) string {
+	if t.IsZero() {
+		return otherwise
+	}
+	return Time(t)
+}
+
 // StringAttr returns a string attribute of an object, "" if it has none of that name.
 func StringAttr(v cty.Value, name string) string {
 	if v == cty.NilVal || v.IsNull() || !v.IsKnown() || !v.Type().IsObjectType() || !v.Type().HasAttribute(name) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
@@ -64,17 +63,11 @@ func printSchedules(ui *console.Console, all []timers.Timer, on, remarks string)
 		ui.Remark("Nothing is scheduled on " + on + ".\n")
 		return
 	}
-	at := func(t time.Time) string {
-		if t.IsZero() {
-			return "-"
-		}
-		return report.Time(t)
-	}
 	var b strings.Builder
 	fmt.Fprintln(&b, "PLAYBOOK\tCLUSTER\tLAST\tRESULT\tNEXT\tUNIT")
 	var records []render.Record
 	for _, t := range all {
-		subject, next := "cluster "+t.Cluster, at(t.Next)
+		subject, next := "cluster "+t.Cluster, report.TimeOr(t.Next, "-")
 		if t.Cluster == "" {
 			subject = "a fleet"
 		}
@@ -82,7 +75,7 @@ func printSchedules(ui *console.Console, all []timers.Timer, on, remarks string)
 			next = "timer is off"
 		}
 		records = append(records, render.Record{Message: t.Playbook + " on " + subject, Type: "scheduled", Data: t})
-		fmt.Fprintf(&b, "%s\t%s\t%s\t%s\t%s\t%s\n", t.Playbook, cmp.Or(t.Cluster, "(fleet)"), at(t.Last), cmp.Or(t.Result, "-"), next, t.Unit)
+		fmt.Fprintf(&b, "%s\t%s\t%s\t%s\t%s\t%s\n", t.Playbook, cmp.Or(t.Cluster, "(fleet)"), report.TimeOr(t.Last, "-"), cmp.Or(t.Result, "-"), next, t.Unit)
 	}
 	ui.Result(report.Table(b.String())+remarks, records...)
 }

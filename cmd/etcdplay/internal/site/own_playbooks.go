@@ -25,7 +25,7 @@ func (s *Site) ChoosePlaybook(ref string, inv *inventory.Inventory) (string, err
 		inv = &inventory.Inventory{}
 	}
 	s.warnOfUnknownNames(inv)
-	if !slices.Contains(listShippedNames(), ref) {
+	if !slices.Contains(ListShippedNames(), ref) {
 		return ref, nil
 	}
 	if own, has := inv.Playbooks[ref]; has {
@@ -45,7 +45,8 @@ func (s *Site) ChoosePlaybook(ref string, inv *inventory.Inventory) (string, err
 	return ref, nil
 }
 
-func listShippedNames() (names []string) {
+// ListShippedNames returns the names of ShippedPlaybooks, without .hcl.
+func ListShippedNames() (names []string) {
 	for _, file := range ShippedPlaybooks() {
 		names = append(names, strings.TrimSuffix(file, ".hcl"))
 	}
@@ -53,7 +54,7 @@ func listShippedNames() (names []string) {
 }
 
 func (s *Site) warnOfUnknownNames(inv *inventory.Inventory) {
-	names := listShippedNames()
+	names := ListShippedNames()
 	for _, name := range slices.Sorted(maps.Keys(inv.Playbooks)) {
 		if !slices.Contains(names, name) {
 			s.warn("Unknown playbook in the inventory", "%s names a file for %s, and no playbook of that name comes with the program.%s", describeLine(inv.Playbooks[name].Range), name, diag.DidYouMean(name, names))
@@ -74,7 +75,7 @@ func (s *Site) FindOwnPlaybook(ref string, t Target) string {
 // CheckOwnPlaybooks fails if a file that the inventory has for a name cannot be run with the variables of that name.
 func (s *Site) CheckOwnPlaybooks(inv *inventory.Inventory) error {
 	s.warnOfUnknownNames(inv)
-	for _, name := range listShippedNames() {
+	for _, name := range ListShippedNames() {
 		own, has := inv.Playbooks[name]
 		if !has {
 			continue
