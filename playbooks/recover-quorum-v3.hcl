@@ -6,7 +6,10 @@ playbook "recover-quorum-v3" {
 }
 
 headline {
-  text     = "build a new cluster from the data of one surviving member; writes that it lacks are lost"
+  text = format(
+    "build a new cluster from the data of one surviving member; writes that it lacks are lost%s",
+    var.keep_revision || var.revision_bump > 0 ? "" : "; with Kubernetes keys, the revision is raised",
+  )
   way_back = "the old data is set aside, not deleted"
 }
 
@@ -81,7 +84,18 @@ variable "quarantine" {
 variable "revision_bump" {
   type        = number
   default     = 0
-  description = "Raise the revision by this number, for watchers that continue to run (see restore-v3)."
+  description = "Raise the revision by this number, for watchers that continue to run. With 0, it is raised only if the data has Kubernetes keys (see restore-v3)."
+}
+
+variable "keep_revision" {
+  type        = bool
+  default     = false
+  description = "Do not raise the revision, even if the data has Kubernetes keys (see restore-v3)."
+
+  validation {
+    condition     = !var.keep_revision || var.revision_bump == 0
+    error_message = "keep_revision and revision_bump contradict each other. Leave one of them out."
+  }
 }
 
 variable "form_timeout" {
@@ -295,6 +309,7 @@ phase "restore" {
       even_if_alarm          = var.even_if_alarm
       quarantine             = var.quarantine
       revision_bump          = var.revision_bump
+      keep_revision          = var.keep_revision
       form_timeout           = var.form_timeout
     }
   }
@@ -307,7 +322,7 @@ output "survivor" {
 
 output "revision" {
   value       = task.restore.revision
-  description = "The revision that the cluster started with, from the survivor's database."
+  description = "The revision that the cluster started with: that of the survivor's database, unless it was raised."
 }
 
 output "lost_revisions" {

@@ -7,8 +7,11 @@ playbook "restore-v3" {
 
 headline {
   text = format(
-    "replace the cluster by a new one from %s; all later writes are lost",
+    "replace the cluster by a new one from %s; all later writes are lost%s",
     local.backup ? "backup ${task.fetch.name}, taken ${task.fetch.taken}" : coalesce(var.snapshot, "a new snapshot"),
+    !local.may_raise ? "" :
+    var.snapshot == null ? "; with Kubernetes keys, the revision is raised" :
+    local.kubernetes ? "; the revision is raised for Kubernetes" : "",
   )
   way_back = "the old data is set aside, not deleted"
 }
@@ -108,7 +111,18 @@ variable "quarantine_port" {
 variable "revision_bump" {
   type        = number
   default     = 0
-  description = "Raise the revision by this number and mark all earlier revisions as compacted, so that clients never see the revision go back. 1000000000 covers a week at 1,500 writes per second. Required if Kubernetes or other watchers continue to run."
+  description = "Raise the revision by this number and mark all earlier revisions as compacted, so that clients never see the revision go back. 1000000000 covers a week at 1,500 writes per second. Required if clients that watch continue to run. With 0, it is raised only if the snapshot has Kubernetes keys, by an amount that follows from the time."
+}
+
+variable "keep_revision" {
+  type        = bool
+  default     = false
+  description = "Do not raise the revision, even if the snapshot has Kubernetes keys. API servers then give wrong answers until they are restarted."
+
+  validation {
+    condition     = !var.keep_revision || var.revision_bump == 0
+    error_message = "keep_revision and revision_bump contradict each other. Leave one of them out."
+  }
 }
 
 variable "form_timeout" {
@@ -163,16 +177,23 @@ locals {
   # The version that the snapshot must be compatible with: the one that the hosts will start, whatever runs now.
   server = task.installed.lowest == "" ? null : task.installed.lowest
 
-  # Kubernetes continues to watch from the last revision that it saw. The advice is empty if revision_bump is
-  # set or not needed.
+  # Kubernetes continues to watch from the last revision that it saw, so the new cluster has to begin above it. No host
+  # may know that revision, and an earlier restore may have raised it, so no fixed amount is enough. The new revision
+  # is the time followed by 0000: it grows by at least 10,000 a second, and is exact as a float64 until 2090.
   kubernetes = coalesce(task.offered_here.kubernetes, task.offered_there.kubernetes, task.save.kubernetes)
-  bump       = max(1000000000, 10 * local.lacks)
-  needs_bump = local.kubernetes && var.revision_bump == 0
-  advice = !local.needs_bump ? "" : join(" ", [
-    "The snapshot has Kubernetes keys.",
-    "Kubernetes components continue to watch from the last revision that they saw, and would miss changes.",
-    "Use --var revision_bump=${local.bump} to make them read everything again.",
-  ])
+  may_raise  = !var.keep_revision && var.revision_bump == 0
+  raises     = local.may_raise && local.kubernetes
+  highest    = max(local.known, local.revision)
+  by_time    = tonumber(formatdate("YYMMDDhhmmss", run.started_at)) * 10000
+  raised     = local.by_time > local.highest ? local.by_time : local.highest + 1000000000
+  bump       = local.raises ? local.raised - local.revision : var.revision_bump
+  too_low    = var.revision_bump > 0 && local.revision + var.revision_bump <= local.known
+  advice = (
+    local.raises ? "The snapshot has Kubernetes keys: the revision is raised, so that watchers read everything again." :
+    local.too_low ? "revision_bump is too small: clients have seen revision ${local.known}, and would miss changes." :
+    local.kubernetes && var.keep_revision ? "With keep_revision, Kubernetes misses changes until it is restarted." :
+    ""
+  )
 
   # A member answers a request with a simple token only when it has applied the index at the token's end, and the
   # restored cluster begins its log anew.
@@ -224,9 +245,11 @@ locals {
   )
 
   # The highest revision that the data can have reached, and how many revisions are missing in the snapshot.
+  # Those that a later restore has skipped were no writes.
   known    = local.best_revision == 0 ? 0 : local.best_revision + max(0, local.beyond...)
   revision = coalesce(task.offered_here.revision, task.offered_there.revision, task.save.revision)
-  lacks    = max(local.known - local.revision, 0)
+  saved    = max(local.revision, [for d in local.own_data : min(local.revision + d.raised_by, d.raised_to)]...)
+  lacks    = max(local.known - local.saved, 0)
 
   # What the operator has to type, and what the question says about the loss.
   sure = (
@@ -236,12 +259,13 @@ locals {
     "lose ${local.lacks} revisions or more"
   )
   later_writes = "Everything written after revision ${local.revision} of the snapshot${local.taken}"
+  skipped_note = local.saved == local.revision ? "" : " An earlier restore has skipped the others."
   stake = (
     task.before.quorum ? "The cluster is serving. ${local.later_writes} will be lost." :
     local.known == 0 ? "${local.later_writes} will be lost; how much that is cannot be determined." :
     join(" ", [
       "The highest revision found is ${local.known}, but the snapshot${local.taken} ends at ${local.revision}:",
-      "${local.lacks} revisions will be lost${local.or_more}.",
+      "${local.lacks} revisions will be lost${local.or_more}.${local.skipped_note}",
     ])
   )
   lost_hosts_warning = length(local.lost) == 0 ? "" : join(" ", [
@@ -251,7 +275,7 @@ locals {
 
   # The same once all members are stopped.
   revision_at_last = max(0, [for d in local.own_last_data : d.revision]...)
-  lacks_at_last    = max(local.lacks, [for d in local.own_last_data : d.revision + max(d.ahead, 0) - local.revision]...)
+  lacks_at_last    = max(local.lacks, [for d in local.own_last_data : d.revision + max(d.ahead, 0) - local.saved]...)
 
   # The ID of the restored cluster. If another one answers, etcd does not use the restored data directory.
   cluster_id = task.restore[local.restored[0].name].cluster_id
@@ -545,8 +569,9 @@ phase "prepare" {
     peer_urls             = target.member.peer_urls
     initial_cluster       = local.initial_cluster
     initial_cluster_token = local.token
-    revision_bump         = var.revision_bump
-    mark_compacted        = var.revision_bump > 0
+    revision_bump         = local.bump
+    mark_compacted        = local.bump > 0
+    last_revision         = local.raises ? local.known : null
     server_version        = local.server
     skip_hash_check       = var.snapshot_from_data_dir
     timeout               = "2h"
@@ -946,8 +971,8 @@ output "clients" {
 }
 
 output "watchers" {
-  value = !local.needs_bump ? null : join(" ", [
-    "The snapshot had Kubernetes keys, and revision_bump was not set.",
+  value = !local.kubernetes || local.bump > 0 && !local.too_low ? null : join(" ", [
+    "The snapshot had Kubernetes keys, and its revision was not raised above that of the old cluster.",
     "Restart all API servers, then controller managers, schedulers and kubelets:",
     "their caches are from the old cluster.",
   ])

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/zclconf/go-cty/cty"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -136,21 +137,36 @@ func TestUseOwn(t *testing.T) {
 	}
 }
 
-// TestKubernetes takes snapshots of a cluster before it has keys of Kubernetes, and
-// after.
+// TestKubernetes takes snapshots with one key each, of Kubernetes or not.
 func TestKubernetes(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
 	s.fill(t, 3)
-	for _, key := range []string{"registry/", "/registry/pods/default/web"} {
-		if _, err := s.dial(t).Put(t.Context(), key, strings.Repeat("/registry/", 1000)); err != nil {
+	c := s.dial(t)
+	for _, tc := range []struct {
+		key, value string
+		want       bool
+	}{
+		{"/registry/pods/default/web", "{}", true},
+		{"/kubernetes.io/namespaces/default", "k8s\x00\n\x0f", true},
+		{"/tenant-a/secrets/default/token", "k8s:enc:aescbc:v1:key1:", true},
+		{"registry/", strings.Repeat("/registry/", 1000), false},
+		{"k8s\x00", "k8s", false},
+	} {
+		put, err := c.Put(t.Context(), tc.key, tc.value)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.Compact(t.Context(), put.Header.Revision, clientv3.WithCompactPhysical()); err != nil { // removes earlier cases
 			t.Fatal(err)
 		}
 		path := t.TempDir() + "/backup.db"
 		s.save(t, path)
-		c, err := inspectSnapshot(t.Context(), "", path, false)
-		want := strings.HasPrefix(key, "/")
-		if err != nil || c.Kubernetes != want || strings.Contains(strings.Join(c.warnings(), " "), "such as 1000000000") != want {
-			t.Errorf("with %s: got %v, %v, %v; want %v", key, c.Kubernetes, c.warnings(), err, want)
+		got, err := inspectSnapshot(t.Context(), "", path, false)
+		if err != nil || got.Kubernetes != tc.want || strings.Contains(strings.Join(got.warnings(), " "), "raise the revision") != tc.want {
+			t.Errorf("with %q: got %v, %v, %v; want %v", tc.key, got.Kubernetes, got.warnings(), err, tc.want)
+		}
+		if _, err := c.Delete(t.Context(), tc.key); err != nil {
+			t.Fatal(err)
 		}
 	}
 }

@@ -66,6 +66,10 @@ type Holdings struct {
 	Learners     []string `json:"learners,omitempty"`      // those without a vote
 	Gone         []string `json:"gone,omitempty"`          // the IDs of removed members
 
+	// RaisedBy is the revision_bump of the restore that made the data, and RaisedTo the revision after it.
+	RaisedBy int64 `json:"raised_by,omitempty"`
+	RaisedTo int64 `json:"raised_to,omitempty"`
+
 	// LogLacksWrites is set if the log has no raft snapshot, and too few entries for the revision of the database.
 	LogLacksWrites bool `json:"log_lacks_writes,omitempty"`
 
@@ -140,6 +144,8 @@ type dataDirResults struct {
 	MemberIDs    []string `play:"member_ids" doc:"The IDs of all present and former members that the data names, hex."`
 	AuthEnabled  bool     `play:"auth_enabled" doc:"Whether authentication is enabled in the database; false if it was not read."`
 	RestoredFrom string   `play:"restored_from" doc:"The checksum of the snapshot from which etcdplay has restored this data; empty if there is none."`
+	RaisedBy     int64    `play:"raised_by" doc:"By how much that restore has raised the revision; 0 if it has not."`
+	RaisedTo     int64    `play:"raised_to" doc:"The revision that it has raised it to; 0 if it has not."`
 }
 
 func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h Holdings, err error) {
@@ -166,6 +172,9 @@ func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h Holdin
 		return h, err
 	}
 	h.RestoredFrom = restored.Sum
+	if restored.RevisionBump > 0 {
+		h.RaisedBy, h.RaisedTo = restored.RevisionBump, restored.Revision
+	}
 	if h.Immovable, err = whyImmovable(ctx, l.Host, dir, log); err != nil {
 		return h, err
 	}
@@ -206,7 +215,8 @@ func reportDataDir(_ dataDirArgs, h Holdings) dataDirResults {
 		ids = append(ids, h.Member)
 	}
 	return dataDirResults{
-		RestoredFrom: h.RestoredFrom, Whole: h.Whole, KeysHash: h.KeysHash, LastWrite: h.LastWrite, MemberIDs: ids, AuthEnabled: h.Auth,
+		RestoredFrom: h.RestoredFrom, RaisedBy: h.RaisedBy, RaisedTo: h.RaisedTo,
+		Whole: h.Whole, KeysHash: h.KeysHash, LastWrite: h.LastWrite, MemberIDs: ids, AuthEnabled: h.Auth,
 		Exists: h.Exists, Locked: h.Locked, Problem: h.Problem, LogReadable: h.LogReadable, MemberID: h.Member, ClusterID: h.Cluster,
 		Term: h.Term, Index: h.Index, Commit: h.Commit, Applied: h.Applied, SnapIndex: h.Snap, Revision: h.Revision, Ahead: h.Ahead,
 		Size: h.Size, Version: h.Version, Learner: h.Learner, Removed: h.Removed, Mount: h.Mount, Immovable: h.Immovable, FreeBytes: h.Free,

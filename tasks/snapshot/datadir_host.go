@@ -227,7 +227,7 @@ func hashKeys(b *bbolt.Bucket) string {
 	sum, seen := crc32.New(crc32.MakeTable(crc32.Castagnoli)), map[string]bool{}
 	c := b.Cursor()
 	for rev, v := c.Last(); rev != nil; rev, v = c.Prev() {
-		if key := keyOf(v); !seen[string(key)] {
+		if key := fieldOf(v, keyField); !seen[string(key)] {
 			seen[string(key)] = true
 			if !mvcc.IsTombstone(rev) {
 				sum.Write(v)

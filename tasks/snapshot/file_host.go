@@ -88,8 +88,23 @@ func (c *Contents) readDatabase(file, path string) error {
 	c.Hash, c.Revision, c.TotalKeys, c.Version = fmt.Sprintf("%x", st.Hash), st.Revision, int64(st.TotalKey), st.Version
 	return db.View(func(tx *bbolt.Tx) error {
 		c.Revision = max(c.Revision, leastRevision(tx))
+		if wasRaised(tx.Bucket([]byte("key"))) {
+			c.TotalKeys--
+		}
 		return c.readDetails(tx)
 	})
+}
+
+// wasRaised reports whether etcd's bucket of revisions has an empty entry. A restore that raises the
+// revision leaves one for good. etcdutl counts it as a key, but etcd does not.
+func wasRaised(b *bbolt.Bucket) bool {
+	c := b.Cursor()
+	for rev, entry := c.First(); rev != nil; rev, entry = c.Next() {
+		if len(entry) == 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // leastRevision returns the lowest revision that etcd can start with: 1 if nothing was ever
@@ -133,7 +148,7 @@ func (c *Contents) readDetails(tx *bbolt.Tx) error {
 	if b := tx.Bucket([]byte("lease")); b != nil {
 		c.Leases = int64(b.Stats().KeyN)
 	}
-	c.Kubernetes = hasKey(tx.Bucket([]byte("key")), "/registry/")
+	c.Kubernetes = hasKubernetesKey(tx.Bucket([]byte("key")))
 	return nil
 }
 
@@ -171,26 +186,44 @@ func keysIn(tx *bbolt.Tx, bucket string) (keys []string) {
 	return keys
 }
 
-// hasKey reports whether the bucket has a key with the prefix in an entry that is not a
-// deletion. It stops at the first.
-func hasKey(b *bbolt.Bucket, prefix string) bool {
+// hasKubernetesKey reports whether etcd's bucket of revisions has an entry of Kubernetes that is not a
+// deletion. It stops at the first. Under another --etcd-prefix than /registry, the values show it: API
+// servers begin those of built-in resources with "k8s\x00", and encrypted ones with "k8s:enc:".
+func hasKubernetesKey(b *bbolt.Bucket) bool {
 	c := b.Cursor()
-	for rev, v := c.First(); rev != nil; rev, v = c.Next() {
-		if !mvcc.IsTombstone(rev) && bytes.HasPrefix(keyOf(v), []byte(prefix)) {
+	for rev, entry := c.First(); rev != nil; rev, entry = c.Next() {
+		if mvcc.IsTombstone(rev) {
+			continue
+		}
+		value := fieldOf(entry, valueField)
+		if bytes.HasPrefix(fieldOf(entry, keyField), []byte("/registry/")) ||
+			bytes.HasPrefix(value, []byte("k8s\x00")) || bytes.HasPrefix(value, []byte("k8s:enc:")) {
 			return true
 		}
 	}
 	return false
 }
 
-// keyOf returns the key in an entry of etcd's bucket of revisions: the first field of an
-// mvccpb.KeyValue; nil if it has none. It does not decode the value, since a database may
-// have several GiB of them.
-func keyOf(v []byte) []byte {
-	number, kind, n := protowire.ConsumeTag(v)
-	if n < 0 || number != 1 || kind != protowire.BytesType {
-		return nil
+// The fields of an mvccpb.KeyValue.
+const keyField, valueField = 1, 5
+
+// fieldOf returns a field of bytes in an mvccpb.KeyValue; nil if it has none. It copies nothing, since a
+// database may have several GiB of them.
+func fieldOf(entry []byte, field protowire.Number) []byte {
+	for len(entry) > 0 {
+		number, kind, n := protowire.ConsumeTag(entry)
+		if n < 0 {
+			return nil
+		}
+		if number == field && kind == protowire.BytesType {
+			content, _ := protowire.ConsumeBytes(entry[n:]) // nil if it is truncated
+			return content
+		}
+		size := protowire.ConsumeFieldValue(number, kind, entry[n:])
+		if size < 0 {
+			return nil
+		}
+		entry = entry[n+size:]
 	}
-	key, _ := protowire.ConsumeBytes(v[n:]) // nil if it is truncated
-	return key
+	return nil
 }

@@ -378,10 +378,6 @@ func advanceRestore(host, _ string, a restoreArgs, r restoreResults, w *world.Wo
 	}
 }
 
-// weekOfWrites is the revision_bump that etcd's recovery guide recommends. It covers a week
-// at 1,500 writes per second.
-const weekOfWrites = 1_000_000_000
-
 // restoreRequest is the request of the verb snapshot-restore. The answer is the Marker, with
 // the revision.
 type restoreRequest struct {

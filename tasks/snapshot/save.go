@@ -51,7 +51,7 @@ type saveResults struct {
 	MemberID  string `play:"member_id" doc:"The ID of the member, hex."`
 
 	AuthEnabled bool `play:"auth_enabled" doc:"Whether authentication is enabled in the snapshot."`
-	Kubernetes  bool `play:"kubernetes" doc:"Whether the snapshot has keys of Kubernetes (/registry/)."`
+	Kubernetes  bool `play:"kubernetes" doc:"Whether the snapshot has keys of Kubernetes, under any prefix."`
 }
 
 type saveState struct {

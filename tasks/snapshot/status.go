@@ -45,7 +45,7 @@ type statusResults struct {
 	Users        int64    `play:"users" doc:"The number of etcd users in the snapshot."`
 	Leases       int64    `play:"leases" doc:"The number of leases in the snapshot. After a restore they start again with their full time."`
 	MemberIDs    []string `play:"member_ids" doc:"The IDs of the members of the snapshot's cluster, hex."`
-	Kubernetes   bool     `play:"kubernetes" doc:"Whether the snapshot has keys of Kubernetes (/registry/). Restore such a snapshot with a revision_bump, since Kubernetes components continue to watch from the last revision that they saw."`
+	Kubernetes   bool     `play:"kubernetes" doc:"Whether the snapshot has keys of Kubernetes, under any prefix. A restore has to raise the revision of such a snapshot, since Kubernetes components continue to watch from the last revision that they saw."`
 }
 
 // statusRequest is the request of the verb snapshot-status.
@@ -124,8 +124,8 @@ func (c Contents) warnings() []string {
 		ws = append(ws, fmt.Sprintf("authentication is enabled: clients must log in as one of its %d users", c.Users))
 	}
 	if c.Kubernetes {
-		ws = append(ws, fmt.Sprintf("it has keys of Kubernetes, whose components continue to watch from the last revision that they saw: "+
-			"restore it with a revision_bump, such as %d", weekOfWrites))
+		ws = append(ws, "it has keys of Kubernetes, whose components continue to watch from the last revision that they saw: "+
+			"a restore has to raise the revision, as restore-v3 does by default")
 	}
 	return ws
 }
