@@ -48,7 +48,7 @@ func buildReleased(t *testing.T, released string) (exe string) {
 	build := exec.Command("sh", "-ec", `
 		git -C "$(git rev-parse --show-toplevel)" archive "$2" | tar -x -C "$1"
 		cd "$1"
-		go build -tags faultinject -o "$3" ./cmd/etcdplay`, "sh", dir, released, exe)
+		go build -tags faultinject -ldflags "-s -w" -o "$3" ./cmd/etcdplay`, "sh", dir, released, exe)
 	build.Env = append(os.Environ(), "GOFLAGS="+strings.TrimSpace(os.Getenv("GOFLAGS")+" -trimpath"))
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -18,7 +18,7 @@ func TestLabConnection(t *testing.T) {
 		t.Fatal(err)
 	}
 	suite := filepath.Join(l.files, "ssh.test")
-	if out, err := exec.Command("go", "test", "-vet=off", "-c", "-o", suite, folder).CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "test", "-vet=off", "-c", "-ldflags=-s -w", "-o", suite, folder).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	which := "^TestLab(UnitCut)?$/^(core_native|ops_openssh)?$"

@@ -89,7 +89,8 @@ func TestSite(t *testing.T) {
 
 // build tests the site's module and builds its program. Instead of go mod tidy, it takes the versions
 // and checksums of all libraries from the project. So the module has none that could go stale, and
-// nothing is downloaded.
+// nothing is downloaded. That go.mod has to provide all packages. They are then compiled in a workspace
+// with the project, where Go's cache has the project's packages already.
 func build(t *testing.T, path string) {
 	project, err := modfile.Parse("go.mod", []byte(read(t, root+"/go.mod")), nil)
 	must(t, err)
@@ -101,8 +102,11 @@ func build(t *testing.T, path string) {
 	write(t, dir+"/go.mod", mod)
 	write(t, dir+"/go.sum", read(t, root+"/go.sum"))
 	goCommand := program{t, "go", os.Environ()}
-	goCommand.want(0, `(?m)^ok`, "test", "-modfile", dir+"/go.mod", "-vet=off", ".")
-	goCommand.want(0, "", "build", "-modfile", dir+"/go.mod", "-buildvcs=false", "-ldflags=-s -w", "-o", path, ".")
+	goCommand.want(0, "", "list", "-modfile", dir+"/go.mod", "-buildvcs=false", "-deps", "-test", ".")
+	goCommand.env = append(goCommand.env, "GOWORK="+dir+"/go.work")
+	goCommand.want(0, "", "work", "init", ".", "../..")
+	goCommand.want(0, `(?m)^ok`, "test", "-vet=off", ".")
+	goCommand.want(0, "", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", path, ".")
 }
 
 // TestPage holds that the page shows the files that are tested.

@@ -63,7 +63,8 @@ func TestFileNames(t *testing.T) {
 func goInstall(t *testing.T, path, version string, env ...string) {
 	t.Helper()
 	bin := t.TempDir()
-	cmd := exec.Command("go", "install", path+"/cmd/etcdplay@"+version)
+	// Each version is compiled anew, which is faster without optimisation and debug information.
+	cmd := exec.Command("go", "install", "-gcflags="+path+"/...=-N -l -dwarf=false", "-ldflags=-s -w", path+"/cmd/etcdplay@"+version)
 	cmd.Dir = bin // outside of the module
 	cmd.Env = append(os.Environ(), append(env, "GOBIN="+bin, "GOFLAGS=-trimpath")...)
 	if out, err := cmd.CombinedOutput(); err != nil {
