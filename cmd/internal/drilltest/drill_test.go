@@ -33,8 +33,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// sample are the drills of make test. They are written out, so that neither the day nor a new kind
-// of fault changes them.
+// sample are the drills of make matrix, of which make test takes six each day. They are written out,
+// so that a new kind of fault does not change them.
 var sample = []string{
 	"seed=0 members=5 release=3.5 debian=false tls=false auth=false id=false cut=false faults=replace-killed@2+database-old@1",
 	"seed=3 members=3 release=3.5 debian=true tls=false auth=false id=true cut=false faults=upgrade-half-done@3+stopped@1,2,3",
@@ -58,7 +58,7 @@ var sample = []string{
 // TestSample: all rules hold in the sample, or in the one drill that $ETCDPLAY_DRILL describes.
 func TestSample(t *testing.T) {
 	t.Parallel()
-	b, draws := newBench(t), sample
+	b, draws := newBench(t), programtest.Sample(t, 6, sample)
 	catalogue := b.catalogue(t)
 	if one := os.Getenv("ETCDPLAY_DRILL"); one != "" {
 		draws = []string{one}

@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/runs"
@@ -124,9 +125,9 @@ func (r *repair) refuseCopy(run, owner string) {
 }
 
 // killMoments returns points of engine/runs/fault_on.go. P3 and P4 are those around the effect itself.
-func killMoments() []string {
+func killMoments(t *testing.T) []string {
 	if !isThorough() {
-		return []string{"P1 task.old", "P3 task.promote", "P4 task.add", "P6 task.start", "end after"}
+		return programtest.Sample(t, 2, []string{"P1 task.old", "P3 task.promote", "P4 task.add", "P6 task.start", "end after"})
 	}
 	moments := []string{"begin before", "begin torn", "begin after", "end before", "end torn", "end after"}
 	for _, task := range []string{"old", "add", "start", "promote"} {
@@ -165,7 +166,7 @@ func TestTakeover(t *testing.T) {
 			test(t)
 		})
 	}
-	for _, moment := range killMoments() {
+	for _, moment := range killMoments(t) {
 		parallel("killed at "+moment, func(t *testing.T) {
 			r := reach(t, shared, "KILL", moment)
 			r.a.kill()

@@ -125,15 +125,18 @@ func (s *scenario) killAtPoints() {
 }
 
 // usualPoints is how many points of a playbook a day's tests take.
-const usualPoints = 8
+const usualPoints = 4
 
-// choosePoints picks some of the points 1…n, others each day: as many as usual, unless
-// ETCDPLAY_KILLS says how many. A test that fails prints how to repeat them.
+// choosePoints picks some of the points 1…n, others each day: as many as usual, or twice
+// as many for make matrix, unless ETCDPLAY_KILLS says how many. A test that fails prints how to repeat them.
 func choosePoints(t *testing.T, usual, n int) []int {
 	t.Helper()
 	wanted := usual
 	switch env := os.Getenv("ETCDPLAY_KILLS"); env {
 	case "":
+		if programtest.TakesAll() {
+			wanted *= 2
+		}
 	case "all":
 		wanted = n
 	default:

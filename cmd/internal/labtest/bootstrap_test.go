@@ -22,7 +22,7 @@ const hubAddress = "10.240.0.254"
 // of etcd by another way of finding each other.
 func TestLabBootstrap(t *testing.T) {
 	t.Parallel()
-	for _, c := range programtest.Sample(t, 2, []struct{ version, user, method string }{
+	for _, c := range programtest.Sample(t, 1, []struct{ version, user, method string }{
 		{"3.4", "core", "static"},
 		{"3.5", "ops", "discovery"},
 		{"3.6", "core", "srv"},

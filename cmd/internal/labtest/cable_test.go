@@ -18,7 +18,7 @@ import (
 // TestLabCable pulls the cables of all hosts for 20 s in the middle of a task,
 // and has resume finish what is left.
 func TestLabCable(t *testing.T) {
-	tasks := []string{"task.add", "task.config", "task.start"}
+	tasks := programtest.Sample(t, 1, []string{"task.add", "task.config", "task.start"})
 	if programtest.TakesAll() {
 		tasks = []string{
 			"task.before", "task.data", "task.stop", "task.old", "task.old_data",

@@ -20,7 +20,7 @@ import (
 // data keeps its owner. Debian's package has tests of its own.
 func TestLabInstalled(t *testing.T) {
 	t.Parallel()
-	for _, c := range programtest.Sample(t, 2, []struct {
+	for _, c := range programtest.Sample(t, 1, []struct {
 		layout, version, user string
 		owner                 string // of the data directory
 		named                 func(host int) string

@@ -16,7 +16,7 @@ import (
 // with whatever the run has made so far. The run goes on by itself or by resume,
 // and what a half-made start left behind does no harm.
 func TestLabReboot(t *testing.T) {
-	tasks := []string{"task.old_data", "task.config", "task.start"}
+	tasks := programtest.Sample(t, 1, []string{"task.old_data", "task.config", "task.start"})
 	if programtest.TakesAll() {
 		tasks = []string{
 			"task.before", "task.data", "task.stop", "task.old", "task.old_data",

@@ -10,7 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
-// labCases are releases of etcd and users: each release and each user once in two
+// labCases are releases of etcd and users: each release and each user once in four
 // days, all of them with ETCDPLAY_MATRIX=all.
 func labCases(t *testing.T) [][2]string {
 	versions, users := []string{"3.4", "3.5", "3.6", "3.7"}, []string{"root", "core", "ops", "csh"}
@@ -22,7 +22,7 @@ func labCases(t *testing.T) [][2]string {
 			}
 		}
 	}
-	return programtest.Sample(t, 2, cases)
+	return programtest.Sample(t, 1, cases)
 }
 
 // TestLabScaleAndReplace grows a cluster by two members, one run each, and

@@ -28,12 +28,12 @@ const projectDir = "../../.."
 // TestLayouts runs the script testdata/layout.txtar with a sample of the ways in which people have
 // etcd on their hosts. $LAYOUT is its name, and $DATA a member's data directory.
 func TestLayouts(t *testing.T) {
-	runLayouts(t, "layout.txtar", programtest.Sample(t, 4, programtest.Layouts))
+	runLayouts(t, "layout.txtar", programtest.Sample(t, 2, programtest.Layouts))
 }
 
 // TestLayoutUpgrades runs testdata/layout-upgrade.txtar in the same way.
 func TestLayoutUpgrades(t *testing.T) {
-	runLayouts(t, "layout-upgrade.txtar", programtest.Sample(t, 2, programtest.Layouts))
+	runLayouts(t, "layout-upgrade.txtar", programtest.Sample(t, 1, programtest.Layouts))
 }
 
 func runLayouts(t *testing.T, script string, layouts []programtest.Layout) {

@@ -42,8 +42,8 @@ func variants() (all []variant) {
 	return all
 }
 
-// matrixScripts are the scripts of testdata/matrix. Each daily run takes those
-// of a script's variants that are named here, so that every playbook is run
+// matrixScripts are the scripts of testdata/matrix. Each day takes half of them,
+// in the variants that are named here. So in two days every playbook is run
 // secured, and on every release some of them are.
 var matrixScripts = []struct {
 	name  string
@@ -71,7 +71,7 @@ var matrixScripts = []struct {
 func TestMatrix(t *testing.T) {
 	t.Parallel()
 	skipShort(t)
-	for _, s := range matrixScripts {
+	for _, s := range programtest.Sample(t, (len(matrixScripts)+1)/2, matrixScripts) {
 		for _, v := range variants() {
 			possible := s.has == nil || s.has(v)
 			if !possible || !programtest.TakesAll() && !slices.Contains(s.daily, v) {
@@ -117,7 +117,7 @@ func matrixParams(t *testing.T, script string, v variant) testscript.Params {
 	return p
 }
 
-// TestMatrixIsWhole holds that each day every script of the matrix is run, and
+// TestMatrixIsWhole holds that in two days every script of the matrix is run, and
 // every release, secured and in both layouts, by some.
 func TestMatrixIsWhole(t *testing.T) {
 	seen, files := map[variant]bool{}, map[string]bool{}

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -68,8 +69,37 @@ func (m tests) Run() int { return programtest.Run(m.M) }
 func TestScripts(t *testing.T) {
 	t.Parallel()
 	p := scriptParams(t)
-	p.Dir = filepath.Join("testdata", "scripts")
+	p.Files = sampleScripts(t)
 	testscript.Run(t, p)
+}
+
+// releaseScripts are groups of scripts that run the same playbooks on different releases of etcd.
+var releaseScripts = [][]string{
+	{"etcd-3-4", "etcd-3-5", "etcd-3-6"},
+	{"recover-quorum-3-5", "recover-quorum-3-7", "recover-quorum-3-4"},
+}
+
+// sampleScripts returns the files of all scripts, but only the day's one of each group of
+// releaseScripts, unless -run chooses the tests.
+func sampleScripts(t *testing.T) []string {
+	path := func(name string) string { return filepath.Join("testdata", "scripts", name+".txtar") }
+	files, err := filepath.Glob(path("*"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, group := range releaseScripts {
+		taken := programtest.Sample(t, 1, group)
+		for _, name := range group {
+			i := slices.Index(files, path(name))
+			if i < 0 {
+				t.Fatalf("there is no script %s", name)
+			}
+			if flag.Lookup("test.run").Value.String() == "" && !slices.Contains(taken, name) {
+				files = slices.Delete(files, i, i+1)
+			}
+		}
+	}
+	return files
 }
 
 // scriptParams is what all scripts have in common.
