@@ -29,7 +29,7 @@ TESTS      = $(GOTESTSUM) --format testname --format-hide-empty-pkg --hide-summa
 
 GOFILES  := $(shell git ls-files '*.go' 2>/dev/null)
 
-.PHONY: build dist quick test matrix truth drill fleet-test bench-fleet how-long demo check check-code check-races fuzz bench vuln etcds lab lab-down lab-test lab-story patroni-test bench-lab clean
+.PHONY: build dist tools quick test release-test matrix truth drill fleet-test bench-fleet how-long demo check check-code check-races fuzz fuzz-unguided bench vuln etcds lab lab-down lab-test lab-story patroni-test bench-lab clean
 
 build: ## the programs bin/etcdplay and bin/etcdplay-fleet, as they are released
 	$(GO) run ./cmd/dist -version $(VERSION) -program bin/etcdplay
@@ -46,21 +46,27 @@ quick: ## all unit tests, in about two minutes
 	ETCDPLAY_ETCDS= ETCDPLAY_VERSITYGW= ETCDPLAY_NOSKIP= $(GO) test -short $$($(GO) list ./... | grep -v '/cmd/internal/[a-z]*test$$')
 
 how-long:
-	@echo 'make test takes about 30 minutes on two cores, and some minutes more the first time.'
+	@echo 'make test takes about 25 minutes on two cores, and about 15 more the first time.'
 	@echo 'make quick runs the unit tests in about two minutes.'
 
 # Two packages are tested at a time, each with four tests, which mostly wait: a script
 # takes a fifth of a core. With many more clusters at once, etcd's timers suffer on
-# two cores. `make check` vets the code, and CI leaves out of PACKAGES what it tests
-# with the race detector. The longest package goes first, so that it does not run alone at the end.
+# two cores. `make check` vets the code, and CI leaves out of PACKAGES what release-test
+# and check-races test. The longest package goes first, so that it does not run alone at the end.
 PACKAGES := ./...
 TIMEOUT  := 40m
-test: how-long build etcds $(GOTESTSUM) $(NFPM) $(VERSITYGW) $(TEMPORAL) ## everything, against genuine etcd of every supported version
+test: how-long build tools ## everything, against genuine etcd of every supported version
 	$(FORGET)
 	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_LAB= ETCDPLAY_NFPM=$(NFPM) ETCDPLAY_TEMPORAL_SERVER=$(TEMPORAL) ETCDPLAY_VERSITYGW=$(VERSITYGW) $(TESTS) --packages './cmd/internal/scripttest $(PACKAGES)' -- -vet=off -timeout $(TIMEOUT) -parallel 4
 
-matrix: ## make test and make lab-test with whole matrices, of which they take a sample each day
-	ETCDPLAY_MATRIX=all $(MAKE) test lab-test TIMEOUT=3h
+tools: $(TEMPORAL) etcds $(GOTESTSUM) $(NFPM) $(VERSITYGW) ## the programs that make test needs, in .cache
+
+# These compile and compress, and start no etcd. So CI runs them beside the others, at low priority.
+release-test: $(NFPM) ## of make test: the packages, go install, and the released Go API
+	ETCDPLAY_NFPM=$(NFPM) $(GO) test -vet=off -timeout 90m ./cmd/dist ./cmd/internal/apitest
+
+matrix: ## make test and make lab-test with whole matrices, of which they take a sample each day; then make fuzz
+	ETCDPLAY_MATRIX=all $(MAKE) test lab-test fuzz TIMEOUT=3h
 
 truth: etcds ## whether plans are true: all generated clusters and playbooks, of which make test takes some each day
 	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_TRUTH=all $(GO) test -vet=off -count=1 -timeout 90m -parallel 8 -run TestPlansAreTrue ./cmd/internal/truthtest
@@ -109,24 +115,34 @@ check: check-code check-races ## format, vet, staticcheck, the race detector, a 
 check-code:
 	@out=$$($(GO) tool gofumpt -l $(GOFILES)); test -z "$$out" || { echo "gofumpt would change:"; echo "$$out"; exit 1; }
 	$(GO) vet ./...
-	$(GO) vet -tags faultinject ./...
+	$(GO) vet -tags faultinject $$(git grep -l '^//go:build.*faultinject' -- '*.go' | xargs -n1 dirname | sort -u | sed 's,^,./,')
 	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/etcdplay
 	$(GO) tool staticcheck ./...
 	$(GO) test -vet=off -tags faultinject -run Killed ./engine/runs
 	@# What check-races links, compiled already while the processor has time.
 	CGO_ENABLED=1 $(GO) list -race -test -export $(RACED) ./tasks/... >/dev/null
 
+# Most of these packages run one test at a time, and none more than two. So three packages
+# start fewer clusters at once than make test. The longest go first. By default, a program
+# with the race detector sleeps for a second at its end.
+check-races: export GORACE := atexit_sleep_ms=0
 check-races: etcds $(GOTESTSUM) $(VERSITYGW)
 	$(FORGET)
-	CGO_ENABLED=1 ETCDPLAY_ETCDS=$(ETCDS) $(TESTS) --packages '$(RACED)' -- -vet=off -race -short -timeout 20m
-	CGO_ENABLED=1 ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_VERSITYGW=$(VERSITYGW) $(TESTS)-tasks --packages './tasks/...' -- -vet=off -race -timeout 20m
-	$(MAKE) fuzz FUZZTIME=2000x FUZZ='hcl engine/journal'
+	CGO_ENABLED=1 ETCDPLAY_ETCDS=$(ETCDS) $(TESTS) --packages './engine/conn/ssh $(RACED)' -- -vet=off -p 3 -parallel 2 -race -short -timeout 20m
+	CGO_ENABLED=1 ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_VERSITYGW=$(VERSITYGW) $(TESTS)-tasks --packages './tasks/etcd ./tasks/snapshot ./tasks/...' -- -vet=off -p 3 -parallel 2 -race -timeout 20m
+	$(MAKE) fuzz-unguided FUZZTIME=2000x FUZZ='hcl engine/journal'
 
-fuzz: ## every fuzz target in the folders FUZZ, FUZZTIME each
-	@set -e; for dir in $$(git grep -l --untracked '^func Fuzz' -- $(FUZZ) | xargs -n1 dirname | sort -u); do \
+# Guidance by coverage needs every package compiled once more, which takes minutes and
+# helps a short run little.
+fuzz: GUIDED := -fuzz .
+fuzz fuzz-unguided: ## every fuzz target in the folders FUZZ, FUZZTIME each; with and without guidance by coverage
+	@set -e; corpus=$$($(GO) env GOCACHE)/fuzz; \
+	for dir in $$(git grep -l --untracked '^func Fuzz' -- $(FUZZ) | xargs -n1 dirname | sort -u); do \
+		$(GO) test -vet=off -c $(GUIDED) -ldflags '-s -w' -o $(CACHE)/$@.test ./$$dir; \
 		for target in $$(sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\)(.*/\1/p' $$dir/*_test.go); do \
 			echo "$$dir $$target"; \
-			$(GO) test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 10x ./$$dir; \
+			(cd $$dir && $(CACHE)/$@.test -test.run '^$$' -test.fuzz "^$$target\$$" -test.fuzztime $(FUZZTIME) \
+				-test.fuzzminimizetime 10x -test.fuzzcachedir "$$corpus/$$($(GO) list)"); \
 		done; \
 	done
 
@@ -144,11 +160,11 @@ vuln: ## known vulnerabilities in what is built; needs the vulnerability databas
 
 # A module of its own: what nfpm needs is no part of the program's.
 $(NFPM): testdata/nfpm/go.mod
-	$(GO) build -C testdata/nfpm -trimpath -o $@ github.com/goreleaser/nfpm/v2/cmd/nfpm
+	$(GO) build -C testdata/nfpm -trimpath -ldflags '-s -w' -o $@ github.com/goreleaser/nfpm/v2/cmd/nfpm
 
 # A genuine S3 server, for the tests of backups.
 $(VERSITYGW): testdata/versitygw/go.mod
-	$(GO) build -C testdata/versitygw -trimpath -o $@ github.com/versity/versitygw/cmd/versitygw
+	$(GO) build -C testdata/versitygw -trimpath -ldflags '-s -w' -o $@ github.com/versity/versitygw/cmd/versitygw
 
 # A genuine Temporal server, for the tests of fleets.
 $(TEMPORAL): $(wildcard testdata/temporal/*)
@@ -171,8 +187,8 @@ etcds: $(ETCDS)/3.5/etcd $(ETCDS)/3.6/etcd $(ETCDS)/3.7/etcd $(ETCDS)/3.4/etcd $
 
 $(ETCDS)/3.%/etcd: testdata/etcd/v3.%/go.mod
 	@mkdir -p $(@D)
-	$(GO) build -C testdata/etcd/v3.$* -trimpath -o $(@D)/etcdctl go.etcd.io/etcd/etcdctl/v3
-	$(GO) build -C testdata/etcd/v3.$* -trimpath -o $(@D)/etcdutl go.etcd.io/etcd/etcdutl/v3
+	$(GO) build -C testdata/etcd/v3.$* -trimpath -ldflags '-s -w' -o $(@D)/etcdctl go.etcd.io/etcd/etcdctl/v3
+	$(GO) build -C testdata/etcd/v3.$* -trimpath -ldflags '-s -w' -o $(@D)/etcdutl go.etcd.io/etcd/etcdutl/v3
 	$(GO) build -C testdata/etcd/v3.$* -trimpath -o $@ go.etcd.io/etcd/server/v3
 
 $(ETCDS)/3.5.16/etcd: testdata/etcd/v3.5.16/go.mod
