@@ -7,6 +7,8 @@
 #   lab.sh up LAB ROOTFS ETCD N   boots N hosts; their files live in the folder LAB
 #   lab.sh cluster LAB N [LISTEN] makes an etcd cluster of the first N hosts, as
 #                                 Container Linux had them, and LAB/inventory.hcl
+#   lab.sh save LAB DISKS         ends everything, and keeps the hosts' disks in the folder DISKS
+#   lab.sh load LAB DISKS         boots a copy of these
 #   lab.sh boot LAB HOST          boots a host that was killed
 #   lab.sh kill LAB HOST          takes a host's power away
 #   lab.sh destroy LAB HOST       the same, and its disk is gone
@@ -67,12 +69,22 @@ boot() { # LAB HOST
 		done
 		awk -v a="10.240.0.$host" '{print a, $1, $2}' "$dir/root/etc/ssh/ssh_host_ed25519_key.pub" >>"$lab/known_hosts"
 	fi
+	# For containers on the host: runc needs two more system calls, and containerd a
+	# folder that is not an overlay. The host sees only cgroup v2. kubelet wants a default
+	# route, though the hub forwards nothing.
+	local more=()
+	if [ -e "$dir/root/usr/bin/containerd" ]; then
+		mkdir -p "$dir/containerd"
+		ip -n "$ns" route replace default via 10.240.0.254
+		more=(--resolv-conf=off --system-call-filter='@keyring bpf' --bind="$dir/containerd:/var/lib/containerd")
+	fi
 	# nspawn must not inherit this script's output: whoever waits for it would wait for the host.
 	(
 		join_cgroups "$ns"
+		[ ${#more[@]} = 0 ] || export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
 		exec setsid systemd-nspawn --quiet --keep-unit --register=no --boot --console=pipe --link-journal=no \
 			--network-namespace-path="/run/netns/$ns" --bind-ro="$(cat "$lab/etcd"):/opt/etcd" \
-			-D "$dir/root"
+			"${more[@]}" -D "$dir/root"
 	) </dev/null >"$dir/console" 2>&1 &
 	echo $! >"$dir/pid"
 }
@@ -145,6 +157,44 @@ hosts() { # LAB
 	return 0
 }
 
+start() { # LAB HOST…
+	local lab=$1 host hub
+	hub=$(hub "$lab")
+	shift
+	make_room
+	ip netns add "$hub"
+	ip -n "$hub" link set lo up
+	ip -n "$hub" link add br0 type bridge
+	ip -n "$hub" addr add 10.240.0.254/24 dev br0
+	ip -n "$hub" link set br0 up
+	for host; do
+		make_network "$lab" "$host"
+		boot "$lab" "$host"
+	done
+	for host; do await "$lab" "$host"; done
+}
+
+stop() { # LAB
+	local host
+	for host in $(hosts "$1"); do poweroff "$1" "$host" & done
+	wait
+	for host in $(hosts "$1"); do
+		unmount "$1" "$host"
+		ip netns del "$(netns "$1" "$host")" 2>/dev/null || true
+		leave_cgroups "$(netns "$1" "$host")"
+	done
+	ip netns del "$(hub "$1")" 2>/dev/null || true
+}
+
+copy_disk() { # FROM TO
+	mkdir "$2"
+	cp -a --sparse=always "$1/upper" "$2/"
+	[ -d "$1/containerd" ] || return 0
+	# The images are large and never change, so they are linked. Only containerd's databases do.
+	cp -al "$1/containerd" "$2/" 2>/dev/null || cp -a "$1/containerd" "$2/"
+	(cd "$1" && find containerd -maxdepth 2 -name '*.db' -exec cp -p --parents --remove-destination -t "$2" {} +)
+}
+
 on() { # LAB HOST COMMAND
 	local pid
 	pid=$(cat "$1/$2/pid") && pid=$(cat "/proc/$pid/task/$pid/children") && [ "$pid" ] || { echo "host $2 does not run" >&2; return 255; }
@@ -195,23 +245,22 @@ inventory() { # LAB N
 
 case ${1:-} in
 up)
-	lab=$2
-	make_room
-	mkdir -p "$lab"
-	echo "$3" >"$lab/rootfs"
-	echo "$4" >"$lab/etcd"
-	: >"$lab/known_hosts"
-	ssh-keygen -q -t ed25519 -N '' -C lab -f "$lab/id"
-	ip netns add "$(hub "$lab")"
-	ip -n "$(hub "$lab")" link set lo up
-	ip -n "$(hub "$lab")" link add br0 type bridge
-	ip -n "$(hub "$lab")" addr add 10.240.0.254/24 dev br0
-	ip -n "$(hub "$lab")" link set br0 up
-	for host in $(seq "$5"); do
-		make_network "$lab" "$host"
-		boot "$lab" "$host"
-	done
-	for host in $(seq "$5"); do await "$lab" "$host"; done
+	mkdir -p "$2"
+	echo "$3" >"$2/rootfs"
+	echo "$4" >"$2/etcd"
+	: >"$2/known_hosts"
+	ssh-keygen -q -t ed25519 -N '' -C lab -f "$2/id"
+	start "$2" $(seq "$5")
+	;;
+save)
+	stop "$2"
+	mv -T "$2" "$3"
+	;;
+load)
+	mkdir -p "$2"
+	find "$3" -maxdepth 1 -type f -exec cp -p -t "$2" {} +
+	for host in $(hosts "$3"); do copy_disk "$3/$host" "$2/$host"; done
+	start "$2" $(hosts "$3")
 	;;
 cluster)
 	initial=
@@ -230,7 +279,7 @@ kill) poweroff "$2" "$3" ;;
 destroy)
 	poweroff "$2" "$3"
 	unmount "$2" "$3"
-	rm -rf "$2/$3/upper" "$2/$3/work"
+	rm -rf "$2/$3/upper" "$2/$3/work" "$2/$3/containerd"
 	;;
 help)
 	cat <<-HELP
@@ -246,16 +295,8 @@ exec)
 	exec ip netns exec "$ns" "$@"
 	;;
 down)
-	lab=$2
-	for host in $(hosts "$lab"); do poweroff "$lab" "$host" & done
-	wait
-	for host in $(hosts "$lab"); do
-		unmount "$lab" "$host"
-		ip netns del "$(netns "$lab" "$host")" 2>/dev/null || true
-		leave_cgroups "$(netns "$lab" "$host")"
-	done
-	ip netns del "$(hub "$lab")" 2>/dev/null || true
-	rm -rf "$lab"
+	stop "$2"
+	rm -rf "$2"
 	;;
 *)
 	sed -n '2,/^set/p' "$0" | sed '$d; s/^# \{0,1\}//'
