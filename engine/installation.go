@@ -5,6 +5,9 @@ import (
 	"strings"
 )
 
+// StaticPod is the name that stands in the place of a unit if kubelet runs etcd from kubeadm's manifest.
+const StaticPod = "etcd.static-pod"
+
 // Installation is how etcd is installed on one host, as far as the host shows it. What is
 // "" or nil could not be read there.
 type Installation struct {

@@ -151,6 +151,7 @@ func unitSuffixes() []string {
 func checkUnitName(s string) error {
 	suffix := path.Ext(s)
 	switch {
+	case s == engine.StaticPod:
 	case strings.ContainsRune(s, '/'):
 		return inputError(quote(s) + ` is not a unit name: it contains a slash. Write for example "etcd-member.service".`)
 	case !slices.Contains(unitSuffixes(), suffix) && hasUnitNameChars(s):

@@ -37,7 +37,7 @@ func clusterFields() []field {
 		{name: "api", ty: cty.Number, def: "3", doc: "The version of the etcd API to use: 2 or 3."},
 		{name: "scheme", ty: cty.String, enum: []string{"http", "https"}, def: "that of the members; https if the cluster has a block tls or server_tls; else http", doc: "The scheme of the URLs that etcdplay derives from the addresses of the hosts. URLs in the inventory have their own."},
 		{name: "layout", ty: cty.String, enum: []string{"etcd-member", "debian", "other"}, def: "that of the members; else etcd-member", doc: "Where the settings of the members are: etcd-member for a drop-in, as on Container Linux; debian for an environment file, as in the Debian package; other for any other place, such as the unit itself or a configuration file."},
-		{name: "unit", ty: cty.String, kind: engine.UnitName, check: checkService, def: "the unit that runs etcd on the hosts; else etcd-member.service, with other layouts etcd.service", doc: "The systemd service that runs a member."},
+		{name: "unit", ty: cty.String, kind: engine.UnitName, check: checkService, def: "the unit that runs etcd on the hosts; else etcd-member.service, with other layouts etcd.service", doc: "The systemd service that runs a member, or etcd.static-pod under kubeadm."},
 		{name: "dropin", ty: cty.String, kind: engine.FileName, check: checkDropin, def: "that of the members; else 20-clct-etcd-member.conf", doc: "The name of the drop-in that contains the configuration of a member."},
 		{name: "env_file", ty: cty.String, kind: engine.AbsPath, def: "that of the members; else /etc/default/etcd", doc: "With layout debian, the environment file that contains the configuration of a member. The service must read it (EnvironmentFile=)."},
 		{name: "data_dir", ty: cty.String, kind: engine.AbsPath, def: "that of the members; else /var/lib/etcd, with layout debian /var/lib/etcd/default", doc: "The data directory of a member, as a path on its host."},
@@ -229,6 +229,9 @@ func checkToken(s string) string {
 }
 
 func checkService(s string) string {
+	if s == engine.StaticPod {
+		return ""
+	}
 	if path.Ext(s) != ".service" {
 		return quoted(s) + " is not a service. Write a unit name that ends in .service."
 	}

@@ -181,7 +181,7 @@ func (h *HostFacts) read(ctx context.Context, look engine.Look, all []engine.Hos
 			return err
 		}
 	}
-	if h.State != "active" {
+	if h.State != "active" && h.Unit != engine.StaticPod {
 		m, err := etcdunit.FindManager(ctx, r)
 		if err != nil {
 			return err

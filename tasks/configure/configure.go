@@ -153,6 +153,9 @@ func (s state) summarize() string {
 			steps = append(steps, fmt.Sprintf("%s %d files", action, n))
 		}
 	}
+	if s.staged {
+		steps[len(steps)-1] += ", staged until the next start"
+	}
 	if s.Reload {
 		steps = append(steps, "daemon-reload")
 	}

@@ -35,7 +35,8 @@ type state struct {
 	Problem string `json:"problem"` // why the host cannot be configured; "" if it can
 	Help    string `json:"help"`
 
-	steps []string // what changes, in words
+	steps  []string // what changes, in words
+	staged bool     // an edit is that of a manifest
 }
 
 // edit is a file that is changed. Its text may have secrets, so only hashes are recorded.
@@ -60,11 +61,14 @@ func observe(ctx context.Context, l engine.Look, a args) (s state, err error) {
 	if a.Member == nil {
 		return a.observeSettings(ctx, l, c)
 	}
+	if unit == engine.StaticPod && !c.Starts() {
+		return s.refuse(l, errors.New(etcdunit.NoPod)), nil
+	}
 	attrs := map[string]conn.Attr{}
 	joins := len(a.Like) > 0 && !slices.Contains(l.Cluster.Members, l.Host.Name())
 	s.Enable = joins && !c.StartsAtBoot()
 	var m model
-	if own := c.Start().HasMember(); !own || joins {
+	if own := c.Start().HasMember(); !own && unit != engine.StaticPod || joins {
 		var why error
 		m, why = a.findModel(ctx, l)
 		switch {
@@ -149,6 +153,12 @@ func (a args) observeSettings(ctx context.Context, l engine.Look, c *etcdunit.Co
 	if why := findConflict(get, s.Settings); why != "" {
 		return s.refuse(l, errors.New(why)), nil
 	}
+	_, isPod := c.Start().Pod()
+	if isPod { // which depend on its settings
+		if reasons, err := c.Start().FindObstacles(ctx, l.Host); err != nil || len(reasons) > 0 {
+			return s.refuse(l, errors.New(strings.Join(reasons, "; "))), err
+		}
+	}
 	if slices.Contains(s.Settings, "quota-backend-bytes") {
 		s.Quota = c.Start().Quota()
 	}
@@ -156,6 +166,7 @@ func (a args) observeSettings(ctx context.Context, l engine.Look, c *etcdunit.Co
 		return s, err
 	}
 	s.Restart = translated.image || slices.ContainsFunc(s.Settings, func(flag string) bool { return flag != "initial-cluster-state" }) // which only a new member reads
+	s.Restart = s.Restart || isPod && len(s.Edits) > 0 || c.IsStaged()                                                                 // nothing else puts a manifest in place
 	if !s.Restart && len(a.Settings) > 0 {
 		s.Restart, err = a.runsOtherwise(ctx, l, before)
 	}
@@ -213,6 +224,7 @@ func (s *state) compare(ctx context.Context, c *etcdunit.Configuration, attrs ma
 		} else if attr, ok := attrs[f.Path]; ok {
 			e.Attr = attr
 		}
+		s.staged = s.staged || f.Kind == etcdunit.Manifest
 		e.unit = f.Kind == etcdunit.UnitFile || f.Kind == etcdunit.Dropin
 		s.Reload = s.Reload || e.unit
 		s.Edits = append(s.Edits, e)
@@ -250,18 +262,19 @@ func apply(ctx context.Context, h engine.Hands, a args, s state) (results, error
 			return results{}, err
 		}
 	}
+	runner := etcdunit.RunnerOf(a.unit(h.Cluster))
 	for _, e := range s.Edits {
-		if err := h.Host.WriteFile(ctx, e.Path, conn.TextFile(e.after, e.Attr)); err != nil {
+		if err := runner.Write(ctx, h.Host, e.Path, e.after, e.Attr); err != nil {
 			return results{}, err
 		}
 	}
 	if s.Reload {
-		if err := h.Host.Units().Reload(ctx); err != nil {
+		if err := runner.Reload(ctx, h.Host); err != nil {
 			return results{}, fmt.Errorf("daemon-reload: %w", err)
 		}
 	}
 	if s.Enable {
-		if err := h.Host.Units().Enable(ctx, a.unit(h.Cluster)); err != nil {
+		if err := runner.Enable(ctx, h.Host); err != nil {
 			return results{}, err
 		}
 	}
@@ -276,9 +289,13 @@ func settle(ctx context.Context, l engine.Look, a args, before state) (engine.Se
 	if now.Problem == "" && !now.needed() {
 		return engine.Done, before.results(), nil
 	}
+	c, err := etcdunit.ReadConfiguration(ctx, l.Host, a.unit(l.Cluster), "")
+	if err != nil {
+		return "", results{}, err
+	}
 	old, written := 0, 0
 	for _, e := range before.Edits {
-		content, err := l.Host.ReadFile(ctx, e.Path)
+		content, err := c.ReadFile(ctx, e.Path)
 		switch {
 		case errors.Is(err, fs.ErrNotExist) && e.Before == "", err == nil && e.Before.Is(secret.Sum(conn.HashText(string(content)))):
 			old++

@@ -111,15 +111,15 @@ func planUndo(p engine.Planning, _ undoArgs, s undoState) (engine.Planned, undoR
 }
 
 func applyUndo(ctx context.Context, h engine.Hands, a undoArgs, s undoState) (undoResults, error) {
-	reload := s.Reload
+	reload, runner := s.Reload, etcdunit.RunnerOf(a.unit(h.Cluster))
 	for _, k := range s.Kept {
-		if err := k.putBack(ctx, h); err != nil {
+		if err := k.putBack(ctx, h, runner); err != nil {
 			return undoResults{}, fmt.Errorf("%s: %w", k.Path, err)
 		}
 		reload = reload || rankOf(k.Path) > 0
 	}
 	if reload {
-		if err := h.Host.Units().Reload(ctx); err != nil {
+		if err := runner.Reload(ctx, h.Host); err != nil {
 			return undoResults{}, fmt.Errorf("daemon-reload: %w", err)
 		}
 	}
@@ -128,7 +128,7 @@ func applyUndo(ctx context.Context, h engine.Hands, a undoArgs, s undoState) (un
 
 // putBack gives a file its former content, mode and owner. What was kept is removed last, so
 // that an interrupted task can begin again.
-func (k kept) putBack(ctx context.Context, h engine.Hands) error {
+func (k kept) putBack(ctx context.Context, h engine.Hands, runner etcdunit.Runner) error {
 	name := keptName(k.Path, h.RunID)
 	if k.Created {
 		if err := h.Host.Remove(ctx, k.Path, false); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -145,7 +145,7 @@ func (k kept) putBack(ctx context.Context, h engine.Hands) error {
 		return err
 	}
 	attr := conn.Attr{Mode: info.Mode.Perm(), Owner: info.Owner, Group: info.Group}
-	if err := h.Host.WriteFile(ctx, k.Path, conn.TextFile(string(text), attr)); err != nil {
+	if err := runner.Write(ctx, h.Host, k.Path, string(text), attr); err != nil {
 		return err
 	}
 	return h.Host.Remove(ctx, name, false)

@@ -38,7 +38,7 @@ func (s Start) Changes(ctx context.Context, r conn.Reader, pid int) (c Changes, 
 	if err != nil || result.ExitCode != 0 || len(lines) < 6 {
 		return c, err
 	}
-	c.Program = strings.HasSuffix(lines[4], " (deleted)")
+	c.Program = s.pod == nil && strings.HasSuffix(lines[4], " (deleted)")
 	running, known, err := s.Running(ctx, r, pid)
 	if known {
 		c.Settings = s.differFrom(running, lines[3])

@@ -1,6 +1,7 @@
 package etcdunit
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -19,6 +20,9 @@ func (s *Start) readConfig(ctx context.Context, file Setting) (content []byte, r
 	for _, read := range []Setting{file, settingsOf(s.trail.steps[0].env, s.Argv[1:])["config-file"]} {
 		if read.Value == "" || strings.Contains(read.Value, unknown) {
 			continue
+		}
+		if s.pod != nil {
+			read.Value = cmp.Or(s.onVolume(read.Value), read.Value)
 		}
 		if content, err = s.trail.host.ReadFile(ctx, s.absolutePath(read.Value)); !errors.Is(err, fs.ErrNotExist) {
 			read.At = s.locate(read)

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/staticpod"
 )
 
 // Configuration is the files of a host that determine how a unit starts etcd, with edits
@@ -22,7 +23,8 @@ type Configuration struct {
 	dropin   string   // the drop-in that overrides unit files of packages
 	units    []string // the unit file if there is one, then the drop-ins in the order in which they take effect
 	systemd  conn.Unit
-	parsed   bool // the unit is what its files say, not what systemd says, since one is edited or planned
+	pod      *staticpod.Pod // nil unless a static pod runs etcd
+	parsed   bool           // the unit is what its files say, not what systemd says, since one is edited or planned
 	hostname string
 	edits    map[string]string // by path
 	now      reading           // of the edited files
@@ -56,6 +58,7 @@ const (
 	EnvironmentFile FileKind = "environment file"
 	ConfigFile      FileKind = "configuration file"
 	Script          FileKind = "script"
+	Manifest        FileKind = "manifest"
 	OtherFile       FileKind = "" // that a script reads
 )
 
@@ -63,6 +66,11 @@ const (
 // name of the drop-in for settings whose place is in a file of a package. If the unit does
 // not exist, the configuration has no files.
 func ReadConfiguration(ctx context.Context, r conn.Reader, unit, dropin string) (*Configuration, error) {
+	return RunnerOf(unit).Edit(ctx, r, dropin)
+}
+
+func (n unitRunner) Edit(ctx context.Context, r conn.Reader, dropin string) (*Configuration, error) {
+	unit := string(n)
 	c := &Configuration{host: newFileCache(r), unit: unit, edits: map[string]string{}}
 	c.dropin = "/etc/systemd/system/" + unit + ".d/" + dropin
 	var err error
@@ -99,17 +107,36 @@ func (c *Configuration) read(ctx context.Context, more map[string]string) (readi
 		c.now = before
 	}
 	view := &editedFiles{fileCache: c.host, edits: edits}
-	u, err := c.loadUnit(ctx, view)
-	if err != nil {
-		return reading{}, err
-	}
-	start, err := Read(ctx, view, u)
+	start, err := c.readStart(ctx, view)
 	r := reading{Start: start, values: map[string]string{}, files: view.read}
 	for flag, set := range start.settings {
 		r.values[flag] = set.Value
 	}
 	return r, err
 }
+
+func (c *Configuration) readStart(ctx context.Context, view *editedFiles) (Start, error) {
+	if c.pod != nil {
+		text, err := view.ReadFile(ctx, c.pod.Path())
+		if err != nil {
+			return Start{}, err
+		}
+		return readPodStart(ctx, view, *c.pod, source{c.pod.Path(), string(text)})
+	}
+	u, err := c.loadUnit(ctx, view)
+	if err != nil {
+		return Start{}, err
+	}
+	return Read(ctx, view, u)
+}
+
+// ReadFile returns one of the files as it is on the host, without the edits. A manifest is the one of the next start.
+func (c *Configuration) ReadFile(ctx context.Context, path string) ([]byte, error) {
+	return c.host.ReadFile(ctx, path)
+}
+
+// IsStaged reports whether the host has written settings that only a restart by a playbook puts in place, and no boot.
+func (c *Configuration) IsStaged() bool { return c.pod != nil && c.pod.Staged }
 
 // Unclear returns why the settings cannot be determined; "" if they can.
 func (c *Configuration) Unclear() string {
@@ -178,6 +205,8 @@ func (c *Configuration) Files(ctx context.Context) (files []File, err error) {
 // kindOf returns the purpose of a file that was read.
 func (c *Configuration) kindOf(path string) FileKind {
 	switch {
+	case c.pod != nil && path == c.pod.Path():
+		return Manifest
 	case path == c.UnitFile():
 		return UnitFile
 	case slices.Contains(c.units, path):

@@ -184,7 +184,10 @@ func sortedByName(dropins map[string]string) []string {
 
 // EditableDirs returns the directories with files of the configuration that an edit may change.
 func (c *Configuration) EditableDirs(ctx context.Context) []string {
-	dirs := []string{path.Dir(c.dropin)}
+	var dirs []string
+	if c.dropin != "" {
+		dirs = append(dirs, path.Dir(c.dropin))
+	}
 	for _, file := range c.now.files {
 		if dir := path.Dir(file); !slices.Contains(dirs, dir) && !c.isPackaged(ctx, file) {
 			dirs = append(dirs, dir)
@@ -298,7 +301,17 @@ func (c *Configuration) expandSpecifiers(ctx context.Context, w string) string {
 // a masked unit change without a reload of systemd: nothing can start it with what systemd has
 // read, and unmasking it makes systemd read them.
 func IsMasked(u conn.Unit) bool {
-	return u.LoadState == "masked" || u.Held || slices.ContainsFunc(u.DropInPaths, func(p string) bool { return path.Base(p) == world.MaskDropin })
+	return u.LoadState == "masked" || u.Held || FindMask(u) != ""
+}
+
+// FindMask returns the file by which this program has masked a unit; "" if it has not.
+func FindMask(u conn.Unit) string {
+	for _, file := range u.DropInPaths {
+		if strings.TrimPrefix(path.Base(file), ".") == world.MaskDropin {
+			return file
+		}
+	}
+	return ""
 }
 
 // ReadUnmasked is Read for a unit that may be masked: the result is what it would start with once
@@ -317,7 +330,7 @@ func ReadUnmasked(ctx context.Context, r conn.Reader, u conn.Unit, unit string) 
 // hidesStart reports whether systemd shows no settings of a masked unit, or those from before its
 // files changed.
 func hidesStart(u conn.Unit) bool {
-	return u.LoadState == "masked" || u.NeedDaemonReload && IsMasked(u)
+	return u.Name != engine.StaticPod && (u.LoadState == "masked" || u.NeedDaemonReload && IsMasked(u))
 }
 
 // Unmasked returns a masked unit as it will be once it is unmasked, and any other unit as it

@@ -115,6 +115,9 @@ func (p place) opensWord(at int) bool {
 
 var beforeName = lazyregexp.New(`^[ \t]*(export[ \t]+|Environment[ \t]*=[ \t]*)?["']?$`)
 
+// beforeItem is what a line of a manifest has before a flag.
+var beforeItem = lazyregexp.New(`^ *- +["']?$`)
+
 // line returns the offsets of the lines with name and value, without the last line end.
 // whole reports whether they have nothing else, so that a setting can be added or removed
 // as a line.
@@ -128,5 +131,8 @@ func (p place) line() (at [2]int, whole bool) {
 	at[1] += len(rest)
 	before := p.text[at[0]:p.name[0]]
 	rest = strings.TrimLeft(rest, " \t\"'")
+	if p.form == asFlag && beforeItem.MatchString(before) {
+		return at, rest == "" || rest[0] == '#'
+	}
 	return at, p.form != asFlag && beforeName.MatchString(before) && (rest == "" || p.form == asKey && rest[0] == '#')
 }

@@ -1,9 +1,10 @@
 // Package etcdunit determines what etcd would start with on a host: its command line and
 // variables, followed through start scripts; each setting with its value and the place
-// that sets it; the version of etcd; and whether the host can run it at all. It only reads
-// from the host: of etcd, it starts nothing but etcd --version. It must not know whether a
-// setting is right or wrong.
-// Begin reading at Read.
+// that sets it; the version of etcd; and whether the host can run it at all. A Runner does that
+// for a unit of systemd or for a static pod, and starts and stops it. All else only reads from the
+// host: of etcd, it starts nothing but etcd --version. It must not know whether a setting is right
+// or wrong.
+// Begin reading at Runner and Read.
 package etcdunit
 
 import (
@@ -23,6 +24,7 @@ type Start struct {
 	Args []string          // the arguments of etcd; nil if the unit starts nothing
 
 	unit      unitFiles
+	pod       *podStart // nil unless a static pod runs etcd
 	trail     trail
 	sources   []source // texts that may have settings; the last takes precedence
 	settings  map[string]Setting
@@ -36,7 +38,11 @@ type Start struct {
 // Read determines what a unit would start with. The unit must be loaded. The result is
 // empty for a unit that starts nothing. A missing file has no settings; any other error
 // of reading a file is returned. more is read in the same round trip as the files of the unit.
-func Read(ctx context.Context, r conn.Reader, u conn.Unit, more ...*conn.Glance) (s Start, err error) {
+func Read(ctx context.Context, r conn.Reader, u conn.Unit, more ...*conn.Glance) (Start, error) {
+	return RunnerOf(u.Name).Next(ctx, r, u, more...)
+}
+
+func (unitRunner) Next(ctx context.Context, r conn.Reader, u conn.Unit, more ...*conn.Glance) (s Start, err error) {
 	argv := slices.Clone(commandOfEtcd(u.ExecStart))
 	if len(argv) == 0 {
 		return s, nil
@@ -145,7 +151,11 @@ func (s Start) imageTag() (tag, source string) {
 	if env["ETCD_IMAGE_TAG"] == "" {
 		env = last.env
 	}
-	for _, w := range append(slices.Clone(containerCommand(last.argv)), env["ETCD_IMAGE"]) {
+	words := append(slices.Clone(containerCommand(last.argv)), env["ETCD_IMAGE"])
+	if s.pod != nil {
+		words = []string{s.pod.manifest.Image}
+	}
+	for _, w := range words {
 		if at := taggedImage.FindStringSubmatchIndex(w); at != nil {
 			tag, _, _ = strings.Cut(w[strings.LastIndexByte(w[:at[2]], ':')+1:], "@")
 			if tag == env["ETCD_IMAGE_TAG"] {

@@ -16,6 +16,10 @@ func (s Start) Image() (i Image, ok bool) {
 	if m := versionTag.FindStringSubmatch(tag); m != nil {
 		i.Version = m[1]
 	}
+	if s.pod != nil {
+		i.Name = s.pod.manifest.Image
+		return i, true
+	}
 	if command := containerCommand(s.lastStep().argv); command != nil {
 		i.Starter, i.Name = command[0], imageIn(command)
 	}

@@ -40,6 +40,9 @@ const coreosWrapper = "/usr/lib/coreos/etcd-wrapper"
 // r is to remember what it was asked, see conn.Remember: while systemd answers, much is read that the
 // settings of a unit usually depend on.
 func FindInstallation(ctx context.Context, r conn.Reader, named string) (engine.Installation, error) {
+	if named == engine.StaticPod {
+		return readPodInstallation(ctx, r)
+	}
 	names := usualUnits
 	if named != "" {
 		names = []string{named}
@@ -74,7 +77,7 @@ func FindInstallation(ctx context.Context, r conn.Reader, named string) (engine.
 	if err != nil || found.Running || named != "" {
 		return found, err
 	}
-	if m, err := readManaged(ctx, r, managed); err != nil || m.Manager != "" {
+	if m, err := readManaged(ctx, r, managed); err != nil || m.Manager != "" && (m.Running || !found.HasMember()) {
 		return m, err
 	}
 	return found, nil

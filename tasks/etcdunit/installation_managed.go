@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"strings"
-
-	"sigs.k8s.io/yaml"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/staticpod"
 )
 
 // kubeadm and RKE2 run etcd in a static pod, k3s runs it in its own process. RKE2 and k3s
@@ -26,11 +24,12 @@ const (
 // managedGlances returns the looks at the files of managers, for readManaged.
 func managedGlances() []*conn.Glance {
 	return []*conn.Glance{
-		{What: conn.ReadFile, Path: kubeadmPod},
+		{What: conn.Stat, Path: kubeadmPod},
 		{What: conn.Stat, Path: rke2Pod},
 		{What: conn.ReadFile, Path: path.Join(rke2Data, "config")},
 		{What: conn.Stat, Path: k3sData},
 		{What: conn.ReadFile, Path: path.Join(k3sData, "config")},
+		{What: conn.Stat, Path: staticpod.Folder},
 	}
 }
 
@@ -47,13 +46,15 @@ func readManaged(ctx context.Context, r conn.Reader, looks []*conn.Glance) (engi
 	var get func(flag string) string
 	switch pod, rke2, rke2Config, k3s, k3sConfig := looks[0], looks[1], looks[2], looks[3], looks[4]; {
 	case exists(pod):
-		found.Manager, get = "kubeadm", podSettings(pod.Data)
+		return readPodInstallation(ctx, r)
 	case exists(rke2):
 		found.Manager, found.DataDir = "rke2", rke2Data
 		get = valuesOf(rke2Config.Data)
 	case exists(k3s):
 		found.Manager, found.DataDir = "k3s", k3sData
 		get = valuesOf(k3sConfig.Data)
+	case looks[5].Err == nil: // the manifest may be parked
+		return readPodInstallation(ctx, r)
 	default:
 		return engine.Installation{}, nil
 	}
@@ -72,42 +73,22 @@ func valuesOf(config []byte) func(flag string) string {
 	return func(flag string) string { return settings[flag].Value }
 }
 
-// pod is the part of a pod's manifest that says how etcd is started.
-type pod struct {
-	Spec struct {
-		Containers []struct {
-			Command, Args []string
-			VolumeMounts  []struct{ Name, MountPath string }
+// readPodInstallation returns the installation of kubeadm; an empty one if the host has none.
+func readPodInstallation(ctx context.Context, r conn.Reader) (engine.Installation, error) {
+	found := engine.Installation{Manager: "kubeadm", Unit: engine.StaticPod, Layout: "other", Running: true}
+	start, err := podRunner{}.Next(ctx, r, conn.Unit{})
+	switch {
+	case errors.Is(err, conn.ErrNoUnit):
+		return engine.Installation{}, nil
+	case errors.Is(err, fs.ErrPermission):
+		if _, err := r.Stat(ctx, kubeadmPod); errors.Is(err, fs.ErrNotExist) { // a node without a member
+			return engine.Installation{}, nil
 		}
-		Volumes []struct {
-			Name     string
-			HostPath struct{ Path string }
-		}
+		return found, nil
+	case err != nil:
+		return engine.Installation{}, err
 	}
-}
-
-// podSettings returns the settings of the etcd in a pod. The data directory is that of the
-// host.
-func podSettings(manifest []byte) func(flag string) string {
-	var p pod
-	if err := yaml.Unmarshal(manifest, &p); err != nil || len(p.Spec.Containers) == 0 {
-		return valuesOf(nil)
-	}
-	etcd := p.Spec.Containers[0]
-	settings := settingsOf(nil, append(etcd.Command, etcd.Args...))
-	return func(flag string) string {
-		value := settings[flag].Value
-		if flag != "data-dir" {
-			return value
-		}
-		for _, mount := range etcd.VolumeMounts {
-			rest, inside := strings.CutPrefix(path.Clean(value)+"/", path.Clean(mount.MountPath)+"/")
-			for _, v := range p.Spec.Volumes {
-				if inside && v.Name == mount.Name && v.HostPath.Path != "" {
-					return path.Join(v.HostPath.Path, rest)
-				}
-			}
-		}
-		return value
-	}
+	get := start.installed()
+	found.Running, found.DataDir, found.Token, found.Member = !start.pod.Parked, get("data-dir"), get("initial-cluster-token"), readMember(get)
+	return found, addOwner(ctx, r, &found)
 }

@@ -36,7 +36,8 @@ func (m machine) Stat(ctx context.Context, name string) (conn.Info, error) {
 	if owner, ok := m.owners[name]; ok {
 		return conn.Info{Path: name, Owner: owner, Group: owner}, nil
 	}
-	if strings.HasPrefix("/etc/systemd/system/", name+"/") {
+	hasFiles := slices.ContainsFunc(slices.Collect(maps.Keys(m.files)), func(file string) bool { return strings.HasPrefix(file, name+"/") })
+	if strings.HasPrefix("/etc/systemd/system/", name+"/") || hasFiles && name == "/etc/kubernetes" {
 		return conn.Info{Path: name, Mode: fs.ModeDir}, nil
 	}
 	return m.host.Stat(ctx, name)
@@ -244,7 +245,7 @@ spec:
   - hostPath: {path: /data/etcd, type: DirectoryOrCreate}
     name: etcd-data
 `}}},
-			want: engine.Installation{Manager: "kubeadm", Running: true, Layout: "other", DataDir: "/data/etcd", Member: peer},
+			want: engine.Installation{Manager: "kubeadm", Unit: engine.StaticPod, Running: true, Layout: "other", DataDir: "/data/etcd", Member: peer},
 		},
 		"k3s": {
 			m: machine{

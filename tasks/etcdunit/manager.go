@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/staticpod"
 )
 
 // Manager is a tool that runs etcd by itself, and not with a unit of etcd's own. Its etcd can
@@ -30,13 +32,19 @@ func FindManager(ctx context.Context, r conn.Reader) (Manager, error) {
 	for i, m := range managers {
 		seen[i] = &conn.Glance{What: conn.Stat, Path: m.At}
 	}
-	conn.LookAt(ctx, r, seen...)
+	kubernetes := conn.Glance{What: conn.Stat, Path: staticpod.Folder}
+	conn.LookAt(ctx, r, append(seen, &kubernetes)...)
 	for i, m := range managers {
 		switch err := seen[i].Err; {
 		case err == nil:
 			return m, nil
 		case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission):
 			return Manager{}, fmt.Errorf("%s: %w", m.At, err)
+		}
+	}
+	if kubernetes.Err == nil {
+		if p, err := staticpod.Find(ctx, r); err == nil && p.File != "" && (!p.Parked || path.Dir(p.File) == p.Dir) {
+			return Manager{"kubeadm", p.File}, nil
 		}
 	}
 	return Manager{}, nil

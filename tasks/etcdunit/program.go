@@ -24,6 +24,9 @@ func (s Start) lastStep() process {
 // etcdProgram returns the program to ask for its version: the last one called etcd that
 // the unit and its scripts start, which may itself be a script. "" if there is none.
 func (s Start) etcdProgram() string {
+	if s.pod != nil {
+		return "" // only its image has it
+	}
 	for _, p := range slices.Backward(s.trail.steps) {
 		if program := path.Clean(p.launched().argv[0]); path.IsAbs(program) && path.Base(program) == "etcd" {
 			return program
@@ -107,6 +110,9 @@ const SystemdPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bi
 func (s Start) FindObstacles(ctx context.Context, r conn.Reader) (obstacles []string, err error) {
 	if len(s.Argv) == 0 {
 		return nil, nil
+	}
+	if s.pod != nil {
+		return s.findPodObstacles(), nil
 	}
 	if !s.mentionsEtcd() {
 		return []string{fmt.Sprintf("the unit does not run etcd, but %s (%s)", s.Argv[0], s.whereStarted(s.Argv[0]))}, nil

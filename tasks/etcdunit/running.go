@@ -14,10 +14,10 @@ import (
 const runningScript = `cat "/proc/$1/cmdline" 2>/dev/null && echo && cat "/proc/$1/environ" 2>/dev/null`
 
 // Running returns the settings that the process of a unit was started with, by their flags.
-// known is false if they cannot be seen: the process is that of a container or a wrapper, or
+// known is false if they cannot be seen: the process is that of a wrapper or of a program for containers, or
 // etcd has read them from a configuration file.
 func (s Start) Running(ctx context.Context, r conn.Reader, pid int) (settings map[string]string, known bool, err error) {
-	if pid == 0 || s.InContainer() || s.settings["config-file"].Value != "" {
+	if pid == 0 || s.InContainer() && s.pod == nil || s.settings["config-file"].Value != "" {
 		return nil, false, nil
 	}
 	result, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", runningScript, "sh", strconv.Itoa(pid)}})
@@ -36,6 +36,9 @@ func (s Start) Running(ctx context.Context, r conn.Reader, pid int) (settings ma
 	}
 	settings = map[string]string{}
 	for flag, set := range settingsOf(env, argv[1:]) {
+		if (flag == "data-dir" || flag == "wal-dir") && s.pod != nil {
+			set.Value = s.onVolume(set.Value)
+		}
 		settings[flag] = set.Value
 	}
 	return settings, settings["config-file"] == "", nil

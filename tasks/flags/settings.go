@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 
@@ -50,7 +51,7 @@ type settingsResults struct {
 	Listen   string   `play:"listen_client_urls" doc:"The URLs on which etcd listens for clients, separated by commas; empty if they are not set or cannot be determined."`
 	Quota    int64    `play:"quota" doc:"The size of the database in bytes from which on etcd refuses writes (--quota-backend-bytes); 0 if there is no limit, or if it cannot be determined."`
 	JWT      bool     `play:"jwt" doc:"Whether etcd gives JWTs to clients that log in (--auth-token=jwt), instead of simple tokens."`
-	Manager  string   `play:"manager" doc:"The tool that runs etcd on this host instead of a unit: kubeadm, k3s or rke2; empty if there is none."`
+	Manager  string   `play:"manager" doc:"The tool that runs etcd on this host so that playbooks may not change it: k3s, rke2, or kubeadm if the inventory names a service as its unit; empty if there is none."`
 
 	LogLinked bool `play:"log_linked" doc:"Whether etcd reaches its log through a symbolic link. With moves_log, wal_dir is then where the link points. A new log does not keep the link, so a playbook that makes one sets wal-dir."`
 }
@@ -65,7 +66,9 @@ func observeSettings(ctx context.Context, l engine.Look, a settingsArgs) (st set
 	if err != nil && !missing {
 		return st, err
 	}
-	if u.ActiveState != "active" {
+	if isPod := a.unit(l.Cluster) == engine.StaticPod; isPod && missing {
+		st.addProblem("%s", etcdunit.NoPod)
+	} else if u.ActiveState != "active" && !isPod {
 		if err := st.findManager(ctx, l.Host); err != nil || st.Manager != "" {
 			return st, err
 		}
@@ -121,7 +124,7 @@ func (st *settingsState) compareWithInventory(ctx context.Context, l engine.Look
 	st.Member = start.HasMember()
 	data, noData := start.DataDir()
 	log, noLog := start.LogOutside(l.Cluster.DataDir)
-	if why := cmp.Or(unclear, noData, noLog); why != "" {
+	if why := cmp.Or(unclear, noData, noLog); why != "" && !slices.ContainsFunc(st.Problems, func(p string) bool { return strings.HasPrefix(p, why) }) {
 		st.addProblem("the settings of etcd cannot be determined: %s", why)
 	}
 	if by != "" {

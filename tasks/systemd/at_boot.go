@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -18,6 +20,7 @@ type atBoot struct {
 	NotEnabled string   `json:"not_enabled,omitempty"` // its UnitFileState, if no boot is known to start it
 	Lost       []string `json:"lost,omitempty"`        // its files that a boot removes
 	Unread     bool     `json:"unread,omitempty"`      // its files have changed since systemd read them
+	Hidden     bool     `json:"hidden,omitempty"`      // a manifest of its pod is staged or parked
 }
 
 func readAtBoot(ctx context.Context, r conn.Reader, u conn.Unit) (atBoot, error) {
@@ -31,7 +34,7 @@ func readAtBoot(ctx context.Context, r conn.Reader, u conn.Unit) (atBoot, error)
 		return b, nil
 	}
 	// A link that a package ships does not count as enabled.
-	_, err := r.Stat(ctx, path.Join("/usr/lib/systemd/system/multi-user.target.wants", u.Name))
+	_, err := r.Stat(ctx, path.Join("/usr/lib/systemd/system/multi-user.target.wants", serviceOf(u.Name)))
 	if errors.Is(err, fs.ErrNotExist) {
 		b.NotEnabled, err = u.UnitFileState, nil
 	}
@@ -44,7 +47,7 @@ func (b atBoot) check(host, unit string, w *world.World) (checks []world.Check) 
 		checks = append(checks, world.Check{ID: "starts-at-boot", Text: fmt.Sprintf("%s on %s %s", unit, host, text), Help: help})
 	}
 	if planned := w.Hosts[host]; b.NotEnabled != "" && (planned == nil || !planned.Enabled) {
-		refuse("would not start at boot: it is "+b.NotEnabled, "run there: systemctl enable "+unit)
+		refuse("would not start at boot: it is "+b.NotEnabled, "run there: systemctl enable "+serviceOf(unit))
 	}
 	if len(b.Lost) > 0 {
 		refuse("has settings that a boot removes: "+strings.Join(b.Lost, ", "), "move them to /etc/systemd/system, or remove them")
@@ -52,5 +55,16 @@ func (b atBoot) check(host, unit string, w *world.World) (checks []world.Check) 
 	if b.Unread {
 		refuse("has files that systemd has not read yet, so it is not known what a boot would start", "run there: systemctl daemon-reload")
 	}
+	if planned := w.Hosts[host]; b.Hidden && (planned == nil || planned.Units[unit] == "") {
+		refuse("has a staged or parked manifest, which a boot would not use", "restart it first: "+advice.Run("restart-member", "member="+host))
+	}
 	return checks
+}
+
+// serviceOf returns the service that a boot has to start for a unit.
+func serviceOf(unit string) string {
+	if unit == engine.StaticPod {
+		return "kubelet.service"
+	}
+	return unit
 }

@@ -137,6 +137,9 @@ func observeDropin(ctx context.Context, l engine.Look, a dropinArgs) (s dropinSt
 		}
 		return dropinState{Exists: err == nil, SHA256: secret.Sum(conn.HashText(string(content)))}, err
 	}
+	if a.Unit == engine.StaticPod {
+		return s, fmt.Errorf("%s is a static pod, which has no drop-ins; change its settings with etcd_configure", a.Unit)
+	}
 	v, err := viewDropin(ctx, l.Host, a)
 	if err != nil {
 		return s, err

@@ -4,13 +4,14 @@ import (
 	"context"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 func footprintOfUnit(_ context.Context, _ engine.Look, a unitArgs, _ unitState) engine.Footprint {
-	if a.State != "masked" && a.State != "unmasked" {
+	if a.State != "masked" && a.State != "unmasked" || a.Unit == engine.StaticPod {
 		return engine.Footprint{}
 	}
-	return engine.FootprintOf(maskPath(a.Unit))
+	return engine.FootprintOf(etcdunit.MaskPath(a.Unit))
 }
 
 func footprintOfDropin(_ context.Context, _ engine.Look, a dropinArgs, _ dropinState) engine.Footprint {

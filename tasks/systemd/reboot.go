@@ -90,6 +90,9 @@ func observeReboot(ctx context.Context, l engine.Look, a rebootArgs) (s rebootSt
 	}
 	s.Unit = l.Cluster.Unit
 	s.Etcd, err = observeStart(ctx, l, a.asRestart(s.Unit))
+	if pod, ok := s.Etcd.start.Pod(); ok {
+		s.AtBoot.Hidden = pod.Staged || pod.Parked || pod.IsServerParked()
+	}
 	return s, err
 }
 

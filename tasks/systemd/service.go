@@ -187,7 +187,7 @@ func whyHeld(ctx context.Context, l engine.Look, u conn.Unit) (string, error) {
 	switch record, err := runs.OpenRun(l.StateDir, id); {
 	case err != nil:
 		return fmt.Sprintf("run %s has masked etcd, and this machine has no readable record of it. Resume or abort it where it was begun. If it is over, remove %s on the host",
-			id, maskPath(l.Cluster.Unit)), nil
+			id, etcdunit.FindMask(u)), nil
 	case record.State != runs.RunOK && record.State != runs.RunAborted:
 		return fmt.Sprintf("run %s has masked etcd, and is not over. Finish it with %s, or close it with %s", id, advice.Inline("resume", id), advice.Inline("abort", id)), nil
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/staticpod"
 )
 
 // Unit brings a unit into a state.
@@ -21,7 +22,8 @@ func Unit() *engine.Type {
 			"neither started nor stopped. Stopping or restarting a healthy member is refused if the cluster would lose its " +
 			"quorum. Starting or unmasking a member whose settings force a new cluster is always refused. Before a restart, the " +
 			"program and the settings on the host are compared with those that the member runs. What differs is named in the plan. The " +
-			"restart is refused if the member would not come back, or if the step to another release is not safe.",
+			"restart is refused if the member would not come back, or if the step to another release is not safe. Under kubeadm, the unit " +
+			"etcd.static-pod stands for etcd's pod: the node's API server is stopped and started with it, and a restart waits until that is ready.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: 2 * time.Minute, Surveyed: true,
 		Usual: engine.Usual{Seconds: 0.4}, UsualOf: usualOfUnit,
 		Sets: []string{"unit"}, Gone: goneUnit,
@@ -47,9 +49,16 @@ func (a unitArgs) stops() bool { return a.State == "stopped" || a.State == "mask
 // starts reports whether the task starts something.
 func (a unitArgs) starts() bool { return a.State == "started" || a.State == "restarted" }
 
+func (a unitArgs) runner() etcdunit.Runner { return etcdunit.RunnerOf(a.Unit) }
+
 func (a unitArgs) waits() bool { return a.Wait == nil || *a.Wait }
 
 func usualOfUnit(a unitArgs) engine.Usual {
+	if a.Unit == engine.StaticPod {
+		return map[string]engine.Usual{
+			"masked": {Seconds: 6}, "stopped": {Seconds: 6}, "started": {Seconds: 8, PerGiB: 1}, "restarted": {Seconds: 22, PerGiB: 1},
+		}[a.State]
+	}
 	return map[string]engine.Usual{
 		"masked": {Seconds: 0.7}, "unmasked": {Seconds: 0.9},
 		"started": {Seconds: 0.4, PerGiB: 1}, "restarted": {Seconds: 1.7, PerGiB: 1},
@@ -86,6 +95,7 @@ type unitState struct {
 	Next nextStart  `json:"next"` // likewise, and if it has run before
 
 	start etcdunit.Start
+	mask  string // the file of this program's mask
 }
 
 // phase is what a unit's states in systemd mean for a task.
@@ -119,7 +129,7 @@ func (s unitState) phase() phase {
 // describe returns the state as a plan shows it.
 func (s unitState) describe() string {
 	switch {
-	case s.phase() == running:
+	case s.phase() == running && s.Sub != staticpod.SubParked:
 		return "started"
 	case s.Active == "inactive" && s.Masked:
 		return "masked"
@@ -135,7 +145,7 @@ func (s unitState) describe() string {
 func (s unitState) satisfies(a unitArgs) bool {
 	switch a.State {
 	case "started":
-		return s.phase() == running || s.phase() == starting && !a.waits()
+		return s.phase() == running && s.Sub != staticpod.SubParked || s.phase() == starting && !a.waits()
 	case "stopped":
 		return s.phase() == stopped
 	case "masked":
@@ -174,10 +184,13 @@ func observeUnit(ctx context.Context, l engine.Look, a unitArgs) (unitState, err
 
 func lookAtUnit(ctx context.Context, l engine.Look, a unitArgs) (conn.Unit, unitState, error) {
 	u, err := readUnit(ctx, l.Host, a.Unit)
+	return u, a.stateIn(l.Cluster, u), err
+}
+
+func (a unitArgs) stateIn(c engine.Cluster, u conn.Unit) unitState {
 	s := stateOf(u)
-	s.Member = a.Unit == l.Cluster.Unit
-	s.Masked = etcdunit.IsMasked(u)
-	return u, s, err
+	s.Member, s.Masked, s.mask = a.Unit == c.Unit, etcdunit.IsMasked(u), etcdunit.FindMask(u)
+	return s
 }
 
 // observeStart also reads the settings and the data that a member would start with.
@@ -278,6 +291,9 @@ func planUnit(p engine.Planning, a unitArgs, s unitState) (engine.Planned, unitR
 	if s.Member && a.starts() {
 		r = s.Next.describe(p, a, &planned)
 	}
+	if a.Unit == engine.StaticPod {
+		planned.Details = append(planned.Details, engine.Detail{Name: "note", Value: describePodStep(a)})
+	}
 	if s.NeedReload && !a.stops() {
 		planned.Details = append(planned.Details, engine.Detail{Name: "note", Value: "unit files have changed, but systemd has not reloaded them; the unit will start with the old ones"})
 	}
@@ -288,6 +304,17 @@ func planUnit(p engine.Planning, a unitArgs, s unitState) (engine.Planned, unitR
 	}
 	r.Changed = true
 	return planned, r
+}
+
+// describePodStep says what else a stop or start of a static pod does on its node.
+func describePodStep(a unitArgs) string {
+	switch {
+	case a.stops():
+		return "parks the manifests of etcd and of the node's API server, under names with a leading dot"
+	case a.State == "restarted":
+		return "the node's API server is stopped and started with etcd; kubelet is restarted if it does not start etcd"
+	}
+	return "puts the manifests of etcd and of the node's API server in place; kubelet is restarted if it does not start etcd"
 }
 
 func isUnmaskedByPlan(p engine.Planning, unit string) bool {
@@ -329,7 +356,7 @@ func guardUnit(host string, a unitArgs, s unitState, w *world.World) world.Verdi
 	if _, planned := w.Host(host).Masked[a.Unit]; a.starts() && s.Masked && !planned {
 		v.Checks = append(v.Checks, world.Check{
 			ID: "can-start", Text: fmt.Sprintf("%s on %s is masked, so it cannot start", a.Unit, host),
-			Help: fmt.Sprintf("check that no old data or configuration would come back with it, then run there: rm -f %s && systemctl unmask %s && systemctl daemon-reload", maskPath(a.Unit), a.Unit),
+			Help: "check that no old data or configuration would come back with it, then run there: " + a.runner().DescribeUnmask(s.mask),
 		})
 	}
 	if a.State == "restarted" || a.State == "started" && s.phase() != starting { // else it has a process, and the task only waits for it
@@ -368,18 +395,18 @@ func applyUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) (un
 		if a.waits() {
 			h.Say("waiting until %s is active", a.Unit)
 		}
-		start := h.Host.Units().Start
+		start := a.runner().Start
 		if s.phase() == looping { // a start would wait until the pause between two tries is over
-			start = h.Host.Units().Restart
+			start = a.runner().Restart
 		}
-		err = start(ctx, a.Unit, a.waits())
+		err = start(ctx, h.Host, a.waits())
 	case "stopped":
 		h.Say("waiting until %s has stopped", a.Unit)
-		err = h.Host.Units().Stop(ctx, a.Unit)
+		err = a.runner().Stop(ctx, h.Host)
 	case "restarted":
-		err = h.Host.Units().Restart(ctx, a.Unit, a.waits())
+		err = a.runner().Restart(ctx, h.Host, a.waits())
 	case "enabled":
-		err = h.Host.Units().Enable(ctx, a.Unit)
+		err = a.runner().Enable(ctx, h.Host)
 	case "masked":
 		err = maskUnit(ctx, h, a, s)
 	case "unmasked":
@@ -475,7 +502,14 @@ func verifyUnit(ctx context.Context, l engine.Look, a unitArgs, r unitResults) e
 	if err != nil && a.starts() {
 		return notActiveError(ctx, l, a.Unit, begun, "", err)
 	}
-	return err
+	if err != nil || a.State != "restarted" || !a.waits() || a.AllowDowntime {
+		return err
+	}
+	// Else the next restart would take away the next API server as well.
+	if err := a.runner().AwaitDependents(ctx, l.Host); err != nil {
+		return fmt.Errorf("etcd runs on %s, but %w. To restart members without waiting for that, use allow_downtime", l.Host.Name(), err)
+	}
+	return nil
 }
 
 // goneUnit finds a unit that the task stopped and that runs again, such as an enabled

@@ -20,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/conn/ssh"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // Pool is the connections of one command. Each is opened when it is first needed
@@ -88,7 +89,7 @@ func (p *Pool) Host(ctx context.Context, spec engine.HostSpec) (conn.Host, error
 	if err != nil {
 		return nil, p.noteRefusedKey(err)
 	}
-	return leasedHost{host, p.Lease.Check}, nil
+	return etcdunit.WithRunners(leasedHost{host, p.Lease.Check}), nil
 }
 
 // HostForPlan is Host for one plan, from the first look at the hosts until it is complete: what is read

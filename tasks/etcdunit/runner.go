@@ -1,0 +1,68 @@
+package etcdunit
+
+import (
+	"context"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+)
+
+// Runner is what runs a member on a host: a unit of systemd, or a static pod of kubelet. It does not
+// know whether a change is safe; the task types decide that. Package runnertest has its test suite.
+type Runner interface {
+	// State describes the member's process. The error wraps conn.ErrNoUnit if nothing of that name
+	// exists. Task types ask conn.Reader.Unit instead, which also knows what a plan changes: see WithRunners.
+	State(ctx context.Context, r conn.Reader) (conn.Unit, error)
+	// Log returns what the member has written. Task types ask conn.Reader.Journal instead.
+	Log(ctx context.Context, r conn.Reader, q conn.JournalQuery) ([]conn.JournalEntry, error)
+	// Next determines what the next start gets. u is the State; more is read in the same round trip.
+	Next(ctx context.Context, r conn.Reader, u conn.Unit, more ...*conn.Glance) (Start, error)
+
+	// Edit reads the files that determine the next start, to try edits on them. dropin is the name of a
+	// unit's drop-in for settings whose place is in a file of a package.
+	Edit(ctx context.Context, r conn.Reader, dropin string) (*Configuration, error)
+	// Write replaces one of these files. That never restarts etcd: it counts from the next Start or Restart.
+	Write(ctx context.Context, h conn.Host, path, text string, attr conn.Attr) error
+	// Reload follows the writes of files that systemd reads.
+	Reload(ctx context.Context, h conn.Host) error
+
+	// Start, Stop, Restart and Enable are those of conn.Units.
+	Start(ctx context.Context, h conn.Host, wait bool) error
+	Stop(ctx context.Context, h conn.Host) error
+	Restart(ctx context.Context, h conn.Host, wait bool) error
+	Enable(ctx context.Context, h conn.Host) error
+	// AwaitDependents waits until what a restart has stopped beside etcd works again.
+	AwaitDependents(ctx context.Context, r conn.Reader) error
+
+	// Mask lets nothing start the member once it is stopped, not even a boot, in the name of a run.
+	Mask(ctx context.Context, h conn.Host, run string) error
+	// Unmask ends that, and starts nothing. It takes the State before, and returns the one after it.
+	Unmask(ctx context.Context, h conn.Host, before conn.Unit) (conn.Unit, error)
+	// DescribeUnmask says how a person removes the mask in a file on the host.
+	DescribeUnmask(file string) string
+}
+
+// RunnerOf returns the runner for the name of a unit, or for engine.StaticPod.
+func RunnerOf(unit string) Runner {
+	if unit == engine.StaticPod {
+		return podRunner{}
+	}
+	return unitRunner(unit)
+}
+
+// WithRunners returns h, whose methods Unit and Journal know all runners, and not only systemd.
+func WithRunners(h conn.Host) conn.Host { return runnersHost{h} }
+
+type runnersHost struct{ conn.Host }
+
+func (h runnersHost) Glance(ctx context.Context, all []*conn.Glance) {
+	conn.LookAt(ctx, h.Host, all...)
+}
+
+func (h runnersHost) Unit(ctx context.Context, name string) (conn.Unit, error) {
+	return RunnerOf(name).State(ctx, h.Host)
+}
+
+func (h runnersHost) Journal(ctx context.Context, q conn.JournalQuery) ([]conn.JournalEntry, error) {
+	return RunnerOf(q.Unit).Log(ctx, h.Host, q)
+}

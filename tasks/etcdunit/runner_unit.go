@@ -1,0 +1,118 @@
+package etcdunit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/world"
+)
+
+// unitRunner is the Runner for the unit of systemd with this name.
+type unitRunner string
+
+func (n unitRunner) State(ctx context.Context, r conn.Reader) (conn.Unit, error) {
+	return r.Unit(ctx, string(n))
+}
+
+func (unitRunner) Log(ctx context.Context, r conn.Reader, q conn.JournalQuery) ([]conn.JournalEntry, error) {
+	return r.Journal(ctx, q)
+}
+
+func (unitRunner) Write(ctx context.Context, h conn.Host, path, text string, attr conn.Attr) error {
+	return h.WriteFile(ctx, path, conn.TextFile(text, attr))
+}
+
+func (unitRunner) Reload(ctx context.Context, h conn.Host) error { return h.Units().Reload(ctx) }
+
+func (n unitRunner) Start(ctx context.Context, h conn.Host, wait bool) error {
+	return h.Units().Start(ctx, string(n), wait)
+}
+
+func (n unitRunner) Stop(ctx context.Context, h conn.Host) error {
+	return h.Units().Stop(ctx, string(n))
+}
+
+func (n unitRunner) Restart(ctx context.Context, h conn.Host, wait bool) error {
+	return h.Units().Restart(ctx, string(n), wait)
+}
+
+func (n unitRunner) Enable(ctx context.Context, h conn.Host) error {
+	return h.Units().Enable(ctx, string(n))
+}
+
+func (unitRunner) AwaitDependents(context.Context, conn.Reader) error { return nil }
+
+// MaskPath returns the drop-in that masks a unit. systemctl mask replaces the unit file by
+// a link instead: this fails if the file is in /etc, it drops the unit's ExecStop=,
+// and in /run it does not survive a reboot. The name sorts after all drop-ins that
+// could reset its condition.
+func MaskPath(unit string) string { return path.Join(unitDir, unit+".d", world.MaskDropin) }
+
+// maskContent is the content of that drop-in: a condition that is never true.
+const maskContent = `# Written by run %s of etcdplay, so that nothing starts this unit: that run
+# is not over yet, or has removed the member for good. Playbooks that add a member
+# here remove this file. By hand: remove it, then systemctl daemon-reload.
+[Unit]
+ConditionPathExists=!/
+`
+
+func (n unitRunner) Mask(ctx context.Context, h conn.Host, run string) error {
+	file := MaskPath(string(n))
+	write := func() error { return n.Write(ctx, h, file, fmt.Sprintf(maskContent, run), conn.Attr{Mode: 0o644}) }
+	err := write()
+	if errors.Is(err, fs.ErrNotExist) { // the unit has no drop-ins yet
+		if err = h.Mkdir(ctx, path.Dir(file), conn.Attr{Mode: 0o755}); err == nil {
+			err = write()
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return n.enforceMask(ctx, h.Units())
+}
+
+// enforceMask makes a mask hold that has just been written. The file alone prevents the next boot
+// from starting the unit, but not a timer, configuration management or a person, who would start a
+// member with its old configuration over a data directory that is empty by now. Where possible,
+// starts are put off until systemd has read the mask, which nothing has to wait for then: a
+// member's new configuration may be there before, and be read in the same reload.
+func (n unitRunner) enforceMask(ctx context.Context, units conn.Units) error {
+	if holder, ok := units.(conn.Holder); ok {
+		if err := holder.Hold(ctx, string(n)); !errors.Is(err, conn.ErrUnsupported) {
+			return err
+		}
+	}
+	return units.Reload(ctx)
+}
+
+// Unmask also removes a mask of systemctl mask. That reloads systemd each time, which takes seconds
+// on a busy host, so it is done only if there is one: a member may be waiting to serve again.
+func (n unitRunner) Unmask(ctx context.Context, h conn.Host, before conn.Unit) (conn.Unit, error) {
+	units, name := h.Units(), string(n)
+	if err := h.Remove(ctx, MaskPath(name), false); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return before, err
+	}
+	if err := units.Reload(ctx); err != nil {
+		return before, err
+	}
+	if holder, ok := units.(conn.Holder); ok && before.Held {
+		if err := holder.Release(ctx, name); err != nil {
+			return before, err
+		}
+	}
+	if now, err := n.State(ctx, h); err != nil || !IsMasked(now) {
+		return now, err
+	}
+	if err := errors.Join(units.Unmask(ctx, name, true), units.Unmask(ctx, name, false)); err != nil {
+		return before, err
+	}
+	return n.State(ctx, h)
+}
+
+func (n unitRunner) DescribeUnmask(string) string {
+	return fmt.Sprintf("rm -f %s && systemctl unmask %s && systemctl daemon-reload", MaskPath(string(n)), n)
+}

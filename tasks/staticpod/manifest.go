@@ -1,0 +1,149 @@
+package staticpod
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/yaml"
+)
+
+// The pods, by namespace and name.
+const (
+	etcdPod   = "kube-system/etcd"
+	serverPod = "kube-system/kube-apiserver"
+)
+
+// Manifest is what a pod's manifest says of the container that the pod is named after.
+type Manifest struct {
+	Pod   string // namespace/name
+	Image string
+	Argv  []string          // with variables expanded
+	Env   map[string]string // those with a value in the manifest
+
+	// Probes are the URLs that kubelet asks, by their kind: liveness, readiness and startup.
+	Probes map[string]*url.URL
+
+	mounts map[string]string // paths on the host, by those in the container
+}
+
+type container struct {
+	Name, Image   string
+	Command, Args []string
+	Env           []struct{ Name, Value string }
+	VolumeMounts  []struct{ Name, MountPath, SubPath string }
+	Ports         []struct {
+		Name          string
+		ContainerPort int
+	}
+	LivenessProbe, ReadinessProbe, StartupProbe probe
+}
+
+type probe struct {
+	HTTPGet struct {
+		Host, Path, Scheme string
+		Port               any // a number, or the name of one
+	}
+}
+
+// Parse reads a manifest.
+func Parse(text string) (m Manifest, err error) {
+	var pod struct {
+		Metadata struct{ Name, Namespace string }
+		Spec     struct {
+			Containers []container
+			Volumes    []struct {
+				Name     string
+				HostPath struct{ Path string }
+			}
+		}
+	}
+	if err := yaml.Unmarshal([]byte(text), &pod); err != nil {
+		return m, err
+	}
+	all := pod.Spec.Containers
+	if len(all) == 0 {
+		return m, errors.New("it has no container")
+	}
+	c := all[max(0, slices.IndexFunc(all, func(c container) bool { return c.Name == pod.Metadata.Name }))]
+	m = Manifest{
+		Pod: pod.Metadata.Namespace + "/" + pod.Metadata.Name, Image: c.Image, Argv: slices.Concat(c.Command, c.Args),
+		Env: map[string]string{}, Probes: map[string]*url.URL{}, mounts: map[string]string{},
+	}
+	var references []string
+	for _, v := range c.Env {
+		if v.Value != "" {
+			m.Env[v.Name], references = v.Value, append(references, "$("+v.Name+")", v.Value)
+		}
+	}
+	for i, w := range m.Argv {
+		m.Argv[i] = strings.NewReplacer(references...).Replace(w)
+	}
+	for _, mount := range c.VolumeMounts {
+		for _, v := range pod.Spec.Volumes {
+			if v.Name == mount.Name && v.HostPath.Path != "" {
+				m.mounts[path.Clean(mount.MountPath)] = path.Join(v.HostPath.Path, mount.SubPath)
+			}
+		}
+	}
+	for kind, p := range map[string]probe{"liveness": c.LivenessProbe, "readiness": c.ReadinessProbe, "startup": c.StartupProbe} {
+		if u := c.locateProbe(p); u != nil {
+			m.Probes[kind] = u
+		}
+	}
+	return m, nil
+}
+
+// locateProbe returns the URL of a probe; nil if it has none.
+func (c container) locateProbe(p probe) *url.URL {
+	get := p.HTTPGet
+	if get.Port == nil {
+		return nil
+	}
+	port := fmt.Sprint(get.Port)
+	for _, named := range c.Ports {
+		if named.Name == port {
+			port = fmt.Sprint(named.ContainerPort)
+		}
+	}
+	u, _ := url.Parse(strings.ToLower(cmp.Or(get.Scheme, "http")) + "://" + net.JoinHostPort(cmp.Or(get.Host, "127.0.0.1"), port) + get.Path) // nil for a name without a number
+	return u
+}
+
+// HostPath returns where the host has a file of the container; "" if it is on no volume of the host.
+func (m Manifest) HostPath(file string) string {
+	if !path.IsAbs(file) {
+		return ""
+	}
+	for dir := path.Clean(file); dir != "/"; dir = path.Dir(dir) {
+		if outside, ok := m.mounts[dir]; ok {
+			return path.Join(outside, strings.TrimPrefix(path.Clean(file), dir))
+		}
+	}
+	return ""
+}
+
+// Flag returns the value of the last --name=value on the command line; "" if there is none.
+func (m Manifest) Flag(name string) string {
+	for _, w := range slices.Backward(m.Argv) {
+		if value, ok := strings.CutPrefix(w, "--"+name+"="); ok {
+			return value
+		}
+	}
+	return ""
+}
+
+// findArgument returns the first of these flags that the command line has, with its value.
+func (m Manifest) findArgument(names ...string) string {
+	for _, name := range names {
+		if value := m.Flag(name); value != "" {
+			return "--" + name + "=" + value
+		}
+	}
+	return ""
+}
