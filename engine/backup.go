@@ -12,6 +12,10 @@ type BackupPlace struct {
 	Recipients    []string // public keys of age; without any, backups are not encrypted
 	IdentityFiles []string // private keys of age, on this machine: only to read backups
 
+	// KubernetesFiles adds the files of the members' hosts that a rebuild of a control plane needs. It
+	// requires Recipients.
+	KubernetesFiles bool `json:",omitempty"`
+
 	Keep   BackupKeep
 	MaxAge time.Duration // `check` warns when the newest good backup is older; 0 means never
 	Range  Range

@@ -41,6 +41,11 @@ locals {
     "Add a block: backup \"NAME\" { directory = \"/srv/etcd-backups\" }.",
   ])
   no_such_place = "The inventory has no backup block ${join(", ", local.unknown)}. It has: ${join(", ", local.names)}."
+
+  # The places that ask for files of Kubernetes and got none, and why hosts gave none.
+  files_problems = { for name, r in task.store : name => coalesce(r.files_problem, "") if r.status == "ok" }
+  lack_files     = [for name, why in local.files_problems : name if why != "" && !task.store[name].has_files]
+  files_problem  = join("; ", distinct(compact(values(local.files_problems))))
 }
 
 phase "snapshot" {
@@ -86,7 +91,7 @@ phase "store" {
     task "etcd_backup_prune" "prune" {
       for_each   = local.places
       keep_going = true
-      when       = task.store[each.key].status == "ok"
+      when       = task.store[each.key].status == "ok" && !contains(local.lack_files, each.key)
       on         = each.value.host == "" ? localhost : host[each.value.host]
       place      = each.key
       stored     = run.id
@@ -99,6 +104,15 @@ phase "finish" {
 
   task "etcd_backup_done" "done" {
     dir = var.dir
+  }
+
+  task "assert" "has_files" {
+    condition = length(local.lack_files) == 0
+    error_message = join(" ", [
+      "The snapshot is stored in ${join(", ", local.lack_files)}, but without the files of Kubernetes,",
+      "so no older backup was removed there. No host gave them: ${local.files_problem}.",
+      "Make a new backup when they can be read, or remove kubernetes_files from the inventory.",
+    ])
   }
 }
 
@@ -130,6 +144,19 @@ output "warnings" {
     ]) if r.warning != "" && r.warning != null
   ])
   description = "Says if the backup is empty, or much smaller than the one before it."
+}
+
+output "rebuild" {
+  value = (
+    local.files_problem != "" ? "WARNING: the backup lacks the Kubernetes files of ${local.files_problem}." :
+    !task.save.kubernetes || anytrue([for r in task.store : r.has_files == true]) ? null :
+    join(" ", [
+      "A rebuild of lost Kubernetes nodes also needs /etc/kubernetes/pki and the encryption configuration that the",
+      "API server's manifest names (with k3s and RKE2, the server token). This backup does not have them:",
+      "keep them elsewhere, or write kubernetes_files = true in a backup block that has recipients.",
+    ])
+  )
+  description = "What else a rebuild of a Kubernetes control plane needs; null if the backup has it, or is of something else."
 }
 
 output "removed" {

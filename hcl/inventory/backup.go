@@ -37,6 +37,7 @@ func backupFields() []field {
 		{name: "host", ty: cty.String, def: "the machine that runs etcdplay", doc: "The name of the host that has the directory."},
 		{name: "recipients", ty: cty.List(cty.String), def: "none, and backups are not encrypted", doc: "Public keys of age, as age-keygen prints them. Whoever has the private key of one of them can read the backups."},
 		{name: "identity_files", ty: cty.List(cty.String), check: checkLocalPath, def: "none", doc: "Files with private keys of age. Only reading an encrypted backup needs them."},
+		{name: "kubernetes_files", ty: cty.Bool, def: "false", doc: "Whether backups also have what a rebuild of a Kubernetes control plane needs, from each member's host: /etc/kubernetes/pki and the encryption configuration, or the server token of k3s and RKE2. Requires recipients."},
 		{name: "keep", ty: cty.Map(cty.Number), def: fmt.Sprintf("{ hourly = 0, daily = %d, weekly = %d, monthly = %d }", defaultDaily, defaultWeekly, defaultMonthly), doc: "Of how many hours, days, weeks and months the newest backup is kept. What is left out has its default. If all are 0, no backup is removed."},
 		{name: "max_age", ty: cty.String, check: checkMaxAge, def: "26h", doc: "etcdplay check warns if the newest good backup is older. \"0s\" turns that off."},
 	}
@@ -88,6 +89,12 @@ func (r *reader) readBackup(b *hclsyntax.Block) {
 	}
 	p.Directory = r.readDirectory(o, p.Host)
 	r.checkRecipients(o)
+	if v, ok := o.values["kubernetes_files"]; ok && v.True() {
+		p.KubernetesFiles = true
+		if _, encrypted := o.ranges["recipients"]; !encrypted {
+			r.add(diag.BadBackup, "Private keys without encryption", o.ranges["kubernetes_files"], place, "kubernetes_files adds the private keys of the cluster, so these backups must be encrypted. Add recipients with a public key; age-keygen -o backup.key makes one.")
+		}
+	}
 
 	_, directory := o.ranges["directory"]
 	_, host := o.ranges["host"]

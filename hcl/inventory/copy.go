@@ -161,6 +161,9 @@ func writeBackup(b *strings.Builder, p engine.BackupPlace) {
 	writeAttribute(b, "host", p.Host)
 	writeList(b, "recipients", p.Recipients)
 	writeList(b, "identity_files", p.IdentityFiles)
+	if p.KubernetesFiles {
+		b.WriteString("kubernetes_files = true\n")
+	}
 	fmt.Fprintf(b, "keep = { hourly = %d, daily = %d, weekly = %d, monthly = %d }\n", p.Keep.Hourly, p.Keep.Daily, p.Keep.Weekly, p.Keep.Monthly)
 	fmt.Fprintf(b, "max_age = %q\n", p.MaxAge)
 	if s := p.S3; s != nil {

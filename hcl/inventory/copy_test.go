@@ -92,6 +92,8 @@ backup "offsite" {
   keep           = { hourly = 1, daily = 2, weekly = 3, monthly = 4 }
   max_age        = "50h"
 
+  kubernetes_files = true
+
   s3 {
     bucket           = "backups"
     prefix           = "p"

@@ -20,6 +20,7 @@ type packed struct {
 	Snapshot   Sum      `json:"snapshot"`
 	Object     Sum      `json:"object"`
 	Recipients []string `json:"recipients"`
+	Files      *Files   `json:"files,omitempty"`
 }
 
 // findPacked returns what an interrupted run has left in the file, if that is complete and is the
@@ -39,8 +40,9 @@ func findPacked(ctx context.Context, file string, snapshot Sum, recipients []str
 	return p, err == nil && in.sum() == p.Object
 }
 
-// pack compresses the snapshot, and encrypts it if there are recipients. An error leaves no file.
-func pack(ctx context.Context, snapshot, file string, recipients []string, progress func(read int64)) (p packed, err error) {
+// pack compresses the snapshot, and encrypts it if there are recipients. files go before it, and index
+// describes them. An error leaves no file.
+func pack(ctx context.Context, snapshot, file string, recipients []string, files []hostFile, index *Files, progress func(read int64)) (p packed, err error) {
 	if err := removePacked(file); err != nil {
 		return p, err
 	}
@@ -60,13 +62,13 @@ func pack(ctx context.Context, snapshot, file string, recipients []string, progr
 	}
 	defer to.Close()
 	in, out := newSource(ctx, from, progress), newCounter()
-	if err := encode(io.MultiWriter(to, out), in, recipients); err != nil {
+	if err := encode(io.MultiWriter(to, out), in, recipients, files); err != nil {
 		return p, err
 	}
 	if err := to.Close(); err != nil {
 		return p, err
 	}
-	p = packed{Snapshot: in.sum(), Object: out.sum(), Recipients: recipients}
+	p = packed{Snapshot: in.sum(), Object: out.sum(), Recipients: recipients, Files: index}
 	text, err := json.Marshal(p)
 	if err != nil {
 		return p, err
@@ -76,7 +78,7 @@ func pack(ctx context.Context, snapshot, file string, recipients []string, progr
 
 // encode compresses with the fastest level, since slower ones save only about 2 % of the size. The
 // window bounds the memory, which is 20 MB on two cores.
-func encode(to io.Writer, from io.Reader, recipients []string) error {
+func encode(to io.Writer, from io.Reader, recipients []string, files []hostFile) error {
 	keys, err := parseRecipients(recipients)
 	if err != nil {
 		return err
@@ -86,6 +88,15 @@ func encode(to io.Writer, from io.Reader, recipients []string) error {
 		if encrypted, err = age.Encrypt(to, keys...); err != nil {
 			return err
 		}
+		frame, err := frameFiles(files)
+		if err != nil {
+			return err
+		}
+		if _, err := encrypted.Write(frame); err != nil {
+			return err
+		}
+	} else if len(files) > 0 {
+		return errors.New("files of hosts are stored only in encrypted backups")
 	}
 	// Slower levels save about 2 % of the size, and take up to three times as long.
 	z, err := zstd.NewWriter(encrypted, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(1<<20), zstd.WithConcurrentBlocks(true))

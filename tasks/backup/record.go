@@ -33,6 +33,8 @@ type Record struct {
 	// File is the name of the stored object, in the folder of the record.
 	File       string   `json:"file"`
 	Recipients []string `json:"recipients,omitempty"` // none if it is not encrypted
+	// Files is nil unless the place asks for files of Kubernetes.
+	Files *Files `json:"kubernetes_files,omitempty"`
 
 	Trial   *Trial  `json:"trial"`   // nil if it was not tried
 	Seconds float64 `json:"seconds"` // from the beginning of the run until the record was written

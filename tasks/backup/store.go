@@ -54,6 +54,9 @@ type storeResults struct {
 	SHA256  string `play:"sha256" doc:"The SHA-256 of the backup as it is stored."`
 	Tried   bool   `play:"tried" doc:"Whether the snapshot was tested successfully."`
 	Warning string `play:"warning" doc:"By how much the backup is smaller than the good one before it, if it is empty or has less than half of the keys; else empty."`
+
+	HasFiles     bool   `play:"has_files" doc:"Whether the backup has files of Kubernetes, of at least one host. See kubernetes_files of the backup block."`
+	FilesProblem string `play:"files_problem" doc:"Of which hosts it lacks these files although the place asks for them, and why; empty if it lacks none."`
 }
 
 type storeState struct {
@@ -80,7 +83,11 @@ func (s storeState) isStored() bool {
 func savedSum(r snapshot.Record) Sum { return Sum{r.Size, r.SHA256} }
 
 func (s storeState) results(r Record, changed bool) storeResults {
-	return storeResults{Changed: changed, Name: r.Name, Size: r.Object.Size, SHA256: r.Object.SHA256, Tried: r.Trial != nil, Warning: s.Warning}
+	results := storeResults{Changed: changed, Name: r.Name, Size: r.Object.Size, SHA256: r.Object.SHA256, Tried: r.Trial != nil, Warning: s.Warning}
+	if r.Files != nil {
+		results.HasFiles, results.FilesProblem = r.HasFiles(), strings.Join(r.Files.Missing, "; ")
+	}
+	return results
 }
 
 func observeStore(ctx context.Context, l engine.Look, a storeArgs) (s storeState, err error) {
@@ -135,6 +142,8 @@ func whyUnusable(p engine.BackupPlace, l engine.Look) string {
 	switch _, err := parseRecipients(p.Recipients); {
 	case err != nil:
 		return err.Error()
+	case p.KubernetesFiles && len(p.Recipients) == 0:
+		return "kubernetes_files adds private keys, but the backups are not encrypted; add recipients to the inventory's backup block"
 	case p.Host != "" && (l.Host == nil || l.Host.Name() != p.Host):
 		return fmt.Sprintf("the place is on host %s, but the task does not run there; write on = host[%q]", p.Host, p.Host)
 	case strings.Contains(l.Cluster.Name, "/") || strings.HasPrefix(l.Cluster.Name, "."):
@@ -189,6 +198,12 @@ func planStore(p engine.Planning, a storeArgs, s storeState) (engine.Planned, st
 		if warning != "" {
 			planned.Details = []engine.Detail{{Name: "warning", Value: warning}}
 		}
+	}
+	if place.KubernetesFiles || p.Unknown["place"] {
+		planned.Unknown = append(planned.Unknown, "has_files", "files_problem")
+	}
+	if place.KubernetesFiles {
+		planned.Details = append(planned.Details, engine.Detail{Name: "includes", Value: RebuildNeeds + ", from " + strings.Join(p.Cluster.Members, ", ")})
 	}
 	return planned, storeResults{Changed: true, Name: p.RunID}
 }

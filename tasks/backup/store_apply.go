@@ -33,7 +33,7 @@ func applyStore(ctx context.Context, h engine.Hands, a storeArgs, s storeState) 
 	}
 	defer w.Close()
 	file := packedFile(a)
-	object, err := packOnce(ctx, h.Look, a, s, file, p.Recipients)
+	object, err := packOnce(ctx, h.Look, a, s, file, p)
 	if err != nil {
 		return storeResults{}, engine.Definite(err)
 	}
@@ -62,13 +62,19 @@ func applyStore(ctx context.Context, h engine.Hands, a storeArgs, s storeState) 
 func packedFile(a storeArgs) string { return a.Snapshot + "." + url.PathEscape(a.Place) + ".packed" }
 
 // packOnce packs the snapshot, unless an interrupted attempt has done so.
-func packOnce(ctx context.Context, l engine.Look, a storeArgs, s storeState, file string, recipients []string) (packed, error) {
+func packOnce(ctx context.Context, l engine.Look, a storeArgs, s storeState, file string, place engine.BackupPlace) (packed, error) {
 	want := savedSum(*s.Record)
-	if p, ok := findPacked(ctx, file, want, recipients); ok {
+	if p, ok := findPacked(ctx, file, want, place.Recipients); ok && (Record{Files: p.Files}).HasFiles() == place.KubernetesFiles {
 		return p, nil
 	}
+	var files []hostFile
+	var index *Files
+	if place.KubernetesFiles {
+		l.Say("reading the files of Kubernetes")
+		files, index = readKubernetesFiles(ctx, l)
+	}
 	l.Say("compressing %s", a.Snapshot)
-	p, err := pack(ctx, a.Snapshot, file, recipients, func(read int64) { l.Progress(read, s.Size) })
+	p, err := pack(ctx, a.Snapshot, file, place.Recipients, files, index, func(read int64) { l.Progress(read, s.Size) })
 	if err == nil && p.Snapshot != want {
 		err = errors.Join(fmt.Errorf("%s has changed since it was saved: it has %s instead of %s. Save it again", a.Snapshot, p.Snapshot, want), removePacked(file))
 	}
@@ -80,7 +86,7 @@ func makeRecord(l engine.Look, s storeState, p packed) Record {
 		Format: Format, Etcdplay: l.Version, Name: l.RunID, Cluster: l.Cluster.Name,
 		ClusterID: s.Record.ClusterID, MemberID: s.Record.MemberID, Taken: s.Record.TakenAt.UTC(), Revision: s.Record.Revision,
 		TotalKeys: s.Record.TotalKeys, Version: s.Record.Version, Server: s.Record.Server, Kubernetes: s.Record.Kubernetes, HasAlarm: len(s.Record.Alarms) > 0,
-		Snapshot: p.Snapshot, Object: p.Object, File: l.RunID + ".db.zst", Recipients: p.Recipients,
+		Snapshot: p.Snapshot, Object: p.Object, File: l.RunID + ".db.zst", Recipients: p.Recipients, Files: p.Files,
 	}
 	if len(p.Recipients) > 0 {
 		r.File += ".age"

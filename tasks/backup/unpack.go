@@ -42,15 +42,20 @@ func Unpack(ctx context.Context, l engine.Look, p engine.BackupPlace, b Backup, 
 	defer object.Close()
 	return writeAtomically(path, func(to io.Writer) error {
 		in := newSource(ctx, object, func(read int64) { l.Progress(read, b.Object.Size) })
-		err := unpackTo(to, in, keys, b.Record)
-		if other := new(age.NoIdentityMatchError); errors.As(err, &other) {
-			err = fmt.Errorf("it is encrypted for other keys than those in identity_files; add a file with the private key for %s", strings.Join(b.Recipients, " or "))
-			if unread != nil {
-				err = fmt.Errorf("%w. Not read: %w", err, unread)
-			}
-		}
-		return err
+		return explainKeys(unpackTo(to, in, keys, b.Record), b, unread)
 	})
+}
+
+// explainKeys returns err, or what to do if it says that no key decrypts the backup. unread is that of
+// identitiesFor.
+func explainKeys(err error, b Backup, unread error) error {
+	if other := new(age.NoIdentityMatchError); errors.As(err, &other) {
+		err = fmt.Errorf("it is encrypted for other keys than those in identity_files; add a file with the private key for %s", strings.Join(b.Recipients, " or "))
+		if unread != nil {
+			err = fmt.Errorf("%w. Not read: %w", err, unread)
+		}
+	}
+	return err
 }
 
 // identitiesFor returns the private keys for an encrypted backup; none if it is not encrypted. unread

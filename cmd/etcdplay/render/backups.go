@@ -33,6 +33,8 @@ type BackupRecord struct {
 	Small     bool         `json:"small"`   // empty, or much smaller than the good one before it
 	Archived  bool         `json:"archived"`
 	Server    string       `json:"server,omitempty"` // the version of the member's etcd, if the record has it
+
+	KubernetesFiles bool `json:"kubernetes_files,omitempty"` // it has what a rebuild of a control plane needs
 }
 
 // BackupRecords returns a record for each backup.
@@ -43,6 +45,7 @@ func BackupRecords(all []backup.Backup) []Record {
 			Name: b.Name, Cluster: b.Cluster, Place: b.Place, State: b.State, Problem: b.Problem, Taken: b.Taken.UTC(), Revision: b.Revision,
 			Size: b.Object.Size, Snapshot: b.Snapshot.Size, SHA256: b.Snapshot.SHA256, Tried: b.Trial != nil, Encrypted: len(b.Recipients) > 0, Seconds: b.Seconds,
 			ClusterID: b.ClusterID, TotalKeys: b.TotalKeys, Version: b.Version, Small: b.SmallerThan != nil, Archived: b.Archived, Server: b.Server,
+			KubernetesFiles: b.HasFiles(),
 		}}
 		if b.State == backup.Damaged || b.SmallerThan != nil {
 			r.Level = "warn"
@@ -92,6 +95,9 @@ func backupState(b backup.Backup) string {
 	}
 	if b.SmallerThan != nil {
 		state += ", small"
+	}
+	if b.HasFiles() {
+		state += ", with files"
 	}
 	if b.Archived {
 		state += ", archived"

@@ -25,7 +25,7 @@ const backupsTimeout = 30 * time.Second
 func Backups(ui *console.Console) *cobra.Command {
 	var t site.Target // only inventory and cluster
 	var many manyFlags
-	textfile := ""
+	var textfile, extract, name string
 	cmd := &cobra.Command{
 		Use:   "backups",
 		Short: "list the backups of all clusters, newest first",
@@ -35,18 +35,34 @@ changed. A backup is tried if an etcd has run with its data before it was stored
 Of several clusters it prints one table with the newest good backup of each, worst
 first; --verbose also lists all backups.
 
+--extract writes the files of Kubernetes that a backup has to a new folder, as
+DIR/HOST/etc/kubernetes/pki and so on. It needs no member, but the key in identity_files.
+
 Exit code: 0, or 7 if a place does not answer. The backups in the others are listed.
 So are those of the other clusters if the file of one is wrong, which ends with 2.`,
 		Example: `  etcdplay backups
-  etcdplay backups --textfile /var/lib/node_exporter/textfile/etcd-backups.prom`,
+  etcdplay backups --textfile /var/lib/node_exporter/textfile/etcd-backups.prom
+  etcdplay backups --extract files`,
 		Args: console.Takes(0, 0, ""),
-		RunE: func(*cobra.Command, []string) error { return listBackups(ui, t, many, textfile) },
+		RunE: func(*cobra.Command, []string) error {
+			switch {
+			case extract != "" && (textfile != "" || many.wantsTable()):
+				return exit.Usagef("", "--extract is for one backup of one cluster. Use only --inventory, --cluster and --name with it.")
+			case extract != "":
+				return extractFiles(ui, t, name, extract)
+			case name != "":
+				return exit.Usagef("", "--name chooses the backup for --extract. Add --extract DIR.")
+			}
+			return listBackups(ui, t, many, textfile)
+		},
 	}
 	flags := cmd.Flags()
 	flags.StringVarP(&t.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl in this folder)")
 	flags.StringVar(&t.Cluster, "cluster", "", "only the cluster of this `NAME`")
 	many.addTo(cmd)
 	flags.StringVar(&textfile, "textfile", "", "also write metrics to `FILE`.prom, for the textfile collector of Prometheus' node exporter")
+	flags.StringVar(&extract, "extract", "", "write the files of Kubernetes in a backup to the new folder `DIR`")
+	flags.StringVar(&name, "name", "", "with --extract, the `NAME` of the backup (default: the newest that has files)")
 	return cmd
 }
 
@@ -72,16 +88,9 @@ func listBackups(ui *console.Console, t site.Target, f manyFlags, textfile strin
 		}
 		return listManyBackups(in.Ctx, many, textfile)
 	}
-	inv, _, err := site.ReadInventory(path, t.Cluster, map[string][]byte{})
+	inv, cluster, err := readClusterWithPlaces(path, t.Cluster)
 	if err != nil {
 		return err
-	}
-	cluster, err := inv.Choose(t.Cluster)
-	if err != nil {
-		return exit.Usagef("", "%s", exit.Sentence(err))
-	}
-	if len(cluster.Backups) == 0 {
-		return refuseWithoutPlace(path)
 	}
 	places := readBackupPlaces(in.Ctx, ui, inv, cluster, ui.Site.NewScrubber())
 	if in.Ctx.Err() != nil {
@@ -103,6 +112,11 @@ func listBackups(ui *console.Console, t site.Target, f manyFlags, textfile strin
 			name = newest.Name
 		}
 		next = "To restore the newest: " + selectionOf(ui, inv, newest.Cluster).Command("run", "restore-v3", "--var", "snapshot="+name)
+		if slices.ContainsFunc(all, func(b backup.Backup) bool { return b.Name == newest.Name && b.HasFiles() }) {
+			next += "\nTo get its files of Kubernetes: " + selectionOf(ui, inv, newest.Cluster).Command("backups", "--extract", "files", "--name", newest.Name)
+		} else if newest.Kubernetes {
+			next += "\nA rebuild of lost nodes also needs " + backup.RebuildNeeds + ". It does not have them; kubernetes_files = true in an encrypted backup block adds them."
+		}
 	}
 	if len(all) > 0 {
 		ui.Result(ui.Screen.Paint.Backups(all, time.Now())+"\n"+next+"\n", render.BackupRecords(all)...)
@@ -117,6 +131,22 @@ func listBackups(ui *console.Console, t site.Target, f manyFlags, textfile strin
 	return errors.Join(failed...)
 }
 
+// readClusterWithPlaces reads a cluster of the inventory, and refuses one without a place for backups.
+func readClusterWithPlaces(path, name string) (*inventory.Inventory, engine.Cluster, error) {
+	inv, _, err := site.ReadInventory(path, name, map[string][]byte{})
+	if err != nil {
+		return nil, engine.Cluster{}, err
+	}
+	cluster, err := inv.Choose(name)
+	if err != nil {
+		return nil, cluster, exit.Usagef("", "%s", exit.Sentence(err))
+	}
+	if len(cluster.Backups) == 0 {
+		return nil, cluster, refuseWithoutPlace(path)
+	}
+	return inv, cluster, nil
+}
+
 // refuseWithoutPlace returns the error for an inventory in which no chosen cluster has a place for backups.
 func refuseWithoutPlace(path string) error {
 	return exit.Usagef("Add one, for example:\n\n  backup \"offsite\" {\n    directory = \"/srv/etcd-backups\"\n  }\n\netcdplay explain backup lists its arguments.",
@@ -127,8 +157,14 @@ func refuseWithoutPlace(path string) error {
 func readBackupPlaces(ctx context.Context, ui *console.Console, inv *inventory.Inventory, c engine.Cluster, scrub *runs.Scrubber) []backup.Contents {
 	ctx, cancel := context.WithTimeout(ctx, backupsTimeout)
 	defer cancel()
+	look, closeLook := openPlaces(ui, inv, c, scrub)
+	defer closeLook()
+	return backup.ReadPlaces(ctx, look)
+}
+
+// openPlaces returns what reads the places of a cluster, and the function that closes its connections.
+func openPlaces(ui *console.Console, inv *inventory.Inventory, c engine.Cluster, scrub *runs.Scrubber) (engine.Look, func()) {
 	pool := ui.Site.NewPool(inv.Hosts(c), scrub)
 	pool.KeysApart = true // a refused host key is the problem of one place
-	defer pool.Close()
-	return backup.ReadPlaces(ctx, runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: inv.Hosts(c)}, runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept}))
+	return runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: inv.Hosts(c)}, runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept}), pool.Close
 }

@@ -30,6 +30,7 @@ func MovePlaces(s *sandbox.Sandbox, places []engine.BackupPlace) []engine.Backup
 	places = slices.Clone(places)
 	for i := range places {
 		p := &places[i]
+		p.KubernetesFiles = false // its hosts have no control plane
 		if p.IdentityFiles, p.S3 = nil, nil; p.Host == "" {
 			p.Directory = filepath.Join(s.Dir, "backups", p.Name)
 		}

@@ -162,7 +162,7 @@ func prepareSchedule(ui *console.Console, ref string, f scheduleFlags) (origin *
 	if f.on != timers.Here {
 		target.Host = spec.Name
 	}
-	target.Logins = neededLogins(pb, plan, op.Program.Cluster.Members, target.Host)
+	target.Logins = neededLogins(pb, plan, op.Program.Cluster, target.Places, target.Host)
 	copied := op.Bound.Copy(job.Cluster)
 	if copied.Hooks, err = op.CopyHooks(); err != nil {
 		return nil, nil, err

@@ -1,6 +1,7 @@
 package schedulecmd
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
@@ -25,10 +26,13 @@ func checkScheduledInputs(inputs []engine.Input) error {
 }
 
 // neededLogins returns the hosts that the playbook logs in to. One that changes the cluster itself
-// also logs in to all members, where it excludes other runs. A place for backups on the host that runs
-// the playbook needs no login.
-func neededLogins(pb *hcl.Playbook, plan *runs.Plan, members []string, runsOn string) map[string]bool {
+// also logs in to all members, where it excludes other runs, and so does one that stores their files in a
+// backup. A place for backups on the host that runs the playbook needs no login.
+func neededLogins(pb *hcl.Playbook, plan *runs.Plan, c engine.Cluster, places []string, runsOn string) map[string]bool {
 	needed := map[string]bool{}
+	ofMembers := slices.ContainsFunc(c.Backups, func(p engine.BackupPlace) bool {
+		return p.KubernetesFiles && (places == nil || slices.Contains(places, p.Name))
+	})
 	for _, e := range plan.Entries {
 		if e.Kind == runs.TaskEntry && !e.Skipped && e.Host != "" && e.Host != inventory.Localhost && (e.Host != runsOn || e.Definition.Purpose != engine.KeepsBackups) {
 			needed[e.Host] = true
@@ -36,10 +40,11 @@ func neededLogins(pb *hcl.Playbook, plan *runs.Plan, members []string, runsOn st
 	}
 	for _, t := range pb.Types() {
 		changes := t.Effect == engine.Change || t.Effect == engine.Destroy
-		if t.Where == engine.Controller && changes && t.Role != engine.Calls && !t.Independent {
-			for _, member := range members {
-				needed[member] = true
-			}
+		ofMembers = ofMembers || t.Where == engine.Controller && changes && t.Role != engine.Calls && !t.Independent
+	}
+	if ofMembers {
+		for _, member := range c.Members {
+			needed[member] = true
 		}
 	}
 	return needed

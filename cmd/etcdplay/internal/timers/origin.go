@@ -117,6 +117,9 @@ func (s Subject) Digests(keepsBackups bool) map[string]string {
 		if b.S3 != nil {
 			text += fmt.Sprintln(b.S3.Endpoint, b.S3.Region, b.S3.Bucket, b.S3.Prefix)
 		}
+		if b.KubernetesFiles {
+			text += "kubernetes_files\n"
+		}
 		if keepsBackups {
 			parts[partPlaces] = append(parts[partPlaces], text)
 		}

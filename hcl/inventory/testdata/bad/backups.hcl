@@ -120,3 +120,8 @@ backup "profile" {
     bucket = "second"
   }
 }
+
+backup "keys" {
+  directory        = "/srv/keys"
+  kubernetes_files = true
+}

@@ -1,0 +1,119 @@
+package backup
+
+import (
+	"archive/tar"
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+
+	"filippo.io/age"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/backup/store"
+)
+
+// Files of hosts are a tar archive in a skippable frame of zstd, before the snapshot and inside the
+// encryption. So a backup stays one object with one checksum, and whatever wants only the snapshot, such
+// as an earlier release or the program zstd, passes over them. A frame begins with this number and with
+// the size of the rest, four bytes each (RFC 8878, 3.1.2).
+const (
+	skippableFrame  = 0x184D2A50
+	frameHeaderSize = 8
+)
+
+// frameFiles returns the frame with the files, each named HOST/PATH; nil if there are none.
+func frameFiles(files []hostFile) ([]byte, error) {
+	if len(files) == 0 {
+		return nil, nil
+	}
+	frame := bytes.NewBuffer(make([]byte, frameHeaderSize))
+	archive := tar.NewWriter(frame)
+	for _, f := range files {
+		err := archive.WriteHeader(&tar.Header{
+			Name: f.host + f.info.Path, Size: int64(len(f.content)), Mode: int64(f.info.Mode.Perm()),
+			Uname: f.info.Owner, Gname: f.info.Group, ModTime: f.info.MTime,
+		})
+		if err != nil {
+			return nil, err
+		}
+		if _, err := archive.Write(f.content); err != nil {
+			return nil, err
+		}
+	}
+	err := archive.Close()
+	binary.LittleEndian.PutUint32(frame.Bytes(), skippableFrame)
+	binary.LittleEndian.PutUint32(frame.Bytes()[4:], uint32(frame.Len()-frameHeaderSize))
+	return frame.Bytes(), err
+}
+
+// ExtractFiles writes the files of Kubernetes in a backup to dir/HOST/PATH. It creates dir, with mode
+// 0700; it must not exist. Only the beginning of the object is read, and age finds
+// damage in it. After an error, nothing is left. Errors do not name the backup.
+func ExtractFiles(ctx context.Context, l engine.Look, p engine.BackupPlace, b Backup, dir string) error {
+	keys, unread, err := identitiesFor(p, b)
+	if err != nil {
+		return err
+	}
+	r, err := store.Open(ctx, l, p)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	object, err := r.Read(ctx, b.Cluster+"/"+b.File)
+	if err != nil {
+		return err
+	}
+	defer object.Close()
+	in, err := age.Decrypt(object, keys...)
+	if err != nil {
+		return explainKeys(err, b, unread)
+	}
+	var header struct{ Magic, Size uint32 }
+	if err := binary.Read(in, binary.LittleEndian, &header); err != nil {
+		return fmt.Errorf("%s cannot be read: %w", b.File, err)
+	}
+	if header.Magic != skippableFrame {
+		return fmt.Errorf("%s has no files, although its record says so", b.File)
+	}
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return err
+	}
+	if err := untar(tar.NewReader(io.LimitReader(in, int64(header.Size))), dir); err != nil {
+		return errors.Join(fmt.Errorf("the files of %s cannot be extracted: %w", b.File, err), os.RemoveAll(dir))
+	}
+	return nil
+}
+
+// untar writes the files of an archive, and nothing outside of dir.
+func untar(archive *tar.Reader, dir string) error {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	for {
+		h, err := archive.Next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		content, err := io.ReadAll(io.LimitReader(archive, maxFilesSize))
+		if err != nil {
+			return err
+		}
+		if err := root.MkdirAll(path.Dir(h.Name), 0o755); err != nil {
+			return err
+		}
+		if err := root.WriteFile(h.Name, content, fs.FileMode(h.Mode).Perm()); err != nil {
+			return err
+		}
+	}
+}

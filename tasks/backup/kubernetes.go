@@ -1,0 +1,229 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+)
+
+// RebuildNeeds names what a lost control plane of Kubernetes needs besides the data of etcd.
+const RebuildNeeds = "/etc/kubernetes/pki and the encryption configuration that the API server's manifest names (with k3s and RKE2, the server token)"
+
+// Files says which files of Kubernetes a backup has beside the snapshot. It has no contents.
+type Files struct {
+	Hosts   map[string][]string `json:"hosts,omitempty"`   // the files and folders that it has, by host
+	Missing []string            `json:"missing,omitempty"` // why it has none of the other members' hosts
+}
+
+// HasFiles reports whether the backup has files of Kubernetes.
+func (r Record) HasFiles() bool { return r.Files != nil && len(r.Files.Hosts) > 0 }
+
+// hostFile is a file of a host. Its content is secret.
+type hostFile struct {
+	host    string
+	info    conn.Info // with the path by which Kubernetes finds it
+	content []byte
+}
+
+const (
+	manifestsDir  = "/etc/kubernetes/manifests"
+	apiServerFile = "kube-apiserver.yaml"
+	pkiDir        = "/etc/kubernetes/pki"
+
+	// The limits are for one host, and far above what a control plane has.
+	maxFilesSize = 8 << 20 // bytes
+	maxDepth     = 8
+	filesTimeout = time.Minute
+)
+
+// readKubernetesFiles reads the files of all members' hosts, into memory only. A host gives all or none.
+func readKubernetesFiles(ctx context.Context, l engine.Look) ([]hostFile, *Files) {
+	ctx, cancel := context.WithTimeout(ctx, filesTimeout)
+	defer cancel()
+	hosts := l.Cluster.Members
+	read, errs := make([]collection, len(hosts)), make([]error, len(hosts))
+	var reading sync.WaitGroup
+	for i, host := range hosts {
+		reading.Go(func() {
+			read[i].host = host
+			if read[i].from, errs[i] = l.At(ctx, host); errs[i] == nil {
+				errs[i] = read[i].collect(ctx)
+			}
+		})
+	}
+	reading.Wait()
+	var all []hostFile
+	index := &Files{Hosts: map[string][]string{}}
+	for i, host := range hosts {
+		if errs[i] != nil {
+			index.Missing = append(index.Missing, host+": "+oneLine(errs[i]))
+			continue
+		}
+		all, index.Hosts[host] = append(all, read[i].files...), read[i].roots
+	}
+	return all, index
+}
+
+// collection is what was read of one host.
+type collection struct {
+	host  string
+	from  conn.Reader
+	roots []string
+	files []hostFile
+	size  int64
+}
+
+func (c *collection) collect(ctx context.Context) (err error) {
+	if c.roots, err = findRoots(ctx, c.from); err != nil {
+		return err
+	}
+	for _, root := range c.roots {
+		info, err := c.from.Stat(ctx, root)
+		if err != nil {
+			return err
+		}
+		before := len(c.files)
+		if err := c.add(ctx, root, info, 0); err != nil {
+			return err
+		}
+		if len(c.files) == before {
+			return fmt.Errorf("%s has no files", root)
+		}
+	}
+	return nil
+}
+
+// add reads a file, or all files below a folder. name is its path before symbolic links are followed.
+func (c *collection) add(ctx context.Context, name string, info conn.Info, depth int) (err error) {
+	if info.IsLink() {
+		if info, err = conn.Follow(ctx, c.from, info.Path); errors.Is(err, fs.ErrNotExist) {
+			return nil // it leads to nothing that could be lost
+		} else if err != nil {
+			return err
+		}
+	}
+	switch {
+	case depth > maxDepth:
+		return fmt.Errorf("%s is more than %d folders deep; remove the symbolic link that leads in a circle", name, maxDepth)
+	case info.Mode.IsDir():
+		entries, err := c.from.ReadDir(ctx, info.Path)
+		for i := 0; err == nil && i < len(entries); i++ {
+			err = c.add(ctx, path.Join(name, path.Base(entries[i].Path)), entries[i], depth+1)
+		}
+		return err
+	case !info.Mode.IsRegular():
+		return nil
+	}
+	if c.size += info.Size; c.size > maxFilesSize {
+		return fmt.Errorf("with %s, the files have more than %d MiB; move those elsewhere that Kubernetes does not use", name, maxFilesSize>>20)
+	}
+	content, err := c.from.ReadFile(ctx, info.Path)
+	info.Path = name
+	c.files = append(c.files, hostFile{c.host, info, content})
+	return err
+}
+
+// findRoots returns the files and folders that a rebuild of the host needs.
+func findRoots(ctx context.Context, r conn.Reader) ([]string, error) {
+	k3s := &conn.Glance{What: conn.Stat, Path: "/var/lib/rancher/k3s/server/token"}
+	rke2 := &conn.Glance{What: conn.Stat, Path: "/var/lib/rancher/rke2/server/token"}
+	manifests := &conn.Glance{What: conn.ReadDir, Path: manifestsDir}
+	conn.LookAt(ctx, r, k3s, rke2, manifests)
+	var roots []string
+	for _, g := range []*conn.Glance{k3s, rke2, manifests} {
+		switch {
+		case errors.Is(g.Err, fs.ErrNotExist):
+		case g.Err != nil:
+			return nil, g.Err
+		case g != manifests:
+			roots = append(roots, g.Path) // the snapshot has all other keys, encrypted with it
+		}
+	}
+	found := lists.Filter(manifests.Infos, func(i conn.Info) bool { return path.Base(i.Path) == apiServerFile })
+	if len(found) == 0 { // it is parked while etcd restarts
+		found = lists.Filter(manifests.Infos, func(i conn.Info) bool { return strings.HasPrefix(path.Base(i.Path), "."+apiServerFile) })
+	}
+	for _, m := range found {
+		text, err := r.ReadFile(ctx, m.Path)
+		if err != nil {
+			return nil, err
+		}
+		named, ok := parseAPIServer(text)
+		if !ok {
+			return nil, fmt.Errorf("%s is not the manifest of a pod", m.Path) // the parser's error may quote it
+		}
+		roots = lists.AppendNew(roots, named...)
+	}
+	if len(roots) == 0 {
+		return nil, fmt.Errorf("it has no %s/%s, and no server token of k3s or RKE2", manifestsDir, apiServerFile)
+	}
+	return slices.DeleteFunc(slices.Clone(roots), func(p string) bool {
+		return slices.ContainsFunc(roots, func(dir string) bool { return strings.HasPrefix(p, dir+"/") })
+	}), nil
+}
+
+// parseAPIServer returns the host's folder of certificates, and its encryption configuration if there is
+// one, by the manifest of an API server.
+func parseAPIServer(manifest []byte) (paths []string, ok bool) {
+	var pod struct {
+		Spec struct {
+			Containers []struct {
+				Command, Args []string
+				VolumeMounts  []struct{ Name, MountPath, SubPath string }
+			}
+			Volumes []struct {
+				Name     string
+				HostPath struct{ Path string }
+			}
+		}
+	}
+	if yaml.Unmarshal(manifest, &pod) != nil || len(pod.Spec.Containers) == 0 {
+		return nil, false
+	}
+	server := pod.Spec.Containers[0]
+	onHost := func(flag string) string {
+		file := lastValue(slices.Concat(server.Command, server.Args), flag)
+		found, longest := file, 0
+		for _, mount := range server.VolumeMounts {
+			rest, inside := strings.CutPrefix(file+"/", path.Clean(mount.MountPath)+"/")
+			for _, v := range pod.Spec.Volumes {
+				if inside && v.Name == mount.Name && len(mount.MountPath) > longest {
+					found, longest = path.Join(v.HostPath.Path, mount.SubPath, rest), len(mount.MountPath)
+				}
+			}
+		}
+		return found
+	}
+	paths = []string{pkiDir}
+	if key := onHost("--service-account-signing-key-file"); path.IsAbs(key) { // kubeadm's certificatesDir
+		paths[0] = path.Dir(key)
+	}
+	if config := onHost("--encryption-provider-config"); config != "" {
+		paths = append(paths, path.Join("/", config))
+	}
+	return paths, true
+}
+
+// lastValue returns the value that counts of a flag in a command line; "" if it has none.
+func lastValue(words []string, flag string) (value string) {
+	for i, word := range words {
+		if rest, ok := strings.CutPrefix(word, flag+"="); ok {
+			value = rest
+		} else if word == flag && i+1 < len(words) {
+			value = words[i+1]
+		}
+	}
+	return value
+}
