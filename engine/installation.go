@@ -8,6 +8,9 @@ import (
 // StaticPod is the name that stands in the place of a unit if kubelet runs etcd from kubeadm's manifest.
 const StaticPod = "etcd.static-pod"
 
+// Parked is the SubState of that unit while kubelet does not see its manifest, or that of the API server.
+const Parked = "parked"
+
 // Installation is how etcd is installed on one host, as far as the host shows it. What is
 // "" or nil could not be read there.
 type Installation struct {

@@ -57,7 +57,7 @@ var layers = []layer{
 	{path: "tasks/staticpod", ours: []string{"engine", "engine/conn", "engine/world"}, others: []string{"sigs.k8s.io/yaml"}},
 	{path: "tasks/etcdunit", ours: []string{"tasks/staticpod", "engine", "engine/conn", "engine/etcdflags", "engine/world"}, others: []string{"mvdan.cc/sh/v3", "sigs.k8s.io/yaml"}},
 	{path: "tasks/etcd", ours: append([]string{"tasks/etcdunit"}, tasksMay...), others: taskLibraries},
-	{path: "tasks/systemd", ours: append([]string{"tasks/configure", "tasks/etcd", "tasks/etcdunit", "tasks/staticpod"}, tasksMay...), others: taskLibraries},
+	{path: "tasks/systemd", ours: append([]string{"tasks/configure", "tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/fetch"},
 	{path: "tasks/internal", ours: []string{"engine/conn"}},
 	{path: "tasks/program", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/fetch", "tasks/upgrade"}, tasksMay...)},

@@ -50,6 +50,7 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	if d := m.remainingWork(); len(d.Notes) > 0 {
 		m.emit(Event{Kind: Finding, Message: d.Summary, Diagnostics: engine.Diagnostics{d}})
 	}
+	m.reportParked()
 	m.emit(Event{Kind: Summary, Status: out.Status, Elapsed: now.Sub(m.began), Exposed: out.Exposed, NoQuorum: m.past.outage + m.exposure.outage.end(now), Blind: m.exposure.blind, Failure: out.Failure})
 	return out
 }

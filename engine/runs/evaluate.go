@@ -6,8 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/etcdplay/etcdplay/engine"
 	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
 )
 
 // Codes of the diagnostics that this package makes.
@@ -24,6 +25,7 @@ const (
 	CodeRemains     = "EP4010" // what an aborted run leaves
 	codeJournal     = "EP4011" // the journal could not be written
 	codeMembers     = "EP4012" // the members are not those that the run left
+	codeParked      = "EP4013" // a run that is closed leaves a manifest parked
 )
 
 // localhost is the name of the host that etcdplay itself runs on.

@@ -279,6 +279,9 @@ func (r *runner) finish(outs []PlannedOutput, err error) Outcome {
 		}
 	}
 	o.Status, o.Err, o.LeftHooks = statusOf(err), err, r.reportHooks(err, err == nil)
+	if err == nil {
+		r.reportParked()
+	}
 	if err != nil {
 		o.Failure = r.newFailure(err)
 	} else if len(outs) > 0 {

@@ -12,9 +12,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 )
 
-// SubParked is the SubState of a pod that runs although its manifest, or that of the API server, is parked.
-const SubParked = "parked"
-
 // stateScript prints four lines: whether a job is under way, the newest log, etcd's process, and what
 // tells that process from all others.
 const stateScript = `is_job_running && echo job || echo
@@ -60,13 +57,14 @@ func (p Pod) State(ctx context.Context, r conn.Reader) (conn.Unit, error) {
 	switch {
 	case lines[0] != "":
 		u.ActiveState, u.SubState = "deactivating", "stop"
-	case u.MainPID != 0 && (p.Parked || p.IsServerParked()):
-		u.ActiveState, u.SubState = "active", SubParked
 	case u.MainPID != 0:
 		u.ActiveState, u.SubState = "active", "running"
 	case !p.Parked && (k.ActiveState == "active" || k.ActiveState == "activating"):
 		u.ActiveState, u.SubState, u.Result = "activating", "auto-restart", "exit-code"
 		u.NRestarts, _ = strconv.Atoi(strings.TrimSuffix(path.Base(lines[1]), ".log"))
+	}
+	if (p.Parked || p.IsServerParked()) && (u.SubState == "running" || u.SubState == "dead") {
+		u.SubState = engine.Parked
 	}
 	return u, nil
 }

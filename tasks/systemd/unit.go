@@ -10,7 +10,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
-	"github.com/etcdplay/etcdplay/tasks/staticpod"
 )
 
 // Unit brings a unit into a state.
@@ -129,7 +128,7 @@ func (s unitState) phase() phase {
 // describe returns the state as a plan shows it.
 func (s unitState) describe() string {
 	switch {
-	case s.phase() == running && s.Sub != staticpod.SubParked:
+	case s.phase() == running && s.Sub != engine.Parked:
 		return "started"
 	case s.Active == "inactive" && s.Masked:
 		return "masked"
@@ -145,7 +144,7 @@ func (s unitState) describe() string {
 func (s unitState) satisfies(a unitArgs) bool {
 	switch a.State {
 	case "started":
-		return s.phase() == running && s.Sub != staticpod.SubParked || s.phase() == starting && !a.waits()
+		return s.phase() == running && s.Sub != engine.Parked || s.phase() == starting && !a.waits()
 	case "stopped":
 		return s.phase() == stopped
 	case "masked":
