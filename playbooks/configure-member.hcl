@@ -187,3 +187,8 @@ output "changed" {
   value       = task.configure.changed
   description = "Whether a file of the host had to be changed."
 }
+
+output "extra_args" {
+  value       = task.configure.extra_args
+  description = "Under kubeadm: the settings as the manifest has them, for extraArgs."
+}

@@ -79,6 +79,11 @@ locals {
   # The members that are not in the inventory.
   left_out = [for m in task.before_health.members : m.name == "" ? m.id : m.name if m.host == ""]
 
+  # kubeadm has one list for all nodes.
+  extra_args = merge({}, [for name, r in task.configure : r.extra_args]...)
+  extra_set  = [for flag, value in local.extra_args : "{name: ${flag}, value: '${value}'}" if value != ""]
+  extra_gone = [for flag, value in local.extra_args : flag if value == ""]
+
   # What to do if only one member is down, and its host is known.
   one_is_down = length(local.down) == 1 && alltrue([for m in local.down : m.host != ""])
   one_down_advice = !local.one_is_down ? "" : join(" ", [
@@ -185,4 +190,15 @@ phase "configure" {
 output "changed" {
   value       = [for name, r in task.configure : name if r.changed]
   description = "The hosts whose files had to be changed."
+}
+
+output "kubeadm" {
+  value = length(local.extra_args) == 0 ? null : join(" ", compact([
+    "kubeadm upgrade writes the manifests anew from its own configuration.",
+    "Run `kubectl -n kube-system edit configmap kubeadm-config`, and below etcd.local",
+    length(local.extra_set) == 0 ? "" : "add extraArgs: [${join(", ", local.extra_set)}]",
+    length(local.extra_set) == 0 || length(local.extra_gone) == 0 ? "" : "and",
+    length(local.extra_gone) == 0 ? "" : "remove from extraArgs: ${join(", ", local.extra_gone)}",
+  ]))
+  description = "What makes the settings outlast kubeadm upgrade; null without kubeadm."
 }

@@ -995,7 +995,7 @@ output "alarms" {
 output "boot" {
   value = length(local.not_at_boot) == 0 ? null : join(" ", [
     "etcd would not start after a reboot of ${join(", ", local.not_at_boot)}.",
-    "Run there: systemctl enable ${cluster.unit}.",
+    "Run there: systemctl enable ${replace(cluster.unit, "etcd.static-pod", "kubelet.service")}.",
   ])
   description = "What to do about hosts that do not start etcd when they boot; null if all do."
 }

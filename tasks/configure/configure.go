@@ -57,10 +57,13 @@ type results struct {
 	Settings []string `play:"settings" doc:"The settings that had to be changed."`
 	Restart  bool     `play:"restart" doc:"Whether etcd has to be restarted before it uses the settings: a file was changed, or it does not run with what its files say."`
 	Like     string   `play:"like" doc:"The host whose files were the model; empty if the host had settings of its own."`
+
+	ExtraArgs map[string]string `play:"extra_args" doc:"Under kubeadm: the given settings as the manifest has them, empty for one that is removed. kubeadm upgrade keeps them only if its configuration has them."`
 }
 
 func (s state) results() results {
-	r := results{Changed: s.needed(), Files: []string{}, Settings: append([]string{}, s.Settings...), Restart: s.Restart, Like: s.Like}
+	r := results{Changed: s.needed(), Files: []string{}, Settings: append([]string{}, s.Settings...), Restart: s.Restart, Like: s.Like, ExtraArgs: map[string]string{}}
+	maps.Copy(r.ExtraArgs, s.ExtraArgs)
 	for _, e := range s.Edits {
 		r.Files = append(r.Files, e.Path)
 	}
@@ -95,7 +98,7 @@ func check(a args) error {
 func plan(p engine.Planning, a args, s state) (engine.Planned, results) {
 	switch {
 	case !p.Observed:
-		return engine.Planned{Needed: true, Summary: "change the settings of the member where they are", Unknown: []string{"changed", "files", "settings", "restart", "like"}}, results{}
+		return engine.Planned{Needed: true, Summary: "change the settings of the member where they are", Unknown: []string{"changed", "files", "settings", "restart", "like", "extra_args"}}, results{}
 	case s.Problem != "":
 		return engine.Planned{Needed: true, Summary: "cannot be configured"}, s.results()
 	case !s.needed() && s.Restart && a.Member == nil:

@@ -28,6 +28,8 @@ type state struct {
 	Restart  bool     `json:"restart,omitempty"`
 	Quota    int64    `json:"quota,omitempty"` // in bytes, if it changes; 0 for none
 
+	ExtraArgs map[string]string `json:"extra_args,omitempty"`
+
 	Name           string `json:"name"`
 	InitialCluster string `json:"initial_cluster"`
 	State          string `json:"initial_cluster_state"`
@@ -157,6 +159,10 @@ func (a args) observeSettings(ctx context.Context, l engine.Look, c *etcdunit.Co
 	if isPod { // which depend on its settings
 		if reasons, err := c.Start().FindObstacles(ctx, l.Host); err != nil || len(reasons) > 0 {
 			return s.refuse(l, errors.New(strings.Join(reasons, "; "))), err
+		}
+		s.ExtraArgs = map[string]string{}
+		for flag := range a.settings() {
+			s.ExtraArgs[flag] = get(flag)
 		}
 	}
 	if slices.Contains(s.Settings, "quota-backend-bytes") {
