@@ -8,7 +8,7 @@ import (
 )
 
 // Runner is what runs a member on a host: a unit of systemd, or a static pod of kubelet. It does not
-// know whether a change is safe; the task types decide that. Package runnertest has its test suite.
+// know whether a change is safe; the task types decide that. runner_test.go has the suite that both pass.
 type Runner interface {
 	// State describes the member's process. The error wraps conn.ErrNoUnit if nothing of that name
 	// exists. Task types ask conn.Reader.Unit instead, which also knows what a plan changes: see WithRunners.
