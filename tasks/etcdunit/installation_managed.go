@@ -84,6 +84,7 @@ func readPodInstallation(ctx context.Context, r conn.Reader) (engine.Installatio
 		if _, err := r.Stat(ctx, kubeadmPod); errors.Is(err, fs.ErrNotExist) { // a node without a member
 			return engine.Installation{}, nil
 		}
+		found.Unit = "" // this login can do nothing with the pod
 		return found, nil
 	case err != nil:
 		return engine.Installation{}, err
