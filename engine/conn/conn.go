@@ -213,6 +213,11 @@ type File struct {
 	// Progress, if not nil, is called from time to time with the number of bytes written
 	// so far.
 	Progress func(written int64)
+
+	// Unpacker, if not empty, is a program of the host with its arguments. It decompresses zstd from
+	// stdin to stdout, and then prints the SHA-256 of its output to stderr. A connection may use it to
+	// send a large file faster.
+	Unpacker []string
 }
 
 // Attr is the mode and the owner of a file. A zero field leaves them unchanged. A new

@@ -38,6 +38,7 @@ func CheckKnownHosts(t *testing.T, file, addr string, key ssh.PublicKey) {
 // Traffic counts what goes to a host.
 type Traffic struct {
 	Shells, Sent atomic.Int64 // sessions that were opened, and pieces that were sent by them
+	Bytes        atomic.Int64 // of these pieces
 }
 
 // Watch counts what goes to h from now on.
@@ -68,6 +69,7 @@ type watchedIn struct {
 
 func (i *watchedIn) Write(p []byte) (int, error) {
 	i.w.Sent.Add(1)
+	i.w.Bytes.Add(int64(len(p)))
 	return i.WriteCloser.Write(p)
 }
 

@@ -1,5 +1,6 @@
 # Files.
 
+packed=
 entry='%n\0%f\0%s\0%u\0%g\0%d\0%i\0%.9Y\0%U\0%G\0'
 
 # mounts: prints the mounts. For several glances this is done once, at the end.
@@ -143,7 +144,7 @@ free() {
 # put ID EPOCH WAIT FOLDER NAME SIZE SHA256 MODE USER GROUP MASK: replaces a file. The new
 # one gets an unpredictable name beside the old one, and is used only through its
 # descriptor until it is complete; then it is renamed. The content is $text, or comes over
-# the connection. MASK is the umask that gives the file its mode from the beginning, or
+# the connection, compressed if $packed is set. MASK is the umask that gives the file its mode from the beginning, or
 # empty.
 put() {
 	id=$1 turn=$2 patience=$3 name=$5 size=$6 sum=$7 mode=$8 user=$9 group=${10} mask=${11}
@@ -182,7 +183,7 @@ put() {
 	[ "$((0${1##*:}))" = "$((0$mode))" ] || c=1 # it may not be readable after
 	if same_text; then
 		s=$sum
-	else
+	elif [ "${packed:-gzip}" = gzip ]; then
 		if [ -z "$c" ]; then
 			sync /proc/self/fd/8 &
 			o=$!
@@ -228,15 +229,27 @@ room_for() {
 	[ "$s" -ge "$1" ]
 }
 
-# fill: writes the content.
+# fill: writes the content. $packed is gzip, or a command as conn.File.Unpacker describes
+# it; then $s is set to the SHA-256 of the content.
 fill() {
 	if [ -n "${text+set}" ]; then
 		printf %s "$text" >&8
+	elif [ "$packed" = gzip ]; then
+		pieces | gzip -dc >&8 3<&-
+	elif [ -n "$packed" ]; then
+		s=$(pieces | eval "$packed" 2>&1 >&8 3<&-)
 	elif [ "$size" -lt 1048576 ]; then
 		head -c "$size" <&3 >&8
 	else
 		dd bs=1M iflag=fullblock,count_bytes count="$size" status=none <&3 >&8
 	fi
+}
+
+# pieces: prints a payload that comes in pieces, each after a line with its length.
+pieces() {
+	while read -r n && [ "$n" != 0 ]; do
+		dd bs=64K iflag=fullblock,count_bytes count="$n" status=none || return
+	done <&3
 }
 
 # same_text: succeeds if the new file has the content $text. It starts no process, and is

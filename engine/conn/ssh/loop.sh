@@ -1,7 +1,8 @@
 # The loop. A request is a line and a script. The line has the length of the script in
 # bytes; its number of lines, or 0 to read it with head; the mark that ends the answer;
 # and the IDs of ledger entries to remove. Reading lines starts no process, but is slow
-# for long scripts.
+# for long scripts. The mark begins with p if a payload follows the script. If such a script
+# fails, the loop ends: it would take the rest of the payload for requests.
 # The word after $READY is printf only if that is a builtin: the arguments of a program
 # would be visible to all users.
 if ! stat --printf '' / 2>/dev/null; then
@@ -29,8 +30,10 @@ while IFS=' ' read -r N L K A <&3; do
 	S=$?
 	printf '\n%s %s\n' "$K" "$S"
 	printf '\n%s %s\n' "$K" "$S" >&2
-	[ -n "$A" ] || continue
-	set --
-	for X in $A; do set -- "$@" "$X" "$X.in" "$X.pid" "$X.out" "$X.err" "$X.exit"; done
-	(cd "$R" && exec rm -f -- "$@")
+	if [ -n "$A" ]; then
+		set --
+		for X in $A; do set -- "$@" "$X" "$X.in" "$X.pid" "$X.out" "$X.err" "$X.exit"; done
+		(cd "$R" && exec rm -f -- "$@")
+	fi
+	case $K in p*) [ "$S" = 0 ] || exit 1 ;; esac
 done

@@ -49,6 +49,7 @@ type payload struct {
 	content  io.Reader
 	size     int64
 	progress func(written int64) // may be nil
+	compress compressor          // nil to send it as it is
 }
 
 // chunkSize is the number of bytes that are written between two reports of progress.
@@ -202,6 +203,9 @@ func (s *shell) run(ctx context.Context, script string, doneEntries []string, p 
 		return answer{}, nil
 	}
 	mark := newMark()
+	if p != nil {
+		mark = "p" + mark // see loop.sh
+	}
 	s.stdout.expectAnswer(mark, limit)
 	s.stderr.expectAnswer(mark, conn.MaxOutput+1)
 	sent := make(chan error, 1)
@@ -275,6 +279,21 @@ func (s *shell) sendRequest(text string, p *payload) error {
 	if _, err := io.WriteString(s.process.stdin, text); err != nil || p == nil {
 		return err
 	}
+	if p.compress == nil {
+		return p.writeTo(s.process.stdin)
+	}
+	w, end, err := compressInPieces(s.process.stdin, p.compress)
+	if err == nil {
+		err = p.writeTo(w)
+	}
+	if err != nil {
+		return err
+	}
+	return end()
+}
+
+// writeTo writes the content. It writes the last bytes only if there are no more than expected.
+func (p *payload) writeTo(w io.Writer) error {
 	buf := make([]byte, min(chunkSize, p.size))
 	for written := int64(0); written < p.size; {
 		n, err := p.content.Read(buf[:min(int64(len(buf)), p.size-written)])
@@ -284,7 +303,7 @@ func (s *shell) sendRequest(text string, p *payload) error {
 			}
 		}
 		if n > 0 {
-			if _, err := s.process.stdin.Write(buf[:n]); err != nil {
+			if _, err := w.Write(buf[:n]); err != nil {
 				return err
 			}
 			if written += int64(n); p.progress != nil {

@@ -66,12 +66,18 @@ func (h *Host) WriteFile(ctx context.Context, p string, f conn.File) error {
 	if len(f.SHA256) != 64 || f.Size < 0 {
 		return h.wrapError("write", p, errors.New("size or SHA-256 of the content is missing"))
 	}
+	compress, packed, err := h.chooseCompressor(ctx, &f)
+	if err != nil {
+		return h.wrapError("write", p, err)
+	}
 	dir, name := splitPath(p)
 	c := change{
 		script: func(_, op string) string {
-			return "put " + op + " " + quote(dir, name, strconv.FormatInt(f.Size, 10), f.SHA256, octalMode(f.Attr), f.Owner, f.Group, umaskFor(f.Mode))
+			return packed + "put " + op + " " + quote(dir, name, strconv.FormatInt(f.Size, 10), f.SHA256, octalMode(f.Attr), f.Owner, f.Group, umaskFor(f.Mode))
 		},
-		payload: func() *payload { return &payload{content: f.Content, size: f.Size, progress: f.Progress} },
+		payload: func() *payload {
+			return &payload{content: f.Content, size: f.Size, progress: f.Progress, compress: compress}
+		},
 		cleanUp: func(id string) string {
 			return "cd -P -- " + quote(dir) + " && rm -f -- " + quote("./.etcdplay-"+id) + "-*.tmp"
 		},
@@ -91,7 +97,7 @@ func (h *Host) WriteFile(ctx context.Context, p string, f conn.File) error {
 			f.Content = bytes.NewReader(text)
 		}
 	}
-	err := h.changeFile(ctx, "write", p, c)
+	err = h.changeFile(ctx, "write", p, c)
 	if err == nil && c.payload == nil && f.Progress != nil {
 		f.Progress(f.Size)
 	}
