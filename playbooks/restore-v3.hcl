@@ -558,7 +558,7 @@ phase "prepare" {
     skip_hash_check = var.snapshot_from_data_dir
   }
 
-  # Each host checks every page of its copy while it restores it.
+  # Each host has compared the SHA-256 of its copy with that of the snapshot, whose pages were all checked.
   task "etcd_snapshot_restore" "restore" {
     on_each               = local.restored
     parallel              = length(local.restored)

@@ -168,7 +168,7 @@ func isAboutTypes(e ast.Expr) bool {
 //
 // The shipped figures are from the playbooks of TestLabUpgrade and TestLabScaleAndReplace, on the lab's
 // hosts and two processors that had other work. Each is the lower quartile of the tasks of a type that
-// changed something or that only read, rounded up. What a GiB takes is from docs/benchmarks.md. A type
+// changed something or that only read, rounded up. What a GiB takes is from make bench-lab. A type
 // that these runs do not have got the figure of the type that does the most similar work.
 func TestUsualTimes(t *testing.T) {
 	dir := os.Getenv("ETCDPLAY_MEASURED")

@@ -85,7 +85,7 @@ func observeDownload(ctx context.Context, l engine.Look, a downloadArgs) (s down
 	if !s.Exists || !s.Mode.IsRegular() {
 		return s, nil
 	}
-	if s.SHA256, err = hashOnHost(ctx, l.Host, a.Path); err != nil {
+	if s.SHA256, err = hashOnHost(ctx, l, a.Path); err != nil {
 		return s, err
 	}
 	if a.Member != nil {
@@ -194,7 +194,8 @@ func advanceDownload(host, _ string, a downloadArgs, r downloadResults, w *world
 
 // hashOnHost returns the SHA-256 of a file on the host; "" if the file is too big to read
 // and the host has no sha256sum.
-func hashOnHost(ctx context.Context, r conn.Reader, file string) (string, error) {
+func hashOnHost(ctx context.Context, l engine.Look, file string) (string, error) {
+	r := l.Host
 	content, err := r.ReadFile(ctx, file)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -204,7 +205,7 @@ func hashOnHost(ctx context.Context, r conn.Reader, file string) (string, error)
 	case !errors.Is(err, conn.ErrTooBig):
 		return "", err
 	}
-	sum, _, err := sumOnHost(ctx, r, file)
+	sum, _, err := sumOnHost(ctx, l, r, file)
 	if err != nil {
 		return "", ctx.Err() // unknown, so the file is downloaded and written again
 	}

@@ -18,6 +18,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
 // Upload copies a file to a host.
@@ -25,7 +27,7 @@ func Upload() *engine.Type {
 	return engine.Define(engine.Spec[uploadArgs, uploadState, uploadResults]{
 		Name: "upload",
 		Doc: "Copies a file to a host, from the machine that etcdplay runs on, or with from_host from another host. " +
-			"The file gets its name only once it is complete and its checksum is correct. An existing file is replaced.",
+			"Over SSH, a large file is compressed on its way. The file gets its name only once it is complete and its checksum is correct. An existing file is replaced.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: 2 * time.Hour, Thorough: true, Writes: []string{"path"},
 		Usual:   engine.Usual{Seconds: 1, PerGiB: 6},
 		Observe: observeUpload, Plan: planUpload, Guard: guardUpload, Apply: applyUpload,
@@ -85,7 +87,7 @@ func observeUpload(ctx context.Context, l engine.Look, a uploadArgs) (s uploadSt
 		return s, err
 	}
 	if s.Exists && s.Mode.IsRegular() && s.Size == s.Bytes {
-		sum, _, err := sumOnHost(ctx, l.Host, a.Path)
+		sum, _, err := sumOnHost(ctx, l, l.Host, a.Path)
 		if err != nil {
 			return s, err
 		}
@@ -139,26 +141,40 @@ func (a uploadArgs) readSourceSum(ctx context.Context, l engine.Look) (sum strin
 		if err != nil {
 			return "", 0, err
 		}
-		return sumOnHost(ctx, r, a.From)
+		return sumOnHost(ctx, l, r, a.From)
 	}
+	stamp := memo.Stamp(ctx, nil, a.From)
 	f, err := os.Open(a.From)
 	if err != nil {
 		return "", 0, err
 	}
 	defer f.Close()
-	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
+	info, err := f.Stat()
+	if err != nil || !info.Mode().IsRegular() {
 		return "", 0, errors.Join(err, fmt.Errorf("%s is not a file", filepath.Clean(a.From)))
 	}
+	if known, ok := memo.Get[memo.SHA256](l.Kept, stamp); ok {
+		return string(known), info.Size(), nil
+	}
 	h := sha256.New()
-	size, err = io.Copy(h, f)
-	return hex.EncodeToString(h.Sum(nil)), size, err
+	if size, err = io.Copy(h, f); err != nil {
+		return "", 0, err
+	}
+	sum = hex.EncodeToString(h.Sum(nil))
+	memo.Put(l.Kept, stamp, memo.SHA256(sum))
+	return sum, size, nil
 }
 
-// sumOnHost returns the SHA-256 and size of a file, computed on its host.
-func sumOnHost(ctx context.Context, r conn.Reader, file string) (string, int64, error) {
+// sumOnHost returns the SHA-256 and size of a file, computed on its host. A large file is read once, unless
+// it changes.
+func sumOnHost(ctx context.Context, l engine.Look, r conn.Reader, file string) (string, int64, error) {
 	i, err := r.Stat(ctx, file)
 	if err != nil {
 		return "", 0, err
+	}
+	stamp := memo.StampOf(r.Name(), i)
+	if known, ok := memo.Get[memo.SHA256](l.Kept, stamp); ok {
+		return string(known), i.Size, nil
 	}
 	res, err := r.Query(ctx, conn.Command{Argv: []string{"/bin/sh", "-c", `sha256sum -- "$SANDBOX_ROOT$1"`, "sh", file}})
 	if err != nil {
@@ -172,6 +188,7 @@ func sumOnHost(ctx context.Context, r conn.Reader, file string) (string, int64, 
 	if res.ExitCode != 0 || len(out) < 64 {
 		return "", 0, fmt.Errorf("cannot compute the checksum of %s on %s: %s", file, r.Name(), res.Stderr[:min(len(res.Stderr), 200)])
 	}
+	memo.Put(l.Kept, stamp, memo.SHA256(out[:64]))
 	return out[:64], i.Size, nil
 }
 
@@ -232,14 +249,23 @@ func applyUpload(ctx context.Context, h engine.Hands, a uploadArgs, s uploadStat
 		attr.Mode = 0o600
 	}
 	h.Say("sending %s", a.From)
-	return r, h.Host.WriteFile(ctx, a.Path, conn.File{
+	f := conn.File{
 		Content: content, Size: s.Bytes, SHA256: s.Want, Attr: attr,
 		Progress: func(written int64) {
 			if !s.Secret {
 				h.Progress(written, s.Bytes)
 			}
 		},
-	})
+	}
+	if s.Bytes < memo.Large {
+		return r, h.Host.WriteFile(ctx, a.Path, f)
+	}
+	f.Unpacker = onhost.Unpacker(ctx, h.Host)
+	if err := h.Host.WriteFile(ctx, a.Path, f); err != nil {
+		return r, err
+	}
+	memo.Put(h.Kept, memo.Stamp(ctx, h.Host, a.Path), memo.SHA256(s.Want)) // the host has just compared it
+	return r, nil
 }
 
 func (a uploadArgs) openSource(ctx context.Context, l engine.Look) (io.ReadCloser, error) {
@@ -269,7 +295,7 @@ func settleUpload(ctx context.Context, l engine.Look, a uploadArgs, before uploa
 }
 
 func verifyUpload(ctx context.Context, l engine.Look, a uploadArgs, r uploadResults) error {
-	sum, _, err := sumOnHost(ctx, l.Host, a.Path)
+	sum, _, err := sumOnHost(ctx, l, l.Host, a.Path)
 	if err == nil && sum != r.SHA256 {
 		return fmt.Errorf("%s has another sha256 than what was sent", a.Path)
 	}

@@ -18,6 +18,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"syscall"
 )
@@ -87,12 +88,17 @@ func (e *Error) Is(target error) bool { return e.Missing && target == fs.ErrNotE
 // environment sets it. It spends its time on pages and checksums.
 const gcPercent = 50
 
+// ballast is the size in bytes of an allocation that is never touched, and so takes no memory. A verb keeps
+// little and reads much: without it, garbage is collected after each megabyte, which takes most of its time.
+const ballast = 32 << 20
+
 // Main is Serve for a process that does nothing else.
 func Main(verbs []Verb, args []string) (code int) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(gcPercent)
+		defer runtime.KeepAlive(make([]byte, ballast))
 	}
 	return Serve(ctx, verbs, args, os.Stdin, os.Stdout, os.Stderr)
 }
@@ -107,6 +113,9 @@ func Serve(ctx context.Context, verbs []Verb, args []string, stdin io.Reader, st
 	}
 	if len(args) == 0 || len(args) > 2 {
 		return misuse("internal command of etcdplay; it requires a verb and a request")
+	}
+	if args[0] == unpackVerb {
+		return serveUnpack(stdin, stdout, stderr)
 	}
 	var raw []byte
 	if len(args) == 2 {

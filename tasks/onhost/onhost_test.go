@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/klauspost/compress/zstd"
+
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/local"
 )
@@ -113,6 +115,7 @@ func TestElsewhere(t *testing.T) {
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 0 {
 		t.Errorf("a question leaves %v, %v", left, err)
 	}
+	holders.Delete(tool.holderKey()) // as in the next command
 	var sent int64
 	if err := tool.Do(t.Context(), here(t), func(done, _ int64) { sent = done }, "echo", question{"hello"}, &r); err != nil || r.Exe != tool.path {
 		t.Errorf("got %+v, %v; want %s", r, err, tool.path)
@@ -127,6 +130,73 @@ func TestElsewhere(t *testing.T) {
 	}
 	if err := tool.Do(t.Context(), here(t), func(done, _ int64) { sent = done }, "echo", question{"hello"}, &r); err != nil || sent != 0 {
 		t.Errorf("sent again: %d bytes, %v", sent, err)
+	}
+}
+
+// counting is a host that counts the bytes that it gets.
+type counting struct {
+	conn.Host
+	bytes int64
+}
+
+func (c *counting) Query(ctx context.Context, cmd conn.Command) (conn.Result, error) {
+	c.bytes += int64(len(cmd.Stdin))
+	return c.Host.Query(ctx, cmd)
+}
+
+func (c *counting) WriteFile(ctx context.Context, path string, f conn.File) error {
+	c.bytes += f.Size
+	return c.Host.WriteFile(ctx, path, f)
+}
+
+// TestSentOnce sends the program compressed, and again only if the host no longer holds it.
+func TestSentOnce(t *testing.T) {
+	tool, host := elsewhere(t, t.TempDir()), &counting{Host: here(t)}
+	tool.hasGzip = true
+	info, err := os.Stat("/proc/self/exe")
+	if err != nil {
+		t.Fatal(err)
+	}
+	ask := func(sends bool) {
+		t.Helper()
+		host.bytes = 0
+		var r reply
+		err := tool.Ask(t.Context(), host, "echo", question{"hello"}, &r)
+		if err != nil || r.Word != "hello" || host.bytes > 1000 != sends || host.bytes > info.Size()*3/4 {
+			t.Fatalf("got %+v, %v after %d bytes; want that it is sent compressed: %t", r, err, host.bytes, sends)
+		}
+	}
+	ask(true)
+	ask(false)
+	held, _ := tool.held()
+	pid, _, _ := strings.Cut(string(held), " ")
+	holders.Store(tool.holderKey(), heldProgram(pid+" of another file"))
+	ask(true)
+	holders.Store(tool.holderKey(), heldProgram("0"+held[len(pid):]))
+	ask(true)
+
+	for _, isHeld := range []bool{true, false} {
+		host.bytes = 0
+		var r reply
+		err := errors.Join(tool.Provide(t.Context(), host, nil), tool.Do(t.Context(), host, func(int64, int64) {}, "echo", question{"hello"}, &r))
+		if err != nil || r.Word != "hello" || (host.bytes == 0) != isHeld || tool.Installed() == isHeld {
+			t.Errorf("held: %t: got %+v, %v after %d bytes", isHeld, r, err, host.bytes)
+		}
+		holders.Store(tool.holderKey(), heldProgram("0 gone"))
+	}
+}
+
+// TestUnpack gives the verb a compressed text, whole and cut.
+func TestUnpack(t *testing.T) {
+	text := bytes.Repeat([]byte("text "), 100_000)
+	packed := zstd.EncodeTo(nil, text)
+	var out, said bytes.Buffer
+	code := Serve(t.Context(), nil, []string{unpackVerb}, bytes.NewReader(packed), &out, &said)
+	if code != 0 || !bytes.Equal(out.Bytes(), text) || said.String() != fmt.Sprintf("%x\n", sha256.Sum256(text)) {
+		t.Errorf("got code %d, %d bytes, %q", code, out.Len(), &said)
+	}
+	if code := Serve(t.Context(), nil, []string{unpackVerb}, bytes.NewReader(packed[:len(packed)-9]), &out, &said); code != 1 {
+		t.Errorf("cut: got code %d, want 1", code)
 	}
 }
 
@@ -163,7 +233,7 @@ func TestNotWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	res, err := here(t).Query(t.Context(), conn.Command{
-		Argv:  []string{"/bin/sh", "-c", runOnceScript, "sh", dir, "100000000", own.sum, Command, "echo", `{"v":1,"body":{}}`},
+		Argv:  []string{"/bin/sh", "-c", holdScript, "sh", dir, "cat", own.sum, Command, "echo", `{"v":1,"body":{}}`},
 		Stdin: program[:len(program)/2],
 	})
 	if err != nil || res.ExitCode != 2 || len(res.Stdout) != 0 || !bytes.Contains(res.Stderr, []byte("was not received completely")) {

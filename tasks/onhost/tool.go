@@ -25,8 +25,7 @@ import (
 // host the file is sent, or one beside it that is built for the host: see programFor. Do installs it permanently in etcdplay's own directory, once per
 // version: /var/lib/etcdplay/bin/SHA256/etcdplay with mode 0700; below /opt/etcdplay-on-host
 // if /var/lib is mounted with noexec; or below the home directory of a login that is not root. Ask must not change anything: it uses the
-// installed file if there is one, else it sends the file for this one call and leaves
-// nothing behind.
+// installed file if there is one, else one that lasts as long as the connection: see held.go.
 type Tool struct {
 	Host    string // its name in the inventory
 	Here    bool   // the host has the same file that runs here
@@ -37,13 +36,15 @@ type Tool struct {
 	send      program
 	installed bool   // path has exactly the program to send
 	parent    string // an existing directory for a temporary file
-	cannotRun error  // why this program cannot run there
+	hasGzip   bool
+	cannotRun error // why this program cannot run there
 }
 
 // findScript prints what Find needs, one value per line. It changes nothing.
 const findScript = `
 uname -s; uname -m
-me=$(id -u); echo "$me"
+me=$(id -u)
+command -v gzip || echo none
 case $me in
 0)
   case ,$(findmnt -no OPTIONS -T /var/lib 2>/dev/null | tail -n 1), in
@@ -77,6 +78,7 @@ type machine struct {
 	system, arch     string // as uname prints them
 	state, parent    string // etcdplay's own directory, and an existing one above it
 	sandbox          string
+	hasGzip          bool
 	boot, inode      string // of the running file, if the host has it
 	installed        string // SHA-256 of the installed program
 	stamp            string // of that file: it changes when the file does
@@ -101,7 +103,7 @@ func look(ctx context.Context, r conn.Reader, self, sum string) (machine, error)
 		return machine{}, fmt.Errorf("cannot determine the machine's type: %s", firstLine(res.Stderr))
 	}
 	m := machine{
-		system: said[0], arch: said[1], state: said[3], parent: said[4], sandbox: said[5], boot: said[6], inode: said[7],
+		system: said[0], arch: said[1], hasGzip: path.IsAbs(said[2]), state: said[3], parent: said[4], sandbox: said[5], boot: said[6], inode: said[7],
 		installed: said[8], stamp: said[9], etcdutl: strings.TrimSpace(said[10]), installedProgram: path.Join(said[3], "bin", sum, "etcdplay"),
 	}
 	if strings.HasPrefix(m.installed, sum) {
@@ -125,7 +127,7 @@ func Find(ctx context.Context, r conn.Reader) (*Tool, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Tool{Host: r.Name(), Sandbox: m.sandbox != "", Etcdutl: m.etcdutl, parent: m.parent, send: own}
+	t := &Tool{Host: r.Name(), Sandbox: m.sandbox != "", Etcdutl: m.etcdutl, parent: m.parent, send: own, hasGzip: m.hasGzip}
 	if isThisMachine(m, self) {
 		t.Here, t.path, t.installed = true, self, true
 		return t, nil
@@ -174,24 +176,6 @@ func (t *Tool) File() (string, error) {
 	return t.send.file, nil
 }
 
-// runOnceScript runs a program that is sent over stdin, from a temporary file that is
-// unlinked before it is written. $1 is the directory for the file, $2 the program's size
-// and $3 its SHA-256; the rest are the program's arguments.
-const runOnceScript = `
-umask 077
-t=$(mktemp "$1/.etcdplay.XXXXXXXXXX") || exit 2
-chmod 0700 "$t" && exec 8>"$t" 9<"$t"
-r=$?
-rm -f -- "$t"
-[ "$r" = 0 ] || exit 2
-head -c "$2" >&8 || exit 2
-exec 8>&-
-s=$(sha256sum <&9)
-[ "${s%% *}" = "$3" ] || { echo "the program was not received completely" >&2; exit 2; }
-shift 3
-exec /proc/self/fd/9 "$@" </dev/null
-`
-
 // Ask runs a verb that changes nothing, and decodes its answer into a. q must not have
 // secrets: it may be visible in the host's list of processes.
 func (t *Tool) Ask(ctx context.Context, r conn.Reader, verb string, q, a any) error {
@@ -202,36 +186,37 @@ func (t *Tool) Ask(ctx context.Context, r conn.Reader, verb string, q, a any) er
 	if err != nil {
 		return err
 	}
-	c := conn.Command{Argv: []string{t.path, Command, verb}, Stdin: req}
-	if !t.installed {
-		file, err := t.send.path()
-		if err != nil {
-			return err
-		}
-		program, err := os.ReadFile(file)
-		if err != nil {
-			return err
-		}
-		c.Argv = []string{"/bin/sh", "-c", runOnceScript, "sh", t.parent, fmt.Sprint(len(program)), t.send.sum, Command, verb, string(req)}
-		c.Stdin = program
+	var res conn.Result
+	if t.installed {
+		res, err = r.Query(ctx, conn.Command{Argv: []string{t.path, Command, verb}, Stdin: req})
+	} else {
+		res, err = t.askHeld(ctx, r, verb, req)
 	}
-	res, err := r.Query(ctx, c)
 	if err != nil {
 		return err
 	}
 	return decodeAnswer(verb, res.ExitCode, res.Stdout, res.Stderr, a)
 }
 
-// Do installs the program if needed, and runs a verb that may change something. An error
+// Do installs the program unless the host has or holds it, and runs a verb that may change something. An error
 // that wraps conn.ErrOutcomeUnknown means that the verb may have run and may have taken
 // effect. An *Error is the answer of the verb, which has ended. progress gets the number
 // of bytes that were sent.
 func (t *Tool) Do(ctx context.Context, h conn.Host, progress func(done, total int64), verb string, q, a any) error {
-	if err := t.Install(ctx, h, progress); err != nil {
-		return err
-	}
 	req, err := encodeRequest(q)
 	if err != nil {
+		return err
+	}
+	if p, ok := t.held(); ok && !t.installed {
+		res, err := h.Run(ctx, conn.Command{Argv: p.command(execHeld, Command, verb), Stdin: req})
+		if err != nil {
+			return err
+		}
+		if res.ExitCode != exitNotHeld {
+			return decodeAnswer(verb, res.ExitCode, res.Stdout, res.Stderr, a)
+		}
+	}
+	if err := t.Install(ctx, h, progress); err != nil {
 		return err
 	}
 	res, err := h.Run(ctx, conn.Command{Argv: []string{t.path, Command, verb}, Stdin: req})

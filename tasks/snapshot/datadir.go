@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -97,18 +98,50 @@ type OutlineMember struct {
 // ReadHoldings reads a data directory on a host. log is the directory of its log; "" for the default.
 // With skipPages, it takes no time however large the database is.
 func ReadHoldings(ctx context.Context, r conn.Reader, dir, log string, skipPages bool) (h Holdings, err error) {
-	t, err := onhost.Find(ctx, r)
-	if err != nil {
-		return h, err
-	}
-	err = t.Ask(ctx, r, "data-dir", holdingsRequest{DataDir: dir, WALDir: log, SkipPages: skipPages}, &h)
-	return h, err
+	a, err := askHoldings(ctx, r, holdingsRequest{DataDir: dir, WALDir: log, SkipPages: skipPages})
+	return a.Holdings, err
 }
 
+func askHoldings(ctx context.Context, r conn.Reader, q holdingsRequest) (a holdingsAnswer, err error) {
+	t, err := onhost.Find(ctx, r)
+	if err != nil {
+		return a, err
+	}
+	err = t.Ask(ctx, r, "data-dir", q, &a)
+	return a, err
+}
+
+// readHoldingsOnce is ReadHoldings for a task. If this command has read all of the data, as its plan does, and
+// no file has changed since, it is not read again.
+func readHoldingsOnce(ctx context.Context, l engine.Look, q holdingsRequest) (Holdings, error) {
+	key := l.Host.Name() + " " + q.DataDir
+	last, _ := memo.Get[holdingsAnswer](l.Kept, key)
+	q.Stamp = last.Stamp
+	a, err := askHoldings(ctx, l.Host, q)
+	switch {
+	case err != nil:
+	case a.Stamp != "" && a.Stamp == last.Stamp:
+		if a = last; q.SkipPages {
+			a.KeysHash = ""
+		}
+	case !q.SkipPages && !a.Locked && a.Problem == "": // a problem may pass, such as a lack of memory
+		memo.Put(l.Kept, key, a)
+	}
+	return a.Holdings, err
+}
+
+// holdingsRequest is the request of the verb data-dir.
 type holdingsRequest struct {
 	DataDir   string `json:"data_dir"`
 	WALDir    string `json:"wal_dir"` // "" for the default
 	SkipPages bool   `json:"skip_pages"`
+	Stamp     string `json:"stamp,omitempty"` // of an earlier answer
+}
+
+// holdingsAnswer is its answer. Holdings is zero if Stamp is that of the request, and not "".
+type holdingsAnswer struct {
+	Holdings
+	Stamp string `json:"stamp,omitempty"`
 }
 
 type dataDirArgs struct {
@@ -158,7 +191,7 @@ func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h Holdin
 		}
 	}
 	l.Say("reading %s", dir)
-	if h, err = ReadHoldings(ctx, l.Host, dir, log, a.SkipPages); err != nil {
+	if h, err = readHoldingsOnce(ctx, l, holdingsRequest{DataDir: dir, WALDir: log, SkipPages: a.SkipPages}); err != nil {
 		return h, err
 	}
 	h.Outline = nil // a run records what it has observed, and must not record a user's key

@@ -4,7 +4,9 @@ package snapshot
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/binary"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,13 +23,11 @@ import (
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
-	etcdutl "go.etcd.io/etcd/etcdutl/v3/snapshot"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
-	"go.etcd.io/etcd/server/v3/storage/wal"
-	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
-	"go.uber.org/zap"
+	"golang.org/x/sys/unix"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -35,16 +35,58 @@ import (
 // until it ends.
 const lockPatience = 300 * time.Millisecond
 
+// paths returns where the directory member and the log are found.
+func (q holdingsRequest) paths(root onhost.Root) (member, walDir string) {
+	member = filepath.Join(root.Path(q.DataDir), "member")
+	if q.WALDir != "" {
+		return member, root.Path(q.WALDir)
+	}
+	return member, filepath.Join(member, "wal")
+}
+
+// answerHoldings reads a data directory, unless it still has the stamp in the request.
+func answerHoldings(ctx context.Context, root onhost.Root, q holdingsRequest) (a holdingsAnswer, err error) {
+	member, walDir := q.paths(root)
+	if a.Stamp = stampData(filepath.Join(member, "snap"), walDir); a.Stamp == "" || a.Stamp != q.Stamp {
+		a.Holdings, err = holdingsOf(ctx, root, q)
+	}
+	return a, err
+}
+
+// stampData returns a text that changes when any file of a member does. It is "" while etcd has the
+// database open, and for a database that is small or cannot be read.
+func stampData(snapDir, walDir string) string {
+	db, err := os.Open(filepath.Join(snapDir, "db"))
+	if err != nil {
+		return ""
+	}
+	defer db.Close() // which ends the lock
+	if i, err := db.Stat(); err != nil || i.Size() < memo.Large || unix.Flock(int(db.Fd()), unix.LOCK_SH|unix.LOCK_NB) != nil {
+		return ""
+	}
+	sum := sha256.New()
+	for _, dir := range []string{snapDir, walDir} {
+		files, err := os.ReadDir(dir)
+		if err != nil {
+			return ""
+		}
+		for _, f := range files {
+			var st unix.Stat_t
+			if unix.Stat(filepath.Join(dir, f.Name()), &st) != nil {
+				return ""
+			}
+			fmt.Fprintln(sum, dir, f.Name(), st.Dev, st.Ino, st.Size, st.Mtim, st.Ctim)
+		}
+	}
+	return hex.EncodeToString(sum.Sum(nil))
+}
+
 // holdingsOf reads a data directory and opens nothing for writing. The log can be read
 // while etcd writes it; the database is skipped while etcd has it locked. Each is read by a
 // process of its own, since damage can crash the reader.
 func holdingsOf(ctx context.Context, root onhost.Root, q holdingsRequest) (Holdings, error) {
 	h := Holdings{Ahead: -1}
-	member := filepath.Join(root.Path(q.DataDir), "member")
-	walDir := filepath.Join(member, "wal")
-	if q.WALDir != "" {
-		walDir = root.Path(q.WALDir)
-	}
+	member, walDir := q.paths(root)
 	info, err := os.Stat(member)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -124,45 +166,33 @@ func newestSnap(dir string) (newest uint64) {
 
 // readLog reads the write-ahead log from its newest snapshot on.
 func (h *Holdings) readLog(dir string) error {
-	snaps, err := wal.ValidSnapshotEntries(zap.NewNop(), dir)
+	log, err := readRaftLog(dir)
 	if err != nil {
 		return err
 	}
-	from := &walpb.Snapshot{}
-	if len(snaps) > 0 {
-		from = snaps[len(snaps)-1]
-	}
-	w, err := wal.OpenForRead(zap.NewNop(), dir, from)
-	if err != nil {
-		return err
-	}
-	defer w.Close() // nothing was written
+	from, entries := log.from, log.entries
 	term, index := from.GetTerm(), from.GetIndex()
-	metadata, state, entries, err := w.ReadAll()
-	if err != nil {
-		return err
-	}
 	var ids etcdserverpb.Metadata
-	if err := proto.Unmarshal(metadata, &ids); err != nil {
+	if err := proto.Unmarshal(log.metadata, &ids); err != nil {
 		return fmt.Errorf("the member's ID: %w", err)
 	}
 	if ids.GetNodeID() == 0 {
 		return errors.New("it is empty")
 	}
 	if n := len(entries); n > 0 {
-		term, index = entries[n-1].GetTerm(), entries[n-1].GetIndex()
+		term, index = entries[n-1].term, entries[n-1].index
 	}
 	h.Member, h.Cluster = strconv.FormatUint(ids.GetNodeID(), 16), strconv.FormatUint(ids.GetClusterID(), 16)
-	h.Term, h.Index, h.Commit, h.LogReadable = term, index, state.GetCommit(), true
+	h.Term, h.Index, h.Commit, h.LogReadable = term, index, log.commit, true
 	h.Learner, h.Removed = slices.Contains(h.Learners, h.Member), slices.Contains(h.Gone, h.Member)
 	// Each entry between the database and the beginning of the log may have been a write.
 	h.LastWrite = from.GetIndex()
 	ahead := max(int64(from.GetIndex())-int64(h.Applied), 0)
 	highest := int64(1) // revision that the entries can lead to
 	for _, e := range entries {
-		if e.GetType() == 0 && mayRaiseRevision(e.GetData()) {
-			h.LastWrite, highest = e.GetIndex(), highest+1
-			if e.GetIndex() > h.Applied {
+		if e.mayWrite {
+			h.LastWrite, highest = e.index, highest+1
+			if e.index > h.Applied {
 				ahead++
 			}
 		}
@@ -172,18 +202,6 @@ func (h *Holdings) readLog(dir string) error {
 	}
 	h.LogLacksWrites = from.GetIndex() == 0 && h.Outline != nil && highest < h.Outline.Revision
 	return nil
-}
-
-// mayRaiseRevision reports whether an entry of the log may raise the revision.
-func mayRaiseRevision(data []byte) bool {
-	if len(data) == 0 {
-		return false // the first entry of a new leader
-	}
-	var r etcdserverpb.InternalRaftRequest
-	if proto.Unmarshal(data, &r) != nil {
-		return true // a write of API 2 or of a later etcd
-	}
-	return r.Put != nil || r.DeleteRange != nil || r.Txn != nil || r.LeaseRevoke != nil
 }
 
 // readDB checks the pages of the database, and reads its state.
@@ -209,10 +227,13 @@ func (h *Holdings) readDB(file string, skipPages bool) error {
 	if skipPages {
 		return db.View(h.readBuckets)
 	}
-	if _, err := etcdutl.NewV3(zap.NewNop()).Status(file); err != nil { // as for a snapshot
-		return err
-	}
 	return db.View(func(tx *bbolt.Tx) error {
+		if err := checkPages(tx); err != nil {
+			return err
+		}
+		if _, _, err := readEntries(tx, func([]byte, bool) {}); err != nil { // as for a snapshot
+			return err
+		}
 		if err := h.readBuckets(tx); err != nil {
 			return err
 		}
@@ -224,14 +245,11 @@ func (h *Holdings) readDB(file string, skipPages bool) error {
 // hashKeys returns a hash of the present keys, with their values and revisions. Unlike HashKV, it
 // does not depend on how far a compaction has come.
 func hashKeys(b *bbolt.Bucket) string {
-	sum, seen := crc32.New(crc32.MakeTable(crc32.Castagnoli)), map[string]bool{}
+	sum, seen := crc32.New(crc32.MakeTable(crc32.Castagnoli)), keySet{}
 	c := b.Cursor()
 	for rev, v := c.Last(); rev != nil; rev, v = c.Prev() {
-		if key := fieldOf(v, keyField); !seen[string(key)] {
-			seen[string(key)] = true
-			if !mvcc.IsTombstone(rev) {
-				sum.Write(v)
-			}
+		if seen.add(fieldOf(v, keyField)) && !mvcc.IsTombstone(rev) {
+			sum.Write(v)
 		}
 	}
 	return fmt.Sprintf("%08x", sum.Sum32())

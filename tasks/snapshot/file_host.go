@@ -12,10 +12,8 @@ import (
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/authpb"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
-	etcdutl "go.etcd.io/etcd/etcdutl/v3/snapshot"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
-	"go.uber.org/zap"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 )
@@ -81,30 +79,32 @@ func (c *Contents) readDatabase(file, path string) error {
 	if err != nil {
 		return err
 	}
-	st, err := etcdutl.NewV3(zap.NewNop()).Status(file)
-	if err != nil {
-		return refuse(codeCorrupt, "%s is damaged: %v", path, err)
-	}
-	c.Hash, c.Revision, c.TotalKeys, c.Version = fmt.Sprintf("%x", st.Hash), st.Revision, int64(st.TotalKey), st.Version
 	return db.View(func(tx *bbolt.Tx) error {
-		c.Revision = max(c.Revision, leastRevision(tx))
-		if wasRaised(tx.Bucket([]byte("key"))) {
-			c.TotalKeys--
+		if err := c.readKeys(tx); err != nil {
+			return refuse(codeCorrupt, "%s is damaged: %v", path, err)
+		}
+		if v := schema.ReadStorageVersionFromSnapshot(tx); v != nil {
+			c.Version = v.String()
 		}
 		return c.readDetails(tx)
 	})
 }
 
-// wasRaised reports whether etcd's bucket of revisions has an empty entry. A restore that raises the
-// revision leaves one for good. etcdutl counts it as a key, but etcd does not.
-func wasRaised(b *bbolt.Bucket) bool {
-	c := b.Cursor()
-	for rev, entry := c.First(); rev != nil; rev, entry = c.Next() {
-		if len(entry) == 0 {
-			return true
-		}
+// readKeys checks all pages and entries, and sets what they say about the keys.
+func (c *Contents) readKeys(tx *bbolt.Tx) error {
+	if err := checkPages(tx); err != nil {
+		return err
 	}
-	return false
+	present := keySet{}
+	hash, revision, err := readEntries(tx, func(key []byte, deleted bool) {
+		if deleted {
+			present.remove(key)
+		} else if len(key) > 0 { // a raised revision has an entry without one
+			present.add(key)
+		}
+	})
+	c.Hash, c.Revision, c.TotalKeys = fmt.Sprintf("%x", hash), max(revision, leastRevision(tx)), int64(len(present))
+	return err
 }
 
 // leastRevision returns the lowest revision that etcd can start with: 1 if nothing was ever
@@ -120,7 +120,7 @@ func leastRevision(tx *bbolt.Tx) int64 {
 	return least
 }
 
-// readDetails sets the fields that etcdutl does not report.
+// readDetails sets the other fields.
 func (c *Contents) readDetails(tx *bbolt.Tx) error {
 	if b := tx.Bucket([]byte("alarm")); b != nil {
 		err := b.ForEach(func(k, _ []byte) error {

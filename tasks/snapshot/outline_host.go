@@ -56,7 +56,7 @@ func readOutline(file string) (o *Outline) {
 		if mvcc.IsTombstone(revision) {
 			return true
 		}
-		if len(value) > 0 && proto.Unmarshal(value, &kv) == nil { // see wasRaised
+		if len(value) > 0 && proto.Unmarshal(value, &kv) == nil { // a raised revision has an empty entry
 			o.LastPut = &etcd.Write{Key: kv.Key, Revision: kv.ModRevision, Sum: etcd.SumValue(kv.Value)}
 		}
 		return false

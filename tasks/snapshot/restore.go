@@ -14,6 +14,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -293,7 +294,7 @@ func makeDataDir(ctx context.Context, h engine.Hands, a restoreArgs, want Marker
 	}
 	own := useHostEtcdutl(t, a.bumpOrZero() > 0) && !a.memberOnly(h.Cluster)
 	if !own {
-		if err := t.Install(ctx, h.Host, h.Progress); err != nil {
+		if err := t.Provide(ctx, h.Host, h.Progress); err != nil {
 			return Marker{}, engine.Definite(err)
 		}
 	}
@@ -304,6 +305,7 @@ func makeDataDir(ctx context.Context, h engine.Hands, a restoreArgs, want Marker
 		Marker: want, Staging: build, StagingLog: a.stagingLog(h.Cluster, h.RunID), Unhashed: a.SkipHashCheck, ServerVersion: ptr.Or(a.ServerVersion, ""),
 	}
 	q.LastRevision = ptr.Or(a.LastRevision, 0)
+	q.Checked = want.Size >= memo.Large && findChecked(ctx, h.Look, a.Snapshot, a.SkipHashCheck) != nil
 	if a.memberOnly(h.Cluster) {
 		q.MemberTo = staging
 	}
@@ -386,6 +388,7 @@ type restoreRequest struct {
 	StagingLog    string `json:"staging_log,omitempty"` // where the log is created; "" for member/wal in Staging
 	MemberTo      string `json:"member_to,omitempty"`   // where the directory member is moved in the end; "" leaves it in Staging
 	Unhashed      bool   `json:"unhashed"`
+	Checked       bool   `json:"checked,omitempty"` // the snapshot is known to be intact
 	ServerVersion string `json:"server_version"`
 	LastRevision  int64  `json:"last_revision"`
 }

@@ -37,7 +37,7 @@ func restoreOnHost(ctx context.Context, root onhost.Root, q restoreRequest) (m M
 	if err != nil {
 		return m, err
 	}
-	if m.Sum == "" || isPacked(file) { // else the checksum is verified while the file is copied
+	if !q.Checked && (m.Sum == "" || isPacked(file)) { // else the checksum is verified while the file is copied
 		if err := q.inspect(ctx, root); err != nil {
 			return m, err
 		}
@@ -106,7 +106,7 @@ func unpackAndVerify(ctx context.Context, root onhost.Root, q restoreRequest) er
 	defer stop()
 	proved := make(chan error, 1)
 	go func() {
-		err := verifyChecksum(ctx, root, q.Marker)
+		err := verifyChecksum(ctx, root, q)
 		if err != nil {
 			stop()
 		}
@@ -117,8 +117,9 @@ func unpackAndVerify(ctx context.Context, root onhost.Root, q restoreRequest) er
 }
 
 // verifyChecksum refuses a snapshot whose content does not match the checksum at its end.
-func verifyChecksum(ctx context.Context, root onhost.Root, m Marker) error {
-	if m.Sum == "" || isPacked(root.Path(m.Snapshot)) {
+func verifyChecksum(ctx context.Context, root onhost.Root, q restoreRequest) error {
+	m := q.Marker
+	if q.Checked || m.Sum == "" || isPacked(root.Path(m.Snapshot)) {
 		return nil // it was inspected as a whole
 	}
 	f, err := os.Open(root.Path(m.Snapshot))

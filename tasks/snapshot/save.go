@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -216,7 +217,7 @@ func applySave(ctx context.Context, h engine.Hands, a saveArgs, s saveState) (sa
 		if err := t.Fits(); err != nil {
 			return saveResults{}, engine.Definite(fmt.Errorf("%w. Or remove on, to save to the machine that etcdplay runs on", err))
 		}
-		if err := t.Install(ctx, h.Host, h.Progress); err != nil {
+		if err := t.Provide(ctx, h.Host, h.Progress); err != nil {
 			return saveResults{}, engine.Definite(err)
 		}
 		save = func(ctx context.Context, q saveRequest) (r Record, err error) {
@@ -226,6 +227,9 @@ func applySave(ctx context.Context, h engine.Hands, a saveArgs, s saveState) (sa
 		}
 	}
 	r, err := saveFirst(ctx, h.Look, a, s.Members, save)
+	if err == nil && r.Size >= memo.Large {
+		noteChecked(h.Look, memo.Stamp(ctx, h.Host, a.Path), r.Contents)
+	}
 	return r.results(), err
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -70,17 +71,35 @@ type statusState struct {
 func checkStatus(a statusArgs) error { return checkVersion(a.ServerVersion) }
 
 func observeStatus(ctx context.Context, l engine.Look, a statusArgs) (c statusState, err error) {
-	file, err := statTaskFile(ctx, l, a.Path)
+	read, err := readStatus(ctx, l, statusRequest{Path: a.Path, Unhashed: a.SkipHashCheck, User: l.Cluster.Auth.Username})
 	if err != nil {
-		return c, err
-	}
-	defer repeatStatus(ctx, l, "checking %s, %d bytes", a.Path, file.Size)()
-	var read statusAnswer
-	if err := askVerb(ctx, l, a.Path, "snapshot-status", statusRequest{Path: a.Path, Unhashed: a.SkipHashCheck, User: l.Cluster.Auth.Username}, &read); err != nil {
 		return c, err
 	}
 	c = statusState{Contents: read.Contents, LoginProblem: loginProblem(l.Cluster, read)}
 	return c, checkServerFits(c.Version, ptr.Or(a.ServerVersion, ""))
+}
+
+// readStatus checks a snapshot, unless it is unchanged since the same request, such as that of the plan.
+func readStatus(ctx context.Context, l engine.Look, q statusRequest) (read statusAnswer, err error) {
+	type status struct {
+		request statusRequest
+		answer  statusAnswer
+	}
+	stamp := memo.Stamp(ctx, l.Host, q.Path)
+	if last, ok := memo.Get[status](l.Kept, stamp); ok && last.request == q {
+		return last.answer, nil
+	}
+	file, err := statTaskFile(ctx, l, q.Path)
+	if err != nil {
+		return read, err
+	}
+	defer repeatStatus(ctx, l, "checking %s, %d bytes", q.Path, file.Size)()
+	if err := askVerb(ctx, l, q.Path, "snapshot-status", q, &read); err != nil {
+		return read, err
+	}
+	memo.Put(l.Kept, stamp, status{q, read})
+	noteChecked(l, stamp, read.Contents)
+	return read, nil
 }
 
 func reportStatus(a statusArgs, c statusState) statusResults {

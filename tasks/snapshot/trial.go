@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -51,6 +52,8 @@ type trialRequest struct {
 	Etcd          string `json:"etcd"` // the program; "" for installedEtcd, else this program
 	Unhashed      bool   `json:"unhashed"`
 	ServerVersion string `json:"server_version"`
+
+	Checked *Contents `json:"checked,omitempty"` // of a snapshot that is known to be intact
 }
 
 const (
@@ -159,6 +162,9 @@ func applyTrial(ctx context.Context, h engine.Hands, a trialArgs, s trialState) 
 		Snapshot: a.Path, Run: h.RunID, Scratch: a.scratchDir(h.RunID), Own: a.Scratch == nil, Etcd: ptr.Or(a.Etcd, ""),
 		Unhashed: a.SkipHashCheck, ServerVersion: ptr.Or(a.ServerVersion, ""),
 	}
+	if s.Snapshot.Size >= memo.Large {
+		q.Checked = findChecked(ctx, h.Look, a.Path, a.SkipHashCheck)
+	}
 	defer repeatStatus(ctx, h.Look, "testing %s", a.Path)()
 	defer watchGrowth(ctx, h.Look, path.Join(q.Scratch, trialData, databaseIn), s.Snapshot.Size)()
 	var r TrialRecord
@@ -170,7 +176,7 @@ func applyTrial(ctx context.Context, h engine.Hands, a trialArgs, s trialState) 
 	if err != nil {
 		return trialResults{}, engine.Definite(err)
 	}
-	if err := t.Install(ctx, h.Host, h.Progress); err != nil {
+	if err := t.Provide(ctx, h.Host, h.Progress); err != nil {
 		return trialResults{}, engine.Definite(err)
 	}
 	err = t.Do(ctx, h.Host, h.Progress, "snapshot-trial", q, &r)

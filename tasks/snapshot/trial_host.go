@@ -47,8 +47,10 @@ func tryOnHost(ctx context.Context, root onhost.Root, q trialRequest) (r TrialRe
 		return r, err
 	}
 	defer f.close()
-	c, err := f.inspect(ctx, q.Snapshot, q.Unhashed)
-	if err != nil {
+	var c Contents
+	if q.Checked != nil {
+		c = *q.Checked
+	} else if c, err = f.inspect(ctx, q.Snapshot, q.Unhashed); err != nil {
 		return r, err
 	}
 	if err := checkServerFits(c.Version, q.ServerVersion); err != nil {
@@ -66,7 +68,8 @@ func tryOnHost(ctx context.Context, root onhost.Root, q trialRequest) (r TrialRe
 	err = etcdutl.NewV3(zap.NewNop()).Restore(etcdutl.RestoreConfig{
 		SnapshotPath: f.path, Name: trialName, OutputDataDir: s.data, PeerURLs: []string{s.peer},
 		InitialCluster: trialName + "=" + s.peer, InitialClusterToken: s.token,
-		SkipHashCheck: c.Sum == "", InitialMmapSize: uint64(c.Size) + 64<<20,
+		SkipHashCheck:   true, // it was verified above, or before
+		InitialMmapSize: uint64(c.Size) + 64<<20,
 	})
 	if err != nil {
 		return r, err

@@ -19,7 +19,7 @@ func Verbs() []onhost.Verb {
 		onhost.Define("snapshot-unpack", unpackSnapshot),
 		onhost.Define("snapshot-trial", tryOnHost),
 		onhost.Define("snapshot-practice", seedPractice),
-		onhost.Define("data-dir", holdingsOf),
+		onhost.Define("data-dir", answerHoldings),
 		onhost.Define("data-dir-database", databaseOf),
 		onhost.Define("data-dir-log", logOf),
 	}

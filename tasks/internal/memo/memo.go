@@ -1,0 +1,74 @@
+// Package memo remembers what a task has found by reading a large file, so that later tasks of the
+// same command need not read it again. It knows when a file counts as unchanged. It must not know
+// what the files contain. Nothing is stored: a resumed run reads everything anew.
+package memo
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"sync"
+	"syscall"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+)
+
+// Large is the size in bytes from which it saves time not to read a file again.
+const Large = 1 << 20
+
+// Stamp returns a text that identifies a file with its present content: it changes when the file is
+// written or replaced. It must be taken before the file is read. r is nil for this machine. The stamp
+// is "" for anything but a large regular file, and nothing is remembered under "".
+func Stamp(ctx context.Context, r conn.Reader, path string) string {
+	if r != nil {
+		i, err := r.Stat(ctx, path)
+		if err != nil {
+			return "" // reading the file reports that
+		}
+		return StampOf(r.Name(), i)
+	}
+	i, err := os.Stat(path)
+	if err != nil {
+		return ""
+	}
+	st := i.Sys().(*syscall.Stat_t)
+	return StampOf("", conn.Info{Path: path, Mode: i.Mode(), Size: i.Size(), Device: uint64(st.Dev), Inode: st.Ino, MTime: i.ModTime()})
+}
+
+// StampOf is Stamp for a file of this host that was just described.
+func StampOf(host string, i conn.Info) string {
+	if i.Mode&fs.ModeType != 0 || i.Size < Large || i.MTime.IsZero() {
+		return ""
+	}
+	return fmt.Sprintf("%q %q %d %d %d %d", host, i.Path, i.Device, i.Inode, i.Size, i.MTime.UnixNano())
+}
+
+// SHA256 is the checksum of the file with a stamp, in lower-case hex.
+type SHA256 string
+
+// table has the values of one type.
+type table struct{ sync.Map }
+
+func (*table) Close() error { return nil }
+
+func tableOf[T any](k *engine.Kept) *table {
+	t, _ := k.Get(fmt.Sprintf("memo %T", *new(T)), func() io.Closer { return &table{} }) // there is nothing to close
+	return t.(*table)
+}
+
+// Put remembers a value. Each type has keys of its own.
+func Put[T any](k *engine.Kept, key string, value T) {
+	if key != "" {
+		tableOf[T](k).Store(key, value)
+	}
+}
+
+// Get returns the value of this type that was remembered under the key.
+func Get[T any](k *engine.Kept, key string) (value T, ok bool) {
+	v, _ := tableOf[T](k).Load(key)
+	value, ok = v.(T)
+	return value, ok
+}
