@@ -18,7 +18,8 @@ type live struct {
 	entry       *runs.Entry
 	since, told time.Time
 	waiting     string
-	done, total int64 // bytes
+	done, total int64      // bytes
+	first       runs.Event // the first progress towards total
 	bar         *progressbar.ProgressBar
 }
 
@@ -26,11 +27,14 @@ type live struct {
 func (l *live) takeProgress(ev runs.Event, s *Screen) {
 	l.waiting = cmp.Or(ev.Message, l.waiting)
 	if ev.Total > 0 || ev.Done > 0 {
+		if ev.Total != l.total || ev.Done < l.done { // another file
+			l.first, l.bar = ev, nil
+		}
 		l.done, l.total = ev.Done, ev.Total
 	}
 	if !s.Live && ev.Time.Sub(l.told) >= plainEvery {
 		l.told = ev.Time
-		s.Tell(beneath + l.describe(ev.Time) + "\n")
+		s.Tell(beneath + l.describe(ev.Time) + l.describeRest(ev.Time) + "\n")
 	}
 }
 
@@ -78,6 +82,16 @@ func (l *live) describe(now time.Time) string {
 		parts = append(parts, l.waiting)
 	}
 	return strings.Join(parts, "  ")
+}
+
+// describeRest returns the time that is left at the rate so far, to append to a line; "" if it is not known.
+func (l *live) describeRest(now time.Time) string {
+	passed, done := now.Sub(l.first.Time), l.done-l.first.Done
+	// A file that is watched may end a little below its total, and the task go on with other work.
+	if l.done >= l.total-l.total/1000 || done <= 0 || passed < time.Second {
+		return ""
+	}
+	return "  about " + WholeSeconds(time.Duration(float64(passed)*float64(l.total-l.done)/float64(done))+time.Second-1) + " left"
 }
 
 // progressBar returns the task's bar, with its rate and the remaining time.
