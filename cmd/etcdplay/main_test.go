@@ -13,9 +13,10 @@ import (
 var update = flag.Bool("update", false, "write the expected files anew")
 
 // TestMain makes this test binary the program itself when it is called by the name
-// etcdplay, and when it is called on a host, where it has any name.
+// etcdplay, and when a host or a sandbox calls it, where it has any name. Otherwise it would
+// run all tests again.
 func TestMain(m *testing.M) {
-	if filepath.Base(os.Args[0]) == "etcdplay" || len(os.Args) > 1 && os.Args[1] == onhost.Command {
+	if filepath.Base(os.Args[0]) == "etcdplay" || len(os.Args) > 1 && (os.Args[1] == onhost.Command || os.Args[1] == "sandbox") {
 		main()
 	}
 	os.Exit(programtest.Run(m))
