@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,11 +12,10 @@ import (
 	"sync"
 	"time"
 
-	"sigs.k8s.io/yaml"
-
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/staticpod"
 )
 
 // RebuildNeeds names what a lost control plane of Kubernetes needs besides the data of etcd.
@@ -177,34 +177,13 @@ func findRoots(ctx context.Context, r conn.Reader) ([]string, error) {
 // parseAPIServer returns the host's folder of certificates, and its encryption configuration if there is
 // one, by the manifest of an API server.
 func parseAPIServer(manifest []byte) (paths []string, ok bool) {
-	var pod struct {
-		Spec struct {
-			Containers []struct {
-				Command, Args []string
-				VolumeMounts  []struct{ Name, MountPath, SubPath string }
-			}
-			Volumes []struct {
-				Name     string
-				HostPath struct{ Path string }
-			}
-		}
-	}
-	if yaml.Unmarshal(manifest, &pod) != nil || len(pod.Spec.Containers) == 0 {
+	m, err := staticpod.Parse(string(manifest))
+	if err != nil {
 		return nil, false
 	}
-	server := pod.Spec.Containers[0]
 	onHost := func(flag string) string {
-		file := lastValue(slices.Concat(server.Command, server.Args), flag)
-		found, longest := file, 0
-		for _, mount := range server.VolumeMounts {
-			rest, inside := strings.CutPrefix(file+"/", path.Clean(mount.MountPath)+"/")
-			for _, v := range pod.Spec.Volumes {
-				if inside && v.Name == mount.Name && len(mount.MountPath) > longest {
-					found, longest = path.Join(v.HostPath.Path, mount.SubPath, rest), len(mount.MountPath)
-				}
-			}
-		}
-		return found
+		file := lastValue(m.Argv, flag)
+		return cmp.Or(m.HostPath(file), file)
 	}
 	paths = []string{pkiDir}
 	if key := onHost("--service-account-signing-key-file"); path.IsAbs(key) { // kubeadm's certificatesDir

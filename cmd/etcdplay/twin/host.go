@@ -77,6 +77,7 @@ func (h *Host) read(ctx context.Context, r conn.Reader, c engine.Cluster) (err e
 		return err
 	}
 	h.Start = configuration.Start()
+	h.replaceManifest()
 	if h.HasEtcd() {
 		if h.Version, _, err = h.Start.Version(ctx, r, nil); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err

@@ -20,7 +20,7 @@ import (
 func (c *Cluster) Apply(o *sandbox.Options) {
 	first := c.FirstWithEtcd()
 	o.Debian = false
-	o.Layout = &sandbox.Layout{Unit: c.Spec.Unit, DataDir: c.Spec.DataDir}
+	o.Layout = &sandbox.Layout{Unit: unitFor(c.Spec.Unit), DataDir: c.Spec.DataDir}
 	o.Layout.Program, o.Layout.Image = c.program()
 	t := &sandbox.Twin{Hosts: map[string]sandbox.TwinHost{}, Install: c.install}
 	for _, h := range c.Hosts {
@@ -179,7 +179,7 @@ var (
 // linkUnit enables and masks the unit as on the real host.
 func linkUnit(h *Host, r root) error {
 	const units = "/etc/systemd/system"
-	name, state := h.Unit.Name, h.Unit.UnitFileState
+	name, state := unitFor(h.Unit.Name), h.Unit.UnitFileState
 	switch {
 	case name == "":
 		return nil
@@ -266,8 +266,10 @@ func (c *installation) installClient(s *sandbox.Sandbox) error {
 	} else if err := os.WriteFile(caFile, text, 0o644); err != nil {
 		return err
 	}
-	if len(client) == 0 {
-		return nil
+	if len(client) == 0 { // it is on the hosts, or the members ask for none
+		if client = c.inventClient(); len(client) == 0 {
+			return nil
+		}
 	}
 	valid := *client[0]
 	valid.NotAfter = latest(valid.NotAfter)
@@ -288,4 +290,23 @@ func (c *installation) installClient(s *sandbox.Sandbox) error {
 		text = append(text, more...)
 	}
 	return errors.Join(os.WriteFile(certFile, text, 0o644), os.WriteFile(keyFile, key, 0o600))
+}
+
+// inventClient returns the model of a client certificate that the members accept: a copy of one of their own
+// that the trusted authority has issued, for use by a client. It returns nil if there is none.
+func (c *Cluster) inventClient() []*x509.Certificate {
+	for _, h := range c.Hosts {
+		for _, o := range h.own {
+			if len(o.chain) == 0 || len(h.trusted) == 0 {
+				continue
+			}
+			top := o.chain[len(o.chain)-1]
+			if slices.ContainsFunc(h.trusted[0].certs, func(a *x509.Certificate) bool { return top.CheckSignatureFrom(a) == nil }) {
+				client := *o.chain[0]
+				client.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
+				return append([]*x509.Certificate{&client}, o.chain[1:]...)
+			}
+		}
+	}
+	return nil
 }

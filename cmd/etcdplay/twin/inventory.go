@@ -31,7 +31,7 @@ func (c *installation) inventory(s *sandbox.Sandbox) []byte {
 	cluster.SetAttributeValue("api", cty.NumberIntVal(int64(s.API())))
 	setText(cluster, "scheme", spec.Scheme)
 	setText(cluster, "layout", spec.Layout)
-	setText(cluster, "unit", spec.Unit)
+	setText(cluster, "unit", s.Unit())
 	setText(cluster, "dropin", spec.Dropin)
 	if spec.Layout == "debian" {
 		setText(cluster, "env_file", spec.EnvFile)

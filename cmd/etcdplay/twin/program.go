@@ -39,6 +39,9 @@ func (h *Host) starter() (kind starter, program string) {
 	if len(argv) == 0 {
 		return startsEtcd, ""
 	}
+	if _, isPod := h.Start.Pod(); isPod { // see replaceManifest
+		return startsEtcd, containerProgram
+	}
 	if slices.ContainsFunc(argv, func(w string) bool { return slices.Contains(containerStarters, path.Base(w)) }) {
 		return startsContainer, containerProgram
 	}

@@ -146,6 +146,13 @@ func rehearsePlaybook(ui *console.Console, ref string, r rehearsing) error {
 			return err
 		}
 	}
+	if r.site.Unit == engine.StaticPod || r.real != nil && r.real.cluster.Spec.Unit == engine.StaticPod {
+		note := describeWithoutKubelet(r.real != nil)
+		if !r.readHosts {
+			note.Help += " --read-hosts takes the settings of the manifests, and finds what is refused under kubeadm."
+		}
+		r.result.Findings = append(r.result.Findings, note)
+	}
 	var run *runs.Record
 	if faults != nil {
 		run = faults.Run

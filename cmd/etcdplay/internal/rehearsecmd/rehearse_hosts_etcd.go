@@ -38,7 +38,7 @@ func (r *realHosts) chooseTwinEtcds(ctx context.Context, state string, look engi
 		if wanted == "" {
 			wanted = common
 		}
-		program, err := findOwnEtcd(ctx, state, look, h, wanted, o.Etcd)
+		program, err := r.findOwnEtcd(ctx, state, look, h, wanted, o.Etcd)
 		if err != nil {
 			return err
 		}
@@ -63,7 +63,7 @@ func (r *realHosts) versionOn(h *twin.Host) string {
 
 // findOwnEtcd returns the path of an etcd of this version on this machine; "" means the built-in one.
 // pattern is that of --etcd, or "".
-func findOwnEtcd(ctx context.Context, state string, look engine.Look, h *twin.Host, wanted, pattern string) (string, error) {
+func (r *realHosts) findOwnEtcd(ctx context.Context, state string, look engine.Look, h *twin.Host, wanted, pattern string) (string, error) {
 	if file := strings.NewReplacer("{version}", wanted, "{arch}", runtime.GOARCH).Replace(pattern); file != "" {
 		if _, err := os.Stat(file); err == nil {
 			return file, nil
@@ -74,18 +74,36 @@ func findOwnEtcd(ctx context.Context, state string, look engine.Look, h *twin.Ho
 	}
 	missing := exit.Usagef("Have a folder with the programs of etcd by their versions, and name it: --etcd '/srv/etcd/{version}/etcd'",
 		"%s runs etcd %s, and the rehearsal has no program of that version.", h.Spec.Name, wanted)
-	if h.Version != wanted || path.Base(h.Start.Program()) != "etcd" {
+	from, program := r.locateProgram(h, wanted)
+	if from == "" {
 		return "", missing
 	}
-	host, err := look.At(ctx, h.Spec.Name)
+	host, err := look.At(ctx, from)
 	if err != nil {
 		return "", missing
 	}
-	file, err := copyProgram(ctx, host, h.Start.Program(), filepath.Join(state, "programs"))
+	file, err := copyProgram(ctx, host, program, filepath.Join(state, "programs"))
 	if errors.Is(err, errNoProgram) {
 		return "", missing
 	}
 	return file, err
+}
+
+// locateProgram returns the real host that has the program of this version for h, and its path; "" if there is
+// none. That of a pod can be read only where it runs.
+func (r *realHosts) locateProgram(h *twin.Host, wanted string) (host, program string) {
+	if r.cluster.Spec.Unit != engine.StaticPod {
+		if h.Version != wanted || path.Base(h.Start.Program()) != "etcd" {
+			return "", ""
+		}
+		return h.Spec.Name, h.Start.Program()
+	}
+	for _, other := range r.cluster.Hosts {
+		if other.Unit.MainPID != 0 && r.versionOn(other) == wanted {
+			return other.Spec.Name, fmt.Sprintf("/proc/%d/exe", other.Unit.MainPID)
+		}
+	}
+	return "", ""
 }
 
 // errNoProgram says that a file is not a program that could run on this machine.

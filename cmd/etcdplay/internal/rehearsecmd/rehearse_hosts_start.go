@@ -1,6 +1,7 @@
 package rehearsecmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -141,9 +142,13 @@ func (r *realHosts) describeStart(ctx context.Context, s *sandbox.Sandbox, h *tw
 	if err != nil && !errors.Is(err, conn.ErrNoUnit) {
 		return f, false, err
 	}
+	service, subject, show := unit, unit, "To see the unit: systemctl cat "+unit
+	if pod, isPod := h.Start.Pod(); isPod {
+		service, subject, show = "kubelet.service", "The pod of etcd", "Its settings are in "+cmp.Or(pod.File, pod.Path())+"."
+	}
 	if strings.HasPrefix(u.UnitFileState, "masked") {
-		f.Text = unit + " is masked, so that nothing can start it again once it has stopped."
-		f.Help = "Find out who has masked it, and unmask it: systemctl unmask " + unit
+		f.Text = service + " is masked, so that nothing can start it again once it has stopped."
+		f.Help = "Find out who has masked it, and unmask it: systemctl unmask " + service
 		return f, true, nil
 	}
 	cause, err := systemd.LastFailure(ctx, host, unit)
@@ -160,8 +165,8 @@ func (r *realHosts) describeStart(ctx context.Context, s *sandbox.Sandbox, h *tw
 	if r.isDown(name) {
 		state = "does not start"
 	}
-	f.Text = fmt.Sprintf("%s %s: %s.", unit, state, strings.TrimRight(strings.TrimSpace(cause), "."))
-	f.Help = "Correct that before anything restarts etcd there. To see the unit: systemctl cat " + unit
+	f.Text = fmt.Sprintf("%s %s: %s.", subject, state, strings.TrimRight(strings.TrimSpace(cause), "."))
+	f.Help = "Correct that before anything restarts etcd there. " + show
 	return f, isNew, nil
 }
 

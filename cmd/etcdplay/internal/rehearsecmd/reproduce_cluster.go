@@ -23,6 +23,10 @@ func readClusterAtStart(ui *console.Console, r *recording, pb *hcl.Playbook, lik
 	if err != nil {
 		return engine.Tag(err, runs.ErrInput)
 	}
+	if cluster.Unit == engine.StaticPod {
+		note := describeWithoutKubelet(false)
+		ui.Notice("reproduce", "", note.Text+" "+note.Help)
+	}
 	o := &like.options
 	o.Token, o.Debian, o.TLS = cluster.Token, cluster.Layout == "debian", cluster.Scheme == "https"
 
