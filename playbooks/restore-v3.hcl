@@ -180,17 +180,18 @@ locals {
   # Kubernetes continues to watch from the last revision that it saw, so the new cluster has to begin above it. No host
   # may know that revision, and an earlier restore may have raised it, so no fixed amount is enough. The new revision
   # is the time followed by 0000: it grows by at least 10,000 a second, and is exact as a float64 until 2090.
+  # The plan and the run must agree on it while the old cluster takes writes.
   kubernetes = coalesce(task.offered_here.kubernetes, task.offered_there.kubernetes, task.save.kubernetes)
   may_raise  = !var.keep_revision && var.revision_bump == 0
   raises     = local.may_raise && local.kubernetes
   highest    = max(local.known, local.revision)
   by_time    = tonumber(formatdate("YYMMDDhhmmss", run.started_at)) * 10000
-  raised     = local.by_time > local.highest ? local.by_time : local.highest + 1000000000
+  raised     = local.by_time > local.highest ? local.by_time : (floor(local.highest / 1000000000) + 2) * 1000000000
   bump       = local.raises ? local.raised - local.revision : var.revision_bump
   too_low    = var.revision_bump > 0 && local.revision + var.revision_bump <= local.known
   advice = (
     local.raises ? "The snapshot has Kubernetes keys: the revision is raised, so that watchers read everything again." :
-    local.too_low ? "revision_bump is too small: clients have seen revision ${local.known}, and would miss changes." :
+    local.too_low ? "revision_bump is too small: clients have seen higher revisions, and would miss changes." :
     local.kubernetes && var.keep_revision ? "With keep_revision, Kubernetes misses changes until it is restarted." :
     ""
   )

@@ -12,6 +12,6 @@ func describeWithoutKubelet(fromManifests bool) rehearsal.Finding {
 	return rehearsal.Finding{
 		Note: true, Text: "A sandbox has no kubelet and no API servers: etcd runs there as a unit, " + settings + ".",
 		Help: "It cannot show how kubelet stops and starts the pods, its probes, a missing image, or what API servers do meanwhile. " +
-			"On the real hosts each stop of etcd also stops that node's API server, and kubelet can stall a start for a minute or more, so the run takes longer.",
+			"The real run takes longer: each stop of etcd also stops that node's API server, and kubelet can stall a start.",
 	}
 }
