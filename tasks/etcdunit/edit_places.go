@@ -36,10 +36,16 @@ func findPlaces(path, text, flag string, yaml bool) []place {
 }
 
 func findVariables(path, text, name string) []place {
+	if !strings.Contains(text, name) { // much faster than the pattern
+		return nil
+	}
 	return findNames(path, text, asVariable, `(?:^|[\s"';=])(`+regexp.QuoteMeta(name)+`)([ \t]*=[ \t]*)`)
 }
 
 func findFlags(path, text, flag string) []place {
+	if !strings.Contains(text, "-"+flag) { // much faster than the patterns
+		return nil
+	}
 	const blank = `[ \t]+|[ \t]*\\\r?\n[ \t]*`
 	all := findNames(path, text, asFlag, `(?:^|[\s"'=])(--?`+regexp.QuoteMeta(flag)+`)(=|`+blank+`)`)
 	// Without a value, the flag means true.
