@@ -24,6 +24,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/control"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcd2"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/file"
 	"github.com/etcdplay/etcdplay/tasks/flags"
 	"github.com/etcdplay/etcdplay/tasks/network"
@@ -54,6 +55,11 @@ func Types() []*engine.Type {
 
 // DataOf reads which member and cluster the data directory on the look's host belongs to.
 func DataOf(ctx context.Context, l engine.Look) (world.Data, error) { return systemd.DataOf(ctx, l) }
+
+// AwaitDependents is for runs.Env.AwaitDependents.
+func AwaitDependents(ctx context.Context, l engine.Look) error {
+	return etcdunit.RunnerOf(l.Cluster.Unit).AwaitDependents(ctx, l.Host)
+}
 
 // HasSimpleTokens is for runs.Env.SimpleTokens.
 func HasSimpleTokens(ctx context.Context, l engine.Look, c world.Cluster) bool {

@@ -33,6 +33,8 @@ type Env struct {
 	Survey func(ctx context.Context, l engine.Look, endpoints []string) world.Cluster
 	// Data reads whose data the data directory of the look's host holds. It may be nil.
 	Data func(ctx context.Context, l engine.Look) (world.Data, error)
+	// AwaitDependents waits until what stops and starts with etcd on the look's host works. It may be nil.
+	AwaitDependents func(ctx context.Context, l engine.Look) error
 	// SimpleTokens reports whether the restart of a member of a surveyed cluster logs clients out. It may be nil.
 	SimpleTokens func(ctx context.Context, l engine.Look, c world.Cluster) bool
 	// Contacts returns what was learnt about machines since its last call, in that

@@ -26,6 +26,7 @@ const (
 	codeJournal     = "EP4011" // the journal could not be written
 	codeMembers     = "EP4012" // the members are not those that the run left
 	codeParked      = "EP4013" // a run that is closed leaves a manifest parked
+	codeServer      = "EP4014" // an API server is not ready, although its etcd runs
 )
 
 // localhost is the name of the host that etcdplay itself runs on.

@@ -355,6 +355,7 @@ func (r *runner) endServed(ctx context.Context, wanted func(hookLine) bool) (err
 			progress.unserved = describeUnserved(&c, l.Host)
 		default:
 			progress.unserved = ""
+			r.awaitServers(ctx, func() []string { return []string{l.Host} })
 			err = cmp.Or(err, r.endPair(ctx, l, string(RunGoing)))
 		}
 	}

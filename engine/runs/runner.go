@@ -231,7 +231,9 @@ func (r *runner) run(ctx context.Context) Outcome {
 	err := r.surveyAtStart(ctx)
 	if err == nil {
 		end := r.watchQuorum(ctx)
-		err = w.runPhases(ctx, s)
+		if err = w.runPhases(ctx, s); err == nil {
+			r.awaitServers(ctx, r.listChangedHosts)
+		}
 		err = cmp.Or(err, r.endHooks(ctx, err))
 		end()
 	}

@@ -306,6 +306,7 @@ func runCodes() []Entry {
 		{"EP4011", "the journal of the run cannot be written", "check the free space and permissions of the folder for runs"},
 		{"EP4012", "the members of the cluster are not those that the run left", "restore them, or continue with --accept-drift"},
 		{"EP4013", "a run that is over leaves the manifest of a static pod parked", "start the member with etcdplay repair, or reset a node that has left"},
+		{"EP4014", "the API server of a node is not ready, although its etcd runs again", "read its log on the node"},
 	}
 }
 

@@ -25,10 +25,12 @@ func (b *Binding) Env() runs.Env {
 		Dial:     b.Hosts.Dial,
 		Survey:   tasks.Survey,
 		Data:     tasks.DataOf,
-		Contacts: b.Hosts.Contacts,
-		Kept:     &b.Hosts.Kept,
-		Emit:     func(runs.Event) {},
-		Now:      time.Now,
+
+		AwaitDependents: tasks.AwaitDependents,
+		Contacts:        b.Hosts.Contacts,
+		Kept:            &b.Hosts.Kept,
+		Emit:            func(runs.Event) {},
+		Now:             time.Now,
 
 		SimpleTokens: tasks.HasSimpleTokens,
 	}

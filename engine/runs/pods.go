@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -13,6 +14,56 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/journal"
 )
+
+// Under kubeadm, the API server of a node stops and starts with its etcd. No playbook names it, so the end of
+// a run looks after it.
+
+// readyWithin is how long an API server may take once its etcd serves.
+const readyWithin = 2 * time.Minute
+
+// awaitServers waits for the API servers on those of the hosts where etcd runs, and warns of each that does
+// not become ready. That is no failure of the run: the cause may be older, and etcd serves.
+func (r *runner) awaitServers(ctx context.Context, listHosts func() []string) {
+	if r.program.Cluster.Unit != engine.StaticPod || r.env.AwaitDependents == nil {
+		return
+	}
+	hosts := listHosts()
+	errs := make([]error, len(hosts))
+	var all sync.WaitGroup
+	for i, host := range hosts {
+		all.Go(func() { errs[i] = r.awaitServer(ctx, host) })
+	}
+	all.Wait()
+	d := engine.Diagnostic{
+		Severity: engine.Warning, Code: codeServer, Summary: "API servers are not ready",
+		Detail: "Their logs say why, on each node: `tail /var/log/pods/kube-system_kube-apiserver-*/*/*.log`.",
+	}
+	for i, err := range errs {
+		if err != nil && ctx.Err() == nil {
+			d.Notes = append(d.Notes, fmt.Sprintf("%s: etcd runs, but %s", hosts[i], oneLine(err.Error())))
+		}
+	}
+	if len(d.Notes) > 0 {
+		r.emit(Event{Kind: Finding, Message: d.Summary, Diagnostics: engine.Diagnostics{d}})
+	}
+}
+
+func (r *runner) awaitServer(ctx context.Context, host string) error {
+	h, u, err := r.readPod(ctx, host)
+	if err != nil || u.SubState != "running" {
+		return nil // reportParked says so
+	}
+	await := func(limit time.Duration) error {
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		return r.env.AwaitDependents(ctx, newLook(r.program, r.env, h))
+	}
+	if await(2*time.Second) == nil {
+		return nil
+	}
+	r.emit(Event{Kind: Finding, Host: host, Message: "waiting until the API server on " + host + " is ready"})
+	return await(readyWithin)
+}
 
 // parkedTimeout limits the look at one host. A restart that the host ends by itself may be under way.
 const parkedTimeout = 30 * time.Second
@@ -29,7 +80,7 @@ func (r *runner) reportParked() {
 			advice.Inline("repair") + ". If the node has left the cluster: `kubeadm reset` there, and `kubectl delete node`.",
 	}
 	for _, host := range r.listChangedHosts() {
-		switch u, err := r.readPod(host); {
+		switch _, u, err := r.readPod(context.Background(), host); {
 		case errors.Is(err, conn.ErrNoUnit):
 		case err != nil:
 			d.Notes = append(d.Notes, fmt.Sprintf("%s: it is not known whether a manifest is parked: %s", host, oneLine(err.Error())))
@@ -58,12 +109,11 @@ func (r *runner) listChangedHosts() []string {
 	return sortedNames(hosts)
 }
 
-func (r *runner) readPod(host string) (u conn.Unit, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), parkedTimeout)
+func (r *runner) readPod(ctx context.Context, host string) (h conn.Reader, u conn.Unit, err error) {
+	ctx, cancel := context.WithTimeout(ctx, parkedTimeout)
 	defer cancel()
-	h, err := newLook(r.program, r.env, nil).At(ctx, host)
-	if err != nil {
-		return u, err
+	if h, err = newLook(r.program, r.env, nil).At(ctx, host); err != nil {
+		return nil, u, err
 	}
 	err = engine.Poll(ctx, time.Second, func(ctx context.Context) (bool, error) {
 		if u, err = h.Unit(ctx, engine.StaticPod); err != nil {
@@ -71,5 +121,5 @@ func (r *runner) readPod(host string) (u conn.Unit, err error) {
 		}
 		return u.ActiveState != "deactivating", nil
 	})
-	return u, err
+	return h, u, err
 }
