@@ -116,6 +116,28 @@ type TLS struct {
 	// ServerName is what the members' certificates are for; "" means the name or
 	// the address in the URL of each.
 	ServerName string
+	// OnHosts says that certificate and authority are on the members' hosts, and that the key stays there.
+	// The files above are then "", and Host has their paths there; if it is zero, they are looked for.
+	OnHosts bool
+	Host    TLSFiles
+}
+
+// TLSFiles are the files of a client.
+type TLSFiles struct {
+	CAFile, CertFile, KeyFile string
+}
+
+// Files returns the files that are named, on this machine or on the hosts.
+func (t TLS) Files() TLSFiles {
+	if t.OnHosts {
+		return t.Host
+	}
+	return TLSFiles{t.CAFile, t.CertFile, t.KeyFile}
+}
+
+// HasCertificate reports whether the client logs in with a certificate, if the members ask for one.
+func (t TLS) HasCertificate() bool {
+	return t.Files().CertFile != "" || t.OnHosts && t.Host == TLSFiles{}
 }
 
 // Auth is etcd's user; the password is in an environment variable or in a file,

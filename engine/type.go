@@ -215,6 +215,9 @@ type Look struct {
 	DialFrom func(ctx context.Context, host, addr string) (net.Conn, error)
 	// At is another host of the inventory. An error may wrap conn.ErrUnreachable.
 	At func(ctx context.Context, host string) (conn.Reader, error)
+	// AtNow is At without the changes that a plan has in mind. What it returns may be used after the task.
+	// It may be nil.
+	AtNow func(ctx context.Context, host string) (conn.Reader, error)
 	// Failed is closed when the task fails on another host, so that a joint wait can
 	// stop. Nil for a task with one host.
 	Failed <-chan struct{}

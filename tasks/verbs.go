@@ -5,6 +5,7 @@ package tasks
 import (
 	"slices"
 
+	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 	"github.com/etcdplay/etcdplay/tasks/upgrade"
@@ -12,5 +13,5 @@ import (
 
 // Verbs lists the operations that task types run on a host in a process of this program.
 func Verbs() []onhost.Verb {
-	return slices.Concat(snapshot.Verbs(), upgrade.Verbs())
+	return slices.Concat(snapshot.Verbs(), upgrade.Verbs(), clientcert.Verbs())
 }

@@ -135,6 +135,11 @@ func withDefaults(c engine.Cluster) engine.Cluster {
 func (r *reader) readTLS(b *hclsyntax.Block, place diag.Place, c *cluster) {
 	o := r.readBlock(b, place, tlsFields())
 	c.stated.TLS = engine.TLS{CAFile: r.localPath(o, "ca_file"), CertFile: r.localPath(o, "cert_file"), KeyFile: r.localPath(o, "key_file"), ServerName: o.stringOr("server_name", "")}
+	if v, ok := o.values["on_hosts"]; ok && v.True() {
+		c.stated.TLS = engine.TLS{OnHosts: true, ServerName: c.stated.TLS.ServerName, Host: engine.TLSFiles{
+			CAFile: r.hostPath(o, "ca_file"), CertFile: r.hostPath(o, "cert_file"), KeyFile: r.hostPath(o, "key_file"),
+		}}
+	}
 	_, cert := o.ranges["cert_file"]
 	_, key := o.ranges["key_file"]
 	switch {
@@ -143,6 +148,15 @@ func (r *reader) readTLS(b *hclsyntax.Block, place diag.Place, c *cluster) {
 	case c.stated.Scheme != "https":
 		r.add(diag.BadTLS, "TLS without https", o.headerRange(), place, `The scheme of this cluster is http, so the tls block has no effect. Write scheme = "https", or remove the block.`)
 	}
+}
+
+// hostPath returns a path of a tls block with on_hosts.
+func (r *reader) hostPath(o *block, name string) string {
+	p := o.stringOr(name, "")
+	if p != "" && !path.IsAbs(p) {
+		r.add(diag.BadTLS, "Relative path on hosts", o.ranges[name], o.place, "With on_hosts, %s is a file on the hosts of the members. Write its absolute path there.", name)
+	}
+	return p
 }
 
 func (r *reader) readAuth(b *hclsyntax.Block, place diag.Place, c *cluster) {
@@ -260,6 +274,7 @@ func tlsFields() []field {
 		{name: "ca_file", ty: cty.String, check: checkLocalPath, def: "the CA certificates of the system", doc: "The CA certificates that etcdplay verifies the members with."},
 		{name: "cert_file", ty: cty.String, check: checkLocalPath, def: "none", doc: "The client certificate of etcdplay."},
 		{name: "key_file", ty: cty.String, check: checkLocalPath, def: "none", doc: "The key of the client certificate."},
+		{name: "on_hosts", ty: cty.Bool, def: "false", doc: "Whether the files are on the hosts of the members, and not on this machine. The key stays there: a host signs each handshake. If no file is named, they are looked for beside the certificates of the member."},
 		{name: "server_name", ty: cty.String, check: checkServerName, def: "the host in the URL of each member", doc: "The name in the certificates of the members, if all members share one name instead of having their own names or addresses there."},
 	}
 }

@@ -2,6 +2,7 @@ package inventory
 
 import (
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -144,10 +145,36 @@ func TestCopy(t *testing.T) {
 	s3 := inv.Clusters[0].Backups[0]
 	for name, v := range map[string]any{"s3": *s3.S3, "tls": inv.Clusters[0].TLS, "keep": s3.Keep} {
 		for i, value := 0, reflect.ValueOf(v); i < value.NumField(); i++ {
-			if field := value.Type().Field(i).Name; value.Field(i).IsZero() && field != "CredentialsCommand" {
+			if field := value.Type().Field(i).Name; value.Field(i).IsZero() && field != "CredentialsCommand" && field != "OnHosts" && field != "Host" {
 				t.Errorf("the example does not set %s of %s", field, name)
 			}
 		}
+	}
+}
+
+// TestOnHosts reads and copies a tls block whose files are on the hosts. None may be taken for a local file.
+func TestOnHosts(t *testing.T) {
+	const text = `inventory { language = 1 }
+host "a" { address = "10.0.0.1" }
+cluster "c" {
+  members = ["a"]
+  tls {
+    on_hosts  = true
+    cert_file = "/pki/c.crt"
+    key_file  = "/pki/c.key"
+  }
+}
+`
+	src, err := mustLoad(t, text).Copy("c").Write()
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := engine.TLS{OnHosts: true, Host: engine.TLSFiles{CertFile: "/pki/c.crt", KeyFile: "/pki/c.key"}}
+	if got := mustLoad(t, string(src)).Clusters[0].TLS; got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+	if _, found := Load("i.hcl", []byte(strings.Replace(text, "/pki/c.key", "c.key", 1))); !found.HasErrors() || !strings.Contains(found[0].Detail, "absolute path") {
+		t.Errorf("a relative path: got %v", found)
 	}
 }
 

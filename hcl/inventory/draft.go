@@ -24,10 +24,32 @@ type Draft struct {
 	Login      string   // the user that ssh's own configuration says, if it was asked
 	Identities []string // files with keys for that; none means what ssh's own configuration says
 	Sandbox    string   // the folder of the sandbox that has the hosts; "" if they are reached by SSH
-	Members    []engine.MemberSpec
+	Port       int      // of sshd; 0 means what ssh's own configuration says
+	// SudoPasswordEnv is the variable with the password for sudo; "" if it needs none.
+	SudoPasswordEnv string
+	Members         []engine.MemberSpec
+	// Routes has those hosts, by their names in Hosts, that are not reached directly at the address in the
+	// peer URL of their member.
+	Routes map[string]Route
 	// Found is how etcd is installed on the hosts, by their names in Hosts; without those
 	// that could not be read.
 	Found map[string]engine.Installation
+}
+
+// Route is how a host is reached by SSH.
+type Route struct {
+	Address   string // "" for that in the peer URL
+	ProxyJump string // "" for none
+}
+
+// describeRoute returns the first lines of a host block.
+func (d Draft) describeRoute(h engine.HostSpec) string {
+	r := d.Routes[h.Name]
+	text := fmt.Sprintf("host %s {\naddress = %s\n", quoteHCL(h.Name), quoteHCL(cmp.Or(r.Address, h.Address)))
+	if r.ProxyJump != "" {
+		text += fmt.Sprintf("\n# It cannot be reached directly. If the jump host is down, name another one.\nconnection \"ssh\" {\nproxy_jump = %s\n}\n", quoteHCL(r.ProxyJump))
+	}
+	return text
 }
 
 // Hosts returns the hosts of the members, as the inventory will have them. The error
@@ -45,13 +67,16 @@ func (d Draft) load() (*Inventory, error) {
 	src := d.header() + fmt.Sprintf("cluster %s {\n members = %s\n", quoteHCL(d.Name), quoteList(d.hostNames())) + d.client() + "}\n"
 	hosts := d.memberHosts()
 	for _, h := range hosts {
-		src += fmt.Sprintf("host %s {\n address = %s\n}\n", quoteHCL(h.Name), quoteHCL(h.Address))
+		src += d.describeRoute(h) + "}\n"
 	}
 	inv, found := Load("inventory.hcl", []byte(src))
 	if found.HasErrors() {
 		return nil, fmt.Errorf("cannot write an inventory for this cluster: %s", found.Error())
 	}
 	for i, h := range hosts {
+		if isOwnAddress(h.Address) { // a member without peers
+			h.Address = inv.hosts[i].spec.Address
+		}
 		inv.hosts[i].spec.Member = readMember(h, h.Member)
 	}
 	return inv, nil
@@ -69,13 +94,15 @@ func (d Draft) Write() ([]byte, error) {
 	hosts := inv.Hosts(c.spec)
 	var b strings.Builder
 	b.WriteString(d.header())
-	fmt.Fprintf(&b, "cluster %s {\nid = %s\n", quoteHCL(d.Name), quoteHCL(d.ID))
+	b.WriteString(d.describeManager(c))
+	fmt.Fprintf(&b, "cluster %s {\n", quoteHCL(d.Name))
+	writeAttribute(&b, "id", d.ID)
 	common := d.writeCluster(&b, c, hosts)
 	b.WriteString("}\n")
 	for i, h := range hosts {
 		_, read := d.Found[h.Name]
 		remark := ""
-		fmt.Fprintf(&b, "\nhost %s {\naddress = %s\n", quoteHCL(h.Name), quoteHCL(h.Address))
+		b.WriteString("\n" + d.describeRoute(h))
 		switch {
 		case d.Members[i].Name == "":
 			remark = "# The member on this host has not started yet.\n"
@@ -98,6 +125,18 @@ func (d Draft) Write() ([]byte, error) {
 	return src, nil
 }
 
+// describeManager returns a comment on the tool that runs etcd; "" if there is none.
+func (d Draft) describeManager(c *cluster) string {
+	found := d.Found[engine.FindModel(c.spec.Members, d.Found)]
+	switch {
+	case found.Manager == "kubeadm" || strings.HasSuffix(found.Unit, ".static-pod"):
+		return "# kubeadm runs this etcd as a static pod. Upgrades and new nodes stay with kubeadm.\n"
+	case found.Manager != "":
+		return "# " + found.Manager + " runs this etcd. Checks and backups work; changes of the hosts stay with " + found.Manager + ".\n"
+	}
+	return ""
+}
+
 // spareRemark explains how to add a host for a new member.
 const spareRemark = `
 # To add a member, write a host block for its host here. Add the host to members
@@ -114,12 +153,16 @@ func (d Draft) header() string {
 	}
 	b.WriteString("connection \"ssh\" {\n")
 	writeAttribute(&b, "user", d.User)
+	if d.Port != 0 {
+		fmt.Fprintf(&b, "port = %d\n", d.Port)
+	}
 	switch cmp.Or(d.User, d.Login) {
 	case "":
 		b.WriteString("# The user comes from the SSH configuration. If it is not root, add\n# become = \"sudo\".\n")
 	case "root":
 	default:
 		b.WriteString("become = \"sudo\"\n")
+		writeAttribute(&b, "become_password_env", d.SudoPasswordEnv)
 	}
 	if len(d.Identities) > 0 {
 		fmt.Fprintf(&b, "identity_files = %s\n", quoteList(d.Identities))
@@ -133,9 +176,12 @@ func (d Draft) client() string {
 	var b strings.Builder
 	if t := d.TLS; t != (engine.TLS{}) {
 		b.WriteString("\ntls {\n")
-		writeAttribute(&b, "ca_file", t.CAFile)
-		writeAttribute(&b, "cert_file", t.CertFile)
-		writeAttribute(&b, "key_file", t.KeyFile)
+		if t.OnHosts {
+			b.WriteString("on_hosts = true\n")
+		}
+		writeAttribute(&b, "ca_file", t.Files().CAFile)
+		writeAttribute(&b, "cert_file", t.Files().CertFile)
+		writeAttribute(&b, "key_file", t.Files().KeyFile)
 		writeAttribute(&b, "server_name", t.ServerName)
 		b.WriteString("}\n")
 	}

@@ -5,12 +5,14 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
@@ -98,6 +100,16 @@ type Naming struct {
 	Spares []string
 	// Draft is the file to which a command writes an inventory; "" means inventory.hcl.
 	Draft string
+	// Init is the arguments with which init writes the inventory, if the hosts were found without one.
+	Init []string
+}
+
+// InitCommand returns the command that writes the inventory; "" unless Init is set.
+func (n Naming) InitCommand() string {
+	if n.Init == nil {
+		return ""
+	}
+	return advice.Command(append([]string{"init"}, n.Init...)...) + " > " + command(cmp.Or(n.Draft, "inventory.hcl"))
 }
 
 // Run reads the state of the cluster at these endpoints and judges it. The error is only

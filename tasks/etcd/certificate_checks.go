@@ -1,12 +1,14 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"fmt"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
@@ -79,7 +81,13 @@ func (x *certificateChecker) checkServerSide(ctx context.Context, urls []string)
 		return err // later tasks need them to connect to the member
 	}
 	roots, from := x509.NewCertPool(), x.Cluster.TLS.CAFile
-	if from == "" {
+	if hosts := clientcert.Of(x.Look); hosts != nil {
+		found, err := hosts.Choose(ctx)
+		if err != nil {
+			return err
+		}
+		roots, from = found.Roots(), cmp.Or(found.Files.CAFile, "the system roots of this machine")
+	} else if from == "" {
 		roots, from = nil, "the system roots of this machine"
 	} else if text, err := ReadCredential("ca_file", from); err != nil {
 		return fmt.Errorf("the inventory's tls block: %w", err)

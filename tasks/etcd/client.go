@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -19,6 +20,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -43,6 +45,7 @@ type access struct {
 	endpoints   []string
 	via         string
 	tls         *tls.Config
+	hosts       *clientcert.Hosts // nil unless they have the certificate
 	password    string
 	pool        *clientPool
 	sharedToken *sharedToken
@@ -79,8 +82,22 @@ func newAccess(l engine.Look, r Reach) (*access, error) {
 	if a.tls, err = ClientTLS(l.Cluster.TLS); err != nil {
 		return nil, err
 	}
+	a.hosts = clientcert.Of(l)
 	a.password, err = Password(l.Cluster.Auth)
 	return a, err
+}
+
+// configureTLS returns the settings for one handshake with the member at a name or an address.
+func (a *access) configureTLS(ctx context.Context, member string) (*tls.Config, error) {
+	config := cmp.Or(a.tls.Clone(), &tls.Config{MinVersion: tls.VersionTLS12})
+	if a.hosts != nil {
+		var err error
+		if config, err = a.hosts.Config(ctx, member); err != nil {
+			return nil, err
+		}
+	}
+	config.ServerName = cmp.Or(config.ServerName, member)
+	return config, nil
 }
 
 func (a *access) dial(ctx context.Context, addr string) (net.Conn, error) {
@@ -204,7 +221,7 @@ func (a *access) dialOptions(endpoint string, l *pooledClient) []grpc.DialOption
 		return conn, err
 	}), grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window)}
 	if strings.HasPrefix(endpoint, "https:") {
-		options = append(options, grpc.WithTransportCredentials(newHandshake(a.tls, a.look.Cluster.TLS, l)))
+		options = append(options, grpc.WithTransportCredentials(newHandshake(a.tls, a.look.Cluster.TLS, a.hosts, l)))
 	}
 	if a.look.Cluster.Auth.Username != "" {
 		options = append(options, grpc.WithChainUnaryInterceptor(a.addToken))

@@ -27,7 +27,7 @@ type declaration[S any] interface {
 	// edits returns the requests that are missing, in their order.
 	edits(S) []edit
 	// checkLogin returns a refusal if this program could not log in afterwards.
-	checkLogin(engine.Cluster) error
+	checkLogin(context.Context, engine.Look) error
 }
 
 // edit is one request, and how a plan names it.
@@ -138,7 +138,7 @@ func applyDeclared[A declaration[S], S any](ctx context.Context, h engine.Hands,
 	}
 	acc, err := newAccess(h.Look, a.reach())
 	if err == nil {
-		err = a.checkLogin(h.Cluster)
+		err = a.checkLogin(ctx, h.Look)
 	}
 	if err != nil {
 		return declaredResults{}, engine.Definite(err)

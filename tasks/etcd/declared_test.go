@@ -160,7 +160,7 @@ func TestOperatorKeepsLogin(t *testing.T) {
 		{byCertificate, userArgs{Name: "etcd", Roles: []string{"app"}}, true},
 		{byCertificate, userArgs{Name: "etcd", Password: new("other")}, false},
 	} {
-		if err := test.args.checkLogin(test.login); (err != nil) != test.refused {
+		if err := test.args.checkLogin(t.Context(), engine.Look{Cluster: test.login}); (err != nil) != test.refused {
 			text, _ := json.Marshal(test.args)
 			t.Errorf("%s: got %v", text, err)
 		}

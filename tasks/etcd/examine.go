@@ -85,6 +85,7 @@ func Examine(ctx context.Context, l engine.Look, endpoints []string, compare boo
 	if err != nil {
 		return Examination{}, err
 	}
+	a.hosts.Wait(ctx)
 	e := Examination{Cluster: a.surveyWithRetries(ctx, 1, 2)}
 	if !e.Cluster.Known {
 		var peerURLs []string

@@ -63,11 +63,10 @@ func (a *access) readCertificate(ctx context.Context, url string) *Certificate {
 		return nil
 	}
 	defer raw.Close()
-	config := &tls.Config{MinVersion: tls.VersionTLS12}
-	if a.tls != nil {
-		config = a.tls.Clone()
+	config, err := a.configureTLS(ctx, name)
+	if err != nil { // the member shows its certificate to everybody
+		config = &tls.Config{MinVersion: tls.VersionTLS12, ServerName: cmp.Or(a.look.Cluster.TLS.ServerName, name)}
 	}
-	config.ServerName = cmp.Or(config.ServerName, name)
 	config.InsecureSkipVerify = true // the reader of the facts judges it
 	var shown []*x509.Certificate
 	config.VerifyConnection = func(s tls.ConnectionState) error {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/clientcert"
 )
 
 // handshake is the TLS of an etcd client. It keeps the reason of a failure, because
@@ -24,20 +25,21 @@ type handshake struct {
 	credentials.TransportCredentials
 	client *pooledClient
 	files  engine.TLS
+	hosts  *clientcert.Hosts // nil unless they have the certificate
 }
 
-func newHandshake(config *tls.Config, files engine.TLS, l *pooledClient) *handshake {
+func newHandshake(config *tls.Config, files engine.TLS, hosts *clientcert.Hosts, l *pooledClient) *handshake {
 	if config == nil {
 		config = &tls.Config{MinVersion: tls.VersionTLS12}
 	}
-	return &handshake{TransportCredentials: credentials.NewTLS(config), client: l, files: files}
+	return &handshake{TransportCredentials: credentials.NewTLS(config), client: l, files: files, hosts: hosts}
 }
 
 // ClientHandshake verifies the server's certificate for the name or address in the
 // endpoint's URL, or for the inventory's server_name, regardless of how the endpoint
 // was dialled.
 func (h *handshake) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	c, info, err := h.TransportCredentials.ClientHandshake(ctx, cmp.Or(h.files.ServerName, authority), raw)
+	c, info, err := h.shake(ctx, authority, raw)
 	if err != nil {
 		err = h.explainError(err)
 		h.client.recordRefusal(err)
@@ -46,8 +48,21 @@ func (h *handshake) ClientHandshake(ctx context.Context, authority string, raw n
 	return &unconfirmedConn{Conn: c, handshake: h}, info, nil
 }
 
+func (h *handshake) shake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	own := h.TransportCredentials
+	if h.hosts != nil {
+		member, _, _ := net.SplitHostPort(authority) // without a port, any host will do
+		config, err := h.hosts.Config(ctx, member)
+		if err != nil {
+			return nil, nil, err
+		}
+		own = credentials.NewTLS(config)
+	}
+	return own.ClientHandshake(ctx, cmp.Or(h.files.ServerName, authority), raw)
+}
+
 func (h *handshake) Clone() credentials.TransportCredentials {
-	return &handshake{TransportCredentials: h.TransportCredentials.Clone(), client: h.client, files: h.files}
+	return &handshake{TransportCredentials: h.TransportCredentials.Clone(), client: h.client, files: h.files, hosts: h.hosts}
 }
 
 // unconfirmedConn is a connection that notices a late refusal. With TLS 1.3 a server
@@ -125,6 +140,17 @@ func ExplainTLS(err error, files engine.TLS) error {
 	own := "none is set; add cert_file and key_file"
 	if files.CertFile != "" {
 		own = "check that the member's trusted-ca-file has the issuer of " + files.CertFile + " (cert_file), its extended key usage clientAuth, its validity, and the clocks"
+	}
+	if files.OnHosts {
+		ca = cmp.Or(files.Host.CAFile, "the authorities") + " on the hosts"
+		own = "check that the member's trusted-ca-file has the issuer of " + cmp.Or(files.Host.CertFile, "the client certificate") + " on the hosts, its validity, and the clocks"
+	}
+	if failed, ok := errors.AsType[*clientcert.Error](err); ok {
+		return &credentialError{text: failed.Error()}
+	}
+	// crypto/tls keeps only the text of a signer's error.
+	if _, failed, ok := strings.Cut(fmt.Sprint(err), "tls: failed to sign handshake: "); ok && files.OnHosts {
+		return &credentialError{text: failed}
 	}
 	return explainTLS(err, ca, own)
 }

@@ -13,7 +13,9 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
@@ -47,8 +49,11 @@ func (a *access) getThrough(ctx context.Context, dial dialer, url string) (*http
 	end := closeFunc(func() error { stop(); return raw.Close() })
 	c := raw
 	if secure {
-		config := cmp.Or(a.tls.Clone(), &tls.Config{MinVersion: tls.VersionTLS12})
-		config.ServerName = cmp.Or(config.ServerName, request.URL.Hostname())
+		config, err := a.configureTLS(ctx, request.URL.Hostname())
+		if err != nil {
+			_ = end() // the first error counts
+			return nil, ExplainTLS(err, a.look.Cluster.TLS)
+		}
 		c = tls.Client(raw, config)
 	}
 	_ = request.Write(c) // if that fails, the read says why
@@ -121,4 +126,30 @@ func (a *access) askForClusterVersion(ctx context.Context, url string) (string, 
 		return "", fmt.Errorf("%s answers %s, without the version of the cluster", response.Request.URL, response.Status)
 	}
 	return v.Cluster, nil
+}
+
+// DialWithHosts returns what an http.Transport needs as DialTLSContext if the client's certificate is on the
+// hosts; else nil.
+func DialWithHosts(l engine.Look, dial func(context.Context, string) (net.Conn, error)) func(ctx context.Context, network, addr string) (net.Conn, error) {
+	a := &access{hosts: clientcert.Of(l)}
+	if a.hosts == nil {
+		return nil
+	}
+	return func(ctx context.Context, _, addr string) (net.Conn, error) {
+		member, _, _ := net.SplitHostPort(addr) // a Transport gives a port
+		config, err := a.configureTLS(ctx, member)
+		if err != nil {
+			return nil, err
+		}
+		raw, err := dial(ctx, addr)
+		if err != nil {
+			return nil, err
+		}
+		c := tls.Client(raw, config)
+		if err := c.HandshakeContext(ctx); err != nil {
+			raw.Close()
+			return nil, err
+		}
+		return c, nil
+	}
 }

@@ -47,7 +47,7 @@ type keyState struct {
 
 func (a keyArgs) subject() (kind, name string) { return "key", a.Key }
 
-func (a keyArgs) checkLogin(engine.Cluster) error { return nil }
+func (a keyArgs) checkLogin(context.Context, engine.Look) error { return nil }
 
 func checkKey(a keyArgs) error {
 	switch {

@@ -97,6 +97,7 @@ func listingFrom(s listAnswer) listing {
 // that a member remembers. If enough voters for a quorum answer, they may be electing a
 // leader, so it tries once more. The error says why no endpoint answered.
 func (a *access) readList(ctx context.Context) (listing, error) {
+	a.hosts.Wait(ctx)
 	for wait := a.readTimeout; ; wait = 2 * a.readTimeout {
 		l, alive, err := a.readListOnce(ctx, wait)
 		if err != nil || l.Linear || wait > a.readTimeout || alive < world.Quorum(l.CountVoters()) {
@@ -246,4 +247,36 @@ func noAnswerError(endpoints []string, errs map[string]error) error {
 // isHostUnreachable reports whether the connection to the host in between failed.
 func isHostUnreachable(err error) bool {
 	return errors.Is(err, conn.ErrUnreachable) || errors.Is(err, conn.ErrRefused)
+}
+
+// agreementTime is how long ListMembers waits for the list of a quorum, once it has one that a member remembers.
+const agreementTime = 300 * time.Millisecond
+
+// ListMembers returns the cluster of the first endpoint that answers, without the health of its members.
+// Unlike Survey, it waits neither for members that are down nor for a quorum.
+func ListMembers(ctx context.Context, l engine.Look, endpoints []string) (world.Cluster, error) {
+	a, err := newAccess(l, Reach{Endpoints: endpoints})
+	if err != nil {
+		return world.Cluster{}, err
+	}
+	a.hosts.Wait(ctx)
+	ctx, cancel := context.WithTimeout(ctx, a.readTimeout)
+	defer cancel()
+	var best *listAnswer
+	errs := map[string]error{}
+	for s := range a.askForLists(ctx) {
+		switch {
+		case s.err == nil && s.linear:
+			return listingFrom(s).Cluster(l.Cluster), nil
+		case s.err == nil && best == nil:
+			best = &s
+			defer time.AfterFunc(agreementTime, cancel).Stop()
+		case s.err != nil && errs[s.endpoint] == nil:
+			errs[s.endpoint] = s.err
+		}
+	}
+	if best == nil || best.isFromRefused(errs) {
+		return world.Cluster{}, noAnswerError(a.endpoints, errs)
+	}
+	return listingFrom(*best).Cluster(l.Cluster), nil
 }

@@ -46,7 +46,7 @@ func listLiveVoters(c world.Cluster) []world.Member {
 // user lacks the role root. c is the model of a plan.
 func RequireRoot(ctx context.Context, l engine.Look, r Reach, c world.Cluster) error {
 	voters := listLiveVoters(c)
-	if len(voters) == 0 || l.Cluster.API == 2 || l.Cluster.Auth.Username == "" && l.Cluster.TLS.CertFile == "" {
+	if len(voters) == 0 || l.Cluster.API == 2 || l.Cluster.Auth.Username == "" && !l.Cluster.TLS.HasCertificate() {
 		return nil // without credentials, members that serve this program have no authentication
 	}
 	return checkOnce(l, "root", func() error {

@@ -74,7 +74,8 @@ func (p permission) hasRangeOf(other permission) bool {
 
 func (a roleArgs) subject() (kind, name string) { return "role", a.Name }
 
-func (a roleArgs) checkLogin(engine.Cluster) error { return nil } // it depends on the role root alone: see checkRole
+// checkLogin depends on the role root alone: see checkRole.
+func (a roleArgs) checkLogin(context.Context, engine.Look) error { return nil }
 
 func (a roleArgs) hasPermissions() bool { return a.Prefixes != nil || a.Keys != nil }
 

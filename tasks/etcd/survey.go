@@ -33,6 +33,7 @@ func Survey(ctx context.Context, l engine.Look, endpoints []string) world.Cluste
 	if err != nil {
 		return Unheard(l.Cluster, err, CheckCredentials(l.Cluster) != nil)
 	}
+	a.hosts.Wait(ctx)
 	began := time.Now()
 	c := a.survey(ctx)
 	memberlist.Freshen(&c, began, a.elections.Timeout(), func(m world.Member) bool { return a.serves(ctx, m) })

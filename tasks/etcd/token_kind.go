@@ -23,7 +23,7 @@ func HasSimpleTokens(ctx context.Context, l engine.Look, c world.Cluster) bool {
 	case l.Cluster.Auth.Username != "":
 		token, _ := keptToken(l).read()
 		return token != "" && !isJWT(token)
-	case l.Cluster.TLS.CertFile == "":
+	case !l.Cluster.TLS.HasCertificate():
 		return false // the member has served a client without credentials
 	}
 	// A login by certificate gets no token, but other clients may have passwords.

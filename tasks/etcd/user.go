@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -34,7 +35,7 @@ task "etcd_user" "patroni" {
 		Declares: []string{"name"}, Surveyed: true,
 		Check: checkUser, Plan: planUser, Guard: guardUser,
 		Precheck: func(ctx context.Context, l engine.Look, a userArgs, w *world.World) error {
-			if err := a.checkLogin(l.Cluster); err != nil {
+			if err := a.checkLogin(ctx, l); err != nil {
 				return err
 			}
 			return requireRoot(ctx, l, a, w)
@@ -193,12 +194,13 @@ func guardUser(_ string, a userArgs, s userState, w *world.World) (v world.Verdi
 	return v
 }
 
-func (a userArgs) checkLogin(c engine.Cluster) error {
-	own, err := loginName(c)
-	if err != nil || own == "" || own != a.Name {
+func (a userArgs) checkLogin(ctx context.Context, l engine.Look) error {
+	names, err := listLoginNames(ctx, l)
+	if err != nil || !slices.Contains(names, a.Name) {
 		return err
 	}
-	password, err := Password(c.Auth)
+	own := a.Name
+	password, err := Password(l.Cluster.Auth)
 	check := world.Check{ID: "keeps-login", Help: "to change this user, let the inventory name another one that has the role root"}
 	switch {
 	case err != nil:
@@ -213,14 +215,26 @@ func (a userArgs) checkLogin(c engine.Cluster) error {
 	return world.Verdict{Checks: []world.Check{check}}.Err()
 }
 
-// loginName returns the user that etcd takes this program for; "" if there is none.
-func loginName(c engine.Cluster) (string, error) {
-	if c.Auth.Username != "" || c.TLS.CertFile == "" {
-		return c.Auth.Username, nil
+// listLoginNames returns the users that etcd takes this program for: each host may have a certificate with
+// another name.
+func listLoginNames(ctx context.Context, l engine.Look) (names []string, err error) {
+	c := l.Cluster
+	switch {
+	case c.Auth.Username != "":
+		return []string{c.Auth.Username}, nil
+	case c.TLS.OnHosts:
+		for _, found := range clientcert.Of(l).ReadAll(ctx) {
+			if found.Chain != nil {
+				names = append(names, found.Chain[0].Subject.CommonName)
+			}
+		}
+		return names, ctx.Err()
+	case c.TLS.CertFile == "":
+		return nil, nil
 	}
 	pair, err := readPair(c.TLS.CertFile, c.TLS.KeyFile)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	return pair.Leaf.Subject.CommonName, nil
+	return []string{pair.Leaf.Subject.CommonName}, nil
 }

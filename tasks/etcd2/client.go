@@ -73,6 +73,7 @@ func newAccess(l engine.Look, r Reach) (*access, error) {
 		Transport: &http.Transport{
 			DialContext:       func(ctx context.Context, _, addr string) (net.Conn, error) { return a.dial(ctx, addr) },
 			TLSClientConfig:   tls,
+			DialTLSContext:    etcd.DialWithHosts(l, a.dial),
 			DisableKeepAlives: true, // no connection remains open after a request
 		},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

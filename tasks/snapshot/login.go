@@ -15,7 +15,7 @@ func loginProblem(c engine.Cluster, s statusAnswer) string {
 	password, err := etcd.Password(c.Auth)
 	switch {
 	case !s.Auth || err != nil: // the task that logs in reports a password that cannot be read
-	case c.Auth.Username == "" && c.TLS.CertFile == "":
+	case c.Auth.Username == "" && !c.TLS.HasCertificate():
 		return "the snapshot has authentication enabled, but the inventory has no user"
 	case c.Auth.Username == "":
 	case !s.HasUser:

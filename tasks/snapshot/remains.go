@@ -85,7 +85,7 @@ func observeRemains(ctx context.Context, l engine.Look, a remainsArgs) (s remain
 		}
 	}
 	s, err = surveyRemains(ctx, l, a)
-	s.Credentials = l.Cluster.Auth.Username != "" || l.Cluster.TLS.CertFile != ""
+	s.Credentials = l.Cluster.Auth.Username != "" || l.Cluster.TLS.HasCertificate()
 	return s, err
 }
 

@@ -113,6 +113,9 @@ func observeSave(ctx context.Context, l engine.Look, a saveArgs) (s saveState, e
 	}
 	if !s.isSaved(a) {
 		s.Members, err = membersToSave(ctx, l, a)
+		if err == nil && l.Host != nil {
+			_, err = findFilesOnHost(ctx, l)
+		}
 	}
 	return s, err
 }

@@ -97,7 +97,7 @@ func isFileError(err error) bool {
 // saveFirst saves the first member that can be saved. The error is that of the last one.
 func saveFirst(ctx context.Context, l engine.Look, a saveArgs, members []memberToSave, save func(context.Context, saveRequest) (Record, error)) (r Record, err error) {
 	for i, m := range members {
-		from, serr := sourceOf(l, m.Endpoint)
+		from, serr := sourceOf(ctx, l, m.Endpoint)
 		if serr != nil {
 			return r, engine.Definite(serr)
 		}

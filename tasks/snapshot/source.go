@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -18,7 +19,10 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/input"
+	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
 // source is the member to take a snapshot of, with the credentials to use. It has secrets,
@@ -30,12 +34,24 @@ type source struct {
 	Key      []byte `json:"key,omitempty"`
 	Username string `json:"username,omitempty"`
 	Password string `json:"password,omitempty"`
+
+	ServerName string `json:"server_name,omitempty"`
+	// Files are on the host that saves, which reads them instead of getting CA, Cert and Key.
+	Files engine.TLSFiles `json:"files,omitzero"`
+
+	hosts *clientcert.Hosts // they sign for this machine; nil unless they have the certificate
 }
 
 // sourceOf reads the credentials that the inventory names.
-func sourceOf(l engine.Look, endpoint string) (s source, err error) {
-	s = source{Endpoint: endpoint, Username: l.Cluster.Auth.Username}
+func sourceOf(ctx context.Context, l engine.Look, endpoint string) (s source, err error) {
+	s = source{Endpoint: endpoint, Username: l.Cluster.Auth.Username, ServerName: l.Cluster.TLS.ServerName}
 	if s.Password, err = etcd.Password(l.Cluster.Auth); err != nil {
+		return s, err
+	}
+	if l.Host == nil {
+		s.hosts = clientcert.Of(l)
+		s.hosts.Wait(ctx)
+	} else if s.Files, err = findFilesOnHost(ctx, l); err != nil {
 		return s, err
 	}
 	for _, f := range []struct {
@@ -52,12 +68,42 @@ func sourceOf(l engine.Look, endpoint string) (s source, err error) {
 	return s, nil
 }
 
-// tlsConfig returns the client's TLS configuration; nil for plain HTTP.
-func (s source) tlsConfig() (*tls.Config, error) {
+// findFilesOnHost returns the files with which the task's host logs in to etcd; none unless the inventory says
+// that they are on the hosts.
+func findFilesOnHost(ctx context.Context, l engine.Look) (engine.TLSFiles, error) {
+	hosts := clientcert.Of(l)
+	if hosts == nil {
+		return engine.TLSFiles{}, nil
+	}
+	found, err := hosts.On(ctx, l.Host.Name())
+	if err != nil {
+		return found.Files, fmt.Errorf("%s needs a client certificate of its own to save a snapshot, since keys stay on their hosts: %w. Save on the host of a member, or on this machine", l.Host.Name(), err)
+	}
+	return found.Files, nil
+}
+
+// readFiles reads Files, on the host that has them.
+func (s *source) readFiles(root onhost.Root) (err error) {
+	for to, file := range map[*[]byte]string{&s.CA: s.Files.CAFile, &s.Cert: s.Files.CertFile, &s.Key: s.Files.KeyFile} {
+		if file == "" {
+			continue
+		}
+		if *to, err = input.Read(input.Key, root.Path(file)); err != nil {
+			return fmt.Errorf("client certificates: %v", err) // as an *fs.PathError, it would be taken for one of the snapshot
+		}
+	}
+	return nil
+}
+
+// tlsConfig returns the client's TLS configuration for the member at a name or an address; nil for plain HTTP.
+func (s source) tlsConfig(ctx context.Context, member string) (*tls.Config, error) {
 	if !strings.HasPrefix(s.Endpoint, "https:") {
 		return nil, nil
 	}
-	c := &tls.Config{MinVersion: tls.VersionTLS12}
+	if s.hosts != nil {
+		return s.hosts.Config(ctx, member)
+	}
+	c := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: s.ServerName}
 	if len(s.CA) > 0 {
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM(s.CA) {
@@ -86,11 +132,11 @@ const flowWindow = 8 << 20
 const keepalive = 15 * time.Second
 
 func (s source) connect(ctx context.Context, dial func(ctx context.Context, addr string) (net.Conn, error)) (*clientv3.Client, error) {
-	config, err := s.tlsConfig()
+	u, err := url.Parse(s.Endpoint)
 	if err != nil {
 		return nil, err
 	}
-	u, err := url.Parse(s.Endpoint)
+	config, err := s.tlsConfig(ctx, u.Hostname())
 	if err != nil {
 		return nil, err
 	}
@@ -122,7 +168,7 @@ func testConnection(ctx context.Context, u *url.URL, config *tls.Config, dial fu
 		return nil
 	}
 	named := config.Clone()
-	named.ServerName = u.Hostname()
+	named.ServerName = cmp.Or(named.ServerName, u.Hostname())
 	return tls.Client(conn, named).HandshakeContext(ctx)
 }
 

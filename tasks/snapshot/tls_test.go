@@ -38,7 +38,7 @@ func TestSaveTLS(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			from, err := sourceOf(engine.Look{Cluster: engine.Cluster{TLS: c.files}}, s.client)
+			from, err := sourceOf(t.Context(), engine.Look{Cluster: engine.Cluster{TLS: c.files}}, s.client)
 			if err == nil {
 				q := saveRequest{Source: from, Path: filepath.Join(t.TempDir(), "backup.db"), Run: "run"}
 				_, err = saveSnapshot(within(t, time.Minute), "", q, dialer, func(int64, int64) {}, readPages)

@@ -28,6 +28,9 @@ func Verbs() []onhost.Verb {
 // saveOnHost saves a snapshot on the host that this process runs on. If the endpoint is one
 // of the host's own addresses, it also tries loopback, where the member may listen.
 func saveOnHost(ctx context.Context, root onhost.Root, q saveRequest) (Record, error) {
+	if err := q.Source.readFiles(root); err != nil {
+		return Record{}, err
+	}
 	return saveSnapshot(ctx, root, q, func(ctx context.Context, addr string) (net.Conn, error) {
 		var d net.Dialer
 		conn, err := d.DialContext(ctx, "tcp", addr)

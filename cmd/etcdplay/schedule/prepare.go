@@ -24,6 +24,9 @@ type Target struct {
 	// Places are the backup places that it uses; nil means all, empty none.
 	Places []string
 	Env    map[string]string
+	// OwnTLS is the copies of the host's client certificate that the service gets, see Job.UseHostFiles; nil
+	// if it gets none.
+	OwnTLS *engine.TLSFiles
 }
 
 // Files is what a job needs beside its units. All but Backups is in the folder Job.Settings.
@@ -92,6 +95,9 @@ func (p *preparing) client(c *engine.Cluster) {
 	p.take(p.Copies, "etcd-ca.pem", &c.TLS.CAFile)
 	p.take(p.Copies, "etcd-client.pem", &c.TLS.CertFile)
 	p.take(p.Secrets, "etcd-client-key.pem", &c.TLS.KeyFile)
+	if own := p.OwnTLS; own != nil {
+		c.TLS = engine.TLS{CAFile: own.CAFile, CertFile: own.CertFile, KeyFile: own.KeyFile, ServerName: c.TLS.ServerName}
+	}
 	p.take(p.Secrets, "etcd-password", &c.Auth.PasswordFile)
 	if c.Auth.PasswordEnv != "" {
 		p.add(nil, "The password of etcd's user %s is in the variable %s, which a service does not have. Write it to a file, and password_file instead of password_env in the inventory.",

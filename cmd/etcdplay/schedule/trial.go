@@ -19,8 +19,11 @@ func (j Job) TrialScript() string {
 	fmt.Fprintf(&b, `# Written by etcdplay schedule. It plans the playbook with the settings of %[1]s.service.
 # With the argument run, it runs the playbook, and records the result as the service does.
 unit=%[1]s-trial-$$ result=success
-systemd-run --quiet --collect --unit="$unit" -p SyslogIdentifier="$unit" \
 `, j.Name())
+	for _, command := range j.copyCommands() {
+		b.WriteString(advice.Shell(command...) + " || exit\n")
+	}
+	b.WriteString(`systemd-run --quiet --collect --unit="$unit" -p SyslogIdentifier="$unit" \` + "\n")
 	for _, setting := range j.settings(InTrial) {
 		fmt.Fprintf(&b, "  -p %s \\\n", advice.Shell(setting))
 	}

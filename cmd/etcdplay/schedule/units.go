@@ -9,6 +9,7 @@ import (
 	"path"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 )
 
@@ -30,6 +31,32 @@ type Job struct {
 	Backups  []string // directories on the host that have backups of the cluster, and no others
 	Textfile string   // the folder that Prometheus' node exporter reads; "" for no metrics
 	User     string   // that the service runs as; "" means User
+
+	copies [][2]string // files of the host, each with where the service gets a copy
+}
+
+// UseHostFiles has the host's own client certificate copied for the user of the service before each run, so
+// that a renewed one counts. It returns the paths of the copies, which are on that host too.
+func (j *Job) UseHostFiles(files engine.TLSFiles) *engine.TLSFiles {
+	for _, f := range []struct {
+		name string
+		path *string
+	}{{"etcd-ca.pem", &files.CAFile}, {"etcd-client.pem", &files.CertFile}, {"etcd-client-key.pem", &files.KeyFile}} {
+		if *f.path != "" {
+			to := path.Join(path.Dir(j.Program()), f.name) // only root can write to that folder
+			j.copies = append(j.copies, [2]string{*f.path, to})
+			*f.path = to
+		}
+	}
+	return &files
+}
+
+// copyCommands returns what root runs before each run.
+func (j Job) copyCommands() (all [][]string) {
+	for _, c := range j.copies {
+		all = append(all, []string{"/usr/bin/install", "-m", "0400", "-o", j.user(), c[0], c[1]})
+	}
+	return all
 }
 
 func (j Job) user() string { return cmp.Or(j.User, User) }
@@ -130,6 +157,9 @@ After=network-online.target
 		// Backups that root has made by hand would be out of reach. If the directory is gone, the run
 		// reports that, and stores the backup in the other places.
 		fmt.Fprintf(&b, "ExecStartPre=-+%s\n", commandLine([]string{"/bin/chown", "-R", "-h", j.user() + ":", dir}))
+	}
+	for _, command := range j.copyCommands() { // if the files are gone for a while, the last copies still work
+		fmt.Fprintf(&b, "ExecStartPre=-+%s\n", commandLine(command))
 	}
 	fmt.Fprintf(&b, "ExecStart=%s\n", commandLine(run))
 	help := fmt.Sprintf(`echo "$SERVICE_RESULT" >%s; [ "$SERVICE_RESULT" = success ] || echo "<3>%s has failed; the reason is above. To run it again: systemctl start %s. To continue a run that was interrupted: %s resume"`,

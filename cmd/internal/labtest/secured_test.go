@@ -3,6 +3,7 @@ package labtest
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -113,6 +114,25 @@ func (f *life) check() {
 		f.t.Errorf("with a key of root's:\n%s", out)
 	}
 	f.shell(2, "chown etcd:etcd "+labCerts+"/member-key.pem")
+
+	// From an SSH address, with the members' own certificates and a host without openssl.
+	known, err := os.ReadFile(filepath.Join(f.dir, "known_hosts"))
+	if err = errors.Join(err, os.MkdirAll(f.files+"/.ssh", 0o700), os.WriteFile(f.files+"/.ssh/known_hosts", known, 0o600)); err != nil {
+		f.t.Fatal(err)
+	}
+	door := []string{"ssh://" + f.user + "@" + address(1), "--identity", filepath.Join(f.dir, "id"), "--etcd-user", "root", "--etcd-password-env", "LAB_ETCD_PASSWORD"}
+	if f.user == "ops" {
+		door = append(door, "--sudo-password-env", "OPS_PASSWORD")
+	}
+	f.shell(2, "mv /usr/bin/openssl /usr/bin/openssl.off")
+	f.etcdplay(0, append([]string{"check"}, door...)...)
+	f.shell(2, "mv /usr/bin/openssl.off /usr/bin/openssl")
+	found := filepath.Join(f.files, "found.hcl")
+	out := f.etcdplay(0, append([]string{"init"}, door...)...)
+	if err := os.WriteFile(found, []byte(out), 0o600); err != nil || !strings.Contains(out, `key_file  = "`+labCerts+`/member-key.pem"`) || !strings.Contains(out, `cluster "demo-etcd-`) {
+		f.t.Fatalf("init: %v\n%s", err, out)
+	}
+	f.etcdplay(0, "run", "snapshot-v3", "--yes", "-i", found)
 }
 
 // scale grows the cluster by one.

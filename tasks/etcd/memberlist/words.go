@@ -43,8 +43,9 @@ func Count(n int, singular string) string {
 // clientOptions is what etcdctl needs to be let in. It asks for the password itself.
 func clientOptions(c engine.Cluster) string {
 	var options []string
+	files := c.TLS.Files()
 	for _, o := range [][2]string{
-		{"cacert", c.TLS.CAFile}, {"cert", c.TLS.CertFile}, {"key", c.TLS.KeyFile}, {"user", c.Auth.Username},
+		{"cacert", files.CAFile}, {"cert", files.CertFile}, {"key", files.KeyFile}, {"user", c.Auth.Username},
 	} {
 		if o[1] == "" {
 			continue

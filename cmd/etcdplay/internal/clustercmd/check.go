@@ -30,6 +30,7 @@ type checkFlags struct {
 	site.Target // only inventory and cluster
 	endpoints   []string
 	client      clientFlags
+	login       loginFlags
 	hash        bool
 	textfile    string
 	watch       bool
@@ -49,12 +50,16 @@ One URL is enough; 10.0.0.1:2379 and 10.0.0.1 work too. With an inventory, no UR
 needed, and the hosts are read as well. Without both, etcdctl's variables are used
 (ETCDCTL_ENDPOINTS, ETCDCTL_CACERT and so on).
 
+With ssh://USER@HOST, nothing else is needed: members, hosts and the client
+certificate are found there, as by init.
+
 Of an inventory with several clusters it checks all, or those of --select, and prints
 one table, worst first. It ends with 1 unless all of them are well.
 
 Exit code: 0 if nothing is wrong, 1 if something is, 2 for wrong input, 7 if no member
 answers or the login is refused. With --nagios: 0, 1, 2 and 3, as monitoring expects.`,
 		Example: `  etcdplay check http://10.0.0.1:2379
+  etcdplay check ssh://admin@node1
   etcdplay check https://10.0.0.1:2379 --cacert ca.pem --cert client.pem --key client-key.pem
   etcdplay check --watch
   etcdplay check --select env=prod --html clusters.html`,
@@ -70,6 +75,7 @@ answers or the login is refused. With --nagios: 0, 1, 2 and 3, as monitoring exp
 	f.many.addTo(cmd)
 	flags.StringSliceVar(&f.endpoints, "endpoints", nil, "the same as `URL`s without a flag")
 	f.client.addFlags(flags)
+	f.login.addFlags(flags)
 	flags.BoolVar(&f.hash, "hash", false, "compare the data of all members even if it is large, which reads all of it")
 	flags.Bool("nagios", false, "print one line with performance data, for Nagios, Icinga and others")
 	flags.StringVar(&f.textfile, "textfile", "", "also write metrics to `FILE`.prom, for the textfile collector of Prometheus' node exporter")
@@ -106,7 +112,7 @@ func runCheck(ui *console.Console, f checkFlags, args []string) error {
 	}
 	printReport(ui, r)
 	if _, _, ok := r.ChooseRemedy(func(check.Remedy) bool { return false }); ok && !ui.Nagios && len(t.hosts) > 0 {
-		ui.Result(ui.Screen.Paint.RepairOffer(t.naming.Command("repair")))
+		ui.Result(ui.Screen.Paint.RepairOffer(strings.Join(addInit(t.naming, []string{t.naming.Command("repair")}), "\n  ")))
 	}
 	return exit.With(checkExitCode(ui, r))
 }
@@ -148,9 +154,15 @@ func checkOnce(ctx context.Context, ui *console.Console, f checkFlags, t *checkT
 	if len(t.hosts) == 0 {
 		explainSilence(limited, t.endpoints, &r)
 	}
-	for _, found := range r.Findings {
+	for n, found := range r.Findings {
 		for i, command := range found.Commands {
 			found.Commands[i] = unsetEtcdctl(ui, command)
+		}
+		r.Findings[n].Commands = addInit(t.naming, found.Commands)
+		for i, remedy := range found.Remedies {
+			if !slices.Contains(found.Commands, remedy.Command) { // it is shown by itself
+				found.Remedies[i].Command = strings.Join(addInit(t.naming, []string{remedy.Command}), " && ")
+			}
 		}
 	}
 	if f.textfile != "" {

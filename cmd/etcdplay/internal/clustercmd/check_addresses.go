@@ -45,7 +45,7 @@ func parseAddresses(written []string) ([]memberAddress, error) {
 	var all []memberAddress
 	for _, w := range written {
 		if strings.Contains(w, "@") { // before any part of it is quoted in an error
-			return nil, exit.Usagef("Use --etcd-user with --etcd-password-env or --etcd-password-file.", "An address with a user or a password is not accepted.")
+			return nil, exit.Usagef("Use --etcd-user with --etcd-password-env or --etcd-password-file. The address of a host begins with ssh://.", "An address with a user or a password is not accepted.")
 		}
 		for _, word := range strings.FieldsFunc(w, func(r rune) bool { return strings.ContainsRune(" \t\r\n,;\"'", r) }) {
 			m, err := parseAddress(word)

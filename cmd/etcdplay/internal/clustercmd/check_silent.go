@@ -42,6 +42,9 @@ func explainSilence(ctx context.Context, endpoints []string, r *check.Report) {
 	}
 	if r.Cluster.Refused {
 		f.Cure = "Give the certificates with --cacert, --cert and --key, and the login with --etcd-user and --etcd-password-file."
+		if host := hostOfURL(endpoints); strings.HasPrefix(endpoints[0], "https:") {
+			f.Cure += " Or use the certificate on the member's host: " + advice.Inline("check", "ssh://"+sshAddress{user: "USER", host: host}.target()) + "."
+		}
 	}
 }
 

@@ -46,6 +46,14 @@ type checkTarget struct {
 // or that of the inventory, or the one that etcdctl would use. An inventory that was found,
 // and not named by a flag, is used only if the addresses belong to it.
 func findCheckTarget(ctx context.Context, ui *console.Console, f checkFlags, args []string) (*checkTarget, error) {
+	switch at, err := parseSSHAddress(append(args, f.endpoints...)); {
+	case err != nil:
+		return nil, err
+	case at != nil:
+		return targetOfHost(ctx, ui, f, *at)
+	case f.login.words() != nil:
+		return nil, exit.Usagef("An inventory has them in its connection block.", "--identity and --sudo-password-env are for an address that begins with ssh://.")
+	}
 	if err := explainNoAddress(args); err != nil {
 		return nil, err
 	}
@@ -180,6 +188,18 @@ func targetOfCluster(ctx context.Context, ui *console.Console, f checkFlags, pat
 		pool.Close()
 		return nil, err
 	}
+	t := newCheckTarget(ctx, ui, pool, inv, c)
+	t.naming.Select, t.hasHooks = selectionOf(ui, inv, c.Name), len(inv.Hooks) > 0
+	if !f.watch {
+		t.readTimers = func(ctx context.Context) []check.TimerFacts {
+			return readTimers(ctx, pool, t.look.StateDir, operation.SubjectOf(inv, path, c), t.naming.Select)
+		}
+	}
+	return t, nil
+}
+
+// newCheckTarget returns a cluster of an inventory that is complete. It closes the pool when it is closed.
+func newCheckTarget(ctx context.Context, ui *console.Console, pool *hosts.Pool, inv *inventory.Inventory, c engine.Cluster) *checkTarget {
 	early, stop := context.WithCancel(ctx) // a host that does not answer must not delay the end
 	t := &checkTarget{endpoints: c.Endpoints, hosts: site.MemberHosts(c, inv.Hosts(c)), label: c.Name, close: func() { stop(); pool.Close() }}
 	for _, h := range t.hosts {
@@ -195,13 +215,7 @@ func targetOfCluster(ctx context.Context, ui *console.Console, f checkFlags, pat
 	env := runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept, StateDir: state, Lease: pool.Lease}
 	t.look = runs.ReadOnlyLook(program, env)
 	t.findWorking = func(ctx context.Context) *runs.Holder { return runs.FindWorking(ctx, program, env) }
-	t.naming.Select, t.hasHooks = selectionOf(ui, inv, c.Name), len(inv.Hooks) > 0
-	if !f.watch {
-		t.readTimers = func(ctx context.Context) []check.TimerFacts {
-			return readTimers(ctx, pool, state, operation.SubjectOf(inv, path, c), t.naming.Select)
-		}
-	}
-	return t, nil
+	return t
 }
 
 // selectionOf returns the flags by which a further command concerns a cluster, also if the operator has

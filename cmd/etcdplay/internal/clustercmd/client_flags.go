@@ -41,3 +41,21 @@ func (c *clientFlags) checkCombination() error {
 func (c *clientFlags) files() []*string {
 	return []*string{&c.tls.CAFile, &c.tls.CertFile, &c.tls.KeyFile, &c.auth.PasswordFile}
 }
+
+// words returns the flags as they are typed.
+func (c *clientFlags) words() (words []string) {
+	for _, f := range [][2]string{
+		{"--cacert", c.tls.CAFile},
+		{"--cert", c.tls.CertFile},
+		{"--key", c.tls.KeyFile},
+		{"--server-name", c.tls.ServerName},
+		{"--etcd-user", c.auth.Username},
+		{"--etcd-password-env", c.auth.PasswordEnv},
+		{"--etcd-password-file", c.auth.PasswordFile},
+	} {
+		if f[1] != "" {
+			words = append(words, f[:]...)
+		}
+	}
+	return words
+}

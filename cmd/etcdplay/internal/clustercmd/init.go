@@ -1,10 +1,12 @@
 package clustercmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -34,6 +36,7 @@ func Init(ui *console.Console) *cobra.Command {
 	var endpoints []string
 	var d inventory.Draft
 	var client clientFlags
+	var login loginFlags
 	var skip bool
 	cmd := &cobra.Command{
 		Use:   "init [URL…]",
@@ -45,18 +48,23 @@ be read is reported on stderr. Nothing is changed.
 
 It takes the same addresses as check: one URL is enough, and 10.0.0.1:2379 and
 10.0.0.1 work too. What the flags do not say is taken from etcdctl's variables
-(ETCDCTL_ENDPOINTS, ETCDCTL_CACERT and so on).`,
-		Example: "  etcdplay init http://10.240.0.1:2379 --user core > inventory.hcl",
+(ETCDCTL_ENDPOINTS, ETCDCTL_CACERT and so on).
+
+With ssh://USER@HOST, nothing else is needed: members, hosts and the client
+certificate are found on that host, also if etcd is down. The key of the
+certificate stays there. A user who is not root needs sudo.`,
+		Example: "  etcdplay init ssh://admin@node1 > inventory.hcl\n  etcdplay init http://10.240.0.1:2379 --user core > inventory.hcl",
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(_ *cobra.Command, args []string) error {
+			d.Identities, d.SudoPasswordEnv = login.identities, login.sudoPasswordEnv
 			return printInventory(ui, append(args, endpoints...), client, d, skip)
 		},
 	}
 	f := cmd.Flags()
 	f.StringSliceVar(&endpoints, "endpoints", nil, "the same as `URL`s without a flag")
-	f.StringVar(&d.Name, "name", "etcd", "`NAME` of the cluster in the inventory")
+	f.StringVar(&d.Name, "name", "", "`NAME` of the cluster in the inventory (default: etcd; with ssh://, one from its members and its ID)")
 	f.StringVar(&d.User, "user", "", "`USER` for the SSH login on the hosts")
-	f.StringArrayVar(&d.Identities, "identity", nil, "`FILE` with a private key for the SSH login; may be repeated")
+	login.addFlags(f)
 	f.BoolVar(&skip, "skip-hosts", false, "do not connect to the hosts; each plan then reads what the inventory does not state")
 	client.addFlags(f)
 	return cmd
@@ -67,17 +75,15 @@ func printInventory(ui *console.Console, endpoints []string, client clientFlags,
 	if i := slices.IndexFunc(endpoints, func(e string) bool { return strings.HasSuffix(e, ".hcl") }); i >= 0 {
 		return exit.Usagef("The inventory is printed. Redirect it to the file with >.", "%s is not the address of a member.", endpoints[i])
 	}
-	members, err := parseAddresses(endpoints)
-	if err == nil && len(members) == 0 {
-		members, err = parseAddresses([]string{ui.Site.Env["ETCDCTL_ENDPOINTS"]})
+	at, err := parseSSHAddress(endpoints)
+	var members []memberAddress
+	switch {
+	case at != nil && skip:
+		err = exit.Usagef("", "--skip-hosts cannot be used with an SSH address.")
+	case at == nil && err == nil:
+		members, err = findAddresses(ui, endpoints, &client)
 	}
 	if err != nil {
-		return err
-	}
-	if len(members) == 0 {
-		return exit.Usagef("For example: "+advice.Command("init", "http://10.240.0.1:2379"), "Give the address of a member.")
-	}
-	if err := addEtcdctlLogin(ui, &client); err != nil {
 		return err
 	}
 	if err := client.checkCombination(); err != nil {
@@ -97,37 +103,13 @@ func printInventory(ui *console.Console, endpoints []string, client clientFlags,
 	}
 	in := ui.CatchSignals()
 	defer in.Stop()
-	ctx, cancel := context.WithTimeout(in.Ctx, initTimeout)
-	defer cancel()
-	findSchemes(ctx, members)
-	var urls []string
-	for _, m := range members {
-		urls = append(urls, m.url())
+	if at != nil {
+		err = draftFromHost(in.Ctx, ui, *at, &d)
+	} else {
+		err = draftFromMembers(in.Ctx, ui, members, &d, skip)
 	}
-	c := etcd.Survey(ctx, engine.Look{
-		Cluster: engine.Cluster{API: 3, TLS: d.TLS, Auth: d.Auth}, Dial: hosts.DialDirectly,
-		Say: func(string, ...any) {}, Progress: func(int64, int64) {},
-	}, urls)
-	switch {
-	case in.Ctx.Err() != nil:
-		return runs.ErrInterrupted
-	case c.Refused && etcd.CheckCredentials(engine.Cluster{TLS: d.TLS, Auth: d.Auth}) != nil:
-		return engine.Tag(errors.New(c.Why), runs.ErrInput)
-	case !c.Known:
-		return fmt.Errorf("%w: %s", conn.ErrUnreachable, c.Why)
-	}
-	d.ID = c.ID
-	for _, m := range c.Members {
-		d.Members = append(d.Members, engine.MemberSpec{Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs})
-	}
-	if s := sandboxOf(d.Members); s != nil {
-		d.Sandbox = s.Dir
-		nameBySandbox(d.Members, s)
-	}
-	if !skip {
-		if err := findInstallations(in.Ctx, ui, &d); err != nil {
-			return err
-		}
+	if err != nil {
+		return err
 	}
 	makeRelative(relative, findFolderOf(ui.Screen.Out))
 	src, err := d.Write()
@@ -139,6 +121,90 @@ func printInventory(ui *console.Console, endpoints []string, client clientFlags,
 		ui.Notice("password", "", "An inventory has no password in it. Set "+name+" to the one in ETCDCTL_USER before you use it.")
 	}
 	return nil
+}
+
+// findAddresses returns the members that were named, or else those of etcdctl, and completes the login.
+func findAddresses(ui *console.Console, endpoints []string, client *clientFlags) ([]memberAddress, error) {
+	members, err := parseAddresses(endpoints)
+	if err == nil && len(members) == 0 {
+		members, err = parseAddresses([]string{ui.Site.Env["ETCDCTL_ENDPOINTS"]})
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(members) == 0 {
+		return nil, exit.Usagef("For example: "+advice.Command("init", "http://10.240.0.1:2379")+"\nOr that of its host: "+advice.Command("init", "ssh://admin@node1"), "Give the address of a member.")
+	}
+	return members, addEtcdctlLogin(ui, client)
+}
+
+// draftFromMembers completes the draft with the cluster at these addresses.
+func draftFromMembers(outer context.Context, ui *console.Console, members []memberAddress, d *inventory.Draft, skip bool) error {
+	d.Name = cmp.Or(d.Name, "etcd")
+	ctx, cancel := context.WithTimeout(outer, initTimeout)
+	defer cancel()
+	findSchemes(ctx, members)
+	var urls []string
+	for _, m := range members {
+		urls = append(urls, m.url())
+	}
+	c := etcd.Survey(ctx, engine.Look{
+		Cluster: engine.Cluster{API: 3, TLS: d.TLS, Auth: d.Auth}, Dial: hosts.DialDirectly,
+		Say: func(string, ...any) {}, Progress: func(int64, int64) {},
+	}, urls)
+	switch {
+	case outer.Err() != nil:
+		return runs.ErrInterrupted
+	case c.Refused && etcd.CheckCredentials(engine.Cluster{TLS: d.TLS, Auth: d.Auth}) != nil:
+		return engine.Tag(errors.New(c.Why), runs.ErrInput)
+	case c.Refused:
+		return engine.Tag(fmt.Errorf("%s. Give the login with the flags of init, or have the certificate found on the member's host: %s", c.Why,
+			advice.Inline("init", "ssh://"+sshAddress{user: cmp.Or(d.User, "USER"), host: members[0].host}.target())), conn.ErrRefused)
+	case !c.Known:
+		return engine.Tag(errors.New(c.Why), conn.ErrUnreachable)
+	}
+	d.ID = c.ID
+	for _, m := range c.Members {
+		d.Members = append(d.Members, engine.MemberSpec{Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs})
+	}
+	if s := sandboxOf(d.Members); s != nil {
+		d.Sandbox = s.Dir
+		nameBySandbox(d.Members, s)
+	}
+	if skip {
+		return nil
+	}
+	return findInstallations(outer, ui, d)
+}
+
+// initPatience is how long init looks for a way to the other hosts.
+const initPatience = 15 * time.Second
+
+// draftFromHost completes the draft with the cluster of the member on a host.
+func draftFromHost(ctx context.Context, ui *console.Console, at sshAddress, d *inventory.Draft) error {
+	found, err := discover(ctx, ui, at, *d, initPatience, ui.Site.NewScrubber())
+	if err != nil {
+		return err
+	}
+	defer found.pool.Close()
+	if etcd.CredentialsRefused(found.notListed) {
+		ui.Notice("refused", "", exit.Sentence(found.notListed)+" The inventory needs that login: see --etcd-user, --cacert, --cert and --key.")
+	}
+	if found.notListed != nil {
+		ui.Notice("members", "", "No member has answered. The members are those in the data on "+at.host+", which may be old.")
+	}
+	for _, name := range slices.Sorted(maps.Keys(found.unread)) {
+		noteUnread(ui, name, found.unread[name])
+	}
+	*d = found.Draft
+	return nil
+}
+
+func noteUnread(ui *console.Console, host string, why error) {
+	if errors.Is(why, context.DeadlineExceeded) {
+		why = errors.New("it does not answer")
+	}
+	ui.Notice("unread", "", fmt.Sprintf("Cannot read how etcd is installed on %s. %s", host, exit.Sentence(why)))
 }
 
 // findFolderOf returns the folder of the file that the shell has redirected out to, if that is an .hcl
@@ -227,7 +293,7 @@ func findInstallations(ctx context.Context, ui *console.Console, d *inventory.Dr
 	d.Found, unread = site.ReadInstallations(ctx, specs, initTimeout, site.FindInstallation(pool, ""))
 	for _, spec := range specs {
 		if err := unread[spec.Name]; err != nil {
-			ui.Notice("unread", "", fmt.Sprintf("Cannot read how etcd is installed on %s. %s", spec.Name, exit.Sentence(err)))
+			noteUnread(ui, spec.Name, err)
 		}
 	}
 	return nil

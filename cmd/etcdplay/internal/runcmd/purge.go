@@ -205,7 +205,7 @@ func refuseUnapprovedPurge(op *operation.Binding, there []*retention.Leftover) e
 // voter and there is no alarm.
 func checkAllHealthy(ctx context.Context, op *operation.Binding) error {
 	cluster := op.Program.Cluster
-	c := tasks.Survey(ctx, engine.Look{Cluster: cluster, Dial: op.Hosts.Dial, Say: func(string, ...any) {}, Progress: func(int64, int64) {}}, cluster.Endpoints)
+	c := tasks.Survey(ctx, runs.ReadOnlyLook(op.Program, op.Env()), cluster.Endpoints)
 	var why []string
 	if !c.Known {
 		why = append(why, "no member answers: "+c.Why)

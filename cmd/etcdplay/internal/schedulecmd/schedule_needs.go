@@ -1,14 +1,19 @@
 package schedulecmd
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
+	"github.com/etcdplay/etcdplay/tasks/clientcert"
 )
 
 // checkScheduledInputs refuses values that would not be there at night, or that everybody on the
@@ -66,4 +71,26 @@ func usedPlaces(pb *hcl.Playbook, inputs []engine.Input) []string {
 		return names
 	}
 	return nil
+}
+
+// arrangeCertificate is for a client certificate that is on the hosts. A service on a member's host that logs
+// in to no member uses that host's files, and the result is its copies. Any other logs in to all members.
+func arrangeCertificate(ctx context.Context, host conn.Reader, c engine.Cluster, job *schedule.Job, t schedule.Target) (*engine.TLSFiles, error) {
+	if !c.TLS.OnHosts {
+		return nil, nil
+	}
+	if !slices.ContainsFunc(c.Members, func(name string) bool { return t.Logins[name] }) {
+		isMember := slices.Contains(c.Members, t.Host)
+		found, err := clientcert.Find(ctx, host, c)
+		switch {
+		case err == nil && (isMember || c.TLS.Host != engine.TLSFiles{}):
+			return job.UseHostFiles(found.Files), nil
+		case isMember:
+			return nil, fmt.Errorf("the client certificate on %s: %w", t.Host, err)
+		}
+	}
+	for _, name := range c.Members {
+		t.Logins[name] = true
+	}
+	return nil, nil
 }

@@ -1,0 +1,75 @@
+package clustercmd
+
+import (
+	"context"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/hcl/inventory"
+	"github.com/etcdplay/etcdplay/tasks/check"
+)
+
+// checkPatience is how long check looks for a way to the other hosts. One that is down must not delay the verdict.
+const checkPatience = 3 * time.Second
+
+// targetOfHost returns the cluster of the member on a host, with the inventory that init would write.
+func targetOfHost(ctx context.Context, ui *console.Console, f checkFlags, at sshAddress) (*checkTarget, error) {
+	if f.Target.Inventory != "" || f.Target.Cluster != "" {
+		return nil, exit.Usagef("Leave out either the address or the inventory.", "With an SSH address, the cluster is found on its hosts.")
+	}
+	if err := f.client.checkCombination(); err != nil {
+		return nil, err
+	}
+	words := slices.Concat([]string{at.String()}, f.login.words(), f.client.words())
+	files := f.client.files()
+	for i := range f.login.identities {
+		files = append(files, &f.login.identities[i])
+	}
+	if err := site.MakeAbsolute(files...); err != nil {
+		return nil, err
+	}
+	limited, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	draft := inventory.Draft{TLS: f.client.tls, Auth: f.client.auth, Identities: f.login.identities, SudoPasswordEnv: f.login.sudoPasswordEnv}
+	d, err := discover(limited, ui, at, draft, checkPatience, ui.Site.NewScrubber())
+	if err != nil {
+		return nil, err
+	}
+	src, err := d.Write()
+	if err != nil {
+		d.pool.Close()
+		return nil, err
+	}
+	inv, _ := inventory.Load("inventory.hcl", src) // Write has loaded it
+	inv = inv.Complete(d.Name, d.Found)
+	c := inv.Clusters[0]
+	d.pool.SetHosts(inv.Hosts(c))
+	t := newCheckTarget(ctx, ui, d.pool, inv, c)
+	t.naming = check.Naming{Init: words}
+	if _, err := ui.Site.FindInventory(&site.Target{}, ""); err == nil { // that one must stay
+		file := d.Name + ".hcl"
+		for _, err := os.Lstat(file); err == nil; _, err = os.Lstat(file) {
+			file = "new-" + file
+		}
+		t.naming.Draft, t.naming.Select = file, advice.Select(file, "")
+	}
+	return t, nil
+}
+
+// addInit puts the command that writes the inventory before the commands that need one, unless there is one.
+func addInit(n check.Naming, commands []string) []string {
+	at := slices.IndexFunc(commands, func(command string) bool {
+		words := strings.Fields(command)
+		return len(words) > 1 && words[0] == "etcdplay" && advice.Selects(words[1])
+	})
+	if at < 0 || n.Init == nil {
+		return commands
+	}
+	return slices.Insert(slices.Clone(commands), at, n.InitCommand())
+}
