@@ -149,11 +149,9 @@ fuzz fuzz-unguided: ## every fuzz target in the folders FUZZ, FUZZTIME each; wit
 bench: build etcds $(VERSITYGW) $(RCLONE) ## Go benchmarks
 	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_VERSITYGW=$(VERSITYGW) ETCDPLAY_RCLONE=$(RCLONE) $(GO) test -run '^$$' -bench . -benchmem ./...
 
-bench-lab: build etcds $(VERSITYGW) $(RCLONE) $(LAB)/rootfs/.complete ## beside bash, Ansible and bare Go on real hosts: writes docs/benchmarks.md; needs root
-	testdata/lab/layer.sh $(LAB)/rootfs $(LAB)/python python3
-	$(GO) build -trimpath -o bin/bench-bare ./cmd/internal/labbench/bare
-	$(GO) build -trimpath -o bin/bench-lab ./cmd/internal/labbench
-	ETCDPLAY_VERSITYGW=$(VERSITYGW) ETCDPLAY_RCLONE=$(RCLONE) bin/bench-lab -rootfs $(LAB)/python:$(LAB)/rootfs -etcd $(ETCDS)/$(LAB_ETCD) $(FLAGS)
+bench-lab: build etcds $(LAB)/rootfs/.complete ## beside bash scripts on real hosts: writes docs/benchmarks.md; needs root
+	$(GO) build -o bin/bench-lab ./cmd/internal/labbench
+	bin/bench-lab -rootfs $(LAB)/rootfs -etcd $(ETCDS)/$(LAB_ETCD) $(FLAGS)
 
 vuln: ## known vulnerabilities in what is built; needs the vulnerability database
 	$(GO) tool govulncheck ./...

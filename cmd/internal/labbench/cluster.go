@@ -2,12 +2,12 @@ package main
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -23,9 +23,8 @@ type cluster struct {
 	hosts   map[int]*ssh.Client
 	clients map[int]*clientv3.Client // each speaks to one member alone
 
-	before    map[int]string               // the state of each host before the first round, see isSame
-	replacing uint64                       // ID of the member that failed
-	keys      map[string][sha256.Size]byte // what fill has written; nil if it has not
+	before    map[int]string // the state of each host before the first round, see isSame
+	replacing uint64         // ID of the member that failed
 }
 
 const dropins = "/etc/systemd/system/etcd-member.service.d"
@@ -68,27 +67,34 @@ func connect(s setup) (_ *cluster, err error) {
 	return c, nil
 }
 
-// form starts a new cluster on the hosts. Nothing is left of the one before.
+// form starts a new cluster with a history on the hosts. Nothing is left of the one before.
 func (c *cluster) form(ctx context.Context) error {
 	// A new member must not meet those of the cluster before, which has the same ID.
-	if err := c.onAll("systemctl stop etcd-member"+forget+forgetUnit+freshData, ""); err != nil {
+	if err := c.onAll("systemctl kill -s KILL etcd-member; systemctl stop etcd-member"+forget+forgetUnit+freshData, ""); err != nil {
 		return err
 	}
-	for n := 1; n <= 3; n++ {
-		file := "mkdir -p " + dropins + " && cat >" + dropins + "/20-clct-etcd-member.conf && systemctl daemon-reload && systemctl enable -q etcd-member && systemctl start --no-block etcd-member"
-		if err := c.on(n, file, first(n, c.initial)); err != nil {
-			return err
-		}
+	if err := c.configure("systemctl enable -q etcd-member && systemctl start --no-block etcd-member"); err != nil {
+		return err
 	}
 	if err := c.allServeAgain(ctx); err != nil {
 		return err
 	}
-	// etcd refuses changes until its peers have been connected for so long.
-	return rest(ctx, 6*time.Second)
+	return c.writeHistory(ctx)
+}
+
+// configure gives each host the drop-in of a member of a new cluster, and then runs a line of shell there.
+func (c *cluster) configure(then string) error {
+	for n := 1; n <= 3; n++ {
+		line := "mkdir -p " + dropins + " && cat >" + dropins + "/20-clct-etcd-member.conf && systemctl daemon-reload && " + then
+		if err := c.on(n, line, first(n, c.initial)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func client(n int) (*clientv3.Client, error) {
-	return clientv3.New(clientv3.Config{Endpoints: []string{"http://" + hostAddress(n) + ":2379"}, Logger: zap.NewNop()})
+	return clientv3.New(clientv3.Config{Endpoints: []string{clientURL(n)}, Logger: zap.NewNop()})
 }
 
 // first is the drop-in of a member of a new cluster.
@@ -96,7 +102,8 @@ func first(n int, initial string) string {
 	addr := hostAddress(n)
 	return fmt.Sprintf("[Service]\nExecStart=\nExecStart=/usr/lib/coreos/etcd-wrapper --name=%s --listen-peer-urls=http://%s:2380"+
 		" --listen-client-urls=http://%s:2379,http://0.0.0.0:4001 --initial-advertise-peer-urls=http://%s:2380 --initial-cluster=%s"+
-		" --initial-cluster-state=new --initial-cluster-token=demo-etcd-token --advertise-client-urls=http://%s:2379\n",
+		" --initial-cluster-state=new --initial-cluster-token=demo-etcd-token --advertise-client-urls=http://%s:2379"+
+		" --quota-backend-bytes=8589934592\n",
 		hostName(n), addr, addr, addr, initial, addr)
 }
 
@@ -123,7 +130,7 @@ func (c *cluster) on(n int, line, stdin string) error {
 	return err
 }
 
-// onAll runs a line of shell on one host after the other.
+// onAll runs a line of shell on all hosts at once.
 func (c *cluster) onAll(line, stdin string) error {
 	_, err := c.outputs(line, stdin)
 	return err
@@ -131,14 +138,14 @@ func (c *cluster) onAll(line, stdin string) error {
 
 // outputs is onAll, and what the line printed on each host.
 func (c *cluster) outputs(line, stdin string) (map[int]string, error) {
-	all := map[int]string{}
+	var printed [4]string
+	var errs [4]error
+	var wg sync.WaitGroup
 	for n := 1; n <= 3; n++ {
-		var err error
-		if all[n], err = c.output(n, line, stdin); err != nil {
-			return nil, err
-		}
+		wg.Go(func() { printed[n], errs[n] = c.output(n, line, stdin) })
 	}
-	return all, nil
+	wg.Wait()
+	return map[int]string{1: printed[1], 2: printed[2], 3: printed[3]}, errors.Join(errs[:]...)
 }
 
 // output is on, and what the line printed.
@@ -210,12 +217,12 @@ func (c *cluster) firstLeads(ctx context.Context) error {
 			return err
 		}
 	}
-	status, err := c.clients[1].Status(ctx, "http://"+hostAddress(1)+":2379")
+	status, err := c.clients[1].Status(ctx, clientURL(1))
 	if err != nil || status.Leader == status.Header.MemberId {
 		return err
 	}
 	for n := 2; n <= 3; n++ {
-		s, err := c.clients[n].Status(ctx, "http://"+hostAddress(n)+":2379")
+		s, err := c.clients[n].Status(ctx, clientURL(n))
 		if err != nil {
 			return err
 		}
@@ -227,30 +234,11 @@ func (c *cluster) firstLeads(ctx context.Context) error {
 	return errors.New("the leader is not on any of the hosts")
 }
 
-// youngLog is how many entries the log may have before a new cluster is formed. From 100
-// on, etcd 3.6 sends a new member a snapshot instead of the log. If that already has the
-// name that the member has just told the cluster, it never learns that it was heard, and
-// waits seven seconds before it tells it again (publishV3 in etcdserver/server.go). That
-// would hit everybody at random.
-const youngLog = 90
-
-func (c *cluster) isYoung(ctx context.Context) bool {
-	look, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	status, err := c.clients[1].Status(look, "http://"+hostAddress(1)+":2379")
-	return err == nil && status.RaftIndex < youngLog
-}
-
-// wreck kills the member, spoils its data, and takes back all that a contender did to the
+// wreck kills the member, spoils its data, and takes back all that a round did to the
 // hosts. The others go on serving.
 func (c *cluster) wreck(ctx context.Context) error {
-	if !c.isYoung(ctx) || c.firstLeads(ctx) != nil {
-		if err := c.form(ctx); err != nil {
-			return err
-		}
-		if err := c.firstLeads(ctx); err != nil {
-			return err
-		}
+	if err := c.firstLeads(ctx); err != nil {
+		return err
 	}
 	var err error
 	if c.replacing, err = c.id(ctx); err != nil {
@@ -273,7 +261,7 @@ func (c *cluster) wreck(ctx context.Context) error {
 		}
 	}
 	// The disk and the survivors come to rest; nothing is measured meanwhile.
-	return rest(ctx, time.Second)
+	return rest(ctx, 300*time.Millisecond)
 }
 
 func rest(ctx context.Context, d time.Duration) error {
@@ -285,7 +273,7 @@ func rest(ctx context.Context, d time.Duration) error {
 }
 
 // replaced is nil if another member than before is in the place of the one that
-// failed, and all three serve, which the contender says it has waited for.
+// failed, and all three serve, which the command says it has waited for.
 func (c *cluster) replaced(ctx context.Context) error {
 	if err := c.redial(failed); err != nil {
 		return err

@@ -1,31 +1,40 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
 
-// TestText: what was not measured says so, and does not stop the document.
-func TestText(t *testing.T) {
-	d := document{Go: figures{"Growth/runs=10": {"ns/op": 1e6}, "Growth/runs=100": {"ns/op": 11e6}, "FanOut/10": {"x-bare": 1.204}}}
-	d.Lab.Replace = []contender{
-		{Name: "etcdplay", Title: "etcdplay", Seconds: []float64{3, 1, 2}},
-		{Name: "bare", Title: "bare", Seconds: []float64{1}, Failed: []string{"no\ndisk"}},
-	}
-	d.Lab.Failed = map[string]string{"upgrade": "no cluster"}
-	text := d.text(setup{})
-	for _, want := range []string{
-		"| etcdplay | 2.00 s | 1.00 s | 3.00 s | 2.00 × |",
-		"**Failed** rounds of bare: 1, the first with: no disk",
-		"**Not measured completely**: no cluster",
-		"| 1.20 × |",
-		"| 100 runs | 11.0 ms | 11.00 × |",
+// TestRecord: a part that is measured again replaces its own figures, and no others.
+func TestRecord(t *testing.T) {
+	dir := t.TempDir()
+	s := setup{Results: filepath.Join(dir, "results.json"), Document: filepath.Join(dir, "benchmarks.md")}
+	for _, p := range []struct {
+		name string
+		job  job
+	}{
+		{"restore", job{Title: "earlier", Etcdplay: []round{{Seconds: 9}}}},
+		{"replace", job{Title: "replace", Etcdplay: []round{{Seconds: 1, NoSpare: 0.5}, {Seconds: 3, NoSpare: 1.5}}, ByHand: []round{{Seconds: 8, Waited: 7, NoSpare: 7.5}}}},
+		{"restore", job{Title: "restore", Line: slow, Etcdplay: []round{{Seconds: 5, Bytes: 40e6, Memory: memory{1, 2, 3}}}}},
 	} {
-		if !strings.Contains(text, want) {
-			t.Errorf("there is no %q in:\n%s", want, text)
+		if err := s.record(p.name, measured{Jobs: []job{p.job}}); err != nil {
+			t.Fatal(err)
 		}
 	}
-	if only := d.text(setup{Parts: "growth"}); strings.Contains(only, "limit") || !strings.Contains(only, "100 runs") {
-		t.Errorf("of one part:\n%s", only)
+	text, err := os.ReadFile(s.Document)
+	if err != nil || strings.Contains(string(text), "earlier") {
+		t.Fatalf("got %s, %v", text, err)
+	}
+	for _, want := range []string{
+		"| same network | 2.0 s | 8.0 s | 0.25 × |  |  | 2 and 1 |",
+		"| same network | 1.0 s | 1.5 s | 7.5 s | 1 of 1 | 1.0 s | 2.00 × |",
+		"| restore | 40 ms, 200 Mbit/s | 5.0 s | | | 40 MB | | 1 |",
+		"| 1 MB | 2 MB | 3 MB |",
+	} {
+		if !strings.Contains(string(text), want) {
+			t.Errorf("there is no %q in:\n%s", want, text)
+		}
 	}
 }

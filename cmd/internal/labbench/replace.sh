@@ -1,30 +1,22 @@
 #!/bin/bash
-# Replaces the failed member NAME at ADDRESS by hand: what somebody writes who
-# knows etcd and ssh well. One ssh connection, opened once and used by all that
-# follows; etcdctl runs here. It checks nothing but exit codes.
-#
-#   replace.sh NAME ADDRESS KEY KNOWN_HOSTS SURVIVOR…
-set -euo pipefail
-name=$1 address=$2 key=$3 known=$4
-shift 4
-survivors=$(printf ',http://%s:2379' "$@")
-survivors=${survivors#,}
+# Replaces the failed member on the second host. The new one is a voter at once.
+. "$(dirname "$0")/ssh.sh"
+name=demo-etcd-2 address=${hosts[1]} survivor=${hosts[0]}
+ask="/opt/etcd/etcdctl --endpoints=http://$survivor:2379"
 
-tmp=$(mktemp -d)
-ssh=(ssh -S "$tmp/master" -o BatchMode=yes -i "$key" -o UserKnownHostsFile="$known" "root@$address")
-"${ssh[@]}" -M -N -f
-trap '"${ssh[@]}" -O exit 2>/dev/null; rm -rf "$tmp"' EXIT
-
-"${ssh[@]}" systemctl stop etcd-member.service
-id=$(etcdctl --endpoints="$survivors" member list | awk -F', ' -v n="$name" '$3 == n {print $1}')
-etcdctl --endpoints="$survivors" member remove "$id" >"$tmp/removed"
-"${ssh[@]}" "mv -T /var/lib/etcd /var/lib/etcd.replaced-$id && install -d -m 0700 -o etcd -g etcd /var/lib/etcd"
-eval "$(etcdctl --endpoints="$survivors" member add "$name" --peer-urls="http://$address:2380" | grep '^ETCD_')"
-"${ssh[@]}" 'set -e
-	mkdir -p /etc/systemd/system/etcd-member.service.d
+on "$address" systemctl stop etcd-member.service &
+started+=($!)
+id=$(on "$survivor" "$ask member list" | awk -F', ' -v n="$name" '$3 == n {print $1}')
+await
+on "$survivor" "$ask member remove $id"
+on "$address" "mv -T /var/lib/etcd /var/lib/etcd.replaced-$id && install -d -m 0700 -o etcd -g etcd /var/lib/etcd"
+added=$(on "$survivor" "$ask member add $name --peer-urls=http://$address:2380")
+eval "$(grep '^ETCD_' <<<"$added")"
+on "$address" "set -e
 	cat >/etc/systemd/system/etcd-member.service.d/20-clct-etcd-member.conf
 	systemctl daemon-reload
-	systemctl start etcd-member.service' <<DROPIN
+	systemctl start etcd-member.service
+	$healthy" <<DROPIN
 [Service]
 ExecStart=
 ExecStart=/usr/lib/coreos/etcd-wrapper \$ETCD_OPTS \\
@@ -37,6 +29,3 @@ ExecStart=/usr/lib/coreos/etcd-wrapper \$ETCD_OPTS \\
   --initial-cluster-token="demo-etcd-token" \\
   --advertise-client-urls="http://$address:2379"
 DROPIN
-until etcdctl --endpoints="$survivors,http://$address:2379" endpoint health >"$tmp/health" 2>&1; do
-	sleep 0.02
-done

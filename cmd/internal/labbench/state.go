@@ -12,10 +12,10 @@ import (
 	"time"
 )
 
-// What contenders leave on a host, and how a member of the beginning looks there.
+// What a round leaves on a host, and how a member of the beginning looks there.
 const (
 	forget = `
-		rm -rf /run/etcdplay /var/lib/etcdplay /root/.ansible /var/tmp/* /var/lib/etcd[._]*
+		rm -rf /run/etcdplay /var/lib/etcdplay /var/tmp/* /var/lib/etcd[._]*
 	`
 	forgetUnit = `
 		for d in /etc/systemd/system /etc/systemd/system.control /run/systemd/system /run/systemd/system.control /run/systemd/transient; do
@@ -36,9 +36,9 @@ const (
 	`
 )
 
-// picture prints what a contender could leave on a host, or profit from: the units of
+// picture prints what a round could leave on a host, or profit from: the units of
 // etcd, the files that configure anything, those of etcdplay, old data, and processes
-// that have stayed. Connections and the script itself are left out.
+// that have stayed. Connections, their shells and the script itself are left out.
 const picture = `
 	export LC_ALL=C
 	for unit in etcd-member etcd; do
@@ -54,35 +54,35 @@ const picture = `
 	own=$session
 	for p in /proc/[0-9]*; do
 		read -r name 2>/dev/null <$p/comm && session 2>/dev/null <$p/stat || continue
-		[ "$session" = "$own" ] || [ "$name" = sshd ] || echo "process $name"
+		[ "$session" = "$own" ] || [ "$name" = sshd ] || [ "$name" = sh ] || [ "$name" = sleep ] || echo "process $name"
 	done | sort
 `
 
 // isSame is nil if the hosts are in the same state as when it was called first. It waits a
 // moment for processes that are about to end.
 func (c *cluster) isSame(ctx context.Context) error {
-	for n := 1; n <= 3; n++ {
-		for try := 0; ; try++ {
-			now, err := c.output(n, picture, "")
-			if err != nil {
-				return err
-			}
-			if c.before[n] == "" {
-				c.before[n] = now
-			}
-			d := differences(c.before[n], now)
-			if d == "" {
-				break
-			}
-			if try == 10 {
-				return fmt.Errorf("host %d is not as it was before the first round:\n%s", n, d)
-			}
-			if err := rest(ctx, 200*time.Millisecond); err != nil {
-				return err
-			}
+	for try := 0; ; try++ {
+		now, err := c.outputs(picture, "")
+		if err != nil {
+			return err
+		}
+		if len(c.before) == 0 {
+			c.before = now
+		}
+		d := ""
+		for n := 1; n <= 3; n++ {
+			d += differences(c.before[n], now[n])
+		}
+		if d == "" {
+			return nil
+		}
+		if try == 20 {
+			return fmt.Errorf("the hosts are not as they were before the first round:\n%s", d)
+		}
+		if err := rest(ctx, 200*time.Millisecond); err != nil {
+			return err
 		}
 	}
-	return nil
 }
 
 // differences lists the lines that only one of two texts has.
@@ -102,13 +102,13 @@ func differences(before, now string) string {
 	return b.String()
 }
 
-// fresh is the same for this machine: no contender has a state from before, and all have
+// fresh is the same for this machine: no round has a state from before, and all have
 // their programs in the page cache.
 func (s setup) fresh() error {
 	if err := os.RemoveAll(s.state()); err != nil {
 		return err
 	}
-	programs := []string{s.Etcdplay, s.Bare, filepath.Join(s.Etcd, "etcd"), filepath.Join(s.Etcd, "etcdctl")}
+	programs := []string{s.Etcdplay, filepath.Join(s.Etcd, "etcd"), filepath.Join(s.Etcd, "etcdctl")}
 	for _, name := range []string{"bash", "ssh"} {
 		path, err := exec.LookPath(name)
 		if err != nil {

@@ -5,142 +5,154 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
-	"strings"
-	"syscall"
 	"time"
 )
 
-// contender is a way to do some work, and how long it took.
-type contender struct {
-	Name, Title string
-	Seconds     []float64
-	CPU         []float64 // seconds of this machine's processors, user and system, without the hosts
-	Apart       []float64 // seconds of rounds that do not count, see turns
-	Failed      []string  // what went wrong in the rounds that failed
-	Argv        []string  `json:"-"`
-	Env         []string  `json:"-"`
+// job is one row of the document: some work, and the rounds of etcdplay and of the script.
+type job struct {
+	Title    string
+	Line     line
+	Script   string `json:",omitempty"` // its file
+	Etcdplay []round
+	ByHand   []round `json:",omitempty"`
 }
 
-func (c contender) median() float64 { return median(c.Seconds) }
-
-func median(all []float64) float64 {
-	if len(all) == 0 {
-		return math.NaN()
-	}
-	s := slices.Sorted(slices.Values(all))
-	if n := len(s); n%2 == 0 {
-		return (s[n/2-1] + s[n/2]) / 2
-	}
-	return s[len(s)/2]
+// round is what was measured of doing a job once.
+type round struct {
+	Seconds float64
+	Bytes   int64   // between the operator and the hosts, in both directions
+	Waited  float64 `json:",omitempty"` // of the seconds, those that a new member has waited: see etcdWait
+	NoSpare float64 `json:",omitempty"` // seconds from the removal of a member until its successor votes and serves
+	Memory  memory  `json:",omitzero"`
 }
 
-// turns has contenders do the same work by turns, each from the same state.
+// turns has etcdplay and a script do the same job by turns, each from the same state.
 type turns struct {
-	Rounds int                                // that are measured, after one that is not
-	Log    string                             // file for what a contender prints
-	Before func(context.Context) error        // brings about the state, and fails if it is another than before
-	After  func(context.Context) error        // fails if the work was not done
-	Apart  func(took float64) (string, error) // why a round does not count; "" if it does; may be nil
+	job
+	Args         []string // of etcdplay
+	ScriptArgs   []string
+	Rounds       int
+	ScriptRounds int                         // at most Rounds
+	Before       func(context.Context) error // brings about the state
+	// Watch, if not nil, runs beside a round until its context ends. It adds to the round.
+	Watch func(context.Context, *round)
+	After func(context.Context, *round) error // fails if the work was not done; may be nil
 }
 
-// mostFailures is how many rounds of a contender may fail before it is left out.
-const mostFailures = 3
-
-// run measures all of them. A failed round is noted and does not stop the others; it
-// returns an error if the state cannot be brought about, or nothing was measured.
-func (t turns) run(ctx context.Context, all []contender) error {
-	for round := range t.Rounds + 1 {
-		for _, i := range order(round, len(all)) {
-			which := &all[i]
-			if len(which.Failed) >= mostFailures {
-				continue
-			}
-			if err := within(ctx, t.Before); err != nil {
-				return fmt.Errorf("before round %d of %s: %w", round, which.Name, err)
-			}
-			took, cpu, err := which.run(ctx, t.Log)
-			if err == nil {
-				err = within(ctx, t.After)
-			}
-			why := ""
-			if err == nil && t.Apart != nil {
-				why, err = t.Apart(took)
-			}
-			if ctx.Err() != nil {
-				return ctx.Err()
-			}
-			switch {
-			case err != nil:
-				fmt.Fprintf(os.Stderr, "round %d  %-9s failed: %v\n", round, which.Name, err)
-				which.Failed = append(which.Failed, err.Error())
-				continue
-			case round == 0: // it has warmed up caches, and Ansible's connections, which persist
-			case why != "":
-				which.Apart = append(which.Apart, took)
-			default:
-				which.Seconds, which.CPU = append(which.Seconds, took), append(which.CPU, cpu)
-			}
-			fmt.Fprintf(os.Stderr, "round %d  %-9s %.3f s  %s\n", round, which.Name, took, why)
+// order returns for each turn whether it is the script's. Its rounds are spread evenly, and who begins changes.
+func order(rounds, scriptRounds int) (isScript []bool) {
+	for i, done := 0, 0; i < rounds; i++ {
+		switch {
+		case done*rounds >= (i+1)*scriptRounds:
+			isScript = append(isScript, false)
+		case done%2 == 0:
+			isScript, done = append(isScript, false, true), done+1
+		default:
+			isScript, done = append(isScript, true, false), done+1
 		}
 	}
-	if i := slices.IndexFunc(all, func(c contender) bool { return len(c.Seconds) == 0 }); i >= 0 {
-		return fmt.Errorf("no round of %s counts: %s", all[i].Name, strings.Join(all[i].Failed, "; "))
-	}
-	return nil
+	return isScript
 }
 
-// within ends what hangs.
-func within(ctx context.Context, do func(context.Context) error) error {
-	limited, cancel := context.WithTimeout(ctx, 2*time.Minute)
+// run measures all rounds. The first one that fails ends it.
+func (t turns) run(ctx context.Context, c *cluster, s setup) (job, error) {
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	return do(limited)
-}
-
-// order returns who of n is first, second and so on in a round. In 2n rounds each has
-// followed each other one equally often: what one leaves behind, such as a busy disk,
-// hits all of them alike.
-func order(round, n int) []int {
-	var all []int
-	for i := range n {
-		at := (i + 1) / 2 // 0, 1, -1, 2, -2 …
-		if i%2 == 0 {
-			at = n - at
-		}
-		all = append(all, (at+round)%n)
-	}
-	if round%2 == 1 && n%2 == 1 {
-		slices.Reverse(all)
-	}
-	return all
-}
-
-// run does the work once. It returns the seconds that passed, and those of the processors.
-func (c contender) run(ctx context.Context, log string) (took, cpu float64, err error) {
-	limited, cancel := context.WithTimeout(ctx, 5*time.Minute)
-	defer cancel()
-	cmd := exec.CommandContext(limited, c.Argv[0], c.Argv[1:]...)
-	cmd.Env = append(os.Environ(), c.Env...)
-	// Ansible's warm ssh goes on in the background, with the output of whoever
-	// started it; a file is nothing that anybody would wait for.
-	out, err := os.Create(log)
+	namespace, err := t.Line.open(ctx)
 	if err != nil {
-		return 0, 0, err
+		return t.job, err
 	}
-	defer out.Close()
-	cmd.Stdout, cmd.Stderr = out, out
-	begun := time.Now()
+	clear(c.before) // each job has its own state to begin from
+	for _, isScript := range order(t.Rounds, t.ScriptRounds) {
+		name, rounds, argv := "etcdplay", &t.Etcdplay, append([]string{s.Etcdplay}, t.Args...)
+		if isScript {
+			name, rounds, argv = t.Script, &t.ByHand, append([]string{filepath.Join(here, t.Script)}, t.ScriptArgs...)
+		}
+		r, err := t.measure(ctx, c, s, slices.Concat([]string{"nsenter", "--net=" + namespace}, argv))
+		if err != nil {
+			return t.job, fmt.Errorf("%s, %s, %s: %w", t.Title, t.Line, name, err)
+		}
+		*rounds = append(*rounds, r)
+		fmt.Fprintf(os.Stderr, "%s, %s: %-10s %+v\n", t.Title, t.Line, name, r)
+	}
+	return t.job, nil
+}
+
+// measure does one round.
+func (t turns) measure(ctx context.Context, c *cluster, s setup, argv []string) (r round, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Minute)
+	defer cancel()
+	if err := t.Before(ctx); err != nil {
+		return r, err
+	}
+	if err := errors.Join(c.isSame(ctx), s.fresh()); err != nil {
+		return r, err
+	}
+	// A file, since nobody waits for that: the connections of ssh stay in the background for a moment.
+	log, err := os.Create(filepath.Join(s.Lab, "log"))
+	if err != nil {
+		return r, err
+	}
+	defer log.Close()
+	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), "XDG_STATE_HOME="+s.state(), "LAB="+s.Lab), log, log
+	if t.Line != near {
+		cmd.Env = append(cmd.Env, "SSH_OPTIONS=-C")
+	}
+	watching, stop := context.WithCancel(ctx)
+	watched := make(chan struct{})
+	go func() {
+		defer close(watched)
+		if t.Watch != nil {
+			t.Watch(watching, &r)
+		}
+	}()
+	sent, begun := countBytes(), time.Now()
 	err = cmd.Run()
-	took = time.Since(begun).Seconds()
+	r.Seconds, r.Bytes = roundSeconds(time.Since(begun)), countBytes()-sent
+	stop()
+	<-watched
 	if err != nil {
-		said, rerr := os.ReadFile(log)
-		return 0, 0, errors.Join(fmt.Errorf("%w: %s", err, bytes.TrimSpace(said)), rerr)
+		said, rerr := os.ReadFile(log.Name())
+		return r, errors.Join(fmt.Errorf("%w: %s", err, bytes.TrimSpace(said)), rerr)
 	}
-	if u, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
-		cpu = (time.Duration(u.Utime.Nano()) + time.Duration(u.Stime.Nano())).Seconds()
+	if t.After != nil {
+		err = t.After(ctx, &r)
 	}
-	return took, cpu, nil
+	return r, err
+}
+
+func roundSeconds(d time.Duration) float64 { return float64(d.Milliseconds()) / 1000 }
+
+// countBytes returns how many bytes went between the lab's hub and its hosts so far.
+func countBytes() (sum int64) {
+	for _, name := range []string{"rx_bytes", "tx_bytes"} {
+		var n int64
+		text, _ := os.ReadFile("/sys/class/net/br0/statistics/" + name) // without the file, the document shows no bytes
+		fmt.Sscan(string(text), &n)
+		sum += n
+	}
+	return sum
+}
+
+// runAll measures the jobs one after the other.
+func (c *cluster) runAll(ctx context.Context, s setup, all ...turns) (jobs []job, err error) {
+	for _, t := range all {
+		j, err := t.run(ctx, c, s)
+		if err != nil {
+			return nil, err
+		}
+		jobs = append(jobs, j)
+	}
+	return jobs, nil
+}
+
+// over returns the same turns for another line, and with another number of rounds for both.
+func (t turns) over(l line, rounds int) turns {
+	t.Line, t.Rounds, t.ScriptRounds = l, rounds, rounds
+	return t
 }

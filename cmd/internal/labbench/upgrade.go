@@ -10,63 +10,41 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
-	"strings"
-	"time"
 )
-
-// upgrades is what was measured of taking a cluster of three to the next minor release.
-type upgrades struct {
-	From, To string
-	Ways     []contender
-	Copy     contender // of nothing but the program
-}
 
 // from is the minor release that the cluster is taken away from.
 const from = "3.5"
 
 // measureUpgrade takes the three members to the next minor release again and again, by turns.
 // Each begins with a new cluster of the old release.
-func (c *cluster) measureUpgrade(ctx context.Context, s setup) (all upgrades, err error) {
-	old := filepath.Join(filepath.Dir(s.Etcd), from, "etcd")
-	for program, version := range map[string]*string{old: &all.From, filepath.Join(s.Etcd, "etcd"): &all.To} {
-		out, err := exec.CommandContext(ctx, program, "--version").Output()
-		found := regexp.MustCompile(`etcd Version: (\S+)`).FindSubmatch(out)
-		if err != nil || found == nil {
-			return all, fmt.Errorf("%s --version: %w\n%s", program, err, out)
-		}
-		*version = string(found[1])
+func (c *cluster) measureUpgrade(ctx context.Context, s setup) ([]job, error) {
+	program := filepath.Join(s.Etcd, "etcd")
+	out, err := exec.CommandContext(ctx, program, "--version").Output()
+	found := regexp.MustCompile(`etcd Version: (\S+)`).FindSubmatch(out)
+	if err != nil || found == nil {
+		return nil, fmt.Errorf("%s --version: %w\n%s", program, err, out)
 	}
-	if all.Ways, err = waysToUpgrade(s, all.To); err != nil {
-		return all, err
-	}
-	content, err := os.ReadFile(old)
+	version := string(found[1])
+	old, err := os.ReadFile(filepath.Join(filepath.Dir(s.Etcd), from, "etcd"))
 	if err != nil {
-		return all, err
+		return nil, err
 	}
-	if err := c.onAll("systemctl disable -q --now etcd-member; rm -f /etc/systemd/system/etcd.service; cat >/usr/local/lib/etcd-old && chmod 0755 /usr/local/lib/etcd-old", string(content)); err != nil {
-		return all, err
+	err = c.onAll("systemctl disable -q --now etcd-member; rm -f /etc/systemd/system/etcd.service; cat >/usr/local/lib/etcd-old && chmod 0755 /usr/local/lib/etcd-old", string(old))
+	if err := errors.Join(err, writeInventory(s, "upgrade.hcl", oldSettings, "")); err != nil {
+		return nil, err
 	}
-	copies := []contender{copyProgram(s)}
 	t := turns{
-		Rounds: s.rounds(2), Log: filepath.Join(s.Lab, "log"),
-		Before: func(context.Context) error { return c.onAll("rm -f /var/tmp/etcd-copy; sync", "") },
-		After:  func(context.Context) error { return nil },
+		job:  job{Title: "upgrade from " + from + " to " + version, Script: "upgrade.sh"},
+		Args: []string{"run", "upgrade", "--yes", "--var", "to=" + version, "--var", "source=" + program, "-i", filepath.Join(s.Lab, "upgrade.hcl")}, ScriptArgs: []string{program, version},
+		Before: c.formOld, After: func(ctx context.Context, _ *round) error { return c.allRun(ctx, version) },
 	}
-	err = t.run(ctx, copies)
-	all.Copy = copies[0]
-	if err != nil {
-		return all, err
-	}
-	t.Before = func(ctx context.Context) error { return errors.Join(c.formOld(ctx), c.isSame(ctx), s.fresh()) }
-	t.After = func(ctx context.Context) error { return c.allRun(ctx, all.To) }
-	return all, t.run(ctx, all.Ways)
+	return c.runAll(ctx, s, t.over(near, s.rounds(1)), t.over(slow, s.rounds(1)))
 }
 
 // formOld makes a new cluster of the old release, whose unit starts the program itself.
 func (c *cluster) formOld(ctx context.Context) error {
 	// A new member must not meet those of the cluster before, which has the same ID.
-	if err := c.onAll("systemctl stop etcd; rm -rf /var/lib/etcd /usr/local/bin/etcd* /etc/systemd/system/etcd.service.d"+forget, ""); err != nil {
+	if err := c.onAll("systemctl kill -s KILL etcd; systemctl stop etcd; rm -rf /var/lib/etcd /usr/local/bin/etcd* /etc/systemd/system/etcd.service.d"+forget, ""); err != nil {
 		return err
 	}
 	for n := 1; n <= 3; n++ {
@@ -100,10 +78,7 @@ WantedBy=multi-user.target
 	if err := c.allServeAgain(ctx); err != nil {
 		return err
 	}
-	if _, err := c.clients[1].Put(ctx, "greeting", "hello"); err != nil {
-		return err
-	}
-	return rest(ctx, time.Second)
+	return c.writeHistory(ctx)
 }
 
 // allRun is nil if all members serve with this version, and the cluster has left the old one.
@@ -126,30 +101,6 @@ func (c *cluster) allRun(ctx context.Context, version string) error {
 	return nil
 }
 
-// waysToUpgrade are those that are compared. The new program lies on the operator's machine.
-func waysToUpgrade(s setup, version string) ([]contender, error) {
-	key, known := filepath.Join(s.Lab, "id"), filepath.Join(s.Lab, "known_hosts")
-	var endpoints []string
-	ini := ""
-	for n := 1; n <= 3; n++ {
-		endpoints = append(endpoints, "http://"+hostAddress(n)+":2379")
-		ini += hostAddress(n) + "\n"
-	}
-	ini += fmt.Sprintf("\n[all:vars]\nansible_user=root\nansible_ssh_private_key_file=%s\nansible_ssh_common_args='-o UserKnownHostsFile=%s'\n", key, known)
-	if err := os.WriteFile(filepath.Join(s.Lab, "upgrade.ini"), []byte(ini), 0o600); err != nil {
-		return nil, err
-	}
-	if err := writeInventory(s, "upgrade.hcl", oldSettings, ""); err != nil {
-		return nil, err
-	}
-	program, snapshot := filepath.Join(s.Etcd, "etcd"), filepath.Join(s.Lab, "upgrade.db")
-	return s.chosen([]contender{
-		s.etcdplay("etcdplay", "etcdplay run upgrade", "upgrade.hcl", "run", "upgrade", "--yes", "--var", "to="+version, "--var", "source="+program),
-		s.byHand("bash by hand, one ssh connection for each host, etcdctl", "upgrade.sh", "etcd.service", program, version, snapshot, key, known, hostAddress(1), hostAddress(2), hostAddress(3)),
-		s.ansible("upgrade.yml", "upgrade.ini", "-e", "endpoints="+strings.Join(endpoints, ","), "-e", "source="+program, "-e", "version="+version, "-e", "snapshot="+snapshot),
-	}), nil
-}
-
 // oldSettings is how formOld installs etcd.
 const oldSettings = `  token    = "etcd-cluster"
   layout   = "other"
@@ -158,24 +109,3 @@ const oldSettings = `  token    = "etcd-cluster"
   user     = "root"
   group    = "root"
 `
-
-// copyProgram copies the new program to one host after the other, and does nothing with it.
-func copyProgram(s setup) contender {
-	script := "set -e\n"
-	for n := 1; n <= 3; n++ {
-		script += fmt.Sprintf("scp -q -i '%[1]s/id' -o UserKnownHostsFile='%[1]s/known_hosts' '%[2]s/etcd' root@%[3]s:/var/tmp/etcd-copy\n", s.Lab, s.Etcd, hostAddress(n))
-	}
-	return contender{Name: "copy", Title: "scp of the program alone, to one host after the other", Argv: []string{"bash", "-c", script}}
-}
-
-func (d *document) upgrade(b *strings.Builder) {
-	u := d.Lab.Upgrades
-	fmt.Fprintf(b, `The three hosts of the lab, from etcd %s to %s, with the new program on the operator's
-machine. Each begins with a new cluster of the old release. All save a snapshot, copy the
-program, restart one member at a time and the leader last, and wait for health each time.
-etcdplay also tries the snapshot with a genuine etcd, checks what is known to go wrong in this
-step, and waits until the cluster has moved to the new release.
-
-`, u.From, u.To)
-	times(b, "%.1f s", append(slices.Clone(u.Ways), u.Copy))
-}

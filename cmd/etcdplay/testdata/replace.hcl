@@ -1,6 +1,4 @@
-# The same work as replace.sh, replace.yml and bare: a voter at once, and health
-# at the end. What the shipped replace-member.hcl does besides (surveys, a
-# learner and its promotion, equal data and versions) is measured apart.
+# Replaces a member with as few tasks as possible: a voter at once, and health at the end.
 playbook "bench-replace" {
   language = 1
 }
