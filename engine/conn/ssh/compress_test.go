@@ -69,6 +69,11 @@ func TestRefusedContentIsNotRun(t *testing.T) {
 			t.Fatalf("got %v, want %v", err, fs.ErrNotExist)
 		}
 	}
+	large := make([]byte, 8<<20) // more than the connection buffers
+	rand.NewChaCha8([32]byte{}).Read(large)
+	if err := h.WriteFile(t.Context(), dir+"/missing/file", newFile(large, nil)); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("a large file: got %v, want %v", err, fs.ErrNotExist)
+	}
 	if exists(dir + "/run") {
 		t.Error("the content was run as a script")
 	}

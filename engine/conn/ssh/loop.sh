@@ -2,7 +2,8 @@
 # bytes; its number of lines, or 0 to read it with head; the mark that ends the answer;
 # and the IDs of ledger entries to remove. Reading lines starts no process, but is slow
 # for long scripts. The mark begins with p if a payload follows the script. If such a script
-# fails, the loop ends: it would take the rest of the payload for requests.
+# fails, the loop ends: it would take the rest of the payload for requests. That is dropped
+# instead, so that the sender gets the answer and no broken connection.
 # The word after $READY is printf only if that is a builtin: the arguments of a program
 # would be visible to all users.
 if ! stat --printf '' / 2>/dev/null; then
@@ -35,5 +36,5 @@ while IFS=' ' read -r N L K A <&3; do
 		for X in $A; do set -- "$@" "$X" "$X.in" "$X.pid" "$X.out" "$X.err" "$X.exit"; done
 		(cd "$R" && exec rm -f -- "$@")
 	fi
-	case $K in p*) [ "$S" = 0 ] || exit 1 ;; esac
+	case $K in p*) [ "$S" = 0 ] || exec cat <&3 >/dev/null ;; esac
 done
