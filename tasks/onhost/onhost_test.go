@@ -195,6 +195,15 @@ func TestUnpack(t *testing.T) {
 	if code != 0 || !bytes.Equal(out.Bytes(), text) || said.String() != fmt.Sprintf("%x\n", sha256.Sum256(text)) {
 		t.Errorf("got code %d, %d bytes, %q", code, out.Len(), &said)
 	}
+	file, err := os.Create(filepath.Join(t.TempDir(), "file")) // which is synced meanwhile
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	code = Serve(t.Context(), nil, []string{unpackVerb}, bytes.NewReader(packed), file, &said)
+	if got, err := os.ReadFile(file.Name()); code != 0 || err != nil || !bytes.Equal(got, text) {
+		t.Errorf("to a file: got code %d, %d bytes, %v", code, len(got), err)
+	}
 	if code := Serve(t.Context(), nil, []string{unpackVerb}, bytes.NewReader(packed[:len(packed)-9]), &out, &said); code != 1 {
 		t.Errorf("cut: got code %d, want 1", code)
 	}

@@ -1,10 +1,13 @@
 package onhost
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"os"
+	"time"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -40,7 +43,9 @@ func serveUnpack(stdin io.Reader, stdout, stderr io.Writer) int {
 	z, err := zstd.NewReader(stdin, zstd.WithDecoderMaxWindow(8<<20))
 	if err == nil {
 		defer z.Close()
+		stop := keepSyncing(stdout)
 		_, err = z.WriteTo(io.MultiWriter(stdout, sum))
+		err = cmp.Or(err, stop())
 	}
 	if err != nil {
 		fmt.Fprintln(stderr, err)
@@ -48,4 +53,36 @@ func serveUnpack(stdin io.Reader, stdout, stderr io.Writer) int {
 	}
 	fmt.Fprintf(stderr, "%x\n", sum.Sum(nil))
 	return 0
+}
+
+// syncInterval is the pause between two syncs of a file that is being written.
+const syncInterval = 100 * time.Millisecond
+
+// keepSyncing syncs w again and again if it is a regular file, until stop is called. The disk then works while
+// the rest arrives, and the last sync finds little to do. stop returns the first error, which the kernel
+// would not report again.
+func keepSyncing(w io.Writer) (stop func() error) {
+	f, _ := w.(*os.File)
+	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
+		return func() error { return nil }
+	}
+	end, ended := make(chan struct{}), make(chan error, 1)
+	go func() {
+		for {
+			select {
+			case <-end:
+				ended <- nil
+				return
+			case <-time.After(syncInterval):
+			}
+			if err := f.Sync(); err != nil {
+				ended <- err
+				return
+			}
+		}
+	}()
+	return func() error {
+		close(end)
+		return <-ended
+	}
 }
