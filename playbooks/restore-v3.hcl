@@ -572,7 +572,7 @@ phase "prepare" {
     initial_cluster_token = local.token
     revision_bump         = local.bump
     mark_compacted        = local.bump > 0
-    last_revision         = local.raises ? local.known : null
+    last_revision         = local.raises && !task.before.quorum ? local.known : null # or it changes after the plan
     server_version        = local.server
     skip_hash_check       = var.snapshot_from_data_dir
     timeout               = "2h"
