@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"strings"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/staticpod"
 )
@@ -50,27 +52,24 @@ func FindManager(ctx context.Context, r conn.Reader) (Manager, error) {
 	return Manager{}, nil
 }
 
-// Advice says how to replace a member and restore a snapshot with this tool.
+// namePod is the remedy for a host of kubeadm whose inventory names a service.
+const namePod = `write unit = "` + engine.StaticPod + `" in the inventory's cluster block, or leave the unit out, and log in as root or with become = "sudo"`
+
+// Advice says how to replace a member with this tool.
 func (m Manager) Advice() string {
 	if m.Name == "kubeadm" {
-		return "To replace the member: kubeadm reset on this node, etcdctl member remove if it is still listed, then kubeadm join --control-plane"
+		return "To let playbooks work on its pod, " + namePod
 	}
-	return fmt.Sprintf("To replace the member: kubectl delete node, which also removes the member, then let the node join again. "+
-		"To restore a snapshot: %s server --cluster-reset --cluster-reset-restore-path=FILE", m.Name)
+	return "To replace the member: " + strings.TrimSuffix(m.OwnWay(Replace), ".")
 }
 
 // SettingsAdvice says how to change a setting of etcd with this tool.
 func (m Manager) SettingsAdvice() string {
 	if m.Name == "kubeadm" {
-		return "write the flag into " + m.At + " on one node at a time, and into extraArgs of etcd in the ConfigMap kubeadm-config, so that it stays after an upgrade"
+		return namePod
 	}
-	return fmt.Sprintf("add the flag to etcd-arg in /etc/rancher/%s/config.yaml, then restart one server at a time", m.Name)
+	return "a" + strings.TrimSuffix(m.OwnWay(Configure), ".")[1:]
 }
 
 // UpgradeAdvice says how to upgrade etcd with this tool.
-func (m Manager) UpgradeAdvice() string {
-	if m.Name == "kubeadm" {
-		return "Upgrade the nodes one at a time with kubeadm upgrade, which also upgrades etcd"
-	}
-	return fmt.Sprintf("Upgrade %s on one server at a time, which also upgrades etcd", m.Name)
-}
+func (m Manager) UpgradeAdvice() string { return strings.TrimSuffix(m.OwnWay(Upgrade), ".") }

@@ -150,11 +150,11 @@ func TestHostsThatCannotRun(t *testing.T) {
 		"a mount point":           {argv: []string{program, "--data-dir=/proc"}, results: map[string]string{"mounted": "true"}},
 		"a static pod": {
 			argv: []string{program}, files: map[string]string{"/etc/kubernetes/manifests/etcd.yaml": ""}, results: map[string]string{"manager": "kubeadm"},
-			problems: []string{"kubeadm runs etcd (/etc/kubernetes/manifests/etcd.yaml)", "kubeadm reset", "kubeadm join --control-plane"},
+			problems: []string{"kubeadm runs etcd (/etc/kubernetes/manifests/etcd.yaml)", `unit = "etcd.static-pod"`},
 		},
 		"k3s": {
 			argv: []string{program}, files: map[string]string{"/var/lib/rancher/k3s/server/db/etcd": ""}, results: map[string]string{"manager": "k3s"},
-			problems: []string{"kubectl delete node", "k3s server --cluster-reset"},
+			problems: []string{"kubectl delete node", "/var/lib/rancher/k3s/server/db"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -43,6 +43,9 @@ func (b *Binding) MakePlan(ctx context.Context, look func(runs.Event)) (*runs.Pl
 		if err := b.ReadHosts(ctx); err != nil {
 			return nil, err
 		}
+		if err := b.refuseManaged(); err != nil {
+			return nil, err
+		}
 		env := b.Env()
 		env.Host, env.Looking = b.Hosts.HostForPlan, look
 		if c := b.Program.Cluster.Name; !b.Bound.NeedsHosts(c) {

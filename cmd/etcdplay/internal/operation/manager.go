@@ -1,0 +1,69 @@
+package operation
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/playbooks"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+)
+
+// refuseManaged refuses a shipped playbook, or an extension of one, whose job belongs to the tool that runs
+// the cluster. The task types refuse such changes in any playbook, but do not know what they are for.
+func (b *Binding) refuseManaged() error {
+	c, found := b.Program.Cluster, b.Invocation.Installations
+	manager := etcdunit.Manager{Name: found[engine.FindModel(c.Members, found)].Manager}
+	if c.Unit == engine.StaticPod {
+		manager.Name = "kubeadm"
+	}
+	if manager.Name == "" {
+		return nil
+	}
+	base := b.playbook.Playbook.Playbook
+	for base.Base != nil {
+		base = base.Base
+	}
+	name := base.Header.Name
+	if shipped, _ := fs.ReadFile(playbooks.FS, name+".hcl"); !bytes.Equal(shipped, base.File.Source) {
+		return nil
+	}
+	vars := map[string]string{}
+	for _, in := range b.Program.Inputs {
+		vars[in.Name] = formatInput(in.Value)
+	}
+	way := manager.OwnWay(etcdunit.FindJob(name, vars, c.Members))
+	if way == "" {
+		return nil
+	}
+	return &exit.FindingsError{Code: runs.ExitRefused, Findings: engine.Diagnostics{{
+		Severity: engine.Error, Summary: "Refused",
+		Detail: fmt.Sprintf("%s runs the etcd of cluster %s, and this job of %s has to be done with %[1]s. Nothing was changed.\n\n%[4]s", manager.Name, c.Name, b.Program.Name, way),
+	}}}
+}
+
+// formatInput returns a text, a truth value, a host or a list of these as it is typed; else "".
+func formatInput(v cty.Value) string {
+	switch t := v.Type(); {
+	case v.ContainsMarked() || !v.IsWhollyKnown() || v.IsNull():
+	case t == cty.String:
+		return v.AsString()
+	case t == cty.Bool:
+		return fmt.Sprint(v.True())
+	case t.IsObjectType() && t.HasAttribute("name"):
+		return formatInput(v.GetAttr("name"))
+	case t.IsListType() || t.IsTupleType():
+		var all []string
+		for _, element := range v.AsValueSlice() {
+			all = append(all, formatInput(element))
+		}
+		return strings.Join(all, ",")
+	}
+	return ""
+}
