@@ -50,7 +50,7 @@ var layers = []layer{
 	{path: "engine/enginetest", ours: []string{"engine", "engine/conn", "engine/world"}, others: []string{"github.com/zclconf/go-cty"}},
 	{path: "engine", ours: []string{"engine/journal", "engine/world", "engine/conn"}, others: []string{"github.com/rogpeppe/go-internal/diff", "github.com/zclconf/go-cty", "golang.org/x/sys"}},
 	{path: "tasks/etcd2", ours: append([]string{"tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
-	{path: "tasks/check", ours: append([]string{"tasks/clientcert", "tasks/backup", "tasks/configure", "tasks/etcd", "tasks/etcdunit", "tasks/snapshot", "tasks/systemd"}, tasksMay...), others: []string{"github.com/hashicorp/go-version", "mvdan.cc/sh/v3"}},
+	{path: "tasks/check", ours: append([]string{"tasks/staticpod", "tasks/clientcert", "tasks/backup", "tasks/configure", "tasks/etcd", "tasks/etcdunit", "tasks/snapshot", "tasks/systemd"}, tasksMay...), others: []string{"github.com/hashicorp/go-version", "mvdan.cc/sh/v3"}},
 	{path: "tasks/bootstrap", ours: append([]string{"tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/configure", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/flags"}, tasksMay...)},
 	{path: "tasks/flags", ours: append([]string{"tasks/etcdunit"}, tasksMay...)},

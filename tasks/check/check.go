@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 )
 
@@ -128,6 +129,10 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	if o.ReadTimers != nil {
 		reading.Go(func() { timers = o.ReadTimers(ctx) })
 	}
+	var onHosts map[string]clientcert.Found
+	if from := clientcert.Of(look); from != nil {
+		reading.Go(func() { onHosts = from.ReadAll(ctx) })
+	}
 	findStrays := seekStrays(ctx, look, o.SpareHosts)
 	examined, err := etcd.Examine(ctx, look, endpoints, o.Hash)
 	reading.Wait()
@@ -149,6 +154,9 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	until, err := etcd.ClientCertificateUntil(look.Cluster.TLS)
 	if err != nil {
 		return Report{}, err
+	}
+	if onHosts != nil {
+		until = noteClientCertificates(hosts, onHosts)
 	}
 	compareCertificates(hosts, o.Hosts, examined, look.Cluster.TLS, start)
 	var left []runs.LeftHooks

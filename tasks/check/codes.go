@@ -42,6 +42,8 @@ var codes = []Code{
 	{"disk-full", "The disk with the data of a member is nearly full. etcd stops when it cannot write its log.", ""},
 	{"address-changed", "The member list has another peer URL for a member than the inventory has for its host.", ""},
 	{"data-dir-differs", "The settings of a member name another data directory than the inventory. It may run on the wrong data, and no playbook replaces or restores it.", ""},
+	{"second-manifest", "kubelet's folder has a second manifest for the pod of etcd or of the API server, such as etcd.yaml.bak. An edit may have no effect, and a stopped etcd comes back.", ""},
+	{"manifest-parked", "The member serves, but its manifest, or that of the API server on its node, is not where kubelet reads it.", ""},
 	{"run-at-work", "A run of etcdplay is working on the cluster. Members that are down may be part of its plan.", ""},
 	{"run-open", "A run of etcdplay on the cluster was interrupted, and was neither resumed nor closed.", ""},
 	{"hooks-left", "A run of etcdplay has not finished the after tasks of a hook. A member may still be drained, or alerts silenced.", ""},

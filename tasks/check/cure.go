@@ -139,10 +139,21 @@ func (j *judge) onHost(name string, words ...string) string {
 	return command(append(append(ssh, address), words...)...)
 }
 
+// inShellOn is onHost for a script, whose patterns only root may be able to expand.
+func (j *judge) inShellOn(name, script string) string {
+	if spec := j.hostSpec(name); spec != nil && spec.Connection.Kind == "ssh" {
+		script = `"` + script + `"` // the shell of the login reads it too
+	}
+	return j.onHost(name, "sh", "-c", script)
+}
+
 // logOn returns the command that shows the log of etcd on a host.
 func (j *judge) logOn(h *HostFacts) []string {
 	if spec := j.hostSpec(h.Host); spec != nil && spec.Connection.Kind == "sandbox" {
 		return nil
+	}
+	if h.Unit == engine.StaticPod {
+		return []string{j.inShellOn(h.Host, "tail -n 50 /var/log/pods/kube-system_etcd-*/etcd/*.log"), j.onHost(h.Host, "journalctl", "-u", "kubelet", "-n", "50", "--no-pager")}
 	}
 	unit := cmp.Or(map[string]string{"kubeadm": "kubelet", "k3s": "k3s", "rke2": "rke2-server"}[h.Manager], h.Unit)
 	log := []string{j.onHost(h.Host, "journalctl", "-u", unit, "-n", "50", "--no-pager")}

@@ -5,8 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // Two questions decide what helps a member that does not serve: whether its host can run etcd at all,
@@ -34,6 +36,10 @@ func (j *judge) findObstacle(h *HostFacts) *obstacle {
 			o.commands = []string{j.sandbox("start", h.Host)}
 		}
 		return o
+	case h.State == "" && h.Unit == engine.StaticPod:
+		return &obstacle{need: NeedProgram, cure: "If the cluster still lists its member, remove that first. " + j.manager().OwnWay(etcdunit.AddNode)}
+	case len(h.pod().Rivals) > 0:
+		return &obstacle{need: NeedSettings, why: "its pod has a second manifest", cure: "Move that away first.", elsewhere: true}
 	case h.State == "" && h.Unit != "":
 		return &obstacle{need: NeedProgram, cure: "Install etcd there, or correct the unit in the inventory."}
 	case e.ReadOnly:

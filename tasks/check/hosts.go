@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/tasks/configure"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/staticpod"
 	"github.com/etcdplay/etcdplay/tasks/systemd"
 )
 
@@ -68,6 +69,10 @@ type hostDetails struct {
 	certificateProblems []string
 	advertised          []string // the peer URLs in its settings
 	cutOff              []string // see findCutOff
+	pod                 staticpod.Pod
+	// clientFile is the certificate with which this program logs in from there, which ends at clientUntil.
+	clientFile  string
+	clientUntil time.Time
 }
 
 func (h *HostFacts) details() *hostDetails {
@@ -102,6 +107,9 @@ func (h *HostFacts) describe() string {
 			state = "fails soon after each start"
 		}
 		text = h.Unit + " " + cmp.Or(state, "is "+h.State)
+		if h.Unit == engine.StaticPod && h.State == "inactive" {
+			text += ": " + cmp.Or(h.describeParked(), "kubelet does not run")
+		}
 		switch {
 		case h.HeldBy != "":
 			text += ", masked by run " + h.HeldBy + " of etcdplay"
@@ -240,6 +248,7 @@ func (h *HostFacts) readUnit(ctx context.Context, r conn.Reader, c engine.Cluste
 	if err != nil || len(start.Argv) == 0 {
 		return err
 	}
+	h.details().pod, _ = start.Pod()
 	if refused := refusedFlag.FindStringSubmatch(h.Failure); refused != nil {
 		if set, _ := start.Setting(refused[1]); set.At != "" {
 			h.Failure += ", in " + set.At
@@ -259,6 +268,8 @@ func (h *HostFacts) readUnit(ctx context.Context, r conn.Reader, c engine.Cluste
 	state, unclear := start.Setting("initial-cluster-state")
 	if unclear == "" && state.Value == "new" {
 		h.NewCluster = state.String()
+	} else if unclear == "" && state.Value == "" && h.Unit == engine.StaticPod {
+		h.NewCluster = "no --initial-cluster-state in " + h.pod().File
 	}
 	initial, _ := start.Setting("initial-cluster")
 	h.Alone = !strings.Contains(initial.Value, ",")

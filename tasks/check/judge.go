@@ -46,6 +46,7 @@ func Judge(f Facts) Report {
 	j.members = j.listMembers()
 	j.judgeQuorum()
 	j.judgeHosts()
+	j.judgePods()
 	j.judgeCertificates()
 	j.judgeStrays()
 	if f.Cluster.Known {
@@ -68,6 +69,7 @@ func Judge(f Facts) Report {
 	j.judgeDataDirs()
 	j.judgeRuns()
 	for i := range j.findings {
+		j.leaveToManager(&j.findings[i])
 		j.completeCommands(&j.findings[i])
 	}
 	slices.SortStableFunc(j.findings, func(a, b Finding) int {

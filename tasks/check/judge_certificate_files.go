@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
@@ -77,7 +78,13 @@ func (j *judge) judgeCertificateFiles() {
 	if slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.details().certificates.TooEarly }) {
 		cure = "Put the former certificates back, and restart the members one at a time, so that they trust the new authority. Install the new certificates after that."
 	}
-	j.add(level, "certificate-unusable", j.names(hosts), strings.Join(causes, " "), cure).require(NeedCertificate, hosts...)
+	var commands []string
+	if !slices.ContainsFunc(j.Hosts, func(h HostFacts) bool {
+		return len(h.details().certificateProblems) > len(h.details().certificates.Expired)
+	}) {
+		cure, commands = j.adviseRenewal(cure, hosts)
+	}
+	j.add(level, "certificate-unusable", j.names(hosts), strings.Join(causes, " "), cure, commands...).require(NeedCertificate, hosts...)
 }
 
 // judgeLoadedAuthorities is for a member that refuses others until it is restarted.
@@ -93,4 +100,18 @@ func (j *judge) judgeLoadedAuthorities(h HostFacts) {
 	j.add(Warning, "authority-not-loaded", h.Host,
 		fmt.Sprintf("etcd on %s refuses the certificate of %s. Its file of authorities has the issuer, but etcd reads that only at its start.", h.Host, list(refused)), "Restart it.",
 	).offer(restart)
+}
+
+// noteClientCertificates notes the certificates with which this program logs in from the hosts. It returns the
+// end of the last one, which is the one that counts; zero if there is none.
+func noteClientCertificates(hosts []HostFacts, found map[string]clientcert.Found) (until time.Time) {
+	for i := range hosts {
+		if own := found[hosts[i].Host]; own.Chain != nil {
+			d := hosts[i].details()
+			if d.clientFile, d.clientUntil = own.Files.CertFile, own.Chain[0].NotAfter; d.clientUntil.After(until) {
+				until = d.clientUntil
+			}
+		}
+	}
+	return until
 }

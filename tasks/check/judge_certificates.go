@@ -52,13 +52,13 @@ func (by shownBy) hosts() []string { return strings.Fields(by.host) }
 // are usually renewed together, and one for each authority.
 func (j *judge) judgeCertificates() {
 	var soon []etcd.Certificate
-	var members, expired, unauthorized []string // the last two are hosts
+	var members, ending, expired, unauthorized []string // the last three are hosts
 	authorities := map[string]time.Time{}
 	for _, by := range j.shown() {
 		for _, c := range by.certificates {
 			if daysLeft(c.Until, j.Now) < expiryWarning {
 				soon = append(soon, c)
-				members = lists.AppendNew(members, by.about)
+				members, ending = lists.AppendNew(members, by.about), lists.AppendNew(ending, by.hosts()...)
 			}
 			if c.Until.Before(j.Now) {
 				expired = lists.AppendNew(expired, by.hosts()...)
@@ -84,7 +84,8 @@ func (j *judge) judgeCertificates() {
 			cause = fmt.Sprintf("%d certificates of %s %s: the first, at %s, %s.", len(soon), j.names(members), end, first.URL, j.expiry(first.Until))
 			cure = "Renew them, in the same files. etcd reads them again at each connection, so it needs no restart."
 		}
-		f := j.add(expiryLevel(first.Until, j.Now), "certificate-expires", j.names(members), cause, cure)
+		cure, commands := j.adviseRenewal(cure, ending)
+		f := j.add(expiryLevel(first.Until, j.Now), "certificate-expires", j.names(members), cause, cure, commands...)
 		if first.Until.Before(j.Now) {
 			f.require(NeedCertificate, expired...)
 		}
@@ -98,7 +99,9 @@ func (j *judge) judgeCertificates() {
 			}
 		}
 	}
-	if own := j.ClientUntil; !own.IsZero() && daysLeft(own, j.Now) < expiryWarning {
+	if j.Client.TLS.OnHosts {
+		j.judgeClientCertificatesOnHosts(ending)
+	} else if own := j.ClientUntil; !own.IsZero() && daysLeft(own, j.Now) < expiryWarning {
 		level := Warning // the cluster serves others
 		if own.Before(j.Now) {
 			level = Critical
@@ -109,6 +112,31 @@ func (j *judge) judgeCertificates() {
 		}
 	}
 	j.judgeCertificateFiles()
+}
+
+// judgeClientCertificatesOnHosts leaves out the hosts on which the tool that runs the cluster is to renew all
+// certificates anyway.
+func (j *judge) judgeClientCertificatesOnHosts(renewed []string) {
+	var hosts []string
+	var first *hostDetails
+	for _, h := range j.Hosts {
+		d := h.details()
+		if d.clientUntil.IsZero() || daysLeft(d.clientUntil, j.Now) >= expiryWarning || j.manager().Name != "" && slices.Contains(renewed, h.Host) {
+			continue
+		}
+		if hosts = append(hosts, h.Host); first == nil || d.clientUntil.Before(first.clientUntil) {
+			first = d
+		}
+	}
+	if first == nil {
+		return
+	}
+	cure, commands := j.adviseRenewal("Renew it.", hosts)
+	f := j.add(Warning, "client-certificate-expires", j.names(hosts), fmt.Sprintf("The certificate with which this program logs in, %s on %s, %s.", first.clientFile, j.names(hosts), j.expiry(first.clientUntil)), cure, commands...)
+	if j.ClientUntil.Before(j.Now) { // on all hosts
+		f.Level = Critical
+		f.require(NeedCertificate, hosts...)
+	}
 }
 
 // judgeNames is for certificates that do not fit the addresses of a member. One finding

@@ -41,7 +41,7 @@ func (j *judge) judgeDown(m world.Member) {
 	case h == nil:
 		j.adviseWithoutHost(m, add)
 	case h.Manager != "":
-		add("On its host, "+h.Manager+" runs etcd. Correct what these logs name; it then starts etcd by itself.", j.logOn(h)...)
+		add("On its host, "+h.Manager+" runs etcd. Correct what these logs name; it then starts etcd by itself. "+j.manager().Advice()+".", j.logOn(h)...)
 	case obstacle != nil && obstacle.need == NeedHost:
 		add(obstacle.cure, obstacle.commands...).require(NeedHost, h.Host).offer(j.replaceMachine(m).leaveToPerson())
 	case obstacle != nil:

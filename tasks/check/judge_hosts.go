@@ -3,7 +3,9 @@ package check
 import (
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -42,7 +44,7 @@ func (j *judge) judgeHosts() {
 		if h.State != "" && !h.AtBoot && m.Health == world.Healthy {
 			disabled = append(disabled, h.Host)
 		}
-		if h.NoData && h.State == "active" && m.Health == world.Healthy && h.start != nil && !h.start.InContainer() && h.otherDataDir == "" {
+		if h.NoData && h.State == "active" && m.Health == world.Healthy && h.start != nil && (!h.start.InContainer() || h.Unit == engine.StaticPod) && h.otherDataDir == "" {
 			j.judgeDeletedData(h, *m)
 		}
 		j.judgeDisk(h, m)
@@ -51,9 +53,14 @@ func (j *judge) judgeHosts() {
 		j.judgeUnread(unread[why], why)
 	}
 	if len(disabled) > 0 {
-		j.add(Warning, "not-at-boot", j.names(disabled), fmt.Sprintf("After a boot, etcd does not start on %s: %s is not enabled.", j.names(disabled), j.Client.Unit), "Enable it.").offer(j.startMembers(disabled...))
+		unit := strings.Replace(j.Client.Unit, engine.StaticPod, "kubelet.service", 1)
+		j.add(Warning, "not-at-boot", j.names(disabled), fmt.Sprintf("After a boot, etcd does not start on %s: %s is not enabled.", j.names(disabled), unit), "Enable it.").offer(j.startMembers(disabled...))
 	}
-	j.judgeInitialState()
+	if j.Client.Unit == engine.StaticPod {
+		j.judgeFoundingPods()
+	} else {
+		j.judgeInitialState()
+	}
 }
 
 // judgeUnread is for hosts whose members serve, and which could not be read for the same reason. Nothing is

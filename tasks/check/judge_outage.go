@@ -200,7 +200,7 @@ func (j *judge) adviseBlocked(o outage, obstacles []*HostFacts, add func(cure st
 	case len(obstacles) > 0:
 		add("Correct first what keeps etcd from serving on " + list(lists.Map(obstacles, func(h *HostFacts) string { return h.Host })) + ".")
 	case managed >= 0:
-		add(j.Hosts[managed].Manager+" runs etcd on the hosts. Correct what these logs name; it then starts etcd by itself.", j.logOn(&j.Hosts[managed])...)
+		add(j.Hosts[managed].Manager+" runs etcd on the hosts. Correct what these logs name; it then starts etcd by itself."+j.adviseManagedRecovery(), j.logOn(&j.Hosts[managed])...)
 	default:
 		add("Start " + list(lists.Map(o.blocked, j.labelOf)) + " again. Add the hosts to the inventory, so that the check reads them too.").require(NeedHost)
 	}

@@ -112,8 +112,8 @@ func (j *judge) update(running []string) (cure string, remedies []Remedy) {
 		if err != nil || len(j.flawsOf(release)) > 0 {
 			continue
 		}
-		if i := slices.IndexFunc(j.Hosts, func(h HostFacts) bool { return h.Manager != "" }); i >= 0 {
-			return "Update " + j.Hosts[i].Manager + " to a release that brings etcd " + release + " or a later one.", nil
+		if name := j.manager().Name; name != "" {
+			return "Update " + strings.Replace(name, "kubeadm", "Kubernetes, with kubeadm upgrade,", 1) + " to a release that brings etcd " + release + " or a later one.", nil
 		}
 		if len(path) > 0 {
 			remedies = append(remedies, j.upkeep("upgrade", "to="+release))

@@ -34,6 +34,9 @@ func (j *judge) judgeNextStart() {
 		if h.Next == nil || m == nil || m.Health != world.Healthy {
 			continue
 		}
+		if len(h.pod().Rivals) > 0 { // that has a finding, and hides which manifest counts
+			continue
+		}
 		if len(h.Next.Problems) > 0 {
 			need := NeedSettings
 			if h.Next.ProgramFails {

@@ -1,0 +1,93 @@
+package check
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+)
+
+// manager returns the tool that runs the cluster; its name is "" if there is none.
+func (j *judge) manager() etcdunit.Manager {
+	if j.Client.Unit == engine.StaticPod {
+		return etcdunit.Manager{Name: "kubeadm"}
+	}
+	if i := slices.IndexFunc(j.Hosts, func(h HostFacts) bool { return h.Manager != "" }); i >= 0 {
+		return etcdunit.Manager{Name: j.Hosts[i].Manager}
+	}
+	return etcdunit.Manager{}
+}
+
+// findOwnWay returns how the tool that runs the cluster does the job of a command; "" if the command works.
+func (j *judge) findOwnWay(command string) string {
+	words := strings.Fields(command)
+	if len(words) < 3 || words[0] != "etcdplay" || words[1] != "run" && words[1] != "plan" {
+		return ""
+	}
+	vars := map[string]string{}
+	for _, word := range words[3:] {
+		name, value, _ := strings.Cut(word, "=")
+		vars[name] = value
+	}
+	var members []string
+	for _, h := range j.InventoryHosts {
+		members = append(members, h.Name)
+	}
+	return j.manager().OwnWay(etcdunit.FindJob(words[2], vars, members))
+}
+
+// leaveToManager replaces the runs that would be refused by the way of the tool that runs the cluster. Every
+// finding passes here, so no other code has to know which runs these are.
+func (j *judge) leaveToManager(f *Finding) {
+	wasFault, way := f.IsFault(), ""
+	f.Commands = slices.DeleteFunc(f.Commands, func(command string) bool {
+		own := j.findOwnWay(command)
+		if way == "" {
+			way = own
+		}
+		return own != ""
+	})
+	f.Remedies = slices.DeleteFunc(f.Remedies, func(r Remedy) bool {
+		own := j.findOwnWay(r.Command)
+		if way == "" && own != "" {
+			if way = own; strings.HasPrefix(r.Cost, "Only if ") {
+				condition, _, _ := strings.Cut(r.Cost, ":")
+				way = condition + ": " + own
+			}
+		}
+		return own != ""
+	})
+	if way == "" {
+		return
+	}
+	f.Cure += " " + way
+	if wasFault && !f.IsFault() {
+		f.require(NeedSettings)
+	}
+}
+
+// adviseRenewal returns how the tool that runs the cluster renews the certificates on these hosts; "" if there
+// is no such tool. cure is the sentence for that case.
+func (j *judge) adviseRenewal(cure string, hosts []string) (string, []string) {
+	switch name := j.manager().Name; name {
+	case "":
+		return cure, nil
+	case "kubeadm":
+		var commands []string
+		for _, host := range hosts {
+			commands = append(commands, j.onHost(host, "kubeadm", "certs", "renew", "all"))
+		}
+		return "Let kubeadm renew the certificates of each node. etcd needs no restart for that. The API server, the controller manager and the scheduler need one.", commands
+	default:
+		return "Restart " + name + " on one server at a time: at its start, it renews the certificates that end soon.", nil
+	}
+}
+
+// adviseManagedRecovery returns sentences, after a space, for a cluster without a quorum that playbooks may not change.
+func (j *judge) adviseManagedRecovery() string {
+	if way := j.manager().OwnWay(etcdunit.Recover); way != "" {
+		return " Only if too many members are lost for good: " + way
+	}
+	return " " + j.manager().Advice() + "."
+}

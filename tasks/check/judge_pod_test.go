@@ -1,0 +1,97 @@
+package check
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/staticpod"
+)
+
+const manifests = "/etc/kubernetes/manifests"
+
+func underKubeadm(n int) Facts {
+	f := healthy(n)
+	f.Client.Unit, f.Client.TLS = engine.StaticPod, engine.TLS{OnHosts: true}
+	for i := range f.Hosts {
+		f.Hosts[i].Unit = engine.StaticPod
+		f.Hosts[i].details().pod = staticpod.Pod{Dir: manifests, File: manifests + "/etcd.yaml"}
+	}
+	return f
+}
+
+// TestJudgeManaged expects one finding, with these words in its cause, cure and commands.
+func TestJudgeManaged(t *testing.T) {
+	underK3s := func(f *Facts) {
+		f.Client.Unit = "etcd.service"
+		for i := range f.Hosts {
+			f.Hosts[i] = HostFacts{Host: f.Hosts[i].Host, Unit: "etcd.service", Manager: "k3s"}
+		}
+	}
+	for name, c := range map[string]struct {
+		change     func(f *Facts)
+		want       string
+		has, lacks string
+	}{
+		"healthy": {change: func(*Facts) {}},
+		"a second manifest": {
+			change: func(f *Facts) { f.Hosts[1].more.pod.Rivals = []string{manifests + "/etcd.yaml.bak"} },
+			want:   "warning second-manifest b", has: "ssh core@10.0.0.2 sudo mv --backup=numbered " + manifests + "/etcd.yaml.bak /etc/kubernetes/",
+		},
+		"as after kubeadm upgrade": {
+			change: func(f *Facts) {
+				for i := range f.Hosts {
+					f.Hosts[i].NewCluster, f.Hosts[i].Alone = "no --initial-cluster-state", true
+				}
+			},
+			want: "note initial-cluster-state-new cluster", has: "etcdplay run configure --var set=initial-cluster-state=existing",
+		},
+		"parked, and it still serves": {
+			change: func(f *Facts) { p := &f.Hosts[0].more.pod; p.Parked, p.File = true, "/root/etcd.yaml" },
+			want:   "warning manifest-parked a", has: "etcdplay run start-member --var hosts=a",
+		},
+		"parked, and stopped": {
+			change: func(f *Facts) {
+				f.stop(0)
+				p := &f.Hosts[0].more.pod
+				f.Hosts[0].State, p.Parked, p.File = "inactive", true, "/root/etcd.yaml"
+			},
+			want: "critical member-down a", has: "the manifest of etcd is parked as /root/etcd.yaml",
+		},
+		"a lost machine": {
+			change: func(f *Facts) { f.stop(2); f.Hosts[2] = HostFacts{Host: "c", Why: noAnswer} },
+			want:   "critical member-down c", has: "Only if the machine is lost for good: Remove the lost node", lacks: "replace-member",
+		},
+		"two members": {
+			change: func(f *Facts) { *f = underKubeadm(2) },
+			want:   "warning no-tolerance cluster", has: "kubeadm token create", lacks: "scale",
+		},
+		"certificates near their end": {
+			change: func(f *Facts) {
+				f.Members[1].Certificates[0].Until = now.AddDate(0, 0, 20)
+				f.Hosts[1].more.clientUntil = now.AddDate(0, 0, 20)
+			},
+			want: "warning certificate-expires b", has: "ssh core@10.0.0.2 sudo kubeadm certs renew all",
+		},
+		"only the client's certificate of one host": {
+			change: func(f *Facts) { f.Hosts[2].more.clientUntil = now.AddDate(0, 0, -1) },
+			want:   "warning client-certificate-expires c", has: "ssh core@10.0.0.3 sudo kubeadm certs renew all",
+		},
+		"k3s with a member behind": {
+			change: func(f *Facts) { underK3s(f); f.Cluster.Members[1].Lag = 1e6 },
+			want:   "warning member-behind b", has: "kubectl delete node", lacks: "replace-member",
+		},
+	} {
+		f := underKubeadm(3)
+		c.change(&f)
+		got, text := "", ""
+		for _, found := range Judge(f).Findings {
+			got += fmt.Sprintf("%s %s %s", found.Level, found.Code, found.About)
+			text += fmt.Sprintln(found.Cause, found.Cure, listCommands(found))
+		}
+		if got != c.want || !strings.Contains(text, c.has) || c.lacks != "" && strings.Contains(text, c.lacks) {
+			t.Errorf("%s: got %s: %swant %s, with %q and without %q", name, got, text, c.want, c.has, c.lacks)
+		}
+	}
+}
