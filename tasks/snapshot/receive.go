@@ -20,6 +20,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
@@ -49,6 +50,8 @@ type saveRequest struct {
 	Run    string `json:"run"`
 	// Patience is how long the member may send nothing; zero means any time.
 	Patience time.Duration `json:"patience,omitempty"`
+	// LineTrial is the time after which a slow transfer begins again, compressed; zero means never.
+	LineTrial time.Duration `json:"-"`
 }
 
 // partPath is the name of the incomplete file, which is unique to the run.
@@ -93,7 +96,7 @@ func saveSnapshot(ctx context.Context, root onhost.Root, q saveRequest, dial fun
 		return r, err
 	}
 	defer os.Remove(part) // after success it no longer exists
-	if r.Contents, err = receiveSnapshot(ctx, c, part, q.Patience, progress); err != nil {
+	if r.Contents, err = receiveFastest(ctx, c, part, q, progress); err != nil {
 		err = explainRefusal(err)
 		if isLoginRefused(err) {
 			err = q.Source.explainNoLeader(ctx, dial, err)
@@ -110,7 +113,9 @@ func saveSnapshot(ctx context.Context, root onhost.Root, q saveRequest, dial fun
 
 // receiveSnapshot writes the member's snapshot to a new file, verifies the checksum and
 // syncs the file to disk.
-func receiveSnapshot(ctx context.Context, c *clientv3.Client, path string, patience time.Duration, progress func(done, total int64)) (got Contents, err error) {
+func receiveSnapshot(ctx context.Context, c *clientv3.Client, path string, patience time.Duration, progress func(done, total int64),
+	options ...grpc.CallOption,
+) (got Contents, err error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return got, err
@@ -124,7 +129,7 @@ func receiveSnapshot(ctx context.Context, c *clientv3.Client, path string, patie
 		defer timer.Stop()
 		ctx, received = waiting, func() { timer.Reset(patience) }
 	}
-	stream, err := pb.NewMaintenanceClient(c.ActiveConnection()).Snapshot(ctx, &pb.SnapshotRequest{})
+	stream, err := pb.NewMaintenanceClient(c.ActiveConnection()).Snapshot(ctx, &pb.SnapshotRequest{}, options...)
 	if err != nil {
 		return got, err
 	}

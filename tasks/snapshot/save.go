@@ -209,6 +209,7 @@ func applySave(ctx context.Context, h engine.Hands, a saveArgs, s saveState) (sa
 		return s.results(a), nil
 	}
 	save := func(ctx context.Context, q saveRequest) (Record, error) {
+		q.LineTrial = lineTrial
 		r, err := saveSnapshot(ctx, "", q, h.Dial, h.Progress, readPagesApart)
 		return r, engine.Definite(err) // the incomplete file was removed
 	}
