@@ -9,6 +9,7 @@ FUZZ     ?= .
 CACHE    := $(CURDIR)/.cache
 ETCDS    := $(CACHE)/etcd
 LAB      := $(CACHE)/lab
+KUBE     := $(CACHE)/kube
 LAB_ETCD  ?= 3.6
 LAB_HOSTS ?= 4
 export CGO_ENABLED ?= 0
@@ -29,7 +30,7 @@ TESTS      = $(GOTESTSUM) --format testname --format-hide-empty-pkg --hide-summa
 
 GOFILES  := $(shell git ls-files '*.go' 2>/dev/null)
 
-.PHONY: build dist tools quick test release-test matrix truth drill fleet-test bench-fleet how-long demo check check-code check-races fuzz fuzz-unguided bench vuln etcds lab lab-down lab-test lab-story patroni-test bench-lab clean
+.PHONY: build dist tools quick test release-test matrix truth drill fleet-test bench-fleet how-long demo check check-code check-races fuzz fuzz-unguided bench vuln etcds lab lab-down lab-test lab-story kube-test kube-sample patroni-test bench-lab clean
 
 build: ## the programs bin/etcdplay and bin/etcdplay-fleet, as they are released
 	$(GO) run ./cmd/dist -version $(VERSION) -program bin/etcdplay
@@ -93,6 +94,12 @@ lab-test: etcds $(GOTESTSUM) $(VERSITYGW) $(LAB)/rootfs/.complete ## real hosts:
 patroni-test: etcds $(LAB)/rootfs/.complete ## what each job does to Debian's Patroni and PostgreSQL: the figures of docs/patroni.md; needs root
 	testdata/lab/layer.sh $(LAB)/rootfs $(LAB)/patroni patroni python3-etcd postgresql
 	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_LAB=$(LAB) ETCDPLAY_LAB_PATRONI=$(LAB)/patroni $(GO) test -vet=off -count=1 -v -timeout 60m -parallel 3 -run TestPatroni ./cmd/internal/labtest
+
+# The control plane is made once, and each test boots a copy. kube-sample takes one of the short steps each day.
+kube-test: export ETCDPLAY_MATRIX := all
+kube-test kube-sample: $(ETCDS)/3.6/etcd $(LAB)/rootfs/.complete ## a control plane of kubeadm on real hosts; STEPS=regexp chooses; needs root and micromamba
+	testdata/lab/kube/build.sh $(KUBE) $(LAB)/rootfs $(ETCDS)/3.6
+	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_KUBE=$(KUBE) $(GO) test -vet=off -count=1 -v -timeout 0 -run 'TestKube/$(if $(STEPS),($(STEPS)))' ./cmd/internal/labtest
 
 lab-story: etcds $(VERSITYGW) $(LAB)/rootfs/.complete ## a nightly backup on real hosts, through a move, an upgrade, a restore and full disks; needs root
 	ETCDPLAY_STORY=1 ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_LAB=$(LAB) ETCDPLAY_VERSITYGW=$(VERSITYGW) $(GO) test -vet=off -count=1 -v -timeout 30m -run TestStory ./cmd/internal/labtest

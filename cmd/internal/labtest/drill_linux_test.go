@@ -143,39 +143,49 @@ func (l *lab) repairAtTerminal() {
 	l.eventually("etcd fails on its data", func() bool {
 		return l.shell(2, "systemctl show -P Result etcd-member") == "exit-code\n"
 	})
+	if screen, asked := l.atTerminal("repair"); asked != 1 {
+		l.t.Fatalf("etcdplay repair: got %d questions, want one\n%s", asked, screen)
+	}
+	l.whole(1, 2, 3)
+	for range 5 { // for the times in the log
+		l.etcdplay(0, "check", "--no-color")
+	}
+}
+
+// atTerminal runs the program on a terminal, and types what its questions ask for. It has to succeed.
+func (l *lab) atTerminal(args ...string) (screen string, asked int) {
+	l.t.Helper()
 	keyboard, terminal, err := drill.OpenTerminal()
 	if err != nil {
 		l.t.Fatal(err)
 	}
 	defer keyboard.Close()
+	begun := time.Now()
 	ctx, cancel := context.WithTimeout(l.t.Context(), 8*time.Minute)
 	defer cancel()
-	cmd := l.command(ctx, "repair")
+	cmd := l.command(ctx, args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = terminal, terminal, terminal
 	err = cmd.Start()
 	terminal.Close()
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	var screen []byte
-	question, asked := regexp.MustCompile(`Type yes to continue: |To continue, type `), 0
+	question := regexp.MustCompile(`Type (yes) to continue: |To continue, type ([^\n]*?): `)
 	for part := make([]byte, 4096); ; {
 		n, err := keyboard.Read(part)
 		if err != nil { // the program has ended
 			break
 		}
-		screen = append(screen, part[:n]...)
-		for ; asked < len(question.FindAll(screen, -1)); asked++ {
-			fmt.Fprintln(keyboard, "yes")
+		screen += string(part[:n])
+		for all := question.FindAllStringSubmatch(screen, -1); asked < len(all); asked++ {
+			fmt.Fprintln(keyboard, all[asked][1]+all[asked][2])
 		}
 	}
-	if err := cmd.Wait(); err != nil || asked != 1 {
-		l.t.Fatalf("etcdplay repair: got %v and %d questions, want one\n%s", err, asked, screen)
+	if err := cmd.Wait(); err != nil {
+		l.t.Fatalf("etcdplay %s: %v\n%s", strings.Join(args, " "), err, screen)
 	}
-	l.whole(1, 2, 3)
-	for range 5 { // for the times in the log
-		l.etcdplay(0, "check", "--no-color")
-	}
+	l.t.Logf("%.1f s: etcdplay %s", time.Since(begun).Seconds(), strings.Join(args, " "))
+	return screen, asked
 }
 
 // labSite is a lab as a drill.Site.

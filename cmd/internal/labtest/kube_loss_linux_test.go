@@ -1,0 +1,142 @@
+package labtest
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+)
+
+// repairThenKubeadm repairs a node without data while others accept writes. kubeadm can work with the result.
+func (k kube) repairThenKubeadm() {
+	k.play("move-leader", "to="+hostName(1)) // an election would be the fault's doing
+	stop := k.keepWriting(1, 2)
+	k.destroyData(3)
+	k.repairWithOneQuestion()
+	stop()
+	k.expectWhole(1, 2, 3)
+
+	k.awaitServers(3)
+	k.shell(3, "kubeadm upgrade node --ignore-preflight-errors=all")
+	k.awaitServers(3)
+	k.expectWhole(1, 2, 3)
+	k.rejoin(3)
+}
+
+func (k kube) repairWithOneQuestion() {
+	k.t.Helper()
+	if screen, asked := k.atTerminal("repair"); asked != 1 {
+		k.t.Errorf("etcdplay repair: got %d questions, want one\n%s", asked, screen)
+	}
+}
+
+// repairFounder boots a node with an empty disk, whose manifest names only itself, as after kubeadm upgrade.
+// Its etcd founds a new cluster. check warns of such manifests, and repair ends that cluster.
+func (k kube) repairFounder() {
+	out, _ := k.attempt(nil, "check", "--verbose")
+	k.expect(out, "would found a new, empty cluster") // the first node always has one
+	k.createObject(3, "kept")
+	want := k.listObjects(2)
+	k.shell(3, fmt.Sprintf(`systemctl stop kubelet && sed -i '/--initial-cluster-state=/d; s|--initial-cluster=.*|--initial-cluster=%s=%s|' %s/etcd.yaml`,
+		hostName(3), k.url(3, "2380"), manifests))
+	k.destroyData(3)
+	k.reboot(3)
+	k.eventually("etcd founds a cluster", func() bool {
+		out, err := k.try(3, "member", "list")
+		return err == nil && strings.Count(out, "\n") == 1
+	})
+	k.atTerminal("repair")
+	k.expectObjects(want, 1, 2, 3)
+	k.expectWhole(1, 2, 3)
+}
+
+// backUpAndDiverge takes a backup, and then deletes an object of it and creates another. It returns the
+// objects of the backup.
+func (k kube) backUpAndDiverge() string {
+	k.t.Helper()
+	deleted := k.createObject(1, "deleted")
+	want := k.listObjects(1)
+	k.expect(k.play("backup"), "/etc/kubernetes/pki")
+	k.kubectl(2, "delete", "configmap", deleted)
+	k.createObject(3, "later")
+	return want
+}
+
+// restoreUnderServers restores while the API servers run. With the revision of the snapshot, whatever watches
+// them would go on with what it has, and miss the restore. It has to be told to list again.
+func (k kube) restoreUnderServers() {
+	want := k.backUpAndDiverge()
+	seen := k.readRevision(1)
+	k.atTerminal("run", "restore-v3", "--var", "snapshot=latest", "--var", "even_if_healthy=true")
+	k.recordClusterID()
+	if got := k.readRevision(1); got <= seen+1000 {
+		k.t.Errorf("got the revision %d, want one far above %d", got, seen)
+	}
+	for host := 1; host <= 3; host++ {
+		k.expect(k.kubectl(host, "get", "--raw", fmt.Sprintf("/api/v1/configmaps?watch=1&timeoutSeconds=5&resourceVersion=%d", seen)), `"code":410`)
+	}
+	k.expectObjects(want, 1, 2, 3)
+	k.expectWhole(1, 2, 3)
+}
+
+func (k kube) readHeader(host int) (header struct {
+	Revision  int64
+	ClusterID uint64 `json:"cluster_id"`
+},
+) {
+	k.t.Helper()
+	answer := struct{ Header any }{&header}
+	if err := json.Unmarshal([]byte(k.etcdctl(host, "get", "nothing", "-w", "json")), &answer); err != nil {
+		k.t.Fatal(err)
+	}
+	return header
+}
+
+func (k kube) readRevision(host int) int64 { return k.readHeader(host).Revision }
+
+// recordClusterID writes the ID of a restored cluster into the inventory, as the run has asked.
+func (k kube) recordClusterID() {
+	k.t.Helper()
+	id := fmt.Sprintf(`${1}"%x"`, k.readHeader(2).ClusterID)
+	k.write(k.inventoryFile(), regexp.MustCompile(`(?m)^(\s*id\s*= )"[0-9a-f]+"`).ReplaceAllString(k.read(k.inventoryFile()), id))
+}
+
+// restoreAllLost restores the newest backup after all nodes have lost their data and booted.
+func (k kube) restoreAllLost() {
+	want := k.backUpAndDiverge()
+	for host := 1; host <= 3; host++ {
+		k.shell(host, "systemctl stop kubelet")
+		k.destroyData(host)
+	}
+	for host := 1; host <= 3; host++ {
+		k.reboot(host)
+	}
+	k.eventually("kubelet starts its pods", func() bool {
+		_, err := k.try(1, "endpoint", "health")
+		return err == nil && k.shell(3, "pgrep -x kube-scheduler || true") != ""
+	})
+	// The first node has founded an empty cluster, which has to be given up in so many words.
+	begun := time.Now()
+	k.expect(k.etcdplay(1, "plan", "restore-v3", "--var", "snapshot=latest"), "even_if_other=true")
+	k.atTerminal("run", "restore-v3", "--var", "snapshot=latest", "--var", "even_if_other=true")
+	k.recordClusterID()
+	k.expectObjects(want, 1, 2, 3)
+	k.t.Logf("%.1f s: from the restore's start until controllers work", time.Since(begun).Seconds())
+	k.expectWhole(1, 2, 3)
+	k.awaitServers(1, 2, 3)
+}
+
+// recoverQuorum loses two nodes. The third boots, so its kubelet reaches no API server.
+func (k kube) recoverQuorum() {
+	k.createObject(2, "last")
+	want := k.listObjects(2)
+	k.lab.lab("destroy", k.dir, "1")
+	k.lab.lab("destroy", k.dir, "3")
+	k.reboot(2)
+	k.eventually("kubelet starts etcd", func() bool { return k.process(2) != "" })
+	screen, _ := k.atTerminal("run", "recover-quorum-v3", "--var", "lost="+hostName(1)+","+hostName(3))
+	k.expect(screen, "lose 0 revisions")
+	k.expectObjects(want, 2)
+	k.expectWhole(2)
+}
