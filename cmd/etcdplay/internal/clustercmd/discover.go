@@ -156,7 +156,15 @@ func (d *discovery) findMembers(ctx context.Context) error {
 		endpoints = []string{"http://localhost:" + clientPort}
 	}
 	look := d.newLook([]engine.HostSpec{d.first})
-	look.Dial = host.Dial
+	look.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		c, err := host.Dial(ctx, addr)
+		if _, port, _ := net.SplitHostPort(addr); err != nil { // it may listen only on loopback, with a certificate for addr
+			if c, loopErr := host.Dial(ctx, net.JoinHostPort("127.0.0.1", port)); loopErr == nil {
+				return c, nil
+			}
+		}
+		return c, err
+	}
 	c, err := etcd.ListMembers(ctx, look, endpoints)
 	if err == nil {
 		d.setMembers(c)
