@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"net/url"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -182,7 +183,20 @@ func (p *Pool) dialThroughOwner(ctx context.Context, own engine.HostSpec, addr s
 	if err := p.ensureConnected(ctx, c, addr); err != nil {
 		return nil, err
 	}
+	_, port, splitErr := net.SplitHostPort(addr)
+	loopback := sync.OnceValues(func() (net.Conn, error) { return host.Dial(ctx, net.JoinHostPort("127.0.0.1", port)) })
+	_, early := p.unanswered.LoadAndDelete(addr)
+	if early { // in the same round trip
+		go loopback()
+	}
 	to, err := host.Dial(ctx, addr)
+	if early && (err == nil || ctx.Err() != nil || isHostLost(err)) {
+		go func() {
+			if unused, err := loopback(); err == nil {
+				unused.Close()
+			}
+		}()
+	}
 	switch {
 	case err == nil || ctx.Err() != nil:
 		return to, err
@@ -192,11 +206,11 @@ func (p *Pool) dialThroughOwner(ctx context.Context, own engine.HostSpec, addr s
 		p.mu.Unlock()
 		return nil, err
 	}
-	_, port, splitErr := net.SplitHostPort(addr)
 	if splitErr != nil {
 		return nil, err
 	}
-	if to, loopErr := host.Dial(ctx, net.JoinHostPort("127.0.0.1", port)); loopErr == nil {
+	p.unanswered.Store(addr, true)
+	if to, loopErr := loopback(); loopErr == nil {
 		return to, nil
 	}
 	return nil, err // of the address that was asked for

@@ -43,6 +43,8 @@ type Pool struct {
 	config func(engine.HostSpec) ssh.Config
 	shared *ssh.Shared // what all SSH connections have in common
 
+	unanswered sync.Map // has the addresses at which nothing listened when their own host dialled last
+
 	mu             sync.Mutex
 	connections    map[string]*connection // by host name
 	takenOver      []runs.Contact         // hosts taken over since the last call of Contacts

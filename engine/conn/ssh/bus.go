@@ -2,12 +2,14 @@ package ssh
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -24,7 +26,8 @@ import (
 type bus struct {
 	systemd.Bus
 	setUp    sync.Once
-	noBridge atomic.Bool // the host is known to have no bridge
+	noBridge atomic.Bool                 // the host is known to have no bridge
+	raw      atomic.Pointer[godbus.Conn] // the latest connection
 }
 
 var (
@@ -33,12 +36,50 @@ var (
 )
 
 // bridge is the stdin and stdout of a systemd-stdio-bridge.
+//
+// The package for D-Bus logs in with three requests, and waits for each answer. The bridge accepts
+// whoever has its stdin, so busLogin is sent ahead of the first message instead. The package reads
+// loginAccepted, and its own requests are dropped.
 type bridge struct {
-	io.Reader
-	shell *shell
+	shell    *shell
+	accepted io.Reader     // loginAccepted
+	out      *bufio.Reader // stdout
+	unread   int           // number of answers to busLogin that out still has
+	loggedIn bool          // the package has sent its last request of the login
 }
 
-func (b *bridge) Write(p []byte) (int, error) { return b.shell.process.stdin.Write(p) }
+const (
+	busLogin      = "\x00AUTH EXTERNAL\r\nDATA\r\nBEGIN\r\n"
+	loginAnswers  = 2 // BEGIN has none
+	loginAccepted = "REJECTED EXTERNAL\r\nOK 00000000000000000000000000000000\r\n"
+)
+
+func (b *bridge) Read(p []byte) (int, error) {
+	if n, _ := b.accepted.Read(p); n > 0 { // its only error is its end
+		return n, nil
+	}
+	for ; b.unread > 0; b.unread-- {
+		line, err := b.out.ReadString('\n')
+		if err != nil {
+			return 0, err
+		}
+		if strings.HasPrefix(line, "REJECTED") {
+			return 0, errors.New("systemd-stdio-bridge refuses the login")
+		}
+	}
+	return b.out.Read(p)
+}
+
+func (b *bridge) Write(p []byte) (int, error) {
+	if b.loggedIn {
+		return b.shell.process.stdin.Write(p)
+	}
+	var err error
+	if b.loggedIn = bytes.HasPrefix(p, []byte("BEGIN")); b.loggedIn {
+		_, err = io.WriteString(b.shell.process.stdin, busLogin)
+	}
+	return len(p), err
+}
 
 func (b *bridge) Close() error {
 	b.shell.close()
@@ -69,24 +110,30 @@ func (h *Host) dialBus(ctx context.Context) (*dbus.Conn, error) {
 	out, in := io.Pipe()
 	s.stdout.passRestTo(in) // in time: the bridge sends nothing before it is asked
 	// The buffer is for speed: a message is read in many small pieces.
-	raw, err := godbus.NewConn(&bridge{Reader: bufio.NewReaderSize(out, 16<<10), shell: s})
+	raw, err := godbus.NewConn(&bridge{shell: s, accepted: strings.NewReader(loginAccepted), out: bufio.NewReaderSize(out, 16<<10), unread: loginAnswers})
 	if err == nil {
 		err = raw.Auth([]godbus.Auth{godbus.AuthExternal(strconv.Itoa(os.Getuid()))})
 	}
+	var c *dbus.Conn
 	if err == nil {
-		err = raw.Hello()
+		hello := raw.BusObject().Go("org.freedesktop.DBus.Hello", 0, nil) // in the round trip of the next call
+		// The package would open a second connection for signals; one is enough.
+		if c, err = dbus.NewConnection(func() (*godbus.Conn, error) { return raw, nil }); err == nil {
+			err = (<-hello.Done).Err
+		}
 	}
 	if err != nil {
 		s.close()
 		return nil, fmt.Errorf("%w: connect to systemd: %w", conn.ErrUnreachable, err)
 	}
-	// The package would open a second connection for signals; one is enough.
-	c, err := dbus.NewConnection(func() (*godbus.Conn, error) { return raw, nil })
-	if err != nil {
-		s.close()
-		return nil, err
-	}
+	h.bus.raw.Store(raw)
 	return c, nil
+}
+
+// resetFailed asks systemd to forget the failures of a unit, without waiting for an answer.
+func (b *bus) resetFailed(unit string) {
+	b.raw.Load().Object("org.freedesktop.systemd1", "/org/freedesktop/systemd1").
+		Go("org.freedesktop.systemd1.Manager.ResetFailedUnit", 0, nil, unit)
 }
 
 // OpenBus connects to the host's systemd now, so that the first call need not wait for that.
@@ -101,7 +148,7 @@ func (h *Host) OpenBus(ctx context.Context) error {
 // callBus calls f, which uses the bus. If the connection is lost, it connects and calls
 // f again, so calling f twice must have the same effect as once.
 func (h *Host) callBus(ctx context.Context, f func(context.Context) error) error {
-	h.bus.setUp.Do(func() { h.bus.Dial, h.bus.Turn = h.dialBus, h.takeTurn })
+	h.bus.setUp.Do(func() { h.bus.Dial, h.bus.Turn, h.bus.ResetFailed = h.dialBus, h.takeTurn, h.bus.resetFailed })
 	for attempt := 0; ; attempt++ {
 		if h.bus.noBridge.Load() {
 			return errNoBridge

@@ -39,13 +39,15 @@ type Host struct {
 	printfBuiltin atomic.Bool   // printf is known to be a builtin of the host's shell
 	epoch         atomic.Uint64 // returned by the last Fence; zero means that changes are not fenced
 	shellSlots    chan struct{} // one for each shell in use
+	endingTurns   atomic.Int32  // shells that are unlocking the host
 	newTransport  func() transport
 
 	mu          sync.Mutex
 	idleShells  []*shell
-	returning   chan struct{} // closed when the shell that is ending a turn is idle again; nil if there is none
-	doneEntries []string      // IDs of ledger entries that are not needed any more
-	removeSoon  bool          // one of them holds the output of a program
+	lateShells  []*startingShell // started for requests that got an idle shell first
+	returned    chan struct{}    // closed when a shell becomes idle; nil if no request waits for that
+	doneEntries []string         // IDs of ledger entries that are not needed any more
+	removeSoon  bool             // one of them holds the output of a program
 	closed      bool
 
 	connections []*sessionConnection // the first one has transport; empty before the first session
@@ -125,6 +127,7 @@ func (h *Host) Close() error {
 	h.mu.Lock()
 	idle, doneEntries, connections := h.idleShells, h.doneEntries, h.connections
 	h.idleShells, h.doneEntries, h.closed = nil, nil, true
+	h.discardLateShells()
 	h.mu.Unlock()
 	h.bus.Close()
 	if len(idle) > 0 && len(doneEntries) > 0 {
@@ -199,35 +202,15 @@ func (h *Host) runScript(ctx context.Context, script string, p *payload, limit i
 				s.close()
 			}
 			h.idleShells = nil
+			h.discardLateShells()
 		}
 		return a, err
 	case p != nil && a.status != 0 || h.closed:
 		s.close()
 	default:
-		h.idleShells = append(h.idleShells, s)
+		h.returnShell(s)
 	}
 	return a, nil
-}
-
-// takeShell returns an idle shell, or starts one.
-func (h *Host) takeShell(ctx context.Context) (*shell, error) {
-	s, returning, err := h.takeIdleShell()
-	if s == nil && returning != nil {
-		late := time.NewTimer(500 * time.Millisecond)
-		defer late.Stop()
-		select {
-		case <-returning: // which takes less time than to start another one
-		case <-late.C:
-		case <-ctx.Done():
-		}
-		s, _, err = h.takeIdleShell()
-	}
-	if s == nil && err == nil {
-		if s, err = h.openShell(ctx); err == nil {
-			h.printfBuiltin.Store(s.readyWord == "printf")
-		}
-	}
-	return s, err
 }
 
 // takeDoneEntries returns the ledger entries that the next request is to remove.
@@ -243,22 +226,4 @@ func (h *Host) takeDoneEntries() []string {
 	doneEntries := h.doneEntries[:n:n]
 	h.doneEntries, h.removeSoon = h.doneEntries[n:], len(h.doneEntries) > n && h.removeSoon
 	return doneEntries
-}
-
-// takeIdleShell returns an idle shell, or nil. If a shell will be idle soon,
-// returning is closed then.
-func (h *Host) takeIdleShell() (*shell, <-chan struct{}, error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.closed {
-		return nil, nil, errors.New("the connection is closed")
-	}
-	last := len(h.idleShells) - 1
-	if last < 0 {
-		return nil, h.returning, nil
-	}
-	s := h.idleShells[last]
-	s.isNew = false
-	h.idleShells = h.idleShells[:last]
-	return s, nil, nil
 }

@@ -72,21 +72,11 @@ func (h *Host) tryTakeTurn(ctx context.Context) (release func(), err error) {
 
 // endTurn unlocks the host in the background. The shell can then be used again.
 func (h *Host) endTurn(s *shell, mark string) {
-	returning := make(chan struct{})
-	h.mu.Lock()
-	if h.returning == nil {
-		h.returning = returning
-	}
-	h.mu.Unlock()
+	h.endingTurns.Add(1)
 	go func() {
 		h.reclaimShell(s, mark)
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		if h.returning == returning {
-			h.returning = nil
-		}
-		close(returning)
 		<-h.shellSlots
+		h.endingTurns.Add(-1)
 	}()
 }
 
@@ -112,7 +102,7 @@ func (h *Host) reclaimShell(s *shell, mark string) {
 		s.close()
 		return
 	}
-	h.idleShells = append(h.idleShells, s)
+	h.returnShell(s)
 }
 
 // Fence takes over the host, as conn.Fencer describes.

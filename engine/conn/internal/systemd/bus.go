@@ -30,6 +30,12 @@ type Bus struct {
 	// release is called as soon as systemd has accepted the change.
 	Turn func(ctx context.Context) (release func(), err error)
 
+	// ResetFailed, if not nil, sends ResetFailedUnit on the connection that Dial has returned last, and
+	// does not wait for the answer. systemd takes the calls of a connection in their order.
+	ResetFailed func(unit string)
+
+	held sync.Map // has the units that Hold was called for, until they are seen without a hold
+
 	mu     sync.Mutex
 	client *dbus.Conn
 }
@@ -79,11 +85,25 @@ func (b *Bus) takeTurn(ctx context.Context) (release func(), err error) {
 	return b.Turn(ctx)
 }
 
+// resetFailed makes systemd forget the failures of a unit. Nothing depends on its success.
+func (b *Bus) resetFailed(ctx context.Context, c *dbus.Conn, unit string) {
+	if b.ResetFailed != nil {
+		b.ResetFailed(unit)
+		return
+	}
+	_ = c.ResetFailedUnitContext(ctx, unit)
+}
+
 // Unit describes a unit.
 func (b *Bus) Unit(ctx context.Context, name string) (conn.Unit, error) {
 	c, err := b.ensureConnected(ctx)
 	if err != nil {
 		return conn.Unit{}, err
+	}
+	askHeld := func() (bool, error) { return isHeld(ctx, c, name) }
+	if _, likely := b.held.Load(name); likely { // in the same round trip
+		askHeld = sync.OnceValues(askHeld)
+		go askHeld()
 	}
 	properties, err := c.GetAllPropertiesContext(ctx, name)
 	if err != nil {
@@ -94,9 +114,10 @@ func (b *Bus) Unit(ctx context.Context, name string) (conn.Unit, error) {
 		return conn.Unit{}, fmt.Errorf("%w: %s", conn.ErrNoUnit, name)
 	}
 	if !mayBeHeld(name, properties) {
+		b.held.Delete(name)
 		return u, nil
 	}
-	if u.Held, err = isHeld(ctx, c, name); err != nil || u.Held {
+	if u.Held, err = askHeld(); err != nil || u.Held {
 		return u, err
 	}
 	// The hold has just ended, and systemd may have read the unit's files since it was asked.
@@ -199,7 +220,7 @@ func (b *Bus) runJob(ctx context.Context, what, unit string, wait bool, call job
 	if what != "stop" {
 		// This resets the unit's start limit, which systemd may have reached with its own
 		// restarts. If it fails, so does the start, with the reason.
-		_ = c.ResetFailedUnitContext(ctx, unit)
+		b.resetFailed(ctx, c, unit)
 	}
 	_, err = call(c, ctx, unit, "replace", done)
 	release()

@@ -37,6 +37,7 @@ func (b *Bus) Hold(ctx context.Context, unit string) error {
 		return err
 	}
 	defer release()
+	b.held.Store(unit, true)
 	_, err = c.StartTransientUnitContext(ctx, holdName(unit), "fail", []dbus.Property{
 		dbus.PropDescription("etcdplay: put off starts of " + unit + " until its files are read"),
 		dbus.PropType("oneshot"),
@@ -64,7 +65,7 @@ func (b *Bus) Release(ctx context.Context, unit string) error {
 	}
 	c, err := b.ensureConnected(ctx)
 	if err == nil {
-		_ = c.ResetFailedUnitContext(ctx, holdName(unit)) // else it stays in the list of failed units
+		b.resetFailed(ctx, c, holdName(unit)) // else it stays in the list of failed units
 	}
 	return err
 }
