@@ -132,6 +132,7 @@ type memberKey struct {
 func (a *access) surveyOnce(outer context.Context) (c world.Cluster, hopeful, late bool) {
 	ctx, cancel := context.WithTimeout(outer, a.readTimeout)
 	defer cancel()
+	a.statuses = a.askForStatuses(ctx)
 	var (
 		listed  = map[uint64]*listAnswer{} // by cluster ID: the most reliable list
 		ids     = map[uint64][]string{}    // endpoints by cluster ID
@@ -193,7 +194,7 @@ func (a *access) surveyOnce(outer context.Context) (c world.Cluster, hopeful, la
 		f := states[at]
 		if endpoint, ok := sighted[at]; ok && f != nil && f.status == nil {
 			// The advertised client URLs may be wrong from here, such as localhost.
-			f = a.askEndpoint(ctx, endpoint, m, id)
+			f = a.askEndpoint(ctx, endpoint, nil, m, id)
 		}
 		if seen[m.ID] = f; f == nil {
 			continue
@@ -254,7 +255,7 @@ func (a *access) askMember(ctx context.Context, m memberlist.Member, clusterID u
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	for _, u := range m.ClientURLs {
-		go func() { answers <- a.askEndpoint(ctx, u, m, clusterID) }()
+		go func() { answers <- a.askEndpoint(ctx, u, a.statuses[u], m, clusterID) }()
 	}
 	best := <-answers
 	for range m.ClientURLs[1:] {
@@ -269,12 +270,17 @@ func (a *access) askMember(ctx context.Context, m memberlist.Member, clusterID u
 }
 
 // askEndpoint asks for the status and for a read. The read is linearizable for a voter,
-// and serializable for a learner, which serves no other.
-func (a *access) askEndpoint(ctx context.Context, endpoint string, m memberlist.Member, clusterID uint64) *memberAnswer {
+// and serializable for a learner, which serves no other. sent is the request for the status,
+// if the survey has sent one already.
+func (a *access) askEndpoint(ctx context.Context, endpoint string, sent *statusRequest, m memberlist.Member, clusterID uint64) *memberAnswer {
 	f := &memberAnswer{endpoint: endpoint}
-	var wg sync.WaitGroup
+	if sent == nil {
+		sent = sendAhead(func() (*clientv3.StatusResponse, error) { return a.readStatus(ctx, endpoint) })
+	} else {
+		<-sent.done // so that a member that is down is not dialled again
+	}
 	var readErr error
-	wg.Go(func() {
+	if !sent.hasFailed() {
 		readErr = a.readFrom(ctx, endpoint, func(c *client) (err error) {
 			if m.Learner {
 				f.read, err = c.Get(c.requestCtx, "health", clientv3.WithKeysOnly(), clientv3.WithSerializable())
@@ -283,9 +289,8 @@ func (a *access) askEndpoint(ctx context.Context, endpoint string, m memberlist.
 			}
 			return err
 		})
-	})
-	status, err := a.readStatus(ctx, endpoint)
-	wg.Wait()
+	}
+	status, err := sent.wait()
 	switch {
 	case err != nil:
 		f.why, f.timedOut, f.refused = describeConnectError(err), isTimeout(err), CredentialsRefused(err)
