@@ -194,6 +194,10 @@ type Command struct {
 	// Fixed says that the answer to a Query depends on nothing but the program, as of --version. It
 	// may then be one that the same file has given before.
 	Fixed bool
+
+	// Brief says that a Query reads little and ends at once. Like a look at a file, it may then be made a
+	// moment before it is asked for, and be answered by a Memory.
+	Brief bool
 }
 
 // Result is the result of a program that has ended.

@@ -17,7 +17,7 @@ import (
 const memoryLasts = 10 * time.Second
 
 // Memory is a host as it was a moment ago: it is asked for each file, folder and unit once, and for
-// free space, also by several goroutines. This is for a plan, which changes nothing and looks at the
+// free space and brief queries, also by several goroutines. This is for a plan, which changes nothing and looks at the
 // same things many times. Whoever changes the host, or waits until something has changed there, must
 // ask the host itself, or use Afresh.
 //
@@ -123,6 +123,17 @@ func (m *Memory) Unit(ctx context.Context, name string) (Unit, error) {
 // FreeBytes implements Reader.
 func (m *Memory) FreeBytes(ctx context.Context, path string) (uint64, error) {
 	return askOnce(ctx, m, question{"free", path}, func() (uint64, error) { return m.Reader.FreeBytes(ctx, path) })
+}
+
+// Query implements Reader. Only answers to commands that are Brief or Fixed are remembered.
+func (m *Memory) Query(ctx context.Context, c Command) (Result, error) {
+	if !c.Brief && !c.Fixed {
+		return m.Reader.Query(ctx, c)
+	}
+	q := question{"query", fmt.Sprintf("%q %q %q %q", c.Argv, c.Env, c.Dir, c.Stdin)}
+	r, err := askOnce(ctx, m, q, func() (Result, error) { return m.Reader.Query(ctx, c) })
+	r.Stdout, r.Stderr = bytes.Clone(r.Stdout), bytes.Clone(r.Stderr)
+	return r, err
 }
 
 // Stat implements Reader.

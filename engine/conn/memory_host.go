@@ -32,3 +32,7 @@ func (h rememberedHost) FreeBytes(ctx context.Context, path string) (uint64, err
 func (h rememberedHost) Unit(ctx context.Context, name string) (Unit, error) {
 	return h.memory.Unit(ctx, name)
 }
+
+func (h rememberedHost) Query(ctx context.Context, c Command) (Result, error) {
+	return h.memory.Query(ctx, c)
+}

@@ -18,13 +18,15 @@ import (
 
 // A task that looks at a host asks for one file after the other, since each shows what is needed
 // next. That is nearly always what the look before has needed: that of the plan, or the one before
-// the change. So the first request for a file asks for all these files as well. Every answer is as
-// new as the look, and is given once: whoever asks for the same file again waits until it changes.
+// the change. So the first request asks for all these files as well, and for the units, the free
+// space and the brief queries (see foresight_calls.go). Every answer is as new as the look, and is
+// given once: whoever asks for the same thing again waits until it changes.
 
 // foresight remembers what the looks of a command have asked hosts for.
 type foresight struct {
 	mu       sync.Mutex
 	files    map[string][]lookup    // by host and task, and by host and unit
+	calls    map[string][]call      // by host and task
 	programs map[string]conn.Result // see conn.Command.Fixed
 }
 
@@ -41,7 +43,7 @@ func (*foresight) Close() error { return nil }
 // use what programs have answered before: the plan may change them.
 func newLookAt(env Env, host conn.Reader, address string, planned bool) *lookAt {
 	thing, _ := env.Kept.Get("foresight", func() io.Closer {
-		return &foresight{files: map[string][]lookup{}, programs: map[string]conn.Result{}}
+		return &foresight{files: map[string][]lookup{}, calls: map[string][]call{}, programs: map[string]conn.Result{}}
 	})
 	return &lookAt{Reader: host, before: thing.(*foresight), task: host.Name() + " " + address, planned: planned, answers: map[lookup]conn.Glance{}, seen: map[string]conn.Info{}}
 }
@@ -49,9 +51,11 @@ func newLookAt(env Env, host conn.Reader, address string, planned bool) *lookAt 
 // lookAt is a host during one look of a task.
 type lookAt struct {
 	conn.Reader
-	before  *foresight
-	task    string
-	planned bool
+	before   *foresight
+	task     string
+	planned  bool
+	verifies bool           // it often needs less than the look before the change
+	asking   sync.WaitGroup // the requests that are made ahead
 
 	mu       sync.Mutex
 	unit     string                 // host and unit that the task has asked for; "" if none
@@ -60,6 +64,9 @@ type lookAt struct {
 	answers  map[lookup]conn.Glance // which the task has not asked for yet
 	answered time.Time              // when they came
 	seen     map[string]conn.Info   // files, by path
+	fetching chan struct{}          // closed when the files that were asked for ahead are in answers; nil if none were
+	called   []call                 // by the task, each once
+	early    map[string]*earlyCall  // by key, which the task has not asked for yet; nil before they are made
 }
 
 // Limits of what is asked for without need.
@@ -78,7 +85,12 @@ func (l *lookAt) Unit(ctx context.Context, name string) (conn.Unit, error) {
 	l.mu.Lock()
 	l.unit = l.Name() + " " + name
 	l.mu.Unlock()
-	return l.Reader.Unit(ctx, name)
+	return callHost(ctx, l, "unit "+name, func(ctx context.Context, r conn.Reader) (conn.Unit, error) { return r.Unit(ctx, name) })
+}
+
+// FreeBytes implements conn.Reader.
+func (l *lookAt) FreeBytes(ctx context.Context, path string) (uint64, error) {
+	return callHost(ctx, l, "free "+path, func(ctx context.Context, r conn.Reader) (uint64, error) { return r.FreeBytes(ctx, path) })
 }
 
 // Stat implements conn.Reader.
@@ -106,6 +118,8 @@ func (l *lookAt) ReadFile(ctx context.Context, path string) ([]byte, error) {
 func (l *lookAt) Glance(ctx context.Context, all []*conn.Glance) {
 	var missing []*conn.Glance
 	l.mu.Lock()
+	l.callAhead(ctx)
+	l.awaitFiles(ctx)
 	for _, g := range all {
 		at := lookup{g.What, g.Path}
 		if answer, ok := l.answers[at]; ok && time.Since(l.answered) < foreseenLasts {
@@ -119,34 +133,68 @@ func (l *lookAt) Glance(ctx context.Context, all []*conn.Glance) {
 			l.asked = append(l.asked, at)
 		}
 	}
-	var more []*conn.Glance
-	if len(missing) > 0 {
-		for _, at := range l.foresee() {
-			if !slices.Contains(l.asked, at) {
-				more = append(more, &conn.Glance{What: at.what, Path: at.path})
-			}
-		}
-	}
-	l.mu.Unlock()
 	if len(missing) == 0 {
+		l.mu.Unlock()
 		return
 	}
-	conn.LookAt(ctx, l.Reader, slices.Concat(missing, more)...)
+	fetch := l.prepareFetch(l.foresee(), missing)
+	l.mu.Unlock()
+	fetch(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(more) > 0 {
-		l.answered = time.Now()
-	}
-	for _, g := range more {
-		if g.Err == nil || errors.Is(g.Err, fs.ErrNotExist) { // else the task gets the error itself
-			l.answers[lookup{g.What, g.Path}] = *g
-		}
-	}
 	for _, g := range missing {
 		l.note(g)
 		if len(g.Data) > largeFile || len(g.Infos) > largeDir {
 			l.asked = slices.DeleteFunc(l.asked, func(at lookup) bool { return at == lookup{g.What, g.Path} })
 		}
+	}
+}
+
+// prepareFetch returns the function that takes the needed glances, and with them those of foreseen that
+// the task has not asked for. The caller has locked l.mu, and calls the function without the lock.
+func (l *lookAt) prepareFetch(foreseen []lookup, needed []*conn.Glance) func(context.Context) {
+	var more []*conn.Glance
+	for _, at := range foreseen {
+		if _, has := l.answers[at]; !has && !slices.Contains(l.asked, at) {
+			more = append(more, &conn.Glance{What: at.what, Path: at.path})
+		}
+	}
+	if len(more) == 0 {
+		return func(ctx context.Context) { conn.LookAt(ctx, l.Reader, needed...) }
+	}
+	fetched := make(chan struct{})
+	l.fetching = fetched
+	return func(ctx context.Context) {
+		defer close(fetched)
+		conn.LookAt(ctx, l.Reader, slices.Concat(needed, more)...)
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if time.Since(l.answered) >= foreseenLasts {
+			clear(l.answers)
+		}
+		if len(l.answers) == 0 { // else the oldest ones count
+			l.answered = time.Now()
+		}
+		for _, g := range more {
+			if g.Err == nil || errors.Is(g.Err, fs.ErrNotExist) { // else the task gets the error itself
+				l.answers[lookup{g.What, g.Path}] = *g
+			}
+		}
+	}
+}
+
+// awaitFiles waits for the files that are on their way. The caller has locked l.mu, which is unlocked
+// meanwhile.
+func (l *lookAt) awaitFiles(ctx context.Context) {
+	fetching := l.fetching
+	if fetching == nil {
+		return
+	}
+	l.mu.Unlock()
+	defer l.mu.Lock()
+	select {
+	case <-fetching:
+	case <-ctx.Done():
 	}
 }
 
@@ -160,6 +208,10 @@ func (l *lookAt) note(g *conn.Glance) {
 // Query implements conn.Reader. If the answer depends on nothing but the program, it is asked for
 // once, as long as the same file is there.
 func (l *lookAt) Query(ctx context.Context, c conn.Command) (conn.Result, error) {
+	if c.Brief {
+		key := fmt.Sprintf("query %q %q %q %q", c.Argv, c.Env, c.Dir, c.Stdin)
+		return callHost(ctx, l, key, func(ctx context.Context, r conn.Reader) (conn.Result, error) { return r.Query(ctx, c) })
+	}
 	key := ""
 	if c.Fixed && !l.planned {
 		key = l.identify(ctx, c)
@@ -196,13 +248,15 @@ func (l *lookAt) identify(ctx context.Context, c conn.Command) string {
 
 // end notes what the task has asked for.
 func (l *lookAt) end() {
+	l.asking.Wait()
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.before.mu.Lock()
+	defer l.before.mu.Unlock()
+	l.before.calls[l.task] = l.called[:min(len(l.called), mostCalls)]
 	if len(l.asked) == 0 || len(l.asked) > mostForeseen {
 		return
 	}
-	l.before.mu.Lock()
-	defer l.before.mu.Unlock()
 	l.before.files[l.task] = l.asked
 	if l.unit != "" {
 		l.before.files[l.unit] = l.asked
@@ -249,7 +303,9 @@ func (x *taskRun) observe(ctx context.Context, look engine.Look) (engine.State, 
 // verify checks the results of the task on the live system.
 func (x *taskRun) verify(ctx context.Context, look engine.Look, results cty.Value) error {
 	if look.Host != nil {
-		look.Host = newLookAt(x.env, look.Host, x.address, false)
+		host := newLookAt(x.env, look.Host, x.address, false)
+		defer host.asking.Wait()
+		host.verifies, look.Host = true, host
 	}
 	return x.t.Type.Verify(ctx, look, x.plain, results)
 }

@@ -4,7 +4,10 @@ import (
 	"context"
 	"io/fs"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -115,4 +118,70 @@ func TestFixedAnswers(t *testing.T) {
 			t.Errorf("%s: got %v, %v after %d starts, want %d after %d", c.name, r.Stdout, err, host.starts, c.inode, c.starts)
 		}
 	}
+}
+
+// slowHost answers each question after a second, with the state that it has then.
+type slowHost struct {
+	conn.Reader
+	state   atomic.Int64
+	queries atomic.Int64 // that are not brief
+}
+
+func (*slowHost) Name() string { return "h" }
+
+func (h *slowHost) answer() int64 {
+	time.Sleep(time.Second)
+	return h.state.Load()
+}
+
+func (h *slowHost) Unit(context.Context, string) (conn.Unit, error) {
+	return conn.Unit{MainPID: int(h.answer())}, nil
+}
+
+func (h *slowHost) FreeBytes(context.Context, string) (uint64, error) { return uint64(h.answer()), nil }
+
+func (h *slowHost) Query(_ context.Context, c conn.Command) (conn.Result, error) {
+	if !c.Brief {
+		h.queries.Add(1)
+	}
+	return conn.Result{ExitCode: int(h.answer())}, nil
+}
+
+func (h *slowHost) Glance(_ context.Context, all []*conn.Glance) {
+	size := h.answer()
+	for _, g := range all {
+		g.Info.Size = size
+	}
+}
+
+// TestCallsAhead holds that a look of the run confirms in one trip what the plan has read in several, with
+// new answers, and that it runs no other program unasked.
+func TestCallsAhead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, host, env := t.Context(), &slowHost{}, Env{Kept: &engine.Kept{}}
+		read := func(l *lookAt, state int64, trips time.Duration) {
+			t.Helper()
+			host.state.Store(state)
+			begun := time.Now()
+			u, _ := l.Unit(ctx, "etcd.service") // the host has no errors
+			i, _ := l.Stat(ctx, "/a")
+			r, _ := l.Query(ctx, conn.Command{Argv: []string{"id"}, Brief: true})
+			free, _ := l.FreeBytes(ctx, "/")
+			got, took := [...]int64{int64(u.MainPID), i.Size, int64(r.ExitCode), int64(free)}, time.Since(begun)/time.Second
+			if got != [...]int64{state, state, state, state} || took != trips {
+				t.Errorf("got %v in %d trips, want %d in %d", got, took, state, trips)
+			}
+		}
+		plan := newLookAt(env, host, "task.x", true)
+		read(plan, 1, 4)
+		_, _ = plan.Query(ctx, conn.Command{Argv: []string{"sha256sum"}})
+		plan.end()
+		run := newLookAt(env, host, "task.x", false)
+		read(run, 2, 1)
+		read(run, 3, 4) // it waits for a change
+		run.end()
+		if got := host.queries.Load(); got != 1 {
+			t.Errorf("the other program ran %d times, want once", got)
+		}
+	})
 }

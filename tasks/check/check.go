@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
@@ -88,6 +89,9 @@ type Options struct {
 	HasHooks bool
 	// ReadTimers returns the timers that run playbooks on the cluster. It may be nil.
 	ReadTimers func(context.Context) []TimerFacts
+	// Remembered is for the first look at Hosts instead of Look.At. Its hosts may answer with what the
+	// command has read a moment ago. It may be nil.
+	Remembered func(ctx context.Context, host string) (conn.Reader, error)
 	// Recent lets the checks of many clusters share one reading of the state folder. It may be nil.
 	Recent *RecentRuns
 	Naming
@@ -121,7 +125,11 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	var hosts []HostFacts
 	var backups []backup.Contents
 	var reading sync.WaitGroup
-	reading.Go(func() { hosts = readHosts(ctx, look, o.Hosts) })
+	first := look
+	if o.Remembered != nil {
+		first.At = o.Remembered
+	}
+	reading.Go(func() { hosts = readHosts(ctx, first, o.Hosts) })
 	if o.Backups != nil {
 		reading.Go(func() { backups = o.Backups.read(ctx, look) })
 	}

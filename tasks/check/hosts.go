@@ -181,9 +181,14 @@ func (h *HostFacts) read(ctx context.Context, look engine.Look, all []engine.Hos
 	if err != nil {
 		return err
 	}
+	r = conn.Remember(r) // so that what is needed later can be asked for at once
 	var reading sync.WaitGroup
 	defer reading.Wait()
 	reading.Go(func() { h.details().cutOff = findCutOff(ctx, r, all) })
+	if dir := h.DataDir; dir != "" {
+		reading.Go(func() { _, _ = r.FreeBytes(ctx, dir) })
+		reading.Go(func() { _, _ = r.Stat(ctx, path.Join(dir, "member")) })
+	}
 	if h.Unit != "" {
 		if err := h.readUnit(ctx, r, look.Cluster); err != nil {
 			return err

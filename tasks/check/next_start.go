@@ -22,6 +22,9 @@ func (h *HostFacts) readStart(ctx context.Context, r conn.Reader, start etcdunit
 	if u.ActiveState != "active" {
 		return
 	}
+	// r remembers these answers, and ReadNextStart gets their errors.
+	reading.Go(func() { _, _, _ = start.Version(ctx, r, nil) })
+	reading.Go(func() { _, _ = start.Changes(ctx, r, u.MainPID) })
 	if next, err := configure.ReadNextStart(ctx, r, start, u.MainPID); err == nil { // else the other facts still count
 		h.Next = &next
 	}

@@ -33,19 +33,22 @@ func (s Start) Changes(ctx context.Context, r conn.Reader, pid int) (c Changes, 
 	if pid == 0 {
 		return c, nil
 	}
-	result, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", processScript, "sh", strconv.Itoa(pid)}})
-	lines := strings.SplitN(string(result.Stdout), "\n", 6)
-	if err != nil || result.ExitCode != 0 || len(lines) < 6 {
+	script := processScript
+	if s.showsSettings() { // in the same round trip
+		script += " || exit\n" + runningScript + " || :"
+	}
+	result, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", script, "sh", strconv.Itoa(pid)}, Brief: true})
+	lines := strings.SplitN(string(result.Stdout), "\n", 7)
+	if err != nil || result.ExitCode != 0 || len(lines) < 7 {
 		return c, err
 	}
 	c.Program = s.pod == nil && strings.HasSuffix(lines[4], " (deleted)")
-	running, known, err := s.Running(ctx, r, pid)
-	if known {
+	if running, known := s.parseRunning(lines[6]); known && !result.Truncated {
 		c.Settings = s.differFrom(running, lines[3])
-	} else if began, ok := startTime(lines[0], lines[1], lines[2], lines[5]); ok && err == nil {
+	} else if began, ok := startTime(lines[0], lines[1], lines[2], lines[5]); ok {
 		c.Files = s.writtenAfter(ctx, r, began)
 	}
-	return c, err
+	return c, nil
 }
 
 // differFrom returns the flags whose values are not those that run. A sandbox has put root

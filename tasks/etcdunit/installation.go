@@ -91,6 +91,7 @@ func usualGlances() []*conn.Glance {
 		{What: conn.Stat, Path: "/var/lib/etcd/member"},
 		{What: conn.Stat, Path: "/var/lib/etcd/member/wal"},
 		{What: conn.ReadFile, Path: "/etc/default/etcd"},
+		{What: conn.ReadFile, Path: "/etc/hostname"}, // for %H
 		{What: conn.ReadFile, Path: coreosWrapper},
 		{What: conn.Stat, Path: kubeadmPod},
 	}

@@ -77,7 +77,7 @@ func IsSameUser(ctx context.Context, r conn.Reader, a, b string) bool {
 		return true
 	}
 	uid := func(name string) string {
-		result, err := r.Query(ctx, conn.Command{Argv: []string{"id", "-u", name}})
+		result, err := r.Query(ctx, conn.Command{Argv: []string{"id", "-u", name}, Brief: true})
 		if err != nil || result.ExitCode != 0 {
 			return ""
 		}

@@ -133,7 +133,7 @@ func (s Start) FindObstacles(ctx context.Context, r conn.Reader) (obstacles []st
 	if own := s.trail.steps[0].env["PATH"]; own != "" {
 		search = own
 	}
-	result, err := r.Query(ctx, conn.Command{Argv: append([]string{"sh", "-c", missingScript, "sh", name, search}, s.programs()...)})
+	result, err := r.Query(ctx, conn.Command{Argv: append([]string{"sh", "-c", missingScript, "sh", name, search}, s.programs()...), Brief: true})
 	if errors.Is(err, engine.ErrImagined) {
 		// A plan can look at files only.
 		result.Stdout, err = nil, nil

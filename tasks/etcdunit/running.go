@@ -17,17 +17,28 @@ const runningScript = `cat "/proc/$1/cmdline" 2>/dev/null && echo && cat "/proc/
 // known is false if they cannot be seen: the process is that of a wrapper or of a program for containers, or
 // etcd has read them from a configuration file.
 func (s Start) Running(ctx context.Context, r conn.Reader, pid int) (settings map[string]string, known bool, err error) {
-	if pid == 0 || s.InContainer() && s.pod == nil || s.settings["config-file"].Value != "" {
+	if pid == 0 || !s.showsSettings() {
 		return nil, false, nil
 	}
 	result, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", runningScript, "sh", strconv.Itoa(pid)}})
 	if err != nil || result.Truncated {
 		return nil, false, err
 	}
-	command, variables, found := strings.Cut(string(result.Stdout), "\x00\n")
+	settings, known = s.parseRunning(string(result.Stdout))
+	return settings, known, nil
+}
+
+// showsSettings reports whether the process of the unit may show the settings that etcd runs with.
+func (s Start) showsSettings() bool {
+	return (!s.InContainer() || s.pod != nil) && s.settings["config-file"].Value == ""
+}
+
+// parseRunning returns the settings in the output of runningScript.
+func (s Start) parseRunning(printed string) (settings map[string]string, known bool) {
+	command, variables, found := strings.Cut(printed, "\x00\n")
 	argv := strings.Split(command, "\x00")
 	if !found || path.Base(argv[0]) != "etcd" {
-		return nil, false, nil
+		return nil, false
 	}
 	env := map[string]string{}
 	for _, v := range strings.Split(variables, "\x00") {
@@ -41,5 +52,5 @@ func (s Start) Running(ctx context.Context, r conn.Reader, pid int) (settings ma
 		}
 		settings[flag] = set.Value
 	}
-	return settings, settings["config-file"] == "", nil
+	return settings, settings["config-file"] == ""
 }

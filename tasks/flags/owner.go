@@ -30,7 +30,7 @@ case $2 in *[!0-9]*) getent group "$2" >/dev/null 2>&1 || grep -q "^$2:" /etc/gr
 // would notice that only after it has removed the old member.
 func (st *settingsState) findOwner(ctx context.Context, l engine.Look) error {
 	owner := map[string]string{"user": l.Cluster.User, "group": l.Cluster.Group}
-	result, err := l.Host.Query(ctx, conn.Command{Argv: []string{"sh", "-c", ownerScript, "sh", owner["user"], owner["group"]}})
+	result, err := l.Host.Query(ctx, conn.Command{Argv: []string{"sh", "-c", ownerScript, "sh", owner["user"], owner["group"]}, Brief: true})
 	if errors.Is(err, engine.ErrImagined) {
 		return nil // a plan can look at files only
 	}

@@ -61,6 +61,7 @@ type settingsState struct{ settingsResults }
 func (a settingsArgs) unit(c engine.Cluster) string { return ptr.Or(a.Unit, c.Unit) }
 
 func observeSettings(ctx context.Context, l engine.Look, a settingsArgs) (st settingsState, err error) {
+	l.Host = conn.Remember(l.Host) // several checks look at the same files
 	u, err := l.Host.Unit(ctx, a.unit(l.Cluster))
 	missing := errors.Is(err, conn.ErrNoUnit)
 	if err != nil && !missing {

@@ -142,9 +142,10 @@ func checkOnce(ctx context.Context, ui *console.Console, f checkFlags, t *checkT
 	limited, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	r, err := check.Run(limited, t.look, t.endpoints, check.Options{
-		Hash: f.hash, Hosts: t.hosts, SpareHosts: t.spares, Backups: &t.backups, Naming: t.naming,
+		Hash: f.hash, Hosts: t.hosts, SpareHosts: t.spares, Backups: &t.backups, Naming: t.naming, Remembered: t.remembered,
 		SkipData: f.watch, Rejoining: t.rejoining, FindWorking: t.findWorking, HasHooks: t.hasHooks, ReadTimers: t.readTimers, Recent: t.recent,
 	})
+	t.remembered = nil
 	switch {
 	case ctx.Err() != nil:
 		return r, runs.ErrInterrupted

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/tasks/check"
@@ -35,6 +36,7 @@ type checkTarget struct {
 	// rejoining is the hosts whose members repair has removed, so that they join again.
 	rejoining   []string
 	findWorking func(context.Context) *runs.Holder
+	remembered  func(context.Context, string) (conn.Reader, error) // nil after the first check
 	hasHooks    bool
 	readTimers  func(context.Context) []check.TimerFacts
 	recent      *check.RecentRuns // nil unless several checks share them
@@ -215,6 +217,7 @@ func newCheckTarget(ctx context.Context, ui *console.Console, pool *hosts.Pool, 
 	env := runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept, StateDir: state, Lease: pool.Lease}
 	t.look = runs.ReadOnlyLook(program, env)
 	t.findWorking = func(ctx context.Context) *runs.Holder { return runs.FindWorking(ctx, program, env) }
+	t.remembered = runs.ReadOnlyLook(program, runs.Env{Host: pool.HostForPlan}).At
 	return t
 }
 
