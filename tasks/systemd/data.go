@@ -25,13 +25,17 @@ exit 4`
 
 // DataOf reads which member and cluster the data directory on the look's host belongs
 // to. If it cannot be read, the result is unknown, not an error: one check is skipped.
-func DataOf(ctx context.Context, l engine.Look) (world.Data, error) {
+func DataOf(ctx context.Context, l engine.Look) (world.Data, error) { return dataOf(ctx, l, true) }
+
+// dataOf is DataOf. With perhapsNew, it first looks whether there is any data, which takes a round trip.
+func dataOf(ctx context.Context, l engine.Look, perhapsNew bool) (world.Data, error) {
 	if l.Cluster.DataDir == "" {
 		return world.Data{}, nil
 	}
-	if !l.Began.IsZero() { // not in a plan, whose model does not know what a member would find there
+	if perhapsNew {
 		member := conn.Glance{What: conn.Stat, Path: path.Join(l.Cluster.DataDir, "member")}
-		if conn.LookAt(ctx, l.Host, &member); errors.Is(member.Err, fs.ErrNotExist) {
+		// The model of a plan does not know what a member would find there. It asks so that the run foresees it.
+		if conn.LookAt(ctx, l.Host, &member); errors.Is(member.Err, fs.ErrNotExist) && !l.Began.IsZero() {
 			return world.Data{Known: true}, nil // as for every new member, without starting a program
 		}
 	}
@@ -40,7 +44,7 @@ func DataOf(ctx context.Context, l engine.Look) (world.Data, error) {
 
 // readData is DataOf for the data directory dir, whose log is in the directory log.
 func readData(ctx context.Context, host conn.Reader, dir, log string) (world.Data, error) {
-	r, err := host.Query(ctx, conn.Command{Argv: []string{"sh", "-c", logHeadScript, "sh", dir, log}})
+	r, err := host.Query(ctx, conn.Command{Argv: []string{"sh", "-c", logHeadScript, "sh", dir, log}, Brief: true})
 	switch {
 	case errors.Is(err, conn.ErrUnreachable), errors.Is(err, conn.ErrRefused), ctx.Err() != nil:
 		return world.Data{}, err

@@ -209,12 +209,15 @@ func observeStart(ctx context.Context, l engine.Look, a unitArgs) (unitState, er
 	looked := make(chan error, 1)
 	go func() {
 		var err error
-		data, err = DataOf(ctx, l)
+		data, err = dataOf(ctx, l, a.State == "started")
 		looked <- err
 	}()
 	u, s, err := lookAtUnit(ctx, l, a)
 	if err == nil && !s.satisfies(a) {
 		err = s.readSettings(ctx, l, u)
+	}
+	if err == nil && a.State == "restarted" && len(s.start.Argv) > 0 { // while the data is read
+		s.Next, err = readNextStart(ctx, l.Host, a.Unit, u, s.start)
 	}
 	if dataErr := <-looked; err != nil || s.satisfies(a) {
 		return s, err
@@ -222,7 +225,7 @@ func observeStart(ctx context.Context, l engine.Look, a unitArgs) (unitState, er
 		return s, dataErr
 	}
 	s.Data = data
-	if len(s.start.Argv) > 0 && (a.State == "restarted" || data.Present) { // else it is a new member
+	if len(s.start.Argv) > 0 && a.State == "started" && data.Present { // else it is a new member
 		s.Next, err = readNextStart(ctx, l.Host, a.Unit, u, s.start)
 	}
 	return s, err
@@ -398,7 +401,11 @@ func applyUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) (un
 		if s.phase() == looping { // a start would wait until the pause between two tries is over
 			start = a.runner().Restart
 		}
-		err = start(ctx, h.Host, a.waits())
+		if s.joins(a) {
+			err = startJoining(ctx, h, a, s, start)
+		} else {
+			err = start(ctx, h.Host, a.waits())
+		}
 	case "stopped":
 		h.Say("waiting until %s has stopped", a.Unit)
 		err = a.runner().Stop(ctx, h.Host)
