@@ -1,0 +1,200 @@
+package operation
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"path"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/test/bufconn"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/runs"
+)
+
+// trip is the round trip of farLine.
+const trip = 80 * time.Millisecond
+
+// farLine is the line from a bubble of testing/synctest to a real cluster. Each request to a host or a
+// member takes one trip by the clock of the bubble. That clock stops while the real request is made,
+// however slow this machine is. So it counts the trips that wait for each other, and etcdplay's own pauses.
+// Connecting takes no time.
+type farLine struct {
+	real   runs.Env
+	work   chan func() // made outside the bubble
+	settle func()      // waits until the real cluster has come to rest after a change
+
+	mu       sync.Mutex
+	begun    time.Time
+	timeline []string
+	servers  []*grpc.Server
+}
+
+// outside calls f outside the bubble. The clock stops for a goroutine that waits for a mutex.
+func (l *farLine) outside(f func(context.Context)) {
+	var done sync.Mutex
+	done.Lock()
+	l.work <- func() {
+		defer done.Unlock()
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		f(ctx)
+	}
+	done.Lock()
+	defer done.Unlock()
+}
+
+// travel makes one request.
+func travel[T any](l *farLine, what string, request func(context.Context) (T, error)) (answer T, err error) {
+	l.mu.Lock()
+	l.timeline = append(l.timeline, fmt.Sprintf("%5.1f %.100q", float64(time.Since(l.begun))/float64(trip), what))
+	l.mu.Unlock()
+	time.Sleep(trip)
+	l.outside(func(ctx context.Context) { answer, err = request(ctx) })
+	return answer, err
+}
+
+// change makes one request without an answer.
+func (l *farLine) change(what string, request func(context.Context) error) error {
+	_, err := travel(l, what, func(ctx context.Context) (any, error) { return nil, request(ctx) })
+	return err
+}
+
+func (l *farLine) host(_ context.Context, spec engine.HostSpec) (h conn.Host, err error) {
+	l.outside(func(ctx context.Context) { h, err = l.real.Host(ctx, spec) })
+	return farHost{h, l}, err
+}
+
+// dial connects to a server in the bubble that passes requests on to the member.
+func (l *farLine) dial(ctx context.Context, addr string) (c net.Conn, err error) {
+	l.outside(func(ctx context.Context) {
+		if c, err = l.real.Dial(ctx, addr); err == nil {
+			c.Close()
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	server := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, s grpc.ServerStream) error {
+		method, _ := grpc.MethodFromServerStream(s)
+		var request, answer emptypb.Empty // which keep all fields that they do not know
+		if err := s.RecvMsg(&request); err != nil {
+			return err
+		}
+		if err := l.change(addr+" "+path.Base(method), func(ctx context.Context) error { return l.invoke(ctx, addr, method, &request, &answer) }); err != nil {
+			return err
+		}
+		return s.SendMsg(&answer)
+	}))
+	l.mu.Lock()
+	l.servers = append(l.servers, server)
+	l.mu.Unlock()
+	listener := bufconn.Listen(1 << 20)
+	go server.Serve(listener)
+	return listener.DialContext(ctx)
+}
+
+// invoke sends a request to a real member. It repeats a change until the cluster is ready for it.
+func (l *farLine) invoke(ctx context.Context, addr, method string, request, answer any) error {
+	c, err := grpc.NewClient("passthrough:///"+addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	if !strings.Contains("MemberAdd MemberRemove MemberPromote MoveLeader", path.Base(method)) {
+		return c.Invoke(ctx, method, request, answer)
+	}
+	defer l.settle()
+	return engine.Poll(ctx, 100*time.Millisecond, func(ctx context.Context) (bool, error) { return true, c.Invoke(ctx, method, request, answer) })
+}
+
+// farHost has the methods that the tested playbooks use. Over SSH, a change of a unit takes two more trips.
+type farHost struct {
+	conn.Host
+	line *farLine
+}
+
+func (h farHost) Glance(_ context.Context, all []*conn.Glance) {
+	if len(all) > 0 {
+		_ = h.line.change(fmt.Sprint(h.Name(), " ", len(all), " files: ", all[0].Path), func(ctx context.Context) error {
+			conn.LookAt(ctx, h.Host, all...)
+			return nil
+		})
+	}
+}
+
+func (h farHost) Stat(_ context.Context, p string) (conn.Info, error) {
+	return travel(h.line, h.Name()+" stat "+p, func(ctx context.Context) (conn.Info, error) { return h.Host.Stat(ctx, p) })
+}
+
+func (h farHost) ReadDir(_ context.Context, p string) ([]conn.Info, error) {
+	return travel(h.line, h.Name()+" readdir "+p, func(ctx context.Context) ([]conn.Info, error) { return h.Host.ReadDir(ctx, p) })
+}
+
+func (h farHost) ReadFile(_ context.Context, p string) ([]byte, error) {
+	return travel(h.line, h.Name()+" read "+p, func(ctx context.Context) ([]byte, error) { return h.Host.ReadFile(ctx, p) })
+}
+
+func (h farHost) FreeBytes(_ context.Context, p string) (uint64, error) {
+	return travel(h.line, h.Name()+" free "+p, func(ctx context.Context) (uint64, error) { return h.Host.FreeBytes(ctx, p) })
+}
+
+func (h farHost) Query(_ context.Context, c conn.Command) (conn.Result, error) {
+	return travel(h.line, fmt.Sprint(h.Name(), " ", c.Argv), func(ctx context.Context) (conn.Result, error) { return h.Host.Query(ctx, c) })
+}
+
+func (h farHost) Unit(_ context.Context, name string) (conn.Unit, error) {
+	return travel(h.line, h.Name()+" unit", func(ctx context.Context) (conn.Unit, error) { return h.Host.Unit(ctx, name) })
+}
+
+func (h farHost) Journal(_ context.Context, q conn.JournalQuery) ([]conn.JournalEntry, error) {
+	return travel(h.line, h.Name()+" journal", func(ctx context.Context) ([]conn.JournalEntry, error) { return h.Host.Journal(ctx, q) })
+}
+
+func (h farHost) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	return h.line.dial(ctx, addr)
+}
+
+func (h farHost) WriteFile(_ context.Context, p string, f conn.File) error {
+	return h.line.change(h.Name()+" write "+p, func(ctx context.Context) error { return h.Host.WriteFile(ctx, p, f) })
+}
+
+func (h farHost) Mkdir(_ context.Context, p string, a conn.Attr) error {
+	return h.line.change(h.Name()+" mkdir "+p, func(ctx context.Context) error { return h.Host.Mkdir(ctx, p, a) })
+}
+
+func (h farHost) Rename(_ context.Context, from, to string) error {
+	return h.line.change(h.Name()+" rename "+from, func(ctx context.Context) error { return h.Host.Rename(ctx, from, to) })
+}
+
+func (h farHost) Remove(_ context.Context, p string, recursive bool) error {
+	return h.line.change(h.Name()+" remove "+p, func(ctx context.Context) error { return h.Host.Remove(ctx, p, recursive) })
+}
+
+func (h farHost) Units() conn.Units { return farUnits{h.Host.Units(), h.line} }
+
+type farUnits struct {
+	conn.Units
+	line *farLine
+}
+
+func (u farUnits) Start(_ context.Context, unit string, wait bool) error {
+	return u.line.change("start", func(ctx context.Context) error { defer u.line.settle(); return u.Units.Start(ctx, unit, wait) })
+}
+
+func (u farUnits) Restart(_ context.Context, unit string, wait bool) error {
+	return u.line.change("restart", func(ctx context.Context) error { defer u.line.settle(); return u.Units.Restart(ctx, unit, wait) })
+}
+
+func (u farUnits) Stop(_ context.Context, unit string) error {
+	return u.line.change("stop", func(ctx context.Context) error { return u.Units.Stop(ctx, unit) })
+}
+
+func (u farUnits) Reload(context.Context) error { return u.line.change("reload", u.Units.Reload) }

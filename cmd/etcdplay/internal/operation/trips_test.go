@@ -1,0 +1,156 @@
+package operation
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/conn/sandbox/sandboxtest"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/check"
+)
+
+func TestMain(m *testing.M) { sandboxtest.Main(m) }
+
+// TestTrips counts the round trips that wait for each other, as farLine describes. With -v it prints them all.
+// Nothing is remembered at first, so check and the plans also read how etcd is installed.
+func TestTrips(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts etcd")
+	}
+	box, err := sandbox.Up(t.Context(), sandbox.Options{Dir: filepath.Join(t.TempDir(), "box"), Members: 3})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = box.Down(context.Background(), false) }) // its folder is removed anyway
+
+	b, line := bindFar(t, box, "rolling-restart")
+	countTrips(t, "check", line, func(t *testing.T, env runs.Env, count func(string, int)) {
+		c := b.Program.Cluster
+		r, err := check.Run(t.Context(), runs.ReadOnlyLook(b.Program, env), c.Endpoints, check.Options{Hosts: site.MemberHosts(c, b.Program.Hosts)})
+		if err != nil || !r.Cluster.Known {
+			t.Fatal("check:", err, r.Cluster.Why)
+		}
+		count("check", 8)
+	})
+	countTrips(t, "restart", line, planAndRun(b, 24, 39))
+	failed, err := box.Host(t.Context(), "demo-etcd-2")
+	if err == nil {
+		err = failed.Units().Stop(t.Context(), box.Unit())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	b, line = bindFar(t, box, "replace-member", "failed=demo-etcd-2")
+	countTrips(t, "replace", line, planAndRun(b, 21, 55))
+}
+
+// counted is a test in a bubble. count ends a part of it, which may have taken so many trips.
+type counted func(t *testing.T, env runs.Env, count func(what string, most int))
+
+func planAndRun(b *Binding, mostOfPlan, mostOfRun int) counted {
+	return func(t *testing.T, env runs.Env, count func(string, int)) {
+		var hosts sync.Map
+		planning := env
+		planning.Host = func(ctx context.Context, spec engine.HostSpec) (conn.Host, error) { // as Pool.HostForPlan
+			h, err := env.Host(ctx, spec)
+			first, _ := hosts.LoadOrStore(spec.Name, conn.RememberHost(h))
+			return first.(conn.Host), err
+		}
+		plan, err := runs.MakePlan(t.Context(), b.Program, planning)
+		if err != nil || len(plan.Failed) > 0 {
+			t.Fatal("plan:", err, plan)
+		}
+		count("the plan of "+b.Program.Name, mostOfPlan)
+		if end := runs.Run(t.Context(), b.Program, env, plan, runs.RunOptions{StateDir: env.StateDir}); end.Err != nil {
+			t.Fatal("run:", end.Err)
+		}
+		count("the run of "+b.Program.Name, mostOfRun)
+	}
+}
+
+func countTrips(t *testing.T, name string, l *farLine, test counted) {
+	l.settle()
+	t.Run(name, func(t *testing.T) { countInBubble(t, l, test) })
+}
+
+func countInBubble(t *testing.T, l *farLine, test counted) {
+	synctest.Test(t, func(t *testing.T) {
+		env := l.real
+		env.Host, env.Dial, env.Kept, env.Lease, env.Prepare, env.Contacts = l.host, l.dial, &engine.Kept{}, nil, nil, nil
+		l.begun = time.Now()
+		defer func() {
+			env.Kept.Close()
+			time.Sleep(time.Minute) // for requests that nobody waits for
+			for _, s := range l.servers {
+				s.Stop()
+			}
+			l.servers = nil
+		}()
+		test(t, env, func(what string, most int) {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			report := t.Logf
+			got := int(time.Since(l.begun).Round(trip) / trip)
+			if got > most {
+				report = t.Errorf
+			}
+			report("%s: got %d trips, want at most %d\n%s", what, got, most, strings.Join(l.timeline, "\n"))
+			l.begun, l.timeline = time.Now(), nil
+		})
+	})
+}
+
+// bindFar binds a playbook to the sandbox, and returns the line to it.
+func bindFar(t *testing.T, box *sandbox.Sandbox, playbook string, vars ...string) (*Binding, *farLine) {
+	s := site.New(os.Environ(), noView{})
+	s.State = t.TempDir()
+	b, err := Bind(s, Source{Playbook: playbook, Target: site.Target{Inventory: box.Inventory(), Vars: vars}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(b.Close)
+	if err := b.ReadHosts(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	l := &farLine{real: b.Env(), work: make(chan func())}
+	l.settle = func() {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		err := engine.Poll(ctx, 100*time.Millisecond, func(ctx context.Context) (bool, error) {
+			c := l.real.Survey(ctx, runs.ReadOnlyLook(b.Program, l.real), b.Program.Cluster.Endpoints)
+			return c.Leader != "" && !slices.ContainsFunc(c.Members, func(m world.Member) bool {
+				return m.Version != "" && (m.Health != world.Healthy || m.Leader != c.Leader || m.Lag > 0 || m.Name == "")
+			}), nil
+		})
+		if err != nil {
+			t.Error("the cluster does not come to rest:", err)
+		}
+	}
+	go func() {
+		for f := range l.work {
+			go f()
+		}
+	}()
+	t.Cleanup(func() { close(l.work) })
+	return b, l
+}
+
+type noView struct{}
+
+func (noView) Findings(engine.Diagnostics, map[string][]byte) {}
+func (noView) Notice(_, _, _ string)                          {}
+func (noView) Scrub(func(string) string)                      {}
+func (noView) Select(advice.Selection)                        {}
