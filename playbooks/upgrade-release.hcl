@@ -92,6 +92,15 @@ phase "survey" {
 phase "upgrade" {
   description = "Change one member at a time; each must be healthy again before the next."
 
+  # So that no restart waits for the network, and a line that fails leaves no cluster of two versions.
+  task "etcd_program_send" "send" {
+    on_each  = local.hosts
+    parallel = length(local.hosts)
+    version  = var.to
+    source   = var.source
+    sha256   = var.sha256
+  }
+
   # So that the leadership does not move from member to member as they restart.
   task "etcd_move_leader" "lead_first" {
     to = local.leader

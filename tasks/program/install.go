@@ -104,6 +104,9 @@ func (s state) send(ctx context.Context, h engine.Hands, a args) error {
 	}
 	defer closeIt()
 	for _, i := range s.Items {
+		if i.There {
+			continue
+		}
 		if i.Dir != "" {
 			result, err := h.Host.Run(ctx, conn.Command{Argv: []string{"/bin/sh", "-c", copyScript, "sh", i.DirLike, i.Dir}})
 			if err == nil && result.ExitCode != 0 {

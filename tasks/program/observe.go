@@ -78,6 +78,9 @@ func observe(ctx context.Context, l engine.Look, a args) (state, error) {
 		return s, nil
 	}
 	if s.How == binary {
+		if err := s.findSent(ctx, l.Host, spots); err != nil {
+			return s, err
+		}
 		s.Details = append(s.Details, s.Owner.warn()...)
 	} else if spots, err = s.readSpots(ctx, l.Host, s.Owner.Files); err != nil { // the unit may start them through a link
 		return s, err

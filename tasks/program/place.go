@@ -127,7 +127,9 @@ func (s state) checkRoom(host string, spots map[string]spot) state {
 	}
 	need := uint64(0)
 	for _, i := range s.Items {
-		need += uint64(i.Size)
+		if !i.There {
+			need += uint64(i.Size)
+		}
 	}
 	for _, i := range s.Items {
 		if free := spots[i.File].free; free < need+need/10 {

@@ -20,7 +20,7 @@ import (
 )
 
 // Types lists the task types of this package.
-func Types() []*engine.Type { return []*engine.Type{Program(), Undo(), Done()} }
+func Types() []*engine.Type { return []*engine.Type{Program(), Send(), Undo(), Done()} }
 
 // Program installs another version of etcd.
 func Program() *engine.Type {

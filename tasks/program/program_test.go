@@ -233,7 +233,41 @@ func TestLayouts(t *testing.T) {
 	}
 }
 
-// TestLaws holds the laws of task types for all three.
+// unwritable is a host that takes no file.
+type unwritable struct{ *machine }
+
+func (unwritable) WriteFile(context.Context, string, conn.File) error {
+	return errors.New("sent again")
+}
+
+// TestSend installs nothing, and spares the installation its copy, unless that has changed since.
+func TestSend(t *testing.T) {
+	source, dir := t.TempDir()+"/etcd", t.TempDir()
+	write(t, source, string(stub(t, "3.6.16")))
+	tree(t, dir, layouts["program"].before)
+	host, args := newMachine(t, dir+"/bin/etcd"), install("3.6.16", source)
+	for _, already := range []bool{false, true} {
+		enginetest.Run(t, program.Send(), enginetest.Case{
+			Host: host, Cluster: engine.Cluster{Unit: "etcd.service"}, Args: args, Already: already,
+			Fingerprint: func(t testing.TB) string { return enginetest.Tree(t, dir) },
+		})
+	}
+	if got, want := list(t, dir), "/bin/etcd 3.5.35\n/bin/etcd-3.6.16.new 3.6.16\n/bin/etcdctl 3.5.35"; got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+	write(t, dir+"/bin/etcd-3.6.16.new", string(stub(t, "3.6.16"))+"\n")
+	if _, _, err := run(t, program.Program(), unwritable{host}, nil, args); err == nil {
+		t.Error("a copy that has changed was installed")
+	}
+	if _, _, err := run(t, program.Send(), host, nil, args); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := run(t, program.Program(), unwritable{host}, nil, args); err != nil || !strings.HasPrefix(list(t, dir), "/bin/etcd 3.6.16") {
+		t.Errorf("got %v, and\n%s", err, list(t, dir))
+	}
+}
+
+// TestLaws holds the laws of task types for the other three.
 func TestLaws(t *testing.T) {
 	source, dir := t.TempDir()+"/etcd", t.TempDir()
 	write(t, source, string(stub(t, "3.6.16")))
