@@ -119,7 +119,7 @@ func (podRunner) AwaitDependents(ctx context.Context, r conn.Reader) error {
 }
 
 const podMaskContent = `# Written by run %s of etcdplay, which has parked the manifest of etcd in this folder: that
-# run is not over yet, or has removed the member for good. etcdplay check says which.
+# run is not over yet, or has removed the member for good.
 `
 
 func (podRunner) Mask(ctx context.Context, h conn.Host, run string) error {
