@@ -90,7 +90,7 @@ func (h HostEvidence) checkAtRest() Check {
 		q.Help = "find the process that runs etcd outside of the unit (ss -tlnp), and stop it"
 	case !h.Masked:
 		q.Text = fmt.Sprintf("etcd is stopped on %s, but its unit is not masked and could be started", h.Host)
-		q.Help = "mask its unit there (systemctl mask --runtime), then continue"
+		q.Help = "mask its unit there with a task systemd_unit, then continue"
 	default:
 		q.Holds, q.Text = true, "etcd is stopped and masked on "+h.Host
 	}
