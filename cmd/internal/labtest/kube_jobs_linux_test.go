@@ -19,7 +19,7 @@ func (k kube) checkFromAddress() {
 		if code != 0 {
 			k.t.Fatalf("exit code %d\n%s", code, out)
 		}
-		k.expect(out, hostName(1), hostName(2), hostName(3))
+		k.expect(out, "is healthy: 3 of 3 members serve")
 	}
 	inventory := k.read(k.inventoryFile())
 	k.expect(inventory, `"etcd.static-pod"`)
@@ -67,7 +67,8 @@ func (k kube) runRunnerSuite() {
 // refuseSecondManifest has a copy beside the manifest. kubelet would start etcd from it within 20 s of a stop.
 func (k kube) refuseSecondManifest() {
 	before := k.process(3)
-	k.shell(3, "cd "+manifests+" && cp etcd.yaml etcd.yaml.bak")
+	// A kubelet that saw the copy appear would restart etcd by itself, and hide whether the program does.
+	k.shell(3, "systemctl stop kubelet && cd "+manifests+" && cp etcd.yaml etcd.yaml.bak")
 	for _, args := range [][]string{
 		{"check"},
 		runArguments("rolling-restart", "members="+hostName(3)),
@@ -79,10 +80,10 @@ func (k kube) refuseSecondManifest() {
 			k.t.Errorf("etcdplay %s succeeds:\n%s", strings.Join(args, " "), out)
 		}
 	}
-	k.shell(3, "rm "+manifests+"/etcd.yaml.bak")
 	if got := k.process(3); got != before {
 		k.t.Errorf("got the process %s, want %s", got, before)
 	}
+	k.shell(3, "rm "+manifests+"/etcd.yaml.bak && systemctl start kubelet")
 	k.expectWhole(1, 2, 3)
 }
 
