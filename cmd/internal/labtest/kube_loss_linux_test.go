@@ -116,10 +116,10 @@ func (k kube) restoreAllLost() {
 		_, err := k.try(1, "endpoint", "health")
 		return err == nil && k.shell(3, "pgrep -x kube-scheduler || true") != ""
 	})
-	// The first node has founded an empty cluster, which has to be given up in so many words.
+	// The first node has founded an empty cluster with the old ID. It serves, so the restore has to be told to replace it.
 	begun := time.Now()
-	k.expect(k.etcdplay(1, "plan", "restore-v3", "--var", "snapshot=latest"), "even_if_other=true")
-	k.atTerminal("run", "restore-v3", "--var", "snapshot=latest", "--var", "even_if_other=true")
+	k.expect(k.etcdplay(1, "plan", "restore-v3", "--var", "snapshot=latest"), "even_if_healthy=true")
+	k.atTerminal("run", "restore-v3", "--var", "snapshot=latest", "--var", "even_if_healthy=true")
 	k.recordClusterID()
 	k.expectObjects(want, 1, 2, 3)
 	k.t.Logf("%.1f s: from the restore's start until controllers work", time.Since(begun).Seconds())
