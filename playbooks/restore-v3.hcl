@@ -331,7 +331,12 @@ locals {
   settings_problems = flatten([for name, s in task.settings : [for p in s.problems : "on ${name}, ${p}"]])
   relative_logs     = [for name, s in task.settings : name if s.wal_dir != "" && !startswith(s.wal_dir, "/")]
   cluster_problems = (
-    length(task.before.problems) == 0 ? "It has no problems" : "Its problems: ${join("; ", task.before.problems)}"
+    length(task.before.problems) > 0 ? "Its problems: ${join("; ", task.before.problems)}" :
+    length(task.before.healthy) >= length(cluster.members) ? "It has no problems" :
+    join(" ", [
+      "But it has only ${length(task.before.healthy)} of the inventory's ${length(cluster.members)} members.",
+      "A member that starts on an empty disk can found such a cluster",
+    ])
   )
 }
 
