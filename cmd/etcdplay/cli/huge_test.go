@@ -35,8 +35,8 @@ var takesAnySize = []string{"export", "html", "junit", "out", "snapshot", "textf
 // besides has what a command or a flag needs before the file is read.
 var besides = map[string]string{
 	"check --cacert": "URL", "check --cert": "URL --key small", "check --key": "URL --cert small",
-	"check --etcd-password-file": "URL --etcd-user root",
-	"init":                       "URL", "init --cert": "--key small", "init --key": "--cert small",
+	"check --etcd-password-file": "URL --etcd-user root", "check --identity": "ssh://root@127.0.0.1:1",
+	"init": "URL", "init --cert": "--key small", "init --key": "--cert small",
 	"init --etcd-password-file": "--etcd-user root",
 	"approve":                   "--yes", "run": "--yes", "schedule": "--dry-run --on a", "fleet run": "--yes",
 }

@@ -91,7 +91,7 @@ func (p *Pool) Host(ctx context.Context, spec engine.HostSpec) (conn.Host, error
 	if err != nil {
 		return nil, p.noteRefusedKey(err)
 	}
-	return etcdunit.WithRunners(leasedHost{host, p.Lease.Check}), nil
+	return leasedHost{etcdunit.WithRunners(host), p.Lease.Check}, nil
 }
 
 // HostForPlan is Host for one plan, from the first look at the hosts until it is complete: what is read

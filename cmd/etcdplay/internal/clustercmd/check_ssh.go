@@ -26,6 +26,9 @@ func targetOfHost(ctx context.Context, ui *console.Console, f checkFlags, at ssh
 	if err := f.client.checkCombination(); err != nil {
 		return nil, err
 	}
+	if err := checkIdentities(f.login.identities); err != nil {
+		return nil, err
+	}
 	words := slices.Concat([]string{at.String()}, f.login.words(), f.client.words())
 	files := f.client.files()
 	for i := range f.login.identities {

@@ -23,7 +23,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
-	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
@@ -91,10 +90,10 @@ func printInventory(ui *console.Console, endpoints []string, client clientFlags,
 	}
 	d.TLS, d.Auth = client.tls, client.auth
 	files := []*string{&d.TLS.CAFile, &d.TLS.CertFile, &d.TLS.KeyFile, &d.Auth.PasswordFile}
-	for i, file := range d.Identities {
-		if _, err := site.ReadInput(input.Key, file); errors.Is(err, input.ErrTooLarge) {
-			return err
-		}
+	if err := checkIdentities(d.Identities); err != nil {
+		return err
+	}
+	for i := range d.Identities {
 		files = append(files, &d.Identities[i])
 	}
 	relative := slices.DeleteFunc(files, func(p *string) bool { return *p == "" || filepath.IsAbs(*p) })

@@ -1,6 +1,7 @@
 package clustercmd
 
 import (
+	"errors"
 	"net"
 	"net/url"
 	"slices"
@@ -10,6 +11,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine/input"
 )
 
 // sshAddress is the host of a member, as in ssh://admin@node1:22. What is zero comes from the SSH
@@ -73,6 +76,16 @@ type loginFlags struct {
 func (l *loginFlags) addFlags(f *pflag.FlagSet) {
 	f.StringArrayVar(&l.identities, "identity", nil, "`FILE` with a private key for the SSH login; may be repeated")
 	f.StringVar(&l.sudoPasswordEnv, "sudo-password-env", "", "environment `VARIABLE` with the password for sudo on the hosts")
+}
+
+// checkIdentities refuses a file that is too large for a key. The login reports all else.
+func checkIdentities(files []string) error {
+	for _, file := range files {
+		if _, err := site.ReadInput(input.Key, file); errors.Is(err, input.ErrTooLarge) {
+			return err
+		}
+	}
+	return nil
 }
 
 // words returns the flags as they are typed.
