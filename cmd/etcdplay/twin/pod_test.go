@@ -23,12 +23,15 @@ func TestPodUnit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	last := map[string]string{}
+	for _, set := range settings {
+		last[set.Name] = set.Value
+	}
 	for name, want := range map[string][]string{
 		"ExecStart":   {containerProgram, "--data-dir=/mnt/data/etcd", "--cert-file", "/mnt/data/my cert.crt", "--log-outputs=/dev/stderr", `--name=a"b`},
 		"Environment": {"ETCD_WAL_DIR=/mnt/data/wal"},
 	} {
-		set, _ := unittext.Last(settings, "Service", name)
-		if got, err := unittext.Words(set.Value); err != nil || !slices.Equal(got, want) {
+		if got, err := unittext.Words(last[name]); err != nil || !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, %v; want %q", name, got, err, want)
 		}
 	}
