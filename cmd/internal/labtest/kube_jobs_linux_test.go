@@ -163,6 +163,7 @@ func (k kube) replaceMember() {
 
 // removeMember leaves etcd stopped, also after a boot. kubeadm can then reset the node, and join it again.
 func (k kube) removeMember() {
+	inventory := k.read(k.inventoryFile())
 	k.atTerminal("run", "remove-member", "--var", "member="+hostName(3), "--var", "allow_no_tolerance=true")
 	k.expectWhole(1, 2)
 	k.reboot(3)
@@ -170,6 +171,7 @@ func (k kube) removeMember() {
 	if got := k.process(3); got != "" || strings.Contains(" "+k.listManifests(3), " etcd.yaml") {
 		k.t.Errorf("after a boot: the process %q, and the manifests %s", got, k.listManifests(3))
 	}
+	k.write(k.inventoryFile(), inventory) // the run has taken the member out
 	k.rejoin(3)
 }
 
