@@ -3,7 +3,6 @@ package labtest
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -58,7 +57,7 @@ func (k kube) killRestore() {
 	var want string
 	k.killAtPoints(func() []string {
 		want = k.backUpAndDiverge()
-		return runArguments("restore-v3", "snapshot=latest", "even_if_healthy=true")
+		return append(runArguments("restore-v3", "snapshot=latest", "even_if_healthy=true"), "--confirm=replace the living cluster")
 	}, func(resumed bool) {
 		k.recordClusterID()
 		if resumed {
@@ -71,7 +70,7 @@ func (k kube) killRestore() {
 // ETCDPLAY_KILLS says. Each day takes others. Runs that were killed are resumed and aborted in turn.
 func (k kube) killAtPoints(prepare func() (args []string), check func(resumed bool)) {
 	file := filepath.Join(k.t.TempDir(), "points")
-	if out, code := k.confirm([]string{"ETCDPLAY_KILL_COUNT=" + file}, prepare()...); code != 0 {
+	if out, code := k.attempt([]string{"ETCDPLAY_KILL_COUNT=" + file}, prepare()...); code != 0 {
 		k.t.Fatalf("undisturbed run: exit code %d\n%s", code, out)
 	}
 	check(true)
@@ -88,26 +87,13 @@ func (k kube) killAtPoints(prepare func() (args []string), check func(resumed bo
 		// The first three points are before a run exists, and the last three after its end.
 		n, then := 4+(i*len(points)/kills+day*7)%(len(points)-6), []string{"resume", "abort"}[(i+day)%2]
 		k.t.Logf("point %d of %d (%s), then %s", n, len(points), points[n-1], then)
-		if out, code := k.confirm([]string{"ETCDPLAY_KILL_AT=" + strconv.Itoa(n)}, prepare()...); code != -1 {
+		if out, code := k.attempt([]string{"ETCDPLAY_KILL_AT=" + strconv.Itoa(n)}, prepare()...); code != -1 {
 			k.t.Fatalf("exit code %d, want to be killed\n%s", code, out)
 		}
 		k.finish(then)
 		check(then == "resume")
 		k.expectWhole(1, 2, 3)
 	}
-}
-
-// confirm is attempt, and resumes a run that stops for a text that has to be typed.
-func (k kube) confirm(env []string, args ...string) (string, int) {
-	out, code := k.attempt(env, args...)
-	for range 3 {
-		typed := regexp.MustCompile(`typing "([^"]+)"`).FindStringSubmatch(strings.Join(strings.Fields(out), " "))
-		if code != 1 || typed == nil {
-			break
-		}
-		out, code = k.attempt(env, "resume", "--yes", "--confirm", typed[1])
-	}
-	return out, code
 }
 
 // finish resumes or aborts the last run. A manifest that an abort leaves parked has to be in its output. What
