@@ -53,8 +53,7 @@ type access struct {
 	leaving     string        // ID of the member that the task removes; its answers are used only if no other member answers
 	readTimeout time.Duration // for one read
 	elections   *etcdunit.Elections
-	reads       *quorumReads              // nil outside a survey
-	statuses    map[string]*statusRequest // by endpoint, sent at the beginning of a survey; nil outside one
+	reads       *quorumReads // nil outside a survey
 }
 
 // newAccess reads the certificates and the password that the inventory names.
@@ -167,9 +166,7 @@ func (a *access) readFrom(ctx context.Context, endpoint string, ask func(c *clie
 // readStatus asks the member at the endpoint for its status.
 func (a *access) readStatus(ctx context.Context, endpoint string) (s *clientv3.StatusResponse, err error) {
 	err = a.readFrom(ctx, endpoint, func(c *client) (err error) {
-		if s, err = c.maintenance().Status(c.requestCtx, endpoint); err == nil {
-			c.pooled.agreesOnLists.Store(agreesOnLists(s.Version))
-		}
+		s, err = c.maintenance().Status(c.requestCtx, endpoint)
 		return err
 	})
 	return s, err

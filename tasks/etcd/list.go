@@ -43,7 +43,7 @@ func (a *access) askForLists(ctx context.Context) <-chan listAnswer {
 				s := listAnswer{endpoint: endpoint, linear: linear}
 				s.err = a.readFrom(ctx, endpoint, func(c *client) (err error) {
 					if linear {
-						s.response, err = c.readAgreedList(a.reads, a.statuses[endpoint])
+						s.response, err = c.readAgreedList(a.reads)
 					} else {
 						s.response, err = c.MemberList(c.requestCtx, clientv3.WithSerializable())
 					}
@@ -63,34 +63,15 @@ func (a *access) askForLists(ctx context.Context) <-chan listAnswer {
 	return seen
 }
 
-// readAgreedList reads the member list that a quorum agrees on, beside a linearizable read. Servers
-// before 3.5 answer with the list that they have. So unless the server is known to be newer, it is asked
-// again after that read: once it has answered that, it has every change that was agreed on before.
-// status is a request to the same endpoint that shows its version; it may be nil.
-func (c *client) readAgreedList(reads *quorumReads, status *statusRequest) (*clientv3.MemberListResponse, error) {
-	list := func() (*clientv3.MemberListResponse, error) { return c.MemberList(c.requestCtx) }
-	var early *request[*clientv3.MemberListResponse]
-	if status != nil || c.pooled.agreesOnLists.Load() {
-		early = sendAhead(list)
-	}
+// readAgreedList reads the member list that a quorum agrees on. Servers before 3.5 answer
+// with the list that they have. So it first makes a linearizable read: once a server
+// answers that, it has every change that was agreed on before.
+func (c *client) readAgreedList(reads *quorumReads) (*clientv3.MemberListResponse, error) {
 	_, err := reads.read(c)
 	if err != nil && !errors.Is(err, rpctypes.ErrPermissionDenied) {
 		return nil, err
 	}
-	if status != nil {
-		<-status.done
-	}
-	if early != nil && c.pooled.agreesOnLists.Load() {
-		return early.wait()
-	}
-	return list()
-}
-
-// agreesOnLists reports whether this version of etcd can read the member list linearizably.
-func agreesOnLists(v string) bool {
-	var major, minor int
-	_, err := fmt.Sscanf(v, "%d.%d", &major, &minor)
-	return err == nil && (major > 3 || major == 3 && minor >= 5)
+	return c.MemberList(c.requestCtx)
 }
 
 // listing is the member list as API 3 gives it.

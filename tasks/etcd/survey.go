@@ -132,7 +132,6 @@ type memberKey struct {
 func (a *access) surveyOnce(outer context.Context) (c world.Cluster, hopeful, late bool) {
 	ctx, cancel := context.WithTimeout(outer, a.readTimeout)
 	defer cancel()
-	a.statuses = a.askForStatuses(ctx)
 	var (
 		listed  = map[uint64]*listAnswer{} // by cluster ID: the most reliable list
 		ids     = map[uint64][]string{}    // endpoints by cluster ID
@@ -194,7 +193,7 @@ func (a *access) surveyOnce(outer context.Context) (c world.Cluster, hopeful, la
 		f := states[at]
 		if endpoint, ok := sighted[at]; ok && f != nil && f.status == nil {
 			// The advertised client URLs may be wrong from here, such as localhost.
-			f = a.askEndpoint(ctx, endpoint, nil, m, id)
+			f = a.askEndpoint(ctx, endpoint, m, id)
 		}
 		if seen[m.ID] = f; f == nil {
 			continue
@@ -255,7 +254,7 @@ func (a *access) askMember(ctx context.Context, m memberlist.Member, clusterID u
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	for _, u := range m.ClientURLs {
-		go func() { answers <- a.askEndpoint(ctx, u, a.statuses[u], m, clusterID) }()
+		go func() { answers <- a.askEndpoint(ctx, u, m, clusterID) }()
 	}
 	best := <-answers
 	for range m.ClientURLs[1:] {
@@ -270,17 +269,12 @@ func (a *access) askMember(ctx context.Context, m memberlist.Member, clusterID u
 }
 
 // askEndpoint asks for the status and for a read. The read is linearizable for a voter,
-// and serializable for a learner, which serves no other. sent is the request for the status,
-// if the survey has sent one already.
-func (a *access) askEndpoint(ctx context.Context, endpoint string, sent *statusRequest, m memberlist.Member, clusterID uint64) *memberAnswer {
+// and serializable for a learner, which serves no other.
+func (a *access) askEndpoint(ctx context.Context, endpoint string, m memberlist.Member, clusterID uint64) *memberAnswer {
 	f := &memberAnswer{endpoint: endpoint}
-	if sent == nil {
-		sent = sendAhead(func() (*clientv3.StatusResponse, error) { return a.readStatus(ctx, endpoint) })
-	} else {
-		<-sent.done // so that a member that is down is not dialled again
-	}
+	var wg sync.WaitGroup
 	var readErr error
-	if !sent.hasFailed() {
+	wg.Go(func() {
 		readErr = a.readFrom(ctx, endpoint, func(c *client) (err error) {
 			if m.Learner {
 				f.read, err = c.Get(c.requestCtx, "health", clientv3.WithKeysOnly(), clientv3.WithSerializable())
@@ -289,8 +283,9 @@ func (a *access) askEndpoint(ctx context.Context, endpoint string, sent *statusR
 			}
 			return err
 		})
-	}
-	status, err := sent.wait()
+	})
+	status, err := a.readStatus(ctx, endpoint)
+	wg.Wait()
 	switch {
 	case err != nil:
 		f.why, f.timedOut, f.refused = describeConnectError(err), isTimeout(err), CredentialsRefused(err)
