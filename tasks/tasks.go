@@ -20,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/bootstrap"
+	"github.com/etcdplay/etcdplay/tasks/clients"
 	"github.com/etcdplay/etcdplay/tasks/configure"
 	"github.com/etcdplay/etcdplay/tasks/control"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
@@ -50,6 +51,7 @@ func Types() []*engine.Type {
 		upgrade.Types(),
 		control.Types(),
 		network.Types(),
+		clients.Types(),
 	)
 }
 

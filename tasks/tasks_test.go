@@ -64,6 +64,7 @@ func TestTypesAreThoseOfTheLanguage(t *testing.T) {
 		"directory change host retry",
 		"download change host retry",
 		"etcd_certificates read host retry",
+		"etcd_clients read controller retry",
 		"etcd_configure change host retry",
 		"etcd_flags read host retry",
 		"etcd_health read controller retry",

@@ -53,6 +53,7 @@ var layers = []layer{
 	{path: "tasks/check", ours: append([]string{"tasks/staticpod", "tasks/clientcert", "tasks/backup", "tasks/configure", "tasks/etcd", "tasks/etcdunit", "tasks/snapshot", "tasks/systemd"}, tasksMay...), others: []string{"github.com/hashicorp/go-version", "mvdan.cc/sh/v3"}},
 	{path: "tasks/bootstrap", ours: append([]string{"tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/configure", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/flags"}, tasksMay...)},
+	{path: "tasks/clients", ours: append([]string{"tasks/etcdunit"}, tasksMay...)},
 	{path: "tasks/flags", ours: append([]string{"tasks/etcdunit"}, tasksMay...)},
 	{path: "tasks/staticpod", ours: []string{"engine", "engine/conn", "engine/world"}, others: []string{"sigs.k8s.io/yaml"}},
 	{path: "tasks/etcdunit", ours: []string{"tasks/staticpod", "engine", "engine/conn", "engine/etcdflags", "engine/world"}, others: []string{"mvdan.cc/sh/v3", "sigs.k8s.io/yaml"}},

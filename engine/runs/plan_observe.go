@@ -31,7 +31,9 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 	e.Diff, e.Diffs, e.Needed, e.Evidence = planned.Diff, planned.Diffs, planned.Needed, planned.Evidence
 	if e.Effect == engine.Read {
 		e.Needed = false
-		results = w.readResults(t, e, args, state)
+		if !t.Type.Adapts || !state.Known() || len(planned.Unknown) == 0 { // else the run may find something else
+			results = w.readResults(t, e, args, state)
+		}
 		w.noteSize(results)
 		if err := w.precheck(ctx, t, e, args); err != nil {
 			return cty.NilVal, err
