@@ -73,7 +73,7 @@ var layers = []layer{
 	{path: "tasks/snapshot", ours: append(tasksMay, "tasks/clientcert", "tasks/onhost", "tasks/etcd", "tasks/etcd2", "tasks/etcdunit", "tasks/systemd"), others: append(taskLibraries, "github.com/klauspost/compress", "go.etcd.io/bbolt", "golang.org/x/crypto/bcrypt", "golang.org/x/sys", "google.golang.org/protobuf")},
 	{path: "tasks/upgrade", ours: append([]string{"tasks/onhost", "tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks", ours: []string{"engine", "engine/world", "tasks/"}},
-	{path: "hcl", ours: []string{"engine", "engine/etcdflags", "engine/releases", "engine/size"}, others: []string{
+	{path: "hcl", ours: []string{"engine", "engine/etcdflags", "engine/releases", "engine/size", "engine/world"}, others: []string{
 		"github.com/goccy/go-yaml",
 		"github.com/hashicorp/hcl/v2", "github.com/hashicorp/go-version", "github.com/zclconf/go-cty",
 		"github.com/agext/levenshtein", "github.com/mitchellh/go-wordwrap", "golang.org/x/text",

@@ -22,13 +22,11 @@ func (c *Cluster) Find(id string) *Member {
 	return nil
 }
 
-// HostOf returns the inventory host that has any of these peer URLs, or "".
+// HostOf returns the inventory host that has any of these peer URLs, with http or https, or "".
 func (c *Cluster) HostOf(urls []string) string {
 	for _, host := range slices.Sorted(maps.Keys(c.Inventory)) {
-		for _, u := range c.Inventory[host] {
-			if slices.Contains(urls, u) {
-				return host
-			}
+		if SharesAddress(c.Inventory[host], urls) {
+			return host
 		}
 	}
 	return ""

@@ -155,13 +155,11 @@ func (c *Cluster) Member(id string) *Member {
 	return nil
 }
 
-// AtURLs returns the member that has any of these peer URLs, or nil.
+// AtURLs returns the member that has any of these peer URLs, with http or https, or nil.
 func (c *Cluster) AtURLs(urls []string) *Member {
 	for i := range c.Members {
-		for _, u := range c.Members[i].PeerURLs {
-			if slices.Contains(urls, u) {
-				return &c.Members[i]
-			}
+		if SharesAddress(c.Members[i].PeerURLs, urls) {
+			return &c.Members[i]
 		}
 	}
 	return nil

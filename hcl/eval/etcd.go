@@ -12,6 +12,7 @@ import (
 	"github.com/zclconf/go-cty/cty/function"
 
 	"github.com/etcdplay/etcdplay/engine/releases"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
@@ -40,7 +41,7 @@ func etcdFunctions() []Function {
 		},
 		{
 			Name: "etcd::member_for", Group: "etcd::", Signature: "etcd::member_for(members list of members, host) member",
-			Doc:     "The member that has one of the peer URLs of the host, or null if there is none.",
+			Doc:     "The member that has one of the peer URLs of the host, with http or https, or null if there is none.",
 			Example: `etcd::member_for([{ id = "1f", peer_urls = ["http://a:2380"] }], { peer_urls = ["http://a:2380"] }).id`,
 			Yields:  `"1f"`, Impl: bounded(memberFor(), nil),
 		},
@@ -288,8 +289,7 @@ func memberFor() function.Function {
 			}
 			return findMember(args[0], ret, func(m cty.Value) (bool, bool, error) {
 				urls, ok, err := peerURLsOf(m)
-				match := slices.ContainsFunc(urls, func(u string) bool { return slices.Contains(wanted, u) })
-				return match, ok && known, err
+				return world.SharesAddress(urls, wanted), ok && known, err
 			})
 		},
 	})

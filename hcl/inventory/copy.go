@@ -41,7 +41,7 @@ func (inv *Inventory) Copy(cluster string) Copy {
 	}
 	for _, h := range inv.Hosts(c.spec) {
 		stated := inv.hostNamed[h.Name].spec
-		h.Settings = stated.Settings
+		h.Settings, h.Member.ClientURLs = stated.Settings, c.chooseEndpoints(h.Member)
 		h.Member.ListenPeerURLs, h.Member.ListenClientURLs = stated.Member.ListenPeerURLs, stated.Member.ListenClientURLs
 		h.Member.ServerTLS = stated.Member.ServerTLS
 		out.Hosts = append(out.Hosts, h)

@@ -38,27 +38,24 @@ func (e *editor) bytes() []byte {
 	return []byte(text)
 }
 
-// find returns the value of an argument of the cluster in the text as it is now; nil if there is none.
-func (e *editor) find(name string) hclsyntax.Expression {
-	file, found := hclsyntax.ParseConfig([]byte(e.text), "", hcl.InitialPos)
-	if found.HasErrors() {
-		return nil
-	}
-	for _, b := range file.Body.(*hclsyntax.Body).Blocks {
-		if a := b.Body.Attributes[name]; a != nil && b.Type == "cluster" && b.Labels[0] == e.cluster {
-			return a.Expr
-		}
+// find returns the value of the argument in the text as it is now; nil if there is none.
+func (e *editor) find(c Correction) hclsyntax.Expression {
+	if b := e.findParent(c); b != nil && b.Body.Attributes[c.Name] != nil {
+		return b.Body.Attributes[c.Name].Expr
 	}
 	return nil
 }
 
 // correct changes one argument; a list one element at a time.
 func (e *editor) correct(c Correction) error {
+	if c.Block != "" {
+		return e.setInBlock(c)
+	}
 	if !c.IsList {
-		return e.replaceString(e.find(c.Name), c.Values[0])
+		return e.replaceString(e.find(c), c.Values[0])
 	}
 	for now := slices.Clone(c.old); !slices.Equal(now, c.Values); {
-		list, ok := e.find(c.Name).(*hclsyntax.TupleConsExpr)
+		list, ok := e.find(c).(*hclsyntax.TupleConsExpr)
 		if !ok || len(list.Exprs) != len(now) {
 			return errUnusualForm
 		}

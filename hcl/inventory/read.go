@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -11,6 +12,7 @@ import (
 	"github.com/zclconf/go-cty/cty/function"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/eval"
 	"github.com/etcdplay/etcdplay/hcl/syntax"
@@ -212,7 +214,22 @@ func (inv *Inventory) setEndpoints(c *cluster) {
 	}
 	for _, m := range c.spec.Members {
 		if h := inv.hostNamed[m]; h != nil {
-			c.spec.Endpoints = append(c.spec.Endpoints, h.resolve(c).Member.ClientURLs...)
+			c.spec.Endpoints = append(c.spec.Endpoints, c.chooseEndpoints(h.resolve(c).Member)...)
 		}
 	}
+}
+
+// chooseEndpoints returns the client URLs of a member. One that is getting TLS advertises http, and listens
+// with both on that port. It is then reached with https if the inventory says so, since http is going to end.
+func (c *cluster) chooseEndpoints(m engine.MemberSpec) []string {
+	hasBoth := slices.ContainsFunc(m.ListenClientURLs, func(u string) bool {
+		return world.WithTLS(u) != u && slices.Contains(m.ListenClientURLs, world.WithTLS(u))
+	})
+	urls := slices.Clone(m.ClientURLs)
+	for i, u := range urls {
+		if c.stated.Scheme == "https" && hasBoth && listensWithTLS(m, u) {
+			urls[i] = world.WithTLS(u)
+		}
+	}
+	return urls
 }

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // Facts are what a run has made of a cluster. What is empty is not known.
@@ -17,30 +19,60 @@ type Facts struct {
 	// Before are the hosts of the members as the run began, and After those as it ended. Their client
 	// URLs say whose an endpoint is.
 	Before, After []engine.HostSpec
+
+	TLS   *engine.TLS // the paths of this machine are absolute
+	Auth  *engine.Auth
+	Hosts map[string]engine.MemberSpec // URLs and certificate files, by the name of the host
 }
 
-// Correction is an argument of a cluster block that contradicts the facts.
+// Correction is an argument of the inventory that contradicts the facts.
 type Correction struct {
-	Name string
-	// Values is what the argument has to be: the elements of a list, or one string.
+	// Host is the host in whose member block the argument is; "" for the block of the cluster. Block is the
+	// block in that one, such as "tls", or "".
+	Host, Block string
+	Name        string
+	// Values is what the argument has to be: the elements of a list, or one string. In a Block, an empty
+	// string means that the argument has to go.
 	Values []string
 	IsList bool
-	// IsComputed is set if the value is an expression, which only a person can change.
+	// IsComputed is set if only a person can change the value: it is an expression, or it is in OtherFile.
 	IsComputed bool
+	OtherFile  string // than that of the cluster
 
-	old []string
+	old    []string
+	isBool bool
 }
 
 // String returns the argument as it has to be written.
-func (c Correction) String() string {
-	if c.IsList {
-		return c.Name + " = " + quoteList(c.Values)
+func (c Correction) String() string { return c.Name + " = " + c.valueText() }
+
+func (c Correction) valueText() string {
+	switch {
+	case c.IsList:
+		return quoteList(c.Values)
+	case c.isBool:
+		return c.Values[0]
+	case c.Values[0] == "":
+		return "null"
 	}
-	return c.Name + " = " + quoteHCL(c.Values[0])
+	return quoteHCL(c.Values[0])
+}
+
+// Path names the argument with its place: "members", "tls.ca_file", "host.node1.peer_urls".
+func (c Correction) Path() string {
+	path := c.Name
+	if c.Block != "" {
+		path = c.Block + "." + path
+	}
+	if c.Host != "" {
+		path = "host." + c.Host + "." + path
+	}
+	return path
 }
 
 // Corrections returns the file that has the block of the cluster, and the arguments there that
-// contradict the facts, in the order of the file. An argument that is left out needs no correction.
+// contradict the facts, in the order of the file. An argument that is left out needs no correction, except in
+// the blocks tls, auth and server_tls.
 func (inv *Inventory) Corrections(cluster string, f Facts) (file string, found []Correction) {
 	c := inv.clusters[cluster]
 	for _, a := range sortedAttributes(c.block.Body) {
@@ -53,6 +85,8 @@ func (inv *Inventory) Corrections(cluster string, f Facts) (file string, found [
 			fix.old, fix.Values = []string{c.stated.ID}, []string{f.ID}
 		case a.Name == "token" && f.Token != "":
 			fix.old, fix.Values = []string{c.stated.Token}, []string{f.Token}
+		case a.Name == "scheme" && f.TLS != nil:
+			fix.old, fix.Values = []string{c.stated.Scheme}, []string{"https"}
 		case a.Name == "members" && f.Members != nil:
 			fix.old, fix.Values, fix.IsList = c.stated.Members, inOrderOf(c.stated.Members, f.Members), true
 		case a.Name == "endpoints" && f.After != nil:
@@ -63,7 +97,7 @@ func (inv *Inventory) Corrections(cluster string, f Facts) (file string, found [
 			found = append(found, fix)
 		}
 	}
-	return c.block.TypeRange.Filename, found
+	return c.block.TypeRange.Filename, slices.Concat(found, c.correctAccess(f), inv.correctHosts(c, f))
 }
 
 // inOrderOf returns the values of now in the places that they have in old. New ones take the places
@@ -101,7 +135,19 @@ func (f Facts) endpoints(stated []string) []string {
 			kept = append(kept, h.Member.ClientURLs[0])
 		}
 	}
+	for i, e := range kept {
+		for _, h := range f.After {
+			if now := f.Hosts[h.Name]; isEndpointOf(e, h) && listensWithTLS(now, e) {
+				kept[i] = world.WithTLS(e)
+			}
+		}
+	}
 	return kept
+}
+
+// listensWithTLS reports whether the member listens with https on the port of a client URL.
+func listensWithTLS(m engine.MemberSpec, text string) bool {
+	return slices.ContainsFunc(m.ListenClientURLs, func(u string) bool { return strings.HasPrefix(u, "https:") && portOf(u) == portOf(text) })
 }
 
 // isEndpointOf reports whether the endpoint is a client URL of h, also if it has the host's address
@@ -145,7 +191,7 @@ func Correct(text []byte, cluster string, corrections []Correction) ([]byte, err
 			continue
 		}
 		if err := e.correct(c); err != nil {
-			return nil, fmt.Errorf("argument %s: %w", c.Name, err)
+			return nil, fmt.Errorf("argument %s: %w", c.Path(), err)
 		}
 	}
 	return e.bytes(), nil

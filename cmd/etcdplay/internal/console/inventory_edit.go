@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -47,7 +48,7 @@ func (ui *Console) offerEdit(ctx context.Context, op *operation.Operation, e *op
 
 func describeCause(corrections []inventory.Correction) string {
 	has := func(name string) bool {
-		return slices.ContainsFunc(corrections, func(c inventory.Correction) bool { return c.Name == name })
+		return slices.ContainsFunc(corrections, func(c inventory.Correction) bool { return c.Name == name || c.Block == name })
 	}
 	switch {
 	case has("members"):
@@ -56,19 +57,24 @@ func describeCause(corrections []inventory.Correction) string {
 		return "The cluster has a new ID."
 	case has("token"):
 		return "The cluster has a new token."
+	case has("auth"):
+		return "The cluster requires a login."
+	case has("tls"), has("server_tls"), has("scheme"):
+		return "The cluster's certificates have changed."
 	}
 	return "Addresses of members have changed."
 }
 
 // describeRest says what was written, what the operator has to write, and why.
 func describeRest(cluster string, e *operation.InventoryEdit) (text string) {
-	var lines, reasons string
+	var left []inventory.Correction
+	var reasons string
 	for _, c := range e.Corrections {
-		if c.IsComputed {
-			reasons += "etcdplay cannot write " + c.Name + ", since its value is an expression.\n"
+		if c.IsComputed && c.OtherFile == "" {
+			reasons += "etcdplay cannot write " + c.Path() + ", since its value is an expression.\n"
 		}
 		if c.IsComputed || !e.Written {
-			lines += "  " + c.String() + "\n"
+			left = append(left, c)
 		}
 	}
 	if e.Obstacle != nil {
@@ -77,11 +83,37 @@ func describeRest(cluster string, e *operation.InventoryEdit) (text string) {
 	if e.Written {
 		text = "The inventory was updated.\n"
 	}
-	if lines != "" {
-		text += fmt.Sprintf("Write into cluster %q of %s:\n\n%s", cluster, e.File, lines)
-	}
+	text += listCorrections(cluster, e.File, left)
 	if reasons != "" {
 		text += "\n" + reasons
+	}
+	return text
+}
+
+// listCorrections says what to write, under a heading for the cluster and for each host.
+func listCorrections(cluster, file string, all []inventory.Correction) (text string) {
+	for i, c := range all {
+		newHost := i == 0 || all[i-1].Host != c.Host
+		if newHost && i > 0 {
+			text += "\n"
+		}
+		switch {
+		case newHost && c.Host == "":
+			text += fmt.Sprintf("Write into cluster %q of %s:\n\n", cluster, file)
+		case newHost:
+			text += fmt.Sprintf("Write into the member block of host %q of %s:\n\n", c.Host, cmp.Or(c.OtherFile, file))
+		}
+		if c.Block == "" {
+			text += "  " + c.String() + "\n"
+			continue
+		}
+		if newHost || all[i-1].Block != c.Block {
+			text += "  " + c.Block + " {\n"
+		}
+		text += "    " + c.String() + "\n"
+		if i == len(all)-1 || all[i+1].Host != c.Host || all[i+1].Block != c.Block {
+			text += "  }\n"
+		}
 	}
 	return text
 }
@@ -93,8 +125,8 @@ func editRecord(cluster string, e *operation.InventoryEdit) render.Record {
 		if e.Written && !c.IsComputed {
 			to = written
 		}
-		if to[c.Name] = c.Values; !c.IsList {
-			to[c.Name] = c.Values[0]
+		if to[c.Path()] = c.Values; !c.IsList {
+			to[c.Path()] = c.Values[0]
 		}
 	}
 	r := render.Record{

@@ -88,6 +88,7 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 		return nil, err
 	}
 	s.View.Findings(ds, b.Sources)
+	adoptAccess(program)
 	b.Program = program
 	if err := b.addHooks(b.Bound); err != nil {
 		return nil, err

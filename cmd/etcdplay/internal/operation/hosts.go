@@ -111,6 +111,7 @@ func (b *Binding) complete(found map[string]engine.Installation) error {
 	if err := exit.CheckFindings(ds, b.Sources); err != nil {
 		return err
 	}
+	adoptAccess(full)
 	b.Program, b.Invocation.Installations = full, found
 	b.Hosts.SetHosts(full.Hosts)
 	return b.addHooks(inv)

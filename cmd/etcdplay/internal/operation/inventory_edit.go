@@ -67,14 +67,15 @@ func summarize(corrections []inventory.Correction) string {
 		if c.IsList {
 			verb = " are now "
 		}
-		parts = append(parts, "the "+c.Name+verb+strings.Join(c.Values, ", "))
+		parts = append(parts, "the "+c.Path()+verb+strings.Join(c.Values, ", "))
 	}
 	return strings.Join(parts, "; ")
 }
 
 // readFacts returns what the outputs say about the cluster. A playbook names the members in
 // inventory_members. Only then cluster_id and token count: other playbooks may mean anything by them.
-// One that moves members has the client URLs that their hosts had in old_client_urls.
+// One that moves members has the client URLs that their hosts had in old_client_urls. One that changes how
+// the cluster is reached has inventory_tls, inventory_auth or inventory_hosts.
 func readFacts(p *engine.Program, outputs map[string]cty.Value) inventory.Facts {
 	f := inventory.Facts{Members: stringsOf(outputs["inventory_members"]), ID: stringOf(outputs["cluster_id"]), Token: stringOf(outputs["token"])}
 	f.Before = site.MemberHosts(p.Cluster, p.Hosts)
@@ -87,6 +88,10 @@ func readFacts(p *engine.Program, outputs map[string]cty.Value) inventory.Facts 
 				f.Before[i].Address, f.Before[i].Member.ClientURLs = "", urls
 			}
 		}
+	}
+	f.TLS, f.Auth, f.Hosts = tlsOf(outputs[outputTLS]), authOf(outputs[outputAuth]), membersOf(outputs["inventory_hosts"])
+	if f.Members == nil && (f.TLS != nil || f.Auth != nil || len(f.Hosts) > 0) {
+		f.Members, f.ID, f.Token = p.Cluster.Members, "", ""
 	}
 	f.After = slices.DeleteFunc(slices.Clone(p.Hosts), func(h engine.HostSpec) bool { return !slices.Contains(f.Members, h.Name) })
 	return f

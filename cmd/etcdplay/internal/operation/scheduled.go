@@ -3,6 +3,7 @@ package operation
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -79,6 +80,15 @@ func (op *Operation) findOutdatedTimers(facts inventory.Facts) (sentences []stri
 	s := SubjectOf(op.Bound, op.Invocation.Inventory, op.Program.Cluster)
 	noted := timers.FindNoted(op.state, s)
 	s.Cluster.Members = facts.Members
+	if facts.Auth != nil {
+		s.Cluster.Auth = *facts.Auth
+	}
+	if facts.TLS != nil {
+		s.Cluster.Endpoints = slices.Clone(s.Cluster.Endpoints)
+		for i, url := range s.Cluster.Endpoints {
+			s.Cluster.Endpoints[i] = world.WithTLS(url)
+		}
+	}
 	if s.Cluster.ID != "" && facts.ID != "" {
 		s.Cluster.ID = facts.ID
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // Here is the value of --on for the machine that runs etcdplay.
@@ -95,12 +96,14 @@ const (
 	partID      = "cluster ID"
 	partPlaces  = "backup blocks"
 	partNotices = "notify blocks"
+	partLogin   = "auth block"
+	partScheme  = "scheme" // which has no digest: the endpoints show it, also those of an earlier release
 )
 
 // Digests returns a digest of each part that a timer depends on. Paths of the operator's own files are
 // left out, so that all operators of a site get the same ones.
 func (s Subject) Digests(keepsBackups bool) map[string]string {
-	parts := map[string][]string{partMembers: nil, partNotices: nil}
+	parts := map[string][]string{partMembers: nil, partNotices: nil, partLogin: {s.Cluster.Auth.Username}}
 	for _, h := range s.Hosts {
 		if slices.Contains(s.Cluster.Members, h.Name) {
 			parts[partMembers] = append(parts[partMembers], h.Name+" "+h.Address)
@@ -147,15 +150,21 @@ func (o *Origin) IsFor(s Subject) bool {
 	machine, inventory := s.Locate()
 	return o.Cluster == s.Cluster.Name && (o.Machine == machine && o.Inventory == inventory ||
 		s.Cluster.ID != "" && plainID(s.Cluster.ID) == plainID(o.ClusterID) ||
-		slices.ContainsFunc(slices.Concat(o.Endpoints, o.Spares), func(url string) bool { return slices.Contains(s.Cluster.Endpoints, url) }))
+		slices.ContainsFunc(slices.Concat(o.Endpoints, o.Spares), func(url string) bool { return world.SharesAddress(s.Cluster.Endpoints, []string{url}) }))
 }
 
 // FindOutdated returns the parts in which the timer's copy differs from the inventory.
 func (o *Origin) FindOutdated(s Subject) []string {
 	now := s.Digests(true)
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(o.Digests)), func(part string) bool {
-		return now[part] == o.Digests[part] || !slices.Contains([]string{partMembers, partID, partPlaces, partNotices}, part)
+	parts := slices.DeleteFunc(slices.Sorted(maps.Keys(o.Digests)), func(part string) bool {
+		return now[part] == o.Digests[part] || !slices.Contains([]string{partMembers, partID, partPlaces, partNotices, partLogin}, part)
 	})
+	if slices.ContainsFunc(o.Endpoints, func(url string) bool {
+		return !slices.Contains(s.Cluster.Endpoints, url) && slices.Contains(s.Cluster.Endpoints, world.WithTLS(url))
+	}) {
+		parts = append(parts, partScheme)
+	}
+	return parts
 }
 
 // DescribeOutdated returns a sentence about the result of FindOutdated.
