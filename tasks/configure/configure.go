@@ -46,6 +46,8 @@ type args struct {
 	Version        *string           `play:"version,nosecret" doc:"The version that etcd will run after this, such as 3.6.16." default:"the one that the host has"`
 	Keep           bool              `play:"keep" doc:"Keep the former files on the host, for etcd_configure_undo. etcd_configure_done removes them." default:"false"`
 	Moves          bool              `play:"moves" doc:"The member keeps its data and only gets other URLs. etcd then ignores the initial cluster, so that is not compared with the member list, and the token is not touched." default:"false"`
+	ClientScheme   *string           `play:"client_scheme" enum:"both https" doc:"Without a member: both lets etcd also listen with https wherever it listens for clients with http. https replaces http there, and in the client URLs that it advertises." default:"unchanged"`
+	PeerScheme     *string           `play:"peer_scheme" enum:"https" doc:"Without a member: https replaces http in the peer URLs. The member list must have the new ones already." default:"unchanged"`
 	Unit           *string           `play:"unit,unit,nosecret" doc:"The unit that runs etcd." default:"cluster.unit"`
 }
 
@@ -72,6 +74,9 @@ func (s state) results() results {
 
 // check refuses settings of the membership where no member is given: each has its own way.
 func check(a args) error {
+	if a.Member != nil && (a.ClientScheme != nil || a.PeerScheme != nil) {
+		return &engine.ArgError{Arg: "member", Text: "it has the URLs with their schemes. Remove it, or client_scheme and peer_scheme."}
+	}
 	if err := a.checkVersion(); err != nil || a.Member != nil {
 		return err
 	}
@@ -121,6 +126,9 @@ func (a args) describe(flags []string) (steps []string) {
 	values := a.settings()
 	var set, remove []string
 	for _, flag := range flags {
+		if flag == "initial-cluster" {
+			continue // it is long, and has no effect on a member with data
+		}
 		if value := values[flag]; value != "" {
 			set = append(set, flag+" to "+value)
 		} else {

@@ -24,6 +24,8 @@ func findConflict(get valueOf, changed []string) string {
 		{[]string{"enable-log-rotation", "log-outputs"}, findRotationConflict},
 		{[]string{"cert-file", "key-file"}, halvesOf("cert-file", "key-file")},
 		{[]string{"peer-cert-file", "peer-key-file"}, halvesOf("peer-cert-file", "peer-key-file")},
+		{[]string{"listen-client-urls", "cert-file"}, findSchemeConflict("listen-client-urls", "cert-file", "auto-tls")},
+		{[]string{"listen-peer-urls", "peer-cert-file"}, findSchemeConflict("listen-peer-urls", "peer-cert-file", "peer-auto-tls")},
 		{[]string{"client-cert-file", "client-key-file"}, halvesOf("client-cert-file", "client-key-file")},
 		{[]string{"peer-client-cert-file", "peer-client-key-file"}, halvesOf("peer-client-cert-file", "peer-client-key-file")},
 	} {

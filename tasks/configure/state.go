@@ -133,6 +133,8 @@ func (a args) observeSettings(ctx context.Context, l engine.Look, c *etcdunit.Co
 	if reasons, err := c.Start().FindObstacles(ctx, l.Host); err != nil || len(reasons) > 0 {
 		return state{Problem: "on " + l.Host.Name() + ", " + strings.Join(reasons, "; "), Help: "correct this there first"}, err
 	}
+	get := func(flag string) string { value, _ := c.Value(flag); return value }
+	a = a.withSchemes(get)
 	if problem, err := a.findUnsupported(ctx, l.Host, c.Start()); err != nil || problem != "" {
 		return state{Problem: "on " + l.Host.Name() + ", " + problem, Help: "no file was changed"}, err
 	}
@@ -151,7 +153,6 @@ func (a args) observeSettings(ctx context.Context, l engine.Look, c *etcdunit.Co
 	s.Settings = append(s.Settings, translated.settings...)
 	slices.Sort(s.Settings)
 	s.Settings = slices.Compact(s.Settings)
-	get := func(flag string) string { value, _ := c.Value(flag); return value }
 	if why := findConflict(get, s.Settings); why != "" {
 		return s.refuse(l, errors.New(why)), nil
 	}

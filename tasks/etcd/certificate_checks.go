@@ -48,7 +48,8 @@ func checkCertificates(ctx context.Context, l engine.Look, a CertificatesArgs) (
 	if len(clients)+len(httpsURLs(a.Member.ListenClientURLs)) > 0 {
 		err = x.checkServerSide(ctx, clients)
 	}
-	if err == nil && len(peers) > 0 {
+	// A member that is getting TLS needs its certificate for peers with https before it has such a URL itself.
+	if err == nil && (len(peers) > 0 || a.Member.ServerTLS.PeerCertFile != nil && len(httpsURLs(a.Peers)) > 0) {
 		err = x.checkPeerSide(ctx, peers)
 	}
 	return x.found, err
@@ -94,7 +95,9 @@ func (x *certificateChecker) checkServerSide(ctx context.Context, urls []string)
 	} else if !roots.AppendCertsFromPEM(text) {
 		return fmt.Errorf("ca_file of the inventory's tls block: %s contains no certificate", from)
 	}
-	cert.checkIssuer(x, roots, from+" (which clients use)", x509.ExtKeyUsageServerAuth)
+	if len(urls) > 0 || x.Cluster.TLS != (engine.TLS{}) { // else the member is getting TLS, and this program does not use it yet
+		cert.checkIssuer(x, roots, from+" (which clients use)", x509.ExtKeyUsageServerAuth)
+	}
 	if files.CAFile == nil {
 		return nil
 	}
