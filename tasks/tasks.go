@@ -21,6 +21,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/bootstrap"
 	"github.com/etcdplay/etcdplay/tasks/clients"
+	"github.com/etcdplay/etcdplay/tasks/certs"
 	"github.com/etcdplay/etcdplay/tasks/configure"
 	"github.com/etcdplay/etcdplay/tasks/control"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
@@ -45,6 +46,7 @@ func Types() []*engine.Type {
 		backup.Types(),
 		systemd.Types(),
 		file.Types(),
+		certs.Types(),
 		flags.Types(),
 		configure.Types(),
 		program.Types(),

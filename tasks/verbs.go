@@ -5,6 +5,7 @@ package tasks
 import (
 	"slices"
 
+	"github.com/etcdplay/etcdplay/tasks/certs"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
@@ -13,5 +14,5 @@ import (
 
 // Verbs lists the operations that task types run on a host in a process of this program.
 func Verbs() []onhost.Verb {
-	return slices.Concat(snapshot.Verbs(), upgrade.Verbs(), clientcert.Verbs())
+	return slices.Concat(snapshot.Verbs(), upgrade.Verbs(), clientcert.Verbs(), certs.Verbs())
 }

@@ -42,7 +42,7 @@ func whyLeftOut(env Env, p *engine.Program, t *engine.Type, host string, args ct
 		return ""
 	}
 	if t.Where == engine.OnHost {
-		if reach.Paths = textsOfKind(t, args, engine.AbsPath); len(reach.Paths) == 0 {
+		if reach.Paths = append(reach.Paths, textsOfKind(t, args, engine.AbsPath)...); len(reach.Paths) == 0 {
 			return "changes this machine"
 		}
 	}

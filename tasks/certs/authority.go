@@ -1,0 +1,158 @@
+package certs
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+)
+
+func authorityType() *engine.Type {
+	return engine.Define(engine.Spec[authorityArgs, authorityState, authorityResults]{
+		Name: "certificate_authority",
+		Doc: "Adds authorities to a file of trusted ones, or makes them the only ones. A missing file is created with its folder. " +
+			"Owner, mode and links stay, and the old file is kept as FILE.before-RUN. etcd reads the file only when it starts.",
+		Example: `task "certificate_authority" "trust" {
+  on_each = cluster.members
+  path    = "/etc/etcd/pki/ca.pem"
+  from    = "new-ca.pem"
+}`,
+		Effect: engine.Change, Where: engine.OnHost, KeepsMembers: true, Usual: engine.Usual{Seconds: 0.2},
+		Observe: observeAuthority, Plan: planAuthority,
+		Footprint: func(_ context.Context, _ engine.Look, _ authorityArgs, s authorityState) engine.Footprint {
+			return engine.FootprintOf(s.File)
+		},
+		Apply: applyAuthority,
+		Settle: func(ctx context.Context, l engine.Look, a authorityArgs, _ authorityState) (engine.Settlement, authorityResults, error) {
+			s, err := observeAuthority(ctx, l, a)
+			if s.isDue() {
+				return engine.Partial, authorityResults{}, err
+			}
+			return engine.Done, authorityResults{Changed: true, Trusted: s.Trusted}, err
+		},
+		Verify: func(ctx context.Context, l engine.Look, a authorityArgs, _ authorityResults) error {
+			s, err := observeAuthority(ctx, l, a)
+			if err == nil && s.isDue() {
+				err = fmt.Errorf("%s does not have the authorities of %s", a.Path, a.From)
+			}
+			return err
+		},
+		Advance: func(host, _ string, a authorityArgs, _ authorityResults, w *world.World) {
+			w.Host(host).MarkPresent(a.Path)
+		},
+	})
+}
+
+type authorityArgs struct {
+	Path string `play:"path,required,abspath,nosecret" doc:"The file on the host."`
+	From string `play:"from,required,nosecret" doc:"A file on this machine with the certificates of the authorities. Nothing else in it is copied."`
+	Only bool   `play:"only" default:"false" doc:"Remove all other authorities from the file."`
+}
+
+type authorityResults struct {
+	Changed bool     `play:"changed" doc:"Whether the file was written."`
+	Trusted []string `play:"trusted" doc:"The authorities of from, with checksums. A run is held to them."`
+}
+
+type authorityState struct {
+	File    string   `json:"file"` // without links
+	Trusted []string `json:"trusted"`
+	Added   []string `json:"added"`
+	Removed []string `json:"removed"`
+
+	content chain
+}
+
+func (s authorityState) isDue() bool { return len(s.Added)+len(s.Removed) > 0 }
+
+// mostAuthorities is the size of a file above which it is taken for the roots of a system.
+const mostAuthorities = 30
+
+// readAuthorities reads authorities that hosts are to trust.
+func readAuthorities(arg, file string) (chain, error) {
+	all, err := readChain(arg, file)
+	for _, ca := range all {
+		if err := checkAuthority(ca, file); err != nil {
+			return nil, err
+		}
+	}
+	return all.without(nil), err
+}
+
+func observeAuthority(ctx context.Context, l engine.Look, a authorityArgs) (s authorityState, err error) {
+	wanted, err := readAuthorities("from", a.From)
+	if err != nil {
+		return s, err
+	}
+	if s.File, err = resolve(ctx, conn.Remember(l.Host), a.Path); err != nil {
+		return s, err
+	}
+	seen, _, err := readFiles(ctx, l.Host, s.File)
+	if err != nil {
+		return s, err
+	}
+	old := seen[s.File].chain
+	if seen[s.File].exists && old == nil {
+		return s, fmt.Errorf("%s on %s has no certificate, or a damaged one; correct or remove it", s.File, l.Host.Name())
+	}
+	describeAll := func(all chain) []string { return lists.Map([]*x509.Certificate(all), describeAuthority) }
+	s.Trusted, s.Added, s.content = describeAll(wanted), describeAll(wanted.without(old)), slices.Concat(old, wanted.without(old))
+	if a.Only {
+		s.Removed, s.content = describeAll(old.without(wanted)), wanted
+	}
+	if len(old) > mostAuthorities && s.isDue() {
+		return s, fmt.Errorf("%s on %s has %d authorities, like the roots of a system; give etcd a file of its own first", s.File, l.Host.Name(), len(old))
+	}
+	return s, nil
+}
+
+func planAuthority(p engine.Planning, a authorityArgs, s authorityState) (engine.Planned, authorityResults) {
+	if p.Unknown["path"] || p.Unknown["from"] {
+		a.Path, a.From = cmp.Or(a.Path, "a file of authorities"), cmp.Or(a.From, "the new ones")
+	}
+	planned := engine.Planned{Needed: true, Summary: a.Path + ": add " + a.From, Action: engine.Action{Do: "trust the new authority on", Whom: p.Host}}
+	if a.Only {
+		planned.Summary, planned.Action.Do = a.Path+": only "+a.From, "trust only the new authority on"
+	}
+	switch {
+	case !p.Observed:
+		planned.Unknown = []string{"changed", "trusted"}
+	case !s.isDue():
+		planned = engine.Planned{Summary: a.Path + " has " + strings.Join(s.Trusted, ", ")}
+	}
+	for _, text := range s.Added {
+		planned.Details = append(planned.Details, engine.Detail{Name: "adds", Value: text})
+	}
+	for _, text := range s.Removed {
+		planned.Details = append(planned.Details, engine.Detail{Name: "removes", Value: text})
+	}
+	return planned, authorityResults{Changed: s.isDue(), Trusted: s.Trusted}
+}
+
+func applyAuthority(ctx context.Context, h engine.Hands, _ authorityArgs, s authorityState) (authorityResults, error) {
+	r := authorityResults{Changed: s.isDue(), Trusted: s.Trusted}
+	if !s.isDue() {
+		return r, nil
+	}
+	if err := makeFolders(ctx, h.Host, s.File); err != nil {
+		return r, err
+	}
+	if err := writeStaged(ctx, h.Host, s.File, s.content.encode()); err != nil {
+		return r, err
+	}
+	if err := giveRights(ctx, h.Host, s.File, conn.Attr{Mode: 0o644}); err != nil {
+		return r, err
+	}
+	seen, err := readForSwitch(ctx, h.Host, []string{s.File}, h.RunID)
+	if err != nil {
+		return r, err
+	}
+	return r, planSwitch([]string{s.File}, seen, h.RunID).run(ctx, h.Host)
+}

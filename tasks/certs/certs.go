@@ -1,0 +1,84 @@
+// Package certs has the task types that make, install and prove certificates. A key is made on its host
+// and never read from there. The package must not know etcd's API: it works when no member serves.
+//
+// certificate_files says which certificates a member has. certificate_stage puts new ones beside them,
+// certificate_switch puts these in use, and certificate_handshakes proves them. Begin reading at stage.go.
+package certs
+
+import (
+	"crypto/x509"
+	"fmt"
+	"path"
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine"
+)
+
+// Types lists the task types of this package.
+func Types() []*engine.Type {
+	return []*engine.Type{filesType(), stageType(), switchType(), authorityType(), handshakesType()}
+}
+
+// localhost is the machine that etcdplay runs on.
+const localhost = "localhost"
+
+// The roles of a certificate.
+const (
+	roleServer     = "server"      // clients see it
+	roleGateway    = "gateway"     // etcd's JSON gateway shows it to its own member
+	roleClient     = "client"      // another program logs in with it
+	rolePeer       = "peer"        // members see it when they connect to this one
+	rolePeerClient = "peer-client" // members see it when this one connects to them
+)
+
+// roles has for each role the usage that it needs, and the role of the authorities that judge it.
+var roles = map[string]struct {
+	usage   x509.ExtKeyUsage
+	trusted string
+}{
+	roleServer:     {x509.ExtKeyUsageServerAuth, roleServer},
+	roleGateway:    {x509.ExtKeyUsageClientAuth, roleClient},
+	roleClient:     {x509.ExtKeyUsageClientAuth, roleClient},
+	rolePeer:       {x509.ExtKeyUsageServerAuth, rolePeer},
+	rolePeerClient: {x509.ExtKeyUsageClientAuth, rolePeer},
+}
+
+// wanted is a certificate that a host has, or is to get.
+type wanted struct {
+	CertFile   string   `play:"cert_file"`
+	KeyFile    string   `play:"key_file"`
+	Roles      []string `play:"roles"`
+	Names      []string `play:"names"`
+	CommonName string   `play:"common_name"`
+}
+
+func (w wanted) has(role string) bool { return slices.Contains(w.Roles, role) }
+
+// isOfProgram reports whether etcd itself does not use the certificate.
+func (w wanted) isOfProgram() bool { return slices.Equal(w.Roles, []string{roleClient}) }
+
+// trust is the authorities by which somebody judges certificates.
+type trust struct {
+	Role string `play:"role"` // server, client or peer
+	Name string `play:"name"` // for messages
+	PEM  string `play:"pem"`  // "" for the system roots of this machine
+}
+
+func checkWanted(all []wanted) error {
+	for _, w := range all {
+		text := ""
+		unknown := slices.IndexFunc(w.Roles, func(role string) bool { _, ok := roles[role]; return !ok })
+		switch {
+		case !isClean(w.CertFile) || !isClean(w.KeyFile):
+			text = fmt.Sprintf("Write cert_file and key_file as absolute paths, not %q and %q.", w.CertFile, w.KeyFile)
+		case len(w.Roles) == 0 || unknown >= 0:
+			text = fmt.Sprintf("The roles of %s are %q. Name some of server, gateway, client, peer and peer-client.", w.CertFile, w.Roles)
+		default:
+			continue
+		}
+		return &engine.ArgError{Arg: "wanted", Text: text}
+	}
+	return nil
+}
+
+func isClean(file string) bool { return path.IsAbs(file) && path.Clean(file) == file && file != "/" }

@@ -1,0 +1,172 @@
+package certs
+
+import (
+	"context"
+	"crypto/x509"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+)
+
+func filesType() *engine.Type {
+	return engine.Define(engine.Spec[filesArgs, filesState, filesResults]{
+		Name: "certificate_files",
+		Doc: "Reads which certificates and authorities the settings of a host's member name, and whether the running member uses these. " +
+			"It adds the client certificates of on_hosts and of kubeadm. On localhost, it reads the files of the inventory's tls block. " +
+			"It needs no quorum, and reads no key.",
+		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Usual: engine.Usual{Seconds: 0.2},
+		Observe: observeFiles,
+		Report:  func(_ filesArgs, s filesState) filesResults { return s.filesResults },
+		Plan: func(p engine.Planning, _ filesArgs, s filesState) (engine.Planned, filesResults) {
+			if !p.Observed {
+				return engine.Planned{Summary: "the certificates of the host"}, filesResults{}
+			}
+			return engine.Planned{Summary: s.summary}, s.filesResults
+		},
+	})
+}
+
+type filesArgs struct {
+	Side   *string `play:"side" enum:"both clients peers" default:"both" doc:"Only the files for clients, or for peers."`
+	CAFile *string `play:"ca_file,nosecret" default:"none" doc:"A new authority, on this machine, for the result pass."`
+}
+
+type filesResults struct {
+	Wanted      []wanted `play:"wanted" doc:"The certificates, for certificate_stage."`
+	TrustedBy   []trust  `play:"trusted_by" doc:"The authorities by which the host judges certificates, for certificate_stage."`
+	Authorities []string `play:"authorities" doc:"The files of these authorities."`
+	Problems    []string `play:"problems" doc:"Why the files cannot be replaced."`
+	Expired     bool     `play:"expired" doc:"Whether a certificate of the member has expired, or its authority."`
+	Copied      bool     `play:"copied" doc:"Whether etcd sees new certificates only after a restart: a container mounts the single file, or systemd loads it as a credential."`
+	Stale       bool     `play:"stale" doc:"Whether the member shows another certificate than its file has."`
+	StaleTrust  bool     `play:"stale_trust" doc:"Whether the member runs with other authorities than its files have."`
+	Pass        int      `play:"pass" doc:"With ca_file, what the host needs next: 1 to trust that authority, 2 certificates of it, 3 to trust no other, 4 nothing. Else 0."`
+}
+
+type filesState struct {
+	filesResults
+	summary string
+}
+
+// sides has the roles of each side, also those of its authorities.
+var sides = map[string][]string{
+	"clients": {roleServer, roleGateway, roleClient},
+	"peers":   {rolePeer, rolePeerClient},
+	"both":    {roleServer, roleGateway, roleClient, rolePeer, rolePeerClient},
+}
+
+func observeFiles(ctx context.Context, l engine.Look, a filesArgs) (s filesState, err error) {
+	y, err := readLayout(ctx, l)
+	if err != nil {
+		return s, err
+	}
+	side := sides[ptr.Or(a.Side, "both")]
+	isOnSide := func(w wanted) bool { return slices.ContainsFunc(side, w.has) }
+	s.Wanted = lists.Filter(y.wanted, func(w wanted) bool { // a new key concerns all its certificates
+		return slices.ContainsFunc(y.wanted, func(o wanted) bool { return o.KeyFile == w.KeyFile && isOnSide(o) })
+	})
+	s.Problems, s.Copied = y.problems, y.isCopied
+	s.addAuthorities(l.Host.Name(), y, side)
+	var texts []string
+	for _, w := range s.Wanted {
+		c := y.seen[w.CertFile].chain
+		if c == nil {
+			texts, s.Expired = append(texts, path.Base(w.CertFile)+" has no certificate"), s.Expired || !w.isOfProgram()
+			continue
+		}
+		texts = append(texts, fmt.Sprintf("%s until %s", path.Base(w.CertFile), formatDay(c.until())))
+		s.Expired = s.Expired || !w.isOfProgram() && y.hasExpired(c)
+	}
+	if s.summary = strings.Join(texts, ", "); texts == nil {
+		s.summary = "no certificates"
+	}
+	if l.Host.Name() != localhost {
+		running := y.compareRunning(ctx, l)
+		s.Stale, s.StaleTrust = running.stale != nil, running.staleTrust != nil
+	}
+	if file := ptr.Or(a.CAFile, ""); file != "" {
+		next, err := readAuthorities("ca_file", file)
+		if err != nil {
+			return s, err
+		}
+		s.checkSides(y, side)
+		s.Pass = s.findPass(l.Host.Name(), y, next)
+	}
+	return s, nil
+}
+
+func (s *filesState) addAuthorities(host string, y *layout, side []string) {
+	for _, role := range slices.Sorted(maps.Keys(y.authorities)) {
+		file := y.authorities[role]
+		switch {
+		case file == "":
+			s.TrustedBy = append(s.TrustedBy, trust{Role: role, Name: "the system roots of this machine"})
+			continue
+		case y.seen[file].chain == nil:
+			s.Problems = lists.AppendNew(s.Problems, file+" does not exist, or has no certificate, or a damaged one")
+		case slices.ContainsFunc(y.wanted, func(w wanted) bool { return w.CertFile == file }):
+			s.Problems = lists.AppendNew(s.Problems, file+" is both a certificate and the file of trusted authorities; give these a file of their own first")
+		}
+		s.TrustedBy = append(s.TrustedBy, trust{role, file + " on " + host, string(y.seen[file].chain.encode())})
+		if slices.Contains(side, role) {
+			s.Authorities = lists.AppendNew(s.Authorities, file)
+		}
+	}
+}
+
+// hasExpired reports whether the certificate has expired, or all of the host's authorities that have issued it.
+func (y *layout) hasExpired(c chain) bool {
+	var issuers chain
+	for _, file := range y.authorities {
+		issuers = append(issuers, findIssuers(c, y.seen[file].chain)...)
+	}
+	isValid := func(link *x509.Certificate) bool {
+		return time.Now().Before(link.NotAfter) && y.clock.Before(link.NotAfter)
+	}
+	return slices.ContainsFunc(c, func(link *x509.Certificate) bool { return !isValid(link) && (link == c[0] || !isRoot(link)) }) ||
+		issuers != nil && !slices.ContainsFunc(issuers, isValid)
+}
+
+// checkSides finds what keeps a side from getting another authority.
+func (s *filesState) checkSides(y *layout, side []string) {
+	isOther := func(role string) bool { return !slices.Contains(side, role) }
+	for _, role := range slices.Sorted(maps.Keys(y.authorities)) {
+		if file := y.authorities[role]; isOther(role) && slices.Contains(s.Authorities, file) {
+			s.Problems = lists.AppendNew(s.Problems, file+" has the authorities for both clients and peers, so side has to be both")
+		}
+	}
+	for _, w := range s.Wanted {
+		if slices.ContainsFunc(w.Roles, isOther) {
+			s.Problems = append(s.Problems, w.KeyFile+" is the key for both clients and peers, so side has to be both")
+		}
+		if w.has(rolePeer) && y.authorities[rolePeer] == "" {
+			s.Problems = append(s.Problems, "the member trusts the roots of its system for peers; set peer-trusted-ca-file first")
+		}
+	}
+}
+
+// findPass returns the result pass. This machine never has to drop an authority: other clusters may have it.
+func (s *filesState) findPass(host string, y *layout, next chain) int {
+	lacks := slices.ContainsFunc(s.Authorities, func(file string) bool { return next.without(y.seen[file].chain) != nil })
+	hasMore := slices.ContainsFunc(s.Authorities, func(file string) bool { return y.seen[file].chain.without(next) != nil })
+	isOld := slices.ContainsFunc(s.Wanted, func(w wanted) bool {
+		c := y.seen[w.CertFile].chain
+		return c == nil || verify(c, next, x509.ExtKeyUsageAny) != nil
+	})
+	switch {
+	case lacks, s.StaleTrust && hasMore:
+		return 1
+	case isOld, s.Stale:
+		return 2
+	case host != localhost && (hasMore || s.StaleTrust):
+		return 3
+	}
+	return 4
+}

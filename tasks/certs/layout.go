@@ -1,0 +1,206 @@
+package certs
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/clientcert"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+)
+
+// layout is the files for TLS of a host, and where they are used. That of this machine has the files of the
+// inventory's tls block.
+type layout struct {
+	wanted      []wanted
+	authorities map[string]string // files by the role that they judge; "" stands for the roots of the system
+	clientURLs  []string          // with https; for this machine, those of all members
+	peerURLs    []string
+	isCopied    bool     // etcd sees a certificate as it was at its start
+	problems    []string // why the files cannot be replaced
+
+	seen  map[string]hostFile
+	clock time.Time
+}
+
+func readLayout(ctx context.Context, l engine.Look) (y *layout, err error) {
+	y = &layout{authorities: map[string]string{}}
+	if l.Host.Name() == localhost {
+		err = y.addOwnFiles(l.Cluster)
+	} else {
+		err = y.addMemberFiles(ctx, l)
+	}
+	if err != nil {
+		return nil, err
+	}
+	files := lists.Map(y.wanted, func(w wanted) string { return w.CertFile })
+	for _, file := range y.authorities {
+		if file != "" {
+			files = append(files, file)
+		}
+	}
+	if y.seen, y.clock, err = readFiles(ctx, l.Host, files...); err != nil {
+		return nil, err
+	}
+	y.dropUnusedGateway()
+	return y, nil
+}
+
+func (y *layout) addOwnFiles(c engine.Cluster) (err error) {
+	if y.clientURLs = httpsURLs(c.Endpoints); c.TLS.OnHosts || y.clientURLs == nil {
+		return nil
+	}
+	files := c.TLS.Files()
+	for _, file := range []*string{&files.CAFile, &files.CertFile, &files.KeyFile} {
+		if *file != "" && err == nil {
+			*file, err = filepath.Abs(*file)
+		}
+	}
+	y.authorities[roleServer] = files.CAFile
+	y.add(files.CertFile, files.KeyFile, nil, roleClient)
+	return err
+}
+
+func httpsURLs(urls []string) []string {
+	return lists.Filter(lists.Map(urls, strings.TrimSpace), func(u string) bool { return strings.HasPrefix(u, "https://") })
+}
+
+// add adds roles to a certificate.
+func (y *layout) add(cert, key string, names []string, roles ...string) {
+	if cert == "" || key == "" {
+		return
+	}
+	i := slices.IndexFunc(y.wanted, func(w wanted) bool { return w.CertFile == cert && w.KeyFile == key })
+	if i < 0 {
+		i, y.wanted = len(y.wanted), append(y.wanted, wanted{CertFile: cert, KeyFile: key})
+	}
+	w := &y.wanted[i]
+	w.Roles, w.Names = lists.AppendNew(w.Roles, roles...), lists.AppendNew(w.Names, names...)
+}
+
+func (y *layout) addMemberFiles(ctx context.Context, l engine.Look) error {
+	r := conn.Remember(l.Host)
+	u, err := r.Unit(ctx, l.Cluster.Unit)
+	if err == nil {
+		u, err = etcdunit.Unmasked(ctx, r, u, l.Cluster.Unit)
+	}
+	if err != nil {
+		return err
+	}
+	start, err := etcdunit.Read(ctx, r, u)
+	if err != nil {
+		return err
+	}
+	setting := func(flag string) string {
+		set, why := start.Setting(flag)
+		if why != "" {
+			y.problems = lists.AppendNew(y.problems, "the settings of etcd cannot be read: "+why)
+		}
+		return set.Value
+	}
+	file := func(flag string) string {
+		name := setting(flag)
+		if name == "" {
+			return ""
+		}
+		origin, isCopy := start.Origin(name)
+		y.isCopied = y.isCopied || isCopy && !strings.HasSuffix(flag, "ca-file")
+		if !path.IsAbs(origin) || strings.ContainsAny(origin, "%$") || strings.HasPrefix(origin, "/run/") {
+			y.problems = append(y.problems, fmt.Sprintf("%s (%s) is no lasting file of the host; replace the file that it is made from, and restart etcd", name, flag))
+			return ""
+		}
+		return origin
+	}
+	if httpsURLs(strings.Split(setting("listen-client-urls"), ",")) != nil {
+		y.clientURLs = httpsURLs(strings.Split(setting("advertise-client-urls"), ","))
+		names := y.clientURLs
+		if l.Cluster.TLS.ServerName != "" {
+			names = []string{l.Cluster.TLS.ServerName}
+		}
+		y.addSide(file, "", names, roleServer, roleGateway, roleClient)
+	}
+	if httpsURLs(strings.Split(setting("listen-peer-urls"), ",")) != nil {
+		y.peerURLs = httpsURLs(l.Cluster.PeerURLs[l.Host.Name()])
+		y.addSide(file, "peer-", y.peerURLs, rolePeer, rolePeerClient, rolePeer)
+	}
+	return y.addClientFiles(ctx, l)
+}
+
+// addSide adds the files for clients or for peers. Without authorities, etcd asks for no certificate there.
+func (y *layout) addSide(file func(flag string) string, prefix string, names []string, serves, dials, trusted string) {
+	cert, key := file(prefix+"cert-file"), file(prefix+"key-file")
+	y.add(cert, key, names, serves)
+	ca := file(prefix + "trusted-ca-file")
+	if ca != "" {
+		y.authorities[trusted] = ca
+	}
+	if own := file(prefix + "client-cert-file"); own != "" {
+		y.add(own, file(prefix+"client-key-file"), nil, dials)
+	} else if ca != "" {
+		y.add(cert, key, nil, dials)
+	}
+}
+
+// addClientFiles adds the certificates with which etcdplay and Kubernetes log in from the host.
+func (y *layout) addClientFiles(ctx context.Context, l engine.Look) error {
+	if ca := y.authorities[roleClient]; l.Cluster.Unit == engine.StaticPod && strings.HasSuffix(ca, "/etcd/ca.crt") {
+		for _, stem := range kubeadmCertificates[2:] {
+			stem = path.Join(path.Dir(path.Dir(ca)), stem)
+			if _, err := l.Host.Stat(ctx, stem+".crt"); err == nil { // a host without an API server lacks one
+				y.add(stem+".crt", stem+".key", nil, roleClient)
+			}
+		}
+	}
+	if !l.Cluster.TLS.OnHosts {
+		return nil
+	}
+	// One host with these files is enough, so others may lack them.
+	if found, err := clientcert.Find(ctx, l.Host, l.Cluster); err == nil {
+		y.authorities[roleServer] = found.Files.CAFile
+		y.add(found.Files.CertFile, found.Files.KeyFile, nil, roleClient)
+	}
+	return ctx.Err()
+}
+
+// dropUnusedGateway is for a server's certificate that its own member has never accepted as a client's.
+// The gateway does not work with it now, and need not work with the next one.
+func (y *layout) dropUnusedGateway() {
+	for i, w := range y.wanted {
+		c, accepted := y.seen[w.CertFile].chain, y.seen[y.authorities[roleClient]].chain
+		if w.has(roleServer) && c != nil && !(allows(c[0], roles[roleGateway].usage) && isIssued(c, accepted)) {
+			y.wanted[i].Roles = lists.Filter(w.Roles, func(role string) bool { return role != roleGateway })
+		}
+	}
+}
+
+// isIssued reports whether the certificate leads to one of the authorities, whatever the dates are.
+func isIssued(c, authorities chain) bool { return findIssuers(c, authorities) != nil }
+
+// findIssuers returns the authorities that have signed a certificate of the chain, or are one.
+func findIssuers(c, authorities chain) (found chain) {
+	for _, ca := range authorities {
+		for _, link := range c {
+			if link.Equal(ca) || link.CheckSignatureFrom(ca) == nil {
+				found = append(found, ca)
+				break
+			}
+		}
+	}
+	return found
+}
+
+// find returns the certificate with a role.
+func (y *layout) find(role string) (w wanted, ok bool) {
+	i := slices.IndexFunc(y.wanted, func(w wanted) bool { return w.has(role) })
+	if i < 0 {
+		return w, false
+	}
+	return y.wanted[i], true
+}

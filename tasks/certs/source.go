@@ -1,0 +1,188 @@
+package certs
+
+import (
+	"bytes"
+	"context"
+	"crypto"
+	"crypto/rand"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/onhost"
+)
+
+// source is where new certificates come from.
+type source interface {
+	// preview judges what can be known without signing, and says what a group would get. Its error is a
+	// refusal if the source cannot be used for the group.
+	preview(ctx context.Context, s *staging, g *group) (offer, error)
+	// supply stages the group's new key, if it gets one, and returns a certificate for each order. The caller
+	// judges them.
+	supply(ctx context.Context, h engine.Hands, s *staging, g *group) ([]chain, error)
+	// nameOf says, for messages, where the certificate of an order comes from.
+	nameOf(s *staging, o *order) string
+}
+
+// offer is what a source has for a group.
+type offer struct {
+	texts    []string // for each order, what it gets; nil if the group stays
+	why      string   // why it stays
+	isLeft   bool     // it stays only because the source has nothing for it
+	keepsKey bool
+	pins     []string // what an approval of the plan covers, such as checksums of certificates
+}
+
+// signer is a source that has a key made on the host, and signs that.
+type signer struct {
+	name string
+	sign func(ctx context.Context, s *staging, o *order, key *hostKey) (chain, error)
+	// issuer is the signing authority with those above it; nil if it is not known before.
+	issuer chain
+}
+
+func (n signer) nameOf(_ *staging, o *order) string {
+	return fmt.Sprintf("the certificate that %s signs for %s", n.name, o.CertFile)
+}
+
+func (n signer) preview(ctx context.Context, s *staging, g *group) (found offer, err error) {
+	kind := kindAfter(g.orders[0].oldLeaf())
+	var problems []string
+	for _, o := range g.orders {
+		text := fmt.Sprintf("%s; new key (%s); signed by %s", describe(o.template()), kind, n.name)
+		if n.issuer != nil {
+			for _, problem := range s.judge.judgeAuthority(o, n.issuer) {
+				problems = append(problems, n.nameOf(s, o)+" "+problem)
+			}
+			found.pins = []string{describeAuthority(n.issuer[0])}
+			if time.Now().Add(o.lifetime(s.validFor)).After(n.issuer.until()) {
+				text += " until the authority expires on " + formatDay(n.issuer.until())
+			} else {
+				text += " for " + describeLife(o.lifetime(s.validFor))
+			}
+		}
+		found.texts = append(found.texts, text)
+	}
+	if problems != nil {
+		return found, refuse(problems)
+	}
+	return found, s.keys.checkKind(ctx, kind)
+}
+
+func describeLife(d time.Duration) string {
+	if d < 48*time.Hour {
+		return strings.TrimSuffix(d.String(), "0m0s")
+	}
+	return fmt.Sprintf("%d days", d/(24*time.Hour))
+}
+
+func (n signer) supply(ctx context.Context, h engine.Hands, s *staging, g *group) (all []chain, err error) {
+	key, err := s.keys.create(ctx, h, g.keyFile+newEnding, kindAfter(g.orders[0].oldLeaf()))
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range g.orders {
+		c, err := n.sign(ctx, s, o, key)
+		if err != nil {
+			return nil, fmt.Errorf("signing %s of %s: %w", o.CertFile, s.host, err)
+		}
+		all = append(all, c)
+	}
+	return all, nil
+}
+
+// openAuthority returns the source that signs with the key of one of the authorities.
+func openAuthority(authorities chain, caFile, keyFile string) (source, error) {
+	key, err := readKey("ca_key_file", keyFile)
+	if err != nil {
+		return nil, err
+	}
+	own := lists.Filter(authorities, func(c *x509.Certificate) bool { return isKeyOf(key.Public(), c) })
+	if own == nil {
+		return nil, fmt.Errorf("%s (ca_key_file) is not the key of a certificate in %s (ca_file)", keyFile, caFile)
+	}
+	ca := slices.MaxFunc(own, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
+	if err := checkAuthority(ca, caFile); err != nil {
+		return nil, err
+	}
+	issuer := chain{ca}.completed(authorities)
+	return signer{name: strconv.Quote(ca.Subject.String()), issuer: issuer, sign: func(_ context.Context, s *staging, o *order, host *hostKey) (chain, error) {
+		return issue(o, host.public, issuer, key, s.validFor)
+	}}, nil
+}
+
+// checkAuthority returns an error unless the certificate is that of an authority that can sign now.
+func checkAuthority(ca *x509.Certificate, file string) error {
+	if ca.Version >= 3 && !ca.IsCA || ca.KeyUsage != 0 && ca.KeyUsage&x509.KeyUsageCertSign == 0 {
+		return fmt.Errorf("%q in %s is not an authority: it may not sign certificates", ca.Subject, file)
+	}
+	if problem := (judge{hostClock: time.Now()}).judgeDates(chain{ca}, leastLife); problem != "" {
+		return fmt.Errorf("the authority %q in %s %s", ca.Subject, file, problem)
+	}
+	return nil
+}
+
+// issue signs a certificate. It is valid from an hour ago, for clocks that are behind, and not longer than its issuers.
+func issue(o *order, public crypto.PublicKey, issuer chain, key crypto.Signer, validFor time.Duration) (chain, error) {
+	t := o.template()
+	t.NotBefore = time.Now().Add(-time.Hour)
+	t.NotAfter = slices.MinFunc([]time.Time{time.Now().Add(o.lifetime(validFor)), issuer.until()}, time.Time.Compare)
+	der, err := x509.CreateCertificate(rand.Reader, t, issuer[0], public, key)
+	if err != nil {
+		return nil, err
+	}
+	leaf, err := x509.ParseCertificate(der)
+	return chain{leaf}, err
+}
+
+// openCommand returns the source that runs a command of the site.
+func openCommand(command string) source {
+	return signer{name: "sign_command", sign: func(ctx context.Context, s *staging, o *order, key *hostKey) (chain, error) {
+		request, err := o.request(key)
+		if err != nil {
+			return nil, err
+		}
+		var stdout, stderr bytes.Buffer
+		cmd := exec.CommandContext(ctx, "/bin/sh", "-c", command)
+		cmd.Env = append(os.Environ(), describeForCommand(s, o)...)
+		cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = bytes.NewReader(request), &stdout, &stderr, time.Second
+		onhost.EndWithParent(cmd)
+		if err := cmd.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) { // which is for a daemon that it has started
+			return nil, errors.New(strings.TrimSuffix(fmt.Sprintf("sign_command: %v: %s", err, lastLine(stderr.Bytes())), ": "))
+		}
+		c, err := parseChain(stdout.Bytes())
+		if err != nil {
+			return nil, errors.New(strings.TrimSuffix(fmt.Sprintf("the output of sign_command: %v: %s", err, lastLine(stderr.Bytes())), ": "))
+		}
+		return c, nil
+	}}
+}
+
+// describeForCommand returns the variables that docs/certificates.md lists.
+func describeForCommand(s *staging, o *order) (env []string) {
+	t := o.template()
+	prefixed := func(prefix string, names []string) []string {
+		return lists.Map(names, func(name string) string { return prefix + name })
+	}
+	addresses, hours := lists.Map(t.IPAddresses, net.IP.String), (o.lifetime(s.validFor)+time.Hour-1)/time.Hour
+	for name, values := range map[string][]string{
+		"CLUSTER": {s.cluster}, "HOST": {s.host}, "FILE": {o.CertFile}, "ROLES": o.Roles, "COMMON_NAME": {o.commonName()},
+		"DNS_NAMES": t.DNSNames, "ADDRESSES": addresses, "USES": lists.Map(t.ExtKeyUsage, usageName),
+		"ALT_NAMES": slices.Concat(prefixed("DNS:", t.DNSNames), prefixed("IP:", addresses),
+			prefixed("email:", t.EmailAddresses), prefixed("URI:", lists.Map(t.URIs, (*url.URL).String))),
+		"HOURS": {strconv.Itoa(int(hours))}, "DAYS": {strconv.Itoa(int(hours+23) / 24)},
+	} {
+		env = append(env, "ETCDPLAY_CERT_"+name+"="+strings.Join(values, ","))
+	}
+	return env
+}

@@ -1,0 +1,334 @@
+package certs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+)
+
+func stageType() *engine.Type {
+	return engine.Define(engine.Spec[stageArgs, stageState, stageResults]{
+		Name: "certificate_stage",
+		Doc: "Puts new certificates and keys beside those of a host, as FILE.etcdplay-new; certificate_switch puts them in use. " +
+			"They come from one of certificates, sign_command and ca_key_file; under kubeadm, without these, from kubeadm. " +
+			"Except with certificates, the key is made on the host and stays there. Subject, names and uses are those of the old certificate. " +
+			"A plan judges the files or the authority, and signs nothing. What is signed is judged before it is written.",
+		Example: `task "certificate_stage" "staged" {
+  on_each      = cluster.members
+  wanted       = task.found[target.name].wanted
+  trusted_by   = flatten([for f in task.found : f.trusted_by])
+  sign_command = "./sign.sh"
+}`,
+		Effect: engine.Change, Where: engine.OnHost, KeepsMembers: true, Timeout: 10 * time.Minute, Usual: engine.Usual{Seconds: 0.5, Unsure: true},
+		ReachOf: reachOfStage, Check: checkStage, Observe: observeStage, Plan: planStage,
+		Footprint: func(_ context.Context, _ engine.Look, _ stageArgs, s stageState) engine.Footprint {
+			return engine.FootprintOf(s.Files...)
+		},
+		Apply: applyStage,
+		// Staging again replaces what an attempt has left.
+		Settle: func(context.Context, engine.Look, stageArgs, stageState) (engine.Settlement, stageResults, error) {
+			return engine.Partial, stageResults{}, nil
+		},
+		Advance: func(host, _ string, _ stageArgs, r stageResults, w *world.World) {
+			for _, file := range r.Files {
+				w.Host(host).MarkPresent(file + newEnding)
+			}
+		},
+	})
+}
+
+type stageArgs struct {
+	Wanted       []wanted `play:"wanted,required" doc:"The certificates, as from certificate_files. roles has some of server, gateway, client, peer and peer-client. names has names, addresses or URLs that the certificate must cover. common_name counts only for a first certificate."`
+	TrustedBy    []trust  `play:"trusted_by" default:"none" doc:"The authorities that have to accept them, as from certificate_files."`
+	Certificates *string  `play:"certificates,nosecret" default:"none" doc:"A folder on this machine with HOST/NAME, or NAME for all hosts. NAME is that of the file on the host. A key that the host has may be missing."`
+	SignCommand  *string  `play:"sign_command,nosecret" default:"none" doc:"A command for /bin/sh on this machine. It gets the request on stdin, and names and uses in ETCDPLAY_CERT_*. It prints the certificate."`
+	CAFile       *string  `play:"ca_file,nosecret" default:"none" doc:"The certificate of the authority, on this machine. It has to be the issuer of all certificates."`
+	CAKeyFile    *string  `play:"ca_key_file,nosecret" default:"none" doc:"The key of that authority, on this machine."`
+	ValidFor     *string  `play:"valid_for,duration" default:"as long as the old one, at least a year" doc:"How long a signed certificate is valid."`
+	KeepFor      *string  `play:"keep_for,duration" default:"none stays" doc:"A present certificate stays if it passes all checks and is valid for this long."`
+	AllowChanges bool     `play:"allow_changes" default:"false" doc:"Accept another common name, and the loss of names and uses that the member does not need."`
+	Owner        *string  `play:"owner" default:"the user of the login" doc:"The owner of a first key and certificate. Later ones get the rights of the files that they replace."`
+	Group        *string  `play:"group" default:"that of the login" doc:"Their group."`
+}
+
+type stageResults struct {
+	Changed bool     `play:"changed" doc:"Whether anything was staged."`
+	Files   []string `play:"files" doc:"The files that are to be replaced, without links."`
+	From    []string `play:"from" doc:"The operator's certificates, or the authority, with checksums. A run is held to them."`
+	Left    []string `play:"left" doc:"Sentences about client certificates that the source does not have, and that stay."`
+	Expires string   `play:"expires" doc:"When the first of the new certificates expires, RFC 3339; empty without any."`
+}
+
+// stageState has no key, and nothing of one.
+type stageState struct {
+	Files   []string        `json:"files"`
+	From    []string        `json:"from"`
+	Left    []string        `json:"left"`
+	Details []engine.Detail `json:"-"`
+}
+
+const nameSource = "name a source: certificates (a folder), sign_command, or ca_file with ca_key_file"
+
+func reachOfStage(a stageArgs) engine.Reach {
+	reach := engine.Reach{Paths: listFiles(a.Wanted)}
+	if ptr.Or(a.SignCommand, "") != "" {
+		reach.Does = "runs a command"
+	}
+	return reach
+}
+
+func listFiles(all []wanted) (files []string) {
+	for _, w := range all {
+		files = lists.AppendNew(files, w.KeyFile, w.CertFile)
+	}
+	return files
+}
+
+func checkStage(a stageArgs) error {
+	switch sources := lists.Filter([]*string{a.Certificates, a.SignCommand, a.CAKeyFile}, func(s *string) bool { return ptr.Or(s, "") != "" }); {
+	case len(sources) > 1:
+		return &engine.ArgError{Arg: "certificates", Text: "Set only one of certificates, sign_command and ca_key_file."}
+	case ptr.Or(a.CAKeyFile, "") != "" && ptr.Or(a.CAFile, "") == "":
+		return &engine.ArgError{Arg: "ca_key_file", Text: "Also set ca_file, the certificate of this authority."}
+	case a.ValidFor != nil && parseDuration(a.ValidFor) < 2*leastLife:
+		return &engine.ArgError{Arg: "valid_for", Text: "A certificate has to be valid for two hours or more. A year is 8760h."}
+	case a.ValidFor != nil && ptr.Or(a.Certificates, "") != "":
+		return &engine.ArgError{Arg: "valid_for", Text: "The files in certificates are signed already. Remove valid_for."}
+	}
+	return checkWanted(a.Wanted)
+}
+
+// parseDuration parses an argument that the engine has checked; zero if it is not set.
+func parseDuration(text *string) time.Duration {
+	d, _ := time.ParseDuration(ptr.Or(text, "0s"))
+	return d
+}
+
+// staging is the work on one host.
+type staging struct {
+	cluster, host string
+	groups        []*group
+	source        source // nil if none is named
+	judge         judge
+	authorities   chain // of ca_file
+	keys          *keyStore
+	validFor      time.Duration
+}
+
+func openStaging(ctx context.Context, l engine.Look, a stageArgs) (s *staging, err error) {
+	s = &staging{cluster: l.Cluster.Name, host: l.Host.Name(), validFor: parseDuration(a.ValidFor)}
+	s.judge = judge{host: s.host, trusts: slices.Clone(a.TrustedBy), allowChanges: a.AllowChanges}
+	if file := ptr.Or(a.CAFile, ""); file != "" {
+		if s.authorities, err = readChain("ca_file", file); err != nil {
+			return nil, err
+		}
+		for _, role := range []string{roleServer, roleClient, rolePeer} {
+			s.judge.trusts = append(s.judge.trusts, trust{role, file + " (ca_file)", string(s.authorities.encode())})
+		}
+	}
+	switch {
+	case ptr.Or(a.Certificates, "") != "":
+		s.source, err = openFolder(*a.Certificates)
+	case ptr.Or(a.SignCommand, "") != "":
+		s.source = openCommand(*a.SignCommand)
+	case ptr.Or(a.CAKeyFile, "") != "":
+		s.source, err = openAuthority(s.authorities, *a.CAFile, *a.CAKeyFile)
+	case l.Cluster.Unit == engine.StaticPod && a.ValidFor != nil:
+		err = errors.New("kubeadm takes the validity from certificateValidityPeriod in its ClusterConfiguration; remove valid_for")
+	case l.Cluster.Unit == engine.StaticPod:
+		s.source = kubeadm{}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if s.groups, s.judge.hostClock, err = readGroups(ctx, l.Host, a.Wanted); err != nil {
+		return nil, err
+	}
+	s.keys, err = openKeyStore(ctx, l.Host)
+	return s, err
+}
+
+// refusal is an error about certificates that must not be installed.
+type refusal struct{ problems []string }
+
+func (r *refusal) Error() string { return strings.Join(r.problems, "; ") }
+
+func refuse(problems []string) error { return &refusal{problems} }
+
+// complete adds the intermediate authorities that a certificate came without.
+func (s *staging) complete(o *order, c chain) chain {
+	return c.completed(slices.Concat(s.authorities, o.old))
+}
+
+// leave is for a group that the source has nothing for. A client's certificate stays if it still works.
+func (s *staging) leave(g *group, why string) (offer, error) {
+	o := g.orders[0]
+	if !o.isOfProgram() || o.old == nil {
+		return offer{}, refuse([]string{fmt.Sprintf("%s cannot be renewed: %s; %s", o.CertFile, why, nameSource)})
+	}
+	if problems := s.judge.findProblems(o, o.old, 0); problems != nil {
+		return offer{}, refuse([]string{fmt.Sprintf("the client certificate %s %s, and %s; replace it first", o.CertFile, strings.Join(problems, ", and "), why)})
+	}
+	return offer{why: why, isLeft: true}, nil
+}
+
+// isGoodFor reports whether the present certificates of a group work for this long.
+func (s *staging) isGoodFor(ctx context.Context, g *group, life time.Duration) (bool, error) {
+	for _, o := range g.orders {
+		if life == 0 || o.old == nil || s.judge.findProblems(o, o.old, life) != nil {
+			return false, nil
+		}
+		if ok, err := s.keys.matches(ctx, g.keyFile, o.old[0]); !ok {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+func observeStage(ctx context.Context, l engine.Look, a stageArgs) (state stageState, err error) {
+	if len(a.Wanted) == 0 {
+		return state, nil
+	}
+	s, err := openStaging(ctx, l, a)
+	if err != nil {
+		return state, err
+	}
+	var problems []string
+	for _, g := range s.groups {
+		found := offer{why: "it is valid for long enough"}
+		switch good, err := s.isGoodFor(ctx, g, parseDuration(a.KeepFor)); {
+		case err != nil:
+			return state, err
+		case good:
+		case s.source == nil:
+			return state, fmt.Errorf("%s needs a new certificate; %s", g.orders[0].CertFile, nameSource)
+		default:
+			found, err = s.source.preview(ctx, s, g)
+			if refused, ok := errors.AsType[*refusal](err); ok {
+				problems = append(problems, refused.problems...)
+				continue
+			} else if err != nil {
+				return state, err
+			}
+		}
+		state.add(s, g, found)
+	}
+	if problems != nil {
+		return state, refuse(problems)
+	}
+	return state, nil
+}
+
+func (state *stageState) add(s *staging, g *group, found offer) {
+	state.From = lists.AppendNew(state.From, found.pins...)
+	if found.texts != nil && !found.keepsKey {
+		state.Files = append(state.Files, g.keyFile)
+	}
+	for i, o := range g.orders {
+		if found.texts != nil {
+			state.Files = append(state.Files, o.file)
+			state.Details = append(state.Details, engine.Detail{Name: path.Base(o.CertFile), Value: found.texts[i]})
+			continue
+		}
+		text := fmt.Sprintf("stays, and expires on %s: %s", formatDay(o.old.until()), found.why)
+		state.Details = append(state.Details, engine.Detail{Name: path.Base(o.CertFile), Value: text})
+		if found.isLeft {
+			state.Left = append(state.Left, fmt.Sprintf("%s on %s %s.", o.CertFile, s.host, text))
+		}
+	}
+}
+
+func planStage(p engine.Planning, _ stageArgs, s stageState) (engine.Planned, stageResults) {
+	if !p.Observed {
+		return engine.Planned{Needed: true, Summary: "stage new certificates", Unknown: []string{"changed", "files", "from", "left", "expires"}}, stageResults{}
+	}
+	r := stageResults{Changed: len(s.Files) > 0, Files: s.Files, From: s.From, Left: s.Left}
+	if !r.Changed {
+		return engine.Planned{Summary: "no certificate changes", Details: s.Details}, r
+	}
+	return engine.Planned{Needed: true, Summary: "stage " + listNames(s.Files), Details: s.Details, Unknown: []string{"expires"}}, r
+}
+
+// listNames returns the names of files without their folders.
+func listNames(files []string) string { return strings.Join(lists.Map(files, path.Base), ", ") }
+
+func applyStage(ctx context.Context, h engine.Hands, a stageArgs, state stageState) (stageResults, error) {
+	r := stageResults{Changed: len(state.Files) > 0, Files: state.Files, From: state.From, Left: state.Left}
+	s, err := openStaging(ctx, h.Look, a)
+	if err != nil {
+		return r, engine.Definite(err)
+	}
+	var all chain
+	for _, g := range s.groups {
+		if !slices.Contains(state.Files, g.orders[0].file) {
+			continue
+		}
+		staged, err := s.stage(ctx, h, g, conn.Attr{Owner: ptr.Or(a.Owner, ""), Group: ptr.Or(a.Group, "")})
+		if err != nil {
+			_ = discardStaged(ctx, h.Host, state.Files) // what remains is not in use, and the next attempt replaces it
+			return r, engine.Definite(err)
+		}
+		all = append(all, staged...)
+	}
+	if all != nil {
+		r.Expires = all.until().UTC().Format(time.RFC3339)
+	}
+	return r, nil
+}
+
+// stage writes the new files of a group, and returns its certificates. first is the owner of files that replace none.
+func (s *staging) stage(ctx context.Context, h engine.Hands, g *group, first conn.Attr) (leaves chain, err error) {
+	if err := makeFolders(ctx, h.Host, g.files()...); err != nil {
+		return nil, err
+	}
+	if err := discardStaged(ctx, h.Host, g.files()); err != nil {
+		return nil, err
+	}
+	all, err := s.source.supply(ctx, h, s, g)
+	if err != nil {
+		return nil, err
+	}
+	keyFile := g.keyFile + newEnding
+	seen, now, err := readFiles(ctx, h.Host, keyFile)
+	if s.judge.hostClock = now; err != nil {
+		return nil, err
+	}
+	if first.Mode = 0o600; !seen[keyFile].exists {
+		keyFile = g.keyFile
+	} else if err := giveRights(ctx, h.Host, g.keyFile, first); err != nil {
+		return nil, err
+	}
+	key, err := s.keys.open(ctx, keyFile)
+	if err != nil {
+		return nil, err
+	}
+	first.Mode = 0o644
+	for i, o := range g.orders {
+		c := s.complete(o, all[i])
+		problems := s.judge.findProblems(o, c, leastLife)
+		if !isKeyOf(key.public, c[0]) {
+			problems = append(problems, "is for another key than the host's")
+		}
+		if problems != nil {
+			return nil, fmt.Errorf("%s %s; no certificate was installed", s.source.nameOf(s, o), strings.Join(problems, ", and "))
+		}
+		if err := writeStaged(ctx, h.Host, o.file, c.encode()); err != nil {
+			return nil, err
+		}
+		if err := giveRights(ctx, h.Host, o.file, first); err != nil {
+			return nil, err
+		}
+		leaves = append(leaves, c[0])
+	}
+	return leaves, nil
+}

@@ -1,0 +1,171 @@
+package certs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+)
+
+func switchType() *engine.Type {
+	return engine.Define(engine.Spec[switchArgs, switchState, switchResults]{
+		Name: "certificate_switch",
+		Doc: "Puts the files of certificate_stage in use. A key and its certificates change in one step, so they match after a kill " +
+			"or a power cut at any moment. The old files stay as FILE.before-RUN. etcd reads the new ones at its next handshake.",
+		Example: `task "certificate_switch" "switched" {
+  on_each = cluster.members
+  wanted  = task.found[target.name].wanted
+  files   = task.staged[target.name].files
+}`,
+		Effect: engine.Change, Where: engine.OnHost, KeepsMembers: true, Usual: engine.Usual{Seconds: 0.3},
+		Check:   func(a switchArgs) error { return checkWanted(a.Wanted) },
+		Observe: observeSwitch, Plan: planSwitchTask, Apply: applySwitch,
+		Settle: func(ctx context.Context, l engine.Look, a switchArgs, _ switchState) (engine.Settlement, switchResults, error) {
+			s, err := observeSwitch(ctx, l, a)
+			if s.IsDue {
+				return engine.Partial, switchResults{}, err
+			}
+			return engine.Done, switchResults{Changed: true}, err
+		},
+		Verify: func(ctx context.Context, l engine.Look, a switchArgs, _ switchResults) error {
+			s, err := observeSwitch(ctx, l, a)
+			if err == nil && s.IsDue {
+				err = fmt.Errorf("%s on %s have not been replaced", listNames(a.Files), l.Host.Name())
+			}
+			return err
+		},
+		Advance: func(host, _ string, a switchArgs, _ switchResults, w *world.World) {
+			for _, file := range a.Files {
+				w.Host(host).MarkPresent(file)
+			}
+		},
+	})
+}
+
+type switchArgs struct {
+	Wanted []wanted `play:"wanted,required" doc:"The same as for certificate_stage."`
+	Files  []string `play:"files,required,abspath" doc:"The result of certificate_stage."`
+	Back   bool     `play:"back" default:"false" doc:"Put back the files that this run has replaced, for a rescue. The new ones are then staged again."`
+}
+
+type switchResults struct {
+	Changed bool `play:"changed" doc:"Whether files were replaced."`
+}
+
+type switchState struct {
+	IsDue bool `json:"is_due"`
+
+	steps steps
+}
+
+func observeSwitch(ctx context.Context, l engine.Look, a switchArgs) (s switchState, err error) {
+	if len(a.Files) == 0 {
+		return s, nil
+	}
+	for _, file := range a.Files { // readFiles would not notice that a plan stages them
+		if _, err := l.Host.Stat(ctx, file+newEnding); errors.Is(err, engine.ErrImagined) {
+			return s, err
+		}
+	}
+	groups, _, err := readGroups(ctx, l.Host, a.Wanted)
+	if err != nil {
+		return s, err
+	}
+	keys, err := openKeyStore(ctx, l.Host)
+	if err != nil {
+		return s, err
+	}
+	for _, g := range groups {
+		files := lists.Filter(g.files(), func(file string) bool { return slices.Contains(a.Files, file) })
+		if files == nil {
+			continue
+		}
+		seen, err := readForSwitch(ctx, l.Host, g.files(), l.RunID)
+		if err != nil {
+			return s, err
+		}
+		if a.Back {
+			s.steps = append(s.steps, planGroupBack(g, files, seen, l.RunID)...)
+			continue
+		}
+		next, err := planGroup(ctx, keys, g, files, seen, l.RunID)
+		if err != nil {
+			return s, err
+		}
+		s.steps = append(s.steps, next...)
+	}
+	s.IsDue = s.steps != nil
+	return s, nil
+}
+
+// planGroup returns the steps that are left for a group. It refuses staged files that do not fit together.
+func planGroup(ctx context.Context, keys *keyStore, g *group, files []string, seen map[string]hostFile, run string) (steps, error) {
+	next := func(file string) string {
+		if slices.Contains(files, file) && seen[file+newEnding].exists {
+			return file + newEnding
+		}
+		return file
+	}
+	for _, o := range g.orders {
+		c, kept := seen[next(o.file)].chain, seen[keptName(o.file, run)]
+		fits := c != nil && !c.equal(kept.chain)
+		if fits {
+			var err error
+			if fits, err = keys.matches(ctx, next(g.keyFile), c[0]); err != nil {
+				return nil, err
+			}
+		}
+		if !fits {
+			return nil, fmt.Errorf("the staged files for %s on %s are gone, or do not belong together; abort the run, and begin a new one", o.file, keys.host.Name())
+		}
+	}
+	if !slices.ContainsFunc(files, func(file string) bool { return next(file) != file || seen[file].isLink }) {
+		return nil, nil
+	}
+	return planSwitch(files, seen, run), nil
+}
+
+// planGroupBack returns the steps that bring back the kept files of a group. Until a switch has happened,
+// it may have kept only some.
+func planGroupBack(g *group, files []string, seen map[string]hostFile, run string) (s steps) {
+	file := g.orders[0].file
+	if kept := seen[keptName(file, run)]; kept.exists && !kept.chain.equal(seen[file].chain) {
+		return planWayBack(files, seen, run)
+	}
+	if slices.ContainsFunc(files, func(file string) bool { return seen[file].isLink }) {
+		s.settle(files, seen)
+	}
+	return s
+}
+
+func planSwitchTask(p engine.Planning, a switchArgs, s switchState) (engine.Planned, switchResults) {
+	if p.Observed && !s.IsDue || !p.Unknown["files"] && len(a.Files) == 0 {
+		return engine.Planned{Summary: "no file changes"}, switchResults{}
+	}
+	names := listNames(a.Files)
+	if names == "" {
+		names = "certificates and keys"
+	}
+	if a.Back {
+		return engine.Planned{Needed: true, Summary: "put back the old " + names, Unknown: []string{"changed"}}, switchResults{}
+	}
+	planned := engine.Planned{
+		Needed: true, Summary: fmt.Sprintf("replace %s; old files stay as %s", names, keptName("FILE", p.RunID)),
+		Action: engine.Action{Do: "install new certificates on", Whom: p.Host},
+	}
+	if p.Unknown["files"] {
+		planned.Unknown = []string{"changed"}
+	}
+	return planned, switchResults{Changed: true}
+}
+
+func applySwitch(ctx context.Context, h engine.Hands, _ switchArgs, s switchState) (switchResults, error) {
+	if !s.IsDue {
+		return switchResults{}, nil
+	}
+	return switchResults{Changed: true}, s.steps.run(ctx, h.Host)
+}
