@@ -49,7 +49,7 @@ type payload struct {
 	content  io.Reader
 	size     int64
 	progress func(written int64) // may be nil
-	compress compressor          // nil to send it as it is
+	compress *compressor         // nil to send it as it is
 }
 
 // chunkSize is the number of bytes that are written between two reports of progress.
@@ -282,11 +282,8 @@ func (s *shell) sendRequest(text string, p *payload) error {
 	if p.compress == nil {
 		return p.writeTo(s.process.stdin)
 	}
-	w, end, err := compressInPieces(s.process.stdin, p.compress)
-	if err == nil {
-		err = p.writeTo(w)
-	}
-	if err != nil {
+	w, end := compressInPieces(s.process.stdin, p.compress)
+	if err := p.writeTo(w); err != nil {
 		return err
 	}
 	return end()

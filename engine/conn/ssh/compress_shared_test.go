@@ -1,0 +1,40 @@
+package ssh
+
+import (
+	"bytes"
+	"sync"
+	"sync/atomic"
+	"testing"
+)
+
+func TestBlocksAreCompressedOnce(t *testing.T) {
+	t.Parallel()
+	var calls atomic.Int32
+	upper := &compressor{"upper", func(b []byte) []byte {
+		calls.Add(1)
+		return bytes.ToUpper(b)[:len(b):len(b)]
+	}}
+	c := blockCache{limit: 9}
+	send := func(with *compressor, block, want string) {
+		if got := c.compress(with, []byte(block)); string(got) != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	var hosts sync.WaitGroup
+	for range 5 {
+		hosts.Go(func() {
+			send(upper, "one", "ONE")
+			send(upper, "two", "TWO")
+		})
+	}
+	hosts.Wait()
+	if got := calls.Load(); got != 2 {
+		t.Errorf("five hosts: got %d compressions, want 2", got)
+	}
+	send(upper, "three", "THREE")
+	send(upper, "one", "ONE")
+	if got := calls.Load(); got != 4 || c.size > c.limit {
+		t.Errorf("beyond the limit: got %d compressions and %d bytes, want 4 and at most %d", got, c.size, c.limit)
+	}
+	send(&compressor{"same", bytes.Clone}, "one", "one")
+}
