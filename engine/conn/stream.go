@@ -2,18 +2,28 @@ package conn
 
 import (
 	"bytes"
+	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"sync/atomic"
+	"time"
 )
 
 // streamAhead is the number of pieces that Stream requests at a time. They take 1 MiB each.
 const streamAhead = 4
 
+// gzip on the host is slower than a fast network. So a stream begins without it.
+const (
+	lineTrial = time.Second // how long a stream waits for pieces before it judges its line
+	slowLine  = 40e6        // bytes a second; gzip does more
+)
+
 // Stream reads a regular file of any size on the host of r. It does not notice if the file is
-// replaced meanwhile: the caller compares the checksum. Close must be called.
+// replaced meanwhile: the caller compares the checksum. Over a slow line, the host compresses it.
+// Close must be called.
 func Stream(ctx context.Context, r Reader, path string) io.ReadCloser {
 	ctx, cancel := context.WithCancel(ctx)
 	return &stream{ctx: ctx, cancel: cancel, host: r, path: path}
@@ -30,6 +40,10 @@ type stream struct {
 	come []chan piece
 	have []byte
 	err  error
+
+	waited time.Duration // for pieces
+	isSlow bool          // the line
+	noGzip atomic.Bool   // the host lacks it, or it saves little
 }
 
 type piece struct {
@@ -52,26 +66,55 @@ func (s *stream) Read(b []byte) (int, error) {
 // receive waits for the next piece. The first one is requested alone, since most files have no more.
 func (s *stream) receive() {
 	for len(s.come) == 0 || s.next > 1 && len(s.come) < streamAhead {
-		c, n := make(chan piece, 1), s.next
+		c, n, isSlow := make(chan piece, 1), s.next, s.isSlow
 		go func() {
+			if isSlow && !s.noGzip.Load() {
+				if data, ok := s.readCompressed(n); ok {
+					c <- piece{data: data}
+					return
+				}
+			}
 			data, err := s.read(n)
 			c <- piece{data, err}
 		}()
 		s.come = append(s.come, c)
 		s.next++
 	}
+	begun := time.Now()
 	p := <-s.come[0]
-	s.come = s.come[1:]
+	s.come, s.waited = s.come[1:], s.waited+time.Since(begun)
+	received := (s.next - len(s.come)) * MaxOutput
+	s.isSlow = s.isSlow || s.waited >= lineTrial && float64(received) < slowLine*s.waited.Seconds()
 	if s.have, s.err = p.data, p.err; s.err == nil && len(p.data) < MaxOutput {
 		s.err = io.EOF
 	}
 }
 
+// printPiece is a command of the shell.
+const printPiece = `dd if="$SANDBOX_ROOT$1" bs="$2" skip="$3" count=1 iflag=fullblock`
+
+// askPiece runs a script with the arguments of printPiece.
+func (s *stream) askPiece(n int, script string) (Result, error) {
+	return s.host.Query(s.ctx, Command{Argv: []string{"/bin/sh", "-c", script, "sh", s.path, fmt.Sprint(MaxOutput), fmt.Sprint(n)}})
+}
+
+// readCompressed reads a piece through gzip. If that fails, read gets the piece, or the reason.
+func (s *stream) readCompressed(n int) (data []byte, ok bool) {
+	res, err := s.askPiece(n, "{ "+printPiece+" 2>/dev/null || echo failed >&2; } | gzip -1")
+	if err == nil && res.ExitCode == 0 && len(res.Stderr) == 0 {
+		if z, err := gzip.NewReader(bytes.NewReader(res.Stdout)); err == nil {
+			data, err = io.ReadAll(io.LimitReader(z, MaxOutput+1))
+			ok = err == nil && len(data) <= MaxOutput
+		}
+	}
+	if !ok || len(res.Stdout) > MaxOutput/10*9 {
+		s.noGzip.Store(true)
+	}
+	return data, ok
+}
+
 func (s *stream) read(n int) ([]byte, error) {
-	res, err := s.host.Query(s.ctx, Command{Argv: []string{
-		"/bin/sh", "-c", `exec dd if="$SANDBOX_ROOT$1" bs="$2" skip="$3" count=1 iflag=fullblock`,
-		"sh", s.path, fmt.Sprint(MaxOutput), fmt.Sprint(n),
-	}})
+	res, err := s.askPiece(n, "exec "+printPiece)
 	if err != nil {
 		return nil, err
 	}
