@@ -392,8 +392,8 @@ func (x *taskRun) readOnlyLook(h conn.Host) engine.Look {
 	l.Say = func(format string, args ...any) {
 		x.emit(x.newEvent(TaskProgress, func(e *Event) { e.Message = oneLine(fmt.Sprintf(format, args...)) }))
 	}
-	l.Progress = func(done, total int64) {
+	l.Progress = limitProgress(func(done, total int64) {
 		x.emit(x.newEvent(TaskProgress, func(e *Event) { e.Done, e.Total = done, total }))
-	}
+	})
 	return l
 }
