@@ -2,10 +2,12 @@ package onhost
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"sync"
 
 	"github.com/klauspost/compress/gzip"
@@ -123,6 +125,9 @@ func (p program) readCompressed() ([]byte, error) {
 	return once.(func() ([]byte, error))()
 }
 
+// compressedParts is how many parts of a program are compressed at the same time. gzip joins them.
+const compressedParts = 4
+
 func (p program) compress() ([]byte, error) {
 	file, err := p.path()
 	if err != nil {
@@ -133,11 +138,23 @@ func (p program) compress() ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	var out bytes.Buffer
-	z, _ := gzip.NewWriterLevel(&out, 4) // the level is valid
-	if _, err := io.Copy(z, f); err != nil {
+	info, err := f.Stat()
+	if err != nil {
 		return nil, err
 	}
-	err = z.Close()
-	return out.Bytes(), err
+	var parts [compressedParts][]byte
+	var errs [compressedParts]error
+	var all sync.WaitGroup
+	size := info.Size()/compressedParts + 1
+	for i := range int64(compressedParts) {
+		all.Go(func() {
+			var out bytes.Buffer
+			z, _ := gzip.NewWriterLevel(&out, 4) // the level is valid
+			_, err := io.Copy(z, io.NewSectionReader(f, i*size, size))
+			errs[i] = cmp.Or(err, z.Close())
+			parts[i] = out.Bytes()
+		})
+	}
+	all.Wait()
+	return slices.Concat(parts[:]...), cmp.Or(errs[:]...)
 }

@@ -5,6 +5,9 @@ import (
 	"os/exec"
 )
 
+// MapAll is no flag: macOS cannot read a whole file when it maps it.
+const MapAll = 0
+
 // EndWithParent does nothing: macOS cannot end a program with its parent. It ends when its
 // work is done.
 func EndWithParent(*exec.Cmd) {}

@@ -9,6 +9,10 @@ import (
 	"syscall"
 )
 
+// MapAll is the flag of mmap that reads the whole file at once. From a disk, that is many times as fast as
+// a read for each page that is used.
+const MapAll = syscall.MAP_POPULATE
+
 // EndWithParent makes the kernel end the program when this process ends.
 func EndWithParent(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

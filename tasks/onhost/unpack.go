@@ -43,7 +43,7 @@ func serveUnpack(stdin io.Reader, stdout, stderr io.Writer) int {
 	z, err := zstd.NewReader(stdin, zstd.WithDecoderMaxWindow(8<<20))
 	if err == nil {
 		defer z.Close()
-		stop := keepSyncing(stdout)
+		stop := KeepSyncing(func() error { return syncIfFile(stdout) })
 		_, err = z.WriteTo(io.MultiWriter(stdout, sum))
 		err = cmp.Or(err, stop())
 	}
@@ -58,14 +58,19 @@ func serveUnpack(stdin io.Reader, stdout, stderr io.Writer) int {
 // syncInterval is the pause between two syncs of a file that is being written.
 const syncInterval = 100 * time.Millisecond
 
-// keepSyncing syncs w again and again if it is a regular file, until stop is called. The disk then works while
-// the rest arrives, and the last sync finds little to do. stop returns the first error, which the kernel
-// would not report again.
-func keepSyncing(w io.Writer) (stop func() error) {
+// syncIfFile syncs w if it is a regular file.
+func syncIfFile(w io.Writer) error {
 	f, _ := w.(*os.File)
 	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
-		return func() error { return nil }
+		return nil
 	}
+	return f.Sync()
+}
+
+// KeepSyncing calls sync again and again, until stop is called. The disk then works while the rest of a
+// file is written, and the last sync finds little to do. stop returns the first error, which the kernel
+// would not report again.
+func KeepSyncing(sync func() error) (stop func() error) {
 	end, ended := make(chan struct{}), make(chan error, 1)
 	go func() {
 		for {
@@ -75,7 +80,7 @@ func keepSyncing(w io.Writer) (stop func() error) {
 				return
 			case <-time.After(syncInterval):
 			}
-			if err := f.Sync(); err != nil {
+			if err := sync(); err != nil {
 				ended <- err
 				return
 			}

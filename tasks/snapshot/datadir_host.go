@@ -214,7 +214,11 @@ func (h *Holdings) readDB(file string, skipPages bool) error {
 		return errors.New("it is empty")
 	}
 	h.Size = info.Size()
-	db, err := bbolt.Open(file, 0o400, &bbolt.Options{ReadOnly: true, Timeout: lockPatience})
+	options := &bbolt.Options{ReadOnly: true, Timeout: lockPatience}
+	if !skipPages {
+		options.MmapFlags = onhost.MapAll
+	}
+	db, err := bbolt.Open(file, 0o400, options)
 	switch {
 	case errors.Is(err, bolterrors.ErrTimeout):
 		h.Locked = true

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync"
 
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -85,8 +86,9 @@ func computeSums(ctx context.Context, f *os.File, size int64, hashed bool) (whol
 		n -= sumSize
 	}
 	h, r := sha256.New(), io.NewSectionReader(f, 0, size)
-	buf := make([]byte, 1<<20)
-	for left := n; left > 0; {
+	buf, other := make([]byte, 4<<20), make([]byte, 4<<20) // one is read while the other is hashed
+	var hashing sync.WaitGroup
+	for left := n; left > 0; buf, other = other, buf {
 		if err := ctx.Err(); err != nil {
 			return nil, nil, nil, err
 		}
@@ -94,9 +96,12 @@ func computeSums(ctx context.Context, f *os.File, size int64, hashed bool) (whol
 		if err != nil {
 			return nil, nil, nil, err
 		}
-		h.Write(buf[:k])
+		read := buf[:k]
+		hashing.Wait()
+		hashing.Go(func() { h.Write(read) })
 		left -= int64(k)
 	}
+	hashing.Wait()
 	pages = h.Sum(nil)
 	if hashed {
 		said = make([]byte, sumSize)

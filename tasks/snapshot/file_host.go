@@ -63,7 +63,7 @@ func (f plainFile) inspect(ctx context.Context, path string, unhashed bool) (Con
 // pages. path is the file's name in errors.
 func (c *Contents) readDatabase(file, path string) error {
 	c.Alarms = []string{}
-	db, err := bbolt.Open(file, 0o400, &bbolt.Options{ReadOnly: true})
+	db, err := bbolt.Open(file, 0o400, &bbolt.Options{ReadOnly: true, MmapFlags: onhost.MapAll})
 	if err != nil {
 		return refuse(codeCorrupt, "%s is damaged: %v", path, err)
 	}

@@ -3,6 +3,7 @@
 package snapshot
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
@@ -43,11 +44,15 @@ type logFile struct {
 	position int32
 	first    uint64 // the index in its name
 	current  *int32
+	ahead    *bufio.Reader // of all files: the decoder itself reads 4 KiB at a time
 }
 
 func (f logFile) Read(b []byte) (int, error) {
-	*f.current = f.position
-	return f.FileReader.Read(b)
+	if *f.current != f.position {
+		*f.current = f.position
+		f.ahead.Reset(f.FileReader)
+	}
+	return f.ahead.Read(b)
 }
 
 // readRaftLog verifies the checksums of all files of a log. Its last record may be incomplete.
@@ -57,7 +62,7 @@ func readRaftLog(dir string) (l raftLog, err error) {
 		return l, err
 	}
 	var files []fileutil.FileReader
-	var current int32
+	current, ahead := int32(-1), bufio.NewReaderSize(nil, 256<<10)
 	for _, name := range names {
 		var sequence, first uint64
 		if _, err := fmt.Sscanf(name.Name(), "%016x-%016x.wal", &sequence, &first); err != nil || filepath.Ext(name.Name()) != ".wal" {
@@ -71,7 +76,7 @@ func readRaftLog(dir string) (l raftLog, err error) {
 			return l, err
 		}
 		defer f.Close() // nothing was written
-		files = append(files, logFile{fileutil.NewFileReader(f), int32(len(files)), first, &current})
+		files = append(files, logFile{fileutil.NewFileReader(f), int32(len(files)), first, &current, ahead})
 	}
 	if len(files) == 0 {
 		return l, wal.ErrFileNotFound

@@ -3,6 +3,7 @@ package snapshot
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -32,10 +33,14 @@ func repeatStatus(ctx context.Context, l engine.Look, format string, args ...any
 	return callEvery(ctx, statusInterval, func(context.Context) { l.Say("%s", text) })
 }
 
+// lastCallLasts is how long stop waits for the last call before it cancels it. A cancelled request ends its
+// shell on the host, and with it the program that the shell holds.
+const lastCallLasts = 2 * time.Second
+
 // callEvery calls f at intervals until stop is called, which waits for the last call.
 func callEvery(ctx context.Context, interval time.Duration, f func(context.Context)) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	ended := make(chan struct{})
+	stopped, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
 		t := time.NewTicker(interval)
@@ -44,13 +49,17 @@ func callEvery(ctx context.Context, interval time.Duration, f func(context.Conte
 			select {
 			case <-ctx.Done():
 				return
+			case <-stopped:
+				return
 			case <-t.C:
 				f(ctx)
 			}
 		}
 	}()
-	return func() {
-		cancel()
+	return sync.OnceFunc(func() {
+		defer cancel()
+		defer time.AfterFunc(lastCallLasts, cancel).Stop()
+		close(stopped)
 		<-ended
-	}
+	})
 }

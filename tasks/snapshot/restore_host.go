@@ -142,13 +142,25 @@ func unpackSnapshot(ctx context.Context, root onhost.Root, q restoreRequest) (do
 		return done, err
 	}
 	defer f.close()
-	return done, etcdutl.NewV3(zap.NewNop()).Restore(etcdutl.RestoreConfig{
-		SnapshotPath: f.path, Name: m.Name, OutputDataDir: root.Path(q.Staging), OutputWALDir: root.Path(q.log()), PeerURLs: m.PeerURLs,
+	return done, f.restore(etcdutl.RestoreConfig{
+		Name: m.Name, OutputDataDir: root.Path(q.Staging), OutputWALDir: root.Path(q.log()), PeerURLs: m.PeerURLs,
 		InitialCluster: m.InitialCluster, InitialClusterToken: m.Token, SkipHashCheck: true,
-		// The default of 10 GiB fails if the address space is limited.
-		InitialMmapSize: uint64(f.size) + 64<<20,
-		RevisionBump:    uint64(m.RevisionBump), MarkCompacted: m.RevisionBump > 0,
+		RevisionBump: uint64(m.RevisionBump), MarkCompacted: m.RevisionBump > 0,
 	})
+}
+
+// restore creates a data directory from the snapshot, as etcdutl does.
+func (f plainFile) restore(c etcdutl.RestoreConfig) error {
+	c.SnapshotPath = f.path
+	c.InitialMmapSize = uint64(f.size) + 64<<20 // the default of 10 GiB fails if the address space is limited
+	stop := onhost.KeepSyncing(func() error {
+		if err := syncDir(filepath.Join(c.OutputDataDir, databaseIn)); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return nil
+	})
+	err := etcdutl.NewV3(zap.NewNop()).Restore(c)
+	return cmp.Or(err, stop())
 }
 
 // checkUnchanged refuses a file that has changed since it was checked.

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -93,12 +94,13 @@ func observeSwap(ctx context.Context, l engine.Look, a swapArgs) (s swapState, e
 		return s, err
 	}
 	s.Ours = ok && m.Run == l.RunID
-	if s.Hosts, _, err = inspectHosts(ctx, l, a.Lost); err != nil {
-		return s, err
-	}
-	s.Restorings, err = readRestorings(ctx, l, a)
-	s.Looked = true
-	return s, err
+	var reading sync.WaitGroup
+	var readErr error
+	reading.Go(func() { s.Restorings, readErr = readRestorings(ctx, l, a) })
+	s.Hosts, _, err = inspectHosts(ctx, l, a.Lost)
+	reading.Wait()
+	s.Looked = err == nil
+	return s, cmp.Or(err, readErr)
 }
 
 // observePlaces reads what exists at the paths that are renamed.
@@ -116,29 +118,36 @@ func (a swapArgs) observePlaces(ctx context.Context, l engine.Look) (s swapState
 	return s, err
 }
 
-// readRestorings reads from all hosts what they were restored from in this run.
-func readRestorings(ctx context.Context, l engine.Look, a swapArgs) (all []world.Restoring, err error) {
-	for _, name := range l.Cluster.Members {
-		if slices.Contains(a.Lost, name) {
-			continue
-		}
-		r, err := l.At(ctx, name)
-		if err != nil {
-			continue // another check reports unreachable hosts
-		}
-		dir := a.dataDir(l.Cluster)
-		for _, dir := range []string{a.Restored, otherForm(dir, a.Restored), dir} {
-			m, ok, err := readMarker(ctx, r, dir)
-			if errors.Is(err, engine.ErrImagined) {
-				return nil, err
-			}
-			if err == nil && ok && m.Run == l.RunID {
-				all = append(all, world.Restoring{Host: name, Sum: m.Sum, Token: m.Token, InitialCluster: m.InitialCluster})
-				break
-			}
+// readRestorings reads from all hosts at once what they were restored from in this run.
+func readRestorings(ctx context.Context, l engine.Look, a swapArgs) ([]world.Restoring, error) {
+	found, errs := make([][]world.Restoring, len(l.Cluster.Members)), make([]error, len(l.Cluster.Members))
+	var hosts sync.WaitGroup
+	for i, name := range l.Cluster.Members {
+		if !slices.Contains(a.Lost, name) {
+			hosts.Go(func() { found[i], errs[i] = readRestoring(ctx, l, a, name) })
 		}
 	}
-	return all, nil
+	hosts.Wait()
+	return slices.Concat(found...), cmp.Or(errs...)
+}
+
+// readRestoring does that for one host. It returns nothing if the host has no data of this run.
+func readRestoring(ctx context.Context, l engine.Look, a swapArgs, host string) ([]world.Restoring, error) {
+	r, err := l.At(ctx, host)
+	if err != nil {
+		return nil, nil // another check reports unreachable hosts
+	}
+	dir := a.dataDir(l.Cluster)
+	for _, dir := range []string{a.Restored, otherForm(dir, a.Restored), dir} {
+		m, ok, err := readMarker(ctx, r, dir)
+		if errors.Is(err, engine.ErrImagined) {
+			return nil, err
+		}
+		if err == nil && ok && m.Run == l.RunID {
+			return []world.Restoring{{Host: host, Sum: m.Sum, Token: m.Token, InitialCluster: m.InitialCluster}}, nil
+		}
+	}
+	return nil, nil
 }
 
 // isDone reports whether everything was already replaced. The data is replaced last.

@@ -65,11 +65,10 @@ func tryOnHost(ctx context.Context, root onhost.Root, q trialRequest) (r TrialRe
 	if err != nil {
 		return r, err
 	}
-	err = etcdutl.NewV3(zap.NewNop()).Restore(etcdutl.RestoreConfig{
-		SnapshotPath: f.path, Name: trialName, OutputDataDir: s.data, PeerURLs: []string{s.peer},
+	err = f.restore(etcdutl.RestoreConfig{
+		Name: trialName, OutputDataDir: s.data, PeerURLs: []string{s.peer},
 		InitialCluster: trialName + "=" + s.peer, InitialClusterToken: s.token,
-		SkipHashCheck:   true, // it was verified above, or before
-		InitialMmapSize: uint64(c.Size) + 64<<20,
+		SkipHashCheck: true, // it was verified above, or before
 	})
 	if err != nil {
 		return r, err
@@ -105,9 +104,9 @@ func seedPractice(ctx context.Context, _ onhost.Root, m PracticeMember) (done st
 		return done, err
 	}
 	defer f.close()
-	err = etcdutl.NewV3(zap.NewNop()).Restore(etcdutl.RestoreConfig{
-		SnapshotPath: f.path, Name: m.Name, OutputDataDir: m.DataDir, PeerURLs: []string{m.PeerURL},
-		InitialCluster: m.InitialCluster, InitialClusterToken: m.Token, InitialMmapSize: uint64(m.Contents.Size) + 64<<20,
+	err = f.restore(etcdutl.RestoreConfig{
+		Name: m.Name, OutputDataDir: m.DataDir, PeerURLs: []string{m.PeerURL},
+		InitialCluster: m.InitialCluster, InitialClusterToken: m.Token,
 	})
 	if err != nil {
 		return done, err

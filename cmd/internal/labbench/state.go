@@ -103,12 +103,15 @@ func differences(before, now string) string {
 }
 
 // fresh is the same for this machine: no round has a state from before, and all have
-// their programs in the page cache.
+// their programs and the snapshot in the page cache.
 func (s setup) fresh() error {
 	if err := os.RemoveAll(s.state()); err != nil {
 		return err
 	}
 	programs := []string{s.Etcdplay, filepath.Join(s.Etcd, "etcd"), filepath.Join(s.Etcd, "etcdctl")}
+	if _, err := os.Stat(s.snapshot()); err == nil {
+		programs = append(programs, s.snapshot())
+	}
 	for _, name := range []string{"bash", "ssh"} {
 		path, err := exec.LookPath(name)
 		if err != nil {
