@@ -180,8 +180,8 @@ func (p *Pool) dialThroughOwner(ctx context.Context, own engine.HostSpec, addr s
 	if err != nil {
 		return nil, err
 	}
-	if err := p.ensureConnected(ctx, c, addr); err != nil {
-		return nil, err
+	if to, err := p.ensureConnected(ctx, c, addr); to != nil || err != nil {
+		return to, err
 	}
 	_, port, splitErr := net.SplitHostPort(addr)
 	loopback := sync.OnceValues(func() (net.Conn, error) { return host.Dial(ctx, net.JoinHostPort("127.0.0.1", port)) })
@@ -224,21 +224,30 @@ func isHostLost(err error) bool {
 // attempt is one attempt to connect to a host.
 type attempt struct {
 	done chan struct{} // closed at its end
+	conn net.Conn      // to the address that it has dialled; nil if that has failed
 	err  error
 }
 
-// ensureConnected returns nil once the host is connected. There is one attempt at a
+// discard closes the connection of the attempt, at its end.
+func (a *attempt) discard() {
+	if <-a.done; a.conn != nil {
+		a.conn.Close()
+	}
+}
+
+// ensureConnected returns no error once the host is connected. The caller that begins the attempt
+// also gets its connection to addr, if there is one. There is one attempt at a
 // time, and it goes on when its callers give up: a look at the cluster may be shorter
 // than a slow login, which it must not break off, and it must not queue behind a dead
 // host.
-func (p *Pool) ensureConnected(ctx context.Context, c *connection, addr string) error {
+func (p *Pool) ensureConnected(ctx context.Context, c *connection, addr string) (net.Conn, error) {
 	p.mu.Lock()
 	if c.loggedIn || c.connected {
 		p.mu.Unlock()
-		return nil
+		return nil, nil
 	}
-	a := c.attempt
-	if a == nil {
+	a, begins := c.attempt, c.attempt == nil
+	if begins {
 		a = &attempt{done: make(chan struct{})}
 		c.attempt = a
 		go p.attemptConnecting(c, a, addr)
@@ -246,9 +255,15 @@ func (p *Pool) ensureConnected(ctx context.Context, c *connection, addr string) 
 	p.mu.Unlock()
 	select {
 	case <-a.done:
-		return a.err
+		if begins {
+			return a.conn, a.err
+		}
+		return nil, a.err
 	case <-ctx.Done():
-		return ctx.Err()
+		if begins {
+			go a.discard()
+		}
+		return nil, ctx.Err()
 	}
 }
 
@@ -257,7 +272,7 @@ func (p *Pool) ensureConnected(ctx context.Context, c *connection, addr string) 
 func (p *Pool) attemptConnecting(c *connection, a *attempt, addr string) {
 	to, err := c.host.Dial(context.Background(), addr)
 	if err == nil {
-		to.Close()
+		a.conn = to
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

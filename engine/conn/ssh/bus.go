@@ -107,6 +107,9 @@ func (h *Host) dialBus(ctx context.Context) (*dbus.Conn, error) {
 		s.close()
 		return nil, errNoBridge
 	}
+	if s.process.trip > idleSoon {
+		h.startSpareShells()
+	}
 	out, in := io.Pipe()
 	s.stdout.passRestTo(in) // in time: the bridge sends nothing before it is asked
 	// The buffer is for speed: a message is read in many small pieces.

@@ -18,6 +18,10 @@ const (
 	idleAfterTurn = 500 * time.Millisecond
 )
 
+// spareShells is how many shells are started ahead on a host that is far. A look at a member sends up to
+// four requests at once.
+const spareShells = 3
+
 var errClosed = errors.New("the connection is closed")
 
 // startingShell is a shell that is being started.
@@ -115,6 +119,27 @@ func (h *Host) startAnotherShell(ctx context.Context) *startingShell {
 		h.lateShells = h.lateShells[1:]
 		return s
 	}
+	return h.beginShell(ctx)
+}
+
+// startSpareShells starts shells before requests need them, once. It is called when a login and sudo have
+// worked, so a wrong password is not tried more often for it.
+func (h *Host) startSpareShells() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.hasSpares || h.closed || len(h.connections) > 1 { // with few sessions, each might need a login
+		return
+	}
+	h.hasSpares = true
+	for range spareShells {
+		s := h.beginShell(context.Background())
+		s.late = true
+		h.lateShells = append(h.lateShells, s)
+	}
+}
+
+// beginShell starts a shell in the background, as startAnotherShell describes.
+func (h *Host) beginShell(ctx context.Context) *startingShell {
 	s := &startingShell{done: make(chan struct{})}
 	if deadline, ok := ctx.Deadline(); ok {
 		ctx, s.cancel = context.WithDeadline(context.WithoutCancel(ctx), deadline)

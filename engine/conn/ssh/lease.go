@@ -17,6 +17,11 @@ func (h *Host) SwapLease(ctx context.Context, old, claim string) (conn.Lease, er
 	if strings.Contains(old+claim, "\n") {
 		return conn.Lease{}, h.wrapError("lease", "", errors.New("the claim has more than one line"))
 	}
+	if claim == "" { // the run is over, and Close then needs no round trip for the ledger
+		h.mu.Lock()
+		h.removeSoon = true
+		h.mu.Unlock()
+	}
 	a, err := h.runReadOnly(ctx, "lease "+quote(old, claim), 64<<10)
 	switch {
 	case err != nil:

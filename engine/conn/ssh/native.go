@@ -293,10 +293,12 @@ func (n *native) startCommand(ctx context.Context, line string) (*remoteProcess,
 }
 
 func startSession(ctx context.Context, c *chain, line string) (*remoteProcess, error) {
+	begun := time.Now()
 	session, err := callWhileConnected(ctx, c.ended, c.client().NewSession)
 	if err != nil {
 		return nil, err
 	}
+	opened := time.Now()
 	in, _ := session.StdinPipe() // these fail only if called twice
 	out, _ := session.StdoutPipe()
 	stderr, _ := session.StderrPipe()
@@ -304,7 +306,7 @@ func startSession(ctx context.Context, c *chain, line string) (*remoteProcess, e
 		session.Close()
 		return nil, err
 	}
-	return &remoteProcess{stdin: in, stdout: out, stderr: stderr, close: session.Close}, nil
+	return &remoteProcess{stdin: in, stdout: out, stderr: stderr, close: session.Close, trip: min(opened.Sub(begun), time.Since(opened))}, nil
 }
 
 // callWhileConnected calls f, and stops waiting for it when ctx or the connection has

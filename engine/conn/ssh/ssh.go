@@ -48,6 +48,7 @@ type Host struct {
 	returned    chan struct{}    // closed when a shell becomes idle; nil if no request waits for that
 	doneEntries []string         // IDs of ledger entries that are not needed any more
 	removeSoon  bool             // one of them holds the output of a program
+	hasSpares   bool             // see startSpareShells
 	closed      bool
 
 	connections []*sessionConnection // the first one has transport; empty before the first session

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"time"
 )
 
 // transport makes the connection to one host. Its methods may be called by many
@@ -21,7 +22,8 @@ type transport interface {
 type remoteProcess struct {
 	stdin          io.WriteCloser
 	stdout, stderr io.Reader
-	close          func() error // may be called more than once, and while the streams are in use
+	close          func() error  // may be called more than once, and while the streams are in use
+	trip           time.Duration // of a request and its answer, when it was started; zero if that is not known
 }
 
 // connectionLostError says that the connection ended during an operation.

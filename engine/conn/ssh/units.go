@@ -19,15 +19,15 @@ type units struct{ *Host }
 func (h *Host) Units() conn.Units { return units{h} }
 
 func (u units) Start(ctx context.Context, name string, wait bool) error {
-	return u.runJob(ctx, "start", name, wait, func(ctx context.Context) error { return u.bus.Start(ctx, name, wait) })
+	return u.runJob(ctx, "start", name, wait)
 }
 
 func (u units) Stop(ctx context.Context, name string) error {
-	return u.runJob(ctx, "stop", name, true, func(ctx context.Context) error { return u.bus.Stop(ctx, name) })
+	return u.runJob(ctx, "stop", name, true)
 }
 
 func (u units) Restart(ctx context.Context, name string, wait bool) error {
-	return u.runJob(ctx, "restart", name, wait, func(ctx context.Context) error { return u.bus.Restart(ctx, name, wait) })
+	return u.runJob(ctx, "restart", name, wait)
 }
 
 // Reload is repeated if the connection is lost, as are Mask, Unmask and Enable: doing them
@@ -82,18 +82,20 @@ func (u units) Release(ctx context.Context, name string) error {
 	return u.wrapError("release", "", err)
 }
 
-// runJob starts, stops or restarts a unit: what is the verb, and call does it over the
-// bus. If the connection is lost before the job has started, it tries once more.
-func (u units) runJob(ctx context.Context, what, name string, wait bool, call func(context.Context) error) error {
+// runJob starts, stops or restarts a unit: what is the verb.
+// If the connection is lost before the job has started, it tries once more.
+func (u units) runJob(ctx context.Context, what, name string, wait bool) error {
 	for attempt := 0; ; attempt++ {
-		before, err := u.Unit(ctx, name)
-		if err != nil {
+		if err := u.OpenBus(ctx); err != nil {
 			return err
 		}
 		if u.bus.noBridge.Load() {
+			if _, err := u.Unit(ctx, name); err != nil {
+				return err
+			}
 			return u.wrapError(what, "", u.systemctlJob(ctx, what, name, wait))
 		}
-		err = call(ctx)
+		before, err := u.bus.ReadAndRun(ctx, what, name, wait)
 		if errors.Is(err, conn.ErrOutcomeUnknown) && ctx.Err() == nil {
 			u.bus.Close() // it may not have noticed that its connection has ended
 			err = u.settleJob(ctx, what, before, name, wait, err)
@@ -101,6 +103,7 @@ func (u units) runJob(ctx context.Context, what, name string, wait bool, call fu
 		if attempt > 0 || ctx.Err() != nil || !errors.Is(err, conn.ErrUnreachable) || errors.Is(err, conn.ErrOutcomeUnknown) {
 			return u.wrapError(what, "", err)
 		}
+		u.bus.Close()
 	}
 }
 

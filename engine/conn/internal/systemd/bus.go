@@ -6,6 +6,7 @@
 package systemd
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -186,25 +187,43 @@ func property[T any](p map[string]any, name string) T {
 
 // Start starts a unit, as conn.Units describes.
 func (b *Bus) Start(ctx context.Context, unit string, wait bool) error {
-	return b.runJob(ctx, "start", unit, wait, (*dbus.Conn).StartUnitContext)
+	return b.runJob(ctx, "start", unit, wait, nil)
 }
 
 // Stop stops a unit and waits for it.
 func (b *Bus) Stop(ctx context.Context, unit string) error {
-	return b.runJob(ctx, "stop", unit, true, (*dbus.Conn).StopUnitContext)
+	return b.runJob(ctx, "stop", unit, true, nil)
 }
 
 // Restart restarts a unit, as conn.Units describes.
 func (b *Bus) Restart(ctx context.Context, unit string, wait bool) error {
-	return b.runJob(ctx, "restart", unit, wait, (*dbus.Conn).RestartUnitContext)
+	return b.runJob(ctx, "restart", unit, wait, nil)
 }
 
-// jobMethod queues a job and sends its result to ch, if that is not nil.
-type jobMethod func(c *dbus.Conn, ctx context.Context, name, mode string, ch chan<- string) (int, error)
+// ReadAndRun starts, stops or restarts a unit, as what says, and returns its state before that. It reads the
+// state while it waits for its turn, and queues no job if that fails.
+func (b *Bus) ReadAndRun(ctx context.Context, what, unit string, wait bool) (conn.Unit, error) {
+	read := sync.OnceValues(func() (conn.Unit, error) { return b.Unit(ctx, unit) })
+	go read()
+	err := b.runJob(ctx, what, unit, wait, func() error {
+		_, err := read()
+		if errors.Is(err, conn.ErrOutcomeUnknown) { // which does not matter for a read
+			return cmp.Or(ctx.Err(), fmt.Errorf("%w: the connection to systemd was lost", conn.ErrUnreachable))
+		}
+		return err
+	})
+	before, _ := read() // without it, err is set
+	return before, err
+}
 
-// runJob queues a job for a unit and, with wait, waits until it has ended. what is the
-// verb for error messages.
-func (b *Bus) runJob(ctx context.Context, what, unit string, wait bool, call jobMethod) error {
+// jobMethods queue a job and send its result to ch, if that is not nil.
+var jobMethods = map[string]func(c *dbus.Conn, ctx context.Context, name, mode string, ch chan<- string) (int, error){
+	"start": (*dbus.Conn).StartUnitContext, "stop": (*dbus.Conn).StopUnitContext, "restart": (*dbus.Conn).RestartUnitContext,
+}
+
+// runJob queues a job for a unit and, with wait, waits until it has ended. what is a key of
+// jobMethods. ready, if not nil, is called in the turn; its error prevents the job.
+func (b *Bus) runJob(ctx context.Context, what, unit string, wait bool, ready func() error) error {
 	c, err := b.ensureConnected(ctx)
 	if err != nil {
 		return err
@@ -217,12 +236,18 @@ func (b *Bus) runJob(ctx context.Context, what, unit string, wait bool, call job
 	if err != nil {
 		return err
 	}
+	if ready != nil {
+		if err := ready(); err != nil {
+			release()
+			return err
+		}
+	}
 	if what != "stop" {
 		// This resets the unit's start limit, which systemd may have reached with its own
 		// restarts. If it fails, so does the start, with the reason.
 		b.resetFailed(ctx, c, unit)
 	}
-	_, err = call(c, ctx, unit, "replace", done)
+	_, err = jobMethods[what](c, ctx, unit, "replace", done)
 	release()
 	if err != nil {
 		return callError(unit, err)
