@@ -258,7 +258,10 @@ func rank(e edit) int {
 func apply(ctx context.Context, h engine.Hands, a args, s state) (results, error) {
 	for _, e := range s.Edits {
 		dir := path.Dir(e.Path)
-		_, err := h.Host.Stat(ctx, dir)
+		var err error
+		if e.Before == "" { // else the folder has the file
+			_, err = h.Host.Stat(ctx, dir)
+		}
 		if errors.Is(err, fs.ErrNotExist) {
 			err = h.Host.Mkdir(ctx, dir, conn.Attr{Mode: 0o755})
 		}

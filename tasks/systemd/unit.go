@@ -380,16 +380,25 @@ func applyUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) (un
 	if s.satisfies(a) {
 		return s.results(false), nil
 	}
+	now, err := changeUnit(ctx, h, a, s)
+	if err != nil {
+		return unitResults{}, err
+	}
+	keepStateAfter(h.Look, now)
+	return now.resultsAfter(s), nil
+}
+
+// changeUnit makes the change that begins in the state s, and reads the state after it.
+func changeUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) (unitState, error) {
 	begun := time.Now()
 	if a.starts() && s.Masked {
-		return unitResults{}, s.errMasked(a.Unit)
+		return unitState{}, s.errMasked(a.Unit)
 	}
 	if a.State == "started" && s.phase() == starting {
 		if err := waitUntilActive(ctx, h.Look, a, s.Invocation); err != nil {
-			return unitResults{}, err
+			return unitState{}, err
 		}
-		now, err := observeUnit(ctx, h.Look, a)
-		return now.resultsAfter(s), err
+		return observeUnit(ctx, h.Look, a)
 	}
 	var err error
 	switch a.State {
@@ -416,20 +425,18 @@ func applyUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) (un
 	case "masked":
 		err = maskUnit(ctx, h, a, s)
 	case "unmasked":
-		now, err := unmaskUnit(ctx, h, a, s)
-		return now.resultsAfter(s), err
+		return unmaskUnit(ctx, h, a, s)
 	}
 	if err == nil && a.starts() && !a.waits() {
 		err = watchStart(ctx, h.Look, a, s.Invocation)
 	}
 	if err != nil && a.starts() && !errors.Is(err, conn.ErrUnsupported) { // which is no start
-		return unitResults{}, notActiveError(ctx, h.Look, a.Unit, begun, s.Invocation, err)
+		return unitState{}, notActiveError(ctx, h.Look, a.Unit, begun, s.Invocation, err)
 	}
 	if err != nil {
-		return unitResults{}, err
+		return unitState{}, err
 	}
-	now, err := observeUnit(ctx, h.Look, a)
-	return now.resultsAfter(s), err
+	return observeUnit(ctx, h.Look, a)
 }
 
 func settleUnit(ctx context.Context, l engine.Look, a unitArgs, before unitState) (engine.Settlement, unitResults, error) {
@@ -465,7 +472,7 @@ func verifyUnit(ctx context.Context, l engine.Look, a unitArgs, r unitResults) e
 	var invocation string
 	var from time.Time
 	err := engine.Poll(ctx, steadyFor/2, func(ctx context.Context) (bool, error) {
-		s, err := observeUnit(ctx, l, a)
+		s, err := observeAfter(ctx, l, a)
 		switch {
 		case err != nil:
 			return false, err

@@ -1,0 +1,47 @@
+package systemd
+
+import (
+	"context"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+)
+
+// A change of a unit ends with a look at it, for the task's results. Its verification follows at once, and
+// begins with that look instead of a second one.
+
+// afterLasts is how long it does so. The process may have been suspended in between.
+const afterLasts = 50 * time.Millisecond
+
+// statesAfter has a stateAfter by the address of its task.
+type statesAfter struct{ sync.Map }
+
+type stateAfter struct {
+	unitState
+	read time.Time
+}
+
+func (*statesAfter) Close() error { return nil }
+
+func keptStatesAfter(l engine.Look) *statesAfter {
+	thing, _ := l.Kept.Get("states of units after a change", func() io.Closer { return &statesAfter{} })
+	return thing.(*statesAfter)
+}
+
+// keepStateAfter keeps the state that was read a moment ago, after the task's change.
+func keepStateAfter(l engine.Look, s unitState) {
+	if l.Task != "" {
+		keptStatesAfter(l).Store(l.Task, stateAfter{s, time.Now().Round(0)})
+	}
+}
+
+// observeAfter is observeUnit, but takes the state that was kept, once.
+func observeAfter(ctx context.Context, l engine.Look, a unitArgs) (unitState, error) {
+	kept, _ := keptStatesAfter(l).LoadAndDelete(l.Task)
+	if s, ok := kept.(stateAfter); ok && time.Since(s.read).Abs() < afterLasts {
+		return s.unitState, nil
+	}
+	return observeUnit(ctx, l, a)
+}
