@@ -185,9 +185,8 @@ func (h *HostFacts) read(ctx context.Context, look engine.Look, all []engine.Hos
 	var reading sync.WaitGroup
 	defer reading.Wait()
 	reading.Go(func() { h.details().cutOff = findCutOff(ctx, r, all) })
-	if dir := h.DataDir; dir != "" {
-		reading.Go(func() { _, _ = r.FreeBytes(ctx, dir) })
-		reading.Go(func() { _, _ = r.Stat(ctx, path.Join(dir, "member")) })
+	if h.Unit != "" {
+		reading.Go(func() { etcdunit.ReadUsualFiles(ctx, r) }) // while systemd answers
 	}
 	if h.Unit != "" {
 		if err := h.readUnit(ctx, r, look.Cluster); err != nil {

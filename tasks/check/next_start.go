@@ -3,6 +3,7 @@ package check
 import (
 	"context"
 	"fmt"
+	"path"
 	"strings"
 	"sync"
 
@@ -22,7 +23,11 @@ func (h *HostFacts) readStart(ctx context.Context, r conn.Reader, start etcdunit
 	if u.ActiveState != "active" {
 		return
 	}
-	// r remembers these answers, and ReadNextStart gets their errors.
+	// r remembers these answers, and whoever needs them gets their errors.
+	if dir := h.DataDir; dir != "" {
+		reading.Go(func() { _, _ = r.FreeBytes(ctx, dir) })
+		reading.Go(func() { _, _ = r.Stat(ctx, path.Join(dir, "member")) })
+	}
 	reading.Go(func() { _, _, _ = start.Version(ctx, r, nil) })
 	reading.Go(func() { _, _ = start.Changes(ctx, r, u.MainPID) })
 	if next, err := configure.ReadNextStart(ctx, r, start, u.MainPID); err == nil { // else the other facts still count

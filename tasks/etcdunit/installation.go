@@ -83,6 +83,10 @@ func FindInstallation(ctx context.Context, r conn.Reader, named string) (engine.
 	return found, nil
 }
 
+// ReadUsualFiles asks r in one round trip for what the settings of etcd usually depend on. It is for a host
+// that remembers its answers, see conn.Remember.
+func ReadUsualFiles(ctx context.Context, r conn.Reader) { conn.LookAt(ctx, r, usualGlances()...) }
+
 // usualGlances returns looks at what the settings of etcd usually depend on, besides the files of its
 // unit.
 func usualGlances() []*conn.Glance {
