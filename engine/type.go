@@ -209,6 +209,9 @@ type Look struct {
 	// Began is when the first process of the run began to work on it; zero in a plan. The time in
 	// RunID may be days before, when the plan was made.
 	Began time.Time
+	// Quiet is since when the command has done nothing to the cluster or on a host. A survey that was
+	// begun since then, and has only just ended, need not be made again. Zero means that this is not known.
+	Quiet time.Time
 	// Dial connects to an address of the cluster, if necessary through a host.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// DialFrom connects to an address as seen from a host of the inventory.

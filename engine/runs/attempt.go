@@ -191,6 +191,7 @@ func (x *taskRun) attemptOnce(ctx context.Context) (cty.Value, func(*world.World
 	look := x.readOnlyLook(host)
 	if l, ok := x.openIntent(); ok && x.isChange() && x.attempt == 1 {
 		v, settled, err := x.settleOpen(ctx, look, l)
+		x.endQuiet()
 		if err != nil || settled {
 			return v, x.advanceBy(v), err
 		}
@@ -203,6 +204,12 @@ func (x *taskRun) attemptOnce(ctx context.Context) (cty.Value, func(*world.World
 	}
 	if err := x.checkEffects(ctx, look); err != nil {
 		return cty.NilVal, nil, err
+	}
+	if x.attempt > 1 {
+		x.endQuiet()
+	}
+	if look.Quiet = x.quietSince(); host != nil {
+		defer x.endQuiet() // even a read may run a program, or wait for something
 	}
 	if x.effect == engine.Read {
 		x.emitStart(engine.Planned{})
@@ -234,7 +241,7 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 	go func() { // beside the look at the host: the guard has both
 		defer close(surveyed)
 		if x.t.Type.Surveyed {
-			x.resurvey(ctx)
+			x.surveySince(ctx, look.Quiet)
 		}
 	}()
 	state, err := x.observe(ctx, look)
@@ -291,6 +298,7 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		if err := x.recordFailure(effectNone, errors.New("the process was suspended before the change was begun"), nil); err != nil {
 			return cty.NilVal, err
 		}
+		look.Quiet = x.endQuiet()
 		return x.makeChange(ctx, host, look)
 	}
 	hands := engine.Hands{Look: look, Host: host, Guard: func(ctx context.Context) error { return x.confirmGuard(ctx, state, verdict) }}
@@ -301,6 +309,8 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 
 // applyAndVerify makes the change and checks its result on the live system.
 func (x *taskRun) applyAndVerify(ctx context.Context, h engine.Hands, state engine.State) (cty.Value, error) {
+	x.endQuiet() // for the other rounds of a parallel task
+	defer x.endQuiet()
 	look := h.Look
 	results, err := x.t.Type.Apply(ctx, h, x.plain, state)
 	killPoint("P4 " + x.address)

@@ -293,7 +293,10 @@ func (f *foresight) noteAnswer(key string, r conn.Result) {
 // observe reads the present state for the task.
 func (x *taskRun) observe(ctx context.Context, look engine.Look) (engine.State, error) {
 	if look.Host != nil {
-		host := newLookAt(x.env, look.Host, x.address, false)
+		host := x.first.take(x.address, x.host)
+		if host == nil {
+			host = newLookAt(x.env, look.Host, x.address, false)
+		}
 		defer host.end()
 		look.Host = host
 	}

@@ -59,6 +59,7 @@ func (w *planWalk) prepareLook(t *engine.Task, e *Entry, s *engine.Scope) (look,
 			reader = host
 		}
 		l := newLook(w.program, w.env, reader)
+		l.Quiet = w.quiet
 		l.At = func(ctx context.Context, name string) (conn.Reader, error) {
 			spec, ok := findHost(w.program, name)
 			if !ok {

@@ -17,7 +17,10 @@ func lookAhead(ctx context.Context, p *engine.Program, env Env) (looked map[stri
 	looked = map[string]look{}
 	w := planWalk{planner: newPlanner(p, env), program: p} // the plan itself goes on meanwhile
 	onHost := map[string][]func(){}
-	for _, t := range firstReads(p, newScope(env.Identity)) {
+	for _, t := range leadingReads(p, newScope(env.Identity)) {
+		if t.Type.Where != engine.OnHost || t.Looping() || !needsNoTask(t) {
+			continue
+		}
 		address := "task." + t.Name
 		e := w.newEntry(t, address, engine.InPhase)
 		look, certain := w.certainLook(t, e, newScope(env.Identity))
@@ -50,9 +53,8 @@ func lookAhead(ctx context.Context, p *engine.Program, env Env) (looked map[stri
 	return looked, end
 }
 
-// firstReads returns the tasks that read quickly from one host, up to the first task that changes
-// something or takes long. It leaves out those that need the result of another one.
-func firstReads(p *engine.Program, s *engine.Scope) (first []*engine.Task) {
+// leadingReads returns the tasks that read, up to the first task that changes something or takes long.
+func leadingReads(p *engine.Program, s *engine.Scope) (first []*engine.Task) {
 	for _, ph := range p.Phases {
 		if !runsForCertain(ph.When, s) {
 			break
@@ -62,7 +64,7 @@ func firstReads(p *engine.Program, s *engine.Scope) (first []*engine.Task) {
 			if !reads && t.Type.Role != engine.Assert || t.Type.Timeout > time.Minute {
 				return first
 			}
-			if reads && t.Type.Where == engine.OnHost && !t.Looping() && needsNoTask(t) {
+			if reads {
 				first = append(first, t)
 			}
 		}

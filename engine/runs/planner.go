@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -36,6 +37,7 @@ type planner struct {
 	dataRead map[string]bool          // the hosts of which planDataOwner has read whose data they have
 
 	survey func(context.Context) // reads the cluster anew
+	quiet  time.Time             // when that was called last; see engine.Look.Quiet
 	looked map[string]look       // those that were begun before it is their turn, by address
 
 	mu    sync.Mutex // of hosts: a task may look at several at once
@@ -60,7 +62,7 @@ func newPlanner(p *engine.Program, env Env) *planner {
 }
 
 func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
-	preconnect(ctx, p, m.env)
+	preconnectForPlan(ctx, p, m.env)
 	if m.resumed == nil {
 		var end func()
 		m.looked, end = lookAhead(ctx, p, m.env)
@@ -72,7 +74,8 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 		replaced, elsewhere = m.resumed.past.replaced, m.resumed.past.elsewhere
 	}
 	m.survey = func(ctx context.Context) {
-		m.world.Cluster = survey(ctx, p, m.env, replaced, elsewhere)
+		m.quiet = time.Now()
+		m.world.Cluster = survey(ctx, p, m.env, replaced, elsewhere, m.quiet)
 		m.plan.Before, m.plan.Cluster = m.world.Cluster.Budget(), m.world.Clone().Cluster
 		if !m.changed {
 			m.without = nil
@@ -106,13 +109,13 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 }
 
 // survey reads the cluster, if the inventory has endpoints. A cluster that has replaced the
-// inventory's may have other endpoints as well.
-func survey(ctx context.Context, p *engine.Program, env Env, replaced bool, elsewhere []string) world.Cluster {
+// inventory's may have other endpoints as well. For quiet, see engine.Look.
+func survey(ctx context.Context, p *engine.Program, env Env, replaced bool, elsewhere []string, quiet time.Time) world.Cluster {
 	if env.Survey == nil || len(p.Cluster.Endpoints) == 0 {
 		return world.Cluster{Why: "the inventory names no endpoints"}
 	}
 	l := newLook(p, env, nil)
-	if replaced {
+	if l.Quiet = quiet; replaced {
 		l.Cluster.ID = "" // the inventory's is of the cluster that was there before
 	}
 	return env.Survey(ctx, l, slices.Concat(p.Cluster.Endpoints, elsewhere))

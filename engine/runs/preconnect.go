@@ -12,11 +12,11 @@ import (
 // in a run to take them over, while the cluster is surveyed. It leaves out hosts that
 // depend on the result of a task, and hosts that the survey does not contact: these must
 // not be contacted before it is known that no host of the cluster has a wrong host key.
-func preconnect(ctx context.Context, p *engine.Program, env Env) {
+func preconnect(ctx context.Context, p *engine.Program, env Env) (f hostCollector) {
 	if env.Prepare == nil {
-		return
+		return f
 	}
-	f := hostCollector{hosts: map[string]bool{}}
+	f.hosts = map[string]bool{}
 	f.addProgram(p, newScope(env.Identity))
 	for _, spec := range f.order {
 		if !slices.Contains(p.Cluster.Members, spec.Name) {
@@ -24,12 +24,32 @@ func preconnect(ctx context.Context, p *engine.Program, env Env) {
 		}
 		env.Prepare(ctx, spec, f.hosts[spec.Name])
 	}
+	return f
+}
+
+// preconnectForPlan is preconnect. If the plan logs in to any host and its run takes the lease, it also
+// connects to the hosts of the other members: the lease needs them, and so may the tasks whose hosts
+// depend on the member list.
+func preconnectForPlan(ctx context.Context, p *engine.Program, env Env) {
+	f := preconnect(ctx, p, env)
+	logsIn := f.unitsLater || slices.ContainsFunc(f.order, func(s engine.HostSpec) bool { return s.Name != localhost })
+	if !logsIn || !ChangesCluster(p) {
+		return
+	}
+	for _, name := range p.Cluster.Members {
+		_, prepared := f.hosts[name]
+		if spec, found := findHost(p, name); found && !prepared {
+			env.Prepare(ctx, spec, f.unitsLater)
+		}
+	}
 }
 
 // hostCollector collects hosts, and whether tasks read units on them.
 type hostCollector struct {
 	hosts map[string]bool
 	order []engine.HostSpec
+
+	unitsLater bool // a task reads units on each of some hosts that the result of another task names
 }
 
 func (f *hostCollector) addProgram(p *engine.Program, s *engine.Scope) {
@@ -44,7 +64,9 @@ func (f *hostCollector) addProgram(p *engine.Program, s *engine.Scope) {
 }
 
 func (f *hostCollector) addTask(p *engine.Program, t *engine.Task, s *engine.Scope) {
+	readsUnits := slices.ContainsFunc(t.Type.Args, func(a engine.Arg) bool { return a.Kind == engine.UnitName })
 	if !needsNoTask(t) {
+		f.unitsLater = f.unitsLater || readsUnits && !needsNoResults(t.OnEach) && t.Become == nil && runsForCertain(t.When, s)
 		return
 	}
 	rs, known, ds := loopRounds(t, "", s)
@@ -72,7 +94,7 @@ func (f *hostCollector) addTask(p *engine.Program, t *engine.Task, s *engine.Sco
 			continue
 		}
 		units, found := f.hosts[host]
-		f.hosts[host] = units || slices.ContainsFunc(t.Type.Args, func(a engine.Arg) bool { return a.Kind == engine.UnitName })
+		f.hosts[host] = units || readsUnits
 		if !found {
 			f.order = append(f.order, spec)
 		}

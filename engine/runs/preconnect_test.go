@@ -87,6 +87,20 @@ func TestForesee(t *testing.T) {
 		})
 	}
 
+	// A plan that logs in anywhere also prepares the members that the lease needs.
+	eachUnit := &engine.Task{Name: "u", Type: unit, OnEach: late("t"), Args: testArgs{unit.Args, map[string]engine.Expr{"unit": str("x.service")}}}
+	for want, task := range map[string]*engine.Task{"b a": on("b"), "a+units b+units": eachUnit, "": on(localhost)} {
+		var got []string
+		env := b.env
+		env.Prepare = func(_ context.Context, spec engine.HostSpec, units bool) {
+			got = append(got, spec.Name+map[bool]string{true: "+units"}[units])
+		}
+		preconnectForPlan(t.Context(), b.program(&engine.Phase{Tasks: []*engine.Task{task}}), env)
+		if s := strings.Join(got, " "); s != want {
+			t.Errorf("for a plan: got %q, want %q", s, want)
+		}
+	}
+
 	// A host that the survey does not reach is left for later.
 	spare := b.program(&engine.Phase{Tasks: []*engine.Task{on("d")}})
 	early := b.env
@@ -105,7 +119,7 @@ func TestForesee(t *testing.T) {
 	if _, err := MakePlan(t.Context(), p, b.env); err != nil {
 		t.Fatal(err)
 	}
-	if got := strings.Join(order, " "); got != "prepare survey" {
+	if got := strings.Join(order, " "); got != "prepare prepare survey" {
 		t.Errorf("got %q", got)
 	}
 

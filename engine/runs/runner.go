@@ -39,12 +39,14 @@ type runner struct {
 	past             *journalState // from the lines of earlier processes
 	skipsHooks       bool
 	hooks            hookRuns
+	first            firstLooks
 
 	mu       sync.Mutex
 	journal  *journal.Journal
 	world    *world.World
 	seen     time.Time // when the cluster was surveyed last
 	moved    time.Time // when a task last began to stop a member, or changed who serves
+	quiet    time.Time // see engine.Look
 	seenWake int       // how often the process had been suspended before that
 	opaque   bool      // a task has run a command, which may have changed anything
 	recorded time.Time // when the last line was written
@@ -148,9 +150,27 @@ func (s *Scrubber) diagnostics(ds engine.Diagnostics) engine.Diagnostics {
 }
 
 // resurvey reads the cluster again and updates the model, on which guards decide.
-func (r *runner) resurvey(ctx context.Context) {
+func (r *runner) resurvey(ctx context.Context) { r.surveySince(ctx, r.endQuiet()) }
+
+// endQuiet notes that no survey that was begun before now may be used again, and returns that time.
+func (r *runner) endQuiet() time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.quiet = time.Now()
+	return r.quiet
+}
+
+// quietSince returns the time of the last call of endQuiet.
+func (r *runner) quietSince() time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.quiet
+}
+
+// surveySince is resurvey, but takes a survey that was begun after quiet and has only just ended.
+func (r *runner) surveySince(ctx context.Context, quiet time.Time) {
 	wakes, began := r.suspensions.countNow(), r.env.now()
-	c := survey(ctx, r.program, r.env, r.isReplaced(), r.newEndpoints())
+	c := survey(ctx, r.program, r.env, r.isReplaced(), r.newEndpoints(), quiet)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.world.Cluster, r.seen, r.seenWake = c, time.Now(), wakes
@@ -227,6 +247,9 @@ func (r *runner) run(ctx context.Context) Outcome {
 	s := newScope(r.env.Identity)
 	if r.past.n == 0 { // else open tasks are settled before any host is taken over
 		preconnect(ctx, r.program, r.env)
+		ahead, cancel := context.WithCancel(ctx)
+		defer cancel()
+		r.beginFirstLooks(ahead)
 	}
 	err := r.surveyAtStart(ctx)
 	if err == nil {
@@ -255,7 +278,7 @@ func (r *runner) run(ctx context.Context) Outcome {
 		outs, err = w.evalOutputs(s)
 	}
 	if ctx.Err() == nil && err == nil {
-		r.resurvey(ctx)
+		r.surveySince(ctx, r.quietSince())
 	}
 	return r.finish(outs, err)
 }

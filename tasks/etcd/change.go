@@ -47,7 +47,7 @@ func (a *access) sendChange(ctx context.Context, endpoint string, send func(ctx 
 		}
 		endpoint = l.Endpoint
 	}
-	if a.leader != nil {
+	if a.leader != nil && a.leader.Endpoint != endpoint {
 		endpoint = cmp.Or(a.findEndpoint(ctx, *a.leader), endpoint)
 	}
 	c, err := a.openClient(ctx, endpoint)

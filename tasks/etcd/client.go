@@ -53,7 +53,10 @@ type access struct {
 	leaving     string        // ID of the member that the task removes; its answers are used only if no other member answers
 	readTimeout time.Duration // for one read
 	elections   *etcdunit.Elections
-	reads       *quorumReads // nil outside a survey
+	reads       *quorumReads     // nil outside a survey
+	versions    *clusterVersions // of the last survey; nil before one
+	versionAt   string           // the client URL that each survey asks for the cluster's version; "" for none
+	recent      *surveyed        // stands for the first try of the next survey; may be nil
 }
 
 // newAccess reads the certificates and the password that the inventory names.
@@ -166,7 +169,9 @@ func (a *access) readFrom(ctx context.Context, endpoint string, ask func(c *clie
 // readStatus asks the member at the endpoint for its status.
 func (a *access) readStatus(ctx context.Context, endpoint string) (s *clientv3.StatusResponse, err error) {
 	err = a.readFrom(ctx, endpoint, func(c *client) (err error) {
-		s, err = c.maintenance().Status(c.requestCtx, endpoint)
+		if s, err = c.maintenance().Status(c.requestCtx, endpoint); err == nil {
+			c.pooled.agreesOnLists.Store(agreesOnLists(s.Version))
+		}
 		return err
 	})
 	return s, err

@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"sync"
 
 	"github.com/etcdplay/etcdplay/engine"
 )
@@ -18,4 +19,41 @@ func ClusterVersion(ctx context.Context, l engine.Look) string {
 		return ""
 	}
 	return a.readClusterVersion(ctx, c)
+}
+
+// clusterVersions has what members have answered for the version of the cluster, for one survey. Each
+// answer needs a connection of its own. A nil *clusterVersions keeps nothing.
+type clusterVersions struct {
+	byURL sync.Map // the function that returns the answer
+}
+
+// read returns the answer of the member at a client URL. A failure is not shared: it may be that of another
+// request's context.
+func (v *clusterVersions) read(ctx context.Context, a access, url string) (string, error) {
+	ask := func() (string, error) {
+		ctx, cancel := context.WithTimeout(ctx, a.readTimeout)
+		defer cancel()
+		return a.askForClusterVersion(ctx, url)
+	}
+	if v == nil {
+		return ask()
+	}
+	first, isShared := v.byURL.LoadOrStore(url, sync.OnceValues(ask))
+	version, err := first.(func() (string, error))()
+	if err != nil && isShared {
+		return ask()
+	}
+	return version, err
+}
+
+// expectVersion has surveys ask the last known leader for the version of the cluster in the same round trips, if
+// its status does not show that, as before etcd 3.6.
+func (a *access) expectVersion() {
+	last := keptLastSurvey(a.look).Load()
+	if last == nil {
+		return
+	}
+	if m := last.cluster.Member(last.cluster.Leader); m != nil && m.StorageVersion == "" && len(m.ClientURLs) > 0 {
+		a.versionAt = m.ClientURLs[0]
+	}
 }

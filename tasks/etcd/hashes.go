@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -183,6 +184,10 @@ func (a *access) hashMember(ctx context.Context, m world.Member, revision int64,
 	err = errors.New("has no client URL")
 	for _, u := range m.ClientURLs {
 		err = a.readFrom(ctx, u, func(c *client) error {
+			hash := sync.OnceValues(func() (*clientv3.HashKVResponse, error) { return c.maintenance().HashKV(c.requestCtx, u, revision) })
+			if !present && m.Revision >= revision { // it has the revision, so the hash need not wait for the read
+				go hash()
+			}
 			r, err := c.Get(c.requestCtx, "health", clientv3.WithKeysOnly())
 			if err != nil && !errors.Is(err, rpctypes.ErrPermissionDenied) {
 				return err
@@ -199,7 +204,7 @@ func (a *access) hashMember(ctx context.Context, m world.Member, revision int64,
 				h, err = c.maintenance().HashKV(c.requestCtx, u, 0)
 			}
 			if !present || err == nil && h.Header.Revision != revision {
-				h, err = c.maintenance().HashKV(c.requestCtx, u, revision)
+				h, err = hash()
 			}
 			if err == nil {
 				got = memberHash{Hash: h.Hash, Compact: h.CompactRevision}

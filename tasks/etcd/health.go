@@ -139,6 +139,8 @@ func observeHealth(ctx context.Context, l engine.Look, a HealthArgs) (healthStat
 	if err != nil {
 		return healthState{}, err
 	}
+	acc.recallSurvey()
+	acc.expectVersion()
 	s := healthState{Cluster: acc.surveyWithRetries(ctx, 2, maxSurveys)}
 	if !s.Cluster.Known {
 		return healthState{}, UnheardError(s.Cluster)

@@ -96,7 +96,7 @@ func (a *access) readClusterVersion(ctx context.Context, c world.Cluster) string
 			return storage
 		}
 		for _, u := range m.ClientURLs {
-			if v, err := a.askForClusterVersion(ctx, u); err == nil {
+			if v, err := a.versions.read(ctx, *a, u); err == nil {
 				return v
 			}
 		}

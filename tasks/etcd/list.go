@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"sync"
@@ -63,15 +64,51 @@ func (a *access) askForLists(ctx context.Context) <-chan listAnswer {
 	return seen
 }
 
+// untilAgreed yields the answers of askForLists until further ones cannot matter: a quorum agrees on a
+// list, and each of the endpoints has failed or has named the same cluster.
+func untilAgreed(answers <-chan listAnswer, endpoints int) iter.Seq[listAnswer] {
+	return func(yield func(listAnswer) bool) {
+		clusters, agreed := map[uint64]bool{}, false
+		for s := range answers {
+			if !s.linear {
+				endpoints--
+			}
+			if s.err == nil {
+				clusters[s.response.Header.ClusterId], agreed = true, agreed || s.linear
+			}
+			if !yield(s) || agreed && endpoints == 0 && len(clusters) == 1 {
+				return
+			}
+		}
+	}
+}
+
 // readAgreedList reads the member list that a quorum agrees on. Servers before 3.5 answer
 // with the list that they have. So it first makes a linearizable read: once a server
-// answers that, it has every change that was agreed on before.
+// answers that, it has every change that was agreed on before. A server that is known to be
+// newer gets both requests at once.
 func (c *client) readAgreedList(reads *quorumReads) (*clientv3.MemberListResponse, error) {
+	list := func() (*clientv3.MemberListResponse, error) { return c.MemberList(c.requestCtx) }
+	early := list
+	if c.pooled.agreesOnLists.Load() {
+		early = sync.OnceValues(list)
+		go early()
+	}
 	_, err := reads.read(c)
 	if err != nil && !errors.Is(err, rpctypes.ErrPermissionDenied) {
 		return nil, err
 	}
-	return c.MemberList(c.requestCtx)
+	if !c.pooled.agreesOnLists.Load() { // also if there is another connection by now
+		return list()
+	}
+	return early()
+}
+
+// agreesOnLists reports whether this version of etcd can read the member list linearizably.
+func agreesOnLists(v string) bool {
+	var major, minor int
+	_, err := fmt.Sscanf(v, "%d.%d", &major, &minor)
+	return err == nil && (major > 3 || major == 3 && minor >= 5)
 }
 
 // listing is the member list as API 3 gives it.

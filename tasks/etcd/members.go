@@ -23,6 +23,9 @@ func membersType() *engine.Type {
 			if err != nil {
 				return membersState{}, err
 			}
+			if acc.recallSurvey(); acc.recent != nil {
+				return membersState{acc.recent.list.Cluster(l.Cluster), true}, nil
+			}
 			list, err := acc.readList(ctx)
 			return membersState{list.Cluster(l.Cluster), list.Linear}, err
 		},

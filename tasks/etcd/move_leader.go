@@ -34,6 +34,7 @@ func moveLeaderType(settle time.Duration) *engine.Type {
 			if err != nil {
 				return leaderState{}, err
 			}
+			acc.recallSurvey()
 			c, err := acc.surveyLeader(ctx)
 			if err != nil {
 				return leaderState{}, nil // the task waits until there is one
@@ -184,6 +185,7 @@ func applyMoveLeader(ctx context.Context, h engine.Hands, a MoveLeaderArgs, _ le
 	r := MoveLeaderResults{Stall: formatElapsed(0)}
 	first := "" // ID of the first leader
 	var watch *writeWatch
+	acc.recallSurvey() // the guard's
 	err = engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
 		c, err := acc.surveyLeader(ctx)
 		if err != nil {

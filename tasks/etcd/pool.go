@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"sync"
+	"sync/atomic"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/connectivity"
@@ -43,6 +44,8 @@ type pooledClient struct {
 	key        string
 	users      int           // guarded by the lock of the pool
 	dialFailed chan struct{} // closed if the first dial failed
+
+	agreesOnLists atomic.Bool // a status on the present connection has shown that; see agreesOnLists
 
 	mu          sync.Mutex
 	dials       int
@@ -156,6 +159,7 @@ func (c *pooledClient) recordDial(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.dials++
+	c.agreesOnLists.Store(false)
 	c.lastFailure, c.connected = err, c.connected || err == nil
 	if c.dials == 1 && err != nil {
 		close(c.dialFailed)

@@ -105,6 +105,7 @@ func applyPromote(ctx context.Context, h engine.Hands, a PromoteArgs, settle tim
 		return PromoteResults{}, engine.Definite(err)
 	}
 	r := PromoteResults{ID: memberlist.HexID(id)}
+	acc.recallSurvey() // the guard's
 	if done, err := acc.awaitLearner(ctx, r.ID); done || err != nil {
 		return r, engine.Definite(err)
 	}
@@ -112,7 +113,11 @@ func applyPromote(ctx context.Context, h engine.Hands, a PromoteArgs, settle tim
 		_, err := c.MemberPromote(ctx, id)
 		return err
 	}
-	err = acc.sendUntilTaken(ctx, listing{}, send, func(ctx context.Context, o outcome, err error) (bool, error) {
+	var first listing
+	if acc.leader != nil { // it has answered a moment ago
+		first = listing{Linear: acc.leader.Health == world.Healthy, Endpoint: acc.leader.Endpoint}
+	}
+	err = acc.sendUntilTaken(ctx, first, send, func(ctx context.Context, o outcome, err error) (bool, error) {
 		switch o {
 		case outcomeLearnerBehind:
 			h.Say("the learner has not caught up with the leader; trying again")

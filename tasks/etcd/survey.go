@@ -35,6 +35,11 @@ func Survey(ctx context.Context, l engine.Look, endpoints []string) world.Cluste
 	}
 	a.hosts.Wait(ctx)
 	began := time.Now()
+	if l.Task == "" { // a task may have changed something itself
+		if a.recent = a.findRecent(false); a.recent != nil {
+			began = a.recent.began
+		}
+	}
 	c := a.survey(ctx)
 	memberlist.Freshen(&c, began, a.elections.Timeout(), func(m world.Member) bool { return a.serves(ctx, m) })
 	return c
@@ -79,19 +84,37 @@ func (a *access) survey(ctx context.Context) world.Cluster {
 func (a *access) surveyWithRetries(ctx context.Context, tries, most int) world.Cluster {
 	var outage world.Budget
 	for try := 1; ; try++ {
-		once, began := *a, time.Now()
-		once.reads = &quorumReads{}
-		c, hopeful, late := once.surveyOnce(ctx)
+		s := a.recallOrSurvey(ctx)
+		c := s.cluster
 		b := c.Budget()
-		enough := c.Known && b.Healthy >= b.Quorum && (!late || try >= tries)
-		if enough || !hopeful || try >= most || ctx.Err() != nil {
+		enough := c.Known && b.Healthy >= b.Quorum && (!s.late || try >= tries)
+		if enough || !s.hopeful || try >= most || ctx.Err() != nil {
 			c.Outage = outage
 			return c
 		}
-		if b.LacksQuorum() && time.Since(began) > a.elections.Timeout() { // else reads failed at a change of the leader
+		if b.LacksQuorum() && time.Since(s.began) > a.elections.Timeout() { // else reads failed at a change of the leader
 			outage = b
 		}
 	}
+}
+
+// recallOrSurvey returns the recent survey, once, or else makes one.
+func (a *access) recallOrSurvey(ctx context.Context) surveyed {
+	if recent := a.recent; recent != nil {
+		a.recent, a.versions = nil, recent.versions
+		return *recent
+	}
+	a.versions = &clusterVersions{}
+	if url := a.versionAt; url != "" {
+		go a.versions.read(ctx, *a, url)
+	}
+	once, began := *a, time.Now()
+	once.reads = &quorumReads{}
+	s := once.surveyOnce(ctx)
+	if s.began, s.versions = began, a.versions; ctx.Err() == nil {
+		a.keepSurvey(s)
+	}
+	return s
 }
 
 // memberAnswer is the answers of one member to a survey.
@@ -126,12 +149,16 @@ type memberKey struct {
 	member  string
 }
 
-// surveyOnce surveys once. hopeful means that enough voters for a quorum answered or
-// timed out, so that another survey may find a quorum. late means that a voter timed
-// out, or served no linearizable read in time.
-func (a *access) surveyOnce(outer context.Context) (c world.Cluster, hopeful, late bool) {
+// surveyOnce surveys once. Only members that a list has just named are asked for their status: one
+// that was removed a moment ago panics at that request.
+func (a *access) surveyOnce(outer context.Context) surveyed {
 	ctx, cancel := context.WithTimeout(outer, a.readTimeout)
-	defer cancel()
+	answers := a.askForLists(ctx)
+	defer func() {
+		cancel()
+		for range answers { // until the requests have returned their clients
+		}
+	}()
 	var (
 		listed  = map[uint64]*listAnswer{} // by cluster ID: the most reliable list
 		ids     = map[uint64][]string{}    // endpoints by cluster ID
@@ -141,7 +168,7 @@ func (a *access) surveyOnce(outer context.Context) (c world.Cluster, hopeful, la
 		wg      sync.WaitGroup
 		states  = map[memberKey]*memberAnswer{}
 	)
-	for s := range a.askForLists(ctx) {
+	for s := range untilAgreed(answers, len(a.endpoints)) {
 		if s.err != nil {
 			if errs[s.endpoint] == nil || !s.linear {
 				errs[s.endpoint] = s.err
@@ -178,16 +205,16 @@ func (a *access) surveyOnce(outer context.Context) (c world.Cluster, hopeful, la
 	best := listed[id]
 	if best == nil || best.isFromRefused(errs) {
 		err := noAnswerError(a.endpoints, errs)
-		return Unheard(a.look.Cluster, err, CredentialsRefused(err)), false, false
+		return surveyed{cluster: Unheard(a.look.Cluster, err, CredentialsRefused(err))}
 	}
 	list := listingFrom(*best)
-	c = list.Cluster(a.look.Cluster)
+	c := list.Cluster(a.look.Cluster)
 	if c.Why = why; c.Why != "" {
 		c.Known = false
-		return c, false, false
+		return surveyed{cluster: c}
 	}
 	seen := map[string]*memberAnswer{}
-	perhaps := 0
+	s, perhaps := surveyed{list: list}, 0
 	for i, m := range list.Members {
 		at := memberKey{id, m.ID}
 		f := states[at]
@@ -201,7 +228,10 @@ func (a *access) surveyOnce(outer context.Context) (c world.Cluster, hopeful, la
 		c.Members[i].Foreign = f.otherCluster
 		if !m.Learner && (f.status != nil || f.timedOut) {
 			perhaps++
-			late = late || f.timedOut || f.why != ""
+			s.late = s.late || f.timedOut || f.why != ""
+		}
+		if !m.Learner && f.quorumStanding() == world.Serves && best.linear && len(ids) == 1 {
+			s.serving = append(s.serving, sighted[at])
 		}
 	}
 	fillMembers(&c, seen)
@@ -209,7 +239,8 @@ func (a *access) surveyOnce(outer context.Context) (c world.Cluster, hopeful, la
 	if slices.Contains(withoutAlarms, c.Version) {
 		a.addAlarms(ctx, &c)
 	}
-	return c, perhaps >= c.Budget().Quorum, late
+	s.cluster, s.hopeful = c, perhaps >= c.Budget().Quorum
+	return s
 }
 
 // withoutAlarms is the cluster versions in which the status of a member has no alarms.

@@ -43,9 +43,9 @@ func TestTrips(t *testing.T) {
 		if err != nil || !r.Cluster.Known {
 			t.Fatal("check:", err, r.Cluster.Why)
 		}
-		count("check", 9)
+		count("check", 7)
 	})
-	countTrips(t, "restart", line, planAndRun(b, 32, 59))
+	countTrips(t, "restart", line, planAndRun(b, 21, 30))
 	failed, err := box.Host(t.Context(), "demo-etcd-2")
 	if err == nil {
 		err = failed.Units().Stop(t.Context(), box.Unit())
@@ -54,7 +54,7 @@ func TestTrips(t *testing.T) {
 		t.Fatal(err)
 	}
 	b, line = bindFar(t, box, "replace-member", "failed=demo-etcd-2")
-	countTrips(t, "replace", line, planAndRun(b, 23, 74))
+	countTrips(t, "replace", line, planAndRun(b, 20, 53))
 }
 
 // counted is a test in a bubble. count ends a part of it, which may have taken so many trips.
