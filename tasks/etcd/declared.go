@@ -143,17 +143,22 @@ func applyDeclared[A declaration[S], S any](ctx context.Context, h engine.Hands,
 	if err != nil {
 		return declaredResults{}, engine.Definite(err)
 	}
+	err = acc.sendEdits(ctx, edits)
+	return declaredResults{err == nil}, err
+}
+
+func (a *access) sendEdits(ctx context.Context, edits []edit) error {
 	for i, e := range edits {
-		err := acc.sendRepeatable(ctx, "the request to "+e.text, func(ctx context.Context, c *clientv3.Client) error {
+		err := a.sendRepeatable(ctx, "the request to "+e.text, func(ctx context.Context, c *clientv3.Client) error {
 			return ignoreDone(e.send(ctx, c))
 		})
 		if err != nil && i > 0 { // no longer definite
-			return declaredResults{}, fmt.Errorf("after %s: %s", describeEdits(edits[:i]), err.Error())
+			return fmt.Errorf("after %s: %s", describeEdits(edits[:i]), err.Error())
 		} else if err != nil {
-			return declaredResults{}, err
+			return err
 		}
 	}
-	return declaredResults{true}, nil
+	return nil
 }
 
 // ignoreDone drops the errors with which etcd answers a request that it got before.

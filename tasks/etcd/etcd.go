@@ -1,6 +1,6 @@
 // Package etcd holds the task types that use the v3 API of an etcd cluster: for members,
 // health, the leader, space, compaction, defragmentation, alarms, certificates,
-// downgrades, users, roles and keys. It also reads the client's credentials, and has the survey that fills the
+// downgrades, authentication, users, roles and keys. It also reads the client's credentials, and has the survey that fills the
 // engine's model of the cluster.
 // It knows etcd's API, its errors and what their texts prove. It
 // does not know how a host is reached (it gets a dial function), nor whether a
@@ -32,6 +32,7 @@ func Types() []*engine.Type {
 		downgradeType(settleFor),
 		roleType(),
 		userType(),
+		authType(),
 		keyType(),
 	}
 }

@@ -43,6 +43,9 @@ task "etcd_user" "patroni" {
 	})
 }
 
+// maxPassword is how many bytes bcrypt takes.
+const maxPassword = 72
+
 type userArgs struct {
 	Name     string   `play:"name,required,nosecret" doc:"The name of the user."`
 	Password *string  `play:"password,secret" default:"none for a new user, which then logs in with a certificate; else left as it is" doc:"Its password. It must be sensitive."`
@@ -86,7 +89,7 @@ func checkUser(a userArgs) error {
 		return &engine.ArgError{Arg: "state", Text: "A user that is absent has no password and no roles. Remove these, or state."}
 	case slices.Contains(a.Roles, ""):
 		return &engine.ArgError{Arg: "roles", Text: "The name of a role cannot be empty."}
-	case a.Password != nil && (*a.Password == "" || len(*a.Password) > 72):
+	case a.Password != nil && (*a.Password == "" || len(*a.Password) > maxPassword):
 		return &engine.ArgError{Arg: "password", Text: "A password has 1 to 72 bytes. For a user that logs in with a certificate, remove password."}
 	}
 	return a.check()
@@ -170,7 +173,13 @@ func planUser(p engine.Planning, a userArgs, s userState) (engine.Planned, decla
 		return declared && !exists
 	})
 	planned, r := planDeclared(p, a, s)
-	if s.Login == loginOff {
+	switch comparedLater := p.World.Authenticates && a.Password != nil; {
+	case comparedLater && a.Roles == nil && (s.Login == loginOff || !p.Observed), comparedLater && s.Login == loginOff && !planned.Needed:
+		planned = engine.Planned{
+			Needed: true, Summary: "user " + a.Name + ": set the password, unless it is accepted",
+			Action: engine.Action{Do: "set etcd's user", Whom: a.Name}, Unknown: []string{"changed"},
+		}
+	case s.Login == loginOff && !comparedLater:
 		planned.Summary += "; its password cannot be compared while authentication is off, and stays"
 	}
 	return planned, r
@@ -187,11 +196,20 @@ func guardUser(_ string, a userArgs, s userState, w *world.World) (v world.Verdi
 	if s.Login == loginNever {
 		refuse("has-password", fmt.Sprintf("user %s was created without a password, and etcd cannot give it one", a.Name), `delete the user first, with state = "absent"`)
 	}
-	isNewer := func(m world.Member) bool { return m.Version != "" && world.Release(m.Version) != "3.4.0" }
-	if a.Password != nil && (!s.Exists || s.Login == loginRefused) && w.Cluster.LowestRelease() == "3.4.0" && slices.ContainsFunc(w.Cluster.Members, isNewer) {
-		refuse("same-release", "some members run etcd 3.4 and some a later release, so those of 3.4 would store an empty password", "finish the upgrade first")
+	if a.Password != nil && (!s.Exists || s.Login == loginRefused) && mixesPasswordFormats(w.Cluster) {
+		v.Checks = append(v.Checks, sameRelease)
 	}
 	return v
+}
+
+// sameRelease refuses to store a password if mixesPasswordFormats.
+var sameRelease = world.Check{
+	ID: "same-release", Text: "some members run etcd 3.4 and some a later release, so those of 3.4 would store an empty password", Help: "finish the upgrade first",
+}
+
+func mixesPasswordFormats(c world.Cluster) bool {
+	isNewer := func(m world.Member) bool { return m.Version != "" && world.Release(m.Version) != "3.4.0" }
+	return c.LowestRelease() == "3.4.0" && slices.ContainsFunc(c.Members, isNewer)
 }
 
 func (a userArgs) checkLogin(ctx context.Context, l engine.Look) error {

@@ -24,13 +24,14 @@ const (
 	ReplaceNode Job = "replace node"
 	MoveNode    Job = "move node" // to another address
 	Bootstrap   Job = "bootstrap"
+	EnableAuth  Job = "enable auth"
 )
 
 // jobs has every shipped playbook. A test holds that.
 var jobs = map[Job][]string{
 	NoJob: {
 		"backup", "defrag", "defrag-member", "disarm-alarm", "end-downgrade", "free-space", "move-leader", "promote-member", "prune-backups",
-		"purge", "schedule", "snapshot-v3", "leave-member", "stop-stray", "rolling-reboot", "reboot-member",
+		"purge", "schedule", "snapshot-v3", "leave-member", "stop-stray", "rolling-reboot", "reboot-member", "disable-auth",
 	},
 	Restart:   {"rolling-restart", "restart-member", "start-member"},
 	Configure: {"configure", "configure-member", "enable-jwt"},
@@ -43,6 +44,8 @@ var jobs = map[Job][]string{
 	AddNode:   {"scale", "provision-member", "join-member-v2", "clear-package"},
 	MoveNode:  {"change-address", "change-address-member"},
 	Bootstrap: {"bootstrap"},
+
+	EnableAuth: {"enable-auth"},
 }
 
 // FindJob returns the job of a shipped playbook; "" for another one. vars has the values that are not empty, as
@@ -85,6 +88,9 @@ func kubeadmWay(job Job) string {
 		"`kubeadm token create --print-join-command --certificate-key KEY` the `kubeadm join` for the new node, which adds its member itself. " +
 		"Then add that host to members in the inventory."
 	switch job {
+	case EnableAuth:
+		return "Leave it off. kubeadm admits only clients with a certificate of etcd's own authority, and it has no users in etcd: " +
+			"the API servers, `kubeadm join` and `kubeadm upgrade` would be refused."
 	case Upgrade:
 		return "kubeadm upgrades etcd with Kubernetes: `kubeadm upgrade plan` and `kubeadm upgrade apply VERSION` on the first node, then `kubeadm upgrade node` on one more at a time. " +
 			"Take a backup before: " + advice.Run("backup") + "."
@@ -112,6 +118,8 @@ func rancherWay(job Job) string {
 			"On the others, move /var/lib/rancher/TOOL/server/db away, and start them."
 	)
 	switch job {
+	case EnableAuth:
+		return "Leave it off. TOOL admits only clients with a certificate of etcd's own authority, and it has no users in etcd: its servers would be refused."
 	case Restart:
 		return "Run `systemctl restart UNIT` on one server at a time, and wait until " + advice.Inline("check") + " finds all members serving."
 	case Configure:

@@ -68,6 +68,8 @@ var securedClusters = map[string]secured{
 			{"defrag", []string{"--var", "min_free=0"}, ""},
 			{"free-space", nil, ""},
 			{"move-leader", nil, ""},
+			{"enable-auth", nil, ""},
+			{"disable-auth", nil, ""},
 			{"upgrade", []string{"--var", "to=3.7"}, ""},
 			{"upgrade-check", []string{"--var", "to=3.7"}, ""},
 			{"upgrade-release", []string{"--var", "to=3.7.3"}, ""},

@@ -93,6 +93,9 @@ func (op *Operation) findOutdatedTimers(facts inventory.Facts) (sentences []stri
 		s.Cluster.ID = facts.ID
 	}
 	for _, o := range noted {
+		if facts.Auth != nil {
+			o.AssumeNoLogin()
+		}
 		if parts := o.FindOutdated(s); len(parts) > 0 {
 			sentences = append(sentences, o.DescribeOutdated(parts)+" When the inventory is correct, update the copy: `"+o.Update(site.SelectionOf(op.Invocation))+"`")
 		}

@@ -40,6 +40,9 @@ etcdplay run rolling-reboot --var 'command=apt-get -y upgrade'`},
 		{name: "upgrade", summary: "go to a newer version of etcd", Example: `etcdplay plan upgrade --var to=3.7
 etcdplay run upgrade --var to=3.7.3 --var 'source=/srv/etcd/{version}/etcd'`},
 		{name: "downgrade", summary: "go back by one minor release", Example: `etcdplay run downgrade --var to=3.6.16`},
+		{name: "enable-auth", summary: "turn authentication on", Example: `etcdplay run enable-auth --var password_file=/home/ops/etcd-root
+ETCDPLAY_VAR_passwords=patroni=example etcdplay run enable-auth --var password_file=/home/ops/etcd-root --var users=patroni=/service/`},
+		{name: "disable-auth", summary: "turn authentication off", Example: `etcdplay run disable-auth`},
 		{name: "enable-jwt", summary: "keep clients logged in when members restart", Example: `etcdplay run enable-jwt --var key=/home/ops/jwt.key --var ttl=87600h`},
 		{name: "move-leader", summary: "make another member the leader", Example: `etcdplay run move-leader --var from=etcd-1
 etcdplay run move-leader --var to=etcd-2`},

@@ -167,6 +167,13 @@ func (o *Origin) FindOutdated(s Subject) []string {
 	return parts
 }
 
+// AssumeNoLogin is for a timer that has not recorded its user, of a cluster that had no authentication until now.
+func (o *Origin) AssumeNoLogin() {
+	if o.Digests != nil && o.Digests[partLogin] == "" {
+		o.Digests[partLogin] = Subject{}.Digests(false)[partLogin]
+	}
+}
+
 // DescribeOutdated returns a sentence about the result of FindOutdated.
 func (o *Origin) DescribeOutdated(parts []string) string {
 	return "The " + o.Title() + " has a copy of the inventory that is outdated in: " + strings.Join(parts, ", ") + "."

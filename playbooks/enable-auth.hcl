@@ -1,0 +1,192 @@
+playbook "enable-auth" {
+  language         = 1
+  required_version = ">= 0.1.0, < 2.0.0"
+  version          = "1.0.0"
+  description      = "Turn authentication on, without a restart. Creates the user root and those of applications. Clients that do not log in are refused from then on, so those that are connected are named first. Without a password, etcdplay logs in as the inventory's user, or by the name in its client certificate."
+}
+
+headline {
+  text          = task.before.enabled ? "set users" : "turn authentication on; clients that do not log in are refused"
+  way_back      = "`etcdplay run disable-auth`"
+  nothing_to_do = "authentication is on already"
+}
+
+variable "password_file" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "The absolute path of a file on this machine with the password for root. The inventory names that file afterwards."
+
+  validation {
+    condition     = startswith(coalesce(var.password_file, "/"), "/")
+    error_message = "Write the absolute path of the file: --var password_file=$PWD/FILE."
+  }
+}
+
+variable "password_env" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "Instead of the file, the name of an environment variable with that password. Timers cannot use it."
+}
+
+variable "users" {
+  type        = map(string)
+  default     = {}
+  description = "Further users, each with the prefix of the keys that it may read and write, such as patroni=/service/. Each gets a role of its name."
+
+  validation {
+    condition     = !contains(keys(var.users), "root")
+    error_message = "root may do everything. Leave it out, and name its password with password_file or password_env."
+  }
+}
+
+variable "passwords" {
+  type        = map(string)
+  default     = {}
+  sensitive   = true
+  description = "The passwords of these users. Put them into ETCDPLAY_VAR_passwords or a --vars-file."
+}
+
+variable "by_certificate" {
+  type        = list(string)
+  default     = []
+  description = "Those of the users that have no password, and log in with a client certificate that has their name."
+}
+
+variable "allow_api2" {
+  type        = bool
+  default     = false
+  description = "Go on although members serve API 2, which stays open."
+}
+
+locals {
+  names_password = var.password_file != null || var.password_env != null
+  with_password  = sort(setsubtract(keys(var.users), var.by_certificate))
+  without_login  = [for user in local.with_password : user if !can(var.passwords[user])]
+  voters         = [for m in task.at_start.members : m if !m.learner]
+
+  uses_named_password = alltrue([
+    join(",", task.before.users) == "root",
+    var.password_file == null || var.password_file == task.before.password_file,
+    var.password_env == null || var.password_env == task.before.password_env,
+  ])
+}
+
+phase "survey" {
+  description = "Check the cluster and the logins, and name the clients."
+
+  task "assert" "one_password" {
+    condition     = var.password_file == null || var.password_env == null
+    error_message = "Give either password_file or password_env, not both."
+  }
+
+  task "assert" "users_log_in" {
+    condition = length(local.without_login) == 0
+    error_message = join(" ", [
+      "These users have no password: ${join(", ", local.without_login)}.",
+      "Set ETCDPLAY_VAR_passwords=USER=PASSWORD, or list those with a client certificate in by_certificate.",
+    ])
+  }
+
+  task "assert" "logins_have_users" {
+    condition = length(var.passwords) + length(var.by_certificate) == length(var.users)
+    error_message = join(" ", [
+      "passwords and by_certificate have to name each of users once, and no other.",
+      "users has ${length(var.users) == 0 ? "none" : join(", ", keys(var.users))}.",
+    ])
+  }
+
+  task "etcd_health" "at_start" {}
+
+  task "assert" "voters_serve" {
+    locked    = true
+    condition = alltrue(local.voters[*].serves)
+    error_message = join(" ", [
+      "The login has to be proved on each voter, and not all serve: ${join("; ", task.at_start.problems)}.",
+      "`etcdplay check` says what to do.",
+    ])
+  }
+
+  task "etcd_auth" "before" {}
+
+  task "assert" "same_login" {
+    condition = !local.names_password || local.uses_named_password
+    error_message = join(" ", [
+      "The inventory has an auth block with another user or password, and that is what etcdplay logs in with.",
+      "Leave out password_file and password_env, or remove that block.",
+    ])
+  }
+
+  task "assert" "no_api2" {
+    condition = var.allow_api2 || length(task.before.api2) == 0
+    error_message = join(" ", [
+      "These members serve API 2, which would stay open to everybody: ${join(", ", task.before.api2)}.",
+      "If no client uses it, close it first: `etcdplay run configure --var set=enable-v2=false`.",
+      "Else add --var allow_api2=true.",
+    ])
+  }
+
+  task "etcd_clients" "connected" {
+    when = !task.before.enabled
+  }
+
+  task "confirm" "clients_log_in" {
+    when = task.before.enabled ? false : length(task.connected.clients) > 0 || !task.connected.known
+    message = join(" ", [
+      "Clients that do not log in will be refused.",
+      "Connected now: ${join("; ", concat(task.connected.clients, task.connected.problems))}.",
+      "Does each have a user, with its password or certificate?",
+    ])
+    typed = "clients can log in"
+  }
+}
+
+phase "users" {
+  description = "Create the users of applications."
+
+  task "etcd_role" "roles" {
+    for_each = var.users
+    name     = each.key
+    prefixes = { (each.value) = "readwrite" }
+  }
+
+  task "etcd_user" "users" {
+    for_each = var.users
+    name     = each.key
+    password = contains(local.with_password, each.key) ? var.passwords[each.key] : null
+    roles    = [each.key]
+  }
+}
+
+phase "enable" {
+  description = "Turn authentication on, and prove each login."
+
+  task "etcd_auth" "on" {
+    enabled = true
+  }
+
+  # A user that was there before may have another password, which etcd could not compare until now.
+  task "etcd_user" "passwords" {
+    for_each = task.before.enabled ? [] : local.with_password
+    name     = each.key
+    password = var.passwords[each.key]
+  }
+
+  # The inventory gets its login only at the end of the run.
+  rescue {
+    task "etcd_auth" "off_again" {
+      when    = !task.before.enabled
+      enabled = false
+    }
+  }
+}
+
+output "inventory_auth" {
+  value = !local.names_password ? null : {
+    username      = "root"
+    password_env  = var.password_env
+    password_file = var.password_file
+  }
+  description = "What the auth block of the inventory needs from now on; null if it stays as it is."
+}
