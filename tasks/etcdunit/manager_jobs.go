@@ -25,6 +25,8 @@ const (
 	MoveNode    Job = "move node" // to another address
 	Bootstrap   Job = "bootstrap"
 	EnableAuth  Job = "enable auth"
+	Renew       Job = "renew" // certificates
+	RotateCA    Job = "rotate ca"
 )
 
 // jobs has every shipped playbook. A test holds that.
@@ -46,6 +48,8 @@ var jobs = map[Job][]string{
 	Bootstrap: {"bootstrap"},
 
 	EnableAuth: {"enable-auth"},
+	Renew:      {"renew-certificates", "certificates-member"},
+	RotateCA:   {"rotate-ca", "authority-member"},
 }
 
 // FindJob returns the job of a shipped playbook; "" for another one. vars has the values that are not empty, as
@@ -102,6 +106,10 @@ func kubeadmWay(job Job) string {
 		return "Remove the lost node with " + advice.Run("remove-member", "member=HOST", "lost=true", "allow_no_tolerance=true") + " and `kubectl delete node NAME`. " + join
 	case MoveNode:
 		return "The address is also in the node's certificates, so one node at a time leaves and joins again: `kubeadm reset` there removes its member and deletes its data. " + join
+	case RotateCA:
+		return "kubeadm signs with /etc/kubernetes/pki/etcd/ca.key on each node, and the API servers trust that authority too. " +
+			"Change both as https://kubernetes.io/docs/tasks/tls/manual-rotation-of-ca-certificates/ says. " +
+			"To renew the certificates with the same authority: " + advice.Run("renew-certificates") + "."
 	case Bootstrap:
 		return "`kubeadm init --control-plane-endpoint ADDRESS --upload-certs` makes the first node, and prints the `kubeadm join` for the others. " +
 			"To rebuild a lost cluster, put its /etc/kubernetes/pki back before that, and restore a backup afterwards."
@@ -141,6 +149,10 @@ func rancherWay(job Job) string {
 			" That needs the server token of the time of the snapshot. It does not raise the revision, so restart whatever watches Kubernetes."
 	case Recover:
 		return strings.Replace(strings.Replace(reset, "%s", "", 1), "On one,", "On the one with the newest data,", 1)
+	case Renew:
+		return "On one server at a time, stop TOOL with STOP, run `TOOL certificate rotate --service etcd`, and then `systemctl start UNIT`."
+	case RotateCA:
+		return "Load the new authorities with `TOOL certificate rotate-ca --path=DIR`, then run `systemctl restart UNIT` on one server at a time."
 	case Upgrade:
 		return "Upgrade TOOL on one server at a time, which also upgrades etcd."
 	case Downgrade:

@@ -250,6 +250,9 @@ func (c *installation) installClient(s *sandbox.Sandbox) error {
 	if caFile == "" {
 		return nil
 	}
+	if err := c.installIssuers(s); err != nil {
+		return err
+	}
 	if len(ca) == 0 { // this machine trusts the authority by itself
 		for _, h := range c.Hosts {
 			for _, o := range h.own {

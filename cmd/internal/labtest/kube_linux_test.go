@@ -32,6 +32,7 @@ var kubeSteps = []kubeStep{
 	{name: "second-manifest", run: kube.refuseSecondManifest},
 	{name: "parked-by-hand", run: kube.startParkedByHand},
 	{name: "configure", run: kube.configure},
+	{name: "renew-certificates", run: kube.renewCertificates},
 	{name: "rolling-restart", run: kube.restartAllWithHook},
 	{name: "replace-member", run: kube.replaceMember, short: true},
 	{name: "empty-disk", run: kube.repairFounder},

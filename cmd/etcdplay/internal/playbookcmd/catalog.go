@@ -43,6 +43,9 @@ etcdplay run upgrade --var to=3.7.3 --var 'source=/srv/etcd/{version}/etcd'`},
 		{name: "enable-auth", summary: "turn authentication on", Example: `etcdplay run enable-auth --var password_file=/home/ops/etcd-root
 ETCDPLAY_VAR_passwords=patroni=example etcdplay run enable-auth --var password_file=/home/ops/etcd-root --var users=patroni=/service/`},
 		{name: "disable-auth", summary: "turn authentication off", Example: `etcdplay run disable-auth`},
+		{name: "renew-certificates", summary: "give the members new certificates", Example: `etcdplay run renew-certificates --var ca_file=ca.pem --var ca_key_file=ca-key.pem
+etcdplay run renew-certificates --var sign_command=./sign.sh --var if_expires_within=720h`},
+		{name: "rotate-ca", summary: "change the authority, in three passes", Example: `etcdplay run rotate-ca --var ca_file=new-ca.pem --var ca_key_file=new-ca-key.pem`},
 		{name: "enable-jwt", summary: "keep clients logged in when members restart", Example: `etcdplay run enable-jwt --var key=/home/ops/jwt.key --var ttl=87600h`},
 		{name: "move-leader", summary: "make another member the leader", Example: `etcdplay run move-leader --var from=etcd-1
 etcdplay run move-leader --var to=etcd-2`},

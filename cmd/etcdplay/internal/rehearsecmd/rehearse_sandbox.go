@@ -103,6 +103,9 @@ func rehearseOnce(ctx context.Context, ui *console.Console, ref string, pb *hcl.
 		return nil, exit.Usagef("Have a folder with the program of each version: --etcd '/srv/etcd/{version}/etcd'. Or name a file: --var source=FILE.",
 			"A rehearsal downloads nothing, so %s needs the programs on this machine.", pb.File.Name)
 	}
+	if err := r.addAuthority(pb, s, ui.Site.Environ); err != nil {
+		return nil, err
+	}
 	t := r.Target
 	t.Inventory, t.Cluster = s.Inventory(), ""
 	load := rehearsal.StartLoad(s, dialTwin)

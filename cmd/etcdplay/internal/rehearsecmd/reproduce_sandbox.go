@@ -110,6 +110,9 @@ func bringToStep(ctx context.Context, ui *console.Console, p *repetition, dir st
 		!startsContainer(ctx, s, s.Hosts()[0].Name) {
 		return nil, exit.Usagef("Write for example --etcd '/srv/etcd/{version}/etcd'.", "%s changes the version of etcd. Its programs are needed in a folder for each version.", p.Playbook.Name)
 	}
+	if err := like.addAuthority(p.playbook, s, nil); err != nil {
+		return nil, err
+	}
 	dir = filepath.Join(s.Dir, replayDir)
 	if err := writeReplay(dir, p, replay{
 		Dir: p.Invocation.Dir, Playbook: replayedPlaybook(filepath.Join(dir, replayFiles), p.Record), Vars: like.Vars, Stop: p.stop, Unsent: unsent,

@@ -1,0 +1,122 @@
+playbook "certificates-member" {
+  language         = 1
+  required_version = ">= 0.1.0, < 2.0.0"
+  version          = "1.0.0"
+  description      = "Put the staged certificates of one host in use, and prove them by handshakes. If that fails, the old ones are put back. renew-certificates and rotate-ca call this playbook for each member."
+}
+
+variable "member" {
+  type        = host
+  description = "The host."
+}
+
+variable "wanted" {
+  type = list(object({
+    cert_file = string, key_file = string, roles = list(string), names = list(string), common_name = string
+  }))
+  description = "Its certificates, as certificate_stage has got them."
+}
+
+variable "files" {
+  type        = list(string)
+  description = "The result files of certificate_stage."
+}
+
+variable "restart" {
+  type        = bool
+  default     = false
+  description = "Restart the member, because it reads a copy of the files."
+}
+
+variable "may_be_down" {
+  type        = list(string)
+  default     = []
+  description = "The URLs that need not answer."
+}
+
+variable "outage" {
+  type        = bool
+  default     = false
+  description = "Certificates have expired: wait for no quorum, and put nothing back. The caller proves the new ones."
+}
+
+variable "allow_downtime" {
+  type        = bool
+  default     = false
+  description = "Restart the member even if the cluster accepts no writes without it."
+}
+
+variable "health_timeout" {
+  type        = string
+  default     = "3m"
+  description = "How long the member may take to be healthy again after a restart."
+}
+
+phase "switch" {
+  description = "Replace the files, and make a handshake with every peer."
+
+  task "certificate_switch" "switch" {
+    on     = var.member
+    wanted = var.wanted
+    files  = var.files
+
+    postcondition {
+      condition     = self.changed || length(var.files) == 0 || var.outage
+      error_message = "The staged files on ${var.member.name} are gone. Abort this run, and begin another one."
+    }
+  }
+
+  task "playbook" "load_certificates" {
+    when   = var.restart && !var.outage
+    source = "restart-member.hcl"
+    with = {
+      member         = var.member
+      allow_downtime = var.allow_downtime
+      health_timeout = var.health_timeout
+    }
+  }
+
+  # A member becomes active only with a quorum.
+  task "systemd_unit" "restart_at_once" {
+    on             = var.member
+    when           = var.restart && var.outage
+    unit           = cluster.unit
+    state          = "restarted"
+    wait           = false
+    keep_release   = true
+    allow_downtime = true
+  }
+
+  task "certificate_handshakes" "certificates_proved" {
+    on   = var.member
+    when = !var.outage
+
+    retry {
+      attempts = 4
+      interval = "1s"
+      until    = self.ok && alltrue([for u in self.unreached : contains(var.may_be_down, u)])
+    }
+
+    postcondition {
+      condition = self.ok && alltrue([for u in self.unreached : contains(var.may_be_down, u)])
+      error_message = join("", [
+        "The new certificates of ${var.member.name} are not proved: ",
+        join("; ", concat(
+          self.problems,
+          [for u in self.unreached : "${u} does not answer" if !contains(var.may_be_down, u)],
+        )),
+        self.stale ? ". Abort this run, and begin another one with --var restart=true." : ".",
+      ])
+    }
+  }
+
+  rescue {
+    task "certificate_switch" "put_back" {
+      on     = var.member
+      when   = !var.outage
+      wanted = var.wanted
+      files  = var.files
+      back   = true
+    }
+  }
+}

@@ -1,0 +1,403 @@
+playbook "rotate-ca" {
+  language         = 1
+  required_version = ">= 0.1.0, < 2.0.0"
+  version          = "1.0.0"
+  description      = "Change the authority of the certificates in three passes: trust both, new certificates, trust only the new one. Each run makes the pass that is next, and says what clients need before the one after it."
+}
+
+headline {
+  text          = local.headline
+  way_back      = "rotate-ca with the old authority; the old files stay as FILE.before-RUN"
+  nothing_to_do = local.first > 3 ? "the members use and trust only this authority" : "pass ${local.last} is done"
+}
+
+variable "ca_file" {
+  type        = string
+  description = "The certificate of the new authority, on this machine. In the end, the members trust only those in this file."
+}
+
+variable "certificates" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "A folder on this machine with the new certificates: HOST/NAME, or NAME for all hosts, named as on the host. A key that the host has may be missing."
+}
+
+variable "sign_command" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "A command on this machine that signs. It gets the request on stdin, and names and uses in ETCDPLAY_CERT_*. It prints the certificate."
+}
+
+variable "ca_key_file" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "The key of the authority in ca_file, on this machine. etcdplay signs with it."
+}
+
+variable "valid_for" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "How long signed certificates are valid, such as 8760h. Default: as long as the old ones, and at least a year."
+}
+
+variable "allow_changes" {
+  type        = bool
+  default     = false
+  description = "Accept certificates with another common name, or without names and uses of the old ones that the members do not need."
+}
+
+variable "side" {
+  type        = string
+  default     = "both"
+  description = "Only the certificates for clients, or for peers, if these have different authorities."
+
+  validation {
+    condition     = contains(["both", "clients", "peers"], var.side)
+    error_message = "side is both, clients or peers."
+  }
+}
+
+variable "restart" {
+  type        = bool
+  default     = false
+  description = "Restart each member that gets new certificates, also if its settings do not show that etcd reads a copy of them."
+}
+
+variable "allow_downtime" {
+  type        = bool
+  default     = false
+  description = "Restart members even if the cluster serves nobody meanwhile, as in a cluster of one or two members."
+}
+
+variable "health_timeout" {
+  type        = string
+  default     = "3m"
+  description = "How long members may take to be healthy after a start."
+}
+
+variable "last_pass" {
+  type        = number
+  default     = null
+  nullable    = true
+  description = "Go on until this pass is done: 1, 2 or 3. Default: only the next one."
+
+  validation {
+    condition     = contains([1, 2, 3], coalesce(var.last_pass, 1))
+    error_message = "last_pass is 1, 2 or 3."
+  }
+}
+
+variable "at_once" {
+  type        = bool
+  default     = false
+  description = "Replace authority and certificates on all hosts, and restart all members together. For an authority that has expired; the cluster serves nobody meanwhile."
+}
+
+variable "own" {
+  type        = bool
+  default     = true
+  description = "Also change the files of this machine that the inventory's tls block names: add the authority, and renew the client certificate."
+}
+
+locals {
+  seen     = concat(cluster.members, [localhost])
+  holders  = var.own ? local.seen : cluster.members
+  problems = flatten([for name, f in task.state : [for p in f.problems : "On ${name}, ${p}."]])
+  expired  = [for name, f in task.state : name if f.expired]
+  own      = task.state["localhost"]
+
+  first  = min([for h in local.holders : task.state[h.name].pass]...)
+  last   = var.at_once ? 3 : coalesce(var.last_pass, local.first)
+  passes = [for pass in [1, 2, 3] : pass if local.first <= pass && pass <= local.last && !var.at_once]
+  stages = var.at_once || contains(local.passes, 2)
+  done   = max(local.first - 1, min(local.last, 3))
+
+  titles = ["trust both authorities", "install certificates of the new authority", "trust only the new authority"]
+  headline = var.at_once ? "replace the authority and all certificates, and restart all members together" : join("; ", [
+    for pass in local.passes : "pass ${pass} of 3: ${local.titles[pass - 1]}"
+  ])
+
+  order = var.at_once ? cluster.members : etcd::leader_last(cluster.members, task.cluster_health)
+
+  left_out = var.at_once ? [] : [
+    for m in task.cluster_health.members : m.name == "" ? m.id : m.name if !contains(cluster.members[*].name, m.host)
+  ]
+
+  # Who would not see new certificates otherwise.
+  restarts = { for name, f in task.state : name => !var.at_once && (f.copied || f.stale || var.restart) }
+
+  # What clients need before passes 2 and 3.
+  needs = [
+    "clients must trust both the old authority and the new one, ${var.ca_file}.",
+    "clients that log in with a certificate must have one of the new authority.",
+  ]
+  has_clients = var.side != "peers" && (length(task.connected.clients) > 0 || !task.connected.known)
+  connected   = "Connected now: ${join(", ", concat(task.connected.clients, task.connected.problems))}."
+}
+
+phase "survey" {
+  description = "Find the pass that is next, and check that the cluster is healthy."
+
+  task "certificate_files" "state" {
+    on_each  = local.seen
+    parallel = 10
+    side     = var.side
+    ca_file  = var.ca_file
+  }
+
+  task "assert" "files_can_change" {
+    locked        = true
+    condition     = length(local.problems) == 0
+    error_message = "Nothing was changed. ${join(" ", local.problems)}"
+  }
+
+  task "assert" "has_certificates" {
+    condition     = anytrue([for h in cluster.members : length(task.state[h.name].wanted) > 0])
+    error_message = "No member has https with certificate files${var.side == "both" ? "" : " for ${var.side}"}."
+  }
+
+  task "assert" "none_expired" {
+    condition = var.at_once || length(local.expired) == 0
+    error_message = join(" ", [
+      "Certificates or their authority have expired on ${join(", ", local.expired)},",
+      "so members cannot be restarted one at a time.",
+      "If the old authority can still sign, first run `etcdplay run renew-certificates`. Else add --var at_once=true.",
+    ])
+  }
+
+  # Otherwise etcdplay would lock itself out.
+  task "assert" "own_files_fit" {
+    locked    = true
+    condition = var.own || local.own.pass > min(local.last, 3) - 1
+    error_message = join(" ", [
+      "Nothing was changed, because this machine could not connect afterwards.",
+      local.own.pass == 1
+      ? "Add ${var.ca_file} to ${join("", local.own.authorities)},"
+      : "Put a certificate of ${var.ca_file} into ${join("", local.own.wanted[*].cert_file)},",
+      "or leave out --var own=false.",
+    ])
+  }
+
+  task "etcd_health" "cluster_health" {
+    when = !var.at_once
+  }
+
+  task "assert" "every_member_serves" {
+    locked        = true
+    when          = length(local.passes) > 0
+    condition     = alltrue(task.cluster_health.members[*].serves)
+    error_message = "Nothing was changed, because not all members serve: ${join("; ", task.cluster_health.problems)}."
+  }
+
+  task "assert" "none_cut_off" {
+    locked    = true
+    when      = length(local.passes) > 0
+    condition = length(local.left_out) == 0
+    error_message = join(" ", [
+      "These members would be cut off: ${join(", ", local.left_out)}.",
+      "Add their hosts to the members in the inventory.",
+    ])
+  }
+
+  task "etcd_clients" "connected" {}
+}
+
+phase "stage" {
+  description = "Put the new certificates beside the old ones on all hosts. Nothing uses them yet."
+  when        = local.stages
+
+  task "certificate_stage" "issued" {
+    on_each       = local.holders
+    wanted        = task.state[target.name].wanted
+    trusted_by    = [for t in local.own.trusted_by : t if t.pem == ""]
+    certificates  = var.certificates
+    sign_command  = var.sign_command
+    ca_file       = var.ca_file
+    ca_key_file   = var.ca_key_file
+    valid_for     = var.valid_for
+    keep_for      = "1h"
+    allow_changes = var.allow_changes
+  }
+}
+
+phase "trust_both" {
+  description = "Pass 1: add the new authority, and restart one member at a time."
+  when        = var.at_once || contains(local.passes, 1)
+
+  task "certificate_authority" "own_authority" {
+    on   = localhost
+    when = var.own && length(local.own.authorities) > 0
+    path = local.own.authorities[0]
+    from = var.ca_file
+  }
+
+  task "playbook" "add_new" {
+    when     = var.at_once || task.state[each.value.name].pass == 1
+    for_each = local.order
+    source   = "authority-member.hcl"
+    with = {
+      member         = each.value
+      files          = task.state[each.value.name].authorities
+      ca_file        = var.ca_file
+      only           = var.at_once
+      restart        = !var.at_once
+      allow_downtime = var.allow_downtime
+      health_timeout = var.health_timeout
+    }
+  }
+}
+
+phase "new_certificates" {
+  description = "Pass 2: put the new certificates in use, on one host at a time."
+  when        = local.stages
+
+  task "certificate_handshakes" "tried" {
+    on_each  = local.holders
+    parallel = 10
+    when     = !var.at_once
+    staged   = task.issued[target.name].files
+
+    retry {
+      attempts = 6
+      interval = "2s"
+      until    = self.ok && length(self.unreached) == 0
+    }
+
+    postcondition {
+      condition = self.ok && length(self.unreached) == 0
+      error_message = format(
+        "No certificate was installed: %s.",
+        join("; ", concat(self.problems, [for u in self.unreached : "${u} does not answer"])),
+      )
+    }
+  }
+
+  task "confirm" "clients_trust" {
+    when    = !var.at_once && local.has_clients
+    message = "From now on, ${local.needs[0]} ${local.connected} Are they ready?"
+    typed   = "clients are ready"
+  }
+
+  task "certificate_switch" "own_certificate" {
+    on     = localhost
+    when   = var.own
+    wanted = local.own.wanted
+    files  = task.issued["localhost"].files
+  }
+
+  task "playbook" "replace_files" {
+    when     = task.issued[each.value.name].changed || task.state[each.value.name].stale
+    for_each = local.order
+    source   = "certificates-member.hcl"
+    with = {
+      member         = each.value
+      wanted         = task.state[each.value.name].wanted
+      files          = task.issued[each.value.name].files
+      restart        = local.restarts[each.value.name]
+      outage         = var.at_once
+      allow_downtime = var.allow_downtime
+      health_timeout = var.health_timeout
+    }
+  }
+}
+
+phase "trust_new" {
+  description = "Pass 3: remove the other authorities, and restart one member at a time."
+  when        = contains(local.passes, 3)
+
+  # From the files as they are now, not from what this run has meant to do.
+  task "certificate_files" "ready" {
+    on_each  = local.seen
+    parallel = 10
+    side     = var.side
+    ca_file  = var.ca_file
+  }
+
+  task "assert" "all_are_ready" {
+    locked    = true
+    condition = alltrue([for f in task.ready : f.pass >= 3])
+    error_message = join(" ", [
+      "The old authority was not removed, because these hosts still need it:",
+      "${join(", ", [for name, f in task.ready : name if f.pass < 3])}. Begin another run.",
+    ])
+  }
+
+  task "confirm" "clients_renewed" {
+    when    = local.has_clients
+    message = "From now on, ${local.needs[1]} ${local.connected} Are they ready?"
+    typed   = "clients are ready"
+  }
+
+  task "playbook" "drop_old" {
+    when     = task.state[each.value.name].pass < 4 && length(task.state[each.value.name].authorities) > 0
+    for_each = local.order
+    source   = "authority-member.hcl"
+    with = {
+      member         = each.value
+      files          = task.state[each.value.name].authorities
+      ca_file        = var.ca_file
+      only           = true
+      allow_downtime = var.allow_downtime
+      health_timeout = var.health_timeout
+    }
+  }
+}
+
+phase "restart_all" {
+  description = "Restart all members together, and wait until they serve."
+  when        = var.at_once
+
+  # A member becomes active only with a quorum, so no start waits.
+  task "systemd_unit" "restart_together" {
+    on_each        = cluster.members
+    parallel       = 10
+    unit           = cluster.unit
+    state          = "restarted"
+    wait           = false
+    keep_release   = true
+    allow_downtime = true
+  }
+
+  task "etcd_health" "all_back" {
+    timeout = var.health_timeout
+
+    retry {
+      attempts     = 1000
+      interval     = "100ms"
+      backoff      = 1.25
+      max_interval = "2s"
+      until        = alltrue(self.members[*].serves)
+    }
+  }
+}
+
+output "passes_done" {
+  value       = local.done
+  description = "How many of the three passes are done."
+}
+
+locals {
+  for_clients = [
+    "Before pass 2, ${local.needs[0]}",
+    "Before pass 3, ${local.needs[1]} So must timers: schedule them again.",
+    "Clients and this machine may drop the old one.",
+  ]
+  to_go_on = [
+    "For pass 2, run rotate-ca again, with a source of certificates.",
+    "For pass 3, run rotate-ca again.",
+    "Hosts without a member still have the old certificates.",
+  ]
+}
+
+output "next" {
+  value = join(" ", concat(
+    local.done == 3 ? ["The members trust only the new authority."] : [],
+    var.side == "peers" ? [] : [local.for_clients[local.done - 1]],
+    [local.to_go_on[local.done - 1]],
+  ))
+  description = "What clients need before the next pass."
+}
