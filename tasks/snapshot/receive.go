@@ -21,6 +21,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/encoding"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
@@ -129,7 +130,7 @@ func receiveSnapshot(ctx context.Context, c *clientv3.Client, path string, patie
 		defer timer.Stop()
 		ctx, received = waiting, func() { timer.Reset(patience) }
 	}
-	stream, err := pb.NewMaintenanceClient(c.ActiveConnection()).Snapshot(ctx, &pb.SnapshotRequest{}, options...)
+	stream, err := pb.NewMaintenanceClient(c.ActiveConnection()).Snapshot(ctx, &pb.SnapshotRequest{}, append(options, grpc.ForceCodecV2(unpooled{encoding.GetCodecV2("proto")}))...)
 	if err != nil {
 		return got, err
 	}

@@ -18,7 +18,7 @@ import (
 
 const (
 	lineTrial = time.Second // how long a transfer shows the speed of its line
-	slowLine  = 40e6        // bytes a second; gzip does more
+	slowLine  = 15e6        // bytes a second; etcd's gzip does 25 MB on a slow processor
 )
 
 var errSlowLine = errors.New("the line is slow")
