@@ -14,6 +14,8 @@ import (
 type Footprint struct {
 	Folders []string             // that it creates, or in which it creates, renames, removes or changes a file
 	Attrs   map[string]conn.Attr // the owners and modes that it gives to folders, by path
+	// Rewrites are the files that it may write if the plan cannot observe it. Their content is then unknown.
+	Rewrites []string
 }
 
 // FootprintOf returns the footprint of a task that changes these files. Paths that are empty, as

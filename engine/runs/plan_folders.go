@@ -50,6 +50,22 @@ func (w *planWalk) planFolders(ctx context.Context, t *engine.Task, e *Entry, s 
 	return w.refuseChange(t, e, unsafe...)
 }
 
+// listRewrites returns the files that a task may write, which the plan could not observe.
+func (w *planWalk) listRewrites(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope, args cty.Value, state engine.State) []string {
+	if state.Known() || e.Host == "" || IsHook(e.Address) {
+		return nil
+	}
+	spec, ds := hostSpec(w.program, t, e.Host, s)
+	if ds.HasErrors() {
+		return nil
+	}
+	host, err := w.host(ctx, spec)
+	if err != nil {
+		return nil // then no later task reads its files either
+	}
+	return t.Type.Footprint(ctx, newLook(w.program, w.env, host.Reader), args, state).Rewrites
+}
+
 // checkFolders returns a failed check for each unsafe folder above these, as it is after the changes
 // that are planned so far.
 func (w *planWalk) checkFolders(ctx context.Context, host planReader, folders []string) (unsafe []world.Check) {

@@ -63,7 +63,11 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		if !w.changed {
 			w.begun = w.world.Clone().Cluster
 		}
+		rewrites := w.listRewrites(ctx, t, e, s, args, state)
 		w.advance(func(model *world.World) {
+			for _, file := range rewrites {
+				model.Host(e.Host).MarkUnknown(file)
+			}
 			t.Type.Advance(e.Host, e.Address, args, results, model)
 			for _, d := range planned.Diffs {
 				model.Host(e.Host).Write(d.Path, []byte(d.After))

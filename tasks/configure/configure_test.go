@@ -208,8 +208,11 @@ func TestNewHost(t *testing.T) {
 			if err != nil || s.Problem != "" || s.Like != "n3" {
 				t.Fatalf("got %+v, %v", s, err)
 			}
+			rewrites := footprint(t.Context(), look(host, other), a, state{}).Rewrites
 			for _, e := range s.Edits {
-				host.files[e.Path] = e.after
+				if host.files[e.Path] = e.after; !slices.Contains(rewrites, e.Path) {
+					t.Errorf("a plan that cannot observe the task would take %s for unchanged: it expects %v", e.Path, rewrites)
+				}
 			}
 			for p, text := range layout.member {
 				want := strings.NewReplacer("@NODE@", "n4", "@IP@", "10.0.0.4", "@INITIAL@", initial).Replace(text)

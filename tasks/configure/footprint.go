@@ -25,6 +25,12 @@ func footprint(ctx context.Context, l engine.Look, a args, s state) engine.Footp
 		}
 	}
 	files, _ := c.Files(ctx) // as above
-	files = slices.DeleteFunc(files, func(f etcdunit.File) bool { return !f.HasSettings || f.Packaged })
-	return engine.FootprintOf(lists.Map(files, func(f etcdunit.File) string { return f.Path })...)
+	pathsOf := func(files []etcdunit.File) []string {
+		return lists.Map(files, func(f etcdunit.File) string { return f.Path })
+	}
+	files = slices.DeleteFunc(files, func(f etcdunit.File) bool { return f.Packaged })
+	rewrites := append(pathsOf(files), "/etc/systemd/system/"+a.unit(l.Cluster)+".d/"+dropinOf(l.Cluster))
+	found := engine.FootprintOf(pathsOf(slices.DeleteFunc(files, func(f etcdunit.File) bool { return !f.HasSettings }))...)
+	found.Rewrites = rewrites
+	return found
 }

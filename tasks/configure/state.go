@@ -54,9 +54,12 @@ type edit struct {
 
 func (s state) needed() bool { return len(s.Edits) > 0 || s.Reload || s.Enable }
 
+// dropinOf returns the name of the drop-in for settings that have no other place.
+func dropinOf(c engine.Cluster) string { return cmp.Or(c.Dropin, "20-etcdplay-member.conf") }
+
 func observe(ctx context.Context, l engine.Look, a args) (s state, err error) {
 	unit := a.unit(l.Cluster)
-	c, err := etcdunit.ReadConfiguration(ctx, l.Host, unit, cmp.Or(l.Cluster.Dropin, "20-etcdplay-member.conf"))
+	c, err := etcdunit.ReadConfiguration(ctx, l.Host, unit, dropinOf(l.Cluster))
 	if err != nil {
 		return s, err
 	}
