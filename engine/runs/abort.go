@@ -47,6 +47,10 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 			m.past = all
 		}
 	}
+	if len(m.joinedEndpoints()) > 0 {
+		c := m.surveyQuietly(ctx)
+		out.Voters = m.listMovedVoters(&c)
+	}
 	if d := m.remainingWork(); len(d.Notes) > 0 {
 		m.emit(Event{Kind: Finding, Message: d.Summary, Diagnostics: engine.Diagnostics{d}})
 	}

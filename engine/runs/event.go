@@ -108,6 +108,8 @@ type Outcome struct {
 	Err     error    // nil exactly if Status is OK
 	// LeftHooks have not finished their after tasks. A run that is OK may have left a member stopped.
 	LeftHooks []LeftHook
+	// Voters are the hosts of the voters after an abort, if the run has added one that the inventory does not list.
+	Voters []string
 
 	sent bool // an effect was begun
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -60,6 +61,7 @@ func (w *planWalk) prepareLook(t *engine.Task, e *Entry, s *engine.Scope) (look,
 		}
 		l := newLook(w.program, w.env, reader)
 		l.Quiet = w.quiet
+		l.Cluster.Endpoints = slices.Concat(l.Cluster.Endpoints, w.joinedEndpoints(w.program))
 		l.At = func(ctx context.Context, name string) (conn.Reader, error) {
 			spec, ok := findHost(w.program, name)
 			if !ok {

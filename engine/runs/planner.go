@@ -71,7 +71,7 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 	var replaced bool
 	var elsewhere []string
 	if m.resumed != nil {
-		replaced, elsewhere = m.resumed.past.replaced, m.resumed.past.elsewhere
+		replaced, elsewhere = m.resumed.past.replaced, slices.Concat(m.resumed.past.elsewhere, m.joinedEndpoints(p))
 	}
 	m.survey = func(ctx context.Context) {
 		m.quiet = time.Now()

@@ -146,7 +146,7 @@ func (r *runner) sinceSurvey() time.Duration {
 
 // surveyQuietly surveys the cluster beside the tasks.
 func (r *runner) surveyQuietly(ctx context.Context) world.Cluster {
-	return survey(ctx, r.program, r.env, r.isReplaced(), r.newEndpoints(), time.Time{})
+	return survey(ctx, r.program, r.env, r.isReplaced(), slices.Concat(r.newEndpoints(), r.joinedEndpoints()), time.Time{})
 }
 
 // adoptSurvey measures the exposure by a quiet survey that was asked for at asked; a failure counts from

@@ -61,6 +61,10 @@ type Record struct {
 	Outside   []OutsideTask        // of a rehearsal
 	LeftHooks []LeftHook           // also of a run that has ended: resume runs them
 	Remains   []string             // of an aborted run: the tasks whose changes may be left
+	// ClusterID and PeerURLs are those of the voters that the run expects after its last task. They are
+	// empty if it has not seen them, or has replaced the cluster.
+	ClusterID string
+	PeerURLs  []string
 
 	pairs hookPairs
 }
@@ -403,6 +407,7 @@ func (f *journalState) newRecord(dir string) (*Record, error) {
 			r.Open = &OpenTask{Address: address, Type: l.Type, Host: l.Host, Attempt: l.Attempt, At: l.At}
 		}
 	}
+	f.addMembers(r)
 	if err := f.addOutputs(r); err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -170,7 +171,7 @@ func (r *runner) quietSince() time.Time {
 // surveySince is resurvey, but takes a survey that was begun after quiet and has only just ended.
 func (r *runner) surveySince(ctx context.Context, quiet time.Time) {
 	wakes, began := r.suspensions.countNow(), r.env.now()
-	c := survey(ctx, r.program, r.env, r.isReplaced(), r.newEndpoints(), quiet)
+	c := survey(ctx, r.program, r.env, r.isReplaced(), slices.Concat(r.newEndpoints(), r.joinedEndpoints()), quiet)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.world.Cluster, r.seen, r.seenWake = c, time.Now(), wakes

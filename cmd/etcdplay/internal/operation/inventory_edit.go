@@ -36,7 +36,7 @@ type InventoryEdit struct {
 
 // reviewInventory compares the inventory with what a successful run says about the cluster.
 func (op *Operation) reviewInventory(end *Result) {
-	facts := readFacts(op.Program, end.Outputs)
+	facts := readFacts(op.Program, outputsOf(end.Outcome))
 	if facts.Members == nil {
 		return
 	}
@@ -58,6 +58,18 @@ func (op *Operation) reviewInventory(end *Result) {
 	if op.Job != nil {
 		op.Job.Note = "correct " + op.Bound.File + ": " + summarize(edit.Corrections)
 	}
+}
+
+// outputsOf returns the outputs of a run. An aborted one has none, but may have moved members.
+func outputsOf(o runs.Outcome) map[string]cty.Value {
+	var hosts []cty.Value
+	for _, name := range o.Voters {
+		hosts = append(hosts, cty.StringVal(name))
+	}
+	if hosts == nil {
+		return o.Outputs
+	}
+	return map[string]cty.Value{"inventory_members": cty.ListVal(hosts)}
 }
 
 func summarize(corrections []inventory.Correction) string {

@@ -75,7 +75,7 @@ func SubjectOf(inv *inventory.Inventory, path string, c engine.Cluster) timers.S
 }
 
 // findOutdatedTimers returns a sentence about each timer whose copy of the inventory does not describe the
-// cluster after a run. It contacts no host.
+// cluster after a run, and about timers and backups on hosts that have lost their members. It contacts no host.
 func (op *Operation) findOutdatedTimers(facts inventory.Facts) (sentences []string) {
 	s := SubjectOf(op.Bound, op.Invocation.Inventory, op.Program.Cluster)
 	noted := timers.FindNoted(op.state, s)
@@ -92,12 +92,23 @@ func (op *Operation) findOutdatedTimers(facts inventory.Facts) (sentences []stri
 	if s.Cluster.ID != "" && facts.ID != "" {
 		s.Cluster.ID = facts.ID
 	}
+	isVacated := func(host string) bool {
+		return slices.Contains(op.Program.Cluster.Members, host) && !slices.Contains(facts.Members, host)
+	}
 	for _, o := range noted {
 		if facts.Auth != nil {
 			o.AssumeNoLogin()
 		}
 		if parts := o.FindOutdated(s); len(parts) > 0 {
 			sentences = append(sentences, o.DescribeOutdated(parts)+" When the inventory is correct, update the copy: `"+o.Update(site.SelectionOf(op.Invocation))+"`")
+		}
+		if isVacated(o.On) {
+			sentences = append(sentences, fmt.Sprintf("%s has no member any more, but still runs the timer of %s. Before that machine is switched off, schedule it on another host.", o.On, o.Playbook))
+		}
+	}
+	for _, place := range s.Cluster.Backups {
+		if isVacated(place.Host) {
+			sentences = append(sentences, fmt.Sprintf("%s has no member any more, but still keeps the backups of the block %q. Before that machine is switched off, give the block another host.", place.Host, place.Name))
 		}
 	}
 	return sentences
