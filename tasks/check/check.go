@@ -148,6 +148,13 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	if err != nil {
 		return Report{}, err
 	}
+	var move Move
+	if c := examined.Cluster; !c.Known && !c.Refused && c.ID == "" {
+		move = findMove(look.Cluster, o.SpareHosts, strays, readRuns(look, hosts, nil, o.Recent))
+		if there, ok := move.examine(ctx, look, o); ok {
+			examined = there
+		}
+	}
 	var working *runs.Holder
 	if b := examined.Cluster.Budget(); o.FindWorking != nil && (!b.Known || b.Healthy < max(len(hosts), b.Voters+b.Learners)) {
 		reading.Go(func() { working = o.FindWorking(ctx) })
@@ -173,7 +180,7 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	}
 	r := Judge(Facts{
 		Examination: examined, Endpoints: endpoints, Client: look.Cluster, ClientUntil: until,
-		InventoryHosts: o.Hosts, Hosts: hosts, Strays: strays, Backups: backups, Naming: o.Naming, Now: start,
+		InventoryHosts: o.Hosts, Hosts: hosts, Strays: strays, Move: move, Backups: backups, Naming: o.Naming, Now: start,
 		Runs: readRuns(look, hosts, working, o.Recent), LeftHooks: left, Rejoining: o.Rejoining, LostSpares: lostSpares, Timers: timers,
 	})
 	r.Took = time.Since(start)

@@ -80,7 +80,7 @@ var codes = []Code{
 	{"database-fragmented", "Most of a database file is unused. Only a defragmentation returns that to the disk.", "etcdDatabaseHighFragmentationRatio"},
 	{"simple-tokens", "Authentication is on, with etcd's default tokens. A member forgets them when it restarts, and its clients have to log in again.", ""},
 	{"even-voters", "With an even number of voters, the cluster tolerates no more failures than with one voter less.", ""},
-	{"not-in-inventory", "A member belongs to no host of the inventory, so playbooks do not look after it.", ""},
+	{"not-in-inventory", "A member belongs to no host that the inventory lists as a member, so playbooks do not look after it.", ""},
 	{"not-a-member", "The inventory lists a host as a member that is none, as after a removal by hand. Playbooks may expect a member there.", ""},
 	{"data-not-compared", "The data of a voter could not be compared with that of the others.", ""},
 	{"figures-unread", "The figures that a member publishes could not be read, so nothing is known of its disk.", ""},

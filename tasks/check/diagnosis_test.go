@@ -58,6 +58,15 @@ func (f *Facts) wait(i int) {
 	h.Evidence.Data.Locked, h.Evidence.Data.Whole, h.Evidence.Data.Revision, h.Evidence.Data.Applied = true, false, 0, 0
 }
 
+// moveMember replaces the member by one that serves on a spare host.
+func (f *Facts) moveMember(i int) {
+	well := healthy(1)
+	m := well.Cluster.Members[0]
+	m.ID, m.Name, m.Host, m.PeerURLs, m.Revision, m.Applied = "9", "new", "new", []string{"https://10.0.0.9:2380"}, 50, 100
+	f.Cluster.Members[i], f.Members[i] = m, well.Members[0]
+	f.Members[i].ID = m.ID
+}
+
 func (f *Facts) addBackup(revision int64) {
 	record := backup.Record{Name: "night", ClusterID: "c1", Revision: revision, Taken: now.Add(-time.Hour)}
 	f.Backups = []backup.Contents{{Backups: []backup.Backup{{State: backup.Complete, Record: record}}}}
@@ -285,6 +294,30 @@ func TestDiagnosis(t *testing.T) {
 				f.Hosts[0].Evidence.RestoredBy, f.Hosts[0].exitCode, f.Runs = "r1", 126, []RunFacts{{ID: "r1", Open: true}}
 			},
 			want: "resume r1; program a",
+		},
+		"a member has moved, and the old host still has its data": {
+			change: func(f *Facts) { f.fail(1); f.moveMember(1) }, want: "stop-stray hosts=b",
+		},
+		"a member has moved, and the run was aborted": {
+			change: func(f *Facts) {
+				f.stop(1)
+				f.moveMember(1)
+				f.Hosts[1].HeldBy, f.Hosts[1].NoData, f.Runs = "r1", true, []RunFacts{{ID: "r1"}}
+			},
+		},
+		"all are on spares": {
+			members: 1, change: func(f *Facts) { f.fail(0); f.moveMember(0); f.Move.Hosts = []string{"new"} }, want: "settings",
+		},
+		"all are on spares, and the run is open": {
+			members: 1, change: func(f *Facts) {
+				f.fail(0)
+				f.moveMember(0)
+				f.Move.Hosts, f.Runs = []string{"new"}, []RunFacts{{ID: "r1", Open: true, ClusterID: "c1"}}
+			},
+			want: "resume r1; abort r1",
+		},
+		"all are on spares, and are down": {
+			change: func(f *Facts) { f.cutPower(); f.addBackup(30); f.Move = Move{Hosts: []string{"new"}, IsWhole: true} }, want: "settings",
 		},
 		"a restore is half done": {
 			change: func(f *Facts) {

@@ -26,6 +26,7 @@ type Facts struct {
 	InventoryHosts []engine.HostSpec
 	Hosts          []HostFacts // in the order of InventoryHosts
 	Strays         []StrayFacts
+	Move           Move
 	Backups        []backup.Contents
 	LostSpares     []string // that do not answer; read only if a spare may be advised
 	Runs           []RunFacts
@@ -53,6 +54,7 @@ func Judge(f Facts) Report {
 		j.judgeMembers()
 		j.judgePeers()
 		j.judgeUnasked()
+		j.judgeUnlisted()
 		j.judgeInventory()
 		j.judgeAlarms()
 		j.judgeData()

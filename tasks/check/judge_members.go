@@ -103,6 +103,9 @@ func (j *judge) listStrangers() (strangers []string) {
 // judgeInventory is for hosts that the inventory lists as members, and that are none. It is a fault
 // unless somebody has ended etcd there for good, as remove-member does.
 func (j *judge) judgeInventory() {
+	if len(j.Move.Hosts) > 0 {
+		return // see judgeUnlisted: no playbook works until the inventory is corrected
+	}
 	var retired []string
 	for _, name := range j.listStrangers() {
 		h := j.hostFacts(name)
@@ -138,6 +141,10 @@ func (j *judge) judgeInventory() {
 		case d != nil && d.Cluster != "" && d.Cluster != j.id && j.pinnedID() == "" && (backup == nil || backup.ClusterID != j.id):
 			cause += fmt.Sprintf(" Its data is that of cluster %s, and the members that answer are of cluster %s.", d.Cluster, j.id)
 			add("Write the ID of the right cluster into the inventory (id).").require(NeedData, name).offer(join.leaveToPerson())
+		case j.hasSuccessors() && !h.NoData:
+			add("Another host has taken its place. End etcd there for good, and remove it from members in the inventory.").offer(j.newRemedy(costsAStray, "stop-stray", "hosts="+name))
+		case j.hasSuccessors() && h.HeldBy != "":
+			retired = append(retired, name)
 		case obstacle != nil:
 			cause += " It cannot join: " + j.describeDown(world.Member{Host: name, Why: "etcd does not serve"}) + "."
 			add(obstacle.cure, obstacle.commands...).require(obstacle.need, name)
@@ -145,7 +152,10 @@ func (j *judge) judgeInventory() {
 			add("Let it join. If it was removed on purpose, remove it from members in the inventory instead.").offer(join).require(h.suspectNeed())
 		}
 	}
-	if len(retired) > 0 {
+	if len(retired) > 0 && j.hasSuccessors() {
+		j.add(Note, "not-a-member", list(retired), fmt.Sprintf("The inventory lists %s as a member, but the cluster has no member there.", list(retired)),
+			"Remove it from members in the inventory: another host has taken its place.")
+	} else if len(retired) > 0 {
 		j.add(Note, "not-a-member", list(retired), fmt.Sprintf("The inventory lists %s as a member, but the cluster has no member there.", list(retired)),
 			"Remove it from members in the inventory, or add it to the cluster.", j.etcdplay("run", "join-member", "--var", "new="+retired[0])...)
 	}

@@ -18,6 +18,8 @@ func (j *judge) judgeQuorum() {
 	switch {
 	case !c.Known && c.Refused && j.explainsRefusal(j.Certificates), expired && !j.hasQuorum():
 		// The finding on the certificates says why.
+	case !c.Known && j.Move.IsWhole:
+		j.judgeMovedAway()
 	case !c.Known && j.isUndecided():
 		j.judgeOtherClusters()
 	case !c.Known && c.Refused && j.mayBeRefused():

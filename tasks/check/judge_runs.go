@@ -17,6 +17,8 @@ type RunFacts struct {
 	Open         bool // it has stopped, and can be resumed
 	Succeeded    bool
 	By           string // run, process and user, if it was found at work by its lock or lease
+	ClusterID    string
+	PeerURLs     []string // of the voters after its last task
 }
 
 // RecentRuns is the runs of this machine that are at work or were interrupted, of all clusters.
@@ -71,7 +73,7 @@ func readRuns(look engine.Look, hosts []HostFacts, working *runs.Holder, recent 
 			continue
 		}
 		found = append(found, RunFacts{
-			ID: id, Playbook: r.Playbook.Name, Going: r.State == runs.RunGoing, Succeeded: r.State == runs.RunOK,
+			ID: id, Playbook: r.Playbook.Name, Going: r.State == runs.RunGoing, Succeeded: r.State == runs.RunOK, ClusterID: r.ClusterID, PeerURLs: r.PeerURLs,
 			Open: slices.Contains([]runs.RunState{runs.RunFailed, runs.RunStopped, runs.RunUnknown, runs.RunRefused}, r.State),
 		})
 	}

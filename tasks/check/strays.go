@@ -85,6 +85,8 @@ func (j *judge) judgeStrays() {
 	}
 }
 
+const costsAStray = "Nothing is lost: that etcd is stopped, and its data is set aside."
+
 // judgeStray is for the hosts of one other cluster; id is "" if it is not known.
 func (j *judge) judgeStray(id string, strays []StrayFacts) {
 	hostsThat := func(fits func(StrayFacts) bool) []string {
@@ -100,7 +102,7 @@ func (j *judge) judgeStray(id string, strays []StrayFacts) {
 	case id != "":
 		cause += " It belongs to the cluster " + id + "."
 	}
-	stop := j.newRemedy("Nothing is lost: that etcd is stopped, and its data is set aside.", "stop-stray", "hosts="+listHosts(hosts))
+	stop := j.newRemedy(costsAStray, "stop-stray", "hosts="+listHosts(hosts))
 	add := func(level Level, more, cure string) *Finding {
 		return j.add(level, "stray-etcd", list(hosts), cause+more, cure)
 	}
