@@ -162,6 +162,16 @@ func (bound *bindings) isConstantLocked(name string) bool {
 }
 
 func (v valueSource) RootValue(root string) cty.Value {
+	val := v.givenValue(root)
+	if root != "run" || !val.IsKnown() || val.IsNull() {
+		return val
+	}
+	attrs := val.AsValueMap()
+	attrs["extended"] = cty.BoolVal(slices.ContainsFunc(v.playbook.Playbook.Playbook.Changes, func(c syntax.Change) bool { return c.Kind != syntax.Preset }))
+	return cty.ObjectVal(attrs)
+}
+
+func (v valueSource) givenValue(root string) cty.Value {
 	if v.scope != nil {
 		var val cty.Value
 		switch root {

@@ -56,6 +56,13 @@ variable "linked_log" {
   description = "Where the symbolic link to the host's log points; empty if there is no link. A calling playbook that has read this before its changes passes it, so that the plan can show the new settings. Default: it is read from the host."
 }
 
+variable "like" {
+  type        = list(string)
+  default     = null
+  nullable    = true
+  description = "Names of the hosts whose settings a new host can get. Default: the inventory's members."
+}
+
 locals {
   endpoints = coalesce(var.endpoints, cluster.endpoints)
 
@@ -230,7 +237,7 @@ phase "join" {
     initial_cluster       = task.add.initial_cluster
     initial_cluster_state = task.add.initial_cluster_state
     token                 = coalesce(var.token, cluster.token)
-    like                  = [for h in cluster.members : h.name if h.name != var.new.name]
+    like                  = [for name in coalesce(var.like, cluster.members[*].name) : name if name != var.new.name]
     settings = merge(
       var.quarantine_port == null ? {} : { "listen-client-urls" = local.quarantine.listen_client_urls[0] },
       local.linked_log == "" ? {} : { "wal-dir" = local.linked_log },

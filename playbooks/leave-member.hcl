@@ -2,7 +2,7 @@ playbook "leave-member" {
   language         = 1
   required_version = ">= 0.1.0, < 2.0.0"
   version          = "1.0.0"
-  description      = "Take one member out of a cluster that does not need it. remove-member calls this playbook for each member."
+  description      = "Take one member out of a cluster that does not need it. remove-member and move-cluster call this playbook for each member."
 }
 
 variable "id" {
@@ -36,6 +36,13 @@ variable "health_timeout" {
   description = "How long the cluster may take to be healthy before and after the removal."
 }
 
+variable "keep_tolerance" {
+  type        = number
+  default     = null
+  nullable    = true
+  description = "Remove a member that serves only if this many others may fail afterwards, and do not stop it before."
+}
+
 locals {
   endpoints = coalesce(var.endpoints, cluster.endpoints)
   id        = etcd::member_id(var.id)
@@ -51,6 +58,9 @@ locals {
     local.quorum == etcd::quorum(max(1, length(local.others)))
     && length([for m in local.others : m if m.serves]) >= local.quorum
   )
+
+  # How many of the others may fail after the removal.
+  spare = length([for m in local.others : m if m.serves]) - etcd::quorum(max(1, length(local.others)))
 
   # The host's member, if that is another one.
   mistaken = !local.known ? [] : [
@@ -88,6 +98,17 @@ phase "survey" {
     error_message = "The member on ${join("", local.mistaken)}, not ${local.id}. Nothing was changed."
   }
 
+  task "assert" "keeps_tolerance" {
+    when      = var.keep_tolerance != null
+    locked    = true
+    condition = !local.serves || local.spare >= var.keep_tolerance
+    error_message = join(" ", [
+      "Member ${local.id} was not removed, because the cluster needs it while others are down:",
+      "${join("; ", task.before_health.problems)}.",
+      "Start these again, then resume. Or abort, and run the playbook again.",
+    ])
+  }
+
   task "stat" "above_data" {
     when   = local.known
     on     = var.host
@@ -119,7 +140,7 @@ phase "leave" {
   # Before the removal, so that no client is served by a member that has left. Otherwise etcd ends by itself when
   # it is removed.
   task "systemd_unit" "stop" {
-    when  = local.known && local.serves && local.stop_first
+    when  = var.keep_tolerance != null ? false : local.known && local.serves && local.stop_first
     on    = var.host
     unit  = cluster.unit
     state = "masked"

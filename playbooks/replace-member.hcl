@@ -52,6 +52,13 @@ variable "even_if_healthy" {
   description = "Replace the member even if it is healthy."
 }
 
+variable "add_first" {
+  type        = bool
+  default     = null
+  nullable    = true
+  description = "If all members are healthy and the replacement is another host, remove the old member only when the new one votes. Default: true, unless a site playbook adds, changes or drops tasks."
+}
+
 variable "set_old_data_aside" {
   type        = bool
   default     = false
@@ -78,13 +85,25 @@ locals {
   other_versions = [for m in task.before_health.members : m.version if m.id != local.old.id]
   wrong_release  = etcd::why_not_join(task.settings.version, local.other_versions)
 
+  # The tasks of a site may rely on the order of the phases. Two members cannot have the same name.
+  can_add_first = (
+    coalesce(var.add_first, !run.extended) && !local.reused && task.before_health.ok
+    && length(task.before_health.learners) == 0 && local.target.member.name != local.old.name
+    && length(distinct([for v in task.before_health.versions : version_minor(v)])) == 1
+  )
+
+  # A resumed run reads the health again, and has to keep the order.
+  adds_first = task.step_down.status == "ok"
+
   # What must hold again at the end. Members that were down, or had lost writes, are not waited for.
   staying    = [for m in task.before_health.members : m if m.serves && m.id != local.old.id]
   must_serve = concat(local.staying[*].id, [task.add.id])
   witnesses  = [for m in local.staying : m.id if !m.learner && !contains(task.before_health.lacking, m.name)]
 
   # The new member has a copy of the leader's data, so its hash is no vote. Most of the witnesses have to agree with it.
-  must_agree = floor(length(local.witnesses) / 2) + 2
+  # A resumed run finds it among them.
+  old_witnesses = length([for id in local.witnesses : id if id != task.add.id])
+  must_agree    = local.old_witnesses == 0 && local.adds_first ? 1 : floor(local.old_witnesses / 2) + 2
 
   # The parent of the data directory.
   above = dirname(cluster.data_dir)
@@ -127,6 +146,15 @@ phase "survey" {
     ])
   }
 
+  task "assert" "replacement_is_free" {
+    locked    = true
+    condition = local.reused || etcd::member_for(task.before.members, local.target) == null
+    error_message = join(" ", [
+      "${local.target.name} is a member already. To remove only the old one:",
+      "`etcdplay run move-cluster --var from=${var.failed.name} --var to=${local.target.name}`.",
+    ])
+  }
+
   task "assert" "has_failed" {
     condition = !contains(local.serving, local.old.id) || local.old.learner || var.even_if_healthy
     error_message = join(" ", [
@@ -147,7 +175,7 @@ phase "survey" {
     locked = true
     condition = (
       length([for id in local.voters : id if contains(local.serving, id) && id != local.old.id])
-      >= etcd::quorum(length(local.voters))
+      >= etcd::quorum(length(local.voters)) || local.can_add_first
     )
     error_message = join(" ", [
       "Without ${var.failed.name}, the serving members are not a majority of ${length(local.voters)} (Q1),",
@@ -220,7 +248,14 @@ phase "survey" {
 }
 
 phase "remove" {
-  description = "Stop the old member, remove it from the cluster, and keep its data."
+  description = "Stop the old member, remove it from the cluster, and keep its data. A healthy one may stay until the new one votes."
+
+  # The new member copies the data of the leader, and that of the old member may be the reason for its replacement.
+  task "etcd_move_leader" "step_down" {
+    when      = local.can_add_first
+    endpoints = local.endpoints
+    from      = local.old.id
+  }
 
   # If etcd's user owns a directory, it could swap entries while root creates or moves them. Packages install the
   # parent of the data directory that way.
@@ -241,6 +276,7 @@ phase "remove" {
   }
 
   task "etcd_member_remove" "old" {
+    when            = !local.adds_first
     endpoints       = local.endpoints
     id              = local.old.id
     even_if_healthy = var.even_if_healthy
@@ -290,7 +326,7 @@ phase "join" {
     initial_cluster       = task.add.initial_cluster
     initial_cluster_state = task.add.initial_cluster_state
     token                 = cluster.token
-    like                  = local.others[*].name
+    like                  = length(local.others) > 0 || local.reused ? local.others[*].name : [var.failed.name]
     settings              = task.settings.log_linked ? { "wal-dir" = task.settings.wal_dir } : null
   }
 
@@ -378,6 +414,21 @@ phase "join" {
   }
 }
 
+phase "leave" {
+  description = "Remove the old member, now that the new one votes."
+  when        = local.adds_first
+
+  task "playbook" "old_last" {
+    source = "leave-member.hcl"
+    with = {
+      id             = local.old.id
+      endpoints      = concat(local.endpoints, local.target.member.client_urls)
+      health_timeout = var.health_timeout
+      keep_tolerance = etcd::tolerance(task.before.count)
+    }
+  }
+}
+
 phase "prove" {
   description = "Check that the new member serves with the data of the others, and that nothing is worse than before."
 
@@ -417,7 +468,7 @@ phase "prove" {
 }
 
 output "old_member_id" {
-  value       = task.old.id
+  value       = local.old.id
   description = "The ID of the removed member, hex."
 }
 

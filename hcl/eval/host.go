@@ -83,6 +83,7 @@ var (
 		"started_at": cty.String,
 		"user":       cty.String,
 		"rehearsal":  cty.Bool,
+		"extended":   cty.Bool,
 	})
 
 	// ErrorType is the type of the name error in a rescue block.

@@ -50,6 +50,8 @@ var jobs = map[Job][]string{
 	EnableAuth: {"enable-auth"},
 	Renew:      {"renew-certificates", "certificates-member"},
 	RotateCA:   {"rotate-ca", "authority-member"},
+
+	ReplaceNode: {"move-cluster"},
 }
 
 // FindJob returns the job of a shipped playbook; "" for another one. vars has the values that are not empty, as

@@ -52,6 +52,8 @@ var sample = []string{
 	"seed=169 members=1 release=3.7 debian=false tls=true auth=false id=true cut=true faults=log-garbage@1+peer-certificate-wrong-use@1",
 	"seed=279 members=3 release=3.4 debian=false tls=false auth=false id=false cut=false faults=log-cut@1,2,3+database-garbage@2",
 	"seed=295 members=1 release=3.6 debian=true tls=false auth=false id=true cut=false faults=host-lost@1",
+	"seed=6 members=3 release=3.5 debian=false tls=false auth=false id=false cut=true faults=move-aborted@1",
+	"seed=7 members=3 release=3.6 debian=true tls=true auth=true id=true cut=true faults=move-killed@2",
 	"seed=5 members=1 release=3.6 debian=false tls=false auth=false id=true cut=false faults=alarm-nospace@1+voter-never-started@1",
 }
 

@@ -46,6 +46,7 @@ var hookedPlaybooks = map[string]hooked{
 	"unchanged": {args: []string{"configure", "--var", "set=initial-cluster-state=existing"}, daily: -1},
 	"replace":   {args: []string{"replace-member", "--var", "failed=demo-etcd-2", "--var", "even_if_healthy=true"}, pairs: 1, daily: -1},
 	"elsewhere": {args: []string{"replace-member", "--var", "failed=demo-etcd-2", "--var", "even_if_healthy=true", "--var", "replacement=demo-etcd-4"}, pairs: 1, removes: "demo-etcd-2", daily: -1},
+	"move":      {args: []string{"move-cluster", "--var", "from=demo-etcd-2", "--var", "to=demo-etcd-4"}, pairs: 1, removes: "demo-etcd-2", daily: -1},
 	"recover":   {args: []string{"recover-quorum-v3", "--confirm=lose 0 revisions"}, prepare: loseQuorum, pairs: 1, daily: -1},
 	"upgrade":   {args: []string{"upgrade", "--var", "snapshot=false"}, from: "3.5", to: "3.7", pairs: 9, daily: -1},
 	"downgrade": {args: []string{"downgrade", "--var", "snapshot=false"}, from: "3.7", to: "3.6", pairs: 3, daily: -1},

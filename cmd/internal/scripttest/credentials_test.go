@@ -50,6 +50,7 @@ var securedClusters = map[string]secured{
 			{"replace-member", []string{"--var", "failed=demo-etcd-2", "--var", "even_if_healthy=true"}, ""},
 			{"join-member", []string{"--var", "new=demo-etcd-4"}, ""},
 			{"scale", []string{"--var", "new=demo-etcd-4"}, ""},
+			{"move-cluster", []string{"--var", "from=demo-etcd-2", "--var", "to=demo-etcd-4"}, ""},
 			{"provision-member", []string{"--var", "new=demo-etcd-4", "--var", "directory=/tmp"}, ""},
 			{"start-member", []string{"--var", "hosts=demo-etcd-2"}, ""},
 			{"change-address", []string{"--var", "hosts=demo-etcd-2"}, ""},

@@ -51,6 +51,7 @@ var matrixScripts = []struct {
 	daily []variant
 }{
 	{"grow", nil, []variant{{"3.4", true, false}, {"3.6", true, true}}},
+	{"move", nil, []variant{{"3.5", true, true}}},
 	{"snapshot", nil, []variant{{"3.5", true, false}}},
 	{"restore", nil, []variant{{"3.7", true, true}}},
 	{"recover", nil, []variant{{"3.4", true, true}}},

@@ -108,6 +108,8 @@ var effects = map[string]effect{
 
 	"replace-killed":  is(answers(2, "^2 members", members), prints(`interrupted +replace-member`, "runs")),
 	"replace-aborted": is(answers(2, "^2 members", members), prints(`aborted +replace-member`, "runs")),
+	"move-killed":     is(answers(2, "^4 members", members), prints(`interrupted +move-cluster`, "runs")),
+	"move-aborted":    is(answers(2, "^3 members.*demo-etcd-4", members), prints(`aborted +move-cluster`, "runs")),
 	"restart-killed":  is(prints(`interrupted +rolling-restart`, "runs")),
 }
 

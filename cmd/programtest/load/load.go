@@ -35,6 +35,10 @@ const (
 // Clients write to and read from all members of a cluster all the time. What a member does not
 // answer is asked once more, of another one.
 type Clients struct {
+	// MayBeRefused is for hosts that get or lose their members: a request that two of them have not
+	// answered is then no error. It is set before Stop.
+	MayBeRefused bool
+
 	members []*member
 	prefix  string // of all their keys
 	begun   time.Time
@@ -194,7 +198,7 @@ func (c *Clients) Stop() (Report, error) {
 	report.Writes, report.Second, report.Reads = c.report.Writes, c.report.Second, c.report.Reads
 
 	var errs []error
-	if len(c.refused) > 0 {
+	if len(c.refused) > 0 && !c.MayBeRefused {
 		slices.Sort(c.refused)
 		errs = append(errs, fmt.Errorf("two members did not answer:\n%s", strings.Join(c.refused, "\n")))
 	}

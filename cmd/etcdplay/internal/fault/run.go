@@ -14,6 +14,8 @@ func runFaults() []Fault {
 	return []Fault{
 		{Kind: "replace-killed", Summary: "replace-member was killed after the removal of the member", MinMembers: 3, requires: member, apply: killReplace},
 		{Kind: "replace-aborted", Summary: "replace-member was killed after the removal, and then aborted", MinMembers: 3, requires: member, apply: abortReplace},
+		{Kind: "move-killed", Summary: "move-cluster was killed after a spare host has got its vote", MinMembers: 3, requires: member, apply: killMove},
+		{Kind: "move-aborted", Summary: "move-cluster was killed after the removal of the member, and then aborted", MinMembers: 3, requires: member, apply: abortMove},
 		{Kind: "restart-killed", Summary: "rolling-restart was killed after the first member", MinMembers: 3, Cluster: true, apply: killRestart},
 	}
 }
@@ -28,6 +30,33 @@ func abortReplace(ctx context.Context, s *scene) error {
 	if err != nil {
 		return err
 	}
+	return s.abortRun(ctx, run)
+}
+
+func killMove(ctx context.Context, s *scene) error {
+	_, err := s.killMove(ctx, "etcd_member_promote")
+	return err
+}
+
+func abortMove(ctx context.Context, s *scene) error {
+	run, err := s.killMove(ctx, "etcd_member_remove")
+	if err != nil {
+		return err
+	}
+	return s.abortRun(ctx, run)
+}
+
+// killMove moves the member to a spare host, until a task of this type has ended.
+func (s *scene) killMove(ctx context.Context, taskType string) (run string, err error) {
+	old := s.hosts
+	defer func() { s.hosts = old }()
+	if err := s.takeSpare(ctx); err != nil {
+		return "", err
+	}
+	return s.killRun(ctx, taskType, "move-cluster", "--var", "from="+old[0].Name, "--var", "to="+s.hosts[0].Name)
+}
+
+func (s *scene) abortRun(ctx context.Context, run string) error {
 	if out, err := exec.CommandContext(ctx, s.Sandbox.Program(), "abort", run, "--yes").CombinedOutput(); err != nil {
 		return fmt.Errorf("closing run %s: %w\n%s", run, err, out)
 	}

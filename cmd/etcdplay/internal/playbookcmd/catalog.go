@@ -56,6 +56,8 @@ etcdplay run replace-member --var failed=etcd-2 --var replacement=etcd-4`},
 		{name: "scale", summary: "add members", Example: `etcdplay run scale --var new=etcd-4,etcd-5`},
 		{name: "remove-member", summary: "remove members", Example: `etcdplay run remove-member --var member=etcd-4,etcd-5
 etcdplay run remove-member --var member=etcd-4 --var lost=true`},
+		{name: "move-cluster", summary: "move members to other hosts, adding first", Example: `etcdplay run move-cluster --var to=etcd-4,etcd-5,etcd-6
+etcdplay run move-cluster --var from=etcd-1 --var to=etcd-4`},
 		{name: "change-address", summary: "give members the addresses of the inventory", Example: `etcdplay run change-address --var hosts=etcd-2`},
 		{name: "promote-member", summary: "make a learner a voter", Example: `etcdplay run promote-member --var member=etcd-4`},
 		{name: "provision-member", summary: "add a machine that does not exist yet", Example: `etcdplay run provision-member --var new=etcd-4 --var directory=/srv/provision`},

@@ -1,0 +1,501 @@
+playbook "move-cluster" {
+  language         = 1
+  required_version = ">= 0.1.0, < 2.0.0"
+  version          = "1.0.0"
+  description      = "Move members to other hosts: add all new members, then remove the old ones, the leader last."
+}
+
+headline {
+  text = join("", [
+    "move to ${join(", ", var.to[*].name)}: add ${length(local.joining)} and remove ${length(local.leaving)},",
+    " which leaves ${local.size == 1 ? "1 member" : "${local.size} members"}.",
+    " Once the new ones vote, clients need the endpoints ${join(",", local.new_endpoints)}",
+  ])
+  way_back      = "another move: a removed member cannot return. Its old data is not deleted"
+  nothing_to_do = "the members are on these hosts already"
+}
+
+variable "to" {
+  type        = list(host)
+  description = "The hosts that get members, in this order. They must be in the inventory and have etcd installed. Those that have a member keep it."
+
+  validation {
+    condition     = length(var.to) > 0
+    error_message = "Name at least one host: --var to=node4,node5,node6."
+  }
+
+  validation {
+    condition     = length(distinct(var.to[*].name)) == length(var.to)
+    error_message = "A host is listed twice: ${join(", ", var.to[*].name)}."
+  }
+}
+
+variable "from" {
+  type        = list(host)
+  default     = []
+  description = "The hosts whose members leave, if others are to stay. Default: all that are not in to."
+
+  validation {
+    condition     = !anytrue([for h in var.from : contains(var.to[*].name, h.name)])
+    error_message = "A host is in both from and to. For a new member on the same host, use replace-member."
+  }
+}
+
+variable "lost" {
+  type        = list(host)
+  default     = []
+  description = "Old hosts whose machines are lost. They are never contacted, and nothing is cleaned up on them."
+}
+
+variable "wait_for_clients" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "How long to wait, such as 30m, until no client is connected to an old member. Default: ask instead."
+}
+
+variable "ignore_clients" {
+  type        = list(string)
+  default     = []
+  description = "Addresses or programs of clients that are not waited for, since they learn the new members by themselves."
+}
+
+variable "set_old_data_aside" {
+  type        = bool
+  default     = false
+  description = "Move existing etcd data on the new hosts aside. Otherwise such data is an error."
+}
+
+variable "health_timeout" {
+  type        = string
+  default     = "3m"
+  description = "How long each new member may take to catch up, and the cluster to become healthy."
+}
+
+# A resumed run reads the health again. So who joins and who leaves follows from the member list alone.
+locals {
+  listed = [for h in cluster.members : h if !contains(var.lost[*].name, h.name)]
+
+  # An earlier move may have left no member on the hosts that the inventory lists.
+  first_endpoints = distinct(flatten(
+    concat(local.listed, [for h in var.to : h if task.new_data[h.name].exists])[*].member.client_urls
+  ))
+
+  # Each member with the name of its host, which is empty if that is not in the inventory.
+  inventory = [for name, h in host : h if name != "localhost"]
+  members = [
+    for m in task.before.members :
+    merge(m, { host = join("", [for h in local.inventory : h.name if etcd::member_for([m], h) != null]) })
+  ]
+  hostless = [for m in local.members : m.name == "" ? m.id : m.name if m.host == ""]
+
+  # The names of the old hosts, whether they still have a member or not.
+  old = length(var.from) > 0 ? distinct(var.from[*].name) : [
+    for name in distinct(concat(cluster.members[*].name, local.members[*].host)) :
+    name if name != "" && !contains(var.to[*].name, name)
+  ]
+  reached = [for name in local.old : host[name] if !contains(var.lost[*].name, name)]
+
+  joining = [for h in var.to : h if !contains(local.members[*].host, h.name)]
+  leaving = [for m in local.members : merge(m, { name = m.host }) if contains(local.old, m.host)]
+  staying = [for m in local.members : m if !contains(local.old, m.host)]
+  size    = length(local.staying) + length(local.joining)
+
+  # Old hosts whose members an earlier run has removed, perhaps without cleaning up.
+  vacated = [for h in local.reached : h if !contains(local.members[*].host, h.name)]
+  untidy = [
+    for h in local.vacated : h
+    if task.old_data[h.name].exists || contains(cluster.members[*].name, h.name)
+  ]
+
+  present   = [for m in local.members : host[m.host] if m.host != "" && !contains(var.lost[*].name, m.host)]
+  endpoints = flatten(local.present[*].member.client_urls)
+
+  # What clients need afterwards.
+  new_endpoints = flatten(concat(
+    [for m in local.staying : m.host == "" ? m.client_urls : host[m.host].member.client_urls],
+    local.joining[*].member.client_urls,
+  ))
+  all_endpoints = distinct(concat(local.new_endpoints, local.endpoints))
+
+  serving = [for m in task.state.members : m.id if m.serves]
+  down    = [for m in local.leaving : m if !contains(local.serving, m.id)]
+
+  # What is left once the members that were down are removed.
+  dropped = [for name, r in task.drop : name if r.status == "ok"]
+  models  = [for h in local.present : h.name if !contains(local.dropped, h.name)]
+  remaining = concat(
+    [for m in local.leaving : m if !contains(local.dropped, m.host) && m.id != task.state.leader_id],
+    [for m in local.leaving : m if !contains(local.dropped, m.host) && m.id == task.state.leader_id],
+  )
+
+  connected = concat(task.clients_left.clients, task.clients_left.problems)
+
+  # For the checks and their messages.
+  unwell = [for m in task.state.members : m.id if !m.healthy && !contains(local.down[*].id, m.id)]
+  learner_commands = [
+    for m in task.state.members : (
+      m.host != "" && m.serves
+      ? "`etcdplay run promote-member --var member=${m.host}`"
+      : "`etcdplay run remove-member --var id=${m.id}`"
+    ) if m.learner
+  ]
+  not_lost = [
+    for h in var.lost : h.name
+    if !contains(local.old, h.name) || anytrue([for m in task.state.members : m.serves if m.host == h.name])
+  ]
+  strangers = [for h in local.vacated : h.name if !contains(local.untidy[*].name, h.name)]
+  foreign = [
+    for h in local.vacated : h.name if !task.old_data[h.name].exists ? false : (
+      task.left_data[h.name].cluster_id != task.state.cluster_id
+      || contains(local.members[*].id, task.left_data[h.name].member_id)
+    )
+  ]
+  occupied = [for h in local.joining : h.name if task.new_data[h.name].exists]
+  unfit = concat(
+    flatten([for name, s in task.host_settings : [for p in s.problems : "On ${name}, ${p}"]]),
+    [for name, why in local.wrong_releases : "${name} has ${why}" if why != ""],
+  )
+  wrong_releases = {
+    for h in local.joining :
+    h.name => etcd::why_not_join(task.host_settings[h.name].version, task.state.members[*].version)
+  }
+  bad_certificates = flatten([
+    for h in local.joining : [for p in task.new_certificates[h.name].problems : "${h.name}: ${p}"]
+  ])
+}
+
+phase "survey" {
+  description = "Check the cluster, and all new and old hosts."
+
+  task "stat" "new_data" {
+    on_each  = var.to
+    parallel = length(var.to)
+    path     = "${cluster.data_dir}/member"
+  }
+
+  task "etcd_members" "before" {
+    endpoints = local.first_endpoints
+  }
+
+  # With all new hosts, since a resumed run may find the cluster only there.
+  task "etcd_health" "state" {
+    endpoints = distinct(concat(local.first_endpoints, flatten(var.to[*].member.client_urls)))
+  }
+
+  task "assert" "no_learner" {
+    locked    = true
+    condition = length(task.state.learners) == 0 || !task.state.quorum
+    error_message = join(" ", [
+      "These members were added earlier and are still learners (Q2): ${join(", ", task.state.learners)}.",
+      "First promote or remove them: ${join("; ", local.learner_commands)}.",
+    ])
+  }
+
+  task "assert" "can_move" {
+    locked    = true
+    condition = task.state.quorum && length(concat(local.unwell, task.state.alarms, task.state.refused)) == 0
+    error_message = join(" ", [
+      "Not healthy: ${join("; ", task.state.problems)}.",
+      "A move needs a quorum, and only members that leave may be down. `etcdplay check` shows what helps.",
+    ])
+  }
+
+  task "assert" "hosts_known" {
+    condition = length(var.from) > 0 || length(local.hostless) == 0
+    error_message = join(" ", [
+      "No host of the inventory has the peer URL of ${join(", ", local.hostless)}.",
+      "Add the host, or name those that leave with --var from=HOST,HOST.",
+    ])
+  }
+
+  task "assert" "enough_hosts" {
+    locked = true
+    condition = (
+      length(var.to) >= length(local.leaving)
+      && (length(var.from) > 0 || local.size > 2 || local.size >= length(cluster.members))
+    )
+    error_message = join(" ", [
+      "The cluster would shrink from ${task.before.count} members to ${local.size}, without those on",
+      "${join(", ", local.leaving[*].host)}. Name the hosts that leave with --var from=HOST,HOST,",
+      "and as many in to. To make a cluster smaller, use remove-member.",
+    ])
+  }
+
+  task "assert" "lost_are_gone" {
+    condition = length(local.not_lost) == 0
+    error_message = join(" ", [
+      "lost is for old hosts whose members do not answer. Leave out ${join(", ", local.not_lost)},",
+      "or, if you cannot log in to an old host, switch its machine off first.",
+    ])
+  }
+
+  task "stat" "old_data" {
+    description = "etcd is ended there for good. If the machine is lost, use --var lost=HOST."
+
+    on_each  = local.reached
+    parallel = 10
+    path     = "${cluster.data_dir}/member"
+  }
+
+  task "etcd_data_dir" "left_data" {
+    on_each    = local.reached
+    when       = task.old_data[target.name].exists && contains(local.vacated[*].name, target.name)
+    skip_pages = true
+  }
+
+  task "assert" "were_members" {
+    condition     = length(local.strangers) == 0 || length(local.joining) == 0
+    error_message = "The cluster has no member on ${join(", ", local.strangers)}. Correct from."
+  }
+
+  # The members that answer may be another cluster than the inventory's, if that one is down.
+  task "assert" "same_cluster" {
+    locked    = true
+    condition = length(local.foreign) == 0
+    error_message = join(" ", [
+      "Cluster ${task.state.cluster_id} answers, and has no member on ${join(", ", local.foreign)}.",
+      "But the data there is not that of a member that it has removed. `etcdplay check` shows whose it is.",
+    ])
+  }
+
+  task "assert" "new_are_empty" {
+    condition = var.set_old_data_aside || length(local.occupied) == 0
+    error_message = join(" ", [
+      "${cluster.data_dir} has data of etcd on ${join(", ", local.occupied)}.",
+      "If it is that of earlier members, move it aside with --var set_old_data_aside=true.",
+    ])
+  }
+
+  # join-member checks its host too, but only after the one before it has joined.
+  task "etcd_settings" "host_settings" {
+    on_each   = concat(var.to, local.reached)
+    parallel  = 10
+    moves_log = true
+    joins     = contains(local.joining[*].name, target.name)
+  }
+
+  task "assert" "hosts_fit" {
+    locked        = true
+    condition     = length(local.unfit) == 0
+    error_message = "${join(". ", local.unfit)}. Correct this, or the inventory, before you move the members."
+  }
+
+  task "etcd_certificates" "new_certificates" {
+    on_each  = var.to
+    when     = contains(local.joining[*].name, target.name)
+    parallel = length(var.to)
+    member   = target.member
+    peers    = flatten([for m in local.members : m.peer_urls if contains(local.serving, m.id)])
+  }
+
+  task "assert" "certificates_join" {
+    condition     = length(local.bad_certificates) == 0
+    error_message = "The certificates do not allow these hosts to join: ${join("; ", local.bad_certificates)}."
+  }
+
+  # For the plan, which shows them.
+  task "etcd_clients" "clients_now" {
+    when  = length(local.leaving) > length(local.down)
+    hosts = [for m in local.leaving : m.host if contains(local.serving, m.id)]
+  }
+}
+
+phase "tidy" {
+  description = "Keep the data of members that were removed earlier, and keep their etcd from starting again."
+  when        = length(local.untidy) > 0
+
+  # The guard cannot see a cluster that has no member on the hosts that the inventory lists.
+  task "systemd_unit" "mask_vacated" {
+    on_each        = local.untidy
+    unit           = cluster.unit
+    state          = "masked"
+    allow_downtime = !anytrue([for h in cluster.members : contains(local.members[*].host, h.name)])
+  }
+
+  task "move" "vacated_data" {
+    on_each    = local.untidy
+    from       = cluster.data_dir
+    to         = "${cluster.data_dir}.removed-${run.id}"
+    missing_ok = true
+  }
+
+  task "move" "vacated_log" {
+    on_each    = local.untidy
+    when       = task.host_settings[target.name].wal_dir != ""
+    from       = task.host_settings[target.name].wal_dir
+    to         = "${task.host_settings[target.name].wal_dir}.removed-${run.id}"
+    missing_ok = true
+  }
+}
+
+phase "drop" {
+  description = "Remove the old members that are down: etcd adds none beside them, and the quorum does not gain by them."
+  when        = length(local.down) > 0
+
+  task "playbook" "drop" {
+    for_each = local.leaving
+    when     = !contains(local.serving, each.value.id)
+    source   = "leave-member.hcl"
+    with = {
+      id             = each.value.id
+      host           = one([for h in local.reached : h if h.name == each.value.host])
+      wal_dir        = join("", [for name, s in task.host_settings : s.wal_dir if name == each.value.host])
+      endpoints      = local.endpoints
+      health_timeout = var.health_timeout
+      keep_tolerance = etcd::tolerance(task.before.count)
+    }
+  }
+}
+
+phase "grow" {
+  description = "Add one host at a time. Clients can keep their endpoints meanwhile."
+  when        = length(local.joining) > 0
+
+  task "playbook" "arrive" {
+    for_each = local.joining
+    source   = "join-member.hcl"
+    with = {
+      new                = each.value
+      endpoints          = local.endpoints
+      like               = local.models
+      set_old_data_aside = var.set_old_data_aside
+      health_timeout     = var.health_timeout
+      linked_log = (
+        task.host_settings[each.value.name].log_linked ? task.host_settings[each.value.name].wal_dir : ""
+      )
+    }
+  }
+
+  # join-member takes a host that the inventory lists as a member for one that starts at each boot.
+  task "systemd_unit" "enable_listed" {
+    on_each = local.joining
+    when    = contains(cluster.members[*].name, target.name)
+    unit    = cluster.unit
+    state   = "enabled"
+  }
+}
+
+phase "compare" {
+  description = "Check that the new members have the data of the old ones, while these are still there."
+  when        = length(local.remaining) > 0
+
+  task "etcd_health" "same_data" {
+    endpoints = local.all_endpoints
+    hash      = true
+    timeout   = var.health_timeout
+
+    retry {
+      attempts     = 1000
+      interval     = "50ms"
+      backoff      = 1.25
+      max_interval = "2s"
+      until        = (self.ok || length(self.alarms) > 0) && self.hash_equal || length(self.lacking) > 0
+    }
+
+    postcondition {
+      condition     = self.ok && self.hash_equal
+      error_message = "No member that serves was removed, because of this: ${join("; ", self.problems)}."
+    }
+  }
+}
+
+phase "clients" {
+  description = "Old and new members serve. Let clients change to the new endpoints."
+  when        = length(local.remaining) > 0
+
+  task "etcd_clients" "clients_left" {
+    when  = var.wait_for_clients == null
+    hosts = local.remaining[*].host
+  }
+
+  task "confirm" "clients_moved" {
+    when = var.wait_for_clients == null
+    message = join(" ", [
+      "From now on, clients need these endpoints: ${join(",", local.new_endpoints)}.",
+      "Connected to old members: ${length(local.connected) == 0 ? "nobody" : join(", ", local.connected)}.",
+      "Remove the members on ${join(", ", local.remaining[*].host)}?",
+    ])
+  }
+
+  task "etcd_clients" "clients_gone" {
+    when    = var.wait_for_clients != null
+    hosts   = local.remaining[*].host
+    timeout = coalesce(var.wait_for_clients, "1m")
+
+    retry {
+      attempts     = 1000
+      interval     = "500ms"
+      backoff      = 1.05
+      max_interval = "10s"
+      until = self.known && alltrue([
+        for c in self.connections : contains(var.ignore_clients, c.address) || contains(var.ignore_clients, c.process)
+      ])
+    }
+
+    postcondition {
+      condition = self.known && alltrue([
+        for c in self.connections : contains(var.ignore_clients, c.address) || contains(var.ignore_clients, c.process)
+      ])
+      error_message = join(" ", [
+        "Still connected to old members: ${join(", ", concat(self.clients, self.problems))}.",
+        "Give them these endpoints, then resume: ${join(",", local.new_endpoints)}.",
+      ])
+    }
+  }
+}
+
+phase "shrink" {
+  description = "Remove one old member at a time, the leader last. Clients need the new endpoints."
+  when        = length(local.remaining) > 0
+
+  task "playbook" "leave" {
+    for_each = local.remaining
+    source   = "leave-member.hcl"
+    with = {
+      id             = each.value.id
+      host           = one([for h in local.reached : h if h.name == each.value.host])
+      wal_dir        = join("", [for name, s in task.host_settings : s.wal_dir if name == each.value.host])
+      endpoints      = local.all_endpoints
+      health_timeout = var.health_timeout
+      keep_tolerance = etcd::tolerance(local.size)
+    }
+  }
+}
+
+phase "prove" {
+  description = "Check that every member is healthy."
+
+  task "etcd_health" "moved" {
+    endpoints = local.new_endpoints
+    timeout   = var.health_timeout
+
+    retry {
+      attempts     = 1000
+      interval     = "50ms"
+      backoff      = 1.25
+      max_interval = "2s"
+      until        = self.ok || length(self.alarms) + length(self.lacking) > 0
+    }
+
+    postcondition {
+      condition     = self.ok
+      error_message = "The members were moved, but the cluster is not healthy: ${join("; ", self.problems)}."
+    }
+  }
+}
+
+output "endpoints" {
+  value       = join(",", local.new_endpoints)
+  description = "The client URLs that clients need from now on, separated by commas."
+}
+
+output "tolerates" {
+  value       = etcd::tolerance(local.size)
+  description = "How many members may fail now before the cluster stops."
+}
+
+output "inventory_members" {
+  value       = concat([for m in local.staying : m.host if m.host != ""], local.joining[*].name)
+  description = "The value that members of the cluster must have in the inventory from now on."
+}
