@@ -6,7 +6,7 @@ playbook "replace-member" {
 }
 
 headline {
-  text     = "replace ${var.failed.name} by a new member on ${local.reused ? "the same host" : local.target.name}"
+  text     = "replace ${var.failed.name} by a new member on ${local.place}${local.order}"
   way_back = "none: a removed member cannot return. Its old data is not deleted"
 }
 
@@ -86,11 +86,31 @@ locals {
   wrong_release  = etcd::why_not_join(task.settings.version, local.other_versions)
 
   # The tasks of a site may rely on the order of the phases. Two members cannot have the same name.
-  can_add_first = (
-    coalesce(var.add_first, !run.extended) && !local.reused && task.before_health.ok
-    && length(task.before_health.learners) == 0 && local.target.member.name != local.old.name
-    && length(distinct([for v in task.before_health.versions : version_minor(v)])) == 1
+  choices = [
+    local.reused ? "the host is the same" : "",
+    var.add_first == false ? "add_first is false" : "",
+    var.add_first == null && run.extended ? "a site playbook has changed the tasks, and add_first is not set" : "",
+  ]
+  obstacles = [
+    task.before_health.ok ? "" : "not all members are healthy",
+    length(task.before_health.learners) == 0 ? "" : "the cluster has a learner",
+    local.target.member.name != local.old.name ? "" : "both members have the same name",
+    length(local.releases) == 1 ? "" : "the members run different minor releases",
+  ]
+  against_adding_first = [for why in concat(local.choices, local.obstacles) : why if why != ""]
+  releases             = distinct([for v in task.before_health.versions : version_minor(v)])
+  can_add_first        = length(local.against_adding_first) == 0
+
+  # For the headline, if the operator may expect either order.
+  place = local.reused ? "the same host" : local.target.name
+  order = (
+    local.can_add_first
+    ? ", which joins first. Clients then need the endpoints ${join(",", local.new_endpoints)}"
+    : var.add_first == true || !local.reused && contains(local.serving, local.old.id)
+    ? ". The old member is removed first, since ${join(" and ", local.against_adding_first)}"
+    : ""
   )
+  new_endpoints = concat(local.endpoints, local.target.member.client_urls)
 
   # A resumed run reads the health again, and has to keep the order.
   adds_first = task.step_down.status == "ok"
@@ -422,7 +442,7 @@ phase "leave" {
     source = "leave-member.hcl"
     with = {
       id             = local.old.id
-      endpoints      = concat(local.endpoints, local.target.member.client_urls)
+      endpoints      = local.new_endpoints
       health_timeout = var.health_timeout
       keep_tolerance = etcd::tolerance(task.before.count)
     }
@@ -475,6 +495,11 @@ output "old_member_id" {
 output "new_member_id" {
   value       = task.add.id
   description = "The ID of the new member, hex."
+}
+
+output "endpoints" {
+  value       = local.adds_first ? join(",", local.new_endpoints) : null
+  description = "After adding first: the client URLs that clients need from now on, separated by commas."
 }
 
 output "old_data" {
