@@ -130,7 +130,91 @@ variable "form_timeout" {
   description = "How long the members may take to find each other and become healthy."
 }
 
+variable "ca_file" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "The certificate of the authority, on this machine. The members and this program are going to trust it."
+}
+
+variable "ca_key_file" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "The key of the authority in ca_file, on this machine. etcdplay signs with it."
+}
+
+variable "sign_command" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "A command on this machine that signs. It gets the request on stdin, and names and uses in ETCDPLAY_CERT_*. It prints the certificate."
+}
+
+variable "certificates" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "A folder on this machine with certificates and keys: HOST/NAME, or NAME for all hosts, named as on the host."
+
+  validation {
+    condition = (
+      var.ca_file != null || (var.certificates == null && var.sign_command == null && var.ca_key_file == null)
+    )
+    error_message = "The members need the certificate of the authority too: --var ca_file=FILE."
+  }
+}
+
+variable "valid_for" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "How long signed certificates are valid, such as 8760h. Default: a year."
+}
+
+variable "names" {
+  type        = list(string)
+  default     = []
+  description = "Further names and addresses for all certificates, such as that of a load balancer."
+}
+
+variable "client_cert_auth" {
+  type        = bool
+  default     = false
+  description = "Without server_tls in the inventory: require a certificate from each client. Members always require one from each other."
+}
+
+variable "directory" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "Without server_tls in the inventory: the directory for the certificates on the hosts. A container has to see it at the same path. Default: /etc/etcd-tls; on Container Linux /etc/ssl/certs/etcd."
+
+  validation {
+    condition     = alltrue([for d in compact([var.directory]) : startswith(d, "/") && !endswith(d, "/")])
+    error_message = "Write directory as an absolute path without a slash at its end, such as /etc/etcd-tls."
+  }
+}
+
 locals {
+  # With a source of certificates, the hosts get them: where server_tls says, or else in the directory.
+  installs  = anytrue([for source in [var.certificates, var.sign_command, var.ca_key_file] : source != null])
+  directory = coalesce(var.directory, cluster.unit == "etcd-member.service" ? "/etc/ssl/certs/etcd" : "/etc/etcd-tls")
+  usual_files = {
+    cert_file             = "${local.directory}/server.pem"
+    key_file              = "${local.directory}/server-key.pem"
+    ca_file               = var.client_cert_auth ? "${local.directory}/ca.pem" : null
+    client_cert_auth      = var.client_cert_auth
+    peer_cert_file        = "${local.directory}/peer.pem"
+    peer_key_file         = "${local.directory}/peer-key.pem"
+    peer_ca_file          = "${local.directory}/ca.pem"
+    peer_client_cert_auth = true
+  }
+  members = { for h in cluster.members : h.name => (
+    local.installs && h.member.server_tls == null ? merge(h.member, { server_tls = local.usual_files }) : h.member
+  ) }
+  first_files = local.members[cluster.members[0].name].server_tls
+
   size            = length(cluster.members)
   names           = cluster.members[*].name
   initial_cluster = etcd::initial_cluster(cluster.members)
@@ -258,9 +342,18 @@ phase "survey" {
     }
   }
 
+  task "assert" "wants_tls" {
+    condition = local.installs ? cluster.scheme == "https" : !var.client_cert_auth
+    error_message = join(" ", [
+      "A cluster with TLS needs scheme = \"https\" in its cluster block, https in the URLs that the inventory states,",
+      "and one of ca_key_file, sign_command and certificates.",
+    ])
+  }
+
   # With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the member.
   task "etcd_certificates" "certificates" {
     on_each = cluster.members
+    when    = !local.installs
     member  = target.member
     peers   = flatten(cluster.members[*].member.peer_urls)
     domain  = var.srv_domain
@@ -306,6 +399,42 @@ phase "survey" {
       "and etcd 3.6 or later. Older versions use only the authorities that their host trusts:",
       "add the registry's CA there, and remove discovery_ca_file, discovery_cert_file and discovery_key_file.",
     ])
+  }
+}
+
+phase "certificates" {
+  description = "Give the hosts their certificates."
+  when        = local.installs
+
+  task "playbook" "first_certificates" {
+    source = "first-certificates.hcl"
+    with = {
+      hosts        = [for h in cluster.members : merge(h, { member = local.members[h.name] })]
+      ca_file      = var.ca_file
+      ca_key_file  = var.ca_key_file
+      sign_command = var.sign_command
+      certificates = var.certificates
+      valid_for    = var.valid_for
+      names        = compact(concat(var.names, [var.srv_domain]))
+    }
+  }
+
+  task "etcd_certificates" "new_certificates" {
+    on_each  = cluster.members
+    parallel = local.size
+    member   = local.members[target.name]
+    domain   = var.srv_domain
+
+    # With on_hosts, that the hosts had no certificate is remembered for a second.
+    retry {
+      attempts = 3
+      interval = "1s"
+    }
+
+    postcondition {
+      condition     = self.ok
+      error_message = "The certificates of ${target.name} do not fit: ${join("; ", self.problems)}."
+    }
   }
 }
 
@@ -362,7 +491,7 @@ phase "form" {
     name    = cluster.dropin
     content = templatefile("templates/etcd-member-new.conf.tmpl", {
       name     = target.member.name
-      member   = target.member
+      member   = local.members[target.name]
       found_by = local.found_by
       token    = local.token
     })
@@ -374,7 +503,7 @@ phase "form" {
     path    = cluster.env_file
     content = templatefile("templates/etcd-new.default.tmpl", {
       name     = target.member.name
-      member   = target.member
+      member   = local.members[target.name]
       data_dir = cluster.data_dir
       found_by = local.found_by
       token    = local.token
@@ -496,7 +625,7 @@ phase "settle" {
     name    = cluster.dropin
     content = templatefile("templates/etcd-member.conf.tmpl", {
       name                  = target.member.name
-      member                = target.member
+      member                = local.members[target.name]
       initial_cluster       = local.initial_cluster
       initial_cluster_state = "existing"
       token                 = local.token
@@ -509,7 +638,7 @@ phase "settle" {
     path    = cluster.env_file
     content = templatefile("templates/etcd.default.tmpl", {
       name                  = target.member.name
-      member                = target.member
+      member                = local.members[target.name]
       data_dir              = cluster.data_dir
       initial_cluster       = local.initial_cluster
       initial_cluster_state = "existing"
@@ -586,4 +715,15 @@ output "cluster_id" {
 output "inventory_members" {
   value       = cluster.members[*].name
   description = "The value that members of the cluster must have in the inventory from now on."
+}
+
+# It depends on no task, so that the run reaches its members with it.
+output "inventory_tls" {
+  value = !local.installs ? null : {
+    on_hosts  = local.first_files.ca_file != null
+    ca_file   = coalesce(local.first_files.ca_file, var.ca_file)
+    cert_file = local.first_files.ca_file == null ? null : local.first_files.cert_file
+    key_file  = local.first_files.ca_file == null ? null : local.first_files.key_file
+  }
+  description = "The tls block that the inventory needs, if it has none."
 }

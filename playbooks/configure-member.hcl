@@ -15,6 +15,20 @@ variable "set" {
   description = "The settings: flags of etcd and their values, such as quota-backend-bytes=8GiB,pre-vote=true. An empty value removes a setting."
 }
 
+variable "client_scheme" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "For enable-tls: both serves clients with https beside http, and https without it."
+}
+
+variable "peer_scheme" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "For enable-tls: https gives the peer URLs that scheme. The member list must have them already."
+}
+
 variable "allow_downtime" {
   type        = bool
   default     = false
@@ -78,9 +92,11 @@ phase "change" {
   description = "Change the settings where the host has them, and restart the member if it does not use them yet."
 
   task "etcd_configure" "configure" {
-    on       = var.member
-    settings = var.set
-    keep     = true
+    on            = var.member
+    settings      = var.set
+    client_scheme = var.client_scheme
+    peer_scheme   = var.peer_scheme
+    keep          = true
   }
 
   task "assert" "keeps_quorum" {

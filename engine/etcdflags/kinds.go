@@ -78,6 +78,7 @@ func Choices(flag string) []string {
 // or where its data is; "" for a flag that can be changed by itself.
 func Membership(flag string) string {
 	inventory := "Correct it in the inventory, and replace the member: " + advice.Run("replace-member", "failed=HOST") + "."
+	tls := " For https, use " + advice.Run("enable-tls") + "."
 	switch flag {
 	case "name", "initial-cluster-token":
 		return "etcd reads it only when a member is new. " + inventory
@@ -85,9 +86,9 @@ func Membership(flag string) string {
 		return "etcd reads it only when a member is new, and the playbooks that add one write it: " + advice.Run("scale", "new=HOST") + "."
 	case "initial-advertise-peer-urls", "listen-peer-urls":
 		return "The other members have to know the URL. Remove the member (" + advice.Run("remove-member", "member=HOST") +
-			"), correct the inventory, and add it again (" + advice.Run("scale", "new=HOST") + ")."
+			"), correct the inventory, and add it again (" + advice.Run("scale", "new=HOST") + ")." + tls
 	case "advertise-client-urls", "listen-client-urls":
-		return "Clients and etcdplay would lose the member. " + inventory
+		return "Clients and etcdplay would lose the member. " + inventory + tls
 	case "data-dir", "wal-dir":
 		return "The member would start without its data. Stop it, move the data and change the setting by hand, one member at a time."
 	case "force-new-cluster":

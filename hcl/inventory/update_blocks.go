@@ -42,7 +42,8 @@ func findBlock(body *hclsyntax.Body, kind string, label ...string) *hclsyntax.Bl
 	return nil
 }
 
-// correctAccess returns the corrections of the blocks tls and auth.
+// correctAccess returns the corrections of the blocks tls and auth. A tls block that exists stays: the run has
+// reached the cluster with it.
 func (c *cluster) correctAccess(f Facts) (found []Correction) {
 	// A path below the folder of the inventory is written relative to it.
 	path := func(name, old, now string) argument {
@@ -52,14 +53,14 @@ func (c *cluster) correctAccess(f Facts) (found []Correction) {
 		}
 		return argument{name, old, now}
 	}
-	if f.TLS != nil {
+	if f.TLS != nil && c.stated.TLS == (engine.TLS{}) {
 		file := path
 		if f.TLS.OnHosts {
 			file = func(name, old, now string) argument { return argument{name, old, now} }
 		}
-		old, now := c.stated.TLS.Files(), f.TLS.Files()
-		found = correctBlock(Correction{Block: "tls"}, c.block, argument{"on_hosts", trueOrNothing(c.stated.TLS.OnHosts), trueOrNothing(f.TLS.OnHosts)},
-			file("ca_file", old.CAFile, now.CAFile), file("cert_file", old.CertFile, now.CertFile), file("key_file", old.KeyFile, now.KeyFile))
+		now := f.TLS.Files()
+		found = correctBlock(Correction{Block: "tls"}, c.block, argument{"on_hosts", "", trueOrNothing(f.TLS.OnHosts)},
+			file("ca_file", "", now.CAFile), file("cert_file", "", now.CertFile), file("key_file", "", now.KeyFile))
 	}
 	if old, now := c.stated.Auth, f.Auth; now != nil {
 		found = append(found, correctBlock(Correction{Block: "auth"}, c.block, argument{"username", old.Username, now.Username},

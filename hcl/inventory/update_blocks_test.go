@@ -9,6 +9,7 @@ import (
 )
 
 func TestCorrectBlocks(t *testing.T) {
+	const computed = "  auth {\n    username = lower(\"OPS\")\n    password_env = \"PW\"\n  }\n"
 	both := engine.MemberSpec{PeerURLs: []string{"https://a:2380"}, ClientURLs: []string{"http://a:2379"}, ListenClientURLs: []string{"http://0.0.0.0:2379", "https://0.0.0.0:2379"}}
 	peers := engine.MemberSpec{ServerTLS: &engine.ServerTLS{CertFile: "/c", KeyFile: "/k", PeerCertFile: "/pc", PeerKeyFile: "/pk", PeerCAFile: "/ca", PeerClientCertAuth: true}}
 	for _, c := range []struct {
@@ -25,7 +26,7 @@ func TestCorrectBlocks(t *testing.T) {
 			want: "\n  tls {\n    on_hosts = true\n    ca_file  = \"/site/ca.pem\"\n  }\n",
 		},
 		{
-			name: "as it is", facts: Facts{TLS: &engine.TLS{CAFile: "/site/ca.pem"}},
+			name: "a tls block stays", facts: Facts{TLS: &engine.TLS{CAFile: "/other.pem"}},
 			old: "  tls { ca_file = \"./ca.pem\" }\n", want: "  tls { ca_file = \"./ca.pem\" }\n",
 		},
 		{
@@ -34,8 +35,8 @@ func TestCorrectBlocks(t *testing.T) {
 			want: "  auth {\n    username      = \"true\"\n    password_file = \"pw\"\n  }\n",
 		},
 		{
-			name: "an expression", facts: Facts{TLS: &engine.TLS{CAFile: "/new.pem"}}, left: "tls.ca_file",
-			old: "  tls { ca_file = lower(\"CA\") }\n", want: "  tls { ca_file = lower(\"CA\") }\n",
+			name: "an expression", facts: Facts{Auth: &engine.Auth{Username: "root", PasswordEnv: "PW"}}, left: "auth.username",
+			old: computed, want: computed,
 		},
 		{
 			name: "URLs", facts: Facts{Hosts: map[string]engine.MemberSpec{"a": both}},

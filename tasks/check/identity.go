@@ -114,7 +114,7 @@ func (j *judge) listStoredMembers() (members []world.Member) {
 	for _, stored := range best.Members {
 		m := world.Member{ID: stored.ID, Name: stored.Name, PeerURLs: stored.PeerURLs, Learner: stored.Learner, Why: silent}
 		for _, h := range j.InventoryHosts {
-			if sharesURL(h.Member.PeerURLs, m.PeerURLs) {
+			if world.SharesAddress(h.Member.PeerURLs, m.PeerURLs) {
 				m.Host = h.Name
 			}
 		}
@@ -139,7 +139,7 @@ func sharesURL(a, b []string) bool {
 // hasMoved reports whether the member list has another address for the member than its host has.
 func (j *judge) hasMoved(m world.Member) bool {
 	spec := j.hostSpec(m.Host)
-	return spec != nil && len(spec.Member.PeerURLs) > 0 && len(m.PeerURLs) > 0 && !sharesURL(spec.Member.PeerURLs, m.PeerURLs)
+	return spec != nil && len(spec.Member.PeerURLs) > 0 && len(m.PeerURLs) > 0 && !sharesURL(spec.Member.PeerURLs, m.PeerURLs) && !j.lacksHTTPS(m)
 }
 
 // memberOn returns the member that listMembers has found on a host; nil if there is none.

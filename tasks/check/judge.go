@@ -66,6 +66,7 @@ func Judge(f Facts) Report {
 		j.judgeClocks()
 		j.judgeBackups()
 		j.judgeTokens()
+		j.judgeTLS()
 		j.judgeTimers()
 	}
 	j.judgeDataDirs()

@@ -599,6 +599,22 @@ func TestVersions(t *testing.T) {
 	}
 }
 
+// TestJudgeTLS: a member with the other scheme than its host is neither a stranger nor one that has moved.
+func TestJudgeTLS(t *testing.T) {
+	for name, c := range map[string]struct{ listed, stated, cause string }{
+		"both URLs":     {"http://10.0.0.1:2380 https://10.0.0.1:2380", "http://10.0.0.1:2380", "peer URL with http for a"},
+		"one is left":   {"http://10.0.0.1:2380", "http://10.0.0.1:2380", "peer URL with http for a"},
+		"old inventory": {"https://10.0.0.1:2380", "http://10.0.0.1:2380", "inventory lacks https in the peer URLs of a"},
+	} {
+		f := healthy(3)
+		f.Cluster.Members[0].PeerURLs, f.InventoryHosts[0].Member.PeerURLs = strings.Fields(c.listed), []string{c.stated}
+		got := Judge(f).Findings
+		if len(got) != 1 || got[0].Code != "tls-unfinished" || got[0].IsFault() || !strings.Contains(got[0].Cause, c.cause) || got[0].Commands[0] != "etcdplay run enable-tls" {
+			t.Errorf("%s: got %+v, want only tls-unfinished with %q", name, got, c.cause)
+		}
+	}
+}
+
 func TestCodes(t *testing.T) {
 	seen := map[string]bool{}
 	for _, c := range Codes() {

@@ -123,12 +123,18 @@ func plan(p engine.Planning, a args, s state) (engine.Planned, results) {
 
 // describe says what becomes of given settings: "set quota-backend-bytes to 8GiB", "remove pre-vote".
 func (a args) describe(flags []string) (steps []string) {
+	switch {
+	case len(flags) == 0: // else the same words for all hosts, whose URLs differ; the plan has each line
+	case a.PeerScheme != nil:
+		return []string{"use https for peers"}
+	case ptr.Or(a.ClientScheme, "") == "both":
+		return []string{"use the certificates, and serve clients with http and https"}
+	case a.ClientScheme != nil:
+		return []string{"end http for clients"}
+	}
 	values := a.settings()
 	var set, remove []string
 	for _, flag := range flags {
-		if flag == "initial-cluster" {
-			continue // it is long, and has no effect on a member with data
-		}
 		if value := values[flag]; value != "" {
 			set = append(set, flag+" to "+value)
 		} else {

@@ -27,6 +27,7 @@ const (
 	EnableAuth  Job = "enable auth"
 	Renew       Job = "renew" // certificates
 	RotateCA    Job = "rotate ca"
+	EnableTLS   Job = "enable TLS"
 )
 
 // jobs has every shipped playbook. A test holds that.
@@ -52,6 +53,7 @@ var jobs = map[Job][]string{
 	RotateCA:   {"rotate-ca", "authority-member"},
 
 	ReplaceNode: {"move-cluster"},
+	EnableTLS:   {"enable-tls", "enable-tls-member", "first-certificates"},
 }
 
 // FindJob returns the job of a shipped playbook; "" for another one. vars has the values that are not empty, as
@@ -76,10 +78,12 @@ func FindJob(playbook string, vars map[string]string, members []string) Job {
 // OwnWay says in sentences how a job is done with this tool, which playbooks then must not do. It is "" if they
 // may. Commands are in backquotes.
 func (m Manager) OwnWay(job Job) string {
-	switch m.Name {
-	case "":
+	switch {
+	case m.Name == "":
 		return ""
-	case "kubeadm":
+	case job == EnableTLS:
+		return m.Name + " gives etcd its certificates itself, and always uses TLS for clients and peers."
+	case m.Name == "kubeadm":
 		return kubeadmWay(job)
 	}
 	unit, stop := "k3s", "`systemctl stop k3s`"

@@ -302,7 +302,10 @@ func isEmptyOutput(o runs.PlannedOutput) bool {
 // Output is one output on one line.
 func Output(o runs.PlannedOutput) string {
 	value := "(sensitive)"
-	if !o.Sensitive {
+	switch {
+	case o.Name == "inventory_hosts": // far too long for a line
+		value = "(what the inventory lacks of it is shown after the run)"
+	case !o.Sensitive:
 		value = Value(o.Value, o.Waits)
 	}
 	return "Output " + o.Name + " = " + value

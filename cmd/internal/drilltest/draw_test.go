@@ -20,6 +20,7 @@ var releases = []string{"3.4", "3.5", "3.6", "3.7"}
 type kind struct {
 	drill.Fault
 	TLS        bool   `json:"tls"`
+	Plain      bool   `json:"plain"`
 	MinMembers int    `json:"min_members"`
 	MinRelease string `json:"min_release"`
 	MaxRelease string `json:"max_release"`
@@ -30,7 +31,7 @@ func (k kind) fitsRelease(release string) bool {
 }
 
 func (k kind) fits(d draw) bool {
-	return k.fitsRelease(d.release) && d.members >= k.MinMembers && (d.tls || !k.TLS)
+	return k.fitsRelease(d.release) && d.members >= k.MinMembers && (d.tls || !k.TLS) && (!d.tls || !k.Plain)
 }
 
 // draw is all that decides a drill.

@@ -109,7 +109,7 @@ func TestSingleFaults(t *testing.T) {
 				var o outcome
 				for attempt := range 6 { // a fault may need another layout, for example
 					d := newDraw(hash(seed, release, k.Kind, attempt)%1e6, 1)
-					d.release, d.faults[0].kind, d.tls = release, k.Kind, d.tls || k.TLS
+					d.release, d.faults[0].kind, d.tls = release, k.Kind, d.tls && !k.Plain || k.TLS
 					if d.members < k.MinMembers {
 						d.members = k.MinMembers | 1
 					}

@@ -62,6 +62,8 @@ var securedClusters = map[string]secured{
 			{"prune-backups", nil, "does not say where to keep backups"},
 			{"rolling-restart", nil, ""},
 			{"rolling-reboot", nil, ""},
+			{"enable-tls", nil, ""},
+			{"enable-tls-member", []string{"--var", "member=demo-etcd-2"}, ""},
 			{"reboot-member", []string{"--var", "member=demo-etcd-2"}, ""},
 			{"restart-member", []string{"--var", "member=demo-etcd-2"}, ""},
 			{"configure", []string{"--var", `set={"max-txn-ops"="256"}`}, ""},
@@ -97,7 +99,7 @@ var securedClusters = map[string]secured{
 // withoutCredentials are the playbooks that speak to no cluster of the inventory, and those
 // that want the ID of a member, which a test learns only from the cluster. The others call them.
 // renew-certificates and rotate-ca have to work with credentials that the members refuse.
-var withoutCredentials = []string{"authority-member", "certificates-member", "renew-certificates", "rotate-ca", "change-address-member", "clear-package", "defrag-member", "enable-jwt", "leave-member", "schedule"}
+var withoutCredentials = []string{"authority-member", "certificates-member", "renew-certificates", "rotate-ca", "change-address-member", "clear-package", "defrag-member", "enable-jwt", "first-certificates", "leave-member", "schedule"}
 
 // TestUnusableCredentials runs every shipped playbook with credentials that are
 // wrong or cannot be read: each run ends before it changes anything, and names the

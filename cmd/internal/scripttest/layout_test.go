@@ -36,6 +36,11 @@ func TestLayoutUpgrades(t *testing.T) {
 	runLayouts(t, "layout-upgrade.txtar", programtest.Sample(t, 1, programtest.Layouts))
 }
 
+// TestLayoutTLS runs testdata/layout-tls.txtar in the same way.
+func TestLayoutTLS(t *testing.T) {
+	runLayouts(t, "layout-tls.txtar", programtest.Sample(t, 1, programtest.Layouts))
+}
+
 func runLayouts(t *testing.T, script string, layouts []programtest.Layout) {
 	t.Parallel()
 	skipShort(t)
@@ -46,8 +51,8 @@ func runLayouts(t *testing.T, script string, layouts []programtest.Layout) {
 			p.Files = []string{filepath.Join("testdata", script)}
 			others := p.Condition
 			p.Condition = func(name string) (bool, error) {
-				if name == "image" {
-					return l.Image, nil
+				if holds, ok := map[string]bool{"image": l.Image, "secured": l.TLS, "container": l.Name == "container"}[name]; ok {
+					return holds, nil
 				}
 				return others(name)
 			}

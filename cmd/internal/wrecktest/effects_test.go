@@ -111,6 +111,8 @@ var effects = map[string]effect{
 	"move-killed":     is(answers(2, "^4 members", members), prints(`interrupted +move-cluster`, "runs")),
 	"move-aborted":    is(answers(2, "^3 members.*demo-etcd-4", members), prints(`aborted +move-cluster`, "runs")),
 	"restart-killed":  is(prints(`interrupted +rolling-restart`, "runs")),
+	"tls-killed":      is(prints(`interrupted +enable-tls`, "runs")),
+	"tls-aborted":     is(prints(`aborted +enable-tls`, "runs")),
 }
 
 func value(ctx context.Context, c *clientv3.Client) (any, error) {

@@ -32,6 +32,7 @@ func TestMain(m *testing.M) { os.Exit(programtest.Run(m)) }
 type fault struct {
 	Kind, Need string
 	Lost, TLS  bool
+	Plain      bool
 	MinMembers int    `json:"min_members"`
 	MinRelease string `json:"min_release"`
 	MaxRelease string `json:"max_release"`
@@ -91,7 +92,7 @@ func testEffect(t *testing.T, exe string, f fault, release string, variant int) 
 	if variant%2 == 1 {
 		up = append(up, "--debian")
 	}
-	if f.TLS || variant%3 == 1 {
+	if f.TLS || variant%3 == 1 && !f.Plain {
 		up = append(up, "--tls")
 	}
 	if variant%5 == 2 {

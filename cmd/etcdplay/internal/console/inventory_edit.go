@@ -60,7 +60,7 @@ func describeCause(corrections []inventory.Correction) string {
 	case has("auth"):
 		return "The cluster requires a login."
 	case has("tls"), has("server_tls"), has("scheme"):
-		return "The cluster's certificates have changed."
+		return "The cluster uses TLS."
 	}
 	return "Addresses of members have changed."
 }

@@ -25,6 +25,7 @@ type Fault struct {
 	Lost       bool   `json:"lost"`    // the machine never comes back
 	Cluster    bool   `json:"cluster"` // it concerns the whole cluster, whichever host is named
 	TLS        bool   `json:"tls"`     // only for a sandbox with TLS
+	Plain      bool   `json:"plain"`   // only for one without
 	MinMembers int    `json:"min_members"`
 	MinRelease string `json:"min_release"` // such as "3.5"; "" for any
 	MaxRelease string `json:"max_release"`
@@ -46,7 +47,7 @@ const Default = "data-damaged"
 func All() []Fault {
 	all := slices.Concat(
 		dataFaults(), databaseFaults(), logFaults(), snapshotFaults(), processFaults(), programFaults(), settingsFaults(),
-		addressFaults(), certificateFaults(), clusterFaults(), memberFaults(), runFaults(),
+		addressFaults(), certificateFaults(), clusterFaults(), memberFaults(), runFaults(), tlsFaults(),
 	)
 	for i := range all {
 		all[i].MinMembers = cmp.Or(all[i].MinMembers, 1)
@@ -75,6 +76,9 @@ func (f Fault) Apply(ctx context.Context, t Target) error {
 	defer s.close()
 	if f.TLS && t.Sandbox.PKI() == "" {
 		return unfit("the sandbox was created without --tls")
+	}
+	if f.Plain && t.Sandbox.PKI() != "" {
+		return unfit("the sandbox was created with --tls")
 	}
 	if s.size() < f.MinMembers {
 		return unfit("it needs a sandbox of at least %d members", f.MinMembers)

@@ -46,6 +46,8 @@ ETCDPLAY_VAR_passwords=patroni=example etcdplay run enable-auth --var password_f
 		{name: "renew-certificates", summary: "give the members new certificates", Example: `etcdplay run renew-certificates --var ca_file=ca.pem --var ca_key_file=ca-key.pem
 etcdplay run renew-certificates --var sign_command=./sign.sh --var if_expires_within=720h`},
 		{name: "rotate-ca", summary: "change the authority, in three passes", Example: `etcdplay run rotate-ca --var ca_file=new-ca.pem --var ca_key_file=new-ca-key.pem`},
+		{name: "enable-tls", summary: "turn TLS on, for peers and for clients", Example: `etcdplay run enable-tls --var ca_file=ca.pem --var ca_key_file=ca-key.pem
+etcdplay run enable-tls --var close_http=true`},
 		{name: "enable-jwt", summary: "keep clients logged in when members restart", Example: `etcdplay run enable-jwt --var key=/home/ops/jwt.key --var ttl=87600h`},
 		{name: "move-leader", summary: "make another member the leader", Example: `etcdplay run move-leader --var from=etcd-1
 etcdplay run move-leader --var to=etcd-2`},

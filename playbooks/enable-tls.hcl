@@ -1,0 +1,410 @@
+playbook "enable-tls" {
+  language         = 1
+  required_version = ">= 0.1.0, < 2.0.0"
+  version          = "1.0.0"
+  description      = "Turn TLS on in a running cluster, one member at a time. The first run gives peers https, and lets clients use http or https on the same port. A second run with close_http ends http."
+}
+
+headline {
+  text = join("", [
+    var.close_http ? "end http for clients" : "turn TLS on for peers, and for clients beside http",
+    ", one member at a time; clients with https need ",
+    local.requires ? "a certificate of the authority" : "no certificate of their own",
+  ])
+  nothing_to_do = "the members have TLS already"
+}
+
+variable "ca_file" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "The certificate of the authority, on this machine. The members and this program are going to trust it."
+}
+
+variable "ca_key_file" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "The key of the authority in ca_file, on this machine. etcdplay signs with it."
+}
+
+variable "sign_command" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "A command on this machine that signs. It gets the request on stdin, and names and uses in ETCDPLAY_CERT_*. It prints the certificate."
+}
+
+variable "certificates" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "A folder on this machine with server.pem, server-key.pem, peer.pem and peer-key.pem, in a folder HOST or for all hosts."
+
+  validation {
+    condition = (
+      var.ca_file != null || (var.certificates == null && var.sign_command == null && var.ca_key_file == null)
+    )
+    error_message = "The members need the certificate of the authority too: --var ca_file=FILE."
+  }
+}
+
+variable "valid_for" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "How long signed certificates are valid, such as 8760h. Default: a year."
+}
+
+variable "names" {
+  type        = list(string)
+  default     = []
+  description = "Further names and addresses for all certificates, such as that of a load balancer."
+}
+
+variable "client_cert_auth" {
+  type        = bool
+  default     = false
+  description = "Require a certificate of that authority from each client. Members always require one from each other."
+}
+
+variable "directory" {
+  type        = string
+  default     = null
+  nullable    = true
+  description = "The directory for the certificates on the hosts. A container has to see it at the same path. Default: /etc/etcd-tls; on Container Linux /etc/ssl/certs/etcd."
+
+  validation {
+    condition     = alltrue([for d in compact([var.directory]) : startswith(d, "/") && !endswith(d, "/")])
+    error_message = "Write directory as an absolute path without a slash at its end, such as /etc/etcd-tls."
+  }
+}
+
+variable "spares" {
+  type        = list(host)
+  default     = []
+  description = "Further hosts that get certificates, so that they can become members. They need etcd's user."
+}
+
+variable "close_http" {
+  type        = bool
+  default     = false
+  description = "End http for clients. This is for a second run, when all clients and the inventory use https."
+}
+
+variable "allow_downtime" {
+  type        = bool
+  default     = false
+  description = "Restart members even if the cluster serves nobody meanwhile, as in a cluster of one or two members."
+}
+
+variable "health_timeout" {
+  type        = string
+  default     = "3m"
+  description = "How long each member may take to be healthy again after a restart."
+}
+
+locals {
+  directory = coalesce(var.directory, cluster.unit == "etcd-member.service" ? "/etc/ssl/certs/etcd" : "/etc/etcd-tls")
+  ca        = "${local.directory}/ca.pem"
+  for_clients = {
+    cert_file        = "${local.directory}/server.pem"
+    key_file         = "${local.directory}/server-key.pem"
+    ca_file          = var.client_cert_auth ? local.ca : null
+    client_cert_auth = var.client_cert_auth
+  }
+  for_peers = {
+    peer_cert_file        = "${local.directory}/peer.pem"
+    peer_key_file         = "${local.directory}/peer-key.pem"
+    peer_ca_file          = local.ca
+    peer_client_cert_auth = true
+  }
+  for_nobody = {
+    cert_file      = null, key_file = null, ca_file = null, client_cert_auth = false
+    peer_cert_file = null, peer_key_file = null, peer_ca_file = null, peer_client_cert_auth = false
+  }
+
+  spares = [for h in distinct(var.spares) : h if !contains(cluster.members[*].name, h.name)]
+  hosts  = concat(cluster.members, local.spares)
+  order  = etcd::leader_last(cluster.members, task.before)
+
+  # What the hosts have now. A side that has https keeps its files.
+  has_server = [for name, s in task.installed : name if strcontains(s.listen_client_urls, "https://")]
+  has_http   = [for name, s in task.installed : name if strcontains(s.listen_client_urls, "http://")]
+  has_peer   = [for name, f in task.found : name if contains(flatten(f.wanted[*].roles), "peer")]
+  requiring  = [for name, f in task.found : name if contains(f.trusted_by[*].role, "client")]
+  requires   = var.client_cert_auth || length(local.requiring) > 0
+
+  plain_peers = [
+    for h in local.order : h
+    if !contains(local.has_peer, h.name) || anytrue([
+      for u in etcd::member_for(task.listed.members, h).peer_urls : startswith(u, "http:")
+    ])
+  ]
+
+  # The files that each host gets. Once the members have TLS, the inventory knows those of a spare.
+  is_secure = length(local.has_server) + length(local.has_peer) == 2 * length(cluster.members)
+  added = { for h in local.hosts : h.name => merge(
+    { for name, value in local.for_clients : name => value if !contains(local.has_server, h.name) },
+    { for name, value in local.for_peers : name => value if !contains(local.has_peer, h.name) },
+  ) }
+  like_members = [for h in local.spares : h.name if local.is_secure && h.member.server_tls != null]
+  files = { for h in local.hosts : h.name => (
+    contains(local.like_members, h.name) ? h.member.server_tls : merge(local.for_nobody, local.added[h.name])
+  ) }
+  all_files = { for h in local.hosts : h.name => merge(
+    local.for_nobody, h.member.server_tls,
+    { for name, value in local.added[h.name] : name => value if !contains(local.like_members, h.name) },
+  ) }
+  lacking = [
+    for h in local.hosts : merge(h, { member = merge(h.member, { server_tls = local.files[h.name] }) })
+    if length(local.added[h.name]) > 0
+  ]
+
+  https = { for h in local.hosts : h.name => {
+    for name in ["peer_urls", "listen_peer_urls", "client_urls", "listen_client_urls"] :
+    name => distinct([for u in h.member[name] : replace(u, "http://", "https://")])
+  } }
+  endpoints = flatten([for h in cluster.members : local.https[h.name].client_urls])
+
+  from_now_on = { for h in local.hosts : h.name => {
+    peer_urls        = local.https[h.name].peer_urls
+    listen_peer_urls = local.https[h.name].listen_peer_urls
+    client_urls      = local.stays_open ? h.member.client_urls : local.https[h.name].client_urls
+  } }
+  http_left = { for h in local.hosts : h.name => [for u in h.member.listen_client_urls : u if local.stays_open] }
+
+  stays_open = !var.close_http && length(local.has_http) > 0
+  connected  = concat(task.open.clients, task.open.problems)
+  needs = join("", [
+    "${join(",", local.endpoints)} and the authority${var.ca_file == null ? "" : " in ${coalesce(var.ca_file, "-")}"}",
+    local.requires ? ", and a certificate of it" : "",
+  ])
+}
+
+phase "survey" {
+  description = "Check that every member is healthy, and see what it has and who is connected."
+
+  task "etcd_members" "listed" {}
+
+  task "etcd_health" "before" {}
+
+  task "assert" "members_serve" {
+    locked    = true
+    condition = alltrue([for m in task.before.members : m.serves])
+    error_message = join(" ", [
+      "Nothing was changed, because not every member is healthy: ${join("; ", task.before.problems)}.",
+      "Run `etcdplay repair` first.",
+    ])
+  }
+
+  # Some releases of etcd make a learner a voter when its peer URLs change.
+  task "assert" "only_voters" {
+    locked = true
+    condition = (
+      !anytrue(task.before.members[*].learner)
+      && join(",", sort(task.before.members[*].host)) == join(",", sort(cluster.members[*].name))
+    )
+    error_message = join(" ", [
+      "Nothing was changed, because the cluster has a learner, or other members than the inventory.",
+      "`etcdplay check` shows which.",
+    ])
+  }
+
+  task "assert" "tolerates_restart" {
+    condition = (
+      var.allow_downtime || etcd::tolerance(length(cluster.members)) > 0
+      || alltrue([for u in cluster.endpoints : startswith(u, "https:")]) && !var.close_http
+    )
+    error_message = join(" ", [
+      "The cluster has fewer than three members, so it serves nobody while one restarts.",
+      "To accept that, use --var allow_downtime=true.",
+    ])
+  }
+
+  task "assert" "may_close" {
+    locked    = true
+    condition = !var.close_http || alltrue([for u in cluster.endpoints : startswith(u, "https:")])
+    error_message = join(" ", [
+      "close_http would lock etcdplay out: it still uses ${join(", ", cluster.endpoints)}.",
+      "First run enable-tls without close_http, and write what it says into the inventory.",
+    ])
+  }
+
+  task "etcd_settings" "installed" {
+    on_each  = cluster.members
+    parallel = length(cluster.members)
+  }
+
+  task "certificate_files" "found" {
+    on_each  = cluster.members
+    parallel = length(cluster.members)
+  }
+
+  # A member that could not start with its present files would not come back with them either.
+  task "etcd_flags" "flags" {
+    on_each  = cluster.members
+    parallel = length(cluster.members)
+    unit     = cluster.unit
+  }
+
+  task "assert" "requires_still" {
+    condition = (
+      var.client_cert_auth || length(local.requiring) == 0
+      || cluster.scheme == "https" && length(local.has_server) == length(cluster.members)
+    )
+    error_message = join(" ", [
+      "Clients of ${join(", ", local.requiring)} need certificates already. Add --var client_cert_auth=true.",
+    ])
+  }
+
+  task "assert" "requires_already" {
+    condition = !var.client_cert_auth || length(local.requiring) == length(local.has_server)
+    error_message = join(" ", [
+      "Clients use https without certificates on ${join(", ", setsubtract(local.has_server, local.requiring))}.",
+      "Leave out client_cert_auth. When all clients and the inventory have one, require it with",
+      "`etcdplay run configure --var set=trusted-ca-file=${local.ca},client-cert-auth=true`.",
+    ])
+  }
+
+  # So that a second attempt with another authority changes nothing.
+  task "etcd_members" "trusted" {
+    for_each  = cluster.members
+    when      = contains(local.has_server, each.value.name)
+    endpoints = local.https[each.value.name].client_urls
+  }
+
+  task "etcd_clients" "open" {}
+}
+
+phase "certificates" {
+  description = "Give the hosts the certificates that they lack. No member uses them yet."
+  when        = length(local.lacking) > 0
+
+  task "playbook" "certificates" {
+    source = "first-certificates.hcl"
+    with = {
+      hosts        = local.lacking
+      ca_file      = var.ca_file
+      ca_key_file  = var.ca_key_file
+      sign_command = var.sign_command
+      certificates = var.certificates
+      valid_for    = var.valid_for
+      names        = var.names
+      trusted_by   = [for t in flatten([for f in task.found : f.trusted_by]) : t if t.role == "peer"]
+    }
+  }
+
+  task "etcd_certificates" "fit" {
+    on_each  = local.lacking
+    parallel = length(local.lacking)
+    member = merge(target.member, {
+      client_urls        = target.member.server_tls.cert_file == null ? [] : local.https[target.name].client_urls
+      peer_urls          = target.member.server_tls.peer_cert_file == null ? [] : local.https[target.name].peer_urls
+      listen_client_urls = []
+    })
+
+    # With on_hosts, that the hosts had no certificate is remembered for a second.
+    retry {
+      attempts = 3
+      interval = "1s"
+    }
+
+    postcondition {
+      condition     = self.ok
+      error_message = "The certificates of ${target.name} do not fit: ${join("; ", self.problems)}."
+    }
+  }
+}
+
+# A member needs its certificate to connect to a peer with https, so all get theirs before the first one has that.
+phase "open" {
+  description = "Restart one member at a time with its certificates. It then serves clients with http and https."
+  when        = length(local.lacking) > 0 || length(local.has_http) > 0
+
+  task "playbook" "open_https" {
+    for_each = local.order
+    source   = "configure-member.hcl"
+    with = {
+      member         = each.value
+      set            = etcd::tls_flags(local.files[each.value.name])
+      client_scheme  = "both"
+      allow_downtime = var.allow_downtime
+      health_timeout = var.health_timeout
+    }
+  }
+
+  task "etcd_members" "reached" {
+    for_each  = cluster.members
+    endpoints = local.https[each.value.name].client_urls
+  }
+}
+
+phase "peers" {
+  description = "Give one member at a time https for its peers."
+  when        = length(local.plain_peers) > 0
+
+  task "playbook" "secure_peers" {
+    for_each = local.plain_peers
+    source   = "enable-tls-member.hcl"
+    with = {
+      member         = each.value
+      allow_downtime = var.allow_downtime
+      health_timeout = var.health_timeout
+    }
+  }
+}
+
+phase "close" {
+  description = "Restart one member at a time without http."
+  when        = var.close_http
+
+  task "confirm" "clients" {
+    when = length(local.has_http) > 0 && length(local.connected) > 0
+    message = join(" ", [
+      "Connected now: ${join(", ", local.connected)}. A connection does not show whether it uses http or https.",
+      "Each client that does not have ${local.needs} is locked out.",
+    ])
+    typed = "clients use https"
+  }
+
+  task "playbook" "close_http" {
+    for_each = local.order
+    source   = "configure-member.hcl"
+    with = {
+      member         = each.value
+      set            = {}
+      client_scheme  = "https"
+      allow_downtime = var.allow_downtime
+      health_timeout = var.health_timeout
+    }
+  }
+}
+
+output "clients" {
+  value = !local.stays_open ? null : join(" ", compact([
+    "Give each client ${local.needs}.",
+    length(local.connected) == 0 ? "" : "Connected when this run began: ${join(", ", local.connected)}.",
+    "Then end http: `etcdplay run enable-tls --var close_http=true`.",
+  ]))
+  description = "What clients need before http can end; null if it has ended."
+}
+
+# It depends on no task, so that the run reaches its members with it.
+output "inventory_tls" {
+  value = cluster.scheme == "https" ? null : {
+    on_hosts  = var.client_cert_auth || var.ca_file == null
+    ca_file   = var.client_cert_auth ? local.ca : coalesce(var.ca_file, local.ca)
+    cert_file = var.client_cert_auth ? local.for_clients.cert_file : null
+    key_file  = var.client_cert_auth ? local.for_clients.key_file : null
+  }
+  description = "The tls block that the inventory needs from now on; null if it has one."
+}
+
+output "inventory_hosts" {
+  value = { for h in local.hosts : h.name => merge(local.from_now_on[h.name], {
+    listen_client_urls = distinct(concat(local.http_left[h.name], local.https[h.name].listen_client_urls))
+    server_tls         = local.all_files[h.name]
+  }) }
+  description = "The URLs and certificate files of the hosts from now on."
+}

@@ -1,0 +1,91 @@
+package check
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+)
+
+// tlsProgress is how far the members are with enable-tls. Each field has names of members.
+type tlsProgress struct {
+	plain, both, secure     []string // by what they listen on for clients; one that is down or unread is in none
+	plainPeers, securePeers []string // by the member list, which may have both URLs of one
+	stale                   []string // whose peer URL has https, except in the inventory
+	vars                    []string // of the run that has begun this, as far as the hosts show them
+}
+
+func isHTTP(url string) bool { return strings.HasPrefix(url, "http:") }
+
+func (j *judge) readTLSProgress() (p tlsProgress) {
+	for _, m := range j.members {
+		name, h := j.labelOf(m), j.hostFacts(m.Host)
+		if slices.ContainsFunc(m.PeerURLs, isHTTP) {
+			p.plainPeers = append(p.plainPeers, name)
+		}
+		if slices.ContainsFunc(m.PeerURLs, isHTTPS) {
+			p.securePeers = append(p.securePeers, name)
+		}
+		if j.lacksHTTPS(m) {
+			p.stale = append(p.stale, name)
+		}
+		if h == nil || h.start == nil || m.Health != world.Healthy {
+			continue
+		}
+		setting := func(flag string) string { set, _ := h.start.Setting(flag); return set.Value } // what is unclear has a finding of its own
+		listens := strings.Split(setting("listen-client-urls"), ",")
+		switch {
+		case slices.ContainsFunc(listens, func(u string) bool { return isHTTP(u) && slices.Contains(listens, world.WithTLS(u)) }):
+			p.both = append(p.both, name)
+		case slices.ContainsFunc(listens, isHTTPS):
+			p.secure = append(p.secure, name)
+		case slices.ContainsFunc(listens, isHTTP):
+			p.plain = append(p.plain, name)
+		}
+		if file := setting("peer-cert-file"); path.Base(file) == "peer.pem" && p.vars == nil {
+			p.vars = []string{"directory=" + path.Dir(file)}
+			if setting("trusted-ca-file") != "" {
+				p.vars = append(p.vars, "client_cert_auth=true")
+			}
+		}
+	}
+	return p
+}
+
+// lacksHTTPS reports whether the inventory has http in a peer URL that the member list and the host have with https.
+func (j *judge) lacksHTTPS(m world.Member) bool {
+	spec, h := j.hostSpec(m.Host), j.hostFacts(m.Host)
+	if spec == nil || sharesURL(spec.Member.PeerURLs, m.PeerURLs) {
+		return false
+	}
+	secure := lists.Map(spec.Member.PeerURLs, world.WithTLS)
+	return sharesURL(secure, m.PeerURLs) && (h == nil || h.start == nil || sharesURL(secure, h.details().advertised))
+}
+
+// judgeTLS is for a cluster that is on its way from http to https. It serves in each of these states, and
+// somebody may have stopped on purpose, so a person decides when it goes on.
+func (j *judge) judgeTLS() {
+	p := j.readTLSProgress()
+	var causes []string
+	say := func(holds bool, format string, members []string) {
+		if holds {
+			causes = append(causes, fmt.Sprintf(format, j.names(members)))
+		}
+	}
+	say(len(p.plain) > 0 && len(p.both)+len(p.secure) > 0, "Clients cannot use https with %s.", p.plain)
+	say(len(p.plainPeers) > 0 && len(p.securePeers)+len(p.both) > 0, "The member list has a peer URL with http for %s.", p.plainPeers)
+	say(len(p.stale) > 0, "The inventory lacks https in the peer URLs of %s.", p.stale)
+	say(causes == nil && len(p.both) > 0 && !slices.ContainsFunc(j.Endpoints, isHTTPS), "The inventory does not use https with %s yet.", p.both)
+	switch closing := j.upkeep("enable-tls", "close_http=true"); {
+	case causes != nil:
+		j.add(Warning, "tls-unfinished", wholeCluster, "TLS is only partly on. "+strings.Join(causes, " "),
+			"Finish it, and write what the run says into the inventory. What is done already stays."+j.pause()).offer(j.upkeep("enable-tls", p.vars...))
+	case len(p.both) > 0 && len(p.secure) > 0:
+		j.add(Warning, "tls-unfinished", wholeCluster, "Clients with http are served only by "+list(p.both)+".", "End http there too."+j.pause()).offer(closing)
+	case len(p.both) > 0:
+		j.add(Note, "http-open", wholeCluster, "The members serve clients with http as well as with https.", "When all clients use https, end http."+j.pause()).offer(closing)
+	}
+}
