@@ -1,0 +1,190 @@
+package systemd
+
+import (
+	"context"
+	"errors"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+)
+
+type unitState struct {
+	Active     string `json:"active"` // ActiveState; "" if not looked at
+	Sub        string `json:"sub"`
+	Invocation string `json:"invocation"`
+	PID        int    `json:"pid"`
+	NeedReload bool   `json:"need_reload"`
+	Notifies   bool   `json:"tells"`             // it becomes active only when its process reports that it is ready
+	Member     bool   `json:"member"`            // it is the unit that the cluster's members run as
+	Forces     string `json:"forces"`            // the setting that would force a new cluster; "" if there is none
+	Unclear    string `json:"unclear,omitempty"` // why that cannot be determined; "" if it can
+	Initial    string `json:"initial,omitempty"` // initial-cluster-state of the next start; "" if it is absent
+	Read       bool   `json:"read,omitempty"`    // Initial is known
+	Masked     bool   `json:"masked,omitempty"`
+	Disabled   bool   `json:"disabled,omitempty"` // it has a section [Install], and no boot starts it
+	Held       bool   `json:"held,omitempty"`     // until systemd has read the mask
+	Result     string `json:"result,omitempty"`   // how its last process ended; success while it runs
+
+	Data world.Data `json:"data"` // of the member's data directory; read only if the member is to be started
+	Next nextStart  `json:"next"` // likewise, and if it has run before
+
+	start etcdunit.Start
+	mask  string // the file of this program's mask
+}
+
+// phase is what a unit's states in systemd mean for a task.
+type phase int
+
+const (
+	stopped  phase = iota // no process; a failed unit counts as stopped
+	running               // active
+	starting              // has a process that has not reported yet that it is ready
+	looping               // has failed, and systemd will start it again
+	stopping
+)
+
+func (s unitState) phase() phase {
+	switch s.Active {
+	case "active", "reloading", "refreshing":
+		return running
+	case "activating":
+		if s.Sub == "auto-restart" || s.Sub == "auto-restart-queued" {
+			return looping
+		}
+		return starting
+	case "inactive", "failed", "maintenance":
+		if s.PID == 0 {
+			return stopped
+		}
+	}
+	return stopping
+}
+
+// describe returns the state as a plan shows it.
+func (s unitState) describe() string {
+	switch {
+	case s.phase() == running && s.Sub != engine.Parked:
+		return "started"
+	case s.Active == "inactive" && s.Masked:
+		return "masked"
+	case s.Active == "inactive":
+		return "stopped"
+	case s.Active == "failed":
+		return "failed"
+	}
+	return s.Active + " (" + s.Sub + ")"
+}
+
+// satisfies reports whether the unit is in the wanted state.
+func (s unitState) satisfies(a unitArgs) bool {
+	switch a.State {
+	case "started":
+		return s.phase() == running && s.Sub != engine.Parked || s.phase() == starting && !a.waits()
+	case "stopped":
+		return s.phase() == stopped
+	case "masked":
+		return s.phase() == stopped && s.Masked && (!s.NeedReload || s.Held) // else the mask may be gone after a reload
+	case "unmasked":
+		return !s.Masked
+	case "enabled":
+		return !s.Disabled
+	}
+	return false // restarted: always restart it
+}
+
+func (s unitState) results(changed bool) unitResults {
+	return unitResults{ActiveState: s.Active, Changed: changed, InvocationID: s.Invocation, SubState: s.Sub}
+}
+
+// resultsAfter returns the results of a change that began in the state before.
+func (s unitState) resultsAfter(before unitState) unitResults {
+	r := s.results(true)
+	r.Version, r.Release = before.Next.Version, releaseOf(before.Next.Version)
+	return r
+}
+
+func stateOf(u conn.Unit) unitState {
+	return unitState{
+		Active: u.ActiveState, Sub: u.SubState, Invocation: u.InvocationID, PID: u.MainPID, NeedReload: u.NeedDaemonReload, Held: u.Held,
+		Result: u.Result, Disabled: u.UnitFileState == "disabled",
+		Notifies: u.Type == "notify" || u.Type == "notify-reload",
+	}
+}
+
+func observeUnit(ctx context.Context, l engine.Look, a unitArgs) (unitState, error) {
+	_, s, err := lookAtUnit(ctx, l, a)
+	return s, err
+}
+
+func lookAtUnit(ctx context.Context, l engine.Look, a unitArgs) (conn.Unit, unitState, error) {
+	u, err := readUnit(ctx, l.Host, a.Unit)
+	return u, a.stateIn(l.Cluster, u), err
+}
+
+func (a unitArgs) stateIn(c engine.Cluster, u conn.Unit) unitState {
+	s := stateOf(u)
+	s.Member, s.Masked, s.mask = a.Unit == c.Unit, etcdunit.IsMasked(u), etcdunit.FindMask(u)
+	return s
+}
+
+// observeStart also reads the settings and the data that a member would start with.
+// An unmasked member may be started by the next boot.
+func observeStart(ctx context.Context, l engine.Look, a unitArgs) (unitState, error) {
+	if a.Unit != l.Cluster.Unit || a.stops() {
+		return observeUnit(ctx, l, a)
+	}
+	if !a.starts() {
+		u, s, err := lookAtUnit(ctx, l, a)
+		if err == nil && !s.satisfies(a) {
+			err = s.readSettings(ctx, l, u)
+		}
+		return s, err
+	}
+	var data world.Data
+	looked := make(chan error, 1)
+	go func() {
+		var err error
+		data, err = dataOf(ctx, l, a.State == "started")
+		looked <- err
+	}()
+	u, s, err := lookAtUnit(ctx, l, a)
+	if err == nil && !s.satisfies(a) {
+		err = s.readSettings(ctx, l, u)
+	}
+	if err == nil && a.State == "restarted" && len(s.start.Argv) > 0 { // while the data is read
+		s.Next, err = readNextStart(ctx, l.Host, a.Unit, u, s.start)
+	}
+	if dataErr := <-looked; err != nil || s.satisfies(a) {
+		return s, err
+	} else if dataErr != nil {
+		return s, dataErr
+	}
+	s.Data = data
+	if len(s.start.Argv) > 0 && a.State == "started" && data.Present { // else it is a new member
+		s.Next, err = readNextStart(ctx, l.Host, a.Unit, u, s.start)
+	}
+	return s, err
+}
+
+// readSettings determines whether the next start would force a new cluster. If the
+// plan changes the files first, this is known only during the run.
+func (s *unitState) readSettings(ctx context.Context, l engine.Look, u conn.Unit) error {
+	var start etcdunit.Start
+	var err error
+	if u.LoadState == "masked" { // systemctl mask hides its files
+		start, err = etcdunit.Read(ctx, l.Host, u)
+	} else {
+		start, err = etcdunit.ReadUnmasked(ctx, l.Host, u, l.Cluster.Unit)
+	}
+	if errors.Is(err, engine.ErrImagined) {
+		return nil
+	}
+	etcdunit.ElectionsOf(l).Note(start)
+	s.Forces, s.Unclear = start.ForcesNewCluster()
+	state, why := start.Setting("initial-cluster-state")
+	s.Initial, s.Read = state.Value, err == nil && why == ""
+	s.start = start
+	return err
+}
