@@ -86,3 +86,6 @@ func Script(ctx context.Context, h *Host, script string) (string, error) {
 	a, err := h.runReadOnly(ctx, script, 256)
 	return string(a.stdout), err
 }
+
+// StartSpareShells is startSpareShells, for tests.
+func StartSpareShells(h *Host) { h.startSpareShells() }
