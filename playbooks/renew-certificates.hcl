@@ -163,6 +163,10 @@ phase "stage" {
     valid_for     = var.valid_for
     keep_for      = var.if_expires_within
     allow_changes = var.allow_changes
+
+    # For a file that is missing.
+    owner = target.name == "localhost" ? null : cluster.user
+    group = target.name == "localhost" ? null : cluster.group
   }
 
   # The members may run with other authorities than their files have. A clock may be some seconds behind.

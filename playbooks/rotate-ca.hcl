@@ -221,6 +221,10 @@ phase "stage" {
     valid_for     = var.valid_for
     keep_for      = "1h"
     allow_changes = var.allow_changes
+
+    # For a file that is missing.
+    owner = target.name == "localhost" ? null : cluster.user
+    group = target.name == "localhost" ? null : cluster.group
   }
 }
 

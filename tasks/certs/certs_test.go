@@ -325,6 +325,21 @@ func TestWrongSignersAreRefused(t *testing.T) {
 	}
 }
 
+// TestSubjectIsNotLost has an old certificate in a form that etcd does not read.
+func TestSubjectIsNotLost(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.useAuthority()
+	write(s.args.Wanted[0].CertFile, append([]byte("\uFEFF"), chain{s.old.cert}.encode()...))
+	if _, err := s.stage(); err == nil || !strings.Contains(err.Error(), "subject and names are not known") {
+		t.Errorf("on a host: got %v, want a refusal", err)
+	}
+	s.host = must(local.Dial(localhost))
+	if got := s.renew().Leaf.Subject.CommonName; got != "node1" {
+		t.Errorf("on this machine: got the name %q, want node1", got)
+	}
+}
+
 func TestFirstCertificate(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)

@@ -64,6 +64,9 @@ func readFiles(ctx context.Context, r conn.Reader, files ...string) (map[string]
 			return nil, time.Time{}, fmt.Errorf(`the user of the login cannot read %s on %s; write become = "sudo" in the connection`, files[i], r.Name())
 		}
 		all, _ := parseChain([]byte(text)) // the caller knows whether there has to be one
+		if r.Name() == localhost && state == "read" {
+			all, _ = readChain("", files[i]) // it may be in an encoding that only this program reads
+		}
 		found[files[i]] = hostFile{exists: state == "read", isLink: kind == "link", chain: all}
 	}
 	return found, time.Unix(seconds, 0), nil

@@ -24,6 +24,8 @@ type order struct {
 	wanted
 	file string // CertFile without links
 	old  chain  // nil for a first certificate
+
+	isDamaged bool // the file exists, and has no certificate that can be read
 }
 
 // group is a key with all its certificates. They change together.
@@ -69,7 +71,7 @@ func readGroups(ctx context.Context, r conn.Reader, all []wanted) (groups []*gro
 	}
 	seen, now, err := readFiles(ctx, r, files...)
 	for file, o := range orders {
-		o.old = seen[file].chain
+		o.old, o.isDamaged = seen[file].chain, seen[file].exists && seen[file].chain == nil
 	}
 	return groups, now, err
 }

@@ -59,6 +59,10 @@ func (n signer) preview(ctx context.Context, s *staging, g *group) (found offer,
 	kind := kindAfter(g.orders[0].oldLeaf())
 	var problems []string
 	for _, o := range g.orders {
+		if o.isDamaged {
+			problems = append(problems, o.CertFile+" has no certificate that can be read, so its subject and names are not known; "+
+				"put the old one back, or remove the file to get a certificate without a subject")
+		}
 		text := fmt.Sprintf("%s; new key (%s); signed by %s", describe(o.template()), kind, n.name)
 		if n.issuer != nil {
 			for _, problem := range s.judge.judgeAuthority(o, n.issuer) {

@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -57,7 +58,7 @@ func TestKillCertificates(t *testing.T) {
 				if len(s.runs()) == before {
 					s.finish(nil, run...)
 				} else if (i+programtest.Day(t))%2 == 1 {
-					s.finish(nil, "abort", "--yes")
+					s.finish(nil, "abort", s.lastRun(), "--yes")
 					s.finish(nil, run...)
 				} else if out := s.finish(nil, "resume", "--yes", "--confirm", clientsAreReady); strings.Contains(out, "was never begun") {
 					s.finish(nil, run...)
@@ -134,6 +135,8 @@ func (s *signing) nextRun() []string {
 	}
 	return append(run, "--var", "ca_file="+s.authorities[0]+".pem", "--var", "ca_key_file="+s.authorities[0]+"-key.pem")
 }
+
+func (s *signing) lastRun() string { return filepath.Base(filepath.Dir(slices.Max(s.runs()))) }
 
 func (s *signing) finish(env []string, args ...string) string {
 	s.t.Helper()
@@ -213,7 +216,11 @@ func (s *signing) keepWriting() (stop func()) {
 // expectNoKeys searches all that etcdplay has stored and printed for each line of each key that there has been.
 func (s *signing) expectNoKeys() {
 	s.t.Helper()
-	s.finish(nil, "report", "--html", filepath.Join(s.state, "page.html"))
+	s.finish(nil, "report", s.lastRun(), "--html", filepath.Join(s.state, "page.html"))
+	s.finish(nil, "reproduce", s.lastRun(), "--export", filepath.Join(s.state, "bug.tar.gz"))
+	if out, err := exec.Command("gunzip", filepath.Join(s.state, "bug.tar.gz")).CombinedOutput(); err != nil {
+		s.t.Fatalf("%v\n%s", err, out)
+	}
 	keys, stored := map[string]string{}, map[string][]byte{"the output": []byte(s.printed)}
 	for _, dir := range []string{s.box.Dir, s.state} {
 		err := filepath.WalkDir(dir, func(file string, e fs.DirEntry, err error) error {
