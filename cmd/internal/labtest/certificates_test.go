@@ -24,7 +24,7 @@ func TestLabCertificates(t *testing.T) {
 	f.inhabit()
 	f.shell(2, `sed -i "s#`+labCerts+`/member#%d/member#g; s#/usr/lib/coreos/etcd-wrapper#/opt/etcd/etcd#" `+programtest.DropIn)
 	f.addDropin(2, "credentials", "User=etcd\nLoadCredential=member.pem:"+labCerts+"/member.pem\nLoadCredential=member-key.pem:"+labCerts+"/member-key.pem")
-	f.shell(2, "systemctl restart etcd-member")
+	f.shell(2, "systemctl enable etcd-member && systemctl restart etcd-member")
 	f.shell(3, `! command -v openssl || rm "$(command -v openssl)"`)
 	f.whole(1, 2, 3)
 	text, err := os.ReadFile(f.inventory())
@@ -55,6 +55,7 @@ func TestLabCertificates(t *testing.T) {
 		}
 	}
 	f.reboot(2)
+	f.eventually(hostName(2)+" serves", func() bool { _, err := f.try(2, "endpoint", "health"); return err == nil })
 	f.whole(1, 2, 3)
 	f.keptSecret()
 }
