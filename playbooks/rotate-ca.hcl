@@ -79,15 +79,15 @@ variable "health_timeout" {
   description = "How long members may take to be healthy after a start."
 }
 
-variable "last_pass" {
+variable "stop_after" {
   type        = number
   default     = null
   nullable    = true
   description = "Go on until this pass is done: 1, 2 or 3. Default: only the next one."
 
   validation {
-    condition     = contains([1, 2, 3], coalesce(var.last_pass, 1))
-    error_message = "last_pass is 1, 2 or 3."
+    condition     = contains([1, 2, 3], coalesce(var.stop_after, 1))
+    error_message = "stop_after is 1, 2 or 3."
   }
 }
 
@@ -111,7 +111,7 @@ locals {
   own      = task.state["localhost"]
 
   first  = min([for h in local.holders : task.state[h.name].pass]...)
-  last   = var.at_once ? 3 : coalesce(var.last_pass, local.first)
+  last   = var.at_once ? 3 : coalesce(var.stop_after, local.first)
   passes = [for pass in [1, 2, 3] : pass if local.first <= pass && pass <= local.last && !var.at_once]
   stages = var.at_once || contains(local.passes, 2)
   done   = max(local.first - 1, min(local.last, 3))
@@ -135,8 +135,8 @@ locals {
     "clients must trust both the old authority and the new one, ${var.ca_file}.",
     "clients that log in with a certificate must have one of the new authority.",
   ]
-  has_clients = var.side != "peers" && (length(task.connected.clients) > 0 || !task.connected.known)
-  connected   = "Connected now: ${join(", ", concat(task.connected.clients, task.connected.problems))}."
+  has_clients = var.side != "peers" && (length(task.present_clients.clients) > 0 || !task.present_clients.known)
+  connected   = "Connected now: ${join(", ", concat(task.present_clients.clients, task.present_clients.problems))}."
 }
 
 phase "survey" {
@@ -203,7 +203,7 @@ phase "survey" {
     ])
   }
 
-  task "etcd_clients" "connected" {}
+  task "etcd_clients" "present_clients" {}
 }
 
 phase "stage" {

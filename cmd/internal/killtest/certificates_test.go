@@ -131,7 +131,7 @@ func (s *signing) nextRun() []string {
 	run := []string{"run", s.playbook, "--yes"}
 	if s.playbook == "rotate-ca" {
 		s.authorities[0], s.authorities[1] = s.authorities[1], s.authorities[0]
-		run = append(run, "--var", "last_pass=3", "--confirm", clientsAreReady)
+		run = append(run, "--var", "stop_after=3", "--confirm", clientsAreReady)
 	}
 	return append(run, "--var", "ca_file="+s.authorities[0]+".pem", "--var", "ca_key_file="+s.authorities[0]+"-key.pem")
 }

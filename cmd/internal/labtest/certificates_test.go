@@ -36,7 +36,7 @@ func TestLabCertificates(t *testing.T) {
 	if out, err := exec.Command("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", key, "-out", ca, "-subj", "/CN=lab CA", "-days", "900").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	f.etcdplay(0, "run", "rotate-ca", "--yes", "-i", inventory, "--confirm", "clients are ready", "--var", "last_pass=3", "--var", "ca_file="+ca, "--var", "ca_key_file="+key)
+	f.etcdplay(0, "run", "rotate-ca", "--yes", "-i", inventory, "--confirm", "clients are ready", "--var", "stop_after=3", "--var", "ca_file="+ca, "--var", "ca_key_file="+key)
 	f.whole(1, 2, 3)
 
 	sign, err := filepath.Abs("../../../playbooks/site-example/sign/openssl.sh")

@@ -41,7 +41,7 @@ func (r *rehearsing) addAuthority(pb *hcl.Playbook, s *sandbox.Sandbox, environ 
 	if slices.ContainsFunc(inputs, func(in engine.Input) bool { return in.Name == "side" && in.Value.RawEquals(cty.StringVal("peers")) }) {
 		side = "peers"
 	}
-	if issuer := filepath.Join(s.PKI(), "issuer-"+side); s.PKI() == "" || has("last_pass") { // of rotate-ca, which wants another authority
+	if issuer := filepath.Join(s.PKI(), "issuer-"+side); s.PKI() == "" || has("stop_after") { // of rotate-ca, which wants another authority
 		stem = filepath.Join(s.Dir, "new-ca")
 		if err := writeAuthority(stem); err != nil {
 			return err
