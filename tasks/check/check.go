@@ -82,6 +82,8 @@ type Options struct {
 	SkipData bool
 	// Rejoining is the hosts whose members were removed only so that they can join again.
 	Rejoining []string
+	// RenewalVars are variables for renew-certificates that say where certificates come from, each NAME=VALUE.
+	RenewalVars []string
 	// FindWorking returns the run that works on the cluster, also from another machine. It may be nil, and
 	// is called only if members are missing.
 	FindWorking func(context.Context) *runs.Holder
@@ -182,6 +184,7 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 		Examination: examined, Endpoints: endpoints, Client: look.Cluster, ClientUntil: until,
 		InventoryHosts: o.Hosts, Hosts: hosts, Strays: strays, Move: move, Backups: backups, Naming: o.Naming, Now: start,
 		Runs: readRuns(look, hosts, working, o.Recent), LeftHooks: left, Rejoining: o.Rejoining, LostSpares: lostSpares, Timers: timers,
+		RenewalVars: o.RenewalVars,
 	})
 	r.Took = time.Since(start)
 	return r, ctx.Err()

@@ -6,7 +6,7 @@ import "slices"
 // first: they may have more data, and later steps need their votes. A new cluster comes before the mending
 // of single members, which it makes needless. etcd adds no member while a dead one is listed.
 var order = []string{
-	"resume", "abort", "start-member", "recover-quorum-v3", "restore-v3", "stop-stray", "end-downgrade", "remove-member", "change-address",
+	"resume", "abort", "renew-certificates", "start-member", "recover-quorum-v3", "restore-v3", "stop-stray", "end-downgrade", "remove-member", "change-address",
 	"promote-member", "move-leader", "restart-member", "replace-member", "join-member", "free-space", "disarm-alarm",
 }
 

@@ -34,6 +34,7 @@ func (f *Facts) connect(peers ...string) {
 
 // TestJudgeEvidence changes one thing in a healthy cluster of three, and expects the findings on it.
 func TestJudgeEvidence(t *testing.T) {
+	const renew = ", renew-certificates ca_file=CA_FILE ca_key_file=CA_KEY_FILE if_expires_within=720h by hand"
 	const usage, expired = "peer.pem lacks the extended key usage clientAuth", "peer.pem is expired"
 	for name, c := range map[string]struct {
 		change  func(f *Facts)
@@ -61,7 +62,28 @@ func TestJudgeEvidence(t *testing.T) {
 				f.Members[1].Certificates[1].Until = now.AddDate(0, 0, -1)
 				f.Members[2].Certificates[1].Until = now.AddDate(0, 0, 3)
 			},
-			want: "critical certificate-expires b and c, needs certificate [b]",
+			want: "critical certificate-expires b and c, needs certificate [b]" + renew,
+		},
+		"expired, with a source and a host that is off": {
+			change: func(f *Facts) {
+				f.Members[1].Certificates[1].Until, f.Hosts[2].Why, f.RenewalVars = now.AddDate(0, 0, -1), noAnswer, []string{"sign_command=./sign"}
+			},
+			only: "certificate-expires",
+			want: "critical certificate-expires b, needs certificate [b], renew-certificates sign_command=./sign if_expires_within=720h hosts=a,b",
+		},
+		"expired, in a renewal that was killed": {
+			change: func(f *Facts) {
+				f.Members[1].Certificates[1].Until, f.Runs = now.AddDate(0, 0, -1), []RunFacts{{ID: "r", Playbook: "renew-certificates", Open: true}}
+			},
+			only: "certificate-expires", want: "critical certificate-expires b, needs certificate [b], renew-certificates" + renew,
+		},
+		"expired with its authority": {
+			change: func(f *Facts) {
+				c := &f.Members[1].Certificates[1]
+				c.Until, c.AuthorityUntil, c.Authority = now.AddDate(0, 0, -1), now.AddDate(0, 0, -1), "CN=old"
+			},
+			want: "critical certificate-expires b, needs certificate [b]\n" +
+				"critical authority-expires cluster, needs certificate [b], rotate-ca ca_file=NEW_CA_FILE ca_key_file=NEW_CA_KEY_FILE at_once=true by hand",
 		},
 		"new certificates before the restarts": {
 			change: func(f *Facts) {
@@ -71,7 +93,7 @@ func TestJudgeEvidence(t *testing.T) {
 		},
 		"expires soon": {
 			change: func(f *Facts) { f.Members[2].Certificates[1].Until = now.AddDate(0, 0, 3) },
-			want:   "critical certificate-expires c",
+			want:   "critical certificate-expires c" + renew,
 		},
 		"wrong name": {
 			change: func(f *Facts) { f.Members[2].Certificates[1].WrongName = "10.0.0.3" },

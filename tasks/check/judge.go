@@ -33,6 +33,7 @@ type Facts struct {
 	LeftHooks      []runs.LeftHooks
 	Timers         []TimerFacts
 	Rejoining      []string // see Options
+	RenewalVars    []string // the same
 	Naming
 	Now time.Time
 }

@@ -78,13 +78,15 @@ func (j *judge) judgeCertificateFiles() {
 	if slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.details().certificates.TooEarly }) {
 		cure = "Put the former certificates back, and restart the members one at a time, so that they trust the new authority. Install the new certificates after that."
 	}
-	var commands []string
-	if !slices.ContainsFunc(j.Hosts, func(h HostFacts) bool {
+	f := j.add(level, "certificate-unusable", j.names(hosts), strings.Join(causes, " "), cure).require(NeedCertificate, hosts...)
+	if slices.ContainsFunc(j.Hosts, func(h HostFacts) bool {
 		return len(h.details().certificateProblems) > len(h.details().certificates.Expired)
 	}) {
-		cure, commands = j.adviseRenewal(cure, hosts)
+		j.offerResume(f)
+		return
 	}
-	j.add(level, "certificate-unusable", j.names(hosts), strings.Join(causes, " "), cure, commands...).require(NeedCertificate, hosts...)
+	f.Cure = "Renew them."
+	j.offerRenewal(f)
 }
 
 // judgeLoadedAuthorities is for a member that refuses others until it is restarted.

@@ -75,28 +75,29 @@ func (j *judge) judgeCertificates() {
 	if len(soon) > 0 {
 		first := slices.MinFunc(soon, func(a, b etcd.Certificate) int { return a.Until.Compare(b.Until) })
 		cause := fmt.Sprintf("The certificate at %s %s.", first.URL, j.expiry(first.Until))
-		cure := "Renew it, in the same file. etcd reads it again at each connection, so it needs no restart."
+		cure := "Renew it."
 		if len(soon) > 1 {
 			end := "end soon"
 			if first.Until.Before(j.Now) {
 				end = "have expired, or will soon"
 			}
 			cause = fmt.Sprintf("%d certificates of %s %s: the first, at %s, %s.", len(soon), j.names(members), end, first.URL, j.expiry(first.Until))
-			cure = "Renew them, in the same files. etcd reads them again at each connection, so it needs no restart."
+			cure = "Renew them."
 		}
-		cure, commands := j.adviseRenewal(cure, ending)
-		f := j.add(expiryLevel(first.Until, j.Now), "certificate-expires", j.names(members), cause, cure, commands...)
+		f := j.add(expiryLevel(first.Until, j.Now), "certificate-expires", j.names(members), cause, cure)
 		if first.Until.Before(j.Now) {
 			f.require(NeedCertificate, expired...)
 		}
+		j.offerRenewal(f)
 	}
 	for name, until := range authorities {
 		if daysLeft(until, j.Now) < expiryWarning {
 			f := j.add(expiryLevel(until, j.Now), "authority-expires", wholeCluster, fmt.Sprintf("The authority %s %s. All certificates that it issued are refused from then on.", name, j.expiry(until)),
-				"Add a new authority to the trusted ones of all members and clients, and restart the members. Then issue new certificates, and remove the old authority at last."+j.pause()).offer(j.upkeep("rolling-restart"))
+				"Make a new authority, and change to it. The run says what clients need at each step."+j.pause())
 			if until.Before(j.Now) {
 				f.require(NeedCertificate, unauthorized...)
 			}
+			j.offerRotation(f)
 		}
 	}
 	if j.Client.TLS.OnHosts {
@@ -110,6 +111,7 @@ func (j *judge) judgeCertificates() {
 		if level == Critical {
 			f.require(NeedCertificate)
 		}
+		j.offerRenewal(f)
 	}
 	j.judgeCertificateFiles()
 }
@@ -131,12 +133,12 @@ func (j *judge) judgeClientCertificatesOnHosts(renewed []string) {
 	if first == nil {
 		return
 	}
-	cure, commands := j.adviseRenewal("Renew it.", hosts)
-	f := j.add(Warning, "client-certificate-expires", j.names(hosts), fmt.Sprintf("The certificate with which this program logs in, %s on %s, %s.", first.clientFile, j.names(hosts), j.expiry(first.clientUntil)), cure, commands...)
+	f := j.add(Warning, "client-certificate-expires", j.names(hosts), fmt.Sprintf("The certificate with which this program logs in, %s on %s, %s.", first.clientFile, j.names(hosts), j.expiry(first.clientUntil)), "Renew it.")
 	if j.ClientUntil.Before(j.Now) { // on all hosts
 		f.Level = Critical
 		f.require(NeedCertificate, hosts...)
 	}
+	j.offerRenewal(f)
 }
 
 // judgeNames is for certificates that do not fit the addresses of a member. One finding

@@ -67,23 +67,6 @@ func (j *judge) leaveToManager(f *Finding) {
 	}
 }
 
-// adviseRenewal returns how the tool that runs the cluster renews the certificates on these hosts; "" if there
-// is no such tool. cure is the sentence for that case.
-func (j *judge) adviseRenewal(cure string, hosts []string) (string, []string) {
-	switch name := j.manager().Name; name {
-	case "":
-		return cure, nil
-	case "kubeadm":
-		var commands []string
-		for _, host := range hosts {
-			commands = append(commands, j.onHost(host, "kubeadm", "certs", "renew", "all"))
-		}
-		return "Let kubeadm renew the certificates of each node. etcd needs no restart for that. The API server, the controller manager and the scheduler need one.", commands
-	default:
-		return "Restart " + name + " on one server at a time: at its start, it renews the certificates that end soon.", nil
-	}
-}
-
 // adviseManagedRecovery returns sentences, after a space, for a cluster without a quorum that playbooks may not change.
 func (j *judge) adviseManagedRecovery() string {
 	if way := j.manager().OwnWay(etcdunit.Recover); way != "" {

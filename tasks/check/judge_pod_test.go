@@ -72,11 +72,11 @@ func TestJudgeManaged(t *testing.T) {
 				f.Members[1].Certificates[0].Until = now.AddDate(0, 0, 20)
 				f.Hosts[1].more.clientUntil = now.AddDate(0, 0, 20)
 			},
-			want: "warning certificate-expires b", has: "ssh core@10.0.0.2 sudo kubeadm certs renew all",
+			want: "warning certificate-expires b", has: "etcdplay run renew-certificates --var if_expires_within=720h", lacks: "ca_file",
 		},
 		"only the client's certificate of one host": {
 			change: func(f *Facts) { f.Hosts[2].more.clientUntil = now.AddDate(0, 0, -1) },
-			want:   "warning client-certificate-expires c", has: "ssh core@10.0.0.3 sudo kubeadm certs renew all",
+			want:   "warning client-certificate-expires c", has: "etcdplay run renew-certificates --var if_expires_within=720h",
 		},
 		"k3s with a member behind": {
 			change: func(f *Facts) { underK3s(f); f.Cluster.Members[1].Lag = 1e6 },

@@ -447,7 +447,7 @@ func TestJudge(t *testing.T) {
 					f.Members[i].Certificates[0].AuthorityUntil, f.Members[i].Certificates[1].AuthorityUntil = now.AddDate(0, 0, 20), now.AddDate(0, 0, 20)
 				}
 			},
-			want: "warning authority-expires cluster", cause: "The authority CN=ca expires in 20 days", command: "etcdplay run rolling-restart",
+			want: "warning authority-expires cluster", cause: "The authority CN=ca expires in 20 days", command: "etcdplay run rotate-ca --var ca_file=NEW_CA_FILE --var ca_key_file=NEW_CA_KEY_FILE",
 		},
 		"own certificate": {change: func(f *Facts) { f.ClientUntil = now.Add(time.Hour) }, want: "warning client-certificate-expires cluster", cause: "me.pem, expires within a day"},
 		"wrong name": {

@@ -15,7 +15,7 @@ const maxSteps = 5
 // the rule End is broken.
 func (d *Drill) followAdvice(ctx context.Context) error {
 	for !d.result.Broke(End) {
-		end, err := d.runSteps(ctx, "", "repair", "--yes", "--json")
+		end, err := d.runSteps(ctx, "", append([]string{"repair", "--yes", "--json"}, d.answers...)...)
 		switch {
 		case err != nil:
 			return err
@@ -99,6 +99,11 @@ func (d *Drill) meetNeeds(ctx context.Context, findings []finding) error {
 			return nil
 		}
 	}
+	if len(d.answers) < len(d.Authority) && slices.ContainsFunc(mendable, finding.asksForSource) {
+		d.Logf("a person names the authority")
+		d.answers, d.result.Needs = d.Authority, append(d.result.Needs, "authority")
+		return nil
+	}
 	if len(mendable) > 0 {
 		return d.mend(ctx, mendable)
 	}
@@ -113,6 +118,10 @@ func (d *Drill) meetNeeds(ctx context.Context, findings []finding) error {
 	}
 	d.breach(End, "repair asks for a person, but names nothing that one can do: %s", codes(findings))
 	return nil
+}
+
+func (f finding) asksForSource() bool {
+	return slices.ContainsFunc(f.Remedies, func(r remedy) bool { return r.Manual && r.Playbook == "renew-certificates" })
 }
 
 // needHosts stands in Result.Needs if all machines of the members are lost.

@@ -100,6 +100,9 @@ type Drill struct {
 	Patience time.Duration
 	// FaultKeys is the prefix of the keys that faults write, if they do. These count as acknowledged.
 	FaultKeys string
+	// Authority is the options of repair that name the source of certificates. The person gives them when
+	// repair asks for certificates, and issues these by hand only if it asks again.
+	Authority []string
 
 	site            Site
 	members, spares int    // before the faults
@@ -109,6 +112,7 @@ type Drill struct {
 	faults          []Fault
 	open            []Fault  // the faults that have a need, with the hosts on which it was not met yet
 	commands        []string // the manual remedies that were typed
+	answers         []string // the options that the person has added to repair
 	questions       []question
 	result          Result
 	began           time.Time

@@ -55,6 +55,7 @@ var sample = []string{
 	"seed=6 members=3 release=3.5 debian=false tls=false auth=false id=false cut=true faults=move-aborted@1",
 	"seed=7 members=3 release=3.6 debian=true tls=true auth=true id=true cut=true faults=move-killed@2",
 	"seed=5 members=1 release=3.6 debian=false tls=false auth=false id=true cut=false faults=alarm-nospace@1+voter-never-started@1",
+	"seed=6 members=3 release=3.4 debian=true tls=true auth=true id=true cut=false faults=all-certificates-expired@1",
 }
 
 // TestSample: all rules hold in the sample, or in the one drill that $ETCDPLAY_DRILL describes.

@@ -75,6 +75,7 @@ func (b bench) begin(ctx context.Context, d draw) (*site, *drill.Drill, error) {
 	}
 	judge, err := drill.Begin(ctx, s)
 	judge.FaultKeys = "/wreck/"
+	judge.Authority = []string{"--var", "ca_file=" + s.path("pki/ca.pem"), "--var", "ca_key_file=" + s.path("pki/ca-key.pem")}
 	return s, judge, err
 }
 

@@ -94,6 +94,10 @@ var effects = map[string]effect{
 	"peer-certificate-wrong-name":      is(handshake("peer", "valid for 127.0.0.254")),
 	"peer-certificate-wrong-authority": is(handshake("peer", "unknown authority")),
 	"peer-certificate-wrong-use":       ofThree(serves, reboot, logs(`bad certificate`)),
+	"member-certificates-expired":      is(handshake("peer", "expired")),
+	"all-certificates-expired":         is(handshake("peer", "expired")),
+	"renewal-killed":                   is(prints(`interrupted +renew-certificates`, "runs")),
+	"rotation-killed":                  is(prints(`interrupted +rotate-ca`, "runs")),
 	"peer-key-missing":                 is(fails(`peer-key.pem: no such file`)...),
 
 	"alarm-nospace":     is(answers(1, "database space exceeded", put)),

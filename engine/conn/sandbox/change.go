@@ -33,8 +33,8 @@ func (s *Sandbox) Move(h Host) error {
 	return s.meta.write(s.Dir)
 }
 
-// Certify issues the certificate "server" or "peer" of a host anew, with a new key. edit, if not nil,
-// changes it before it is signed. If it names an issuer, a new authority of that name signs it.
+// Certify issues the certificate "server" or "peer" of a host anew, with a new key; "client" is the operator's,
+// whatever the host. edit, if not nil, changes it before it is signed. If it names an issuer, a new authority of that name signs it.
 func (s *Sandbox) Certify(h Host, name string, edit func(*x509.Certificate)) error {
 	pair, err := tls.LoadX509KeyPair(filepath.Join(s.PKI(), caFile), filepath.Join(s.PKI(), caKeyFile))
 	if err != nil {
@@ -45,7 +45,10 @@ func (s *Sandbox) Certify(h Host, name string, edit func(*x509.Certificate)) err
 		return fmt.Errorf("%s is not an ECDSA key", filepath.Join(s.PKI(), caKeyFile))
 	}
 	a := &authority{cert: pair.Leaf, key: key}
-	c := a.hostCertificate(h, name)
+	c, file := a.hostCertificate(h, name), filepath.Join(s.HostRoot(h.Name), CertDir, name)
+	if name == "client" {
+		c, file = a.clientCertificate(), filepath.Join(s.PKI(), name)
+	}
 	if edit != nil {
 		edit(c)
 	}
@@ -55,7 +58,6 @@ func (s *Sandbox) Certify(h Host, name string, edit func(*x509.Certificate)) err
 			return err
 		}
 	}
-	file := filepath.Join(s.HostRoot(h.Name), CertDir, name)
 	_, err = a.issue(c, file+".pem", file+"-key.pem")
 	return err
 }

@@ -89,13 +89,7 @@ func (s *Sandbox) issueCertificates() error {
 	if a.key, err = a.issue(template, filepath.Join(dir, caFile), filepath.Join(dir, caKeyFile)); err != nil {
 		return err
 	}
-	// With authentication enabled, etcd takes the common name of a client certificate for
-	// the user, unless the client gives another one. There is no user of this name.
-	_, err = a.issue(&x509.Certificate{
-		Subject: pkix.Name{CommonName: "etcdplay"}, NotBefore: template.NotBefore, NotAfter: template.NotAfter,
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
-	}, filepath.Join(dir, clientFile), filepath.Join(dir, clientKey))
-	if err != nil {
+	if _, err := a.issue(a.clientCertificate(), filepath.Join(dir, clientFile), filepath.Join(dir, clientKey)); err != nil {
 		return err
 	}
 	for _, h := range s.meta.Hosts {
@@ -125,6 +119,27 @@ func (a *authority) issueHostCertificates(h Host, dir string) error {
 		}
 	}
 	return nil
+}
+
+// clientCertificate is the operator's. With authentication enabled, etcd takes the common name of a client
+// certificate for the user, unless the client gives another one. There is no user of this name.
+func (a *authority) clientCertificate() *x509.Certificate {
+	return &x509.Certificate{
+		Subject: pkix.Name{CommonName: "etcdplay"}, NotBefore: a.cert.NotBefore, NotAfter: a.cert.NotAfter,
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+	}
+}
+
+// NewAuthority writes another authority beside that of the sandbox, and returns its files. Nothing trusts it yet.
+func (s *Sandbox) NewAuthority() (cert, key string, err error) {
+	now := time.Now()
+	a := &authority{cert: &x509.Certificate{
+		Subject: pkix.Name{CommonName: "new CA of sandbox " + s.Name()}, IsCA: true, BasicConstraintsValid: true,
+		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(certLife), KeyUsage: x509.KeyUsageCertSign,
+	}}
+	cert, key = filepath.Join(s.PKI(), "new-"+caFile), filepath.Join(s.PKI(), "new-"+caKeyFile)
+	_, err = a.issue(a.cert, cert, key)
+	return cert, key, err
 }
 
 // hostCertificates are the names of the certificates that each host has.

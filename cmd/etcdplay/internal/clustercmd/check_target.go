@@ -35,6 +35,7 @@ type checkTarget struct {
 	naming  check.Naming
 	// rejoining is the hosts whose members repair has removed, so that they join again.
 	rejoining   []string
+	renewalVars []string // see check.Options
 	findWorking func(context.Context) *runs.Holder
 	remembered  func(context.Context, string) (conn.Reader, error) // nil after the first check
 	hasHooks    bool

@@ -40,10 +40,14 @@ Each step is an ordinary run. A step that loses data has to be confirmed by typi
 --yes does not do. No step is run twice. After a restore, the new ID of the cluster is
 written into the inventory. Upkeep, such as an upgrade, is left to you.
 
+To renew expired certificates, it has to know where new ones come from: give ca_file and
+ca_key_file, sign_command, or certificates with --var. Under kubeadm it needs none.
+
 Exit code: 0 if the cluster is healthy, 1 if it is not yet. If a step cannot begin or is
 interrupted, it is that of run.`,
 		Example: `  etcdplay repair
-  etcdplay repair --dry-run`,
+  etcdplay repair --dry-run
+  etcdplay repair --var ca_file=ca.pem --var ca_key_file=ca-key.pem`,
 		Args: console.Takes(0, 0, ""),
 		RunE: func(*cobra.Command, []string) error { return r.run() },
 	}
@@ -51,6 +55,7 @@ interrupted, it is that of run.`,
 	flags.StringVarP(&r.target.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl in this folder)")
 	flags.StringVar(&r.target.Cluster, "cluster", "", "`NAME` of the cluster, if the inventory has several")
 	flags.BoolVar(&r.request.Dry, "dry-run", false, "show the first step and its plan, and change nothing")
+	flags.StringArrayVar(&r.vars, "var", nil, "set a variable of renew-certificates, `NAME=VALUE`; may be repeated")
 	console.AddAnswerFlags(cmd, &r.request)
 	console.AddHookFlag(cmd, &r.request)
 	return cmd
@@ -63,6 +68,7 @@ type repair struct {
 	inventory string            // the path of the one in use
 	cluster   string            // its name
 	request   operation.Request // what all steps have in common
+	vars      []string          // for renew-certificates
 
 	ran       []string        // the commands of the steps that were run
 	refused   []string        // commands whose plan has failed since the last step
@@ -125,7 +131,7 @@ func (r *repair) checkCluster() (check.Report, error) {
 	}
 	defer t.close()
 	defer r.ui.Screen.Show()
-	t.rejoining, r.cluster = r.rejoining, t.label
+	t.rejoining, t.renewalVars, r.cluster = r.rejoining, r.vars, t.label
 	r.ui.Screen.Show("  checking the cluster and its hosts")
 	for begun := time.Now(); ; {
 		report, err := checkOnce(in.Ctx, r.ui, f, t)

@@ -3,6 +3,7 @@ package fault
 import (
 	"context"
 	"crypto/x509"
+	"errors"
 	"net"
 	"os"
 	"time"
@@ -20,6 +21,9 @@ func certificateFaults() []Fault {
 		{Kind: "peer-certificate-wrong-authority", Summary: "the certificate for peers is from another authority", apply: offline(certify("peer", signElsewhere))},
 		{Kind: "peer-certificate-wrong-use", Summary: "the certificate for peers lacks clientAuth; open connections go on", apply: each(certify("peer", onlyForServers))},
 		{Kind: "peer-key-missing", Summary: "the key of the certificate for peers is deleted", apply: offline(removePeerKey)},
+		{Kind: "member-certificates-expired", Summary: "both certificates have expired, and etcd was restarted", apply: offline(certifyBoth(expire)), undo: certifyBoth(nil)},
+		{Kind: "all-certificates-expired", Summary: "the certificates of all members and of the operator have expired, and the hosts were rebooted", Cluster: true, apply: expireAll, undo: renewAll},
+		{Kind: "renewal-killed", Summary: "all certificates have expired, and renew-certificates was killed after the first host", Cluster: true, MinMembers: 3, apply: killRenewal, undo: renewAll},
 	}
 	for i, f := range all {
 		if f.undo == nil {
@@ -34,6 +38,32 @@ func certificateFaults() []Fault {
 // certify returns the step that issues the certificate "server" or "peer" anew, with a flaw or without.
 func certify(name string, flaw func(*x509.Certificate)) step {
 	return func(_ context.Context, h *host) error { return h.scene.Sandbox.Certify(h.Host, name, flaw) }
+}
+
+func certifyBoth(flaw func(*x509.Certificate)) step {
+	return func(ctx context.Context, h *host) error {
+		return errors.Join(certify("server", flaw)(ctx, h), certify("peer", flaw)(ctx, h))
+	}
+}
+
+// expireAll leaves out the spare hosts, whose certificates no playbook looks after.
+func expireAll(ctx context.Context, s *scene) error {
+	s.hosts = nil
+	if s.hosts = s.others(ctx, isOn, hasData); len(s.hosts) == 0 {
+		return unfit("no host with a member is switched on")
+	}
+	if err := certify("client", expire)(ctx, s.hosts[0]); err != nil {
+		return err
+	}
+	return s.each(ctx, switchOff, certifyBoth(expire), switchOn)
+}
+
+func renewAll(ctx context.Context, h *host) error {
+	err := certify("client", nil)(ctx, h)
+	for _, other := range h.scene.all {
+		err = errors.Join(err, certifyBoth(nil)(ctx, other))
+	}
+	return err
 }
 
 func expire(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"path/filepath"
 	"strings"
 )
 
@@ -17,6 +18,7 @@ func runFaults() []Fault {
 		{Kind: "move-killed", Summary: "move-cluster was killed after a spare host has got its vote", MinMembers: 3, requires: member, apply: killMove},
 		{Kind: "move-aborted", Summary: "move-cluster was killed after the removal of the member, and then aborted", MinMembers: 3, requires: member, apply: abortMove},
 		{Kind: "restart-killed", Summary: "rolling-restart was killed after the first member", MinMembers: 3, Cluster: true, apply: killRestart},
+		{Kind: "rotation-killed", Summary: "rotate-ca was killed after the first host got certificates of the new authority", MinMembers: 3, Cluster: true, TLS: true, apply: killRotation},
 	}
 }
 
@@ -68,11 +70,31 @@ func killRestart(ctx context.Context, s *scene) error {
 	return err
 }
 
+func killRenewal(ctx context.Context, s *scene) error {
+	if err := expireAll(ctx, s); err != nil {
+		return err
+	}
+	pki := s.Sandbox.PKI()
+	_, err := s.killRun(ctx, "certificate_switch", "renew-certificates", "--var", "ca_file="+filepath.Join(pki, "ca.pem"), "--var", "ca_key_file="+filepath.Join(pki, "ca-key.pem"))
+	if unfit, ok := errors.AsType[*UnfitError](err); ok { // the sandbox is changed by now
+		return errors.New(unfit.Why)
+	}
+	return err
+}
+
+func killRotation(ctx context.Context, s *scene) error {
+	cert, key, err := s.Sandbox.NewAuthority()
+	if err == nil {
+		_, err = s.killRun(ctx, "certificate_switch", "rotate-ca", "--var", "ca_file="+cert, "--var", "ca_key_file="+key, "--var", "stop_after=3", "--confirm", "clients are ready")
+	}
+	return err
+}
+
 func (s *scene) killReplace(ctx context.Context) (run string, err error) {
 	return s.killRun(ctx, "etcd_member_remove", "replace-member", "--var", "failed="+s.hosts[0].Name, "--var", "even_if_healthy=true")
 }
 
-// killRun runs a playbook, and kills it when the first task of a type has ended. The run is in the state
+// killRun runs a playbook, and kills it when the first task of a type has ended, except one for this machine. The run is in the state
 // folder of whoever causes the fault.
 func (s *scene) killRun(ctx context.Context, taskType string, args ...string) (run string, err error) {
 	cmd := exec.CommandContext(ctx, s.Sandbox.Program(), append([]string{"run", "--yes", "--json", "--inventory", s.Sandbox.Inventory()}, args...)...)
@@ -86,14 +108,14 @@ func (s *scene) killRun(ctx context.Context, taskType string, args ...string) (r
 	began, why := false, ""
 	for records := json.NewDecoder(out); ; {
 		var r struct {
-			Type, Run, Effect string
-			TaskType          string `json:"task_type"`
-			Diagnostic        struct{ Summary, Detail string }
+			Type, Run, Effect, Host string
+			TaskType                string `json:"task_type"`
+			Diagnostic              struct{ Summary, Detail string }
 		}
 		if records.Decode(&r) != nil {
 			break
 		}
-		if r.Type == "task_end" && r.TaskType == taskType {
+		if r.Type == "task_end" && r.TaskType == taskType && r.Host != "localhost" {
 			err := cmd.Process.Kill()
 			_ = cmd.Wait() // reports the signal
 			return r.Run, err
