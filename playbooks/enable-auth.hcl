@@ -127,15 +127,15 @@ phase "survey" {
     ])
   }
 
-  task "etcd_clients" "connected" {
+  task "etcd_clients" "at_risk" {
     when = !task.before.enabled
   }
 
   task "confirm" "clients_log_in" {
-    when = task.before.enabled ? false : length(task.connected.clients) > 0 || !task.connected.known
+    when = task.before.enabled ? false : length(task.at_risk.clients) > 0 || !task.at_risk.known
     message = join(" ", [
       "Clients that do not log in will be refused.",
-      "Connected now: ${join("; ", concat(task.connected.clients, task.connected.problems))}.",
+      "Connected now: ${join("; ", concat(task.at_risk.clients, task.at_risk.problems))}.",
       "Does each have a user, with its password or certificate?",
     ])
     typed = "clients can log in"

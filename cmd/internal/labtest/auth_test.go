@@ -9,7 +9,6 @@ import (
 
 // TestLabEnableAuth has etcdplay's own connections come through sshd, as do none of the clients.
 func TestLabEnableAuth(t *testing.T) {
-	t.Parallel()
 	l := newLab(t, "3.5", 2)
 	l.bootstrap(1, "")
 	password := filepath.Join(l.files, "password")
