@@ -30,9 +30,9 @@ func TestKillEnableAuth(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const confirm = "--confirm=clients can log in"
+	const confirm, passwords = "--confirm=clients can log in", "passwords=app=example"
 	password := "password_file=" + s.box.PasswordFile()
-	run := []string{"run", "enable-auth", "--yes", confirm, "--var", password, "--var", "users=app=kept/", "--var", "passwords=app=example"}
+	run := []string{"run", "enable-auth", "--yes", confirm, "--var", password, "--var", "users=app=kept/", "--var", passwords}
 	must := func(env []string, want int, args ...string) string {
 		t.Helper()
 		code, out := s.etcdplay(env, args...)
@@ -57,9 +57,9 @@ func TestKillEnableAuth(t *testing.T) {
 			if len(s.runs()) == before {
 				break
 			}
-			args := []string{verb, "--yes", confirm}
+			args := []string{verb, "--yes", confirm, "--var", passwords}
 			if verb == "abort" {
-				args = []string{verb, "--yes", filepath.Base(filepath.Dir(s.runs()[before]))}
+				args = []string{verb, "--yes", "--var", passwords, filepath.Base(filepath.Dir(s.runs()[before]))}
 			}
 			if code, out := s.etcdplay(nil, args...); code != 0 && strings.Contains(out, "was never begun") {
 				break
