@@ -30,9 +30,9 @@ func TestSpecs(t *testing.T) {
 func TestNoCodeNamesTypes(t *testing.T) {
 	// These files compare the name of a type with something else, or have the reason in a comment.
 	allowed := map[string]string{
-		"engine/planfile/commands.go":        "exec",                                               // the format of an earlier release
-		"cmd/etcdplay/internal/fault/run.go": "systemd_unit etcd_member_remove certificate_switch", // reads the output of shipped playbooks
-		"hcl/inventory/read.go":              "playbook",                                           // the type of an HCL block, as in the next three
+		"engine/planfile/commands.go":        "exec",                                                                   // the format of an earlier release
+		"cmd/etcdplay/internal/fault/run.go": "systemd_unit etcd_member_remove etcd_member_promote certificate_switch", // reads the output of shipped playbooks
+		"hcl/inventory/read.go":              "playbook",                                                               // the type of an HCL block, as in the next three
 		"hcl/syntax/decode.go":               "playbook",
 		"hcl/syntax/header.go":               "playbook",
 		"hcl/syntax/resolve.go":              "playbook",
