@@ -32,6 +32,7 @@ func TestNoCodeNamesTypes(t *testing.T) {
 	allowed := map[string]string{
 		"engine/planfile/commands.go":        "exec",                                                                   // the format of an earlier release
 		"cmd/etcdplay/internal/fault/run.go": "systemd_unit etcd_member_remove etcd_member_promote certificate_switch", // reads the output of shipped playbooks
+		"cmd/etcdplay/internal/fault/tls.go": "systemd_unit certificate_handshakes",                                    // the same
 		"hcl/inventory/read.go":              "playbook",                                                               // the type of an HCL block, as in the next three
 		"hcl/syntax/decode.go":               "playbook",
 		"hcl/syntax/header.go":               "playbook",
