@@ -168,8 +168,11 @@ phase "survey" {
     peers  = flatten(task.before.members[*].peer_urls)
 
     postcondition {
-      condition     = self.ok
-      error_message = "The certificates of ${var.new.name} do not allow it to join: ${join("; ", self.problems)}."
+      condition = self.ok
+      error_message = join(" ", [
+        "The certificates of ${var.new.name} do not allow it to join: ${join("; ", self.problems)}.",
+        "The playbook first-certificates gives a host new ones.",
+      ])
     }
   }
 

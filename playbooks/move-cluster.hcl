@@ -290,8 +290,11 @@ phase "survey" {
   }
 
   task "assert" "certificates_join" {
-    condition     = length(local.bad_certificates) == 0
-    error_message = "The certificates do not allow these hosts to join: ${join("; ", local.bad_certificates)}."
+    condition = length(local.bad_certificates) == 0
+    error_message = join(" ", [
+      "The certificates do not allow these hosts to join: ${join("; ", local.bad_certificates)}.",
+      "The playbook first-certificates gives them new ones.",
+    ])
   }
 
   # For the plan, which shows them.

@@ -105,6 +105,7 @@ locals {
   hosts   = distinct(var.hosts == null ? cluster.members : var.hosts)
   seen    = concat(local.hosts, [localhost])
   holders = var.own ? local.seen : local.hosts
+  spares  = [for h in local.hosts : h.name if !contains(cluster.members[*].name, h.name)]
 
   problems = flatten([for name, f in task.present : [for p in f.problems : "On ${name}, ${p}."]])
 
@@ -135,6 +136,14 @@ phase "survey" {
     locked        = true
     condition     = length(local.problems) == 0
     error_message = "Nothing was changed. ${join(" ", local.problems)}"
+  }
+
+  task "assert" "have_members" {
+    condition = length(local.spares) == 0
+    error_message = join(" ", [
+      "The inventory has no member on ${join(", ", local.spares)}. For a spare host, give the same source to",
+      "`etcdplay run first-certificates --var hosts=${join(",", local.spares)}`.",
+    ])
   }
 
   task "assert" "has_tls" {

@@ -261,8 +261,11 @@ phase "survey" {
     peers  = flatten(local.others[*].member.peer_urls)
 
     postcondition {
-      condition     = self.ok
-      error_message = "The certificates of ${local.target.name} do not allow it to join: ${join("; ", self.problems)}."
+      condition = self.ok
+      error_message = join(" ", [
+        "The certificates of ${local.target.name} do not allow it to join: ${join("; ", self.problems)}.",
+        "The playbook first-certificates gives a host new ones.",
+      ])
     }
   }
 }

@@ -393,7 +393,7 @@ locals {
   to_go_on = [
     "For pass 2, run rotate-ca again, with a source of certificates.",
     "For pass 3, run rotate-ca again.",
-    "Hosts without a member still have the old certificates.",
+    "Spare hosts still have the old certificates: give them new ones with first-certificates.",
   ]
 }
 

@@ -175,7 +175,7 @@ phase "survey" {
   task "assert" "certificates_fit" {
     condition = alltrue([for name, r in task.certificates : r.ok])
     error_message = format(
-      "The certificates do not allow these hosts to join: %s.",
+      "The certificates do not allow these hosts to join: %s. The playbook first-certificates gives them new ones.",
       join("; ", flatten([for name, r in task.certificates : [for p in r.problems : "${name}: ${p}"]])),
     )
   }

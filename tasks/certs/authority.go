@@ -53,7 +53,7 @@ func authorityType() *engine.Type {
 type authorityArgs struct {
 	Path string `play:"path,required,abspath,nosecret" doc:"The file on the host."`
 	From string `play:"from,required,nosecret" doc:"A file on this machine with the certificates of the authorities. Nothing else in it is copied."`
-	Only bool   `play:"only" default:"false" doc:"Remove all other authorities from the file."`
+	Only bool   `play:"only" default:"false" doc:"Remove all other authorities from the file. The task fails if a member needs one of them."`
 }
 
 type authorityResults struct {
@@ -67,7 +67,7 @@ type authorityState struct {
 	Added   []string `json:"added"`
 	Removed []string `json:"removed"`
 
-	content chain
+	old, content chain
 }
 
 func (s authorityState) isDue() bool { return len(s.Added)+len(s.Removed) > 0 }
@@ -99,6 +99,7 @@ func observeAuthority(ctx context.Context, l engine.Look, a authorityArgs) (s au
 		return s, err
 	}
 	old := seen[s.File].chain
+	s.old = old
 	if seen[s.File].exists && old == nil {
 		return s, fmt.Errorf("%s on %s has no certificate, or a damaged one; correct or remove it", s.File, l.Host.Name())
 	}
@@ -136,10 +137,15 @@ func planAuthority(p engine.Planning, a authorityArgs, s authorityState) (engine
 	return planned, authorityResults{Changed: s.isDue(), Trusted: s.Trusted}
 }
 
-func applyAuthority(ctx context.Context, h engine.Hands, _ authorityArgs, s authorityState) (authorityResults, error) {
+func applyAuthority(ctx context.Context, h engine.Hands, a authorityArgs, s authorityState) (authorityResults, error) {
 	r := authorityResults{Changed: s.isDue(), Trusted: s.Trusted}
 	if !s.isDue() {
 		return r, nil
+	}
+	if len(s.Removed) > 0 {
+		if err := checkNotNeeded(ctx, h.Look, a.Path, s.old, s.content); err != nil {
+			return r, engine.Definite(err)
+		}
 	}
 	if err := makeFolders(ctx, h.Host, s.File); err != nil {
 		return r, err

@@ -82,6 +82,7 @@ func (j *judge) judgeCertificateFiles() {
 	if slices.ContainsFunc(j.Hosts, func(h HostFacts) bool {
 		return len(h.details().certificateProblems) > len(h.details().certificates.Expired)
 	}) {
+		f.Cure += " Files that etcdplay has replaced are beside them, as FILE.before-RUN. If rotate-ca was aborted, run it again with the same values."
 		j.offerResume(f)
 		return
 	}

@@ -125,7 +125,7 @@ func (op *Operation) planNew(ctx context.Context, look func(runs.Event)) (*Plan,
 func (op *Operation) warnOfInterrupted() {
 	if r := runs.FindInterrupted(op.state, op.Program.Cluster.Name); r != nil {
 		op.warn("An earlier run was interrupted", fmt.Sprintf(
-			"Run %s (%s) has not ended, so its changes may be half done. To take them back: %s. To continue: %s.",
+			"Run %s (%s) has not ended, so its changes may be half done. To end it, with the rescue that its playbook has: %s. To continue: %s.",
 			r.Identity.ID, r.Playbook.Name, advice.Inline("abort", r.Identity.ID), advice.Inline("resume", r.Identity.ID)))
 	}
 }

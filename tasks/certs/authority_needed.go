@@ -1,0 +1,60 @@
+package certs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+)
+
+// checkNotNeeded refuses to replace the authorities before by those after, in a file of the look's host, if
+// its member would then refuse a certificate that a member's host uses. One whose successor is staged does
+// not count. It reads the hosts anew: a resumed run remembers them from before another run changed them.
+func checkNotNeeded(ctx context.Context, l engine.Look, file string, before, after chain) error {
+	owner := l.Host.Name()
+	if !slices.Contains(l.Cluster.Members, owner) {
+		return nil
+	}
+	own, err := readLayout(ctx, l)
+	if err != nil {
+		return err
+	}
+	isJudged := func(role string) bool { return own.authorities[roles[role].trusted] == file }
+	for _, host := range l.Cluster.Members {
+		if l.Host, err = l.At(ctx, host); err != nil {
+			return err
+		}
+		y, err := readLayout(ctx, l)
+		if errors.Is(err, conn.ErrNoUnit) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		for _, w := range y.wanted {
+			c := y.seen[w.CertFile].chain
+			if !slices.ContainsFunc(w.Roles, isJudged) || !isIssued(c, before) || isIssued(c, after) {
+				continue
+			}
+			if next, err := readStaged(ctx, l.Host, w.CertFile); err != nil {
+				return err
+			} else if !isIssued(next, after) {
+				return fmt.Errorf("%s on %s was not changed: it would lose the authority of %s on %s, which is in use; "+
+					"abort this run, and begin a new one", file, owner, w.CertFile, host)
+			}
+		}
+	}
+	return nil
+}
+
+// readStaged returns the certificate that is staged for a file; nil if there is none.
+func readStaged(ctx context.Context, r conn.Reader, file string) (chain, error) {
+	file, err := resolve(ctx, r, file)
+	if err != nil {
+		return nil, err
+	}
+	seen, _, err := readFiles(ctx, r, file+newEnding)
+	return seen[file+newEnding].chain, err
+}
