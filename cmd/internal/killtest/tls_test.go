@@ -25,7 +25,7 @@ import (
 // aborted and run anew, after a reboot of all hosts. TLS cannot be turned off, so each point has its own cluster.
 func TestKillTLS(t *testing.T) {
 	t.Parallel()
-	for _, release := range programtest.Sample(t, 1, []string{"3.4", "3.5", "3.6", "3.7"}) {
+	for _, release := range programtest.Sample(t, 1, []string{"3.5", "3.6", "3.7"}) { // docs/tls.md has the limit of 3.4
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			s := newTLSScenario(t, release)
