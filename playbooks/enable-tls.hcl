@@ -92,6 +92,12 @@ variable "close_http" {
   description = "End http for clients. This is for a second run, when all clients and the inventory use https."
 }
 
+variable "even_if_old" {
+  type        = bool
+  default     = false
+  description = "Go on with etcd before 3.4.25 or 3.5.8, which at some starts serves only https on a port that has both."
+}
+
 variable "allow_downtime" {
   type        = bool
   default     = false
@@ -140,6 +146,10 @@ locals {
     if !contains(local.has_peer, h.name) || anytrue([
       for u in etcd::member_for(task.listed.members, h).peer_urls : startswith(u, "http:")
     ])
+  ]
+
+  too_old = [
+    for v in task.before.versions : v if version_matches(v, version_minor(v) == "3.5" ? "< 3.5.8" : "< 3.4.25")
   ]
 
   # The files that each host gets. Once the members have TLS, the inventory knows those of a spare.
@@ -246,6 +256,16 @@ phase "survey" {
     on_each  = cluster.members
     parallel = length(cluster.members)
     unit     = cluster.unit
+  }
+
+  # https://github.com/etcd-io/etcd/issues/15495
+  task "assert" "serves_both" {
+    condition = var.even_if_old || length(local.has_server) == length(cluster.members) || length(local.too_old) == 0
+    error_message = join(" ", [
+      "At some starts, etcd ${join(", ", local.too_old)} serves only https on a port that has both.",
+      "Clients with http then miss that member until it is restarted. Upgrade to 3.4.25, 3.5.8 or later first.",
+      "To accept it, use --var even_if_old=true.",
+    ])
   }
 
   task "assert" "requires_still" {

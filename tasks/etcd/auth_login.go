@@ -35,6 +35,8 @@ func judgeLogin(ctx context.Context, l engine.Look, c world.Cluster) (v world.Ve
 		refuse("keeps-login", fmt.Sprintf("the password of %s has %d bytes, and etcd takes %d at most", names[0], len(password), maxPassword), "choose a shorter one")
 	case strings.ContainsAny(password, "\r\n"):
 		refuse("keeps-login", "the password of "+names[0]+" has several lines", "name a file or a variable that has only the password")
+	case password == "" && l.Cluster.TLS.OnHosts:
+		refuse("keeps-login", "etcdplay would log in by the names in the hosts' certificates, and be locked out when the members move to other hosts", withPassword)
 	case password == "":
 		for _, m := range c.Members {
 			if why := whyNameIsIgnored(ctx, l, m); why != "" {

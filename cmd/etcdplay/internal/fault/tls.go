@@ -16,8 +16,8 @@ import (
 
 func tlsFaults() []Fault {
 	return []Fault{
-		{Kind: "tls-killed", Summary: "enable-tls was killed when the first member had its certificates", MinMembers: 3, Cluster: true, Plain: true, apply: killTLS},
-		{Kind: "tls-aborted", Summary: "enable-tls was killed when one member had https for its peers, and then aborted", MinMembers: 3, Cluster: true, Plain: true, apply: abortTLS},
+		{Kind: "tls-killed", Summary: "enable-tls was killed when the first member had its certificates", MinMembers: 3, MinRelease: "3.5", Cluster: true, Plain: true, apply: killTLS},
+		{Kind: "tls-aborted", Summary: "enable-tls was killed when one member had https for its peers, and then aborted", MinMembers: 3, MinRelease: "3.5", Cluster: true, Plain: true, apply: abortTLS},
 	}
 }
 
