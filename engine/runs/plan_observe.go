@@ -65,8 +65,8 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		}
 		rewrites := w.listRewrites(ctx, t, e, s, args, state)
 		w.advance(func(model *world.World) {
-			for _, file := range rewrites {
-				model.Host(e.Host).MarkUnknown(file)
+			if len(rewrites) > 0 {
+				model.Host(e.Host).MarkRewritten(rewrites)
 			}
 			t.Type.Advance(e.Host, e.Address, args, results, model)
 			for _, d := range planned.Diffs {

@@ -11,6 +11,8 @@ import (
 // the plan change; everything else is read from the real host.
 type Files struct {
 	entries map[string]entry // by absolute path
+
+	rewritten map[string]*entry // what the model had before MarkRewritten; nil for nothing
 }
 
 type entry struct {
@@ -167,7 +169,7 @@ func (f *Files) clone() *Files {
 	if f == nil {
 		return nil
 	}
-	c := &Files{entries: map[string]entry{}}
+	c := &Files{entries: map[string]entry{}, rewritten: maps.Clone(f.rewritten)}
 	maps.Copy(c.entries, f.entries)
 	return c
 }
@@ -175,4 +177,36 @@ func (f *Files) clone() *Files {
 // isWithin reports whether p is dir or is below it.
 func isWithin(p, dir string) bool {
 	return p == dir || strings.HasPrefix(p, dir+"/")
+}
+
+// MarkRewritten is MarkUnknown for the files of one change, which EndRewrite can take back.
+func (h *Host) MarkRewritten(paths []string) {
+	f := h.ensureFiles()
+	f.rewritten = map[string]*entry{}
+	for _, path := range paths {
+		f.rewritten[path] = nil
+		if e, ok := f.entries[path]; ok {
+			f.rewritten[path] = &e
+		}
+	}
+	for _, path := range paths {
+		h.MarkUnknown(path)
+	}
+}
+
+// EndRewrite ends the last change of MarkRewritten. If that is undone, its files are as they were before.
+func (h *Host) EndRewrite(isUndone bool) {
+	if h.Files == nil {
+		return
+	}
+	for path, before := range h.Files.rewritten {
+		switch {
+		case !isUndone:
+		case before == nil:
+			delete(h.Files.entries, path)
+		default:
+			h.Files.entries[path] = *before
+		}
+	}
+	h.Files.rewritten = nil
 }

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // Done removes what etcd_configure has kept.
@@ -17,6 +18,7 @@ func Done() *engine.Type {
 			"is healthy with its new settings. etcd_configure_undo can then do nothing more.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Adapts: true, Usual: engine.Usual{Seconds: 0.4},
 		Observe: observeDone, Plan: planDone, Apply: applyDone, Settle: settleDone, Verify: verifyDone,
+		Advance: func(host, _ string, _ undoArgs, _ undoResults, w *world.World) { w.Host(host).EndRewrite(false) },
 	})
 }
 

@@ -183,6 +183,7 @@ func verifyUndo(ctx context.Context, l engine.Look, a undoArgs, _ undoResults) e
 
 // advanceUndo makes the files unknown: the model does not have their former content.
 func advanceUndo(host, _ string, _ undoArgs, r undoResults, w *world.World) {
+	w.Host(host).EndRewrite(true)
 	for _, file := range r.Files {
 		w.Host(host).MarkUnknown(file)
 	}
