@@ -428,8 +428,8 @@ phase "clients" {
 
     retry {
       attempts     = 1000
-      interval     = "500ms"
-      backoff      = 1.05
+      interval     = "50ms"
+      backoff      = 1.25
       max_interval = "10s"
       until = self.known && alltrue([
         for c in self.connections : contains(var.ignore_clients, c.address) || contains(var.ignore_clients, c.process)

@@ -241,7 +241,7 @@ phase "revive" {
 
     retry {
       attempts     = 1000
-      interval     = "100ms"
+      interval     = "50ms"
       backoff      = 1.25
       max_interval = "2s"
       until        = alltrue([for m in self.members : m.serves if contains(local.hosts[*].name, m.host)])

@@ -371,7 +371,7 @@ phase "restart_all" {
 
     retry {
       attempts     = 1000
-      interval     = "100ms"
+      interval     = "50ms"
       backoff      = 1.25
       max_interval = "2s"
       until        = alltrue(self.members[*].serves)
