@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
@@ -160,6 +161,9 @@ func splitList(text string) (all []string) {
 // on the host may use the local ones.
 func listenOn(have string, want []string) string {
 	set := splitList(have)
+	if left := withoutEndedHTTP(set, want); len(left) < len(set) {
+		set, have = left, strings.Join(left, ",")
+	}
 	missing := func(u string) bool {
 		return !slices.ContainsFunc(set, func(by string) bool { return covers(by, u) })
 	}
@@ -175,6 +179,19 @@ func listenOn(have string, want []string) string {
 		}
 	}
 	return strings.Join(all, ",")
+}
+
+// withoutEndedHTTP returns set without the http that a host has kept from the time before the cluster had only
+// https: all of it if set has no https, else that on a port with both. Other http URLs are there on purpose.
+func withoutEndedHTTP(set, want []string) []string {
+	isHTTP := func(u string) bool { return strings.HasPrefix(u, "http://") }
+	isHTTPS := func(u string) bool { return strings.HasPrefix(u, "https://") }
+	if !slices.ContainsFunc(want, isHTTPS) || slices.ContainsFunc(want, isHTTP) {
+		return set
+	}
+	return slices.DeleteFunc(slices.Clone(set), func(u string) bool {
+		return isHTTP(u) && (slices.Contains(set, world.WithTLS(u)) || !slices.ContainsFunc(set, isHTTPS))
+	})
 }
 
 // covers reports whether a member that listens on by also listens on want.
