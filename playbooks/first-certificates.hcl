@@ -67,20 +67,28 @@ variable "trusted_by" {
 locals {
   signs = var.ca_key_file != null || var.sign_command != null
 
+  # If the inventory does not state server_tls, it is null until the members' hosts are read.
+  no_files = {
+    cert_file      = null, key_file = null, ca_file = null
+    peer_cert_file = null, peer_key_file = null, peer_ca_file = null
+  }
+  files   = { for h in var.hosts : h.name => merge(local.no_files, h.member.server_tls) }
+  unknown = [for h in var.hosts : h.name if h.member.server_tls == null]
+
   # etcd's gateway shows the server's certificate as a client's, if the member asks for one. What is signed here
   # always allows that.
   for_clients = { for h in var.hosts : h.name => {
-    cert_file   = h.member.server_tls.cert_file
-    key_file    = h.member.server_tls.key_file
-    roles       = compact(["server", local.signs || h.member.server_tls.ca_file != null ? "gateway" : ""])
+    cert_file   = local.files[h.name].cert_file
+    key_file    = local.files[h.name].key_file
+    roles       = compact(["server", local.signs || local.files[h.name].ca_file != null ? "gateway" : ""])
     names       = concat(h.member.client_urls, var.names, local.own_names[h.name])
     common_name = h.name
   } }
 
   # A peer is accepted only from an address that its certificate has.
   for_peers = { for h in var.hosts : h.name => {
-    cert_file   = h.member.server_tls.peer_cert_file
-    key_file    = h.member.server_tls.peer_key_file
+    cert_file   = local.files[h.name].peer_cert_file
+    key_file    = local.files[h.name].peer_key_file
     roles       = compact(["peer", "peer-client"])
     names       = concat(h.member.peer_urls, [for name in var.names : name if local.signs], local.own_names[h.name])
     common_name = h.name
@@ -92,12 +100,20 @@ locals {
   own_names = { for h in var.hosts : h.name => [for n in [h.address, "localhost", "127.0.0.1"] : n if local.signs] }
 
   authorities = {
-    for h in var.hosts : h.name => distinct(compact([h.member.server_tls.peer_ca_file, h.member.server_tls.ca_file]))
+    for h in var.hosts : h.name => distinct(compact([local.files[h.name].peer_ca_file, local.files[h.name].ca_file]))
   }
 }
 
 phase "install" {
   description = "Make or send the certificates of all hosts, and then put them in their places."
+
+  task "assert" "files_known" {
+    condition = length(local.unknown) == 0
+    error_message = join(" ", [
+      "No certificate files are known for ${join(", ", local.unknown)}: no member that could be read has any.",
+      "Add a server_tls block to the inventory. To turn TLS on, use enable-tls.",
+    ])
+  }
 
   task "certificate_stage" "staged" {
     on_each      = var.hosts
