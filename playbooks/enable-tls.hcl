@@ -171,18 +171,21 @@ locals {
     if length(local.added[h.name]) > 0
   ]
 
-  https = { for h in local.hosts : h.name => {
+  # The URLs of all spares follow, also of those that get no certificates now: no member may join with less.
+  inventory = [for name, h in host : h if name != "localhost"]
+
+  https = { for h in local.inventory : h.name => {
     for name in ["peer_urls", "listen_peer_urls", "client_urls", "listen_client_urls"] :
     name => distinct([for u in h.member[name] : replace(u, "http://", "https://")])
   } }
   endpoints = flatten([for h in cluster.members : local.https[h.name].client_urls])
 
-  from_now_on = { for h in local.hosts : h.name => {
+  from_now_on = { for h in local.inventory : h.name => {
     peer_urls        = local.https[h.name].peer_urls
     listen_peer_urls = local.https[h.name].listen_peer_urls
     client_urls      = local.stays_open ? h.member.client_urls : local.https[h.name].client_urls
   } }
-  http_left = { for h in local.hosts : h.name => [for u in h.member.listen_client_urls : u if local.stays_open] }
+  http_left = { for h in local.inventory : h.name => [for u in h.member.listen_client_urls : u if local.stays_open] }
 
   stays_open = !var.close_http && length(local.has_http) > 0
   connected  = concat(task.open.clients, task.open.problems)
@@ -422,9 +425,9 @@ output "inventory_tls" {
 }
 
 output "inventory_hosts" {
-  value = { for h in local.hosts : h.name => merge(local.from_now_on[h.name], {
+  value = { for h in local.inventory : h.name => merge(local.from_now_on[h.name], {
     listen_client_urls = distinct(concat(local.http_left[h.name], local.https[h.name].listen_client_urls))
-    server_tls         = local.all_files[h.name]
+    server_tls         = one([for name, files in local.all_files : files if name == h.name])
   }) }
   description = "The URLs and certificate files of the hosts from now on."
 }

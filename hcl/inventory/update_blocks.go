@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
@@ -83,6 +84,7 @@ func (inv *Inventory) correctHosts(c *cluster, f Facts) (found []Correction) {
 	for _, h := range inv.hosts {
 		old, first := h.spec.Member, len(found)
 		now, changes := f.Hosts[h.spec.Name]
+		changes = changes && inv.follows(h, c, now)
 		if changes && old.ServerTLS == nil && now.ServerTLS != nil && !slices.Contains(shared, *now.ServerTLS) {
 			shared = append(shared, *now.ServerTLS)
 		}
@@ -114,6 +116,18 @@ func (inv *Inventory) correctHosts(c *cluster, f Facts) (found []Correction) {
 		found = append(correctServerTLS("", c.block, *c.serverTLS, shared[0]), found...)
 	}
 	return found
+}
+
+// follows reports whether a run on c may correct the host. A spare that other clusters can use too does so only
+// if it gets certificate files, or has https already: those clusters may have no TLS.
+func (inv *Inventory) follows(h *host, c *cluster, now engine.MemberSpec) bool {
+	if own, isMember := inv.memberOf[h.spec.Name]; isMember {
+		return own == c.spec.Name
+	}
+	m := h.spec.Member
+	isShared := len(inv.clusters) > 1 || h.block.TypeRange.Filename != c.block.TypeRange.Filename
+	return !isShared || now.ServerTLS != nil ||
+		slices.ContainsFunc(slices.Concat(m.PeerURLs, m.ListenClientURLs), func(u string) bool { return strings.HasPrefix(u, "https:") })
 }
 
 func correctServerTLS(host string, parent *block, old, now engine.ServerTLS) []Correction {

@@ -100,3 +100,30 @@ func TestEndpointsWithBothSchemes(t *testing.T) {
 		}
 	}
 }
+
+func TestCorrectSpares(t *testing.T) {
+	host := func(name, scheme string) string {
+		return "host \"" + name + "\" {\n  address = \"" + name + "\"\n  member { listen_client_urls = [" + scheme + "] }\n}\n"
+	}
+	const plain, both = `"http://0.0.0.0:2379"`, `"http://0.0.0.0:2379", "https://0.0.0.0:2379"`
+	text := "inventory { language = 1 }\ncluster \"demo\" { members = [\"a\"] }\n" + host("a", both) + host("b", plain) + host("named", plain) + host("begun", both) + host("plain", plain)
+	now := engine.MemberSpec{ListenClientURLs: []string{"https://0.0.0.0:2379"}}
+	named := now
+	named.ServerTLS = &engine.ServerTLS{CertFile: "/c", KeyFile: "/k"}
+	for more, want := range map[string]string{"": "a b named begun plain", "cluster \"other\" { members = [\"b\"] }\n": "a named begun"} {
+		inv, found := Load("/site/inventory.hcl", []byte(text+more))
+		if found.HasErrors() {
+			t.Fatal(found)
+		}
+		_, corrections := inv.Corrections("demo", Facts{Hosts: map[string]engine.MemberSpec{"a": now, "b": now, "named": named, "begun": now, "plain": now}})
+		var got []string
+		for _, c := range corrections {
+			if c.Host != "" {
+				got = append(got, c.Host)
+			}
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("with %q: got %v, want %s", more, got, want)
+		}
+	}
+}
