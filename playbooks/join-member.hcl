@@ -76,6 +76,8 @@ locals {
   linked_log    = var.linked_log != null ? var.linked_log : task.settings.log_linked ? task.settings.wal_dir : ""
   wrong_release = etcd::why_not_join(task.settings.version, task.before_health.members[*].version)
 
+  less_secure = etcd::why_less_secure([var.new], task.before.members, host)
+
   # The parent of the data directory.
   above = dirname(cluster.data_dir)
 
@@ -159,6 +161,13 @@ phase "survey" {
   task "assert" "release_joins" {
     condition     = local.wrong_release == ""
     error_message = "${var.new.name} has ${local.wrong_release}."
+  }
+
+  # A restore brings back the members of the inventory as they were, under a new token.
+  task "assert" "no_less_secure" {
+    when          = var.token == null || !contains(cluster.members[*].name, var.new.name)
+    condition     = local.less_secure == ""
+    error_message = local.less_secure
   }
 
   # With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the new member.

@@ -9,7 +9,7 @@ headline {
   text = join("", [
     "move to ${join(", ", var.to[*].name)}: add ${length(local.joining)} and remove ${length(local.leaving)},",
     " which leaves ${local.size == 1 ? "1 member" : "${local.size} members"}.",
-    " Once the new ones vote, clients need the endpoints ${join(",", local.new_endpoints)}",
+    " Once the new ones vote, clients need the endpoints ${local.for_clients}",
   ])
   way_back      = "another move: a removed member cannot return. Its old data is not deleted"
   nothing_to_do = "the members are on these hosts already"
@@ -118,6 +118,13 @@ locals {
   ))
   all_endpoints = distinct(concat(local.new_endpoints, local.endpoints))
 
+  # Between the two runs of enable-tls, members advertise http, but clients are to use https.
+  has_https = alltrue(concat(
+    [for u in cluster.endpoints : startswith(u, "https:")],
+    [for h in var.to : strcontains(join(",", h.member.listen_client_urls), "https:")],
+  ))
+  for_clients = replace(join(",", local.new_endpoints), "http:", local.has_https ? "https:" : "http:")
+
   serving = [for m in task.state.members : m.id if m.serves]
   down    = [for m in local.leaving : m if !contains(local.serving, m.id)]
 
@@ -130,6 +137,8 @@ locals {
   )
 
   connected = concat(task.clients_left.clients, task.clients_left.problems)
+
+  less_secure = etcd::why_less_secure(local.joining, task.before.members, host)
 
   # For the checks and their messages.
   unwell = [for m in task.state.members : m.id if !m.healthy && !contains(local.down[*].id, m.id)]
@@ -281,6 +290,11 @@ phase "survey" {
     error_message = "${join(". ", local.unfit)}. Correct this, or the inventory, before you move the members."
   }
 
+  task "assert" "no_less_secure" {
+    condition     = local.less_secure == ""
+    error_message = local.less_secure
+  }
+
   task "etcd_certificates" "new_certificates" {
     on_each  = var.to
     when     = contains(local.joining[*].name, target.name)
@@ -415,7 +429,7 @@ phase "clients" {
   task "confirm" "clients_moved" {
     when = var.wait_for_clients == null
     message = join(" ", [
-      "From now on, clients need these endpoints: ${join(",", local.new_endpoints)}.",
+      "From now on, clients need these endpoints: ${local.for_clients}.",
       "Connected to old members: ${length(local.connected) == 0 ? "nobody" : join(", ", local.connected)}.",
       "Remove the members on ${join(", ", local.remaining[*].host)}?",
     ])
@@ -442,7 +456,7 @@ phase "clients" {
       ])
       error_message = join(" ", [
         "Still connected to old members: ${join(", ", concat(self.clients, self.problems))}.",
-        "Give them these endpoints, then resume: ${join(",", local.new_endpoints)}.",
+        "Give them these endpoints, then resume: ${local.for_clients}.",
       ])
     }
   }
@@ -489,7 +503,7 @@ phase "prove" {
 }
 
 output "endpoints" {
-  value       = join(",", local.new_endpoints)
+  value       = local.for_clients
   description = "The client URLs that clients need from now on, separated by commas."
 }
 

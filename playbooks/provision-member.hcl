@@ -66,6 +66,8 @@ locals {
     : etcd::why_not_join(coalesce(var.etcd_version, "unknown"), task.before_health.members[*].version)
   )
 
+  less_secure = etcd::why_less_secure([var.new], task.before.members, host)
+
   # The keys of the etcd section of a Container Linux Config. Keys that are null are omitted.
   settings = {
     version                     = var.etcd_version
@@ -137,6 +139,11 @@ phase "survey" {
   task "assert" "release_joins" {
     condition     = local.wrong_release == ""
     error_message = "With this etcd_version, ${var.new.name} would have ${local.wrong_release}."
+  }
+
+  task "assert" "no_less_secure" {
+    condition     = local.less_secure == ""
+    error_message = local.less_secure
   }
 
   task "stat" "directory" {

@@ -105,12 +105,19 @@ locals {
   place = local.reused ? "the same host" : local.target.name
   order = (
     local.can_add_first
-    ? ", which joins first. Clients then need the endpoints ${join(",", local.new_endpoints)}"
+    ? ", which joins first. Clients then need the endpoints ${local.for_clients}"
     : var.add_first == true || !local.reused && contains(local.serving, local.old.id)
     ? ". The old member is removed first, since ${join(" and ", local.against_adding_first)}"
     : ""
   )
   new_endpoints = concat(local.endpoints, local.target.member.client_urls)
+
+  # Between the two runs of enable-tls, members advertise http, but clients are to use https.
+  has_https = alltrue(concat(
+    [for u in cluster.endpoints : startswith(u, "https:")],
+    [for h in [local.target] : strcontains(join(",", h.member.listen_client_urls), "https:")],
+  ))
+  for_clients = replace(join(",", local.new_endpoints), "http:", local.has_https ? "https:" : "http:")
 
   # A resumed run reads the health again, and has to keep the order.
   adds_first = task.step_down.status == "ok"
@@ -124,6 +131,8 @@ locals {
   # A resumed run finds it among them.
   old_witnesses = length([for id in local.witnesses : id if id != task.add.id])
   must_agree    = local.old_witnesses == 0 && local.adds_first ? 1 : floor(local.old_witnesses / 2) + 2
+
+  less_secure = etcd::why_less_secure([local.target], task.before.members, host)
 
   # The parent of the data directory.
   above = dirname(cluster.data_dir)
@@ -252,6 +261,11 @@ phase "survey" {
   task "assert" "release_joins" {
     condition     = local.wrong_release == ""
     error_message = "${local.target.name} has ${local.wrong_release}."
+  }
+
+  task "assert" "no_less_secure" {
+    condition     = local.less_secure == ""
+    error_message = local.less_secure
   }
 
   # With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the new member.
@@ -501,7 +515,7 @@ output "new_member_id" {
 }
 
 output "endpoints" {
-  value       = local.adds_first ? join(",", local.new_endpoints) : null
+  value       = local.adds_first ? local.for_clients : null
   description = "After adding first: the client URLs that clients need from now on, separated by commas."
 }
 

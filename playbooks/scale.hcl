@@ -63,6 +63,8 @@ locals {
     for name, s in task.settings : name => etcd::why_not_join(s.version, task.before_health.members[*].version)
   }
 
+  less_secure = etcd::why_less_secure(var.new, task.before.members, host)
+
   # For the messages of the survey.
   not_serving = [for m in task.before_health.members : m.name == "" ? m.id : m.name if !m.serves]
   learner_commands = [
@@ -163,6 +165,11 @@ phase "survey" {
   task "assert" "release_joins" {
     condition     = alltrue([for name, why in local.wrong_releases : why == ""])
     error_message = join(" ", [for name, why in local.wrong_releases : "${name} has ${why}." if why != ""])
+  }
+
+  task "assert" "no_less_secure" {
+    condition     = local.less_secure == ""
+    error_message = local.less_secure
   }
 
   # With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the new member.

@@ -40,6 +40,11 @@ func etcdFunctions() []Function {
 			Example: `etcd::why_not_join("3.6.16", ["3.5.35", "3.6.16"])`, Yields: `""`, Impl: bounded(whyNotJoin(), nil),
 		},
 		{
+			Name: "etcd::why_less_secure", Group: "etcd::", Signature: "etcd::why_less_secure(new list(host), members list of members, hosts map(host)) string",
+			Doc:     "Sentences that say what to correct if a member on one of the new hosts would have http, for peers or for clients, where the members have only https; else empty. members is the member list. hosts, which is usually host, has the URLs on which they listen.",
+			Example: `etcd::why_less_secure([], [{ peer_urls = ["https://a:2380"], client_urls = [] }], {})`, Yields: `""`, Impl: bounded(whyLessSecure(), nil),
+		},
+		{
 			Name: "etcd::member_for", Group: "etcd::", Signature: "etcd::member_for(members list of members, host) member",
 			Doc:     "The member that has one of the peer URLs of the host, with http or https, or null if there is none.",
 			Example: `etcd::member_for([{ id = "1f", peer_urls = ["http://a:2380"] }], { peer_urls = ["http://a:2380"] }).id`,
