@@ -21,6 +21,7 @@ import (
 // TestKillEnableAuth begins with an inventory that has no login. After a resume authentication is on, and
 // after an abort it is off, unless the run had finished that phase.
 func TestKillEnableAuth(t *testing.T) {
+	awaitItsDay(t)
 	t.Parallel()
 	s := newScenarioOn(t, sandbox.Options{Members: 3, Auth: true}) // which makes a password, and leaves authentication off
 	text, err := os.ReadFile(s.box.Inventory())

@@ -27,6 +27,7 @@ import (
 // TestKillCertificates runs a playbook under load, and then kills it at some points. All hosts boot after each
 // kill. The run is resumed, or aborted and begun anew. With ETCDPLAY_MATRIX=all, it takes each release of etcd.
 func TestKillCertificates(t *testing.T) {
+	awaitItsDay(t)
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("kills and resumes for minutes")

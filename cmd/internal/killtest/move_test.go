@@ -24,6 +24,7 @@ import (
 // the cluster tolerates less, and without losing a write. A replacement that removes first shows that the
 // measurement finds such a moment.
 func TestMoveUnderLoad(t *testing.T) {
+	awaitItsDay(t)
 	t.Parallel()
 	m := newMove(t, 3)
 	clients, err := load.Start(m.configs()...)
@@ -55,6 +56,7 @@ func TestMoveUnderLoad(t *testing.T) {
 // TestKillMove moves a cluster back and forth. Each run is killed, and all hosts are rebooted. Then it is resumed,
 // or aborted and run anew. Each day takes a single member; with ETCDPLAY_KILLS three are moved as well.
 func TestKillMove(t *testing.T) {
+	awaitItsDay(t)
 	t.Parallel()
 	for _, size := range []int{1, 3} {
 		if size > 1 && os.Getenv("ETCDPLAY_KILLS") == "" && !programtest.TakesAll() {

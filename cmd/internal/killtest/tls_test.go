@@ -24,6 +24,7 @@ import (
 // TestKillTLS takes both runs of enable-tls: once under load, and then killed. A killed run is resumed, or
 // aborted and run anew, after a reboot of all hosts. TLS cannot be turned off, so each point has its own cluster.
 func TestKillTLS(t *testing.T) {
+	awaitItsDay(t)
 	t.Parallel()
 	for _, release := range programtest.Sample(t, 1, []string{"3.5", "3.6", "3.7"}) { // docs/tls.md has the limit of 3.4
 		t.Run(release, func(t *testing.T) {

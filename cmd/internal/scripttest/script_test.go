@@ -73,21 +73,23 @@ func TestScripts(t *testing.T) {
 	testscript.Run(t, p)
 }
 
-// releaseScripts are groups of scripts that run the same playbooks on different releases of etcd.
-var releaseScripts = [][]string{
+// scriptGroups are scripts that run the same playbooks on different releases of etcd, or related ones that take long.
+var scriptGroups = [][]string{
 	{"etcd-3-4", "etcd-3-5", "etcd-3-6"},
 	{"recover-quorum-3-5", "recover-quorum-3-7", "recover-quorum-3-4"},
+	{"renew-certificates", "repair-certificates", "enable-tls"},
+	{"rehearse-hosts-restore", "rehearse-upgrade"},
 }
 
 // sampleScripts returns the files of all scripts, but only the day's one of each group of
-// releaseScripts, unless -run chooses the tests.
+// scriptGroups, unless -run chooses the tests.
 func sampleScripts(t *testing.T) []string {
 	path := func(name string) string { return filepath.Join("testdata", "scripts", name+".txtar") }
 	files, err := filepath.Glob(path("*"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, group := range releaseScripts {
+	for _, group := range scriptGroups {
 		taken := programtest.Sample(t, 1, group)
 		for _, name := range group {
 			i := slices.Index(files, path(name))

@@ -8,6 +8,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -65,6 +66,9 @@ func TestEffects(t *testing.T) {
 	var all sync.WaitGroup
 	slots := make(chan struct{}, 6)
 	for i, f := range slices.Backward(faults) {
+		if flag.Lookup("test.run").Value.String() == "" && !programtest.TakesAll() && (i+programtest.Day(t))%2 == 0 {
+			continue
+		}
 		releases := slices.DeleteFunc([]string{"3.4", "3.5", "3.6", "3.7"}, func(r string) bool {
 			return r < f.MinRelease || r > cmp.Or(f.MaxRelease, r)
 		})

@@ -36,6 +36,16 @@ func WatchTolerance(hosts ...clientv3.Config) (stop func() Tolerance, err error)
 		}
 		all.members = append(all.members, m)
 	}
+	for limit := time.Now().Add(time.Minute); ; time.Sleep(samplePause) { // until its own clients are connected
+		_, down, ok := all.sample()
+		if ok && down == nil {
+			break
+		}
+		if time.Now().After(limit) {
+			all.close()
+			return nil, fmt.Errorf("the voters do not serve at the beginning: %v", down)
+		}
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var t Tolerance
 	var watching sync.WaitGroup
