@@ -23,7 +23,11 @@ func stageType() *engine.Type {
 			"They come from one of certificates, sign_command and ca_key_file; under kubeadm, without these, from kubeadm. " +
 			"Except with certificates, the key is made on the host and stays there. Subject, names and uses are those of the old certificate. " +
 			"A plan judges the files or the authority, and signs nothing. What is signed is judged before it is written.",
-		Example: `task "certificate_stage" "staged" {
+		Example: `task "certificate_files" "found" {
+  on_each = cluster.members
+}
+
+task "certificate_stage" "staged" {
   on_each      = cluster.members
   wanted       = task.found[target.name].wanted
   trusted_by   = flatten([for f in task.found : f.trusted_by])

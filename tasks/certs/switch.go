@@ -16,7 +16,17 @@ func switchType() *engine.Type {
 		Name: "certificate_switch",
 		Doc: "Puts the files of certificate_stage in use. A key and its certificates change in one step, so they match after a kill " +
 			"or a power cut at any moment. The old files stay as FILE.before-RUN. etcd reads the new ones at its next handshake.",
-		Example: `task "certificate_switch" "switched" {
+		Example: `task "certificate_files" "found" {
+  on_each = cluster.members
+}
+
+task "certificate_stage" "staged" {
+  on_each      = cluster.members
+  wanted       = task.found[target.name].wanted
+  sign_command = "./sign.sh"
+}
+
+task "certificate_switch" "switched" {
   on_each = cluster.members
   wanted  = task.found[target.name].wanted
   files   = task.staged[target.name].files
