@@ -8,6 +8,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/tasks/systemd"
 )
@@ -37,5 +38,25 @@ func TestMaskAsksTheGuardAgain(t *testing.T) {
 	}
 	if err := b.apply(t, typ, bring("restarted")); err != nil {
 		t.Errorf("the next start: %v", err)
+	}
+}
+
+// lateHold is a host whose systemd has queued the job that holds a unit, and begins it after two looks.
+type lateHold struct {
+	conn.Reader
+	looks int
+}
+
+func (h *lateHold) Unit(_ context.Context, name string) (conn.Unit, error) {
+	h.looks++
+	return conn.Unit{Name: name, LoadState: "loaded", ActiveState: "inactive", Held: h.looks > 2}, nil
+}
+
+func TestMaskWaitsForItsHold(t *testing.T) {
+	typ := systemd.Unit()
+	args := enginetest.Args(typ, map[string]cty.Value{"unit": str("sleeper.service"), "state": str("masked")})
+	results := cty.ObjectVal(map[string]cty.Value{"active_state": str("inactive"), "changed": cty.True, "invocation_id": str(""), "sub_state": str("dead")})
+	if err := typ.Verify(t.Context(), engine.Look{Host: &lateHold{}, Kept: &engine.Kept{}}, args, results); err != nil {
+		t.Error(err)
 	}
 }

@@ -115,6 +115,8 @@ func verifyUnit(ctx context.Context, l engine.Look, a unitArgs, r unitResults) e
 			return false, fmt.Errorf("%s is still %s", a.Unit, s.describe())
 		case a.stops() && s.phase() != stopped:
 			return false, fmt.Errorf("%s is %s: %w", a.Unit, s.describe(), engine.ErrStop)
+		case a.State == "masked" && !s.Masked && time.Since(begun) < queuedFor: // the job that holds it may not have begun
+			return false, fmt.Errorf("%s is not masked", a.Unit)
 		case a.State == "masked" && !s.Masked:
 			return false, fmt.Errorf("%s is not masked: %w", a.Unit, engine.ErrStop)
 		case a.State == "unmasked" && s.Masked:
