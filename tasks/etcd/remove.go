@@ -53,7 +53,7 @@ func memberRemoveType(settle time.Duration) *engine.Type {
 			case err != nil:
 				return "", RemoveResults{}, err
 			case gone:
-				return engine.Done, RemoveResults{ID: id, Count: len(last.Members)}, nil
+				return engine.Done, RemoveResults{ID: id, Count: len(last.Members)}, acc.persistRemoval(ctx, last.CountVoters())
 			}
 			return engine.NotDone, RemoveResults{}, nil
 		},
@@ -96,7 +96,11 @@ func applyRemove(ctx context.Context, h engine.Hands, a RemoveArgs, s listing) (
 		return RemoveResults{}, engine.Definite(err)
 	}
 	r := RemoveResults{ID: memberlist.HexID(id)}
+	voters := s.CountVoters()
 	if m := s.Find(r.ID); m != nil {
+		if !m.Learner {
+			voters--
+		}
 		if err := acc.awaitCalm(ctx, h, world.Member{ID: m.ID, ClientURLs: m.ClientURLs}); err != nil {
 			return RemoveResults{}, engine.Definite(err)
 		}
@@ -118,7 +122,31 @@ func applyRemove(ctx context.Context, h engine.Hands, a RemoveArgs, s listing) (
 		}
 		return false, stopPolling("%s", rpctypes.ErrorDesc(err))
 	})
-	return r, err
+	if err != nil {
+		return r, err
+	}
+	return r, acc.persistRemoval(ctx, voters)
+}
+
+// persistRemoval makes the voters that are left store that a removal is committed, if their quorum
+// can have become smaller by it. etcd writes that to disk only with the next entry of its log. After a power
+// cut before that, they count the removed member again: the last of two never gets a quorum.
+// A request for the alarms is such an entry, and changes nothing.
+func (a *access) persistRemoval(ctx context.Context, voters int) error {
+	if voters%2 == 0 {
+		return nil
+	}
+	a.leader = nil // it may be the removed member
+	return engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
+		err := a.sendChange(ctx, "", func(ctx context.Context, c *clientv3.Client) error {
+			_, err := c.AlarmList(ctx)
+			return err
+		})
+		if err != nil {
+			return false, fmt.Errorf("the member is removed, but the others have not stored that yet: %w", err)
+		}
+		return true, nil
+	})
 }
 
 // verifyRemove waits until a quorum agrees that the member is removed. If it was the
