@@ -52,7 +52,7 @@ func (s Start) Changes(ctx context.Context, r conn.Reader, pid int) (c Changes, 
 }
 
 // differFrom returns the flags whose values are not those that run. A sandbox has put root
-// before the paths of its process.
+// before the paths of its process, also within a value such as that of auth-token.
 func (s Start) differFrom(running map[string]string, root string) (flags []string) {
 	all := slices.Concat(slices.Collect(maps.Keys(running)), s.Flags())
 	slices.Sort(all)
@@ -63,7 +63,7 @@ func (s Start) differFrom(running map[string]string, root string) (flags []strin
 		if strings.HasPrefix(flag, "initial-cluster") || strings.HasPrefix(flag, "discovery") {
 			continue // a member with data does not read it
 		}
-		if set, why := s.Setting(flag); why == "" && strings.TrimPrefix(set.Value, root) != strings.TrimPrefix(running[flag], root) {
+		if set, why := s.Setting(flag); why == "" && strings.ReplaceAll(set.Value, root, "") != strings.ReplaceAll(running[flag], root, "") {
 			flags = append(flags, flag)
 		}
 	}
