@@ -213,6 +213,16 @@ locals {
     "until the inventory has a login from the time of the snapshot and the run is resumed.",
   ])
 
+  # A snapshot from before enable-auth.
+  had_auth = (
+    coalesce(task.offered_here.login_unused, task.offered_there.login_unused, false)
+    || anytrue([for d in local.own_data : d.auth_enabled])
+  )
+  open = local.auth || !local.had_auth ? "" : join(" ", [
+    "Authentication is off in the snapshot, so each client can read and write without a login.",
+    "After the restore, `etcdplay run enable-auth` turns it on; applications need their users again.",
+  ])
+
   # The best database, of a running member or a stopped one: its revision, and the index of the log that it includes.
   best_revision = max(task.before.revision, [for d in local.own_data : d.revision if d.whole]...)
   best_applied = max(
@@ -619,7 +629,7 @@ phase "agree" {
 
   task "confirm" "sure" {
     message = join(" ", compact([
-      "${join(" ", compact([local.stake, local.advice, local.space, local.clients]))}${local.login}",
+      "${join(" ", compact([local.stake, local.advice, local.space, local.clients, local.open]))}${local.login}",
       "etcd will be stopped on ${join(", ", local.reachable[*].name)}.",
       local.lost_hosts_warning,
       "The old data is kept as ${local.kept}.",
@@ -974,6 +984,11 @@ output "clients" {
     "the cluster does not answer requests with their old tokens.",
   ])
   description = "What to do about clients that have simple tokens of the old cluster; null if there can be none."
+}
+
+output "authentication" {
+  value       = local.open == "" ? null : local.open
+  description = "What to do if the cluster had authentication, and the snapshot has not; else null."
 }
 
 output "watchers" {

@@ -80,6 +80,7 @@ var codes = []Code{
 	{"version-blocks-upgrade", "A release of etcd has a known fault that shows when it is updated to the next minor release. A patch release mends it.", ""},
 	{"database-fragmented", "Most of a database file is unused. Only a defragmentation returns that to the disk.", "etcdDatabaseHighFragmentationRatio"},
 	{"simple-tokens", "Authentication is on, with etcd's default tokens. A member forgets them when it restarts, and its clients have to log in again.", ""},
+	{"auth-off", "The inventory has a login, but authentication is off, as after the restore of an older backup. Each client can read and write everything.", ""},
 	{"http-open", "The members serve clients with http and https on the same port. Whoever reaches it needs no certificate.", ""},
 	{"even-voters", "With an even number of voters, the cluster tolerates no more failures than with one voter less.", ""},
 	{"not-in-inventory", "A member belongs to no host that the inventory lists as a member, so playbooks do not look after it.", ""},

@@ -76,6 +76,11 @@ func TestJudge(t *testing.T) {
 	}{
 		"healthy":             {change: func(*Facts) {}, verdict: "etcd prod is healthy: 3 of 3 members serve, 1 may fail."},
 		"healthy, only a URL": {change: func(f *Facts) { f.hostless(); f.Client.Name = "" }, verdict: "etcd is healthy: 3 of 3 members serve, 1 may fail."},
+		"authentication off": {
+			change: func(f *Facts) { f.LoginUnused = true },
+			want:   "note auth-off cluster", cause: "authentication is off", verdict: "etcd prod is healthy: 3 of 3 members serve, 1 may fail.",
+			command: "etcdplay run enable-auth",
+		},
 		"simple tokens": {
 			change: func(f *Facts) { f.SimpleTokens = true },
 			want:   "note simple-tokens cluster", cause: "each restart of a member logs clients out", verdict: "etcd prod is healthy: 3 of 3 members serve, 1 may fail.",

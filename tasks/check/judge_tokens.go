@@ -5,8 +5,12 @@ import (
 	"strings"
 )
 
-// judgeTokens is for authentication with etcd's default tokens.
+// judgeTokens is for authentication that is off against the inventory, or has etcd's default tokens.
 func (j *judge) judgeTokens() {
+	if j.LoginUnused {
+		j.add(Note, "auth-off", wholeCluster, "The inventory has a login, but authentication is off. Each client can read and write everything.",
+			"If that is meant, remove the auth block. Else turn authentication on, when all clients can log in.", j.newRemedy(costsNothing, "enable-auth").Command)
+	}
 	if !j.SimpleTokens {
 		return
 	}

@@ -23,6 +23,7 @@ type Examination struct {
 	// the members are not known. Else each member has its own.
 	Certificates []Certificate
 	SimpleTokens bool // see HasSimpleTokens
+	LoginUnused  bool // the inventory has a user, and etcd has said that authentication is off
 }
 
 // MemberFacts is what a member says of itself, beside its state in the survey. A value
@@ -102,6 +103,8 @@ func Examine(ctx context.Context, l engine.Look, endpoints []string, compare boo
 		all.Go(func() { e.Members[i] = a.examineMember(ctx, m) })
 	}
 	all.Go(func() { e.SimpleTokens = HasSimpleTokens(ctx, l, e.Cluster) })
+	token, loggedIn := keptToken(l).read()
+	e.LoginUnused = loggedIn && token == "" && l.Cluster.Auth.Username != ""
 	if compare || corrupt {
 		all.Go(func() { e.Data = a.compareData(ctx, e.Cluster) })
 	} else {

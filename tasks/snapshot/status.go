@@ -43,6 +43,7 @@ type statusResults struct {
 	Alarms       []string `play:"alarms" doc:"The alarms in the snapshot. The restored cluster raises them again; a NOSPACE alarm blocks all writes until it is disarmed."`
 	AuthEnabled  bool     `play:"auth_enabled" doc:"Whether authentication is enabled, so that clients must log in as a user in the snapshot."`
 	LoginProblem string   `play:"login_problem" doc:"Why a cluster restored from the snapshot would refuse the inventory's user and password; empty if it would not."`
+	LoginUnused  bool     `play:"login_unused" doc:"Whether the inventory has a user, while authentication is off in the snapshot."`
 	Users        int64    `play:"users" doc:"The number of etcd users in the snapshot."`
 	Leases       int64    `play:"leases" doc:"The number of leases in the snapshot. After a restore they start again with their full time."`
 	MemberIDs    []string `play:"member_ids" doc:"The IDs of the members of the snapshot's cluster, hex."`
@@ -66,6 +67,7 @@ type statusAnswer struct {
 type statusState struct {
 	Contents
 	LoginProblem string `json:"login_problem,omitempty"`
+	LoginUnused  bool   `json:"login_unused,omitempty"`
 }
 
 func checkStatus(a statusArgs) error { return checkVersion(a.ServerVersion) }
@@ -75,7 +77,7 @@ func observeStatus(ctx context.Context, l engine.Look, a statusArgs) (c statusSt
 	if err != nil {
 		return c, err
 	}
-	c = statusState{Contents: read.Contents, LoginProblem: loginProblem(l.Cluster, read)}
+	c = statusState{Contents: read.Contents, LoginProblem: loginProblem(l.Cluster, read), LoginUnused: !read.Auth && l.Cluster.Auth.Username != ""}
 	return c, checkServerFits(c.Version, ptr.Or(a.ServerVersion, ""))
 }
 
@@ -106,7 +108,7 @@ func reportStatus(a statusArgs, c statusState) statusResults {
 	return statusResults{
 		Path: a.Path, SHA256: c.SHA256, Size: c.Size, Hash: c.Hash, Revision: c.Revision, TotalKeys: c.TotalKeys,
 		Version: c.Version, Hashed: c.Sum != "", Alarms: c.Alarms, AuthEnabled: c.Auth, Users: c.Users, Leases: c.Leases, Kubernetes: c.Kubernetes,
-		MemberIDs: c.Members, Checksum: c.Sum, LoginProblem: c.LoginProblem,
+		MemberIDs: c.Members, Checksum: c.Sum, LoginProblem: c.LoginProblem, LoginUnused: c.LoginUnused,
 	}
 }
 
