@@ -15,6 +15,7 @@ type tlsProgress struct {
 	plain, both, secure     []string // by what they listen on for clients; one that is down or unread is in none
 	plainPeers, securePeers []string // by the member list, which may have both URLs of one
 	stale                   []string // whose peer URL has https, except in the inventory
+	reopening               []string // that have closed a client URL with http, except in the inventory
 	vars                    []string // of the run that has begun this, as far as the hosts show them
 }
 
@@ -45,6 +46,9 @@ func (j *judge) readTLSProgress() (p tlsProgress) {
 		case slices.ContainsFunc(listens, isHTTP):
 			p.plain = append(p.plain, name)
 		}
+		if spec := j.hostSpec(m.Host); spec != nil && (hasEnded(spec.Member.ListenClientURLs, listens) || hasEnded(spec.Member.ClientURLs, m.ClientURLs)) {
+			p.reopening = append(p.reopening, name)
+		}
 		if file := setting("peer-cert-file"); path.Base(file) == "peer.pem" && p.vars == nil {
 			p.vars = []string{"directory=" + path.Dir(file)}
 			if setting("trusted-ca-file") != "" {
@@ -53,6 +57,13 @@ func (j *judge) readTLSProgress() (p tlsProgress) {
 		}
 	}
 	return p
+}
+
+// hasEnded reports whether one of the stated URLs has http, and the member has it only with https.
+func hasEnded(stated, live []string) bool {
+	return slices.ContainsFunc(stated, func(u string) bool {
+		return isHTTP(u) && !slices.Contains(live, u) && slices.Contains(live, world.WithTLS(u))
+	})
 }
 
 // lacksHTTPS reports whether the inventory has http in a peer URL that the member list and the host have with https.
@@ -85,6 +96,9 @@ func (j *judge) judgeTLS() {
 			"Finish it, and write what the run says into the inventory. What is done already stays."+j.pause()).offer(j.upkeep("enable-tls", p.vars...))
 	case len(p.both) > 0 && len(p.secure) > 0:
 		j.add(Warning, "tls-unfinished", wholeCluster, "Clients with http are served only by "+list(p.both)+".", "End http there too."+j.pause()).offer(closing)
+	case len(p.reopening) > 0:
+		j.add(Warning, "tls-unfinished", wholeCluster, fmt.Sprintf("The inventory has client URLs with http for %s, which the members have closed. Playbooks would use them.", j.names(p.reopening)),
+			"Write into the inventory what this run says. It restarts no member that has only https.").offer(closing)
 	case len(p.both) > 0:
 		j.add(Note, "http-open", wholeCluster, "The members serve clients with http as well as with https.", "When all clients use https, end http."+j.pause()).offer(closing)
 	}
