@@ -23,7 +23,11 @@ import (
 func TestKillEnableAuth(t *testing.T) {
 	awaitItsDay(t)
 	t.Parallel()
-	s := newScenarioOn(t, sandbox.Options{Members: 3, Auth: true}) // which makes a password, and leaves authentication off
+	onReleases(t, releases, killEnableAuth)
+}
+
+func killEnableAuth(t *testing.T, etcd string) {
+	s := newScenarioOn(t, sandbox.Options{Members: 3, Auth: true, Etcd: etcd}) // which makes a password, and leaves authentication off
 	text, err := os.ReadFile(s.box.Inventory())
 	if err == nil {
 		err = os.WriteFile(s.box.Inventory(), regexp.MustCompile(`(?s)  auth \{.*?\}\n`).ReplaceAll(text, nil), 0o600)

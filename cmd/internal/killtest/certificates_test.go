@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net/http"
 	"os"
@@ -33,11 +34,12 @@ func TestKillCertificates(t *testing.T) {
 		t.Skip("kills and resumes for minutes")
 	}
 	var cases [][2]string
-	for _, release := range []string{"3.4", "3.5", "3.6", "3.7"} {
+	for _, release := range releases {
 		cases = append(cases, [2]string{"renew-certificates", release}, [2]string{"rotate-ca", release})
 	}
 	for _, c := range programtest.Sample(t, 1, cases) {
 		t.Run(c[0]+"/"+c[1], func(t *testing.T) {
+			t.Parallel()
 			s := newSigning(t, c[0], programtest.Etcd(t, c[1]))
 			points := filepath.Join(t.TempDir(), "points")
 			stop := s.keepWriting()
@@ -184,7 +186,8 @@ func (s *signing) keepWriting() (stop func()) {
 	put := func(i int) error {
 		answer, err := client.Post(s.box.Hosts()[i%3].ClientURL()+"/v3/kv/put", "application/json", strings.NewReader(`{"key":"YQ=="}`))
 		if err == nil && answer.StatusCode != http.StatusOK {
-			return errors.Join(errors.New(answer.Status), answer.Body.Close())
+			text, err := io.ReadAll(answer.Body)
+			return errors.Join(fmt.Errorf("%s: %s", answer.Status, text), err, answer.Body.Close())
 		} else if err != nil {
 			return err
 		}
@@ -198,8 +201,9 @@ func (s *signing) keepWriting() (stop func()) {
 		defer close(ended)
 		for ; ctx.Err() == nil; writes++ {
 			if first := put(writes); first != nil {
-				if retries++; put(writes+1) != nil {
-					failures = append(failures, first)
+				retries++
+				if second := put(writes + 1); second != nil {
+					failures = append(failures, fmt.Errorf("%w, then %w", first, second))
 				}
 			}
 			time.Sleep(50 * time.Millisecond)

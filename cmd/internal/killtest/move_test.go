@@ -26,7 +26,11 @@ import (
 func TestMoveUnderLoad(t *testing.T) {
 	awaitItsDay(t)
 	t.Parallel()
-	m := newMove(t, 3)
+	onReleases(t, releases, moveUnderLoad)
+}
+
+func moveUnderLoad(t *testing.T, etcd string) {
+	m := newMove(t, 3, etcd)
 	clients, err := load.Start(m.configs()...)
 	if err != nil {
 		t.Fatal(err)
@@ -64,18 +68,21 @@ func TestKillMove(t *testing.T) {
 		}
 		t.Run(strconv.Itoa(size), func(t *testing.T) {
 			t.Parallel()
-			m := newMove(t, size)
-			points := filepath.Join(t.TempDir(), "points")
-			m.must([]string{"ETCDPLAY_KILL_COUNT=" + points}, append([]string{"run", "--yes"}, m.args...)...)
-			m.arrive()
-			raw, err := os.ReadFile(points)
-			if err != nil {
-				t.Fatal(err)
-			}
-			for i, n := range choosePoints(t, 2, strings.Count(string(raw), "\n")) {
-				m.killAt(n, (i+programtest.Day(t))%2 == 0)
-			}
+			onReleases(t, releases, func(t *testing.T, etcd string) { newMove(t, size, etcd).killAtPoints() })
 		})
+	}
+}
+
+func (m *move) killAtPoints() {
+	points := filepath.Join(m.t.TempDir(), "points")
+	m.must([]string{"ETCDPLAY_KILL_COUNT=" + points}, append([]string{"run", "--yes"}, m.args...)...)
+	m.arrive()
+	raw, err := os.ReadFile(points)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	for i, n := range choosePoints(m.t, 2, strings.Count(string(raw), "\n")) {
+		m.killAt(n, (i+programtest.Day(m.t))%2 == 0)
 	}
 }
 
@@ -86,9 +93,9 @@ type move struct {
 	history  []string // of the present move
 }
 
-func newMove(t *testing.T, size int) *move {
+func newMove(t *testing.T, size int, etcd string) *move {
 	t.Helper()
-	m := &move{scenario: newScenarioOn(t, sandbox.Options{Members: size, Spares: max(size, 2)})}
+	m := &move{scenario: newScenarioOn(t, sandbox.Options{Members: size, Spares: max(size, 2), Etcd: etcd})}
 	for i := range size {
 		m.from, m.to = append(m.from, fmt.Sprint("demo-etcd-", size+i+1)), append(m.to, fmt.Sprint("demo-etcd-", i+1))
 	}
@@ -183,7 +190,9 @@ func (m *move) rebootAll() {
 	serving := regexp.MustCompile(`(\d) of (\d) (members?|voters?) serves?`)
 	for end := time.Now().Add(time.Minute); ; time.Sleep(200 * time.Millisecond) {
 		_, out := m.etcdplay(nil, "check", "-i", m.box.Inventory())
-		if found := serving.FindStringSubmatch(out); found != nil && found[1] == found[2] {
+		found := serving.FindStringSubmatch(out)
+		// A learner that the run has not started does not serve.
+		if found != nil && int(found[2][0]-found[1][0]) == strings.Count(out, "but has never served") {
 			return
 		}
 		if time.Now().After(end) {
@@ -223,8 +232,9 @@ func (m *move) arrive() {
 	}
 	m.listMembers(m.to)
 	m.rebootAll()
-	if out := m.must(nil, "check", "-i", m.box.Inventory()); strings.Contains(out, m.from[0]) {
-		m.t.Fatalf("after a reboot, check finds something on an old host:\n%s", out)
+	code, out := m.etcdplay(nil, "check", "-i", m.box.Inventory())
+	if isOld := strings.Contains(out, "It gets no more"); code > 1 || code == 1 && !isOld || strings.Contains(out, m.from[0]) {
+		m.t.Fatalf("after a reboot, check ends with %d:\n%s", code, out)
 	}
 	m.turn()
 }

@@ -26,27 +26,32 @@ import (
 func TestKillTLS(t *testing.T) {
 	awaitItsDay(t)
 	t.Parallel()
-	for _, release := range programtest.Sample(t, 1, []string{"3.5", "3.6", "3.7"}) { // docs/tls.md has the limit of 3.4
-		t.Run(release, func(t *testing.T) {
-			t.Parallel()
-			s := newTLSScenario(t, release)
-			first := s.countUnderLoad("http", s.opening())
-			s.followInventory()
-			second := s.countUnderLoad("https", closing)
-			s.requireTLS()
-			s.stop()
-			for i, n := range choosePoints(t, 1, first) {
-				t.Run(strconv.Itoa(n), func(t *testing.T) {
-					s := newTLSScenario(t, release)
-					aborts := (i+programtest.Day(t))%2 == 0
-					s.killTLS(n, aborts, s.opening())
-					s.followInventory()
-					s.killTLS(1+n*(second-1)/first, !aborts, closing)
-					s.requireTLS()
-				})
-			}
-		})
+	taken := releases
+	versions, err := programtest.LinkReleases(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
 	}
+	if versions["3.4"] == "3.4.23" { // Debian's, which enable-tls refuses: see docs/tls.md
+		taken = releases[1:]
+	}
+	onReleases(t, taken, func(t *testing.T, etcd string) {
+		s := newTLSScenario(t, etcd)
+		first := s.countUnderLoad("http", s.opening())
+		s.followInventory()
+		second := s.countUnderLoad("https", closing)
+		s.requireTLS()
+		s.stop()
+		for i, n := range choosePoints(t, 1, first) {
+			t.Run(strconv.Itoa(n), func(t *testing.T) {
+				s := newTLSScenario(t, etcd)
+				aborts := (i+programtest.Day(t))%2 == 0
+				s.killTLS(n, aborts, s.opening())
+				s.followInventory()
+				s.killTLS(1+n*(second-1)/first, !aborts, closing)
+				s.requireTLS()
+			})
+		}
+	})
 }
 
 var closing = []string{"run", "enable-tls", "--yes", "--confirm", "clients use https", "--var", "close_http=true"}
@@ -56,8 +61,8 @@ type tlsScenario struct {
 	ca, key string
 }
 
-func newTLSScenario(t *testing.T, release string) tlsScenario {
-	s := tlsScenario{scenario: newScenarioOn(t, sandbox.Options{Members: 3, Etcd: programtest.Etcd(t, release)})}
+func newTLSScenario(t *testing.T, etcd string) tlsScenario {
+	s := tlsScenario{scenario: newScenarioOn(t, sandbox.Options{Members: 3, Etcd: etcd})}
 	s.ca, s.key = filepath.Join(s.box.Dir, "ca.pem"), filepath.Join(s.box.Dir, "ca-key.pem")
 	out, err := exec.Command("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
 		"-subj", "/CN=test CA", "-days", "3650", "-keyout", s.key, "-out", s.ca).CombinedOutput()
@@ -73,12 +78,17 @@ func (s tlsScenario) opening() []string {
 
 // followInventory edits the inventory as the first run says.
 func (s tlsScenario) followInventory() {
-	text, err := os.ReadFile(s.box.Inventory())
-	for pattern, with := range map[string]string{
+	s.editInventory(map[string]string{
 		`scheme += "http"`:                       fmt.Sprintf("tls { ca_file = %q }", s.ca),
 		`(peer_urls += \["http)`:                 "${1}s",
 		`(listen_client_urls = \["http)(:.*")\]`: `${1}${2}, "https${2}]`,
-	} {
+	})
+}
+
+// editInventory replaces what regular expressions match, in any order.
+func (s tlsScenario) editInventory(edits map[string]string) {
+	text, err := os.ReadFile(s.box.Inventory())
+	for pattern, with := range edits {
 		text = regexp.MustCompile(pattern).ReplaceAll(text, []byte(with))
 	}
 	if err != nil || os.WriteFile(s.box.Inventory(), text, 0o600) != nil {
@@ -166,6 +176,8 @@ func (s tlsScenario) rebootAll(history string) (out string) {
 
 // requireTLS holds that the members have their data after a reboot, and no URL with http.
 func (s tlsScenario) requireTLS() {
+	s.editInventory(map[string]string{`"http://[^"]*", `: ""})
+	s.editInventory(map[string]string{`"http://`: `"https://`})
 	if out := s.rebootAll(""); strings.Contains(out, "http") && strings.Contains(out, "enable-tls") {
 		s.t.Errorf("check advises enable-tls:\n%s", out)
 	}

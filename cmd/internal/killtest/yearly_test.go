@@ -20,3 +20,15 @@ func awaitItsDay(t *testing.T) {
 		t.Skip("not in the day's sample")
 	}
 }
+
+var releases = []string{"3.4", "3.5", "3.6", "3.7"}
+
+// onReleases runs a test with the etcd of one of the releases, or of each with ETCDPLAY_MATRIX=all.
+func onReleases(t *testing.T, releases []string, test func(t *testing.T, etcd string)) {
+	for _, release := range programtest.Sample(t, 1, releases) {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			test(t, programtest.Etcd(t, release))
+		})
+	}
+}

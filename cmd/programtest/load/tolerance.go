@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -132,6 +133,9 @@ func (m *member) read() error {
 	}
 	return m.within(func(ctx context.Context) error {
 		_, err := m.client.Get(ctx, "any")
+		if errors.Is(err, rpctypes.ErrLeaderChanged) { // as when leadership is handed over
+			_, err = m.client.Get(ctx, "any")
+		}
 		return err
 	})
 }
