@@ -62,7 +62,7 @@ phase "switch" {
 
     postcondition {
       condition     = self.changed || length(var.files) == 0 || var.outage
-      error_message = "The staged files on ${var.member.name} are gone. Abort this run, and begin another one."
+      error_message = "The staged files on ${var.member.name} are gone. Run anew after `etcdplay abort ${run.id}`."
     }
   }
 
@@ -105,7 +105,7 @@ phase "switch" {
           self.problems,
           [for u in self.unreached : "${u} does not answer" if !contains(var.may_be_down, u)],
         )),
-        self.stale ? ". Abort this run, and begin another one with --var restart=true." : ".",
+        self.stale ? ". After `etcdplay abort ${run.id}`, begin a new run with --var restart=true." : ".",
       ])
     }
   }

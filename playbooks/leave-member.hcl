@@ -69,7 +69,8 @@ locals {
   ]
 
   # Whether the member was stopped, and is still one.
-  needed = coalesce(task.stop.changed, false) && task.remove.id == null
+  needed = coalesce(task.stop.changed, false) && task.remove.id == null && local.listed
+  listed = contains(task.left.status == "ok" ? task.left.members[*].id : [local.id], local.id)
 
   # The parent of the data directory.
   above = dirname(cluster.data_dir)
@@ -105,7 +106,8 @@ phase "survey" {
     error_message = join(" ", [
       "Member ${local.id} was not removed, because the cluster needs it while others are down:",
       "${join("; ", task.before_health.problems)}.",
-      "Start these again, then resume. Or abort, and run the playbook again.",
+      "Start these again, then resume. If one is lost for good, abort; `etcdplay repair` deals with it.",
+      "Then run the playbook again.",
     ])
   }
 
@@ -154,6 +156,12 @@ phase "leave" {
 
   # A member that was not removed still counts towards the quorum, so it has to serve again.
   rescue {
+    # Somebody else may have removed it since.
+    task "etcd_members" "left" {
+      when      = coalesce(task.stop.changed, false)
+      endpoints = local.endpoints
+    }
+
     task "systemd_unit" "unmask_again" {
       when  = local.known && local.needed
       on    = var.host

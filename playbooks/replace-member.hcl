@@ -432,9 +432,9 @@ phase "join" {
       even_if_healthy = true
     }
 
-    # The next attempt needs an empty directory, and adds a member with another ID.
+    # The next attempt needs an empty directory, and adds a member with another ID. One that stays needs its data.
     task "move" "failed_data" {
-      when       = task.add.id != null
+      when       = task.undo_add.status == "ok"
       on         = local.target
       from       = cluster.data_dir
       to         = "${cluster.data_dir}.failed-${task.add.id}"
@@ -442,7 +442,7 @@ phase "join" {
     }
 
     task "move" "failed_log" {
-      when       = task.add.id != null && task.settings.wal_dir != ""
+      when       = task.undo_add.status == "ok" && task.settings.wal_dir != ""
       on         = local.target
       from       = task.settings.wal_dir
       to         = "${task.settings.wal_dir}.failed-${task.add.id}"

@@ -25,9 +25,12 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	m.emit(Event{Kind: RunStart, Message: p.Name})
 	w := runWalk{runner: m, program: p}
 	var hooksErr error // the run is closed all the same
+	repetition := m.past.findRepetition(opts.StateDir)
 	err := m.surveyAtStart(ctx)
 	if err == nil {
-		err = w.runPhases(ctx, newScope(r.Identity))
+		if err = errAborted; repetition == "" {
+			err = w.runPhases(ctx, newScope(r.Identity))
+		}
 		hooksErr = m.endHooks(ctx, err)
 	}
 	if !errors.Is(err, errAborted) {
@@ -51,7 +54,11 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 		c := m.surveyQuietly(ctx)
 		out.Voters = m.listMovedVoters(&c)
 	}
-	if d := m.remainingWork(); len(d.Notes) > 0 {
+	d := m.remainingWork()
+	if repetition != "" {
+		d = describeRepetition(repetition)
+	}
+	if len(d.Notes) > 0 || repetition != "" {
 		m.emit(Event{Kind: Finding, Message: d.Summary, Diagnostics: engine.Diagnostics{d}})
 	}
 	m.reportParked()
@@ -74,7 +81,8 @@ func (r *runner) remainingWork() engine.Diagnostic {
 	}
 	if r.past.members != nil {
 		for _, m := range r.past.members.Members {
-			if r.past.own[m.ID] != "" && m.Learner {
+			live := r.world.Cluster.Member(m.ID)
+			if r.past.own[m.ID] != "" && m.Learner && (live == nil || live.Learner) {
 				d.Detail += fmt.Sprintf("\n\nThe member %s at %s was added by this run and is still a learner; to remove it: %s",
 					m.ID, strings.Join(m.PeerURLs, ", "), advice.Run("remove-member", "id="+m.ID))
 			}

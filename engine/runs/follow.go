@@ -332,7 +332,7 @@ func (f *Follower) takeStop(l stopLine) []Event {
 	}
 	f.ended, f.code = true, l.exitCode()
 	return append(evs, f.summary(l.At, l.Status, &Failure{
-		Address: l.Task, Host: l.Host, Cause: l.Message, GoOn: advice.Command("resume", f.state.head.ID),
+		Address: l.Task, Host: l.Host, Cause: l.Message, GoOn: chooseGoOn(f.state.head.ID, l.Message),
 	}))
 }
 

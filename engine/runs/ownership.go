@@ -29,7 +29,7 @@ import (
 const maxSurveyAge = 3 * time.Second
 
 // errAnotherRun says that a task of rescue or always was skipped, because the member that
-// it would have changed was added by somebody else.
+// it would have changed was added by somebody else, or is kept by an abort.
 var errAnotherRun = errors.New("the member is not one of this run")
 
 // owned is the members that a run found at its beginning or has added, by ID. The value
@@ -119,7 +119,7 @@ func (f *journalState) foreignMemberNamed(c *world.Cluster, ids []string) *world
 		return nil
 	}
 	for _, id := range ids {
-		m := c.Member(strings.TrimLeft(strings.TrimPrefix(strings.ToLower(id), "0x"), "0"))
+		m := findMember(c, id)
 		if m == nil {
 			continue
 		}
@@ -128,6 +128,36 @@ func (f *journalState) foreignMemberNamed(c *world.Cluster, ids []string) *world
 		}
 	}
 	return nil
+}
+
+// keptVoter returns the member on the host, or with one of the IDs, that an abort leaves alone; nil if there is
+// none. The run has added it, and the cluster has come to rely on it: it is a voter that serves, or
+// that has run while somebody else changed the members.
+func (f *journalState) keptVoter(c *world.Cluster, host string, ids []string) *world.Member {
+	if !f.knowsOwnMembers() || !c.Known {
+		return nil
+	}
+	isChanged := !slices.EqualFunc(f.members.Members, listedMembers(c).Members, func(a, b memberLine) bool { return a.ID == b.ID })
+	concerned := []*world.Member{c.OnHost(host)}
+	for _, id := range ids {
+		concerned = append(concerned, findMember(c, id))
+	}
+	for _, m := range concerned {
+		if m != nil && f.own[m.ID] != "" && !m.Learner && (m.Health == world.Healthy || m.Name != "" && isChanged) {
+			return m
+		}
+	}
+	return nil
+}
+
+// describeKept says why an abort does not change a member of keptVoter.
+func describeKept(m *world.Member) string {
+	return describeMember(m) + " has become a voter; to remove it: " + advice.Run("remove-member", "id="+m.ID)
+}
+
+// findMember returns the member with an ID as a playbook has it; nil if there is none.
+func findMember(c *world.Cluster, id string) *world.Member {
+	return c.Member(strings.TrimLeft(strings.TrimPrefix(strings.ToLower(id), "0x"), "0"))
 }
 
 // describeMember names a member with what helps to find out who added it.
@@ -160,7 +190,11 @@ func (x *taskRun) refuseForeignMember(ctx context.Context, look engine.Look) err
 	if m == nil {
 		m = x.past.foreignMemberNamed(&c, memberIDArguments(x.t, x.plain))
 	}
+	kept := x.past.keptVoter(&c, x.host, memberIDArguments(x.t, x.plain))
 	x.mu.Unlock()
+	if kept != nil && x.aborting && x.place == engine.InRescue {
+		return x.spare(describeKept(kept))
+	}
 	// The tasks of a phase cannot harm a member that has never run.
 	if m != nil && (x.place != engine.InPhase || m.Name != "") {
 		return x.skipForeignMember(describeMember(m), m.Host)
@@ -208,13 +242,7 @@ func (x *taskRun) skipForeignMember(member, host string) error {
 		on = " on " + host
 	}
 	if x.place != engine.InPhase {
-		x.emit(x.newEvent(Finding, func(e *Event) {
-			e.Message = fmt.Sprintf("%s is skipped: %s%s was not added by this run, so it is not changed", x.address, member, on)
-		}))
-		x.mu.Lock()
-		x.spared = append(x.spared, x.address)
-		x.mu.Unlock()
-		return errAnotherRun
+		return x.spare(member + on + " was not added by this run, so it is not changed")
 	}
 	return &driftError{
 		final:   true,
@@ -223,6 +251,15 @@ func (x *taskRun) skipForeignMember(member, host string) error {
 			"Nothing was changed.\n\nClose this run with %s. To change that member, begin a new run.",
 			x.address, member, on, advice.Command("abort", x.env.Identity.ID)),
 	}
+}
+
+// spare reports why a task of rescue or always is skipped, and returns errAnotherRun.
+func (x *taskRun) spare(why string) error {
+	x.emit(x.newEvent(Finding, func(e *Event) { e.Message = x.address + " is skipped: " + why }))
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.spared = append(x.spared, x.address)
+	return errAnotherRun
 }
 
 // memberIDArguments returns the member IDs in the task's arguments.

@@ -115,12 +115,15 @@ func (f *journalState) isOpen(address string) bool {
 }
 
 // foreignMemberReason returns why a change in the plan of a resumed run would be skipped or
-// refused: it concerns a member that somebody else has added. It is "" for any other change.
+// refused: it concerns a member that somebody else has added, or that an abort keeps. It is "" for any other change.
 func (w *planWalk) foreignMemberReason(e *Entry, t *engine.Task, args cty.Value) string {
 	if w.resumed == nil {
 		return ""
 	}
 	f, c := w.resumed.past, &w.world.Cluster
+	if m := f.keptVoter(c, e.Host, memberIDArguments(t, args)); m != nil && w.resumed.closes && e.Place == engine.InRescue {
+		return describeKept(m)
+	}
 	m := f.foreignMemberOn(c, e.Host)
 	if m == nil {
 		m = f.foreignMemberNamed(c, memberIDArguments(t, args))

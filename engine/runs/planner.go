@@ -85,7 +85,13 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 	s := newScope(m.env.Identity)
 	w := planWalk{planner: m, program: p}
 	err := errAborted // of a run that has ended, only hooks are left
-	if m.resumed == nil || m.resumed.past.end == nil {
+	repetition := ""
+	if m.isAbort() {
+		repetition = m.resumed.past.findRepetition(m.env.StateDir)
+	}
+	if repetition != "" {
+		m.plan.Notes = append(m.plan.Notes, describeRepetition(repetition))
+	} else if m.resumed == nil || m.resumed.past.end == nil {
 		err = w.planPhases(ctx, s)
 	}
 	if ctx.Err() != nil {

@@ -475,6 +475,17 @@ func TestAssertAndConfirm(t *testing.T) {
 	}
 }
 
+func TestChooseGoOn(t *testing.T) {
+	for cause, verb := range map[string]string{
+		"it does not answer":                          "resume",
+		"begin a new run after `etcdplay abort A`":    "abort",
+		"close the other run with `etcdplay abort B`": "resume",
+		"`etcdplay resume A`, or `etcdplay abort A`":  "resume",
+	} {
+		want(t, cause, chooseGoOn("A", cause), "etcdplay "+verb+" A")
+	}
+}
+
 // What has to be typed is asked for again until it was, and is on record as an
 // override.
 func TestConfirmTyped(t *testing.T) {

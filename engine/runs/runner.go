@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -363,9 +364,19 @@ func (e *taskError) cause() string {
 	return oneLine(e.err.Error())
 }
 
+// chooseGoOn returns the command that follows a failure. A task whose message advises the abort of its run,
+// and no resume, says thereby that a resume cannot help.
+func chooseGoOn(id, cause string) string {
+	resume, abort := advice.Command("resume", id), advice.Command("abort", id)
+	if strings.Contains(cause, abort) && !strings.Contains(cause, resume) {
+		return abort
+	}
+	return resume
+}
+
 // newFailure returns why the run stopped, and how to continue it.
 func (r *runner) newFailure(err error) *Failure {
-	f := &Failure{Cause: oneLine(err.Error()), Undone: r.undone, Owing: r.owing, GoOn: advice.Command("resume", r.env.Identity.ID)}
+	f := &Failure{Cause: oneLine(err.Error()), Undone: r.undone, Owing: r.owing}
 	if te, ok := errors.AsType[*taskError](err); ok {
 		f.Address, f.Host, f.Cause = te.address, te.host, te.cause()
 		if te.task != nil {
@@ -375,6 +386,7 @@ func (r *runner) newFailure(err error) *Failure {
 			f.Subject = te.ds[0].Subject
 		}
 	}
+	f.GoOn = chooseGoOn(r.env.Identity.ID, f.Cause)
 	if len(r.spared) > 0 {
 		f.Spared, f.GoOn = r.spared, advice.Command("abort", r.env.Identity.ID)
 	}

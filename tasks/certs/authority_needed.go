@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 )
 
@@ -42,7 +43,7 @@ func checkNotNeeded(ctx context.Context, l engine.Look, file string, before, aft
 				return err
 			} else if !isIssued(next, after) {
 				return fmt.Errorf("%s on %s was not changed: it would lose the authority of %s on %s, which is in use; "+
-					"abort this run, and begin a new one", file, owner, w.CertFile, host)
+					"begin a new run after %s", file, owner, w.CertFile, host, advice.Inline("abort", l.RunID))
 			}
 		}
 	}

@@ -102,11 +102,13 @@ type site struct {
 	ca   pair
 	old  pair
 	args stageArgs
+	run  string
+	own  engine.Cluster
 }
 
 func newSite(t *testing.T) *site {
 	needs(t, "openssl")
-	s := &site{T: t, dir: must(filepath.EvalSymlinks(t.TempDir())), host: must(local.Dial("node1")), ca: pair{}.newAuthority("acme")}
+	s := &site{T: t, run: "RUN", dir: must(filepath.EvalSymlinks(t.TempDir())), host: must(local.Dial("node1")), ca: pair{}.newAuthority("acme")}
 	s.ca.write(s.dir + "/ca")
 	s.old = s.ca.sign(memberTemplate(), newKey())
 	s.old.write(s.dir + "/host/peer")
@@ -122,7 +124,7 @@ func (s *site) useAuthority() {
 }
 
 func (s *site) hands() engine.Hands {
-	return engine.Hands{Look: engine.Look{Host: s.host, RunID: "RUN", Progress: func(int64, int64) {}}, Host: s.host}
+	return engine.Hands{Look: engine.Look{Host: s.host, RunID: s.run, Cluster: s.own, Progress: func(int64, int64) {}}, Host: s.host}
 }
 
 func (s *site) stage() ([]string, error) {

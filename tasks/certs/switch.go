@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
@@ -59,7 +60,7 @@ task "certificate_switch" "switched" {
 type switchArgs struct {
 	Wanted []wanted `play:"wanted,required" doc:"The same as for certificate_stage."`
 	Files  []string `play:"files,required,abspath" doc:"The result of certificate_stage."`
-	Back   bool     `play:"back" default:"false" doc:"Put back the files that this run has replaced, for a rescue. The new ones are then staged again."`
+	Back   bool     `play:"back" default:"false" doc:"Put back the files that this run has replaced, for a rescue. The new ones are then staged again. Files stay if a later run has replaced them, or has removed the authority of the old ones."`
 }
 
 type switchResults struct {
@@ -99,6 +100,11 @@ func observeSwitch(ctx context.Context, l engine.Look, a switchArgs) (s switchSt
 			return s, err
 		}
 		if a.Back {
+			if outdated, err := isKeptOutdated(ctx, l, g.orders[0].file, seen); err != nil {
+				return s, err
+			} else if outdated {
+				continue
+			}
 			s.steps = append(s.steps, planGroupBack(g, files, seen, l.RunID)...)
 			continue
 		}
@@ -130,7 +136,8 @@ func planGroup(ctx context.Context, keys *keyStore, g *group, files []string, se
 			}
 		}
 		if !fits {
-			return nil, fmt.Errorf("the staged files for %s on %s are gone, or do not belong together; abort the run, and begin a new one", o.file, keys.host.Name())
+			return nil, fmt.Errorf("the staged files for %s on %s are gone, or do not belong together; begin a new run after %s",
+				o.file, keys.host.Name(), advice.Inline("abort", run))
 		}
 	}
 	if !slices.ContainsFunc(files, func(file string) bool { return next(file) != file || seen[file].isLink }) {

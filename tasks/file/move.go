@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -155,6 +156,12 @@ func applyMove(ctx context.Context, h engine.Hands, a moveArgs, s moveState) (mo
 	r := a.results(s)
 	if !r.Moved {
 		return r, nil
+	}
+	// The host is asked, since a command may have stopped etcd.
+	if data := h.Cluster.DataDir; h.Cluster.Unit != "" && (a.From == data || a.From == path.Join(data, "member")) {
+		if u, err := h.Host.Unit(conn.Afresh(ctx), h.Cluster.Unit); err == nil && u.MainPID != 0 {
+			return r, engine.Definite(fmt.Errorf("%q was not moved, because etcd runs with that data; stop %s first", r.From, h.Cluster.Unit))
+		}
 	}
 	return r, h.Host.Rename(ctx, r.From, r.To)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -144,14 +145,17 @@ func (r *Reporter) failureText(ev runs.Event) string {
 	}
 	if f.GoOn != "" {
 		how := r.describeRest() + " Mend the cause, then continue with:"
+		closes := strings.HasPrefix(f.GoOn, advice.Command("abort"))
 		switch {
 		case len(f.Spared) > 0:
 			how = fmt.Sprintf("Skipped, because another run has added a member there: %s. This run has nothing left to do there. To close it:", strings.Join(f.Spared, ", "))
+		case closes:
+			how = r.describeRest() + " This run cannot go on. To close it:"
 		case ev.Status == runs.Interrupted:
 			how = r.describeRest() + " To continue:"
 		}
 		fmt.Fprintf(&b, "\n  %s\n\n    %s", how, f.GoOn)
-		if len(f.Undone) > 0 && len(f.Owing)+len(f.Spared) == 0 {
+		if len(f.Undone) > 0 && len(f.Owing) == 0 && !closes {
 			fmt.Fprintf(&b, "      begins again with phase %q", r.phase)
 		}
 		b.WriteString("\n")
