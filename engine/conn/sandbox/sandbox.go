@@ -85,7 +85,7 @@ func (h Host) url(port int) string {
 type Status struct {
 	Host
 	On   bool
-	Unit conn.Unit // of etcd; empty if the host is off
+	Unit conn.Unit // of etcd; empty if the host is off, or lacks it
 }
 
 const (
@@ -303,10 +303,12 @@ func (s *Sandbox) List(ctx context.Context) ([]Status, error) {
 		st := Status{Host: h, On: on[h.Name]}
 		if st.On {
 			r, err := s.callHost(ctx, h.Name, supervisor.Request{Op: supervisor.Unit, Unit: s.Unit()})
-			if err != nil {
+			switch {
+			case err == nil:
+				st.Unit = *r.Unit
+			case !errors.Is(err, conn.ErrNoUnit): // a spare may get the unit with its member
 				return nil, err
 			}
-			st.Unit = *r.Unit
 		}
 		list = append(list, st)
 	}

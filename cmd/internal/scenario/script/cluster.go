@@ -3,6 +3,7 @@ package script
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io/fs"
 	"net"
@@ -18,6 +19,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario"
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 
@@ -183,7 +185,7 @@ func InvocationsOf(s *sandbox.Sandbox) (string, error) {
 			return "", err
 		}
 		unit, err := host.Unit(ctx, s.Unit())
-		if err != nil {
+		if err != nil && !errors.Is(err, conn.ErrNoUnit) { // a spare may have none
 			return "", err
 		}
 		fmt.Fprintln(&b, h.Name, unit.LoadState, unit.ActiveState, unit.InvocationID, unit.MainPID)
