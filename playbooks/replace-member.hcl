@@ -305,8 +305,10 @@ phase "remove" {
     group = "root"
   }
 
-  # Masked, so that a reboot does not start it with the old configuration.
+  # Masked, so that a reboot does not start it with the old configuration. A new host may have no unit;
+  # etcd_configure then brings that of a member.
   task "systemd_unit" "stop" {
+    when  = local.reused || task.settings.program != ""
     on    = local.target
     unit  = cluster.unit
     state = "masked"
