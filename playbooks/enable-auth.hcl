@@ -66,9 +66,12 @@ locals {
   without_login  = [for user in local.with_password : user if !can(var.passwords[user])]
   voters         = [for m in task.at_start.members : m if !m.learner]
 
+  # Without "..", "." and double slashes, which dirname removes.
+  password_files = [for f in [coalesce(var.password_file, "/"), task.before.password_file] : dirname("${f}/file")]
+
   uses_named_password = alltrue([
     join(",", task.before.users) == "root",
-    var.password_file == null || var.password_file == task.before.password_file,
+    var.password_file == null || length(distinct(local.password_files)) == 1,
     var.password_env == null || var.password_env == task.before.password_env,
   ])
 }
