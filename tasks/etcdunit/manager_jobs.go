@@ -28,6 +28,7 @@ const (
 	Renew       Job = "renew" // certificates
 	RotateCA    Job = "rotate ca"
 	EnableTLS   Job = "enable TLS"
+	moveCluster Job = "move cluster" // to new machines, while the old ones serve
 )
 
 // jobs has every shipped playbook. A test holds that.
@@ -52,7 +53,7 @@ var jobs = map[Job][]string{
 	Renew:      {"renew-certificates", "certificates-member"},
 	RotateCA:   {"rotate-ca", "authority-member"},
 
-	ReplaceNode: {"move-cluster"},
+	moveCluster: {"move-cluster"},
 	EnableTLS:   {"enable-tls", "enable-tls-member", "first-certificates"},
 }
 
@@ -61,6 +62,9 @@ var jobs = map[Job][]string{
 func FindJob(playbook string, vars map[string]string, members []string) Job {
 	switch {
 	case playbook == "replace-member" && vars["replacement"] != "" && vars["replacement"] != vars["failed"]:
+		if vars["even_if_healthy"] == "true" {
+			return moveCluster
+		}
 		return ReplaceNode
 	case playbook == "join-member" && !slices.Contains(members, vars["new"]):
 		return AddNode
@@ -110,6 +114,9 @@ func kubeadmWay(job Job) string {
 		return join
 	case ReplaceNode:
 		return "Remove the lost node with " + advice.Run("remove-member", "member=HOST", "lost=true", "allow_no_tolerance=true") + " and `kubectl delete node NAME`. " + join
+	case moveCluster:
+		return "Add the new nodes first. " + join + " When they serve, one old node at a time leaves: " +
+			"`kubeadm reset` there removes its member and deletes its data. Then `kubectl delete node NAME`, and take that host out of members."
 	case MoveNode:
 		return "The address is also in the node's certificates, so one node at a time leaves and joins again: `kubeadm reset` there removes its member and deletes its data. " + join
 	case RotateCA:
@@ -144,6 +151,9 @@ func rancherWay(job Job) string {
 		return remove + "Stop that server with STOP. Move /var/lib/rancher/TOOL/server/db away, and start it " + join + ": it joins again."
 	case ReplaceNode:
 		return remove + "Install TOOL as a server on the new machine, " + join + ". Then correct members in the inventory."
+	case moveCluster:
+		return "First install TOOL as a server on one new machine at a time, " + join + ": it adds its member itself. " +
+			"When the new ones serve, one old server at a time leaves. " + remove + "Stop that server with STOP. Then correct members in the inventory."
 	case MoveNode:
 		return "One server at a time leaves and joins again. " + remove + "Stop that server with STOP. Move /var/lib/rancher/TOOL/server/db away, change its address, and start it " + join + "."
 	case AddNode:
@@ -156,7 +166,7 @@ func rancherWay(job Job) string {
 	case Recover:
 		return strings.Replace(strings.Replace(reset, "%s", "", 1), "On one,", "On the one with the newest data,", 1)
 	case Renew:
-		return "On one server at a time, stop TOOL with STOP, run `TOOL certificate rotate --service etcd`, and then `systemctl start UNIT`."
+		return "Take one server at a time. Stop it with STOP. Run `TOOL certificate rotate --service etcd`, and then `systemctl start UNIT`."
 	case RotateCA:
 		return "Load the new authorities with `TOOL certificate rotate-ca --path=DIR`, then run `systemctl restart UNIT` on one server at a time."
 	case Upgrade:
