@@ -277,6 +277,20 @@ func TestWrongFilesAreRefused(t *testing.T) {
 	}
 }
 
+func TestMissingOwnerIsRefused(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.useAuthority()
+	s.args.Owner = new("etcdplay-nobody")
+	if _, err := observeStage(t.Context(), s.hands().Look, s.args); err != nil {
+		t.Errorf("for files that keep their owner: got %v", err)
+	}
+	must(0, os.RemoveAll(s.dir+"/host"))
+	if _, err := observeStage(t.Context(), s.hands().Look, s.args); err == nil || !strings.Contains(err.Error(), "the user etcdplay-nobody does not exist") {
+		t.Errorf("for first files: got %v, want the missing user", err)
+	}
+}
+
 func TestFilesOfTheOperator(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)

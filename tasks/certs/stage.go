@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/account"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
@@ -230,7 +231,20 @@ func observeStage(ctx context.Context, l engine.Look, a stageArgs) (state stageS
 	if problems != nil {
 		return state, refuse(problems)
 	}
-	return state, nil
+	return state, s.checkOwner(ctx, l.Host, a)
+}
+
+// checkOwner refuses a host that lacks the owner of a first certificate.
+func (s *staging) checkOwner(ctx context.Context, host conn.Reader, a stageArgs) error {
+	isFirst := func(g *group) bool { return slices.ContainsFunc(g.orders, func(o *order) bool { return o.old == nil }) }
+	if a.Owner == nil && a.Group == nil || !slices.ContainsFunc(s.groups, isFirst) {
+		return nil
+	}
+	missing, err := account.FindMissing(ctx, host, ptr.Or(a.Owner, ""), ptr.Or(a.Group, ""))
+	if missing != nil {
+		return fmt.Errorf("the key on %s would have no owner: %s; install etcd there first, or correct user and group in the inventory", s.host, strings.Join(missing, ", and "))
+	}
+	return err
 }
 
 func (state *stageState) add(s *staging, g *group, found offer) {
