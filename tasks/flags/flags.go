@@ -128,7 +128,7 @@ func (st *flagsState) findProblems(release string, known bool, start etcdunit.St
 		}
 		name := etcdunit.VariableOf(f)
 		if _, both := start.Env[name]; both && config.Value == "" && rejectsBoth(st.Version) {
-			problems = append(problems, fmt.Sprintf("--%s and %s are both set; since 3.4 etcd accepts only one of them", f, name))
+			problems = append(problems, fmt.Sprintf("--%s and %s are both set; since 3.4 etcd accepts only one of them: remove one, or write UnsetEnvironment=%[2]s into a drop-in", f, name))
 		}
 	}
 	if !known {
