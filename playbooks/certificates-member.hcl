@@ -118,5 +118,23 @@ phase "switch" {
       files  = var.files
       back   = true
     }
+
+    task "certificate_handshakes" "after_failure" {
+      on   = var.member
+      when = task.load_certificates.status == "failed"
+    }
+
+    # After its restart, the member is down, or has a copy of the new files.
+    task "systemd_unit" "load_old_files" {
+      on = var.member
+      when = task.load_certificates.status != "failed" ? false : task.after_failure.stale || anytrue([
+        for u in var.member.member.peer_urls : contains(task.after_failure.unreached, u)
+      ])
+      unit           = cluster.unit
+      state          = "restarted"
+      keep_release   = true
+      allow_downtime = var.allow_downtime
+      timeout        = var.health_timeout
+    }
   }
 }
