@@ -386,7 +386,7 @@ output "passes_done" {
 
 locals {
   for_clients = [
-    "Before pass 2, ${local.needs[0]}",
+    "Before pass 2, ${local.needs[0]} So must timers: schedule them again.",
     "Before pass 3, ${local.needs[1]} So must timers: schedule them again.",
     "Clients and this machine may drop the old one.",
   ]

@@ -38,6 +38,7 @@ type InventoryEdit struct {
 func (op *Operation) reviewInventory(end *Result) {
 	facts := readFacts(op.Program, outputsOf(end.Outcome))
 	if facts.Members == nil {
+		end.Timers = op.findOldCertificates()
 		return
 	}
 	if op.KeepsMembers {

@@ -74,6 +74,21 @@ func SubjectOf(inv *inventory.Inventory, path string, c engine.Cluster) timers.S
 	return timers.Subject{Inventory: path, Cluster: c, Hosts: inv.Hosts(c), Notices: inv.Notices}
 }
 
+// findOldCertificates returns a sentence about each timer that lacks the present certificates of this machine,
+// after a run that may have changed them.
+func (op *Operation) findOldCertificates() (sentences []string) {
+	if !runs.ChangesCluster(op.Program) {
+		return nil
+	}
+	s := SubjectOf(op.Bound, op.Invocation.Inventory, op.Program.Cluster)
+	for _, o := range timers.FindNoted(op.state, s) {
+		if o.HasOldCertificates(s) {
+			sentences = append(sentences, "The "+o.Title()+" has copies of this machine's former certificates. Update them now: `"+o.Update(site.SelectionOf(op.Invocation))+"`")
+		}
+	}
+	return sentences
+}
+
 // findOutdatedTimers returns a sentence about each timer whose copy of the inventory does not describe the
 // cluster after a run, and about timers and backups on hosts that have lost their members. It contacts no host.
 func (op *Operation) findOutdatedTimers(facts inventory.Facts) (sentences []string) {

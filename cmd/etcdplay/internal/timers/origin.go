@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -97,11 +98,12 @@ const (
 	partPlaces  = "backup blocks"
 	partNotices = "notify blocks"
 	partLogin   = "auth block"
+	partFiles   = "files of the tls block"
 	partScheme  = "scheme" // which has no digest: the endpoints show it, also those of an earlier release
 )
 
 // Digests returns a digest of each part that a timer depends on. Paths of the operator's own files are
-// left out, so that all operators of a site get the same ones.
+// left out, so that all operators of a site get the same ones. Only that of the certificates is an operator's own.
 func (s Subject) Digests(keepsBackups bool) map[string]string {
 	parts := map[string][]string{partMembers: nil, partNotices: nil, partLogin: {s.Cluster.Auth.Username}}
 	for _, h := range s.Hosts {
@@ -132,7 +134,29 @@ func (s Subject) Digests(keepsBackups bool) map[string]string {
 		slices.Sort(lines)
 		digests[part] = conn.HashText(strings.Join(lines, "\n"))[:16]
 	}
+	if text := s.readCertificates(); text != "" {
+		digests[partFiles] = conn.HashText(text)[:16]
+	}
 	return digests
+}
+
+// readCertificates returns the authorities and the client certificate of this machine, of which a timer gets
+// copies; "" if there are none, or one cannot be read.
+func (s Subject) readCertificates() (all string) {
+	for _, file := range []string{s.Cluster.TLS.CAFile, s.Cluster.TLS.CertFile} {
+		if file == "" {
+			continue
+		}
+		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() { // a pipe can be read only once
+			return ""
+		}
+		text, err := input.Read(input.Key, file)
+		if err != nil {
+			return ""
+		}
+		all += string(text)
+	}
+	return all
 }
 
 func plainID(id string) string { return strings.TrimLeft(strings.ToLower(id), "0x") }
@@ -147,10 +171,21 @@ func (s Subject) Locate() (machine, inventory string) {
 // IsFor reports whether the timer is one of this cluster, and not of another with the same name. Its
 // members or its ID may have changed since.
 func (o *Origin) IsFor(s Subject) bool {
-	machine, inventory := s.Locate()
-	return o.Cluster == s.Cluster.Name && (o.Machine == machine && o.Inventory == inventory ||
+	return o.Cluster == s.Cluster.Name && (o.isFrom(s) ||
 		s.Cluster.ID != "" && plainID(s.Cluster.ID) == plainID(o.ClusterID) ||
 		slices.ContainsFunc(slices.Concat(o.Endpoints, o.Spares), func(url string) bool { return world.SharesAddress(s.Cluster.Endpoints, []string{url}) }))
+}
+
+// isFrom reports whether the timer was installed from this machine, with this inventory.
+func (o *Origin) isFrom(s Subject) bool {
+	machine, inventory := s.Locate()
+	return o.Machine == machine && o.Inventory == inventory
+}
+
+// HasOldCertificates reports whether the certificates that the timer has got from this machine have changed since.
+func (o *Origin) HasOldCertificates(s Subject) bool {
+	then, now := o.Digests[partFiles], s.Digests(false)[partFiles]
+	return o.isFrom(s) && then != "" && now != "" && then != now
 }
 
 // FindOutdated returns the parts in which the timer's copy differs from the inventory.
@@ -163,6 +198,9 @@ func (o *Origin) FindOutdated(s Subject) []string {
 		return !slices.Contains(s.Cluster.Endpoints, url) && slices.Contains(s.Cluster.Endpoints, world.WithTLS(url))
 	}) {
 		parts = append(parts, partScheme)
+	}
+	if o.HasOldCertificates(s) {
+		parts = append(parts, partFiles)
 	}
 	return parts
 }

@@ -2,6 +2,8 @@ package timers
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -103,6 +105,32 @@ func TestCompare(t *testing.T) {
 		if timer.Compare("nas", s); strings.Join(timer.Outdated, ", ") != test.want {
 			t.Errorf("change %d: got %q, want %q", i, timer.Outdated, test.want)
 		}
+	}
+}
+
+func TestOldCertificates(t *testing.T) {
+	for _, name := range []string{"ca.pem", "client.pem"} {
+		s, o, dir := subject(), origin(), t.TempDir()
+		s.Cluster.TLS = engine.TLS{CAFile: filepath.Join(dir, "ca.pem"), CertFile: filepath.Join(dir, "client.pem")}
+		write := func(name, text string) {
+			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		expect := func(when, want string) {
+			if got := strings.Join(o.FindOutdated(s), ", "); got != want {
+				t.Errorf("%s, %s: got %q, want %q", name, when, got, want)
+			}
+		}
+		write("ca.pem", "old")
+		write("client.pem", "old")
+		expect("for a timer that has not recorded them", "")
+		o.Digests = s.Digests(true)
+		expect("unchanged", "")
+		write(name, "new")
+		expect("changed", "files of the tls block")
+		s.Inventory = "/other"
+		expect("for another operator", "")
 	}
 }
 
