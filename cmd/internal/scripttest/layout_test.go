@@ -28,17 +28,12 @@ const projectDir = "../../.."
 // TestLayouts runs the script testdata/layout.txtar with a sample of the ways in which people have
 // etcd on their hosts. $LAYOUT is its name, and $DATA a member's data directory.
 func TestLayouts(t *testing.T) {
-	runLayouts(t, "layout.txtar", programtest.Sample(t, 2, programtest.Layouts))
+	runLayouts(t, "testdata/layout.txtar", programtest.Sample(t, 2, programtest.Layouts))
 }
 
 // TestLayoutUpgrades runs testdata/layout-upgrade.txtar in the same way.
 func TestLayoutUpgrades(t *testing.T) {
-	runLayouts(t, "layout-upgrade.txtar", programtest.Sample(t, 1, programtest.Layouts))
-}
-
-// TestLayoutTLS runs testdata/layout-tls.txtar in the same way.
-func TestLayoutTLS(t *testing.T) {
-	runLayouts(t, "layout-tls.txtar", programtest.Sample(t, 1, programtest.Layouts))
+	runLayouts(t, "testdata/layout-upgrade.txtar", programtest.Sample(t, 1, programtest.Layouts))
 }
 
 func runLayouts(t *testing.T, script string, layouts []programtest.Layout) {
@@ -48,7 +43,7 @@ func runLayouts(t *testing.T, script string, layouts []programtest.Layout) {
 		t.Run(l.Name, func(t *testing.T) {
 			t.Parallel()
 			p := scriptParams(t)
-			p.Files = []string{filepath.Join("testdata", script)}
+			p.Files = []string{script}
 			others := p.Condition
 			p.Condition = func(name string) (bool, error) {
 				if holds, ok := map[string]bool{"image": l.Image, "secured": l.TLS, "container": l.Name == "container"}[name]; ok {
@@ -79,17 +74,22 @@ func TestLayoutsAreWhole(t *testing.T) {
 	}
 }
 
-// layoutCommand makes a sandbox of three members and a spare host, on which etcd is
+// layoutCommand makes a sandbox of three members and one or more spare hosts, on which etcd is
 // installed in one of the ways of programtest.Layouts. The inventory that it sets
 // $ETCDPLAY_INVENTORY to names the members and addresses only. With the path of an etcd, there
 // is one member, which runs that.
 func layoutCommand(ts *testscript.TestScript, neg bool, args []string) {
-	i := -1
+	i, spares := -1, 1
+	if len(args) > 0 {
+		if _, err := fmt.Sscanf(args[0], "-spares=%d", &spares); err == nil {
+			args = args[1:]
+		}
+	}
 	if (len(args) == 1 || len(args) == 2) && !neg {
 		i = slices.IndexFunc(programtest.Layouts, func(l programtest.Layout) bool { return l.Name == args[0] })
 	}
 	if i < 0 {
-		ts.Fatalf("usage: layout NAME [ETCD], with a name in testdata/layouts")
+		ts.Fatalf("usage: layout [-spares=N] NAME [ETCD], with a name in testdata/layouts")
 	}
 	l := programtest.Layouts[i]
 	exe, err := exec.LookPath("etcdplay")
@@ -98,7 +98,7 @@ func layoutCommand(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 	o := sandbox.Options{
 		Dir: filepath.Join(ts.Getenv("XDG_STATE_HOME"), "etcdplay", "sandboxes", "demo"),
-		Exe: exe, Members: 3, Spares: 1, TLS: l.TLS,
+		Exe: exe, Members: 3, Spares: spares, TLS: l.TLS,
 		Layout: &sandbox.Layout{
 			Unit: l.Unit, Program: l.Program, DataDir: l.DataDir, WorkDir: l.WorkDir, Image: l.Image,
 			Files: func(h sandbox.Host, all []sandbox.Host) (map[string]string, error) {
@@ -158,7 +158,7 @@ func settings(ts *testscript.TestScript, neg bool, args []string) {
 			switch {
 			case err != nil:
 				return err
-			case rel == "/etc/ssl":
+			case rel == "/etc/ssl" || rel == "/etc/etcd-tls":
 				return fs.SkipDir
 			case !e.Type().IsRegular() || rel == "/etc/hostname" || rel == "/etc/machine-id":
 				return nil

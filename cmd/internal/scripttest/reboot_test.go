@@ -1,13 +1,16 @@
 package scripttest
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
@@ -15,6 +18,25 @@ import (
 // sabotaged are the scripts that themselves keep a member that serves from starting again.
 var sabotaged = map[string]bool{
 	"rehearse-hosts-upgrade": true, // masks a unit, and issues a certificate that the others refuse
+}
+
+// rebootCommand reboots all hosts. Those without a member are back first, so that an etcd that starts
+// there by mistake meets the cluster.
+func rebootCommand(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) > 0 {
+		ts.Fatalf("usage: reboot")
+	}
+	box := script.Sandbox(ts)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	hosts, err := box.List(ctx)
+	ts.Check(err)
+	for _, h := range hosts {
+		if h.Unit.ActiveState != "active" {
+			ts.Check(errors.Join(box.StopHost(ctx, h.Name), box.StartHost(ctx, h.Name)))
+		}
+	}
+	ts.Check(programtest.Reboot(box))
 }
 
 // rebootAtEnd reboots the healthy clusters that the script in dir has left, if it is in the sample.

@@ -22,7 +22,7 @@ func TestLayoutRehearsals(t *testing.T) {
 	chosen := slices.DeleteFunc(slices.Clone(programtest.Layouts), func(l programtest.Layout) bool {
 		return !programtest.TakesAll() && l.Name != "kubespray"
 	})
-	runLayouts(t, "layout-rehearse.txtar", chosen)
+	runLayouts(t, "testdata/layout-rehearse.txtar", chosen)
 }
 
 // shrink has the disk of a host say that it has no more than this free space, beside its present

@@ -51,7 +51,9 @@ func (m tests) Run() int { return programtest.Run(m.M) }
 //	writer stop           prints how they were served, and judges it: see package load
 //	holdings FROM TO      writes what an answer of etcdctl get -w json holds
 //	swell FROM TO GIB     makes a large snapshot of a small one
-//	layout NAME [ETCD]    makes a sandbox with etcd installed as testdata/layouts/NAME has it
+//	layout NAME [ETCD]    makes a sandbox with etcd installed as testdata/layouts/NAME has it; -spares=N comes first
+//	clients tls|auth      has the script's clients follow after a playbook has turned that on
+//	reboot                switches all hosts off and on; each member has to return as it was
 //	versions FOLDER       has each etcd at FOLDER/VERSION/etcd, and sets $V3_5 and the like to the versions
 //	settings HOST         prints the files that configure a member, its host and membership aside
 //	hook FILE             starts a web server that writes what it is sent to FILE, and sets $HOOK to its URL
@@ -77,7 +79,7 @@ func TestScripts(t *testing.T) {
 var scriptGroups = [][]string{
 	{"etcd-3-4", "etcd-3-5", "etcd-3-6"},
 	{"recover-quorum-3-5", "recover-quorum-3-7", "recover-quorum-3-4"},
-	{"renew-certificates", "repair-certificates", "enable-tls"},
+	{"renew-certificates", "repair-certificates", "enable-tls", "renew-copied"},
 	{"rehearse-hosts-restore", "rehearse-upgrade"},
 }
 
@@ -125,6 +127,7 @@ func commands() map[string]script.Command {
 		"etcdctl": etcdctlCommand, "diverge": diverge, "certify": certify, "shrink": shrink,
 		"holdings": holdingsCommand, "swell": swell, "hook": hookCommand, "s3": s3,
 		"layout": layoutCommand, "settings": settings, "writer": writerCommand, "versions": versionsCommand,
+		"clients": clientsCommand, "reboot": rebootCommand,
 	})
 	return all
 }
