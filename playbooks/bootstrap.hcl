@@ -215,6 +215,36 @@ locals {
   ) }
   first_files = local.members[cluster.members[0].name].server_tls
 
+  # The arguments of each member block that need https: with a source, those of the sides that get a certificate.
+  # Without one, a side may have http, but not both.
+  url_names = { cert_file = "client_urls", peer_cert_file = "peer_urls" }
+  all_plain = [
+    for name, m in local.members : name
+    if cluster.scheme == "https" && !strcontains(join(",", concat(m.client_urls, m.peer_urls)), "https://")
+  ]
+  secured = { for name, m in local.members : name => flatten([
+    for file, urls in local.url_names : [urls, "listen_${urls}"]
+    if contains(local.all_plain, name) || local.installs && merge(local.no_files, m.server_tls)[file] != null
+  ]) }
+  no_files = { cert_file = null, peer_cert_file = null, client_cert_auth = false }
+
+  # A listener for programs on the host itself may have http, unless all clients need a certificate.
+  stays_plain = [for h in ["127.0.0.1", "localhost", "[::1]"] : "http://${h}:" if !var.client_cert_auth]
+  plain_urls = { for name, m in local.members : name => { for urls in local.secured[name] : urls => [
+    for u in m[urls] : u if startswith(u, "http://")
+    && !(urls == "listen_client_urls" && anytrue([for start in local.stays_plain : startswith(u, start)]))
+  ] } }
+  secure_lines = { for name, all in local.plain_urls : name => [
+    for urls, plain in all : format("%s = [\"%s\"]", urls, join("\", \"", distinct([
+      for u in local.members[name][urls] : replace(u, "http://", "https://")
+    ]))) if length(plain) > 0
+  ] }
+  needs_https = [
+    for name, lines in local.secure_lines :
+    "In the inventory, write into the member block of host \"${name}\": ${join(" and ", lines)}." if length(lines) > 0
+  ]
+  open_to_all = [for name, m in local.members : name if !merge(local.no_files, m.server_tls).client_cert_auth]
+
   size            = length(cluster.members)
   names           = cluster.members[*].name
   initial_cluster = etcd::initial_cluster(cluster.members)
@@ -343,10 +373,26 @@ phase "survey" {
   }
 
   task "assert" "wants_tls" {
-    condition = local.installs ? cluster.scheme == "https" : !var.client_cert_auth
+    condition = local.installs ? cluster.scheme == "https" : !var.client_cert_auth && var.ca_file == null
     error_message = join(" ", [
       "A cluster with TLS needs scheme = \"https\" in its cluster block, https in the URLs that the inventory states,",
       "and one of ca_key_file, sign_command and certificates.",
+    ])
+  }
+
+  task "assert" "urls_have_tls" {
+    condition = length(local.needs_https) == 0
+    error_message = join(" ", concat(
+      ["The cluster is to have TLS, but members would have http."], local.needs_https,
+      local.installs ? [] : ["For a cluster without TLS, write scheme = \"http\" into the cluster block."],
+    ))
+  }
+
+  task "assert" "clients_need_certificates" {
+    condition = !var.client_cert_auth || length(local.open_to_all) == 0
+    error_message = join(" ", [
+      "client_cert_auth would have no effect on ${join(", ", local.open_to_all)}, because server_tls counts instead.",
+      "Write ca_file and client_cert_auth = true into that block of the inventory.",
     ])
   }
 
