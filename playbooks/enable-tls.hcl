@@ -314,7 +314,6 @@ phase "certificates" {
       certificates = var.certificates
       valid_for    = var.valid_for
       names        = var.names
-      trusted_by   = [for t in flatten([for f in task.found : f.trusted_by]) : t if t.role == "peer"]
     }
   }
 

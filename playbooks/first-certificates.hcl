@@ -2,7 +2,7 @@ playbook "first-certificates" {
   language         = 1
   required_version = ">= 0.1.0, < 2.0.0"
   version          = "1.0.0"
-  description      = "Give hosts the certificates that their members are going to use. Those that fit already stay. enable-tls and bootstrap call this playbook."
+  description      = "Give hosts the certificates that their members are going to use, and the authorities that the members trust. Certificates of the same authority that fit already stay. enable-tls and bootstrap call this playbook."
 }
 
 variable "hosts" {
@@ -14,7 +14,7 @@ variable "ca_file" {
   type        = string
   default     = null
   nullable    = true
-  description = "The certificate of the authority, on this machine. The members and this program are going to trust it."
+  description = "The certificate of the authority, on this machine. Members that run have to trust it already."
 }
 
 variable "ca_key_file" {
@@ -58,10 +58,15 @@ variable "names" {
   description = "Further names and addresses for all certificates, such as that of a load balancer."
 }
 
-variable "trusted_by" {
-  type        = list(object({ role = string, name = string, pem = string }))
-  default     = []
-  description = "Authorities that members run with, as from certificate_files. They have to accept the certificates."
+variable "side" {
+  type        = string
+  default     = "both"
+  description = "Only the certificates for clients, or for peers, if these have different authorities."
+
+  validation {
+    condition     = contains(["both", "clients", "peers"], var.side)
+    error_message = "side is both, clients or peers."
+  }
 }
 
 locals {
@@ -94,14 +99,25 @@ locals {
     common_name = h.name
   } }
 
-  wanted = { for h in var.hosts : h.name => [
-    for w in [local.for_clients[h.name], local.for_peers[h.name]] : w if w.cert_file != null
+  # A new key concerns all its certificates.
+  sides = { for name, f in local.files : name => f.key_file == f.peer_key_file ? "both" : var.side }
+  wanted = { for name, side in local.sides : name => [
+    for s, w in { clients = local.for_clients[name], peers = local.for_peers[name] } :
+    w if w.cert_file != null && contains(["both", s], side)
   ] }
   own_names = { for h in var.hosts : h.name => [for n in [h.address, "localhost", "127.0.0.1"] : n if local.signs] }
 
-  authorities = {
-    for h in var.hosts : h.name => distinct(compact([local.files[h.name].peer_ca_file, local.files[h.name].ca_file]))
-  }
+  in_use = [
+    for name, all in local.wanted : name
+    if anytrue([for w in all : contains(task.asked.in_use, "${name}:${w.cert_file}")])
+  ]
+
+  # Such a file gets the authorities for peers.
+  one_file = [for name, f in local.files : name if f.ca_file != null && f.ca_file == f.peer_ca_file]
+
+  # A side gets what the members trust there, and ca_file only if they trust nothing yet.
+  trusts_peers   = task.asked.for_peers != "" || var.ca_file != null && var.side != "clients"
+  trusts_clients = task.asked.for_clients != "" || var.ca_file != null && var.side != "peers"
 }
 
 phase "install" {
@@ -115,18 +131,50 @@ phase "install" {
     ])
   }
 
+  task "certificate_trust" "asked" {
+    hosts = var.hosts[*].name
+  }
+
+  task "assert" "none_in_use" {
+    locked    = true
+    condition = length(local.in_use) == 0
+    error_message = join(" ", [
+      "etcd runs with these certificates on ${join(", ", local.in_use)}.",
+      "Members get new ones from renew-certificates, and another authority from rotate-ca.",
+      "If that etcd is not a member, stop it first.",
+    ])
+  }
+
+  task "assert" "one_authority" {
+    condition = !task.asked.apart || var.ca_key_file == null || alltrue([for all in local.wanted : length(all) < 2])
+    error_message = join(" ", [
+      "The members have different authorities for peers and for clients.",
+      "Run first-certificates twice, each time with the authority of that side:",
+      "with --var side=peers, and with --var side=clients. Each side needs a key file of its own.",
+    ])
+  }
+
+  task "assert" "sides_stay_apart" {
+    condition = length(local.one_file) == 0 || !task.asked.apart || task.asked.for_clients == ""
+    error_message = join(" ", [
+      "The members have different authorities for peers and for clients, but ${join(", ", local.one_file)} would have",
+      "one file for both. In the inventory, give ca_file and peer_ca_file of server_tls different paths.",
+    ])
+  }
+
   task "certificate_stage" "staged" {
-    on_each      = var.hosts
-    wanted       = local.wanted[target.name]
-    trusted_by   = var.trusted_by
-    certificates = var.certificates
-    sign_command = var.sign_command
-    ca_file      = var.ca_file
-    ca_key_file  = var.ca_key_file
-    valid_for    = var.valid_for
-    keep_for     = "24h"
-    owner        = cluster.user
-    group        = cluster.group
+    on_each           = var.hosts
+    wanted            = local.wanted[target.name]
+    trusted_by        = task.asked.trusted_by
+    peer_common_names = task.asked.peer_common_names
+    certificates      = var.certificates
+    sign_command      = var.sign_command
+    ca_file           = var.ca_file
+    ca_key_file       = var.ca_key_file
+    valid_for         = var.valid_for
+    keep_for          = "24h"
+    owner             = cluster.user
+    group             = cluster.group
   }
 
   task "certificate_switch" "placed" {
@@ -137,15 +185,17 @@ phase "install" {
 
   task "certificate_authority" "trusted" {
     on_each = var.hosts
-    when    = var.ca_file != null && length(local.authorities[target.name]) > 0
-    path    = local.authorities[target.name][0]
+    when    = local.trusts_peers && local.files[target.name].peer_ca_file != null
+    path    = local.files[target.name].peer_ca_file
+    pem     = task.asked.for_peers
     from    = var.ca_file
   }
 
   task "certificate_authority" "trusted_for_clients" {
     on_each = var.hosts
-    when    = var.ca_file != null && length(local.authorities[target.name]) > 1
-    path    = local.authorities[target.name][1]
+    when    = local.trusts_clients && local.files[target.name].ca_file != null && !contains(local.one_file, target.name)
+    path    = local.files[target.name].ca_file
+    pem     = task.asked.for_clients
     from    = var.ca_file
   }
 }

@@ -61,6 +61,12 @@ variable "side" {
   }
 }
 
+variable "merge_sides" {
+  type        = bool
+  default     = false
+  description = "Give peers and clients the same authority, although they have different ones now. A client's certificate can then act as a peer's."
+}
+
 variable "restart" {
   type        = bool
   default     = false
@@ -116,6 +122,8 @@ locals {
   stages = var.at_once || contains(local.passes, 2)
   done   = max(local.first - 1, min(local.last, 3))
 
+  may_merge = var.side == "both" && !var.merge_sides
+
   titles = ["trust both authorities", "install certificates of the new authority", "trust only the new authority"]
   headline = var.at_once ? "replace the authority and all certificates, and restart all members together" : join("; ", [
     for pass in local.passes : "pass ${pass} of 3: ${local.titles[pass - 1]}"
@@ -166,6 +174,19 @@ phase "survey" {
       "Certificates or their authority have expired on ${join(", ", local.expired)},",
       "so members cannot be restarted one at a time.",
       "If the old authority can still sign, first run `etcdplay run renew-certificates`. Else add --var at_once=true.",
+    ])
+  }
+
+  task "certificate_trust" "present_trust" {
+    when = local.may_merge
+  }
+
+  task "assert" "sides_share_authority" {
+    when      = local.may_merge
+    condition = !task.present_trust.apart
+    error_message = join(" ", [
+      "Peers and clients have different authorities. With one for both, a client could then act as a peer.",
+      "Change each with --var side=peers or --var side=clients. To give both the same, add --var merge_sides=true.",
     ])
   }
 

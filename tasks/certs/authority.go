@@ -25,6 +25,12 @@ func authorityType() *engine.Type {
   from    = "new-ca.pem"
 }`,
 		Effect: engine.Change, Where: engine.OnHost, KeepsMembers: true, Usual: engine.Usual{Seconds: 0.2},
+		Check: func(a authorityArgs) error {
+			if a.From == "" && a.PEM == "" {
+				return &engine.ArgError{Arg: "from", Text: "Set from or pem."}
+			}
+			return nil
+		},
 		Observe: observeAuthority, Plan: planAuthority,
 		Footprint: func(_ context.Context, _ engine.Look, _ authorityArgs, s authorityState) engine.Footprint {
 			return engine.FootprintOf(s.File)
@@ -40,7 +46,7 @@ func authorityType() *engine.Type {
 		Verify: func(ctx context.Context, l engine.Look, a authorityArgs, _ authorityResults) error {
 			s, err := observeAuthority(ctx, l, a)
 			if err == nil && s.isDue() {
-				err = fmt.Errorf("%s does not have the authorities of %s", a.Path, a.From)
+				err = fmt.Errorf("%s does not have the authorities of %s", a.Path, a.origin())
 			}
 			return err
 		},
@@ -52,13 +58,33 @@ func authorityType() *engine.Type {
 
 type authorityArgs struct {
 	Path string `play:"path,required,abspath,nosecret" doc:"The file on the host."`
-	From string `play:"from,required,nosecret" doc:"A file on this machine with the certificates of the authorities. Nothing else in it is copied."`
+	From string `play:"from,nosecret" default:"none" doc:"A file on this machine with the certificates of the authorities. Nothing else in it is copied."`
+	PEM  string `play:"pem,nosecret" default:"none" doc:"Authorities that the members trust, as from certificate_trust. If it is not empty, it counts instead of from."`
 	Only bool   `play:"only" default:"false" doc:"Remove all other authorities from the file. The task fails if a member needs one of them."`
+}
+
+func (a authorityArgs) origin() string {
+	if a.PEM != "" {
+		return "the members"
+	}
+	return a.From
+}
+
+// read does not judge the authorities of the members: these may run with one that has expired.
+func (a authorityArgs) read() (chain, error) {
+	if a.PEM == "" {
+		return readAuthorities("from", a.From)
+	}
+	all, err := parseChain([]byte(a.PEM))
+	if err != nil {
+		return nil, fmt.Errorf("pem: %w", err)
+	}
+	return all.without(nil), nil
 }
 
 type authorityResults struct {
 	Changed bool     `play:"changed" doc:"Whether the file was written."`
-	Trusted []string `play:"trusted" doc:"The authorities of from, with checksums. A run is held to them."`
+	Trusted []string `play:"trusted" doc:"The authorities of from or pem, with checksums. A run is held to them."`
 }
 
 type authorityState struct {
@@ -87,7 +113,7 @@ func readAuthorities(arg, file string) (chain, error) {
 }
 
 func observeAuthority(ctx context.Context, l engine.Look, a authorityArgs) (s authorityState, err error) {
-	wanted, err := readAuthorities("from", a.From)
+	wanted, err := a.read()
 	if err != nil {
 		return s, err
 	}
@@ -115,6 +141,9 @@ func observeAuthority(ctx context.Context, l engine.Look, a authorityArgs) (s au
 }
 
 func planAuthority(p engine.Planning, a authorityArgs, s authorityState) (engine.Planned, authorityResults) {
+	if a.PEM != "" || p.Unknown["pem"] {
+		a.From = "the authorities of the members"
+	}
 	if p.Unknown["path"] || p.Unknown["from"] {
 		a.Path, a.From = cmp.Or(a.Path, "a file of authorities"), cmp.Or(a.From, "the new ones")
 	}

@@ -16,7 +16,7 @@ import (
 
 // Types lists the task types of this package.
 func Types() []*engine.Type {
-	return []*engine.Type{filesType(), stageType(), switchType(), authorityType(), handshakesType()}
+	return []*engine.Type{filesType(), membersType(), stageType(), switchType(), authorityType(), handshakesType()}
 }
 
 // localhost is the machine that etcdplay runs on.

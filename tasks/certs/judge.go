@@ -46,10 +46,13 @@ func (j judge) findProblems(o *order, c chain, life time.Duration) (problems []s
 			problems = append(problems, fmt.Sprintf("lacks the extended key usage %s, which it needs as %s", usageName(usage), strings.Join(needy, " and ")))
 		}
 	}
+	if name := leaf.Subject.CommonName; !o.allowsName(name) {
+		problems = append(problems, fmt.Sprintf("has the common name %q, but the members allow only %s (peer-cert-allowed-cn)", name, strings.Join(o.allowed, ", ")))
+	}
 	if problems == nil {
 		problems = j.judgeIssuer(o, c)
 	}
-	if problems == nil && o.old != nil && !j.allowChanges {
+	if problems == nil && o.old != nil && !j.allowChanges && o.allowsName(o.old[0].Subject.CommonName) {
 		problems = findLosses(o.old[0], leaf)
 	}
 	return problems

@@ -23,6 +23,7 @@ type layout struct {
 	authorities map[string]string // files by the role that they judge; "" stands for the roots of the system
 	clientURLs  []string          // with https; for this machine, those of all members
 	peerURLs    []string
+	peerNames   []string // the common names that it allows a peer; nil for any
 	isCopied    bool     // etcd sees a certificate as it was at its start
 	problems    []string // why the files cannot be replaced
 
@@ -129,6 +130,7 @@ func (y *layout) addMemberFiles(ctx context.Context, l engine.Look) error {
 	if httpsURLs(strings.Split(setting("listen-peer-urls"), ",")) != nil {
 		y.peerURLs = httpsURLs(l.Cluster.PeerURLs[l.Host.Name()])
 		y.addSide(file, "peer-", y.peerURLs, rolePeer, rolePeerClient, rolePeer)
+		y.peerNames = strings.FieldsFunc(setting("peer-cert-allowed-cn"), func(r rune) bool { return r == ',' })
 	}
 	return y.addClientFiles(ctx, l)
 }

@@ -25,7 +25,8 @@ type order struct {
 	file string // CertFile without links
 	old  chain  // nil for a first certificate
 
-	isDamaged bool // the file exists, and has no certificate that can be read
+	allowed   []string // the common names of which it needs one; nil for any
+	isDamaged bool     // the file exists, and has no certificate that can be read
 }
 
 // group is a key with all its certificates. They change together.
@@ -85,10 +86,18 @@ func (o *order) oldLeaf() *x509.Certificate {
 }
 
 func (o *order) commonName() string {
+	name := o.CommonName
 	if o.old != nil {
-		return o.old[0].Subject.CommonName
+		name = o.old[0].Subject.CommonName
 	}
-	return o.CommonName
+	if !o.allowsName(name) {
+		return o.allowed[0]
+	}
+	return name
+}
+
+func (o *order) allowsName(name string) bool {
+	return len(o.allowed) == 0 || slices.Contains(o.allowed, name)
 }
 
 // hosts returns the names and addresses that the certificate must cover.
@@ -114,6 +123,9 @@ func (o *order) template() *x509.Certificate {
 		if kindAfter(old).Algorithm == x509.RSA {
 			t.KeyUsage |= x509.KeyUsageKeyEncipherment
 		}
+	}
+	if name := o.commonName(); name != t.Subject.CommonName {
+		t.Subject.CommonName, t.RawSubject = name, nil
 	}
 	for _, name := range o.hosts() {
 		if t.VerifyHostname(name) == nil {

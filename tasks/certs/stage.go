@@ -55,6 +55,7 @@ task "certificate_stage" "staged" {
 type stageArgs struct {
 	Wanted       []wanted `play:"wanted,required" doc:"The certificates, as from certificate_files. roles has some of server, gateway, client, peer and peer-client. names has names, addresses or URLs that the certificate must cover. common_name counts only for a first certificate."`
 	TrustedBy    []trust  `play:"trusted_by" default:"none" doc:"The authorities that have to accept them, as from certificate_files."`
+	PeerNames    []string `play:"peer_common_names" default:"any" doc:"The common names of which a certificate for peers needs one, as from certificate_trust. If it would have none of them, it is signed with the first."`
 	Certificates *string  `play:"certificates,nosecret" default:"none" doc:"A folder on this machine with HOST/NAME, or NAME for all hosts. NAME is that of the file on the host. A key that the host has may be missing."`
 	SignCommand  *string  `play:"sign_command,nosecret" default:"none" doc:"A command for /bin/sh on this machine. It gets the request on stdin, and names and uses in ETCDPLAY_CERT_*. It prints the certificate."`
 	CAFile       *string  `play:"ca_file,nosecret" default:"none" doc:"The certificate of the authority, on this machine. It has to be the issuer of all certificates."`
@@ -158,6 +159,13 @@ func openStaging(ctx context.Context, l engine.Look, a stageArgs) (s *staging, e
 	}
 	if s.groups, s.judge.hostClock, err = readGroups(ctx, l.Host, a.Wanted); err != nil {
 		return nil, err
+	}
+	for _, g := range s.groups {
+		for _, o := range g.orders {
+			if o.has(rolePeer) || o.has(rolePeerClient) {
+				o.allowed = a.PeerNames
+			}
+		}
 	}
 	s.keys, err = openKeyStore(ctx, l.Host)
 	return s, err

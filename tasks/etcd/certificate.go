@@ -7,12 +7,15 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"net"
 	"net/url"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // certificate is a certificate with its intermediate ones.
@@ -166,6 +169,9 @@ func (x *certificateChecker) checkPeers(ctx context.Context, cert *certificate, 
 		}
 		wg.Go(func() {
 			reached, text := x.checkPeer(ctx, u, cert, roots)
+			if reached && text == "" {
+				text = x.checkAllowed(ctx, u, cert)
+			}
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
@@ -224,6 +230,37 @@ func (x *certificateChecker) checkPeer(ctx context.Context, peer string, cert *c
 		return true, "the member at " + peer + " does not accept " + cert.file + ", because it does not trust the issuer " + cert.chain[len(cert.chain)-1].Issuer.String()
 	}
 	return true, ""
+}
+
+// checkAllowed returns why the settings of a peer exclude the certificate's names, which a handshake without
+// the key does not show. It is "" if they do not, or cannot be read.
+func (x *certificateChecker) checkAllowed(ctx context.Context, peer string, cert *certificate) (problem string) {
+	i := slices.IndexFunc(x.Cluster.Members, func(host string) bool { return slices.Contains(x.Cluster.PeerURLs[host], peer) })
+	if i < 0 || x.At == nil {
+		return ""
+	}
+	r, err := x.At(ctx, x.Cluster.Members[i])
+	if err != nil {
+		return ""
+	}
+	unit, err := r.Unit(ctx, x.Cluster.Unit)
+	if err != nil {
+		return ""
+	}
+	start, err := etcdunit.Read(ctx, r, unit)
+	if err != nil {
+		return ""
+	}
+	name := cert.leaf.Subject.CommonName
+	if set, _ := start.Setting("peer-cert-allowed-cn"); set.Value != "" && !slices.Contains(strings.Split(set.Value, ","), name) {
+		return fmt.Sprintf("%s has the common name %q, but the members allow only %s (peer-cert-allowed-cn)", cert.file, name, set.Value)
+	}
+	covers := func(name string) bool { return cert.leaf.VerifyHostname(name) == nil }
+	if set, _ := start.Setting("peer-cert-allowed-hostname"); set.Value != "" && !slices.ContainsFunc(strings.Split(set.Value, ","), covers) {
+		return fmt.Sprintf("%s is valid for %s, but the members require %s (peer-cert-allowed-hostname); first-certificates takes that in names",
+			cert.file, certificateNames(cert.leaf), set.Value)
+	}
+	return ""
 }
 
 // isIssuedByAny reports whether an authority with one of these subjects issued the

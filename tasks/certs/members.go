@@ -1,0 +1,188 @@
+package certs
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+)
+
+func membersType() *engine.Type {
+	return engine.Define(engine.Spec[membersArgs, membersState, membersResults]{
+		Name: "certificate_trust",
+		Doc: "Reads what the members ask of the certificates of further hosts, and which authorities these have to trust. " +
+			"The members that run count; if none runs, those that are not among hosts. A host that cannot be read is left out. It needs no quorum.",
+		Effect: engine.Read, Where: engine.Controller, Retryable: true, Volatile: true, Usual: engine.Usual{Seconds: 0.3},
+		Observe: observeMembers,
+		Report:  func(_ membersArgs, s membersState) membersResults { return s.membersResults },
+		Plan: func(p engine.Planning, _ membersArgs, s membersState) (engine.Planned, membersResults) {
+			planned := engine.Planned{Summary: "the authorities that the members trust", Details: s.details}
+			if p.Observed && s.TrustedBy == nil {
+				planned.Summary = "no member with authorities was found"
+			}
+			return planned, s.membersResults
+		},
+	})
+}
+
+type membersArgs struct {
+	Hosts []string `play:"hosts" default:"none" doc:"The names of the hosts that are to get certificates."`
+}
+
+type membersResults struct {
+	TrustedBy   []trust  `play:"trusted_by" doc:"The authorities that have to accept the certificates, for certificate_stage."`
+	CommonNames []string `play:"peer_common_names" doc:"The common names that the members allow a peer; empty if they allow any."`
+	ForPeers    string   `play:"for_peers" doc:"All authorities that a member trusts for peers, in PEM; empty without any, or for the roots of a system."`
+	ForClients  string   `play:"for_clients" doc:"The same for clients."`
+	Apart       bool     `play:"apart" doc:"Whether the certificates for peers and for clients need different authorities."`
+	InUse       []string `play:"in_use" doc:"The certificates that a running etcd uses, as HOST:FILE."`
+}
+
+type membersState struct {
+	membersResults
+	details []engine.Detail
+}
+
+// memberTimeout bounds the reading of one host, which may be lost.
+const memberTimeout = 30 * time.Second
+
+// member is the files of a host, and what its etcd runs with.
+type member struct {
+	*layout
+	host      string
+	isRunning bool
+	accepts   map[string][]string // by role, the subjects of the authorities that it has named in a handshake
+}
+
+func readMember(ctx context.Context, l engine.Look, host string) (m member, err error) {
+	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
+	defer cancel()
+	m = member{host: host, accepts: map[string][]string{}}
+	if l.Host, err = l.At(ctx, host); err != nil {
+		return m, err
+	}
+	if m.layout, err = readLayout(ctx, l); err != nil {
+		return m, err
+	}
+	for role, urls := range map[string][]string{rolePeer: m.peerURLs, roleClient: m.clientURLs} {
+		if len(urls) == 0 {
+			continue
+		}
+		if a := shake(ctx, l, urls[0], nil); a.shown != nil {
+			m.isRunning, m.accepts[role] = true, a.accepts
+		}
+	}
+	return m, nil
+}
+
+func observeMembers(ctx context.Context, l engine.Look, a membersArgs) (s membersState, err error) {
+	hosts := lists.AppendNew(slices.Clone(l.Cluster.Members), a.Hosts...)
+	all, errs := make([]member, len(hosts)), make([]error, len(hosts))
+	var wg sync.WaitGroup
+	for i, host := range hosts {
+		wg.Go(func() { all[i], errs[i] = readMember(ctx, l, host) })
+	}
+	wg.Wait()
+	var running, stopped []member
+	for i, m := range all {
+		if errs[i] != nil {
+			if !errors.Is(errs[i], conn.ErrNoUnit) {
+				s.details = append(s.details, engine.Detail{Name: "not read", Value: fmt.Sprintf("%s: %v", m.host, errs[i])})
+			}
+			continue
+		}
+		if m.isRunning {
+			s.InUse = append(s.InUse, lists.Map(m.wanted, func(w wanted) string { return m.host + ":" + w.CertFile })...)
+		}
+		if m.isRunning && slices.Contains(l.Cluster.Members, m.host) {
+			running = append(running, m)
+		} else if !slices.Contains(a.Hosts, m.host) {
+			stopped = append(stopped, m)
+		}
+	}
+	// One that is down may have missed a pass of a rotation, and be the one that is replaced.
+	if running == nil {
+		running = stopped
+	}
+	s.add(running)
+	if file := l.Cluster.TLS.CAFile; file != "" && !l.Cluster.TLS.OnHosts && slices.ContainsFunc(running, func(m member) bool { return m.clientURLs != nil }) {
+		own, err := readChain("ca_file of the inventory", l.Cluster.TLS.Files().CAFile)
+		if err != nil {
+			return s, err
+		}
+		s.TrustedBy = append(s.TrustedBy, trust{roleServer, file + " (of the inventory)", string(own.encode())})
+	}
+	s.Apart = areApart(s.TrustedBy)
+	return s, ctx.Err()
+}
+
+// add adds what these members trust and ask for.
+func (s *membersState) add(members []member) {
+	trusted := map[string]chain{}
+	for _, m := range members {
+		for _, role := range slices.Sorted(maps.Keys(m.authorities)) {
+			file := m.authorities[role]
+			all := m.seen[file].chain
+			if all == nil {
+				continue
+			}
+			trusted[role] = slices.Concat(trusted[role], all).without(nil)
+			// The authorities for clients need not know the server's certificate.
+			if w, _ := m.find(roleServer); role != roleClient || w.has(roleGateway) || w.has(roleClient) {
+				s.TrustedBy = append(s.TrustedBy, trust{role, file + " on " + m.host, string(findLoaded(all, m.accepts[role]).encode())})
+			}
+		}
+		if common := lists.Filter(m.peerNames, func(name string) bool { return slices.Contains(s.CommonNames, name) }); common != nil {
+			s.CommonNames = common
+		} else if s.CommonNames == nil {
+			s.CommonNames = m.peerNames
+		}
+	}
+	encode := func(side string, all chain) string {
+		if all == nil || len(all) > mostAuthorities {
+			return ""
+		}
+		s.details = append(s.details, engine.Detail{Name: side, Value: strings.Join(lists.Map([]*x509.Certificate(all), describeAuthority), ", ")})
+		return string(all.encode())
+	}
+	s.ForPeers, s.ForClients = encode("peers", trusted[rolePeer]), encode("clients", trusted[roleClient])
+}
+
+// findLoaded returns the authorities of a file that its member runs with, by the subjects that it has named; all
+// if it has named none of them. Of two with the same subject, the first is the older one.
+func findLoaded(all chain, subjects []string) (loaded chain) {
+	subjects = slices.Clone(subjects)
+	for _, ca := range all.without(nil) {
+		if i := slices.Index(subjects, string(ca.RawSubject)); i >= 0 {
+			loaded, subjects = append(loaded, ca), slices.Delete(subjects, i, i+1)
+		}
+	}
+	if loaded == nil {
+		return all
+	}
+	return loaded
+}
+
+// areApart reports whether some authorities for peers have nothing to do with some on the side of the clients.
+func areApart(trusts []trust) bool {
+	var peers chain
+	var clients []chain
+	for _, t := range trusts {
+		all, _ := parseChain([]byte(t.PEM)) // they were encoded here
+		if t.Role == rolePeer {
+			peers = append(peers, all...)
+		} else {
+			clients = append(clients, all)
+		}
+	}
+	return peers != nil && slices.ContainsFunc(clients, func(all chain) bool { return !isIssued(all, peers) && !isIssued(peers, all) })
+}
