@@ -226,8 +226,11 @@ phase "survey" {
     )
     error_message = join(" ", [
       "The cluster would shrink from ${task.before.count} members to ${local.size}, without those on",
-      "${join(", ", local.leaving[*].host)}. Name the hosts that leave with --var from=HOST,HOST,",
-      "and as many in to. To make a cluster smaller, use remove-member.",
+      "${join(", ", local.leaving[*].host)}.",
+      length(var.to) >= length(local.leaving)
+      ? "If that is meant, as after a move that stopped halfway, add --var from=${join(",", local.leaving[*].host)}."
+      : "Name the hosts that leave with --var from=HOST,HOST, and as many in to.",
+      "To make a cluster smaller, use remove-member.",
     ])
   }
 

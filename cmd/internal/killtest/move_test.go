@@ -171,6 +171,9 @@ func (m *move) killAt(point int, aborts bool) {
 			// Half of the operators write into the inventory what abort says.
 			if line := membersLine.FindString(m.must(nil, "abort", "--yes", id)); line != "" && point%2 == 0 {
 				m.listMembers(regexp.MustCompile(`demo-etcd-\d`).FindAllString(line, -1))
+				if len(m.to) == 1 { // as the refusal of a move from two members to one says
+					run = append(run, "--var", "from="+m.from[0])
+				}
 			}
 			next = run
 		}
