@@ -123,7 +123,7 @@ check-code:
 	@out=$$($(GO) tool gofumpt -l $(GOFILES)); test -z "$$out" || { echo "gofumpt would change:"; echo "$$out"; exit 1; }
 	$(GO) vet ./...
 	$(GO) vet -tags faultinject $$(git grep -l '^//go:build.*faultinject' -- '*.go' | xargs -n1 dirname | sort -u | sed 's,^,./,')
-	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/etcdplay
+	GOOS=darwin GOARCH=arm64 $(GO) build -gcflags='all=-N -l -dwarf=false' -o /dev/null ./cmd/etcdplay
 	$(GO) tool staticcheck ./...
 	$(GO) test -vet=off -tags faultinject -run Killed ./engine/runs
 	@# What check-races links, compiled already while the processor has time.
@@ -167,13 +167,16 @@ vuln: ## known vulnerabilities in what is built; needs the vulnerability databas
 $(NFPM): testdata/nfpm/go.mod
 	$(GO) build -C testdata/nfpm -trimpath -ldflags '-s -w' -o $@ github.com/goreleaser/nfpm/v2/cmd/nfpm
 
+# Without inlining, the two servers compile in two thirds of the time. The standard library is compiled already.
+QUICKLY := -gcflags='all=-l -dwarf=false' -gcflags=std=
+
 # A genuine S3 server, for the tests of backups.
 $(VERSITYGW): testdata/versitygw/go.mod
-	$(GO) build -C testdata/versitygw -trimpath -ldflags '-s -w' -o $@ github.com/versity/versitygw/cmd/versitygw
+	$(GO) build -C testdata/versitygw -trimpath $(QUICKLY) -ldflags '-s -w' -o $@ github.com/versity/versitygw/cmd/versitygw
 
 # A genuine Temporal server, for the tests of fleets.
 $(TEMPORAL): $(wildcard testdata/temporal/*)
-	$(GO) build -C testdata/temporal -trimpath -ldflags '-s -w' -o $@ .
+	$(GO) build -C testdata/temporal -trimpath $(QUICKLY) -ldflags '-s -w' -o $@ .
 
 # Debian's, which is not installed.
 $(RCLONE):

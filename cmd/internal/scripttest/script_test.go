@@ -81,6 +81,7 @@ var scriptGroups = [][]string{
 	{"recover-quorum-3-5", "recover-quorum-3-7", "recover-quorum-3-4"},
 	{"renew-certificates", "repair-certificates", "enable-tls", "renew-copied"},
 	{"rehearse-hosts-restore", "rehearse-upgrade"},
+	{"restore-3-5", "restore-3-7", "restore-debian"},
 }
 
 // sampleScripts returns the files of all scripts, but only the day's one of each group of
