@@ -48,6 +48,21 @@ func (p *Plan) MayChange() bool {
 	})
 }
 
+// FirstObstacle returns the first task that the plan has gone past although it would fail or be refused in the
+// present state, and why; nil if there is none. A plan goes past a task that only perhaps runs, and past any
+// task of a past run.
+func (p *Plan) FirstObstacle() (e *Entry, why string) {
+	for e := range p.usualEntries() {
+		if refusal := e.Verdict.Err(); refusal != nil && !e.Skipped {
+			return e, oneLine(refusal.Error())
+		}
+		if e.Doubt != "" {
+			return e, e.Doubt
+		}
+	}
+	return nil, ""
+}
+
 // mayChange reports whether the entry is a task of this run that is there to change something.
 func (e *Entry) mayChange() bool {
 	return e.Kind == TaskEntry && !e.Skipped && !e.Recorded && (e.Effect == engine.Change || e.Effect == engine.Destroy)

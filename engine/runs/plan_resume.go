@@ -92,11 +92,7 @@ func (w *planWalk) planPastRound(ctx context.Context, t *engine.Task, r round, p
 func (w *planWalk) planDoubtful(t *engine.Task, r round, place engine.Place, begun int, before bool) cty.Value {
 	why := "it would fail"
 	if len(w.plan.Failed) > 0 {
-		d := w.plan.Failed[0]
-		why = oneLine(d.Detail)
-		if d.Code == codeRefused {
-			why = "" // the entry has the verdict
-		}
+		why = oneLine(w.plan.Failed[0].Detail)
 	}
 	w.plan.Failed, w.plan.cause = nil, nil
 	if len(w.plan.Entries) == begun {

@@ -129,7 +129,7 @@ func (p Paint) detailLines(e *runs.Entry) []string {
 	} else if e.Open {
 		lines = append(lines, "was started, but its end is not recorded: checks first whether it took effect,", "and asks if that cannot be seen")
 	}
-	if e.Doubt != "" {
+	if e.Doubt != "" && e.Verdict.Err() == nil { // else the rules are below
 		lines = append(lines, "would fail now: "+e.Doubt)
 	}
 	if e.Summary != "" && e.Role != engine.Assert {
@@ -176,7 +176,7 @@ func sourceOf(e *runs.Entry) string {
 	switch {
 	case e.ByModel:
 		return "after the planned changes: "
-	case e.Later:
+	case e.Later && e.Doubt == "":
 		return "known during the run: "
 	}
 	return ""

@@ -69,6 +69,13 @@ func summaryFacts(plan *runs.Plan, o *planfile.Outlook, isBrief bool) []Fact {
 	if o != nil && o.Total.Tasks > 0 && plan.ChangesSomething() {
 		facts = append(facts, Fact{"Takes", []string{Duration(o.Total)}})
 	}
+	if e, why := plan.FirstObstacle(); e != nil && len(plan.Failed) == 0 {
+		unless := "unless this changes"
+		if e.Perhaps {
+			unless = "if it runs"
+		}
+		facts = append(facts, Fact{"Would fail", []string{cleanLine(fmt.Sprintf("at %s, %s: %s", e.Address, unless, why))}})
+	}
 	var risks []string
 	if runsOnThisMachine(plan) {
 		risks = append(risks, "a sandbox does not contain commands: they run on this machine")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // manySteps returns a plan with so many different commands, each on five hosts.
@@ -99,5 +100,22 @@ func TestSecretIsNotBrokenIntoLines(t *testing.T) {
 	p.Entries[0].Summary, p.Entries[0].Action.Do = secret, "say "+secret+" on"
 	if text := s.Paint.Plan(p, "run", nil); strings.Contains(text, "horse") {
 		t.Errorf("a part of the secret is shown:\n%s", text)
+	}
+}
+
+// The tasks above it may be hundreds, so the summary has to say what the run will refuse.
+func TestSummaryNamesTheFirstObstacle(t *testing.T) {
+	refused := world.Verdict{Checks: []world.Check{{ID: "Q9", Text: "a voter is down"}}}
+	for want, e := range map[string]runs.Entry{
+		"at task.add, unless this changes: refused: Q9: a voter is down": {Verdict: refused, Doubt: "Q9"},
+		"at task.add, unless this changes: the host is off":              {Doubt: "the host is off"},
+		"at task.add, if it runs: refused: Q9: a voter is down":          {Verdict: refused, Perhaps: true},
+		"": {Verdict: refused, Perhaps: true, Place: engine.InRescue},
+	} {
+		e.Name, e.Effect, e.Needed = "task.add", engine.Change, true
+		text := Paint{}.Summary(plan(e), nil)
+		if _, got, _ := strings.Cut(text, "Would fail"); strings.TrimSpace(got) != want {
+			t.Errorf("want %q in:\n%s", want, text)
+		}
 	}
 }
