@@ -157,7 +157,14 @@ func refuseDifferences(saved *planfile.Plan, ds []planfile.Difference) error {
 // saved plan. No host has to be contacted for that.
 func (op *Operation) refuseOtherValues() error {
 	saved := op.Saved
-	now, err := op.savePlan("", &runs.Plan{Program: op.Program, Identity: saved.Plan.Identity()}, nil)
+	program := op.Program
+	if found := saved.Plan.Invocation.Installations; len(found) > 0 { // a variable that names a host has what was read there
+		// With errors, the values differ anyway.
+		if full, ds := op.playbook.Bind(op.Bound.Complete(program.Cluster.Name, found), op.values, op.Identity); !ds.HasErrors() {
+			program = full
+		}
+	}
+	now, err := op.savePlan("", &runs.Plan{Program: program, Identity: saved.Plan.Identity()}, nil)
 	if err != nil {
 		return err
 	}
