@@ -72,6 +72,8 @@ const (
 	ReplacesProgram Purpose = "replaces the program"
 	// FormsCluster types work on the hosts of a new cluster. A run is reproduced in a sandbox without members.
 	FormsCluster Purpose = "forms a cluster"
+	// IssuesCertificates types get certificates from a source. A rehearsal gives the playbook an authority of its own.
+	IssuesCertificates Purpose = "issues certificates"
 )
 
 // Usual is how long a task takes that reads or changes something. A plan shows it until earlier runs give
@@ -290,6 +292,9 @@ type Planned struct {
 	Unknown []string
 	// Secrets are texts that must be in no output and no record, such as the checksum of a password file.
 	Secrets []string
+	// Warnings are shown above the tasks and named in the summary. Equal ones of several tasks are shown once.
+	// Summary and Detail suffice.
+	Warnings Diagnostics
 }
 
 // Action is a few words for the top of a plan. Actions with the same Do are shown together:

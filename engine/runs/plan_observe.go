@@ -29,6 +29,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 	e.Summary, e.Action, e.Details = planned.Summary, planned.Action, maskDetails(planned.Details)
 	e.Bytes, e.Secrets = w.dataSize(), planned.Secrets
 	e.Diff, e.Diffs, e.Needed, e.Evidence = planned.Diff, planned.Diffs, planned.Needed, planned.Evidence
+	w.addWarnings(planned.Warnings)
 	if e.Effect == engine.Read {
 		e.Needed = false
 		if !t.Type.Adapts || !state.Known() || len(planned.Unknown) == 0 { // else the run may find something else

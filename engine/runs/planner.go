@@ -205,6 +205,15 @@ func (m *planner) warnInstead(failed engine.Diagnostics, cause error) {
 	m.plan.Failed, m.plan.cause = failed, cause
 }
 
+// addWarnings adds those that the plan does not have yet.
+func (m *planner) addWarnings(ds engine.Diagnostics) {
+	for _, d := range ds {
+		if !slices.ContainsFunc(m.plan.Notes, func(n engine.Diagnostic) bool { return n.Summary == d.Summary && n.Detail == d.Detail }) {
+			m.plan.Notes = append(m.plan.Notes, asWarning(d))
+		}
+	}
+}
+
 func asWarning(d engine.Diagnostic) engine.Diagnostic {
 	d.Severity = engine.Warning
 	return d

@@ -20,3 +20,6 @@ func WithTLS(url string) string {
 	}
 	return url
 }
+
+// ExpiryWarningDays is for how many days a certificate has to be valid, or check and plans warn of it.
+const ExpiryWarningDays = 30

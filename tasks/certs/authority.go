@@ -157,6 +157,7 @@ func planAuthority(p engine.Planning, a authorityArgs, s authorityState) (engine
 	case !s.isDue():
 		planned = engine.Planned{Summary: a.Path + " has " + strings.Join(s.Trusted, ", ")}
 	}
+	planned.Warnings = warnOfExpiry(s.content.without(s.old))
 	for _, text := range s.Added {
 		planned.Details = append(planned.Details, engine.Detail{Name: "adds", Value: text})
 	}

@@ -341,6 +341,28 @@ func TestWrongSignersAreRefused(t *testing.T) {
 	}
 }
 
+func TestPlanWarnsOfAnAuthorityThatExpires(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	for days, want := range map[int]bool{10: true, 40: false} {
+		template := *s.ca.cert
+		template.NotAfter = time.Now().AddDate(0, 0, days)
+		pair{}.sign(&template, s.ca.key).write(s.dir + "/ca")
+		s.useAuthority()
+		for _, a := range []stageArgs{s.args, {Wanted: s.args.Wanted, CAFile: s.args.CAFile, SignCommand: new("false")}} {
+			planned, _ := planStage(engine.Planning{Observed: true}, a, must(observeStage(s.Context(), s.hands().Look, a)))
+			if got := len(planned.Warnings) > 0; got != want {
+				t.Errorf("signing, %d days: got %v", days, planned.Warnings)
+			}
+		}
+		a := authorityArgs{Path: s.dir + "/host/trusted.pem", From: s.dir + "/ca.pem"}
+		planned, _ := planAuthority(engine.Planning{Observed: true}, a, must(observeAuthority(s.Context(), s.hands().Look, a)))
+		if got := len(planned.Warnings) > 0; got != want {
+			t.Errorf("trusting, %d days: got %v", days, planned.Warnings)
+		}
+	}
+}
+
 // TestSubjectIsNotLost has an old certificate in a form that etcd does not read.
 func TestSubjectIsNotLost(t *testing.T) {
 	t.Parallel()

@@ -40,6 +40,7 @@ type offer struct {
 	why      string   // why it stays
 	isLeft   bool     // it stays only because the source has nothing for it
 	keepsKey bool
+	limits   chain    // the certificates and authorities with which the new ones expire, as far as they are known
 	pins     []string // what an approval of the plan covers, such as checksums of certificates
 }
 
@@ -57,6 +58,9 @@ func (n signer) nameOf(_ *staging, o *order) string {
 
 func (n signer) preview(ctx context.Context, s *staging, g *group) (found offer, err error) {
 	kind := kindAfter(g.orders[0].oldLeaf())
+	if found.limits = n.issuer; n.issuer == nil {
+		found.limits = s.authorities.longestLasting()
+	}
 	var problems []string
 	for _, o := range g.orders {
 		if o.isDamaged {
@@ -115,7 +119,7 @@ func openAuthority(authorities chain, caFile, keyFile string) (source, error) {
 	if own == nil {
 		return nil, fmt.Errorf("%s (ca_key_file) is not the key of a certificate in %s (ca_file)", keyFile, caFile)
 	}
-	ca := slices.MaxFunc(own, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
+	ca := chain(own).longestLasting()[0]
 	if err := checkAuthority(ca, caFile); err != nil {
 		return nil, err
 	}

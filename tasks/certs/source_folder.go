@@ -94,6 +94,7 @@ func (f folder) preview(ctx context.Context, s *staging, g *group) (found offer,
 		if o.old != nil && c[0].NotAfter.Before(o.old[0].NotAfter) {
 			text += ", which is sooner than the present one"
 		}
+		found.limits = slices.Concat(found.limits, c, s.authorities.longestLasting())
 		found.texts, found.pins = append(found.texts, text), append(found.pins, fmt.Sprintf("%s (SHA-256 %x)", name, sha256.Sum256(c[0].Raw)))
 	}
 	switch found.keepsKey = hostHasKey; {

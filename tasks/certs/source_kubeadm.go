@@ -58,7 +58,7 @@ func (k kubeadm) preview(ctx context.Context, s *staging, g *group) (offer, erro
 	if problems := s.judge.judgeAuthority(o, ca[:1]); problems != nil {
 		return offer{}, refuse([]string{k.nameOf(s, o) + " " + strings.Join(problems, ", and ")})
 	}
-	return offer{texts: []string{fmt.Sprintf("%s; by kubeadm certs renew %s", describe(o.old[0]), kubeadmName(stem))}}, nil
+	return offer{limits: ca[:1], texts: []string{fmt.Sprintf("%s; by kubeadm certs renew %s", describe(o.old[0]), kubeadmName(stem))}}, nil
 }
 
 func kubeadmName(stem string) string { return strings.ReplaceAll(stem, "/", "-") }

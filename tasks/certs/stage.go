@@ -35,7 +35,7 @@ task "certificate_stage" "staged" {
   sign_command = "./sign.sh"
 }`,
 		Effect: engine.Change, Where: engine.OnHost, KeepsMembers: true, Timeout: 10 * time.Minute, Usual: engine.Usual{Seconds: 0.5, Unsure: true},
-		ReachOf: reachOfStage, Check: checkStage, Observe: observeStage, Plan: planStage,
+		Purpose: engine.IssuesCertificates, ReachOf: reachOfStage, Check: checkStage, Observe: observeStage, Plan: planStage,
 		Footprint: func(_ context.Context, _ engine.Look, _ stageArgs, s stageState) engine.Footprint {
 			return engine.FootprintOf(s.Files...)
 		},
@@ -81,6 +81,8 @@ type stageState struct {
 	From    []string        `json:"from"`
 	Left    []string        `json:"left"`
 	Details []engine.Detail `json:"-"`
+
+	limits chain
 }
 
 const nameSource = "name a source: certificates (a folder), sign_command, or ca_file with ca_key_file"
@@ -257,6 +259,7 @@ func (s *staging) checkOwner(ctx context.Context, host conn.Reader, a stageArgs)
 
 func (state *stageState) add(s *staging, g *group, found offer) {
 	state.From = lists.AppendNew(state.From, found.pins...)
+	state.limits = append(state.limits, found.limits...)
 	if found.texts != nil && !found.keepsKey {
 		state.Files = append(state.Files, g.keyFile)
 	}
@@ -282,7 +285,7 @@ func planStage(p engine.Planning, _ stageArgs, s stageState) (engine.Planned, st
 	if !r.Changed {
 		return engine.Planned{Summary: "no certificate changes", Details: s.Details}, r
 	}
-	return engine.Planned{Needed: true, Summary: "stage " + listNames(s.Files), Details: s.Details, Unknown: []string{"expires"}}, r
+	return engine.Planned{Needed: true, Summary: "stage " + listNames(s.Files), Details: s.Details, Unknown: []string{"expires"}, Warnings: warnOfExpiry(s.limits)}, r
 }
 
 // listNames returns the names of files without their folders.

@@ -6,12 +6,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Days that a certificate should still be valid for.
-const expiryWarning, expiryCritical = 30, 7
+const expiryWarning, expiryCritical = world.ExpiryWarningDays, 7
 
 // shownBy is the certificates that a member shows.
 type shownBy struct {
