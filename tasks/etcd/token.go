@@ -256,7 +256,7 @@ func (a *access) authenticate(ctx context.Context, cc *grpc.ClientConn) (string,
 }
 
 // tokenFromVoter logs in at an endpoint other than the learner's. It returns err, the
-// learner's refusal, if there is none.
+// learner's refusal, if there is none, and else why the login has failed there.
 func (a *access) tokenFromVoter(ctx context.Context, learner *grpc.ClientConn, err error) (string, error) {
 	for _, endpoint := range a.endpoints {
 		c, openErr := a.openClient(ctx, endpoint)
@@ -272,6 +272,9 @@ func (a *access) tokenFromVoter(ctx context.Context, learner *grpc.ClientConn, e
 		c.close()
 		if other && loginErr == nil {
 			return token, nil
+		}
+		if other && rpctypes.ErrorDesc(loginErr) != learnerRefusal {
+			err = loginErr
 		}
 	}
 	return "", err
