@@ -2,10 +2,12 @@ package rehearsal
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -86,13 +88,14 @@ func (l *Load) write(ctx context.Context, c *clientv3.Client, interval time.Dura
 }
 
 // tryWrite reports whether the cluster accepts a write. Etcd looks at the condition when the write
-// has gone through all members that it needs.
+// has gone through all members that it needs. So it does at the user: a write that is refused because
+// the run has turned authentication on counts.
 func tryWrite(ctx context.Context, c *clientv3.Client) bool {
 	ctx, cancel := context.WithTimeout(ctx, writePatience)
 	defer cancel()
 	const key = "etcdplay/rehearsal/load"
 	_, err := c.Txn(ctx).If(clientv3.Compare(clientv3.CreateRevision(key), "<", 0)).Then(clientv3.OpPut(key, "x")).Commit()
-	return err == nil
+	return err == nil || errors.Is(err, rpctypes.ErrUserEmpty)
 }
 
 func (l *Load) noteAccepted() {

@@ -163,7 +163,7 @@ func (s *Sandbox) memberFlags(h Host) [][2]string {
 	flags := [][2]string{
 		{"name", h.Name},
 		{"listen-peer-urls", h.PeerURL()},
-		{"listen-client-urls", h.ClientURL()},
+		{"listen-client-urls", strings.Join(h.listenClientURLs(), ",")},
 		{"initial-advertise-peer-urls", h.PeerURL()},
 		{"initial-cluster", s.initialCluster()},
 		{"initial-cluster-state", "new"},
@@ -219,19 +219,23 @@ cluster %s {
 `, hclString(s.Dir), hclString(s.meta.Cluster), hclString(s.meta.Token), s.API(), hclString(s.meta.Hosts[0].scheme()), hclString(s.layoutName()), hclString(s.Unit()), hclString(DropIn),
 		hclString(s.DataDir()), hclString(owner), hclString(group), strings.Join(members, ", "), s.securityBlocks())
 	for _, h := range s.meta.Hosts {
+		listen := h.listenClientURLs()
+		for i, u := range listen {
+			listen[i] = hclString(u)
+		}
 		// By default a member listens on all addresses, which here are those of every host.
 		fmt.Fprintf(&b, `
 host %[1]s {
   address = %[2]s
 
   member {
-    listen_client_urls = [%[3]s]
+    listen_client_urls = [%[6]s]
     client_urls        = [%[3]s]
     listen_peer_urls   = [%[4]s]
     peer_urls          = [%[4]s]
 %[5]s  }
 }
-`, hclString(h.Name), hclString(h.Address), hclString(h.ClientURL()), hclString(h.PeerURL()), renderSettings(s.meta.Settings[h.Name]))
+`, hclString(h.Name), hclString(h.Address), hclString(h.ClientURL()), hclString(h.PeerURL()), renderSettings(s.meta.Settings[h.Name]), strings.Join(listen, ", "))
 	}
 	if len(spares) > 0 {
 		fmt.Fprintf(&b, "\ngroup \"spares\" {\n  hosts = [%s]\n}\n", strings.Join(spares, ", "))

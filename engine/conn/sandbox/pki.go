@@ -79,14 +79,8 @@ func (s *Sandbox) issueCertificates() error {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return err
 	}
-	now := time.Now()
-	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: "CA of sandbox " + s.Name()}, IsCA: true, BasicConstraintsValid: true,
-		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(certLife), KeyUsage: x509.KeyUsageCertSign,
-	}
-	a := &authority{cert: template}
-	var err error
-	if a.key, err = a.issue(template, filepath.Join(dir, caFile), filepath.Join(dir, caKeyFile)); err != nil {
+	a, err := writeAuthority("CA of sandbox "+s.Name(), filepath.Join(dir, caFile), filepath.Join(dir, caKeyFile))
+	if err != nil {
 		return err
 	}
 	if _, err := a.issue(a.clientCertificate(), filepath.Join(dir, clientFile), filepath.Join(dir, clientKey)); err != nil {
@@ -130,16 +124,23 @@ func (a *authority) clientCertificate() *x509.Certificate {
 	}
 }
 
-// NewAuthority writes another authority beside that of the sandbox, and returns its files. Nothing trusts it yet.
-func (s *Sandbox) NewAuthority() (cert, key string, err error) {
+// NewAuthority writes a further authority into the folder of the sandbox, as NAME-ca.pem and NAME-ca-key.pem, and
+// returns these files. Nothing trusts it yet.
+func (s *Sandbox) NewAuthority(name string) (cert, key string, err error) {
+	cert, key = filepath.Join(s.Dir, name+"-"+caFile), filepath.Join(s.Dir, name+"-"+caKeyFile)
+	_, err = writeAuthority(name+" CA of sandbox "+s.Name(), cert, key)
+	return cert, key, err
+}
+
+// writeAuthority makes a self-signed authority.
+func writeAuthority(commonName, certPath, keyPath string) (a *authority, err error) {
 	now := time.Now()
-	a := &authority{cert: &x509.Certificate{
-		Subject: pkix.Name{CommonName: "new CA of sandbox " + s.Name()}, IsCA: true, BasicConstraintsValid: true,
+	a = &authority{cert: &x509.Certificate{
+		Subject: pkix.Name{CommonName: commonName}, IsCA: true, BasicConstraintsValid: true,
 		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(certLife), KeyUsage: x509.KeyUsageCertSign,
 	}}
-	cert, key = filepath.Join(s.PKI(), "new-"+caFile), filepath.Join(s.PKI(), "new-"+caKeyFile)
-	_, err = a.issue(a.cert, cert, key)
-	return cert, key, err
+	a.key, err = a.issue(a.cert, certPath, keyPath)
+	return a, err
 }
 
 // hostCertificates are the names of the certificates that each host has.

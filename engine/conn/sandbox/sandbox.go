@@ -48,6 +48,7 @@ type Host struct {
 	Spare      bool // it was created without a member; playbooks may have changed that
 	Secure     bool `json:",omitempty"` // its URLs are https
 	PlainPeers bool `json:",omitempty"` // with Secure: the URL for peers is http all the same
+	OpenHTTP   bool `json:",omitempty"` // with Secure: it listens for clients with http too
 	// Member is the name of the member in etcd; "" means that of the host.
 	Member string `json:",omitempty"`
 
@@ -60,6 +61,16 @@ type Host struct {
 
 // ClientURL is the URL at which a member on the host serves clients.
 func (h Host) ClientURL() string { return h.url(h.ClientPort) }
+
+// listenClientURLs are the URLs on which it listens for them.
+func (h Host) listenClientURLs() []string {
+	urls := []string{h.ClientURL()}
+	if h.OpenHTTP {
+		h.Secure = false
+		urls = append(urls, h.ClientURL())
+	}
+	return urls
+}
 
 // PeerURL is the URL at which a member on the host serves its peers.
 func (h Host) PeerURL() string {

@@ -54,6 +54,8 @@ type Options struct {
 
 	// TLS gives every host certificates and requires them of clients and peers.
 	TLS bool
+	// OpenHTTP has members with TLS serve clients with http too, on the same port.
+	OpenHTTP bool
 	// Auth generates a password for etcd's user root and refers to it in the inventory.
 	// The caller has to create that user and enable authentication, once there is a
 	// cluster.
@@ -214,6 +216,7 @@ func (s *Sandbox) create(ctx context.Context, o Options, etcds map[string]etcdBi
 			PeerPort:   a.peerPort,
 			Spare:      i >= o.Members,
 			Secure:     o.TLS,
+			OpenHTTP:   o.TLS && o.OpenHTTP,
 		})
 		etcds[name].describe(&s.meta.Hosts[i])
 		o.Twin.describe(&s.meta.Hosts[i])

@@ -83,7 +83,7 @@ func killRenewal(ctx context.Context, s *scene) error {
 }
 
 func killRotation(ctx context.Context, s *scene) error {
-	cert, key, err := s.Sandbox.NewAuthority()
+	cert, key, err := s.Sandbox.NewAuthority("new")
 	if err == nil {
 		_, err = s.killRun(ctx, "certificate_switch", "rotate-ca", "--var", "ca_file="+cert, "--var", "ca_key_file="+key, "--var", "stop_after=3", "--confirm", "clients are ready")
 	}

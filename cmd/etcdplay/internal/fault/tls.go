@@ -2,16 +2,9 @@ package fault
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"os"
 	"path/filepath"
-	"time"
 )
 
 func tlsFaults() []Fault {
@@ -35,11 +28,11 @@ func abortTLS(ctx context.Context, s *scene) error {
 }
 
 func (s *scene) killTLS(ctx context.Context, taskType string) (run string, err error) {
-	ca, key := filepath.Join(s.Sandbox.Dir, "tls-ca.pem"), filepath.Join(s.Sandbox.Dir, "tls-ca-key.pem")
-	if _, err := os.Stat(ca); err == nil {
+	if _, err := os.Stat(filepath.Join(s.Sandbox.Dir, "tls-ca.pem")); err == nil {
 		return "", unfit("enable-tls was run in this sandbox before")
 	}
-	if err := writeAuthority(ca, key); err != nil {
+	ca, key, err := s.Sandbox.NewAuthority("tls")
+	if err != nil {
 		return "", err
 	}
 	args := []string{"enable-tls", "--var", "ca_file=" + ca, "--var", "ca_key_file=" + key}
@@ -54,27 +47,4 @@ func (s *scene) killTLS(ctx context.Context, taskType string) (run string, err e
 		_, _ = os.Remove(ca), os.Remove(key) // nothing uses them
 	}
 	return run, err
-}
-
-func writeAuthority(certFile, keyFile string) error {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return err
-	}
-	ca := &x509.Certificate{
-		Subject: pkix.Name{CommonName: "sandbox CA"}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(10, 0, 0),
-	}
-	cert, err := x509.CreateCertificate(rand.Reader, ca, ca, key.Public(), key)
-	if err != nil {
-		return err
-	}
-	der, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return err
-	}
-	return errors.Join(
-		os.WriteFile(keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), 0o600),
-		os.WriteFile(certFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), 0o644),
-	)
 }

@@ -183,6 +183,7 @@ func checkRehearsal(ui *console.Console, ref string, r *rehearsing) (*hcl.Playbo
 	if err := checkUpgradable(pb, *o); err != nil {
 		return nil, err
 	}
+	o.OpenHTTP = turnsTLSOn(pb) // else its second run would find nothing to do
 	for _, host := range slices.Concat(r.wreck, r.stop) {
 		if !slices.Contains(o.Names, host) {
 			return nil, exit.Usagef("Its hosts are: "+strings.Join(o.Names, ", ")+".", "The inventory has no host %q.", host)

@@ -106,6 +106,7 @@ func rehearseOnce(ctx context.Context, ui *console.Console, ref string, pb *hcl.
 	if err := r.addAuthority(pb, s, ui.Site.Environ); err != nil {
 		return nil, err
 	}
+	r.addPassword(pb, s, ui.Site.Environ)
 	t := r.Target
 	t.Inventory, t.Cluster = s.Inventory(), ""
 	load := rehearsal.StartLoad(s, dialTwin)

@@ -111,7 +111,7 @@ func (s *Site) isOtherPlaybook(name string, text []byte) bool {
 func (s *Site) WarnOfShippedCalls(pb *hcl.Playbook, inv *inventory.Inventory) {
 	for _, name := range slices.Sorted(maps.Keys(inv.Playbooks)) {
 		own := inv.Playbooks[name]
-		if _, uses := pb.Sources()[own.Path]; !uses && (pb.Calls(ShippedDir+name+".hcl") || pb.Calls(hcl.Shipped+"/"+name+".hcl")) {
+		if _, uses := pb.Sources()[own.Path]; !uses && CallsShipped(pb, name) {
 			s.warn("A shipped playbook is called", "%s calls the %s that comes with the program, not %s: the inventory only decides what a name on the command line means. "+
 				"For steps around each stop of a member, write a hook.", pb.Header.Name, name, own.Path)
 		}
@@ -122,4 +122,9 @@ func describeLine(r engine.Range) string { return fmt.Sprintf("%s line %d", r.Fi
 
 func (s *Site) warn(summary, format string, args ...any) {
 	s.View.Findings(engine.Diagnostics{{Severity: engine.Warning, Summary: summary, Detail: fmt.Sprintf(format, args...)}}, nil)
+}
+
+// CallsShipped reports whether a playbook calls the shipped one of this name, directly or through others.
+func CallsShipped(pb *hcl.Playbook, name string) bool {
+	return pb.Calls(ShippedDir+name+".hcl") || pb.Calls(hcl.Shipped+"/"+name+".hcl")
 }
