@@ -3,6 +3,7 @@ package sandboxcmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -11,8 +12,10 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // sandboxHostCommand returns a command that calls do for one host.
@@ -89,6 +92,7 @@ func listSandboxes(ui *console.Console, all []*sandbox.Sandbox) error {
 		if err != nil {
 			return err
 		}
+		readSchemes(in.Ctx, s, hosts)
 		for _, h := range hosts {
 			power, unit := "off", "-"
 			if h.On {
@@ -106,6 +110,31 @@ func listSandboxes(ui *console.Console, all []*sandbox.Sandbox) error {
 		ui.Result(report.Table(b.String()))
 	}
 	return nil
+}
+
+// readSchemes gives the hosts the https that playbooks have turned on since the sandbox was created. A host that
+// is off, or has no member, is shown like the first one that has.
+func readSchemes(ctx context.Context, s *sandbox.Sandbox, hosts []sandbox.Status) {
+	members := map[string]engine.MemberSpec{}
+	var first engine.MemberSpec
+	for _, h := range slices.Backward(hosts) {
+		if host, err := sandbox.Dial(ctx, s.Dir, h.Name); err == nil && h.On {
+			if found, err := etcdunit.FindInstallation(ctx, host, s.Unit()); err == nil && len(found.Member.PeerURLs) > 0 {
+				members[h.Name], first = found.Member, found.Member
+			}
+		}
+	}
+	hasHTTPS := func(urls []string) bool { return strings.Contains(strings.Join(urls, ","), "https://") }
+	for i := range hosts {
+		h := &hosts[i]
+		m, isRead := members[h.Name]
+		if !isRead {
+			m = first
+		}
+		if !h.Secure && hasHTTPS(m.ListenClientURLs) {
+			h.Secure, h.PlainPeers = true, !hasHTTPS(m.PeerURLs)
+		}
+	}
 }
 
 func sandboxExecCommand(ui *console.Console, p *sandboxFlags) *cobra.Command {
