@@ -43,6 +43,53 @@ func TestTwinsAgree(t *testing.T) {
 	}
 }
 
+// TestSourcesOfCertificatesAgree compares the variables for the source of certificates, which playbooks cannot share.
+// Those that give hosts their first certificates are equal, and so are those that replace certificates.
+func TestSourcesOfCertificatesAgree(t *testing.T) {
+	replaces := map[string]bool{"renew-certificates": true, "rotate-ca": true}
+	twins := map[string]map[string]arguments{} // by variable and playbook
+	for _, b := range shipped(t) {
+		variables := map[string]*hclsyntax.Block{}
+		for _, block := range b.body.Blocks {
+			if block.Type == "variable" {
+				variables[block.Labels[0]] = block
+			}
+		}
+		if variables["sign_command"] == nil {
+			continue
+		}
+		for _, name := range []string{"certificates", "sign_command", "ca_file", "ca_key_file", "valid_for"} {
+			v := variables[name]
+			if v == nil {
+				t.Errorf("%s has sign_command, but not %s", b.name, name)
+				continue
+			}
+			if name == "ca_file" && b.name == "rotate-ca" { // the new authority, which is required
+				continue
+			}
+			args, key := b.argumentsOf(v), name
+			if name != "certificates" { // whose files each playbook names in its own way
+				args["description"] = b.text(v.Body.Attributes["description"].Expr)
+			}
+			if replaces[b.name] && name != "sign_command" && name != "ca_key_file" {
+				key += " (replacing)"
+			}
+			if twins[key] == nil {
+				twins[key] = map[string]arguments{}
+			}
+			twins[key][b.name] = args
+		}
+	}
+	if len(twins["sign_command"]) < 2 {
+		t.Fatal("no playbooks to compare")
+	}
+	for name, books := range twins {
+		for _, d := range differences(name, books) {
+			t.Errorf("a variable differs between playbooks: %s\n%s", d.line, d.values)
+		}
+	}
+}
+
 // arguments are the expressions of a task by name, such as "retry.until".
 type arguments map[string]string
 
