@@ -316,6 +316,19 @@ locals {
   # Hosts with settings of a member, which new hosts get too. If all hosts are new, the inventory has all settings.
   configured = [for name, s in task.settings : name if s.member]
 
+  # The members get the inventory's URLs. What they had is on their hosts; if most of these are new or lost, also in
+  # the snapshot.
+  old_urls = concat(
+    [for s in task.settings : { peer_urls = s.peer_urls, client_urls = s.client_urls } if s.member],
+    2 * length(local.configured) > length(cluster.members)
+    ? []
+    : coalesce(task.offered_here.members, task.offered_there.members, []),
+  )
+  with_http = {
+    for h in local.reachable : h.name => h if strcontains(task.settings[h.name].listen_client_urls, "http://")
+  }
+  less_secure = etcd::why_less_secure(local.hosts, local.old_urls, local.with_http)
+
   # A cluster whose members stay down after a reboot would be lost again.
   not_at_boot = [for h in local.hosts : h.name if !task.settings[h.name].at_boot]
 
@@ -625,6 +638,15 @@ phase "agree" {
       "It will be stopped, and its clients will get other data. Its own data is set aside.",
     ])
     typed = "replace cluster ${join(" and ", task.before.other_ids)}"
+  }
+
+  task "confirm" "without_tls" {
+    when = local.less_secure != ""
+    message = join(" ", [
+      "The old cluster had TLS, and the restored one would lose it. To keep it, abort this run, and restore again",
+      "with an inventory that has the tls block and these URLs. ${local.less_secure}",
+    ])
+    typed = "restore with http"
   }
 
   task "confirm" "sure" {

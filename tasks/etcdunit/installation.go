@@ -276,6 +276,12 @@ func (s Start) installed() func(flag string) string {
 	}
 }
 
+// AdvertisedURLs returns the URLs that the member advertises; nil for those that are not set or cannot be determined.
+func (s Start) AdvertisedURLs() (peers, clients []string) {
+	m := readMember(s.installed())
+	return m.PeerURLs, m.ClientURLs
+}
+
 // readMember returns the settings of a member.
 func readMember(get func(flag string) string) engine.MemberSpec {
 	m := engine.MemberSpec{

@@ -53,6 +53,9 @@ type settingsResults struct {
 	JWT      bool     `play:"jwt" doc:"Whether etcd gives JWTs to clients that log in (--auth-token=jwt), instead of simple tokens."`
 	Manager  string   `play:"manager" doc:"The tool that runs etcd on this host so that playbooks may not change it: k3s, rke2, or kubeadm if the inventory names a service as its unit; empty if there is none."`
 
+	PeerURLs   []string `play:"peer_urls" doc:"The URLs that the member advertises to its peers; empty if they are not set or cannot be determined."`
+	ClientURLs []string `play:"client_urls" doc:"Those that it advertises to clients."`
+
 	LogLinked bool `play:"log_linked" doc:"Whether etcd reaches its log through a symbolic link. With moves_log, wal_dir is then where the link points. A new log does not keep the link, so a playbook that makes one sets wal-dir."`
 }
 
@@ -160,6 +163,7 @@ func (st *settingsState) compareWithInventory(ctx context.Context, l engine.Look
 	st.JWT = strings.HasPrefix(tokens.Value, "jwt")
 	listen, _ := start.Setting("listen-client-urls")
 	st.Listen, st.Quota = listen.Value, start.Quota()
+	st.PeerURLs, st.ClientURLs = start.AdvertisedURLs()
 	dir := cmp.Or(st.DataDir, l.Cluster.DataDir)
 	if dir == "" {
 		return nil

@@ -52,6 +52,14 @@ type Contents struct {
 	Kubernetes bool `json:"kubernetes"` // it has keys of Kubernetes
 
 	Members []string `json:"members,omitempty"` // the IDs of its cluster's members, hex
+
+	URLs []MemberURLs `json:"urls,omitempty"` // of those members
+}
+
+// MemberURLs is what a member advertises. The JSON is that of etcd's bucket of members.
+type MemberURLs struct {
+	Peers   []string `json:"peerURLs" play:"peer_urls"`
+	Clients []string `json:"clientURLs" play:"client_urls"`
 }
 
 // detectFormat checks the first bytes and the size of a file, and refuses files that cannot

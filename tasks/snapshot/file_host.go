@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 
 	"github.com/etcdplay/etcdplay/tasks/onhost"
@@ -136,6 +137,12 @@ func (c *Contents) readDetails(tx *bbolt.Tx) error {
 		}
 	}
 	c.Auth, c.Members = hasAuth(tx), keysIn(tx, "members")
+	for _, id := range c.Members {
+		var urls MemberURLs
+		if json.Unmarshal(tx.Bucket([]byte("members")).Get([]byte(id)), &urls) == nil { // a restore replaces the members anyway
+			c.URLs = append(c.URLs, urls)
+		}
+	}
 	if b := tx.Bucket([]byte("authUsers")); b != nil {
 		err := b.ForEach(func(_, v []byte) error {
 			c.Users++

@@ -48,6 +48,8 @@ type statusResults struct {
 	Leases       int64    `play:"leases" doc:"The number of leases in the snapshot. After a restore they start again with their full time."`
 	MemberIDs    []string `play:"member_ids" doc:"The IDs of the members of the snapshot's cluster, hex."`
 	Kubernetes   bool     `play:"kubernetes" doc:"Whether the snapshot has keys of Kubernetes, under any prefix. A restore has to raise the revision of such a snapshot, since Kubernetes components continue to watch from the last revision that they saw."`
+
+	Members []MemberURLs `play:"members" doc:"The peer_urls and client_urls of each member of the snapshot's cluster."`
 }
 
 // statusRequest is the request of the verb snapshot-status.
@@ -108,7 +110,7 @@ func reportStatus(a statusArgs, c statusState) statusResults {
 	return statusResults{
 		Path: a.Path, SHA256: c.SHA256, Size: c.Size, Hash: c.Hash, Revision: c.Revision, TotalKeys: c.TotalKeys,
 		Version: c.Version, Hashed: c.Sum != "", Alarms: c.Alarms, AuthEnabled: c.Auth, Users: c.Users, Leases: c.Leases, Kubernetes: c.Kubernetes,
-		MemberIDs: c.Members, Checksum: c.Sum, LoginProblem: c.LoginProblem, LoginUnused: c.LoginUnused,
+		MemberIDs: c.Members, Members: c.URLs, Checksum: c.Sum, LoginProblem: c.LoginProblem, LoginUnused: c.LoginUnused,
 	}
 }
 
