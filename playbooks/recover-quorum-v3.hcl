@@ -120,6 +120,13 @@ locals {
     : ""
   )
 
+  # The members get the inventory's URLs.
+  old_urls = [for s in task.settings : { peer_urls = s.peer_urls, client_urls = s.client_urls } if s.member]
+  with_http = {
+    for h in local.reachable : h.name => h if strcontains(task.settings[h.name].listen_client_urls, "http://")
+  }
+  less_secure = etcd::why_less_secure(local.hosts, local.old_urls, local.with_http)
+
   # For the messages of the checks.
   settings_problems = flatten([for name, s in task.settings : [for p in s.problems : "on ${name}, ${p}"]])
   cluster_problems = (
@@ -186,6 +193,12 @@ phase "evidence" {
       "The settings of etcd do not match the inventory: ${join("; ", local.settings_problems)}.",
       "Correct them, or the inventory, first.",
     ])
+  }
+
+  # restore-v3 would ask, but only after the members were stopped.
+  task "assert" "keeps_https" {
+    condition     = local.less_secure == ""
+    error_message = "The inventory has http URLs that the members no longer have. ${local.less_secure}"
   }
 
   # restore-v3 checks them too, but only after the members were stopped.
