@@ -58,6 +58,12 @@ variable "names" {
   description = "Further names and addresses for all certificates, such as that of a load balancer."
 }
 
+variable "trusted_by" {
+  type        = list(object({ role = string, name = string, pem = string }))
+  default     = []
+  description = "Further authorities that have to accept the certificates, as from certificate_files."
+}
+
 variable "side" {
   type        = string
   default     = "both"
@@ -165,7 +171,7 @@ phase "install" {
   task "certificate_stage" "staged" {
     on_each           = var.hosts
     wanted            = local.wanted[target.name]
-    trusted_by        = task.asked.trusted_by
+    trusted_by        = concat(task.asked.trusted_by, var.trusted_by)
     peer_common_names = task.asked.peer_common_names
     certificates      = var.certificates
     sign_command      = var.sign_command
