@@ -8,7 +8,6 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // isKeptOutdated reports whether other runs have made the certificate that this run has kept for a file worse
@@ -31,7 +30,10 @@ func isKeptOutdated(ctx context.Context, l engine.Look, file string, seen map[st
 	if err != nil {
 		return false, err
 	}
-	all = lists.Filter(all, func(i conn.Info) bool { return strings.HasPrefix(path.Base(i.Path), keptName(path.Base(file), "")) })
-	slices.SortStableFunc(all, func(a, b conn.Info) int { return a.MTime.Compare(b.MTime) }) // then by the IDs of the runs
-	return len(all) > 0 && !strings.HasSuffix(all[len(all)-1].Path, keptName("", l.RunID)), nil
+	prefix, name := keptName(path.Base(file), ""), keptName(path.Base(file), l.RunID)
+	own := slices.IndexFunc(all, func(i conn.Info) bool { return path.Base(i.Path) == name })
+	// Later runs come after it by name. One that has kept an older file has ended before this run was resumed.
+	return own >= 0 && slices.ContainsFunc(all[own+1:], func(i conn.Info) bool {
+		return strings.HasPrefix(path.Base(i.Path), prefix) && !i.MTime.Before(all[own].MTime)
+	}), nil
 }
