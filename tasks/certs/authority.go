@@ -94,6 +94,7 @@ type authorityState struct {
 	Removed []string `json:"removed"`
 
 	old, content chain
+	foreign      chain // those that stay, although the members do not trust them
 }
 
 func (s authorityState) isDue() bool { return len(s.Added)+len(s.Removed) > 0 }
@@ -133,6 +134,8 @@ func observeAuthority(ctx context.Context, l engine.Look, a authorityArgs) (s au
 	s.Trusted, s.Added, s.content = describeAll(wanted), describeAll(wanted.without(old)), slices.Concat(old, wanted.without(old))
 	if a.Only {
 		s.Removed, s.content = describeAll(old.without(wanted)), wanted
+	} else if a.PEM != "" {
+		s.foreign = old.without(wanted)
 	}
 	if len(old) > mostAuthorities && s.isDue() {
 		return s, fmt.Errorf("%s on %s has %d authorities, like the roots of a system; give etcd a file of its own first", s.File, l.Host.Name(), len(old))
@@ -158,6 +161,13 @@ func planAuthority(p engine.Planning, a authorityArgs, s authorityState) (engine
 		planned = engine.Planned{Summary: a.Path + " has " + strings.Join(s.Trusted, ", ")}
 	}
 	planned.Warnings = warnOfExpiry(s.content.without(s.old))
+	for _, ca := range s.foreign {
+		planned.Warnings = append(planned.Warnings, engine.Diagnostic{
+			Summary: "A host trusts more than the members",
+			Detail: fmt.Sprintf("%s on %s keeps %s, which no member trusts there. Once the host is a member, the playbook rotate-ca removes it.",
+				a.Path, p.Host, describeAuthority(ca)),
+		})
+	}
 	for _, text := range s.Added {
 		planned.Details = append(planned.Details, engine.Detail{Name: "adds", Value: text})
 	}
