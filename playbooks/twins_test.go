@@ -68,7 +68,7 @@ func TestSourcesOfCertificatesAgree(t *testing.T) {
 				continue
 			}
 			args, key := b.argumentsOf(v), name
-			if name != "certificates" { // whose files each playbook names in its own way
+			if name != "certificates" && name != "ca_file" { // each playbook says which files it needs
 				args["description"] = b.text(v.Body.Attributes["description"].Expr)
 			}
 			if replaces[b.name] && name != "sign_command" && name != "ca_key_file" {
