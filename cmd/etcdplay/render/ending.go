@@ -145,7 +145,7 @@ func (r *Reporter) failureText(ev runs.Event) string {
 	}
 	if f.GoOn != "" {
 		how := r.describeRest() + " Mend the cause, then continue with:"
-		closes := strings.HasPrefix(f.GoOn, advice.Command("abort"))
+		closes := len(f.Spared) > 0 || strings.HasPrefix(f.GoOn, advice.Command("abort", ev.RunID))
 		switch {
 		case len(f.Spared) > 0:
 			how = fmt.Sprintf("Skipped, because another run has added a member there: %s. This run has nothing left to do there. To close it:", strings.Join(f.Spared, ", "))
