@@ -316,18 +316,20 @@ locals {
   # Hosts with settings of a member, which new hosts get too. If all hosts are new, the inventory has all settings.
   configured = [for name, s in task.settings : name if s.member]
 
-  # The members get the inventory's URLs. What they had is on their hosts; if most of these are new or lost, also in
-  # the snapshot.
-  old_urls = concat(
-    [for s in task.settings : { peer_urls = s.peer_urls, client_urls = s.client_urls } if s.member],
-    2 * length(local.configured) > length(cluster.members)
-    ? []
-    : coalesce(task.offered_here.members, task.offered_there.members, []),
-  )
+  # The members get the inventory's URLs.
+  old_urls = [for s in task.settings : { peer_urls = s.peer_urls, client_urls = s.client_urls } if s.member]
   with_http = {
     for h in local.reachable : h.name => h if strcontains(task.settings[h.name].listen_client_urls, "http://")
   }
   less_secure = etcd::why_less_secure(local.hosts, local.old_urls, local.with_http)
+
+  # If most hosts are new or lost, only the snapshot shows what they had. It may be meant as a copy without TLS.
+  snapshot_urls = coalesce(task.offered_here.members, task.offered_there.members, [])
+  had_tls = (
+    2 * length(local.configured) <= length(cluster.members)
+    && etcd::why_less_secure(local.hosts, local.snapshot_urls, local.with_http) != ""
+  )
+  plain = local.had_tls ? "The cluster of the snapshot had https where the inventory has http, which counts." : ""
 
   # A cluster whose members stay down after a reboot would be lost again.
   not_at_boot = [for h in local.hosts : h.name if !task.settings[h.name].at_boot]
@@ -653,6 +655,7 @@ phase "agree" {
     message = join(" ", compact([
       "${join(" ", compact([local.stake, local.advice, local.space, local.clients, local.open]))}${local.login}",
       "etcd will be stopped on ${join(", ", local.reachable[*].name)}.",
+      local.plain,
       local.lost_hosts_warning,
       "The old data is kept as ${local.kept}.",
     ]))
