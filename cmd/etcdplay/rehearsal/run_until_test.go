@@ -36,6 +36,16 @@ phase "write" {
 }
 `
 
+const endless = `playbook "endless" {
+  language = 1
+}
+
+task "exec" "first" {
+  on    = host["demo-etcd-1"]
+  shell = "sleep 30"
+}
+`
+
 // TestRunUntil kills a run before a task and while it changes something, and continues it.
 func TestRunUntil(t *testing.T) {
 	t.Parallel()
@@ -78,6 +88,11 @@ func TestRunUntil(t *testing.T) {
 	ending, r, err = o.RunUntil(ctx, rehearsal.Moment{Task: "task.second"}, nil, run...)
 	if err != nil || ending.Code != 0 || r.State != runs.RunOK {
 		t.Fatalf("error %v, %+v", err, ending)
+	}
+
+	// A task with nothing to change could end before the signal arrives.
+	if err := os.WriteFile(playbook, []byte(endless), 0o600); err != nil {
+		t.Fatal(err)
 	}
 	ending, r, err = o.RunUntil(ctx, rehearsal.Moment{Task: "task.first", Before: true}, nil, run...)
 	if err != nil || !ending.Killed() || len(r.Tasks) != 0 {
