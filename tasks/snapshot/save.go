@@ -157,7 +157,7 @@ func planSave(p engine.Planning, a saveArgs, s saveState) (engine.Planned, saveR
 	planned := engine.Planned{
 		Needed: true, Summary: showArg(p, "path", a.Path) + " from " + from,
 		Action:  engine.Action{Do: "save a snapshot of", Whom: "cluster " + p.Cluster.Name},
-		Unknown: []string{"sha256", "size", "hash", "revision", "total_keys", "version", "cluster_id", "member_id", "kubernetes"},
+		Unknown: []string{"sha256", "size", "hash", "revision", "total_keys", "version", "cluster_id", "member_id", "auth_enabled", "kubernetes"},
 	}
 	for _, m := range p.World.Cluster.Lacking() {
 		if a.Endpoint != nil && slices.Contains(m.ClientURLs, *a.Endpoint) {
