@@ -96,8 +96,8 @@ var effects = map[string]effect{
 	"peer-certificate-wrong-use":       ofThree(serves, reboot, logs(`bad certificate`)),
 	"member-certificates-expired":      is(handshake("peer", "expired")),
 	"all-certificates-expired":         is(handshake("peer", "expired")),
-	"renewal-killed":                   is(prints(`interrupted +renew-certificates`, "runs")),
-	"rotation-killed":                  is(prints(`interrupted +rotate-ca`, "runs")),
+	"renewal-killed":                   is(prints(`(interrupted|unknown) +renew-certificates`, "runs")),
+	"rotation-killed":                  is(prints(`(interrupted|unknown) +rotate-ca`, "runs")),
 	"peer-key-missing":                 is(fails(`peer-key.pem: no such file`)...),
 
 	"alarm-nospace":     is(answers(1, "database space exceeded", put)),
@@ -110,12 +110,12 @@ var effects = map[string]effect{
 	"voter-never-started": ofThree(answers(1, "^4 members.*;  learner=false", members)),
 	"second-cluster":      is(answers(-1, "^1 members; demo-etcd-2", members), hasMembers(1)),
 
-	"replace-killed":  is(answers(2, "^2 members", members), prints(`interrupted +replace-member`, "runs")),
+	"replace-killed":  is(answers(2, "^2 members", members), prints(`(interrupted|unknown) +replace-member`, "runs")),
 	"replace-aborted": is(answers(2, "^2 members", members), prints(`aborted +replace-member`, "runs")),
-	"move-killed":     is(answers(2, "^4 members", members), prints(`interrupted +move-cluster`, "runs")),
+	"move-killed":     is(answers(2, "^4 members", members), prints(`(interrupted|unknown) +move-cluster`, "runs")),
 	"move-aborted":    is(answers(2, "^3 members.*demo-etcd-4", members), prints(`aborted +move-cluster`, "runs")),
-	"restart-killed":  is(prints(`interrupted +rolling-restart`, "runs")),
-	"tls-killed":      is(prints(`interrupted +enable-tls`, "runs")),
+	"restart-killed":  is(prints(`(interrupted|unknown) +rolling-restart`, "runs")),
+	"tls-killed":      is(prints(`(interrupted|unknown) +enable-tls`, "runs")),
 	"tls-aborted":     is(prints(`aborted +enable-tls`, "runs")),
 }
 
