@@ -48,7 +48,9 @@ func TestOthersMemberIsLeftAlone(t *testing.T) {
 		undone int
 		says   string
 	}{
-		{name: "its own", code: ExitOK, undone: 1},
+		{name: "its own learner", since: func(c *town, _ *Env) { c.odd, c.as.Learner = "4", true }, code: ExitOK, undone: 1},
+		{name: "its own voter", code: ExitOK, says: "task.undo is skipped: member 4 (n4) has become a voter"},
+		{name: "its own voter, down since another has left", since: func(c *town, _ *Env) { c.sick = true; c.remove("1") }, code: ExitOK, says: "has become a voter"},
 		{name: "another", since: func(c *town, _ *Env) { another(c) }, code: ExitOK, says: "task.undo is skipped: member 9 (n9) on d was not added by this run"},
 		{name: "another, accepted", since: func(c *town, _ *Env) { another(c) }, accept: true, code: ExitRefused, says: "member 9 (n9) on d was not added by this run"},
 		{name: "another cluster", since: func(c *town, _ *Env) { c.id = "c2" }, code: ExitOK, says: "task.undo is skipped"},
