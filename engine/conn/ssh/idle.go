@@ -170,6 +170,16 @@ func (h *Host) keepStarting(s *startingShell) {
 	}
 }
 
+// closeUnusedShells is called when a shell has lost its connection: that of the others is gone, too.
+// The caller has locked h.mu.
+func (h *Host) closeUnusedShells() {
+	for _, s := range h.idleShells {
+		s.close()
+	}
+	h.idleShells = nil
+	h.discardLateShells()
+}
+
 // discardLateShells closes the shells that no request has used. The caller has locked h.mu.
 func (h *Host) discardLateShells() {
 	for _, s := range h.lateShells {

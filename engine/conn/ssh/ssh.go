@@ -199,11 +199,7 @@ func (h *Host) runScript(ctx context.Context, script string, p *payload, limit i
 	case err != nil:
 		h.doneEntries, h.removeSoon = append(h.doneEntries, doneEntries...), true
 		if isConnectionLost(err) {
-			for _, s := range h.idleShells { // their connection is gone, too
-				s.close()
-			}
-			h.idleShells = nil
-			h.discardLateShells()
+			h.closeUnusedShells()
 		}
 		return a, err
 	case p != nil && a.status != 0 || h.closed:

@@ -15,7 +15,11 @@ import (
 // at the latest, so the change must be short.
 func (h *Host) takeTurn(ctx context.Context) (release func(), err error) {
 	for attempt := 0; ; attempt++ {
-		release, err = h.tryTakeTurn(ctx)
+		if release, err = h.tryTakeTurn(ctx); isConnectionLost(err) {
+			h.mu.Lock()
+			h.closeUnusedShells()
+			h.mu.Unlock()
+		}
 		if attempt > 0 || ctx.Err() != nil || !isConnectionLost(err) {
 			return release, asUnreachable(err)
 		}
