@@ -23,7 +23,7 @@ var measured = map[string][]string{
 	"etcd_defragment":      {"before", "after"},
 	"etcd_certificates":    {"skew"},
 	"etcd_data_dir":        {"free_bytes", "term", "index", "commit", "applied", "snap_index", "revision", "ahead", "size"},
-	"etcd_remains":         {"revision"},
+	"etcd_remains":         {"revision", "applied"},
 	"etcd_snapshot_status": {},
 	"stat":                 {"free_bytes"},
 	"systemd_journal":      {"lines", "errors"},
