@@ -117,7 +117,7 @@ func (c *Cluster) quorumHelp(b Budget) string {
 		return strings.Join(silent, ", ") + " gave no answer in time, which may pass: wait a moment and try again; " +
 			"if nothing changes, look whether the host is overloaded, paused or off, and start etcd there again"
 	}
-	return "enough members run, but they have no leader, which may pass: wait a moment and try again; " +
+	return "enough members run, but they have no leader or are too slow, which may pass: wait a moment and try again; " +
 		"if nothing changes, look into the journal of etcd on their hosts"
 }
 

@@ -332,7 +332,7 @@ func TestRefusals(t *testing.T) {
 		{"no quorum", lost.MayRemove("a1", false), "Q1: 1 of 3 voters serve, quorum 2", "a restore from a snapshot"},
 		{"down", lost.MayRemove("a1", false), "not serving: m1, m2", "start etcd again on m1, m2;"},
 		{"paused", paused.MayRemove("a2", false), "Q1: 1 of 3 voters serve, quorum 2", "m1 gave no answer in time, which may pass"},
-		{"without a leader", electing.MayRemove("a2", false), "Q1: 0 of 3 voters serve, quorum 2", "they have no leader, which may pass"},
+		{"without a leader", electing.MayRemove("a2", false), "Q1: 0 of 3 voters serve, quorum 2", "they have no leader or are too slow, which may pass"},
 		{"no learners", learnerless.MayAdd(fresh), "Q4: m1 runs etcd 3.3.27, which has no learners", "--var as_learner=false"},
 		{"a learner is there", busy.MayAdd(fresh), "Q2: one change at a time: a3 (http://127.0.0.4:2380) is still a learner", "etcd_member_remove"},
 		{"too many learners", busy.MayAdd(fresh), "Q4: a learner has no vote: quorum stays 2; 2 learners after the addition, at most 1 allowed", "promote or remove the existing learner"},

@@ -23,7 +23,7 @@ var codes = []Code{
 	{"wrong-cluster", "The members that answer belong to another cluster than that of the inventory.", ""},
 	{"several-clusters", "The endpoints belong to members of different clusters, which have different data.", ""},
 	{"no-quorum", "Half of the voters or more do not serve. The cluster accepts no writes.", "etcdInsufficientMembers"},
-	{"no-leader", "Enough voters run, but they have no leader. The cluster accepts no writes.", "etcdNoLeader"},
+	{"no-leader", "Enough voters run, but they have no leader, or are too slow to answer. The cluster accepts no writes.", "etcdNoLeader"},
 	{"data-went-back", "The cluster serves, but has lost writes that a backup or the database of a stopped member still has. Its members were started on old data, or on none.", ""},
 	{"data-differs", "Members have different data, so clients read different answers.", ""},
 	{"log-incomplete", "The leader was started on a log that had lost entries. Its data is whole, but a member that joins would get only a part of it.", ""},

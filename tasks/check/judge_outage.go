@@ -74,7 +74,11 @@ func (j *judge) describeOutage(o outage) (code, cause string) {
 	case len(o.running) < o.quorum:
 		return "no-quorum", fmt.Sprintf("%d of %s, and %d are needed. Down: %s.", len(o.running), plural(o.voters, "voter runs", "voters run"), o.quorum, down)
 	}
-	cause = fmt.Sprintf("%s, which is enough for a quorum of %d, but have no leader.", plural(len(o.running), "voter runs", "voters run"), o.quorum)
+	state := "have no leader"
+	if leader := o.findLeader(); leader != nil {
+		state = "serve no read in time, although they name " + j.labelOf(*leader) + " as their leader"
+	}
+	cause = fmt.Sprintf("%s, which is enough for a quorum of %d, but %s.", plural(len(o.running), "voter runs", "voters run"), o.quorum, state)
 	if down != "" {
 		cause += " Down: " + down + "."
 	}
@@ -165,6 +169,8 @@ func (j *judge) adviseElection(o outage, add func(cure string, commands ...strin
 	cure := "An election takes a few seconds: check again. If there is still no leader, the members do not reach each other on their peer URLs: look at the network between them, and at their logs."
 	if !j.Cluster.Known {
 		cure = "An election takes a few seconds: check again. Then check that this machine reaches the client URLs, and what the logs say."
+	} else if o.findLeader() != nil {
+		cure = "Check again in a few seconds. If that stays, the members are too slow: look at the disks and the processors of their hosts, and at their logs."
 	}
 	f := add(cure, logs...).passes()
 	if len(silent) == 0 {

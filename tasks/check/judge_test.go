@@ -286,6 +286,15 @@ func TestJudge(t *testing.T) {
 			change: func(f *Facts) { f.leaderless(0); f.leaderless(1); f.leaderless(2) },
 			want:   "critical no-leader cluster", cause: "3 voters run, which is enough for a quorum of 2, but have no leader.",
 		},
+		"a leader, and no read in time": {
+			change: func(f *Facts) {
+				for i := range 3 {
+					f.leaderless(i)
+					f.Cluster.Members[i].Leader = f.Cluster.Members[1].ID
+				}
+			},
+			want: "critical no-leader cluster", cause: "but serve no read in time, although they name b as their leader.",
+		},
 		"no leader, so etcd is not ready": {
 			change: func(f *Facts) {
 				f.leaderless(0)
@@ -557,7 +566,7 @@ func listCommands(f Finding) []string {
 func (f *Facts) leaderless(i int) {
 	m := &f.Cluster.Members[i]
 	m.Health, m.Standing, m.Why = world.Unhealthy, world.Leaderless, "serves no linearizable read: no quorum, or too slow"
-	f.Cluster.Leader = ""
+	f.Cluster.Leader, m.Leader = "", ""
 }
 
 // addBackups adds a place whose newest backup has this age; zero means that there is none.

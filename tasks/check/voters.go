@@ -41,6 +41,16 @@ func (j *judge) sortVoters() (o outage) {
 	return o
 }
 
+// findLeader returns the member that a quorum names as its leader, and that does so itself; nil if there is none.
+func (o outage) findLeader() *world.Member {
+	for _, m := range o.running {
+		if m.Leader == m.ID && len(lists.Filter(o.running, func(r world.Member) bool { return r.Leader == m.ID })) >= o.quorum {
+			return &m
+		}
+	}
+	return nil
+}
+
 // findCommitted returns the highest index that any data of this cluster knows to be committed.
 func (j *judge) findCommitted() uint64 {
 	_, committed := j.findProgress()
