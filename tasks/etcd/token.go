@@ -3,6 +3,7 @@ package etcd
 import (
 	"context"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -34,11 +35,12 @@ import (
 // 3.6.10 it wants a user for them too: then only a client certificate helps, and a password
 // ends in a withheldError.
 type sharedToken struct {
-	mu    sync.Mutex
-	known bool              // there was a login
-	token string            // "" if authentication is off
-	own   map[string]string // by the target of the connection that has logged in
-	login chan struct{}     // closed when the login that is under way ends; nil if none is
+	mu     sync.Mutex
+	known  bool              // there was a login
+	token  string            // "" if authentication is off
+	own    map[string]string // by the target of the connection that has logged in
+	logins []string          // the targets at which a login is under way
+	ended  chan struct{}     // closed when one of them ends
 }
 
 func (*sharedToken) Close() error { return nil }
@@ -150,34 +152,48 @@ func (l *sharedToken) dropOwn(cc *grpc.ClientConn, refused string) {
 	}
 }
 
-// loginPatience is how long a request waits for the login of another one. The member that was
-// asked for it may hang.
+// loginPatience is how long a request waits for a login at another member, which may hang.
 const loginPatience = 500 * time.Millisecond
 
-// awaitLogin waits for a login that is under way. If there is none, it returns at once, and the
-// caller logs in and then calls end.
-func (l *sharedToken) awaitLogin(ctx context.Context) (end func()) {
-	l.mu.Lock()
-	others := l.login
-	if others == nil {
-		mine := make(chan struct{})
-		l.login = mine
+// awaitLogin waits until a request to target has no other login to wait for, or until hasToken holds. The
+// caller then logs in if it has to, and calls end. A member gets one login at a time: if it is slow
+// to check a password, it is slower with several.
+func (l *sharedToken) awaitLogin(ctx context.Context, target string, hasToken func() bool) (end func()) {
+	patience := time.NewTimer(loginPatience)
+	defer patience.Stop()
+	for hasWaited := false; ctx.Err() == nil; hasWaited = true {
+		l.mu.Lock()
+		if l.ended == nil {
+			l.ended = make(chan struct{})
+		}
+		ended := l.ended
+		begins := len(l.logins) == 0 || hasWaited && !slices.Contains(l.logins, target)
+		if begins {
+			l.logins = append(l.logins, target)
+		}
 		l.mu.Unlock()
-		return func() {
-			l.mu.Lock()
-			l.login = nil
-			l.mu.Unlock()
-			close(mine)
+		if begins {
+			return func() { l.endLogin(target) }
+		}
+		if hasToken() {
+			break
+		}
+		select {
+		case <-ended:
+		case <-patience.C:
+		case <-ctx.Done():
 		}
 	}
-	l.mu.Unlock()
-	limited, cancel := context.WithTimeout(ctx, loginPatience)
-	defer cancel()
-	select {
-	case <-others:
-	case <-limited.Done():
-	}
 	return func() {}
+}
+
+// endLogin wakes the requests that wait for a login.
+func (l *sharedToken) endLogin(target string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.logins = slices.DeleteFunc(l.logins, func(t string) bool { return t == target })
+	close(l.ended)
+	l.ended = make(chan struct{})
 }
 
 // asksMemberItself reports whether a member can answer the request alone: its status, or
@@ -216,16 +232,18 @@ func isTokenRejected(err error) bool {
 // one. If cc leads to a learner, it logs in at another endpoint. borrowed reports that
 // another member gave the token.
 func (a *access) obtainToken(ctx context.Context, cc *grpc.ClientConn, not *string) (token string, borrowed bool, err error) {
-	isNew := func(known bool) bool { return known && (not == nil || *not != token) }
 	if token = a.sharedToken.readOwn(cc); token != "" && not == nil {
 		return token, true, nil // a learner's is that of a voter
 	}
-	token, known := a.sharedToken.read()
-	if isNew(known) {
+	hasToken := func() (known bool) {
+		token, known = a.sharedToken.read()
+		return known && (not == nil || *not != token)
+	}
+	if hasToken() {
 		return token, true, nil
 	}
-	defer a.sharedToken.awaitLogin(ctx)()
-	if token, known = a.sharedToken.read(); isNew(known) {
+	defer a.sharedToken.awaitLogin(ctx, cc.Target(), hasToken)()
+	if hasToken() {
 		return token, true, nil
 	}
 	return a.logIn(ctx, cc)
