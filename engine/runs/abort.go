@@ -62,7 +62,11 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 		m.emit(Event{Kind: Finding, Message: d.Summary, Diagnostics: engine.Diagnostics{d}})
 	}
 	m.reportParked()
-	m.emit(Event{Kind: Summary, Status: out.Status, Elapsed: now.Sub(m.began), Exposed: out.Exposed, NoQuorum: m.past.outage + m.exposure.outage.end(now), Blind: m.exposure.blind, Failure: out.Failure})
+	end := Event{Kind: Summary, Status: out.Status, Elapsed: now.Sub(m.began), Exposed: out.Exposed, NoQuorum: m.past.outage + m.exposure.outage.end(now), Blind: m.exposure.blind, Failure: out.Failure}
+	if end.Failure == nil && len(m.owing) > 0 { // the status stays: it says that the run is closed
+		end.Failure = &Failure{Cause: "the run is closed, but its rescue is incomplete", Owing: m.owing}
+	}
+	m.emit(end)
 	return out
 }
 

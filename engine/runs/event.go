@@ -37,7 +37,7 @@ type Event struct {
 	Exposed       time.Duration // of summary: for how long the cluster could not tolerate a failure, from the run's beginning to its end, interruptions by a killed process included
 	NoQuorum      time.Duration // of summary: the part of Exposed in which the cluster had no quorum
 	Blind         bool          // of summary: for some time no member answered, so Exposed may be too small
-	Failure       *Failure      // of summary; nil if the run was OK
+	Failure       *Failure      // of summary; nil if the run was OK, but for an abort whose rescue is incomplete
 }
 
 // Failure is why a run stopped, and how to continue it.

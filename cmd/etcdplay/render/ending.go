@@ -70,10 +70,13 @@ func (r *Reporter) summaryText(ev runs.Event) string {
 	}
 	b.WriteString("\n")
 	p := r.Screen.Paint
-	if ev.Status == runs.OK {
-		fmt.Fprintf(&b, "%s in %s.", p.green("Done"), Span(ev.Elapsed))
-	} else {
+	switch {
+	case ev.Status != runs.OK:
 		fmt.Fprintf(&b, "%s after %s.", p.red("Stopped"), Span(ev.Elapsed))
+	case ev.Failure != nil:
+		fmt.Fprintf(&b, "%s after %s.", p.red("Closed with failures"), Span(ev.Elapsed))
+	default:
+		fmt.Fprintf(&b, "%s in %s.", p.green("Done"), Span(ev.Elapsed))
 	}
 	switch {
 	case ev.Status == runs.OK && ev.After != nil:
@@ -121,7 +124,7 @@ func (r *Reporter) failureText(ev runs.Event) string {
 	switch {
 	case len(ev.Diagnostics) > 0:
 		b.WriteString("\n" + r.Findings(ev.Diagnostics))
-	case len(r.failed) == 0:
+	case len(r.failed) == 0 && ev.Status != runs.OK:
 		b.WriteString("\n" + r.Findings(engine.Diagnostics{{
 			Severity: engine.Error, Summary: "Run " + string(ev.Status), Detail: f.Cause, Subject: f.Subject, Task: f.Address,
 		}}))
@@ -141,7 +144,11 @@ func (r *Reporter) failureText(ev runs.Event) string {
 		}
 	}
 	if len(f.Owing) > 0 {
-		fmt.Fprintf(&b, "\n  The rescue is incomplete: these tasks failed, and resume runs them again first: %s.\n", strings.Join(f.Owing, ", "))
+		next := "resume runs them again first"
+		if ev.Status == runs.OK { // an abort
+			next = "their work is left to you, since the run is closed"
+		}
+		fmt.Fprintf(&b, "\n  The rescue is incomplete: these tasks failed, and %s: %s.\n", next, strings.Join(f.Owing, ", "))
 	}
 	if f.GoOn != "" {
 		how := r.describeRest() + " Mend the cause, then continue with:"
