@@ -53,7 +53,8 @@ func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, host
 		m := c.OnHost(h.Host)
 		serves := c.Known && m != nil && m.Health == world.Healthy
 		// The log of the leader matters if a member may have to join, or if it is too short for the revision.
-		sendsLog := serves && m.ID == c.Leader && !o.SkipData && (c.Budget().Healthy < len(hosts) || uint64(m.Revision) > m.Applied)
+		// Entries that are no writes can hide that, so a check of all data reads it in any case.
+		sendsLog := serves && m.ID == c.Leader && !o.SkipData && (o.Hash || c.Budget().Healthy < len(hosts) || uint64(m.Revision) > m.Applied)
 		suspect := !serves || doubted
 		if h.Why != "" || h.Manager != "" || h.start == nil || !suspect && !sendsLog {
 			continue
