@@ -195,12 +195,6 @@ phase "evidence" {
     ])
   }
 
-  # restore-v3 would ask, but only after the members were stopped.
-  task "assert" "keeps_https" {
-    condition     = local.less_secure == ""
-    error_message = "The inventory has http URLs that the members no longer have. ${local.less_secure}"
-  }
-
   # restore-v3 checks them too, but only after the members were stopped.
   task "etcd_certificates" "certificates" {
     on_each   = local.hosts
@@ -235,6 +229,16 @@ phase "choose" {
       "It will be stopped, and its clients will get other data. Its own data is set aside.",
     ])
     typed = "replace cluster ${join(" and ", task.before.other_ids)}"
+  }
+
+  # restore-v3 asks too, but only after the members were stopped.
+  task "confirm" "without_tls" {
+    when = local.less_secure != ""
+    message = join(" ", [
+      "The old cluster had TLS, and the restored one would lose it. To keep it, abort this run, and begin again when",
+      "the inventory has the tls block, a server_tls block, and https in all peer URLs. ${local.less_secure}",
+    ])
+    typed = "restore with http"
   }
 
   task "confirm" "stop" {

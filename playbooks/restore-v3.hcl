@@ -645,8 +645,8 @@ phase "agree" {
   task "confirm" "without_tls" {
     when = local.less_secure != ""
     message = join(" ", [
-      "The old cluster had TLS, and the restored one would lose it. To keep it, abort this run, and restore again",
-      "with an inventory that has the tls block and these URLs. ${local.less_secure}",
+      "The old cluster had TLS, and the restored one would lose it. To keep it, abort this run, and begin again when",
+      "the inventory has the tls block, a server_tls block, and https in all peer URLs. ${local.less_secure}",
     ])
     typed = "restore with http"
   }

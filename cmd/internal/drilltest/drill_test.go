@@ -56,6 +56,8 @@ var sample = []string{
 	"seed=7 members=3 release=3.6 debian=true tls=true auth=true id=true cut=true faults=move-killed@2",
 	"seed=5 members=1 release=3.6 debian=false tls=false auth=false id=true cut=false faults=alarm-nospace@1+voter-never-started@1",
 	"seed=6 members=3 release=3.4 debian=true tls=true auth=true id=true cut=false faults=all-certificates-expired@1",
+	"seed=237 members=5 release=3.5 debian=false tls=false auth=false id=true cut=true faults=tls-aborted@1+log-cut@1,2,3,4,5",
+	"seed=1 members=3 release=3.6 debian=false tls=false auth=false id=true cut=true faults=tls-aborted@1+host-lost@2,3",
 }
 
 // TestSample: all rules hold in the sample, or in the one drill that $ETCDPLAY_DRILL describes.
