@@ -101,7 +101,7 @@ kube-test kube-sample: $(ETCDS)/3.6/etcd $(LAB)/rootfs/.complete ## a control pl
 	testdata/lab/kube/build.sh $(KUBE) $(LAB)/rootfs $(ETCDS)/3.6
 	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_KUBE=$(KUBE) $(GO) test -vet=off -count=1 -v -timeout 0 -run 'TestKube/$(if $(STEPS),($(STEPS)))' ./cmd/internal/labtest
 
-lab-story: etcds $(VERSITYGW) $(LAB)/rootfs/.complete ## a nightly backup on real hosts, through a move, an upgrade, a restore and full disks; needs root
+lab-story: etcds $(VERSITYGW) $(LAB)/rootfs/.complete ## a nightly backup on real hosts, through a move, an upgrade, a restore, full disks and new certificates; needs root
 	ETCDPLAY_STORY=1 ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_LAB=$(LAB) ETCDPLAY_VERSITYGW=$(VERSITYGW) $(GO) test -vet=off -count=1 -v -timeout 30m -run TestStory ./cmd/internal/labtest
 
 lab: build etcds $(LAB)/rootfs/.complete ## boot a lab of LAB_HOSTS hosts with etcd LAB_ETCD to try things in

@@ -27,6 +27,8 @@ type Target struct {
 	// OwnTLS is the copies of the host's client certificate that the service gets, see Job.UseHostFiles; nil
 	// if it gets none.
 	OwnTLS *engine.TLSFiles
+	// OnlyForCertificate says that it logs in to the members only because they have its client certificate.
+	OnlyForCertificate bool
 }
 
 // Files is what a job needs beside its units. All but Backups is in the folder Job.Settings.
@@ -56,7 +58,14 @@ func Prepare(c inventory.Copy, t Target, dir string) (Files, engine.Diagnostics)
 	p.client(&c.Cluster)
 	p.places(&c.Cluster)
 	for i := range c.Hosts {
+		before := len(p.problems)
 		p.connection(&c.Hosts[i])
+		if len(p.problems) > before && t.OnlyForCertificate && slices.Contains(c.Cluster.Members, c.Hosts[i].Name) {
+			p.problems[before].Detail += "\n\nIt needs that login only for etcd's client certificate, which is on the members' hosts. " +
+				"If the service is not to have an SSH key, get a client certificate from your authority, " +
+				"and name its files on this machine in the tls block, without on_hosts."
+			break // the other members would repeat that
+		}
 	}
 	for i := range c.Notices {
 		p.notice(&c.Notices[i])

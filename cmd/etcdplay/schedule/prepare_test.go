@@ -151,6 +151,7 @@ func TestPrepareRefuses(t *testing.T) {
 		{[]string{"/srv/backups", "/home/backup/etcd"}, Target{Host: "nas", Places: []string{"nas"}}, "the service has no access to /home"},
 		{[]string{"/srv/backups", "/var/tmp"}, Target{Host: "nas", Places: []string{"nas"}}, "the service has no access to /var/tmp"},
 		{[]string{`identity_files = ["id"]`, ""}, Target{Places: []string{}, Logins: map[string]bool{"a": true}}, "Write identity_files in the connection"},
+		{[]string{`identity_files = ["id"]`, ""}, Target{Places: []string{}, Logins: map[string]bool{"a": true}, OnlyForCertificate: true}, "without on_hosts"},
 	} {
 		if _, got := prepare(t, t.TempDir(), test.change, test.target); !strings.Contains(got, test.want) {
 			t.Errorf("%v: got %q, want %q", test.change, got, test.want)

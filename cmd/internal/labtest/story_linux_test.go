@@ -41,7 +41,7 @@ const (
 // good, or a notice and check say what to do, and that works.
 func TestStory(t *testing.T) {
 	skipUnlessStory(t)
-	s := newStory(t)
+	s := newStory(t, "3.4", "debian")
 	s.byHand()
 	s.etcdplay(0, "schedule", "backup", "--on", hostName(nas), "--at", "04:00", "--yes")
 	s.goodNight()
@@ -109,8 +109,8 @@ func TestStory(t *testing.T) {
 	s.finds("")
 }
 
-func newStory(t *testing.T) *story {
-	s := &story{lab: newUpgradeLabOf(t, nas, "debian", "etcd"), notices: make(chan notice, 100)}
+func newStory(t *testing.T, version, layout string) *story {
+	s := &story{lab: newUpgradeLabOf(t, version, nas, layout, "etcd"), notices: make(chan notice, 100)}
 	s.inventory = s.initialize("core")
 	s.env = append(s.env, "ETCDPLAY_INVENTORY="+s.inventory)
 	s.bucket = s.gateway("10.240.0.254:7070")

@@ -86,13 +86,13 @@ func TestLabUpgradeSteps(t *testing.T) {
 // newUpgradeLab is a lab whose first three hosts run Debian's etcd 3.4 in this layout.
 func newUpgradeLab(t *testing.T, layout, owner string) *lab {
 	t.Helper()
-	return newUpgradeLabOf(t, 3, layout, owner)
+	return newUpgradeLabOf(t, "3.4", 3, layout, owner)
 }
 
 // newUpgradeLabOf is newUpgradeLab with further hosts.
-func newUpgradeLabOf(t *testing.T, hosts int, layout, owner string) *lab {
+func newUpgradeLabOf(t *testing.T, version string, hosts int, layout, owner string) *lab {
 	t.Helper()
-	l := newLab(t, "3.4", hosts)
+	l := newLab(t, version, hosts)
 	i := slices.IndexFunc(programtest.Layouts, func(l programtest.Layout) bool { return l.Name == layout })
 	l.installation = &programtest.Layouts[i]
 	l.install(owner)

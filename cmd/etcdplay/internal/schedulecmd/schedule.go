@@ -163,7 +163,7 @@ func prepareSchedule(ui *console.Console, ref string, f scheduleFlags) (origin *
 		target.Host = spec.Name
 	}
 	target.Logins = neededLogins(pb, plan, op.Program.Cluster, target.Places, target.Host)
-	if target.OwnTLS, err = arrangeCertificate(in.Ctx, host, op.Program.Cluster, &job, target); err != nil {
+	if err := arrangeCertificate(in.Ctx, host, op.Program.Cluster, &job, &target); err != nil {
 		return nil, nil, err
 	}
 	copied := op.Bound.Copy(job.Cluster)

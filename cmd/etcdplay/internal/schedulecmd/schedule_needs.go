@@ -74,23 +74,25 @@ func usedPlaces(pb *hcl.Playbook, inputs []engine.Input) []string {
 }
 
 // arrangeCertificate is for a client certificate that is on the hosts. A service on a member's host that logs
-// in to no member uses that host's files, and the result is its copies. Any other logs in to all members.
-func arrangeCertificate(ctx context.Context, host conn.Reader, c engine.Cluster, job *schedule.Job, t schedule.Target) (*engine.TLSFiles, error) {
+// in to no member uses copies of that host's files. Any other logs in to all members.
+func arrangeCertificate(ctx context.Context, host conn.Reader, c engine.Cluster, job *schedule.Job, t *schedule.Target) error {
 	if !c.TLS.OnHosts {
-		return nil, nil
+		return nil
 	}
 	if !slices.ContainsFunc(c.Members, func(name string) bool { return t.Logins[name] }) {
 		isMember := slices.Contains(c.Members, t.Host)
 		found, err := clientcert.Find(ctx, host, c)
 		switch {
 		case err == nil && (isMember || c.TLS.Host != engine.TLSFiles{}):
-			return job.UseHostFiles(found.Files), nil
+			t.OwnTLS = job.UseHostFiles(found.Files)
+			return nil
 		case isMember:
-			return nil, fmt.Errorf("the client certificate on %s: %w", t.Host, err)
+			return fmt.Errorf("the client certificate on %s: %w", t.Host, err)
 		}
+		t.OnlyForCertificate = true
 	}
 	for _, name := range c.Members {
 		t.Logins[name] = true
 	}
-	return nil, nil
+	return nil
 }

@@ -1,0 +1,92 @@
+package labtest
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing"
+)
+
+// TestStoryYear keeps a nightly backup going through the jobs of every year. The operator accepts the
+// edits of the inventory, and types only what a run names.
+func TestStoryYear(t *testing.T) {
+	skipUnlessStory(t)
+	s := newStory(t, "3.5", "flags-in-unit")
+	s.etcdplay(0, "schedule", "backup", "--on", hostName(nas), "--at", "04:00", "--yes")
+	s.goodNight()
+	old := s.createAuthority("old")
+
+	const spares = "demo-etcd-4,demo-etcd-5,demo-etcd-6"
+	screen, _ := s.atTerminal(slices.Concat([]string{"run", "enable-tls", "--var", "client_cert_auth=true", "--var", "spares=" + spares}, old)...)
+	s.goodNight()
+	s.says(s.etcdplay(2, "schedule", "backup", "--on", hostName(nas), "--at", "04:00", "--yes"), "on_hosts")
+	s.useOwnCertificate("old")
+	s.updateTimer(screen)
+	s.atTerminal("run", "enable-tls", "--var", "close_http=true")
+	s.goodNight()
+
+	s.edit("password", func(string) string { return "Zq9root\n" })
+	s.runAndUpdate("enable-auth", "--var", "password_file="+filepath.Join(s.files, "password"))
+
+	s.runAndUpdate("renew-certificates", old...)
+
+	rotation := s.createAuthority("new")
+	s.runAndUpdate("rotate-ca", rotation...)
+	s.runAndUpdate("rotate-ca", rotation...)
+	s.atTerminal(slices.Concat([]string{"run", "rotate-ca"}, rotation)...)
+	s.goodNight()
+
+	s.atTerminal(slices.Concat([]string{"run", "first-certificates", "--var", "hosts=" + spares}, rotation)...)
+	s.runAndUpdate("move-cluster", "--var", "to="+spares)
+}
+
+// createCertificate writes NAME.pem and NAME-key.pem among the operator's files.
+func (s *story) createCertificate(name string, more ...string) {
+	cmd := exec.Command("openssl", append([]string{"req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=" + name, "-keyout", name + "-key.pem", "-out", name + ".pem"}, more...)...)
+	cmd.Dir = s.files
+	if out, err := cmd.CombinedOutput(); err != nil {
+		s.t.Fatalf("openssl: %v\n%s", err, out)
+	}
+}
+
+// createAuthority returns the arguments that have a new authority sign.
+func (s *story) createAuthority(name string) []string {
+	s.createCertificate(name, "-days", "3650")
+	file := filepath.Join(s.files, name)
+	return []string{"--var", "ca_file=" + file + ".pem", "--var", "ca_key_file=" + file + "-key.pem"}
+}
+
+// useOwnCertificate replaces the tls block of the inventory.
+func (s *story) useOwnCertificate(authority string) {
+	s.createCertificate("operator", "-days", "365", "-CA", authority+".pem", "-CAkey", authority+"-key.pem", "-addext", "basicConstraints=CA:FALSE")
+	trusted, err := os.ReadFile(filepath.Join(s.files, authority+".pem"))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.edit("trusted.pem", func(string) string { return string(trusted) })
+	s.edit("inventory.hcl", func(text string) string {
+		return regexp.MustCompile(`(?s)\btls \{.*?\}`).ReplaceAllString(text,
+			"tls {\nca_file = \"trusted.pem\"\ncert_file = \"operator.pem\"\nkey_file = \"operator-key.pem\"\n}")
+	})
+}
+
+func (s *story) runAndUpdate(playbook string, args ...string) {
+	s.t.Helper()
+	screen, _ := s.atTerminal(append([]string{"run", playbook}, args...)...)
+	s.updateTimer(screen)
+}
+
+// updateTimer follows a run that has made the timer's copy outdated. Its end and check have to say so, and
+// the command that they name has to help.
+func (s *story) updateTimer(screen string) {
+	s.t.Helper()
+	s.says(screen, "schedule backup")
+	for len(s.notices) > 0 {
+		s.says((<-s.notices).Text, "waits for an answer")
+	}
+	s.typeCommand(s.finds("timer-outdated"))
+	s.finds("")
+	s.goodNight()
+}
