@@ -2,7 +2,6 @@ package labtest
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -32,10 +31,7 @@ func TestLabCertificates(t *testing.T) {
 		t.Fatal(err)
 	}
 	inventory := f.file("read.hcl", regexp.MustCompile(`server_tls \{[^}]*\}`).ReplaceAllString(string(text), ""))
-	ca, key := filepath.Join(f.pki, "new.pem"), filepath.Join(f.pki, "new-key.pem")
-	if out, err := exec.Command("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", key, "-out", ca, "-subj", "/CN=lab CA", "-days", "900").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	ca, key := f.createCertificate("new", "lab CA", "-days", "900")
 	f.etcdplay(0, "run", "rotate-ca", "--yes", "-i", inventory, "--confirm", "clients are ready", "--var", "stop_after=3", "--var", "ca_file="+ca, "--var", "ca_key_file="+key)
 	f.whole(1, 2, 3)
 

@@ -2,8 +2,6 @@ package labtest
 
 import (
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -17,10 +15,7 @@ func TestEnableTLS(t *testing.T) {
 	l := newLab(t, "3.5", 3)
 	l.bootstrap(3, "")
 	inventory := l.inventory("ops", 3, nil)
-	ca, key := filepath.Join(l.files, "ca.pem"), filepath.Join(l.files, "ca-key.pem")
-	if out, err := exec.Command("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=lab CA", "-days", "3650", "-keyout", key, "-out", ca).CombinedOutput(); err != nil {
-		t.Fatalf("openssl: %v\n%s", err, out)
-	}
+	ca, key := l.createCertificate("ca", "lab CA", "-days", "3650")
 	clients := l.useMembers(3)
 	out := l.etcdplay(0, "run", "enable-tls", "-i", inventory, "--yes", "--var", "ca_file="+ca, "--var", "ca_key_file="+key, "--var", "client_cert_auth=true")
 	report, err := clients.Stop()

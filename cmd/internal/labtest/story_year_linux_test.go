@@ -2,7 +2,6 @@ package labtest
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -42,25 +41,15 @@ func TestStoryYear(t *testing.T) {
 	s.runAndUpdate("move-cluster", "--var", "to="+spares)
 }
 
-// createCertificate writes NAME.pem and NAME-key.pem among the operator's files.
-func (s *story) createCertificate(name string, more ...string) {
-	cmd := exec.Command("openssl", append([]string{"req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=" + name, "-keyout", name + "-key.pem", "-out", name + ".pem"}, more...)...)
-	cmd.Dir = s.files
-	if out, err := cmd.CombinedOutput(); err != nil {
-		s.t.Fatalf("openssl: %v\n%s", err, out)
-	}
-}
-
 // createAuthority returns the arguments that have a new authority sign.
 func (s *story) createAuthority(name string) []string {
-	s.createCertificate(name, "-days", "3650")
-	file := filepath.Join(s.files, name)
-	return []string{"--var", "ca_file=" + file + ".pem", "--var", "ca_key_file=" + file + "-key.pem"}
+	ca, key := s.createCertificate(name, name, "-days", "3650")
+	return []string{"--var", "ca_file=" + ca, "--var", "ca_key_file=" + key}
 }
 
 // useOwnCertificate replaces the tls block of the inventory.
 func (s *story) useOwnCertificate(authority string) {
-	s.createCertificate("operator", "-days", "365", "-CA", authority+".pem", "-CAkey", authority+"-key.pem", "-addext", "basicConstraints=CA:FALSE")
+	s.createCertificate("operator", "operator", "-days", "365", "-CA", authority+".pem", "-CAkey", authority+"-key.pem", "-addext", "basicConstraints=CA:FALSE")
 	trusted, err := os.ReadFile(filepath.Join(s.files, authority+".pem"))
 	if err != nil {
 		s.t.Fatal(err)

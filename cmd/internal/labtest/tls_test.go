@@ -12,6 +12,7 @@ import (
 	"math/big"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
@@ -143,4 +144,16 @@ func (l *lab) lock() {
 		}
 	}
 	l.locked = true
+}
+
+// createCertificate has openssl write NAME.pem and NAME-key.pem among the operator's files, and returns their paths.
+func (l *lab) createCertificate(name, commonName string, more ...string) (cert, key string) {
+	l.t.Helper()
+	cert, key = filepath.Join(l.files, name+".pem"), filepath.Join(l.files, name+"-key.pem")
+	cmd := exec.Command("openssl", append([]string{"req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=" + commonName, "-keyout", key, "-out", cert}, more...)...)
+	cmd.Dir = l.files
+	if out, err := cmd.CombinedOutput(); err != nil {
+		l.t.Fatalf("openssl: %v\n%s", err, out)
+	}
+	return cert, key
 }
