@@ -136,7 +136,7 @@ func TestAwaitLogin(t *testing.T) {
 				synctest.Wait()
 			}
 			all.Wait()
-			if got := fmt.Sprintf("logins at %s, %d waited until %s", asked, len(waits), slices.Max(waits)); got != c.want {
+			if got := fmt.Sprintf("logins at %s, %d waited until %s", asked, len(waits), slices.Max(append(waits, 0))); got != c.want {
 				t.Errorf("%s: got %s, want %s", name, got, c.want)
 			}
 		})
