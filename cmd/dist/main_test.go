@@ -14,7 +14,7 @@ import (
 func TestRelease(t *testing.T) {
 	nfpm := os.Getenv("ETCDPLAY_NFPM")
 	if nfpm == "" || testing.Short() {
-		t.Skip("needs the program nfpm in ETCDPLAY_NFPM, as make test has it")
+		t.Skip("needs the program nfpm in ETCDPLAY_NFPM: make test-all ONLY=release")
 	}
 	t.Chdir(filepath.Join("..", ".."))
 	var sums []string

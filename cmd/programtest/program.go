@@ -5,6 +5,8 @@
 package programtest
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -32,10 +34,15 @@ var built struct {
 
 // Program is the path of etcdplay, built with these tags. The first call builds it
 // and puts its folder first into $PATH; later ones return the same program,
-// whatever their tags. The TestMain of the package has to use Run.
+// whatever their tags. The TestMain of the package has to use Run. make test builds it
+// once for all packages, in the folder $ETCDPLAY_PROGRAMS.
 func Program(t testing.TB, tags ...string) string {
 	t.Helper()
-	built.once.Do(func() { built.dir, built.err = build(tags) })
+	built.once.Do(func() {
+		if built.dir, built.err = os.MkdirTemp("", "etcdplay-program"); built.err == nil {
+			built.err = errors.Join(build(filepath.Join(built.dir, "etcdplay"), tags), os.Setenv("PATH", built.dir+string(filepath.ListSeparator)+os.Getenv("PATH")))
+		}
+	})
 	if built.err != nil {
 		t.Fatal(built.err)
 	}
@@ -52,23 +59,23 @@ func Run(m *testing.M) int {
 // build makes the program as it is released. It compiles with the flags in $GOFLAGS, as the tests are compiled, so that
 // both take the same packages from Go's cache. Without the commit, the program has
 // the version of its release.
-func build(tags []string) (dir string, err error) {
+func build(file string, tags []string) error {
+	if folder := os.Getenv("ETCDPLAY_PROGRAMS"); folder != "" {
+		// No symbolic link, since the program looks for etcdplay-fleet beside its true path.
+		shared := filepath.Join(folder, cmp.Or(strings.Join(tags, ","), "plain"), "etcdplay")
+		if os.Link(shared, file) == nil || exec.Command("cp", shared, file).Run() == nil {
+			return nil
+		}
+	}
 	mod, err := exec.Command("go", "env", "GOMOD").Output()
 	if err != nil {
-		return "", fmt.Errorf("go env GOMOD: %w", err)
+		return fmt.Errorf("go env GOMOD: %w", err)
 	}
 	root := filepath.Dir(strings.TrimSpace(string(mod)))
 	if err := readSources(root); err != nil {
-		return "", err
+		return err
 	}
-	if dir, err = os.MkdirTemp("", "etcdplay-program"); err != nil {
-		return "", err
-	}
-	err = program.Build(root, filepath.Join(dir, "etcdplay"), program.Target{LDFlags: "-s -w", Tags: tags, Flags: []string{"-buildvcs=false"}})
-	if err != nil {
-		return dir, fmt.Errorf("building etcdplay: %w", err)
-	}
-	return dir, os.Setenv("PATH", dir+string(filepath.ListSeparator)+os.Getenv("PATH"))
+	return program.Build(root, file, program.Target{LDFlags: "-s -w", Tags: tags, Flags: []string{"-buildvcs=false"}})
 }
 
 // readSources lists the folders that the program is built from. Go reuses the

@@ -4,16 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/fnv"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
@@ -21,18 +19,10 @@ import (
 // sampleOf is how many tests share one reboot in a sample.
 const sampleOf = 3
 
-// Reboots reports whether the test with this name ends with a reboot. ETCDPLAY_REBOOTS is all,
-// none, or the seed of a sample; the default is the seed 0. The seeds 0, 1 and 2 together take
-// every test.
+// Reboots reports whether the test with this name ends with a reboot: one in three does, by the commit, and
+// each if TakesAll.
 func Reboots(name string) bool {
-	env := os.Getenv("ETCDPLAY_REBOOTS")
-	if env == "all" || env == "none" {
-		return env == "all"
-	}
-	seed, _ := strconv.ParseUint(env, 10, 32) // anything else is the default
-	h := fnv.New32a()
-	h.Write([]byte(name))
-	return (uint64(h.Sum32())+seed)%sampleOf == 0
+	return TakesAll() || sample.Hash(sample.Seed(), name, "reboot")%sampleOf == 0
 }
 
 // ErrNotHealthy is the error of Reboot for a sandbox that has no cluster whose members all serve.
@@ -40,7 +30,6 @@ var ErrNotHealthy = errors.New("the cluster is not healthy")
 
 // Reboot switches off the hosts of all members of a healthy cluster, and boots them again. Each
 // member has to return by itself: with its ID, its version and its data, in the same cluster.
-// The error says how to repeat the test.
 func Reboot(box *sandbox.Sandbox) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
@@ -59,7 +48,7 @@ func Reboot(box *sandbox.Sandbox) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("after a reboot of all members: %w\nto repeat it, run this test with ETCDPLAY_REBOOTS=all", err)
+		return fmt.Errorf("harm, after a reboot of all members: %w", err)
 	}
 	return nil
 }

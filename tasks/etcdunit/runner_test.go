@@ -49,7 +49,7 @@ func TestRunner(t *testing.T) {
 func TestLabRunner(t *testing.T) {
 	lab := os.Getenv("ETCDPLAY_LAB_CONN")
 	if lab == "" {
-		t.Skip("ETCDPLAY_LAB_CONN is not set: this test is for make kube-test")
+		t.Skip("ETCDPLAY_LAB_CONN is not set: this test is for TestKube")
 	}
 	h, err := ssh.Open(ssh.Config{
 		Address: "10.240.0.2", User: "core", Become: "sudo",

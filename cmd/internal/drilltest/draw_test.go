@@ -2,8 +2,6 @@ package drilltest
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -12,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/drill"
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 )
 
 var releases = []string{"3.4", "3.5", "3.6", "3.7"}
@@ -64,12 +63,6 @@ func newDraw(seed uint64, n int) draw {
 	}
 }
 
-// hash returns a number that depends only on the values.
-func hash(values ...any) uint64 {
-	sum := sha256.Sum256(fmt.Appendln(nil, values...))
-	return binary.BigEndian.Uint64(sum[:])
-}
-
 // candidates returns what to try for the i-th fault, in order, until one applies. Kinds are sorted
 // by a hash, so a new kind in the catalogue changes few draws.
 func (d draw) candidates(i int, catalogue []kind) []hit {
@@ -80,7 +73,9 @@ func (d draw) candidates(i int, catalogue []kind) []hit {
 		}
 		return !k.fits(d)
 	})
-	slices.SortFunc(kinds, func(a, b kind) int { return cmp.Compare(hash(d.seed, i, a.Kind), hash(d.seed, i, b.Kind)) })
+	slices.SortFunc(kinds, func(a, b kind) int {
+		return cmp.Compare(sample.Hash(d.seed, i, a.Kind), sample.Hash(d.seed, i, b.Kind))
+	})
 
 	sets := [][]int{wanted.hosts}
 	if wanted.hosts == nil {

@@ -1,6 +1,6 @@
 // Package drilltest runs drills on sandboxes: it draws a cluster and faults from a seed, and has
 // package drill judge what etcdplay makes of them. It knows the faults only from
-// `etcdplay sandbox wreck --list`. CONTRIBUTING.md has the variables that steer it.
+// `etcdplay sandbox wreck --list`. CONTRIBUTING.md has the rules.
 //
 // Begin reading with TestPairs, then at bench.run.
 package drilltest
@@ -11,14 +11,11 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"slices"
-	"strconv"
-	"strings"
-	"sync"
 	"syscall"
 	"testing"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/drill"
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
@@ -33,9 +30,9 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// sample are the drills of make matrix, of which make test takes six each day. They are written out,
-// so that a new kind of fault does not change them.
-var sample = []string{
+// fixed are the drills of which make test takes some. They are written out, so that a new kind of fault does
+// not change them.
+var fixed = []string{
 	"seed=0 members=5 release=3.5 debian=false tls=false auth=false id=false cut=false faults=replace-killed@2+database-old@1",
 	"seed=3 members=3 release=3.5 debian=true tls=false auth=false id=true cut=false faults=upgrade-half-done@3+stopped@1,2,3",
 	"seed=4 members=1 release=3.7 debian=true tls=true auth=false id=true cut=true faults=database-behind-snapshot@1+flag-unknown@1",
@@ -60,11 +57,10 @@ var sample = []string{
 	"seed=1 members=3 release=3.6 debian=false tls=false auth=false id=true cut=true faults=tls-aborted@1+host-lost@2,3",
 }
 
-// TestSample: all rules hold in the sample, or in the one drill that $ETCDPLAY_DRILL describes.
+// TestSample: all rules hold in the fixed drills, or in the one drill that $ETCDPLAY_DRILL describes.
 func TestSample(t *testing.T) {
 	t.Parallel()
-	b, draws := newBench(t), programtest.Sample(t, 6, sample)
-	catalogue := b.catalogue(t)
+	draws, catalogue := fixed, readCatalogue(t)
 	if one := os.Getenv("ETCDPLAY_DRILL"); one != "" {
 		draws = []string{one}
 	}
@@ -73,9 +69,9 @@ func TestSample(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", text, err)
 		}
-		t.Run(fmt.Sprint(d.seed), func(t *testing.T) {
+		t.Run(fmt.Sprint(d.faults[0].kind, "-", d.seed), func(t *testing.T) {
 			t.Parallel()
-			o := b.run(d, catalogue, 0)
+			o := newBench(t).run(d, catalogue, 0)
 			o.record(t)
 			if t.Log(o.report()); !o.passed() {
 				t.Fail()
@@ -84,34 +80,20 @@ func TestSample(t *testing.T) {
 	}
 }
 
-// matrixSeed returns the seed of the large matrices, which run only if there is one.
-func matrixSeed(t *testing.T) uint64 {
-	t.Helper()
-	env := os.Getenv("ETCDPLAY_DRILL_SEED")
-	if env == "" {
-		t.Skip("takes long: make drill")
-	}
-	seed, err := strconv.ParseUint(env, 10, 32)
-	if err != nil {
-		t.Fatalf("ETCDPLAY_DRILL_SEED=%s: want a number", env)
-	}
-	return seed
-}
-
 // TestSingleFaults: all rules hold for each kind of fault on each release.
 func TestSingleFaults(t *testing.T) {
-	seed, b := matrixSeed(t), newBench(t)
-	catalogue := b.catalogue(t)
+	catalogue := readCatalogue(t)
 	for _, release := range releases {
 		for _, k := range catalogue {
 			if !k.fitsRelease(release) {
 				continue
 			}
-			t.Run(release+"/"+k.Kind, func(t *testing.T) {
+			t.Run(k.Kind+"/etcd="+release, func(t *testing.T) {
 				t.Parallel()
+				b := newBench(t)
 				var o outcome
 				for attempt := range 6 { // a fault may need another layout, for example
-					d := newDraw(hash(seed, release, k.Kind, attempt)%1e6, 1)
+					d := newDraw(uint64(sample.Draw(t, fmt.Sprint("attempt ", attempt), 1e6)), 1)
 					d.release, d.faults[0].kind, d.tls = release, k.Kind, d.tls && !k.Plain || k.TLS
 					if d.members < k.MinMembers {
 						d.members = k.MinMembers | 1
@@ -128,38 +110,20 @@ func TestSingleFaults(t *testing.T) {
 	}
 }
 
-// TestPairs: with two faults, the rules on loss and harm always hold, and the others in 95 % of the drills.
+// TestPairs: with two faults, the rules on loss and harm always hold. make test-all holds that the others do
+// in 95 % of the drills.
 func TestPairs(t *testing.T) {
 	const pairs = 300
-	seed, b := matrixSeed(t), newBench(t)
-	catalogue := b.catalogue(t)
-	var (
-		mu     sync.Mutex
-		ran    int
-		failed []string
-	)
-	t.Cleanup(func() {
-		slices.Sort(failed)
-		fmt.Printf("%d of %d pairs ended healthy, with all rules.\n", ran-len(failed), ran)
-		if len(failed) > 0 {
-			fmt.Printf("\n| draw | what did not hold |\n|---|---|\n%s\n", strings.Join(failed, ""))
-		}
-		if 100*len(failed) > 5*ran {
-			t.Error("want at least 95 %")
-		}
-	})
-	for i := range uint64(pairs) {
-		d := newDraw(seed*pairs+i, 2)
-		t.Run(fmt.Sprint(d.seed), func(t *testing.T) {
+	catalogue := readCatalogue(t)
+	for i := range pairs {
+		t.Run(fmt.Sprint(i/50, "/", i%50), func(t *testing.T) { // so that ONLY can name 50 of them
 			t.Parallel()
-			o := b.run(d, catalogue, 2)
+			o := newBench(t).run(newDraw(uint64(sample.Draw(t, "drill", 1e9)), 2), catalogue, 2)
 			if o.record(t); o.err != nil || o.Broke(drill.Loss) || o.Broke(drill.Harm) {
 				t.Error(o.report())
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			if ran++; !o.passed() {
-				failed = append(failed, fmt.Sprintf("| `%s` | %s |\n", o.draw, o.problems()))
+			} else if !o.passed() {
+				t.Attr("missed", o.problems())
+				t.Log(o.report())
 			}
 		})
 	}

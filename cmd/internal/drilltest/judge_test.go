@@ -27,7 +27,6 @@ check() { :; }
 // TestJudge plants wrong advice, and right advice that differs from it in one point.
 func TestJudge(t *testing.T) {
 	t.Parallel()
-	b := newBench(t)
 	off := drill.Fault{Kind: "host-off", Need: "host", Hosts: []string{hostName(1)}}
 	for _, c := range []struct {
 		name    string
@@ -64,6 +63,7 @@ func TestJudge(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
+			b := newBench(t)
 			ctx, cancel := context.WithTimeout(interrupted, deadline)
 			defer cancel()
 			s, judge, err := b.begin(ctx, draw{members: c.members, release: "3.6"})

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -34,14 +33,8 @@ func newBench(t *testing.T) bench {
 	for _, release := range releases {
 		programtest.Etcd(t, release)
 	}
-	b := bench{program: os.Getenv("ETCDPLAY_PROGRAM")}
-	if b.program == "" {
-		b.program = programtest.Program(t)
-	}
+	b := bench{program: programtest.Program(t)}
 	var err error
-	if b.program, err = filepath.Abs(b.program); err != nil {
-		t.Fatal(err)
-	}
 	folder := t.TempDir()
 	if b.etcds, err = programtest.LinkReleases(folder); err != nil {
 		t.Fatal(err)
@@ -52,9 +45,9 @@ func newBench(t *testing.T) bench {
 	return b
 }
 
-func (b bench) catalogue(t *testing.T) []kind {
+func readCatalogue(t *testing.T) []kind {
 	t.Helper()
-	all, err := readRecords[kind](exec.Command(b.program, "sandbox", "wreck", "--list", "--json"))
+	all, err := readRecords[kind](exec.Command(programtest.Program(t), "sandbox", "wreck", "--list", "--json"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -160,31 +153,8 @@ func (o outcome) report() string {
 	return text
 }
 
-var results sync.Mutex // of the file
-
-// record adds a line to results.tsv in the folder $ETCDPLAY_DRILL_RESULTS, and writes the report of a drill
-// that has failed beside it.
+// record prints one line about a drill, which make test-all keeps.
 func (o outcome) record(t *testing.T) {
-	t.Helper()
-	folder := os.Getenv("ETCDPLAY_DRILL_RESULTS")
-	if folder == "" {
-		return
-	}
-	results.Lock()
-	defer results.Unlock()
-	name, verdict := strings.ReplaceAll(t.Name(), "/", "_"), "ok"
-	err := os.MkdirAll(folder, 0o755)
-	if !o.passed() {
-		verdict = "FAIL"
-		err = errors.Join(err, os.WriteFile(filepath.Join(folder, name+".log"), []byte(o.report()), 0o644))
-	}
-	f, openErr := os.OpenFile(filepath.Join(folder, "results.tsv"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
-	if err := errors.Join(err, openErr); err != nil {
-		t.Fatal(err)
-	}
-	_, err = fmt.Fprintf(f, "%s\t%s\t%.0fs\t%s\tsteps=%s\tneeds=%s\ttyped=%s\tlost=%d\t%s\n", verdict, name, o.took.Seconds(), o.draw,
-		strings.Join(o.Steps, ","), strings.Join(o.Needs, ","), strings.Join(o.Typed, ","), o.LostKeys, o.problems())
-	if err := errors.Join(err, f.Close()); err != nil {
-		t.Fatal(err)
-	}
+	t.Logf("%.0fs %s steps=%s needs=%s typed=%s lost=%d", o.took.Seconds(), o.draw,
+		strings.Join(o.Steps, ","), strings.Join(o.Needs, ","), strings.Join(o.Typed, ","), o.LostKeys)
 }

@@ -25,7 +25,7 @@ func BenchmarkFleet(b *testing.B) {
 func measureFleet(b *testing.B, way string, n int) {
 	var server *temporal
 	if way == "temporal" {
-		server = startTemporal(b)
+		server = startOwnServer(b, sqlite)
 	}
 	s := newSite(b, server)
 	s.simulate(n)

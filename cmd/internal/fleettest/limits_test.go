@@ -10,13 +10,10 @@ import (
 	"go.temporal.io/sdk/client"
 )
 
-// TestLimits takes too much processor time for make test.
+// TestLimits takes too much processor time for a sample.
 func TestLimits(t *testing.T) {
-	if !isThorough() {
-		t.Skip("is for make fleet-test")
-	}
 	t.Parallel()
-	server := startTemporal(t)
+	server := startTemporal(t, postgres)
 	t.Run("large message", func(t *testing.T) { testLargeMessage(t, server) })
 	t.Run("all fail", func(t *testing.T) { testAllFail(t, server) })
 }

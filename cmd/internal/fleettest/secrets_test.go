@@ -114,7 +114,7 @@ func TestSecuredServer(t *testing.T) {
 	certFile, keyFile := filepath.Join(s.dir, "cert.pem"), filepath.Join(s.dir, "key.pem")
 	s.writeFile(certFile, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw})))
 	s.writeFile(keyFile, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
-	server := startTemporal(t, "-cert", certFile, "-key", keyFile, "-api-key", "right")
+	server := startOwnServer(t, sqlite, "-cert", certFile, "-key", keyFile, "-api-key", "right")
 
 	s.env = append(s.env, "ETCDPLAY_TEMPORAL=env", "TEMPORAL_ADDRESS="+server.address())
 	s.run(runs.ExitUnreachable, "TEMPORAL_TLS", "fleet", "list")

@@ -24,13 +24,10 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(programtest.Run(m)) }
 
-// isThorough is set by make fleet-test: more moments, and PostgreSQL as Temporal's store.
-func isThorough() bool { return os.Getenv("ETCDPLAY_FLEET") == "all" }
-
 var buildWorker = sync.OnceValues(func() ([]byte, error) {
 	program, _ := exec.LookPath("etcdplay")   // it was built before
 	_, _ = os.ReadDir("../../etcdplay-fleet") // so that Go reuses no result after a change there
-	return exec.Command("go", "build", "-ldflags", "-s -w", "-o", filepath.Dir(program), "../../etcdplay-fleet").CombinedOutput()
+	return exec.Command("go", "build", "-tags=faultinject", "-ldflags", "-s -w", "-o", filepath.Dir(program), "../../etcdplay-fleet").CombinedOutput()
 })
 
 // site is an operator's folder, with workers on a queue of their own.
@@ -42,6 +39,9 @@ type site struct {
 }
 
 func newSite(t testing.TB, server *temporal) *site {
+	if testing.Short() {
+		t.Skip("builds and starts workers")
+	}
 	programtest.Program(t, "faultinject")
 	if out, err := buildWorker(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -15,7 +15,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/runs"
@@ -125,10 +124,7 @@ func (r *repair) refuseCopy(run, owner string) {
 }
 
 // killMoments returns points of engine/runs/fault_on.go. P3 and P4 are those around the effect itself.
-func killMoments(t *testing.T) []string {
-	if !isThorough() {
-		return programtest.Sample(t, 2, []string{"P1 task.old", "P3 task.promote", "P4 task.add", "P6 task.start", "end after"})
-	}
+func killMoments() []string {
 	moments := []string{"begin before", "begin torn", "begin after", "end before", "end torn", "end after"}
 	for _, task := range []string{"old", "add", "start", "promote"} {
 		for p := 1; p <= 7; p++ {
@@ -141,13 +137,11 @@ func killMoments(t *testing.T) []string {
 // TestTakeover disturbs a worker or the server in the middle of a replacement.
 func TestTakeover(t *testing.T) {
 	t.Parallel()
-	shared := startTemporal(t)
-	undisturbed := beginRepair(t, shared)
-	undisturbed.verify()
-	points := strings.Split(readText(undisturbed.points), "\n")
-
 	// reach returns once the process of worker a has died (KILL) or stands still (STOP) at a moment.
 	reach := func(t *testing.T, server *temporal, how, moment string) *repair {
+		undisturbed := beginRepair(t, server)
+		undisturbed.verify()
+		points := strings.Split(readText(undisturbed.points), "\n")
 		n := slices.Index(points, moment) + 1
 		if n == 0 {
 			t.Fatalf("there is no moment %q in %q", moment, points)
@@ -160,15 +154,12 @@ func TestTakeover(t *testing.T) {
 		})
 		return r
 	}
-	parallel := func(name string, test func(t *testing.T)) {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(t)
-		})
+	parallel := func(name string, test func(*testing.T, *temporal)) {
+		onStores(t, name, func(t *testing.T, store string) { test(t, startTemporal(t, store)) })
 	}
-	for _, moment := range killMoments(t) {
-		parallel("killed at "+moment, func(t *testing.T) {
-			r := reach(t, shared, "KILL", moment)
+	for _, moment := range killMoments() {
+		parallel("killed/at="+strings.Replace(moment, " ", "/of=", 1), func(t *testing.T, server *temporal) {
+			r := reach(t, server, "KILL", moment)
 			r.a.kill()
 			r.b = r.startWorker("b", nil)
 			if run := r.verify(); strings.HasPrefix(moment, "P") {
@@ -177,8 +168,8 @@ func TestTakeover(t *testing.T) {
 			}
 		})
 	}
-	parallel("killed during a backup", func(t *testing.T) {
-		r := prepareRepair(t, shared, "ETCDPLAY_KILL_AT=10") // after the snapshot
+	parallel("killed during a backup", func(t *testing.T, server *temporal) {
+		r := prepareRepair(t, server, "ETCDPLAY_KILL_AT=10") // after the snapshot
 		r.writeFile("inventory.hcl", fmt.Sprintf("inventory { language = 1 }\nbackup \"nas\" { directory = %q }\n", t.TempDir()))
 		id := r.begin(0, "", "backup")
 		await(t, "the snapshot", func() bool { return strings.Contains(readText(r.points), "P7 ") })
@@ -188,8 +179,8 @@ func TestTakeover(t *testing.T) {
 		r.run(0, `pg +ok .* b `, "fleet", "status", id, "--watch")
 		r.run(0, "nas", "backups")
 	})
-	parallel("frozen and thawed", func(t *testing.T) {
-		r := reach(t, shared, "STOP", "P3 task.add")
+	parallel("frozen and thawed", func(t *testing.T, server *temporal) {
+		r := reach(t, server, "STOP", "P3 task.add")
 		sendSignal(syscall.SIGSTOP, r.a.Process.Pid)
 		r.b = r.startWorker("b", nil)
 		run := r.verify()
@@ -201,8 +192,8 @@ func TestTakeover(t *testing.T) {
 		}
 	})
 	for name, signal := range map[string]syscall.Signal{"orphaned process": syscall.SIGKILL, "process of a frozen worker": syscall.SIGSTOP} {
-		parallel(name, func(t *testing.T) {
-			r := reach(t, shared, "STOP", "P1 task.add")
+		parallel(name, func(t *testing.T, server *temporal) {
+			r := reach(t, server, "STOP", "P1 task.add")
 			children := r.a.listChildren()
 			sendSignal(signal, r.a.Process.Pid)
 			r.b = r.startWorker("b", nil)
@@ -213,8 +204,7 @@ func TestTakeover(t *testing.T) {
 		})
 	}
 	for _, away := range []time.Duration{4 * time.Second, 15 * time.Second} {
-		parallel("server away for "+away.String(), func(t *testing.T) {
-			server := startTemporal(t)
+		parallel("server away for "+away.String(), func(t *testing.T, server *temporal) {
 			r := reach(t, server, "STOP", "P1 task.promote")
 			r.b = r.startWorker("b", nil)
 			server.kill()

@@ -9,24 +9,54 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
-// temporal is a server of testdata/temporal, on a loopback address of its own.
+// temporal is a server on a loopback address of its own.
 type temporal struct {
 	*process
-	host string
-	argv []string
+	host  string
+	argv  []string
+	ready string // what it prints then
 }
 
-func startTemporal(t testing.TB, flags ...string) *temporal {
-	program := os.Getenv("ETCDPLAY_TEMPORAL_SERVER")
-	if program == "" || testing.Short() {
-		conntest.Skip(t, "needs the program of testdata/temporal in ETCDPLAY_TEMPORAL_SERVER, as make test has it")
+const sqlite, postgres = "sqlite", "postgres"
+
+// onStores runs a test for each database of the server.
+func onStores(t *testing.T, name string, test func(t *testing.T, store string)) {
+	t.Run(name, func(t *testing.T) { sample.Each(t, "store", []string{sqlite, postgres}, test) })
+}
+
+func newTemporal(t testing.TB, variable, ready string) *temporal {
+	if os.Getenv(variable) == "" || testing.Short() {
+		conntest.Skip(t, "needs Temporal in "+variable+": make test-all ONLY=fleets")
 	}
-	s := &temporal{host: fmt.Sprintf("127.%d.%d.%d", 1+rand.N(250), rand.N(250), 200+rand.N(50))}
-	s.argv = append([]string{program, "-host", s.host, "-sqlite", filepath.Join(t.TempDir(), "temporal.db")}, flags...)
-	if isThorough() {
+	host := fmt.Sprintf("127.%d.%d.%d", 1+rand.N(250), rand.N(250), 200+rand.N(50))
+	return &temporal{host: host, argv: []string{os.Getenv(variable)}, ready: ready}
+}
+
+// startTemporal starts the server of Temporal's command line, if that can use the store. With shortHistories,
+// its workflows are soon told to continue as new.
+func startTemporal(t testing.TB, store string, flags ...string) *temporal {
+	if store != sqlite {
+		return startOwnServer(t, store)
+	}
+	s := newTemporal(t, "ETCDPLAY_TEMPORAL_CLI", "Metrics:")
+	s.argv = append(append(s.argv, "server", "start-dev", "--ip", s.host, "--db-filename", filepath.Join(t.TempDir(), "temporal.db"),
+		"--namespace", "short", "--dynamic-config-value", "frontend.enableServerVersionCheck=false"), flags...)
+	s.start(t)
+	return s
+}
+
+// shortHistories is what the server of testdata/temporal has for its namespace short.
+const shortHistories = "--dynamic-config-value=limit.historyCount.suggestContinueAsNew=25"
+
+// startOwnServer starts that of testdata/temporal. It takes minutes to compile, and has TLS and PostgreSQL.
+func startOwnServer(t testing.TB, store string, flags ...string) *temporal {
+	s := newTemporal(t, "ETCDPLAY_TEMPORAL_SERVER", "Temporal is ready")
+	s.argv = append(append(s.argv, "-host", s.host, "-sqlite", filepath.Join(t.TempDir(), "temporal.db")), flags...)
+	if store == postgres {
 		s.argv = append(s.argv, "-postgres", startPostgres(t, s.host))
 	}
 	s.start(t)
@@ -34,8 +64,10 @@ func startTemporal(t testing.TB, flags ...string) *temporal {
 }
 
 func (s *temporal) start(t testing.TB) {
-	s.process = start(t, exec.Command(s.argv[0], s.argv[1:]...))
-	s.awaitOutput(t, "Temporal is ready")
+	cmd := exec.Command(s.argv[0], s.argv[1:]...)
+	cmd.Env = []string{"HOME=" + t.TempDir(), "TEMPORAL_VERSION_CHECK_DISABLED=1"} // it calls nobody
+	s.process = start(t, cmd)
+	s.awaitOutput(t, s.ready)
 	s.isQuiet = true
 }
 

@@ -75,15 +75,12 @@ const once = "first second"
 
 func TestWorkers(t *testing.T) {
 	t.Parallel()
-	server := startTemporal(t)
+	onStores(t, "waves", func(t *testing.T, store string) { testWaves(t, startTemporal(t, store, shortHistories)) })
 	for name, test := range map[string]func(*testing.T, *temporal){
-		"waves": testWaves, "queued clusters": testQueued, "stop and abort": testStop, "unknown effect": testUnknownEffect,
+		"queued clusters": testQueued, "stop and abort": testStop, "unknown effect": testUnknownEffect,
 		"schedule": testSchedule, "secrets": testSecrets, "gate": testGate, "approved": testApproved,
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(t, server)
-		})
+		onStores(t, name, func(t *testing.T, store string) { test(t, startTemporal(t, store)) })
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
@@ -21,12 +22,11 @@ import (
 // TestKillEnableAuth begins with an inventory that has no login. After a resume authentication is on, and
 // after an abort it is off, unless the run had finished that phase.
 func TestKillEnableAuth(t *testing.T) {
-	awaitItsDay(t)
 	t.Parallel()
 	onReleases(t, releases, killEnableAuth)
 }
 
-func killEnableAuth(t *testing.T, etcd string) {
+func killEnableAuth(t *testing.T, etcd string, aborts bool) {
 	s := newScenarioOn(t, sandbox.Options{Members: 3, Auth: true, Etcd: etcd}) // which makes a password, and leaves authentication off
 	text, err := os.ReadFile(s.box.Inventory())
 	if err == nil {
@@ -54,26 +54,25 @@ func killEnableAuth(t *testing.T, etcd string) {
 	}
 	names := strings.Split(strings.TrimSpace(string(text)), "\n")
 	lastChange := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(name, "P7 task.passwords") })
-	for _, n := range choosePoints(t, 2, len(names)) {
-		for _, verb := range []string{"resume", "abort"} {
-			s.during = func() string { return verb + " after point " + strconv.Itoa(n) + " (" + names[n-1] + ")" }
-			before := len(s.runs())
-			must([]string{"ETCDPLAY_KILL_AT=" + strconv.Itoa(n)}, -int(syscall.SIGKILL), run...)
-			if len(s.runs()) == before {
-				break
-			}
-			args := []string{verb, "--yes", confirm, "--var", passwords}
-			if verb == "abort" {
-				args = []string{verb, "--yes", "--var", passwords, filepath.Base(filepath.Dir(s.runs()[before]))}
-			}
-			if code, out := s.etcdplay(nil, args...); code != 0 && strings.Contains(out, "was never begun") {
-				break
-			} else if code != 0 && n <= lastChange {
-				t.Fatalf("%s: exit code %d\n%s", s.during(), code, out)
-			}
-			s.reboot(n)
-			s.takeAuthBack(verb == "resume" || n > lastChange && s.readAs("", "") != nil)
+	verb := map[bool]string{false: "resume", true: "abort"}[aborts]
+	for _, n := range sample.Points(t, 2, len(names)) {
+		s.during = func() string { return verb + " after point " + strconv.Itoa(n) + " (" + names[n-1] + ")" }
+		before := len(s.runs())
+		must([]string{"ETCDPLAY_KILL_AT=" + strconv.Itoa(n)}, -int(syscall.SIGKILL), run...)
+		if len(s.runs()) == before {
+			continue
 		}
+		args := []string{verb, "--yes", confirm, "--var", passwords}
+		if verb == "abort" {
+			args = []string{verb, "--yes", "--var", passwords, filepath.Base(filepath.Dir(s.runs()[before]))}
+		}
+		if code, out := s.etcdplay(nil, args...); code != 0 && strings.Contains(out, "was never begun") {
+			continue
+		} else if code != 0 && n <= lastChange {
+			t.Fatalf("%s: exit code %d\n%s", s.during(), code, out)
+		}
+		s.reboot(n)
+		s.takeAuthBack(verb == "resume" || n > lastChange && s.readAs("", "") != nil)
 	}
 }
 

@@ -16,18 +16,20 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 
 // TestKillBootstrap kills the making of a cluster at points of the run. Each
 // time the resumed run has to end with one cluster of all three, and with
-// configurations that make no second one.
+// configurations that make no second one. After an abort, that cluster is there, or a new run makes it.
 func TestKillBootstrap(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("kills and resumes for a minute")
-	}
+	onEndings(t, killBootstrap)
+}
+
+func killBootstrap(t *testing.T, aborts bool) {
 	dir := t.TempDir()
 	s := &scenario{t: t, exe: programtest.Program(t, "faultinject"), state: filepath.Join(dir, "state")}
 	var err error
@@ -50,15 +52,7 @@ func TestKillBootstrap(t *testing.T) {
 		t.Fatal(err)
 	}
 	names := strings.Split(strings.TrimSpace(string(raw)), "\n")
-	chosen := choosePoints(t, usualPoints, len(names))
-	if os.Getenv("ETCDPLAY_KILLS") == "" {
-		// Few of a day's points: each costs seconds here.
-		for i := len(chosen) - 1; i >= 0; i-- {
-			if i%4 != 0 {
-				chosen = slices.Delete(chosen, i, i+1)
-			}
-		}
-	}
+	chosen := sample.Points(t, 2, len(names))
 	t.Logf("%d points, of which %d now: %v", len(names), len(chosen), chosen)
 	for _, n := range chosen {
 		s.empty()
@@ -69,6 +63,15 @@ func TestKillBootstrap(t *testing.T) {
 			t.Errorf("point %d (%s): exit code %d, want to be killed\n%s", n, names[n-1], code, out)
 		}
 		history := []string{out}
+		if aborts {
+			history = append(history, s.abortNewRun(before))
+			code, out = s.etcdplay(nil, run...)
+			if code != 0 && !strings.Contains(out, "already") || !strings.HasSuffix(s.formed(), "\n1 clusters, 1 hashes\n") {
+				t.Fatalf("point %d (%s): exit code %d, want one cluster\n%s", n, names[n-1], code, strings.Join(append(history, out), "\n----\n"))
+			}
+			s.reboot(n)
+			continue
+		}
 		for try := 0; code != 0; try++ {
 			if try == 4 {
 				t.Fatalf("point %d (%s): not at an end after %d resumes:\n%s", n, names[n-1], try, strings.Join(history, "\n----\n"))

@@ -21,56 +21,52 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 
 // TestKillCertificates runs a playbook under load, and then kills it at some points. All hosts boot after each
-// kill. The run is resumed, or aborted and begun anew. With ETCDPLAY_MATRIX=all, it takes each release of etcd.
+// kill. The run is resumed, or aborted and begun anew.
 func TestKillCertificates(t *testing.T) {
-	awaitItsDay(t)
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("kills and resumes for minutes")
-	}
-	var cases [][2]string
-	for _, release := range releases {
-		cases = append(cases, [2]string{"renew-certificates", release}, [2]string{"rotate-ca", release})
-	}
-	for _, c := range programtest.Sample(t, 1, cases) {
-		t.Run(c[0]+"/"+c[1], func(t *testing.T) {
-			t.Parallel()
-			s := newSigning(t, c[0], programtest.Etcd(t, c[1]))
-			points := filepath.Join(t.TempDir(), "points")
-			stop := s.keepWriting()
-			s.finish([]string{"ETCDPLAY_KILL_COUNT=" + points}, s.nextRun()...)
-			stop()
-			s.expectEnd("undisturbed")
-			names := strings.Split(strings.TrimSpace(s.read(points)), "\n")
-			for i, n := range choosePoints(t, 1, len(names)) {
-				run := s.nextRun()
-				before := len(s.runs())
-				if code, out := s.etcdplay([]string{"ETCDPLAY_KILL_AT=" + strconv.Itoa(n)}, run...); code == 0 {
-					continue // this run has fewer points: this machine trusts both authorities by now
-				} else if code != -int(syscall.SIGKILL) {
-					t.Fatalf("point %d (%s): exit code %d, want to be killed\n%s", n, names[n-1], code, out)
-				}
-				if err := programtest.Reboot(s.box); err != nil {
-					t.Fatalf("point %d (%s): %v", n, names[n-1], err)
-				}
-				if len(s.runs()) == before {
-					s.finish(nil, run...)
-				} else if (i+programtest.Day(t))%2 == 1 {
-					s.finish(nil, "abort", s.lastRun(), "--yes")
-					s.finish(nil, run...)
-				} else if out := s.finish(nil, "resume", "--yes", "--confirm", clientsAreReady); strings.Contains(out, "was never begun") {
-					s.finish(nil, run...)
-				}
-				s.expectEnd(fmt.Sprintf("point %d (%s)", n, names[n-1]))
-			}
-			s.expectNoKeys()
+	for _, playbook := range []string{"renew-certificates", "rotate-ca"} {
+		t.Run(playbook, func(t *testing.T) {
+			onReleases(t, releases, func(t *testing.T, etcd string, aborts bool) { newSigning(t, playbook, etcd).killAtPoints(aborts) })
 		})
 	}
+}
+
+func (s *signing) killAtPoints(aborts bool) {
+	t := s.t
+	points := filepath.Join(t.TempDir(), "points")
+	stop := s.keepWriting()
+	s.finish([]string{"ETCDPLAY_KILL_COUNT=" + points}, s.nextRun()...)
+	stop()
+	s.expectEnd("undisturbed")
+	names := strings.Split(strings.TrimSpace(s.read(points)), "\n")
+	for _, n := range sample.Points(t, 1, len(names)) {
+		run := s.nextRun()
+		before := len(s.runs())
+		if code, out := s.etcdplay([]string{"ETCDPLAY_KILL_AT=" + strconv.Itoa(n)}, run...); code == 0 {
+			continue // this run has fewer points: this machine trusts both authorities by now
+		} else if code != -int(syscall.SIGKILL) {
+			t.Fatalf("point %d (%s): exit code %d, want to be killed\n%s", n, names[n-1], code, out)
+		}
+		if err := programtest.Reboot(s.box); err != nil {
+			t.Fatalf("point %d (%s): %v", n, names[n-1], err)
+		}
+		if len(s.runs()) == before {
+			s.finish(nil, run...)
+		} else if aborts {
+			s.finish(nil, "abort", s.lastRun(), "--yes")
+			s.finish(nil, run...)
+		} else if out := s.finish(nil, "resume", "--yes", "--confirm", clientsAreReady); strings.Contains(out, "was never begun") {
+			s.finish(nil, run...)
+		}
+		s.expectEnd(fmt.Sprintf("point %d (%s)", n, names[n-1]))
+	}
+	s.expectNoKeys()
 }
 
 const clientsAreReady = "clients are ready"

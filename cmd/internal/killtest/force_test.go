@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
@@ -52,14 +53,15 @@ func (e forcedEnding) String() string {
 
 func TestKillForceNewCluster(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("kills and resumes for minutes")
-	}
+	onEndings(t, killForceNewCluster)
+}
+
+func killForceNewCluster(t *testing.T, aborts bool) {
 	etcd := programtest.Etcd(t, "3.4")
 	dir := t.TempDir()
 	exe := programtest.Program(t, "faultinject")
 	points := filepath.Join(dir, "points")
-	want := forcedRound(t, exe, etcd, "undisturbed", 0, []string{"ETCDPLAY_KILL_COUNT=" + points})
+	want := forcedRound(t, exe, etcd, "undisturbed", 0, false, []string{"ETCDPLAY_KILL_COUNT=" + points})
 	raw, err := os.ReadFile(points)
 	if err != nil {
 		t.Fatal(err)
@@ -68,10 +70,10 @@ func TestKillForceNewCluster(t *testing.T) {
 	if len(names) < 80 {
 		t.Fatalf("%d points, want at least 80: %v", len(names), names)
 	}
-	chosen := choosePoints(t, usualPoints, len(names))
-	if os.Getenv("ETCDPLAY_KILLS") == "" { // each takes a cluster of its own
-		chosen = []int{chosen[0], chosen[len(chosen)/2], chosen[len(chosen)*3/4]}
+	if aborts {
+		want = forcedEnding{Healthy: true, Kept: want.Kept, Forces: want.Forces}
 	}
+	chosen := sample.Points(t, 3, len(names))
 	t.Logf("%d points, of which %d now: %v", len(names), len(chosen), chosen)
 	var lanes sync.WaitGroup
 	next := make(chan int)
@@ -79,7 +81,7 @@ func TestKillForceNewCluster(t *testing.T) {
 		lanes.Go(func() {
 			for n := range next {
 				name := fmt.Sprintf("%d %s", n, names[n-1])
-				got := forcedRound(t, exe, etcd, name, n, []string{"ETCDPLAY_KILL_AT=" + strconv.Itoa(n)})
+				got := forcedRound(t, exe, etcd, name, n, aborts, []string{"ETCDPLAY_KILL_AT=" + strconv.Itoa(n)})
 				if !reflect.DeepEqual(got, want) {
 					t.Errorf("point %s: the end is\n%s\nwant, as undisturbed,\n%s", name, got, want)
 				}
@@ -96,13 +98,13 @@ func TestKillForceNewCluster(t *testing.T) {
 // forcedRound makes a cluster, loses its quorum, runs the playbook with env, and
 // resumes it until it is at its end. Point 0 is the undisturbed run. What fails
 // is told, and the zero value returned.
-func forcedRound(t *testing.T, exe, etcd, name string, point int, env []string) (e forcedEnding) {
+func forcedRound(t *testing.T, exe, etcd, name string, point int, aborts bool, env []string) (e forcedEnding) {
 	dir, err := os.MkdirTemp(filepath.Dir(exe), "round")
 	if err != nil {
 		t.Error(err)
 		return e
 	}
-	s := &scenario{t: t, exe: exe, state: filepath.Join(dir, "state")}
+	s := &scenario{t: t, exe: exe, aborts: aborts, state: filepath.Join(dir, "state")}
 	ctx, cancel := context.WithTimeout(context.Background(), 4*time.Minute)
 	defer cancel()
 	s.box, err = sandbox.Up(ctx, sandbox.Options{Dir: filepath.Join(dir, "box"), Members: 3, Etcd: etcd, API: 2, Exe: exe})
@@ -141,6 +143,10 @@ func forcedRound(t *testing.T, exe, etcd, name string, point int, env []string) 
 	if err != nil {
 		t.Errorf("point %s: %v\n%s", name, err, history)
 	}
+	if aborts { // the second member may not have joined
+		kept, _ := v.ctl("demo-etcd-1", "get", "/kept") // an error is no value
+		return forcedEnding{Healthy: e.Healthy, Kept: strings.TrimSpace(kept), Forces: e.Forces}
+	}
 	s.reboot(point)
 	return e
 }
@@ -163,6 +169,14 @@ func (v *v2) toItsEnd(point int, env []string) (string, bool) {
 	if point > 0 && code != -int(syscall.SIGKILL) {
 		return out + "\nwas not killed", false
 	}
+	if v.s.aborts { // if the survivor has its quorum by then, there is nothing to run anew
+		history = append(history, v.s.abortNewRun(nil))
+		if _, err := v.ctl("demo-etcd-1", "set", "/new", "written"); err == nil {
+			return strings.Join(history, "\n----\n"), true
+		}
+		code, out = v.s.etcdplay(nil, run...)
+		return strings.Join(append(history, out), "\n----\n"), code == 0
+	}
 	for try := 0; code != 0; try++ {
 		if try == 4 {
 			return strings.Join(history, "\n----\n"), false
@@ -172,8 +186,8 @@ func (v *v2) toItsEnd(point int, env []string) (string, bool) {
 			command = run
 		}
 		again := []string(nil)
-		if try == 0 && point%5 == 0 { // now and then the first resume is killed as well
-			again = []string{"ETCDPLAY_KILL_AT=" + strconv.Itoa(3+point%7)}
+		if try == 0 {
+			again = drawSecondKill(v.s.t, point)
 		}
 		code, out = v.s.etcdplay(again, command...)
 		history = append(history, out)

@@ -21,6 +21,7 @@ import (
 	clientsnapshot "go.etcd.io/etcd/client/v3/snapshot"
 	"go.uber.org/zap"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
@@ -32,50 +33,46 @@ type hooked struct {
 	prepare  func(s *scenario) // may add to s.args
 	pairs    int               // of an undisturbed run
 	removes  string            // the host that stays drained
-	daily    int               // points to take each day; -1 leaves the playbook to ETCDPLAY_KILLS
 }
 
 var hookedPlaybooks = map[string]hooked{
-	"restart":   {args: []string{"restart-member", "--var", "member=demo-etcd-2"}, pairs: 1, daily: 2},
+	"restart":   {args: []string{"restart-member", "--var", "member=demo-etcd-2"}, pairs: 1},
 	"restore":   {args: []string{"restore-v3", "--var", "even_if_healthy=true", "--var", "quarantine=true", "--confirm=replace the living cluster"}, prepare: saveSnapshot, pairs: 3},
 	"defrag":    {args: []string{"defrag", "--var", "min_free=0"}, pairs: 3},
 	"remove":    {args: []string{"remove-member", "--var", "member=demo-etcd-2", "--var", "allow_no_tolerance=true"}, pairs: 1, removes: "demo-etcd-2"},
-	"rolling":   {args: []string{"rolling-restart"}, pairs: 3, daily: -1},
-	"reboot":    {args: []string{"rolling-reboot"}, pairs: 3, daily: -1},
-	"configure": {args: []string{"configure", "--var", "set=quota-backend-bytes=3GiB"}, pairs: 3, daily: -1},
-	"unchanged": {args: []string{"configure", "--var", "set=initial-cluster-state=existing"}, daily: -1},
-	"replace":   {args: []string{"replace-member", "--var", "failed=demo-etcd-2", "--var", "even_if_healthy=true"}, pairs: 1, daily: -1},
-	"elsewhere": {args: []string{"replace-member", "--var", "failed=demo-etcd-2", "--var", "even_if_healthy=true", "--var", "replacement=demo-etcd-4"}, pairs: 1, removes: "demo-etcd-2", daily: -1},
-	"move":      {args: []string{"move-cluster", "--var", "from=demo-etcd-2", "--var", "to=demo-etcd-4"}, pairs: 1, removes: "demo-etcd-2", daily: -1},
-	"recover":   {args: []string{"recover-quorum-v3", "--confirm=lose 0 revisions"}, prepare: loseQuorum, pairs: 1, daily: -1},
-	"upgrade":   {args: []string{"upgrade", "--var", "snapshot=false"}, from: "3.5", to: "3.7", pairs: 9, daily: -1},
-	"downgrade": {args: []string{"downgrade", "--var", "snapshot=false"}, from: "3.7", to: "3.6", pairs: 3, daily: -1},
+	"rolling":   {args: []string{"rolling-restart"}, pairs: 3},
+	"reboot":    {args: []string{"rolling-reboot"}, pairs: 3},
+	"configure": {args: []string{"configure", "--var", "set=quota-backend-bytes=3GiB"}, pairs: 3},
+	"unchanged": {args: []string{"configure", "--var", "set=initial-cluster-state=existing"}},
+	"replace":   {args: []string{"replace-member", "--var", "failed=demo-etcd-2", "--var", "even_if_healthy=true"}, pairs: 1},
+	"elsewhere": {args: []string{"replace-member", "--var", "failed=demo-etcd-2", "--var", "even_if_healthy=true", "--var", "replacement=demo-etcd-4"}, pairs: 1, removes: "demo-etcd-2"},
+	"move":      {args: []string{"move-cluster", "--var", "from=demo-etcd-2", "--var", "to=demo-etcd-4"}, pairs: 1, removes: "demo-etcd-2"},
+	"recover":   {args: []string{"recover-quorum-v3", "--confirm=lose 0 revisions"}, prepare: loseQuorum, pairs: 1},
+	"upgrade":   {args: []string{"upgrade", "--var", "snapshot=false"}, from: "3.5", to: "3.7", pairs: 9},
+	"downgrade": {args: []string{"downgrade", "--var", "snapshot=false"}, from: "3.7", to: "3.6", pairs: 3},
 }
 
 // TestHooks holds that each stop of a member is between a drain and an enable, and that only a member that
-// serves is enabled. Runs that are killed are resumed and aborted in turn.
+// serves is enabled. Runs that are killed are resumed or aborted.
 func TestHooks(t *testing.T) {
 	t.Parallel()
 	for name, c := range hookedPlaybooks {
-		if c.daily < 0 && os.Getenv("ETCDPLAY_KILLS") == "" {
-			continue
-		}
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			file := filepath.Join(t.TempDir(), "points")
-			if !t.Run("undisturbed", func(t *testing.T) { c.runUndisturbed(t, file) }) {
-				return
-			}
-			raw, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			points := strings.Split(strings.TrimSpace(string(raw)), "\n")
-			for i, n := range choosePoints(t, c.daily, len(points)) {
-				command := []string{"resume", "abort"}[(i+1)%2]
-				t.Run(fmt.Sprint(command, n), func(t *testing.T) { c.runKilled(t, n, command) })
-			}
-		})
+		t.Run(name, func(t *testing.T) { onEndings(t, c.killAtPoints) })
+	}
+}
+
+func (c hooked) killAtPoints(t *testing.T, aborts bool) {
+	file := filepath.Join(t.TempDir(), "points")
+	if !t.Run("undisturbed", func(t *testing.T) { c.runUndisturbed(t, file) }) {
+		return
+	}
+	raw, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	points := strings.Split(strings.TrimSpace(string(raw)), "\n")
+	for _, n := range sample.Points(t, 1, len(points)) {
+		t.Run(fmt.Sprint(n), func(t *testing.T) { c.runKilled(t, n, map[bool]string{false: "resume", true: "abort"}[aborts]) })
 	}
 }
 

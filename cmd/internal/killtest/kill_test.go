@@ -4,9 +4,7 @@
 // recorded. Begin reading with TestKillReplace.
 //
 // The program counts the points itself: it is built with the tag faultinject (see
-// engine/runs). Each day's tests take other points. ETCDPLAY_KILLS is how many of
-// each playbook, or all for every one; ETCDPLAY_DAY is the day, which a test
-// that fails prints.
+// engine/runs). Each commit takes other points: see sample.Points.
 package killtest
 
 import (
@@ -30,6 +28,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
@@ -43,6 +42,7 @@ type scenario struct {
 	exe     string // the program, built with faultinject
 	older   string // the program that begins the runs, if it is another one
 	usual   int    // points to take if nothing else is said; zero means usualPoints
+	aborts  bool   // a killed run is aborted and begun anew, and not resumed
 	box     *sandbox.Sandbox
 	state   string
 	args    []string                   // of `etcdplay run`
@@ -117,42 +117,15 @@ func (s *scenario) killAtPoints() {
 	if least := cmp.Or(s.least, 40); len(names) < least {
 		s.t.Fatalf("%d points, want at least %d: %v", len(names), least, names)
 	}
-	chosen := choosePoints(s.t, cmp.Or(s.usual, usualPoints), len(names))
+	chosen := sample.Points(s.t, cmp.Or(s.usual, usualPoints), len(names))
 	s.t.Logf("%d points, of which %d now: %v", len(names), len(chosen), chosen)
 	for _, n := range chosen {
 		s.kill(n, names[n-1], want)
 	}
 }
 
-// usualPoints is how many points of a playbook a day's tests take.
+// usualPoints is how many points of a playbook a sample takes.
 const usualPoints = 4
-
-// choosePoints picks some of the points 1…n, others each day: as many as usual, or twice
-// as many for make matrix, unless ETCDPLAY_KILLS says how many. A test that fails prints how to repeat them.
-func choosePoints(t *testing.T, usual, n int) []int {
-	t.Helper()
-	wanted := usual
-	switch env := os.Getenv("ETCDPLAY_KILLS"); env {
-	case "":
-		if programtest.TakesAll() {
-			wanted *= 2
-		}
-	case "all":
-		wanted = n
-	default:
-		if v, err := strconv.Atoi(env); err == nil {
-			wanted = v
-		}
-	}
-	day := programtest.Day(t)
-	wanted = min(wanted, n)
-	var points []int
-	for i := range wanted {
-		points = append(points, (i*n/wanted+day)%n+1)
-	}
-	slices.Sort(points)
-	return slices.Compact(points)
-}
 
 // kill runs the playbook, killed at the point, and resumes it to its end.
 func (s *scenario) kill(n int, name string, want ending) {
@@ -169,6 +142,10 @@ func (s *scenario) kill(n int, name string, want ending) {
 		s.checkPromise(name)
 	}
 	history := []string{out}
+	if s.aborts {
+		history = append(history, s.abortNewRun(before))
+		before = s.runs()
+	}
 	for try := 0; code != 0; try++ {
 		if try == 4 {
 			s.t.Fatalf("point %d (%s): not at an end after %d resumes:\n%s", n, name, try, strings.Join(history, "\n----\n"))
@@ -178,8 +155,8 @@ func (s *scenario) kill(n int, name string, want ending) {
 			command = append([]string{"run", "--yes"}, s.args...)
 		}
 		env := []string(nil)
-		if try == 0 && n%5 == 0 { // and now and then the first resume is killed as well
-			env = []string{"ETCDPLAY_KILL_AT=" + strconv.Itoa(3+n%7)}
+		if try == 0 {
+			env = drawSecondKill(s.t, n)
 		}
 		code, out = s.etcdplay(env, command...)
 		history = append(history, out)

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 )
 
 // The tests of later runs: a run is killed, or put to sleep, at one of its points, and
@@ -46,17 +48,18 @@ func (s *scenario) leaveAtPoints() {
 		s.t.Fatal(err)
 	}
 	names := strings.Split(strings.TrimSpace(string(raw)), "\n")
-	chosen := choosePoints(s.t, 3, len(names))
+	chosen := sample.Points(s.t, 3, len(names))
 	s.t.Logf("%d points, of which %d now: %v", len(names), len(chosen), chosen)
 	// What a later run finds is another only after P3, P5 and P7 of a task: they come first.
 	slices.SortStableFunc(chosen, func(a, b int) int { return cmp.Compare(lesserPoint(names[a-1]), lesserPoint(names[b-1])) })
-	for i, n := range chosen {
+	for _, n := range chosen {
+		sleeps := sample.Draw(s.t, fmt.Sprint("sleep at ", n), 3) == 0
 		begun, every := time.Now(), len(chosen) == len(names)
-		if every || i%3 != 2 {
+		if every || !sleeps {
 			s.killedBefore(n, names[n-1])
 		}
 		// Where all points are tried, it sleeps where a change is about to be sent.
-		if every && strings.HasPrefix(names[n-1], "P3 ") || !every && i%3 == 2 {
+		if every && strings.HasPrefix(names[n-1], "P3 ") || !every && sleeps {
 			s.sleeps(n, names[n-1])
 		}
 		s.t.Logf("point %d (%s): %s", n, names[n-1], time.Since(begun).Round(time.Second))

@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/cmd/programtest/load"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
@@ -24,13 +25,12 @@ import (
 // the cluster tolerates less, and without losing a write. A replacement that removes first shows that the
 // measurement finds such a moment.
 func TestMoveUnderLoad(t *testing.T) {
-	awaitItsDay(t)
 	t.Parallel()
-	onReleases(t, releases, moveUnderLoad)
+	sample.Each(t, "etcd", releases, moveUnderLoad)
 }
 
-func moveUnderLoad(t *testing.T, etcd string) {
-	m := newMove(t, 3, etcd)
+func moveUnderLoad(t *testing.T, release string) {
+	m := newMove(t, 3, programtest.Etcd(t, release))
 	clients, err := load.Start(m.configs()...)
 	if err != nil {
 		t.Fatal(err)
@@ -58,22 +58,15 @@ func moveUnderLoad(t *testing.T, etcd string) {
 }
 
 // TestKillMove moves a cluster back and forth. Each run is killed, and all hosts are rebooted. Then it is resumed,
-// or aborted and run anew. Each day takes a single member; with ETCDPLAY_KILLS three are moved as well.
+// or aborted and run anew.
 func TestKillMove(t *testing.T) {
-	awaitItsDay(t)
 	t.Parallel()
-	for _, size := range []int{1, 3} {
-		if size > 1 && os.Getenv("ETCDPLAY_KILLS") == "" && !programtest.TakesAll() {
-			continue
-		}
-		t.Run(strconv.Itoa(size), func(t *testing.T) {
-			t.Parallel()
-			onReleases(t, releases, func(t *testing.T, etcd string) { newMove(t, size, etcd).killAtPoints() })
-		})
-	}
+	sample.Each(t, "members", []int{1, 3}, func(t *testing.T, size int) {
+		onReleases(t, releases, func(t *testing.T, etcd string, aborts bool) { newMove(t, size, etcd).killAtPoints(aborts) })
+	})
 }
 
-func (m *move) killAtPoints() {
+func (m *move) killAtPoints(aborts bool) {
 	points := filepath.Join(m.t.TempDir(), "points")
 	m.must([]string{"ETCDPLAY_KILL_COUNT=" + points}, append([]string{"run", "--yes"}, m.args...)...)
 	m.arrive()
@@ -81,8 +74,8 @@ func (m *move) killAtPoints() {
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	for i, n := range choosePoints(m.t, 2, strings.Count(string(raw), "\n")) {
-		m.killAt(n, (i+programtest.Day(m.t))%2 == 0)
+	for _, n := range sample.Points(m.t, 2, strings.Count(string(raw), "\n")) {
+		m.killAt(n, aborts)
 	}
 }
 
@@ -169,7 +162,7 @@ func (m *move) killAt(point int, aborts bool) {
 		id := filepath.Base(filepath.Dir(begun[0]))
 		if next = []string{"resume", "--yes", id}; aborts {
 			// Half of the operators write into the inventory what abort says.
-			if line := membersLine.FindString(m.must(nil, "abort", "--yes", id)); line != "" && point%2 == 0 {
+			if line := membersLine.FindString(m.must(nil, "abort", "--yes", id)); line != "" && sample.Draw(m.t, fmt.Sprint("inventory after ", point), 2) == 0 {
 				m.listMembers(regexp.MustCompile(`demo-etcd-\d`).FindAllString(line, -1))
 				if len(m.to) == 1 { // as the refusal of a move from two members to one says
 					run = append(run, "--var", "from="+m.from[0])

@@ -18,6 +18,7 @@ import (
 	clientsnapshot "go.etcd.io/etcd/client/v3/snapshot"
 	"go.uber.org/zap"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
@@ -58,9 +59,9 @@ func TestKillRecoverQuorum(t *testing.T) {
 }
 
 // killRestoring runs a playbook undisturbed, and then killed at each of the chosen
-// points, of which there are at least least, and the daily run takes so many. At the
+// points, of which there are at least least, and a sample takes so many. At the
 // end there are so many members. begin says of a new sandbox what is run in it.
-func killRestoring(t *testing.T, least, daily, members int, begin func(r *restoring, dir string)) {
+func killRestoring(t *testing.T, least, usual, members int, begin func(r *restoring, dir string)) {
 	if testing.Short() {
 		t.Skip("kills and resumes for minutes")
 	}
@@ -80,10 +81,7 @@ func killRestoring(t *testing.T, least, daily, members int, begin func(r *restor
 	if len(names) < least {
 		t.Fatalf("%d points, want at least %d: %v", len(names), least, names)
 	}
-	chosen := choosePoints(t, usualPoints, len(names))
-	if os.Getenv("ETCDPLAY_KILLS") == "" {
-		chosen = []int{chosen[0], chosen[len(chosen)/2], chosen[len(chosen)*3/4]}[3-daily:]
-	}
+	chosen := sample.Points(t, usual, len(names))
 	t.Logf("%d points, of which %d now: %v", len(names), len(chosen), chosen)
 	next := make(chan int)
 	var lanes sync.WaitGroup
@@ -240,8 +238,8 @@ func (r *restoring) toItsEnd(name string, point int, env []string) (string, bool
 			command = run
 		}
 		again := []string(nil)
-		if try == 0 && point%5 == 0 { // now and then the first resume is killed as well
-			again = []string{"ETCDPLAY_KILL_AT=" + strconv.Itoa(3+point%7)}
+		if try == 0 {
+			again = drawSecondKill(r.s.t, point)
 		}
 		code, out = r.s.etcdplay(again, command...)
 		history = append(history, out)

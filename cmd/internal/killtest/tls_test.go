@@ -16,7 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest/load"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
@@ -24,30 +24,21 @@ import (
 // TestKillTLS takes both runs of enable-tls: once under load, and then killed. A killed run is resumed, or
 // aborted and run anew, after a reboot of all hosts. TLS cannot be turned off, so each point has its own cluster.
 func TestKillTLS(t *testing.T) {
-	awaitItsDay(t)
 	t.Parallel()
-	taken := releases
-	versions, err := programtest.LinkReleases(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if versions["3.4"] == "3.4.23" { // Debian's, which enable-tls refuses: see docs/tls.md
-		taken = releases[1:]
-	}
-	onReleases(t, taken, func(t *testing.T, etcd string) {
+	// The 3.4 of the tests is Debian's 3.4.23, which enable-tls refuses: see docs/tls.md.
+	onReleases(t, releases[1:], func(t *testing.T, etcd string, aborts bool) {
 		s := newTLSScenario(t, etcd)
 		first := s.countUnderLoad("http", s.opening())
 		s.followInventory()
 		second := s.countUnderLoad("https", closing)
 		s.requireTLS()
 		s.stop()
-		for i, n := range choosePoints(t, 1, first) {
+		for _, n := range sample.Points(t, 1, first) {
 			t.Run(strconv.Itoa(n), func(t *testing.T) {
 				s := newTLSScenario(t, etcd)
-				aborts := (i+programtest.Day(t))%2 == 0
 				s.killTLS(n, aborts, s.opening())
 				s.followInventory()
-				s.killTLS(1+n*(second-1)/first, !aborts, closing)
+				s.killTLS(1+sample.Draw(t, "point of the second run", second), aborts, closing)
 				s.requireTLS()
 			})
 		}

@@ -23,7 +23,7 @@ func TestKillUpgrade(t *testing.T) {
 		from, to string
 		kept     string // the version of the old program that stays on the hosts
 		set      string // in the file of etcd's variables
-		points   int    // to take each day
+		points   int    // in a sample
 	}{
 		// The log still has requests of 3.5 that 3.7 refuses, so each member is restarted once
 		// more in between, with another setting.

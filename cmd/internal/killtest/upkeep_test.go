@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -114,14 +115,25 @@ func TestKillUpkeep(t *testing.T) {
 			s.prepare, s.more = func(*scenario) {}, storedFiles
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		kill := func(t *testing.T, aborts bool) {
 			s := newScenario(t)
-			s.args, s.target, s.size, s.usual, s.least = []string{name}, "demo-etcd-2", 3, 3, 5
+			s.args, s.target, s.size, s.usual, s.least, s.aborts = []string{name}, "demo-etcd-2", 3, 3, 5, aborts
 			set(s)
 			s.killAtPoints()
+		}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if isHooked(name) { // TestHooks aborts it
+				kill(t, false)
+			} else {
+				onEndings(t, kill)
+			}
 		})
 	}
+}
+
+func isHooked(playbook string) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(hookedPlaybooks)), func(h hooked) bool { return h.args[0] == playbook })
 }
 
 // addBackupPlaces has backups stored on this machine and on a spare host. Each keeps the newest one.

@@ -22,13 +22,13 @@ const hubAddress = "10.240.0.254"
 // of etcd by another way of finding each other.
 func TestLabBootstrap(t *testing.T) {
 	t.Parallel()
-	for _, c := range programtest.Sample(t, 1, []struct{ version, user, method string }{
+	for _, c := range []struct{ version, user, method string }{
 		{"3.4", "core", "static"},
 		{"3.5", "ops", "discovery"},
 		{"3.6", "core", "srv"},
 		{"3.7", "root", "discovery"},
-	}) {
-		t.Run(c.version+"-"+c.method, func(t *testing.T) {
+	} {
+		t.Run("with="+c.version+"-"+c.method, func(t *testing.T) {
 			l := newLab(t, c.version, 3)
 			args := []string{"--var", "etcd=/opt/etcd/etcd", "--var", "method=" + c.method}
 			inventory := l.inventory(c.user, 3, nil)

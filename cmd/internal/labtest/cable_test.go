@@ -11,50 +11,43 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
 // TestLabCable pulls the cables of all hosts for 20 s in the middle of a task,
 // and has resume finish what is left.
 func TestLabCable(t *testing.T) {
-	tasks := programtest.Sample(t, 1, []string{"task.add", "task.config", "task.start"})
-	if programtest.TakesAll() {
-		tasks = []string{
-			"task.before", "task.data", "task.stop", "task.old", "task.old_data",
-			"task.data_dir", "task.add", "task.config", "task.start", "task.promote", "task.proof",
-		}
+	for _, task := range []string{
+		"task.before", "task.data", "task.stop", "task.old", "task.old_data",
+		"task.data_dir", "task.add", "task.config", "task.start", "task.promote", "task.proof",
+	} {
+		t.Run("at="+task, func(t *testing.T) { pullCables(t, task) })
 	}
+}
+
+func pullCables(t *testing.T, task string) {
 	l := newLab(t, "3.6", 3)
 	l.bootstrap(3, "")
 	inventory := l.inventory("core", 3, nil)
-	for _, task := range tasks {
-		t.Run(task, func(t *testing.T) {
-			outer := l.t
-			l.t = t
-			defer func() { l.t = outer }()
-			l.wreck(2)
-			added := l.added()
-			code, out := l.cut(task, 20*time.Second, func() { l.cables("down") }, "run", "replace-member", "--yes", "-i", inventory, "--var", "failed="+hostName(2))
-			t.Logf("with the cable pulled during %s: exit code %d", task, code)
-			switch code {
-			case 0:
-			case 1, 3, 5: // failed, refused because the cluster is not seen, unknown
-				// The hosts are back, and etcd has elected a leader, before a person resumes.
-				l.eventually("the cluster serves", func() bool {
-					_, err := l.try(1, "get", "greeting")
-					return err == nil
-				})
-				l.etcdplay(0, "resume", "--yes")
-			default:
-				t.Fatalf("exit code %d\n%s", code, out)
-			}
-			l.whole(1, 2, 3)
-			rescued := strings.Contains(out, `"task.undo_add: ok"`)
-			if n := l.added() - added; n != 1 && !(rescued && n == 2) {
-				t.Errorf("etcd added %d members, and the first addition was undone: %v\n%s", n, rescued, out)
-			}
+	l.wreck(2)
+	added := l.added()
+	code, out := l.cut(task, 20*time.Second, func() { l.cables("down") }, "run", "replace-member", "--yes", "-i", inventory, "--var", "failed="+hostName(2))
+	t.Logf("with the cable pulled during %s: exit code %d", task, code)
+	switch code {
+	case 0:
+	case 1, 3, 5: // failed, refused because the cluster is not seen, unknown
+		// The hosts are back, and etcd has elected a leader, before a person resumes.
+		l.eventually("the cluster serves", func() bool {
+			_, err := l.try(1, "get", "greeting")
+			return err == nil
 		})
+		l.etcdplay(0, "resume", "--yes")
+	default:
+		t.Fatalf("exit code %d\n%s", code, out)
+	}
+	l.whole(1, 2, 3)
+	rescued := strings.Contains(out, `"task.undo_add: ok"`)
+	if n := l.added() - added; n != 1 && !(rescued && n == 2) {
+		t.Errorf("etcd added %d members, and the first addition was undone: %v\n%s", n, rescued, out)
 	}
 }
 

@@ -14,9 +14,6 @@ import (
 // and only etcd's user can read its key. systemd copies the files for the second member, and the third host has
 // no openssl.
 func TestLabCertificates(t *testing.T) {
-	if !programtest.TakesAll() {
-		t.Skip("this test is for make matrix")
-	}
 	f := &life{lab: newLab(t, "3.5", 3), user: "ops"}
 	f.certificates()
 	f.bootstrapTLS(3)

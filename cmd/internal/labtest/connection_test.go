@@ -7,15 +7,15 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 )
 
 // TestLabConnection holds the connections to a host with a systemd of its own to their whole
-// suite: two of them each day, and all with ETCDPLAY_MATRIX=all.
+// suite: two of them in a sample.
 func TestLabConnection(t *testing.T) {
 	l := newFreshLab(t, "3.6", 1)
 	which := "^TestLab(UnitCut)?$/^(core_native|ops_openssh)?$"
-	if programtest.TakesAll() {
+	if sample.TakesAll() {
 		which = "^TestLab"
 	}
 	l.runSuite("engine/conn/ssh", which)

@@ -9,9 +9,6 @@ import (
 // TestEnableTLS: over SSH with sudo, etcd's user can read the keys, and clients with http are served throughout
 // the first run. After the second, the gateway works with a client certificate, and nothing with http.
 func TestEnableTLS(t *testing.T) {
-	if os.Getenv("ETCDPLAY_MATRIX") != "all" {
-		t.Skip("only for make matrix")
-	}
 	l := newLab(t, "3.5", 3)
 	l.bootstrap(3, "")
 	inventory := l.inventory("ops", 3, nil)

@@ -20,7 +20,7 @@ import (
 // data keeps its owner. Debian's package has tests of its own.
 func TestLabInstalled(t *testing.T) {
 	t.Parallel()
-	for _, c := range programtest.Sample(t, 1, []struct {
+	for _, c := range []struct {
 		layout, version, user string
 		owner                 string // of the data directory
 		named                 func(host int) string
@@ -29,8 +29,8 @@ func TestLabInstalled(t *testing.T) {
 		{"kubespray", "3.7", "root", "root", nil},
 		{"rhel", "3.5", "core", "etcd", func(host int) string { return fmt.Sprintf("db%d.example.org", host) }},
 		{"config-file", "3.6", "root", "root", func(host int) string { return fmt.Sprintf("fd00:240::%d", host) }},
-	}) {
-		t.Run(c.layout, func(t *testing.T) {
+	} {
+		t.Run("with="+c.layout, func(t *testing.T) {
 			l := newLab(t, c.version, 4)
 			i := slices.IndexFunc(programtest.Layouts, func(l programtest.Layout) bool { return l.Name == c.layout })
 			l.installation, l.named = &programtest.Layouts[i], c.named

@@ -1,13 +1,12 @@
 package labtest
 
 import (
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 )
 
 // killWhileParked kills a restart in the middle of its task, when a manifest is parked.
@@ -66,8 +65,8 @@ func (k kube) killRestore() {
 	})
 }
 
-// killAtPoints runs a playbook to count its points, and then kills it at some of them: at one, or at as many as
-// ETCDPLAY_KILLS says. Each day takes others. Runs that were killed are resumed and aborted in turn.
+// killAtPoints runs a playbook to count its points, and then kills it at some of them. The name of the test ends
+// with what is done then: resume or abort.
 func (k kube) killAtPoints(prepare func() (args []string), check func(resumed bool)) {
 	file := filepath.Join(k.t.TempDir(), "points")
 	if out, code := k.attempt([]string{"ETCDPLAY_KILL_COUNT=" + file}, prepare()...); code != 0 {
@@ -76,16 +75,9 @@ func (k kube) killAtPoints(prepare func() (args []string), check func(resumed bo
 	check(true)
 	k.expectWhole(1, 2, 3)
 	points := strings.Split(strings.TrimSpace(k.read(file)), "\n")
-	kills, err := strconv.Atoi(os.Getenv("ETCDPLAY_KILLS"))
-	if os.Getenv("ETCDPLAY_KILLS") == "all" {
-		kills = len(points)
-	} else if err != nil {
-		kills = 1
-	}
-	day := programtest.Day(k.t)
-	for i := range kills {
-		// The first three points are before a run exists, and the last three after its end.
-		n, then := 4+(i*len(points)/kills+day*7)%(len(points)-6), []string{"resume", "abort"}[(i+day)%2]
+	_, then, _ := strings.Cut(k.t.Name(), "/then=")
+	for _, n := range sample.Points(k.t, 1, len(points)-6) {
+		n += 3 // the first three points are before a run exists, and the last three after its end
 		k.t.Logf("point %d of %d (%s), then %s", n, len(points), points[n-1], then)
 		if out, code := k.attempt([]string{"ETCDPLAY_KILL_AT=" + strconv.Itoa(n)}, prepare()...); code != -1 {
 			k.t.Fatalf("exit code %d, want to be killed\n%s", code, out)

@@ -22,7 +22,6 @@ type kubeStep struct {
 	name  string
 	run   func(k kube)
 	short bool // it takes about a minute, which CI has
-	last  bool // it leaves no control plane that another step could use
 }
 
 var kubeSteps = []kubeStep{
@@ -44,44 +43,33 @@ var kubeSteps = []kubeStep{
 	{name: "remove-member", run: kube.removeMember},
 	{name: "all-lost", run: kube.restoreAllLost},
 	{name: "killed-while-parked", run: kube.killWhileParked},
-	{name: "killed-configure", run: kube.killConfigure},
-	{name: "killed-replace", run: kube.killReplace},
-	{name: "killed-restore", run: kube.killRestore},
-	{name: "quorum-lost", run: kube.recoverQuorum, last: true},
+	{name: "killed-configure/then=resume", run: kube.killConfigure},
+	{name: "killed-configure/then=abort", run: kube.killConfigure},
+	{name: "killed-replace/then=resume", run: kube.killReplace},
+	{name: "killed-replace/then=abort", run: kube.killReplace},
+	{name: "killed-restore/then=resume", run: kube.killRestore},
+	{name: "killed-restore/then=abort", run: kube.killRestore},
+	{name: "quorum-lost", run: kube.recoverQuorum},
 }
 
-// TestKube runs etcdplay against a control plane that kubeadm has made. One control plane serves the steps
-// in a row; after a step that breaks off, the next gets a new one. It takes one of the short steps each day,
-// unless ETCDPLAY_MATRIX is all.
+// TestKube runs etcdplay against a control plane that kubeadm has made. Each step boots a copy of its own.
 func TestKube(t *testing.T) {
-	if os.Getenv("ETCDPLAY_KUBE") == "" {
-		t.Skip("ETCDPLAY_KUBE is not set: this test is for make kube-test")
-	}
-	exe := os.Getenv("ETCDPLAY_PROGRAM")
-	if exe == "" {
-		exe = programtest.Program(t, "faultinject")
-	}
-	var k kube
-	t.Cleanup(func() { k.down(t) })
-	steps := slices.DeleteFunc(slices.Clone(kubeSteps), func(s kubeStep) bool { return !s.short && !programtest.TakesAll() })
-	steps = append([]kubeStep{{name: "check", run: kube.checkFromAddress}}, programtest.Sample(t, 1, steps)...)
-	for _, step := range steps {
-		t.Run(step.name, func(t *testing.T) {
-			ended := false
+	for _, step := range kubeSteps {
+		t.Run(map[bool]string{true: "short/"}[step.short]+step.name, func(t *testing.T) {
+			if os.Getenv("ETCDPLAY_KUBE") == "" {
+				t.Skip("ETCDPLAY_KUBE is not set: this test is for make test ONLY=kubeadm")
+			}
+			var k kube
+			k.up(t, programtest.Program(t, "faultinject"))
 			defer func() {
-				if !ended && k.lab != nil {
+				if t.Failed() {
 					k.logHosts()
 				}
-				if !ended || step.last {
-					k.down(t)
-				}
 			}()
-			if k.lab == nil {
-				k.up(t, exe)
+			if step.short {
+				k.checkFromAddress()
 			}
-			k.lab = k.with(t)
 			step.run(k)
-			ended = true
 		})
 	}
 }
@@ -106,6 +94,7 @@ func (k *kube) up(t *testing.T, exe string) {
 		t: t, script: script, exe: exe, version: "3.6", hosts: 3, dir: dir,
 		files: filepath.Join(dir, "home"), state: filepath.Join(dir, "state"), pki: filepath.Join(dir, "pki"),
 	}
+	k.downAtEnd()
 	begun := time.Now()
 	k.lab.lab("up", dir, cache)
 	t.Logf("%.1f s: the control plane boots", time.Since(begun).Seconds())
@@ -122,16 +111,6 @@ func (k *kube) up(t *testing.T, exe string) {
 	}
 	k.write(k.inventoryFile(), fmt.Sprintf("%s\nbackup \"here\" {\n  directory = \"backups\"\n}\n", inventory))
 	k.env = []string{"ETCDPLAY_INVENTORY=" + k.inventoryFile(), "TERM=dumb"}
-}
-
-func (k *kube) down(t *testing.T) {
-	if k.lab == nil {
-		return
-	}
-	if out, err := exec.Command(k.script, "down", k.dir).CombinedOutput(); err != nil {
-		t.Errorf("the lab does not go down: %v\n%s", err, out)
-	}
-	k.lab = nil
 }
 
 // logHosts shows what is needed to understand a failure.

@@ -2,7 +2,7 @@
 // and a network of their own, which testdata/lab/lab.sh boots on this machine. It
 // knows how an operator reaches hosts and what a playbook does to them, and nothing
 // of how it is made. Begin reading with TestLabScaleAndReplace. Only root can boot
-// the hosts: make lab-test.
+// the hosts: make test ONLY=lab.
 package labtest
 
 import (
@@ -43,13 +43,13 @@ var installed struct {
 	err  error
 }
 
-// installProgram makes that part below the folder of the labs.
-func installProgram(exe, root string) error {
+// installProgram makes that part.
+func installProgram(exe string) error {
 	program, err := os.ReadFile(exe)
 	if err != nil {
 		return err
 	}
-	if installed.dir, err = os.MkdirTemp(root, "program"); err != nil {
+	if installed.dir, err = os.MkdirTemp("", "program"); err != nil {
 		return err
 	}
 	state := filepath.Join(installed.dir, "var/lib/etcdplay")
@@ -70,7 +70,7 @@ func installProgram(exe, root string) error {
 
 // lab is real hosts on this machine, each with systemd, sshd and a network of
 // its own (see testdata/lab/lab.sh). The program runs inside their network, as
-// on an operator's machine. Only root can make one: `make lab-test`.
+// on an operator's machine. Only root can make one: `make test ONLY=lab`.
 type lab struct {
 	t       *testing.T
 	dir     string
@@ -147,7 +147,7 @@ func bootLab(t *testing.T, version string, hosts int, program bool, layers ...st
 	root := os.Getenv("ETCDPLAY_LAB")
 	switch {
 	case root == "":
-		t.Skip("ETCDPLAY_LAB is not set: this test is for make lab-test")
+		t.Skip("ETCDPLAY_LAB is not set: this test is for make test ONLY=lab")
 	case runtime.GOOS != "linux" || os.Geteuid() != 0:
 		conntest.Skip(t, "the lab needs Linux, and root for namespaces and containers")
 	}
@@ -169,14 +169,10 @@ func bootLab(t *testing.T, version string, hosts int, program bool, layers ...st
 		t: t, script: script, exe: programtest.Program(t), version: version, hosts: hosts, state: t.TempDir(), files: t.TempDir(),
 		dir: dir,
 	}
-	t.Cleanup(func() {
-		if out, err := exec.Command(script, "down", l.dir).CombinedOutput(); err != nil {
-			t.Errorf("the lab does not go down: %v\n%s", err, out)
-		}
-	})
+	l.downAtEnd()
 	system := strings.Join(append(layers, filepath.Join(root, "rootfs")), ":")
 	if program {
-		installed.once.Do(func() { installed.err = installProgram(l.exe, root) })
+		installed.once.Do(func() { installed.err = installProgram(l.exe) })
 		if installed.err != nil {
 			t.Fatal(installed.err)
 		}
@@ -184,6 +180,19 @@ func bootLab(t *testing.T, version string, hosts int, program bool, layers ...st
 	}
 	l.lab("up", l.dir, system, filepath.Join(os.Getenv("ETCDPLAY_ETCDS"), version), fmt.Sprint(hosts))
 	return l
+}
+
+// downAtEnd ends the lab with its test. If that is killed, make test finds the link, and ends it.
+func (l *lab) downAtEnd() {
+	t := l.t
+	if err := os.Symlink(l.dir, filepath.Join(t.TempDir(), "lab-that-is-up")); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if out, err := exec.Command(l.script, "down", l.dir).CombinedOutput(); err != nil {
+			t.Errorf("the lab does not go down: %v\n%s", err, out)
+		}
+	})
 }
 
 // lab runs the lab's script.

@@ -9,14 +9,10 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
-// relocatedTests replace, configure and restore, each with the data in another place.
-var relocatedTests = []string{"TestLabLinkedData", "TestLabDynamicUser", "TestLabOwnedTree"}
-
 // TestLabLinkedData replaces, configures and restores with data directories that are symbolic links
 // to another disk, which is all that the unit may write. One host has a link to its log too, and
 // one has lost all but the link. Old and new data are on that disk.
 func TestLabLinkedData(t *testing.T) {
-	skipUnlessSampled(t, relocatedTests)
 	l, inventory := relocatedLab(t, `mkdir /data && mount -t tmpfs -o mode=755 none /data
 mv /var/lib/etcd /data/etcd && ln -s /data/etcd /var/lib/etcd && chown -R etcd: /data/etcd`,
 		"User=etcd\nProtectSystem=strict\nReadWritePaths=/data\nWorkingDirectory=/")
@@ -33,7 +29,6 @@ mv /var/lib/etcd /data/etcd && ln -s /data/etcd /var/lib/etcd && chown -R etcd: 
 
 // TestLabDynamicUser does the same where systemd makes the user and the link.
 func TestLabDynamicUser(t *testing.T) {
-	skipUnlessSampled(t, relocatedTests)
 	l, inventory := relocatedLab(t, "true", "DynamicUser=yes\nUser=etcd-dynamic\nStateDirectory=etcd\nStateDirectoryMode=0700")
 	l.wreck(2)
 	l.replaceConfigureRestore(inventory, func() {})

@@ -8,16 +8,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/cmd/programtest/load"
 )
 
 // TestLabMove moves three members to three new hosts under load, and measures from outside what the cluster
 // tolerates meanwhile.
 func TestLabMove(t *testing.T) {
-	if !programtest.TakesAll() {
-		t.Skip("needs six hosts: make matrix")
-	}
 	l := newLab(t, "3.5", 6)
 	l.bootstrap(3, "")
 	var hosts []clientv3.Config

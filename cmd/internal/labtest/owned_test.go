@@ -10,7 +10,6 @@ import (
 // TestLabOwnedTree has program, settings and data in one tree that belongs to etcd's user. The plans
 // of replace, configure and restore name the folder and the cure, and after that all three work.
 func TestLabOwnedTree(t *testing.T) {
-	skipUnlessSampled(t, relocatedTests)
 	l, inventory := relocatedLab(t, `mkdir -p /srv/etcd/bin /srv/etcd/conf /srv/etcd/data && mv /var/lib/etcd /srv/etcd/data/default.etcd && cp /opt/etcd/etcd /srv/etcd/bin
 sed -i -e 's|/usr/local/bin/etcd|/srv/etcd/bin/etcd|' -e '/--data-dir=/d' -e '/--snapshot-count=/d' /etc/systemd/system/etcd.service
 printf 'ETCD_DATA_DIR=/srv/etcd/data/default.etcd\nETCD_SNAPSHOT_COUNT=50000\n' >/srv/etcd/conf/etcd.conf && chown -R etcd: /srv/etcd`,

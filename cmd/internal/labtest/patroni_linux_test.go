@@ -90,7 +90,7 @@ type harm struct {
 func newPatroniSite(t *testing.T) *patroniSite {
 	layer := os.Getenv("ETCDPLAY_LAB_PATRONI")
 	if layer == "" {
-		t.Skip("ETCDPLAY_LAB_PATRONI is not set: this test is for make patroni-test")
+		t.Skip("ETCDPLAY_LAB_PATRONI is not set: this test is for make test-all ONLY=patroni")
 	}
 	s := &patroniSite{lab: bootLab(t, "3.5", 5, true, layer)}
 	s.page, s.hosts = s.read("docs/patroni.md"), 3

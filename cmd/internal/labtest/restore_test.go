@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
 // labKeys is all that a member has, with revisions, as etcdctl tells it.
@@ -39,14 +37,9 @@ func (l *lab) labKeys(host int) []string {
 // TestLabRestore restores a cluster of which one machine is gone and one member's
 // data is damaged, and then recovers it once more without a snapshot.
 func TestLabRestore(t *testing.T) {
-	if !programtest.TakesAll() {
-		// Without a subtest, which would begin when all others have begun: this is a long one.
-		restoreAndRecover(t, "3.6", "core")
-		return
-	}
 	t.Parallel()
-	for _, c := range labCases(t) {
-		t.Run(c[0]+"-"+c[1], func(t *testing.T) { restoreAndRecover(t, c[0], c[1]) })
+	for _, c := range labCases() {
+		t.Run("etcd="+c[0]+"/user="+c[1], func(t *testing.T) { restoreAndRecover(t, c[0], c[1]) })
 	}
 }
 

@@ -10,27 +10,22 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
-// labCases are releases of etcd and users: each release and each user once in four
-// days, all of them with ETCDPLAY_MATRIX=all.
-func labCases(t *testing.T) [][2]string {
-	versions, users := []string{"3.4", "3.5", "3.6", "3.7"}, []string{"root", "core", "ops", "csh"}
-	var cases [][2]string
-	for i, v := range versions {
-		for j, u := range users {
-			if i == j || programtest.TakesAll() {
-				cases = append(cases, [2]string{v, u})
-			}
+// labCases returns each release of etcd with each user.
+func labCases() (cases [][2]string) {
+	for _, version := range []string{"3.4", "3.5", "3.6", "3.7"} {
+		for _, user := range []string{"root", "core", "ops", "csh"} {
+			cases = append(cases, [2]string{version, user})
 		}
 	}
-	return programtest.Sample(t, 1, cases)
+	return cases
 }
 
 // TestLabScaleAndReplace grows a cluster by two members, one run each, and
 // replaces one that was killed.
 func TestLabScaleAndReplace(t *testing.T) {
 	t.Parallel()
-	for _, c := range labCases(t) {
-		t.Run(c[0]+"-"+c[1], func(t *testing.T) {
+	for _, c := range labCases() {
+		t.Run("etcd="+c[0]+"/user="+c[1], func(t *testing.T) {
 			l := newLab(t, c[0], 5)
 			l.bootstrap(3, "")
 			for n := 4; n <= 5; n++ {

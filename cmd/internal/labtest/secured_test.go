@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
@@ -42,27 +43,15 @@ var lifeSteps = []struct {
 
 // TestLabSecured runs every playbook for API 3 on clusters with certificates and
 // a password: on real hosts, where the keys are etcd's alone and the operator
-// becomes root by sudo. Each playbook comes once a day, each release with some
-// of them; with ETCDPLAY_MATRIX=all each release has all of them.
+// becomes root by sudo. A sample takes some of the playbooks.
 func TestLabSecured(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
-		version, user string
-		daily         []string
-	}{
-		{"3.4", "csh", nil}, // with API 2: TestLabForceNewCluster
-		{"3.5", "root", []string{"restore", "recover"}},
-		{"3.6", "core", []string{"check", "scale", "replace"}},
-		{"3.7", "ops", []string{"bootstrap", "snapshot", "provision"}},
-	} {
-		all := programtest.TakesAll()
-		if !all && c.daily == nil {
-			continue
-		}
-		t.Run(c.version+"-"+c.user, func(t *testing.T) {
+	for _, c := range []struct{ version, user string }{{"3.4", "csh"}, {"3.5", "root"}, {"3.6", "core"}, {"3.7", "ops"}} {
+		t.Run("with="+c.version+"-"+c.user, func(t *testing.T) {
+			steps := slices.Concat(sample.Some(t, "steps", 1, [][]string{{"restore", "recover"}, {"check", "scale", "replace"}, {"bootstrap", "snapshot", "provision"}})...)
 			hosts := 3
 			for _, step := range []string{"scale", "provision"} {
-				if all || slices.Contains(c.daily, step) {
+				if slices.Contains(steps, step) {
 					hosts++
 				}
 			}
@@ -70,7 +59,7 @@ func TestLabSecured(t *testing.T) {
 			f.certificates()
 			for _, step := range lifeSteps {
 				switch {
-				case all || slices.Contains(c.daily, step.name):
+				case sample.TakesAll() || slices.Contains(steps, step.name):
 					step.do(f)
 				case step.name == "bootstrap":
 					f.bootstrapTLS(3)
@@ -298,12 +287,8 @@ func (f *life) keptSecret() {
 // takes the learner out again where the machine never comes.
 func TestLabProvision(t *testing.T) {
 	t.Parallel()
-	versions := []string{"3.5"}
-	if programtest.TakesAll() {
-		versions = []string{"3.4", "3.5", "3.6", "3.7"}
-	}
-	for _, version := range versions {
-		t.Run(version, func(t *testing.T) {
+	for _, version := range []string{"3.4", "3.5", "3.6", "3.7"} {
+		t.Run("etcd="+version, func(t *testing.T) {
 			f := &life{lab: newLab(t, version, 4), user: "core", members: 3}
 			f.bootstrap(3, "")
 			out := f.etcdplay(1, "run", "provision-member", "--yes", "-i", f.inventory(), "--var", "new="+hostName(4),

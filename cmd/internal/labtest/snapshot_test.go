@@ -56,8 +56,8 @@ phase "restore" {
 // have nothing of etcdplay but what it sends there, and no etcdutl at first.
 func TestLabSnapshot(t *testing.T) {
 	t.Parallel()
-	for _, c := range labCases(t) {
-		t.Run(c[0]+"-"+c[1], func(t *testing.T) {
+	for _, c := range labCases() {
+		t.Run("etcd="+c[0]+"/user="+c[1], func(t *testing.T) {
 			l := newFreshLab(t, c[0], 2)
 			l.bootstrap(2, "")
 			inventory := l.inventory(c[1], 2, nil)

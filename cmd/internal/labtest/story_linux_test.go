@@ -14,12 +14,6 @@ import (
 	"time"
 )
 
-func skipUnlessStory(t *testing.T) {
-	if os.Getenv("ETCDPLAY_STORY") == "" {
-		t.Skip("ETCDPLAY_STORY is not set: this test is for make lab-story")
-	}
-}
-
 // story is a site whose nas makes a backup every night, to its own disk and to S3.
 type story struct {
 	*lab
@@ -40,7 +34,6 @@ const (
 // TestStory goes through what happens to a site in a year. After each event, systemd starts the backup. It is
 // good, or a notice and check say what to do, and that works.
 func TestStory(t *testing.T) {
-	skipUnlessStory(t)
 	s := newStory(t, "3.4", "debian")
 	s.byHand()
 	s.etcdplay(0, "schedule", "backup", "--on", hostName(nas), "--at", "04:00", "--yes")
@@ -278,7 +271,6 @@ func (s *story) badNight(want string) notice {
 // TestStoryHere has an operator who is not root schedule backups on the own machine, into a directory that
 // they go on using by hand; and then a fleet run that takes longer than its interval.
 func TestStoryHere(t *testing.T) {
-	skipUnlessStory(t)
 	l := newLab(t, "3.6", 2)
 	l.bootstrap(1, "")
 	l.shell(2, `cp /var/lib/etcdplay/bin/*/etcdplay /usr/local/bin && chmod 755 /usr/local/bin/etcdplay && install -d -o core -m 0700 /srv/backups

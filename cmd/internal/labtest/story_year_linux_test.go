@@ -11,7 +11,6 @@ import (
 // TestStoryYear keeps a nightly backup going through the jobs of every year. The operator accepts the
 // edits of the inventory, and types only what a run names.
 func TestStoryYear(t *testing.T) {
-	skipUnlessStory(t)
 	s := newStory(t, "3.5", "flags-in-unit")
 	s.etcdplay(0, "schedule", "backup", "--on", hostName(nas), "--at", "04:00", "--yes")
 	s.goodNight()

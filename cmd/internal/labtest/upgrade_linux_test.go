@@ -13,13 +13,9 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
-// upgradeTests go from etcd 3.4 to 3.7, each in another layout.
-var upgradeTests = []string{"TestLabUpgrade", "TestLabUpgradeSteps"}
-
 // TestLabUpgrade takes a cluster from etcd 3.4 to 3.7 with one command, with certificates and a
 // password, while clients use it.
 func TestLabUpgrade(t *testing.T) {
-	skipUnlessSampled(t, upgradeTests)
 	l := newUpgradeLab(t, "kubespray", "root")
 	l.lock()
 	inventory := l.initialize("core")
@@ -50,7 +46,6 @@ func TestLabUpgrade(t *testing.T) {
 // TestLabUpgradeSteps takes a cluster of Debian's packages from release to release. On one host
 // a new program does not start: it gets its old one back, and the run goes on when that is cured.
 func TestLabUpgradeSteps(t *testing.T) {
-	skipUnlessSampled(t, upgradeTests)
 	l := newUpgradeLab(t, "debian", "etcd")
 	inventory := l.initialize("core")
 

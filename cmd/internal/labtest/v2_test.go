@@ -10,8 +10,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
 // TestLabForceNewCluster loses the quorum of a cluster that speaks API 2 on real
@@ -20,8 +18,8 @@ import (
 // is looked at with etcdctl.
 func TestLabForceNewCluster(t *testing.T) {
 	t.Parallel()
-	for _, secured := range programtest.Sample(t, 1, []bool{false, true}) {
-		t.Run(map[bool]string{false: "plain", true: "secured"}[secured], func(t *testing.T) {
+	for _, secured := range []bool{false, true} {
+		t.Run(fmt.Sprint("secured=", secured), func(t *testing.T) {
 			l := newLab(t, "3.4", 5)
 			for host := 1; host <= 5; host++ {
 				l.addDropin(host, "v2", `Environment="ETCD_ENABLE_V2=true"`)

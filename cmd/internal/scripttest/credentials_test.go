@@ -20,6 +20,7 @@ import (
 	"time"
 	"unicode/utf16"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
@@ -106,8 +107,6 @@ var withoutCredentials = []string{"authority-member", "certificates-member", "re
 // cause. With good ones it would have gone further, which its plan shows.
 func TestUnusableCredentials(t *testing.T) {
 	t.Parallel()
-	skipShort(t)
-	programtest.Program(t)
 	covered := slices.Clone(withoutCredentials)
 	for name, c := range securedClusters {
 		for _, a := range c.calls {
@@ -115,6 +114,8 @@ func TestUnusableCredentials(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			skipShort(t)
+			programtest.Program(t)
 			if slices.Contains(c.up, "--api") {
 				programtest.Etcd(t, "3.4")
 			}
@@ -158,16 +159,13 @@ func (c secured) test(t *testing.T) {
 		}
 	}
 	faults := unusable(t, box)
-	names := slices.Sorted(maps.Keys(faults))
-	for n, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(faults)) {
 		f := faults[name]
 		if f.login && !c.login {
 			continue
 		}
 		inventory := f.inventory(t, box)
-		// Each fault meets some playbooks, and each playbook some faults.
-		first := n * len(c.calls) / len(names)
-		for _, a := range programtest.Sample(t, len(c.calls)/4+1, slices.Concat(c.calls[first:], c.calls[:first])) {
+		for _, a := range sample.Some(t, name, len(c.calls)/4+1, c.calls) {
 			code, said := o.run(append([]string{"run", a.playbook, "--yes", "-i", inventory}, a.args...)...)
 			if code == 0 || f.login && code != 7 || !strings.Contains(said, f.cause) {
 				t.Errorf("%s with %s ends with %d, want %q:\n%s", a.playbook, name, code, f.cause, said)

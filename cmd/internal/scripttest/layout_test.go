@@ -25,23 +25,23 @@ import (
 // projectDir is the project's folder, as seen by the tests of this package.
 const projectDir = "../../.."
 
-// TestLayouts runs the script testdata/layout.txtar with a sample of the ways in which people have
+// TestLayouts runs the script testdata/layout.txtar with each of the ways in which people have
 // etcd on their hosts. $LAYOUT is its name, and $DATA a member's data directory.
 func TestLayouts(t *testing.T) {
-	runLayouts(t, "testdata/layout.txtar", programtest.Sample(t, 2, programtest.Layouts))
+	runLayouts(t, "testdata/layout.txtar")
 }
 
 // TestLayoutUpgrades runs testdata/layout-upgrade.txtar in the same way.
 func TestLayoutUpgrades(t *testing.T) {
-	runLayouts(t, "testdata/layout-upgrade.txtar", programtest.Sample(t, 1, programtest.Layouts))
+	runLayouts(t, "testdata/layout-upgrade.txtar")
 }
 
-func runLayouts(t *testing.T, script string, layouts []programtest.Layout) {
+func runLayouts(t *testing.T, script string) {
 	t.Parallel()
-	skipShort(t)
-	for _, l := range layouts {
-		t.Run(l.Name, func(t *testing.T) {
+	for _, l := range programtest.Layouts {
+		t.Run("layout="+l.Name, func(t *testing.T) {
 			t.Parallel()
+			skipShort(t)
 			p := scriptParams(t)
 			p.Files = []string{script}
 			others := p.Condition

@@ -4,25 +4,19 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/supervisor"
 )
 
-// TestLayoutRehearsals runs testdata/layout-rehearse.txtar with ETCDPLAY_MATRIX=all on every way in
-// which people have etcd on their hosts, else on one.
+// TestLayoutRehearsals runs testdata/layout-rehearse.txtar on each way in which people have etcd on their hosts.
 func TestLayoutRehearsals(t *testing.T) {
-	chosen := slices.DeleteFunc(slices.Clone(programtest.Layouts), func(l programtest.Layout) bool {
-		return !programtest.TakesAll() && l.Name != "kubespray"
-	})
-	runLayouts(t, "testdata/layout-rehearse.txtar", chosen)
+	runLayouts(t, "testdata/layout-rehearse.txtar")
 }
 
 // shrink has the disk of a host say that it has no more than this free space, beside its present

@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -71,40 +70,8 @@ func (m tests) Run() int { return programtest.Run(m.M) }
 func TestScripts(t *testing.T) {
 	t.Parallel()
 	p := scriptParams(t)
-	p.Files = sampleScripts(t)
+	p.Dir = filepath.Join("testdata", "scripts")
 	testscript.Run(t, p)
-}
-
-// scriptGroups are scripts that run the same playbooks on different releases of etcd, or related ones that take long.
-var scriptGroups = [][]string{
-	{"etcd-3-4", "etcd-3-5", "etcd-3-6"},
-	{"recover-quorum-3-5", "recover-quorum-3-7", "recover-quorum-3-4"},
-	{"renew-certificates", "repair-certificates", "enable-tls", "renew-copied"},
-	{"rehearse-hosts-restore", "rehearse-upgrade"},
-	{"restore-3-5", "restore-3-7", "restore-debian"},
-}
-
-// sampleScripts returns the files of all scripts, but only the day's one of each group of
-// scriptGroups, unless -run chooses the tests.
-func sampleScripts(t *testing.T) []string {
-	path := func(name string) string { return filepath.Join("testdata", "scripts", name+".txtar") }
-	files, err := filepath.Glob(path("*"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, group := range scriptGroups {
-		taken := programtest.Sample(t, 1, group)
-		for _, name := range group {
-			i := slices.Index(files, path(name))
-			if i < 0 {
-				t.Fatalf("there is no script %s", name)
-			}
-			if flag.Lookup("test.run").Value.String() == "" && !slices.Contains(taken, name) {
-				files = slices.Delete(files, i, i+1)
-			}
-		}
-	}
-	return files
 }
 
 // scriptParams is what all scripts have in common.

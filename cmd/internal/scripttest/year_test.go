@@ -9,15 +9,15 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/rogpeppe/go-internal/txtar"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
 // TestLayoutYear takes a layout through the jobs of a year: the scripts of testdata/year, joined. After
-// tls, a day's sample has one more of them. Ten layouts and three scripts make each pair in 30 days.
+// tls, a sample has one more of them.
 func TestLayoutYear(t *testing.T) {
 	var year txtar.Archive
-	for _, name := range append([]string{"tls"}, programtest.Sample(t, 1, []string{"certificates", "auth", "move"})...) {
+	for _, name := range append([]string{"tls"}, sample.Some(t, "part", 1, []string{"certificates", "auth", "move"})...) {
 		part, err := txtar.ParseFile(filepath.Join("testdata", "year", name+".txtar"))
 		if err != nil {
 			t.Fatal(err)
@@ -28,7 +28,7 @@ func TestLayoutYear(t *testing.T) {
 	if err := os.WriteFile(file, txtar.Format(&year), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	runLayouts(t, file, programtest.Sample(t, 1, programtest.Layouts))
+	runLayouts(t, file)
 }
 
 // clientsCommand records in the sandbox that a playbook has turned TLS or authentication on. The clients

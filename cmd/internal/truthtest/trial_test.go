@@ -99,9 +99,7 @@ func (c *cluster) try(n int) {
 	if len(t.plan.Failed) > 0 {
 		c.tried["refused by the plan"]++
 	}
-	if os.Getenv("ETCDPLAY_TRUTH_CASE") != "" {
-		c.t.Logf("case %d.%d (%s): %s, plan: %v\n%s", c.number, n, time.Since(begun).Round(time.Millisecond), t.outcome.Status, findings, t.describe())
-	}
+	c.t.Logf("case %d.%d (%s): %s, plan: %v", c.number, n, time.Since(begun).Round(time.Millisecond), t.outcome.Status, findings)
 	if wrong := append(t.found, t.differences()...); len(wrong) > 0 {
 		c.t.Errorf("case %d.%d: the plan and the run differ:\n  %s\n%s", c.number, n, strings.Join(wrong, "\n  "), t.describe())
 	}

@@ -8,7 +8,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,12 +15,12 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
@@ -39,11 +38,8 @@ type fault struct {
 	MaxRelease string `json:"max_release"`
 }
 
-// TestEffects takes another release and layout for each fault; ETCDPLAY_MATRIX=all takes each release for each.
+// TestEffects applies each fault on each release, with a layout that is drawn.
 func TestEffects(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
 	exe := programtest.Program(t)
 	out, err := exec.Command(exe, "sandbox", "wreck", "--list", "--json").Output()
 	if err != nil {
@@ -62,44 +58,33 @@ func TestEffects(t *testing.T) {
 	if len(faults) != len(effects) {
 		t.Errorf("got %d faults, want %d", len(faults), len(effects))
 	}
-	// They mostly wait, so more run at once than t.Parallel would allow.
-	var all sync.WaitGroup
-	slots := make(chan struct{}, 6)
-	for i, f := range slices.Backward(faults) {
-		if flag.Lookup("test.run").Value.String() == "" && !programtest.TakesAll() && (i+programtest.Day(t))%2 == 0 {
-			continue
-		}
+	for _, f := range faults {
 		releases := slices.DeleteFunc([]string{"3.4", "3.5", "3.6", "3.7"}, func(r string) bool {
 			return r < f.MinRelease || r > cmp.Or(f.MaxRelease, r)
 		})
-		for j, release := range releases {
-			if j != i%len(releases) && !programtest.TakesAll() {
-				continue
-			}
-			slots <- struct{}{}
-			all.Go(func() {
-				defer func() { <-slots }()
-				t.Run(f.Kind+"/"+release, func(t *testing.T) { testEffect(t, exe, f, release, i/4+j) })
-			})
-		}
+		t.Run(f.Kind, func(t *testing.T) {
+			sample.Each(t, "etcd", releases, func(t *testing.T, release string) { testEffect(t, exe, f, release) })
+		})
 	}
-	all.Wait()
 }
 
-func testEffect(t *testing.T, exe string, f fault, release string, variant int) {
+func testEffect(t *testing.T, exe string, f fault, release string) {
 	e, ok := effects[f.Kind]
 	if !ok {
 		t.Fatal("the test does not know its effect")
 	}
+	if testing.Short() {
+		t.Skip("starts etcd")
+	}
 	b := &box{T: t, exe: exe, state: t.TempDir()}
 	up := []string{"sandbox", "up", "--etcd", programtest.Etcd(t, release), "--members", fmt.Sprint(max(f.MinMembers, e.members))}
-	if variant%2 == 1 {
+	if sample.Draw(t, "debian", 2) == 0 {
 		up = append(up, "--debian")
 	}
-	if f.TLS || variant%3 == 1 && !f.Plain {
+	if f.TLS || sample.Draw(t, "tls", 3) == 0 && !f.Plain {
 		up = append(up, "--tls")
 	}
-	if variant%5 == 2 {
+	if sample.Draw(t, "auth", 5) == 0 {
 		up = append(up, "--auth")
 	}
 	t.Log(up)

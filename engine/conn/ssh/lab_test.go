@@ -24,7 +24,7 @@ func labConfig(t testing.TB, user string) ssh.Config {
 	t.Helper()
 	lab := os.Getenv("ETCDPLAY_LAB_CONN")
 	if lab == "" {
-		t.Skip("ETCDPLAY_LAB_CONN is not set: this test is for make lab-test")
+		t.Skip("ETCDPLAY_LAB_CONN is not set: this test is for TestLabConnection")
 	}
 	c := ssh.Config{
 		Name: "demo-etcd-1", Address: "10.240.0.1", User: user,

@@ -1,0 +1,126 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+)
+
+// runCases runs each case as a process, several at a time. After an interruption, the rest has no outcome.
+func (s *suite) runCases(ctx context.Context, cases []testCase) []result {
+	results, jobs := make([]result, len(cases)), semaphore.NewWeighted(int64(s.jobs))
+	var running sync.WaitGroup
+	for i, c := range cases {
+		results[i].testCase = c
+		weight := int64(min(max(c.weight, 1), s.jobs))
+		if jobs.Acquire(ctx, weight) != nil {
+			continue
+		}
+		running.Go(func() {
+			defer jobs.Release(weight)
+			r := s.runCase(ctx, c)
+			if r.Outcome == failed && !c.strict && isTimeout(r.Output) && s.runCase(ctx, c).Outcome == passed {
+				r.Outcome = unstable
+			}
+			if ctx.Err() == nil {
+				results[i] = r
+				s.keepResult(r)
+				s.printResult(r)
+			}
+		})
+	}
+	running.Wait()
+	return results
+}
+
+func (s *suite) runCase(ctx context.Context, c testCase) result {
+	begun := time.Now()
+	out, err := s.runProcess(ctx, c)
+	r := result{testCase: c, Took: time.Since(begun), Output: out, Repeat: s.formatRepeat(c)}
+	if r.Outcome = judgeOutput(c.test, out); err != nil {
+		r.Outcome, r.Output = failed, fmt.Sprintln(out, err)
+	}
+	return r
+}
+
+// runProcess returns what a case prints. The case has a temporary folder of its own, of which nothing stays.
+func (s *suite) runProcess(ctx context.Context, c testCase) (out string, err error) {
+	tmp, err := os.MkdirTemp("", "t") // short, since sockets are made in it
+	if err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, s.cleanUp(tmp)) }()
+	if err := os.Chmod(tmp, 0o755); err != nil { // some tests become another user
+		return "", err
+	}
+	log, err := os.Create(filepath.Join(tmp, "output")) // a pipe would stay open while a sandbox is left
+	if err != nil {
+		return "", err
+	}
+	defer log.Close()
+	cmd := s.command(ctx, "make", "--no-print-directory", c.target)
+	if c.target == "" {
+		limit := cmp.Or(c.limit, usualLimit)
+		if os.Getenv("ETCDPLAY_KILLS") != "" {
+			limit = 0
+		}
+		cmd = s.command(ctx, s.findBinary(c.dir), "-test.v", "-test.timeout="+limit.String(),
+			"-test.run="+formatPattern(c.test), "-test.skip="+formatPattern(c.except...))
+	}
+	cmd.Dir, cmd.Stdout, cmd.Stderr = filepath.Join(s.root, c.dir), log, log
+	cmd.Env = append(append(cmd.Env, s.listVariables()...), "TMPDIR="+tmp)
+	if err = cmd.Run(); cmd.Process != nil {
+		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // mostly nothing is left
+	}
+	text, readErr := os.ReadFile(log.Name())
+	return string(text), errors.Join(err, readErr)
+}
+
+// cleanUp brings down the sandboxes and labs of a test that had no time for it, and removes its folder.
+func (s *suite) cleanUp(tmp string) error {
+	var left []*exec.Cmd
+	_ = filepath.WalkDir(tmp, func(file string, e fs.DirEntry, err error) error { // it goes on after errors
+		if err != nil {
+			return nil
+		}
+		if e.Name() == "sandbox.json" {
+			left = append(left, exec.Command(filepath.Join(s.programs, "plain", "etcdplay"), "sandbox", "down", "--dir", filepath.Dir(file)))
+		} else if lab, err := os.Readlink(file); err == nil && e.Name() == "lab-that-is-up" {
+			left = append(left, exec.Command(filepath.Join(s.root, "testdata", "lab", "lab.sh"), "down", lab))
+		}
+		return nil
+	})
+	for _, cmd := range left {
+		_ = cmd.Run() // it may be down already
+	}
+	return os.RemoveAll(tmp)
+}
+
+// formatPattern returns what -run or -skip need for exactly these tests.
+func formatPattern(tests ...string) string {
+	var each []string
+	for _, test := range tests {
+		if test != "" {
+			each = append(each, "^"+strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^")+"$")
+		}
+	}
+	return strings.Join(each, "|")
+}
+
+// formatRepeat returns the command that runs a case again, with the same choices.
+func (s *suite) formatRepeat(c testCase) string {
+	command := fmt.Sprintf("make %s SEED=%s ONLY='%s'", s.tier, s.seed, strings.ReplaceAll(c.name(), "'", `'\''`))
+	return strings.Join(append([]string{command}, s.overrides...), " ")
+}

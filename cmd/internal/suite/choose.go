@@ -1,0 +1,116 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/cmd/internal/sample"
+)
+
+// testCase is what one process runs.
+type testCase struct {
+	*group
+	dir    string   // of the package; "" for a target of the Makefile
+	test   string   // "" for the unit tests of the package
+	except []string // the tests that are no unit tests
+}
+
+// name is such as killtest/TestKillTLS/etcd=3.5/then=abort.
+func (c testCase) name() string {
+	if c.target != "" {
+		return "make/" + c.target
+	}
+	return path.Base(c.dir) + "/" + c.test
+}
+
+// scenario is the name without the choices, which are its elements of the form CHOICE=VALUE.
+func (c testCase) scenario() string {
+	return strings.Join(slices.DeleteFunc(strings.Split(c.name(), "/"), isChoice), "/")
+}
+
+func isChoice(element string) bool { return strings.Contains(element, "=") }
+
+// drawSample takes some scenarios of a group, and one case of each. So a scenario with many choices is taken
+// no more often than one without.
+func drawSample(seed string, take int, cases []testCase) []testCase {
+	if take == all {
+		return cases
+	}
+	best := map[string]testCase{}
+	for _, c := range cases {
+		if other, ok := best[c.scenario()]; !ok || sample.Hash(seed, c.name()) < sample.Hash(seed, other.name()) {
+			best[c.scenario()] = c
+		}
+	}
+	var taken []testCase
+	for _, scenario := range sample.Shuffle(slices.Collect(maps.Keys(best)), seed)[:min(take, len(best))] {
+		taken = append(taken, best[scenario])
+	}
+	return taken
+}
+
+// selection is what ONLY says.
+type selection struct {
+	subjects []string
+	names    []string // of cases, or their beginnings
+}
+
+func parseSelection(only string) (s selection, err error) {
+	for word := range strings.FieldsSeq(only) {
+		if strings.Contains(word, "/") {
+			s.names = append(s.names, word)
+			continue
+		}
+		for subject := range strings.SplitSeq(word, ",") {
+			if !slices.Contains(listSubjects(), subject) {
+				return s, fmt.Errorf("ONLY: there is no subject %q; name a test as PACKAGE/TEST, or one of %s", subject, strings.Join(listSubjects(), ", "))
+			}
+			s.subjects = append(s.subjects, subject)
+		}
+	}
+	return s, nil
+}
+
+// needsPackage reports whether the package can have a test of the selection.
+func (s selection) needsPackage(pkg string) bool {
+	if slices.Contains(s.subjects, units) || slices.ContainsFunc(s.names, func(name string) bool { return hasPrefix(name, path.Base(pkg)) }) {
+		return true
+	}
+	for _, g := range groups {
+		if selected := slices.Contains(s.subjects, g.subject); g.hasPackage(pkg) && (selected || g.tests == "") {
+			return selected
+		}
+	}
+	return false
+}
+
+// choose returns the cases that are named, and those of the subjects: all, or the sample of the seed.
+func (s selection) choose(cases []testCase, seed string, whole bool) (chosen []testCase) {
+	named, rest := map[*group][]testCase{}, map[*group][]testCase{}
+	for _, c := range cases {
+		if slices.ContainsFunc(s.names, func(name string) bool { return hasPrefix(c.name(), name) }) {
+			named[c.group] = append(named[c.group], c)
+		} else if slices.Contains(s.subjects, c.subject) {
+			rest[c.group] = append(rest[c.group], c)
+		}
+	}
+	if whole {
+		chosen = slices.Concat(named[unitTests], rest[unitTests])
+	}
+	for i := range groups {
+		g, take := &groups[i], groups[i].take
+		if whole {
+			take = all
+		}
+		chosen = slices.Concat(chosen, named[g], drawSample(seed, take, rest[g]))
+	}
+	return chosen
+}
+
+// hasPrefix reports whether a name begins with these whole elements.
+func hasPrefix(name, prefix string) bool {
+	return strings.HasPrefix(name+"/", strings.TrimSuffix(prefix, "/")+"/")
+}

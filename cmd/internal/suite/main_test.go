@@ -1,0 +1,99 @@
+package main
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+// toyTests note each run of a case in the file $TOY/ran. A file $TOY/NAME makes a case fail once with its text.
+const toyTests = `package toy
+
+import ("os"; "testing")
+
+func TestUnit(t *testing.T) {}
+
+func TestSlow(t *testing.T) {
+	for _, name := range []string{"a", "b(it's)", "c"} {
+		t.Run(name, func(t *testing.T) {
+			if testing.Short() { t.Skip("slow") }
+			t.Chdir(os.Getenv("TOY"))
+			ran, _ := os.ReadFile("ran")
+			os.WriteFile("ran", append(ran, name[0]), 0o600)
+			if text, err := os.ReadFile(name[:1]); err == nil {
+				os.Remove(name[:1])
+				t.Fatal(string(text))
+			}
+		})
+	}
+}
+`
+
+// screen interrupts a run when it prints a text.
+type screen struct {
+	strings.Builder
+	at        string
+	interrupt func()
+}
+
+func (s *screen) Write(p []byte) (int, error) {
+	if s.at != "" && strings.Contains(string(p), s.at) {
+		s.interrupt()
+	}
+	return s.Builder.Write(p)
+}
+
+func TestRuns(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles a module")
+	}
+	dir := t.TempDir()
+	t.Setenv("TOY", dir)
+	must(t, os.CopyFS(dir, fstest.MapFS{
+		"m/go.mod": {Data: []byte("module toy\ngo 1.26\n")}, "m/toy/toy_test.go": {Data: []byte(toyTests)},
+		"m/testdata/tools.sh": {Data: []byte("#!/bin/sh\n"), Mode: 0o755}, "programs/p/plain/etcdplay": {},
+	}))
+	for _, step := range []struct {
+		what, file, text, only, interrupt string
+		ran, prints                       string
+		ok                                bool
+	}{
+		{what: "an interruption", interrupt: "toy/TestSlow/a\n", ran: "a", prints: "1 passed, 0 failed"},
+		{what: "going on", file: "b", text: "3 keys are missing", ran: "bc", prints: `make test-all SEED=7 ONLY='toy/TestSlow/b(it'\''s)'`},
+		{what: "a failure stays", prints: "2 passed, 1 failed"},
+		{what: "its command", only: "toy/TestSlow/b(it's)", ran: "b", ok: true},
+		{what: "other docs", file: "m/README.md", prints: "3 passed, 0 failed", ok: true},
+		{what: "other code", file: "m/toy/toy.go", text: "package toy", only: "toy/", ran: "abc", prints: "4 passed, 0 failed", ok: true},
+		{what: "a time-out", file: "c", text: "context deadline exceeded", only: "toy/TestSlow/c", ran: "cc", prints: "unstable  make", ok: true},
+		{what: "a wrong name", only: "toy/TestSlow/d"},
+		{what: "code that does not compile", file: "m/toy/toy.go", text: "package toy\nvar _ = x", prints: "undefined: x"},
+	} {
+		must(t, os.WriteFile(filepath.Join(dir, "ran"), nil, 0o600))
+		if step.file != "" {
+			must(t, os.WriteFile(filepath.Join(dir, step.file), []byte(step.text), 0o600))
+		}
+		if step.only == "" {
+			step.only = "library"
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		out := &screen{at: step.interrupt, interrupt: cancel}
+		s := &suite{tier: testAll, givenSeed: "7", jobs: 1, out: out}
+		must(t, s.open(ctx, filepath.Join(dir, "m"), step.only))
+		s.cache, s.programs = dir, filepath.Join(dir, "programs", "p")
+		err := s.run(ctx)
+		cancel()
+		if ran, _ := os.ReadFile(filepath.Join(dir, "ran")); string(ran) != step.ran || (err == nil) != step.ok || !strings.Contains(out.String(), step.prints) {
+			t.Fatalf("%s: got the runs %q and %v, want %+v\n%s", step.what, ran, err, step, out)
+		}
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/etcdplay/etcdplay/cmd/dist/program"
+)
+
+// command returns one that runs in the project's folder, and ends with its children at an interruption.
+func (s *suite) command(ctx context.Context, name string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, name, args...)
+	cmd.Dir, cmd.Env, cmd.SysProcAttr = s.root, os.Environ(), &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
+	cmd.WaitDelay = 30 * time.Second
+	return cmd
+}
+
+func (s *suite) runCommand(ctx context.Context, name string, args ...string) error {
+	cmd := s.command(ctx, name, args...)
+	cmd.Stdout, cmd.Stderr = s.out, s.out
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("%s: %w", cmd, err)
+	}
+	return nil
+}
+
+// buildProgram makes etcdplay where programtest.Program looks for it, unless it is there. kind is plain, or a
+// build tag.
+func (s *suite) buildProgram(kind string) error {
+	file := filepath.Join(s.programs, kind, "etcdplay")
+	if _, err := os.Stat(file); err == nil {
+		return os.Chtimes(s.programs, time.Now(), time.Now())
+	}
+	target := program.Target{LDFlags: "-s -w", Flags: []string{"-buildvcs=false"}}
+	if kind != "plain" {
+		target.Tags = []string{kind}
+	}
+	beside := fmt.Sprint(file, ".", os.Getpid())
+	if err := program.Build(s.root, beside, target); err != nil {
+		return err
+	}
+	return os.Rename(beside, file)
+}
+
+// prepare makes the tools, programs and test binaries of the cases. That is done before the first cluster starts,
+// since etcd's timers suffer beside a compiler.
+func (s *suite) prepare(ctx context.Context, cases []testCase) error {
+	var tools, dirs []string
+	kills := false
+	for _, c := range cases {
+		if tools = append(tools, c.tools...); c.dir != "" {
+			dirs = append(dirs, c.dir)
+		}
+		kills = kills || slices.Contains([]string{"killtest", "fleettest"}, path.Base(c.dir)) || c.subject == "kubeadm"
+	}
+	slices.Sort(tools)
+	slices.Sort(dirs)
+	var work errgroup.Group
+	work.SetLimit(runtime.NumCPU())
+	for _, tool := range slices.Compact(tools) {
+		work.Go(func() error { return s.runCommand(ctx, "testdata/tools.sh", tool) })
+	}
+	if kills {
+		work.Go(func() error { return s.buildProgram("faultinject") })
+	}
+	for _, dir := range slices.Compact(dirs) {
+		work.Go(func() error {
+			return s.runCommand(ctx, "go", slices.Concat([]string{"test", "-c", "-ldflags=-s -w", "-o", s.findBinary(dir)}, testFlags, []string{"./" + dir})...)
+		})
+	}
+	return errors.Join(work.Wait(), ctx.Err())
+}
+
+func (s *suite) findBinary(dir string) string {
+	return filepath.Join(s.root, ".cache", "tests", dir+".test")
+}
+
+// listVariables returns what cases get in their environment.
+func (s *suite) listVariables() []string {
+	env := []string{"GOGC=", "ETCDPLAY_SEED=" + s.seed, "ETCDPLAY_PROGRAMS=" + s.programs}
+	if s.tier == testAll {
+		env = append(env, "ETCDPLAY_MATRIX=all", "ETCDPLAY_LARGE=1")
+	}
+	for name, file := range map[string]string{
+		"ETCDS": "etcd", "VERSITYGW": "versitygw/versitygw", "NFPM": "nfpm/nfpm", "LAB": "lab", "LAB_PATRONI": "lab/patroni", "KUBE": "kube",
+		"TEMPORAL_CLI": "temporal/bin/temporal", "TEMPORAL_SERVER": "temporal-server/temporal",
+	} {
+		if file, err := filepath.EvalSymlinks(filepath.Join(s.root, ".cache", file)); err == nil {
+			env = append(env, "ETCDPLAY_"+name+"="+file)
+		}
+	}
+	return env
+}

@@ -1,0 +1,72 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"text/tabwriter"
+	"time"
+)
+
+// printResult prints a line for a case that has ended, and its output unless it has simply passed.
+func (s *suite) printResult(r result) {
+	text := fmt.Sprintf("%-8s %6.1fs  %s\n", r.Outcome, r.Took.Seconds(), r.name())
+	if r.Outcome != passed || r.test != "" && len(s.names) == 1 && s.names[0] == r.name() {
+		text += r.Output
+	}
+	if r.Outcome == failed {
+		text += "To repeat it: " + r.Repeat + "\n"
+	}
+	fmt.Fprint(s.out, text)
+}
+
+// failMisses turns the misses of a group into failures if they are more than it may have.
+func failMisses(results []result) {
+	ran, misses := map[*group]int{}, map[*group]int{}
+	for _, r := range results {
+		if ran[r.group]++; r.Outcome == missed {
+			misses[r.group]++
+		}
+	}
+	for i, r := range results {
+		if r.Outcome == missed && 100*misses[r.group] > r.mayMiss*ran[r.group] {
+			results[i].Outcome = failed
+		}
+	}
+}
+
+// printReport prints the slowest tests, how to repeat those that need attention, and the table.
+func (s *suite) printReport(results []result, took time.Duration) {
+	fmt.Fprintln(s.out, "\nThe slowest tests:")
+	slowest := slices.SortedFunc(slices.Values(results), func(a, b result) int { return cmp.Compare(b.Took, a.Took) })
+	for _, r := range slowest[:min(20, len(slowest))] {
+		fmt.Fprintf(s.out, "%7.1fs  %s\n", r.Took.Seconds(), r.name())
+	}
+	fmt.Fprintln(s.out)
+	for _, r := range results {
+		if r.Outcome != passed && r.Outcome != "" {
+			fmt.Fprintf(s.out, "%-8s  %s\n", r.Outcome, r.Repeat)
+		}
+	}
+	table := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', tabwriter.AlignRight)
+	fmt.Fprintln(table, "subject\tpassed\tfailed\tunstable\tmissed\tskipped\tnot run\tfrom earlier runs\tsum of times\t")
+	for _, subject := range listSubjects() {
+		of := slices.DeleteFunc(slices.Clone(results), func(r result) bool { return r.subject != subject })
+		kept, sum := 0, time.Duration(0)
+		for _, r := range of {
+			if sum += r.Took; r.isKept {
+				kept++
+			}
+		}
+		if len(of) > 0 {
+			fmt.Fprintf(table, "%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%v\t\n", subject, count(of, passed), count(of, failed), count(of, unstable),
+				count(of, missed), count(of, skipped), count(of, ""), kept, sum.Round(time.Second))
+		}
+	}
+	_ = table.Flush() // nobody could read of it
+	fmt.Fprintf(s.out, "\nmake %s took %v. Seed %s, digest %s.\n", s.tier, took.Round(time.Second), s.seed, s.digests.code)
+	if s.tier == testAll {
+		fmt.Fprintf(s.out, "The results are kept in %s\n", s.findResults())
+	}
+	fmt.Fprintf(s.out, "%d passed, %d failed, %d skipped\n", count(results, passed, unstable), count(results, failed), count(results, skipped))
+}

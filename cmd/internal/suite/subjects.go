@@ -1,0 +1,98 @@
+package main
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"time"
+)
+
+// group is a part of a subject: the cases from which one sample is drawn.
+type group struct {
+	subject string
+	pkg     string // the last element of the package's path, or the beginning of that path with "/"; "" for all
+	tests   string // a regular expression for the beginning of the name; "" for all
+	target  string // instead of cases: one target of the Makefile
+	take    int    // scenarios in a sample; 0 leaves the group to make test-all
+	tools   []string
+	weight  int           // how many jobs a case counts for; zero means one
+	limit   time.Duration // for a case; zero means usualLimit
+	mayMiss int           // the percentage of cases that may miss their goal
+	strict  bool          // a time-out may be the harm that the test looks for, so there is no second try
+}
+
+const (
+	all        = 1 << 20 // as take, every case; as weight, the whole machine
+	usualLimit = 15 * time.Minute
+	units      = "units"
+)
+
+// usual are the subjects of make test. They need neither root nor Temporal.
+var usual = []string{units, "kills", "matrix", "drills", "plans", "scripts", "faults", "tasks", "library"}
+
+var (
+	sandboxTools = []string{"etcd", "versitygw"}
+	labTools     = []string{"etcd", "versitygw", "lab/rootfs"}
+)
+
+// groups are in the order in which their cases begin, long ones first. A case belongs to the first that fits.
+var groups = []group{
+	{subject: "lint", target: "lint", take: all, weight: all},
+	{subject: "races", target: "races-engine", take: all, weight: all},
+	{subject: "races", target: "races-tasks", weight: all, tools: sandboxTools},
+	{subject: "mutants", pkg: "mutanttest", weight: all, limit: time.Hour},
+	{subject: "fuzz", target: "fuzz", weight: all},
+	{subject: "release", target: "build-macos", weight: all},
+	{subject: "release", pkg: "dist", weight: all, limit: time.Hour, tools: []string{"nfpm"}},
+	{subject: "promises", pkg: "apitest", take: all, weight: all},
+	{subject: "promises", pkg: "sitetest", take: all, weight: all},
+	{subject: "promises", pkg: "killtest", tests: "TestResumeReleased", weight: 3, tools: sandboxTools, strict: true},
+	{subject: "large", pkg: "scripttest", tests: "TestScripts/restore-large$", weight: all, limit: time.Hour, tools: sandboxTools},
+
+	{subject: "kubeadm", pkg: "labtest", tests: "TestKube/short/", take: 1, weight: all, tools: []string{"kube"}},
+	{subject: "kubeadm", pkg: "labtest", tests: "TestKube/", weight: all, limit: time.Hour, tools: []string{"kube"}, strict: true},
+	{subject: "patroni", pkg: "labtest", tests: "TestPatroni", weight: 2, limit: time.Hour, tools: []string{"etcd", "lab/patroni"}},
+	{subject: "story", pkg: "labtest", tests: "TestStory", weight: 3, limit: time.Hour, tools: labTools},
+	{subject: "lab", pkg: "labtest", tests: "TestLab(Cable|Reboot)/", take: 1, weight: 2, tools: labTools, strict: true},
+	{subject: "lab", pkg: "labtest", take: 5, weight: 2, tools: labTools, strict: true},
+	{subject: "fleets", pkg: "fleettest", tests: "TestLimits|TestSecuredServer|.*/store=postgres", weight: 2, tools: []string{"temporal-server"}},
+	{subject: "fleets", pkg: "fleettest", tests: "TestTakeover/killed/", take: 1, tools: []string{"temporal"}, strict: true},
+	{subject: "fleets", pkg: "fleettest", take: 4, tools: []string{"temporal"}},
+
+	{subject: "kills", pkg: "killtest", take: 6, tools: sandboxTools, strict: true},
+	{subject: "matrix", pkg: "scripttest", tests: "TestLayout", take: 1, tools: sandboxTools},
+	{subject: "matrix", pkg: "scripttest", tests: "TestMatrix", take: 2, tools: sandboxTools},
+	{subject: "plans", pkg: "truthtest", take: 2, tools: sandboxTools},
+	{subject: "drills", pkg: "drilltest", tests: "TestPairs", mayMiss: 5, tools: sandboxTools, strict: true},
+	{subject: "drills", pkg: "drilltest", tests: "TestSingleFaults", tools: sandboxTools, strict: true},
+	{subject: "drills", pkg: "drilltest", tests: "TestJudge", take: 1, tools: sandboxTools},
+	{subject: "drills", pkg: "drilltest", take: 4, tools: sandboxTools, strict: true},
+	{subject: "scripts", pkg: "scripttest", take: 40, tools: sandboxTools},
+	{subject: "faults", pkg: "wrecktest", take: 5, tools: sandboxTools},
+	{subject: "tasks", pkg: "tasks/", take: all, tools: sandboxTools},
+	{subject: "library", take: all, tools: sandboxTools},
+}
+
+// unitTests has what is left of each package without its cases.
+var unitTests = &group{subject: units, weight: 3, tools: sandboxTools}
+
+// inLab are the tests that TestLabConnection and TestKube run within the network of their hosts.
+var inLab = regexp.MustCompile(`^(ssh|etcdunit)/TestLab`)
+
+func (g *group) hasPackage(pkg string) bool {
+	return g.target == "" && (g.pkg == "" || g.pkg == path.Base(pkg) || hasPrefix(pkg, g.pkg))
+}
+
+func findGroup(pkg, test string) *group {
+	return &groups[slices.IndexFunc(groups, func(g group) bool {
+		return g.hasPackage(pkg) && regexp.MustCompile("^(?:"+g.tests+")").MatchString(test)
+	})]
+}
+
+func listSubjects() []string {
+	names := []string{units}
+	for _, g := range groups {
+		names = append(names, g.subject)
+	}
+	return slices.Compact(names)
+}
