@@ -88,6 +88,7 @@ var layers = []layer{
 	{path: inner + "retention", ours: andLibraries("report"), others: []string{"github.com/zclconf/go-cty"}},
 	{path: inner + "timers", ours: libraries},
 	{path: inner + "operation", ours: andLibraries("exit", "report", "retention", "site", "timers"), others: []string{"github.com/zclconf/go-cty", "golang.org/x/crypto/ssh"}},
+	{path: inner + "repair", ours: andLibraries("exit", "operation")},
 	{path: "cmd/etcdplay/play", ours: andLibraries("exit", "report", "site", "operation", "server"), others: []string{"github.com/zclconf/go-cty"}},
 	{path: inner + "console", ours: andLibraries("exit", "report", "site", "operation"), any: true},
 	{path: inner + "runcmd", ours: commandsMay, any: true},
@@ -118,7 +119,7 @@ func andLibraries(names ...string) []string {
 
 var (
 	libraries     = []string{"cmd", "engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "playbooks"}
-	commandsMay   = andLibraries("console", "exit", "operation", "report", "retention", "server", "site", "timers")
+	commandsMay   = andLibraries("console", "exit", "operation", "repair", "report", "retention", "server", "site", "timers")
 	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/size", "engine/world", "tasks/internal"}
 	taskLibraries = []string{
 		"github.com/zclconf/go-cty", "go.etcd.io/etcd/", "google.golang.org/grpc", "google.golang.org/protobuf/encoding/protowire", "go.uber.org/zap",
@@ -247,7 +248,7 @@ func TestUnfinished(t *testing.T) {
 // catches no signal, and changes neither the working folder nor the environment.
 func TestLibraryLeavesProcessAlone(t *testing.T) {
 	const calls = `os\.(Std(out|err)|Chdir|Setenv|Exit)|fmt\.Print|signal\.|debug\.Set|"log"`
-	out, err := exec.Command("git", "grep", "--untracked", "-nE", calls, "--", "play", "internal/operation", "internal/site", "internal/exit", "internal/report", ":!*_test.go").Output()
+	out, err := exec.Command("git", "grep", "--untracked", "-nE", calls, "--", "play", "internal/operation", "internal/repair", "internal/site", "internal/exit", "internal/report", ":!*_test.go").Output()
 	if exit, ok := err.(*exec.ExitError); !ok || exit.ExitCode() != 1 {
 		t.Errorf("%v\n%s", err, out)
 	}

@@ -1,0 +1,92 @@
+package repair
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/tasks/check"
+)
+
+const (
+	// mostSteps ends a repair whose steps cause new faults.
+	mostSteps = 12
+	// mostRefusals ends a repair in which each check has new advice, and no plan holds.
+	mostRefusals = 100
+)
+
+// attempts is what a repair has tried.
+type attempts struct {
+	ran []check.Remedy
+	// refused has the commands whose plan has failed since the last step. With one more permission, it may hold.
+	refused []string
+	open    map[string]bool // the runs that were open at the first check
+}
+
+func (a *attempts) mayTryMore() bool { return len(a.ran) < mostSteps && len(a.refused) < mostRefusals }
+
+// noteOpenRuns records the runs that the first report advises to continue.
+func (a *attempts) noteOpenRuns(report check.Report) {
+	if a.open != nil {
+		return
+	}
+	a.open = map[string]bool{}
+	for _, f := range report.Findings {
+		for _, remedy := range f.Remedies {
+			a.open[remedy.RunID] = true
+		}
+	}
+}
+
+// noteRun records a step. It has changed the cluster, so the plans that have failed may hold now.
+func (a *attempts) noteRun(remedy check.Remedy) { a.ran, a.refused = append(a.ran, remedy), nil }
+
+// noteRefusal records a remedy whose plan fails. A member is replaced only if its start has failed, and
+// not because it may not be started.
+func (a *attempts) noteRefusal(report check.Report, refused check.Remedy) {
+	a.refused = append(a.refused, refused.Command)
+	for _, f := range report.Faults() {
+		if refused.Playbook == "start-member" && len(f.Remedies) > 0 && f.Remedies[0].Command == refused.Command {
+			for _, further := range f.Remedies[1:] {
+				a.refused = append(a.refused, further.Command)
+			}
+		}
+	}
+}
+
+// listRejoining returns the hosts whose members were removed so that they can join again.
+func (a *attempts) listRejoining() (hosts []string) {
+	for _, remedy := range a.ran {
+		hosts = append(hosts, remedy.Rejoins...)
+	}
+	return hosts
+}
+
+// wasTried reports whether the remedy was run, or cannot be run as the cluster is now. To resume a step
+// that has failed would be to try it again.
+func (a *attempts) wasTried(remedy check.Remedy) bool {
+	return slices.ContainsFunc(a.ran, func(ran check.Remedy) bool { return isSameStep(ran, remedy) }) ||
+		slices.Contains(a.refused, remedy.Command) || remedy.Verb == "resume" && !a.open[remedy.RunID]
+}
+
+// isSameStep reports whether two remedies do the same to the same hosts.
+func isSameStep(a, b check.Remedy) bool {
+	return a.Verb == b.Verb && a.RunID == b.RunID && a.Playbook == b.Playbook && slices.Equal(listChoices(a), listChoices(b))
+}
+
+// permissions are the variables that only let a playbook go on in the state that it finds. A step that
+// fails changes that state, so the next check advises the same step with other permissions.
+// even_if_healthy is not among them: a member that serves has another fault than one that is down.
+var permissions = []string{"allow_downtime", "allow_no_tolerance", "even_if_alarm", "even_if_other", "set_old_data_aside"}
+
+// listChoices returns the variables that say what a remedy does, sorted, with one entry for each host of a list.
+func listChoices(remedy check.Remedy) (choices []string) {
+	for _, v := range remedy.Vars {
+		if name, values, _ := strings.Cut(v, "="); !slices.Contains(permissions, name) {
+			for value := range strings.SplitSeq(values, ",") {
+				choices = append(choices, name+"="+value)
+			}
+		}
+	}
+	slices.Sort(choices)
+	return choices
+}

@@ -1,0 +1,40 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/tasks/check"
+)
+
+func TestSettle(t *testing.T) {
+	const never = time.Hour
+	for _, c := range []struct {
+		name                       string
+		elected, interrupted, want time.Duration
+		err                        error
+	}{
+		{"no election", 0, never, 0, nil},
+		{"an election", 3 * time.Second, never, 3 * time.Second, nil},
+		{"no leader", never, never, settleTime + time.Second, nil},
+		{"Ctrl-C", never, time.Second / 2, time.Second / 2, runs.ErrInterrupted},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), c.interrupted)
+			defer cancel()
+			begun := time.Now()
+			_, err := Settle(ctx, func() (check.Report, error) {
+				f := fault(start)
+				f.Passing = time.Since(begun) < c.elected
+				return check.Report{Findings: []check.Finding{f}}, nil
+			}, func() {})
+			if got := time.Since(begun); got != c.want || !errors.Is(err, c.err) {
+				t.Errorf("%s: got %v after %v, want %v after %v", c.name, err, got, c.err, c.want)
+			}
+		})
+	}
+}
