@@ -89,6 +89,17 @@ func TestSmallDisplacesNone(t *testing.T) {
 	}
 }
 
+// TestEmptyUseUpNoCount keeps as many good backups as before the cluster lost its keys.
+func TestEmptyUseUpNoCount(t *testing.T) {
+	var all []Backup
+	for i, keys := range []int64{100, 100, 100, 100, 0, 0, 0} {
+		all = append(all, sized(i+1, "a", 80, keys))
+	}
+	if got, want := namesOf(listExpired(all, all[6], engine.BackupKeep{Daily: 3})), namesOf(all[:1]); !slices.Equal(got, want) {
+		t.Errorf("%q have expired, want %q", got, want)
+	}
+}
+
 // TestTwoRunsAtOnce keeps the backup of a run that may not have ended.
 func TestTwoRunsAtOnce(t *testing.T) {
 	first, second := sized(1, "a", 80, 100), sized(1, "a", 80, 100)

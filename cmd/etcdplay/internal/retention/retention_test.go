@@ -55,6 +55,8 @@ type past struct {
 	state                      runs.RunState
 	task, host                 string // that leaves something
 	unit, input                string
+	path                       string // of what it leaves, below the folder of the host; "" for a usual one
+	changesCluster, leavesHook bool
 }
 
 // record writes the journal of a run, and what it leaves. It returns the path of that.
@@ -71,7 +73,7 @@ func (b *bench) record(day int, p past) string {
 		b.must(err)
 		return fmt.Appendf(nil, `{"t":%q,%s`, kind, text[1:])
 	}
-	left := filepath.Join(b.host, "etcd-"+b.id(day))
+	left := b.host + "/" + cmp.Or(p.path, "etcd-"+b.id(day))
 	switch p.task {
 	case "save":
 		b.must(errors.Join(os.WriteFile(left, []byte("data"), 0o600), os.WriteFile(left+".json", nil, 0o600)))
@@ -81,11 +83,14 @@ func (b *bench) record(day int, p past) string {
 	results := map[string]cty.Value{"path": cty.StringVal(left), "size": cty.NumberIntVal(4), "active_state": cty.StringVal(p.unit)}
 	lines := []json.RawMessage{
 		line("run", map[string]any{
-			"v": 1, "id": b.id(day), "cluster": "demo", "apart": true, "fleet": p.fleet, "playbook": map[string]string{"name": p.playbook},
+			"v": 1, "id": b.id(day), "cluster": "demo", "apart": !p.changesCluster, "fleet": p.fleet, "playbook": map[string]string{"name": p.playbook},
 			"invocation": runs.Invocation{Dir: "/site", Inventory: p.inventory},
 			"inputs":     []map[string]any{{"name": "snapshot", "value": encode(cty.StringVal(p.input))}},
 		}),
 		line("done", map[string]any{"task": "task.it", "type": p.task, "host": cmp.Or(p.host, "a"), "status": runs.OK, "changed": true, "results": encode(cty.ObjectVal(results))}),
+	}
+	if p.leavesHook {
+		lines = append(lines, line("hook", map[string]any{"pair": "hook.lb", "hook": "lb", "owes": true, "state": "ready"}))
 	}
 	if p.state == runs.RunFailed {
 		lines = append(lines, line("stop", map[string]any{"status": runs.Failed}))
@@ -186,6 +191,35 @@ func TestOldDataAndRecords(t *testing.T) {
 	}
 }
 
+// TestOnlyOwnPathsGo has tasks whose results name data that may be in use.
+func TestOnlyOwnPathsGo(t *testing.T) {
+	b := newBench(t)
+	var others []string
+	for day, path := range []string{"etcd", b.id(1) + "/etcd", "etcd-" + b.id(50), "etcd/../etcd-" + b.id(3)} {
+		others = append(others, b.record(day, past{task: "move", path: path}))
+	}
+	b.record(4, past{task: "move"})
+	b.record(5, past{task: "move"})
+	b.purge(10)
+	b.wantDays(b.host+"/etcd-%s", 3, 5, 50)
+	for _, path := range others {
+		if _, err := os.Stat(path); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// TestUnfinishedHooksKeepRecord holds that a member which is still drained is not forgotten.
+func TestUnfinishedHooksKeepRecord(t *testing.T) {
+	b := newBench(t)
+	b.record(1, past{leavesHook: true})
+	b.record(2, past{leavesHook: true, state: runs.RunAborted})
+	b.record(3, past{})
+	b.record(4, past{})
+	b.purge(10)
+	b.wantDays(b.state+"/runs/%s", 1, 2, 4)
+}
+
 // recordFleet writes the folder of a fleet run on the clusters demo and other. Without a state for demo, it is
 // that of a worker.
 func (b *bench) recordFleet(day int, changes bool, demo fleet.State) {
@@ -247,6 +281,16 @@ func TestExpire(t *testing.T) {
 	b.wantDays(b.state+"/expiring/"+b.day(5000).Format(dayForm)+"/run-%s", 3)
 	if info, err := os.Stat(runs.Folder(b.state, b.id(3)) + "/reserve"); err != nil || info.Size() != 0 {
 		t.Errorf("the open run still has its reserve: %v", err)
+	}
+}
+
+// TestChangeKeepsReserve holds that a half-done change can be resumed on a full disk.
+func TestChangeKeepsReserve(t *testing.T) {
+	b := newBench(t)
+	b.record(1, past{state: runs.RunFailed, changesCluster: true})
+	FreeReserves(b.state)
+	if info, err := os.Stat(runs.Folder(b.state, b.id(1)) + "/reserve"); err != nil || info.Size() == 0 {
+		t.Errorf("the run has lost its reserve: %v", err)
 	}
 }
 
