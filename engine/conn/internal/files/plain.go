@@ -288,7 +288,7 @@ func (r *Plain) Mkdir(ctx context.Context, p string, a conn.Attr) error {
 	}
 	made := false
 	if info, err := os.Lstat(p); errors.Is(err, fs.ErrNotExist) {
-		if err := os.MkdirAll(path.Dir(p), 0o755); err != nil {
+		if err := makeParents(p); err != nil {
 			return err
 		}
 		if err := os.Mkdir(p, 0o700); err != nil {
@@ -307,6 +307,21 @@ func (r *Plain) Mkdir(ctx context.Context, p string, a conn.Attr) error {
 		return syncParent("mkdir", p)
 	}
 	return nil
+}
+
+// makeParents creates the missing parents of p, and returns once they are on disk.
+func makeParents(p string) error {
+	dir := path.Dir(p)
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := makeParents(dir); err != nil {
+		return err
+	}
+	if err := os.Mkdir(dir, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return syncParent("mkdir", dir)
 }
 
 // Rename renames from to to. It never overwrites or copies.
