@@ -41,6 +41,7 @@ var layers = []layer{
 	{path: lazyRegexp},
 	{path: "engine/size", others: []string{"github.com/dustin/go-humanize"}},
 	{path: "engine/conn/conntest", ours: []string{"engine/conn"}},
+	{path: "engine/internal/disktest", ours: []string{"engine/conn/conntest"}},
 	{path: "engine/conn/local", ours: []string{"engine/conn", "engine/conn/internal"}, others: connLibraries},
 	{path: "engine/conn/ssh", ours: []string{"engine/conn", "engine/conn/internal"}, others: append([]string{"github.com/klauspost/compress"}, connLibraries...)},
 	{path: "engine/conn/sandbox", ours: []string{"engine/conn", "engine/conn/internal", "engine/conn/local"}, others: append([]string{"golang.org/x/mod/semver"}, connLibraries...)},

@@ -100,7 +100,7 @@ func (m mutant) planted(t *testing.T) string {
 }
 
 func (m mutant) goTest(t *testing.T, flags ...string) (string, error) {
-	args := []string{"test", m.pkg, "-short", "-vet=off", "-tags=faultinject", "-failfast", "-timeout=3m", "-run", m.test}
+	args := []string{"test", m.pkg, "-v", "-short", "-vet=off", "-tags=faultinject", "-failfast", "-timeout=3m", "-run", m.test}
 	cmd := exec.CommandContext(t.Context(), "go", append(args, flags...)...)
 	cmd.Dir = root
 	out, err := cmd.CombinedOutput()
