@@ -24,7 +24,7 @@ func (r *runner) endHooks(ctx context.Context, cause error) (err error) {
 	r.hooks.mu.Lock()
 	defer r.hooks.mu.Unlock()
 	if len(r.past.pairs.listOpen()) == 0 || ctx.Err() != nil || errors.Is(cause, ErrState) || r.lostLease(ctx, cause) {
-		return nil
+		return r.checkHooksInterrupted(ctx)
 	}
 	status := string(statusOf(cause))
 	if errors.Is(cause, errAborted) || r.past.end != nil && r.past.end.State == RunAborted {
@@ -47,7 +47,15 @@ func (r *runner) endHooks(ctx context.Context, cause error) (err error) {
 	if err != nil && ctx.Err() != nil {
 		return fmt.Errorf("%w: %w", ErrInterrupted, err)
 	}
-	return err
+	return cmp.Or(err, r.checkHooksInterrupted(ctx))
+}
+
+// checkHooksInterrupted returns ErrInterrupted if the run was stopped at once, and after tasks are left.
+func (r *runner) checkHooksInterrupted(ctx context.Context) error {
+	if ctx.Err() != nil && len(r.past.pairs.listLeft()) > 0 {
+		return ErrInterrupted
+	}
+	return nil
 }
 
 // checkHooksExist fails if an open pair has after tasks, and the inventory no longer has its hook.
