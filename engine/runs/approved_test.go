@@ -43,3 +43,15 @@ func TestWhyUnapproved(t *testing.T) {
 		}
 	}
 }
+
+func TestRunKeepsToApprovedPlan(t *testing.T) {
+	b := newBench(t)
+	p := b.program(&engine.Phase{Tasks: []*engine.Task{b.add("one", "one"), b.add("two", "two")}})
+	approved, err := MakePlan(t.Context(), p, b.env)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b.env.Approved, p.Phases[0].Tasks[1] = approved, b.add("two", "other")
+	wantCode(t, Run(t.Context(), p, b.env, nil, RunOptions{StateDir: b.state}), ExitRefused)
+	want(t, "effects", b.effects("one", "other"), "one=1 other=0")
+}

@@ -50,6 +50,7 @@ func child(dir, name string) int {
 // killCases are the programs that are killed; with what their effects are at the
 // end, however often they were.
 var killCases = map[string]func(b *bench) *engine.Program{
+	"hooks": (*bench).rolling,
 	"plain": func(b *bench) *engine.Program {
 		value := result("one", "token")
 		two := task(b.site.addType(nil), "two", map[string]engine.Expr{"key": str("two"), "value": value})
@@ -124,6 +125,7 @@ func siteIn(t *testing.T) (dir string, effects func() string) {
 // However a run is killed, and its resume is killed again, what it has done in
 // the end is what the uninterrupted run does.
 func TestKilledAnywhere(t *testing.T) {
+	useMemory(t)
 	for name, second := range map[string]int{"plain": 5, "rescue": 4} {
 		t.Run(name, func(t *testing.T) {
 			dir, effects := siteIn(t)

@@ -332,3 +332,12 @@ func (b *bench) effects(keys ...string) string {
 	}
 	return strings.Join(out, " ")
 }
+
+// useMemory puts the test's temporary folders into memory, if the machine allows it. A test of
+// hundreds of runs would otherwise spend most of its time in their syncs.
+func useMemory(t *testing.T) {
+	if dir, err := os.MkdirTemp("/dev/shm", "etcdplay-runs-"); err == nil {
+		t.Cleanup(func() { os.RemoveAll(dir) })
+		t.Setenv("TMPDIR", dir)
+	}
+}

@@ -60,6 +60,9 @@ func TestSum(t *testing.T) {
 	if err := json.Unmarshal(text, &recorded); err != nil || strings.Contains(string(text), string(now)) {
 		t.Fatalf("got %s, %v", text, err)
 	}
+	if again, _ := json.Marshal(now); string(again) == string(text) {
+		t.Errorf("got %s twice, want a new salt each time", text)
+	}
 	if !recorded.Is(now) || recorded.Is("cd") || recorded.Is("") || !now.Is(now) || !Sum("").Is("") {
 		t.Errorf("%s is not compared with %s as the bare sum is", recorded, now)
 	}

@@ -493,3 +493,17 @@ func TestAddVoterToOldEtcd(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// Hooks run for the host that a verdict names.
+func TestRemovalInterrupts(t *testing.T) {
+	c := &Cluster{Known: true}
+	for _, name := range []string{"a", "b", "c", "d"} {
+		c.Members = append(c.Members, Member{ID: name, Name: name, Host: name, Health: Healthy})
+	}
+	c.Member("d").Health = Unhealthy
+	for id, want := range map[string]string{"a": "a", "d": ""} {
+		if got := c.MayRemove(id, true).Interrupts; got != want {
+			t.Errorf("removing %s interrupts %q, want %q", id, got, want)
+		}
+	}
+}

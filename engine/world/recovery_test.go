@@ -153,3 +153,47 @@ func TestLost(t *testing.T) {
 		}
 	}
 }
+
+func TestBestRemains(t *testing.T) {
+	for name, all := range map[string][]Remains{ // the first is the best
+		"the revision before the log":      {{Revision: 9, Index: 1}, {Revision: 8, Index: 2}},
+		"the revision before the majority": {{Revision: 9}, {Revision: 8}, {Revision: 8}},
+		"the majority before the log":      {{Revision: 9, Index: 2}, {Revision: 9, Index: 1}, {Revision: 9, Index: 3, KeysHash: "other"}},
+		"the term before the index":        {{Term: 2, Index: 1}, {Term: 1, Index: 2}},
+		"a voter before a learner":         {{Revision: 8}, {Revision: 9, Learner: true}},
+		"no removed member":                {{Revision: 8}, {Revision: 9, Removed: true}},
+	} {
+		for i := range all {
+			all[i].Readable = true
+		}
+		best := all[0]
+		for range all {
+			all = append(all[1:], all[0])
+			if got := all[BestRemains(all)]; got != best {
+				t.Errorf("%s: got %+v, want %+v", name, got, best)
+			}
+		}
+	}
+}
+
+func TestRival(t *testing.T) {
+	a := Remains{Host: "a", Readable: true, Cluster: "c1", Revision: 9, KeysHash: "k1"}
+	for name, c := range map[string]struct {
+		change  func(b *Remains)
+		isRival bool
+	}{
+		"the same data":   {func(*Remains) {}, false},
+		"older data":      {func(b *Remains) { b.Revision, b.KeysHash = 8, "k2" }, false},
+		"other keys":      {func(b *Remains) { b.KeysHash = "k2" }, true},
+		"another cluster": {func(b *Remains) { b.Revision, b.Cluster = 8, "c2" }, true},
+		"unknown cluster": {func(b *Remains) { b.Cluster = "" }, false},
+		"removed":         {func(b *Remains) { b.KeysHash, b.Removed = "k2", true }, false},
+	} {
+		b := a
+		b.Host = "b"
+		c.change(&b)
+		if host, why := a.Rival([]Remains{a, b}); (host == "b") != c.isRival {
+			t.Errorf("%s: got %q (%s), want a rival: %t", name, host, why, c.isRival)
+		}
+	}
+}
