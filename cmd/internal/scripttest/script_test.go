@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rogpeppe/go-internal/lockedfile"
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
@@ -103,6 +104,14 @@ func commands() map[string]script.Command {
 func setUp(env *testscript.Env) error {
 	if err := script.SetUp(env, env.WorkDir); err != nil {
 		return err
+	}
+	// The machine has one lease, which the test of engine/conn/local takes too.
+	if exec.Command("grep", "-rqF", `connection "local"`, env.WorkDir).Run() == nil {
+		unlock, err := lockedfile.MutexAt(fmt.Sprint("/tmp/etcdplay-tests-lease-", os.Geteuid())).Lock()
+		if err != nil {
+			return err
+		}
+		env.Defer(unlock)
 	}
 	env.Defer(func() { rebootAtEnd(env.T(), env.WorkDir) })
 	clients := &writer{}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -21,25 +22,19 @@ func listGoals(c testCase) []string {
 	return goals
 }
 
-// TestSamplesHaveNoHoles takes the true cases of all subjects that have a sample.
+// TestSamplesHaveNoHoles takes the true cases.
 func TestSamplesHaveNoHoles(t *testing.T) {
-	if testing.Short() {
-		t.Skip("lists the cases of other packages")
+	list, err := os.ReadFile("../../../" + listFile)
+	if testing.Short() || err != nil {
+		t.Skip("needs the list that make quick writes at its end")
 	}
-	var sampled []string
-	for _, g := range groups {
-		if g.take > 0 && g.take < all {
-			sampled = append(sampled, g.subject)
+	var cases []testCase
+	for line := range slices.Chunk(strings.Fields(string(list)), 3) {
+		if _, test, _ := strings.Cut(line[1], "/"); test != "" {
+			cases = append(cases, testCase{group: findGroup(line[2], test), dir: line[2], test: test})
 		}
 	}
-	s := &suite{tier: test, jobs: 2, out: t.Output()}
-	must(t, s.open(t.Context(), "../../..", strings.Join(sampled, " ")))
-	must(t, s.buildProgram("plain"))
-	results, cases, err := s.runUnits(t.Context())
-	if must(t, err); count(results, failed) > 0 {
-		t.FailNow()
-	}
-	cases = slices.DeleteFunc(cases, func(c testCase) bool { return !slices.Contains(sampled, c.subject) })
+	s := selection{subjects: listSubjects()}
 	if whole := s.choose(cases, "0", true); len(whole) != len(cases) {
 		t.Errorf("make test-all takes %d of %d cases", len(whole), len(cases))
 	}
@@ -61,7 +56,7 @@ func TestSamplesHaveNoHoles(t *testing.T) {
 		}
 	}
 	for i, g := range groups {
-		if slices.Contains(sampled, g.subject) && g.target == "" && !used[&groups[i]] {
+		if g.target == "" && !used[&groups[i]] {
 			t.Errorf("the group %+v has no case", g)
 		}
 	}

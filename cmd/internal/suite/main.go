@@ -141,7 +141,7 @@ func (s *suite) chooseCases(cases []testCase, ran []result) ([]testCase, error) 
 	}
 	for _, name := range s.names {
 		if !slices.ContainsFunc(known, func(c testCase) bool { return hasPrefix(c.name(), name) }) {
-			return nil, fmt.Errorf("ONLY: no case begins with %s; go test -short -v shows the cases of a package as skipped", name)
+			return nil, fmt.Errorf("ONLY: no case begins with %s; make quick lists all in %s", name, listFile)
 		}
 	}
 	for _, subject := range s.subjects {

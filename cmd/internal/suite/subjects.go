@@ -37,6 +37,7 @@ var (
 
 // groups are in the order in which their cases begin, long ones first. A case belongs to the first that fits.
 var groups = []group{
+	{subject: units, pkg: "suite", take: all}, // they need the list of all cases
 	{subject: "lint", target: "lint", take: all, weight: all},
 	{subject: "races", target: "races-engine", take: all, weight: all},
 	{subject: "races", target: "races-tasks", weight: all, tools: sandboxTools},
@@ -90,7 +91,7 @@ func findGroup(pkg, test string) *group {
 }
 
 func listSubjects() []string {
-	names := []string{units}
+	var names []string
 	for _, g := range groups {
 		names = append(names, g.subject)
 	}

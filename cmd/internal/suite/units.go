@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -100,5 +102,19 @@ func (s *suite) runUnits(ctx context.Context) (results []result, cases []testCas
 			}
 		}
 	}
-	return results, cases, nil
+	if slices.Contains(s.subjects, units) {
+		err = s.writeList(cases)
+	}
+	return results, cases, err
+}
+
+// listFile has a line for each case: its subject, its name, and the folder of its package.
+const listFile = ".cache/cases.txt"
+
+func (s *suite) writeList(cases []testCase) error {
+	var text []byte
+	for _, c := range cases {
+		text = fmt.Appendln(text, c.subject, c.name(), c.dir)
+	}
+	return os.WriteFile(filepath.Join(s.root, listFile), text, 0o644)
 }
