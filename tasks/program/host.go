@@ -44,6 +44,7 @@ type state struct {
 	Sums    map[string]string `json:"sums"` // see results
 
 	start      etcdunit.Start
+	unitFile   string // of a unit that starts a container
 	kept       []kept
 	unfinished []string // files with new programs that were not installed
 	arch       string   // as in GOARCH
@@ -155,7 +156,7 @@ func observeHost(ctx context.Context, l engine.Look, unit *string, version strin
 	}
 	img, inContainer := start.Image()
 	if inContainer {
-		s.How = image // also if a plan cannot know the rest
+		s.How, s.unitFile = image, u.FragmentPath // also if a plan cannot know the rest
 	}
 	// A plan cannot see the tag that it has changed before.
 	words := []string{start.Program(), fmt.Sprint(u.MainPID), etcdunit.SystemdPath}

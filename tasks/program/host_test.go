@@ -111,6 +111,21 @@ func TestImage(t *testing.T) {
 	}
 }
 
+// TestSourceForContainer holds that only the default unit of a sandbox may leave a source unused.
+func TestSourceForContainer(t *testing.T) {
+	for comment, refused := range map[string]bool{"": true, "# etcd-member.service as Container Linux has it. In a sandbox RestartSec is 1s\n": false} {
+		host := newMachine(t, "/usr/bin/rkt", "run", "quay.io/coreos/etcd:v3.6.16")
+		write(t, host.file, comment+"[Service]\nExecStart="+strings.Join(host.command, " ")+"\n")
+		_, summary, err := run(t, program.Program(), host, nil, install("3.6.16", "/srv/etcd"))
+		switch {
+		case refused && (err == nil || !strings.Contains(err.Error(), "starts a container")):
+			t.Errorf("a container: got %v, want a refusal", err)
+		case !refused && (err != nil || !strings.Contains(summary, "the source is not used")):
+			t.Errorf("a sandbox: got %q, %v, want a plan without the source", summary, err)
+		}
+	}
+}
+
 // TestRunning says that etcd has to be restarted as long as its process has another version than
 // the program, also if that is already in place.
 func TestRunning(t *testing.T) {

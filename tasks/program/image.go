@@ -1,6 +1,7 @@
 package program
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -33,6 +34,14 @@ func (s state) observeImage(ctx context.Context, l engine.Look, img etcdunit.Ima
 	result, err := l.Host.Query(ctx, conn.Command{Argv: []string{img.Starter, "image", "inspect", "--format", "{{.Id}}", s.Image}})
 	s.Present = err == nil && result.ExitCode == 0
 	return s, err
+}
+
+// isDefaultSandbox reports whether the unit is the one that a sandbox has by default. That stands in for
+// any installation, so a command that is meant for real hosts has to work there. A sandbox that copies
+// hosts with containers has their unit.
+func (s state) isDefaultSandbox(ctx context.Context, r conn.Reader) bool {
+	text, err := r.ReadFile(ctx, s.unitFile)
+	return err == nil && bytes.HasPrefix(text, []byte("# etcd-member.service as Container Linux has it. In a sandbox "))
 }
 
 // fetchImage fetches the image, so that the member is not stopped for as long as that takes.

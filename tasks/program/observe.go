@@ -11,7 +11,8 @@ import (
 // observe reads the state of the host, and chooses where the version comes from.
 func observe(ctx context.Context, l engine.Look, a args) (state, error) {
 	s, err := observeHost(ctx, l, a.Unit, a.Version, false)
-	if s.How == image && a.Source != nil && l.Began.IsZero() { // in the plan, so that a run that has begun can end
+	// Only the plan refuses this, so that a run that has begun can end.
+	if s.How == image && a.Source != nil && l.Began.IsZero() && !s.isDefaultSandbox(ctx, l.Host) {
 		return s.refuse("leave source out. If the host cannot reach the registry, load the image there first",
 			"the unit on %s starts a container, so etcd comes from its image, and the source %s would not be used", l.Host.Name(), *a.Source), nil
 	}

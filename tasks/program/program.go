@@ -113,6 +113,8 @@ func plan(p engine.Planning, a args, s state) (engine.Planned, results) {
 		return planned, r
 	case !r.Changed && s.Image != "":
 		return engine.Planned{Summary: "the image " + s.Image + " is there"}, r
+	case !r.Changed && s.How == image && a.Source != nil:
+		return engine.Planned{Summary: "the image is fetched by the next start; the source is not used"}, r
 	case !r.Changed && s.How == image:
 		return engine.Planned{Summary: "the image is fetched by the next start"}, r
 	case !r.Changed && r.Restart:

@@ -25,6 +25,7 @@ const (
 )
 
 // unitText is the unit of Container Linux. Its comment says what differs in a sandbox.
+// The task type etcd_program recognises it by the first line.
 const unitText = `# etcd-member.service as Container Linux has it. In a sandbox RestartSec is 1s
 # instead of 10s and a unit that cannot start is given up after three attempts;
 # the condition keeps a spare host, which has no drop-in yet, idle at boot.
