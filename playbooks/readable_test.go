@@ -108,6 +108,8 @@ func TestNoTextIsCutByHand(t *testing.T) {
 		`regex("^([^:]+):(.*)$", o)`,
 		// Only counts the numbers of a version that version_minor has accepted.
 		`split(".", var.to)`,
+		// A released local has the minor release as a number.
+		`split(".", v)`,
 	}
 	for _, b := range shipped(t) {
 		each(b.body, func(call *hclsyntax.FunctionCallExpr) {

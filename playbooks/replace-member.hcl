@@ -156,6 +156,12 @@ locals {
   staying_hosts = [for m in task.before_health.members : m.host if m.host != "" && m.host != var.failed.name]
 }
 
+# For extensions.
+locals {
+  # The minor releases of the other members, such as 6 for 3.6.16.
+  minors = [for v in local.other_versions : tonumber(split(".", v)[1]) if v != ""]
+}
+
 phase "survey" {
   description = "Check the cluster, and whether it keeps its quorum without the member."
 
