@@ -66,8 +66,6 @@ func (s *loader) mergeWithBase(p *syntax.Playbook, files []string) (*syntax.Play
 	if base == nil {
 		return nil, found
 	}
-	// A release may add locals to a shipped playbook, and must not break a site that has these names.
-	syntax.RenameHiddenLocals(p, base, func(f *syntax.File) bool { return strings.HasPrefix(f.Name, Shipped+"/") })
 	out, more := syntax.Extend(p, base)
 	return out, append(found, more...)
 }

@@ -11,9 +11,16 @@ import (
 )
 
 // Extend merges a site playbook with its base into a new playbook, whose parts know
-// the files that they come from. site and base are not changed. The findings are
-// about changes that the base does not allow; references are left to package check.
+// the files that they come from. The findings are about changes that the base does not
+// allow; references are left to package check. site is not changed. base is changed only
+// if the site declares a name of a shipped playbook: that one is renamed to base_NAME.
 func Extend(site, base *Playbook) (*Playbook, engine.Diagnostics) {
+	warnings := hideShippedNames(site, base)
+	out, found := merge(site, base)
+	return out, diag.Sort(append(warnings, found...))
+}
+
+func merge(site, base *Playbook) (*Playbook, engine.Diagnostics) {
 	x := &extension{site: site, base: base, out: &Playbook{
 		File:      site.File,
 		Header:    site.Header,
@@ -54,7 +61,7 @@ func Extend(site, base *Playbook) (*Playbook, engine.Diagnostics) {
 	x.out.Phases = slices.DeleteFunc(x.out.Phases, func(p *Phase) bool { return len(p.All()) == 0 })
 	slices.SortStableFunc(x.out.Changes, func(a, b Change) int { return a.Range.Start.Byte - b.Range.Start.Byte })
 	x.out.Changes = append(slices.Clone(base.Changes), x.out.Changes...)
-	return x.out, diag.Sort(x.found)
+	return x.out, x.found
 }
 
 type extension struct {

@@ -30,7 +30,7 @@ type File struct {
 	Digest string // "sha256:…" over the tokens without comments, line breaks and the headline
 
 	splitSequences []hcl.Range // the "${" and "%{" of sequences that span several lines
-	renames        []Edit      // what RenameHiddenLocals changed in Body, for Resolve
+	renames        []Edit      // what renameIn changed in Body, for Resolve
 }
 
 // Parse reads the text of a playbook, an inventory or a file of variable values. Text

@@ -100,6 +100,7 @@ func (r *repairCommand) Check(rejoining []string) (check.Report, error) {
 func (r *repairCommand) Play(step repair.Step) (err error) {
 	r.ui.Site.Ask = step.Ask
 	if step.Remedy.RunID == "" {
+		step.Request.Advised = true
 		return r.ui.Play(step.Request)
 	}
 	if step.Request.Past, err = r.ui.Site.OpenRun(step.Remedy.RunID); err != nil {

@@ -27,6 +27,8 @@ type Source struct {
 	Rehearsed bool
 	// WithoutSecrets lets sensitive variables lack their values, for a binding that is not planned.
 	WithoutSecrets bool
+	// Advised means that Vars are etcdplay's own values for a shipped playbook, not those of a person.
+	Advised bool
 
 	id      engine.Identity // zero for a new one
 	saved   *planfile.Plan  // with which the files have to agree; may be nil
@@ -80,6 +82,9 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 		return nil, err
 	}
 	b.Identity.Rehearsal = src.Rehearsed || site.IsRehearsal(b.Bound) && !s.IsOfScenario(b.Bound)
+	if src.Advised {
+		src.Vars = toShippedVariables(b.playbook, src.Vars)
+	}
 	b.values = hcl.Values{Files: b.Invocation.VarsFiles, Env: s.Environ, Vars: src.Vars, Cluster: src.Cluster, SecretsLater: src.WithoutSecrets}
 	b.makePathsAbsolute(&src)
 	program, ds := b.playbook.Bind(b.Bound, b.values, b.Identity)

@@ -90,6 +90,7 @@ func summarize(corrections []inventory.Correction) string {
 // One that moves members has the client URLs that their hosts had in old_client_urls. One that changes how
 // the cluster is reached has inventory_tls, inventory_auth or inventory_hosts.
 func readFacts(p *engine.Program, outputs map[string]cty.Value) inventory.Facts {
+	outputs = withShippedOutputs(p, outputs)
 	f := inventory.Facts{Members: stringsOf(outputs["inventory_members"]), ID: stringOf(outputs["cluster_id"]), Token: stringOf(outputs["token"])}
 	f.Before = site.MemberHosts(p.Cluster, p.Hosts)
 	if moved := outputs["old_client_urls"]; isPlain(moved) && (moved.Type().IsObjectType() || moved.Type().IsMapType()) {

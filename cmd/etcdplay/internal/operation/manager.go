@@ -9,6 +9,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/playbooks"
@@ -36,7 +37,9 @@ func (b *Binding) refuseManaged() error {
 	}
 	vars := map[string]string{}
 	for _, in := range b.Program.Inputs {
-		vars[in.Name] = formatInput(in.Value)
+		if written, _ := site.ShippedName(in.Name, b.playbook.Variable(in.Name).File.Name); site.ShippedVariable(b.playbook, written) == in.Name {
+			vars[written] = formatInput(in.Value)
+		}
 	}
 	way := manager.OwnWay(etcdunit.FindJob(name, vars, c.Members))
 	if way == "" {

@@ -63,7 +63,7 @@ func Open(s site.Site, req Request) (_ *Operation, err error) {
 
 // openNew opens a playbook, or a saved plan.
 func (op *Operation) openNew(s site.Site) (err error) {
-	src := Source{Playbook: op.Playbook, Target: op.Target, skipsHooks: op.SkipHooks, leavesCluster: op.NeedsNoApproval, job: op.Job}
+	src := Source{Playbook: op.Playbook, Target: op.Target, Advised: op.Advised, skipsHooks: op.SkipHooks, leavesCluster: op.NeedsNoApproval, job: op.Job}
 	switch {
 	case op.Job == nil:
 		op.Saved, err = ReadPlan(op.Playbook)

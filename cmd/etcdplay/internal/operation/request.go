@@ -26,6 +26,7 @@ type Request struct {
 	// Playbook is the name of a shipped playbook, the file of another one, or a saved plan.
 	Playbook string
 	site.Target
+	Advised bool // see Source
 	// Past is the run to resume, or with Abort to close. Playbook and target are then those of that
 	// run: the request has only sensitive Vars, since the journal lacks them.
 	Past  *runs.Record

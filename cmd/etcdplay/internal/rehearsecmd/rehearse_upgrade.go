@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/hcl"
@@ -57,18 +58,19 @@ func (r *rehearsing) addSource(ctx context.Context, pb *hcl.Playbook, s *sandbox
 	inputs, _ := pb.Inputs(nil, hcl.Values{Files: r.VarsFiles, Env: environ, Vars: r.Vars}) // what is wrong with them is told by the run
 	for _, in := range inputs {
 		switch {
-		case in.Name == "source" && changesEtcd(pb) && isDownload(in.Value):
+		case in.Name == site.ShippedVariable(pb, "source") && changesEtcd(pb) && isDownload(in.Value):
 			i := slices.IndexFunc(s.Hosts(), func(h sandbox.Host) bool { return strings.Contains(h.Etcd, "{version}") })
 			if i >= 0 && !startsContainer(ctx, s, s.Hosts()[i].Name) {
-				r.setVar("source", s.Hosts()[i].Etcd)
+				r.setVar(in.Name, s.Hosts()[i].Etcd)
 			}
-		case in.Name == "backup_dir" && pb.Header.Name == "snapshot-v3", in.Name == "directory" && pb.Header.Name == "provision-member":
-			if in.Name == "directory" || isSet(inputs, "to_controller") { // a folder of this machine
+		case in.Name == site.ShippedVariable(pb, "backup_dir") && pb.Header.Name == "snapshot-v3",
+			in.Name == site.ShippedVariable(pb, "directory") && pb.Header.Name == "provision-member":
+			if pb.Header.Name == "provision-member" || isSet(inputs, site.ShippedVariable(pb, "to_controller")) { // a folder of this machine
 				r.setVar(in.Name, s.Dir)
 			}
-		case in.Name == "snapshot" && r.file != "" && pb.Serves(engine.FetchesBackup) && isBackup(in.Value):
+		case in.Name == site.ShippedVariable(pb, "snapshot") && r.file != "" && pb.Serves(engine.FetchesBackup) && isBackup(in.Value):
 			// The places for backups of a sandbox are empty.
-			r.setVar("snapshot", r.file)
+			r.setVar(in.Name, r.file)
 		}
 	}
 }
@@ -82,7 +84,9 @@ func isDownload(v cty.Value) bool {
 // downloadsEtcd reports whether the playbook has a variable source that names no file.
 func (r *rehearsing) downloadsEtcd(pb *hcl.Playbook, environ []string) bool {
 	inputs, _ := pb.Inputs(nil, hcl.Values{Files: r.VarsFiles, Env: environ, Vars: r.Vars}) // as in addSource
-	return slices.ContainsFunc(inputs, func(in engine.Input) bool { return in.Name == "source" && isDownload(in.Value) })
+	return slices.ContainsFunc(inputs, func(in engine.Input) bool {
+		return in.Name == site.ShippedVariable(pb, "source") && isDownload(in.Value)
+	})
 }
 
 func isSet(inputs []engine.Input, name string) bool {
