@@ -11,15 +11,24 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/hcl"
+	"github.com/etcdplay/etcdplay/hcl/scope"
 	"github.com/etcdplay/etcdplay/playbooks"
 	"github.com/etcdplay/etcdplay/tasks"
 )
 
 // TestInterface holds that the names of the shipped playbooks stay as long as
 // their major version: site playbooks and callers refer to phases, tasks,
-// variables and outputs. The list of each is in playbooks/interface; -update adds
-// what is new to it, and never takes anything out.
+// variables, outputs and locals. The list of each is in playbooks/interface; -update adds
+// what is new to it, and never takes anything out. Its lines are:
+//
+//	variable NAME TYPE
+//	output NAME
+//	phase NAME
+//	task NAME TYPE
+//	open NAME                     the task is not locked
+//	local NAME KIND [after TASK]  and from where on it can be read
 func TestInterface(t *testing.T) {
 	for _, file := range site.ShippedPlaybooks() {
 		name := strings.TrimSuffix(file, ".hcl")
@@ -38,8 +47,15 @@ func TestInterface(t *testing.T) {
 				t.Fatalf("%v: go test ./cmd/etcdplay -run TestInterface -update writes it", err)
 			}
 			want := slices.DeleteFunc(strings.Split(string(src), "\n"), func(s string) bool { return s == "" })
-			have := names(book)
-			if gone := missing(want, have); len(gone) > 0 {
+			have := append(names(book), locals(t, book, extensionHead(name, major))...)
+			for _, line := range have {
+				if strings.HasPrefix(strings.Fields(line)[1], "base_") {
+					t.Errorf("%s: base_ is the prefix of names that a site hides", line)
+				}
+			}
+			// A local may become readable earlier, which changes its line. TestExtensionOfReleasedNames holds the old one.
+			gone := slices.DeleteFunc(missing(want, have), func(s string) bool { return strings.HasPrefix(s, "local ") })
+			if len(gone) > 0 {
 				t.Errorf("gone, which is a new major version of the playbook: %s", strings.Join(gone, ", "))
 			}
 			added := missing(have, want)
@@ -64,7 +80,7 @@ func TestInterface(t *testing.T) {
 	}
 }
 
-// names is all of a playbook that others may refer to, a line for each.
+// names is all of a playbook that others may refer to, a line for each, except for locals.
 func names(p *hcl.Playbook) []string {
 	var list []string
 	for _, v := range p.Variables() {
@@ -76,12 +92,65 @@ func names(p *hcl.Playbook) []string {
 		}
 		for _, task := range ph.All() {
 			list = append(list, fmt.Sprintf("task %s %s", task.Name, task.Type))
+			if !task.Locked {
+				list = append(list, "open "+task.Name)
+			}
 		}
 	}
 	for _, o := range p.Playbook.Playbook.Outputs {
 		list = append(list, "output "+o.Name)
 	}
 	return list
+}
+
+// locals has a line for each local of p. head is the playbook block of an extension of p.
+func locals(t *testing.T, p *hcl.Playbook, head string) (list []string) {
+	reads := map[string][]scope.Reference{}
+	for _, l := range p.Locals {
+		reads[l.Name] = scope.References(l.Expr.Expression)
+	}
+	var lastTask func(local string) int
+	lastTask = func(local string) int {
+		last := -1
+		for _, r := range reads[local] {
+			switch r.Root {
+			case "task":
+				last = max(last, p.Task(r.Name).Index)
+			case "local":
+				last = max(last, lastTask(r.Name))
+			}
+		}
+		return last
+	}
+	for i, l := range p.Locals {
+		value := "local." + l.Name
+		if last := lastTask(l.Name); last >= 0 && p.Tasks[last].In == engine.InRescue {
+			value = "null" // no output can read it, so its kind is not known
+		}
+		head += siteOutput(i, value)
+	}
+	values := loadGenerated(t, head).Outputs
+	for i, l := range p.Locals {
+		line := "local " + l.Name + " " + kindOf(values[fmt.Sprint("site_", i)].Type())
+		if last := lastTask(l.Name); last >= 0 {
+			line += " after " + p.Tasks[last].Name
+		}
+		list = append(list, line)
+	}
+	return list
+}
+
+// kindOf names a type as far as expressions depend on it; "any" if it is not known before a run.
+func kindOf(ty cty.Type) string {
+	switch {
+	case ty.IsPrimitiveType():
+		return ty.FriendlyName()
+	case ty.IsListType() || ty.IsTupleType() || ty.IsSetType():
+		return "list"
+	case ty.IsMapType() || ty.IsObjectType():
+		return "map"
+	}
+	return "any"
 }
 
 // missing is what of a is not in b.
