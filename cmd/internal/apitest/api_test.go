@@ -7,11 +7,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/etcdplay/etcdplay/cmd/internal/released"
 )
 
-// released are the commits whose exported names and signatures must keep working.
-var released = []string{
+// commits are the releases whose exported names and signatures must keep working.
+var commits = []string{
 	"1cdec81eaca70bb8fcf8a5e50d59a9dea4ad87d8",
+	"88beb955eeee02798e7cc2cfe582b7b6eb2298ee",
 }
 
 const module = "github.com/etcdplay/etcdplay"
@@ -21,20 +24,16 @@ func TestReleasedAPI(t *testing.T) {
 		t.Skip("compiles the released source")
 	}
 	root := filepath.Join("..", "..", "..")
-	apidiff := filepath.Join(t.TempDir(), "apidiff")
-	run(t, filepath.Join(root, "testdata", "apidiff"), "go", "build", "-o", apidiff, "golang.org/x/exp/cmd/apidiff")
-	for _, commit := range released {
+	tool, apidiff := filepath.Join(root, "testdata", "apidiff"), filepath.Join(t.TempDir(), "apidiff")
+	run(t, tool, "go", "build", "-o", apidiff, "golang.org/x/exp/cmd/apidiff")
+	t.Setenv("APIDIFF", apidiff) // its version is an input of what is kept, and its path is not
+	version := run(t, tool, "cat", "go.mod")
+	for _, commit := range commits {
 		t.Run(commit[:7], func(t *testing.T) {
-			if err := exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run(); err != nil {
-				t.Skip("the history of the repository is not here: ", err)
-			}
-			old := t.TempDir()
-			api := filepath.Join(old, "api")
-			run(t, root, "sh", "-c", `git archive "$1" | tar -x -C "$2"`, "sh", commit, old)
 			// Nobody can import a program, or a package that has only tests.
-			run(t, old, "sh", "-ec", `go list -f '{{if or (eq .Name "main") (not .GoFiles)}}{{.Dir}}{{end}}' ./... |
-				while read -r dir; do rm "$dir"/*.go; done`)
-			run(t, old, apidiff, "-m", "-w", api, module)
+			api := released.Build(t, commit, "api", `go list -f '{{if or (eq .Name "main") (not .GoFiles)}}{{.Dir}}{{end}}' ./... |
+				while read -r dir; do rm "$dir"/*.go; done
+				"$APIDIFF" -m -w "$OUT" "$1"`, module, version)
 			if changes := run(t, root, apidiff, "-m", "-incompatible", api, module); changes != "" {
 				t.Errorf("programs that use this release would break:\n%s", changes)
 			}
@@ -42,7 +41,7 @@ func TestReleasedAPI(t *testing.T) {
 	}
 }
 
-// run returns what a program prints. With -trimpath, the build cache also serves a temporary folder.
+// run returns what a program prints. With -trimpath, it shares the build cache with the released source.
 func run(t *testing.T, dir, program string, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), program, args...)

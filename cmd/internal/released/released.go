@@ -1,0 +1,59 @@
+// Package released gives tests what is built from the commits that count as releases. It knows the
+// repository's history and the user's cache folder, and nothing of what is tested.
+package released
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// Program returns the etcdplay of a commit, built with these tags.
+func Program(t testing.TB, commit, tags string) string {
+	t.Helper()
+	return Build(t, commit, "etcdplay", `go build -buildvcs=false -tags "$1" -ldflags "-s -w" -o "$OUT" ./cmd/etcdplay`, tags)
+}
+
+// Build returns the file that a shell script writes to $OUT in the source of a commit. The file is kept
+// in the user's cache folder, keyed by the commit, the script, its arguments and the Go toolchain.
+// The test is skipped if the file has to be built and the repository does not have the commit.
+func Build(t testing.TB, commit, name, script string, args ...string) string {
+	t.Helper()
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	cache, err := os.UserCacheDir()
+	check(err)
+	toolchain, err := exec.Command("go", "env", "GOVERSION", "GOOS", "GOARCH", "CGO_ENABLED").Output()
+	check(err)
+	key := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q", commit, script, args, toolchain))
+	dir := filepath.Join(cache, "etcdplay-tests", fmt.Sprintf("released-%.7s-%x", commit, key[:8]))
+	file := filepath.Join(dir, name)
+	if _, err := os.Stat(file); err == nil {
+		return file
+	}
+	if err := exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run(); err != nil {
+		t.Skip("the history of the repository is not here: ", err)
+	}
+	check(os.MkdirAll(dir, 0o755))
+	beside, err := os.MkdirTemp(dir, "building-")
+	check(err)
+	defer os.RemoveAll(beside)
+	built := filepath.Join(beside, name)
+	const unpack = `git -C "$(git rev-parse --show-toplevel)" archive "$COMMIT" | tar -x -C "$SOURCE"; cd "$SOURCE"; `
+	build := exec.Command("sh", append([]string{"-ec", unpack + script, "sh"}, args...)...)
+	// With -trimpath, the build cache also serves a temporary folder.
+	build.Env = append(os.Environ(), "COMMIT="+commit, "SOURCE="+t.TempDir(), "OUT="+built, "GOFLAGS="+strings.TrimSpace(os.Getenv("GOFLAGS")+" -trimpath"))
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("building %s of %.7s: %v\n%s", name, commit, err, out)
+	}
+	check(os.Rename(built, file))
+	return file
+}
