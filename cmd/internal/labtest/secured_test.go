@@ -124,7 +124,7 @@ func (f *life) check() {
 	if err := os.WriteFile(found, []byte(out), 0o600); err != nil || !strings.Contains(out, `key_file  = "`+labCerts+`/member-key.pem"`) || !strings.Contains(out, `cluster "demo-etcd-`) {
 		f.t.Fatalf("init: %v\n%s", err, out)
 	}
-	f.etcdplay(0, "plan", "snapshot-v3", "-i", found)
+	f.etcdplay(0, "run", "snapshot-v3", "--yes", "-i", found)
 }
 
 // scale grows the cluster by one.
