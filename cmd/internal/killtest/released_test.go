@@ -9,7 +9,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/released"
-	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
 // releasedCommits count as releases. Runs that they began go on with every later program.
@@ -23,23 +22,27 @@ var releasedCommits = []string{
 // TestResumeReleased kills runs of a released program at some of their points, and has
 // this program bring them to the same end.
 func TestResumeReleased(t *testing.T) {
-	if testing.Short() {
-		t.Skip("kills and resumes for minutes")
-	}
 	t.Parallel()
-	for _, commit := range programtest.Sample(t, 1, releasedCommits) {
-		t.Run(commit[:7], func(t *testing.T) {
-			t.Parallel()
-			exe := released.Program(t, commit, "faultinject")
-			for name, scenario := range map[string]func(*testing.T) *scenario{"replace": replaceScenario, "scale": scaleScenario} {
-				t.Run(name, func(t *testing.T) {
-					s := scenario(t)
-					s.older = exe
-					s.killAtPoints()
-				})
-			}
-			t.Run("restore", func(t *testing.T) { killRestoring(t, 100, 2, 3, restoreBegunBy(exe)) })
-		})
+	resume := func(begin func(*testing.T) *scenario) func(*testing.T, string) {
+		return func(t *testing.T, exe string) {
+			s := begin(t)
+			s.older = exe
+			s.killAtPoints()
+		}
+	}
+	for playbook, test := range map[string]func(t *testing.T, exe string){
+		"replace": resume(replaceScenario), "scale": resume(scaleScenario),
+		"restore": func(t *testing.T, exe string) { killRestoring(t, 100, 2, 3, restoreBegunBy(exe)) },
+	} {
+		for _, commit := range releasedCommits {
+			t.Run(playbook+"/release="+commit[:7], func(t *testing.T) {
+				if testing.Short() {
+					t.Skip("kills and resumes for minutes")
+				}
+				t.Parallel()
+				test(t, released.Program(t, commit, "faultinject"))
+			})
+		}
 	}
 }
 
