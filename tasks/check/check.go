@@ -2,6 +2,7 @@
 // the facts of all members at once, and judges them. It changes nothing, and does not
 // know how a report is shown. Begin reading at Run for the facts, and at Judge for the
 // findings: judgeDown is for one member, and judgeOutage for a cluster without a quorum.
+// requireProof decides which remedies the program may choose by itself.
 package check
 
 import (
@@ -41,6 +42,8 @@ type Finding struct {
 	About string // a member, a host, or "cluster"
 	Cause string // one sentence, with figures
 	Cure  string // what to do, in one sentence; never empty for a Warning or worse
+	// Clues are sentences for a person who has to find a cause that the program does not know.
+	Clues []string
 	// Commands is what to type for that, complete and in this order. It may be empty.
 	Commands []string
 	Alert    string // the alert of etcd's own rules for Prometheus that this explains; "" if none

@@ -39,6 +39,7 @@ var codes = []Code{
 	{"credentials-refused", "A member and this program do not accept each other's certificate or login, so the state of the member cannot be told.", ""},
 	{"certificate-unusable", "A certificate, key or authority in the files of a host keeps its member from starting, from reaching the others or from serving clients. Connections that are open go on working, so it may show only after a restart.", ""},
 	{"authority-not-loaded", "A member has not been restarted since its trusted authorities were changed, so it refuses new connections of other members.", ""},
+	{"disk-not-mounted", "A member serves, but the disk that is configured for its data is not mounted. It may have begun anew without its data, and the next mount hides what it has written.", ""},
 	{"disk-full", "The disk with the data of a member is nearly full. etcd stops when it cannot write its log.", ""},
 	{"address-changed", "The member list has another peer URL for a member than the inventory has for its host.", ""},
 	{"data-dir-differs", "The settings of a member name another data directory than the inventory. It may run on the wrong data, and no playbook replaces or restores it.", ""},

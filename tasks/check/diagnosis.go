@@ -42,6 +42,10 @@ func (j *judge) findObstacle(h *HostFacts) *obstacle {
 		return &obstacle{need: NeedSettings, why: "its pod has a second manifest", cure: "Move that away first.", elsewhere: true}
 	case h.State == "" && h.Unit != "":
 		return &obstacle{need: NeedProgram, cure: "Install etcd there, or correct the unit in the inventory."}
+	case h.details().unmounted.AtBoot:
+		return describeUnmounted(h)
+	case h.details().lacksInodes:
+		return &obstacle{need: NeedDisk, why: "the disk of its data has no free inodes", cure: "Remove other files from it.", commands: []string{j.onHost(h.Host, "df", "-i")}}
 	case e.ReadOnly:
 		return &obstacle{
 			need: NeedDisk, why: "the file system of " + h.DataDir + " is read-only",

@@ -88,7 +88,7 @@ func TestDiagnosis(t *testing.T) {
 		want    string
 	}{
 		"healthy":                       {change: func(*Facts) {}},
-		"stopped":                       {change: func(f *Facts) { f.fail(1) }, want: "start-member hosts=b; replace-member failed=b"},
+		"stopped":                       {change: func(f *Facts) { f.fail(1) }, want: "start-member hosts=b"},
 		"damaged, whatever it says":     {change: func(f *Facts) { damage(f.fail(1)) }, want: "replace-member failed=b"},
 		"data of another member":        {change: func(f *Facts) { f.fail(1).Member = "3" }, want: "replace-member failed=b"},
 		"it acts as another member":     {change: func(f *Facts) { f.fail(1).Member = "3"; f.wait(1) }, want: "restore-v3 even_if_healthy=true"},
@@ -116,10 +116,10 @@ func TestDiagnosis(t *testing.T) {
 		},
 		"frozen": {
 			change: func(f *Facts) { f.fail(1); f.wait(1); f.Hosts[1].State, f.Hosts[1].Evidence.Frozen = "active", true },
-			want:   "start-member hosts=b restart=true; replace-member failed=b",
+			want:   "start-member hosts=b restart=true",
 		},
 		"wrong owner": {
-			change: func(f *Facts) { f.fail(1); f.Hosts[1].Evidence.Unowned = "x" }, want: "start-member hosts=b own_data=true; replace-member failed=b",
+			change: func(f *Facts) { f.fail(1); f.Hosts[1].Evidence.Unowned = "x" }, want: "start-member hosts=b own_data=true",
 		},
 		"damaged, on a full disk": {change: func(f *Facts) { damage(f.fail(1)); f.Hosts[1].Free = 0 }, want: "disk b"},
 		"read-only":               {change: func(f *Facts) { f.fail(1); f.Hosts[1].Evidence.ReadOnly = true }, want: "disk b"},
@@ -197,14 +197,14 @@ func TestDiagnosis(t *testing.T) {
 		},
 		"one stopped and one damaged": {
 			members: 5, change: func(f *Facts) { damage(f.fail(1)); f.fail(3) },
-			want: "start-member hosts=d; replace-member failed=b; remove-member id=2 allow_no_tolerance=true; replace-member failed=d",
+			want: "start-member hosts=d; replace-member failed=b; remove-member id=2 allow_no_tolerance=true",
 		},
 		"masked by an open run": {
 			change: func(f *Facts) { f.fail(1); f.Hosts[1].HeldBy, f.Runs = "r1", []RunFacts{{ID: "r1", Open: true}} }, want: "resume r1; abort r1",
 		},
 		"masked by a closed run": {
 			change: func(f *Facts) { f.fail(1); f.Hosts[1].HeldBy, f.Runs = "r1", []RunFacts{{ID: "r1"}} },
-			want:   "start-member hosts=b; replace-member failed=b",
+			want:   "start-member hosts=b",
 		},
 		"removed by hand": {
 			change: func(f *Facts) { f.fail(2).Removed = true; f.Cluster.Members = f.Cluster.Members[:2] },
@@ -280,7 +280,7 @@ func TestDiagnosis(t *testing.T) {
 					f.InventoryHosts[i].Member.PeerURLs = []string{fmt.Sprintf("https://10.0.1.%d:2380", i)}
 				}
 			},
-			want: "change-address hosts=a,b,c; recover-quorum-v3",
+			want: "change-address hosts=a,b,c",
 		},
 		"all wait, and are cut apart": {
 			members: 2, change: func(f *Facts) { f.cutPower(); f.wait(0); f.wait(1); f.Hosts[0].Evidence.Unreached = []string{"b"} }, want: "network b a",

@@ -48,20 +48,27 @@ func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, host
 	defer cancel()
 	var all sync.WaitGroup
 	defer all.Wait()
+	isDown := func(h HostFacts) bool {
+		m := c.OnHost(h.Host)
+		return !c.Known || m == nil || m.Health != world.Healthy
+	}
+	compares := slices.ContainsFunc(hosts, isDown)
 	for i := range hosts {
 		h := &hosts[i]
-		m := c.OnHost(h.Host)
-		serves := c.Known && m != nil && m.Health == world.Healthy
+		m, serves := c.OnHost(h.Host), !isDown(*h)
 		// The log of the leader matters if a member may have to join, or if it is too short for the revision.
 		// Entries that are no writes can hide that, so a check of all data reads it in any case.
 		sendsLog := serves && m.ID == c.Leader && !o.SkipData && (o.Hash || c.Budget().Healthy < len(hosts) || uint64(m.Revision) > m.Applied)
 		suspect := !serves || doubted
-		if h.Why != "" || h.Manager != "" || h.start == nil || !suspect && !sendsLog {
+		if h.Why != "" || h.Manager != "" || h.start == nil || !suspect && !sendsLog && !compares {
 			continue
 		}
 		r, err := look.At(ctx, h.Host)
 		if err != nil {
 			continue // it was read a moment ago, and the next check says why
+		}
+		if compares {
+			all.Go(func() { h.readClues(ctx, r, o.Hosts[i], serves) })
 		}
 		if sendsLog {
 			all.Go(func() { h.logLacksWrites = lacksWritesInLog(ctx, r, h) })

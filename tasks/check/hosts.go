@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
 	"github.com/etcdplay/etcdplay/tasks/configure"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/staticpod"
@@ -63,6 +64,8 @@ type HostFacts struct {
 
 // hostDetails are the facts that are lists. They are apart so that HostFacts can be compared.
 type hostDetails struct {
+	probed
+	unit         conn.Unit
 	certificates hostCertificates
 	// certificateProblems says what in the host's files for TLS keeps its member from starting, from
 	// joining or from serving clients, now or after its next start.
@@ -233,7 +236,7 @@ func (h *HostFacts) readUnit(ctx context.Context, r conn.Reader, c engine.Cluste
 	// The log also has the former failures of a unit that was just started by hand.
 	again := u.SubState == "auto-restart" || u.NRestarts > 0
 	if u.ActiveState == "failed" || u.ActiveState == "activating" && again {
-		if h.Failure, err = systemd.LastFailure(ctx, r, h.Unit); err != nil {
+		if h.Failure, err = systemd.LastFailure(ctx, probe.LastStart(r, u), h.Unit); err != nil {
 			return err
 		}
 	}
@@ -252,6 +255,7 @@ func (h *HostFacts) readUnit(ctx context.Context, r conn.Reader, c engine.Cluste
 	if err != nil || len(start.Argv) == 0 {
 		return err
 	}
+	h.details().unit = u
 	h.details().pod, _ = start.Pod()
 	if refused := refusedFlag.FindStringSubmatch(h.Failure); refused != nil {
 		if set, _ := start.Setting(refused[1]); set.At != "" {

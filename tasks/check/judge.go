@@ -73,6 +73,7 @@ func Judge(f Facts) Report {
 	j.judgeDataDirs()
 	j.judgeRuns()
 	for i := range j.findings {
+		j.requireProof(&j.findings[i])
 		j.leaveToManager(&j.findings[i])
 		j.completeCommands(&j.findings[i])
 	}

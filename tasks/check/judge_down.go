@@ -31,7 +31,9 @@ func (j *judge) judgeDown(m world.Member) {
 		cause += " If one more voter fails, the cluster accepts no writes."
 	}
 	add := func(cure string, commands ...string) *Finding {
-		return j.add(level, code, about, cause, cure, commands...)
+		f := j.add(level, code, about, cause, cure, commands...)
+		f.Clues = j.listClues(m)
+		return f
 	}
 	obstacle := j.findObstacle(h)
 	switch {
@@ -69,7 +71,7 @@ func (j *judge) judgeDown(m world.Member) {
 			level = Warning
 		}
 		add("etcd runs on its host. Check again in a minute. If it still does not serve, its log says what it waits for.", j.logOn(h)...).
-			offer(j.startMembers(h.Host), j.replaceMember(m).leaveToPerson()).passes()
+			offer(j.startMembers(h.Host), j.replaceMember(m)).passes()
 	}
 }
 
@@ -96,8 +98,7 @@ func (j *judge) adviseReplacement(m world.Member, add func(cure string, commands
 	}
 }
 
-// adviseStart is for a member whose host and data show no fault. If it does not start all the same, its
-// data is the likely cause, unless etcd names a setting.
+// adviseStart is for a member whose host and data show no fault.
 func (j *judge) adviseStart(m world.Member, h *HostFacts, add func(cure string, commands ...string) *Finding) {
 	cure := "Start it again."
 	switch {

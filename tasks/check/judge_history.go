@@ -39,8 +39,8 @@ func (j *judge) whyPrecious(h *HostFacts) string {
 		return "etcd on " + h.Host + " runs as another cluster, " + h.Evidence.Data.Cluster + ", which has keys and may have clients."
 	case j.isOwnData(h) && h.Evidence.Forked:
 		return fmt.Sprintf("The cluster lacks the last write in the database on %s, at revision %d: the two have gone on apart.", h.Host, o.Revision)
-	case j.isOwnData(h) && h.State == "active" && j.memberOn(h.Host) == nil && o.Revision > revision:
-		return fmt.Sprintf("etcd on %s runs as a cluster of its own with the same ID, as after force-new-cluster. It has revision %d, and this one %d.", h.Host, o.Revision, revision)
+	case j.isOwnData(h) && h.State == "active" && j.memberOn(h.Host) == nil && (o.Revision > revision || o.Revision > 1 && len(o.Members) == 1):
+		return fmt.Sprintf("etcd on %s runs as a cluster of its own with the same ID, as after force-new-cluster or a restore by hand. It has revision %d, and this one %d.", h.Host, o.Revision, revision)
 	}
 	return ""
 }

@@ -47,6 +47,9 @@ func (j *judge) judgeHosts() {
 		if h.NoData && h.State == "active" && m.Health == world.Healthy && h.start != nil && (!h.start.InContainer() || h.Unit == engine.StaticPod) && h.otherDataDir == "" {
 			j.judgeDeletedData(h, *m)
 		}
+		if o := describeUnmounted(h); h.details().unmounted.AtBoot && m.Health == world.Healthy {
+			j.add(Warning, "disk-not-mounted", h.Host, fmt.Sprintf("etcd on %s serves, but %s.", h.Host, o.why), o.cure).require(o.need, h.Host)
+		}
 		j.judgeDisk(h, m)
 	}
 	for _, why := range reasons {

@@ -20,7 +20,11 @@ func (j *judge) judgeOutage() {
 	moved := lists.Filter(able, j.hasMoved)
 	code, cause := j.describeOutage(o)
 	add := func(cure string, commands ...string) *Finding {
-		return j.add(Critical, code, wholeCluster, cause, cure, commands...)
+		f := j.add(Critical, code, wholeCluster, cause, cure, commands...)
+		if f.Clues = j.listClues(o.stopped...); len(o.running) >= o.quorum { // else these only wait
+			f.Clues = j.listClues(j.members...)
+		}
+		return f
 	}
 	held := slices.IndexFunc(j.Hosts, func(h HostFacts) bool { return j.findHolder(&h) != nil })
 	obstacles := j.judgeObstacles()
@@ -119,7 +123,7 @@ func (j *judge) adviseOutageWithoutHosts(o outage, add func(cure string, command
 	add(cure+" With an inventory, the check also reads the hosts, and prints what helps.", j.etcdplay("check")...)
 }
 
-// adviseAfterStart adds what helps if members end again after their start, although host and data show no fault.
+// adviseAfterStart adds what a person may choose if members end again after their start, although host and data show no fault.
 func (j *judge) adviseAfterStart(f *Finding, starts []world.Member, obstacles []*HostFacts) {
 	failing := false
 	for _, name := range hostsOf(starts) {
@@ -166,9 +170,9 @@ func (j *judge) adviseElection(o outage, add func(cure string, commands ...strin
 		add("There is no connection "+strings.Join(pairs, ", nor ")+": look at the network and the firewalls between their peer URLs.").require(NeedNetwork, cut...)
 		return
 	}
-	cure := "An election takes a few seconds: check again. If there is still no leader, the members do not reach each other on their peer URLs: look at the network between them, and at their logs."
+	cure := "Check again in a few seconds. If there is still no leader, their logs say what they wait for."
 	if !j.Cluster.Known {
-		cure = "An election takes a few seconds: check again. Then check that this machine reaches the client URLs, and what the logs say."
+		cure = "Check again in a few seconds. Then check that this machine reaches the client URLs, and what the logs say."
 	} else if o.findLeader() != nil {
 		cure = "Check again in a few seconds. If that stays, the members are too slow: look at the disks and the processors of their hosts, and at their logs."
 	}

@@ -52,11 +52,17 @@ func (j *judge) judgePeers() {
 	members := j.Cluster.Members
 	var pairs, about, hosts []string
 	var ends []world.Member
+	cut, tried := false, true // whether a connection between their hosts has failed, and whether all were tried
 	for i, a := range members {
 		var others []string
 		for _, b := range members[i+1:] {
 			if j.areApart(a, b) && !j.hasCertificateFault(a) && !j.hasCertificateFault(b) {
 				others, ends = append(others, j.label(b.ID)), append(ends, a, b)
+				for _, way := range [][2]string{{a.Host, b.Host}, {b.Host, a.Host}} {
+					h := j.hostFacts(way[0])
+					cut = cut || h != nil && slices.Contains(slices.Concat(h.evidence().Unreached, h.details().cutOff), way[1])
+					tried = tried && h.evidence().Listening != ""
+				}
 			}
 		}
 		if len(others) > 0 {
@@ -85,8 +91,13 @@ func (j *judge) judgePeers() {
 	case left == 0 && j.Cluster.Budget().Voters > 2 && slices.ContainsFunc(suspects, func(m world.Member) bool { return !m.Learner }):
 		level, cause = Critical, cause+" The failure of one more member can stop all writes."
 	}
-	j.add(level, "peers-apart", j.names(about), cause,
-		fmt.Sprintf("Look at firewalls and routes for %s, in both directions. The members then connect by themselves.", list(urls))).require(NeedNetwork, hosts...)
+	need, cure := NeedNetwork, "Try whether their hosts reach %s, in both directions. If they do, the logs of the members say why."
+	if cut {
+		cure = "Look at firewalls and routes for %s, in both directions. The members then connect by themselves."
+	} else if tried {
+		need, cure = NeedSettings, "Their hosts do reach %s. Look at the unit, the environment and the log of etcd."
+	}
+	j.add(level, "peers-apart", j.names(about), cause, fmt.Sprintf(cure, list(urls))).require(need, hosts...)
 }
 
 // hasCertificateFault reports whether a finding on certificates says why the member refuses others, or is refused.

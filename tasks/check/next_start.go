@@ -14,12 +14,14 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
-// readStart reads what the next start of the unit depends on: its files for TLS, and, if it runs,
+// readStart reads what the next start of the unit depends on: its files for TLS, its mounts, and, if it runs,
 // what has changed since its last start.
 func (h *HostFacts) readStart(ctx context.Context, r conn.Reader, start etcdunit.Start, u conn.Unit) {
 	var reading sync.WaitGroup
 	defer reading.Wait()
 	reading.Go(func() { h.details().certificates.files = etcd.ReadCertificateFiles(ctx, r, start) })
+	p := h.newProbe(r)
+	reading.Go(func() { h.details().logDir, h.details().unmounted = p.LogDir(), p.FindMissingMount(ctx) })
 	if u.ActiveState != "active" {
 		return
 	}

@@ -60,6 +60,9 @@ func (p Paint) finding(f check.Finding, width int) string {
 		label = strings.ToUpper(label)
 	}
 	text := p.colourByLevel(f.Level, fmt.Sprintf("%-*s", len(checkMargin), label)) + wrap(findingText(f)) + "\n"
+	for _, clue := range f.Clues {
+		text += checkMargin + wrap(clue) + "\n"
+	}
 	if f.Cure != "" {
 		text += checkMargin + wrap(f.Cure) + "\n"
 	}

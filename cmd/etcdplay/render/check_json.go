@@ -51,6 +51,7 @@ type FindingRecord struct {
 	Remedies []RemedyRecord `json:"remedies,omitempty"` // the one that loses least first
 	Need     string         `json:"need,omitempty"`     // what only a person can do
 	Hosts    []string       `json:"hosts,omitempty"`    // where
+	Clues    []string       `json:"clues,omitempty"`    // for a cause that the program does not know
 }
 
 // RemedyRecord is one remedy in a FindingRecord.
@@ -69,7 +70,7 @@ func remedyRecord(r check.Remedy) RemedyRecord {
 func findingRecord(f check.Finding) FindingRecord {
 	one := FindingRecord{
 		Code: f.Code, Level: f.Level.String(), About: f.About, Cause: f.Cause, Cure: f.Cure, Commands: f.Commands, Alert: f.Alert,
-		Need: string(f.Need), Hosts: f.Hosts,
+		Need: string(f.Need), Hosts: f.Hosts, Clues: f.Clues,
 	}
 	for _, r := range f.Remedies {
 		one.Remedies = append(one.Remedies, remedyRecord(r))

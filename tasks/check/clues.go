@@ -1,0 +1,106 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+)
+
+// probed is what package probe has found on a host.
+type probed struct {
+	logDir    string
+	unmounted probe.Mount
+	setup     probe.Setup // read if any host has no member that serves
+
+	// The rest is read only on those hosts.
+	history              probe.History
+	otherLogs, idleDisks []string
+	failedTrial          string
+	lacksInodes          bool
+}
+
+func (h *HostFacts) newProbe(r conn.Reader) probe.Host {
+	return probe.Host{Reader: r, Unit: h.details().unit, Start: *h.start, DataDir: h.DataDir}
+}
+
+// readClues reads the setup of a host, and all the rest unless its member serves.
+func (h *HostFacts) readClues(ctx context.Context, r conn.Reader, spec engine.HostSpec, serves bool) {
+	p, d := h.newProbe(conn.Remember(r)), h.details()
+	p.Names = []string{spec.Name, spec.Address, spec.Member.Name}
+	for _, text := range slices.Concat(spec.Member.PeerURLs, spec.Member.ClientURLs) {
+		if u, err := url.Parse(text); err == nil {
+			p.Names = append(p.Names, u.Hostname())
+		}
+	}
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	if reading.Go(func() { d.setup = p.ReadSetup(ctx) }); serves {
+		return
+	}
+	reading.Go(func() { d.history = p.ReadHistory(ctx) })
+	reading.Go(func() { d.failedTrial = p.TryUnit(ctx) })
+	d.lacksInodes, d.idleDisks, d.otherLogs = p.LacksInodes(ctx), p.ListIdleDisks(ctx), p.FindOtherLogs(ctx)
+}
+
+// listClues returns what a person needs about those of the members that do not serve for no known reason.
+func (j *judge) listClues(members ...world.Member) (clues []string) {
+	var serving []probe.Setup
+	for _, m := range j.members {
+		if h := j.hostFacts(m.Host); h != nil && m.Health == world.Healthy && h.details().setup != nil {
+			serving = append(serving, h.details().setup)
+		}
+	}
+	hosts := map[string][]string{} // by clue
+	for _, m := range members {
+		h := j.hostFacts(m.Host)
+		if h == nil || h.HeldBy != "" || h.Masked != "" || j.findObstacle(h) != nil || j.whyUnusable(m) != "" {
+			continue
+		}
+		for _, clue := range h.describeClues(serving) {
+			clues, hosts[clue] = lists.AppendNew(clues, clue), append(hosts[clue], h.Host)
+		}
+	}
+	return lists.Map(clues, func(clue string) string { return "On " + list(hosts[clue]) + ", " + clue + "." })
+}
+
+func (h *HostFacts) describeClues(serving []probe.Setup) (clues []string) {
+	const most = 8 // parts of one clue
+	add := func(intro string, parts ...string) {
+		if len(parts) > most {
+			parts = append(parts[:most:most], fmt.Sprintf("and %d more", len(parts)-most))
+		}
+		if text := strings.Join(parts, "; "); text != "" {
+			clues = append(clues, intro+text)
+		}
+	}
+	d, wasStarted := h.details(), h.State != "inactive"
+	if wasStarted && h.Failure == "" { // else the cause has it
+		add("etcd says: ", d.history.Errors...)
+	}
+	add("systemd's result is ", d.history.Result)
+	add("", d.failedTrial)
+	has, lacks := d.setup.Compare(serving)
+	add("unlike on the hosts that serve, etcd has ", has...)
+	add("unlike on the hosts that serve, etcd has no ", lacks...)
+	changed := lists.Map(d.history.Changed, func(file string) string {
+		if names := d.setup.ListFrom(file); len(names) > 0 && len(serving) == 0 {
+			return file + ", which sets " + strings.Join(names, ", ")
+		}
+		return file
+	})
+	if !d.history.Served.IsZero() {
+		add("this has changed since etcd last began to serve: ", changed...)
+	} else if wasStarted {
+		add("the newest of etcd's files is ", changed...)
+	}
+	return clues
+}

@@ -1,0 +1,84 @@
+package probe
+
+import (
+	"context"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+)
+
+// nearest begins a script. It sets $d to the folder $1, or to the nearest one above that exists.
+const nearest = `d=$SANDBOX_ROOT$1; while [ ! -e "$d" ] && [ "${#d}" -gt 1 ]; do d=$(dirname "$d"); done
+`
+
+// Mount is a file system that is configured for the data or the log, and is not mounted.
+type Mount struct {
+	Dir    string
+	At     string // the file and line that name it
+	AtBoot bool   // else somebody may have left it there on purpose
+}
+
+// mountScript prints such a mount for the folders $1 and $2 in three lines: whether it belongs to a boot, its place,
+// and its folder. The other arguments are the files of the unit.
+const mountScript = `r=$SANDBOX_ROOT
+data=$(readlink -m "$r$1") && log=$(readlink -m "$r$2") && [ -r /proc/self/mountinfo ] && cd "$r/" || exit
+shift 2
+for f in etc/fstab etc/systemd/system/*/*.mount etc/systemd/system/*.mount "$@"; do
+	[ ! -f "./$f" ] || awk -v f="/${f#/}" '{ sub(/\r$/, "") }
+		f ~ /fstab$/ && $1 !~ /^#/ { gsub(/\\040/, " ", $2); print ($4 !~ /noauto/), f ":" NR, $2 }
+		sub(/^(Where|(Condition|Assert)PathIsMountPoint) *= */, "") { print (f !~ /system.[^\/]*mount$/), f ":" NR, $0 }' "./$f"
+done | while read -r boot at dir; do
+	case $dir in /?*) real=$(readlink -m "$r$dir") ;; *) continue ;; esac
+	case ":$data/member/snap/:$log/" in *":$real/"*)
+		cut -d' ' -f5 /proc/self/mountinfo | sed 's/\\040/ /g' | grep -qxF "$real" || printf '%s\n' "$boot" "$at" "$dir"
+	esac
+done`
+
+// FindMissingMount returns the first; zero if there is none.
+func (h Host) FindMissingMount(ctx context.Context) Mount {
+	lines := h.query(ctx, mountScript, append([]string{h.DataDir, h.LogDir(), h.Unit.FragmentPath}, h.Unit.DropInPaths...)...)
+	if len(lines) < 3 || h.DataDir == "" {
+		return Mount{}
+	}
+	return Mount{AtBoot: lines[0] == "1", At: lines[1], Dir: lines[2]}
+}
+
+// LacksInodes reports whether the disk of the data or the log cannot have the files of a member. Some file
+// systems have no limit, and count none.
+func (h Host) LacksInodes(ctx context.Context) bool {
+	const script = `for dir; do set -- "$dir"; ` + nearest + `stat -fc '%c %d' "$d"; done | awk '$1 > 0 && $2 < 8'`
+	return len(h.query(ctx, script, h.DataDir, h.LogDir())) > 0
+}
+
+// logsScript prints the folders with a log of etcd, in and beside the data directory $1 and in the usual places.
+// It leaves out the folder $2.
+const logsScript = `r=$SANDBOX_ROOT
+for top in "$1" "$(dirname "$1")" /var/lib /data /srv /mnt /opt; do
+	timeout 2 find -H "$r$top" -maxdepth 5 -path /proc -prune -o -name '????????????????-????????????????.wal' -print
+done | sed 's,/[^/]*$,,' | sort -u | while read -r dir; do [ "$dir" -ef "$r$2" ] || echo "${dir#"$r"}"; done`
+
+// setAside matches the ID of a run, which is in the name of all that a run has set aside.
+var setAside = lazyregexp.New(`\d{8}T\d{6}Z-[0-9a-f]{4}`)
+
+// FindOtherLogs returns the folders with a log at which etcd does not look, and which no run has put there.
+func (h Host) FindOtherLogs(ctx context.Context) []string {
+	return slices.DeleteFunc(h.query(ctx, logsScript, h.DataDir, h.LogDir()), func(dir string) bool {
+		return setAside.MatchString(dir) || path.Ext(dir) == ".tmp" // of a start that has failed
+	})
+}
+
+// ListIdleDisks returns the devices with a file system or with encryption that nothing uses.
+func (h Host) ListIdleDisks(ctx context.Context) (devices []string) {
+	const script = `[ -n "$SANDBOX_ROOT" ] || lsblk -rnpo NAME,FSTYPE,MOUNTPOINT,PKNAME`
+	lines := h.query(ctx, script)
+	for _, line := range lines {
+		f := strings.Split(line, " ")
+		isParent := slices.ContainsFunc(lines, func(l string) bool { return strings.HasSuffix(l, " "+f[0]) })
+		if len(f) == 4 && f[2] == "" && !isParent && slices.Contains([]string{"ext4", "xfs", "crypto_LUKS"}, f[1]) {
+			devices = append(devices, f[0])
+		}
+	}
+	return devices
+}

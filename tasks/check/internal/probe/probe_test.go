@@ -1,0 +1,103 @@
+package probe
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+)
+
+// folder is a host whose files are below root, as in a sandbox.
+type folder struct {
+	conn.Reader
+	root string
+}
+
+func (f folder) ReadFile(_ context.Context, file string) ([]byte, error) {
+	return os.ReadFile(f.root + file)
+}
+
+func (f folder) Query(ctx context.Context, c conn.Command) (conn.Result, error) {
+	cmd := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...)
+	cmd.Env = append(os.Environ(), "SANDBOX_ROOT="+f.root)
+	out, err := cmd.Output()
+	return conn.Result{Stdout: out}, err
+}
+
+// newHost takes paths and texts in turn. A text that begins with -> makes a link.
+func newHost(t *testing.T, files ...string) Host {
+	root, all := t.TempDir(), fstest.MapFS{}
+	for f := range slices.Chunk(files, 2) {
+		text, isLink := strings.CutPrefix(f[1], "->")
+		if all[f[0]] = (&fstest.MapFile{Data: []byte(text)}); isLink {
+			all[f[0]].Mode = os.ModeSymlink
+		}
+	}
+	if err := os.CopyFS(root, all); err != nil {
+		t.Fatal(err)
+	}
+	return Host{Reader: folder{root: root}, DataDir: "/var/lib/etcd", Unit: conn.Unit{FragmentPath: "/etcd.service"}}
+}
+
+func TestFindMissingMount(t *testing.T) {
+	const fstab, unit = "etc/fstab", "etc/systemd/system/d.mount"
+	for _, c := range []struct {
+		files []string
+		want  Mount
+	}{
+		{},
+		{files: []string{fstab, "a / ext4 rw\n#b /var/lib/etcd ext4 rw\nc /var/lib/etcd2 ext4 rw\nd /var/lib/etcd/backups nfs rw\ne none swap sw\n"}},
+		{files: []string{fstab, "proc /var/lib proc rw\n", "var/lib", "->/proc"}}, // which is mounted
+		{[]string{fstab, "\r\n\tLABEL=d\t/var/lib/etcd/ ext4 nofail"}, Mount{"/var/lib/etcd/", "/etc/fstab:2", true}},
+		{[]string{fstab, "d /var/lib/etcd/member/wal xfs noauto\n"}, Mount{"/var/lib/etcd/member/wal", "/etc/fstab:1", false}},
+		{[]string{fstab, `d /a\040b ext4 rw`, "var/lib/etcd", "->../../a b/etcd"}, Mount{"/a b", "/etc/fstab:1", true}},
+		{[]string{unit, "[Mount]\r\nWhere=/var\r\n"}, Mount{"/var", "/" + unit + ":2", false}},
+		{[]string{unit, "Where=/var", "etc/systemd/system/a.wants/d.mount", "->../d.mount"}, Mount{"/var", "/etc/systemd/system/a.wants/d.mount:1", true}},
+		{[]string{"etcd.service", "[Unit]\nAssertPathIsMountPoint=/var/lib\n"}, Mount{"/var/lib", "/etcd.service:2", true}},
+	} {
+		if got := newHost(t, c.files...).FindMissingMount(t.Context()); got != c.want {
+			t.Errorf("%q: got %v, want %v", c.files, got, c.want)
+		}
+	}
+}
+
+func TestFindOtherLogs(t *testing.T) {
+	const log = "/member/wal/0000000000000000-0000000000000000.wal"
+	h := newHost(t, "var/lib/etcd", "->../../srv/etcd", "srv/etcd"+log, "", "var/lib/etcd.replaced-20260101T000000Z-00ff"+log, "", "data/old"+log, "")
+	if got := h.FindOtherLogs(t.Context()); !slices.Equal(got, []string{"/data/old/member/wal"}) {
+		t.Errorf("got %v, want only that in /data/old", got)
+	}
+}
+
+func TestSetupHasNoSecretsAndNoNames(t *testing.T) {
+	read := func(name, more string, env map[string]string) Setup {
+		h := newHost(t, "etcd.service", "[Service]\nSyslogIdentifier="+name+"\n"+more)
+		h.Names, h.Start = []string{name}, etcdunit.Start{Env: env}
+		return h.ReadSetup(t.Context())
+	}
+	down := read("db1", "Environment=X=hunter2\nExecStartPre=/bin/login hunter2\nTasksMax=1\n", map[string]string{"X": "hunter2"})
+	has, lacks := down.Compare([]Setup{read("db2", "User=etcd\n", nil)})
+	if got := fmt.Sprint(has, lacks); got != "[the variable X in /etcd.service:3 ExecStartPre in /etcd.service:4 TasksMax=1 in /etcd.service:5] [User]" {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestErrorsAreOfThisStart(t *testing.T) {
+	got := listErrors(dropEarlierStarts([]conn.JournalEntry{
+		{Invocation: "a", Message: `{"level":"fatal","msg":"old","error":"crc mismatch"}`},
+		{Invocation: "b", Message: `{"level":"warn","msg":"probe","error":"proxy 1"}`},
+		{Invocation: "b", Message: `{"level":"warn","msg":"probe","error":"proxy 2"}`},
+		{Invocation: "b", Message: `{"level":"warn","msg":"read","error":"context deadline exceeded"}`},
+		{Message: "2026-01-02 03:04:05.000000 C | etcdmain: no thread"},
+	}, "b"))
+	if want := []string{"etcdmain: no thread", "probe: proxy 2"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
