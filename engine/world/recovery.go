@@ -116,7 +116,8 @@ type Remains struct {
 
 // MaySurvive is Q13: the verdict on continuing the cluster with the data of the
 // host chosen. Of all readable data, its own has to go furthest, so that the least
-// is lost. With consent, a learner or less data is allowed.
+// is lost. That of a learner has to be better than that of a voter. With consent, any learner or
+// less data is allowed.
 func MaySurvive(chosen string, all []Remains, consent bool) Verdict {
 	i := slices.IndexFunc(all, func(r Remains) bool { return r.Host == chosen })
 	q := Check{ID: "Q13"}
@@ -129,12 +130,13 @@ func MaySurvive(chosen string, all []Remains, consent bool) Verdict {
 		return Verdict{Checks: []Check{q}}
 	}
 	c := all[i]
+	hasVoter := slices.ContainsFunc(all, func(r Remains) bool { return r.Readable && !r.Removed && !r.Learner })
 	switch {
 	case c.Removed:
 		q.Text = fmt.Sprintf("the member on %s was removed from its cluster", chosen)
 		q.Help = "choose another host: the data of this one lacks everything that was written since"
 		return Verdict{Checks: []Check{q}}
-	case c.Learner && !consent:
+	case c.Learner && !consent && !(hasVoter && all[BestRemains(all)].Learner):
 		q.Text = fmt.Sprintf("the member on %s had no vote, so its data may lack committed entries", chosen)
 		q.Help = "choose a host whose member had a vote"
 		return Verdict{Checks: []Check{q}}
@@ -189,11 +191,17 @@ func agreeing(r Remains, all []Remains) (n int) {
 }
 
 // BestRemains returns the index of the remains with which the least is lost, -1 if none can
-// be used. The revision counts first, then how many members agree, then the log. Of equals it is
-// the first, so that the choice is always the same.
+// be used. The revision counts first, then how many members agree, then the vote, then the log. Of
+// equals it is the first, so that the choice is always the same.
+//
+// A learner's database has only committed writes too, and the mark of a learner can be out of date.
+// Revisions of different histories cannot be compared: see Rival.
 func BestRemains(all []Remains) int {
 	isBetter := func(a, b Remains) bool {
 		order := cmp.Or(cmp.Compare(a.Revision, b.Revision), agreeing(a, all)-agreeing(b, all))
+		if order == 0 && a.Learner != b.Learner {
+			return b.Learner
+		}
 		return order > 0 || order == 0 && isAhead(a, b)
 	}
 	best := -1
@@ -201,7 +209,7 @@ func BestRemains(all []Remains) int {
 		if !r.Readable || r.Removed {
 			continue
 		}
-		if best < 0 || all[best].Learner && !r.Learner || all[best].Learner == r.Learner && isBetter(r, all[best]) {
+		if best < 0 || isBetter(r, all[best]) {
 			best = i
 		}
 	}

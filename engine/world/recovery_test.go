@@ -160,7 +160,7 @@ func TestBestRemains(t *testing.T) {
 		"the revision before the majority": {{Revision: 9}, {Revision: 8}, {Revision: 8}},
 		"the majority before the log":      {{Revision: 9, Index: 2}, {Revision: 9, Index: 1}, {Revision: 9, Index: 3, KeysHash: "other"}},
 		"the term before the index":        {{Term: 2, Index: 1}, {Term: 1, Index: 2}},
-		"a voter before a learner":         {{Revision: 8}, {Revision: 9, Learner: true}},
+		"a voter before a learner":         {{Revision: 9}, {Revision: 9, Index: 1, Learner: true}},
 		"no removed member":                {{Revision: 8}, {Revision: 9, Removed: true}},
 	} {
 		for i := range all {
@@ -194,6 +194,26 @@ func TestRival(t *testing.T) {
 		c.change(&b)
 		if host, why := a.Rival([]Remains{a, b}); (host == "b") != c.isRival {
 			t.Errorf("%s: got %q (%s), want a rival: %t", name, host, why, c.isRival)
+		}
+	}
+}
+
+func TestRevisionOutranksVote(t *testing.T) {
+	for revision, want := range map[int64]string{3: "voter", 4: "voter", 24: "learner"} {
+		voter := Remains{Host: "voter", Readable: true, Revision: 4}
+		learner := Remains{Host: "learner", Readable: true, Revision: revision, Learner: true, Term: 2}
+		for _, all := range [][]Remains{{voter, learner}, {learner, voter}} {
+			if got := all[BestRemains(all)].Host; got != want {
+				t.Errorf("%+v: got %s, want %s", all, got, want)
+			}
+			for _, r := range all {
+				if got := MaySurvive(r.Host, all, false).OK(); got != (r.Host == want) {
+					t.Errorf("%+v: %s may survive: %v", all, r.Host, got)
+				}
+			}
+		}
+		if MaySurvive("learner", []Remains{learner}, false).OK() {
+			t.Error("a learner that was compared with no voter needs no consent")
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
@@ -28,23 +29,31 @@ func (j *judge) adviseRecovery(add func(cure string, commands ...string) *Findin
 	}
 }
 
-// findSurvivor returns the host whose database has the most writes, and their revision; "" if no database is
+// findSurvivor returns the host whose database a recovery would take, and its revision; "" if no database is
 // of use. The revision is 0 if it was not read.
 func (j *judge) findSurvivor() (host string, revision int64) {
+	var all []world.Remains
 	for i := range j.Hosts {
 		h := &j.Hosts[i]
 		d, m := h.evidence().Data, j.memberOn(h.Host)
+		r := world.Remains{Host: h.Host, KeysHash: h.Host} // keys that were not read agree with no others
 		switch {
 		case h.Why != "" || h.NoData:
 		case d == nil && m != nil && j.whyUnusable(*m) == "":
-			if host == "" || m.Revision > revision {
-				host, revision = h.Host, m.Revision
+			r.Readable, r.Revision, r.Learner = true, m.Revision, m.Learner
+		case j.isOwnData(h) && d.Outline != nil:
+			r.Readable, r.Revision, r.Learner = d.Whole || d.Locked, d.Outline.Revision, d.Learner
+			r.Removed, r.KeysHash = d.Removed, cmp.Or(d.KeysHash, r.KeysHash)
+			if d.LogReadable {
+				r.Term, r.Index = d.Term, d.Index
 			}
-		case j.isOwnData(h) && !d.Removed && (d.Whole || d.Locked) && d.Outline != nil && (host == "" || d.Outline.Revision > revision):
-			host, revision = h.Host, d.Outline.Revision
 		}
+		all = append(all, r)
 	}
-	return host, revision
+	if best := world.BestRemains(all); best >= 0 {
+		return all[best].Host, all[best].Revision
+	}
+	return "", 0
 }
 
 // listRecoveries returns the ways to a new cluster without the lost hosts, the one that loses least first.

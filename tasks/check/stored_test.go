@@ -1,0 +1,21 @@
+package check
+
+import (
+	"strings"
+	"testing"
+)
+
+func firstRemedy(f Facts) Remedy {
+	_, r, _ := Judge(f).ChooseRemedy(func(Remedy) bool { return false })
+	return r
+}
+
+func TestSurvivorIsThatOfThePlaybook(t *testing.T) {
+	f := withData(3)
+	for i, d := range f.cutPower() {
+		d.Problem, d.LogReadable, d.KeysHash = "cannot read the log", false, []string{"odd", "same", "same"}[i]
+	}
+	if got := firstRemedy(f).Cost; !strings.Contains(got, "database on b,") {
+		t.Errorf("got %q, want the database on b", got)
+	}
+}
