@@ -76,7 +76,7 @@ func (j *judge) findNewestBackup(id string) (newest *backup.Backup) {
 }
 
 // listMembers returns the members, each with its host as far as addresses or data show it. If no member
-// answers, the list is that of the database that goes furthest, or else the inventory's.
+// answers, the list is that of the data that goes furthest, or else the inventory's.
 func (j *judge) listMembers() []world.Member {
 	members := slices.Clone(j.Cluster.Members)
 	if !j.Cluster.Known {
@@ -98,10 +98,22 @@ func (j *judge) listMembers() []world.Member {
 
 func (j *judge) listStoredMembers() (members []world.Member) {
 	var best *snapshot.Outline
-	for i := range j.Hosts {
-		h := &j.Hosts[i]
-		if o := h.outline(); o != nil && len(o.Members) > 0 && h.Evidence.Data.Cluster == j.id && (best == nil || o.Applied > best.Applied) {
-			best = o
+	var furthest uint64
+	votes := map[string]bool{} // a database beside a cut log may lack a promotion
+	for _, h := range j.Hosts {
+		o, d := h.outline(), h.evidence().Data
+		if o == nil || len(o.Members) == 0 || d.Cluster != j.id {
+			continue
+		}
+		index := o.Applied
+		if d.Snap <= index { // the log continues the database
+			index = max(index, d.Commit)
+		}
+		if best == nil || index > furthest {
+			best, furthest = o, index
+		}
+		for _, m := range o.Members {
+			votes[m.ID] = votes[m.ID] || !m.Learner
 		}
 	}
 	const silent = "it does not answer"
@@ -112,7 +124,7 @@ func (j *judge) listStoredMembers() (members []world.Member) {
 		return members
 	}
 	for _, stored := range best.Members {
-		m := world.Member{ID: stored.ID, Name: stored.Name, PeerURLs: stored.PeerURLs, Learner: stored.Learner, Why: silent}
+		m := world.Member{ID: stored.ID, Name: stored.Name, PeerURLs: stored.PeerURLs, Learner: !votes[stored.ID], Why: silent}
 		for _, h := range j.InventoryHosts {
 			if world.SharesAddress(h.Member.PeerURLs, m.PeerURLs) {
 				m.Host = h.Name

@@ -19,3 +19,13 @@ func TestSurvivorIsThatOfThePlaybook(t *testing.T) {
 		t.Errorf("got %q, want the database on b", got)
 	}
 }
+
+func TestPromotionInAnyDataCounts(t *testing.T) {
+	f := withData(3)
+	d := f.cutPower()[0]
+	d.Problem, d.LogReadable = "the log is cut", false
+	d.Outline.Members[1].Learner, d.Outline.Members[2].Learner = true, true
+	if got := firstRemedy(f).Command; !strings.Contains(got, "hosts=b,c") {
+		t.Errorf("got %q, want a start of b and c", got)
+	}
+}

@@ -77,7 +77,8 @@ type Holdings struct {
 	Outline *Outline `json:"outline,omitempty"` // nil if the database is missing or damaged
 }
 
-// Outline is what can be read of a database even while etcd has it locked.
+// Outline is what can be read of a database even while etcd has it locked. Its members are corrected
+// by raft's snapshot and log, where these can be read.
 type Outline struct {
 	Revision int64           `json:"revision"`
 	Applied  uint64          `json:"applied"`

@@ -101,20 +101,24 @@ func holdingsOf(ctx context.Context, root onhost.Root, q holdingsRequest) (Holdi
 		return h, nil
 	}
 	h.Exists = true
-	h.Snap = newestSnap(filepath.Join(member, "snap"))
-	h.Outline = readOutline(filepath.Join(member, "snap", "db"))
+	snapDir := filepath.Join(member, "snap")
+	h.Snap = newestSnap(snapDir)
+	h.Outline = readOutline(filepath.Join(snapDir, "db"))
 	var problems []string
 	for _, part := range []struct{ verb, path, damaged string }{
-		{"data-dir-database", filepath.Join(member, "snap", "db"), "the database is damaged"},
+		{"data-dir-database", filepath.Join(snapDir, "db"), "the database is damaged"},
 		{"data-dir-log", walDir, "cannot read the log"},
 	} {
-		err := onhost.Here(ctx, part.verb, partRequest{Path: part.path, SkipPages: q.SkipPages, Known: h}, &h)
+		var more Holdings
+		err := onhost.Here(ctx, part.verb, partRequest{Path: part.path, SnapDir: snapDir, SkipPages: q.SkipPages, Known: h}, &more)
 		var said *onhost.Error
 		switch {
 		case errors.As(err, &said) && (said.Code == codeCorrupt || said.Code == onhost.Crashed):
 			problems = append(problems, part.damaged+": "+strings.Join(strings.Fields(said.Text), " "))
 		case err != nil:
 			return h, err
+		default:
+			h = more
 		}
 	}
 	switch {
@@ -133,6 +137,7 @@ func holdingsOf(ctx context.Context, root onhost.Root, q holdingsRequest) (Holdi
 // Known and what they have read, or with an error of codeCorrupt.
 type partRequest struct {
 	Path      string   `json:"path"` // on this machine
+	SnapDir   string   `json:"snap_dir"`
 	SkipPages bool     `json:"skip_pages"`
 	Known     Holdings `json:"known"`
 }
@@ -146,7 +151,7 @@ func databaseOf(_ context.Context, _ onhost.Root, q partRequest) (Holdings, erro
 }
 
 func logOf(_ context.Context, _ onhost.Root, q partRequest) (Holdings, error) {
-	if err := q.Known.readLog(q.Path); err != nil {
+	if err := q.Known.readLog(q.Path, q.SnapDir); err != nil {
 		return Holdings{}, refuse(codeCorrupt, "%.300v", err)
 	}
 	return q.Known, nil
@@ -165,7 +170,7 @@ func newestSnap(dir string) (newest uint64) {
 }
 
 // readLog reads the write-ahead log from its newest snapshot on.
-func (h *Holdings) readLog(dir string) error {
+func (h *Holdings) readLog(dir, snapDir string) error {
 	log, err := readRaftLog(dir)
 	if err != nil {
 		return err
@@ -184,6 +189,14 @@ func (h *Holdings) readLog(dir string) error {
 	}
 	h.Member, h.Cluster = strconv.FormatUint(ids.GetNodeID(), 16), strconv.FormatUint(ids.GetClusterID(), 16)
 	h.Term, h.Index, h.Commit, h.LogReadable = term, index, log.commit, true
+	if o := h.Outline; o != nil {
+		o.Members, h.Learners = log.listMembers(o, snapDir, index), nil
+		for _, m := range o.Members {
+			if m.Learner {
+				h.Learners = append(h.Learners, m.ID)
+			}
+		}
+	}
 	h.Learner, h.Removed = slices.Contains(h.Learners, h.Member), slices.Contains(h.Gone, h.Member)
 	// Each entry between the database and the beginning of the log may have been a write.
 	h.LastWrite = from.GetIndex()

@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/fileutil"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
+	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -30,6 +31,8 @@ type raftLog struct {
 	from     *walpb.Snapshot   // nil if there is none
 	later    []*walpb.Snapshot // that are not known to be committed
 	entries  []logEntry
+	changes  map[logEntry][]byte // the data of the entries that change the members
+	names    map[string]string   // that members have published, by their ID
 }
 
 type logEntry struct {
@@ -106,6 +109,7 @@ func readRaftLog(dir string) (l raftLog, err error) {
 
 // decode reads all records. file is the position of the file that the last one came from.
 func (l *raftLog) decode(d wal.Decoder, file *int32) error {
+	l.changes, l.names = map[logEntry][]byte{}, map[string]string{}
 	for r := new(walpb.Record); ; {
 		switch err := d.Decode(r); {
 		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
@@ -117,6 +121,10 @@ func (l *raftLog) decode(d wal.Decoder, file *int32) error {
 		case wal.EntryType:
 			e := wal.MustUnmarshalEntry(r.Data)
 			l.entries = append(l.entries, logEntry{e.GetTerm(), e.GetIndex(), *file, e.GetType() == 0 && mayRaiseRevision(e.GetData())})
+			if e.GetType() == raftpb.EntryConfChange {
+				l.changes[l.entries[len(l.entries)-1]] = e.GetData()
+			}
+			l.noteName(e.GetData())
 		case wal.StateType:
 			l.commit = wal.MustUnmarshalState(r.Data).GetCommit()
 			l.advance()
