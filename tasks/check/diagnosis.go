@@ -132,9 +132,9 @@ func (j *judge) whyUnusable(m world.Member) string {
 	case d == nil:
 	case d.Cluster != "" && j.id != "" && d.Cluster != j.id:
 		return "its data is that of another cluster, " + d.Cluster
-	case d.Problem != "":
+	case d.Problem != "" && !j.canFillLog(d):
 		return d.Problem
-	case d.LogReadable && d.Outline != nil && d.Index < d.Outline.Applied: // while etcd has the database locked
+	case d.LogReadable && d.Outline != nil && d.Index < d.Outline.Applied && !j.canFillLog(d): // while etcd has the database locked
 		return fmt.Sprintf("the log is cut: it ends at index %d, but the database at %d", d.Index, d.Outline.Applied)
 	case d.Removed:
 		return "its data is that of a member that was removed"

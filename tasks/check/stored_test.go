@@ -3,6 +3,8 @@ package check
 import (
 	"strings"
 	"testing"
+
+	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
 func firstRemedy(f Facts) Remedy {
@@ -27,5 +29,32 @@ func TestPromotionInAnyDataCounts(t *testing.T) {
 	d.Outline.Members[1].Learner, d.Outline.Members[2].Learner = true, true
 	if got := firstRemedy(f).Command; !strings.Contains(got, "hosts=b,c") {
 		t.Errorf("got %q, want a start of b and c", got)
+	}
+}
+
+func TestDatabaseAheadOfLog(t *testing.T) {
+	trail := func(all ...*snapshot.Holdings) {
+		for _, d := range all {
+			d.Index, d.Commit, d.LogTrails, d.LogReadable, d.Problem = 90, 90, true, false, "the log is cut"
+		}
+	}
+	for name, c := range map[string]struct {
+		change func(f *Facts)
+		want   string
+	}{
+		"the others serve":           {func(f *Facts) { trail(f.fail(1)) }, "start-member hosts=b"},
+		"its pages are damaged":      {func(f *Facts) { d := f.fail(1); trail(d); d.Whole = false }, "replace-member failed=b"},
+		"it had acknowledged more":   {func(f *Facts) { trail(f.fail(1)); f.Hosts[1].Failure = "tocommit(100) is out of range" }, "replace-member failed=b"},
+		"one has the entries":        {func(f *Facts) { d := f.cutPower(); trail(d[0]); damage(d[2]) }, "start-member hosts=a,b"},
+		"a quorum lacks them":        {func(f *Facts) { trail(f.cutPower()[:2]...) }, "start-member hosts=a,c"},
+		"all lack them":              {func(f *Facts) { trail(f.cutPower()...) }, "recover-quorum-v3"},
+		"only damaged data has them": {func(f *Facts) { d := f.cutPower(); trail(d[:2]...); damage(d[2]) }, "recover-quorum-v3"},
+	} {
+		f := withData(3)
+		c.change(&f)
+		r := firstRemedy(f)
+		if got := strings.Join(append([]string{r.Playbook}, r.Vars...), " "); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
 	}
 }

@@ -1,8 +1,11 @@
 package check
 
 import (
+	"slices"
+
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
 // outage sorts the voters of a cluster without a quorum by what they can do for a new one.
@@ -65,7 +68,21 @@ func (j *judge) findCommitted() uint64 {
 // isBehind reports whether the log of the member lacks entries that were committed.
 func (j *judge) isBehind(m world.Member) bool {
 	d := j.hostFacts(m.Host).evidence().Data
-	return d != nil && d.LogReadable && d.Index < j.findCommitted()
+	return d != nil && (d.LogTrails || d.LogReadable && d.Index < j.findCommitted())
+}
+
+// canFillLog reports whether the data lacks nothing but the end of its log, and a voter can send that.
+func (j *judge) canFillLog(d *snapshot.Holdings) bool {
+	return d.LogTrails && (d.Whole || d.Locked) && slices.ContainsFunc(j.members, func(m world.Member) bool {
+		other := j.hostFacts(m.Host).evidence().Data
+		switch {
+		case m.Learner:
+			return false
+		case other == nil:
+			return m.Health == world.Healthy && m.Applied >= d.Outline.Applied && m.Revision >= d.Outline.Revision
+		}
+		return !other.LogTrails && other.Index >= d.Outline.Applied && other.Term >= d.Term && j.whyUnusable(m) == ""
+	})
 }
 
 // chooseStarts returns the stopped members that may be started. A quorum of members that are behind could

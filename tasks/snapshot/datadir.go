@@ -73,6 +73,9 @@ type Holdings struct {
 
 	// LogLacksWrites is set if the log has no raft snapshot, and too few entries for the revision of the database.
 	LogLacksWrites bool `json:"log_lacks_writes,omitempty"`
+	// LogTrails is set if the log ends before the database in a way that a power cut can cause. That is no
+	// damage if another member has the entries. One directory cannot show this, so Problem calls the log cut.
+	LogTrails bool `json:"log_trails,omitempty"`
 
 	Outline *Outline `json:"outline,omitempty"` // nil if the database is missing or damaged
 }

@@ -191,6 +191,8 @@ func (h *Holdings) readLog(dir, snapDir string) error {
 	h.Term, h.Index, h.Commit, h.LogReadable = term, index, log.commit, true
 	if o := h.Outline; o != nil {
 		o.Members, h.Learners = log.listMembers(o, snapDir, index), nil
+		// From 3.6 on, a follower applies committed entries while it saves them.
+		h.LogTrails = o.minor() >= 6 && index < o.Applied && log.commit <= index && log.startsWith(o.Members)
 		for _, m := range o.Members {
 			if m.Learner {
 				h.Learners = append(h.Learners, m.ID)

@@ -117,6 +117,22 @@ func (l raftLog) listMembers(db *Outline, snapDir string, end uint64) (members [
 	return members
 }
 
+// startsWith reports whether raft would start with these voters and learners. With those of an
+// earlier time, it could elect a leader without a quorum of the present ones.
+func (l raftLog) startsWith(members []OutlineMember) bool {
+	all, state := memberList{}, l.from.GetConfState()
+	for _, id := range slices.Concat(state.GetVoters(), state.GetLearners()) {
+		all[strconv.FormatUint(id, 16)] = OutlineMember{Learner: slices.Contains(state.GetLearners(), id)}
+	}
+	for _, c := range l.listChanges(l.commit) {
+		all.apply(c)
+	}
+	return len(all) == len(members) && !slices.ContainsFunc(members, func(m OutlineMember) bool {
+		own, listed := all[m.ID]
+		return !listed || own.Learner != m.Learner
+	})
+}
+
 // storeNode is a key or a directory of the store in a raft snapshot.
 type storeNode struct {
 	Value    string

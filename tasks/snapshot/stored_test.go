@@ -124,3 +124,18 @@ func TestMembersComeFromRaft(t *testing.T) {
 		}
 	}
 }
+
+func TestLogTrails(t *testing.T) {
+	for data, want := range map[storedData]bool{
+		{"3.6.0", 6, 4, 4, 0, 0}: true,
+		{"3.7.0", 6, 5, 5, 4, 4}: true,
+		{"3.6.0", 5, 5, 5, 0, 0}: false,
+		{"3.5.0", 6, 4, 4, 0, 0}: false, // it saves entries first
+		{"3.6.0", 6, 1, 1, 0, 0}: false, // the log knows only one member
+		{"3.6.0", 6, 5, 4, 0, 0}: false, // raft refuses a commit beyond the log
+	} {
+		if h := holdings(t, data.write(t)); h.LogTrails != want {
+			t.Errorf("%+v: got %+v, want %v", data, h, want)
+		}
+	}
+}
