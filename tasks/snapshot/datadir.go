@@ -43,7 +43,7 @@ type Holdings struct {
 	Term        uint64 `json:"term"`   // of the last entry of the log
 	Index       uint64 `json:"index"`  // of that entry
 	Commit      uint64 `json:"commit"` // the highest index that the member knew to be committed
-	Snap        uint64 `json:"snap"`   // index of the newest raft snapshot
+	Snap        uint64 `json:"snap"`   // index of the newest raft snapshot that etcd would use
 	// Ahead is how many writes the log is ahead of the database, at most; -1 if one of them
 	// was not read.
 	Ahead    int64  `json:"ahead"`

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -102,7 +103,7 @@ func holdingsOf(ctx context.Context, root onhost.Root, q holdingsRequest) (Holdi
 	}
 	h.Exists = true
 	snapDir := filepath.Join(member, "snap")
-	h.Snap = newestSnap(snapDir)
+	h.Snap = newestSnap(snapDir, math.MaxUint64)
 	h.Outline = readOutline(filepath.Join(snapDir, "db"))
 	var problems []string
 	for _, part := range []struct{ verb, path, damaged string }{
@@ -123,7 +124,10 @@ func holdingsOf(ctx context.Context, root onhost.Root, q holdingsRequest) (Holdi
 	}
 	switch {
 	case h.Whole && h.Applied < h.Snap:
-		problems = append(problems, fmt.Sprintf("entries are missing: the database ends at index %d, but the log begins after the snapshot at %d", h.Applied, h.Snap))
+		// At its start, etcd takes the database that the leader has sent with the snapshot.
+		if _, err := os.Stat(filepath.Join(snapDir, fmt.Sprintf("%016x.snap.db", h.Snap))); errors.Is(err, fs.ErrNotExist) {
+			problems = append(problems, fmt.Sprintf("entries are missing: the database ends at index %d, but the log begins after the snapshot at %d", h.Applied, h.Snap))
+		}
 		h.Whole = h.Applied > 0 // etcd replaces a missing database by an empty one
 	case h.Whole && h.LogReadable && h.Index < h.Applied:
 		problems = append(problems, fmt.Sprintf("the log is cut: it ends at index %d, but the database at %d", h.Index, h.Applied))
@@ -157,12 +161,12 @@ func logOf(_ context.Context, _ onhost.Root, q partRequest) (Holdings, error) {
 	return q.Known, nil
 }
 
-// newestSnap returns the index of the newest raft snapshot, from its name TERM-INDEX.snap.
-func newestSnap(dir string) (newest uint64) {
+// newestSnap returns the index of the newest raft snapshot up to last, from its name TERM-INDEX.snap.
+func newestSnap(dir string, last uint64) (newest uint64) {
 	files, _ := filepath.Glob(filepath.Join(dir, "*.snap")) // the pattern is ours
 	for _, f := range files {
 		_, index, _ := strings.Cut(strings.TrimSuffix(filepath.Base(f), ".snap"), "-")
-		if n, err := strconv.ParseUint(index, 16, 64); err == nil {
+		if n, err := strconv.ParseUint(index, 16, 64); err == nil && n <= last {
 			newest = max(newest, n)
 		}
 	}
@@ -189,6 +193,10 @@ func (h *Holdings) readLog(dir, snapDir string) error {
 	}
 	h.Member, h.Cluster = strconv.FormatUint(ids.GetNodeID(), 16), strconv.FormatUint(ids.GetClusterID(), 16)
 	h.Term, h.Index, h.Commit, h.LogReadable = term, index, log.commit, true
+	// etcd ignores a snapshot that its log does not record as committed. From 3.7 on, the record alone counts.
+	if h.Snap = from.GetIndex(); h.Outline.minor() < 7 {
+		h.Snap = newestSnap(snapDir, from.GetIndex())
+	}
 	if o := h.Outline; o != nil {
 		o.Members, h.Learners = log.listMembers(o, snapDir, index), nil
 		// From 3.6 on, a follower applies committed entries while it saves them.

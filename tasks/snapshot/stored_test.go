@@ -139,3 +139,26 @@ func TestLogTrails(t *testing.T) {
 		}
 	}
 }
+
+func TestSnapBeyondDatabase(t *testing.T) {
+	for name, c := range map[string]struct {
+		data     storedData
+		received uint64 // the index of a database from the leader
+		damaged  bool
+	}{
+		"not recorded":       {storedData{"3.6.0", 3, 5, 5, 5, 0}, 1, false},
+		"not committed":      {storedData{"3.6.0", 3, 3, 3, 5, 5}, 1, false},
+		"with its database":  {storedData{"3.6.0", 3, 5, 3, 5, 5}, 5, false},
+		"without it":         {storedData{"3.6.0", 3, 5, 3, 5, 5}, 4, true},
+		"only recorded, 3.6": {storedData{"3.6.0", 3, 5, 5, 0, 5}, 1, false},
+		"only recorded, 3.7": {storedData{"3.7.0", 3, 5, 5, 0, 5}, 1, true},
+	} {
+		dir, leader := c.data.write(t), storedData{version: c.data.version, applied: c.received}.write(t)
+		if err := os.Rename(filepath.Join(leader, databaseIn), fmt.Sprintf("%s/member/snap/%016x.snap.db", dir, c.received)); err != nil {
+			t.Fatal(err)
+		}
+		if h := holdings(t, dir); (h.Problem != "") != c.damaged {
+			t.Errorf("%s: got %+v", name, h)
+		}
+	}
+}
