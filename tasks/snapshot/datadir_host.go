@@ -92,7 +92,7 @@ func holdingsOf(ctx context.Context, root onhost.Root, q holdingsRequest) (Holdi
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return h, nil
-	case errors.Is(err, fs.ErrPermission):
+	case isUnread(err):
 		return h, err
 	case err != nil:
 		h.Exists, h.Problem = true, "cannot read the data: "+err.Error()
@@ -114,6 +114,8 @@ func holdingsOf(ctx context.Context, root onhost.Root, q holdingsRequest) (Holdi
 		err := onhost.Here(ctx, part.verb, partRequest{Path: part.path, SnapDir: snapDir, SkipPages: q.SkipPages, Known: h}, &more)
 		var said *onhost.Error
 		switch {
+		case errors.As(err, &said) && said.Code == codeFormat:
+			problems = append(problems, said.Text)
 		case errors.As(err, &said) && (said.Code == codeCorrupt || said.Code == onhost.Crashed):
 			problems = append(problems, part.damaged+": "+strings.Join(strings.Fields(said.Text), " "))
 		case err != nil:
@@ -138,7 +140,7 @@ func holdingsOf(ctx context.Context, root onhost.Root, q holdingsRequest) (Holdi
 }
 
 // partRequest is the request of the verbs data-dir-database and data-dir-log. They answer with
-// Known and what they have read, or with an error of codeCorrupt.
+// Known and what they have read, or with an error of classify.
 type partRequest struct {
 	Path      string   `json:"path"` // on this machine
 	SnapDir   string   `json:"snap_dir"`
@@ -149,16 +151,36 @@ type partRequest struct {
 func databaseOf(_ context.Context, _ onhost.Root, q partRequest) (Holdings, error) {
 	debug.SetMaxStack(16 << 20) // damaged pages can refer to each other in a circle
 	if err := q.Known.readDB(q.Path, q.SkipPages); err != nil {
-		return Holdings{}, refuse(codeCorrupt, "%.300v", err)
+		return Holdings{}, classify(err)
 	}
 	return q.Known, nil
 }
 
 func logOf(_ context.Context, _ onhost.Root, q partRequest) (Holdings, error) {
 	if err := q.Known.readLog(q.Path, q.SnapDir); err != nil {
-		return Holdings{}, refuse(codeCorrupt, "%.300v", err)
+		return Holdings{}, classify(err)
 	}
 	return q.Known, nil
+}
+
+var errUnused = errors.New("the database is empty, as etcd leaves it when a start fails")
+
+// classify gives the error of a reader a code, if it says something about the data.
+func classify(err error) error {
+	switch {
+	case isUnread(err):
+		return fmt.Errorf("the state of the data is not known: %w", err)
+	case errors.Is(err, errUnused):
+		return refuse(codeFormat, "%v", err)
+	}
+	return refuse(codeCorrupt, "%.300v", err)
+}
+
+// isUnread reports whether the system has kept a file from being read. That is each of its errors but
+// those for a file that is missing, or broken on its disk.
+func isUnread(err error) bool {
+	number, ok := errors.AsType[unix.Errno](err)
+	return ok && !slices.Contains([]unix.Errno{unix.ENOENT, unix.ENOTDIR, unix.EISDIR, unix.EIO, unix.EBADMSG}, number)
 }
 
 // newestSnap returns the index of the newest raft snapshot up to last, from its name TERM-INDEX.snap.
@@ -285,6 +307,9 @@ func hashKeys(b *bbolt.Bucket) string {
 // readBuckets reads index, revision, version and members from the database.
 func (h *Holdings) readBuckets(tx *bbolt.Tx) error {
 	meta, keys := tx.Bucket([]byte("meta")), tx.Bucket([]byte("key"))
+	if first, _ := tx.Cursor().First(); first == nil || meta != nil && keys == nil {
+		return errUnused
+	}
 	if meta == nil || keys == nil {
 		return errors.New("it was not written by etcd")
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"go.etcd.io/bbolt"
@@ -159,6 +160,44 @@ func TestSnapBeyondDatabase(t *testing.T) {
 		}
 		if h := holdings(t, dir); (h.Problem != "") != c.damaged {
 			t.Errorf("%s: got %+v", name, h)
+		}
+	}
+}
+
+func TestDatabaseOfFailedStart(t *testing.T) {
+	for bucket, want := range map[string]string{"": "the database is empty", "meta": "the database is empty", "other": "the database is damaged"} {
+		dir := storedData{}.write(t)
+		file := filepath.Join(t.TempDir(), "db")
+		db, err := bbolt.Open(file, 0o600, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if bucket != "" {
+			err = db.Update(func(tx *bbolt.Tx) error { _, err := tx.CreateBucket([]byte(bucket)); return err })
+		}
+		if err := errors.Join(err, db.Close(), os.Rename(file, filepath.Join(dir, databaseIn))); err != nil {
+			t.Fatal(err)
+		}
+		if h := holdings(t, dir); h.Whole || !strings.HasPrefix(h.Problem, want) {
+			t.Errorf("bucket %q: got %+v, want %q", bucket, h, want)
+		}
+	}
+}
+
+func TestUnreadIsNotDamaged(t *testing.T) {
+	for _, name := range []string{"member", "member/wal", databaseIn} {
+		dir := storedData{}.write(t)
+		file := filepath.Join(dir, name)
+		if err := errors.Join(os.Rename(file, file+".kept"), os.Symlink(file, file)); err != nil { // a loop stops root too
+			t.Fatal(err)
+		}
+		if h, err := holdingsOf(t.Context(), "", holdingsRequest{DataDir: dir}); err == nil {
+			t.Errorf("%s: got %+v, want an error", name, h)
+		}
+	}
+	for number, want := range map[syscall.Errno]bool{syscall.EACCES: true, syscall.ENOMEM: true, syscall.EMFILE: true, syscall.ENOENT: false} {
+		if got := isUnread(&os.PathError{Err: number}); got != want {
+			t.Errorf("%v: got %v, want %v", number, got, want)
 		}
 	}
 }
