@@ -72,7 +72,7 @@ var layers = []layer{
 	{path: "tasks/backup/store", ours: []string{"tasks/internal", "engine", "engine/conn", "engine/conn/local"}, others: []string{"github.com/minio/minio-go/v7", "gopkg.in/ini.v1", "golang.org/x/sync"}},
 	{path: "tasks/backup", ours: append([]string{"engine/journal", "tasks/backup/", "tasks/snapshot", "tasks/staticpod"}, tasksMay...), others: []string{"filippo.io/age", "github.com/klauspost/compress", "golang.org/x/sync"}},
 	{path: "tasks/onhost", ours: []string{"engine/conn"}, others: []string{"github.com/klauspost/compress", "golang.org/x/sys"}},
-	{path: "tasks/snapshot", ours: append(tasksMay, "tasks/clientcert", "tasks/onhost", "tasks/etcd", "tasks/etcd2", "tasks/etcdunit", "tasks/systemd"), others: append(taskLibraries, "github.com/klauspost/compress", "go.etcd.io/bbolt", "golang.org/x/crypto/bcrypt", "golang.org/x/sys", "google.golang.org/protobuf")},
+	{path: "tasks/snapshot", ours: append(tasksMay, "tasks/clientcert", "tasks/onhost", "tasks/etcd", "tasks/etcd2", "tasks/etcdunit", "tasks/systemd"), others: append(taskLibraries, "github.com/klauspost/compress", "go.etcd.io/bbolt", "go.etcd.io/raft/v3/raftpb", "golang.org/x/crypto/bcrypt", "golang.org/x/sys", "google.golang.org/protobuf")},
 	{path: "tasks/upgrade", ours: append([]string{"tasks/onhost", "tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks", ours: []string{"engine", "engine/world", "tasks/"}},
 	{path: "hcl", ours: []string{"engine", "engine/etcdflags", "engine/releases", "engine/size", "engine/world"}, others: []string{

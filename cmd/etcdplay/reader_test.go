@@ -17,7 +17,7 @@ import (
 var ownFiles = []string{
 	"engine/input/",
 	// Tools and tests of this repository.
-	"cmd/dist/", "cmd/internal/", "cmd/programtest/", "engine/conn/conntest/", "engine/enginetest/",
+	"cmd/dist/", "cmd/internal/", "cmd/programtest/", "engine/conn/conntest/", "engine/enginetest/", "engine/internal/disktest/",
 	// The state folder and sandboxes.
 	"engine/journal/", "engine/runs/", "engine/conn/sandbox/", "tasks/backup/fetch_dir.go",
 	"cmd/etcdplay/internal/timers/",
