@@ -49,6 +49,7 @@ func TestRunner(t *testing.T) {
 func TestLabRunner(t *testing.T) {
 	lab := os.Getenv("ETCDPLAY_LAB_CONN")
 	if lab == "" {
+		t.Attr("no-case", "a test of the lab runs it within the network of its hosts")
 		t.Skip("ETCDPLAY_LAB_CONN is not set: this test is for TestKube")
 	}
 	h, err := ssh.Open(ssh.Config{

@@ -164,9 +164,7 @@ func (m *move) killAt(point int, aborts bool) {
 			// Half of the operators write into the inventory what abort says.
 			if line := membersLine.FindString(m.must(nil, "abort", "--yes", id)); line != "" && sample.Draw(m.t, fmt.Sprint("inventory after ", point), 2) == 0 {
 				m.listMembers(regexp.MustCompile(`demo-etcd-\d`).FindAllString(line, -1))
-				if len(m.to) == 1 { // as the refusal of a move from two members to one says
-					run = append(run, "--var", "from="+m.from[0])
-				}
+				run = append(run, "--var", "from="+strings.Join(m.from, ",")) // the inventory no longer names all old hosts
 			}
 			next = run
 		}

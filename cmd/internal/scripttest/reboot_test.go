@@ -17,6 +17,7 @@ import (
 
 // sabotaged are the scripts that themselves keep a member that serves from starting again.
 var sabotaged = map[string]bool{
+	"configure-version":      true, // names an image that does not exist
 	"rehearse-hosts-upgrade": true, // masks a unit, and issues a certificate that the others refuse
 }
 

@@ -68,7 +68,7 @@ var groups = []group{
 	{subject: "drills", pkg: "drilltest", tests: "TestSingleFaults", tools: sandboxTools, strict: true},
 	{subject: "drills", pkg: "drilltest", tests: "TestJudge", take: 1, tools: sandboxTools},
 	{subject: "drills", pkg: "drilltest", take: 4, tools: sandboxTools, strict: true},
-	{subject: "scripts", pkg: "scripttest", take: 40, tools: sandboxTools},
+	{subject: "scripts", pkg: "scripttest", take: 35, tools: sandboxTools},
 	{subject: "faults", pkg: "wrecktest", take: 5, tools: sandboxTools},
 	{subject: "tasks", pkg: "tasks/", take: all, tools: sandboxTools},
 	{subject: "library", take: all, tools: sandboxTools},
@@ -76,9 +76,6 @@ var groups = []group{
 
 // unitTests has what is left of each package without its cases.
 var unitTests = &group{subject: units, weight: 3, tools: sandboxTools}
-
-// inLab are the tests that TestLabConnection and TestKube run within the network of their hosts.
-var inLab = regexp.MustCompile(`^(ssh|etcdunit)/TestLab`)
 
 func (g *group) hasPackage(pkg string) bool {
 	return g.target == "" && (g.pkg == "" || g.pkg == path.Base(pkg) || hasPrefix(pkg, g.pkg))

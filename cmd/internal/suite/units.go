@@ -33,12 +33,12 @@ func (s *suite) listPackages(ctx context.Context, wanted func(dir string) bool) 
 
 // event is a line of go test -json.
 type event struct {
-	Action, Package, Test, Output string
-	Elapsed                       float64
+	Action, Package, Test, Output, Key string
+	Elapsed                            float64
 }
 
 // runUnits runs the tests of the selection's packages with -short and without tools. It returns their
-// results, and as cases all that was skipped.
+// results, and as cases all that was skipped without the attribute no-case.
 func (s *suite) runUnits(ctx context.Context) (results []result, cases []testCase, err error) {
 	dirs, err := s.listPackages(ctx, s.needsPackage)
 	if err != nil || len(dirs) == 0 {
@@ -57,6 +57,7 @@ func (s *suite) runUnits(ctx context.Context) (results []result, cases []testCas
 		return nil, nil, err
 	}
 	printed, skipped := map[string]map[string][]string{}, map[string][]string{} // by package, and by test
+	noCase := map[string]bool{}
 	for events := json.NewDecoder(pipe); events.More(); {
 		var e event
 		if err := events.Decode(&e); err != nil {
@@ -71,6 +72,8 @@ func (s *suite) runUnits(ctx context.Context) (results []result, cases []testCas
 			printed[c.dir] = map[string][]string{}
 		case "output":
 			printed[c.dir][e.Test] = append(printed[c.dir][e.Test], e.Output)
+		case "attr":
+			noCase[c.name()] = e.Key == "no-case"
 		case "skip":
 			delete(printed[c.dir], e.Test)
 			skipped[c.dir] = append(skipped[c.dir], e.Test)
@@ -97,7 +100,7 @@ func (s *suite) runUnits(ctx context.Context) (results []result, cases []testCas
 	for _, dir := range slices.Sorted(maps.Values(dirs)) {
 		cases = append(cases, testCase{group: unitTests, dir: dir, except: skipped[dir]})
 		for _, test := range slices.Sorted(slices.Values(skipped[dir])) {
-			if c := (testCase{group: findGroup(dir, test), dir: dir, test: test}); test != "" && !inLab.MatchString(c.name()) {
+			if c := (testCase{group: findGroup(dir, test), dir: dir, test: test}); test != "" && !noCase[c.name()] {
 				cases = append(cases, c)
 			}
 		}

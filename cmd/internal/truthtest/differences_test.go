@@ -251,7 +251,8 @@ func (x *comparison) compareChange(e *runs.Entry, end runs.Event) {
 	if taskType(e.Type).Adapts {
 		return // its words name sizes and leaders of the moment
 	}
-	if e.Action != start.Action {
+	// A run has the name of an own step from its plan, and gets no plan that has failed.
+	if e.Action != start.Action && (!e.Own || len(x.plan.Failed) == 0) {
 		x.report(e.Address, "action: the plan had %q, the run %q", e.Action, start.Action)
 	}
 	// The mode of a file that the plan itself writes is not in its model: it may say less.

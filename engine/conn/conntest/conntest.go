@@ -101,6 +101,13 @@ func Skip(t testing.TB, reason string) {
 	t.Skip(reason)
 }
 
+// skipForFixture skips a part that the fixture has on no machine. The attribute keeps make test from trying it again.
+func skipForFixture(t *testing.T, reason string) {
+	t.Helper()
+	t.Attr("no-case", reason)
+	t.Skip(reason)
+}
+
 // patience is how long the suite waits for anything.
 const patience = 20 * time.Second
 

@@ -294,7 +294,7 @@ func testRename(t *testing.T, f Fixture) {
 
 func testRenameAcross(t *testing.T, f Fixture) {
 	if f.OtherFS == "" {
-		t.Skip(f.NoOtherFS) // the fixture says so, so it is no accident of this machine
+		skipForFixture(t, f.NoOtherFS)
 	}
 	a := f.write(t, "a", "a", conn.Attr{})
 	wantError(t, "rename to another file system", f.Host.Rename(t.Context(), a, path.Join(f.OtherFS, "a")), syscall.EXDEV)

@@ -39,7 +39,7 @@ func testNoUnits(t *testing.T, f Fixture) {
 func (f Fixture) installUnit(t *testing.T, service string) string {
 	t.Helper()
 	if f.NoUnits != "" {
-		t.Skip(f.NoUnits) // the fixture says so, so it is no accident of this machine
+		skipForFixture(t, f.NoUnits)
 	}
 	name := "etcdplay-conntest-" + strings.ToLower(rand.Text()[:8]) + ".service"
 	p := path.Join(f.UnitDir, name)
@@ -247,7 +247,7 @@ func testUnitMask(t *testing.T, f Fixture) {
 	units := f.Host.Units()
 	if dir := path.Dir(f.unitState(t, name).FragmentPath); dir != "/usr/lib/systemd/system" && dir != "/lib/systemd/system" {
 		// A link in /run cannot mask what is in /etc, nor one in /etc itself.
-		t.Skip("unit files of this fixture are too strong to be masked")
+		skipForFixture(t, "unit files of this fixture are too strong to be masked")
 	}
 	for _, runtime := range []bool{true, false} {
 		state := map[bool]string{true: "masked-runtime", false: "masked"}[runtime]

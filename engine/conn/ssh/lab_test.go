@@ -24,6 +24,7 @@ func labConfig(t testing.TB, user string) ssh.Config {
 	t.Helper()
 	lab := os.Getenv("ETCDPLAY_LAB_CONN")
 	if lab == "" {
+		t.Attr("no-case", "a test of the lab runs it within the network of its hosts")
 		t.Skip("ETCDPLAY_LAB_CONN is not set: this test is for TestLabConnection")
 	}
 	c := ssh.Config{
