@@ -101,6 +101,9 @@ var damageWords = lazyregexp.New(`crc mismatch|cannot be repaired|tocommit\(\d+\
 	`failed to recover v3 backend|page \d+ already freed|permanently removed|must be removed|Page expected to be|fatal error: fault|` +
 	`cannot use none as id|failed to get all reachable pages|max entry size limit exceeded|illegal wireType|snapshot file doesn't exist`)
 
+// missingSnapWords match what etcd up to 3.6 says if it has no raft snapshot, and a log that does not go back to index 0.
+var missingSnapWords = lazyregexp.New(`wal: (file not found|slice bounds out of range)`)
+
 // settingWords match what etcd says at its end if it refuses its settings.
 var settingWords = lazyregexp.New(`verify(ing)? flags|flag provided but not defined|invalid value|conflicting environment variable|cannot assign requested address`)
 
@@ -136,6 +139,8 @@ func (j *judge) whyUnusable(m world.Member) string {
 		return d.Problem
 	case d.LogReadable && d.Outline != nil && d.Index < d.Outline.Applied && !j.canFillLog(d): // while etcd has the database locked
 		return fmt.Sprintf("the log is cut: it ends at index %d, but the database at %d", d.Index, d.Outline.Applied)
+	case d.Snap == 0 && missingSnapWords.MatchString(h.Failure):
+		return "the raft snapshot is missing at which its log begins"
 	case d.Removed:
 		return "its data is that of a member that was removed"
 	case d.Member != "" && m.ID != "" && d.Member != m.ID:

@@ -114,6 +114,9 @@ func TestDiagnosis(t *testing.T) {
 		"its log has lost entries": {
 			change: func(f *Facts) { f.fail(1); f.Hosts[1].Failure = "tocommit(100) is out of range" }, want: "replace-member failed=b",
 		},
+		"its log needs a raft snapshot that is gone": {
+			members: 1, change: func(f *Facts) { f.cutPower(); f.Hosts[0].Failure = "failed to open WAL: wal: file not found" }, want: "recover-quorum-v3",
+		},
 		"frozen": {
 			change: func(f *Facts) { f.fail(1); f.wait(1); f.Hosts[1].State, f.Hosts[1].Evidence.Frozen = "active", true },
 			want:   "start-member hosts=b restart=true",

@@ -129,7 +129,7 @@ func (j *judge) adviseAfterStart(f *Finding, starts []world.Member, obstacles []
 	for _, name := range hostsOf(starts) {
 		h := j.hostFacts(name)
 		f.requireSuspected(h)
-		failing = failing || h.Failure != "" || h.Loops
+		failing = failing || h.Failure != "" || h.Loops || h.details().history.Result != ""
 	}
 	if failing && f.Need == "" && len(obstacles) == 0 {
 		f.offer(j.listRecoveries(nil)...)

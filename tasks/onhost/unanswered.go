@@ -13,7 +13,7 @@ const Crashed = "crashed"
 
 var (
 	crashPattern    = lazyregexp.New(`(?m)^(panic: |fatal error: |unexpected fault address|SIG(BUS|SEGV))`)
-	noMemoryPattern = lazyregexp.New(`(?m)^(panic|fatal error): .*(out of memory|cannot allocate memory|no space left)`)
+	noMemoryPattern = lazyregexp.New(`(?m)^(panic|fatal error): .*(out of memory|cannot allocate memory|no space left|failed to reserve|newosproc)`)
 )
 
 // unanswered returns the error of a verb whose process ended without an answer.

@@ -132,10 +132,10 @@ func linesToQuote(entries []conn.JournalEntry) []string {
 
 // causeText is in lines that name the reason for the end of etcd without being errors: those of
 // a Go program that panics, of a member that was removed from its cluster, of settings that
-// etcd refuses, and of systemd if it cannot start the program.
+// etcd refuses, and of systemd if it cannot start the program. etcd 3.4 marks its last line with C.
 var causeText = lazyregexp.New(`^\s*panic: |^fatal error: |member has been permanently removed|data-dir used by this member must be removed|` +
 	`^flag provided but not defined: |^invalid (boolean )?value .* for (flag )?-|^failed to verify flags: |` +
-	`: Failed at step [A-Z_]+ spawning |: Failed to load environment files: `)
+	`: Failed at step [A-Z_]+ spawning |: Failed to load environment files: |^\S+ \S+ C \| `)
 
 // namesCause reports whether a line names the reason why its process ended.
 func namesCause(e conn.JournalEntry, text string) bool {
