@@ -3,6 +3,7 @@ package fleettest
 import (
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,10 +14,11 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
 
-// temporal is a server on a loopback address of its own.
+// temporal is a server on loopback. Its web interface is 1000 ports higher.
 type temporal struct {
 	*process
 	host  string
+	port  int
 	argv  []string
 	ready string // what it prints then
 }
@@ -33,7 +35,7 @@ func newTemporal(t testing.TB, variable, ready string) *temporal {
 		conntest.Skip(t, "needs Temporal in "+variable+": make test-all ONLY=fleets")
 	}
 	host := fmt.Sprintf("127.%d.%d.%d", 1+rand.N(250), rand.N(250), 200+rand.N(50))
-	return &temporal{host: host, argv: []string{os.Getenv(variable)}, ready: ready}
+	return &temporal{host: host, port: 7233, argv: []string{os.Getenv(variable)}, ready: ready}
 }
 
 // startTemporal starts the server of Temporal's command line, if that can use the store. With shortHistories,
@@ -43,10 +45,20 @@ func startTemporal(t testing.TB, store string, flags ...string) *temporal {
 		return startOwnServer(t, store)
 	}
 	s := newTemporal(t, "ETCDPLAY_TEMPORAL_CLI", "Metrics:")
-	s.argv = append(append(s.argv, "server", "start-dev", "--ip", s.host, "--db-filename", filepath.Join(t.TempDir(), "temporal.db"),
+	// Its services look for each other at this address only. The kernel gives clients ports from 32768 on.
+	s.host = "127.0.0.1"
+	for s.port = 20000 + rand.N(10000); !isFree(s.host, s.port) || !isFree(s.host, s.port+1000); {
+		s.port++
+	}
+	s.argv = append(append(s.argv, "server", "start-dev", "--ip", s.host, "--port", fmt.Sprint(s.port), "--db-filename", filepath.Join(t.TempDir(), "temporal.db"),
 		"--namespace", "short", "--dynamic-config-value", "frontend.enableServerVersionCheck=false"), flags...)
 	s.start(t)
 	return s
+}
+
+func isFree(host string, port int) bool {
+	l, err := net.Listen("tcp", fmt.Sprint(host, ":", port))
+	return err == nil && l.Close() == nil
 }
 
 // shortHistories is what the server of testdata/temporal has for its namespace short.
@@ -71,7 +83,7 @@ func (s *temporal) start(t testing.TB) {
 	s.isQuiet = true
 }
 
-func (s *temporal) address() string { return s.host + ":7233" }
+func (s *temporal) address() string { return fmt.Sprint(s.host, ":", s.port) }
 
 // startPostgres starts Debian's PostgreSQL with new data, and returns its address.
 func startPostgres(t testing.TB, host string) string {

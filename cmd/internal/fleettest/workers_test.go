@@ -131,7 +131,7 @@ hook "run" "note" {
 	}
 	await(t, "the list", func() bool { return strings.Contains(s.run(0, id, "fleet", "list"), "7 ok") })
 
-	page, err := http.Get("http://" + server.host + ":8233/api/v1/namespaces/short/workflows")
+	page, err := http.Get(fmt.Sprint("http://", server.host, ":", server.port+1000, "/api/v1/namespaces/short/workflows"))
 	must(t, err)
 	defer page.Body.Close()
 	text, err := io.ReadAll(page.Body)

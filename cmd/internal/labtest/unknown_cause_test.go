@@ -29,7 +29,10 @@ func TestLabUnknownCause(t *testing.T) {
 					l.wreck(host)
 				}
 				l.addDropin(host, "fault", c.unit)
-				l.shell(host, "systemctl stop etcd-member; systemctl reset-failed; systemctl start --no-block etcd-member")
+				l.shell(host, "systemctl stop etcd-member; systemctl reset-failed")
+			}
+			for _, host := range c.hosts {
+				l.shell(host, "systemctl start --no-block etcd-member")
 			}
 			out := l.etcdplay(1, "repair", "--yes", "-i", inventory)
 			if t.Log(out); !regexp.MustCompile(c.says).MatchString(strings.Join(strings.Fields(out), " ")) {
