@@ -168,7 +168,8 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	if len(examined.Cluster.Members) == 2 || slices.ContainsFunc(hosts, func(h HostFacts) bool { return h.Why != "" }) {
 		reading.Go(func() { lostSpares = findLostSpares(ctx, look, o.SpareHosts) })
 	}
-	doubted := (&judge{Facts: Facts{Examination: examined, Client: look.Cluster, Backups: backups, Now: start}}).hasOtherBackup()
+	early := &judge{id: examined.Cluster.ID, Facts: Facts{Examination: examined, Client: look.Cluster, Backups: backups, Now: start}}
+	doubted := early.hasOtherBackup() || early.findBackupAhead() != nil
 	gatherEvidence(ctx, look, examined.Cluster, hosts, doubted, o)
 	reading.Wait()
 	until, err := etcd.ClientCertificateUntil(look.Cluster.TLS)

@@ -21,7 +21,7 @@ type probed struct {
 	unmounted probe.Mount
 	setup     probe.Setup // read if any host has no member that serves
 
-	// The rest is read only on those hosts.
+	// The rest is read only on those hosts, and if the backups do not fit the cluster.
 	history              probe.History
 	otherLogs, idleDisks []string
 	failedTrial          string
@@ -32,8 +32,8 @@ func (h *HostFacts) newProbe(r conn.Reader) probe.Host {
 	return probe.Host{Reader: r, Unit: h.details().unit, Start: *h.start, DataDir: h.DataDir}
 }
 
-// readClues reads the setup of a host, and all the rest unless its member serves.
-func (h *HostFacts) readClues(ctx context.Context, r conn.Reader, spec engine.HostSpec, serves bool) {
+// readClues reads the setup of a host, and all the rest if it is suspect.
+func (h *HostFacts) readClues(ctx context.Context, r conn.Reader, spec engine.HostSpec, suspect bool) {
 	p, d := h.newProbe(conn.Remember(r)), h.details()
 	p.Names = []string{spec.Name, spec.Address, spec.Member.Name}
 	for _, text := range slices.Concat(spec.Member.PeerURLs, spec.Member.ClientURLs) {
@@ -43,7 +43,7 @@ func (h *HostFacts) readClues(ctx context.Context, r conn.Reader, spec engine.Ho
 	}
 	var reading sync.WaitGroup
 	defer reading.Wait()
-	if reading.Go(func() { d.setup = p.ReadSetup(ctx) }); serves {
+	if reading.Go(func() { d.setup = p.ReadSetup(ctx) }); !suspect {
 		return
 	}
 	reading.Go(func() { d.history = p.ReadHistory(ctx) })

@@ -67,8 +67,8 @@ func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, host
 		if err != nil {
 			continue // it was read a moment ago, and the next check says why
 		}
-		if compares {
-			all.Go(func() { h.readClues(ctx, r, o.Hosts[i], serves) })
+		if compares || suspect {
+			all.Go(func() { h.readClues(ctx, r, o.Hosts[i], suspect) })
 		}
 		if sendsLog {
 			all.Go(func() { h.logLacksWrites = lacksWritesInLog(ctx, r, h) })

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/backup"
 )
 
 // A cluster can serve and have lost writes: a majority of its members has started on old copies of
@@ -97,7 +98,7 @@ func (j *judge) judgeHistory() {
 	revision, _ := j.findProgress()
 	most, cause := revision, ""
 	var restore Remedy
-	if b := j.findNewestBackup(j.id); b != nil && b.ClusterID == j.id && b.Revision > most {
+	if b := j.findBackupAhead(); b != nil {
 		most, cause = b.Revision, "its backup of "+b.Taken.UTC().Format(time.DateTime)
 		restore = j.newRestore(costsLaterWrites, b, b.Name, "even_if_healthy=true")
 	}
@@ -116,6 +117,15 @@ func (j *judge) judgeHistory() {
 		j.add(Critical, "data-went-back", wholeCluster, fmt.Sprintf("The cluster has lost writes: it is at revision %d, but %s has revision %d.", revision, cause, most),
 			"Restore the cluster from that. If it was set back on purpose, make a new backup, and replace the members that are down.").offer(restore)
 	}
+}
+
+// findBackupAhead returns the newest backup if it has writes that the cluster lacks; else nil.
+func (j *judge) findBackupAhead() *backup.Backup {
+	revision, _ := j.findProgress()
+	if b := j.findNewestBackup(j.id); j.hasQuorum() && b != nil && b.ClusterID == j.id && b.Revision > revision {
+		return b
+	}
+	return nil
 }
 
 // judgeLeaderLog is for a leader that was started on a log that had lost entries, beside a whole database.

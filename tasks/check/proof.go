@@ -29,8 +29,9 @@ func (j *judge) requireProof(f *Finding) {
 			}
 			continue
 		}
+		empty := j.listWithoutLog()
 		for _, h := range hosts {
-			o := j.findDoubt(h)
+			o := j.findDoubt(h, f.Code == "data-went-back" || slices.Contains(empty, h.Host) && len(empty) >= min(2, len(j.Hosts)))
 			if o == nil {
 				continue
 			}
@@ -40,7 +41,7 @@ func (j *judge) requireProof(f *Finding) {
 				f.require(o.need, append(f.Hosts, h.Host)...)
 			}
 		}
-		if empty := j.listEmpty(); len(hosts) > 1 && len(empty) > 1 && i == 0 {
+		if len(hosts) > 1 && len(empty) > 1 && i == 0 {
 			f.Remedies[i].Cost += " Find out first why " + list(empty) + " have lost their data at once."
 		}
 	}
@@ -75,10 +76,11 @@ func (j *judge) isShownUseless(r Remedy, h *HostFacts) bool {
 
 // findDoubt says why the true data may be elsewhere on a host, or why no new member would run there; nil if nothing
 // suggests that. Unlike findObstacle, it keeps nobody from trying a start.
-func (j *judge) findDoubt(h *HostFacts) *obstacle {
-	d, empty := h.details(), j.listEmpty()
-	// Hosts do not lose their data at once by chance. On a single one, another log is mostly somebody's copy.
-	together := slices.Contains(empty, h.Host) && (len(empty) > 1 || len(j.Hosts) == 1)
+//
+// together says that the host is not the only one that has lost data, which hardly happens by chance. Otherwise
+// another log or disk is mostly somebody's copy.
+func (j *judge) findDoubt(h *HostFacts, together bool) *obstacle {
+	d := h.details()
 	logs := lists.Filter(d.otherLogs, func(dir string) bool {
 		return together || dir == path.Join(h.DataDir, "member/wal") ||
 			slices.ContainsFunc(j.Hosts, func(other HostFacts) bool { return other.details().logDir == dir })
@@ -107,10 +109,10 @@ func describeUnmounted(h *HostFacts) *obstacle {
 	}
 }
 
-// listEmpty returns the hosts that have no data, or only what a start without data leaves.
-func (j *judge) listEmpty() (hosts []string) {
+// listWithoutLog returns the hosts that have no log of a member.
+func (j *judge) listWithoutLog() (hosts []string) {
 	for _, h := range j.Hosts {
-		if d := h.evidence().Data; h.NoData || d != nil && d.Member == "" && (d.Outline == nil || d.Outline.Revision <= 1) {
+		if d := h.evidence().Data; h.NoData || d != nil && d.Member == "" {
 			hosts = append(hosts, h.Host)
 		}
 	}

@@ -26,7 +26,7 @@ func listFinalSteps(r Report) (chosen, named []string) {
 // TestProof has each state of data with each state of a host, on one to all hosts of each size of cluster.
 func TestProof(t *testing.T) {
 	always := func(string, int, int) bool { return true }
-	together := func(data string, hit, size int) bool { return data == "missing" && (hit > 1 || size == 1) }
+	together := func(data string, hit, size int) bool { return data != "damaged" && (hit > 1 || size == 1) }
 	for name, host := range map[string]struct {
 		has   probed
 		stops func(data string, hit, size int) bool
@@ -41,7 +41,7 @@ func TestProof(t *testing.T) {
 		"a copy":              {probed{otherLogs: []string{"/srv/old/wal"}}, together, "/srv/old/wal"},
 		"an idle disk":        {probed{idleDisks: []string{"/dev/sdb"}}, together, "/dev/sdb"},
 	} {
-		for _, data := range []string{"whole", "damaged", "missing"} {
+		for _, data := range []string{"whole", "damaged", "missing", "without its log"} {
 			for _, c := range [][2]int{{1, 1}, {1, 3}, {3, 3}, {1, 5}, {2, 5}, {5, 5}} {
 				hit, f := c[0], withData(c[1])
 				if f.addBackup(30); hit == c[1] {
@@ -52,7 +52,9 @@ func TestProof(t *testing.T) {
 					if hit < c[1] {
 						f.fail(i)
 					}
-					if h.Failure, h.details().probed, h.NoData = "words that nobody knows", host.has, data == "missing"; data != "whole" {
+					if h.Failure, h.details().probed, h.NoData = "words that nobody knows", host.has, data == "missing"; data == "without its log" {
+						h.Evidence.Data.Problem, h.Evidence.Data.Member = "cannot read the log", ""
+					} else if data != "whole" {
 						damage(h.Evidence.Data)
 					}
 				}
@@ -69,6 +71,15 @@ func TestProof(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestNoRestoreBesideAnIdleDisk(t *testing.T) {
+	f := withData(3) // which has begun anew, with the same ID
+	f.addBackup(70)
+	f.Hosts[1].details().idleDisks = []string{"/dev/sdb"}
+	if chosen, named := listFinalSteps(Judge(f)); chosen != nil || named == nil {
+		t.Errorf("repair may choose %v, and names %v", chosen, named)
 	}
 }
 

@@ -21,7 +21,7 @@ type Mount struct {
 }
 
 // mountScript prints such a mount for the folders $1 and $2 in three lines: whether it belongs to a boot, its place,
-// and its folder. The other arguments are the files of the unit.
+// and its folder. The other arguments are the files of the unit. An entry above a mount that has the folder does not count.
 const mountScript = `r=$SANDBOX_ROOT
 data=$(readlink -m "$r$1") && log=$(readlink -m "$r$2") && [ -r /proc/self/mountinfo ] && cd "$r/" || exit
 shift 2
@@ -31,9 +31,12 @@ for f in etc/fstab etc/systemd/system/*/*.mount etc/systemd/system/*.mount "$@";
 		sub(/^(Where|(Condition|Assert)PathIsMountPoint) *= */, "") { print (f !~ /system.[^\/]*mount$/), f ":" NR, $0 }' "./$f"
 done | while read -r boot at dir; do
 	case $dir in /?*) real=$(readlink -m "$r$dir") ;; *) continue ;; esac
-	case ":$data/member/snap/:$log/" in *":$real/"*)
-		cut -d' ' -f5 /proc/self/mountinfo | sed 's/\\040/ /g' | grep -qxF "$real" || printf '%s\n' "$boot" "$at" "$dir"
-	esac
+	for needed in "$data/member/snap/" "$log/"; do
+		case $needed in "$real/"*)
+			awk -v top="$real/" -v needed="$needed" '{ gsub(/\\040/, " ", $5) } index($5 "/", top) == 1 && index(needed, $5 "/") == 1 { exit 1 }' \
+				/proc/self/mountinfo && printf '%s\n' "$boot" "$at" "$dir"
+		esac
+	done
 done`
 
 // FindMissingMount returns the first; zero if there is none.
@@ -56,7 +59,7 @@ func (h Host) LacksInodes(ctx context.Context) bool {
 // It leaves out the folder $2.
 const logsScript = `r=$SANDBOX_ROOT
 for top in "$1" "$(dirname "$1")" /var/lib /data /srv /mnt /opt; do
-	timeout 2 find -H "$r$top" -maxdepth 5 -path /proc -prune -o -name '????????????????-????????????????.wal' -print
+	timeout 2 find -H "$r$top" -maxdepth 5 -path /proc -prune -o -name '????????????????-????????????????.wal' -exec echo {} \;
 done | sed 's,/[^/]*$,,' | sort -u | while read -r dir; do [ "$dir" -ef "$r$2" ] || echo "${dir#"$r"}"; done`
 
 // setAside matches the ID of a run, which is in the name of all that a run has set aside.
@@ -69,14 +72,14 @@ func (h Host) FindOtherLogs(ctx context.Context) []string {
 	})
 }
 
-// ListIdleDisks returns the devices with a file system or with encryption that nothing uses.
+// ListIdleDisks returns the devices that may have data, and that nothing is seen to use.
 func (h Host) ListIdleDisks(ctx context.Context) (devices []string) {
 	const script = `[ -n "$SANDBOX_ROOT" ] || lsblk -rnpo NAME,FSTYPE,MOUNTPOINT,PKNAME`
 	lines := h.query(ctx, script)
 	for _, line := range lines {
 		f := strings.Split(line, " ")
 		isParent := slices.ContainsFunc(lines, func(l string) bool { return strings.HasSuffix(l, " "+f[0]) })
-		if len(f) == 4 && f[2] == "" && !isParent && slices.Contains([]string{"ext4", "xfs", "crypto_LUKS"}, f[1]) {
+		if len(f) == 4 && f[2] == "" && !isParent && !slices.Contains([]string{"", "swap", "iso9660", "vfat", "squashfs"}, f[1]) {
 			devices = append(devices, f[0])
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"testing/fstest"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -23,6 +24,8 @@ type folder struct {
 func (f folder) ReadFile(_ context.Context, file string) ([]byte, error) {
 	return os.ReadFile(f.root + file)
 }
+
+func (f folder) Stat(context.Context, string) (conn.Info, error) { return conn.Info{}, os.ErrNotExist }
 
 func (f folder) Query(ctx context.Context, c conn.Command) (conn.Result, error) {
 	cmd := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...)
@@ -77,14 +80,18 @@ func TestFindOtherLogs(t *testing.T) {
 }
 
 func TestSetupHasNoSecretsAndNoNames(t *testing.T) {
-	read := func(name, more string, env map[string]string) Setup {
+	read := func(name, more string, env ...string) Setup {
 		h := newHost(t, "etcd.service", "[Service]\nSyslogIdentifier="+name+"\n"+more)
-		h.Names, h.Start = []string{name}, etcdunit.Start{Env: env}
+		h.Names, h.Unit.Environment, h.Unit.ExecStart = []string{name}, env, [][]string{{"/nowhere/etcd"}}
+		var err error
+		if h.Start, err = etcdunit.Read(t.Context(), h.Reader, h.Unit); err != nil {
+			t.Fatal(err)
+		}
 		return h.ReadSetup(t.Context())
 	}
-	down := read("db1", "Environment=X=hunter2\nExecStartPre=/bin/login hunter2\nTasksMax=1\n", map[string]string{"X": "hunter2"})
-	has, lacks := down.Compare([]Setup{read("db2", "User=etcd\n", nil)})
-	if got := fmt.Sprint(has, lacks); got != "[the variable X in /etcd.service:3 ExecStartPre in /etcd.service:4 TasksMax=1 in /etcd.service:5] [User]" {
+	down := read("db1", "Environment=X=hunter2\nExecStartPre=/bin/login hunter2\nTasksMax=1\n", "X=hunter2", "ETCD_LOGIN=hunter2")
+	has, lacks := down.Compare([]Setup{read("db2", "User=etcd\n")})
+	if got := fmt.Sprint(has, lacks); got != "[the variable X in /etcd.service:3 ETCD_LOGIN="+secret.Masked+" ExecStartPre in /etcd.service:4 TasksMax=1 in /etcd.service:5] [User]" {
 		t.Errorf("got %s", got)
 	}
 }

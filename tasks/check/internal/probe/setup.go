@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/unittext"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
@@ -102,7 +103,11 @@ func (h Host) ReadSetup(ctx context.Context) Setup {
 	}
 	for _, flag := range h.Start.Flags() {
 		set, _ := h.Start.Setting(flag)
-		s["--"+flag] = Item{Value: set.Value, Text: set.String()}
+		value := set.Value
+		if !etcdflags.IsKnown(flag) || secret.IsName(flag) { // any variable that begins with ETCD_ is among them
+			set.Value = secret.Masked
+		}
+		s["--"+flag] = Item{Value: value, Text: set.String()}
 	}
 	if version, _, _ := h.Start.Version(ctx, h.Reader, nil); version != "" {
 		s["program that says its version"] = Item{Value: h.Start.Program() + version, Text: "etcd " + version + " in " + h.Start.Program()}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
@@ -16,15 +17,17 @@ var confining = lazyregexp.New(`^(Protect|Restrict|SystemCall|Limit|Memory|Tasks
 var moving = lazyregexp.New(`^(Root|Bind|TemporaryFileSystem|MountImages|DynamicUser)`)
 
 // trialScript runs a shell as a transient unit, and prints why that fails. It asks whether the data directory $1
-// may be written, and the program $2 for its version. The other arguments are for systemd-run. Whatever
-// keeps that from making a unit is no result. The shell is root's, since a run gives the data to etcd's user.
+// may be written, and the program $2 for its version. $3 is the unit's last exit status: a failure of systemd's own
+// set-up counts only if the unit has had it too. The other arguments are for systemd-run. Whatever keeps that
+// from making a unit is no result. The shell is root's, since a run gives the data to etcd's user.
 const trialScript = `[ -z "$SANDBOX_ROOT" ] || exit
-` + nearest + `program=$2; shift 2
+` + nearest + `program=$2 status=$3; shift 3
 try() { systemd-run --wait --collect -p RuntimeMaxSec=4 -p StandardOutput=null -p StandardError=null "$@" 2>&1 </dev/null; }
 case $(try "$@" /bin/sh -c 'test -w "$$0" || exit 71; "$$1" --version || exit 72' "$d" "$program") in
 *status=71*) echo "$d is read-only" ;;
 *status=72*) ! "$program" --version >/dev/null 2>&1 || echo "$program does not run" ;;
-*status=2[0-4][0-9]* | *status=SYS* | *oom-kill*) echo "no program runs" ;;
+*status=SYS* | *oom-kill*) echo "no program runs" ;;
+*"status=$status"*) [ "$status" -lt 200 ] || echo "no program runs" ;;
 esac`
 
 // TryUnit says why no etcd can work under the limits and the hardening of the unit; "" if nothing has shown that.
@@ -51,7 +54,7 @@ func (h Host) TryUnit(ctx context.Context) string {
 	if _, err := h.Reader.Stat(ctx, h.DataDir); err != nil && slices.ContainsFunc(options, func(o string) bool { return strings.Contains(o, h.DataDir) }) {
 		return ""
 	}
-	for _, why := range h.query(ctx, trialScript, append([]string{h.DataDir, program}, options...)...) {
+	for _, why := range h.query(ctx, trialScript, append([]string{h.DataDir, program, strconv.Itoa(h.Unit.ExecMainStatus)}, options...)...) {
 		return "under the settings of " + h.Unit.Name + " (" + strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", ") + "), " + why
 	}
 	return ""
