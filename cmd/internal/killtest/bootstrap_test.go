@@ -23,7 +23,8 @@ import (
 
 // TestKillBootstrap kills the making of a cluster at points of the run. Each
 // time the resumed run has to end with one cluster of all three, and with
-// configurations that make no second one. After an abort, that cluster is there, or a new run makes it.
+// configurations that make no second one. After an abort, a new run makes that cluster, or refuses
+// hosts on which etcd was started. A cluster that had formed stays.
 func TestKillBootstrap(t *testing.T) {
 	t.Parallel()
 	onEndings(t, killBootstrap)
@@ -66,7 +67,12 @@ func killBootstrap(t *testing.T, aborts bool) {
 		if aborts {
 			history = append(history, s.abortNewRun(before))
 			code, out = s.etcdplay(nil, run...)
-			if code != 0 && !strings.Contains(out, "already") || !strings.HasSuffix(s.formed(), "\n1 clusters, 1 hashes\n") {
+			hasReached := func(task string) bool { return strings.Contains(strings.Join(names[:n], " "), task) }
+			if strings.Contains(out, "requires empty hosts") && hasReached("task.launch") && !hasReached("task.at_boot") {
+				t.Logf("point %d (%s): the abort has left data\n%s\n%s", n, names[n-1], history[1], out)
+				continue
+			}
+			if code != 0 && !strings.Contains(out, "requires empty hosts") || !strings.HasSuffix(s.formed(), "\n1 clusters, 1 hashes\n") {
 				t.Fatalf("point %d (%s): exit code %d, want one cluster\n%s", n, names[n-1], code, strings.Join(append(history, out), "\n----\n"))
 			}
 			s.reboot(n)

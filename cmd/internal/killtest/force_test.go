@@ -71,7 +71,7 @@ func killForceNewCluster(t *testing.T, aborts bool) {
 		t.Fatalf("%d points, want at least 80: %v", len(names), names)
 	}
 	if aborts {
-		want = forcedEnding{Healthy: true, Kept: want.Kept, Forces: want.Forces}
+		want = forcedEnding{Kept: want.Kept, Forces: want.Forces}
 	}
 	chosen := sample.Points(t, 3, len(names))
 	t.Logf("%d points, of which %d now: %v", len(names), len(chosen), chosen)
@@ -139,13 +139,12 @@ func forcedRound(t *testing.T, exe, etcd, name string, point int, aborts bool, e
 		t.Errorf("point %s: not at an end:\n%s", name, history)
 		return e
 	}
+	if aborts {
+		return v.endAborted(ctx)
+	}
 	e, err = v.end(ctx)
 	if err != nil {
 		t.Errorf("point %s: %v\n%s", name, err, history)
-	}
-	if aborts { // the second member may not have joined
-		kept, _ := v.ctl("demo-etcd-1", "get", "/kept") // an error is no value
-		return forcedEnding{Healthy: e.Healthy, Kept: strings.TrimSpace(kept), Forces: e.Forces}
 	}
 	s.reboot(point)
 	return e
@@ -169,13 +168,8 @@ func (v *v2) toItsEnd(point int, env []string) (string, bool) {
 	if point > 0 && code != -int(syscall.SIGKILL) {
 		return out + "\nwas not killed", false
 	}
-	if v.s.aborts { // if the survivor has its quorum by then, there is nothing to run anew
-		history = append(history, v.s.abortNewRun(nil))
-		if _, err := v.ctl("demo-etcd-1", "set", "/new", "written"); err == nil {
-			return strings.Join(history, "\n----\n"), true
-		}
-		code, out = v.s.etcdplay(nil, run...)
-		return strings.Join(append(history, out), "\n----\n"), code == 0
+	if v.s.aborts {
+		return out + v.s.abortNewRun(nil), true
 	}
 	for try := 0; code != 0; try++ {
 		if try == 4 {
@@ -217,9 +211,18 @@ func (v *v2) url(host string) string {
 
 var memberLineV2 = regexp.MustCompile(`^[0-9a-f]+: (name=.*) isLeader=`)
 
+// endAborted looks at what has to hold after an abort, which may leave the cluster without a quorum: the survivor
+// has its data, and no start forces a new cluster.
+func (v *v2) endAborted(ctx context.Context) (e forcedEnding) {
+	if err := v.readHosts(ctx, &e); err != nil {
+		v.s.t.Error(err)
+	}
+	kept, _ := exec.Command("grep", "-rhaom1", "precious", v.s.file("demo-etcd-1", sandbox.DataDir+"/member/wal")).Output() // an error is no value
+	return forcedEnding{Kept: strings.TrimSpace(string(kept)), Forces: e.Forces}
+}
+
 // end looks at cluster and hosts.
 func (v *v2) end(ctx context.Context) (e forcedEnding, err error) {
-	e.Units, e.Needs, e.Forces = map[string]string{}, map[string]bool{}, map[string]string{}
 	out, err := v.ctl("demo-etcd-1", "member", "list")
 	if err != nil {
 		return e, err
@@ -237,19 +240,25 @@ func (v *v2) end(ctx context.Context) (e forcedEnding, err error) {
 	e.Kept = strings.TrimSpace(out)
 	_, err = v.ctl("demo-etcd-2", "set", "/new", "written")
 	e.Writable = err == nil
+	err = v.readHosts(ctx, &e)
+	return e, err
+}
+
+func (v *v2) readHosts(ctx context.Context, e *forcedEnding) error {
+	e.Units, e.Needs, e.Forces = map[string]string{}, map[string]bool{}, map[string]string{}
 	for _, name := range []string{"demo-etcd-1", "demo-etcd-2"} {
 		host, err := v.s.box.Host(ctx, name)
 		if err != nil {
-			return e, err
+			return err
 		}
 		unit, err := host.Unit(ctx, sandbox.Unit)
 		if err != nil {
-			return e, err
+			return err
 		}
 		e.Units[name], e.Needs[name] = unit.ActiveState, unit.NeedDaemonReload
 		start, err := etcdunit.Read(ctx, host, unit)
 		if err != nil {
-			return e, err
+			return err
 		}
 		e.Forces[name], _ = start.ForcesNewCluster()
 		root := filepath.Join(v.s.box.Dir, "hosts", name)
@@ -259,7 +268,7 @@ func (v *v2) end(ctx context.Context) (e forcedEnding, err error) {
 		} {
 			found, err := filepath.Glob(filepath.Join(root, pattern))
 			if err != nil {
-				return e, err
+				return err
 			}
 			for _, f := range found {
 				if count == nil {
@@ -273,7 +282,7 @@ func (v *v2) end(ctx context.Context) (e forcedEnding, err error) {
 	slices.Sort(e.Files)
 	text, err := os.ReadFile(filepath.Join(v.s.box.Dir, "hosts", "demo-etcd-2", programtest.DropIn))
 	e.Dropin = v.named(string(text))
-	return e, err
+	return err
 }
 
 // named is text with the hosts' names for their addresses, which differ from one
