@@ -32,8 +32,8 @@ demo: build ## replace a failed member of a genuine cluster, on this machine
 quick test test-all lint races-engine races-compiled: export GOGC := 400
 
 quick test test-all: ## unit tests; those and a sample on genuine etcd; everything. ONLY, SEED and JOBS steer them
-	@$(GO) build -buildvcs=false -o $(CACHE)/suite ./cmd/internal/suite
-	@exec $(CACHE)/suite -only '$(subst ','\'',$(value ONLY))' -seed '$(SEED)' $(if $(JOBS),-jobs $(JOBS)) $@
+	@$(GO) build -buildvcs=false -o .cache/suite ./cmd/internal/suite
+	@exec .cache/suite -only '$(subst ','\'',$(value ONLY))' -seed '$(SEED)' $(if $(JOBS),-jobs $(JOBS)) $@
 
 mutants: ## whether the unit tests catch each bug of testdata/mutants; BUG=regexp chooses
 	$(GO) test -vet=off -count=1 -v -timeout 1h -run 'TestMutants/$(BUG)' ./cmd/internal/mutanttest
@@ -106,5 +106,5 @@ lab-down: ## end the lab of make lab
 	testdata/lab/lab.sh down $(LAB)/up
 
 clean: ## leaves what all clones share: the folder etcdplay-tests in your cache folder
-	@test ! -e $(LAB)/up || testdata/lab/lab.sh down $(LAB)/up
-	rm -rf bin dist $(CACHE)
+	@test ! -e .cache/lab/up || testdata/lab/lab.sh down '$(LAB)/up'
+	rm -rf bin dist .cache

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -18,14 +19,16 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// runCases runs each case as a process, several at a time. After an interruption, the rest has no outcome.
+// runCases runs each case as a process, several at a time. A case has no outcome if it lacks a tool, or after
+// an interruption.
 func (s *suite) runCases(ctx context.Context, cases []testCase) []result {
 	results, jobs := make([]result, len(cases)), semaphore.NewWeighted(int64(s.jobs))
 	var running sync.WaitGroup
 	for i, c := range cases {
 		results[i].testCase = c
 		weight := int64(min(max(c.weight, 1), s.jobs))
-		if jobs.Acquire(ctx, weight) != nil {
+		lacksTool := slices.ContainsFunc(c.tools, func(tool string) bool { _, is := s.missing.Load(tool); return is })
+		if lacksTool || jobs.Acquire(ctx, weight) != nil {
 			continue
 		}
 		running.Go(func() {
@@ -48,7 +51,7 @@ func (s *suite) runCases(ctx context.Context, cases []testCase) []result {
 func (s *suite) runCase(ctx context.Context, c testCase) result {
 	begun := time.Now()
 	out, err := s.runProcess(ctx, c)
-	r := result{testCase: c, Took: time.Since(begun), Output: out, Repeat: s.formatRepeat(c)}
+	r := result{testCase: c, Took: time.Since(begun), Seed: s.seed, Output: out, Repeat: s.formatRepeat(c)}
 	if r.Outcome = judgeOutput(c.test, out); err != nil {
 		r.Outcome, r.Output = failed, fmt.Sprintln(out, err)
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -28,14 +27,14 @@ type digests struct {
 }
 
 // readDigests reads all files but those that make writes.
-func readDigests(ctx context.Context, root fs.FS) (digests, error) {
+func readDigests(root fs.FS) (digests, error) {
 	d := digests{readsDocs: map[string]bool{}}
 	program, code, docs := sha256.New(), sha256.New(), sha256.New()
 	err := fs.WalkDir(root, ".", func(file string, e fs.DirEntry, err error) error {
 		isIgnored := slices.Contains([]string{".git", ".cache", "bin", "dist"}, file)
 		switch {
-		case err != nil || ctx.Err() != nil:
-			return errors.Join(err, ctx.Err())
+		case err != nil:
+			return err
 		case isIgnored && e.IsDir():
 			return fs.SkipDir
 		case isIgnored || !e.Type().IsRegular():
@@ -64,17 +63,29 @@ func readDigests(ctx context.Context, root fs.FS) (digests, error) {
 
 func (s *suite) findResults() string { return filepath.Join(s.cache, "results", s.digests.code) }
 
-// findResult returns the file of a case. The seed of the commit is no part of its name, so results stay when
+// findResult returns the file of a case. The seed is no part of its name, so results stay when
 // the tested files are committed.
 func (s *suite) findResult(c testCase) string {
-	key := []any{c.dir, c.name(), s.tier, s.givenSeed, s.overrides}
+	key := []any{c.dir, c.name(), s.overrides}
 	if s.digests.readsDocs[c.dir] {
 		key = append(key, s.digests.docs)
 	}
 	return filepath.Join(s.findResults(), fmt.Sprintf("%s-%016x.json", c.subject, sample.Hash(key...)))
 }
 
+// checkEdited reports whether the files are no longer those of the digests.
+func (s *suite) checkEdited() bool {
+	now, err := readDigests(os.DirFS(s.root))
+	if (err != nil || now.code != s.digests.code) && !s.isEdited.Swap(true) {
+		fmt.Fprintln(s.out, "Files were changed during the run. No further results are kept.")
+	}
+	return s.isEdited.Load()
+}
+
 func (s *suite) keepResult(r result) {
+	if s.tier != testAll || s.checkEdited() {
+		return
+	}
 	text, err := json.Marshal(r)
 	if err = errors.Join(err, os.MkdirAll(s.findResults(), 0o755), os.WriteFile(s.findResult(r.testCase), text, 0o644)); err != nil {
 		fmt.Fprintf(s.out, "The result of %s is not kept: %v\n", r.name(), err)
@@ -87,7 +98,9 @@ func (s *suite) splitKept(cases []testCase) (kept []result, open []testCase) {
 	for _, c := range cases {
 		r := result{testCase: c, isKept: true}
 		text, _ := os.ReadFile(s.findResult(c)) // then it is no JSON, like a file that was cut off
-		if json.Unmarshal(text, &r) != nil || r.Outcome == skipped || slices.Contains(s.names, c.name()) {
+		err := json.Unmarshal(text, &r)
+		hasOtherSeed := s.givenSeed != "" && r.Seed != s.givenSeed && r.Outcome != failed
+		if err != nil || r.Outcome == skipped || hasOtherSeed || slices.Contains(s.names, c.name()) {
 			open = append(open, c)
 		} else {
 			kept = append(kept, r)

@@ -18,6 +18,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -40,7 +42,9 @@ type suite struct {
 	root, cache     string
 	programs        string // the folder of those that the tests share
 	digests         digests
-	out             io.Writer // safe for concurrent use
+	isEdited        atomic.Bool // the files have had other digests since
+	missing         sync.Map    // the tools that could not be made
+	out             io.Writer   // safe for concurrent use
 }
 
 func main() {
@@ -52,7 +56,7 @@ func main() {
 	flag.Parse()
 	s.tier = flag.Arg(0)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	err := s.open(ctx, ".", *only)
+	err := s.open(".", *only)
 	if err == nil {
 		err = s.run(ctx)
 	}
@@ -62,7 +66,7 @@ func main() {
 	}
 }
 
-func (s *suite) open(ctx context.Context, root, only string) (err error) {
+func (s *suite) open(root, only string) (err error) {
 	subjects, ok := map[string][]string{quick: {units}, test: usual, testAll: listSubjects()}[s.tier]
 	if !ok || s.jobs < 1 {
 		return errors.New("usage: make quick|test|test-all [ONLY=…] [SEED=…] [JOBS=1 or more]")
@@ -73,8 +77,9 @@ func (s *suite) open(ctx context.Context, root, only string) (err error) {
 	if s.subjects == nil && s.names == nil {
 		s.subjects = subjects
 	}
+	s.givenSeed = cmp.Or(s.givenSeed, os.Getenv("ETCDPLAY_SEED"))
 	s.seed = cmp.Or(s.givenSeed, sample.Seed())
-	for _, name := range []string{"ETCDPLAY_SEED", "ETCDPLAY_KILLS", "ETCDPLAY_SCRIPT_ETCD"} {
+	for _, name := range []string{"ETCDPLAY_KILLS", "ETCDPLAY_SCRIPT_ETCD"} {
 		if value := os.Getenv(name); value != "" {
 			s.overrides = append(s.overrides, name+"="+value)
 		}
@@ -86,7 +91,7 @@ func (s *suite) open(ctx context.Context, root, only string) (err error) {
 		return err
 	}
 	s.cache = filepath.Join(s.cache, "etcdplay-tests")
-	s.digests, err = readDigests(ctx, os.DirFS(s.root))
+	s.digests, err = readDigests(os.DirFS(s.root))
 	s.programs = filepath.Join(s.cache, "programs", s.digests.program)
 	return err
 }
@@ -121,6 +126,8 @@ func (s *suite) run(ctx context.Context) error {
 		return errors.New("interrupted; make test-all goes on where it was")
 	case count(results, failed) > 0:
 		return errors.New("tests have failed")
+	case count(results, "") > 0:
+		return errors.New("some cases were not run, since a tool could not be made: see above")
 	case len(results) == 0:
 		return errors.New("ONLY names no test")
 	}

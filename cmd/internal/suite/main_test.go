@@ -2,9 +2,11 @@ package main
 
 import (
 	"context"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"testing/fstest"
 )
@@ -34,12 +36,15 @@ func TestSlow(t *testing.T) {
 
 // screen interrupts a run when it prints a text.
 type screen struct {
+	mu sync.Mutex
 	strings.Builder
 	at        string
 	interrupt func()
 }
 
 func (s *screen) Write(p []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if s.at != "" && strings.Contains(string(p), s.at) {
 		s.interrupt()
 	}
@@ -51,24 +56,27 @@ func TestRuns(t *testing.T) {
 		t.Skip("compiles a module")
 	}
 	dir := t.TempDir()
+	t.Setenv("ETCDPLAY_SEED", "")
 	t.Setenv("TOY", dir)
 	must(t, os.CopyFS(dir, fstest.MapFS{
 		"m/go.mod": {Data: []byte("module toy\ngo 1.26\n")}, "m/toy/toy_test.go": {Data: []byte(toyTests)},
 		"m/testdata/tools.sh": {Data: []byte("#!/bin/sh\n"), Mode: 0o755}, "programs/p/plain/etcdplay": {},
 	}))
 	for _, step := range []struct {
-		what, file, text, only, interrupt string
-		ran, prints                       string
-		ok                                bool
+		what, file, text, only, seed, interrupt string
+		ran, prints                             string
+		ok                                      bool
 	}{
-		{what: "an interruption", interrupt: "toy/TestSlow/a\n", ran: "a", prints: "1 passed, 0 failed"},
-		{what: "going on", file: "b", text: "3 keys are missing", ran: "bc", prints: `make test-all SEED=7 ONLY='toy/TestSlow/b(it'\''s)'`},
+		{what: "an interruption", seed: "7", interrupt: "toy/TestSlow/a\n", ran: "a", prints: "1 passed, 0 failed"},
+		{what: "going on", seed: "7", file: "b", text: "3 keys are missing", ran: "bc", prints: `make test-all SEED=7 ONLY='toy/TestSlow/b(it'\''s)'`},
 		{what: "a failure stays", prints: "2 passed, 1 failed"},
-		{what: "its command", only: "toy/TestSlow/b(it's)", ran: "b", ok: true},
+		{what: "its command", seed: "7", only: "toy/TestSlow/b(it's)", ran: "b", ok: true},
 		{what: "other docs", file: "m/README.md", prints: "3 passed, 0 failed", ok: true},
+		{what: "another seed", seed: "8", ran: "abc", ok: true},
 		{what: "other code", file: "m/toy/toy.go", text: "package toy", only: "toy/", ran: "abc", prints: "4 passed, 0 failed", ok: true},
 		{what: "a time-out", file: "c", text: "context deadline exceeded", only: "toy/TestSlow/c", ran: "cc", prints: "unstable  make", ok: true},
 		{what: "a wrong name", only: "toy/TestSlow/d"},
+		{what: "a missing tool", file: "m/testdata/tools.sh", text: "#!/bin/sh\nexit 1", prints: "0 passed, 0 failed"},
 		{what: "code that does not compile", file: "m/toy/toy.go", text: "package toy\nvar _ = x", prints: "undefined: x"},
 	} {
 		must(t, os.WriteFile(filepath.Join(dir, "ran"), nil, 0o600))
@@ -80,14 +88,28 @@ func TestRuns(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		out := &screen{at: step.interrupt, interrupt: cancel}
-		s := &suite{tier: testAll, givenSeed: "7", jobs: 1, out: out}
-		must(t, s.open(ctx, filepath.Join(dir, "m"), step.only))
+		s := &suite{tier: testAll, givenSeed: step.seed, jobs: 1, out: out}
+		must(t, s.open(filepath.Join(dir, "m"), step.only))
 		s.cache, s.programs = dir, filepath.Join(dir, "programs", "p")
 		err := s.run(ctx)
 		cancel()
 		if ran, _ := os.ReadFile(filepath.Join(dir, "ran")); string(ran) != step.ran || (err == nil) != step.ok || !strings.Contains(out.String(), step.prints) {
 			t.Fatalf("%s: got the runs %q and %v, want %+v\n%s", step.what, ran, err, step, out)
 		}
+	}
+}
+
+func TestNothingIsKeptAfterAnEdit(t *testing.T) {
+	s := &suite{tier: testAll, jobs: 1, out: io.Discard}
+	must(t, s.open(t.TempDir(), ""))
+	s.cache = t.TempDir()
+	cases := []testCase{{group: unitTests, dir: "before"}, {group: unitTests, dir: "after"}}
+	for _, c := range cases {
+		s.keepResult(result{testCase: c, Outcome: failed})
+		must(t, os.WriteFile(filepath.Join(s.root, "new.go"), nil, 0o600))
+	}
+	if kept, _ := s.splitKept(cases); len(kept) != 1 || kept[0].dir != "before" {
+		t.Errorf("got %v, want only the first", kept)
 	}
 }
 

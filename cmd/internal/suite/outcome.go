@@ -22,6 +22,7 @@ type result struct {
 	testCase `json:"-"`
 	Outcome  outcome
 	Took     time.Duration
+	Seed     string
 	Repeat   string // the command
 	Output   string
 	isKept   bool // from an earlier run

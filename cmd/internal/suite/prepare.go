@@ -51,6 +51,9 @@ func (s *suite) buildProgram(kind string) error {
 	if err := program.Build(s.root, beside, target); err != nil {
 		return err
 	}
+	if now, err := readDigests(os.DirFS(s.root)); err != nil || now.program != s.digests.program {
+		return errors.Join(errors.New("the program was edited while it was built; begin again"), err, os.Remove(beside))
+	}
 	return os.Rename(beside, file)
 }
 
@@ -70,7 +73,13 @@ func (s *suite) prepare(ctx context.Context, cases []testCase) error {
 	var work errgroup.Group
 	work.SetLimit(runtime.NumCPU())
 	for _, tool := range slices.Compact(tools) {
-		work.Go(func() error { return s.runCommand(ctx, "testdata/tools.sh", tool) })
+		work.Go(func() error {
+			if err := s.runCommand(ctx, "testdata/tools.sh", tool); err != nil {
+				s.missing.Store(tool, true)
+				fmt.Fprintln(s.out, err)
+			}
+			return nil
+		})
 	}
 	if kills {
 		work.Go(func() error { return s.buildProgram("faultinject") })
