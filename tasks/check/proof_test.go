@@ -109,3 +109,11 @@ func TestEqualIDsAreNotOneCluster(t *testing.T) {
 		t.Errorf("repair may choose %v, and names %v", chosen, named)
 	}
 }
+
+func TestMemberAheadIsNotOfferedForReplacement(t *testing.T) {
+	f := withData(3)
+	setProgress(f.fail(1), 100, 70)
+	if chosen, named := listFinalSteps(Judge(f)); chosen != nil || named != nil {
+		t.Errorf("repair may choose %v, and names %v", chosen, named)
+	}
+}
