@@ -2,6 +2,7 @@ package onhost
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -345,6 +346,9 @@ func TestServeRefuses(t *testing.T) {
 	}
 }
 
+// userID is that of the login. Only root can give a file to another user.
+var userID = cmp.Or(os.Geteuid(), 4711)
+
 // asUser is this machine for a login that is not root, with this home directory.
 type asUser struct {
 	conn.Host
@@ -352,7 +356,7 @@ type asUser struct {
 }
 
 func (u asUser) Query(ctx context.Context, c conn.Command) (conn.Result, error) {
-	prelude := fmt.Sprintf("HOME=%s; id() { echo 4711; }; openssl() { echo >>%[1]s/sums; command openssl \"$@\"; }\n", u.home)
+	prelude := fmt.Sprintf("HOME=%s; id() { echo %d; }; openssl() { echo >>%[1]s/sums; command openssl \"$@\"; }\n", u.home, userID)
 	c.Argv = append([]string{c.Argv[0], c.Argv[1], prelude + c.Argv[2]}, c.Argv[3:]...)
 	return u.Host.Query(ctx, c)
 }
@@ -370,7 +374,7 @@ func TestInstalledIsReadOnce(t *testing.T) {
 	}
 	put := func(content []byte) {
 		t.Helper()
-		err := errors.Join(os.MkdirAll(filepath.Dir(m.installedProgram), 0o700), os.WriteFile(m.installedProgram, content, 0o700), os.Chown(m.installedProgram, 4711, -1))
+		err := errors.Join(os.MkdirAll(filepath.Dir(m.installedProgram), 0o700), os.WriteFile(m.installedProgram, content, 0o700), os.Chown(m.installedProgram, userID, -1))
 		if err != nil {
 			t.Fatal(err)
 		}

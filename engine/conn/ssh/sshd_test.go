@@ -119,6 +119,9 @@ func startServerWith(t testing.TB, perl string, namespaces []string, lines ...st
 		"MaxStartups 100", "Subsystem sftp internal-sftp",
 		"SetEnv SHLVL=1", // bash then skips ~/.bashrc, which on some machines takes seconds
 	)
+	if os.Geteuid() != 0 { // ledger and lease are then in the folder in which a login begins
+		config = append(config, fmt.Sprintf(`ForceCommand cd '%s' && eval "$SSH_ORIGINAL_COMMAND"`, s.dir))
+	}
 	for _, kind := range keyTypes {
 		file := filepath.Join(s.dir, "host_"+kind)
 		writeKey(t, file, newHostKey(t, kind))
