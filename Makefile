@@ -86,7 +86,7 @@ bench-fleet: ## 300 and 1,000 simulated clusters, with and without workers
 	testdata/tools.sh temporal-server
 	ETCDPLAY_TEMPORAL_SERVER=$(CACHE)/temporal-server/temporal $(GO) test -run '^$$' -bench . -benchtime 1x -timeout 30m ./cmd/internal/fleettest
 
-bench-lab: build etcds $(LAB)/rootfs/.complete ## beside bash scripts on real hosts: writes docs/benchmarks.md; needs root
+bench-lab: build etcds $(LAB)/rootfs/.complete ## beside bash scripts on real hosts: writes docs/developers/benchmarks.md; needs root
 	$(GO) build -o bin/bench-lab ./cmd/internal/labbench
 	bin/bench-lab -rootfs $(LAB)/rootfs -etcd $(ETCDS)/$(LAB_ETCD) $(FLAGS)
 

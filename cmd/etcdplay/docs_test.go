@@ -18,7 +18,7 @@ import (
 // means text that is left out: alone on a line for any lines, within a line for the rest of a
 // word or a path. A block that begins with a comment with a file's name is that file.
 func TestDocs(t *testing.T) {
-	for page, commands := range map[string]int{"README.md": 5, "docs/guide.md": 5, "docs/playbooks.md": 7, "docs/inventory.md": 0, "docs/backups.md": 0, "docs/changes.md": 6, "docs/testing.md": 3, "docs/cookbook.md": 5, "docs/patroni.md": 0} {
+	for page, commands := range map[string]int{"README.md": 5, "docs/how-to/guide.md": 5, "docs/playbooks.md": 7, "docs/reference/inventory.md": 0, "docs/how-to/backups.md": 0, "docs/how-to/changes.md": 6, "docs/how-to/testing.md": 3, "docs/how-to/cookbook.md": 5, "docs/how-to/patroni.md": 0} {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
 			typePage(t, page, commands)

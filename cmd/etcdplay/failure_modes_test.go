@@ -10,10 +10,10 @@ import (
 	"testing"
 )
 
-// TestFailureModes holds docs/failure-modes.md to its rows, in order, and to
+// TestFailureModes holds docs/developers/failure-modes.md to its rows, in order, and to
 // tests that exist.
 func TestFailureModes(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "failure-modes.md"))
+	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "developers", "failure-modes.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

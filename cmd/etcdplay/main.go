@@ -1,5 +1,5 @@
 // Command etcdplay runs etcd's dangerous operations from playbooks. All of it is in package cli. A
-// site that wants further task types copies this file: see docs/extending.md.
+// site that wants further task types copies this file: see docs/how-to/extending.md.
 package main
 
 import (

@@ -26,7 +26,7 @@ type Kind struct {
 // MaxSource is the size in bytes that a Source may have.
 const MaxSource = 1 << 20
 
-// The kinds of files. docs/inputs.md states their limits.
+// The kinds of files. docs/reference/inputs.md states their limits.
 var (
 	// Source keeps its line ends and a byte order mark of UTF-8, because it may be edited and written back.
 	Source = Kind{name: "a playbook, an inventory or another source file", limit: MaxSource, clean: fromUTF16, regular: true}

@@ -237,7 +237,7 @@ func (m *month) names(t *testing.T, halfDeleted bool) []string {
 	return names
 }
 
-// documented returns what the place should have, by docs/backups.md, of all backups that there
+// documented returns what the place should have, by docs/how-to/backups.md, of all backups that there
 // ever were.
 func (m *month) documented() []string {
 	all := slices.Sorted(maps.Keys(m.good)) // the names begin with the time

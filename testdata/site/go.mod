@@ -1,4 +1,4 @@
-// An example of a site's own etcdplay: see docs/extending.md. Run go mod tidy before you build it.
+// An example of a site's own etcdplay: see docs/how-to/extending.md. Run go mod tidy before you build it.
 module example.com/acme/etcdplay
 
 go 1.26.0

@@ -15,7 +15,7 @@ import (
 
 // TestCommandsPage holds the table of commands to what there is.
 func TestCommandsPage(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "commands.md"))
+	text, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "reference", "commands.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,7 +24,7 @@ func TestCommandsPage(t *testing.T) {
 			continue
 		}
 		if !regexp.MustCompile("[`, ]" + command.Name() + "[` ]").Match(text) {
-			t.Errorf("docs/commands.md does not name %s", command.Name())
+			t.Errorf("docs/reference/commands.md does not name %s", command.Name())
 		}
 	}
 }
@@ -37,7 +37,8 @@ func rootForDocs() *cobra.Command {
 // TestShownCommands holds that the commands which pages only mention exist, with their flags.
 func TestShownCommands(t *testing.T) {
 	pages, err := filepath.Glob(filepath.Join("..", "..", "..", "docs", "*.md"))
-	if err != nil {
+	below, _ := filepath.Glob(filepath.Join("..", "..", "..", "docs", "*", "*.md"))
+	if pages = append(pages, below...); err != nil {
 		t.Fatal(err)
 	}
 	shown := regexp.MustCompile("(?m)^    etcdplay ((?:.*\\\\\n)*.*)$|`etcdplay ([^`]+)`")

@@ -13,7 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/hcl/eval"
 )
 
-// exitCodes ends the help of the program. It agrees with runs.ExitCode and docs/commands.md.
+// exitCodes ends the help of the program. It agrees with runs.ExitCode and docs/reference/commands.md.
 const exitCodes = `
 Exit codes:
   0    success, or nothing to do

@@ -26,7 +26,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
 
-// hooked is a playbook that stops members, for the hooks that docs/hooks.md shows.
+// hooked is a playbook that stops members, for the hooks that docs/how-to/hooks.md shows.
 type hooked struct {
 	args     []string
 	from, to string            // releases of etcd, for a playbook that changes it
@@ -145,7 +145,7 @@ func (c hooked) begin(t *testing.T) (*scenario, *balancer) {
 	}
 	server := httptest.NewServer(b)
 	t.Cleanup(server.Close)
-	page, err := os.ReadFile("../../../docs/hooks.md")
+	page, err := os.ReadFile("../../../docs/how-to/hooks.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,7 +25,7 @@ import (
 // aborted and run anew, after a reboot of all hosts. TLS cannot be turned off, so each point has its own cluster.
 func TestKillTLS(t *testing.T) {
 	t.Parallel()
-	// The 3.4 of the tests is Debian's 3.4.23, which enable-tls refuses: see docs/tls.md.
+	// The 3.4 of the tests is Debian's 3.4.23, which enable-tls refuses: see docs/how-to/tls.md.
 	onReleases(t, releases[1:], func(t *testing.T, etcd string, aborts bool) {
 		s := newTLSScenario(t, etcd)
 		first := s.countUnderLoad("http", s.opening())

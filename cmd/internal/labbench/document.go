@@ -90,11 +90,11 @@ const again = `
     make bench-lab FLAGS='-part restore'  # one part; the others keep their figures
 
 ` + "`bin/bench-lab -help`" + ` lists the parts. The part ` + "`large`" + ` needs 36 GB of disk. The scripts, and the figures
-of each round, are in [cmd/internal/labbench](../cmd/internal/labbench). ` + "`make bench`" + ` runs Go's benchmarks:
+of each round, are in [cmd/internal/labbench](../../cmd/internal/labbench). ` + "`make bench`" + ` runs Go's benchmarks:
 many hosts, large inventories, backups to S3, and what clients notice of each job.
 `
 
-// document returns docs/benchmarks.md.
+// document returns docs/developers/benchmarks.md.
 func document(all map[string]measured) string {
 	var jobs []job
 	var when []string
@@ -130,7 +130,7 @@ func writeTimes(b *strings.Builder, j job) {
 	if len(j.ByHand) != len(j.Etcdplay) {
 		rounds += fmt.Sprint(" and ", len(j.ByHand))
 	}
-	fmt.Fprintf(b, "| [%s](../%s/%s) | %s | %.1f s | %.1f s | %.2f × | %s | %s | %s |\n",
+	fmt.Fprintf(b, "| [%s](../../%s/%s) | %s | %.1f s | %.1f s | %.2f × | %s | %s | %s |\n",
 		j.Title, here, j.Script, j.Line, ours, theirs, ours/theirs, describeBytes(j.Etcdplay), describeBytes(j.ByHand), rounds)
 }
 

@@ -1,5 +1,5 @@
 // Command labbench measures etcdplay beside scripts that do the same work, on the real hosts of the
-// lab, and writes docs/benchmarks.md. It runs as root, in the root of the repository.
+// lab, and writes docs/developers/benchmarks.md. It runs as root, in the root of the repository.
 package main
 
 import (
@@ -61,7 +61,7 @@ func main() {
 	flag.IntVar(&s.Rounds, "rounds", 0, "rounds of each job; 0 for as many as it needs")
 	flag.IntVar(&s.MB, "mb", 500, "size of the database in `MB`; the part random takes two fifths of it, and large also ten times as much")
 	flag.StringVar(&s.Results, "results", here+"/results.json", "`FILE` that keeps the figures of each part until it is measured again")
-	flag.StringVar(&s.Document, "out", "docs/benchmarks.md", "the document `FILE`")
+	flag.StringVar(&s.Document, "out", "docs/developers/benchmarks.md", "the document `FILE`")
 	flag.StringVar(&s.Lab, "lab", "", "the lab that is up (used by the program itself)")
 	flag.Parse()
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

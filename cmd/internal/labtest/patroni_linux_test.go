@@ -18,7 +18,7 @@ import (
 var patroniHosts = []int{4, 5}
 
 // TestPatroniRestarts holds that no rolling restart demotes PostgreSQL, if the site is set up as
-// docs/patroni.md says. Each test here prints its rows of that page's table.
+// docs/how-to/patroni.md says. Each test here prints its rows of that page's table.
 func TestPatroniRestarts(t *testing.T) {
 	s := newPatroniSite(t)
 	restart := func() { s.run("rolling-restart") }
@@ -93,7 +93,7 @@ func newPatroniSite(t *testing.T) *patroniSite {
 		t.Skip("ETCDPLAY_LAB_PATRONI is not set: this test is for make test-all ONLY=patroni")
 	}
 	s := &patroniSite{lab: bootLab(t, "3.5", 5, true, layer)}
-	s.page, s.hosts = s.read("docs/patroni.md"), 3
+	s.page, s.hosts = s.read("docs/how-to/patroni.md"), 3
 	var table strings.Builder
 	s.table = tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(s.table, "job\truns\tdemotions\tfailed writes\tall writes\trestarts of Patroni")
@@ -135,7 +135,7 @@ func (s *patroniSite) block(language, word string) string {
 			return text
 		}
 	}
-	s.t.Fatalf("docs/patroni.md has no block of %s with %s", language, word)
+	s.t.Fatalf("docs/how-to/patroni.md has no block of %s with %s", language, word)
 	return ""
 }
 

@@ -39,7 +39,7 @@ type tests struct{ *testing.M }
 func (m tests) Run() int { return programtest.Run(m.M) }
 
 // TestScripts runs testdata/scripts. Each file is what a user could have typed;
-// docs/testing.md has the form, and the commands that a site's scenarios have too. Here a script makes its
+// docs/how-to/testing.md has the form, and the commands that a site's scenarios have too. Here a script makes its
 // own sandbox, tasks have no stand-ins before its first stub, fail or crash, and each command that etcdplay
 // advises is parsed. There are also
 //

@@ -1,5 +1,5 @@
 // Package sitetest builds the module testdata/site, an etcdplay with one more task type, and uses it
-// as its site would. It also compares docs/extending.md with that module. Begin reading with TestSite.
+// as its site would. It also compares docs/how-to/extending.md with that module. Begin reading with TestSite.
 package sitetest
 
 import (
@@ -116,11 +116,11 @@ func TestPage(t *testing.T) {
 		read(t, site+"/drain.go"), read(t, site+"/drain_test.go"), read(t, site+"/main.go"), read(t, site+"/drained-restart.hcl"), example,
 	}
 	var got []string
-	for _, m := range regexp.MustCompile("(?s)```(?:go|hcl)\n(.*?)```").FindAllStringSubmatch(read(t, root+"/docs/extending.md"), -1) {
+	for _, m := range regexp.MustCompile("(?s)```(?:go|hcl)\n(.*?)```").FindAllStringSubmatch(read(t, root+"/docs/how-to/extending.md"), -1) {
 		got = append(got, m[1])
 	}
 	if !slices.Equal(got, want) {
-		t.Errorf("the blocks of docs/extending.md have to be:\n%s", strings.Join(want, "\n-----\n"))
+		t.Errorf("the blocks of docs/how-to/extending.md have to be:\n%s", strings.Join(want, "\n-----\n"))
 	}
 }
 

@@ -56,12 +56,12 @@ func roundTrip(t *testing.T, w store.Writer) {
 	}
 }
 
-// TestS3MinimalPolicy has the storage enforce the policy of docs/backups.md.
+// TestS3MinimalPolicy has the storage enforce the policy of docs/how-to/backups.md.
 func TestS3MinimalPolicy(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/backups.md")
+	page, err := os.ReadFile("../../../docs/how-to/backups.md")
 	found := regexp.MustCompile("(?s)```json\n(.*?)```").FindSubmatch(page)
 	if found == nil {
-		t.Fatalf("docs/backups.md has no policy: %v", err)
+		t.Fatalf("docs/how-to/backups.md has no policy: %v", err)
 	}
 	policy := strings.NewReplacer("etcd-backups", s3test.Bucket, `"Effect"`, `"Principal": "backup", "Effect"`).Replace(string(found[1]))
 	s := s3test.New(t, s3test.Options{Users: true})

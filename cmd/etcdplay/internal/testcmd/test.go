@@ -56,7 +56,7 @@ A scenario is a script of testscript, with these further commands:
   keys put|get|list …        writes and reads keys
   members                    prints the members
 
-docs/testing.md has all. The exit code is 1 if a scenario has failed. --verbose
+docs/how-to/testing.md has all. The exit code is 1 if a scenario has failed. --verbose
 also prints the steps that have passed.`,
 		Example: `  etcdplay test
   etcdplay test tests/replace.txtar --etcd /srv/etcd/3.5.35/etcd --verbose`,

@@ -1,6 +1,6 @@
 // Package script has the commands of scenarios, for testscript, and the process that runs one. The
 // project's own scripts have the same commands. It runs etcdplay as a program, and knows nothing of
-// playbooks and inventories. docs/testing.md describes the commands. Begin reading at Commands.
+// playbooks and inventories. docs/how-to/testing.md describes the commands. Begin reading at Commands.
 //
 // It imports package testing, so a release has it only in its companion program.
 package script
