@@ -75,18 +75,6 @@ owner 3 21 elsewhere
 	}
 }
 
-func TestParseEnd(t *testing.T) {
-	for text, want := range map[string]string{
-		"0100007F:094B":                         "127.0.0.1:2379",
-		"0000000000000000FFFF00000700000A:094B": "10.0.0.7:2379",
-		"000000FD000000000000000001000000:094B": "[fd00::1]:2379",
-	} {
-		if got := parseEnd(text, false).String(); got != want {
-			t.Errorf("%s: got %s, want %s", text, got, want)
-		}
-	}
-}
-
 func TestListOwnEnds(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

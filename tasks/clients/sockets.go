@@ -3,17 +3,16 @@ package clients
 import (
 	"context"
 	_ "embed"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
 
 //go:embed sockets.sh
@@ -64,7 +63,7 @@ func parseSockets(printed string) *sockets {
 			s.owners[f[1]] = append(s.owners[f[1]], process{f[2], strings.Map(replaceUnprintable, strings.Join(f[3:], " "))})
 		case len(f) == 6 && f[0] == "socket":
 			s.all = append(s.all, socket{
-				besideEtcd: f[1] == "etcd", local: parseEnd(f[2], bigEndian), remote: parseEnd(f[3], bigEndian), listens: f[4] == "0A", inode: f[5],
+				besideEtcd: f[1] == "etcd", local: proc.ParseAddress(f[2], bigEndian), remote: proc.ParseAddress(f[3], bigEndian), listens: f[4] == "0A", inode: f[5],
 			})
 		}
 	}
@@ -79,20 +78,6 @@ func replaceUnprintable(r rune) rune {
 		return '?'
 	}
 	return r
-}
-
-// parseEnd parses an address of /proc/net/tcp, whose words of four bytes are in the host's byte order.
-func parseEnd(text string, bigEndian bool) netip.AddrPort {
-	digits, portDigits, _ := strings.Cut(text, ":")
-	bytes, _ := hex.DecodeString(digits) // what is not an address matches nothing
-	if !bigEndian {
-		for word := range slices.Chunk(bytes, 4) {
-			slices.Reverse(word)
-		}
-	}
-	address, _ := netip.AddrFromSlice(bytes)
-	port, _ := strconv.ParseUint(portDigits, 16, 16)
-	return netip.AddrPortFrom(address.Unmap(), uint16(port))
 }
 
 // findOtherEnd returns the client's socket of a connection, if it is on this host.

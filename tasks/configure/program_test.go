@@ -18,7 +18,7 @@ import (
 // These entries in a tree's files are what programs say there.
 const (
 	missing = "missing programs"           // that the host does not have
-	process = "the running process"        // its command line and variables, as in /proc
+	process = "the running process"        // its command line and variables, as package proc prints them
 	genuine = "the genuine program's path" // of etcd; without one, it says nothing
 )
 
@@ -37,7 +37,7 @@ func (h tree) Query(ctx context.Context, c conn.Command) (conn.Result, error) {
 		}
 		return conn.Result{ExitCode: cmd.ProcessState.ExitCode(), Stdout: out.Bytes(), Stderr: problem.Bytes()}, nil
 	case strings.Contains(c.Argv[2], "/proc/"):
-		return conn.Result{Stdout: []byte(h.files[process])}, nil
+		return conn.Result{Stdout: []byte("\nprocess 7" + strings.Repeat(" 0", 20) + "\nenviron\nargv " + h.files[process] + "\nend\n")}, nil
 	}
 	return conn.Result{Stdout: []byte(h.files[missing])}, nil
 }
@@ -67,12 +67,12 @@ func TestGenuineRefusal(t *testing.T) {
 // values than they.
 func TestRunsOtherwise(t *testing.T) {
 	for running, want := range map[string]bool{
-		"/usr/local/bin/etcd\x00\nETCD_QUOTA_BACKEND_BYTES=8589934592\x00": false,
-		"/usr/local/bin/etcd\x00\nETCD_QUOTA_BACKEND_BYTES=2147483648\x00": true,
-		"/usr/local/bin/etcd\x00--quota-backend-bytes=8589934592\x00\n":    false,
-		"/usr/local/bin/etcd\x00\nETCD_NAME=n1\x00":                        true,
-		"/usr/bin/docker\x00run\x00\nHOME=/\x00":                           false, // what runs in it cannot be seen
-		"":                                                                 false,
+		"/usr/local/bin/etcd\nvariable ETCD_QUOTA_BACKEND_BYTES=8589934592": false,
+		"/usr/local/bin/etcd\nvariable ETCD_QUOTA_BACKEND_BYTES=2147483648": true,
+		"/usr/local/bin/etcd\x01--quota-backend-bytes=8589934592":           false,
+		"/usr/local/bin/etcd\nvariable ETCD_NAME=n1":                        true,
+		"/usr/bin/docker\x01run":                                            false, // what runs in it cannot be seen
+		"":                                                                  false,
 	} {
 		files := maps.Clone(layouts["kubespray"].member)
 		files[process] = running

@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -23,37 +22,23 @@ type Changes struct {
 	Program bool `json:"program,omitempty"`
 }
 
-// processScript prints for the process $1 the host's time, its uptime, the ticks of a second,
-// the root of a sandbox's host, the program and the state, one a line.
-const processScript = `date +%s.%N; cat /proc/uptime; getconf CLK_TCK || echo 100; echo "$SANDBOX_ROOT"
-echo "$(readlink "/proc/$1/exe")"; cat "/proc/$1/stat"`
-
-// Changes compares s with the process that the unit runs. What cannot be seen is no change.
+// Changes compares s with the etcd that the unit runs, whose main process is pid. What cannot be seen is no change.
 func (s Start) Changes(ctx context.Context, r conn.Reader, pid int) (c Changes, err error) {
-	if pid == 0 {
-		return c, nil
-	}
-	script := processScript
-	if s.showsSettings() { // in the same round trip
-		script += " || exit\n" + runningScript + " || :"
-	}
-	result, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", script, "sh", strconv.Itoa(pid)}, Brief: true})
-	lines := strings.SplitN(string(result.Stdout), "\n", 7)
-	if err != nil || result.ExitCode != 0 || len(lines) < 7 {
+	p, err := s.readProcess(ctx, r, pid)
+	if p == nil {
 		return c, err
 	}
-	c.Program = s.pod == nil && strings.HasSuffix(lines[4], " (deleted)")
-	if running, known := s.parseRunning(lines[6]); known && !result.Truncated {
-		c.Settings = s.differFrom(running, lines[3])
-	} else if began, ok := startTime(lines[0], lines[1], lines[2], lines[5]); ok {
-		c.Files = s.writtenAfter(ctx, r, began)
+	c.Program = p.Program.Deleted && !p.Contained && !strings.HasPrefix(p.Program.Path, "/memfd:")
+	if running, known := s.listRunning(*p); known {
+		c.Settings = s.differFrom(running)
+	} else if !p.Began.IsZero() {
+		c.Files = s.writtenAfter(ctx, r, p.Began)
 	}
 	return c, nil
 }
 
-// differFrom returns the flags whose values are not those that run. A sandbox has put root
-// before the paths of its process, also within a value such as that of auth-token.
-func (s Start) differFrom(running map[string]string, root string) (flags []string) {
+// differFrom returns the flags whose values are not those that run.
+func (s Start) differFrom(running map[string]string) (flags []string) {
 	all := slices.Concat(slices.Collect(maps.Keys(running)), s.Flags())
 	slices.Sort(all)
 	for _, flag := range slices.Compact(all) {
@@ -63,7 +48,7 @@ func (s Start) differFrom(running map[string]string, root string) (flags []strin
 		if strings.HasPrefix(flag, "initial-cluster") || strings.HasPrefix(flag, "discovery") {
 			continue // a member with data does not read it
 		}
-		if set, why := s.Setting(flag); why == "" && strings.ReplaceAll(set.Value, root, "") != strings.ReplaceAll(running[flag], root, "") {
+		if set, why := s.Setting(flag); why == "" && set.Value != running[flag] {
 			flags = append(flags, flag)
 		}
 	}
@@ -72,25 +57,6 @@ func (s Start) differFrom(running map[string]string, root string) (flags []strin
 
 // Flags returns the names of all settings, sorted.
 func (s Start) Flags() []string { return slices.Sorted(maps.Keys(s.settings)) }
-
-// startTime returns when a process began, by the clock of its host, from the lines of
-// processScript. It is exact to some hundredths of a second.
-func startTime(now, uptime, ticks, stat string) (began time.Time, ok bool) {
-	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
-	const start = 19 // field 22 of proc_pid_stat(5), counted after the name
-	if len(fields) <= start {
-		return began, false
-	}
-	uptime, _, _ = strings.Cut(uptime, " ")
-	var n [4]float64
-	for i, text := range []string{now, uptime, fields[start], ticks} {
-		var err error
-		if n[i], err = strconv.ParseFloat(text, 64); err != nil {
-			return began, false
-		}
-	}
-	return time.UnixMilli(int64(1000 * (n[0] - n[1] + n[2]/n[3]))), true
-}
 
 // writtenAfter returns the files with settings that were written after a process began. One that
 // is written within a second is taken for the work of the unit's own scripts.

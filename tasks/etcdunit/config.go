@@ -21,7 +21,9 @@ func (s *Start) readConfig(ctx context.Context, file Setting) (content []byte, r
 		if read.Value == "" || strings.Contains(read.Value, unknown) {
 			continue
 		}
-		if s.pod != nil {
+		if s.process != nil && s.process.Contained {
+			read.Value = cmp.Or(s.onVolume(read.Value), fmt.Sprintf("/proc/%d/root%s", s.process.PID, s.absolutePath(read.Value)))
+		} else if s.pod != nil {
 			read.Value = cmp.Or(s.onVolume(read.Value), read.Value)
 		}
 		if content, err = s.trail.host.ReadFile(ctx, s.absolutePath(read.Value)); !errors.Is(err, fs.ErrNotExist) {
@@ -59,6 +61,9 @@ func (s *Start) absolutePath(name string) string {
 		return path.Clean(name)
 	}
 	work := strings.TrimPrefix(s.unit.last("WorkingDirectory").Value, "-")
+	if s.process != nil {
+		work = cmp.Or(s.process.Dir, "/"+unknown)
+	}
 	if !path.IsAbs(work) {
 		work = "/"
 	}

@@ -14,7 +14,12 @@ import (
 var containerPrograms = []string{"docker", "podman", "nerdctl", "rkt", "ctr", "systemd-nspawn"}
 
 // InContainer reports whether etcd runs in a container.
-func (s Start) InContainer() bool { return s.pod != nil || containerCommand(s.lastStep().argv) != nil }
+func (s Start) InContainer() bool {
+	if s.process != nil {
+		return s.process.Contained
+	}
+	return s.pod != nil || containerCommand(s.lastStep().argv) != nil
+}
 
 // containerCommand returns the part of a command line that begins with the program for
 // containers; nil if there is none.
@@ -106,6 +111,9 @@ func (s *Start) HostPath(file string) string {
 // onVolume returns the host's path for a path in a container, from a volume in the form
 // HOST:CONTAINER or source=HOST,target=CONTAINER; "" if it is on no volume.
 func (s *Start) onVolume(dir string) string {
+	if s.process != nil && dir != "" {
+		return s.process.HostPath(dir)
+	}
 	if s.pod != nil {
 		return s.pod.manifest.HostPath(dir)
 	}

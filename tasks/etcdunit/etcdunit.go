@@ -4,7 +4,7 @@
 // for a unit of systemd or for a static pod, and starts and stops it. All else only reads from the
 // host: of etcd, it starts nothing but etcd --version. It must not know whether a setting is right
 // or wrong.
-// Begin reading at Runner and Read.
+// Begin reading at Runner and Read. ReadProcess determines the same of an etcd that runs.
 package etcdunit
 
 import (
@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
 
 // Start is what a unit gives to the etcd that it starts.
@@ -24,7 +25,8 @@ type Start struct {
 	Args []string          // the arguments of etcd; nil if the unit starts nothing
 
 	unit      unitFiles
-	pod       *podStart // nil unless a static pod runs etcd
+	pod       *podStart     // nil unless a static pod runs etcd
+	process   *proc.Process // nil unless this is the start of a process that runs: see ReadProcess
 	trail     trail
 	sources   []source // texts that may have settings; the last takes precedence
 	settings  map[string]Setting

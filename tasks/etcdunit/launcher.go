@@ -9,7 +9,7 @@ import (
 
 // launchers are programs that run another one, which is among their arguments.
 var launchers = []string{
-	"chpst", "chrt", "dumb-init", "gosu", "ionice", "nice", "nohup", "numactl", "prlimit", "runuser", "setpriv", "setuidgid",
+	"chpst", "chrt", "daemonize", "dumb-init", "gosu", "ionice", "nice", "nohup", "numactl", "prlimit", "runuser", "setpriv", "setsid", "setuidgid",
 	"stdbuf", "su", "su-exec", "sudo", "systemd-cat", "taskset", "timeout", "tini",
 }
 
@@ -77,4 +77,11 @@ func (p process) withoutLauncher() process {
 		}
 	}
 	return p
+}
+
+// startsEtcd reports whether the process is etcd, or a launcher that runs it. In "sudo mkdir /var/lib/etcd", no flag follows.
+func (p process) startsEtcd() bool {
+	end := p.launched().argv
+	hasFlag := len(end) > 1 && strings.HasPrefix(end[1], "-")
+	return path.Base(end[0]) == "etcd" && (hasFlag || len(p.argv)-len(end) <= 1)
 }

@@ -52,6 +52,9 @@ func (s Start) User() string {
 	if len(s.Argv) == 0 {
 		return ""
 	}
+	if s.process != nil {
+		return s.process.User
+	}
 	started := s.trail.steps[len(s.trail.steps)-1].withoutEnv()
 	switch set := s.unit.last("User"); {
 	case s.InContainer(), set.Value == "" && path.Base(started.argv[0]) != "etcd":

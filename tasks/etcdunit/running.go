@@ -1,52 +1,65 @@
 package etcdunit
 
 import (
+	"cmp"
 	"context"
-	"path"
-	"strconv"
-	"strings"
+	"slices"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
 
-// runningScript prints the command line and the variables of a process. The output is empty
-// if they cannot be read.
-const runningScript = `cat "/proc/$1/cmdline" 2>/dev/null && echo && cat "/proc/$1/environ" 2>/dev/null`
+// ReadProcess returns what a running etcd was started with. The place of each setting is the process, or a
+// line of its configuration file as that is now. Only for such a file is the host asked.
+func ReadProcess(ctx context.Context, r conn.Reader, p proc.Process) (Start, error) {
+	argv := append([]string{cmp.Or(p.Program.Path, p.Argv[0])}, p.Argv[1:]...)
+	s := Start{Argv: argv, Env: p.Env, Args: argv[1:], process: &p, trail: trail{host: r, steps: []process{{argv, p.Env}}}}
+	return s, s.readSettings(ctx)
+}
 
-// Running returns the settings that the process of a unit was started with, by their flags.
-// known is false if they cannot be seen: the process is that of a wrapper or of a program for containers, or
-// etcd has read them from a configuration file.
-func (s Start) Running(ctx context.Context, r conn.Reader, pid int) (settings map[string]string, known bool, err error) {
-	if pid == 0 || !s.showsSettings() {
-		return nil, false, nil
+// FindProcess returns the etcd that the unit u, whose start s is, has started; nil if there is none.
+func (s Start) FindProcess(all []proc.Process, u conn.Unit) *proc.Process {
+	i := slices.IndexFunc(all, func(p proc.Process) bool { return p.BelongsTo(u) })
+	if i < 0 && s.InContainer() && u.MainPID != 0 { // a daemon starts it in the place of the unit
+		dir, _ := s.DataDir()
+		i = slices.IndexFunc(all, func(p proc.Process) bool {
+			return p.Contained && (p.DataDir() == dir.Value || len(all) == 1)
+		})
 	}
-	result, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", runningScript, "sh", strconv.Itoa(pid)}})
-	if err != nil || result.Truncated {
+	if i < 0 {
+		return nil
+	}
+	return &all[i]
+}
+
+// Running returns the settings that the etcd of a unit was started with, by their flags. pid is the unit's main
+// process. known is false if they cannot be seen, as when etcd has read them from a configuration file.
+func (s Start) Running(ctx context.Context, r conn.Reader, pid int) (settings map[string]string, known bool, err error) {
+	p, err := s.readProcess(ctx, r, pid)
+	if p == nil {
 		return nil, false, err
 	}
-	settings, known = s.parseRunning(string(result.Stdout))
+	settings, known = s.listRunning(*p)
 	return settings, known, nil
 }
 
-// showsSettings reports whether the process of the unit may show the settings that etcd runs with.
-func (s Start) showsSettings() bool {
-	return (!s.InContainer() || s.pod != nil) && s.settings["config-file"].Value == ""
+// readProcess is FindProcess for the main process of a unit.
+func (s Start) readProcess(ctx context.Context, r conn.Reader, pid int) (*proc.Process, error) {
+	if pid == 0 {
+		return nil, nil
+	}
+	all, err := proc.List(ctx, r)
+	return s.FindProcess(all.Processes, conn.Unit{MainPID: pid}), err
 }
 
-// parseRunning returns the settings in the output of runningScript.
-func (s Start) parseRunning(printed string) (settings map[string]string, known bool) {
-	command, variables, found := strings.Cut(printed, "\x00\n")
-	argv := strings.Split(command, "\x00")
-	if !found || path.Base(argv[0]) != "etcd" {
+// listRunning returns the settings of a process in the terms of s. known is false if they cannot be compared: a
+// script or an image may give a container more than s shows.
+func (s Start) listRunning(p proc.Process) (settings map[string]string, known bool) {
+	if p.Env == nil || s.InContainer() && s.pod == nil || s.settings["config-file"].Value != "" {
 		return nil, false
 	}
-	env := map[string]string{}
-	for _, v := range strings.Split(variables, "\x00") {
-		name, value, _ := strings.Cut(v, "=")
-		env[name] = value
-	}
 	settings = map[string]string{}
-	for flag, set := range settingsOf(env, argv[1:]) {
+	for flag, set := range settingsOf(p.Env, p.Argv[1:]) {
 		if (flag == "data-dir" || flag == "wal-dir") && s.pod != nil {
 			set.Value = s.onVolume(set.Value)
 		}

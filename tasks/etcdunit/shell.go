@@ -88,6 +88,7 @@ func (t *trail) followScripts(ctx context.Context, info conn.Glance) error {
 			return err
 		}
 		t.code += code.String()
+		syntax.Walk(file, runInForeground)
 		next, err := t.interpretScript(ctx, file, args, p.env)
 		if err != nil {
 			return err
@@ -104,6 +105,20 @@ func (t *trail) followScripts(ctx context.Context, info conn.Glance) error {
 	}
 	t.broken = "its scripts start each other in a loop"
 	return nil
+}
+
+// runInForeground makes the interpreter wait for what a script starts in the background, which may be etcd.
+// A loop may never end, and stays there.
+func runInForeground(n syntax.Node) bool {
+	if s, ok := n.(*syntax.Stmt); ok && s.Background {
+		s.Background = false
+		syntax.Walk(s, func(n syntax.Node) bool {
+			_, loops := n.(*syntax.WhileClause)
+			s.Background = s.Background || loops
+			return true
+		})
+	}
+	return true
 }
 
 var shells = []string{"sh", "bash", "dash", "ash"}
@@ -186,7 +201,7 @@ func (t *trail) interpretScript(ctx context.Context, file *syntax.File, args []s
 		}
 		last = &p
 		switch name := path.Base(argv[0]); {
-		case name == "etcd" && !slices.Contains(argv, "--version"):
+		case p.startsEtcd() && !slices.Contains(argv, "--version"):
 			etcd = true
 			return errStarted
 		case name == "cat" && len(argv) > 1:
@@ -256,7 +271,7 @@ func (h *hostFiles) noteHostError(err error) error {
 
 // replaceBuiltin replaces builtins that the interpreter does not have.
 func (h *hostFiles) replaceBuiltin(_ context.Context, argv []string) ([]string, error) {
-	if slices.Contains([]string{"ulimit", "umask"}, argv[0]) {
+	if slices.Contains([]string{"ulimit", "umask", "disown"}, argv[0]) {
 		return []string{"true"}, nil
 	}
 	return argv, nil

@@ -1,0 +1,45 @@
+package etcdunit_test
+
+import (
+	"testing"
+
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/proc"
+)
+
+// TestBackground follows a script that forks to its etcd.
+func TestBackground(t *testing.T) {
+	for _, script := range []string{
+		"/opt/etcd --data-dir /srv/kv >>/var/log/kv.log 2>&1 &",
+		"sudo mkdir -p /var/lib/etcd; nohup /opt/etcd --data-dir /srv/kv & echo $! >/run/pid; disown; sleep 1",
+		"while sleep 1; do :; done & (setsid /opt/etcd --data-dir /srv/kv | logger) & exit 0",
+	} {
+		s := layout{exec: []string{wrapper}, files: files{wrapper: "#!/bin/bash\n" + script + "\n"}}.read(t)
+		if dir, why := s.DataDir(); dir.String() != "--data-dir=/srv/kv in "+wrapper+":2" {
+			t.Errorf("%s: got %v (%s)", script, dir, why)
+		}
+	}
+}
+
+func TestReadProcess(t *testing.T) {
+	none, open := map[string]string{}, proc.File{Path: "/srv/open/member/snap/db"}
+	for _, c := range []struct {
+		proc.Process
+		want string // the data directory and its place, or why it is not known
+	}{
+		{proc.Process{Argv: []string{"etcd", "--data-dir", "/srv/kv"}}, "/srv/kv process 7"},
+		{proc.Process{Argv: []string{"etcd"}, Env: map[string]string{"ETCD_DATA_DIR": "kv"}, Dir: "/srv"}, "/srv/kv process 7"},
+		{proc.Process{Argv: []string{"etcd", "--config-file=etcd.yml"}, Dir: "/etc"}, "/srv/yml /etc/etcd.yml:1"},
+		{proc.Process{Argv: []string{"etcd", "--config-file=/gone.yml"}, Database: open}, "/srv/open process 7"},
+		{proc.Process{Argv: []string{"etcd"}, Env: none, Dir: "/", Database: open}, "/srv/open process 7"},
+		{proc.Process{Argv: []string{"etcd", "--data-dir=/data"}, Env: none, Dir: "/", Contained: true}, " "},
+		{proc.Process{Argv: []string{"etcd"}}, " the login may not read the working directory of process 7"},
+	} {
+		c.PID = 7
+		s, err := etcdunit.ReadProcess(t.Context(), host{files: files{"/etc/etcd.yml": "data-dir: /srv/yml\n"}}, c.Process)
+		dir, why := s.DataDir()
+		if got := dir.Value + " " + dir.At + why; got != c.want || err != nil {
+			t.Errorf("%q: got %q, %v; want %q", c.Argv, got, err, c.want)
+		}
+	}
+}

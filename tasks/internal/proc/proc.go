@@ -1,0 +1,126 @@
+// Package proc reads from /proc what etcd runs on a host, however it was started: directly, by a shell,
+// by a script that forks, without a unit, in a container, or in a sandbox. It knows processes and etcd's
+// files. It must not know settings, members or what is right.
+//
+// Call List beside the first other read of a host: it needs no answer of the host, and takes one round
+// trip. Then choose a process, and ask package etcdunit for its settings:
+//
+//	all, err := proc.List(ctx, r)
+//	for _, p := range all.Processes {
+//		now, err := etcdunit.ReadProcess(ctx, r, p) // as etcdunit.Read, but of what runs
+//		dir, why := now.DataDir()                   // dir.At names the process
+//		unit, user := p.Unit, p.User                // or p.BelongsTo(u), which also holds in a sandbox
+//	}
+//
+// What the login may not read is zero, which means "not known". Without root, that is the program, the
+// variables, the files and the listeners of another user's process.
+package proc
+
+import (
+	"context"
+	_ "embed"
+	"net/netip"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine/conn"
+)
+
+//go:embed processes.sh
+var script string
+
+// Host is the etcd that runs on one host.
+type Host struct {
+	Processes []Process // by their IDs; proxies and gateways are left out
+	Complete  bool      // the login sees the processes of all users, so no other etcd runs
+}
+
+// Process is one server of etcd. Its paths are those that it uses itself: see HostPath.
+type Process struct {
+	PID       int
+	Ancestors []int     // from its parent on, without systemd
+	Began     time.Time // by the host's clock, exact to some hundredths of a second
+	Frozen    bool      // a signal has stopped it
+
+	// Unit is the unit of systemd whose cgroup it is in, such as "etcd.service", or a scope of a login or a
+	// container. It is "" in a sandbox.
+	Unit        string
+	User, Group string // names of the host, or numbers
+
+	Program   File
+	Argv      []string          // the program, and then the arguments of etcd
+	Env       map[string]string // those that begin with ETCD_; nil if they are not known
+	Dir       string            // its working directory
+	Contained bool              // its root directory is not the host's
+
+	Database File   // that it has open
+	Logs     []File // the files of the write-ahead log that it has open, oldest first
+
+	Listeners []netip.AddrPort
+	Accepted  []Connection // a few for each listener, from different addresses
+	Stalled   bool         // a connection in its network has repeated a packet or a probe without an answer
+
+	volumes map[string]string // the host's path for each mount of a contained process
+}
+
+// File is a file that a process has open.
+type File struct {
+	Path    string // where it is now, or was before it was deleted; without symbolic links
+	Inode   uint64
+	Deleted bool
+}
+
+// Connection is one that a process has accepted.
+type Connection struct {
+	At   netip.AddrPort
+	From netip.Addr
+}
+
+// List returns the servers of etcd on a host. A host that remembers is asked once, see conn.Remember.
+func List(ctx context.Context, r conn.Reader) (Host, error) {
+	said, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", script}, Brief: true})
+	printed, whole := strings.CutSuffix(string(said.Stdout), "\nend\n")
+	if err != nil || !whole {
+		return Host{}, err
+	}
+	return parseHost(printed), nil
+}
+
+// String names the process as the place of a fact.
+func (p Process) String() string { return "process " + strconv.Itoa(p.PID) }
+
+// BelongsTo reports whether a unit has started the process, and ends it when it is stopped.
+func (p Process) BelongsTo(u conn.Unit) bool {
+	return p.Unit != "" && p.Unit == u.Name || p.PID == u.MainPID || slices.Contains(p.Ancestors, u.MainPID)
+}
+
+// HostPath returns where the host has a file of the process; "" if only its container has it.
+func (p Process) HostPath(file string) string {
+	if !path.IsAbs(file) {
+		file = path.Join(p.Dir, file)
+	}
+	if file = path.Clean(file); !path.IsAbs(file) {
+		return ""
+	}
+	if !p.Contained {
+		return file
+	}
+	for mount := file; mount != "/"; mount = path.Dir(mount) {
+		if at, ok := p.volumes[mount]; ok {
+			return path.Join(at, file[len(mount):])
+		}
+	}
+	return ""
+}
+
+// DataDir returns the data directory whose database is open, as a path of the host; "" if that is not known.
+func (p Process) DataDir() string {
+	dir, ok := strings.CutSuffix(p.Database.Path, "/member/snap/db")
+	if !ok {
+		return ""
+	}
+	return p.HostPath(dir + "/")
+}
