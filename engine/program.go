@@ -107,6 +107,9 @@ type Cluster struct {
 	// ReadFrom names the host from which a value was read that the inventory does not
 	// state, by the name of the inventory's argument, such as "data_dir".
 	ReadFrom map[string]string
+	// Setups has the unit, user and folders of each host, member or not, by the host's name; nil if the
+	// hosts are alike. See On.
+	Setups map[string]Setup
 }
 
 // TLS names the files of the client's side; all empty means plain HTTP or the
@@ -155,6 +158,7 @@ type HostSpec struct {
 	Settings   map[string]string // of its member: flags without dashes, and their values
 	Connection Connection
 	Range      Range
+	Unit       string // that the host's own block states; "" if it states none
 }
 
 // MemberSpec is how a host's member is configured.

@@ -61,7 +61,7 @@ func (b binder) bindPlaybook(p *Playbook, names map[string]cty.Value, inputs []e
 		vars[i.Name] = i.Value
 	}
 	bound := p.newBindings(names, vars)
-	bound.dir = b.dir
+	bound.dir, bound.hostsDiffer = b.dir, b.cluster.Setups != nil
 	found := bound.checkValidations()
 	for i := range found {
 		found[i].Notes = append(found[i].Notes, notes...)

@@ -26,7 +26,11 @@ type bindings struct {
 	roots    map[string]cty.Value // host, group, cluster, localhost, run
 	dir      string               // see Values.Dir
 
-	locals sync.Map // *syntax.Expr to cty.Value, of constant locals
+	// hostsDiffer says that the value of cluster depends on the host of the task, see on.
+	hostsDiffer bool
+	onHost      sync.Map // name of a host to *bindings
+
+	locals sync.Map // keptLocal to cty.Value, of constant locals
 	latest sync.Map // *syntax.Expr to evaluatedLocal, of all locals
 
 	mu       sync.Mutex
@@ -40,6 +44,34 @@ func (p *Playbook) newBindings(names map[string]cty.Value, vars map[string]cty.V
 		roots:    maps.Clone(names),
 		constant: map[string]bool{},
 	}
+}
+
+// on returns the bindings for the host of a scope. If hosts differ, cluster has the unit, user and folders of
+// that host, and locals follow from that. They are unknown while the host is.
+func (bound *bindings) on(s *engine.Scope) *bindings {
+	if !bound.hostsDiffer || s == nil || s.Target == cty.NilVal {
+		return bound
+	}
+	host := ""
+	if target, _ := s.Target.UnmarkDeep(); target.IsNull() {
+		return bound
+	} else if target.IsKnown() && target.GetAttr("name").IsKnown() {
+		host = target.GetAttr("name").AsString()
+	}
+	if own, ok := bound.onHost.Load(host); ok {
+		return own.(*bindings)
+	}
+	cluster := bound.roots["cluster"].AsValueMap()
+	setup, known := cluster["on"].AsValueMap()[host]
+	for name := range cluster["on"].Type().ElementType().AttributeTypes() {
+		if cluster[name] = cty.UnknownVal(cty.String).RefineNotNull(); known {
+			cluster[name] = setup.GetAttr(name)
+		}
+	}
+	own := bound.playbook.newBindings(bound.roots, bound.vars)
+	own.dir, own.roots["cluster"] = bound.dir, cty.ObjectVal(cluster)
+	stored, _ := bound.onHost.LoadOrStore(host, own)
+	return stored.(*bindings)
 }
 
 func runValue(id engine.Identity) cty.Value {
@@ -97,16 +129,23 @@ func (v valueSource) localValue(name string) (cty.Value, hcl.Diagnostics) {
 			kept = v.scope.Kept
 		}
 	}
+	key := keptLocal{v.bindings, x}
 	if kept != nil {
-		if val, ok := kept.Load(x); ok {
+		if val, ok := kept.Load(key); ok {
 			return val.(cty.Value), nil
 		}
 	}
 	val, found := v.evaluateLocal(x)
 	if kept != nil && !found.HasErrors() {
-		kept.Store(x, val)
+		kept.Store(key, val)
 	}
 	return val, found
+}
+
+// keptLocal is the key of a local's value. The rounds of a loop may have the bindings of different hosts.
+type keptLocal struct {
+	bindings *bindings
+	x        *syntax.Expr
 }
 
 // evaluatedLocal is the value of a local, and what it was computed from: run, and results of tasks.
@@ -238,7 +277,7 @@ func (e *expr) Eval(s *engine.Scope) (cty.Value, engine.Diagnostics) {
 
 // evaluate returns the value of the expression, not yet converted to its form.
 func (e *expr) evaluate(s *engine.Scope) (cty.Value, engine.Diagnostics) {
-	ctx, found := valueSource{bindings: e.bindings, file: e.x.File, scope: s}.evalContext(e.refs)
+	ctx, found := valueSource{bindings: e.bindings.on(s), file: e.x.File, scope: s}.evalContext(e.refs)
 	if found.HasErrors() {
 		return cty.DynamicVal, check.EvaluationFindings(found, e.x.Place)
 	}
@@ -286,7 +325,7 @@ func taskStatus(v cty.Value) string {
 }
 
 func (e *expr) Values(s *engine.Scope) []engine.NamedValue {
-	ctx, _ := valueSource{bindings: e.bindings, file: e.x.File, scope: s}.evalContext(e.refs)
+	ctx, _ := valueSource{bindings: e.bindings.on(s), file: e.x.File, scope: s}.evalContext(e.refs)
 	src := e.x.File.Source
 	var values []engine.NamedValue
 	seen := map[string]bool{}

@@ -199,7 +199,7 @@ phase "survey" {
     locked    = true
     condition = local.own.exists && local.own.index > 0
     error_message = join(" ", [
-      "${cluster.data_dir} on ${var.survivor.name} has no log of a member.",
+      "${cluster.on[var.survivor.name].data_dir} on ${var.survivor.name} has no log of a member.",
       "etcd would silently create an empty cluster.",
     ])
   }

@@ -84,7 +84,7 @@ phase "survey" {
   task "assert" "no_old_data" {
     condition = !task.old_data.exists || var.set_old_data_aside
     error_message = join(" ", [
-      "${var.new.name} has data of an earlier member in ${cluster.data_dir}.",
+      "${var.new.name} has data of an earlier member in ${cluster.on[var.new.name].data_dir}.",
       "To move it aside, use --var set_old_data_aside=true.",
     ])
   }

@@ -153,7 +153,7 @@ phase "survey" {
   task "assert" "no_old_data" {
     condition = !task.old_data.exists || var.set_old_data_aside
     error_message = join(" ", [
-      "${var.new.name} has data of etcd in ${cluster.data_dir}.",
+      "${var.new.name} has data of etcd in ${cluster.on[var.new.name].data_dir}.",
       "If it is that of an earlier member, move it aside with --var set_old_data_aside=true.",
     ])
   }

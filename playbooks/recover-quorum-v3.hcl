@@ -317,7 +317,7 @@ phase "restore" {
   task "playbook" "restore" {
     source = "restore-v3.hcl"
     with = {
-      snapshot               = "${cluster.data_dir}/member/snap/db"
+      snapshot               = "${cluster.on[task.best.host].data_dir}/member/snap/db"
       snapshot_on            = [for h in cluster.members : h if h.name == task.best.host][0]
       snapshot_from_data_dir = true
       lost                   = var.lost

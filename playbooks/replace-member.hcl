@@ -234,7 +234,7 @@ phase "survey" {
   task "assert" "no_foreign_data" {
     condition = local.reused || !task.data.exists || var.set_old_data_aside
     error_message = join(" ", [
-      "${local.target.name} has data of another member in ${cluster.data_dir}.",
+      "${local.target.name} has data of another member in ${cluster.on[local.target.name].data_dir}.",
       "To move it aside, use --var set_old_data_aside=true.",
     ])
   }

@@ -151,7 +151,7 @@ locals {
   inside          = { for name, d in task.data_root : name => d.mount || d.link }
   new_data_inside = "${cluster.data_dir}/member.restored-${run.id}"
   kept = join(" or ", distinct([
-    for name, d in local.inside : d ? "${cluster.data_dir}/member.before-${run.id}" : local.old_data
+    for name, d in local.inside : "${cluster.on[name].data_dir}${d ? "/member" : ""}.before-${run.id}"
   ]))
 
   # A backup is fetched to this machine, unless the snapshot is a path.
@@ -173,6 +173,8 @@ locals {
   saver      = [for h in local.reachable : h if h.name == task.member.host]
   given_host = var.snapshot_on == null ? null : coalesce(var.snapshot_on, localhost).name
   source     = var.snapshot == null ? local.saver[0].name : local.given_host
+  saved_file = "${cluster.on[coalesce(local.source, "localhost")].data_dir}.snapshot-${run.id}.db"
+  given_data = "${cluster.on[coalesce(local.given_host, "localhost")].data_dir}/member/snap/db"
 
   # The version that the snapshot must be compatible with: the one that the hosts will start, whatever runs now.
   server = task.installed.lowest == "" ? null : task.installed.lowest
@@ -370,7 +372,7 @@ phase "evidence" {
 
   task "etcd_remains" "before" {
     lost          = local.lost
-    survivor      = var.snapshot == "${cluster.data_dir}/member/snap/db" ? local.given_host : null
+    survivor      = var.snapshot == local.given_data ? local.given_host : null
     even_if_other = var.even_if_other
   }
 
@@ -574,7 +576,7 @@ phase "prepare" {
     on_each   = local.restored
     parallel  = length(local.restored)
     when      = target.name != local.source || var.snapshot != null
-    from      = coalesce(local.snapshot, local.file)
+    from      = coalesce(local.snapshot, local.saved_file)
     from_host = local.source
     path      = local.file
     sha256    = coalesce(task.offered_here.sha256, task.offered_there.sha256, task.save.sha256)

@@ -339,7 +339,7 @@ func (x *taskRun) planNow(state engine.State) (engine.Planned, cty.Value) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return x.t.Type.Plan(engine.Planning{
-		World: x.world, Host: x.host, Cluster: x.runWalk.program.Cluster, RunID: x.env.Identity.ID, Address: x.address,
+		World: x.world, Host: x.host, Cluster: x.runWalk.program.Cluster.On(x.host), RunID: x.env.Identity.ID, Address: x.address,
 	}, x.args, state)
 }
 

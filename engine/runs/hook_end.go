@@ -74,7 +74,7 @@ func (r *runner) awaitStarted(ctx context.Context) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		h := r.world.Hosts[l.Host]
-		return h != nil && strings.HasPrefix(h.Units[r.program.Cluster.Unit], "start")
+		return h != nil && strings.HasPrefix(h.Units[r.program.Cluster.On(l.Host).Unit], "start")
 	})
 	for until := time.Now().Add(servesWithin); len(pairs) > 0 && time.Now().Before(until); {
 		c := r.surveyQuietly(ctx)

@@ -65,7 +65,7 @@ func (w *planWalk) cleanupRounds(t *engine.Task, s *engine.Scope) []Cleanup {
 
 // startsMember reports whether the task would start a member that the plan has stopped.
 func (w *planWalk) startsMember(t *engine.Task, host, address string, s *engine.Scope) bool {
-	unit := w.program.Cluster.Unit
+	unit := w.program.Cluster.On(host).Unit
 	if h := w.world.Hosts[host]; h == nil || h.Units[unit] != "stopped" || t.Type.Role != engine.Plain {
 		return false
 	}
@@ -75,7 +75,7 @@ func (w *planWalk) startsMember(t *engine.Task, host, address string, s *engine.
 	}
 	args, _ = args.UnmarkDeep()
 	after := w.world.Clone()
-	_, results := t.Type.Plan(engine.Planning{World: after, Host: host, Cluster: w.program.Cluster, RunID: w.env.Identity.ID, Address: address}, args, engine.State{})
+	_, results := t.Type.Plan(engine.Planning{World: after, Host: host, Cluster: w.program.Cluster.On(host), RunID: w.env.Identity.ID, Address: address}, args, engine.State{})
 	t.Type.Advance(host, address, args, results, after)
 	return after.Host(host).Units[unit] != "stopped"
 }

@@ -40,7 +40,7 @@ func (w *planWalk) planDataOwner(ctx context.Context, t *engine.Task, e *Entry, 
 		return nil
 	}
 	m := c.Members[i]
-	if u, err := host.Reader.Unit(ctx, w.program.Cluster.Unit); err == nil && u.ActiveState != "active" && m.Health == world.Healthy {
+	if u, err := host.Reader.Unit(ctx, w.program.Cluster.On(e.Host).Unit); err == nil && u.ActiveState != "active" && m.Health == world.Healthy {
 		return nil
 	}
 	remove := []string{"id=" + m.ID}
@@ -50,7 +50,7 @@ func (w *planWalk) planDataOwner(ctx context.Context, t *engine.Task, e *Entry, 
 	return w.refuseChange(t, e, world.Check{
 		ID: "data-of-no-member",
 		Text: fmt.Sprintf("%s on %s has the data of %s (%s), which is still a member, with the peer URL %s",
-			w.program.Cluster.DataDir, e.Host, m.Label(), m.ID, strings.Join(m.PeerURLs, ", ")),
+			w.program.Cluster.On(e.Host).DataDir, e.Host, m.Label(), m.ID, strings.Join(m.PeerURLs, ", ")),
 		Help: fmt.Sprintf("correct the address of %s in the inventory. To give the member another address, first remove it: %s", e.Host, advice.Run("remove-member", remove...)),
 	})
 }

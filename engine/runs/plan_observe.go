@@ -23,7 +23,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		return cty.NilVal, err
 	}
 	planned, results := t.Type.Plan(engine.Planning{
-		World: w.world, Host: e.Host, Cluster: w.program.Cluster, RunID: w.env.Identity.ID, Address: e.Address,
+		World: w.world, Host: e.Host, Cluster: w.program.Cluster.On(e.Host), RunID: w.env.Identity.ID, Address: e.Address,
 		Behind: t.Type.Opaque && w.changesBefore(e.Host),
 	}, e.Args, state)
 	e.Summary, e.Action, e.Details = planned.Summary, planned.Action, maskDetails(planned.Details)
@@ -80,7 +80,10 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		if after, still := w.budget(); after != before && certain && still {
 			e.Before, e.After = &before, &after
 		}
-		halfway := w.world.HalfwayFrom(&w.begun, w.program.Cluster.Unit, w.program.Cluster.DataDir)
+		halfway := w.world.HalfwayOn(&w.begun, func(host string) (unit, dataDir string) {
+			c := w.program.Cluster.On(host)
+			return c.Unit, c.DataDir
+		})
 		e.Halfway = &halfway
 		if err := w.planDataOwner(ctx, t, e, s); err != nil {
 			return cty.NilVal, err

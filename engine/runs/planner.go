@@ -144,8 +144,12 @@ func newLook(p *engine.Program, env Env, host conn.Reader) engine.Look {
 		}
 		return readOnly{h}, nil
 	}
+	cluster := clusterWithPeers(p)
+	if host != nil {
+		cluster = cluster.On(host.Name())
+	}
 	return engine.Look{
-		Host: host, Cluster: clusterWithPeers(p), RunID: env.Identity.ID, StateDir: env.StateDir, Version: env.Version, Dial: env.Dial, At: at, AtNow: at, Kept: env.Kept,
+		Host: host, Cluster: cluster, RunID: env.Identity.ID, StateDir: env.StateDir, Version: env.Version, Dial: env.Dial, At: at, AtNow: at, Kept: env.Kept,
 		DialFrom: func(ctx context.Context, name, addr string) (net.Conn, error) {
 			h, err := at(ctx, name)
 			if err != nil {

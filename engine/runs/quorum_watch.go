@@ -216,7 +216,7 @@ func (r *runner) hasStopped(host string) bool {
 		return true
 	}
 	h := r.world.Hosts[host]
-	return h != nil && h.Units[r.program.Cluster.Unit] == "stopped"
+	return h != nil && h.Units[r.program.Cluster.On(host).Unit] == "stopped"
 }
 
 // reportMembers reports each member that was lost, once, and then that it serves again.

@@ -378,6 +378,7 @@ func (x *taskRun) connectHost(ctx context.Context) (conn.Host, error) {
 // readOnlyLook returns the task's read-only access to its host and cluster.
 func (x *taskRun) readOnlyLook(h conn.Host) engine.Look {
 	l := newLook(x.runWalk.program, x.env, nil)
+	l.Cluster = l.Cluster.On(x.host)
 	l.Cluster.Endpoints = slices.Concat(l.Cluster.Endpoints, x.joinedEndpoints())
 	l.Task, l.Began = x.address, x.runner.began
 	if past := x.past.processes; len(past) > 0 {

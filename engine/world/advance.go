@@ -102,7 +102,7 @@ func (w *World) SetUnit(host, unit, state string) {
 	}
 	w.Host(host).Units[unit] = state
 	m := w.Cluster.OnHost(host)
-	if m == nil || unit != w.Cluster.Unit {
+	if m == nil || unit != w.Cluster.UnitOn(host) {
 		return
 	}
 	starts := state == "started" || state == "starting"

@@ -20,8 +20,14 @@ type Halfway struct {
 // HalfwayFrom describes w beside begun, the cluster before the first change. A member runs as unit
 // and has its data in dataDir.
 func (w *World) HalfwayFrom(begun *Cluster, unit, dataDir string) Halfway {
+	return w.HalfwayOn(begun, func(string) (string, string) { return unit, dataDir })
+}
+
+// HalfwayOn is HalfwayFrom for hosts that may differ.
+func (w *World) HalfwayOn(begun *Cluster, setup func(host string) (unit, dataDir string)) Halfway {
 	h := Halfway{Budget: w.Cluster.Budget(), Versions: map[string]string{}}
 	for _, host := range slices.Sorted(maps.Keys(w.Hosts)) {
+		unit, dataDir := setup(host)
 		if s := w.Hosts[host].Units[unit]; s == "stopped" {
 			h.Stopped = append(h.Stopped, host)
 		}

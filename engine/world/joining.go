@@ -120,11 +120,19 @@ func (c *Cluster) MayConfigure(state string) Verdict {
 // MayStartNew is the part of Q17 for a start without data: beside a running cluster, a
 // member that has not run yet must not create a new one. state is as for MayConfigure.
 func (c *Cluster) MayStartNew(host, unit, state string, data Data) Verdict {
-	if !data.Known || data.Present || c.Unit != "" && unit != c.Unit {
+	if !data.Known || data.Present || c.Unit != "" && unit != c.UnitOn(host) {
 		return Verdict{}
 	}
 	if m := c.OnHost(host); m != nil && m.Name != "" {
 		return Verdict{} // one of the first members, which all start with "new", or else Q20 refuses it
 	}
 	return c.MayConfigure(state)
+}
+
+// UnitOn returns the unit that the member on a host runs as; "" if it is not known.
+func (c *Cluster) UnitOn(host string) string {
+	if unit, ok := c.Units[host]; ok {
+		return unit
+	}
+	return c.Unit
 }

@@ -315,7 +315,7 @@ const downtimeHelp = "start the voters that are down first, or accept the interr
 // for that time. Any other unit, and the unit of a host without a member, may
 // always be stopped.
 func (c *Cluster) MayStop(host, unit string, downtime bool) Verdict {
-	if c.Unit != "" && unit != c.Unit {
+	if c.Unit != "" && unit != c.UnitOn(host) {
 		return Verdict{}
 	}
 	if !c.Known {

@@ -26,7 +26,7 @@ func IsOtherCluster(a, b string) bool { return a != "" && b != "" && a != b }
 // cluster. Where the cluster is not known (there is none yet, or none any more),
 // there is no check.
 func (c *Cluster) MayStart(host, unit string, data Data) Verdict {
-	if !c.Known || !data.Known || c.Unit != "" && unit != c.Unit {
+	if !c.Known || !data.Known || c.Unit != "" && unit != c.UnitOn(host) {
 		return Verdict{}
 	}
 	m := c.OnHost(host)

@@ -41,6 +41,8 @@ type Cluster struct {
 	// member belongs to which host. Empty means that nothing is known of hosts.
 	Inventory map[string][]string
 	Unit      string // the systemd unit that a member runs as; "" if not known
+	// Units has the unit of each host, if they may differ. See UnitOn.
+	Units map[string]string
 
 	// Replaced says that a restore has replaced the former cluster by this one:
 	// neither its ID nor its members follow from the former ones.

@@ -58,6 +58,15 @@ var (
 		"encrypted": cty.Bool,
 	})
 
+	// setupType is what may differ between hosts, as in cluster.on.
+	setupType = cty.Object(map[string]cty.Type{
+		"unit":     cty.String,
+		"env_file": cty.String,
+		"data_dir": cty.String,
+		"user":     cty.String,
+		"group":    cty.String,
+	})
+
 	// ClusterType is the type of the name cluster.
 	ClusterType = cty.Object(map[string]cty.Type{
 		"name":      cty.String,
@@ -75,6 +84,7 @@ var (
 		"members":   cty.List(HostType),
 		"settings":  cty.Map(cty.Map(cty.String)),
 		"backups":   cty.List(BackupPlaceType),
+		"on":        cty.Map(setupType),
 	})
 
 	// RunType is the type of the name run.
@@ -202,7 +212,29 @@ func ClusterValue(c engine.Cluster, hosts []engine.HostSpec) cty.Value {
 		"members":   HostList(c.Members, hosts),
 		"settings":  settingsValue(hosts),
 		"backups":   backupsValue(c.Backups),
+		"on":        setupsValue(c, hosts),
 	})
+}
+
+// setupsValue returns the unit, user and folders of each host, also of localhost.
+func setupsValue(c engine.Cluster, hosts []engine.HostSpec) cty.Value {
+	valueOf := func(c engine.Cluster) cty.Value {
+		return cty.ObjectVal(map[string]cty.Value{
+			"unit":     cty.StringVal(c.Unit),
+			"env_file": cty.StringVal(c.EnvFile),
+			"data_dir": cty.StringVal(c.DataDir),
+			"user":     cty.StringVal(c.User),
+			"group":    cty.StringVal(c.Group),
+		})
+	}
+	common := valueOf(c)
+	all := map[string]cty.Value{"localhost": common}
+	for _, h := range hosts {
+		if all[h.Name] = common; c.Setups != nil {
+			all[h.Name] = valueOf(c.On(h.Name))
+		}
+	}
+	return cty.MapVal(all)
 }
 
 // settingsValue returns the settings that the inventory has for each host. They are not part of

@@ -104,7 +104,7 @@ func (r *reader) readCluster(b *hclsyntax.Block) {
 		}
 	}
 	c.spec = withDefaults(c.stated)
-	r.checkDirs(c)
+	r.checkDataDir(o)
 	r.checkEndpoints(c)
 }
 
@@ -194,14 +194,6 @@ func systemDirProblem(dir string) string {
 		}
 	}
 	return ""
-}
-
-// checkDirs checks the data directory.
-func (r *reader) checkDirs(c *cluster) {
-	if problem := systemDirProblem(c.spec.DataDir); problem != "" {
-		r.add(diag.BadDataDir, "Invalid data directory", c.block.ranges["data_dir"], c.block.place,
-			`%s Playbooks move the data directory, so it must contain only the data of etcd. Write for example "/var/lib/etcd".`, problem)
-	}
 }
 
 func checkRoot(s string) string {

@@ -26,7 +26,7 @@ func (inv *Inventory) NeedsHosts(cluster string) bool {
 		file = "layout"
 	}
 	for _, argument := range []string{"layout", "unit", file, "data_dir", "user", "group", "token"} {
-		if _, stated := c.block.values[argument]; !stated {
+		if !inv.statesOnAll(c, argument) {
 			return true
 		}
 	}
@@ -45,7 +45,8 @@ func (inv *Inventory) StatedUnit(cluster string) string { return inv.clusters[cl
 // Complete returns the inventory with what it does not state about the cluster
 // taken from found, the installations on the hosts of the members by the names of
 // the hosts. A host that is not in found gets what the other members have, with
-// its own name and address. If hosts differ, the first of them counts.
+// its own name and address. Unit, user and folders are those of each host. If hosts
+// differ in anything else, the first of them counts.
 func (inv *Inventory) Complete(cluster string, found map[string]engine.Installation) *Inventory {
 	old := inv.clusters[cluster]
 	first := engine.FindModel(old.spec.Members, found)
@@ -61,6 +62,7 @@ func (inv *Inventory) Complete(cluster string, found map[string]engine.Installat
 
 	full := *inv
 	full.setEndpoints(&c)
+	full.setSetups(&c)
 	full.replaceCluster(&c)
 	full.Read = full.describeRead(old, &c)
 	return &full

@@ -24,6 +24,7 @@ type Copy struct {
 	Hooks   []byte // as HookText returns them; Copy leaves them out
 
 	serverTLS *engine.ServerTLS
+	setups    map[string]string // the lines of setupArguments in the member block of each host
 }
 
 // Copy returns a copy for the cluster. URLs of members are complete, as far as they are known.
@@ -39,7 +40,13 @@ func (inv *Inventory) Copy(cluster string) Copy {
 			out.Cluster.Backups[i].S3 = new(*p.S3)
 		}
 	}
+	out.setups = map[string]string{}
 	for _, h := range inv.Hosts(c.spec) {
+		var setup strings.Builder
+		for _, a := range setupArguments() {
+			writeAttribute(&setup, a.name, inv.hostNamed[h.Name].stated(a.name))
+		}
+		out.setups[h.Name] = setup.String()
 		stated := inv.hostNamed[h.Name].spec
 		h.Settings, h.Member.ClientURLs = stated.Settings, c.chooseEndpoints(h.Member)
 		h.Member.ListenPeerURLs, h.Member.ListenClientURLs = stated.Member.ListenPeerURLs, stated.Member.ListenClientURLs
@@ -58,7 +65,7 @@ func (c Copy) Write() ([]byte, error) {
 	b.WriteString("\ninventory {\nlanguage = 1\n}\n")
 	c.writeCluster(&b)
 	for _, h := range c.Hosts {
-		writeHost(&b, h)
+		writeHost(&b, h, c.setups[h.Name])
 	}
 	for _, g := range c.Groups {
 		fmt.Fprintf(&b, "\ngroup %s {\nhosts = %s\n}\n", quoteHCL(g.Name), quoteList(g.Hosts))
@@ -109,7 +116,7 @@ func (c Copy) writeCluster(b *strings.Builder) {
 	b.WriteString("}\n")
 }
 
-func writeHost(b *strings.Builder, h engine.HostSpec) {
+func writeHost(b *strings.Builder, h engine.HostSpec, setup string) {
 	fmt.Fprintf(b, "\nhost %s {\naddress = %s\n", quoteHCL(h.Name), quoteHCL(h.Address))
 	writeMap(b, "labels", h.Labels)
 	k := h.Connection
@@ -139,6 +146,7 @@ func writeHost(b *strings.Builder, h engine.HostSpec) {
 	writeList(b, "client_urls", h.Member.ClientURLs)
 	writeList(b, "listen_peer_urls", h.Member.ListenPeerURLs)
 	writeList(b, "listen_client_urls", h.Member.ListenClientURLs)
+	b.WriteString(setup)
 	writeMap(b, "settings", h.Settings)
 	if h.Member.ServerTLS != nil {
 		writeServerTLS(b, h.Member.ServerTLS)

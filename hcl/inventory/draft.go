@@ -212,6 +212,9 @@ func (d Draft) writeCluster(b *strings.Builder, c *cluster, hosts []engine.HostS
 		{"group", c.spec.Group},
 	} {
 		_, read := c.spec.ReadFrom[a[0]]
+		if slices.ContainsFunc(setupArguments(), func(s setupArgument) bool { return s.name == a[0] && s.differs(c.spec) }) {
+			continue // the member blocks have it
+		}
 		if read || a[0] == "token" && c.spec.ReadFrom != nil { // unless it is set, etcd has its default
 			writeAttribute(b, a[0], a[1])
 		}
@@ -250,6 +253,11 @@ func describeMember(h engine.HostSpec, c *cluster) string {
 	} {
 		if c.model != nil || !slices.Equal(list.urls, list.usual) {
 			fmt.Fprintf(&own, "%s = %s\n", list.name, quoteList(list.urls))
+		}
+	}
+	for _, a := range setupArguments() {
+		if a.differs(c.spec) {
+			writeAttribute(&own, a.name, a.on(c.spec, h.Name))
 		}
 	}
 	if m.ServerTLS != nil {

@@ -110,6 +110,7 @@ func memberFields() []field {
 	for _, l := range urlLists() {
 		fields = append(fields, field{name: l.name, ty: cty.List(cty.String), def: l.def, doc: l.doc})
 	}
+	fields = append(fields, setupFields()...)
 	return append(fields, settingsField("Further settings of this member, which take precedence over those of the cluster block", "member"))
 }
 
@@ -123,7 +124,8 @@ func (r *reader) readMember(b *hclsyntax.Block, h *host) {
 			h.spec.Member.ServerTLS = r.readServerTLS(in, h.block.place)
 		}
 	}
-	h.member = o
+	h.member, h.spec.Unit = o, o.stringOr("unit", "")
+	r.checkDataDir(o)
 	h.spec.Settings = r.readSettings(o)
 	h.spec.Member = engine.MemberSpec{
 		ServerTLS:        h.spec.Member.ServerTLS,

@@ -52,6 +52,8 @@ type Inventory struct {
 	clusters  map[string]*cluster // by name
 	memberOf  map[string]string   // the cluster of a host, by the host's name
 	reachedAs *Inventory          // see ReachedAs; nil without any
+	// statesSetups is whether a member block states one of setupArguments.
+	statesSetups bool
 
 	main, own *syntax.File                  // one of them may be nil
 	ownerOf   map[string]string             // memberOf without hosts that all clusters need

@@ -199,8 +199,12 @@ func (r *reader) buildInventory() *Inventory {
 	for _, g := range r.groups {
 		inv.Groups = append(inv.Groups, g.Group)
 	}
+	inv.statesSetups = !r.found.HasErrors() && slices.ContainsFunc(r.hosts, func(h *host) bool {
+		return h.member != nil && slices.ContainsFunc(setupArguments(), func(a setupArgument) bool { return h.stated(a.name) != "" })
+	})
 	for _, c := range r.clusters {
 		inv.setEndpoints(c)
+		inv.setSetups(c)
 		inv.Clusters = append(inv.Clusters, c.spec)
 	}
 	return inv

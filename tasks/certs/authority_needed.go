@@ -25,6 +25,7 @@ func checkNotNeeded(ctx context.Context, l engine.Look, file string, before, aft
 	}
 	isJudged := func(role string) bool { return own.authorities[roles[role].trusted] == file }
 	for _, host := range l.Cluster.Members {
+		l.Cluster = l.Cluster.On(host)
 		if l.Host, err = l.At(ctx, host); err != nil {
 			return err
 		}

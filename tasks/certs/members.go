@@ -67,6 +67,7 @@ func readMember(ctx context.Context, l engine.Look, host string) (m member, err 
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
 	m = member{host: host, accepts: map[string][]string{}}
+	l.Cluster = l.Cluster.On(host)
 	if l.Host, err = l.At(ctx, host); err != nil {
 		return m, err
 	}

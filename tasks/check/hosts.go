@@ -149,6 +149,8 @@ func readHosts(ctx context.Context, look engine.Look, specs []engine.HostSpec) [
 	var all sync.WaitGroup
 	for i, spec := range specs {
 		all.Go(func() {
+			look := look
+			look.Cluster = look.Cluster.On(spec.Name)
 			h := HostFacts{Host: spec.Name, Unit: look.Cluster.Unit, DataDir: look.Cluster.DataDir, more: &hostDetails{}}
 			late := net.Error(nil) // also context.DeadlineExceeded
 			if err := h.read(ctx, look, specs); errors.As(err, &late) && late.Timeout() {
@@ -165,7 +167,7 @@ func readHosts(ctx context.Context, look engine.Look, specs []engine.HostSpec) [
 
 // findLostSpares returns the spares that cannot be read. A machine that was replaced stays in the inventory as one.
 func findLostSpares(ctx context.Context, look engine.Look, spares []engine.HostSpec) (lost []string) {
-	look.Cluster.Unit, look.Cluster.DataDir = "", "" // the login is enough
+	look.Cluster.Unit, look.Cluster.DataDir, look.Cluster.Setups = "", "", nil // the login is enough
 	ctx, cancel := context.WithTimeout(ctx, hostTimeout/2)
 	defer cancel()
 	for _, h := range readHosts(ctx, look, spares) {

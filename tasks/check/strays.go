@@ -63,7 +63,7 @@ func (s *StrayFacts) readUnit(ctx context.Context, look engine.Look) {
 		s.Why = err.Error()
 		return
 	}
-	u, _ := r.Unit(ctx, look.Cluster.Unit) // one that cannot be read is not known to run
+	u, _ := r.Unit(ctx, look.Cluster.On(s.Host).Unit) // one that cannot be read is not known to run
 	s.UnitRuns = u.ActiveState == "active" || u.ActiveState == "activating"
 }
 

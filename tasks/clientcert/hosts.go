@@ -173,7 +173,7 @@ func (h *Hosts) begin(host string) *reading {
 		if h.look.AtNow == nil {
 			r.err = errors.New("connections to hosts are not available here")
 		} else if r.reader, r.err = h.look.AtNow(ctx, host); r.err == nil {
-			r.Found, r.err = Find(ctx, r.reader, h.look.Cluster)
+			r.Found, r.err = Find(ctx, r.reader, h.look.Cluster.On(host))
 		}
 		h.mu.Lock()
 		defer h.mu.Unlock()

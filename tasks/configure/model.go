@@ -43,10 +43,11 @@ func (a args) findModel(ctx context.Context, l engine.Look) (m model, err error)
 		if name == l.Host.Name() || l.At == nil {
 			continue
 		}
+		unit := l.Cluster.UnitOn(name, a.unit(l.Cluster))
 		r, err := l.At(ctx, name)
 		if err == nil {
 			m.host, m.reader = name, r
-			m.conf, err = etcdunit.ReadConfiguration(ctx, r, a.unit(l.Cluster), l.Cluster.Dropin)
+			m.conf, err = etcdunit.ReadConfiguration(ctx, r, unit, l.Cluster.Dropin)
 		}
 		switch {
 		case errors.Is(err, engine.ErrImagined) || ctx.Err() != nil:
@@ -58,7 +59,7 @@ func (a args) findModel(ctx context.Context, l engine.Look) (m model, err error)
 		case m.conf.Unclear() != "":
 			reasons = append(reasons, fmt.Errorf("%s: %s", name, m.conf.Unclear()))
 		default:
-			reasons = append(reasons, fmt.Errorf("%s: %s there does not configure a member either", name, a.unit(l.Cluster)))
+			reasons = append(reasons, fmt.Errorf("%s: %s there does not configure a member either", name, unit))
 		}
 	}
 	if len(reasons) == 0 {
@@ -82,17 +83,21 @@ func (a args) copyFiles(ctx context.Context, l engine.Look, m model, c *etcdunit
 		if f.Packaged || f.Kind == etcdunit.OtherFile && !starts || path.Base(f.Path) == world.MaskDropin {
 			continue
 		}
-		_, err := l.Host.Stat(ctx, f.Path)
+		to := rename(f.Path)
+		if unit := a.unit(l.Cluster); strings.Contains(f.Path, l.Cluster.UnitOn(m.host, unit)) {
+			to = strings.Replace(f.Path, l.Cluster.UnitOn(m.host, unit), unit, 1)
+		}
+		_, err := l.Host.Stat(ctx, to)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
 		if err == nil && !starts {
 			continue
 		}
-		if err := c.Put(ctx, f.Path, rename(f.Before), f.Kind); err != nil {
+		if err := c.Put(ctx, to, rename(f.Before), f.Kind); err != nil {
 			return nil, err
 		}
-		attrs[f.Path] = conn.Attr{
+		attrs[to] = conn.Attr{
 			Mode: f.Info.Mode.Perm(), Owner: knownName(ctx, l.Host, "/etc/passwd", f.Info.Owner), Group: knownName(ctx, l.Host, "/etc/group", f.Info.Group),
 		}
 	}
@@ -114,6 +119,12 @@ func (a args) renamer(l engine.Look, m model) func(string) string {
 	to := map[string]string{m.host: l.Host.Name()}
 	if name, ok := m.conf.Value("name"); ok && !slices.Contains([]string{"etcd", "default"}, name) {
 		to[name] = a.Member.Name
+	}
+	there := l.Cluster.On(m.host)
+	for from, own := range map[string]string{there.DataDir: l.Cluster.DataDir, there.EnvFile: l.Cluster.EnvFile} {
+		if from != own {
+			to[from] = own
+		}
 	}
 	for _, s := range []struct {
 		flag string

@@ -80,7 +80,7 @@ func readSetting(ctx context.Context, l engine.Look, host, flag string) (values 
 	if err != nil {
 		return nil, err
 	}
-	u, err := r.Unit(ctx, l.Cluster.Unit)
+	u, err := r.Unit(ctx, l.Cluster.On(host).Unit)
 	if err != nil {
 		return nil, err
 	}

@@ -243,7 +243,7 @@ func (x *certificateChecker) checkAllowed(ctx context.Context, peer string, cert
 	if err != nil {
 		return ""
 	}
-	unit, err := r.Unit(ctx, x.Cluster.Unit)
+	unit, err := r.Unit(ctx, x.Cluster.On(x.Cluster.Members[i]).Unit)
 	if err != nil {
 		return ""
 	}

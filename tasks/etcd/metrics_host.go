@@ -42,7 +42,7 @@ func (a *access) readStart(ctx context.Context, host string) (r conn.Reader, sta
 	if r, err = a.look.At(ctx, host); err != nil {
 		return nil, start, err
 	}
-	u, err := r.Unit(ctx, a.look.Cluster.Unit)
+	u, err := r.Unit(ctx, a.look.Cluster.On(host).Unit)
 	if err != nil {
 		return nil, start, err
 	}

@@ -22,6 +22,7 @@ const (
 // checkDisk refuses if the disk of the member's data has no room for the copy of the database
 // that a defragmentation makes. A host that cannot be asked is no reason to refuse.
 func checkDisk(ctx context.Context, l engine.Look, m world.Member) error {
+	l.Cluster = l.Cluster.On(m.Host)
 	if m.Host == "" || l.At == nil || l.Cluster.DataDir == "" {
 		return nil
 	}

@@ -59,7 +59,7 @@ func (a *access) serves(ctx context.Context, m world.Member) bool {
 // Unheard is a cluster of which no member answered this program; err says why. refused
 // means that the members refused its credentials, so they may well serve others.
 func Unheard(c engine.Cluster, err error, refused bool) world.Cluster {
-	return world.Cluster{Why: err.Error(), Refused: refused, Inventory: c.PeerURLs, Unit: c.Unit}
+	return world.Cluster{Why: err.Error(), Refused: refused, Inventory: c.PeerURLs, Unit: c.Unit, Units: c.Units()}
 }
 
 // UnheardError is the reason why a cluster is not known. If its members refused this

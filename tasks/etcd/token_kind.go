@@ -59,7 +59,7 @@ func setsSimpleTokens(ctx context.Context, l engine.Look, host string) bool {
 	if err != nil {
 		return false
 	}
-	u, err := r.Unit(ctx, l.Cluster.Unit)
+	u, err := r.Unit(ctx, l.Cluster.On(host).Unit)
 	if err != nil {
 		return false
 	}

@@ -73,7 +73,7 @@ func readForceSettings(ctx context.Context, l engine.Look, list listing, urls []
 			if r, err := l.At(ctx, host); err != nil {
 				f.Why = err.Error()
 			} else {
-				f, _ = readForceSetting(ctx, r, l.Cluster.Unit)
+				f, _ = readForceSetting(ctx, r, l.Cluster.On(host).Unit)
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -100,11 +100,11 @@ func checkUnforced(found map[string]forceSetting, c *world.Cluster, urls []strin
 		}
 		q.Holds = false
 		if f.By != "" {
-			q.Text = fmt.Sprintf("%s on %s would force a new cluster at its next start (%s) and remove every other member", c.Unit, host, f.By)
+			q.Text = fmt.Sprintf("%s on %s would force a new cluster at its next start (%s) and remove every other member", c.UnitOn(host), host, f.By)
 			q.Help = "remove that setting first, with systemd_dropin and state = \"absent\" if etcdplay wrote the drop-in"
 			return q
 		}
-		q.Text = fmt.Sprintf("cannot determine whether %s on %s would force a new cluster: %s", c.Unit, host, f.Why)
+		q.Text = fmt.Sprintf("cannot determine whether %s on %s would force a new cluster: %s", c.UnitOn(host), host, f.Why)
 		q.Help = "correct that; if systemd has not read changed files, run systemctl daemon-reload"
 	}
 	return q

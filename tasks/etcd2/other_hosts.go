@@ -48,7 +48,7 @@ func checkOtherHosts(ctx context.Context, l engine.Look, a forceArgs) (held map[
 			case err != nil:
 				why = "the host answers, so it is not lost, but refuses the connection: " + err.Error()
 			default:
-				why = whyNotAtRest(ctx, r, a.Unit)
+				why = whyNotAtRest(ctx, r, l.Cluster.UnitOn(host, a.Unit))
 			}
 			mu.Lock()
 			defer mu.Unlock()

@@ -67,7 +67,7 @@ func (e *Elections) Learn(ctx context.Context, l engine.Look, endpoints []string
 			if err != nil {
 				continue
 			}
-			u, err := r.Unit(ctx, l.Cluster.Unit)
+			u, err := r.Unit(ctx, l.Cluster.On(host).Unit)
 			if err != nil {
 				continue
 			}

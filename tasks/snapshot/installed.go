@@ -60,6 +60,7 @@ func observeInstalled(ctx context.Context, l engine.Look, a installedArgs) ([]ho
 }
 
 func installedOn(ctx context.Context, l engine.Look, name string) (version, source string, err error) {
+	l.Cluster = l.Cluster.On(name)
 	r, err := l.At(ctx, name)
 	if err != nil {
 		return "", "", err

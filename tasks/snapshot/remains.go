@@ -209,6 +209,7 @@ func inspectHosts(ctx context.Context, l engine.Look, lost []string) (hosts []wo
 // so that its state is known only during the run.
 func inspectHost(ctx context.Context, l engine.Look, name string, dead bool) (b world.HostEvidence, u unitFacts, err error) {
 	b = world.HostEvidence{Host: name, Dead: dead}
+	l.Cluster = l.Cluster.On(name)
 	dial := l.Dial
 	if !dead {
 		r, err := l.At(ctx, name)

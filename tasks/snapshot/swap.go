@@ -139,7 +139,7 @@ func readRestoring(ctx context.Context, l engine.Look, a swapArgs, host string) 
 	}
 	dir := a.dataDir(l.Cluster)
 	for _, dir := range []string{a.Restored, otherForm(dir, a.Restored), dir} {
-		m, ok, err := readMarker(ctx, r, dir)
+		m, ok, err := readMarker(ctx, r, l.Cluster.PathOn(host, dir))
 		if errors.Is(err, engine.ErrImagined) {
 			return nil, err
 		}

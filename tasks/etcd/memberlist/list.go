@@ -88,7 +88,7 @@ func (l List[M]) CountVoters() int {
 // is not known.
 func (l List[M]) Cluster(inventory engine.Cluster) world.Cluster {
 	c := world.Cluster{
-		Known: true, ID: l.ClusterID, Inventory: inventory.PeerURLs, Unit: inventory.Unit, ClientOptions: clientOptions(inventory),
+		Known: true, ID: l.ClusterID, Inventory: inventory.PeerURLs, Unit: inventory.Unit, Units: inventory.Units(), ClientOptions: clientOptions(inventory),
 	}
 	for _, m := range l.Members {
 		c.Members = append(c.Members, world.Member{

@@ -61,6 +61,13 @@ func readRealHosts(ctx context.Context, ui *console.Console, ref string, r *rehe
 	if err != nil {
 		return nil, err
 	}
+	findings := mergeFindings(obstacles, withoutRepeats(slices.Clone(problems), obstacles))
+	if c := op.Program.Cluster; c.Setups != nil { // a sandbox has one unit and one data directory for all hosts
+		return append(joinHosts(findings), rehearsal.Finding{
+			Host: c.Members[0], Note: true, Text: "The hosts differ in unit, user or folders, so the sandbox does not get copies of their files.",
+			Help: "The real hosts were checked and planned for, but the rehearsal runs with the sandbox's own settings.",
+		}), nil
+	}
 	look := runs.ReadOnlyLook(op.Program, env)
 	r.real = &realHosts{
 		cluster: readTwins(ctx, op.Program, look),
@@ -70,7 +77,6 @@ func readRealHosts(ctx context.Context, ui *console.Console, ref string, r *rehe
 	if ctx.Err() != nil {
 		return nil, runs.ErrInterrupted
 	}
-	findings := mergeFindings(obstacles, withoutRepeats(slices.Clone(problems), obstacles))
 	findings = append(findings, r.real.unread()...)
 	for _, f := range problems {
 		r.real.unfit = append(r.real.unfit, f.Host)

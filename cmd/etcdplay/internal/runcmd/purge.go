@@ -158,7 +158,7 @@ func checkUnused(ctx context.Context, op *operation.Binding, l *retention.Leftov
 	if err != nil {
 		return err
 	}
-	why, err := file.FindUse(ctx, host, op.Program.Cluster, l.Path)
+	why, err := file.FindUse(ctx, host, op.Program.Cluster.On(l.Host), l.Path)
 	if why != "" {
 		return exit.Refusef("%s on %s is not old data any more: %s", l.Path, l.Host, why)
 	}

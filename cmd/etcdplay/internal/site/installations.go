@@ -1,6 +1,7 @@
 package site
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -24,7 +25,7 @@ func MemberHosts(c engine.Cluster, all []engine.HostSpec) []engine.HostSpec {
 type Finder func(context.Context, engine.HostSpec) (engine.Installation, error)
 
 // FindInstallation returns the Finder that connects to the hosts. unit is the unit that the
-// inventory states, or "".
+// cluster block states, or "".
 func FindInstallation(pool *hosts.Pool, unit string) Finder {
 	return func(ctx context.Context, spec engine.HostSpec) (engine.Installation, error) {
 		pool.OpenBus(ctx, spec)
@@ -32,7 +33,7 @@ func FindInstallation(pool *hosts.Pool, unit string) Finder {
 		if err != nil {
 			return engine.Installation{}, err
 		}
-		return etcdunit.FindInstallation(ctx, host, unit)
+		return etcdunit.FindInstallation(ctx, host, cmp.Or(spec.Unit, unit))
 	}
 }
 
