@@ -9,11 +9,16 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/mod/semver"
+
 	"github.com/etcdplay/etcdplay/cmd/internal/drill"
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 )
 
-var releases = []string{"3.4", "3.5", "3.6", "3.7"}
+// forgetful is a release whose database never learns that a member was promoted.
+const forgetful = "3.5.16"
+
+var releases = []string{"3.4", forgetful, "3.5", "3.6", "3.7"}
 
 // kind is an entry of `sandbox wreck --list --json`.
 type kind struct {
@@ -26,7 +31,8 @@ type kind struct {
 }
 
 func (k kind) fitsRelease(release string) bool {
-	return release >= k.MinRelease && release <= cmp.Or(k.MaxRelease, release)
+	minor := semver.MajorMinor("v" + release)[1:]
+	return minor >= k.MinRelease && minor <= cmp.Or(k.MaxRelease, minor)
 }
 
 func (k kind) fits(d draw) bool {
@@ -41,6 +47,7 @@ type draw struct {
 	debian, tls, auth bool
 	id                bool // the inventory has the cluster's ID
 	cut               bool // the power is cut after the faults
+	promoted          int  // the host whose member was added as a learner and promoted; 0 for none
 	faults            []hit
 }
 
@@ -53,7 +60,7 @@ type hit struct {
 // newDraw draws a cluster with n faults.
 func newDraw(seed uint64, n int) draw {
 	r := rand.New(rand.NewPCG(seed, 0))
-	return draw{
+	d := draw{
 		seed:    seed,
 		members: []int{1, 1, 1, 5, 5, 3}[min(r.IntN(20), 5)],
 		release: releases[r.IntN(len(releases))],
@@ -61,6 +68,10 @@ func newDraw(seed uint64, n int) draw {
 		id: r.IntN(5) > 0, cut: r.IntN(3) == 0,
 		faults: make([]hit, n),
 	}
+	if chance := r.IntN(4); d.members > 1 && (chance == 0 || d.release == forgetful && chance < 3) {
+		d.promoted = 1 + r.IntN(d.members)
+	}
+	return d
 }
 
 // candidates returns what to try for the i-th fault, in order, until one applies. Kinds are sorted
@@ -108,7 +119,7 @@ func (d *draw) switches() ([]string, []*bool) {
 
 // String returns the draw as parseDraw reads it.
 func (d draw) String() string {
-	text := fmt.Sprintf("seed=%d members=%d release=%s", d.seed, d.members, d.release)
+	text := fmt.Sprintf("seed=%d members=%d release=%s promoted=%d", d.seed, d.members, d.release, d.promoted)
 	names, values := d.switches()
 	for i, name := range names {
 		text += fmt.Sprintf(" %s=%t", name, *values[i])
@@ -125,7 +136,7 @@ func (d draw) String() string {
 }
 
 // parseDraw reads words such as "seed=7 release=3.5 cut=true faults=log-missing@1,2+frozen". What
-// is left out is drawn from the seed, as for a pair.
+// is left out is drawn from the seed, as for a pair, but for promoted.
 func parseDraw(text string) (d draw, err error) {
 	given := map[string]string{}
 	for word := range strings.FieldsSeq(text) {
@@ -137,6 +148,7 @@ func parseDraw(text string) (d draw, err error) {
 		return d, fmt.Errorf("seed: %w", err)
 	}
 	d = newDraw(seed, 2)
+	d.promoted = 0
 	names, switches := d.switches()
 	for name, value := range given {
 		switch i := slices.Index(names, name); {
@@ -144,12 +156,14 @@ func parseDraw(text string) (d draw, err error) {
 			*switches[i], err = strconv.ParseBool(value)
 		case name == "members":
 			d.members, err = strconv.Atoi(value)
+		case name == "promoted":
+			d.promoted, err = strconv.Atoi(value)
 		case name == "release":
 			d.release = value
 		case name == "faults":
 			d.faults, err = parseHits(value)
 		case name != "seed":
-			err = fmt.Errorf("a draw has only seed, members, release, faults, %s", strings.Join(names, ", "))
+			err = fmt.Errorf("a draw has only seed, members, release, promoted, faults, %s", strings.Join(names, ", "))
 		}
 		if err != nil {
 			return d, fmt.Errorf("%s: %w", name, err)

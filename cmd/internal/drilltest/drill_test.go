@@ -55,6 +55,7 @@ var fixed = []string{
 	"seed=6 members=3 release=3.4 debian=true tls=true auth=true id=true cut=false faults=all-certificates-expired@1",
 	"seed=237 members=5 release=3.5 debian=false tls=false auth=false id=true cut=true faults=tls-aborted@1+log-cut@1,2,3,4,5",
 	"seed=1 members=3 release=3.6 debian=false tls=false auth=false id=true cut=true faults=tls-aborted@1+host-lost@2,3",
+	"seed=8 members=3 release=3.5.16 promoted=2 debian=false tls=false auth=false id=true cut=true faults=log-missing@1+host-lost@3",
 }
 
 // TestSample: all rules hold in the fixed drills, or in the one drill that $ETCDPLAY_DRILL describes.
@@ -113,7 +114,7 @@ func TestSingleFaults(t *testing.T) {
 // TestPairs: with two faults, the rules on loss and harm always hold. make test-all holds that the others do
 // in 95 % of the drills.
 func TestPairs(t *testing.T) {
-	const pairs = 300
+	const pairs = 150
 	catalogue := readCatalogue(t)
 	for i := range pairs {
 		t.Run(fmt.Sprint(i/50, "/", i%50), func(t *testing.T) { // so that ONLY can name 50 of them

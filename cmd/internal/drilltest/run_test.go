@@ -66,6 +66,12 @@ func (b bench) begin(ctx context.Context, d draw) (*site, *drill.Drill, error) {
 	if err := s.up(ctx, d, b.etcds[d.release]); err != nil {
 		return s, nil, err
 	}
+	if d.promoted > 0 {
+		replace := s.Etcdplay(ctx, "run", "replace-member", "--yes", "--var", "failed="+hostName(d.promoted), "--var", "even_if_healthy=true")
+		if out, err := replace.CombinedOutput(); err != nil {
+			return s, nil, fmt.Errorf("%s: %w\n%s", replace, err, out)
+		}
+	}
 	judge, err := drill.Begin(ctx, s)
 	judge.FaultKeys = "/wreck/"
 	judge.Authority = []string{"--var", "ca_file=" + s.path("pki/ca.pem"), "--var", "ca_key_file=" + s.path("pki/ca-key.pem")}
