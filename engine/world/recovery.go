@@ -112,6 +112,10 @@ type Remains struct {
 	Applied  uint64 // the last index of the log that it includes
 	KeysHash string // of its keys and values; "" if unknown
 	Cluster  string // the ID of its cluster; "" if unknown
+
+	// Of its log, for FindReach.
+	Pending   int64  // how many writes it has beyond the database, at most; -1 if that is not known
+	LastWrite uint64 // the last index that may have raised the revision
 }
 
 // MaySurvive is Q13: the verdict on continuing the cluster with the data of the
@@ -155,7 +159,7 @@ func MaySurvive(chosen string, all []Remains, consent bool) Verdict {
 		q.Holds, q.Help = consent, "choose "+b.Host
 	case c.Revision > 0:
 		q.Text = fmt.Sprintf("the database of %s is whole and ends at revision %d, and no other goes further", chosen, c.Revision)
-	case isAhead(b, c):
+	case b.HasLongerLog(c):
 		q.Text = fmt.Sprintf("the log of %s ends at term %d, index %d, but the log of %s goes further, to term %d, index %d", chosen, c.Term, c.Index, b.Host, b.Term, b.Index)
 		q.Holds, q.Help = consent, "choose "+b.Host
 	default:
@@ -202,7 +206,7 @@ func BestRemains(all []Remains) int {
 		if order == 0 && a.Learner != b.Learner {
 			return b.Learner
 		}
-		return order > 0 || order == 0 && isAhead(a, b)
+		return order > 0 || order == 0 && a.HasLongerLog(b)
 	}
 	best := -1
 	for i, r := range all {
@@ -216,9 +220,11 @@ func BestRemains(all []Remains) int {
 	return best
 }
 
-// isAhead reports whether the log of a goes further than that of b. Raft elects
+// HasLongerLog reports whether the log of r goes further than that of other. Raft elects
 // leaders by this order, so the log that goes furthest has every committed entry.
-func isAhead(a, b Remains) bool { return a.Term > b.Term || a.Term == b.Term && a.Index > b.Index }
+func (r Remains) HasLongerLog(other Remains) bool {
+	return r.Term > other.Term || r.Term == other.Term && r.Index > other.Index
+}
 
 // Replacing describes the data directory of one host and what is to replace it.
 type Replacing struct {
@@ -290,16 +296,4 @@ func SameRestore(all []Restoring, used []string) Verdict {
 		break
 	}
 	return Verdict{Checks: []Check{q}}
-}
-
-// LostRevisions is how many revisions are lost when a cluster continues at the revision kept,
-// and its last known revision was known. It is -1 if that is not known.
-func LostRevisions(known, kept int64) int64 {
-	switch {
-	case known <= 0:
-		return -1
-	case kept >= known:
-		return 0
-	}
-	return known - kept
 }

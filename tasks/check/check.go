@@ -1,8 +1,8 @@
 // Package check says whether a cluster is well, and what to do if it is not. It reads
 // the facts of all members at once, and judges them. It changes nothing, and does not
 // know how a report is shown. Begin reading at Run for the facts, and at Judge for the
-// findings: judgeDown is for one member, and judgeOutage for a cluster without a quorum.
-// requireProof decides which remedies the program may choose by itself.
+// findings. For a broken cluster, classify puts the facts into the model of package recovery,
+// which chooses the steps. judgeDown words them for one member, and judgeOutage for all.
 package check
 
 import (

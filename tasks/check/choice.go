@@ -26,10 +26,10 @@ func (r Report) Faults() []Finding {
 }
 
 // ChooseRemedy returns the remedy to run next, and its finding. Of each fault it considers the first
-// remedy that needs no person and was not tried. ok is false if there is none.
+// remedy that needs no person, does not wait, and was not tried. ok is false if there is none.
 func (r Report) ChooseRemedy(tried func(Remedy) bool) (found Finding, best Remedy, ok bool) {
 	for _, f := range r.Faults() {
-		i := slices.IndexFunc(f.Remedies, func(r Remedy) bool { return !r.Manual && !tried(r) })
+		i := slices.IndexFunc(f.Remedies, func(r Remedy) bool { return !r.Manual && !r.Waits && !tried(r) })
 		if i >= 0 && (!ok || f.Remedies[i].rank() < best.rank()) {
 			found, best, ok = f, f.Remedies[i], true
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
 // Two questions decide what helps a member that does not serve: whether its host can run etcd at all,
@@ -193,27 +194,16 @@ func (j *judge) describeDown(m world.Member) string {
 	return why
 }
 
-// canStart reports whether the member does not run, and nothing is known that keeps it from serving.
-func (j *judge) canStart(m world.Member) bool {
-	h := j.hostFacts(m.Host)
-	return h != nil && h.Manager == "" && m.Health != world.Healthy && (!h.runs() || h.evidence().Frozen) &&
-		j.findObstacle(h) == nil && j.whyUnusable(m) == "" && j.findHolder(h) == nil
-}
-
-// startMembers returns the remedy that starts these hosts, or restarts those on which etcd runs.
-func (j *judge) startMembers(hosts ...string) Remedy {
-	vars := []string{"hosts=" + listHosts(hosts)}
-	has := func(is func(h *HostFacts) bool) bool {
-		return slices.ContainsFunc(hosts, func(name string) bool { return is(j.hostFacts(name)) })
-	}
-	if has(func(h *HostFacts) bool {
-		m := j.memberOn(h.Host)
-		return h.runs() && (m == nil || m.Health != world.Healthy)
-	}) {
-		vars = append(vars, "restart=true")
-	}
-	if has(func(h *HostFacts) bool { return h.evidence().Unowned != "" }) {
-		vars = append(vars, "own_data=true")
-	}
-	return j.newRemedy(costsNothing, "start-member", vars...)
+// canFillLog reports whether the data lacks nothing but the end of its log, and a voter can send that.
+func (j *judge) canFillLog(d *snapshot.Holdings) bool {
+	return d.LogTrails && (d.Whole || d.Locked) && slices.ContainsFunc(j.members, func(m world.Member) bool {
+		other := j.hostFacts(m.Host).evidence().Data
+		switch {
+		case m.Learner:
+			return false
+		case other == nil:
+			return m.Health == world.Healthy && m.Applied >= d.Outline.Applied && m.Revision >= d.Outline.Revision
+		}
+		return !other.LogTrails && other.Index >= d.Outline.Applied && other.Term >= d.Term && j.whyUnusable(m) == ""
+	})
 }

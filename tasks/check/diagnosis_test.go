@@ -200,7 +200,27 @@ func TestDiagnosis(t *testing.T) {
 		},
 		"one stopped and one damaged": {
 			members: 5, change: func(f *Facts) { damage(f.fail(1)); f.fail(3) },
-			want: "start-member hosts=d; replace-member failed=b; remove-member id=2 allow_no_tolerance=true",
+			want: "start-member hosts=d; replace-member failed=b",
+		},
+		"the same with a release that adds no member while a voter is down": {
+			members: 5, change: func(f *Facts) { damage(f.fail(1)); f.fail(3); f.Cluster.Members[0].Version = "3.5.16" }, want: "start-member hosts=d",
+		},
+		"two are damaged with that release": {
+			members: 5, change: func(f *Facts) { damage(f.fail(1)); damage(f.fail(3)); f.Cluster.Members[0].Version = "3.5.16" },
+			want: "remove-member id=2 allow_no_tolerance=true; remove-member id=4 allow_no_tolerance=true",
+		},
+		"damaged, at a new address": {
+			change: func(f *Facts) {
+				damage(f.fail(1))
+				f.Cluster.Members[1].Host, f.InventoryHosts[1].Member.PeerURLs = "", []string{"https://10.0.0.2:2381"}
+			},
+			want: "remove-member id=2 allow_no_tolerance=true",
+		},
+		"one of two lacks writes": {
+			members: 2, change: func(f *Facts) { f.Cluster.Members[1].Lacks = 5 }, want: "restore-v3 even_if_healthy=true",
+		},
+		"removed by hand, and its data cannot be read": {
+			change: func(f *Facts) { f.stop(2); f.Cluster.Members = f.Cluster.Members[:2] }, want: "data c",
 		},
 		"masked by an open run": {
 			change: func(f *Facts) { f.fail(1); f.Hosts[1].HeldBy, f.Runs = "r1", []RunFacts{{ID: "r1", Open: true}} }, want: "resume r1; abort r1",

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 )
 
 // Facts is all that is judged.
@@ -46,6 +47,8 @@ func Judge(f Facts) Report {
 	j := &judge{Facts: f}
 	j.id = j.findClusterID()
 	j.members = j.listMembers()
+	j.state = j.classify()
+	j.steps = j.state.ListSteps()
 	j.judgeQuorum()
 	j.judgeHosts()
 	j.judgePods()
@@ -73,7 +76,6 @@ func Judge(f Facts) Report {
 	j.judgeDataDirs()
 	j.judgeRuns()
 	for i := range j.findings {
-		j.requireProof(&j.findings[i])
 		j.leaveToManager(&j.findings[i])
 		j.completeCommands(&j.findings[i])
 	}
@@ -91,8 +93,11 @@ func Judge(f Facts) Report {
 // judge collects the findings on some facts.
 type judge struct {
 	Facts
-	id       string         // see findClusterID
-	members  []world.Member // see listMembers
+	id       string               // see findClusterID
+	members  []world.Member       // see listMembers
+	doubts   map[string]*obstacle // by host; see findDoubt
+	state    recovery.State
+	steps    []recovery.Step // all that may help
 	findings []Finding
 }
 

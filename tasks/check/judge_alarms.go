@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 )
 
 // judgeAlarms is for the alarms of the cluster, each of which makes all members refuse
@@ -82,21 +83,32 @@ func (j *judge) judgeLostWrites() {
 	c := j.Cluster
 	for _, m := range c.Lacking() {
 		about := c.UniqueLabel(m)
-		cure, remedy := "Replace it: it then gets the data of the leader.", j.replaceMember(m)
-		var commands []string
+		f := j.add(Critical, "data-differs", about, "Member "+about+" "+m.DescribeLoss()+". Its clients read old data.", "Replace it: it then gets the data of the leader.")
+		j.offerSteps(f, j.listSteps(nil, recovery.MoveLeader))
+		j.offerReplacement(f, m.ID)
 		if better := c.BetterLeader(); better != nil {
-			cure = "Let " + c.UniqueLabel(*better) + " lead, which has the most data. Then replace " + about + ": it gets the data of the leader."
-			replace := remedy
-			remedy = j.newRemedy(costsNothing, "move-leader", "to="+j.hostOf(*better))
-			commands = append(j.etcdplay("run", "move-leader", "--var", remedy.Vars[0]), replace.Command)
-			if j.hostOf(*better) == "" {
-				remedy, commands[len(commands)-2] = replace.leaveToPerson(), j.etcdctl("move-leader "+better.ID)
+			f.Cure = "Let " + c.UniqueLabel(*better) + " lead, which has the most data. Then replace " + about + ": it gets the data of the leader."
+			if f.Commands = j.etcdplay("run", "move-leader", "--var", "to="+j.hostOf(*better)); j.hostOf(*better) == "" {
+				f.Commands = []string{j.etcdctl("move-leader " + better.ID)}
 			}
 		}
 		if b := c.Budget(); b.Healthy < b.Voters {
-			cure += " A voter that is down has to serve again, or be replaced, before " + about + " is."
+			f.Cure += " A voter that is down has to serve again, or be replaced, before " + about + " is."
 		}
-		j.add(Critical, "data-differs", about, "Member "+about+" "+m.DescribeLoss()+". Its clients read old data.", cure, commands...).offer(remedy)
+	}
+}
+
+// offerReplacement is for a member that serves on useless data. If the inventory has no host for it, a person removes it.
+func (j *judge) offerReplacement(f *Finding, id string) {
+	m := findMachine(j.state, *(&world.Cluster{Members: j.members}).Member(id))
+	steps := j.listSteps(m, recovery.Rebuild)
+	if len(steps) == 0 {
+		steps = j.listSteps(m, recovery.Replace)
+	} else {
+		f.Cure = "Do not restart it. The cluster cannot do without it, so restore the cluster from a snapshot that is taken now."
+	}
+	if j.offerSteps(f, steps); m.Role == recovery.Unlisted {
+		f.offer(j.replaceMember(m.Member))
 	}
 }
 
@@ -113,8 +125,8 @@ func (j *judge) judgeData() {
 			continue
 		}
 		about := j.Cluster.UniqueLabel(*m)
-		j.add(Critical, "data-differs", about, fmt.Sprintf("Member %s has different data from the majority of the voters, at revision %d.", about, d.Revision),
-			"Replace it: it then gets the data of the others.").offer(j.replaceMember(*m))
+		j.offerReplacement(j.add(Critical, "data-differs", about, fmt.Sprintf("Member %s has different data from the majority of the voters, at revision %d.", about, d.Revision),
+			"Replace it: it then gets the data of the others."), id)
 	}
 	if !d.Equal && len(d.Different) == 0 && len(j.Cluster.Lacking()) == 0 {
 		f := j.add(Critical, "data-differs", wholeCluster, fmt.Sprintf("The voters have different data at revision %d, and no majority of them has the same.", d.Revision),
@@ -122,7 +134,7 @@ func (j *judge) judgeData() {
 		if first := slices.IndexFunc(j.Hosts, func(h HostFacts) bool { m := j.Cluster.OnHost(h.Host); return m != nil && m.Health == world.Healthy }); first >= 0 {
 			restore := j.restorePresent()
 			restore.Cost = "Only if the data on " + j.Hosts[first].Host + " is right: all members get it. " + restore.Cost
-			f.offer(restore.leaveToPerson())
+			f.offer(restore)
 		}
 	}
 	if d.Denied != "" {

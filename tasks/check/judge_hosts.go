@@ -44,7 +44,7 @@ func (j *judge) judgeHosts() {
 		if h.State != "" && !h.AtBoot && m.Health == world.Healthy {
 			disabled = append(disabled, h.Host)
 		}
-		if h.NoData && h.State == "active" && m.Health == world.Healthy && h.start != nil && (!h.start.InContainer() || h.Unit == engine.StaticPod) && h.otherDataDir == "" {
+		if m.Health == world.Healthy && j.servesDeleted(h) {
 			j.judgeDeletedData(h, *m)
 		}
 		if o := describeUnmounted(h); h.details().unmounted.AtBoot && m.Health == world.Healthy {
@@ -100,14 +100,15 @@ func (j *judge) judgeDisk(h *HostFacts, m *world.Member) {
 	}
 }
 
-// judgeDeletedData is for a member that serves from files that were deleted or moved.
+// servesDeleted reports whether the files were deleted or moved from which the member on a host serves.
+func (j *judge) servesDeleted(h *HostFacts) bool {
+	return h != nil && h.Manager == "" && h.NoData && h.State == "active" && h.start != nil && (!h.start.InContainer() || h.Unit == engine.StaticPod) && h.otherDataDir == ""
+}
+
+// judgeDeletedData is for such a member.
 func (j *judge) judgeDeletedData(h *HostFacts, m world.Member) {
 	cause := fmt.Sprintf("etcd on %s serves, but %s has no data any more. It is lost when etcd ends.", h.Host, h.DataDir)
-	if j.Cluster.Budget().Tolerance() > 0 {
-		j.add(Critical, "next-start-fails", h.Host, cause, "Replace the member: it then gets the data of the others.").offer(j.replaceMember(m))
-		return
-	}
-	j.add(Critical, "next-start-fails", h.Host, cause, "Do not restart it. Restore the cluster from a snapshot that is taken now.").offer(j.restorePresent())
+	j.offerReplacement(j.add(Critical, "next-start-fails", h.Host, cause, "Replace the member: it then gets the data of the others."), m.ID)
 }
 
 // judgeDataDirs is for members that serve from another data directory than the inventory's. No playbook

@@ -7,11 +7,11 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 )
 
 func (j *judge) judgeMembers() {
 	quorum := j.hasQuorum()
-	var moved []world.Member
 	for _, m := range j.members {
 		about := j.labelOf(m)
 		switch {
@@ -26,47 +26,32 @@ func (j *judge) judgeMembers() {
 			// The finding on the quorum names it.
 		case m.Lag > world.MaxLag:
 			j.add(Warning, "member-behind", about, fmt.Sprintf("Member %s is %d entries behind the leader.", about, m.Lag),
-				"Check again in a minute. If it does not catch up, look at its disk and network, or replace it.").offer(j.replaceMember(m).leaveToPerson())
+				"Check again in a minute. If it does not catch up, look at its disk and network, or replace it.").offer(j.replaceMember(m))
 		case m.Learner:
 			j.judgeLearner(m)
 		default:
 			j.judgeName(m)
 		}
-		switch {
-		case quorum && j.hasMoved(m) && j.whyUnusable(m) == "":
-			moved = append(moved, m)
-		case j.inventory() && m.Host == "":
+		if j.inventory() && m.Host == "" {
 			j.add(Note, "not-in-inventory", about, "Member "+about+" belongs to no host of the inventory: none has one of its peer URLs, "+strings.Join(m.PeerURLs, ", ")+".",
 				"Add its host to the inventory.")
 		}
 	}
-	j.judgeMoved(moved)
+	if quorum {
+		j.judgeMoved()
+	}
 }
 
-// judgeMoved is for members that have another peer URL in the inventory than in the member list. If a member
-// serves, and its settings do not have the new one either, the inventory may have a typing error.
-func (j *judge) judgeMoved(moved []world.Member) {
-	var sure, doubted []string
-	causes := map[string]string{}
-	for _, m := range moved {
-		urls := j.hostSpec(m.Host).Member.PeerURLs
-		causes[m.Host] = fmt.Sprintf("The inventory has the peer URL %s for %s, but the member list has %s.", list(urls), m.Host, list(m.PeerURLs))
-		if h := j.hostFacts(m.Host); m.Health == world.Healthy && !sharesURL(urls, h.details().advertised) {
-			doubted = append(doubted, m.Host)
-		} else {
-			sure = append(sure, m.Host)
+// judgeMoved is for members that have another peer URL in the inventory than in the member list.
+func (j *judge) judgeMoved() {
+	for _, s := range j.listSteps(nil, recovery.Readdress) {
+		causes := lists.Map(membersOf(s.On), func(m world.Member) string {
+			return fmt.Sprintf("The inventory has the peer URL %s for %s, but the member list has %s.", list(j.hostSpec(m.Host).Member.PeerURLs), m.Host, list(m.PeerURLs))
+		})
+		f := j.add(Warning, "address-changed", list(hostsOn(s.On)), strings.Join(causes, " "), "If the inventory is right, update the member list (member update) and the settings.")
+		if j.offerSteps(f, []recovery.Step{s}); s.Doubt == recovery.Mistyped {
+			f.require(NeedSettings, hostsOn(s.On)...).Cure = "The settings on the host do not have that URL either. If it is a typing error, correct the inventory."
 		}
-	}
-	add := func(hosts []string, cure string) *Finding {
-		return j.add(Warning, "address-changed", list(hosts), strings.Join(lists.Map(hosts, func(h string) string { return causes[h] }), " "), cure)
-	}
-	if len(sure) > 0 {
-		add(sure, "If the inventory is right, update the member list (member update) and the settings.").offer(j.changeAddress(sure))
-	}
-	if len(doubted) > 0 {
-		change := j.changeAddress(doubted)
-		change.Cost = "Only if the inventory is right: the member is restarted at that address."
-		add(doubted, "The settings on the host do not have that URL either. If it is a typing error, correct the inventory.").require(NeedSettings, doubted...).offer(change.leaveToPerson())
 	}
 }
 
@@ -86,10 +71,6 @@ func (j *judge) judgeName(m world.Member) {
 	}
 }
 
-func (j *judge) changeAddress(hosts []string) Remedy {
-	return j.newRemedy("Nothing is lost. Each of these members is restarted.", "change-address", "hosts="+listHosts(hosts))
-}
-
 // listStrangers returns the hosts that the inventory lists as members, and that are none.
 func (j *judge) listStrangers() (strangers []string) {
 	for _, h := range j.InventoryHosts {
@@ -100,56 +81,28 @@ func (j *judge) listStrangers() (strangers []string) {
 	return strangers
 }
 
-// judgeInventory is for hosts that the inventory lists as members, and that are none. It is a fault
-// unless somebody has ended etcd there for good, as remove-member does.
+// judgeInventory is for hosts that the inventory lists as members, and that are none.
 func (j *judge) judgeInventory() {
 	if len(j.Move.Hosts) > 0 {
 		return // see judgeUnlisted: no playbook works until the inventory is corrected
 	}
 	var retired []string
 	for _, name := range j.listStrangers() {
-		h := j.hostFacts(name)
-		// If the cluster has as many members as the inventory, a host that cannot be read has a successor.
-		missed := h != nil && h.Why != "" && len(j.members) < len(j.InventoryHosts)
-		if h == nil || h.Manager != "" || !j.hasQuorum() || !missed && (h.Why != "" || j.isRetired(h)) {
+		m, h := findMachine(j.state, world.Member{Host: name}), j.hostFacts(name)
+		if m.Role == recovery.Retired {
 			retired = append(retired, name)
 			continue
 		}
 		cause := fmt.Sprintf("The inventory lists %s as a member, but the cluster has no member there.", name)
-		add := func(cure string, commands ...string) *Finding {
-			return j.add(Warning, "not-a-member", name, cause, cure, commands...)
-		}
-		obstacle, d := j.findObstacle(h), h.evidence().Data
-		vars := []string{"new=" + name}
-		if !h.NoData {
-			vars = append(vars, "set_old_data_aside=true")
-		}
-		join := j.newRemedy(costsACopy, "join-member", vars...)
-		switch backup := j.findNewestBackup(""); {
-		case missed:
-			cause += " Its host cannot be read: " + h.Why + "."
-			f := add(obstacle.cure+" If it was removed on purpose, remove it from members in the inventory instead.", obstacle.commands...).require(NeedHost, name)
-			if j.spare() != "HOST" {
-				f.offer(j.newRemedy("Only if the machine is lost for good: the spare becomes a member.", "scale", "new="+j.spare()).leaveToPerson())
-			}
-		case j.findHolder(h) != nil:
-			add("Run " + h.HeldBy + " has stopped etcd there, and is still open. Continue it.").offer(j.continueRun(*j.findHolder(h))...)
-		case j.isAhead(h):
-			add("Do not let it join: it has writes that the cluster lacks.")
-		case j.whyPrecious(h) != "":
-			j.adviseChoice(h, join, add)
-		case d != nil && d.Cluster != "" && d.Cluster != j.id && j.pinnedID() == "" && (backup == nil || backup.ClusterID != j.id):
-			cause += fmt.Sprintf(" Its data is that of cluster %s, and the members that answer are of cluster %s.", d.Cluster, j.id)
-			add("Write the ID of the right cluster into the inventory (id).").require(NeedData, name).offer(join.leaveToPerson())
-		case j.hasSuccessors() && !h.NoData:
-			add("Another host has taken its place. End etcd there for good, and remove it from members in the inventory.").offer(j.newRemedy(costsAStray, "stop-stray", "hosts="+name))
-		case j.hasSuccessors() && h.HeldBy != "":
-			retired = append(retired, name)
-		case obstacle != nil:
-			cause += " It cannot join: " + j.describeDown(world.Member{Host: name, Why: "etcd does not serve"}) + "."
-			add(obstacle.cure, obstacle.commands...).require(obstacle.need, name)
-		default:
-			add("Let it join. If it was removed on purpose, remove it from members in the inventory instead.").offer(join).require(h.suspectNeed())
+		f := j.add(Warning, "not-a-member", name, cause, "")
+		switch j.adviseOn(f, m); {
+		case m.Host == recovery.Unread:
+			f.Cause, f.Cure = cause+" Its host cannot be read: "+h.Why+".", f.Cure+" If it was removed on purpose, remove it from members in the inventory instead."
+		case m.Host == recovery.Blocked && m.Role == recovery.Missing:
+			f.Cause += " It cannot join: " + j.describeDown(world.Member{Host: name, Why: "etcd does not serve"}) + "."
+		case f.Need == NeedData && j.whyPrecious(h) == "" && j.mayBeRightCluster(h):
+			f.Cause = cause + fmt.Sprintf(" Its data is that of cluster %s, and the members that answer are of cluster %s.", h.Evidence.Data.Cluster, j.id)
+			f.Cure = "Write the ID of the right cluster into the inventory (id)."
 		}
 	}
 	if len(retired) > 0 && j.hasSuccessors() {
@@ -159,6 +112,13 @@ func (j *judge) judgeInventory() {
 		j.add(Note, "not-a-member", list(retired), fmt.Sprintf("The inventory lists %s as a member, but the cluster has no member there.", list(retired)),
 			"Remove it from members in the inventory, or add it to the cluster.", j.etcdplay("run", "join-member", "--var", "new="+retired[0])...)
 	}
+}
+
+// mayBeRightCluster reports whether the host has data of another cluster, and neither the inventory nor a backup says
+// that the one which serves is meant.
+func (j *judge) mayBeRightCluster(h *HostFacts) bool {
+	d, backup := h.evidence().Data, j.findNewestBackup("")
+	return d != nil && d.Cluster != "" && d.Cluster != j.id && j.pinnedID() == "" && (backup == nil || backup.ClusterID != j.id)
 }
 
 // isRetired reports whether etcd on the host was ended on purpose: it does not run, and does not start at
@@ -183,9 +143,9 @@ func (j *judge) judgeRefused(m world.Member) {
 	about := j.labelOf(m)
 	f := j.add(Warning, "credentials-refused", about, fmt.Sprintf("It cannot be told whether member %s serves: %s.", about, m.Why),
 		"Correct the certificates or the login, then check again.")
-	if j.hostFacts(m.Host) != nil && j.whyUnusable(m) != "" { // its users are those of that data
-		f.Cause, f.Cure = fmt.Sprintf("Member %s refuses this program, and %s.", about, j.whyUnusable(m)), "Replace the member: it then gets the data of the others."
-		f.offer(j.newRemedy(costsACopy, "replace-member", "failed="+m.Host, "even_if_healthy=true"))
+	if j.hostFacts(m.Host) != nil && j.whyUnusable(m) != "" && j.hasQuorum() { // its users are those of that data
+		f.Cause = fmt.Sprintf("Member %s refuses this program, and %s.", about, j.whyUnusable(m))
+		j.adviseOn(f, findMachine(j.state, m))
 	}
 }
 
@@ -193,14 +153,12 @@ func (j *judge) judgeRefused(m world.Member) {
 func (j *judge) judgeLearner(m world.Member) {
 	about, host := j.labelOf(m), j.hostOf(m)
 	cause := "Member " + about + " is a learner: it has no vote, and does not help if another member fails."
-	promote := j.newRemedy(costsNothing, "promote-member", "member="+host)
-	if !j.inventory() || j.hostSpec(host) != nil {
-		j.add(Warning, "learner-left", about, cause, "If no run is adding it at this moment, promote it.").offer(promote)
+	machine := findMachine(j.state, m)
+	f := j.add(Warning, "learner-left", about, cause, "If no run is adding it at this moment, promote it.")
+	if j.offerSteps(f, j.listSteps(machine, recovery.Promote, recovery.Remove, recovery.Vacate)); machine.Role == recovery.Listed {
 		return
 	}
-	f := j.add(Warning, "learner-left", about, cause, "It is not among the members in the inventory. If nobody is adding it at this moment, remove it.").offer(j.removeMember(m))
-	if host != "" {
-		promote.Cost = "The cluster gets one voter more."
-		f.offer(promote.leaveToPerson())
+	if f.Cure = "It is not among the members in the inventory. If nobody is adding it at this moment, remove it."; host != "" {
+		f.offer(j.newRemedy("The cluster gets one voter more.", "promote-member", "member="+host).leaveToPerson())
 	}
 }

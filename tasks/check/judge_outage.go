@@ -8,47 +8,64 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 )
 
 // judgeOutage is for a cluster without a quorum, also if no member answers. Its finding names all voters
 // that are down, so that these have findings of their own only for what a person has to do.
 func (j *judge) judgeOutage() {
-	o := j.sortVoters()
-	starts := j.chooseStarts(o)
-	able := slices.Concat(o.running, starts)
-	moved := lists.Filter(able, j.hasMoved)
-	code, cause := j.describeOutage(o)
-	add := func(cure string, commands ...string) *Finding {
-		f := j.add(Critical, code, wholeCluster, cause, cure, commands...)
-		if f.Clues = j.listClues(o.stopped...); len(o.running) >= o.quorum { // else these only wait
-			f.Clues = j.listClues(j.members...)
-		}
-		return f
+	v, obstacles := j.state.SortVoters(), j.judgeObstacles()
+	code, cause := j.describeOutage(v)
+	f := j.add(Critical, code, wholeCluster, cause, "")
+	if f.Clues = j.listClues(membersOf(v.Stopped)...); len(v.Running) >= v.Quorum { // else these only wait
+		f.Clues = j.listClues(j.members...)
 	}
-	held := slices.IndexFunc(j.Hosts, func(h HostFacts) bool { return j.findHolder(&h) != nil })
-	obstacles := j.judgeObstacles()
+	moved := hostsOn(lists.Filter(v.Able(), func(m *recovery.Machine) bool { return m.Address != recovery.Same }))
+	fails := len(moved) > 0 || slices.ContainsFunc(v.Starts, func(m *recovery.Machine) bool { return m.Fails })
+	// While a start may do, a new cluster is named only once something speaks against that.
+	steps := lists.Filter(j.steps, func(s recovery.Step) bool {
+		return s.Doubt != recovery.HostFirst && (s.Doubt != recovery.IsLost || !v.Suffice()) && (s.Doubt != recovery.Unproven || v.Suffice() && fails)
+	})
+	begins := func(a recovery.Action) bool { return len(steps) > 0 && steps[0].Action == a }
 	switch {
 	case !j.inventory():
-		j.adviseOutageWithoutHosts(o, add)
-	case held >= 0 && (len(able) < o.quorum || len(moved) > 0):
-		j.adviseResume(*j.findHolder(&j.Hosts[held]), o, obstacles, add)
-	case len(able) >= o.quorum && len(moved) > 0 && (len(starts) == 0 || len(moved) == len(able)):
-		cause += fmt.Sprintf(" The inventory has other peer URLs for %s than the member list.", list(hostsOf(moved)))
-		f := add("If the inventory is right, give the members their new addresses.")
-		if len(obstacles) == 0 {
-			f.offer(j.changeAddress(hostsOf(moved))).offer(j.listRecoveries(nil)...)
+		j.adviseOutageWithoutHosts(f, v)
+		return
+	case begins(recovery.Resume):
+		j.adviseResume(f, steps[0], obstacles)
+	case begins(recovery.Readdress):
+		f.Cause += fmt.Sprintf(" The inventory has other peer URLs for %s than the member list.", list(moved))
+		f.Cure = "If the inventory is right, give the members their new addresses."
+	case begins(recovery.Start):
+		f.Cure = "Start the members that are down. If they do not come back, their logs say why."
+		for _, host := range hostsOn(v.Starts) {
+			f.requireSuspected(j.hostFacts(host))
 		}
-	case len(able) >= o.quorum && len(starts) > 0:
-		f := add("Start the members that are down. If they do not come back, their logs say why.").offer(j.startMembers(hostsOf(starts)...))
-		j.adviseAfterStart(f, starts, obstacles)
-	case len(able) >= o.quorum:
-		j.adviseElection(o, add)
-	case len(obstacles) > 0 || len(able)+len(o.blocked) >= o.quorum:
-		j.adviseBlocked(o, obstacles, add)
+	case v.Suffice() && len(moved) == 0:
+		j.adviseElection(f, v)
+	case len(obstacles) > 0 || !v.AreTooFew():
+		j.adviseBlocked(f, v, obstacles)
 	default:
-		j.adviseRecovery(add)
+		j.adviseRecovery(f, steps)
 	}
+	j.offerSteps(f, steps)
+}
+
+func membersOf(machines []*recovery.Machine) []world.Member {
+	return lists.Map(machines, func(m *recovery.Machine) world.Member { return m.Member })
+}
+
+// findLeader returns the member that a quorum names as its leader, and that does so itself; nil if there is none.
+func findLeader(v recovery.Voters) *world.Member {
+	running := membersOf(v.Running)
+	for _, m := range running {
+		if m.Leader == m.ID && len(lists.Filter(running, func(r world.Member) bool { return r.Leader == m.ID })) >= v.Quorum {
+			return &m
+		}
+	}
+	return nil
 }
 
 func hostsOf(members []world.Member) []string {
@@ -56,11 +73,11 @@ func hostsOf(members []world.Member) []string {
 }
 
 // describeOutage returns the code of the finding, and what is known of the voters.
-func (j *judge) describeOutage(o outage) (code, cause string) {
+func (j *judge) describeOutage(v recovery.Voters) (code, cause string) {
 	var states []string
 	by := map[string][]string{}
 	for _, m := range j.members {
-		if m.Learner || j.Cluster.Known && slices.ContainsFunc(o.running, func(r world.Member) bool { return r.ID == m.ID }) {
+		if m.Learner || j.Cluster.Known && slices.Contains(v.Running, findMachine(j.state, m)) {
 			continue
 		}
 		state := strings.TrimPrefix(j.describeDown(m), "on its host, ")
@@ -75,14 +92,14 @@ func (j *judge) describeOutage(o outage) (code, cause string) {
 		return "unreachable", engine.Capitalize(j.Cluster.Why) + "."
 	case !j.Cluster.Known:
 		return "unreachable", engine.Capitalize(j.Cluster.Why) + ". On the hosts: " + down + "."
-	case len(o.running) < o.quorum:
-		return "no-quorum", fmt.Sprintf("%d of %s, and %d are needed. Down: %s.", len(o.running), plural(o.voters, "voter runs", "voters run"), o.quorum, down)
+	case len(v.Running) < v.Quorum:
+		return "no-quorum", fmt.Sprintf("%d of %s, and %d are needed. Down: %s.", len(v.Running), plural(v.Count, "voter runs", "voters run"), v.Quorum, down)
 	}
 	state := "have no leader"
-	if leader := o.findLeader(); leader != nil {
+	if leader := findLeader(v); leader != nil {
 		state = "serve no read in time, although they name " + j.labelOf(*leader) + " as their leader"
 	}
-	cause = fmt.Sprintf("%s, which is enough for a quorum of %d, but %s.", plural(len(o.running), "voter runs", "voters run"), o.quorum, state)
+	cause = fmt.Sprintf("%s, which is enough for a quorum of %d, but %s.", plural(len(v.Running), "voter runs", "voters run"), v.Quorum, state)
 	if down != "" {
 		cause += " Down: " + down + "."
 	}
@@ -105,114 +122,101 @@ func (j *judge) judgeObstacles() (hosts []*HostFacts) {
 }
 
 // adviseOutageWithoutHosts is for a check without an inventory.
-func (j *judge) adviseOutageWithoutHosts(o outage, add func(cure string, commands ...string) *Finding) {
-	cure := "Start the members that are down."
+func (j *judge) adviseOutageWithoutHosts(f *Finding, v recovery.Voters) {
+	f.Cure = "Start the members that are down."
 	switch {
 	case !j.Cluster.Known:
-		add("Check the endpoints and the network, then whether etcd runs on the hosts.")
+		f.Cure = "Check the endpoints and the network, then whether etcd runs on the hosts."
 		return
-	case len(o.running) >= o.quorum:
-		j.adviseElection(o, add)
+	case v.Suffice():
+		j.adviseElection(f, v)
 		return
-	case slices.ContainsFunc(o.blocked, func(m world.Member) bool { return m.Silent }):
-		cure = "Look whether the hosts that do not answer are off, cut off or overloaded, and start etcd there again."
+	case slices.ContainsFunc(v.Blocked, func(m *recovery.Machine) bool { return m.Member.Silent }):
+		f.Cure = "Look whether the hosts that do not answer are off, cut off or overloaded, and start etcd there again."
 	}
 	if slices.ContainsFunc(j.members, j.isUnborn) {
-		cure += fmt.Sprintf(" A new member starts on an empty data directory, with --initial-cluster-state=existing and --initial-cluster=%s.", j.initialCluster())
+		f.Cure += fmt.Sprintf(" A new member starts on an empty data directory, with --initial-cluster-state=existing and --initial-cluster=%s.", j.initialCluster())
 	}
-	add(cure+" With an inventory, the check also reads the hosts, and prints what helps.", j.etcdplay("check")...)
-}
-
-// adviseAfterStart adds what a person may choose if members end again after their start, although host and data show no fault.
-func (j *judge) adviseAfterStart(f *Finding, starts []world.Member, obstacles []*HostFacts) {
-	failing := false
-	for _, name := range hostsOf(starts) {
-		h := j.hostFacts(name)
-		f.requireSuspected(h)
-		failing = failing || h.Failure != "" || h.Loops || h.details().history.Result != ""
-	}
-	if failing && f.Need == "" && len(obstacles) == 0 {
-		f.offer(j.listRecoveries(nil)...)
-	}
+	f.Cure, f.Commands = f.Cure+" With an inventory, the check also reads the hosts, and prints what helps.", j.etcdplay("check")
 }
 
 // adviseResume is for a cluster that a run has stopped, and not started again.
-func (j *judge) adviseResume(run RunFacts, o outage, obstacles []*HostFacts, add func(cure string, commands ...string) *Finding) {
-	if slices.ContainsFunc(obstacles, func(h *HostFacts) bool { return h.Why == "" }) {
-		j.adviseBlocked(o, obstacles, add)
-		return
-	}
-	f := add("Continue run " + run.ID + ", which has stopped them: it starts the members when their data is right.").offer(j.continueRun(run)...)
+func (j *judge) adviseResume(f *Finding, s recovery.Step, unread []*HostFacts) {
+	f.Cure = "Continue run " + j.findHolder(j.hostFacts(s.On[0].Member.Host)).ID + ", which has stopped them: it starts the members when their data is right."
 	for _, h := range j.Hosts {
 		f.requireSuspected(&h)
 	}
-	if len(obstacles) > 0 && f.Need == "" { // the run may have been told that they are lost
-		f.require(NeedHost, lists.Map(obstacles, func(h *HostFacts) string { return h.Host })...)
+	if len(unread) > 0 && f.Need == "" { // the run may have been told that they are lost
+		f.require(NeedHost, lists.Map(unread, func(h *HostFacts) string { return h.Host })...)
 	}
 }
 
 // adviseElection is for enough voters that run and have no leader.
-func (j *judge) adviseElection(o outage, add func(cure string, commands ...string) *Finding) {
-	var cut, pairs, silent, logs []string
-	for _, m := range o.running {
-		h := j.hostFacts(m.Host)
-		if h == nil {
-			continue
-		}
+func (j *judge) adviseElection(f *Finding, v recovery.Voters) {
+	var cut, pairs, logs []string
+	for _, m := range v.Running {
+		h := j.hostFacts(m.Member.Host)
 		if others := j.findCutHosts(h); len(others) > 0 {
 			cut, pairs = lists.AppendNew(cut, append(others, h.Host)...), append(pairs, "from "+h.Host+" to "+list(others))
 		}
-		if m.Version == "" {
-			silent, logs = append(silent, h.Host), append(logs, j.logOn(h)...)
+		if h != nil && m.Process != recovery.Waiting {
+			logs = append(logs, j.logOn(h)...)
 		}
 	}
 	if len(cut) > 0 {
-		add("There is no connection "+strings.Join(pairs, ", nor ")+": look at the network and the firewalls between their peer URLs.").require(NeedNetwork, cut...)
+		f.require(NeedNetwork, cut...).Cure = "There is no connection " + strings.Join(pairs, ", nor ") + ": look at the network and the firewalls between their peer URLs."
 		return
 	}
-	cure := "Check again in a few seconds. If there is still no leader, their logs say what they wait for."
+	f.passes().Commands, f.Cure = logs, "Check again in a few seconds. If there is still no leader, their logs say what they wait for."
 	if !j.Cluster.Known {
-		cure = "Check again in a few seconds. Then check that this machine reaches the client URLs, and what the logs say."
-	} else if o.findLeader() != nil {
-		cure = "Check again in a few seconds. If that stays, the members are too slow: look at the disks and the processors of their hosts, and at their logs."
-	}
-	f := add(cure, logs...).passes()
-	if len(silent) == 0 {
-		return
-	}
-	if restart := j.startMembers(silent...); j.Cluster.Known {
-		f.offer(restart)
-	} else {
-		restart.Cost = "Only if they serve no other client either: etcd is restarted there."
-		f.offer(restart.leaveToPerson())
+		f.Cure = "Check again in a few seconds. Then check that this machine reaches the client URLs, and what the logs say."
+	} else if findLeader(v) != nil {
+		f.Cure = "Check again in a few seconds. If that stays, the members are too slow: look at the disks and the processors of their hosts, and at their logs."
 	}
 }
 
 // adviseBlocked is for a cluster that needs a person before anything else, since hosts cannot be read or cannot run etcd.
-func (j *judge) adviseBlocked(o outage, obstacles []*HostFacts, add func(cure string, commands ...string) *Finding) {
-	var unread, commands []string
+func (j *judge) adviseBlocked(f *Finding, v recovery.Voters, obstacles []*HostFacts) {
+	var unread []string
 	for _, h := range obstacles {
 		if h.Why != "" {
-			unread, commands = append(unread, h.Host), append(commands, j.findObstacle(h).commands...)
+			unread, f.Commands = append(unread, h.Host), append(f.Commands, j.findObstacle(h).commands...)
 		}
 	}
 	switch managed := slices.IndexFunc(j.Hosts, func(h HostFacts) bool { return h.Manager != "" }); {
 	case len(unread) > 0:
-		cure := "Look whether the hosts that cannot be read are off, cut off or overloaded, and start them again."
+		f.require(NeedHost, unread...).Cure = "Look whether the hosts that cannot be read are off, cut off or overloaded, and start them again."
 		if len(unread) == len(j.Hosts) {
-			cure += " If none will ever come back, write other hosts into members in the inventory. The next check then says how to restore a backup there."
-		}
-		f := add(cure, commands...).require(NeedHost, unread...)
-		for _, r := range j.listRecoveries(unread) {
-			r.Cost = "Only if " + list(unread) + " will never come back: " + strings.ToLower(r.Cost[:1]) + r.Cost[1:]
-			f.offer(r.leaveToPerson())
+			f.Cure += " If none will ever come back, write other hosts into members in the inventory. The next check then says how to restore a backup there."
 		}
 	case len(obstacles) > 0:
-		add("Correct first what keeps etcd from serving on " + list(lists.Map(obstacles, func(h *HostFacts) string { return h.Host })) + ".")
+		f.Cure = "Correct first what keeps etcd from serving on " + list(lists.Map(obstacles, func(h *HostFacts) string { return h.Host })) + "."
 	case managed >= 0:
-		add(j.Hosts[managed].Manager+" runs etcd on the hosts. Correct what these logs name; it then starts etcd by itself."+j.adviseManagedRecovery(), j.logOn(&j.Hosts[managed])...)
+		f.Cure = j.Hosts[managed].Manager + " runs etcd on the hosts. Correct what these logs name; it then starts etcd by itself." + j.adviseManagedRecovery()
+		f.Commands = j.logOn(&j.Hosts[managed])
 	default:
-		add("Start " + list(lists.Map(o.blocked, j.labelOf)) + " again. Add the hosts to the inventory, so that the check reads them too.").require(NeedHost)
+		f.require(NeedHost).Cure = "Start " + list(lists.Map(membersOf(v.Blocked), j.labelOf)) + " again. Add the hosts to the inventory, so that the check reads them too."
+	}
+}
+
+// adviseRecovery is for a cluster of which too few members have data for a quorum.
+func (j *judge) adviseRecovery(f *Finding, steps []recovery.Step) {
+	restore := j.etcdplay("plan", "restore-v3", "--var", "snapshot=/PATH")
+	switch {
+	case j.manager().OwnWay(etcdunit.Recover) != "" && j.Client.Unit != engine.StaticPod:
+		f.Cure = "Too few members have their data for a quorum." + j.adviseManagedRecovery()
+	case j.Client.API == 2:
+		f.Cure, f.Commands = "Too few members have their data for a quorum. Continue with the data of one of them.", j.etcdplay("plan", "force-new-cluster-v2", "--var", "survivor=HOST")
+	case len(steps) > 0:
+		f.Cure = "Too few members have their data for a quorum, so starting them does not help. Make a new cluster of the most data that is left."
+	case !slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return !h.NoData }):
+		f.Cure = "If the cluster is new, create it. If its hosts or their data were lost, restore a snapshot. These plans change nothing yet."
+		f.Commands = slices.Concat(j.etcdplay("plan", "bootstrap"), restore)
+	default:
+		f.Cure, f.Commands = "No member has a whole database, and the inventory knows no backup. Restore a snapshot from elsewhere. The plan changes nothing yet.", restore
+	}
+	if !slices.ContainsFunc(steps, func(s recovery.Step) bool { return s.Refusal.ID == "" }) {
+		f.require(NeedData)
 	}
 }
 

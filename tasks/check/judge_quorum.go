@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 )
 
 // judgeQuorum says whether the cluster accepts writes, and how many failures it tolerates.
@@ -82,9 +83,9 @@ func (j *judge) judgeOtherClusters() {
 		return
 	}
 	f := j.add(Critical, "wrong-cluster", wholeCluster, cause, "Check the endpoints, and the ID of the cluster in the inventory.").require(NeedData)
-	unread := lists.Filter(j.Hosts, func(h HostFacts) bool { return h.Why != "" })
-	for _, r := range j.listRecoveries(lists.Map(unread, func(h HostFacts) string { return h.Host })) {
+	for _, s := range j.listSteps(nil, recovery.Recover, recovery.Restore) {
+		r := j.describeStep(s)
 		r.Cost = "Only if cluster " + j.id + " is the right one: the other one is stopped, and its data is set aside. " + r.Cost
-		f.offer(r.leaveToPerson())
+		f.offer(r)
 	}
 }

@@ -15,6 +15,10 @@ type Remedy struct {
 	Cost     string   // what it stops or loses, in one sentence
 	// Manual is set if only a person can know that this is right, such as that a machine is lost.
 	Manual bool
+	// Waits is set if a safety rule refuses it until another fault has ended.
+	Waits bool
+	// LostRevisions is how many it loses at most, of those that the hosts show; 0 also if that cannot be counted.
+	LostRevisions int64
 	// Rejoins is the hosts whose members it removes only so that they can join again; see Options.
 	Rejoins []string
 }
@@ -38,13 +42,17 @@ const (
 	costsACopy   = "Nothing is lost, and its old data is set aside."
 )
 
-// newRemedy returns a run of a shipped playbook. Each of vars is NAME=VALUE.
+// final are the playbooks that give up a member or the cluster.
+var final = []string{"replace-member", "remove-member", "join-member", "recover-quorum-v3", "restore-v3"}
+
+// newRemedy returns a run of a shipped playbook. Each of vars is NAME=VALUE. What cannot be undone is Manual, unless
+// offerSteps has the proof.
 func (j *judge) newRemedy(cost, playbook string, vars ...string) Remedy {
 	words := []string{"run", playbook}
 	for _, v := range vars {
 		words = append(words, "--var", v)
 	}
-	return Remedy{Verb: "run", Playbook: playbook, Vars: vars, Command: j.Command(words...), Cost: cost}
+	return Remedy{Verb: "run", Playbook: playbook, Vars: vars, Command: j.Command(words...), Cost: cost, Manual: slices.Contains(final, playbook)}
 }
 
 // leaveToPerson returns the remedy as one that is shown, and never chosen by the program.

@@ -85,7 +85,7 @@ func (j *judge) judgeStrays() {
 	}
 }
 
-const costsAStray = "Nothing is lost: that etcd is stopped, and its data is set aside."
+const costsAStray = "The cluster loses nothing: that etcd is stopped, and its data is set aside."
 
 // judgeStray is for the hosts of one other cluster; id is "" if it is not known.
 func (j *judge) judgeStray(id string, strays []StrayFacts) {

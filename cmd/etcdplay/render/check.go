@@ -74,7 +74,7 @@ func (p Paint) finding(f check.Finding, width int) string {
 			intro := "If that does not help:"
 			if r.Manual {
 				intro = "Or, if you so decide:"
-			} else if i == 0 {
+			} else if i == 0 || r.Waits {
 				intro = "Then:"
 			}
 			text += checkMargin + intro + "\n" + checkMargin + "  " + p.cyan(r.Command) + "\n"

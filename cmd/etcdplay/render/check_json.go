@@ -56,15 +56,17 @@ type FindingRecord struct {
 
 // RemedyRecord is one remedy in a FindingRecord.
 type RemedyRecord struct {
-	Command  string   `json:"command"`
-	Playbook string   `json:"playbook"`
-	Vars     []string `json:"vars,omitempty"` // each NAME=VALUE
-	Cost     string   `json:"cost"`
-	Manual   bool     `json:"manual,omitempty"` // repair never chooses it
+	Command       string   `json:"command"`
+	Playbook      string   `json:"playbook"`
+	Vars          []string `json:"vars,omitempty"` // each NAME=VALUE
+	Cost          string   `json:"cost"`
+	Manual        bool     `json:"manual,omitempty"`         // repair never chooses it
+	Waits         bool     `json:"waits,omitempty"`          // a safety rule refuses it until another fault has ended
+	LostRevisions int64    `json:"lost_revisions,omitempty"` // at most, of those that the hosts show
 }
 
 func remedyRecord(r check.Remedy) RemedyRecord {
-	return RemedyRecord{Command: r.Command, Playbook: r.Playbook, Vars: r.Vars, Cost: r.Cost, Manual: r.Manual}
+	return RemedyRecord{Command: r.Command, Playbook: r.Playbook, Vars: r.Vars, Cost: r.Cost, Manual: r.Manual, Waits: r.Waits, LostRevisions: r.LostRevisions}
 }
 
 func findingRecord(f check.Finding) FindingRecord {

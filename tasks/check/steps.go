@@ -1,0 +1,249 @@
+package check
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
+)
+
+// Package recovery chooses the steps. This file gives each its command and its words.
+
+// listSteps returns the steps with these actions on a machine, or with nil on any.
+func (j *judge) listSteps(on *recovery.Machine, actions ...recovery.Action) []recovery.Step {
+	return lists.Filter(j.steps, func(s recovery.Step) bool {
+		return slices.Contains(actions, s.Action) && (on == nil || slices.Contains(s.On, on))
+	})
+}
+
+func hostsOn(machines []*recovery.Machine) []string {
+	return lists.Map(machines, func(m *recovery.Machine) string { return m.Member.Host })
+}
+
+// offerSteps gives the finding their remedies. It is the only way to one that cannot be undone, and is not Manual.
+func (j *judge) offerSteps(f *Finding, steps []recovery.Step) *Finding {
+	for _, s := range steps {
+		if s.Action == recovery.Resume {
+			return f.offer(j.continueRun(*j.findHolder(j.hostFacts(s.On[0].Member.Host)))...)
+		}
+		r := j.describeStep(s)
+		if r.Playbook == "" {
+			continue
+		}
+		r.Manual, r.Cost, r.LostRevisions = s.Doubt != recovery.Shown, j.addCondition(s, r.Cost), max(s.Loss, 0)
+		if r.Waits = !r.Manual && s.Refusal.ID != ""; r.Waits {
+			r.Cost = fmt.Sprintf("Not yet, by rule %s: %s. %s", s.Refusal.ID, s.Refusal.Text, r.Cost)
+		}
+		if empty := j.listWithoutLog(); s.Action.MakesCluster() && len(f.Remedies) == 0 && len(empty) > 1 {
+			r.Cost += " Find out first why " + list(empty) + " have lost their data at once."
+		}
+		if f.offer(r); s.Doubt != recovery.Elsewhere {
+			continue
+		}
+		for _, h := range j.Hosts {
+			if o := j.doubts[h.Host]; o != nil && (s.Action.MakesCluster() || h.Host == s.On[0].Member.Host) && !slices.Contains(f.Hosts, h.Host) {
+				f.Cause, f.Cure = fmt.Sprintf("%s On %s, %s.", f.Cause, h.Host, o.why), o.cure
+				f.require(o.need, append(f.Hosts, h.Host)...)
+			}
+		}
+	}
+	return f
+}
+
+// addCondition puts what only a person can know before the cost of a step.
+func (j *judge) addCondition(s recovery.Step, cost string) string {
+	host, isCluster := s.On[0].Member.Host, s.Action.MakesCluster()
+	switch s.Doubt {
+	case recovery.OtherHistory:
+		if !isCluster {
+			return "Only if the cluster's data is the right one: what only " + host + " has is set aside, and lost to clients."
+		} else if s.On[0].Diverged {
+			return "Only if the data on " + host + " is the right one. " + cost
+		}
+		return "Only if the writes do not count that a host has, and the cluster lacks. " + cost
+	case recovery.IsLost:
+		if isCluster {
+			return "Only if " + list(j.listLost()) + " will never come back: " + strings.ToLower(cost[:1]) + cost[1:]
+		}
+		return "Only if the machine is lost for good: " + strings.TrimPrefix(cost, "Nothing is lost: ")
+	case recovery.HostFirst:
+		return "Only once the hosts can be read, and can run etcd. " + cost
+	case recovery.Unproven:
+		const condition = "Only if the data is the cause, which nothing shows: it is set aside, and a new member may not start either."
+		if isCluster {
+			return condition + " " + cost
+		} else if s.Action == recovery.Join {
+			return "Only if its data has no writes that the cluster lacks: it could not be compared, and is set aside."
+		}
+		return condition
+	case recovery.Elsewhere:
+		return "Only if that is as it should be. " + cost
+	case recovery.Older:
+		return "Only if the backup cannot be used. " + cost
+	case recovery.Mistyped:
+		return "Only if the inventory is right: the member is restarted at that address."
+	case recovery.ServesOthers:
+		return "Only if they serve no other client either: etcd is restarted there."
+	}
+	return cost
+}
+
+// describeStep returns a zero Remedy if no playbook can take the step.
+func (j *judge) describeStep(s recovery.Step) (r Remedy) {
+	m, lost := s.On[0], s.Doubt == recovery.IsLost
+	host := j.hostOf(m.Member)
+	switch s.Action {
+	case recovery.Start, recovery.Restart:
+		return j.startMembers(hostsOn(s.On)...)
+	case recovery.Readdress:
+		return j.newRemedy("Nothing is lost. Each of these members is restarted.", "change-address", "hosts="+listHosts(hostsOn(s.On)))
+	case recovery.MoveLeader:
+		if host != "" {
+			return j.newRemedy(costsNothing, "move-leader", "to="+host)
+		}
+	case recovery.Promote:
+		return j.newRemedy(costsNothing, "promote-member", "member="+host)
+	case recovery.Retire:
+		return j.newRemedy(costsAStray, "stop-stray", "hosts="+host)
+	case recovery.Remove:
+		return j.removeMember(m.Member)
+	case recovery.Vacate:
+		r = j.removeMember(m.Member)
+		r.Cost, r.Rejoins = "Nothing is lost. The host joins again in a later step.", []string{host}
+	case recovery.Replace:
+		switch {
+		case !lost:
+			r = j.replaceMember(m.Member)
+		case len(j.Spares) > 0 && j.spare() == "HOST":
+			return j.newRemedy("the cluster goes on without it.", "remove-member", "member="+host, "lost=true", "allow_no_tolerance=true")
+		default:
+			return j.newRemedy("a new member on another host gets the data of the others.", "replace-member", "failed="+host, "replacement="+j.spare())
+		}
+	case recovery.Join:
+		switch {
+		case lost && j.spare() != "HOST":
+			return j.newRemedy("the spare becomes a member.", "scale", "new="+j.spare())
+		case !lost && j.hostFacts(host).NoData:
+			r = j.newRemedy(costsACopy, "join-member", "new="+host)
+		case !lost:
+			r = j.newRemedy(costsACopy, "join-member", "new="+host, "set_old_data_aside=true")
+		}
+	default:
+		return j.describeNewCluster(s)
+	}
+	// Such data cannot be compared by revisions.
+	if r.Cost == costsACopy && (m.Member.Foreign != "" || world.IsOtherCluster(m.Stored.Cluster, j.id) || j.Data != nil && slices.Contains(j.Data.Different, m.Member.ID) && m.Member.Lacks == 0) {
+		r.Cost = "The cluster keeps its data. What only " + host + " has is set aside."
+	}
+	return r
+}
+
+// describeNewCluster is describeStep for the actions that make one.
+func (j *judge) describeNewCluster(s recovery.Step) Remedy {
+	var vars []string
+	if lost := j.listLost(); len(lost) > 0 {
+		vars = append(vars, "lost="+listHosts(lost))
+	}
+	const later = "Clients are stopped meanwhile, and what they have written since the loss is lost. It has to be confirmed by typing."
+	const typed = " That has to be confirmed by typing."
+	host, b := s.On[0].Member.Host, j.findBackup()
+	switch {
+	case s.Action == recovery.Rebuild:
+		return j.restorePresent(vars...)
+	case j.hasQuorum() && s.Action == recovery.Restore:
+		return j.newRestore(later, b, b.Name, append(vars, "even_if_healthy=true")...)
+	case j.hasQuorum():
+		return j.newRecovery(later, "restore-v3", append(vars,
+			"snapshot="+path.Join(j.hostFacts(host).DataDir, "member/snap/db"), "snapshot_on="+host, "snapshot_from_data_dir=true", "even_if_healthy=true")...)
+	}
+	foreign := lists.Filter(j.Hosts, func(h HostFacts) bool { return h.outline() != nil && !j.isOwnData(&h) })
+	if slices.ContainsFunc(foreign, func(h HostFacts) bool { return h.runs() }) {
+		vars = append(vars, "even_if_other=true")
+	}
+	if s.Action == recovery.Restore {
+		cost := fmt.Sprintf("Writes are lost that are not in the backup of %s, which has revision %d.", b.Taken.UTC().Format(time.DateTime), b.Revision)
+		return j.newRestore(cost+typed, b, "latest", vars...)
+	}
+	if len(foreign) > 0 {
+		vars = append(vars, "survivor="+host)
+	}
+	cost := "Writes are lost that are not in the database on " + host
+	if revision := s.On[0].Copy.Revision; revision > 0 {
+		cost += fmt.Sprint(", which has revision ", revision)
+	}
+	return j.newRecovery(cost+"."+typed, "recover-quorum-v3", vars...)
+}
+
+// listLost returns the hosts that a new cluster would have to do without.
+func (j *judge) listLost() []string {
+	return hostsOn(lists.Filter(j.state.Machines, (*recovery.Machine).MayBeLost))
+}
+
+// startMembers returns the remedy that starts these hosts, or restarts those on which etcd runs.
+func (j *judge) startMembers(hosts ...string) Remedy {
+	vars := []string{"hosts=" + listHosts(hosts)}
+	has := func(is func(h *HostFacts) bool) bool {
+		return slices.ContainsFunc(hosts, func(name string) bool { return is(j.hostFacts(name)) })
+	}
+	if has(func(h *HostFacts) bool {
+		m := j.memberOn(h.Host)
+		return h.runs() && (m == nil || m.Health != world.Healthy)
+	}) {
+		vars = append(vars, "restart=true")
+	}
+	if has(func(h *HostFacts) bool { return h.evidence().Unowned != "" }) {
+		vars = append(vars, "own_data=true")
+	}
+	return j.newRemedy(costsNothing, "start-member", vars...)
+}
+
+// replaceMember returns the remedy that replaces the member, or removes it if the inventory has no host for it.
+func (j *judge) replaceMember(m world.Member) Remedy {
+	host := j.hostOf(m)
+	switch {
+	case host == "":
+		return j.removeMember(m)
+	case m.Health == world.Healthy || m.Refused:
+		return j.newRemedy(costsACopy, "replace-member", "failed="+host, "even_if_healthy=true")
+	}
+	return j.newRemedy(costsACopy, "replace-member", "failed="+host)
+}
+
+// removeMember returns the remedy that takes a member without a vote, or one that is down, off the member list.
+func (j *judge) removeMember(m world.Member) Remedy {
+	vars := []string{"id=" + m.ID}
+	if b := j.Cluster.Budget(); b.Healthy-world.Quorum(b.Voters-1) <= 0 {
+		vars = append(vars, "allow_no_tolerance=true")
+	}
+	return j.newRemedy("Nothing is lost: the cluster goes on without that member.", "remove-member", vars...)
+}
+
+// restorePresent returns the remedy that makes a new cluster of a snapshot of the one that serves.
+func (j *judge) restorePresent(vars ...string) Remedy {
+	return j.newRecovery("Clients are stopped meanwhile, and what they write after the snapshot is lost. It has to be confirmed by typing.",
+		"restore-v3", append(vars, "even_if_healthy=true")...)
+}
+
+// newRestore is newRemedy for the restore of a backup, which the playbook finds by name. See newRecovery.
+func (j *judge) newRestore(cost string, b *backup.Backup, name string, vars ...string) Remedy {
+	vars = append([]string{"snapshot=" + name}, vars...)
+	if b.HasAlarm {
+		vars = append(vars, "even_if_alarm=true")
+	}
+	return j.newRemedy(cost, "restore-v3", vars...)
+}
+
+// newRecovery is newRemedy for a playbook that makes a new cluster of present data. An alarm in that data
+// is left to a later step, which needs the new ID in the inventory, and so a run that has ended well.
+func (j *judge) newRecovery(cost, playbook string, vars ...string) Remedy {
+	if len(j.Cluster.Alarms) > 0 || slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.outline() != nil && h.outline().HasAlarm }) {
+		vars = append(vars, "even_if_alarm=true")
+	}
+	return j.newRemedy(cost, playbook, vars...)
+}

@@ -1,0 +1,209 @@
+// Package recovery is the model of a broken cluster: a state for each machine, the actions that change it, and a
+// measure of the harm that each step has to lower. It knows the safety rules of package world. It must not know how
+// a host is read, which playbook does an action, or any sentence.
+//
+// Begin reading with Machine, then choices.go, which has the whole choice of remedies.
+package recovery
+
+import (
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+)
+
+// State is what is known of a cluster.
+type State struct {
+	Cluster  world.Cluster // its Members are taken from Machines
+	Machines []*Machine
+}
+
+// Machine is a host, a member, or both. The zero value of Host, Process and Data is "not known". A backup counts
+// as a machine that has nothing but a Copy.
+type Machine struct {
+	Role    Role
+	Member  world.Member // without a member, only its Host is set
+	Host    Host
+	Process Process
+	Data    Data
+	Address Address
+	Stored  world.Data    // whose data it has
+	Copy    world.Remains // Readable if a new cluster can be made of it
+
+	Unborn   bool // its member was added, and has never served
+	Fails    bool // the last start of etcd has failed
+	Apart    bool // etcd runs, and gets no connection to other members
+	Diverged bool // its data may have writes that are in no other history
+	Doubted  bool // the true data may be elsewhere on the host, or a trial shows that no new member would run there
+}
+
+// Role says whether a machine has a member, and whether it should have one.
+type Role int
+
+const (
+	Listed     Role = iota // it has one, and should
+	Unlisted               // it has one, and should not
+	Missing                // it has none, and should have one
+	Superseded             // another machine has taken its place, and it still has data
+	Retired                // it has none, and nothing is left to do
+	Backup
+)
+
+// Host says whether etcd can run on a machine.
+type Host int
+
+const (
+	Unread  Host = iota // it does not answer, or refuses the login
+	Absent              // the inventory does not say how to read it
+	Usable              // nothing is known to be in the way
+	Blocked             // a person has to correct something, or another tool runs etcd
+	Held                // a run that has not ended keeps etcd from starting
+)
+
+// Process is the state of etcd on a machine.
+type Process int
+
+const (
+	Unseen  Process = iota
+	Stopped         // also if it is frozen, or ends after each start
+	Silent          // it runs, and does not answer
+	Hidden          // it may serve others: it refuses this program, or cannot be asked from here
+	Waiting         // it answers, and does not serve
+	Serving
+)
+
+// Data says whether the member can go on with the data that its machine has.
+type Data int
+
+const (
+	NotRead Data = iota // so nothing speaks against it
+	Own
+	Behind  // its own, but the log lacks entries that were committed
+	Useless // it is shown to be missing, damaged, somebody else's, or different from the cluster's
+	Unsafe  // etcd runs on it, and the cluster can neither keep nor replace that member
+)
+
+// Address says whether the member list has the peer URLs that the inventory has for the machine.
+type Address int
+
+const (
+	Same        Address = iota
+	Moved               // it has others
+	Unconfirmed         // it has others, with which the member serves, so the inventory may have a typing error
+)
+
+func (m *Machine) hasMember() bool { return m.Role == Listed || m.Role == Unlisted }
+
+func (m *Machine) isVoter() bool { return m.hasMember() && !m.Member.Learner }
+
+// isDown reports whether the machine has a member that is known not to serve.
+func (m *Machine) isDown() bool { return m.hasMember() && m.Process != Serving && m.Process != Hidden }
+
+// isSound reports whether nothing is known to be wrong with the data.
+func (m *Machine) isSound() bool { return m.Data != Useless && m.Data != Unsafe }
+
+// isStartable reports whether the member does not run, and nothing is known that keeps it from serving.
+func (m *Machine) isStartable() bool {
+	return m.hasMember() && m.Host == Usable && m.Process == Stopped && m.isSound()
+}
+
+// MayBeLost reports whether neither the host nor an etcd on it answers.
+func (m *Machine) MayBeLost() bool { return m.Host == Unread && m.Process == Unseen }
+
+func (s State) has(is func(*Machine) bool) bool { return slices.ContainsFunc(s.Machines, is) }
+
+func (s State) count(is func(*Machine) bool) (n int) {
+	for _, m := range s.Machines {
+		if is(m) {
+			n++
+		}
+	}
+	return n
+}
+
+// hasQuorum reports whether the cluster accepts writes. A single voter that serves proves it.
+func (s State) hasQuorum() bool {
+	return s.has(func(m *Machine) bool { return m.isVoter() && m.Process == Serving })
+}
+
+// findProgress returns the highest revision and the highest applied index of the members that answer.
+func (s State) findProgress() (revision int64, applied uint64) {
+	for _, m := range s.Machines {
+		revision, applied = max(revision, m.Member.Revision), max(applied, m.Member.Applied)
+	}
+	return revision, applied
+}
+
+// IsAhead reports whether a cluster that serves has a lower revision than the machine's copy. A majority of its
+// members has then started on old data, or on none.
+func (s State) IsAhead(m *Machine) bool {
+	revision, _ := s.findProgress()
+	return m.Copy.Readable && m.Copy.Revision > revision && s.hasQuorum()
+}
+
+// canCatchUp reports whether a member that is ahead can simply start: the cluster has all entries of its
+// log, and has only lost their effect. Once it serves, the others are replaced.
+func (s State) canCatchUp(m *Machine) bool {
+	_, applied := s.findProgress()
+	return m.hasMember() && m.isSound() && m.Copy.Applied <= applied
+}
+
+// listCluster returns the cluster, as the safety rules take it, without the members of these machines.
+func (s State) listCluster(without ...*Machine) *world.Cluster {
+	c := s.Cluster
+	c.Members = make([]world.Member, 0, len(s.Machines))
+	for _, m := range s.Machines {
+		if m.hasMember() && !slices.Contains(without, m) {
+			c.Members = append(c.Members, m.Member)
+		}
+	}
+	return &c
+}
+
+// Voters sorts the voters of a cluster without a quorum by what they can do for a new one. Those that are in no
+// list have no data that they could start with.
+type Voters struct {
+	Count, Quorum int
+	Running       []*Machine // they wait for the others
+	Stopped       []*Machine // they can be started
+	Starts        []*Machine // those of Stopped that may be started
+	Blocked       []*Machine // they may have their data, but something else has to be done first
+}
+
+// Able returns the voters that would run after a start.
+func (v Voters) Able() []*Machine { return slices.Concat(v.Running, v.Starts) }
+
+// Suffice reports whether a start can give a quorum.
+func (v Voters) Suffice() bool { return len(v.Running)+len(v.Starts) >= v.Quorum }
+
+// AreTooFew reports whether it is shown that no quorum can come back. What is not known counts as able.
+func (v Voters) AreTooFew() bool { return len(v.Running)+len(v.Starts)+len(v.Blocked) < v.Quorum }
+
+// SortVoters is for a cluster without a quorum.
+func (s State) SortVoters() (v Voters) {
+	for _, m := range lists.Filter(s.Machines, (*Machine).isVoter) {
+		switch v.Count++; {
+		case m.Process == Waiting:
+			v.Running = append(v.Running, m)
+		case !m.isSound(), m.Host == Absent && m.Unborn:
+		case m.Process == Hidden, m.Process == Silent && m.Host != Blocked:
+			v.Running = append(v.Running, m)
+		case m.isStartable():
+			v.Stopped = append(v.Stopped, m)
+		default:
+			v.Blocked = append(v.Blocked, m)
+		}
+	}
+	v.Quorum = world.Quorum(v.Count)
+	// A quorum of members that are behind could elect one of them, and overwrite what was committed.
+	behind := len(lists.Filter(v.Running, func(m *Machine) bool { return m.Data == Behind }))
+	for _, m := range v.Stopped {
+		if m.Data == Behind {
+			if behind++; behind >= v.Quorum {
+				continue
+			}
+		}
+		v.Starts = append(v.Starts, m)
+	}
+	return v
+}
