@@ -112,10 +112,7 @@ locals {
   reachable = concat([var.survivor], local.others)
   away      = [for h in cluster.members : h.name if h.name != var.survivor.name]
   own       = task.logs[var.survivor.name]
-  ahead = [
-    for name, l in task.logs : name
-    if l.exists && (l.term > local.own.term || l.term == local.own.term && l.index > local.own.index)
-  ]
+  ahead     = etcd::longer_logs(task.logs, local.own)
   proxies = flatten([
     for name, r in task.proxies : [for p in r.proxies : "${name}: ${p.unit} (${p.kind}): ${p.needs}"]
   ])

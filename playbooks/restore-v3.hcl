@@ -225,19 +225,6 @@ locals {
     "After the restore, `etcdplay run enable-auth` turns it on; applications need their users again.",
   ])
 
-  # The best database, of a running member or a stopped one: its revision, and the index of the log that it includes.
-  best_revision = max(task.before.revision, [for d in local.own_data : d.revision if d.whole]...)
-  best_applied = max(
-    task.before.revision == local.best_revision ? task.before.applied : 0,
-    [for d in local.own_data : d.applied if d.whole && d.revision == local.best_revision]...
-  )
-
-  # How far each log goes beyond that database. An entry raises the revision by one at most.
-  beyond = [
-    for d in local.own_data :
-    d.ahead >= 0 && d.revision == local.best_revision ? d.ahead : d.last_write - local.best_applied
-  ]
-
   # Why more may be lost than is counted. Hosts without a log can have committed writes on their own if they are a
   # quorum. A restore gives the members new IDs, and after one of another snapshot the same revision can be another
   # write.
@@ -259,7 +246,7 @@ locals {
 
   # The highest revision that the data can have reached, and how many revisions are missing in the snapshot.
   # Those that a later restore has skipped were no writes.
-  known    = local.best_revision == 0 ? 0 : local.best_revision + max(0, local.beyond...)
+  known    = etcd::reach(local.own_data, task.before).highest
   revision = coalesce(task.offered_here.revision, task.offered_there.revision, task.save.revision)
   saved    = max(local.revision, [for d in local.own_data : min(local.revision + d.raised_by, d.raised_to)]...)
   lacks    = max(local.known - local.saved, 0)
@@ -365,6 +352,13 @@ locals {
       "A member that starts on an empty disk can found such a cluster",
     ])
   )
+}
+
+# For extensions.
+locals {
+  best_revision = etcd::reach(local.own_data, task.before).revision
+  best_applied  = etcd::reach(local.own_data, task.before).applied
+  beyond        = etcd::reach(local.own_data, task.before).beyond
 }
 
 phase "evidence" {

@@ -227,6 +227,12 @@ func TestFunctions(t *testing.T) {
 			{ id = "1", host = "a", learner = false }, { id = "2", host = "b", learner = false },
 			{ id = "3", host = "c", learner = true }, { id = "4", host = "d", learner = false }] })[*].name)`, `"c e b d a"`},
 		{`etcd::leader_last([host], { members = members })`, `error: Invalid value for "health" parameter: the results of a task of type etcd_health`},
+		{`etcd::reach([], { revision = 7, applied = 9 }).highest`, `7`},
+		{`etcd::reach({ a = { whole = false, revision = 0, applied = 0, ahead = -1, last_write = 12 } }, { revision = 7, applied = 9 }).beyond[0]`, `3`},
+		{`etcd::reach([{ whole = true }], { revision = 7, applied = 9 })`, `error: Invalid value for "data" parameter: the results of etcd_data_dir`},
+		{`etcd::reach([], {})`, `error: Invalid value for "running" parameter: the results of a task of type etcd_remains`},
+		{`length(etcd::longer_logs({ a = { exists = false, term = 3, index = 9 } }, { term = 2, index = 9 }))`, `0`},
+		{`etcd::longer_logs([{ exists = true, term = 3, index = 9 }], { term = 2, index = 9 })`, `error: Invalid value for "logs" parameter`},
 		{`etcd::leader_last(["a"], {})`, `error: Invalid value for "hosts" parameter`},
 		{`templatefile("x", {})`, `error: templatefile cannot be used here`},
 	} {
