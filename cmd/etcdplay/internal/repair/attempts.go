@@ -12,11 +12,14 @@ const (
 	mostSteps = 12
 	// mostRefusals ends a repair in which each check has new advice, and no plan holds.
 	mostRefusals = 100
+	// mostReplans is how many steps may be planned anew because the cluster has changed since their plan.
+	mostReplans = 3
 )
 
 // attempts is what a repair has tried.
 type attempts struct {
-	ran []check.Remedy
+	ran     []check.Remedy
+	replans int
 	// refused has the commands whose plan has failed since the last step. With one more permission, it may hold.
 	refused []string
 	open    map[string]bool // the runs that were open at the first check
@@ -37,8 +40,15 @@ func (a *attempts) noteOpenRuns(report check.Report) {
 	}
 }
 
-// noteRun records a step. It has changed the cluster, so the plans that have failed may hold now.
-func (a *attempts) noteRun(remedy check.Remedy) { a.ran, a.refused = append(a.ran, remedy), nil }
+// noteRun records a step. It has changed the cluster, so the plans that have failed may hold now. A new run that has
+// stopped since its plan was outdated was not tried: members that end after each start come and go within seconds.
+func (a *attempts) noteRun(remedy check.Remedy, wasOutdated bool) {
+	if a.refused = nil; wasOutdated && remedy.RunID == "" && a.replans < mostReplans {
+		a.replans++
+		return
+	}
+	a.ran = append(a.ran, remedy)
+}
 
 // noteRefusal records a remedy whose plan fails. A member is replaced only if its start has failed, and
 // not because it may not be started.

@@ -125,7 +125,7 @@ func (l *loop) runStep(report check.Report) (isRun bool, err error) {
 		case exit.FindRefusal(err) != nil:
 			l.noteRefusal(report, remedy)
 		default:
-			l.noteRun(remedy)
+			l.noteRun(remedy, errors.Is(err, runs.ErrDrift))
 			l.view.EndStep(err)
 			return true, nil
 		}

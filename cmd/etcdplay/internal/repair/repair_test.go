@@ -29,6 +29,7 @@ const (
 var (
 	errRun      = &exit.ShownError{Code: runs.ExitFailed}
 	errPlan     = &exit.ShownError{Code: runs.ExitRefused, Failed: engine.Diagnostics{{Severity: engine.Error}}}
+	errOutdated = &exit.ShownError{Code: runs.ExitRefused, Cause: runs.ErrDrift}
 	errApproval = &exit.FindingsError{Code: runs.ExitRefused, Findings: engine.Diagnostics{{Severity: engine.Error}}}
 )
 
@@ -130,6 +131,7 @@ func TestSteps(t *testing.T) {
 		{"a start comes before a new cluster", checks{{fault(restore), fault(start)}, nil}, nil, []string{start}, "healthy 1"},
 		{"a start fails", checks{{down}, {down}, nil}, map[string]error{start: errRun}, []string{start, replace}, "healthy 2"},
 		{"a start fails, and the member serves", checks{{down}, nil}, map[string]error{start: errRun}, []string{start}, "healthy 1"},
+		{"the cluster changes after each plan", checks{{fault(restore)}}, map[string]error{restore: errOutdated}, slices.Repeat([]string{restore}, 4), "stuck 1"},
 		{"a host goes away", checks{{down}, {lost}}, map[string]error{start: conn.ErrUnreachable}, []string{start}, "person 1"},
 		{"a start is refused", checks{{down}}, map[string]error{start: errPlan}, []string{start}, "stuck 0"},
 		{"a start is refused, since the member serves", checks{{down}, nil}, map[string]error{start: errPlan}, []string{start}, "healthy 0"},
