@@ -107,6 +107,8 @@ type Cluster struct {
 	// ReadFrom names the host from which a value was read that the inventory does not
 	// state, by the name of the inventory's argument, such as "data_dir".
 	ReadFrom map[string]string
+	// DataDirAssumed says that DataDir is a default, since neither the inventory nor a host has one.
+	DataDirAssumed bool
 	// Setups has the unit, user and folders of each host, member or not, by the host's name; nil if the
 	// hosts are alike. See On.
 	Setups map[string]Setup

@@ -64,6 +64,7 @@ var layers = []layer{
 	{path: "tasks/systemd", ours: append([]string{"tasks/configure", "tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/fetch"},
 	{path: "tasks/internal/recovery", ours: []string{"engine/world", "tasks/internal"}},
+	{path: "tasks/internal/inspect", ours: []string{"engine", "engine/conn", "engine/world", "tasks/etcdunit", "tasks/internal"}},
 	{path: "tasks/internal", ours: []string{"engine", "engine/conn"}},
 	{path: "tasks/program", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/fetch", "tasks/upgrade"}, tasksMay...)},
 	{path: "tasks/file", ours: append([]string{"tasks/etcdunit", "tasks/fetch", "tasks/onhost"}, tasksMay...), others: taskLibraries},
@@ -122,7 +123,7 @@ func andLibraries(names ...string) []string {
 var (
 	libraries     = []string{"cmd", "engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "playbooks"}
 	commandsMay   = andLibraries("console", "exit", "operation", "repair", "report", "retention", "server", "site", "timers")
-	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/size", "engine/world", "tasks/internal"}
+	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/size", "engine/world", "tasks/internal", "tasks/internal/inspect"}
 	taskLibraries = []string{
 		"github.com/zclconf/go-cty", "go.etcd.io/etcd/", "google.golang.org/grpc", "google.golang.org/protobuf/encoding/protowire", "go.uber.org/zap",
 		"github.com/coreos/go-systemd/v22", "github.com/hashicorp/go-version", "github.com/prometheus/",

@@ -120,7 +120,7 @@ func withDefaults(c engine.Cluster) engine.Cluster {
 		unit = "etcd.service"
 	}
 	c.Unit = cmp.Or(c.Unit, unit)
-	c.DataDir = cmp.Or(c.DataDir, dataDir)
+	c.DataDir, c.DataDirAssumed = cmp.Or(c.DataDir, dataDir), c.DataDir == ""
 	c.Token = cmp.Or(c.Token, "etcd-cluster")
 	c.Scheme = cmp.Or(c.Scheme, "http")
 	c.Dropin = cmp.Or(c.Dropin, "20-clct-etcd-member.conf")

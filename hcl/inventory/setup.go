@@ -139,6 +139,7 @@ func (inv *Inventory) settleCommon(c *cluster, a setupArgument, hosts []*host) f
 		}
 	}
 	common := a.inCluster(&c.spec)
+	c.spec.DataDirAssumed = c.spec.DataDirAssumed && (a.name != "data_dir" || len(known) == 0)
 	if len(known) > 0 && *a.inCluster(&c.stated) == "" && !slices.Contains(values, *common) {
 		*common = values[0]
 	}

@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +12,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -59,34 +60,33 @@ type hostState struct {
 }
 
 func observeHost(ctx context.Context, l engine.Look, a HostArgs) (s hostState, err error) {
-	u, err := l.Host.Unit(ctx, a.unit(l.Cluster))
-	if err != nil && !errors.Is(err, conn.ErrNoUnit) {
+	c := l.Cluster
+	c.Unit, c.DataDir = a.unit(c), a.dataDir(c)
+	h, err := inspect.Read(ctx, l.Host, c)
+	if err != nil {
 		return s, err
 	}
-	if err != nil {
-		u = conn.Unit{LoadState: "not-found"}
-	}
-	name := a.unit(l.Cluster)
+	u := h.Unit
 	switch {
-	case u.LoadState == "not-found":
-		s.addObstacle("there is no unit %s; install etcd first, or correct the unit's name in the inventory", name)
+	case h.NoUnit || u.LoadState == "not-found":
+		s.addObstacle("there is no unit %s; install etcd first, or correct the unit's name in the inventory", c.Unit)
 	case u.LoadState != "loaded":
-		s.addObstacle("the unit %s is %s", name, u.LoadState)
-	case u.ActiveState != "inactive" && u.ActiveState != "failed" || u.MainPID != 0:
-		s.addObstacle("%s is %s", name, u.ActiveState)
+		s.addObstacle("the unit %s is %s", c.Unit, u.LoadState)
+	case !h.IsStopped():
+		s.addObstacle("%s is %s", c.Unit, u.ActiveState)
 	}
 	if u.LoadState == "loaded" {
-		s.readVersion(ctx, l.Host, u, a)
+		s.readVersion(ctx, l.Host, h, a)
 		if u.UnitFileState == "disabled" {
-			s.Notes = append(s.Notes, name+" is disabled, so it will not start at the next boot")
+			s.Notes = append(s.Notes, c.Unit+" is disabled, so it will not start at the next boot")
 		}
 	}
-	entries, err := listDataDir(ctx, l.Host, a.dataDir(l.Cluster))
+	entries, err := listDataDir(ctx, l.Host, c.DataDir)
 	if err != nil {
 		return s, err
 	}
 	if s.Data = len(entries) > 0; s.Data {
-		s.addObstacle("there is data in %s (%s)", a.dataDir(l.Cluster), strings.Join(entries, ", "))
+		s.addObstacle("there is data in %s (%s)", c.DataDir, strings.Join(entries, ", "))
 	}
 	for _, f := range a.Needs {
 		if _, err := l.Host.Stat(ctx, f); errors.Is(err, fs.ErrNotExist) {
@@ -159,18 +159,14 @@ func (s *hostState) checkAddresses(ctx context.Context, h conn.Reader, a HostArg
 }
 
 // readVersion sets the version of the etcd that the unit will run.
-func (s *hostState) readVersion(ctx context.Context, h conn.Reader, u conn.Unit, a HostArgs) {
-	start, err := etcdunit.Read(ctx, h, u)
-	if err != nil {
-		s.addObstacle("%v", err)
-		return
-	}
-	version, source, err := start.Version(ctx, h, a.Etcd)
+func (s *hostState) readVersion(ctx context.Context, r conn.Reader, h *inspect.Host, a HostArgs) {
+	version, source, err := h.Next.Version(ctx, r, a.Etcd)
+	err = cmp.Or(h.Unread, err)
 	switch {
 	case err != nil:
 		s.addObstacle("%v", err)
 	case version == "":
-		s.addObstacle("the version of etcd that %s will run is unknown: %s; give the path of the program in the argument etcd", u.Name, source)
+		s.addObstacle("the version of etcd that %s will run is unknown: %s; give the path of the program in the argument etcd", h.Unit.Name, source)
 	}
 	s.Version = version
 }

@@ -153,6 +153,11 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	if err != nil {
 		return Report{}, err
 	}
+	if near, ok := findDetours(look, examined.Cluster, hosts); ok {
+		if examined, err = etcd.Examine(ctx, near, endpoints, o.Hash); err != nil {
+			return Report{}, err
+		}
+	}
 	var move Move
 	if c := examined.Cluster; !c.Known && !c.Refused && c.ID == "" {
 		move = findMove(look.Cluster, o.SpareHosts, strays, readRuns(look, hosts, nil, o.Recent))

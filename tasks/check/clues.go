@@ -47,6 +47,9 @@ func (h *HostFacts) readClues(ctx context.Context, r conn.Reader, spec engine.Ho
 		return
 	}
 	reading.Go(func() { d.history = p.ReadHistory(ctx) })
+	if h.DataDir == "" {
+		return
+	}
 	reading.Go(func() { d.failedTrial = p.TryUnit(ctx) })
 	d.lacksInodes, d.idleDisks, d.otherLogs = p.LacksInodes(ctx), p.ListIdleDisks(ctx), p.FindOtherLogs(ctx)
 }

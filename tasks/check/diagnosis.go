@@ -37,6 +37,8 @@ func (j *judge) findObstacle(h *HostFacts) *obstacle {
 			o.commands = []string{j.sandbox("start", h.Host)}
 		}
 		return o
+	case h.seen().Unowned && (h.State == "" || j.Cluster.OnHost(h.Host) == nil || j.Cluster.OnHost(h.Host).Version == ""):
+		return &obstacle{need: NeedSettings, why: h.seen().DescribeUnowned(), cure: "No playbook can stop or start that process. End it, or correct the unit in the inventory."}
 	case h.State == "" && h.Unit == engine.StaticPod:
 		return &obstacle{need: NeedProgram, cure: "If the cluster still lists its member, remove that first. " + j.manager().OwnWay(etcdunit.AddNode)}
 	case len(h.pod().Rivals) > 0:

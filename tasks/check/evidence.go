@@ -3,10 +3,8 @@ package check
 import (
 	"context"
 	"fmt"
-	"net/url"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -36,7 +34,6 @@ type Evidence struct {
 const (
 	// evidenceTimeout limits the look at the hosts on which no member serves.
 	evidenceTimeout = 18 * time.Second
-	dialTimeout     = time.Second
 	// mostPageBytes is the size of the largest database whose pages can be read in that time.
 	mostPageBytes = 3 << 30
 )
@@ -70,7 +67,7 @@ func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, host
 		if compares || suspect {
 			all.Go(func() { h.readClues(ctx, r, o.Hosts[i], suspect) })
 		}
-		if sendsLog {
+		if sendsLog && h.DataDir != "" {
 			all.Go(func() { h.logLacksWrites = lacksWritesInLog(ctx, r, h) })
 		}
 		if !suspect {
@@ -79,13 +76,19 @@ func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, host
 		e := &Evidence{}
 		h.Evidence = e
 		// Whatever cannot be read proves nothing, and the rest still counts.
-		all.Go(func() { e.RestoredBy, _ = snapshot.FindRestorer(ctx, r, h.DataDir) })
+		if h.DataDir != "" {
+			all.Go(func() { e.RestoredBy, _ = snapshot.FindRestorer(ctx, r, h.DataDir) })
+		}
 		if serves {
 			continue
 		}
+		e.Frozen = h.seen().IsFrozen()
 		all.Go(func() { e.StartProblems, _ = configure.FindStartProblems(ctx, r, *h.start) })
+		all.Go(func() { e.Listening, e.Unreached = dialMembers(ctx, r, o.Hosts) })
+		if h.DataDir == "" {
+			continue
+		}
 		all.Go(func() { e.readHost(ctx, r, h) })
-		all.Go(func() { e.dialMembers(ctx, r, o.Hosts) })
 		if !o.SkipData {
 			all.Go(func() {
 				e.Data = readData(ctx, r, h)
@@ -111,7 +114,11 @@ func lacksWritesInLog(ctx context.Context, r conn.Reader, h *HostFacts) bool {
 // readData reads log and database of a host; nil if that is not possible.
 func readData(ctx context.Context, r conn.Reader, h *HostFacts) *snapshot.Holdings {
 	log := ""
-	if set, _ := h.start.LogOutside(h.DataDir); path.IsAbs(set.Value) {
+	start := *h.start
+	if h.seen().Now.ShowsAll() && !h.seen().Now.InContainer() {
+		start = h.seen().Now
+	}
+	if set, _ := start.LogOutside(h.DataDir); path.IsAbs(set.Value) {
 		log = path.Clean(set.Value)
 	}
 	db, _ := r.Stat(ctx, path.Join(h.DataDir, "member/snap/db")) // one that is missing has no size
@@ -126,66 +133,27 @@ func readData(ctx context.Context, r conn.Reader, h *HostFacts) *snapshot.Holdin
 	}
 }
 
-// hostScript prints three lines: the options of the file system of the data directory $1, the state
-// of the process $2, and a file of the data that does not belong to the user $3.
+// hostScript prints two lines: the options of the file system of the data directory $1, and a file of the data
+// that does not belong to the user $2.
 const hostScript = `d=$SANDBOX_ROOT$1
 echo "$(findmnt -no OPTIONS -T "$d" 2>/dev/null | tail -n 1)"
-echo "$(sed 's/.*) \(.\).*/\1/' "/proc/$2/stat" 2>/dev/null)"
-[ -n "$SANDBOX_ROOT" ] || [ -z "$3" ] || find -H "$d" -maxdepth 3 \( -path "$d" -o -path "$d/member" -o -path "$d/member/*" \) ! -user "$3" -print 2>/dev/null | head -n 1`
+[ -n "$SANDBOX_ROOT" ] || [ -z "$2" ] || find -H "$d" -maxdepth 3 \( -path "$d" -o -path "$d/member" -o -path "$d/member/*" \) ! -user "$2" -print 2>/dev/null | head -n 1`
 
-// readHost reads the disk, the process and the owner of the data.
+// readHost reads the disk and the owner of the data.
 func (e *Evidence) readHost(ctx context.Context, r conn.Reader, h *HostFacts) {
 	user := h.start.User()
 	if user == "root" || user == "0" { // who may use all files
 		user = ""
 	}
-	said, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", hostScript, "sh", h.DataDir, strconv.Itoa(h.pid), user}})
+	said, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", hostScript, "sh", h.DataDir, user}})
 	lines := strings.Split(string(said.Stdout), "\n")
-	if err != nil || len(lines) < 3 {
+	if err != nil || len(lines) < 2 {
 		return
 	}
-	e.ReadOnly, e.Frozen = slices.Contains(strings.Split(lines[0], ","), "ro"), lines[1] == "T"
-	if lines[2] != "" {
-		e.Unowned = fmt.Sprintf("%s does not belong to the user %s", lines[2], user)
+	e.ReadOnly = slices.Contains(strings.Split(lines[0], ","), "ro")
+	if lines[1] != "" {
+		e.Unowned = fmt.Sprintf("%s does not belong to the user %s", lines[1], user)
 	}
-}
-
-// dialMembers connects from the host to its own addresses, and to the peer URLs of the other hosts.
-func (e *Evidence) dialMembers(ctx context.Context, r conn.Reader, hosts []engine.HostSpec) {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	accepting := make([]string, len(hosts))
-	var all sync.WaitGroup
-	for i, h := range hosts {
-		urls := h.Member.PeerURLs
-		if h.Name == r.Name() {
-			urls = slices.Concat(urls, h.Member.ClientURLs)
-		}
-		all.Go(func() { accepting[i] = findListener(ctx, r, urls) })
-	}
-	all.Wait()
-	for i, h := range hosts {
-		if h.Name == r.Name() {
-			e.Listening = accepting[i]
-		} else if accepting[i] == "" {
-			e.Unreached = append(e.Unreached, h.Name)
-		}
-	}
-}
-
-// findListener returns the address of the first of the URLs that accepts a connection; "" if none does.
-func findListener(ctx context.Context, r conn.Reader, urls []string) string {
-	for _, text := range urls {
-		at, err := url.Parse(text)
-		if err != nil {
-			continue
-		}
-		if c, err := r.Dial(ctx, at.Host); err == nil {
-			_ = c.Close() // nothing was sent
-			return at.Host
-		}
-	}
-	return ""
 }
 
 // evidence returns the Evidence of the host; zero if there is none.

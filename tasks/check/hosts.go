@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io/fs"
 	"net"
 	"path"
 	"strings"
@@ -17,6 +16,8 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
 	"github.com/etcdplay/etcdplay/tasks/configure"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/staticpod"
 	"github.com/etcdplay/etcdplay/tasks/systemd"
 )
@@ -45,33 +46,33 @@ type HostFacts struct {
 	// Next is what etcd would start with, if it runs; nil if that is not known.
 	Next *configure.NextStart
 
-	DataDir   string
-	NoData    bool  // DataDir has no data of a member
-	Free      int64 // bytes on the disk of DataDir
+	DataDir   string // "" if it is not known
+	NoData    bool   // DataDir is shown to have no data of a member
+	Free      int64  // bytes on the disk of DataDir
 	FreeKnown bool
 
 	// Evidence is read if no member serves on the host, or the cluster may be the wrong one; else it is nil.
 	Evidence *Evidence
 
 	start          *etcdunit.Start // nil if the unit starts nothing
-	pid            int
-	more           *hostDetails // see details
-	exitCode       int          // of its last process
-	otherDataDir   string       // how the settings differ from the inventory in the data directory; "" if they do not
-	leftData       bool         // they do, and the inventory's data directory has data
-	logLacksWrites bool         // see snapshot.Holdings; read only of the leader, and only if there is a reason
+	more           *hostDetails    // see details
+	exitCode       int             // of its last process
+	otherDataDir   string          // how the settings differ from the inventory in the data directory; "" if they do not
+	leftData       bool            // they do, and the inventory's data directory has data
+	logLacksWrites bool            // see snapshot.Holdings; read only of the leader, and only if there is a reason
 }
 
 // hostDetails are the facts that are lists. They are apart so that HostFacts can be compared.
 type hostDetails struct {
 	probed
+	reach
+	seen         *inspect.Host // nil if the host was not read
 	unit         conn.Unit
 	certificates hostCertificates
 	// certificateProblems says what in the host's files for TLS keeps its member from starting, from
 	// joining or from serving clients, now or after its next start.
 	certificateProblems []string
 	advertised          []string // the peer URLs in its settings
-	cutOff              []string // see findCutOff
 	pod                 staticpod.Pod
 	// clientFile is the certificate with which this program logs in from there, which ends at clientUntil.
 	clientFile  string
@@ -85,8 +86,18 @@ func (h *HostFacts) details() *hostDetails {
 	return h.more
 }
 
+// seen returns what the reader of hosts has found; an empty Host if there is nothing.
+func (h *HostFacts) seen() *inspect.Host {
+	if h == nil || h.more == nil || h.more.seen == nil {
+		return &inspect.Host{}
+	}
+	return h.more.seen
+}
+
 // isIdle reports whether the host shows that no etcd runs there.
-func (h HostFacts) isIdle() bool { return h.Why == "" && h.Manager == "" && h.State != "" && !h.runs() }
+func (h HostFacts) isIdle() bool {
+	return h.Why == "" && h.Manager == "" && h.State != "" && !h.runs() && !h.seen().Unowned
+}
 
 // runs reports whether the unit has a process that does not end by itself.
 func (h *HostFacts) runs() bool { return h.State == "active" || h.isStarting() }
@@ -129,6 +140,9 @@ func (h *HostFacts) describe() string {
 	if h.isFull() {
 		text += ", and the disk with its data is full"
 	}
+	if h.DataDir == "" && h.start != nil && h.State != "active" {
+		text += ", and neither its settings nor the inventory (data_dir) show its data directory"
+	}
 	return strings.TrimPrefix(text, ", and ")
 }
 
@@ -145,19 +159,20 @@ const hostTimeout = 5 * time.Second
 func readHosts(ctx context.Context, look engine.Look, specs []engine.HostSpec) []HostFacts {
 	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
 	defer cancel()
-	found := make([]HostFacts, len(specs))
+	found, ways := make([]HostFacts, len(specs)), newWays(look, specs)
 	var all sync.WaitGroup
 	for i, spec := range specs {
 		all.Go(func() {
-			look := look
-			look.Cluster = look.Cluster.On(spec.Name)
-			h := HostFacts{Host: spec.Name, Unit: look.Cluster.Unit, DataDir: look.Cluster.DataDir, more: &hostDetails{}}
-			late := net.Error(nil) // also context.DeadlineExceeded
-			if err := h.read(ctx, look, specs); errors.As(err, &late) && late.Timeout() {
-				h.Why = noAnswer
-			} else if err != nil {
-				h.Why = strings.TrimPrefix(strings.TrimPrefix(strings.TrimSuffix(err.Error(), "."), "host "), h.Host+": ")
+			c := look.Cluster.On(spec.Name)
+			h := HostFacts{Host: spec.Name, Unit: c.Unit, DataDir: c.DataDir, more: &hostDetails{}}
+			r, seen, err := inspectHost(ctx, look, spec.Name, c)
+			if ways.arrive(i, r, seen); err == nil {
+				var trying sync.WaitGroup
+				trying.Go(func() { h.more.reach = ways.try(ctx, i) })
+				err = h.read(ctx, r, seen, c)
+				trying.Wait()
 			}
+			h.Why = describeUnread(spec.Name, err)
 			found[i] = h
 		})
 	}
@@ -165,56 +180,96 @@ func readHosts(ctx context.Context, look engine.Look, specs []engine.HostSpec) [
 	return found
 }
 
-// findLostSpares returns the spares that cannot be read. A machine that was replaced stays in the inventory as one.
-func findLostSpares(ctx context.Context, look engine.Look, spares []engine.HostSpec) (lost []string) {
-	look.Cluster.Unit, look.Cluster.DataDir, look.Cluster.Setups = "", "", nil // the login is enough
-	ctx, cancel := context.WithTimeout(ctx, hostTimeout/2)
-	defer cancel()
-	for _, h := range readHosts(ctx, look, spares) {
-		if h.Why != "" {
-			lost = append(lost, h.Host)
-		}
+// describeUnread returns the Why of a host.
+func describeUnread(host string, err error) string {
+	if late := net.Error(nil); errors.As(err, &late) && late.Timeout() { // also context.DeadlineExceeded
+		return noAnswer
+	} else if err != nil {
+		return strings.TrimPrefix(strings.TrimPrefix(strings.TrimSuffix(err.Error(), "."), "host "), host+": ")
 	}
-	return lost
+	return ""
 }
 
-func (h *HostFacts) read(ctx context.Context, look engine.Look, all []engine.HostSpec) error {
-	if look.At == nil {
-		return errors.New("connections to hosts are not available here")
+// findLostSpares returns the spares that cannot be read. A machine that was replaced stays in the inventory as one.
+func findLostSpares(ctx context.Context, look engine.Look, spares []engine.HostSpec) []string {
+	ctx, cancel := context.WithTimeout(ctx, hostTimeout/2)
+	defer cancel()
+	lost := make([]string, len(spares))
+	var all sync.WaitGroup
+	for i, spec := range spares {
+		all.Go(func() {
+			r, err := openHost(ctx, look, spec.Name)
+			if err == nil {
+				_, err = r.Stat(ctx, "/")
+			}
+			if err != nil {
+				lost[i] = spec.Name
+			}
+		})
 	}
-	r, err := look.At(ctx, h.Host)
+	all.Wait()
+	return lists.Filter(lost, func(name string) bool { return name != "" })
+}
+
+func openHost(ctx context.Context, look engine.Look, host string) (conn.Reader, error) {
+	if look.At == nil {
+		return nil, errors.New("connections to hosts are not available here")
+	}
+	return look.At(ctx, host)
+}
+
+// inspectHost returns what runs on a host and what would start, and a reader that remembers its answers.
+func inspectHost(ctx context.Context, look engine.Look, host string, c engine.Cluster) (conn.Reader, *inspect.Host, error) {
+	r, err := openHost(ctx, look, host)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	r = conn.Remember(r) // so that what is needed later can be asked for at once
 	var reading sync.WaitGroup
 	defer reading.Wait()
-	reading.Go(func() { h.details().cutOff = findCutOff(ctx, r, all) })
-	if h.Unit != "" {
-		reading.Go(func() { etcdunit.ReadUsualFiles(ctx, r) }) // while systemd answers
+	reading.Go(func() { etcdunit.ReadUsualFiles(ctx, r) }) // while systemd answers
+	seen, err := inspect.Read(ctx, r, c)
+	if err = cmp.Or(err, seen.Unread); err != nil {
+		return nil, nil, err
 	}
-	if h.Unit != "" {
-		if err := h.readUnit(ctx, r, look.Cluster); err != nil {
-			return err
+	if seen.Unit.ActiveState == "active" && seen.Unit.NeedDaemonReload { // a boot reads the files
+		if files, err := etcdunit.ReadConfiguration(ctx, r, c.Unit, ""); err == nil && files.Starts() {
+			seen.Next = files.Start()
 		}
 	}
-	if h.State != "active" && h.Unit != engine.StaticPod {
-		m, err := etcdunit.FindManager(ctx, r)
-		if err != nil {
-			return err
-		}
-		h.Manager = m.Name
+	seen.FindDataDir(ctx)
+	return r, seen, nil
+}
+
+// read makes the facts of what was seen on a host, and reads what else they need in the same round trips.
+func (h *HostFacts) read(ctx context.Context, r conn.Reader, seen *inspect.Host, c engine.Cluster) error {
+	d, data := h.details(), *seen
+	h.Manager, h.DataDir, h.otherDataDir, d.seen, d.unit = seen.Manager.Name, seen.DataDir, seen.Conflict, &data, seen.Loaded
+	var reading sync.WaitGroup
+	reading.Go(func() { data.ReadData(ctx) })
+	if h.otherDataDir != "" {
+		reading.Go(func() {
+			_, err := r.Stat(ctx, path.Join(c.DataDir, "member"))
+			h.leftData = err == nil
+		})
 	}
-	if h.DataDir == "" {
-		return nil
+	if len(seen.Next.Argv) > 0 {
+		h.setStart(seen.Next)
+		reading.Go(func() { h.readStart(ctx, r, seen.Next, seen.Unit) })
 	}
-	reading.Go(func() {
-		_, err := r.Stat(ctx, path.Join(h.DataDir, "member"))
-		h.NoData = errors.Is(err, fs.ErrNotExist)
-	})
-	free, err := r.FreeBytes(ctx, h.DataDir)
-	h.Free, h.FreeKnown = int64(free), err == nil
-	return err
+	var noSpace error
+	if h.DataDir != "" {
+		reading.Go(func() {
+			var free uint64
+			free, noSpace = r.FreeBytes(ctx, h.DataDir)
+			h.Free, h.FreeKnown = int64(free), noSpace == nil
+		})
+	}
+	err := h.readUnit(ctx, r, seen)
+	reading.Wait()
+	h.DataDir, h.NoData = data.DataDir, data.NoData
+	h.FreeKnown = h.FreeKnown && h.DataDir != ""
+	return cmp.Or(err, noSpace)
 }
 
 // refusedFlag matches what etcd says of a flag that it does not know, or whose value it cannot
@@ -225,56 +280,36 @@ var refusedFlag = lazyregexp.New(`^(?:flag provided but not defined:|invalid .* 
 // Fewer restarts can be those after single crashes.
 const manyRestarts = 3
 
-// readUnit reads the state of the unit, and the settings that etcd would start with.
-func (h *HostFacts) readUnit(ctx context.Context, r conn.Reader, c engine.Cluster) error {
-	u, err := r.Unit(ctx, h.Unit)
-	if errors.Is(err, conn.ErrNoUnit) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	h.State, h.pid, h.exitCode = u.ActiveState, u.MainPID, u.ExecMainStatus
+// readUnit sets the state of the unit. If that does not run, it reads why.
+func (h *HostFacts) readUnit(ctx context.Context, r conn.Reader, seen *inspect.Host) (err error) {
+	u := seen.Unit
+	h.State, h.exitCode = u.ActiveState, u.ExecMainStatus
 	// The log also has the former failures of a unit that was just started by hand.
-	again := u.SubState == "auto-restart" || u.NRestarts > 0
-	if u.ActiveState == "failed" || u.ActiveState == "activating" && again {
+	if u.ActiveState == "failed" || seen.Restarts() {
 		if h.Failure, err = systemd.LastFailure(ctx, probe.LastStart(r, u), h.Unit); err != nil {
 			return err
 		}
 	}
 	h.Loops = u.ActiveState == "activating" && (h.Failure != "" || u.NRestarts >= manyRestarts)
-	if strings.HasPrefix(u.UnitFileState, "masked") {
-		h.Masked = u.UnitFileState
-	}
-	h.AtBoot = u.UnitFileState != "disabled" && h.Masked == ""
-	if h.HeldBy, err = systemd.MaskedBy(ctx, r, u); err != nil {
-		return err
-	}
-	if u, err = etcdunit.Unmasked(ctx, r, u, h.Unit); err != nil {
-		return err
-	}
-	start, err := etcdunit.Read(ctx, r, u)
-	if err != nil || len(start.Argv) == 0 {
-		return err
-	}
-	h.details().unit = u
-	h.details().pod, _ = start.Pod()
 	if refused := refusedFlag.FindStringSubmatch(h.Failure); refused != nil {
-		if set, _ := start.Setting(refused[1]); set.At != "" {
+		if set, _ := seen.Next.Setting(refused[1]); set.At != "" {
 			h.Failure += ", in " + set.At
 		}
 	}
-	h.start, h.otherDataDir = &start, start.DataDirConflict(c)
-	if h.otherDataDir != "" {
-		_, err := r.Stat(ctx, path.Join(c.DataDir, "member"))
-		h.leftData = err == nil
+	if strings.HasPrefix(u.UnitFileState, "masked") {
+		h.Masked = u.UnitFileState
 	}
-	peerURLs, _ := start.Setting("initial-advertise-peer-urls")
-	h.details().advertised = strings.Split(peerURLs.Value, ",")
+	h.AtBoot = !seen.NoUnit && u.UnitFileState != "disabled" && h.Masked == ""
+	h.HeldBy, err = systemd.MaskedBy(ctx, r, u)
+	return err
+}
+
+// setStart sets what the settings of the next start say.
+func (h *HostFacts) setStart(start etcdunit.Start) {
+	h.start = &start
+	h.details().pod, _ = start.Pod()
+	h.details().advertised, _ = start.AdvertisedURLs()
 	h.ForcesNew, _ = start.ForcesNewCluster()
-	if dir, _ := start.DataDir(); dir.Value != "" {
-		h.DataDir = dir.Value
-	}
 	state, unclear := start.Setting("initial-cluster-state")
 	if unclear == "" && state.Value == "new" {
 		h.NewCluster = state.String()
@@ -283,6 +318,4 @@ func (h *HostFacts) readUnit(ctx context.Context, r conn.Reader, c engine.Cluste
 	}
 	initial, _ := start.Setting("initial-cluster")
 	h.Alone = !strings.Contains(initial.Value, ",")
-	h.readStart(ctx, r, start, u)
-	return nil
 }

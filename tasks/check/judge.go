@@ -65,6 +65,7 @@ func Judge(f Facts) Report {
 		j.judgeHistory()
 		j.judgeVersions()
 		j.judgeNextStart()
+		j.judgeDifferences()
 		j.judgeSpace()
 		j.judgeSpeed()
 		j.judgeClocks()

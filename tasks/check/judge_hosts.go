@@ -41,7 +41,7 @@ func (j *judge) judgeHosts() {
 		if h.Manager != "" {
 			continue
 		}
-		if h.State != "" && !h.AtBoot && m.Health == world.Healthy {
+		if h.State != "" && !h.AtBoot && m.Health == world.Healthy && !h.seen().Unowned {
 			disabled = append(disabled, h.Host)
 		}
 		if m.Health == world.Healthy && j.servesDeleted(h) {
@@ -102,12 +102,24 @@ func (j *judge) judgeDisk(h *HostFacts, m *world.Member) {
 
 // servesDeleted reports whether the files were deleted or moved from which the member on a host serves.
 func (j *judge) servesDeleted(h *HostFacts) bool {
-	return h != nil && h.Manager == "" && h.NoData && h.State == "active" && h.start != nil && (!h.start.InContainer() || h.Unit == engine.StaticPod) && h.otherDataDir == ""
+	return h != nil && h.Manager == "" && h.describeLoss() != ""
+}
+
+// describeLoss says which of these files are gone; "" if none is seen to be. If the login does not see what etcd has
+// open, the data directory has to show it.
+func (h *HostFacts) describeLoss() string {
+	if p := h.seen().Process; p != nil && p.Database.Inode != 0 {
+		return h.seen().Lost
+	}
+	if h.NoData && h.State == "active" && h.start != nil && (!h.start.InContainer() || h.Unit == engine.StaticPod) && h.otherDataDir == "" {
+		return h.DataDir + " has no data any more"
+	}
+	return ""
 }
 
 // judgeDeletedData is for such a member.
 func (j *judge) judgeDeletedData(h *HostFacts, m world.Member) {
-	cause := fmt.Sprintf("etcd on %s serves, but %s has no data any more. It is lost when etcd ends.", h.Host, h.DataDir)
+	cause := fmt.Sprintf("etcd on %s serves, but would not find its data again after a restart: %s.", h.Host, h.describeLoss())
 	j.offerReplacement(j.add(Critical, "next-start-fails", h.Host, cause, "Replace the member: it then gets the data of the others."), m.ID)
 }
 

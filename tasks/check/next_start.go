@@ -3,7 +3,6 @@ package check
 import (
 	"context"
 	"fmt"
-	"path"
 	"strings"
 	"sync"
 
@@ -26,12 +25,8 @@ func (h *HostFacts) readStart(ctx context.Context, r conn.Reader, start etcdunit
 		return
 	}
 	// r remembers these answers, and whoever needs them gets their errors.
-	if dir := h.DataDir; dir != "" {
-		reading.Go(func() { _, _ = r.FreeBytes(ctx, dir) })
-		reading.Go(func() { _, _ = r.Stat(ctx, path.Join(dir, "member")) })
-	}
+	reading.Go(func() { _, _ = start.FindObstacles(ctx, r) })
 	reading.Go(func() { _, _, _ = start.Version(ctx, r, nil) })
-	reading.Go(func() { _, _ = start.Changes(ctx, r, u.MainPID) })
 	if next, err := configure.ReadNextStart(ctx, r, start, u.MainPID); err == nil { // else the other facts still count
 		h.Next = &next
 	}
@@ -70,7 +65,7 @@ func (j *judge) judgeNextStart() {
 				j.add(Note, "next-start-differs", h.Host, cause+".", "Restart it, if that is wanted.").offer(restart)
 			}
 		} else if len(h.Next.Settings) > 0 {
-			j.add(Note, "next-start-differs", h.Host, fmt.Sprintf("etcd on %s would start with other settings than it runs with: %s.", h.Host, list(h.Next.Settings)),
+			j.add(Note, "next-start-differs", h.Host, fmt.Sprintf("etcd on %s would start with other settings than it runs with: %s.", h.Host, h.describeChanges(h.Next.Settings)),
 				"Restart it, if they are wanted.").offer(restart)
 		}
 	}

@@ -1,6 +1,7 @@
 package configure
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -28,48 +29,82 @@ type NextStart struct {
 // ReadNextStart compares start with the main process of its unit; pid is 0 if it has none. Only
 // what has changed can be a problem: etcd has started with the rest.
 func ReadNextStart(ctx context.Context, r conn.Reader, start etcdunit.Start, pid int) (n NextStart, err error) {
-	if n.Problems, err = start.FindObstacles(ctx, r); err != nil || len(n.Problems) > 0 {
-		if pid == 0 {
-			n.Problems = nil
-		}
-		n.ProgramFails = len(n.Problems) > 0 && whyNotExecutable(ctx, r, start.Program()) != ""
-		return n, err
-	}
-	if pid != 0 {
-		if n.Problems = findMissingKeys(ctx, r, start); len(n.Problems) > 0 {
-			return n, nil
-		}
-	}
-	version, source, askErr := start.Version(ctx, r, nil)
-	n.Version = version
 	if n.Changes, err = start.Changes(ctx, r, pid); err != nil {
 		return n, err
 	}
-	if version == "" && pid != 0 && !start.InContainer() && start.HostPath(start.Program()) != "" {
-		if why := whyNotExecutable(ctx, r, start.Program()); why != "" {
-			n.Problems, n.ProgramFails = []string{why}, true
-			return n, ctx.Err()
-		}
+	p, err := findProblems(ctx, r, start, &n.Changes)
+	if n.Version = p.Version; pid != 0 {
+		n.Problems, n.ProgramFails = slices.Concat(p.Program, p.Settings), len(p.Program) > 0
 	}
-	if _, image := start.Image(); n.Program && !image && version == "" && path.Base(start.Program()) == "etcd" {
-		if askErr != nil {
-			source = askErr.Error()
-		}
-		n.Problems, n.ProgramFails = []string{"its program was replaced by one that does not run: " + source}, true
-		return n, ctx.Err()
-	}
-	changed := n.Settings
-	if len(n.Files) > 0 {
-		changed = start.Flags()
-	}
-	if askErr != nil || len(changed) == 0 && !n.Program {
-		return n, nil // the login may lack the permission to run etcd
-	}
-	if n.Problems, err = flags.FindRejected(ctx, r, start); err != nil || len(n.Problems) > 0 {
-		return n, err
-	}
-	n.Problems, err = findUnusable(ctx, r, start, version, changed, len(n.Files) == 0)
 	return n, err
+}
+
+// StartProblems is why a unit whose etcd does not serve cannot start it, whatever its data.
+type StartProblems struct {
+	Version  string   // of the program; "" if it is not known
+	Program  []string // each with its place
+	Settings []string // likewise
+}
+
+// FindStartProblems looks at the program and at all settings.
+func FindStartProblems(ctx context.Context, r conn.Reader, start etcdunit.Start) (p StartProblems, err error) {
+	return findProblems(ctx, r, start, nil)
+}
+
+// findProblems says why a unit cannot start etcd. since is what has changed since a start that has worked; nil if
+// none has.
+func findProblems(ctx context.Context, r conn.Reader, start etcdunit.Start, since *etcdunit.Changes) (p StartProblems, err error) {
+	if p.Program, err = start.FindObstacles(ctx, r); err != nil || len(p.Program) > 0 {
+		if since != nil && whyNotExecutable(ctx, r, start.Program()) == "" {
+			p.Program, p.Settings = nil, p.Program
+		}
+		return p, err
+	}
+	version, source, askErr := start.Version(ctx, r, nil)
+	if askErr != nil {
+		source = askErr.Error()
+	}
+	if p.Version = version; version == "" && !start.InContainer() {
+		why := ""
+		if start.HostPath(start.Program()) != "" {
+			why = whyNotExecutable(ctx, r, start.Program())
+		}
+		switch _, image := start.Image(); {
+		case why != "":
+		case since == nil && isDamaged(ctx, r, start.HostPath(start.Program())):
+			why = "the program " + start.Program() + " is damaged: it is neither a binary nor a script"
+		case image || path.Base(start.Program()) != "etcd":
+		case since == nil:
+			why = "its program does not run: " + source
+		case since.Program:
+			why = "its program was replaced by one that does not run: " + source
+		}
+		if why != "" {
+			return StartProblems{Program: []string{why}}, ctx.Err()
+		}
+	}
+	// The data of a member that is down is judged by itself.
+	changed, exact := slices.DeleteFunc(start.Flags(), func(flag string) bool { return flag == "data-dir" || flag == "name" }), true
+	if since != nil {
+		if changed, exact = since.Settings, len(since.Files) == 0; !exact {
+			changed = start.Flags()
+		}
+		p.Settings = findMissingKeys(ctx, r, start)
+		if len(p.Settings) > 0 || askErr != nil || len(changed) == 0 && !since.Program { // the login may lack the permission to run etcd
+			return p, nil
+		}
+	}
+	if p.Settings, err = flags.FindRejected(ctx, r, start); err != nil || len(p.Settings) > 0 {
+		return p, err
+	}
+	p.Settings, err = findUnusable(ctx, r, start, version, changed, exact)
+	return p, err
+}
+
+// isDamaged reports whether the first bytes of a file show that Linux cannot run it.
+func isDamaged(ctx context.Context, r conn.Reader, file string) bool {
+	head, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", `head -c 4 "$SANDBOX_ROOT$1"`, "sh", file}})
+	return err == nil && head.ExitCode == 0 && path.IsAbs(file) && !bytes.HasPrefix(head.Stdout, []byte("#!")) && string(head.Stdout) != "\x7fELF"
 }
 
 // findMissingKeys returns a problem for each key for JWTs that the settings name and the host lacks.
@@ -137,7 +172,7 @@ func findUnusable(ctx context.Context, r conn.Reader, start etcdunit.Start, vers
 		}
 	}
 	if slices.Contains(changed, "data-dir") || slices.Contains(changed, "name") {
-		if dir, _ := start.DataDir(); dir.Value != "" && isMissing(path.Join(dir.Value, "member")) {
+		if dir, _ := start.DataDir(); dir.Value != "" && (!start.GuessesDataDir() || exact) && isMissing(path.Join(dir.Value, "member")) {
 			problems = append(problems, fmt.Sprintf("its data directory would be %s, which has no data of a member", dir.Value))
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -49,6 +50,25 @@ func IsListening(ctx context.Context, l engine.Look, m engine.MemberSpec) bool {
 		}
 	}
 	return false
+}
+
+// Accepts reports whether l.Dial gets a connection to a URL. With https it completes the handshake, since etcd logs
+// a warning otherwise.
+func Accepts(ctx context.Context, l engine.Look, url string) bool {
+	_, addr, err := hostAndAddress(url)
+	if err != nil {
+		return false
+	}
+	c, err := l.Dial(ctx, addr)
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	l.Dial = func(context.Context, string) (net.Conn, error) { return c, nil }
+	if a, err := newAccess(l, Reach{Endpoints: []string{url}}); err == nil {
+		a.readCertificates(ctx, certificateTimeout, []string{url}, nil)
+	}
+	return true
 }
 
 // ExamineStray asks the etcd at the URLs of a host's member. One that waits for a quorum may answer only

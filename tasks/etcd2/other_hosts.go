@@ -3,7 +3,6 @@ package etcd2
 import (
 	"context"
 	"errors"
-	"net/url"
 	"slices"
 	"sync"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 )
 
 // otherHostsTimeout is for checking all other hosts.
@@ -30,7 +30,7 @@ func checkOtherHosts(ctx context.Context, l engine.Look, a forceArgs) (held map[
 			continue
 		}
 		wg.Go(func() {
-			port := findListener(ctx, l, host)
+			port, _, _ := inspect.FindListener(ctx, l.Host.Dial, l.Cluster.PeerURLs[host], lookTimeout) // a plan then knows of none
 			mu.Lock()
 			defer mu.Unlock()
 			if port != "" {
@@ -48,7 +48,7 @@ func checkOtherHosts(ctx context.Context, l engine.Look, a forceArgs) (held map[
 			case err != nil:
 				why = "the host answers, so it is not lost, but refuses the connection: " + err.Error()
 			default:
-				why = whyNotAtRest(ctx, r, l.Cluster.UnitOn(host, a.Unit))
+				why = whyNotAtRest(ctx, r, l.Cluster.On(host), l.Cluster.UnitOn(host, a.Unit))
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -62,36 +62,18 @@ func checkOtherHosts(ctx context.Context, l engine.Look, a forceArgs) (held map[
 	return held, answering
 }
 
-// findListener returns the peer address of the host on which something listens, or "".
-func findListener(ctx context.Context, l engine.Look, host string) string {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
-	defer cancel()
-	for _, u := range l.Cluster.PeerURLs[host] {
-		parsed, err := url.Parse(u)
-		if err != nil {
-			continue
-		}
-		c, err := l.Host.Dial(ctx, parsed.Host)
-		if err != nil {
-			continue
-		}
-		_ = c.Close() // nothing was sent on it
-		return parsed.Host
-	}
-	return ""
-}
-
 // whyNotAtRest says why etcd runs or could start on a host, or "".
-func whyNotAtRest(ctx context.Context, r conn.Reader, unit string) string {
-	u, err := r.Unit(ctx, unit)
-	switch {
-	case errors.Is(err, conn.ErrNoUnit):
-		return ""
+func whyNotAtRest(ctx context.Context, r conn.Reader, c engine.Cluster, unit string) string {
+	c.Unit = unit
+	h, err := inspect.Read(ctx, r, c)
+	switch u := h.Unit; {
 	case err != nil:
 		return err.Error()
-	case u.ActiveState != "inactive" && u.ActiveState != "failed" || u.MainPID != 0:
+	case !h.IsStopped():
 		return unit + " is " + u.ActiveState
-	case u.LoadState == "masked", u.Held:
+	case h.Unowned:
+		return h.DescribeUnowned()
+	case h.NoUnit, u.LoadState == "masked", u.Held:
 		return ""
 	case u.NeedDaemonReload:
 		return "systemd has not read the changed files of " + unit

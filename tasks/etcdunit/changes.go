@@ -48,7 +48,7 @@ func (s Start) differFrom(running map[string]string) (flags []string) {
 		if strings.HasPrefix(flag, "initial-cluster") || strings.HasPrefix(flag, "discovery") {
 			continue // a member with data does not read it
 		}
-		if set, why := s.Setting(flag); why == "" && set.Value != running[flag] {
+		if set, why := s.Setting(flag); why == "" && set.Value != running[flag] && (set.Name != "" || s.ShowsAll()) {
 			flags = append(flags, flag)
 		}
 	}

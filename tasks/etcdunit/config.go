@@ -60,7 +60,7 @@ func (s *Start) absolutePath(name string) string {
 	if path.IsAbs(name) {
 		return path.Clean(name)
 	}
-	work := strings.TrimPrefix(s.unit.last("WorkingDirectory").Value, "-")
+	work := cmp.Or(s.trail.dir, strings.TrimPrefix(s.unit.last("WorkingDirectory").Value, "-"))
 	if s.process != nil {
 		work = cmp.Or(s.process.Dir, "/"+unknown)
 	}

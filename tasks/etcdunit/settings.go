@@ -176,6 +176,26 @@ func (s Start) hasUnknownArgs() bool {
 	return false
 }
 
+// takesOutput matches code that makes variables of the output of a program.
+var takesOutput = lazyregexp.New(`(^|[\s;(])(export|eval|source|\.) +"?[$<]\(`)
+
+// ShowsAll reports whether etcd has no other settings than those of s. A program that is not etcd may add some.
+func (s Start) ShowsAll() bool {
+	switch {
+	case len(s.Argv) == 0 || s.whyUnread != "" || s.trail.broken != "" || s.hasUnknownArgs() || takesOutput.MatchString(s.trail.code):
+		return false
+	case s.process != nil:
+		return s.process.Env != nil
+	}
+	return s.InContainer() || s.etcdProgram() != "" || strings.HasPrefix(path.Base(s.lastStep().argv[0]), "etcd")
+}
+
+// GuessesDataDir reports whether DataDir is a default or a relative path, which a script may have changed.
+func (s Start) GuessesDataDir() bool {
+	dir, _ := s.Setting("data-dir")
+	return !path.IsAbs(dir.Value) && (len(s.trail.scripts) > 0 || !s.ShowsAll())
+}
+
 // lastScript returns the last script that runs before etcd.
 func (s Start) lastScript() string {
 	if n := len(s.trail.scripts); n > 0 && s.trail.scripts[n-1].path != "" {

@@ -56,6 +56,7 @@ type trail struct {
 	steps   []process         // the first is the unit's, the last runs etcd
 	scripts []source          // the scripts that were read
 	code    string            // of the scripts, without comments
+	dir     string            // to which a script has changed before it starts etcd; "" if to none
 	broken  string            // why a script could not be evaluated; "" if all were
 	inside  map[string]string // the variables in a container; nil if they are those of the last step
 	given   []source          // the files of variables that a container gets
@@ -202,7 +203,9 @@ func (t *trail) interpretScript(ctx context.Context, file *syntax.File, args []s
 		last = &p
 		switch name := path.Base(argv[0]); {
 		case p.startsEtcd() && !slices.Contains(argv, "--version"):
-			etcd = true
+			if etcd = true; shell.Dir != "/" {
+				t.dir = hostPaths(shell.Dir)
+			}
 			return errStarted
 		case name == "cat" && len(argv) > 1:
 			for _, f := range argv[1:] {

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -65,45 +66,35 @@ func (a settingsArgs) unit(c engine.Cluster) string { return ptr.Or(a.Unit, c.Un
 
 func observeSettings(ctx context.Context, l engine.Look, a settingsArgs) (st settingsState, err error) {
 	l.Host = conn.Remember(l.Host) // several checks look at the same files
-	u, err := l.Host.Unit(ctx, a.unit(l.Cluster))
-	missing := errors.Is(err, conn.ErrNoUnit)
-	if err != nil && !missing {
+	c := l.Cluster
+	c.Unit = a.unit(c)
+	h, err := inspect.Read(ctx, l.Host, c)
+	switch m := h.Manager; {
+	case err != nil:
 		return st, err
-	}
-	if isPod := a.unit(l.Cluster) == engine.StaticPod; isPod && missing {
-		st.addProblem("%s", etcdunit.NoPod)
-	} else if u.ActiveState != "active" && !isPod {
-		if err := st.findManager(ctx, l.Host); err != nil || st.Manager != "" {
-			return st, err
-		}
-	}
-	if missing {
+	case m.Name != "":
+		st.Manager = m.Name
+		st.addProblem("%s runs etcd (%s), and only it may change this member. %s", m.Name, m.At, m.Advice())
 		return st, nil
+	case h.NoUnit && c.Unit == engine.StaticPod:
+		st.addProblem("%s", etcdunit.NoPod)
 	}
-	st.AtBoot = u.UnitFileState != "disabled"
-	start, err := etcdunit.ReadUnmasked(ctx, l.Host, u, a.unit(l.Cluster))
-	if err != nil || len(start.Argv) == 0 {
+	if st.AtBoot = !h.NoUnit && h.Unit.UnitFileState != "disabled"; h.Unread != nil || len(h.Next.Argv) == 0 {
+		return st, h.Unread
+	}
+	etcdunit.ElectionsOf(l).Note(h.Next)
+	if err := st.describeProgram(ctx, l, h.Next); err != nil {
 		return st, err
 	}
-	etcdunit.ElectionsOf(l).Note(start)
-	if err := st.describeProgram(ctx, l, start); err != nil {
-		return st, err
+	st.Member, _ = h.HasMember()
+	if conflict := h.Now.DataDirConflict(c); conflict != "" && st.Member && h.Next.GuessesDataDir() && !h.Now.InContainer() {
+		st.addProblem("%s", conflict)
 	}
-	return st, st.compareWithInventory(ctx, l, a, start)
+	return st, st.compareWithInventory(ctx, l, a, h.Next)
 }
 
 func (st *settingsState) addProblem(format string, args ...any) {
 	st.Problems = append(st.Problems, fmt.Sprintf(format, args...))
-}
-
-// findManager looks for a tool that runs etcd on the host without a unit of etcd's own.
-func (st *settingsState) findManager(ctx context.Context, r conn.Reader) error {
-	m, err := etcdunit.FindManager(ctx, r)
-	if err == nil && m.Name != "" {
-		st.Manager = m.Name
-		st.addProblem("%s runs etcd (%s), and only it may change this member. %s", m.Name, m.At, m.Advice())
-	}
-	return err
 }
 
 // describeProgram finds out whether the host can run the unit's etcd at all, and which one.
@@ -125,7 +116,6 @@ func (st *settingsState) describeProgram(ctx context.Context, l engine.Look, sta
 
 func (st *settingsState) compareWithInventory(ctx context.Context, l engine.Look, a settingsArgs, start etcdunit.Start) error {
 	by, unclear := start.ForcesNewCluster()
-	st.Member = start.HasMember()
 	data, noData := start.DataDir()
 	log, noLog := start.LogOutside(l.Cluster.DataDir)
 	if why := cmp.Or(unclear, noData, noLog); why != "" && !slices.ContainsFunc(st.Problems, func(p string) bool { return strings.HasPrefix(p, why) }) {

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcd2"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 )
 
 // electionTime returns how long a majority of voters must be without a leader before the
@@ -72,7 +73,7 @@ func (s remains) mayBecomeClear() bool {
 func (s remains) markUnstarted(ctx context.Context, l engine.Look) {
 	for i, m := range s.Cluster.Members {
 		if m.Name == "" && !slices.Contains(l.Cluster.Members, m.Host) && l.Dial != nil {
-			if at, _, err := findListener(ctx, l.Dial, m.PeerURLs); at == "" && err == nil {
+			if at, _, err := inspect.FindListener(ctx, l.Dial, m.PeerURLs, dialTimeout); at == "" && err == nil {
 				s.Cluster.Members[i].Standing = world.Down
 			}
 		}

@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -17,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/systemd"
 )
@@ -73,6 +72,7 @@ type unitFacts struct {
 	LogElsewhere bool // the log is outside the data directory
 	Unconfigured bool // etcd runs, but not as a member that others can reach: a package has just been installed
 	Restarted    bool // systemd has had to start it again
+	Unowned      bool // it runs outside the unit
 
 	Cluster string // the ID in its data; "" if there is none
 	Other   bool   // that is not the cluster's
@@ -226,74 +226,32 @@ func inspectHost(ctx context.Context, l engine.Look, name string, dead bool) (b 
 		}
 	}
 	if dial != nil {
-		b.Answers, b.Mute, err = findListener(ctx, dial, l.Cluster.PeerURLs[name])
+		b.Answers, b.Mute, err = inspect.FindListener(ctx, dial, l.Cluster.PeerURLs[name], dialTimeout)
 	}
+	b.Running = b.Running || u.Unowned && b.Answers == "" // else Q12 names the address
 	return b, u, err
 }
 
-// findListener returns the first address in the URLs that accepts a connection; "" if none does. mute means
-// that one timed out. The only error is that the plan has changed the host that connects.
-func findListener(ctx context.Context, dial func(context.Context, string) (net.Conn, error), urls []string) (address string, mute bool, err error) {
-	for _, text := range urls {
-		at, err := url.Parse(text)
-		if err != nil {
-			continue
-		}
-		dctx, cancel := context.WithTimeout(ctx, dialTimeout)
-		c, err := dial(dctx, at.Host)
-		mute = mute || err != nil && dctx.Err() != nil
-		cancel()
-		if errors.Is(err, engine.ErrImagined) {
-			return "", mute, err
-		}
-		if err == nil {
-			_ = c.Close() // only the connection itself was tested
-			return at.Host, mute, nil
-		}
-	}
-	return "", mute, nil
-}
-
-// inspectUnit reads the member's unit, data directory and settings on its host.
+// inspectUnit is the view of a host for the quorum and for Q12.
 func inspectUnit(ctx context.Context, b *world.HostEvidence, r conn.Reader, l engine.Look) (facts unitFacts, err error) {
-	u, err := r.Unit(ctx, l.Cluster.Unit)
-	if err != nil && !errors.Is(err, conn.ErrNoUnit) {
+	h, err := inspect.Read(ctx, r, l.Cluster)
+	if err != nil {
 		return facts, err
 	}
-	switch u.ActiveState {
-	case "", "inactive", "failed", "maintenance":
-		b.Running = u.MainPID != 0
-	default:
-		b.Running = true
-	}
-	b.Starting = u.ActiveState == "activating"
-	b.Failing = b.Starting && (u.SubState == "auto-restart" || u.NRestarts > 0)
-	b.Masked = err != nil || etcdunit.IsMasked(u) // else the unit does not exist
+	b.Running, b.Starting, b.Failing = !h.IsStopped(), h.Unit.ActiveState == "activating", h.Restarts()
+	b.Masked, b.Frozen = h.NoUnit || etcdunit.IsMasked(h.Unit), l.Cluster.API != 2 && h.IsFrozen()
 	m, ok, err := readMarker(ctx, r, l.Cluster.DataDir)
 	if err != nil {
 		return facts, err
 	}
-	b.Ours, b.Looked = ok && m.Run == l.RunID, true
-	start, err := etcdunit.Read(ctx, r, u)
-	if errors.Is(err, engine.ErrImagined) {
-		return facts, err
+	if b.Ours, b.Looked = ok && m.Run == l.RunID, true; errors.Is(h.Unread, engine.ErrImagined) {
+		return facts, h.Unread
 	}
-	etcdunit.ElectionsOf(l).Note(start)
-	log, _ := start.LogOutside(l.Cluster.DataDir) // etcd_settings reports settings that cannot be determined
-	_, unclear := start.Setting("initial-cluster")
-	known := err == nil && len(start.Argv) > 0 && unclear == ""
-	facts = unitFacts{LogElsewhere: log.Name != "", Unconfigured: b.Running && known && !start.HasMember(), Restarted: u.NRestarts > 0}
-	b.Frozen = l.Cluster.API != 2 && isFrozen(ctx, r, u.MainPID)
-	data, _ := systemd.OwnerOfData(ctx, r, l.Cluster.DataDir, start) // data that cannot be read is nobody's
-	facts.Cluster = data.Cluster
-	return facts, nil
-}
-
-// isFrozen reports whether a process is known to be stopped by a signal.
-func isFrozen(ctx context.Context, r conn.Reader, pid int) bool {
-	if pid == 0 {
-		return false
-	}
-	result, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", `grep -q '^State:.T' "/proc/$1/status"`, "sh", strconv.Itoa(pid)}})
-	return err == nil && result.ExitCode == 0
+	etcdunit.ElectionsOf(l).Note(h.Next)
+	log, _ := h.Next.LogOutside(l.Cluster.DataDir) // etcd_settings reports settings that cannot be determined
+	isMember, known := h.HasMember()
+	data, _ := systemd.OwnerOfData(ctx, r, l.Cluster.DataDir, h.Next) // data that cannot be read is nobody's
+	return unitFacts{
+		LogElsewhere: log.Name != "", Unconfigured: b.Running && known && !isMember, Restarted: h.Unit.NRestarts > 0, Unowned: h.Unowned, Cluster: data.Cluster,
+	}, nil
 }

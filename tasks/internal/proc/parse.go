@@ -47,7 +47,7 @@ func parseHost(printed string) Host {
 // etcdName matches the names under which etcd is installed, such as etcd3 and etcd-v3.5.9.
 var etcdName = lazyregexp.New(`^etcd([._-]?v?[0-9].*)?$`)
 
-// parseProcess returns false for a process that is no server of etcd on this host.
+// parseProcess returns false for a process that is no server of etcd.
 func parseProcess(host, f facts) (p Process, ok bool) {
 	// The ID, and then the fields of proc_pid_stat(5) from the third on.
 	stat := strings.Fields(f.first("process"))
@@ -67,11 +67,8 @@ func parseProcess(host, f facts) (p Process, ok bool) {
 		p.Env = map[string]string{}
 	}
 	for _, v := range f["variable"] {
-		if name, value, _ := strings.Cut(v, "="); name != "SANDBOX_ROOT" {
-			p.Env[name] = value
-		} else if value != "" && host["root"] == nil {
-			return p, false // a sandbox on this machine runs it
-		}
+		name, value, _ := strings.Cut(v, "=")
+		p.Env[name] = value
 	}
 	p.setFiles(f)
 	p.setSockets(f, strings.TrimSpace(host.first("order")) == "0100")
@@ -125,7 +122,7 @@ func (p *Process) setFiles(f facts) {
 	for _, line := range f["link"] {
 		name, target, _ := strings.Cut(line, " ")
 		target, deleted := strings.CutSuffix(target, " (deleted)")
-		files[name] = File{Path: target, Deleted: deleted}
+		files[name] = File{Path: target, Deleted: deleted, Hidden: slices.Contains(f["hidden"], name)}
 	}
 	for _, line := range f["inode"] {
 		switch w := strings.SplitN(line, " ", 6); { // the path, the inode, and the owner in numbers and in names

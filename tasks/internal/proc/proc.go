@@ -71,6 +71,7 @@ type File struct {
 	Path    string // where it is now, or was before it was deleted; without symbolic links
 	Inode   uint64
 	Deleted bool
+	Hidden  bool // Path does not lead the process to it: it was deleted, or the mounts have changed
 }
 
 // Connection is one that a process has accepted.

@@ -121,7 +121,7 @@ func TestListFollowsFiles(t *testing.T) {
 	must(t, os.Remove(moved))
 	must(t, os.RemoveAll(filepath.Join(s.dir, "data")))
 	must(t, syscall.Kill(s.pid, syscall.SIGSTOP))
-	if p := s.find(t); p.Database != (File{moved, inode, true}) || len(p.Logs) != 1 || !p.Logs[0].Deleted || !p.Frozen {
+	if p := s.find(t); p.Database != (File{moved, inode, true, true}) || len(p.Logs) != 1 || !p.Logs[0].Deleted || !p.Frozen {
 		t.Errorf("deleted and frozen: got %+v", p)
 	}
 }

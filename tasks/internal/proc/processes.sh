@@ -2,8 +2,6 @@
 # read is left out. The last line is "end".
 exec 2>/dev/null
 [ -z "$SANDBOX_ROOT" ] || { cd -P "$SANDBOX_ROOT" && printf 'root %s\n' "$PWD" "$SANDBOX_ROOT"; }
-echo "order $(printf '\001\000' | od -An -tx2)"
-read -r uptime _ </proc/uptime && echo "clock $(date +%s.%N) $uptime"
 
 print_cgroups() {
 	while read -r line; do
@@ -38,6 +36,8 @@ print_files() {
 		printf '%s\n' "$line"
 		case $line in "link "[0-9]*) fd=${line#link } && fd=${fd%% *} ;; *) continue ;; esac
 		set -- "$@" "$p/fd/$fd"
+		file=${line#link "$fd" }
+		[ "$p/fd/$fd" -ef "$p/root$file" ] || [ "$p/fd/$fd" -ef "$file" ] || echo "hidden $fd"
 		while read -r key _ kind _; do
 			[ "$key$kind" != lock:FLOCK ] || echo "locked $fd"
 		done <"$p/fdinfo/$fd"
@@ -58,15 +58,21 @@ if [ -n "$SANDBOX_ROOT" ]; then # its hosts share /proc, and their etcd may be a
 	echo complete
 else
 	found=$(grep -l '^etcd' /proc/[0-9]*/comm)
+	for p in $found; do set -- "$@" "${p%/*}/environ"; done
+	[ -z "$found" ] || others=$(grep -lz '^SANDBOX_ROOT=.' "$@") # sandboxes on this machine run those
 	[ -r /proc/1/comm ] && echo complete && print_cgroups top /proc/1
 fi
 for p in $found; do
 	p=${p%/*}
-	read -r name <"$p/comm" && read -r stat <"$p/stat" || continue
-	case $name in sh | bash | dash | awk | cat | grep | ls | etcdctl | etcdutl) continue ;; esac
+	read -r stat <"$p/stat" && set -- ${stat##*) } && [ "${18}" -gt 1 ] || continue # etcd has threads, and a script has none
+	case $others in *"$p/"*) continue ;; esac
+	if [ -z "$uptime" ]; then
+		echo "order $(printf '\001\000' | od -An -tx2)"
+		read -r uptime _ </proc/uptime && echo "clock $(date +%s.%N) $uptime"
+	fi
 	echo "process ${p#/proc/} ${stat##*) }"
 	printf 'argv %s\n' "$(tr '\000\n' '\001 ' <"$p/cmdline")"
-	variables=$(tr '\000\n' '\n ' <"$p/environ") && printf '%s\n' "environ" "$variables" | sed -n '1p; s/^ETCD_/variable &/p; s/^SANDBOX_ROOT=/variable &/p'
+	variables=$(tr '\000\n' '\n ' <"$p/environ") && printf '%s\n' "environ" "$variables" | sed -n '1p; s/^ETCD_/variable &/p'
 	print_links "$p" | print_files "$p"
 	[ -n "$SANDBOX_ROOT" ] || print_cgroups cgroup "$p"
 	[ ! -e "$p/root" ] || [ "$p/root" -ef / ] || { echo contained && print_volumes "$p"; }

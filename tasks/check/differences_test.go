@@ -1,0 +1,98 @@
+package check
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/proc"
+)
+
+// behindFirewall is a host whose connections to the blocked addresses fail.
+type behindFirewall struct {
+	conn.Reader
+	name    string
+	blocked []string // parts of addresses
+}
+
+func (h behindFirewall) Name() string { return h.name }
+
+func (h behindFirewall) Dial(_ context.Context, address string) (net.Conn, error) {
+	if slices.ContainsFunc(h.blocked, func(part string) bool { return strings.Contains(address, part) }) {
+		return nil, errors.New("connection refused")
+	}
+	c, other := net.Pipe()
+	return c, other.Close()
+}
+
+// TestJudgeDifferences has three members that serve, and changes their processes or the network between them.
+func TestJudgeDifferences(t *testing.T) {
+	onLocalhost := func(h *inspect.Host) {
+		h.Process.Listeners = inspect.ParseListeners("http://127.0.0.1:2379,http://0.0.0.0:2380")
+	}
+	unowned := func(unit string) func(h *inspect.Host) {
+		return func(h *inspect.Host) { h.Unowned, h.Process.Unit = true, unit }
+	}
+	for name, c := range map[string]struct {
+		change     func(h *inspect.Host) // of the second host
+		all        bool                  // or of all
+		blocked    []string
+		want, says string
+	}{
+		"healthy":                    {},
+		"the client port is blocked": {blocked: []string{":2379"}, want: "note member-differs cluster", says: "c gets no connection to its client URL https://10.0.0.2:2379"},
+		"sshd forwards nothing":      {blocked: []string{":"}},
+		"a peer port is blocked":     {blocked: []string{"2:2380"}, want: "warning member-differs b, needs network [b]"},
+		"one listens on localhost": {
+			change: onLocalhost, blocked: []string{"2:2379"}, want: "warning member-differs b, needs settings [b]", says: "does not listen there: listen-client-urls",
+		},
+		"all listen on localhost":   {change: onLocalhost, all: true, blocked: []string{":2379"}, want: "note member-differs cluster"},
+		"a proxy listens for one":   {change: onLocalhost},
+		"started by hand":           {change: unowned("session-1.scope"), want: "warning member-differs b, needs settings [b]", says: "process 7"},
+		"no unit, but another one":  {change: func(h *inspect.Host) { unowned("kv.service")(h); h.NoUnit = true }, want: "note member-differs b"},
+		"the unit's file is gone":   {change: func(h *inspect.Host) { unowned("etcd.service")(h); h.NoUnit = true }, want: "warning next-start-fails b, needs settings [b]"},
+		"the next start is denied":  {change: func(h *inspect.Host) { h.Denied = "it is root's" }, want: "warning next-start-fails b, needs settings [b]"},
+		"its database was replaced": {change: func(h *inspect.Host) { h.Lost = "it is gone" }, want: "critical next-start-fails b, replace-member failed=b even_if_healthy=true"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := healthy(3)
+			w := newWays(engine.Look{}, f.InventoryHosts)
+			for i, m := range f.Cluster.Members {
+				f.InventoryHosts[i].Member = engine.MemberSpec{PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs}
+				seen := &inspect.Host{Process: &proc.Process{PID: 7, Database: proc.File{Inode: 1}, Listeners: inspect.ParseListeners("http://0.0.0.0:2379,http://0.0.0.0:2380")}}
+				if c.change != nil && (c.all || i == 1) {
+					c.change(seen)
+				}
+				f.Hosts[i].details().seen = seen
+				w.arrive(i, behindFirewall{name: m.Host, blocked: c.blocked}, seen)
+			}
+			for i := range f.Hosts {
+				f.Hosts[i].details().reach = w.try(t.Context(), i)
+			}
+			found := Judge(f).Findings
+			if got := strings.Join(lists.Map(found, oneLine), "\n"); got != c.want {
+				t.Fatalf("got  %s\nwant %s", got, c.want)
+			}
+			if c.says != "" && !strings.Contains(found[0].Cause, c.says) {
+				t.Errorf("it says %q, want %q in it", found[0].Cause, c.says)
+			}
+		})
+	}
+}
+
+// TestJudgeUnownedDown offers no start or replacement for a member that hangs outside its unit.
+func TestJudgeUnownedDown(t *testing.T) {
+	f := healthy(3)
+	f.stop(1)
+	f.Hosts[1].details().seen = &inspect.Host{Unowned: true, Process: &proc.Process{PID: 7}}
+	if found := Judge(f).Findings[0]; oneLine(found) != "critical member-down b, needs settings [b]" || !strings.Contains(found.Cause, "process 7") {
+		t.Errorf("got %s: %s", oneLine(found), found.Cause)
+	}
+}

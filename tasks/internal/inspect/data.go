@@ -1,0 +1,172 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/proc"
+)
+
+// Data is where the member has its data, and whether its next start would find that. Each text has both values
+// and their places, and is "" if no such difference is seen.
+type Data struct {
+	DataDir  string // "" if it is not known
+	NoData   bool   // DataDir is shown to have no data of a member
+	Conflict string // the inventory has another data directory
+
+	Lost      string // a file that etcd has open was deleted, moved or covered by a mount
+	Abandoned string // it is in its place, but the next start would use another
+	Denied    string // the next start could not open it
+
+	next string // the data directory of the next start; "" if it is not known
+}
+
+// FindDataDir sets DataDir and Conflict. The first that is known counts: the directory of the process, of the next
+// start, of the inventory. One that is only a guess is known if it has data, and only then is the host asked.
+func (h *Host) FindDataDir(ctx context.Context) {
+	c := h.cluster
+	hasData := func(dir string) bool {
+		_, err := h.reader.Stat(ctx, path.Join(dir, "member"))
+		return err == nil
+	}
+	if next, _ := h.Next.DataDir(); next.Value != "" && (!h.Next.GuessesDataDir() || hasData(next.Value)) {
+		h.next, h.Conflict = next.Value, h.Next.DataDirConflict(c)
+	} else if !c.DataDirAssumed && h.Process != nil && !h.Process.Contained {
+		h.Conflict = h.Now.DataDirConflict(c)
+	}
+	now, _ := h.Now.DataDir()
+	if h.DataDir = cmp.Or(now.Value, h.next); h.Process != nil && h.Process.Contained && !h.Unowned {
+		h.DataDir = cmp.Or(h.next, now.Value) // the mounts of a container show the directory without its symbolic links
+	}
+	ofOther := c.ReadFrom["data_dir"] != "" && c.ReadFrom["data_dir"] != h.reader.Name() && h.Manager.Name == ""
+	if h.DataDir == "" && c.DataDir != "" && (!c.DataDirAssumed && !ofOther || hasData(c.DataDir)) {
+		h.DataDir = c.DataDir
+	}
+}
+
+// openFile is a file of the process, with looks at where it is, where the process was told to have it, and where
+// the next start would look for it. A look has no Path if that place is not known.
+type openFile struct {
+	proc.File
+	what           string
+	own, now, next conn.Glance
+}
+
+// ReadData sets the rest of Data, after FindDataDir, in one round trip. etcd replaces its files at times, and a unit
+// its process, so a difference counts only if a second reading has it too.
+func (h *Host) ReadData(ctx context.Context) {
+	if h.compareFiles(ctx); h.Lost == "" && h.Abandoned == "" && (!h.Unowned || h.NoUnit) {
+		return
+	}
+	ctx = conn.Afresh(ctx)
+	again, err := Read(ctx, h.reader, h.cluster)
+	if err == nil {
+		again.Next, again.DataDir, again.next = h.Next, h.DataDir, h.next
+		again.compareFiles(ctx)
+	}
+	h.Lost, h.Abandoned, h.Unowned = again.Lost, again.Abandoned, h.Unowned && again.Unowned
+}
+
+func (h *Host) compareFiles(ctx context.Context) {
+	member := conn.Glance{What: conn.Stat, Path: path.Join(h.DataDir, "member")}
+	files, looks := h.listOpenFiles(), []*conn.Glance{&member}
+	for _, f := range files {
+		looks = append(looks, &f.own, &f.now, &f.next)
+	}
+	if looks = slices.DeleteFunc(looks, func(g *conn.Glance) bool { return !path.IsAbs(g.Path) }); len(looks) > 0 {
+		conn.LookAt(ctx, h.reader, looks...)
+	}
+	h.NoData = errors.Is(member.Err, fs.ErrNotExist)
+	for _, f := range files {
+		h.compareFile(ctx, f)
+	}
+	if h.NoData && len(files) > 0 && h.Lost == "" { // so etcd has it elsewhere
+		h.DataDir, h.NoData = "", false
+	}
+}
+
+// listOpenFiles returns the database, and the newest file of the log, or an older one that is gone.
+func (h *Host) listOpenFiles() (all []*openFile) {
+	p := h.Process
+	if p == nil {
+		return nil
+	}
+	next := h.next
+	if h.Unowned {
+		next = ""
+	}
+	now, _ := h.Now.DataDir()
+	add := func(what string, f proc.File, place func(s etcdunit.Start, dir string) string) {
+		look := func(file string) conn.Glance { return conn.Glance{What: conn.Stat, Path: file} }
+		o := &openFile{File: f, what: what, own: look(p.HostPath(f.Path))}
+		if now.Value != "" {
+			o.now = look(place(h.Now, now.Value))
+		}
+		if next != "" {
+			o.next = look(place(h.Next, next))
+		}
+		all = append(all, o)
+	}
+	if p.Database.Inode != 0 {
+		add("database", p.Database, func(_ etcdunit.Start, dir string) string { return path.Join(dir, "member/snap/db") })
+	}
+	for i, f := range p.Logs {
+		if f.Inode != 0 && (f.Hidden || i == len(p.Logs)-1) {
+			add("log", f, func(s etcdunit.Start, dir string) string {
+				outside, _ := s.LogOutside(dir)
+				if !s.ShowsAll() && outside.Value == "" {
+					return ""
+				}
+				return path.Join(cmp.Or(outside.Value, path.Join(dir, "member/wal")), path.Base(f.Path))
+			})
+			break
+		}
+	}
+	return all
+}
+
+func (h *Host) compareFile(ctx context.Context, f *openFile) {
+	isSame := func(g conn.Glance) bool { return g.Err == nil && g.Info.Inode == f.Inode }
+	isOther := func(g conn.Glance) bool {
+		return errors.Is(g.Err, fs.ErrNotExist) || g.Err == nil && g.Info.Inode != 0 && !isSame(g) && !g.Info.IsLink()
+	}
+	its := fmt.Sprintf("the %s that %s has open", f.what, h.Process)
+	switch {
+	case f.Deleted && isOther(f.own) && f.own.Err == nil:
+		h.Lost = cmp.Or(h.Lost, fmt.Sprintf("%s was replaced by another file, %s", its, f.own.Path))
+	case f.Deleted:
+		h.Lost = cmp.Or(h.Lost, fmt.Sprintf("%s was deleted from %s", its, cmp.Or(f.own.Path, f.Path)))
+	case isSame(f.next):
+		h.Denied = cmp.Or(h.Denied, h.whyDenied(ctx, f.next.Info))
+	case f.Hidden:
+		h.Lost = cmp.Or(h.Lost, fmt.Sprintf("%s is not at %s any more, since the mounts have changed", its, cmp.Or(f.now.Path, f.Path)))
+	case !isSame(f.own): // the process sees other mounts than the host, so no path of the host proves anything
+	case isOther(f.now):
+		h.Lost = cmp.Or(h.Lost, fmt.Sprintf("%s was moved from %s to %s", its, f.now.Path, f.own.Path))
+	case isOther(f.next):
+		set, _ := h.Next.Setting("wal-dir")
+		if f.what != "log" || set.Value == "" {
+			set, _ = h.Next.DataDir()
+		}
+		h.Abandoned = cmp.Or(h.Abandoned, fmt.Sprintf("%s is %s, but the next start would look for %s (%s)", its, f.own.Path, f.next.Path, cmp.Or(set.At, "etcd's default")))
+	}
+}
+
+// whyDenied says why the user of the next start could not write a file.
+func (h *Host) whyDenied(ctx context.Context, file conn.Info) string {
+	user, _ := h.Next.PlainUser()
+	if user == "" || h.Process.Unit == "" || file.Mode&0o066 != 0 { // a sandbox has only one user
+		return ""
+	}
+	if file.Mode&0o600 == 0o600 && etcdunit.IsSameUser(ctx, h.reader, user, file.Owner) {
+		return ""
+	}
+	return fmt.Sprintf("%s belongs to %s with the mode %04o, but etcd would run as %s (%s)", file.Path, file.Owner, file.Mode.Perm(), user, cmp.Or(h.Next.UserSetting(), "ETCD_USER"))
+}
