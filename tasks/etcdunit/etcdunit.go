@@ -25,6 +25,7 @@ type Start struct {
 	Args []string          // the arguments of etcd; nil if the unit starts nothing
 
 	unit      unitFiles
+	mainPID   int           // of the unit when it was read; 0 if it had none
 	pod       *podStart     // nil unless a static pod runs etcd
 	process   *proc.Process // nil unless this is the start of a process that runs: see ReadProcess
 	trail     trail
@@ -57,7 +58,7 @@ func (unitRunner) Next(ctx context.Context, r conn.Reader, u conn.Unit, more ...
 	}
 	unit := process{expandVariables(argv, files.env), files.env}
 	s, err = startOf(ctx, trail{host: r, steps: []process{unit}}, program, files)
-	if err != nil || !mentionsForcing.MatchString(s.trail.code) {
+	if s.mainPID = u.MainPID; err != nil || !mentionsForcing.MatchString(s.trail.code) {
 		return s, err
 	}
 	otherwise, err := startOf(ctx, trail{host: r, steps: []process{unit}, failing: true}, program, files)

@@ -80,7 +80,7 @@ func (s Start) hasDynamicUser() bool {
 	return slices.Contains([]string{"yes", "true", "on", "1"}, strings.ToLower(s.unit.last("DynamicUser").Value))
 }
 
-// mentionsEtcd reports whether anything suggests that the unit runs etcd.
+// mentionsEtcd reports whether anything suggests that the unit runs etcd, or its program is not known.
 func (s Start) mentionsEtcd() bool {
 	for name := range s.Env {
 		if strings.HasPrefix(name, "ETCD_") {
@@ -88,7 +88,7 @@ func (s Start) mentionsEtcd() bool {
 		}
 	}
 	return s.trail.broken != "" || strings.Contains(s.trail.code, "etcd") || slices.ContainsFunc(s.trail.steps, func(p process) bool {
-		return slices.ContainsFunc(p.argv, func(w string) bool { return strings.Contains(w, "etcd") })
+		return slices.ContainsFunc(p.argv, func(w string) bool { return strings.Contains(w, "etcd") }) || strings.Contains(p.argv[0], unknown)
 	})
 }
 
@@ -118,6 +118,9 @@ func (s Start) FindObstacles(ctx context.Context, r conn.Reader) (obstacles []st
 		return s.findPodObstacles(), nil
 	}
 	if !s.mentionsEtcd() {
+		if p, _ := s.readProcess(ctx, r, s.mainPID); p != nil && len(s.writtenAfter(ctx, r, p.Began)) == 0 {
+			return nil, nil // these files have started etcd
+		}
 		return []string{fmt.Sprintf("the unit does not run etcd, but %s (%s)", s.Argv[0], s.whereStarted(s.Argv[0]))}, nil
 	}
 	oneshot, remains := s.unit.last("Type"), s.unit.last("RemainAfterExit")

@@ -1,8 +1,11 @@
 package etcdunit_test
 
 import (
+	"context"
+	"strings"
 	"testing"
 
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
@@ -40,6 +43,27 @@ func TestReadProcess(t *testing.T) {
 		dir, why := s.DataDir()
 		if got := dir.Value + " " + dir.At + why; got != c.want || err != nil {
 			t.Errorf("%q: got %q, %v; want %q", c.Argv, got, err, c.want)
+		}
+	}
+}
+
+// runningHost is a host on which etcd runs as process 7, since 1970.
+type runningHost struct{ host }
+
+func (runningHost) Query(context.Context, conn.Command) (conn.Result, error) {
+	return conn.Result{Stdout: []byte("clock 9 0\nprocess 7" + strings.Repeat(" 0", 20) + "\nargv etcd\nend\n")}, nil
+}
+
+// TestUnitRunsEtcd believes the process, if the unit's command says nothing of etcd.
+func TestUnitRunsEtcd(t *testing.T) {
+	for pid, want := range map[int]int{7: 0, 8: 1, 0: 1} {
+		h := runningHost{host{files: files{}}}
+		s, err := etcdunit.Read(t.Context(), h, conn.Unit{LoadState: "loaded", MainPID: pid, ExecStart: [][]string{{"/opt/kv"}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := s.FindObstacles(t.Context(), h); len(got) != want || err != nil {
+			t.Errorf("main process %d: got %q, %v; want %d obstacles", pid, got, err, want)
 		}
 	}
 }
