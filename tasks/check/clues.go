@@ -22,10 +22,11 @@ type probed struct {
 	setup     probe.Setup // read if any host has no member that serves
 
 	// The rest is read only on those hosts, and if the backups do not fit the cluster.
-	history              probe.History
-	otherLogs, idleDisks []string
-	failedTrial          string
-	lacksInodes          bool
+	history                probe.History
+	otherLogs, idleDisks   []string
+	strayLogs, closedFiles []string
+	failedTrial            string
+	lacksInodes            bool
 }
 
 func (h *HostFacts) newProbe(r conn.Reader) probe.Host {
@@ -51,31 +52,54 @@ func (h *HostFacts) readClues(ctx context.Context, r conn.Reader, spec engine.Ho
 		return
 	}
 	reading.Go(func() { d.failedTrial = p.TryUnit(ctx) })
+	reading.Go(func() { d.strayLogs, d.closedFiles = p.FindStrayLogs(ctx), p.ListClosedFiles(ctx) })
 	d.lacksInodes, d.idleDisks, d.otherLogs = p.LacksInodes(ctx), p.ListIdleDisks(ctx), p.FindOtherLogs(ctx)
+}
+
+// listGoodSetups returns those of the other hosts that serve, and how to call these hosts. Without a quorum, none
+// serves, but a unit that is active has done so.
+func (j *judge) listGoodSetups(of *HostFacts) (good []probe.Setup, where string) {
+	var active []probe.Setup
+	for _, m := range j.members {
+		switch h := j.hostFacts(m.Host); {
+		case h == nil || h.Host == of.Host || h.details().setup == nil:
+		case m.Health == world.Healthy:
+			good = append(good, h.details().setup)
+		case h.State == "active":
+			active = append(active, h.details().setup)
+		}
+	}
+	if good == nil {
+		return active, "where etcd has started"
+	}
+	return good, "that serve"
 }
 
 // listClues returns what a person needs about those of the members that do not serve for no known reason.
 func (j *judge) listClues(members ...world.Member) (clues []string) {
-	var serving []probe.Setup
-	for _, m := range j.members {
-		if h := j.hostFacts(m.Host); h != nil && m.Health == world.Healthy && h.details().setup != nil {
-			serving = append(serving, h.details().setup)
-		}
-	}
 	hosts := map[string][]string{} // by clue
 	for _, m := range members {
 		h := j.hostFacts(m.Host)
-		if h == nil || h.HeldBy != "" || h.Masked != "" || j.findObstacle(h) != nil || j.whyUnusable(m) != "" {
+		if h == nil || h.HeldBy != "" || h.Masked != "" || j.isExplained(m, h) {
 			continue
 		}
-		for _, clue := range h.describeClues(serving) {
+		for _, clue := range h.describeClues(j.listGoodSetups(h)) {
 			clues, hosts[clue] = lists.AppendNew(clues, clue), append(hosts[clue], h.Host)
 		}
 	}
 	return lists.Map(clues, func(clue string) string { return "On " + list(hosts[clue]) + ", " + clue + "." })
 }
 
-func (h *HostFacts) describeClues(serving []probe.Setup) (clues []string) {
+// isExplained reports whether the cause is known. What is wrong with the settings or the program may be the effect
+// of another edit.
+func (j *judge) isExplained(m world.Member, h *HostFacts) bool {
+	if o := j.findObstacle(h); o != nil {
+		return o.need != NeedSettings && o.need != NeedProgram
+	}
+	return j.whyUnusable(m) != "" && j.doubts[h.Host] == nil
+}
+
+func (h *HostFacts) describeClues(good []probe.Setup, where string) (clues []string) {
 	const most = 8 // parts of one clue
 	add := func(intro string, parts ...string) {
 		if len(parts) > most {
@@ -91,11 +115,14 @@ func (h *HostFacts) describeClues(serving []probe.Setup) (clues []string) {
 	}
 	add("systemd's result is ", d.history.Result)
 	add("", d.failedTrial)
-	has, lacks := d.setup.Compare(serving)
-	add("unlike on the hosts that serve, etcd has ", has...)
-	add("unlike on the hosts that serve, etcd has no ", lacks...)
+	add("etcd takes this for a part of its log, but has not written it: ", d.strayLogs...)
+	add("even the owner lacks rights to ", d.closedFiles...)
+	add("the unit names an environment file that does not exist: ", d.history.Missing...)
+	has, lacks := d.setup.Compare(good)
+	add("unlike on the hosts "+where+", etcd has ", has...)
+	add("unlike on the hosts "+where+", etcd has no ", lacks...)
 	changed := lists.Map(d.history.Changed, func(file string) string {
-		if names := d.setup.ListFrom(file); len(names) > 0 && len(serving) == 0 {
+		if names := d.setup.ListFrom(file); len(names) > 0 && len(names) <= most/2 && len(good) == 0 {
 			return file + ", which sets " + strings.Join(names, ", ")
 		}
 		return file

@@ -16,7 +16,9 @@ func (j *judge) addDoubts(s recovery.State) {
 	empty, wentBack := j.listWithoutLog(), slices.ContainsFunc(s.Machines, s.IsAhead)
 	j.doubts = map[string]*obstacle{}
 	for i, h := range j.Hosts {
-		j.doubts[h.Host] = j.findDoubt(&j.Hosts[i], wentBack || slices.Contains(empty, h.Host) && len(empty) >= min(2, len(j.Hosts)))
+		good, _ := j.listGoodSetups(&h)
+		isOdd := len(empty) >= min(2, len(j.Hosts)) || h.details().setup.HasOtherMount(good)
+		j.doubts[h.Host] = j.findDoubt(&j.Hosts[i], wentBack || slices.Contains(empty, h.Host) && isOdd)
 	}
 	for _, m := range s.Machines {
 		m.Doubted = j.doubts[m.Member.Host] != nil
@@ -30,12 +32,12 @@ func (j *judge) addDoubts(s recovery.State) {
 // findDoubt says why the true data may be elsewhere on a host, or why no new member would run there; nil if nothing
 // suggests that. Unlike findObstacle, it keeps nobody from trying a start.
 //
-// together says that the host is not the only one that has lost data, which hardly happens by chance. Otherwise
-// another log or disk is mostly somebody's copy.
-func (j *judge) findDoubt(h *HostFacts, together bool) *obstacle {
+// isOdd says that the host is not the only one that has lost data, or also has other mounts than the rest. That
+// hardly happens by chance. Otherwise another log or disk is mostly somebody's copy.
+func (j *judge) findDoubt(h *HostFacts, isOdd bool) *obstacle {
 	d := h.details()
 	logs := lists.Filter(d.otherLogs, func(dir string) bool {
-		return together || dir == path.Join(h.DataDir, "member/wal") ||
+		return isOdd || dir == path.Join(h.DataDir, "member/wal") ||
 			slices.ContainsFunc(j.Hosts, func(other HostFacts) bool { return other.details().logDir == dir })
 	})
 	switch {
@@ -44,9 +46,14 @@ func (j *judge) findDoubt(h *HostFacts, together bool) *obstacle {
 	case len(logs) > 0:
 		return &obstacle{
 			need: NeedSettings, why: fmt.Sprintf("etcd looks for its log in %s, but there is one in %s", d.logDir, list(logs)),
-			cure: "If that is the member's data, correct data-dir and wal-dir, or move it back.",
+			cure: "If that is the member's data, correct data-dir, wal-dir and the mounts, or move it back.",
 		}
-	case together && len(d.idleDisks) > 0:
+	case len(d.strayLogs) > 0:
+		return &obstacle{
+			need: NeedDisk, why: "etcd takes " + list(d.strayLogs) + " for a part of its log, but has not written that",
+			cure: "Move it out of that folder.",
+		}
+	case isOdd && len(d.idleDisks) > 0:
 		return &obstacle{need: NeedDisk, why: "nothing has mounted " + strings.Join(d.idleDisks, " or "), cure: "Look whether the data is there, and mount it."}
 	case d.failedTrial != "":
 		return &obstacle{need: NeedSettings, why: "no new member would start: " + d.failedTrial, cure: "Correct the unit first."}

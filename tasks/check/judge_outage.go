@@ -19,7 +19,7 @@ func (j *judge) judgeOutage() {
 	v, obstacles := j.state.SortVoters(), j.judgeObstacles()
 	code, cause := j.describeOutage(v)
 	f := j.add(Critical, code, wholeCluster, cause, "")
-	if f.Clues = j.listClues(membersOf(v.Stopped)...); len(v.Running) >= v.Quorum { // else these only wait
+	if f.Clues = j.listClues(membersOf(slices.Concat(v.Stopped, v.Blocked))...); len(v.Running) >= v.Quorum { // else these only wait
 		f.Clues = j.listClues(j.members...)
 	}
 	moved := hostsOn(lists.Filter(v.Able(), func(m *recovery.Machine) bool { return m.Address != recovery.Same }))

@@ -39,7 +39,12 @@ func TestProof(t *testing.T) {
 		"a hardened unit":     {probed{failedTrial: "it is read-only"}, always, "it is read-only"},
 		"another wal-dir":     {probed{otherLogs: []string{"/var/lib/etcd/member/wal"}}, always, "/var/lib/etcd/member/wal"},
 		"a copy":              {probed{otherLogs: []string{"/srv/old/wal"}}, together, "/srv/old/wal"},
-		"an idle disk":        {probed{idleDisks: []string{"/dev/sdb"}}, together, "/dev/sdb"},
+		"a stray log":         {probed{strayLogs: []string{"/w/1-1.wal"}}, always, "/w/1-1.wal"},
+		"a copy, and another mount": {
+			probed{otherLogs: []string{"/srv/old/wal"}, setup: probe.Setup{"mount": {Value: "/"}}},
+			func(data string, _, _ int) bool { return data != "damaged" }, "/srv/old/wal",
+		},
+		"an idle disk": {probed{idleDisks: []string{"/dev/sdb"}}, together, "/dev/sdb"},
 	} {
 		for _, data := range []string{"whole", "damaged", "missing", "without its log"} {
 			for _, c := range [][2]int{{1, 1}, {1, 3}, {3, 3}, {1, 5}, {2, 5}, {5, 5}} {
@@ -47,6 +52,7 @@ func TestProof(t *testing.T) {
 				if f.addBackup(30); hit == c[1] {
 					f.cutPower()
 				}
+				f.Hosts[0].details().setup = probe.Setup{"mount": {Value: "/disk"}}
 				for i := c[1] - hit; i < c[1]; i++ {
 					h := &f.Hosts[i]
 					if hit < c[1] {
@@ -96,6 +102,19 @@ func TestClues(t *testing.T) {
 		"On b, unlike on the hosts that serve, etcd has no --name.", "On b, this has changed since etcd last began to serve: /x.conf.",
 	}
 	if got := Judge(f).Findings[0].Clues; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestCluesWithoutQuorum(t *testing.T) {
+	f := withData(3)
+	f.fail(1)
+	f.fail(2)
+	f.Cluster.Members[0].Health = f.Cluster.Members[1].Health
+	f.Hosts[0].details().setup = probe.Setup{}
+	f.Hosts[1].details().setup = probe.Setup{"TasksMax": {Value: "1", Text: "TasksMax=1"}}
+	const want = "On b, unlike on the hosts where etcd has started, etcd has TasksMax=1."
+	if got := Judge(f).Findings[0].Clues; !slices.Contains(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

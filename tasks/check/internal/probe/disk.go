@@ -62,14 +62,46 @@ for top in "$1" "$(dirname "$1")" /var/lib /data /srv /mnt /opt; do
 	timeout 2 find -H "$r$top" -maxdepth 5 -path /proc -prune -o -name '????????????????-????????????????.wal' -exec echo {} \;
 done | sed 's,/[^/]*$,,' | sort -u | while read -r dir; do [ "$dir" -ef "$r$2" ] || echo "${dir#"$r"}"; done`
 
+// hiddenScript prints the folder $1 if it has a log below the mount on which it is. It takes that mount away in a
+// mount namespace of its own, so no other process notices. An unshare that cannot promise that fails.
+const hiddenScript = `[ -z "$SANDBOX_ROOT" ] || exit
+` + nearest + `mount=$(findmnt -no TARGET -T "$d" | tail -n 1)
+[ "$mount" = / ] || unshare --mount --propagation private sh -c \
+	'umount -cnl "$1" && ls "$0"/*.wal >/dev/null && echo "$0, hidden by the mount $1"' "$1" "$mount"`
+
 // setAside matches the ID of a run, which is in the name of all that a run has set aside.
 var setAside = lazyregexp.New(`\d{8}T\d{6}Z-[0-9a-f]{4}`)
 
 // FindOtherLogs returns the folders with a log at which etcd does not look, and which no run has put there.
 func (h Host) FindOtherLogs(ctx context.Context) []string {
-	return slices.DeleteFunc(h.query(ctx, logsScript, h.DataDir, h.LogDir()), func(dir string) bool {
+	return slices.DeleteFunc(append(h.query(ctx, hiddenScript, h.LogDir()), h.query(ctx, logsScript, h.DataDir, h.LogDir())...), func(dir string) bool {
 		return setAside.MatchString(dir) || path.Ext(dir) == ".tmp" // of a start that has failed
 	})
+}
+
+// straysScript prints what etcd takes for a part of the log in the folder $1, and has not written: what is no file,
+// and what follows a file that is still in use. etcd reserves 64 MB of zeros for each file, and cuts off what is
+// left of them before it begins the next.
+const straysScript = `cd "$SANDBOX_ROOT$1" || exit
+for f in ????????????????-????????????????.wal; do
+	if [ -d "$f" ] || [ -n "$open" ]; then
+		echo "$1/$f"
+	elif [ "$(stat -Lc %s "$f")" = 64000000 ] && [ "$(tail -c 65536 "$f" | tr -d '\0' | wc -c)" = 0 ]; then
+		open=$f
+	fi
+done`
+
+// FindStrayLogs returns the files with which a whole log cannot be read.
+func (h Host) FindStrayLogs(ctx context.Context) []string {
+	return h.query(ctx, straysScript, h.LogDir())
+}
+
+// ListClosedFiles returns the files and folders of the data that even their owner cannot use, with their modes.
+func (h Host) ListClosedFiles(ctx context.Context) []string {
+	const script = `r=$SANDBOX_ROOT
+{ find -H "$r$1" -maxdepth 0 ! -perm -700; find -H "$r$1/member" "$r$2" -maxdepth 2 ! -perm -600 -o -type d ! -perm -700; } | sort -u |
+	while read -r f; do echo "${f#"$r"} ($(stat -Lc %A "$f"))"; done`
+	return h.query(ctx, script, h.DataDir, h.LogDir())
 }
 
 // ListIdleDisks returns the devices that may have data, and that nothing is seen to use.

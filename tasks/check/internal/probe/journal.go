@@ -47,6 +47,7 @@ type History struct {
 	Errors  []string  // the last different ones of this start, the newest first
 	Result  string    // what systemd says of the last end, if that was a failure
 	Served  time.Time // when etcd last began to serve; zero if the journal does not go back so far
+	Missing []string  // the environment files that systemd skips, since they do not exist
 	Changed []string  // the files that have changed since; without that time, the one that has changed last
 }
 
@@ -60,6 +61,7 @@ func (h Host) ReadHistory(ctx context.Context) (found History) {
 	}
 	found.Errors = listErrors(dropEarlierStarts(entries, h.Unit.InvocationID))
 	found.Result, found.Changed = h.readResult(ctx), h.listChanged(ctx, found.Served)
+	found.Missing = h.query(ctx, `for f; do [ -e "$SANDBOX_ROOT${f#-}" ] || echo "${f#-}"; done`, h.Unit.EnvironmentFiles...)
 	return found
 }
 

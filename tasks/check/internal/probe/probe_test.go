@@ -79,6 +79,33 @@ func TestFindOtherLogs(t *testing.T) {
 	}
 }
 
+func TestFindStrayLogs(t *testing.T) {
+	const first, next = "/var/lib/etcd/member/wal/0000000000000000-0000000000000000.wal", "/var/lib/etcd/member/wal/0000000000000001-00000000000000ff.wal"
+	for size, want := range map[int64][]string{64e6: {next}, 64e6 + 8: nil, 5: nil} { // in use; finished; damaged
+		h := newHost(t, first[1:], "entry", next[1:], "entry")
+		if err := os.Truncate(h.Reader.(folder).root+first, size); err != nil {
+			t.Fatal(err)
+		}
+		if got := h.FindStrayLogs(t.Context()); !slices.Equal(got, want) {
+			t.Errorf("after %d bytes: got %v, want %v", size, got, want)
+		}
+	}
+	if got := newHost(t, next[1:]+"/file", "").FindStrayLogs(t.Context()); len(got) != 1 {
+		t.Errorf("got %v, want the folder", got)
+	}
+}
+
+func TestListClosedFiles(t *testing.T) {
+	const db = "/var/lib/etcd/member/snap/db"
+	h := newHost(t, db[1:], "", "var/lib/etcd/member/wal/0.tmp", "")
+	if err := os.Chmod(h.Reader.(folder).root+db, 0o400); err != nil {
+		t.Fatal(err)
+	}
+	if got := h.ListClosedFiles(t.Context()); !slices.Equal(got, []string{db + " (-r--------)"}) {
+		t.Errorf("got %v, want only the database", got)
+	}
+}
+
 func TestSetupHasNoSecretsAndNoNames(t *testing.T) {
 	read := func(name, more string, env ...string) Setup {
 		h := newHost(t, "etcd.service", "[Service]\nSyslogIdentifier="+name+"\n"+more)

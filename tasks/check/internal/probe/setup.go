@@ -75,12 +75,14 @@ type Item struct {
 	File  string // "" if it is not known
 }
 
+const mountItem = "mount"
+
 // unlike are the settings that differ between good members, or that are compared in their parts.
 var unlike = []string{
 	"Description", "Documentation", "Environment", "ExecStart", "--initial-cluster", "--initial-cluster-state", "--initial-cluster-token",
 }
 
-// ReadSetup reads the unit, the environment, the settings, the program and the mount of the data.
+// ReadSetup reads the unit, the environment, the settings, the program and the mount of the log.
 func (h Host) ReadSetup(ctx context.Context) Setup {
 	s, directives := Setup{}, h.readDirectives(ctx)
 	for _, d := range directives {
@@ -89,6 +91,9 @@ func (h Host) ReadSetup(ctx context.Context) Setup {
 			text = d.Name
 		}
 		s[d.Name] = Item{s[d.Name].Value + " " + d.Value, fmt.Sprintf("%s in %s:%d", text, d.file, d.Line), d.file}
+	}
+	for _, file := range h.Unit.DropInPaths {
+		s["file "+file] = Item{Text: "the file " + file} // only its absence is a difference; its lines are compared
 	}
 	for name, value := range h.Start.Env {
 		item := Item{Value: value, Text: "the variable " + name}
@@ -107,14 +112,15 @@ func (h Host) ReadSetup(ctx context.Context) Setup {
 		if !etcdflags.IsKnown(flag) || secret.IsName(flag) { // any variable that begins with ETCD_ is among them
 			set.Value = secret.Masked
 		}
-		s["--"+flag] = Item{Value: value, Text: set.String()}
+		file, _, _ := strings.Cut(set.At, ":")
+		s["--"+flag] = Item{value, set.String(), file}
 	}
 	if version, _, _ := h.Start.Version(ctx, h.Reader, nil); version != "" {
 		s["program that says its version"] = Item{Value: h.Start.Program() + version, Text: "etcd " + version + " in " + h.Start.Program()}
 	}
-	for _, line := range h.query(ctx, nearest+`findmnt -rno TARGET,FSTYPE -T "$d" | tail -n 1`, h.DataDir) {
+	for _, line := range h.query(ctx, nearest+`findmnt -rno TARGET,FSTYPE -T "$d" | tail -n 1`, h.LogDir()) {
 		target, kind, _ := strings.Cut(line, " ")
-		s["mount"] = Item{Value: line, Text: fmt.Sprintf("its data on the mount %s (%s)", target, kind)}
+		s[mountItem] = Item{Value: line, Text: fmt.Sprintf("its log on the mount %s (%s)", target, kind)}
 	}
 	maps.DeleteFunc(s, func(name string, _ Item) bool { return slices.Contains(unlike, name) })
 	for name, item := range s {
@@ -150,6 +156,12 @@ func (s Setup) Compare(others []Setup) (has, lacks []string) {
 		}
 	}
 	return has, lacks
+}
+
+// HasOtherMount reports whether there are others, and the log is on another mount than on each of them.
+func (s Setup) HasOtherMount(others []Setup) bool {
+	own := s[mountItem].Value
+	return own != "" && len(others) > 0 && !slices.ContainsFunc(others, func(o Setup) bool { return o[mountItem].Value == own })
 }
 
 // ListFrom returns what a file of the unit sets.
