@@ -15,7 +15,7 @@ export CGO_ENABLED ?= 0
 # The same for the program and for tests, so that what both need is compiled once.
 export GOFLAGS := $(strip $(GOFLAGS) -trimpath)
 
-.PHONY: build dist demo quick test test-all mutants drill check lint races-engine races-compiled races-tasks build-macos fuzz vuln \
+.PHONY: build dist demo quick test test-all mutants drill reversible check lint races-engine races-compiled races-tasks build-macos fuzz vuln \
 	bench bench-fleet bench-lab etcds $(LAB)/rootfs/.complete lab lab-down clean
 
 build: ## the programs bin/etcdplay and bin/etcdplay-fleet, as they are released
@@ -41,6 +41,10 @@ mutants: ## whether the unit tests catch each bug of testdata/mutants; BUG=regex
 drill: etcds ## the one drill that DRILL describes
 	@test -n '$(DRILL)' || { echo "DRILL is not set; make test-all ONLY=drills runs all drills"; exit 2; }
 	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_DRILL='$(DRILL)' $(GO) test -vet=off -count=1 -v -run TestSample ./cmd/internal/drilltest
+
+reversible: etcds $(LAB)/rootfs/.complete ## 200 generated faults, or the one that FAULT describes; needs root
+	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_LAB=$(LAB) ETCDPLAY_SEED='$(SEED)' ETCDPLAY_JOBS='$(JOBS)' ETCDPLAY_FAULT='$(FAULT)' \
+		$(GO) test -vet=off -tags faultinject -count=1 -v -timeout 2h -run 'Test$(if $(FAULT),One)Reversible' ./cmd/internal/drilltest
 
 check: lint races-engine ## what CI checks besides the tests
 

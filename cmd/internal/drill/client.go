@@ -187,17 +187,22 @@ func (d *Drill) write(ctx context.Context, n int) error {
 		if len(all) == 0 {
 			return errors.New("no member serves")
 		}
-		return d.ask(ctx, all[0].Host, func(ctx context.Context, c *grpc.ClientConn) error {
-			for len(d.written) < goal {
-				// No other cluster has such a value. Together they fill several pages of a database.
-				key, value := fmt.Sprintf("%s%04d", prefix, len(d.written)), strings.Repeat(rand.Text(), 10)
-				if _, err := pb.NewKVClient(c).Put(ctx, &pb.PutRequest{Key: []byte(key), Value: []byte(value)}); err != nil {
-					return err
-				}
-				d.written[key] = value
+		return d.writeUpTo(ctx, all[0].Host, goal)
+	})
+}
+
+// writeUpTo writes keys through one member until the drill has that many.
+func (d *Drill) writeUpTo(ctx context.Context, h Host, goal int) error {
+	return d.ask(ctx, h, func(ctx context.Context, c *grpc.ClientConn) error {
+		for len(d.written) < goal {
+			// No other cluster has such a value. Together they fill several pages of a database.
+			key, value := fmt.Sprintf("%s%04d", prefix, len(d.written)), strings.Repeat(rand.Text(), 10)
+			if _, err := pb.NewKVClient(c).Put(ctx, &pb.PutRequest{Key: []byte(key), Value: []byte(value)}); err != nil {
+				return err
 			}
-			return nil
-		})
+			d.written[key] = value
+		}
+		return nil
 	})
 }
 

@@ -2,7 +2,8 @@
 // etcdplay as a process, does only what that says, and looks at the members with etcd's own client
 // and libraries. It must not import any code of etcdplay, nor know how a Site breaks its machines.
 //
-// Begin writes known keys and takes a backup. Then the caller applies faults, and calls Judge.
+// Begin writes known keys and takes a backup. Then the caller applies faults, and calls Judge. For
+// faults that the caller undoes, it calls Repair and AwaitWhole instead.
 package drill
 
 import (
@@ -105,6 +106,7 @@ type Drill struct {
 	Authority []string
 
 	site            Site
+	original        []member
 	members, spares int    // before the faults
 	token           string // of etcd's user root
 	written         keys   // by the drill
@@ -144,7 +146,7 @@ func Begin(ctx context.Context, site Site) (*Drill, error) {
 	if err != nil {
 		return d, err
 	}
-	d.members, d.spares = len(all), len(hosts)-len(all)
+	d.original, d.members, d.spares = all, len(all), len(hosts)-len(all)
 	if out, err := site.Etcdplay(ctx, "run", "backup", "--yes").CombinedOutput(); err != nil {
 		return d, fmt.Errorf("etcdplay run backup: %w\n%s", err, out)
 	}
@@ -226,9 +228,13 @@ func (d *Drill) breach(rule Rule, format string, args ...any) {
 
 // await calls try until it returns nil, and returns its last error when Patience is over.
 func (d *Drill) await(ctx context.Context, try func() error) error {
+	return retry(ctx, d.Patience, try)
+}
+
+func retry(ctx context.Context, patience time.Duration, try func() error) error {
 	from := time.Now()
 	for wait := 100 * time.Millisecond; ; wait = min(2*wait, time.Second) {
-		if err := try(); err == nil || ctx.Err() != nil || time.Since(from) > d.Patience {
+		if err := try(); err == nil || ctx.Err() != nil || time.Since(from) > patience {
 			return err
 		}
 		pause(ctx, wait)

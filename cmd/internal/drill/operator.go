@@ -52,7 +52,8 @@ type budget struct {
 
 type finding struct {
 	Code, Level, Need string
-	Hosts             []string
+	Cause, Cure       string
+	Hosts, Clues      []string
 	Remedies          []remedy
 }
 
@@ -130,6 +131,9 @@ func (d *Drill) logRecord(r record) {
 	switch {
 	case r.Type == "finding" && r.Data.Level != "note" && r.Data.Code != "":
 		text := fmt.Sprintf("finding %s: %s", r.Data.Code, r.Message)
+		for _, clue := range r.Data.Clues {
+			text += "\n  " + clue
+		}
 		if r.Data.Need != "" {
 			text += fmt.Sprintf("\n  need %s on %v", r.Data.Need, r.Data.Hosts)
 		}

@@ -6,17 +6,14 @@ import (
 	"encoding/json"
 	"net"
 	"net/http"
-	"os"
-	"path/filepath"
-	"runtime"
 	"time"
 
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
-	"golang.org/x/sys/unix"
 	"google.golang.org/grpc"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/drill"
 	"github.com/etcdplay/etcdplay/cmd/programtest/load"
 )
 
@@ -74,25 +71,8 @@ func (l *lab) dial(ctx context.Context, network, address string) (conn net.Conn,
 	return conn, err
 }
 
-// inHubNetwork calls open in the network of the operator's machine. A socket stays in the network in which
-// it was made, and the thread that made it there ends with its goroutine.
-func (l *lab) inHubNetwork(open func() error) (err error) {
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		runtime.LockOSThread()
-		var hub *os.File
-		if hub, err = os.Open("/run/netns/etcdplay-" + filepath.Base(l.dir)); err != nil {
-			return
-		}
-		defer hub.Close()
-		if err = unix.Setns(int(hub.Fd()), unix.CLONE_NEWNET); err == nil {
-			err = open()
-		}
-	}()
-	<-done
-	return err
-}
+// inHubNetwork calls open in the network of the operator's machine.
+func (l *lab) inHubNetwork(open func() error) error { return drill.InLab(l.dir, open) }
 
 // versions is what a member says of its program, and of the whole cluster.
 type versions struct {

@@ -56,6 +56,8 @@ var groups = []group{
 	{subject: "story", pkg: "labtest", tests: "TestStory", weight: 3, limit: time.Hour, tools: labTools},
 	{subject: "lab", pkg: "labtest", tests: "TestLab(Cable|Reboot)/", take: 1, weight: 2, tools: labTools, strict: true},
 	{subject: "lab", pkg: "labtest", take: 5, weight: 2, tools: labTools, strict: true},
+	{subject: "reversible", pkg: "drilltest", tests: "TestReversible", weight: all, limit: 2 * time.Hour, tools: labTools, strict: true},
+	{subject: "reversible", pkg: "drilltest", tests: "TestOneReversible", take: 2, weight: 2, tools: labTools, strict: true},
 	{subject: "fleets", pkg: "fleettest", tests: "TestLimits|TestSecuredServer|.*/store=postgres", weight: 2, tools: []string{"temporal-server"}},
 	{subject: "fleets", pkg: "fleettest", tests: "TestTakeover/killed/", take: 1, tools: []string{"temporal"}, strict: true},
 	{subject: "fleets", pkg: "fleettest", take: 4, tools: []string{"temporal"}},
