@@ -62,13 +62,17 @@ func compareWithUnit(h *HostFacts) []difference {
 	text := seen.DescribeUnowned()
 	switch isKept := seen.Process.Contained || strings.HasSuffix(seen.Process.Unit, ".service"); {
 	case seen.NoUnit && seen.Process.Unit == h.Unit:
-		return []difference{{fmt.Sprintf("etcd runs as %s of %s, but that unit has no file, so nothing would start it again", seen.Process, h.Unit),
-			differenceKind{Warning, "next-start-fails", "Put the unit file back before the host reboots.", NeedSettings}}}
+		return []difference{{
+			fmt.Sprintf("etcd runs as %s of %s, but that unit has no file, so nothing would start it again", seen.Process, h.Unit),
+			differenceKind{Warning, "next-start-fails", "Put the unit file back before the host reboots.", NeedSettings},
+		}}
 	case seen.NoUnit || isKept && !h.AtBoot && !h.Loops:
 		return []difference{{text, differenceKind{Note, "member-differs", "Playbooks cannot stop or start it. If a unit runs it, write that into the inventory (unit).", ""}}}
 	}
-	return []difference{{text, differenceKind{Warning, "member-differs",
-		"A stop of the unit does not end it, and a start of the unit fails. End that process and start the unit, on one host at a time, or correct the unit in the inventory.", NeedSettings}}}
+	return []difference{{text, differenceKind{
+		Warning, "member-differs",
+		"A stop of the unit does not end it, and a start of the unit fails. End that process and start the unit, on one host at a time, or correct the unit in the inventory.", NeedSettings,
+	}}}
 }
 
 // compareNextStart finds what the member has now, and would lack after a restart.
