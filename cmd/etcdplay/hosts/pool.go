@@ -256,7 +256,8 @@ func (p *Pool) open(ctx context.Context, spec engine.HostSpec) (conn.Host, error
 		c.Shared = p.shared
 		return ssh.Open(c)
 	case "none":
-		return nil, fmt.Errorf("%w: the inventory says connection \"none\", so etcdplay does not log in there", conn.ErrRefused)
+		// It counts as a refused login, but must not read as one: none was tried.
+		return nil, fmt.Errorf("%.0wthe inventory says connection \"none\", so etcdplay does not log in there", conn.ErrRefused)
 	}
 	return nil, fmt.Errorf("host %s: %w: there is no connection of the kind %q",
 		spec.Name, conn.ErrUnsupported, spec.Connection.Kind)

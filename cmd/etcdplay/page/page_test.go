@@ -141,7 +141,7 @@ func TestPlan(t *testing.T) {
 		t, page,
 		"This run would make 3 changes on cluster demo. Nothing has been changed yet.",
 		"It will restart etcd on demo-etcd-2",
-		"Tolerates no failure during task.restart, 1 failure at the end",
+		"Tolerates no failure while 2 of 3 members serve, 1 failure at the end",
 		"Only if this phase fails",
 		"Safety checks: 1 holds",
 		"limits "+`"1244f2f7f043f8dba15f33d1fdcf3eda8ab8db91141b7550b2443baa5f70db9e"`,

@@ -92,7 +92,7 @@ func lanesOf(bars []bar, a *axis) []lane {
 		ends[b.host] = rows
 		m := mark{X: x, W: w, Y: row*rowHeight + 2, Class: b.class, Title: b.title, Step: b.step}
 		if w >= roomToText {
-			m.Text = b.name
+			m.Text = strings.TrimSuffix(b.name, `["`+b.host+`"]`) // the lane has the host
 		}
 		lanes[i].Bars = append(lanes[i].Bars, m)
 		lanes[i].Height = len(rows)*rowHeight + 2

@@ -26,6 +26,8 @@ type promise struct {
 // Verdict says in a word whether the promise was kept.
 func (p promise) Verdict() string {
 	switch {
+	case p.Kept && p.Time:
+		return "in time"
 	case p.Kept:
 		return "as planned"
 	case p.Time:
@@ -144,7 +146,7 @@ func promisesOf(r *runs.Record, plan *planfile.Plan, restored *runs.Plan, t *tre
 		return nil // the steps have what was promised of each
 	}
 	planned, perhaps, made, otherwise := 0, 0, 0, 0
-	took := time.Duration(0)
+	took := timeWorked(r)
 	for _, s := range t.steps {
 		if s.willChange() {
 			planned++
@@ -154,7 +156,9 @@ func promisesOf(r *runs.Record, plan *planfile.Plan, restored *runs.Plan, t *tre
 		if s.change() != nil && s.place() != engine.InRescue {
 			made++
 		}
-		took += s.took()
+		if s.role() == engine.Confirm {
+			took = max(0, took-s.took()) // the plan does not count the time for answers
+		}
 		if s.Task.Status != runs.OK || s.Plan == nil {
 			continue
 		}
@@ -166,7 +170,7 @@ func promisesOf(r *runs.Record, plan *planfile.Plan, restored *runs.Plan, t *tre
 	}
 	if total := plan.Outlook(restored).Total; total.Takes > 0 {
 		promised, _, _ := strings.Cut(render.Duration(total), ";")
-		out = append(out, promise{"Duration of all steps", promised, span(took), tookAsExpected(total.Takes.Seconds(), took), true})
+		out = append(out, promise{"Duration", promised, span(took), tookAsExpected(total.Takes.Seconds(), took), true})
 	}
 	out = append(out, promise{"Changes", orMore(fmt.Sprint(planned), perhaps), fmt.Sprint(made), planned <= made && made <= planned+perhaps, false})
 	if text, kept := lowestMeasured(r, plan); text != "" {

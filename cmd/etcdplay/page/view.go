@@ -184,10 +184,7 @@ func runTop(r *runs.Record, t *tree) top {
 		{Label: "Not finished", Texts: hooks},
 		{Label: "Accepted by the operator", Texts: r.Overrides},
 	}, func(f render.Fact) bool { return len(f.Texts) == 0 })
-	worked := time.Duration(0)
-	for _, p := range r.Processes {
-		worked += p.Ended.Sub(p.At)
-	}
+	worked := timeWorked(r)
 	made := "made " + count(changes, "change")
 	if changes == 0 {
 		made = "changed nothing"
@@ -256,6 +253,14 @@ func runTop(r *runs.Record, t *tree) top {
 	}
 	x.add("Hash of the plan", planfile.ShortHash(r.PlanHash))
 	return x
+}
+
+// timeWorked returns how long the run took, without the pauses between its processes.
+func timeWorked(r *runs.Record) (sum time.Duration) {
+	for _, p := range r.Processes {
+		sum += p.Ended.Sub(p.At)
+	}
+	return sum
 }
 
 // resumed says how often the run was resumed before it ended well.

@@ -45,8 +45,11 @@ func (d *Deeds) describeOrder(i int) string {
 	a := d.actions[i]
 	moves := strings.HasPrefix(a.Do, "move the leadership")
 	// Other tasks can repeat an action without doing it twice: one starts a unit, the next waits for that.
-	if n := d.times[a.Do]; n > len(a.Whom) && (moves || strings.HasPrefix(a.Do, "restart ")) {
-		return fmt.Sprintf(" (%d times in all)", n)
+	switch n := d.times[a.Do]; {
+	case n > len(a.Whom) && moves:
+		return fmt.Sprintf(" (%d times, as it comes back)", n)
+	case n > len(a.Whom) && strings.HasPrefix(a.Do, "restart "):
+		return fmt.Sprintf(" (%d restarts in all)", n)
 	}
 	if moves && len(a.Whom) == 1 {
 		for _, earlier := range d.actions[:i] {

@@ -136,7 +136,7 @@ func (r *Reporter) failureText(ev runs.Event) string {
 		for _, address := range f.Undone {
 			undone = appendOnce(undone, address)
 		}
-		fmt.Fprintf(&b, "\n  Phase %q was rescued: %s.\n", r.phase, strings.Join(undone, ", "))
+		fmt.Fprintf(&b, "\n  Phase %q is not done. Its cleanup ran: %s.\n", r.phase, strings.Join(undone, ", "))
 		for _, address := range undone {
 			if did := r.undid[address]; did != "" {
 				fmt.Fprintf(&b, "    %s: %s\n", address[strings.LastIndex(address, "/")+1:], did)

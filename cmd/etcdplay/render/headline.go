@@ -90,23 +90,18 @@ func willChange(e *runs.Entry) bool {
 // step is the number of failures that the cluster tolerates from a task on.
 type step struct {
 	budget world.Budget
-	task   string // in the playbook itself, not in one that it calls; "" at the beginning
-	isDown bool   // a task has stopped a member
+	isDown bool // a task has stopped a member
 }
 
 // lowestTolerance returns the lowest number of failures that the cluster tolerates during the
-// run, and from which task to which.
+// run, and when it holds.
 func lowestTolerance(plan *runs.Plan) string {
 	if plan.Before == (world.Budget{}) {
 		return ""
 	}
 	steps := []step{{budget: plan.Before}}
-	task := ""
 	for i := range plan.Entries {
 		e := &plan.Entries[i]
-		if e.Depth == 0 && e.Kind != runs.PhaseEntry {
-			task = e.Name
-		}
 		if !willChange(e) || e.Place == engine.InRescue {
 			continue
 		}
@@ -116,13 +111,13 @@ func lowestTolerance(plan *runs.Plan) string {
 			during = &now
 		}
 		if during != nil {
-			steps = append(steps, step{*during, task, true})
+			steps = append(steps, step{*during, true})
 		}
 		switch {
 		case e.After != nil:
-			steps = append(steps, step{*e.After, task, false})
+			steps = append(steps, step{*e.After, false})
 		case during != nil: // a restart: the member is back
-			steps = append(steps, step{steps[len(steps)-2].budget, task, false})
+			steps = append(steps, step{steps[len(steps)-2].budget, false})
 		}
 	}
 	last := steps[len(steps)-1].budget
@@ -135,7 +130,7 @@ func lowestTolerance(plan *runs.Plan) string {
 	return describeSteps(steps)
 }
 
-// describeSteps returns the lowest tolerance of the steps, and from which task to which.
+// describeSteps returns the lowest tolerance of the steps, and when it holds.
 func describeSteps(steps []step) string {
 	lowest, first, last, dips := 0, -1, -1, 0
 	for i, s := range steps {
@@ -157,13 +152,18 @@ func describeSteps(steps []step) string {
 	case first == 0 && last == len(steps)-1:
 		return text + " throughout"
 	case last == len(steps)-1:
-		return fmt.Sprintf("%s from %s on", text, steps[first].task)
+		return fmt.Sprintf("%s at the end, when %s", text, describeServing(steps[last].budget))
 	case first == 0:
-		return fmt.Sprintf("%s until %s, %s at the end", text, steps[last+1].task, describeFailures(end))
-	case steps[first].task == steps[last+1].task:
-		return fmt.Sprintf("%s during %s, %s at the end", text, steps[first].task, describeFailures(end))
+		return fmt.Sprintf("%s until %s, %s at the end", text, describeServing(steps[last+1].budget), describeFailures(end))
 	}
-	return fmt.Sprintf("%s from %s to %s, %s at the end", text, steps[first].task, steps[last+1].task, describeFailures(end))
+	return fmt.Sprintf("%s while %s, %s at the end", text, describeServing(steps[first].budget), describeFailures(end))
+}
+
+func describeServing(b world.Budget) string {
+	if b.Healthy == 1 {
+		return fmt.Sprintf("1 of %s serves", count(b.Voters, "member"))
+	}
+	return fmt.Sprintf("%d of %s serve", b.Healthy, count(b.Voters, "member"))
 }
 
 // describeFailures returns a number of tolerated failures in words.

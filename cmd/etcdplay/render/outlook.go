@@ -8,19 +8,21 @@ import (
 
 // About returns how long a task is expected to take.
 func About(x *planfile.Expected) string {
-	if x.Unsure {
-		return "at least " + seconds(x.Seconds)
+	return estimate(seconds(x.Seconds), x.Unsure)
+}
+
+// estimate words an expected duration. It is no bound: a task may also be faster.
+func estimate(span string, isUnsure bool) string {
+	if isUnsure {
+		return "very roughly " + span
 	}
-	return "about " + seconds(x.Seconds)
+	return "about " + span
 }
 
 // describeExpected adds to About where it is from.
 func describeExpected(x *planfile.Expected) string {
 	text := About(x)
-	switch {
-	case x.Unsure:
-		text += ", more with more data"
-	case x.Runs > 0:
+	if x.Runs > 0 && !x.Unsure {
 		text += ", as in " + count(x.Runs, "earlier run")
 	}
 	if x.Most > 0 {
@@ -36,10 +38,7 @@ func Forecast(f planfile.Forecast) string {
 
 // Duration returns how long a run takes, and for how long the cluster tolerates no failure.
 func Duration(f planfile.Forecast) string {
-	text := "about " + Span(f.Takes)
-	if f.Unsure {
-		text = "at least " + Span(f.Takes)
-	}
+	text := estimate(Span(f.Takes), f.Unsure)
 	if f.Exposed > 0 {
 		text += fmt.Sprintf("; for %s of that, no member may fail", Span(f.Exposed))
 	}

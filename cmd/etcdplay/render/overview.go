@@ -40,6 +40,9 @@ type OverviewRow struct {
 	Cells    []string
 	Problems []string // worst first
 	Command  string   // shows more
+	// Remedy and RemedyCommands say what to do about the worst problem, if that is known.
+	Remedy         string
+	RemedyCommands []string
 }
 
 // newOverview sorts the rows, and fills up their cells.

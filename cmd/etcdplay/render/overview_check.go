@@ -38,6 +38,9 @@ func (c Checked) row() OverviewRow {
 			row.Problems = append(row.Problems, findingText(f))
 		}
 	}
+	if len(row.Problems) > 0 {
+		row.Remedy, row.RemedyCommands = r.Findings[0].Cure, r.Findings[0].Commands
+	}
 	if r.Cluster.Known {
 		b, version := r.Cluster.Budget(), ""
 		for _, m := range r.Cluster.Members {

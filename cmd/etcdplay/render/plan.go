@@ -65,6 +65,9 @@ func (p Paint) Tasks(plan *runs.Plan, last string, o *planfile.Outlook) string {
 	if plan.HasNothingToDo() && plan.Headline.Text != "" && !p.Verbose { // the headline says it better
 		outputs = slices.DeleteFunc(slices.Clone(outputs), isEmptyOutput)
 	}
+	if !p.Verbose {
+		outputs = slices.DeleteFunc(slices.Clone(outputs), func(o runs.PlannedOutput) bool { return !o.Sensitive && Value(o.Value, o.Waits) == "null" })
+	}
 	w.writeOutputs(outputs)
 	w.writeLine("", "")
 	counts := Counts(plan.Counts)

@@ -243,13 +243,13 @@ func TestLowestTolerance(t *testing.T) {
 		want    string
 	}{
 		{budgetOf(3, 3, 0), []runs.Entry{change("file", nil, nil)}, "1 failure throughout"},
-		{budgetOf(3, 2, 0), []runs.Entry{change("add", budgetOf(3, 2, 0), budgetOf(3, 3, 0))}, "no failure until task.add, 1 failure at the end"},
-		{budgetOf(3, 3, 0), []runs.Entry{restart}, "no failure during task.restart, 1 failure at the end"},
-		{budgetOf(3, 3, 0), []runs.Entry{change("stop", budgetOf(3, 3, 0), budgetOf(3, 2, 0))}, "no failure from task.stop on"},
+		{budgetOf(3, 2, 0), []runs.Entry{change("add", budgetOf(3, 2, 0), budgetOf(3, 3, 0))}, "no failure until 3 of 3 members serve, 1 failure at the end"},
+		{budgetOf(3, 3, 0), []runs.Entry{restart}, "no failure while 2 of 3 members serve, 1 failure at the end"},
+		{budgetOf(3, 3, 0), []runs.Entry{change("stop", budgetOf(3, 3, 0), budgetOf(3, 2, 0))}, "no failure at the end, when 2 of 3 members serve"},
 		{budgetOf(3, 3, 0), []runs.Entry{
 			change("stop", budgetOf(3, 3, 0), budgetOf(3, 2, 0)), change("start", budgetOf(3, 2, 0), budgetOf(3, 3, 0)),
-		}, "no failure from task.stop to task.start, 1 failure at the end"},
-		{budgetOf(3, 1, 0), []runs.Entry{change("start", budgetOf(3, 1, 0), budgetOf(3, 3, 0))}, "nothing (quorum lost) until task.start, 1 failure at the end"},
+		}, "no failure while 2 of 3 members serve, 1 failure at the end"},
+		{budgetOf(3, 1, 0), []runs.Entry{change("start", budgetOf(3, 1, 0), budgetOf(3, 3, 0))}, "nothing (quorum lost) until 3 of 3 members serve, 1 failure at the end"},
 		{unknown, []runs.Entry{change("start", unknown, budgetOf(3, 3, 0))}, "1 failure at the end"},
 		{unknown, []runs.Entry{change("file", nil, nil)}, "unknown: the cluster does not answer"},
 	} {

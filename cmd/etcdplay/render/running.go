@@ -139,13 +139,13 @@ func (r *Reporter) findingText(ev runs.Event) string {
 func (r *Reporter) phaseStatus(ev runs.Event) string {
 	word := map[runs.Status]string{
 		runs.Failed:      "failed",
-		runs.Rescued:     "failed, and was rescued",
+		runs.Rescued:     "failed; its cleanup has run",
 		runs.UnknownEnd:  "left open: the effect of its last task is not known",
 		runs.Interrupted: "interrupted",
 		runs.Refused:     "refused",
 	}[ev.Status]
 	if ev.Status == runs.Rescued && !slices.ContainsFunc(r.failed, func(end runs.Event) bool { return end.Status != runs.Interrupted }) {
-		word = "stopped, and its rescue has run"
+		word = "stopped; its cleanup has run"
 	}
 	word = cmp.Or(word, string(ev.Status))
 	if ev.Message != "" {
