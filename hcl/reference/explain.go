@@ -11,6 +11,7 @@ package reference
 import (
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -51,7 +52,7 @@ func (p *page) verbatim(indent int, text string) {
 
 // Explain describes a topic: a task type, a function, a block or a name, or one
 // of the lists types, functions, blocks and names. With an empty topic it
-// writes all four lists. The error for an unknown topic suggests a similar one.
+// writes an overview. The error for an unknown topic suggests a similar one.
 func Explain(w io.Writer, topic string, types []*engine.Type) error {
 	p := &page{w: w}
 	topic = strings.ToLower(strings.TrimSuffix(strings.TrimSpace(topic), "()"))
@@ -130,12 +131,27 @@ func nameInNamespace(name string) string {
 	return after
 }
 
-// writeOverview writes all lists, one after the other.
+// writeOverview writes only the names of all lists.
 func (p *page) writeOverview(types []*engine.Type) {
-	for _, write := range []func(){func() { p.writeTypes(types) }, p.writeBlocks, p.writeNames, p.writeFunctions} {
-		write()
-		p.line("")
+	p.line("Task types")
+	for _, s := range sortBySubject(types) {
+		var names []string
+		for _, t := range s.types {
+			names = append(names, t.Name)
+		}
+		p.writeEntry(pad(s.title, 18), strings.Join(names, " "))
 	}
+	p.line("\nBlocks")
+	blocks := map[string][]string{}
+	for _, b := range Blocks() {
+		blocks[fileKind(b)] = append(blocks[fileKind(b)], blockType(b.Name))
+	}
+	for _, kind := range slices.Sorted(maps.Keys(blocks)) {
+		p.writeEntry(pad("of "+kind, 18), strings.Join(slices.Compact(blocks[kind]), " "))
+	}
+	p.line("")
+	p.writeFunctions()
+	p.line("\nWith a sentence for each: etcdplay explain types, explain blocks, explain names")
 	p.line("etcdplay explain TOPIC describes one of them.")
 }
 
@@ -156,16 +172,15 @@ func (p *page) listTopics(topic string, types []*engine.Type) []func() {
 }
 
 func (p *page) writeTypes(types []*engine.Type) {
-	p.line("Task types")
 	longest := 0
 	for _, t := range types {
 		longest = max(longest, len(t.Name))
 	}
-	for _, effect := range []engine.Effect{engine.Read, engine.Change, engine.Destroy, engine.Control} {
-		for _, t := range types {
-			if t.Effect == effect {
-				p.writeEntry(pad(t.Name, longest)+"  "+pad(string(effect), 7), firstSentence(t.Doc))
-			}
+	p.line("Task types")
+	for _, s := range sortBySubject(types) {
+		p.line("\n%s", s.title)
+		for _, t := range s.types {
+			p.writeEntry(pad(t.Name, longest)+"  "+pad(string(t.Effect), 7), firstSentence(t.Doc))
 		}
 	}
 }

@@ -95,6 +95,12 @@ func TestNoTopicIsAnOverview(t *testing.T) {
 	if err := reference.Explain(&b, "", tasks.Types()); err != nil {
 		t.Fatal(err)
 	}
+	if got := b.String(); strings.Count(got, "\n") > 80 || strings.Index(got, " exec ") > strings.Index(got, "etcd_backup_done") {
+		t.Errorf("want at most 80 lines, with the types for authors first:\n%s", got)
+	}
+	if strings.Contains(b.String(), "Your own") {
+		t.Errorf("a shipped type is missing in subjects.go:\n%s", &b)
+	}
 	if got := b.String(); strings.Contains(got, "chomp(text string) string") || !strings.HasSuffix(got, "TOPIC describes one of them.\n") {
 		t.Errorf("got an overview that ends in\n%s", got[max(len(got)-200, 0):])
 	}

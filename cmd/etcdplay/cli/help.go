@@ -8,8 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/playbookcmd"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/eval"
 )
 
@@ -17,9 +19,11 @@ import (
 const exitCodes = `
 Exit codes:
   0    success, or nothing to do
-  1    a task or check failed; the state of the cluster is known
+  1    a task failed, the playbook refused the job, or check found a problem;
+       the state of the cluster is known
   2    wrong input: command line, playbook or inventory; no host was contacted
-  3    refused: it would be unsafe, or the cluster has changed since the plan
+  3    refused by etcdplay itself: a safety rule, a missing approval, a job of
+       kubeadm, k3s or RKE2, or a cluster that has changed since the plan
   4    the journal or the state folder cannot be used
   5    the effect of a task is unknown; etcdplay resume checks it
   6    another etcdplay is working on this cluster or run
@@ -92,8 +96,9 @@ func listIfNoPlaybook(ui *console.Console, root *cobra.Command) {
 	for _, cmd := range root.Commands() {
 		if takes := cmd.Args; slices.Contains([]string{"plan", "run", "rehearse"}, cmd.Name()) {
 			cmd.Args = func(cmd *cobra.Command, args []string) error {
-				if len(args) == 0 {
-					ui.Remark(playbookcmd.ListPlaybooks() + "\n")
+				if len(args) == 0 && !ui.JSON {
+					ui.Remark(playbookcmd.ListPlaybooks() + "\nUsage: " + cmd.UseLine() + "\n")
+					return exit.With(runs.ExitInput)
 				}
 				return takes(cmd, args)
 			}

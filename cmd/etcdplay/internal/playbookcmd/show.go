@@ -2,6 +2,7 @@ package playbookcmd
 
 import (
 	"fmt"
+	"io/fs"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -9,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/hcl"
+	"github.com/etcdplay/etcdplay/playbooks"
 )
 
 func showCommand(ui *console.Console) *cobra.Command {
@@ -18,10 +20,17 @@ func showCommand(ui *console.Console) *cobra.Command {
 		Short: "print a playbook, or the result of a site playbook",
 		Long: `Prints the text of a playbook. With --resolved, a site playbook and the
 playbooks that it extends are printed as one playbook, with a comment at each
-change of the site playbook: a preset, an override, an added or dropped task.`,
+change of the site playbook: a preset, an override, an added or dropped task.
+
+It also prints a template that comes with the program, such as
+templates/etcd-member.conf.tmpl.`,
 		Args:              console.Takes(1, 1, "one playbook"),
 		ValidArgsFunction: console.CompletePlaybooks,
 		RunE: func(_ *cobra.Command, args []string) error {
+			if text, err := fs.ReadFile(playbooks.FS, args[0]); err == nil && strings.HasPrefix(args[0], "templates/") {
+				ui.PrintFile(string(text), render.Record{Message: args[0], Type: "template", Data: map[string]any{"text": string(text)}})
+				return nil
+			}
 			pb, path, err := ui.Site.LoadPlaybook(args[0])
 			if err != nil {
 				return err

@@ -37,7 +37,7 @@ func Reproduce(ui *console.Console) *cobra.Command {
 	var f reproduction
 	cmd := &cobra.Command{
 		Use:   "reproduce [RUN|FILE]",
-		Short: "bring a sandbox to the step at which a run stopped, and try the way out there",
+		Short: "try the way out of a stopped run, in a sandbox",
 		Long: `Creates a sandbox with the members that the cluster had when the run began, and
 runs the same playbook there with the same values, until the step at which the
 real run stopped, in the same way. The real hosts are never contacted. Without

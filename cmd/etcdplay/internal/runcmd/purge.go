@@ -30,7 +30,7 @@ func purgeCommand(ui *console.Console) *cobra.Command {
 	var flags purgeFlags
 	cmd := &cobra.Command{
 		Use:   "purge RUN | --older-than DAYS",
-		Short: "permanently remove old data, snapshots and records that runs have left",
+		Short: "permanently remove old data, snapshots and records of runs",
 		Long: `Permanently removes the data directories that a run has moved aside, and the
 snapshots that it has left on hosts. It refuses to do so unless all members are
 healthy, since they may still be needed. The newest snapshot of each playbook

@@ -1,0 +1,53 @@
+package reference
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine"
+)
+
+// subjects sorts the list of task types, and decides nothing else. The types that most playbooks
+// need come first, and the steps of single shipped playbooks last.
+var subjects = []struct{ title, names string }{
+	{"Control", "assert confirm playbook wait clock"},
+	{"Commands, requests", "exec http"},
+	{"Files", "file directory stat upload download move remove chown"},
+	{"Units, hosts", "systemd_unit systemd_dropin systemd_timer systemd_journal reboot"},
+	{"Members", "etcd_health etcd_members etcd_member_add etcd_member_promote etcd_member_remove etcd_member_update etcd_move_leader etcd_clients"},
+	{"Settings", "etcd_configure etcd_settings etcd_flags etcd_service etcd_certificates"},
+	{"Keys, users", "etcd_key etcd_user etcd_role etcd_auth"},
+	{"Space", "etcd_space etcd_compact etcd_defragment etcd_disarm"},
+	{"Snapshots", "etcd_snapshot_save etcd_snapshot_status etcd_snapshot_trial etcd_snapshot_member"},
+	{"Steps of backups", "etcd_backup_begin etcd_backup_store etcd_backup_prune etcd_backup_done etcd_backup_remove etcd_backup_fetch"},
+	{"Steps of restores", "etcd_remains etcd_data_dir etcd_survivor etcd_snapshot_restore etcd_data_swap"},
+	{"Steps of upgrades", "etcd_installed etcd_upgrade_check etcd_program_send etcd_program etcd_program_undo etcd_program_done etcd_downgrade"},
+	{"Steps of configure", "etcd_configure_undo etcd_configure_done"},
+	{"Steps of renewals", "certificate_files certificate_trust certificate_stage certificate_handshakes certificate_switch certificate_authority"},
+	{"Steps of bootstrap", "etcd_host etcd_peers etcd_srv etcd_discovery"},
+	{"API 2", "etcd2_health etcd2_members etcd2_member_add etcd2_member_update etcd2_member_remove etcd2_data etcd2_backup etcd2_force_new_cluster etcd2_proxies"},
+}
+
+// subject is a section of the list of task types.
+type subject struct {
+	title string
+	types []*engine.Type
+}
+
+// sortBySubject returns the sections that have types. Those of a site's own build come first.
+func sortBySubject(types []*engine.Type) []subject {
+	left := slices.Clone(types)
+	var sections []subject
+	for _, s := range subjects {
+		section := subject{title: s.title}
+		for name := range strings.FieldsSeq(s.names) {
+			if i := slices.IndexFunc(left, func(t *engine.Type) bool { return t.Name == name }); i >= 0 {
+				section.types = append(section.types, left[i])
+				left = slices.Delete(left, i, i+1)
+			}
+		}
+		sections = append(sections, section)
+	}
+	sections = slices.Insert(sections, 0, subject{"Your own", left})
+	return slices.DeleteFunc(sections, func(s subject) bool { return len(s.types) == 0 })
+}
