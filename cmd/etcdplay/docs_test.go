@@ -6,9 +6,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
+
+	"mvdan.cc/sh/v3/shell"
 
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
@@ -16,9 +17,14 @@ import (
 
 // TestDocs types what the pages show, and compares every block of output. In a block, …
 // means text that is left out: alone on a line for any lines, within a line for the rest of a
-// word or a path. A block that begins with a comment with a file's name is that file.
+// word or a path. A block that begins with a comment with a file's name is that file, and one that
+// begins with addToInventory is added to the inventory of the sandbox.
 func TestDocs(t *testing.T) {
-	for page, commands := range map[string]int{"README.md": 5, "docs/how-to/guide.md": 5, "docs/playbooks.md": 7, "docs/reference/inventory.md": 0, "docs/how-to/backups.md": 0, "docs/how-to/changes.md": 6, "docs/how-to/testing.md": 3, "docs/how-to/cookbook.md": 5, "docs/how-to/patroni.md": 0} {
+	for page, commands := range map[string]int{
+		"README.md": 6, "docs/cluster.md": 6, "docs/jobs.md": 8, "docs/emergency.md": 6, "docs/playbooks.md": 6,
+		"docs/how-to/changes.md": 6, "docs/how-to/members.md": 3, "docs/how-to/guide.md": 1,
+		"docs/how-to/backups.md": 0, "docs/how-to/hooks.md": 0, "docs/how-to/patroni.md": 0, "docs/reference/inventory.md": 0,
+	} {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
 			typePage(t, page, commands)
@@ -26,85 +32,98 @@ func TestDocs(t *testing.T) {
 	}
 }
 
-// typePage types the commands of one page, of which there must be at least this many.
-func typePage(t *testing.T, document string, least int) {
+const (
+	addToInventory = "# add to inventory.hcl\n"
+	// smallInventory takes the additions of a page that has no sandbox.
+	smallInventory = "inventory { language = 1 }\ncluster \"a\" { members = [\"a\"] }\nhost \"a\" { address = \"127.0.0.1\" }\n"
+)
+
+// newUser has nothing that the page does not give.
+type newUser struct {
+	*testing.T
+	exe, home string
+}
+
+// typePage follows one page from top to bottom. It must have at least this many commands.
+func typePage(t *testing.T, page string, least int) {
 	if testing.Short() {
 		t.Skip("starts a sandbox and replaces a member")
 	}
-	text, err := os.ReadFile(filepath.Join("..", "..", document))
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
-	exe := programtest.Program(t)
-	// A new user's home, and nothing that the page does not give its reader.
-	env := []string{"HOME=" + dir, "PATH=" + os.Getenv("PATH"), "USER=reader"}
-	run := func(args ...string) string {
-		command := exec.Command(exe, args...)
-		command.Env, command.Dir = env, dir
-		out, _ := command.CombinedOutput() // some of the commands are meant to fail
-		return string(out)
-	}
-	t.Cleanup(func() { run("sandbox", "down") })
-
-	for _, block := range fenced(string(text), "hcl") {
-		path := filepath.Join(dir, "block.hcl")
-		if err := os.WriteFile(path, []byte(block), 0o644); err != nil {
-			t.Fatal(err)
+	r := newUser{T: t, exe: programtest.Program(t), home: t.TempDir()}
+	t.Cleanup(func() { r.run("sandbox", "down") })
+	commands := 0
+	for _, m := range regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```").FindAllStringSubmatch(readPage(t, page), -1) {
+		language, block := m[1], m[2]
+		if language == "hcl" {
+			r.checkHCL(block)
 		}
-		if strings.HasPrefix(block, "inventory ") || strings.HasPrefix(block, "# inventory.hcl\n") {
-			if _, ds := inventory.Load(path, []byte(block)); len(ds) > 0 {
-				t.Errorf("the inventory in %s: %v", document, ds)
-			}
-		} else if out := run("validate", path); !strings.Contains(out, "is valid") {
-			t.Errorf("the playbook in %s:\n%s", document, out)
-		}
-		if out := run("fmt", "-check", path); out != "" {
-			t.Errorf("the playbook in %s is not formatted:\n%s", document, out)
-		}
-		if err := os.Remove(path); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for _, block := range slices.Concat(fenced(string(text), "yaml"), fenced(string(text), "hcl"), fenced(string(text), "txtar")) {
-		name, _, _ := strings.Cut(strings.TrimPrefix(block, "# "), "\n")
-		if !strings.HasPrefix(block, "# ") {
+		if language != "console" {
+			r.save(block)
 			continue
 		}
-		path := filepath.Join(dir, name)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(block), 0o644)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	commands := 0
-	for _, block := range fenced(string(text), "console") {
 		for part := range strings.SplitSeq(strings.TrimPrefix(block, "$ "), "\n$ ") {
 			line, want, _ := strings.Cut(part, "\n")
-			words := strings.Fields(line)
-			if words[0] != "etcdplay" {
-				t.Fatalf("%s types %q", document, line)
+			words, err := shell.Fields(line, nil)
+			if err != nil || words[0] != "etcdplay" {
+				t.Fatalf("%s types %q: %v", page, line, err)
 			}
 			commands++
-			got := run(words[1:]...)
-			if !matcher(want).MatchString(steadily(got)) {
-				t.Errorf("$ %s\ngives\n%s\nand %s says\n%s", line, got, document, want)
+			// A failure must be shown, so that … cannot hide it.
+			got, err := r.run(words[1:]...)
+			isShown := strings.Contains(want, "Error: ") || strings.Contains(want, "is at risk")
+			if !matcher(want).MatchString(steadily(got)) || err != nil && !isShown {
+				t.Fatalf("$ %s\ngives (%v)\n%s\nand %s says\n%s", line, err, got, page, want)
 			}
 		}
 	}
 	if commands < least {
-		t.Errorf("%s types %d commands", document, commands)
+		t.Errorf("%s types %d commands", page, commands)
 	}
 }
 
-// fenced returns the blocks of that language.
-func fenced(text, language string) []string {
-	var blocks []string
-	for i, part := range strings.Split(text, "```") {
-		if rest, ok := strings.CutPrefix(part, language+"\n"); ok && i%2 == 1 {
-			blocks = append(blocks, rest)
-		}
+func (r newUser) run(args ...string) (string, error) {
+	command := exec.Command(r.exe, args...)
+	command.Env, command.Dir = []string{"HOME=" + r.home, "PATH=" + os.Getenv("PATH"), "USER=reader"}, r.home
+	out, err := command.CombinedOutput()
+	return string(out), err
+}
+
+// checkHCL holds that a block is valid and formatted.
+func (r newUser) checkHCL(block string) {
+	path := filepath.Join(r.TempDir(), "block.hcl")
+	r.write(path, block)
+	if out, _ := r.run("fmt", "--check", path); out != "" {
+		r.Errorf("this is not formatted:\n%s\n%s", block, out)
 	}
-	return blocks
+	if strings.HasPrefix(block, addToInventory) {
+		block = smallInventory + block
+	}
+	if regexp.MustCompile(`(?m)^inventory \{`).MatchString(block) {
+		if _, ds := inventory.Load(path, []byte(block)); len(ds) > 0 {
+			r.Errorf("%s\n%v", block, ds)
+		}
+	} else if out, _ := r.run("validate", path); !strings.Contains(out, "is valid") {
+		r.Errorf("%s\n%s", block, out)
+	}
+}
+
+// save puts a block where its first line says.
+func (r newUser) save(block string) {
+	if strings.HasPrefix(block, addToInventory) {
+		path := filepath.Join(r.home, ".local/state/etcdplay/sandboxes/demo/inventory.hcl")
+		if text, err := os.ReadFile(path); err == nil { // else the page has no sandbox
+			r.write(path, string(text)+block)
+		}
+	} else if rest, ok := strings.CutPrefix(block, "# "); ok {
+		name, _, _ := strings.Cut(rest, "\n")
+		r.write(filepath.Join(r.home, name), block)
+	}
+}
+
+func (r newUser) write(path, text string) {
+	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644)); err != nil {
+		r.Fatal(err)
+	}
 }
 
 // unsteady is what differs from one session to the next.

@@ -15,7 +15,7 @@ import (
 // A new member proposes its name to the cluster, and is ready when it has applied that entry. If the
 // leader sends a snapshot that already contains the entry, the member never applies it. It then has all
 // data, but serves nobody until it proposes again, seven seconds later (publishV3 in etcd's
-// etcdserver/server.go). A restart ends that wait. docs/reference/safety.md says why it is safe.
+// etcdserver/server.go). A restart ends that wait. docs/developers/decisions.md says why it is safe.
 
 const (
 	// restartWithin is how long after its start a member is still restarted. A second start takes at most

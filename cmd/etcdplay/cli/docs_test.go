@@ -1,16 +1,14 @@
 package cli
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
-	"github.com/spf13/cobra"
-
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"mvdan.cc/sh/v3/shell"
 )
 
 // TestCommandsPage holds the table of commands to what there is.
@@ -19,7 +17,7 @@ func TestCommandsPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, command := range rootForDocs().Commands() {
+	for _, command := range newRoot().Commands() {
 		if command.Hidden || command.Name() == "help" {
 			continue
 		}
@@ -29,42 +27,35 @@ func TestCommandsPage(t *testing.T) {
 	}
 }
 
-func rootForDocs() *cobra.Command {
-	var out bytes.Buffer
-	return rootCommand(console.New(nil, strings.NewReader(""), &out, &out, nil))
-}
-
-// TestShownCommands holds that the commands which pages only mention exist, with their flags.
+// TestShownCommands holds that the commands which pages only mention exist, with their flags, playbooks and variables.
 func TestShownCommands(t *testing.T) {
-	pages, err := filepath.Glob(filepath.Join("..", "..", "..", "docs", "*.md"))
-	below, _ := filepath.Glob(filepath.Join("..", "..", "..", "docs", "*", "*.md"))
-	if pages = append(pages, below...); err != nil {
-		t.Fatal(err)
-	}
-	shown := regexp.MustCompile("(?m)^    etcdplay ((?:.*\\\\\n)*.*)$|`etcdplay ([^`]+)`")
-	seen := 0
-	for _, page := range append(pages, filepath.Join("..", "..", "..", "README.md")) {
-		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range shown.FindAllStringSubmatch(string(text), -1) {
-			if strings.HasPrefix(m[2], "COMMAND") {
-				continue
+	r := newAdviceReader()
+	shown := regexp.MustCompile("(?m)^    etcdplay ([^#>\n]*)|`etcdplay ([^`>]+)")
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md"} {
+		pages, _ := filepath.Glob(filepath.Join("..", "..", "..", pattern)) // the patterns are valid
+		for _, page := range pages {
+			text, err := os.ReadFile(page)
+			if err != nil {
+				t.Fatal(err)
 			}
-			line, _, _ := strings.Cut(strings.ReplaceAll(m[1]+m[2], "\\\n", " "), " #")
-			line, _, _ = strings.Cut(line, " > ")
-			command, args, err := rootForDocs().Find(normalizeFlags(strings.Fields(line)))
-			if err == nil && command.HasParent() {
-				err = command.ParseFlags(args)
+			for _, m := range shown.FindAllStringSubmatch(string(text), -1) {
+				words, err := shell.Fields(strings.NewReplacer("\n", " ", "${run.id}", "RUN").Replace(m[1]+m[2]), nil)
+				isWhole := m[1] != "" && len(words) > 1 // a sentence may leave out arguments
+				if len(words) == 1 {
+					words = append(words, unknown)
+				}
+				if err == nil && words[0] != "COMMAND" && !slices.Contains(words, "--help") {
+					err = r.parse(words, isWhole)
+				}
+				r.report(page, err)
 			}
-			if err != nil || !command.HasParent() {
-				t.Errorf("%s shows etcdplay %s: %v", filepath.Base(page), line, err)
-			}
-			seen++
+			r.checkVariables(page, regexp.MustCompile(`\S+\.hcl --var .*`).ReplaceAllString(string(text), ""), r.variables)
 		}
 	}
-	if seen < 20 {
-		t.Errorf("found %d commands", seen)
+	if r.commands < 100 {
+		t.Errorf("found %d commands", r.commands)
+	}
+	for _, problem := range r.problems {
+		t.Error(problem)
 	}
 }

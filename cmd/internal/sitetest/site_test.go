@@ -1,5 +1,5 @@
 // Package sitetest builds the module testdata/site, an etcdplay with one more task type, and uses it
-// as its site would. It also compares docs/how-to/extending.md with that module. Begin reading with TestSite.
+// as its site would. Begin reading with TestSite.
 package sitetest
 
 import (
@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -107,21 +106,6 @@ func build(t *testing.T, path string) {
 	goCommand.want(0, "", "work", "init", ".", "../..")
 	goCommand.want(0, `(?m)^ok`, "test", "-vet=off", ".")
 	goCommand.want(0, "", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", path, ".")
-}
-
-// TestPage holds that the page shows the files that are tested.
-func TestPage(t *testing.T) {
-	_, example, _ := strings.Cut(read(t, root+"/cmd/etcdplay/play/example_test.go"), "\n)\n\n")
-	want := []string{
-		read(t, site+"/drain.go"), read(t, site+"/drain_test.go"), read(t, site+"/main.go"), read(t, site+"/drained-restart.hcl"), example,
-	}
-	var got []string
-	for _, m := range regexp.MustCompile("(?s)```(?:go|hcl)\n(.*?)```").FindAllStringSubmatch(read(t, root+"/docs/how-to/extending.md"), -1) {
-		got = append(got, m[1])
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("the blocks of docs/how-to/extending.md have to be:\n%s", strings.Join(want, "\n-----\n"))
-	}
 }
 
 // program is run in the site's folder.
