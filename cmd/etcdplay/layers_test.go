@@ -40,7 +40,7 @@ var layers = []layer{
 	{path: "engine/releases", others: []string{"github.com/hashicorp/go-version"}},
 	{path: lazyRegexp},
 	{path: "engine/size", others: []string{"github.com/dustin/go-humanize"}},
-	{path: "engine/conn/conntest", ours: []string{"engine/conn"}},
+	{path: "engine/conn/conntest", ours: []string{"engine/conn"}, others: []string{"github.com/rogpeppe/go-internal/lockedfile"}},
 	{path: "engine/internal/disktest", ours: []string{"engine/conn/conntest"}},
 	{path: "engine/conn/local", ours: []string{"engine/conn", "engine/conn/internal"}, others: connLibraries},
 	{path: "engine/conn/ssh", ours: []string{"engine/conn", "engine/conn/internal"}, others: append([]string{"github.com/klauspost/compress"}, connLibraries...)},

@@ -14,11 +14,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rogpeppe/go-internal/lockedfile"
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
+	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 	"github.com/etcdplay/etcdplay/tasks/backup/store/s3test"
 )
 
@@ -105,9 +105,8 @@ func setUp(env *testscript.Env) error {
 	if err := script.SetUp(env, env.WorkDir); err != nil {
 		return err
 	}
-	// The machine has one lease, which the test of engine/conn/local takes too.
 	if exec.Command("grep", "-rqF", `connection "local"`, env.WorkDir).Run() == nil {
-		unlock, err := lockedfile.MutexAt(fmt.Sprint("/tmp/etcdplay-tests-lease-", os.Geteuid())).Lock()
+		unlock, err := conntest.LockLease()
 		if err != nil {
 			return err
 		}

@@ -2,12 +2,20 @@ package conntest
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"sync"
 	"testing"
 
+	"github.com/rogpeppe/go-internal/lockedfile"
+
 	"github.com/etcdplay/etcdplay/engine/conn"
 )
+
+// LockLease waits until no other test uses the lease of this machine. It has only one, and packages run side by side.
+func LockLease() (unlock func(), err error) {
+	return lockedfile.MutexAt(fmt.Sprint("/tmp/etcdplay-tests-lease-", os.Geteuid())).Lock()
+}
 
 // testLease checks that only one engine at a time can set the host's line. The host must
 // have no line at the beginning.
@@ -16,6 +24,11 @@ func testLease(t *testing.T, f Fixture) {
 	if !ok {
 		t.Fatalf("%T keeps no lease", f.Host)
 	}
+	unlock, err := LockLease()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unlock()
 	swap := func(old, claim string) conn.Lease {
 		t.Helper()
 		l, err := host.SwapLease(t.Context(), old, claim)
@@ -70,6 +83,6 @@ func testLease(t *testing.T, f Fixture) {
 		}
 	}
 	swap(last.Line, "")
-	_, err := host.SwapLease(endedContext(), "", "late")
+	_, err = host.SwapLease(endedContext(), "", "late")
 	wantError(t, "ended context", err, endedContext().Err())
 }

@@ -1,13 +1,11 @@
 package local_test
 
 import (
-	"fmt"
 	"os"
 	"os/user"
 	"testing"
 
 	"github.com/coreos/go-systemd/v22/util"
-	"github.com/rogpeppe/go-internal/lockedfile"
 	"golang.org/x/sys/unix"
 
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
@@ -15,12 +13,6 @@ import (
 )
 
 func TestConnection(t *testing.T) {
-	// The machine has one lease, which scripts with a local connection take too.
-	unlock, err := lockedfile.MutexAt(fmt.Sprint("/tmp/etcdplay-tests-lease-", os.Geteuid())).Lock()
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(unlock)
 	me, err := user.Current()
 	if err != nil {
 		t.Fatal(err)
