@@ -19,9 +19,11 @@ func (j *judge) judgeOutage() {
 	v, obstacles := j.state.SortVoters(), j.judgeObstacles()
 	code, cause := j.describeOutage(v)
 	f := j.add(Critical, code, wholeCluster, cause, "")
-	if f.Clues = j.listClues(membersOf(slices.Concat(v.Stopped, v.Blocked))...); len(v.Running) >= v.Quorum { // else these only wait
-		f.Clues = j.listClues(j.members...)
+	suspects := j.members
+	if len(v.Running) < v.Quorum { // so these only wait
+		suspects = membersOf(slices.Concat(v.Stopped, v.Blocked))
 	}
+	f.Clues = j.listClues(suspects...)
 	moved := hostsOn(lists.Filter(v.Able(), func(m *recovery.Machine) bool { return m.Address != recovery.Same }))
 	fails := len(moved) > 0 || slices.ContainsFunc(v.Starts, func(m *recovery.Machine) bool { return m.Fails })
 	// While a start may do, a new cluster is named only once something speaks against that.

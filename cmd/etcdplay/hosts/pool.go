@@ -9,6 +9,7 @@ package hosts
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -257,7 +258,7 @@ func (p *Pool) open(ctx context.Context, spec engine.HostSpec) (conn.Host, error
 		return ssh.Open(c)
 	case "none":
 		// It counts as a refused login, but must not read as one: none was tried.
-		return nil, fmt.Errorf("%.0wthe inventory says connection \"none\", so etcdplay does not log in there", conn.ErrRefused)
+		return nil, engine.Tag(errors.New(`the inventory says connection "none", so etcdplay does not log in there`), conn.ErrRefused)
 	}
 	return nil, fmt.Errorf("host %s: %w: there is no connection of the kind %q",
 		spec.Name, conn.ErrUnsupported, spec.Connection.Kind)
