@@ -2,6 +2,7 @@ package world
 
 import (
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 )
@@ -75,14 +76,19 @@ func (c *Cluster) findMismatch(name string, given map[string][]string) string {
 	return ""
 }
 
-// ParseInitialCluster parses the value of --initial-cluster into peer URLs by name.
-// An error names the first mistake.
+// ParseInitialCluster parses the value of --initial-cluster into peer URLs by name, as etcd does: it skips
+// empty entries, and blanks around a URL. An error names the first mistake.
 func ParseInitialCluster(text string) (map[string][]string, error) {
 	given := map[string][]string{}
 	owner := map[string]string{}
-	for _, part := range strings.Split(text, ",") {
+	for part := range strings.SplitSeq(text, ",") {
 		name, u, ok := strings.Cut(part, "=")
+		if parsed, err := url.Parse(strings.TrimSpace(u)); err == nil {
+			u = parsed.String()
+		}
 		switch {
+		case part == "" && strings.Trim(text, ",") != "":
+			continue
 		case !ok || name == "" || u == "":
 			return nil, fmt.Errorf("the initial cluster has %q, which is not name=url", part)
 		case owner[u] != "":
