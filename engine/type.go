@@ -287,6 +287,9 @@ type Planned struct {
 	// Diffs has one for each file, for a task that writes several; Diff is then nil. The
 	// later tasks of a plan read these files as they are After.
 	Diffs []Diff
+	// Lists has what is too long for Details, such as each key, under a word for each list. A plan shows
+	// them with --verbose and --json, and they are not saved.
+	Lists map[string][]string
 	// Unknown names the results that are known only during the run; the others are
 	// predictions that the run is held to.
 	Unknown []string

@@ -119,6 +119,7 @@ type Entry struct {
 	LeftOut       string // what it would do, if a rehearsal leaves it out
 	Evidence      bool   // a read that the operator needs to see
 	Details       []engine.Detail
+	Lists         map[string][]string // see engine.Planned
 	Diff          *engine.Diff
 	Diffs         []engine.Diff // of a task that writes several files
 	Waits         []string      // addresses of the tasks whose results its arguments wait for

@@ -27,7 +27,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		Behind: t.Type.Opaque && w.changesBefore(e.Host),
 	}, e.Args, state)
 	e.Summary, e.Action, e.Details = planned.Summary, planned.Action, maskDetails(planned.Details)
-	e.Bytes, e.Secrets = w.dataSize(), planned.Secrets
+	e.Bytes, e.Secrets, e.Lists = w.dataSize(), planned.Secrets, planned.Lists
 	e.Diff, e.Diffs, e.Needed, e.Evidence = planned.Diff, planned.Diffs, planned.Needed, planned.Evidence
 	w.addWarnings(planned.Warnings)
 	if e.Effect == engine.Read {

@@ -2,6 +2,8 @@ package render
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/rogpeppe/go-internal/diff"
@@ -164,6 +166,11 @@ func (p Paint) detailLines(e *runs.Entry) []string {
 	}
 	if !p.Verbose && !e.Open {
 		return lines
+	}
+	for _, name := range slices.Sorted(maps.Keys(e.Lists)) {
+		for _, item := range e.Lists[name] {
+			lines = append(lines, cleanLine("  "+name+" "+item))
+		}
 	}
 	if len(e.Waits) > 0 {
 		lines = append(lines, "waits for "+strings.Join(waitsInPlaybook(e), ", "))

@@ -83,6 +83,8 @@ type EntryRecord struct {
 	Checks  []string          `json:"checks,omitempty"`
 	Verdict []world.Check     `json:"verdict,omitempty"`
 
+	Lists map[string][]string `json:"lists,omitempty"`
+
 	AtOnce   int    `json:"at_once,omitempty"`           // how many rounds run at the same time, if several do
 	Unjudged bool   `json:"tolerance_unknown,omitempty"` // it is a command on a member's host
 	LeftOut  string `json:"left_out,omitempty"`          // what it would do, if a rehearsal leaves it out
@@ -272,7 +274,7 @@ func entryRecord(e *runs.Entry) *EntryRecord {
 	r := &EntryRecord{
 		Number: e.Number, Depth: e.Depth, Name: e.Name, Needed: e.Needed, Skipped: e.Skipped, Perhaps: e.Perhaps,
 		ByModel: e.ByModel, Done: e.Recorded, Open: e.Open, Doubt: e.Doubt, Others: e.Others, Later: e.Later, Summary: e.Summary, Waits: e.Waits, Checks: e.Checks, Verdict: e.Verdict.Checks,
-		Unjudged: e.Unjudged, LeftOut: e.LeftOut,
+		Unjudged: e.Unjudged, LeftOut: e.LeftOut, Lists: e.Lists,
 	}
 	for _, d := range e.Details {
 		if r.Details == nil {
