@@ -65,6 +65,8 @@ func Define[A, S, R any](s Spec[A, S, R]) *Type {
 		bad("a read has nothing to apply, to settle or to guard")
 	case (s.Gone == nil) != (len(s.Sets) == 0):
 		bad("Gone and Sets belong together")
+	case s.Await != nil && (s.Effect != Read || !t.ArgType().HasAttribute("wait_for")):
+		bad("Await belongs to a read with the argument wait_for")
 	case s.Effect != Read && s.Apply == nil:
 		bad("Apply is missing")
 	}
@@ -99,7 +101,10 @@ type taskImpl interface {
 	check(args cty.Value) error
 	observe(ctx context.Context, l Look, args cty.Value) (State, error)
 	report(args cty.Value, s State) cty.Value
+	waits() bool
+	await(args, results cty.Value) error
 	plan(p Planning, args cty.Value, s State) (Planned, cty.Value)
+	prechecks() bool
 	precheck(ctx context.Context, l Look, args cty.Value, w *world.World) error
 	footprint(ctx context.Context, l Look, args cty.Value, s State) Footprint
 	guard(host string, args cty.Value, s State, w *world.World) world.Verdict
@@ -239,6 +244,13 @@ func (d defined[A, S, R]) report(args cty.Value, s State) cty.Value {
 	return d.out(d.spec.Report(a, d.st(s)), nil)
 }
 
+func (d defined[A, S, R]) waits() bool { return d.spec.Await != nil }
+
+func (d defined[A, S, R]) await(args, results cty.Value) error {
+	a, _ := d.in(args)
+	return d.spec.Await(a, d.res(results))
+}
+
 func (d defined[A, S, R]) plan(p Planning, args cty.Value, s State) (Planned, cty.Value) {
 	var all []string
 	for _, r := range d.results {
@@ -262,6 +274,8 @@ func (d defined[A, S, R]) plan(p Planning, args cty.Value, s State) (Planned, ct
 	planned, r := d.spec.Plan(p, a, d.st(s))
 	return planned, d.out(r, planned.Unknown)
 }
+
+func (d defined[A, S, R]) prechecks() bool { return d.spec.Precheck != nil }
 
 func (d defined[A, S, R]) precheck(ctx context.Context, l Look, args cty.Value, w *world.World) error {
 	if d.spec.Precheck == nil {

@@ -68,6 +68,8 @@ func argsOf(t reflect.Type) ([]Arg, error) {
 			switch flag {
 			case "required":
 				a.Required = true
+			case "cluster":
+				a.OfCluster, a.Default = true, "cluster."+a.Name
 			case "nullable":
 				a.Nullable = true
 			case "nosecret":

@@ -85,13 +85,18 @@ type Spec[A, S, R any] struct {
 	// effect Read, and for a type whose EffectOf may say Read.
 	Report func(a A, s S) R
 
+	// Await says why the results of a read are not yet what its argument wait_for asks for; nil if they are. A
+	// run repeats the task until its timeout, or as its retry block says. An error that wraps ErrStop ends that.
+	Await func(a A, r R) error
+
 	// Plan says what would be done and yields the results it predicts. It is
 	// pure. For a read type it only says what will be read (Summary).
 	Plan func(p Planning, a A, s S) (Planned, R)
 
 	// Precheck asks the live cluster, in a plan, for what the task will need, such as a permission.
 	// Unlike Observe it is also called behind planned changes, with their model in w. Arguments that
-	// are not known yet are zero. An error stops the plan; a *world.Refusal is shown like a guard's.
+	// are not known yet are zero. An error stops the plan; a *world.Refusal is shown like a guard's,
+	// and one from Definite like a precondition. The look has the task's host, if that is known, as the planned changes leave it.
 	Precheck func(ctx context.Context, l Look, a A, w *world.World) error
 
 	// Footprint says where the task changes the files of its host. It is called in a plan, also with

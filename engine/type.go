@@ -145,6 +145,7 @@ type Arg struct {
 	Type       cty.Type
 	Required   bool
 	Nullable   bool // it may be null although it is required
+	OfCluster  bool // if it is not written, it is the attribute of cluster with its name; it is never null
 	Kind       Kind
 	Enum       []string // allowed values; nil means any
 	Whole      bool     // its numbers are whole, and fit 64 bits with a sign

@@ -54,6 +54,17 @@ func (t *Type) Plan(p Planning, args cty.Value, s State) (Planned, cty.Value) {
 	return t.impl.plan(p, args, s)
 }
 
+// Waits reports whether a task with these arguments, which need not be known, waits for certain results.
+func (t *Type) Waits(args cty.Value) bool {
+	return t.impl != nil && t.impl.waits() && !args.GetAttr("wait_for").IsNull()
+}
+
+// Await says why the results of a task that Waits are not yet the wanted ones; nil if they are.
+func (t *Type) Await(args, results cty.Value) error { return t.impl.await(args, results) }
+
+// Prechecks reports whether the type has a Precheck.
+func (t *Type) Prechecks() bool { return t.impl.prechecks() }
+
 // Precheck asks the live cluster for what the task will need; nil if nothing is known to be missing.
 func (t *Type) Precheck(ctx context.Context, l Look, args cty.Value, w *world.World) error {
 	return t.impl.precheck(ctx, l, args, w)

@@ -25,6 +25,9 @@ func (a *arguments) Bind(s *engine.Scope) (cty.Value, engine.Diagnostics) {
 		x := a.task.Arg(arg.Name)
 		if x == nil {
 			attrs[arg.Name] = cty.NullVal(arg.Type)
+			if arg.OfCluster {
+				attrs[arg.Name] = a.bindings.on(s).roots["cluster"].GetAttr(arg.Name)
+			}
 			continue
 		}
 		e := a.bindings.newExpr(x, check.Anything)

@@ -33,8 +33,9 @@ func TestNoCodeNamesTypes(t *testing.T) {
 		"engine/planfile/commands.go":        "exec",                                                                   // the format of an earlier release
 		"cmd/etcdplay/internal/fault/run.go": "systemd_unit etcd_member_remove etcd_member_promote certificate_switch", // reads the output of shipped playbooks
 		"cmd/etcdplay/internal/fault/tls.go": "systemd_unit certificate_handshakes",                                    // the same
-		"hcl/inventory/read.go":              "playbook",                                                               // the type of an HCL block, as in the next three
+		"hcl/inventory/read.go":              "playbook",                                                               // the type of an HCL block, as in the next four
 		"hcl/syntax/decode.go":               "playbook",
+		"hcl/syntax/fragment.go":             "playbook",
 		"hcl/syntax/header.go":               "playbook",
 		"hcl/syntax/resolve.go":              "playbook",
 	}

@@ -1,10 +1,12 @@
 package runs
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -36,10 +38,17 @@ type retryPolicy struct {
 	until                 engine.Expr
 }
 
+// usualWait is for a task that waits, and has no retry block. Only its timeout ends it. It looks again before
+// the wait has become half as long again.
+var usualWait = retryPolicy{most: math.MaxInt, interval: 20 * time.Millisecond, backoff: 1.25, maxInterval: time.Second}
+
 func (x *taskRun) retryPolicy() (retryPolicy, engine.Diagnostics) {
 	a := retryPolicy{most: 1}
 	b := x.t.Retry
-	if b == nil {
+	switch {
+	case b == nil && x.t.Type.Waits(x.plain):
+		return usualWait, nil
+	case b == nil:
 		return a, nil
 	}
 	n, all := numberOf(b.Attempts, x.scope, 1)
@@ -68,6 +77,13 @@ func (x *taskRun) runAttempts(ctx context.Context) (cty.Value, error) {
 	var last error               // of the attempt before
 	for x.attempt = 1; ; x.attempt++ {
 		v, advance, err := x.attemptOnce(ctx)
+		if err == nil && x.t.Type.Waits(x.plain) {
+			if err = x.t.Type.Await(x.plain, v); errors.Is(err, engine.ErrStop) {
+				return cty.NilVal, err
+			} else if err != nil {
+				err = &notYetError{err, cmp.Or(listProblems(v), err.Error())}
+			}
+		}
 		if err == nil && a.until != nil {
 			err = x.checkUntil(a.until, v)
 		}
@@ -96,7 +112,7 @@ func (x *taskRun) runAttempts(ctx context.Context) (cty.Value, error) {
 	}
 }
 
-// notYetError is errNotYet with the problems that the results list, if they do.
+// notYetError says that a task goes on waiting, with the problems that the results list, if they do.
 type notYetError struct {
 	error
 	problems string
@@ -107,10 +123,14 @@ func (e *notYetError) Unwrap() error { return e.error }
 // describeRetry says why there is another attempt. What is waited for comes first, because a
 // terminal may show only the beginning.
 func describeRetry(err error, attempt, most int, wait time.Duration) string {
-	if e, ok := errors.AsType[*notYetError](err); ok && e.problems != "" {
-		return fmt.Sprintf("waiting: %s (attempt %d of %d, next one in %s)", oneLine(e.problems), attempt, most, wait.Round(time.Millisecond))
+	count := fmt.Sprintf("attempt %d", attempt)
+	if most < usualWait.most {
+		count += fmt.Sprintf(" of %d", most)
 	}
-	return fmt.Sprintf("attempt %d of %d failed: %s; next one in %s", attempt, most, oneLine(err.Error()), wait.Round(time.Millisecond))
+	if e, ok := errors.AsType[*notYetError](err); ok && e.problems != "" {
+		return fmt.Sprintf("waiting: %s (%s, next one in %s)", oneLine(e.problems), count, wait.Round(time.Millisecond))
+	}
+	return fmt.Sprintf("%s failed: %s; next one in %s", count, oneLine(err.Error()), wait.Round(time.Millisecond))
 }
 
 // listProblems returns the result "problems", which says what is wrong; "" if the task type

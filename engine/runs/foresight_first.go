@@ -28,7 +28,7 @@ func (r *runner) beginFirstLooks(ctx context.Context) {
 		return
 	}
 	first := leadingReads(r.program, newScope(r.env.Identity))
-	if waits := slices.IndexFunc(first, func(t *engine.Task) bool { return t.Retry != nil }); waits >= 0 {
+	if waits := slices.IndexFunc(first, func(t *engine.Task) bool { return t.Retry != nil || t.Args.Expr("wait_for") != nil }); waits >= 0 {
 		first = first[:waits]
 	}
 	for address, e := range r.planned {

@@ -36,7 +36,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 			results = w.readResults(t, e, args, state)
 		}
 		w.noteSize(results)
-		if err := w.precheck(ctx, t, e, args); err != nil {
+		if err := w.precheck(ctx, t, e, s, args); err != nil {
 			return cty.NilVal, err
 		}
 	} else if e.Needed && !IsHook(e.Address) {
@@ -50,7 +50,7 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 		if err := w.planGuard(ctx, t, e, args, state); err != nil {
 			return cty.NilVal, err
 		}
-		if err := w.precheck(ctx, t, e, args); err != nil {
+		if err := w.precheck(ctx, t, e, s, args); err != nil {
 			return cty.NilVal, err
 		}
 		if err := w.planFolders(ctx, t, e, s, args, state); err != nil {
@@ -254,17 +254,25 @@ func (w *planWalk) planGuard(ctx context.Context, t *engine.Task, e *Entry, args
 // precheck asks the live cluster for what the task will need, so that a run does not find it missing
 // after its first changes. That holds for a task that only perhaps runs, too. A rescue is left out: the
 // tasks that it undoes were checked.
-func (w *planWalk) precheck(ctx context.Context, t *engine.Task, e *Entry, args cty.Value) error {
-	if e.Place != engine.InPhase || w.isAbort() || IsHook(e.Address) {
+func (w *planWalk) precheck(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope, args cty.Value) error {
+	if !t.Type.Prechecks() || e.Place != engine.InPhase || w.isAbort() || IsHook(e.Address) {
 		return nil
 	}
-	err := t.Type.Precheck(ctx, newLook(w.program, w.env, nil), args, w.world)
+	var host conn.Reader
+	if spec, ds := hostSpec(w.program, t, e.Host, s); !ds.HasErrors() {
+		if planned, err := w.host(ctx, spec); err == nil { // else the task's own look reports it
+			host = planned
+		}
+	}
+	err := t.Type.Precheck(ctx, newLook(w.program, w.env, host), args, w.world)
 	var refusal *world.Refusal
 	switch {
 	case err == nil:
 		return nil
 	case errors.As(err, &refusal):
 		return w.stopPlan(refusal, refusalFinding(t, world.Verdict{Checks: refusal.Failed}, e.Address))
+	case errors.Is(err, engine.ErrDefinite):
+		return w.stopPlan(nil, taskFinding(t, CodeCondition, "Precondition failed", sentence(err.Error()), e.Address, nil))
 	}
 	return w.stopLook(t, e, err)
 }
@@ -301,15 +309,16 @@ func refusalFinding(t *engine.Task, v world.Verdict, address string) engine.Diag
 // planPostconditions checks the postconditions. They are certain only for values that were
 // read from the live system.
 func (w *planWalk) planPostconditions(t *engine.Task, e *Entry, s *engine.Scope, results cty.Value) error {
-	if len(t.Post) == 0 {
+	awaits := t.Type.Waits(e.Args)
+	if len(t.Post) == 0 && !awaits {
 		return nil
 	}
 	later, ds := evalConditions(t, t.Post, "Postcondition failed", e.Address, s.With(func(s *engine.Scope) { s.Self = results }))
-	waits := t.Retry != nil || e.ByModel || e.Later || e.Perhaps || e.Effect != engine.Read
+	waits := awaits || t.Retry != nil || e.ByModel || e.Later || e.Perhaps || e.Effect != engine.Read
 	if ds.HasErrors() && !waits {
 		return w.stopPlan(nil, ds...)
 	}
-	if later || ds.HasErrors() {
+	if awaits || later || ds.HasErrors() {
 		e.Checks = append(e.Checks, "postcondition is checked during the run")
 	}
 	return nil

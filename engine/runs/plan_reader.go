@@ -243,6 +243,7 @@ func (r planReader) Unit(ctx context.Context, name string) (conn.Unit, error) {
 			u.ActiveState, u.SubState, u.MainPID = "inactive", "dead", 0
 		}
 	}
+	u.Planned = u.NeedDaemonReload && r.host.Reloaded // it then has the files that it has not read yet
 	u.NeedDaemonReload = u.NeedDaemonReload && !r.host.Reloaded
 	if masked, ok := r.host.Masked[name]; ok && masked {
 		u.LoadState, u.UnitFileState = "masked", "masked-runtime"
@@ -268,7 +269,7 @@ func (r planReader) withPlannedFiles(u conn.Unit, name string) conn.Unit {
 			u.DropInPaths = append(u.DropInPaths, file)
 		}
 	}
-	u.Planned = slices.ContainsFunc(append([]string{u.FragmentPath}, u.DropInPaths...), func(path string) bool { return state(path) != world.Real })
+	u.Planned = u.Planned || slices.ContainsFunc(append([]string{u.FragmentPath}, u.DropInPaths...), func(path string) bool { return state(path) != world.Real })
 	return u
 }
 

@@ -316,6 +316,9 @@ func (x *taskRun) checkAgainstPlan(predicted *cty.Value) error {
 	if e == nil || x.acceptDrift || e.Perhaps || x.place != engine.InPhase || x.inHook() {
 		return nil
 	}
+	if x.t.Type.Waits(x.plain) {
+		return nil // it changes nothing, and what it waits for follows from what the run has found
+	}
 	planned, now, what := e.Args, x.args, "argument"
 	names := differingAttributes(planned, now)
 	if x.t.Type.Role == engine.Assert {

@@ -129,6 +129,9 @@ type Host struct {
 
 	// Program is the version of etcd that the plan installs there; "" if it installs none.
 	Program string
+
+	// RunsCommand says that the plan runs a command there, which may change anything.
+	RunsCommand bool
 }
 
 // Label is how texts name the member: by its name, or else by the name that it was
@@ -248,7 +251,7 @@ func (w *World) Host(name string) *Host {
 }
 
 func (h *Host) clone() *Host {
-	c := &Host{Units: map[string]string{}, Masked: maps.Clone(h.Masked), Files: h.Files.clone(), Program: h.Program, Reloaded: h.Reloaded, Enabled: h.Enabled}
+	c := &Host{Units: map[string]string{}, Masked: maps.Clone(h.Masked), Files: h.Files.clone(), Program: h.Program, Reloaded: h.Reloaded, Enabled: h.Enabled, RunsCommand: h.RunsCommand}
 	maps.Copy(c.Units, h.Units)
 	return c
 }

@@ -34,7 +34,7 @@ func ConvertArgument(t *engine.Type, a engine.Arg, x *syntax.Expr, v cty.Value) 
 		return unsuitable(err)
 	}
 	if isNull(out) {
-		if a.Required && !a.Nullable {
+		if a.Required && !a.Nullable || a.OfCluster {
 			return cty.NilVal, nullFinding(x, fmt.Sprintf("Argument %q of %s", a.Name, t.Name))
 		}
 		return out, nil

@@ -130,6 +130,9 @@ func (c *checker) checkArguments(t *Task, at nameScope) cty.Value {
 	given := make(map[string]cty.Value, len(t.Type.Args))
 	for _, a := range t.Type.Args {
 		given[a.Name] = cty.NullVal(a.Type)
+		if a.OfCluster {
+			given[a.Name] = cty.UnknownVal(a.Type)
+		}
 	}
 	good := true
 	for _, x := range t.Args {

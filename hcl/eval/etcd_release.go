@@ -1,12 +1,10 @@
 package eval
 
 import (
-	"fmt"
-	"slices"
-	"strings"
-
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
+
+	"github.com/etcdplay/etcdplay/engine/releases"
 )
 
 func whyNotJoin() function.Function {
@@ -17,30 +15,6 @@ func whyNotJoin() function.Function {
 				others = append(others, v.AsString())
 			}
 		}
-		return cty.StringVal(releaseConflict(args[0].AsString(), others)), nil
+		return cty.StringVal(releases.WhyNotJoin(args[0].AsString(), others)), nil
 	}, param("version", cty.String), param("others", cty.List(cty.String)))
-}
-
-// releaseConflict is etcd::why_not_join. etcd takes the lowest release of the members for that of the
-// cluster. A member of an older release can never join, nor one that is two minor releases newer.
-func releaseConflict(version string, others []string) string {
-	minorOf := func(version string) (minor int, ok bool) {
-		_, err := fmt.Sscanf(strings.TrimPrefix(version, "v"), "3.%d", &minor)
-		return minor, err == nil
-	}
-	var minors []int
-	var known []string
-	for _, other := range others {
-		if minor, ok := minorOf(other); ok && !slices.Contains(known, other) {
-			minors, known = append(minors, minor), append(known, other)
-		}
-	}
-	minor, ok := minorOf(version)
-	if !ok || len(minors) == 0 {
-		return ""
-	}
-	if lowest := slices.Min(minors); minor != lowest && minor != lowest+1 {
-		return fmt.Sprintf("etcd %s, which could not join the other members: they run %s. Install 3.%d there first", version, strings.Join(known, " and "), lowest)
-	}
-	return ""
 }

@@ -42,6 +42,7 @@ type args struct {
 	State          *string           `play:"initial_cluster_state" enum:"new existing" doc:"Whether the member begins a new cluster or joins an existing one." default:"unchanged"`
 	Token          *string           `play:"token,nosecret" doc:"The token of the initial cluster." default:"cluster.token"`
 	Like           []string          `play:"like,nosecret" doc:"Names of hosts with a member. A host without settings of its own gets the files of the first one that can be read, with its own name and addresses." default:"none"`
+	Dropin         *string           `play:"dropin" doc:"The drop-in for a host without settings of its own, usually from a template. It is used if the drop-in of the host in like starts the same command. Further settings of that host are added to it." default:"a copy of that host's"`
 	Settings       map[string]string `play:"settings" doc:"Further settings: flags of etcd without dashes, and their values. Sizes and durations can have a unit, such as 8GiB or 500ms. An empty value removes the setting." default:"none"`
 	Version        *string           `play:"version,nosecret" doc:"The version that etcd will run after this, such as 3.6.16." default:"the one that the host has"`
 	Keep           bool              `play:"keep" doc:"Keep the former files on the host, for etcd_configure_undo. etcd_configure_done removes them." default:"false"`
@@ -80,7 +81,7 @@ func check(a args) error {
 	if err := a.checkVersion(); err != nil || a.Member != nil {
 		return err
 	}
-	if a.InitialCluster != nil || a.State != nil || a.Token != nil || len(a.Like) > 0 {
+	if a.InitialCluster != nil || a.State != nil || a.Token != nil || a.Dropin != nil || len(a.Like) > 0 {
 		return &engine.ArgError{Arg: "member", Text: "it is needed to change the initial cluster. Write member = HOST.member."}
 	}
 	names := map[string]string{}

@@ -181,14 +181,14 @@ func firstHost(urls []string) string {
 // takeSettings gives a new member the settings of the model that its host has not got with
 // the files: with a smaller quota, for example, the new member would stop the cluster. If the
 // host has a member's settings of its own, those with paths or URLs stay as they are.
-func takeSettings(ctx context.Context, m model, c *etcdunit.Configuration, own bool, rename func(string) string) error {
+func (a args) takeSettings(ctx context.Context, m model, c *etcdunit.Configuration, own bool, rename func(string) string) error {
 	flags := slices.Concat(m.conf.Flags(), c.Flags())
 	slices.Sort(flags)
 	for _, flag := range slices.Compact(flags) {
 		value, _ := m.conf.Value(flag)
 		want := rename(value)
 		have, _ := c.Value(flag)
-		if !isShared(flag) || isSame(flag, have, want) || own && strings.Contains(have+want, "/") {
+		if !isShared(flag) || a.dropinSets(flag) && have != "" || isSame(flag, have, want) || own && strings.Contains(have+want, "/") {
 			continue
 		}
 		_, why := m.conf.Start().Setting(flag)

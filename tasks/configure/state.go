@@ -90,7 +90,11 @@ func observe(ctx context.Context, l engine.Look, a args) (s state, err error) {
 			if c.Unclear() != "" || !c.Starts() {
 				break // the reason is below
 			}
-			if err := takeSettings(ctx, m, c, own, rename); err != nil {
+			err := a.takeSettings(ctx, m, c, own, rename)
+			if err == nil && !own {
+				err = a.putDropin(ctx, l.Cluster, c)
+			}
+			if err != nil {
 				return s.refuse(l, err), ctx.Err()
 			}
 		case own, len(a.Like) == 0 && c.Starts():

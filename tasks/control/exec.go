@@ -320,6 +320,7 @@ func verifyExec(ctx context.Context, l engine.Look, a execArgs, _ execResults) e
 }
 
 func advanceExec(host, _ string, a execArgs, _ execResults, w *world.World) {
+	w.Host(host).RunsCommand = true
 	if a.Creates != nil {
 		w.Host(host).MarkPresent(*a.Creates)
 	}

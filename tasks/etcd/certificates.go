@@ -29,7 +29,7 @@ func certificatesType() *engine.Type {
 			}
 			return nil
 		},
-		Observe: checkCertificates,
+		Observe: observeCertificates,
 		Report:  func(_ CertificatesArgs, s certificateFindings) CertificatesResults { return s.results() },
 		Plan: func(p engine.Planning, a CertificatesArgs, s certificateFindings) (engine.Planned, CertificatesResults) {
 			if !p.Observed {

@@ -16,15 +16,16 @@ import (
 func healthType() *engine.Type {
 	return engine.Define(engine.Spec[HealthArgs, healthState, HealthResults]{
 		Name:      "etcd_health",
-		Doc:       "Asks every member for a linearizable read, its alarms, version and lag. Problems are results; the task fails only if require is not met.",
+		Doc:       "Asks every member for a linearizable read, its alarms, version and lag. Problems are results; the task fails only if require is not met, or if what wait_for names does not come.",
 		Effect:    engine.Read,
 		Where:     engine.Controller,
 		Usual:     engine.Usual{Seconds: 0.04},
 		Retryable: true,
 		Volatile:  true,
-		Check:     func(a HealthArgs) error { return a.check() },
+		Check:     func(a HealthArgs) error { return cmp.Or(a.checkWait(), a.check()) },
 		Observe:   observeHealth,
 		Report:    func(_ HealthArgs, s healthState) HealthResults { return newHealthResults(s) },
+		Await:     awaitHealth,
 		Plan: func(p engine.Planning, _ HealthArgs, s healthState) (engine.Planned, HealthResults) {
 			if !p.Observed {
 				s = predictedHealth(p.World)
@@ -73,6 +74,14 @@ func healthType() *engine.Type {
 type HealthArgs struct {
 	Require *string `play:"require" enum:"all quorum none" default:"none" doc:"Which members have to be healthy. If they are not, the task fails."`
 	Hash    *bool   `play:"hash" default:"false" doc:"Also compare HashKV of all voters at one revision. This reads the whole key space of each."`
+
+	WaitFor     *string        `play:"wait_for" enum:"healthy serving" default:"nothing" doc:"Ask again until the members are healthy, or until they serve and have caught up, whatever their alarms. With hash, they also need the same data. The task fails at its timeout, or as soon as waiting cannot help."`
+	Members     []string       `play:"members" default:"all" doc:"With serving: the members to wait for, by ID or by the name of their host. With healthy: all members that the cluster has to have."`
+	AsBefore    []MemberHealth `play:"as_before" default:"none" doc:"With serving: the result members of an earlier etcd_health. Those that served then are waited for too. With hash, none may be worse than then, and those in members need the data that most others have."`
+	ClusterID   *string        `play:"cluster_id" default:"any" doc:"With wait_for: the ID that the cluster has to have, as after a restore."`
+	Version     *string        `play:"version" default:"any" doc:"With wait_for: the version of etcd that the members have to run, such as 3.6.16."`
+	Release     *string        `play:"release" default:"any" doc:"With wait_for: the minor release, such as 3.6, by which the cluster and the data of its members have to work."`
+	AllowAlarms bool           `play:"allow_alarms" default:"false" doc:"With healthy: an alarm is no failure."`
 	Reach
 }
 

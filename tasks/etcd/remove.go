@@ -37,11 +37,9 @@ func memberRemoveType(settle time.Duration) *engine.Type {
 		},
 		Plan:     planRemove,
 		Precheck: requireRoot[RemoveArgs],
-		Guard: func(_ string, a RemoveArgs, _ listing, w *world.World) world.Verdict {
-			return w.Cluster.MayRemove(memberlist.CanonicalID(a.ID), a.EvenIfHealthy != nil && *a.EvenIfHealthy)
-		},
-		Apply:  applyRemove,
-		Longer: etcdunit.Longer,
+		Guard:    guardRemove,
+		Apply:    applyRemove,
+		Longer:   etcdunit.Longer,
 		Settle: func(ctx context.Context, l engine.Look, a RemoveArgs, _ listing) (engine.Settlement, RemoveResults, error) {
 			acc, err := newAccess(l, a.Reach)
 			if err != nil {
@@ -84,6 +82,18 @@ func planRemove(p engine.Planning, a RemoveArgs, s listing) (engine.Planned, Rem
 	id := memberlist.CanonicalID(a.ID)
 	planned, left := s.PlanRemove(p, id)
 	return planned, RemoveResults{ID: id, Count: left}
+}
+
+func guardRemove(_ string, a RemoveArgs, _ listing, w *world.World) world.Verdict {
+	id, consent := memberlist.CanonicalID(a.ID), a.EvenIfHealthy != nil && *a.EvenIfHealthy
+	v := w.Cluster.MayRemove(id, consent)
+	if m := w.Cluster.Member(id); m != nil && m.Refused && !m.Learner && !consent {
+		v.Checks = append(v.Checks, world.Check{
+			ID: "Q7", Text: m.Label() + " may be healthy: it answers, but refuses the certificate or login",
+			Help: "correct these, or set even_if_healthy to remove it anyway",
+		})
+	}
+	return v
 }
 
 func applyRemove(ctx context.Context, h engine.Hands, a RemoveArgs, s listing) (RemoveResults, error) {

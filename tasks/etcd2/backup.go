@@ -39,7 +39,7 @@ func backupType() *engine.Type {
 
 // backupArgs is the arguments of etcd2_backup.
 type backupArgs struct {
-	DataDir   string  `play:"data_dir,required,abspath,nosecret" doc:"The data directory of a stopped member."`
+	DataDir   string  `play:"data_dir,cluster,abspath,nosecret" doc:"The data directory of a stopped member."`
 	BackupDir string  `play:"backup_dir,required,abspath,nosecret" doc:"The directory of the backup, which must not exist. Until the backup is complete, its name ends with .partial."`
 	Etcdctl   *string `play:"etcdctl,abspath,nosecret" default:"the first in /opt/bin, /usr/local/bin, /usr/bin and /opt/etcd" doc:"The host's etcdctl, of etcd 3.5 or earlier; later ones do not support API 2."`
 }

@@ -45,7 +45,7 @@ func dataType() *engine.Type {
 
 // dataArgs is the arguments of etcd2_data.
 type dataArgs struct {
-	DataDir string `play:"data_dir,required,abspath,nosecret" doc:"The data directory of the member."`
+	DataDir string `play:"data_dir,cluster,abspath,nosecret" doc:"The data directory of the member."`
 }
 
 // dataResults is the results of etcd2_data.

@@ -32,8 +32,8 @@ func forceNewClusterType() *engine.Type {
 
 // forceArgs is the arguments of etcd2_force_new_cluster.
 type forceArgs struct {
-	Unit    string   `play:"unit,required,unit,nosecret" doc:"The unit of etcd. Its settings have to contain ETCD_FORCE_NEW_CLUSTER=true."`
-	DataDir string   `play:"data_dir,required,abspath,nosecret" doc:"The member's data directory."`
+	Unit    string   `play:"unit,cluster,unit,nosecret" doc:"The unit of etcd. Its settings have to contain ETCD_FORCE_NEW_CLUSTER=true."`
+	DataDir string   `play:"data_dir,cluster,abspath,nosecret" doc:"The member's data directory."`
 	Lost    []string `play:"lost" default:"none" doc:"Names of hosts that are permanently lost, and not connected to. On every other host of the inventory, etcd has to be stopped and masked, by systemd_unit with state = \"masked\" or systemctl mask."`
 	Reach
 }

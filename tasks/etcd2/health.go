@@ -26,6 +26,7 @@ func healthType() *engine.Type {
 		Check:     func(a healthArgs) error { return a.check() },
 		Observe:   observeHealth,
 		Report:    func(_ healthArgs, s healthState) healthResults { return s.results() },
+		Await:     awaitHealth,
 		Plan: func(p engine.Planning, _ healthArgs, s healthState) (engine.Planned, healthResults) {
 			if !p.Observed {
 				s = healthState{Cluster: p.World.Cluster}
@@ -57,7 +58,19 @@ func healthType() *engine.Type {
 // healthArgs is the arguments of etcd2_health.
 type healthArgs struct {
 	Require *string `play:"require" enum:"all quorum none" default:"none" doc:"Which members have to be healthy. If they are not, the task fails."`
+	WaitFor *string `play:"wait_for" enum:"healthy" default:"nothing" doc:"Ask again until all members are healthy. The task fails at its timeout, or if only an alarm is left."`
 	Reach
+}
+
+func awaitHealth(_ healthArgs, r healthResults) error {
+	if r.OK {
+		return nil
+	}
+	err := fmt.Errorf("the cluster is not healthy: %s", strings.Join(r.Problems, "; "))
+	if len(r.Alarms) > 0 && len(r.Unhealthy) == 0 {
+		return engine.Tag(err, engine.ErrStop)
+	}
+	return err
 }
 
 // healthResults is the results of etcd2_health.

@@ -34,7 +34,7 @@ func Flags() *engine.Type {
 }
 
 type flagsArgs struct {
-	Unit string  `play:"unit,required,unit,nosecret" doc:"The unit that runs etcd."`
+	Unit string  `play:"unit,cluster,unit,nosecret" doc:"The unit that runs etcd."`
 	Etcd *string `play:"etcd,abspath,nosecret" doc:"The etcd program to ask for its version, if the unit starts a wrapper that does not show it." default:"what the unit starts, or its ETCD_IMAGE_TAG"`
 }
 

@@ -33,7 +33,7 @@ func Dropin() *engine.Type {
 }
 
 type dropinArgs struct {
-	Unit    string  `play:"unit,required,unit,nosecret" doc:"The unit, with its suffix."`
+	Unit    string  `play:"unit,cluster,unit,nosecret" doc:"The unit, with its suffix."`
 	Name    string  `play:"name,required,filename,nosecret" doc:"The file's name, which must end in .conf. Drop-ins take effect in the order of their names."`
 	Content *string `play:"content" doc:"The file's content; required unless state is absent. With null and state = \"present\", the file is left as it is: for playbooks in which a site may set the content." default:"none"`
 	State   *string `play:"state" enum:"present absent" doc:"Whether the drop-in should exist." default:"present"`

@@ -28,7 +28,7 @@ const (
 )
 
 type journalArgs struct {
-	Unit  string  `play:"unit,required,unit,nosecret" doc:"The unit, with its suffix."`
+	Unit  string  `play:"unit,cluster,unit,nosecret" doc:"The unit, with its suffix."`
 	Lines *int    `play:"lines" doc:"How many of the newest lines to read, at most 10,000." default:"100"`
 	PID1  bool    `play:"pid1" doc:"Read systemd's own messages about the unit, instead of the unit's output. Warnings then count as errors." default:"false"`
 	Since *string `play:"since" doc:"Only lines from this time on, such as \"2026-11-22T09:55:00Z\" (RFC 3339)." default:"from the beginning"`

@@ -18,19 +18,20 @@ func Unit() *engine.Type {
 			"neither started nor stopped. Stopping or restarting a healthy member is refused if the cluster would lose its " +
 			"quorum. Starting or unmasking a member whose settings force a new cluster is always refused. Before a restart, the " +
 			"program and the settings on the host are compared with those that the member runs. What differs is named in the plan. The " +
-			"restart is refused if the member would not come back, or if the step to another release is not safe. Under kubeadm, the unit " +
+			"restart is refused if the member would not come back, or if the step to another release is not safe. " +
+			"The plan refuses the first start of a member that it adds or restores if that would fail: for its settings, release, certificates, or old data. Under kubeadm, the unit " +
 			"etcd.static-pod stands for etcd's pod: the node's API server is stopped and started with it, and a restart waits until that is ready.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: 2 * time.Minute, Surveyed: true,
 		Usual: engine.Usual{Seconds: 0.4}, UsualOf: usualOfUnit,
 		Sets: []string{"unit"}, Gone: goneUnit,
-		Observe: observeStart, Plan: planUnit, Guard: guardUnit, Apply: applyUnit,
+		Observe: observeStart, Plan: planUnit, Precheck: precheckStart, Guard: guardUnit, Apply: applyUnit,
 		Settle: settleUnit, Verify: verifyUnit, Advance: advanceUnit,
 		Footprint: footprintOfUnit,
 	})
 }
 
 type unitArgs struct {
-	Unit          string `play:"unit,required,unit,nosecret" doc:"The unit, with its suffix."`
+	Unit          string `play:"unit,cluster,unit,nosecret" doc:"The unit, with its suffix."`
 	State         string `play:"state,required" enum:"started stopped restarted masked unmasked enabled" doc:"The state to reach. restarted always stops and starts the unit; unmasked does not start it; enabled lets the host start it at each boot, and changes nothing now."`
 	Wait          *bool  `play:"wait" doc:"Wait until the unit is active. The first members of a new cluster become active only once there is a quorum, so start all of them with wait = false." default:"true"`
 	AllowDowntime bool   `play:"allow_downtime" doc:"Allow a stop or restart that costs the cluster its quorum." default:"false"`

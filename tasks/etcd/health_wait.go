@@ -1,0 +1,120 @@
+package etcd
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+)
+
+func (a HealthArgs) checkWait() error {
+	switch wait := ptr.Or(a.WaitFor, ""); {
+	case a.AsBefore != nil && wait != "serving":
+		return &engine.ArgError{Arg: "as_before", Text: `it needs wait_for = "serving".`}
+	case wait == "" && (a.Members != nil || cmp.Or(a.ClusterID, a.Version, a.Release) != nil || a.AllowAlarms):
+		return &engine.ArgError{Arg: "wait_for", Text: `members, cluster_id, version, release and allow_alarms say what to wait for. Write wait_for = "healthy", or remove them.`}
+	}
+	return nil
+}
+
+func (m MemberHealth) isCalled(name string) bool {
+	return m.Host == name || m.ID == memberlist.CanonicalID(name)
+}
+
+// awaitHealth says what the cluster lacks of that which the task waits for.
+func awaitHealth(a HealthArgs, r HealthResults) error {
+	if a.ClusterID != nil && r.ClusterID != memberlist.CanonicalID(*a.ClusterID) {
+		return engine.Tag(fmt.Errorf("cluster %s answers, not the restored cluster %s: etcd does not use the data in the inventory's data_dir. "+
+			"Find the data directory that its unit uses, set it as data_dir in the inventory, and restore again", r.ClusterID, *a.ClusterID), engine.ErrStop)
+	}
+	for _, name := range a.Members {
+		if !slices.ContainsFunc(r.Members, func(m MemberHealth) bool { return m.isCalled(name) }) {
+			return fmt.Errorf("the cluster has no member %s", name)
+		}
+	}
+	if *a.WaitFor == "healthy" {
+		return cmp.Or(a.awaitHealthy(r), a.awaitVersions(r))
+	}
+	return cmp.Or(a.awaitServing(r), a.awaitVersions(r))
+}
+
+func (a HealthArgs) awaitVersions(r HealthResults) error {
+	isOther := func(version string) bool { return a.Release != nil && !strings.HasPrefix(version, *a.Release+".") }
+	for _, m := range r.Members {
+		switch {
+		case a.Version != nil && m.Version != *a.Version && (a.Members == nil || slices.ContainsFunc(a.Members, m.isCalled)):
+			return fmt.Errorf("%s does not serve with etcd %s, but with %s", m.Name, *a.Version, cmp.Or(m.Version, "an unknown version"))
+		case isOther(r.Version), m.StorageVersion != "" && isOther(m.StorageVersion): // data has a version only from 3.6 on
+			return fmt.Errorf("the cluster should work as %s, but still works as %s, and the data of %s as %s. Look into the journal of the leader, %s",
+				*a.Release, r.Version, m.Name, cmp.Or(m.StorageVersion, "unknown"), r.Leader)
+		}
+	}
+	return nil
+}
+
+func (a HealthArgs) awaitHealthy(r HealthResults) error {
+	same := ptr.Or(r.HashEqual, true)
+	switch {
+	case len(r.Lacking) > 0, len(r.Alarms) > 0 && !a.AllowAlarms && same:
+		return engine.Tag(r.reportUnhealthy(), engine.ErrStop)
+	case !r.OK && (len(r.Alarms) == 0 || slices.ContainsFunc(r.Members, func(m MemberHealth) bool { return !m.Serves })):
+		return r.reportUnhealthy()
+	case !same:
+		return r.reportDifferent()
+	case a.Members != nil && len(r.Members) != len(a.Members):
+		return fmt.Errorf("the cluster has %s, and should have only %s", memberlist.Count(len(r.Members), "member"), strings.Join(a.Members, ", "))
+	}
+	return nil
+}
+
+func (a HealthArgs) awaitServing(r HealthResults) error {
+	all := a.Members == nil && a.AsBefore == nil
+	compares := a.hash() && a.AsBefore != nil
+	hadAlarm := slices.ContainsFunc(a.AsBefore, func(m MemberHealth) bool { return m.Serves && !m.Healthy })
+	waits := (all || a.AsBefore != nil) && r.Lag > world.MaxLag
+	var copies, witnesses []string // IDs: of the new members, and of those that can vouch for their data
+	for _, m := range r.Members {
+		var before MemberHealth
+		if i := slices.IndexFunc(a.AsBefore, func(b MemberHealth) bool { return b.ID == m.ID }); i >= 0 {
+			before = a.AsBefore[i]
+		}
+		named, lacks := slices.ContainsFunc(a.Members, m.isCalled), slices.Contains(r.Lacking, m.Name)
+		switch {
+		case compares && lacks && (named || before.Healthy):
+			return engine.Tag(r.reportUnhealthy(), engine.ErrStop)
+		case named:
+			copies = append(copies, m.ID)
+		case before.Serves && !m.Learner && !lacks:
+			witnesses = append(witnesses, m.ID)
+		}
+		waits = waits || (all || named || before.Serves) && (!m.Serves || compares && !hadAlarm && !m.Healthy)
+	}
+	switch {
+	case waits:
+		return r.reportUnhealthy()
+	case compares && !r.confirmsCopies(copies, witnesses), !compares && !ptr.Or(r.HashEqual, true):
+		return r.reportDifferent()
+	}
+	return nil
+}
+
+// confirmsCopies reports whether new members have the data of most witnesses. Their own hashes are no votes, since
+// they have copied the data of the leader.
+func (r HealthResults) confirmsCopies(copies, witnesses []string) bool {
+	differs := func(id string) bool { return !slices.Contains(r.Agreeing, id) }
+	agreeing := slices.DeleteFunc(slices.Clone(witnesses), differs)
+	return !slices.ContainsFunc(copies, differs) && (2*len(agreeing) > len(witnesses) || len(copies) == len(r.Members))
+}
+
+func (r HealthResults) reportUnhealthy() error {
+	return fmt.Errorf("the cluster is not healthy: %s", strings.Join(r.Problems, "; "))
+}
+
+func (r HealthResults) reportDifferent() error {
+	return fmt.Errorf("the members hold different data (HashKV). Do not write to the cluster: %s", strings.Join(r.Problems, "; "))
+}
