@@ -62,18 +62,6 @@ func etcdFunctions() []Function {
 			Yields:  `["b", "a"]`, Impl: bounded(leaderLast(), nil),
 		},
 		{
-			Name: "etcd::reach", Group: "etcd::", Signature: "etcd::reach(data list or map of objects, running object) object",
-			Doc:     "How far the writes of a cluster can have come. data is the results of etcd_data_dir on its hosts, and running those of etcd_remains. revision and applied are those of the best database, beyond says for each log how many writes it can have after that, and highest is the highest possible revision, or 0 if no database shows one.",
-			Example: `etcd::reach([{ whole = true, revision = 40, applied = 50, ahead = 2, last_write = 52 }], { revision = 0, applied = 0 }).highest`,
-			Yields:  `42`, Impl: bounded(reach(), nil),
-		},
-		{
-			Name: "etcd::longer_logs", Group: "etcd::", Signature: "etcd::longer_logs(logs map of objects, than object) list(string)",
-			Doc:     "The hosts whose log goes further than another one, by raft's order (Q13). logs is the results of etcd2_data or etcd_data_dir by host, and than those on one host.",
-			Example: `etcd::longer_logs({ a = { exists = true, term = 3, index = 9 }, b = { exists = true, term = 2, index = 30 } }, { term = 2, index = 30 })`,
-			Yields:  `["a"]`, Impl: bounded(longerLogs(), nil),
-		},
-		{
 			Name: "etcd::member_id", Group: "etcd::", Signature: "etcd::member_id(id string or number) string",
 			Doc:     "The member ID in lower-case hex without leading zeros. A string is read as hex; a number, as in the JSON of etcdctl, is converted to hex.",
 			Example: `etcd::member_id(1588000058001375783)`, Yields: `"1609b5a3a078c227"`, Impl: bounded(memberID(), nil),

@@ -1,105 +1,179 @@
 package eval
 
 import (
-	"github.com/zclconf/go-cty/cty"
-	"github.com/zclconf/go-cty/cty/function"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // These functions give playbooks the arithmetic with which check and repair choose a recovery.
 
-var reachType = cty.Object(map[string]cty.Type{"revision": cty.Number, "applied": cty.Number, "beyond": cty.List(cty.Number), "highest": cty.Number})
+// position is how far a database has come.
+type position struct {
+	Revision int64  `cty:"revision"`
+	Applied  uint64 `cty:"applied"`
+}
 
-func reach() function.Function {
-	return function.New(&function.Spec{
-		Params: []function.Parameter{anyParam("data"), anyParam("running")},
-		Type:   function.StaticReturnType(reachType),
-		Impl: func(args []cty.Value, ret cty.Type) (cty.Value, error) {
-			var r attributeReader
-			var all []world.Remains
-			r.readEach(args[0], func(_, d cty.Value) {
-				all = append(all, world.Remains{
-					Readable: r.readBool(d, "whole"), Revision: r.readNumber(d, "revision"), Applied: uint64(r.readNumber(d, "applied")),
-					Pending: r.readNumber(d, "ahead"), LastWrite: uint64(r.readNumber(d, "last_write")),
-				})
-			})
-			if r.wrong {
-				return cty.NilVal, function.NewArgErrorf(0, "the results of etcd_data_dir on several hosts are needed, such as task.data")
-			}
-			running := world.Remains{Readable: true, Revision: r.readNumber(args[1], "revision"), Applied: uint64(r.readNumber(args[1], "applied"))}
-			switch {
-			case r.wrong:
-				return cty.NilVal, function.NewArgErrorf(1, "the results of a task of type etcd_remains are needed, such as task.before")
-			case r.unknown:
-				return cty.UnknownVal(ret), nil
-			}
-			found := world.FindReach(append(all, running))
-			var beyond []cty.Value
-			for _, n := range found.Beyond[:len(all)] {
-				beyond = append(beyond, cty.NumberIntVal(n))
-			}
-			return cty.ObjectVal(map[string]cty.Value{
-				"revision": cty.NumberIntVal(found.Revision), "applied": cty.NumberUIntVal(found.Applied),
-				"beyond": listOf(cty.Number, beyond), "highest": cty.NumberIntVal(found.Highest),
-			}), nil
-		},
+// database is the results of etcd_data_dir that say how far the writes on a host have come.
+type database struct {
+	position
+	Whole     bool   `cty:"whole"`
+	Ahead     int64  `cty:"ahead"`
+	LastWrite uint64 `cty:"last_write"`
+}
+
+type reach struct {
+	Revision int64   `cty:"revision"`
+	Applied  uint64  `cty:"applied"`
+	Beyond   []int64 `cty:"beyond"`
+	Highest  int64   `cty:"highest"`
+}
+
+func findReach(data []database, running position) reach {
+	var all []world.Remains
+	for _, d := range data {
+		all = append(all, world.Remains{Readable: d.Whole, Revision: d.Revision, Applied: d.Applied, Pending: d.Ahead, LastWrite: d.LastWrite})
+	}
+	found := world.FindReach(append(all, world.Remains{Readable: true, Revision: running.Revision, Applied: running.Applied}))
+	return reach{found.Revision, found.Applied, found.Beyond[:len(all)], found.Highest}
+}
+
+type logEnd struct {
+	Term  uint64 `cty:"term"`
+	Index uint64 `cty:"index"`
+}
+
+type hostLog struct {
+	logEnd
+	Exists bool `cty:"exists"`
+}
+
+func findLongerLogs(logs map[string]hostLog, than logEnd) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(logs)), func(host string) bool {
+		log := world.Remains{Term: logs[host].Term, Index: logs[host].Index}
+		return !logs[host].Exists || !log.HasLongerLog(world.Remains{Term: than.Term, Index: than.Index})
 	})
 }
 
-func longerLogs() function.Function {
-	return function.New(&function.Spec{
-		Params: []function.Parameter{anyParam("logs"), anyParam("than")},
-		Type:   function.StaticReturnType(cty.List(cty.String)),
-		Impl: func(args []cty.Value, ret cty.Type) (cty.Value, error) {
-			var r attributeReader
-			readEnd := func(log cty.Value) world.Remains {
-				return world.Remains{Term: uint64(r.readNumber(log, "term")), Index: uint64(r.readNumber(log, "index"))}
-			}
-			own := readEnd(args[1])
-			if r.wrong {
-				return cty.NilVal, function.NewArgErrorf(1, "the results of etcd2_data or etcd_data_dir on one host are needed")
-			}
-			var hosts []cty.Value
-			r.readEach(args[0], func(host, log cty.Value) {
-				if r.wrong = r.wrong || host.Type() != cty.String; r.readBool(log, "exists") && readEnd(log).HasLongerLog(own) {
-					hosts = append(hosts, host)
-				}
-			})
-			switch {
-			case r.wrong:
-				return cty.NilVal, function.NewArgErrorf(0, "the results of etcd2_data or etcd_data_dir by host are needed, such as task.logs")
-			case r.unknown:
-				return cty.UnknownVal(ret), nil
-			}
-			return listOf(cty.String, hosts), nil
-		},
-	})
+// oldData is the results of etcd_data_dir that say whose writes these are.
+type oldData struct {
+	database
+	ClusterID    string   `cty:"cluster_id"`
+	MemberIDs    []string `cty:"member_ids"`
+	LogReadable  bool     `cty:"log_readable"`
+	RestoredFrom string   `cty:"restored_from"`
+	RaisedBy     int64    `cty:"raised_by"`
+	RaisedTo     int64    `cty:"raised_to"`
 }
 
-// readEach visits the elements of a list or a map.
-func (r *attributeReader) readEach(all cty.Value, visit func(key, element cty.Value)) {
-	switch {
-	case !all.IsKnown():
-		r.unknown = true
-	case all.IsNull() || !all.CanIterateElements():
-		r.wrong = true
-	default:
-		for key, element := range all.Elements() {
-			visit(key, element)
+// oldCluster is of the results of etcd_remains.
+type oldCluster struct {
+	position
+	Quorum bool     `cty:"quorum"`
+	Other  []string `cty:"other"` // hosts with data of another cluster, which is no loss of this one
+}
+
+type snapshot struct {
+	Revision  int64    `cty:"revision"`
+	MemberIDs []string `cty:"member_ids"`
+	Checksum  string   `cty:"checksum"`
+	Taken     string   `cty:"taken"`
+}
+
+// loss is what a restore gives up. The count is never too small, or Doubt says why it may be.
+type loss struct {
+	ClusterID    string   `cty:"cluster_id"`
+	Highest      int64    `cty:"highest"`
+	NoLog        []string `cty:"no_log"`
+	OtherHistory bool     `cty:"other_history"`
+	Counted      bool     `cty:"counted"`
+	Saved        int64    `cty:"saved"`
+	Revisions    int64    `cty:"revisions"`
+	Doubt        string   `cty:"doubt"`
+	Message      string   `cty:"message"`
+	Answer       string   `cty:"answer"`
+}
+
+func countLoss(data map[string]oldData, old oldCluster, members []string, s snapshot) loss {
+	maps.DeleteFunc(data, func(host string, _ oldData) bool { return slices.Contains(old.Other, host) })
+	l := loss{Saved: s.Revision, OtherHistory: len(s.MemberIDs) > 0}
+	var databases []database
+	var ids []string
+	for _, host := range slices.Sorted(maps.Keys(data)) {
+		d := data[host]
+		if databases = append(databases, d.database); d.ClusterID != "" && !slices.Contains(ids, d.ClusterID) {
+			ids = append(ids, d.ClusterID)
+		}
+		// The revisions that an earlier restore has skipped were no writes.
+		l.Saved = max(l.Saved, min(s.Revision+d.RaisedBy, d.RaisedTo))
+		// A restore gives the members new IDs. After one of another snapshot, the same revision can be another write.
+		if d.RestoredFrom != "" && d.RestoredFrom == s.Checksum || slices.ContainsFunc(d.MemberIDs, func(id string) bool { return slices.Contains(s.MemberIDs, id) }) {
+			l.OtherHistory = false
 		}
 	}
-}
-
-// readNumber returns 0 if the attribute cannot be read.
-func (r *attributeReader) readNumber(object cty.Value, name string) (n int64) {
-	if v, ok := r.read(object, name, cty.Number); ok {
-		n, _ = v.AsBigFloat().Int64() // revisions and indexes are whole numbers
+	if len(ids) == 1 {
+		l.ClusterID = ids[0]
 	}
-	return n
+	l.Highest = findReach(databases, old.position).Highest
+	l.Revisions = max(l.Highest-l.Saved, 0)
+	l.NoLog = slices.DeleteFunc(slices.Clone(members), func(host string) bool { return data[host].LogReadable })
+	l.Counted = l.Highest > 0 && !l.OtherHistory && len(l.NoLog) < len(members)
+	switch {
+	case l.OtherHistory:
+		l.Doubt = ", or more: the snapshot is of another cluster, or from before a restore"
+	case len(l.NoLog) >= world.Quorum(len(members)): // these can have committed writes on their own
+		l.Doubt = ", or more: there is no readable log of " + strings.Join(l.NoLog, ", ")
+	}
+	l.Message, l.Answer = l.describe(old, s)
+	return l
 }
 
-func (r *attributeReader) readBool(object cty.Value, name string) bool {
-	v, ok := r.read(object, name, cty.Bool)
-	return ok && v.True()
+// describe returns what the operator is told, and has to type.
+func (l loss) describe(old oldCluster, s snapshot) (message, answer string) {
+	source := "the snapshot"
+	if s.Taken != "" {
+		source += " (" + s.Taken + ")"
+	}
+	later := fmt.Sprintf("Everything written after revision %d of %s will be lost", s.Revision, source)
+	switch {
+	case old.Quorum:
+		return "The cluster is serving. " + later + ".", "replace the living cluster"
+	case l.Highest == 0:
+		return later + "; how much that is cannot be determined.", "lose what nobody can count"
+	}
+	message = fmt.Sprintf("The highest revision found is %d, but %s ends at %d: %d revisions will be lost%s.", l.Highest, source, s.Revision, l.Revisions, l.Doubt)
+	if l.Saved != s.Revision {
+		message += " An earlier restore has skipped the others."
+	}
+	if answer = fmt.Sprintf("lose %d revisions", l.Revisions); !l.Counted {
+		answer += " or more"
+	}
+	return message, answer
+}
+
+type stoppedData struct {
+	Revision int64 `cty:"revision"`
+	Ahead    int64 `cty:"ahead"`
+}
+
+type countedLoss struct {
+	Highest int64 `cty:"highest"`
+	Saved   int64 `cty:"saved"`
+}
+
+type finalLoss struct {
+	Revisions int64 `cty:"revisions"`
+	Grew      bool  `cty:"grew"`
+}
+
+func recountLoss(data []stoppedData, before countedLoss) finalLoss {
+	l := finalLoss{Revisions: max(before.Highest-before.Saved, 0)}
+	for _, d := range data {
+		l.Revisions = max(l.Revisions, d.Revision+max(d.Ahead, 0)-before.Saved)
+		l.Grew = l.Grew || d.Revision > max(before.Highest, before.Saved)
+	}
+	return l
 }

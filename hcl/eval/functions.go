@@ -36,6 +36,7 @@ func Functions() []Function {
 		timeFunctions(),
 		netFunctions(),
 		etcdFunctions(),
+		decisionFunctions(),
 		systemdFunctions(),
 		clctFunctions(),
 	)
