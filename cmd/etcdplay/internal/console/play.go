@@ -45,7 +45,7 @@ func (ui *Console) PlayTo(req operation.Request, out PlanOutput) error {
 	words := wordsOf(op)
 	// Scripts that close runs rely on abort not asking without a terminal.
 	answered := req.Dry || req.Yes || req.Rehearsal || req.Abort && !ui.CanAsk()
-	if !answered && !ui.CanAsk() {
+	if !answered && !ui.CanAsk() && (op.Past != nil || !op.MayOnlyRead()) {
 		return NoTerminal(words.noTerminal)
 	}
 	ui.Result("", VersionRecord())
@@ -78,6 +78,9 @@ func (ui *Console) PlayTo(req operation.Request, out PlanOutput) error {
 		return err
 	}
 	if !answered && (req.IsLastRun || plan.Plan != nil && plan.MayChange()) {
+		if !ui.CanAsk() {
+			return NoTerminal(words.noTerminal)
+		}
 		if err := ui.Confirm(in.Ctx, words.question, "Nothing was done."); err != nil {
 			return err
 		}

@@ -79,15 +79,21 @@ func readLine(from *bufio.Reader, to chan<- answer) {
 
 // askPassphrase asks for the passphrase of a key, without showing what is typed.
 func (ui *Console) askPassphrase(ctx context.Context, file string) ([]byte, error) {
+	text, err := ui.askHidden(ctx, "Passphrase of "+file+": ")
+	return []byte(text), err
+}
+
+// askHidden is askLine without showing what is typed.
+func (ui *Console) askHidden(ctx context.Context, prompt string) (string, error) {
 	if err := ctx.Err(); err != nil {
-		return nil, err
+		return "", err
 	}
-	defer ui.Screen.Prompt("Passphrase of " + file + ": ")()
+	defer ui.Screen.Prompt(prompt)()
 	// If the program is interrupted, the terminal has to show what is typed again.
 	terminal := int(ui.Stdin.(*os.File).Fd())
 	state, err := term.GetState(terminal)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	typed := make(chan answer, 1)
 	go func() {
@@ -97,8 +103,8 @@ func (ui *Console) askPassphrase(ctx context.Context, file string) ([]byte, erro
 	select {
 	case a := <-typed:
 		ui.Screen.Tell("\n")
-		return []byte(a.text), a.err
+		return a.text, a.err
 	case <-ctx.Done():
-		return nil, errors.Join(ctx.Err(), term.Restore(terminal, state))
+		return "", errors.Join(ctx.Err(), term.Restore(terminal, state))
 	}
 }

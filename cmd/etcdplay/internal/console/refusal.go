@@ -82,13 +82,17 @@ func addWholeCommands(d *engine.Diagnostic, op *operation.Operation, out PlanOut
 			choices = append(choices, []string{m[2]})
 		}
 	}
-	flags := ""
-	if out.File != "" {
-		flags = " " + advice.Shell("-o", out.File)
-	}
 	intro := "\n\nThe whole command:\n"
 	for _, values := range choices {
-		d.Detail += intro + "`" + op.CommandWith(values) + flags + "`"
+		d.Detail += intro + "`" + op.CommandWith(values) + out.formatFlags() + "`"
 		intro = "\nor:\n"
 	}
+}
+
+// formatFlags returns what a command needs to save its plan again, with a space before it.
+func (out PlanOutput) formatFlags() string {
+	if out.File == "" {
+		return ""
+	}
+	return " " + advice.Shell("-o", out.File)
 }

@@ -30,10 +30,11 @@ type Source struct {
 	// Advised means that Vars are etcdplay's own values for a shipped playbook, not those of a person.
 	Advised bool
 
-	id      engine.Identity // zero for a new one
-	saved   *planfile.Plan  // with which the files have to agree; may be nil
-	asBegun bool            // see readInventory
-	job     *Job
+	id        engine.Identity // zero for a new one
+	saved     *planfile.Plan  // with which the files have to agree; may be nil
+	asBegun   bool            // see readInventory
+	job       *Job
+	askValues func(*Missing) ([]string, error)
 
 	skipsHooks    bool
 	leavesCluster bool // the playbook changes hosts, but not the cluster, so it has no hooks
@@ -88,6 +89,16 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 	b.values = hcl.Values{Files: b.Invocation.VarsFiles, Env: s.Environ, Vars: src.Vars, Cluster: src.Cluster, SecretsLater: src.WithoutSecrets}
 	b.makePathsAbsolute(&src)
 	program, ds := b.playbook.Bind(b.Bound, b.values, b.Identity)
+	if ds.HasErrors() && src.askValues != nil {
+		if missing := b.findMissing(); missing != nil {
+			values, err := src.askValues(missing)
+			if err != nil {
+				return nil, err
+			}
+			b.values.Vars = slices.Concat(b.values.Vars, values)
+			program, ds = b.playbook.Bind(b.Bound, b.values, b.Identity)
+		}
+	}
 	maps.Copy(b.Sources, b.playbook.Sources()) // Bind has read the variable files too
 	if err := exit.CheckFindings(ds, b.Sources); err != nil {
 		return nil, err

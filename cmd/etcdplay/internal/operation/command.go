@@ -10,18 +10,28 @@ import (
 // CommandWith returns the command that plans or runs the playbook again, with these values as NAME=VALUE. It
 // lacks inventory and cluster, which the console adds. A secret is replaced by VALUE.
 func (op *Operation) CommandWith(values []string) string {
-	words := []string{"run", op.Playbook}
-	if op.Dry {
+	return op.FormatCommand(op.Invocation.Vars, values)
+}
+
+func nameOfValue(value string) string {
+	name, _, _ := strings.Cut(value, "=")
+	return strings.TrimSpace(name)
+}
+
+// FormatCommand is CommandWith for a request that is not open. public are those of its values that are no secrets.
+func (req *Request) FormatCommand(public, values []string) string {
+	words := []string{"run", req.Playbook}
+	if req.Dry {
 		words[0] = "plan"
 	}
-	for _, path := range op.VarsFiles {
+	for _, path := range req.VarsFiles {
 		words = append(words, "--vars-file", path)
 	}
-	for _, v := range op.Vars {
-		name, _, _ := strings.Cut(v, "=")
+	for _, v := range req.Vars {
+		name := nameOfValue(v)
 		switch {
 		case slices.ContainsFunc(values, func(other string) bool { return strings.HasPrefix(other, name+"=") }):
-		case slices.Contains(op.Invocation.Vars, v):
+		case slices.Contains(public, v):
 			words = append(words, "--var", v)
 		default:
 			words = append(words, "--var", name+"=VALUE")
@@ -30,7 +40,7 @@ func (op *Operation) CommandWith(values []string) string {
 	for _, v := range values {
 		words = append(words, "--var", v)
 	}
-	if op.SkipHooks {
+	if req.SkipHooks {
 		words = append(words, "--skip-hooks")
 	}
 	return advice.Command(words...)

@@ -63,7 +63,7 @@ func Open(s site.Site, req Request) (_ *Operation, err error) {
 
 // openNew opens a playbook, or a saved plan.
 func (op *Operation) openNew(s site.Site) (err error) {
-	src := Source{Playbook: op.Playbook, Target: op.Target, Advised: op.Advised, skipsHooks: op.SkipHooks, leavesCluster: op.NeedsNoApproval, job: op.Job}
+	src := Source{Playbook: op.Playbook, Target: op.Target, Advised: op.Advised, skipsHooks: op.SkipHooks, leavesCluster: op.NeedsNoApproval, job: op.Job, askValues: op.AskValues}
 	switch {
 	case op.Job == nil:
 		op.Saved, err = ReadPlan(op.Playbook)
@@ -89,6 +89,8 @@ func (op *Operation) openNew(s site.Site) (err error) {
 		if err := op.refuseOtherValues(); err != nil {
 			return err
 		}
+	} else if op.AskValues != nil {
+		op.Vars = op.values.Vars
 	}
 	exempt := op.NeedsNoApproval && op.Program.File == site.ShippedDir+src.Playbook+".hcl" // not a site's file of that name
 	if !op.Rehearsal && !exempt && op.Program.Approval.Required > 0 && !LeavesCluster(op.Program) {

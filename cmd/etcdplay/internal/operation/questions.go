@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/hcl/check"
 )
 
 // answerTask asks the question of a task, unless the request answers it.
@@ -58,4 +59,16 @@ func (op *Operation) checkAnswers(plan *runs.Plan) error {
 		}
 	}
 	return nil
+}
+
+// MayOnlyRead reports whether the playbook has no task that is a change whatever its arguments are.
+func (b *Binding) MayOnlyRead() bool { return mayOnlyRead(b.playbook.Playbook) }
+
+func mayOnlyRead(p *check.Playbook) bool {
+	return !slices.ContainsFunc(p.Tasks, func(t *check.Task) bool {
+		if t.Callee != nil {
+			return !mayOnlyRead(t.Callee)
+		}
+		return (t.Type.Effect == engine.Change || t.Type.Effect == engine.Destroy) && !t.Type.EffectVaries
+	})
 }

@@ -42,6 +42,9 @@ type Request struct {
 	// SkipHooks leaves out the hooks of the inventory. A run or a saved plan that began so stays so.
 	SkipHooks bool
 
+	// AskValues returns what the playbook lacks, as NAME=VALUE. If it is nil, that is an error.
+	AskValues func(*Missing) ([]string, error)
+
 	Yes     bool     // answers ordinary questions
 	Confirm []string // each answers a question that requires typing this text
 	// WritesInventory lets Run correct the inventory without a question, see Result.Inventory.

@@ -34,7 +34,7 @@ should be.`,
 		ValidArgsFunction: console.CompletePlaybooks,
 		RunE: func(_ *cobra.Command, args []string) error {
 			req.Playbook = args[0]
-			return ui.PlayTo(req, out)
+			return ui.PlayTyped(req, out)
 		},
 	}
 	ui.AddTargetFlags(cmd, &req.Target)
@@ -61,7 +61,7 @@ once.`,
 		ValidArgsFunction: console.CompletePlaybooks,
 		RunE: func(_ *cobra.Command, args []string) error {
 			req.Playbook = args[0]
-			return ui.Play(req)
+			return ui.PlayTyped(req, console.PlanOutput{})
 		},
 	}
 	ui.AddTargetFlags(cmd, &req.Target)

@@ -1,0 +1,72 @@
+package operation
+
+import (
+	"context"
+	"slices"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/hcl"
+	"github.com/etcdplay/etcdplay/tasks"
+)
+
+// Missing is the required variables of a playbook that have no value.
+type Missing struct {
+	Variables []hcl.Variable
+	// Members and Spares are the names of the inventory's hosts.
+	Members, Spares []string
+	// Public are the values of the command line that have no secret.
+	Public []string
+
+	binding *Binding
+	cluster engine.Cluster
+}
+
+// findMissing returns nil if no value is missing, or if something else is wrong with the values.
+func (b *Binding) findMissing() *Missing {
+	inputs, found := b.playbook.Inputs(b.Bound, b.values)
+	cluster, err := b.Bound.Choose(b.values.Cluster)
+	m := &Missing{binding: b, cluster: cluster, Members: cluster.Members}
+	m.Variables = slices.DeleteFunc(b.playbook.Variables(), func(v hcl.Variable) bool {
+		return slices.ContainsFunc(inputs, func(in engine.Input) bool { return in.Name == v.Name })
+	})
+	if len(m.Variables) == 0 || found.HasErrors() || err != nil {
+		return nil
+	}
+	for _, h := range b.Bound.Hosts(cluster) {
+		if !slices.Contains(m.Members, h.Name) {
+			m.Spares = append(m.Spares, h.Name)
+		}
+	}
+	m.Public = slices.DeleteFunc(slices.Clone(b.values.Vars), func(v string) bool {
+		return slices.ContainsFunc(inputs, func(in engine.Input) bool { return in.Sensitive && in.Name == nameOfValue(v) })
+	})
+	return m
+}
+
+// Check says what is wrong with a value, given as NAME=VALUE.
+func (m *Missing) Check(value string) engine.Diagnostics {
+	_, found := m.binding.playbook.Inputs(m.binding.Bound, hcl.Values{Vars: []string{value}, Cluster: m.cluster.Name})
+	return found
+}
+
+// FindDown asks the cluster for the hosts of the members that do not serve. It returns none if no member answers.
+func (m *Missing) FindDown(ctx context.Context) (hosts []string) {
+	b, inv := *m.binding, m.binding.Bound
+	b.Hosts = b.site.NewPool(inv.Hosts(m.cluster), b.Scrub)
+	defer b.Hosts.Close()
+	if inv.NeedsHosts(m.cluster.Name) {
+		inv = inv.Complete(m.cluster.Name, site.ReadMembers(ctx, b.Hosts, inv, m.cluster))
+	}
+	c, _ := inv.Choose(m.cluster.Name) // findMissing has chosen it
+	b.Hosts.SetHosts(inv.Hosts(c))
+	look := runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: inv.Hosts(c)}, b.Env())
+	for _, member := range tasks.Survey(ctx, look, c.Endpoints).Members {
+		if member.Health != world.Healthy && !member.Refused && member.Host != "" {
+			hosts = append(hosts, member.Host)
+		}
+	}
+	return hosts
+}
