@@ -16,9 +16,9 @@ import (
 )
 
 // folderOf returns path.playbook for a file. For base, see Values.Dir.
-func folderOf(file, base string) string {
-	dir := filepath.Dir(file)
-	if !filepath.IsAbs(dir) && !isShipped(file) {
+func folderOf(file *syntax.File, base string) string {
+	dir := file.Folder()
+	if !filepath.IsAbs(dir) && !isShipped(file.Name) {
 		dir = filepath.Join(base, dir)
 	}
 	return filepath.ToSlash(dir)

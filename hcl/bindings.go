@@ -232,7 +232,7 @@ func (v valueSource) givenValue(root string) cty.Value {
 		}
 	}
 	if root == "path" {
-		return cty.ObjectVal(map[string]cty.Value{"playbook": cty.StringVal(folderOf(v.file.Name, v.dir))})
+		return cty.ObjectVal(map[string]cty.Value{"playbook": cty.StringVal(folderOf(v.file, v.dir))})
 	}
 	if val, ok := v.roots[root]; ok {
 		return val

@@ -55,7 +55,8 @@ func (s *loader) loadCallee(x *syntax.Expr, t *syntax.Task, stack []string) (*Pl
 		return nil, finding(diag.CallUnreadable, "Relative path required", "source must be a path relative to the file that it is written in, for example \"scale.hcl\".")
 	}
 	var warning *engine.Diagnostic
-	path := filepath.Join(filepath.Dir(x.File.Name), filepath.FromSlash(name))
+	folder, _, _ := s.readBeside(x.File.Folder(), name) // an error is reported below
+	path := filepath.Join(folder, filepath.FromSlash(name))
 	if strings.HasPrefix(name, Shipped+"/") {
 		path = name
 	} else if shipped := s.findShipped(path, name); shipped != "" {

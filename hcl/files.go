@@ -45,11 +45,28 @@ func (s *loader) setReaders() {
 		if !ok {
 			src, err = template(dir, name)
 		}
+		if errors.Is(err, fs.ErrNotExist) && strings.HasPrefix(name, "templates/") { // as in readBeside
+			if text, has, missing := own(Shipped + "/" + name); has && missing == nil {
+				src, err, s.sources[Shipped+"/"+name], s.borrowed[file] = text, nil, text, true
+			}
+		}
 		if err == nil {
 			s.sources[file] = src
 		}
 		return src, err
 	})
+}
+
+// readBeside reads a file below a folder. If it is not there, it reads the shipped one of that name, so that
+// the copy of a single shipped playbook works. It returns the folder that has the file.
+func (s *loader) readBeside(folder, name string) (string, []byte, error) {
+	src, err := s.read(filepath.Join(folder, filepath.FromSlash(name)))
+	if errors.Is(err, fs.ErrNotExist) && s.shipped != nil {
+		if src, err := fs.ReadFile(s.shipped, name); err == nil {
+			return Shipped, src, nil
+		}
+	}
+	return folder, src, err
 }
 
 func unreadableFile(path string, err error) engine.Diagnostic {

@@ -12,6 +12,10 @@ import (
 // TestFormatFixed checks that the playbooks of the program are formatted.
 func TestFormatFixed(t *testing.T) {
 	files, err := filepath.Glob("../playbooks/*.hcl")
+	for _, pattern := range []string{"*.hcl", "*/*.hcl"} {
+		fragments, _ := filepath.Glob("../playbooks/fragments/" + pattern) // the pattern is well formed
+		files = append(files, fragments...)
+	}
 	if err != nil || len(files) == 0 {
 		t.Fatalf("playbooks: got %v, %v, want some", files, err)
 	}

@@ -61,6 +61,8 @@ type loader struct {
 	shipped        fs.FS // may be nil
 	sources        map[string][]byte
 	templates      *eval.Templates
+	borrowed       map[string]bool // the paths of templates that do not exist, for which shipped ones are taken
+	folders        map[string]*check.Folder
 	loaded         map[string]*Playbook // called playbooks by path; nil for one that cannot be loaded
 	calleeFindings engine.Diagnostics   // in called playbooks
 }
@@ -86,12 +88,14 @@ func Load(path string, o Options) (*Playbook, engine.Diagnostics) {
 
 func newLoader(o Options) *loader {
 	s := &loader{
-		types:   check.NewTypes(o.Types),
-		tool:    o.ToolVersion,
-		read:    o.ReadFile,
-		shipped: o.Shipped,
-		sources: map[string][]byte{},
-		loaded:  map[string]*Playbook{},
+		types:    check.NewTypes(o.Types),
+		tool:     o.ToolVersion,
+		read:     o.ReadFile,
+		shipped:  o.Shipped,
+		sources:  map[string][]byte{},
+		borrowed: map[string]bool{},
+		folders:  map[string]*check.Folder{},
+		loaded:   map[string]*Playbook{},
 	}
 	s.setReaders()
 	return s
@@ -126,11 +130,13 @@ func (s *loader) checkPlaybook(decoded *syntax.Playbook, stack []string, found e
 		loader:  s,
 	}
 	for layer := decoded; layer != nil; layer = layer.Base {
-		p.folders[layer.File] = s.newFolder(layer.File)
+		for _, f := range layer.File.WithFragments() {
+			p.folders[f] = s.openFolder(f)
+		}
 	}
 	for _, l := range decoded.Locals { // a hook has those of both files of its inventory
 		if p.folders[l.Expr.File] == nil {
-			p.folders[l.Expr.File] = s.newFolder(l.Expr.File)
+			p.folders[l.Expr.File] = s.openFolder(l.Expr.File)
 		}
 	}
 	found = append(found, s.loadCallees(p, decoded, stack)...)
@@ -150,22 +156,35 @@ func (s *loader) checkPlaybook(decoded *syntax.Playbook, stack []string, found e
 	return p, diag.Sort(append(found, more...))
 }
 
-// decodeFile parses and decodes one file.
+// decodeFile parses and decodes one file, with its fragments.
 func (s *loader) decodeFile(path string, src []byte) (*syntax.Playbook, engine.Diagnostics) {
-	s.sources[path] = src
-	file, found := syntax.Parse(path, src)
+	file, found := s.parseFile(path, src)
+	if !found.HasErrors() {
+		found = s.readFragments(file)
+	}
 	if found.HasErrors() {
 		return nil, found
 	}
-	s.sources[path] = file.Source
 	return syntax.Decode(file, s.tool)
 }
 
-// newFolder returns the functions and templates for expressions in a file, whose paths are
+// parseFile parses a file, and keeps its text for findings.
+func (s *loader) parseFile(path string, src []byte) (*syntax.File, engine.Diagnostics) {
+	file, found := syntax.Parse(path, src)
+	if s.sources[path] = src; file != nil {
+		s.sources[path] = file.Source
+	}
+	return file, found
+}
+
+// openFolder returns the functions and templates for expressions in a file, whose paths are
 // relative to its folder.
-func (s *loader) newFolder(file *syntax.File) *check.Folder {
-	dir := filepath.Dir(file.Name)
-	return &check.Folder{
+func (s *loader) openFolder(file *syntax.File) *check.Folder {
+	dir := file.Folder()
+	if known := s.folders[dir]; known != nil {
+		return known
+	}
+	s.folders[dir] = &check.Folder{
 		Functions: &hcl.EvalContext{Functions: eval.Table(s.templates, dir)},
 		Template: func(name string) error {
 			_, err := s.templates.Load(dir, name)
@@ -176,17 +195,20 @@ func (s *loader) newFolder(file *syntax.File) *check.Folder {
 			return err
 		},
 	}
+	return s.folders[dir]
 }
 
 // Digest returns the digest that programs made from the playbook have.
 func (p *Playbook) Digest() string { return p.digest }
 
 // computeDigest returns the digest of the playbook, of those it extends and of those it
-// calls, in this order.
+// calls, in this order, each with its fragments.
 func (p *Playbook) computeDigest() string {
 	h := sha256.New()
 	for layer := p.Playbook.Playbook; layer != nil; layer = layer.Base {
-		fmt.Fprintln(h, layer.File.Digest)
+		for _, f := range layer.File.WithFragments() {
+			fmt.Fprintln(h, f.Digest)
+		}
 	}
 	for _, t := range p.Tasks {
 		if c := p.callees[t.Task]; c != nil {

@@ -17,13 +17,13 @@ import (
 	"github.com/etcdplay/etcdplay/hcl/syntax"
 )
 
-// Resolve returns the text of an equivalent playbook without extends. For a site playbook
-// that is its base, with the changes applied and a comment at each; any other playbook, or
+// Resolve returns the text of an equivalent playbook without extends and include. For a site playbook
+// that is its base, with the changes applied and a comment at each; a playbook of one file, or
 // one with errors, is returned as it is. Paths in the text are relative to dir, the lowest
 // folder that contains all its files.
 func (p *Playbook) Resolve() (text []byte, dir string, found engine.Diagnostics) {
 	dir = filepath.Dir(p.File.Name)
-	if p.Site == nil || !p.valid {
+	if !p.valid || p.Site == nil && len(p.File.WithFragments()) == 1 {
 		return p.File.Source, dir, nil
 	}
 	dir, err := p.commonFolder()
@@ -33,13 +33,15 @@ func (p *Playbook) Resolve() (text []byte, dir string, found engine.Diagnostics)
 	paths := map[*syntax.File][]syntax.Edit{}
 	var layers []string
 	for layer := p.Playbook.Playbook; layer != nil; layer = layer.Base {
-		m := pathMover{here: dir == "."}
-		if m.to, err = relativeFolder(dir, layer.File.Name); err != nil {
-			return nil, dir, engine.Diagnostics{diag.Bare(diag.FileUnreadable, "No common folder", "%s", err.Error())}
-		}
-		if m.to != "." {
-			_ = hclsyntax.VisitAll(layer.File.Body, m.visitNode) // visitNode returns no findings
-			paths[layer.File] = m.edits
+		for _, f := range layer.File.WithFragments() {
+			m := pathMover{here: dir == ".", from: f.Folder(), borrowed: p.loader.borrowed}
+			if m.to, err = relativeFolder(dir, f); err != nil {
+				return nil, dir, engine.Diagnostics{diag.Bare(diag.FileUnreadable, "No common folder", "%s", err.Error())}
+			}
+			if m.to != "." {
+				_ = hclsyntax.VisitAll(f.Body, m.visitNode) // visitNode returns no findings
+				paths[f] = m.edits
+			}
 		}
 		layers = append(layers, fmt.Sprintf("%s %s (%s)", layer.Header.Name, layer.Header.Version, layer.File.Name))
 	}
@@ -48,7 +50,10 @@ func (p *Playbook) Resolve() (text []byte, dir string, found engine.Diagnostics)
 		if x == nil || t.Type.Role != engine.Calls {
 			continue
 		}
-		if to, err := relativeFolder(dir, x.File.Name); err == nil && to != "." {
+		if to, err := relativeFolder(dir, x.File); err == nil && to != "." {
+			if isShipped(p.callees[t.Task].File.Name) {
+				to = Shipped
+			}
 			name, ok := literalString(x.Expression)
 			if byName := p.callees[t.Task].File.Name == Shipped+"/"+name+".hcl"; ok && !byName {
 				paths[x.File] = append(paths[x.File], replaceRange(x.Range(), quoteString(relocatePath(to, name))))
@@ -68,7 +73,7 @@ func (p *Playbook) commonFolder() (string, error) {
 	dir := filepath.Dir(p.File.Name)
 	for layer := p.Playbook.Playbook; layer != nil; layer = layer.Base {
 		for {
-			to, err := relativeFolder(dir, layer.File.Name)
+			to, err := relativeFolder(dir, layer.File)
 			if err != nil {
 				return dir, err
 			}
@@ -82,9 +87,9 @@ func (p *Playbook) commonFolder() (string, error) {
 }
 
 // relativeFolder returns the path from a folder to the folder of a file, with slashes.
-func relativeFolder(from, file string) (string, error) {
-	to := filepath.Dir(file)
-	if isShipped(file) {
+func relativeFolder(from string, file *syntax.File) (string, error) {
+	to := file.Folder()
+	if isShipped(file.Name) {
 		return filepath.ToSlash(to), nil
 	}
 	if filepath.IsAbs(from) == filepath.IsAbs(to) && !strings.HasPrefix(filepath.Clean(from), "..") {
@@ -121,9 +126,11 @@ func replaceRange(r hcl.Range, text string) syntax.Edit {
 
 // pathMover collects the edits that keep the paths in a file valid in another folder.
 type pathMover struct {
-	here  bool   // the other folder is the working directory, "."
-	to    string // path from the other folder to that of the file
-	edits []syntax.Edit
+	here     bool            // the other folder is the working directory, "."
+	to       string          // path from the other folder to that of the file
+	from     string          // the folder of the file
+	borrowed map[string]bool // see loader
+	edits    []syntax.Edit
 }
 
 func (m *pathMover) visitNode(n hclsyntax.Node) hcl.Diagnostics {
@@ -133,6 +140,9 @@ func (m *pathMover) visitNode(n hclsyntax.Node) hcl.Diagnostics {
 			break
 		}
 		if name, ok := literalString(n.Args[0]); ok {
+			if m.borrowed[filepath.Join(m.from, name)] {
+				name = Shipped + "/" + name
+			}
 			m.edits = append(m.edits, replaceRange(n.Args[0].Range(), quoteString(relocatePath(m.to, name))))
 		}
 	case *hclsyntax.Attribute:

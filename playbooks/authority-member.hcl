@@ -1,8 +1,7 @@
 playbook "authority-member" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Change the authorities that one member trusts, restart it, and prove by handshakes that it has read them. rotate-ca calls this playbook for each member."
+  language    = 1
+  version     = "1.0.0"
+  description = "Change the authorities that one member trusts, restart it, and prove by handshakes that it has read them. rotate-ca calls this playbook for each member."
 }
 
 variable "member" {
@@ -32,17 +31,7 @@ variable "restart" {
   description = "Restart the member. Without that, only the files change."
 }
 
-variable "allow_downtime" {
-  type        = bool
-  default     = false
-  description = "Restart the member even if the cluster accepts no writes without it."
-}
-
-variable "health_timeout" {
-  type        = string
-  default     = "3m"
-  description = "How long the member may take to be healthy again after the restart."
-}
+include "restart/options" {}
 
 task "certificate_authority" "authorities" {
   for_each = var.files

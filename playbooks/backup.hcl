@@ -1,47 +1,26 @@
 playbook "backup" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Take a snapshot of a healthy member, test-restore it with a real etcd, and store it in the places that the inventory names. Old backups are removed."
+  language    = 1
+  version     = "1.0.0"
+  description = "Take a snapshot of a healthy member, test-restore it with a real etcd, and store it in the places that the inventory names. Old backups are removed."
 }
 
 headline {
   text = "store a tested snapshot in ${join(", ", local.places[*].name)}"
 }
 
-variable "places" {
-  type        = list(string)
-  default     = null
-  nullable    = true
-  description = "The names of the backup blocks in the inventory to store the backup in. Default: all."
-}
-
 variable "node" {
   type        = host
   default     = null
-  nullable    = true
   description = "The member to take the snapshot of, if it is healthy. Default: one that is not the leader."
 }
 
 variable "dir" {
   type        = string
   default     = null
-  nullable    = true
   description = "The directory on this machine for the snapshot, until it is stored. It needs room for three snapshots. Default: a folder of etcdplay's own."
 }
 
 locals {
-  names   = [for p in cluster.backups : p.name]
-  unknown = setsubtract(coalesce(var.places, []), local.names)
-  places  = [for p in cluster.backups : p if var.places == null || contains(coalesce(var.places, []), p.name)]
-
-  # The messages if there is no place for the backup.
-  no_places = join(" ", [
-    "The inventory does not say where to keep backups.",
-    "Add a block: backup \"NAME\" { directory = \"/srv/etcd-backups\" }.",
-  ])
-  no_such_place = "The inventory has no backup block ${join(", ", local.unknown)}. It has: ${join(", ", local.names)}."
-
   # The places that ask for files of Kubernetes and got none, and why hosts gave none.
   files_problems = { for name, r in task.store : name => coalesce(r.files_problem, "") if r.status == "ok" }
   lack_files     = [for name, why in local.files_problems : name if why != "" && !task.store[name].has_files]
@@ -56,10 +35,7 @@ phase "snapshot" {
     require = "none"
   }
 
-  task "assert" "has_places" {
-    condition     = length(local.places) > 0 && length(local.unknown) == 0
-    error_message = length(local.names) == 0 ? local.no_places : local.no_such_place
-  }
+  include "backup-places" {}
 
   task "etcd_backup_begin" "begin" {
     dir = var.dir
@@ -107,12 +83,8 @@ phase "finish" {
   }
 
   task "assert" "has_files" {
-    condition = length(local.lack_files) == 0
-    error_message = join(" ", [
-      "The snapshot is stored in ${join(", ", local.lack_files)}, but without the files of Kubernetes,",
-      "so no older backup was removed there. No host gave them: ${local.files_problem}.",
-      "Make a new backup when they can be read, or remove kubernetes_files from the inventory.",
-    ])
+    condition     = length(local.lack_files) == 0
+    error_message = "The snapshot is stored in ${join(", ", local.lack_files)}, but without the files of Kubernetes, so no older backup was removed there. No host gave them: ${local.files_problem}. Make a new backup when they can be read, or remove kubernetes_files from the inventory."
   }
 }
 
@@ -138,10 +110,7 @@ output "total_keys" {
 
 output "warnings" {
   value = distinct([
-    for name, r in task.store : join(" ", [
-      "WARNING: ${r.warning}. If the keys were deleted by mistake:",
-      "`etcdplay plan restore-v3 --cluster ${cluster.name} --var snapshot=latest --var even_if_healthy=true`",
-    ]) if r.warning != "" && r.warning != null
+    for name, r in task.store : "WARNING: ${r.warning}. If the keys were deleted by mistake: `etcdplay plan restore-v3 --cluster ${cluster.name} --var snapshot=latest --var even_if_healthy=true`" if r.warning != "" && r.warning != null
   ])
   description = "Says if the backup is empty, or much smaller than the one before it."
 }
@@ -150,11 +119,7 @@ output "rebuild" {
   value = (
     local.files_problem != "" ? "WARNING: the backup lacks the Kubernetes files of ${local.files_problem}." :
     !task.save.kubernetes || anytrue([for r in task.store : r.has_files == true]) ? null :
-    join(" ", [
-      "A rebuild of lost Kubernetes nodes also needs /etc/kubernetes/pki and the encryption configuration that the",
-      "API server's manifest names (with k3s and RKE2, the server token). This backup does not have them:",
-      "keep them elsewhere, or write kubernetes_files = true in a backup block that has recipients.",
-    ])
+    "A rebuild of lost Kubernetes nodes also needs /etc/kubernetes/pki and the encryption configuration that the API server's manifest names (with k3s and RKE2, the server token). This backup does not have them: keep them elsewhere, or write kubernetes_files = true in a backup block that has recipients."
   )
   description = "What else a rebuild of a Kubernetes control plane needs; null if the backup has it, or is of something else."
 }

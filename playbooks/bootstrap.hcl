@@ -1,8 +1,7 @@
 playbook "bootstrap" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Create a new cluster on the hosts that the inventory lists as members."
+  language    = 1
+  version     = "1.0.0"
+  description = "Create a new cluster on the hosts that the inventory lists as members."
 }
 
 headline {
@@ -24,17 +23,13 @@ variable "method" {
       for given in [var.discovery_endpoints != null, var.discovery_service != null, var.discovery_url != null] :
       given if given
     ]) == 1)
-    error_message = join(" ", [
-      "The method discovery requires exactly one of discovery_endpoints, discovery_service and discovery_url.",
-      "The other methods accept none of them.",
-    ])
+    error_message = "The method discovery requires exactly one of discovery_endpoints, discovery_service and discovery_url. The other methods accept none of them."
   }
 }
 
 variable "srv_domain" {
   type        = string
   default     = null
-  nullable    = true
   description = "The domain of the records _etcd-server._tcp (with TLS: _etcd-server-ssl._tcp) that name the members' peer URLs."
 
   validation {
@@ -46,56 +41,48 @@ variable "srv_domain" {
 variable "srv_name" {
   type        = string
   default     = null
-  nullable    = true
   description = "The suffix of the service name in the records, if one domain has several clusters."
 }
 
 variable "discovery_endpoints" {
   type        = list(string)
   default     = null
-  nullable    = true
   description = "Client URLs of the etcd that keeps the registry. Members from 3.6 on need one with API 3, older members one with --enable-v2."
 }
 
 variable "discovery_token" {
   type        = string
   default     = null
-  nullable    = true
   description = "The token to register under at discovery_endpoints. Default: a new one."
 }
 
 variable "discovery_service" {
   type        = string
   default     = null
-  nullable    = true
   description = "The URL of a discovery service for etcd up to 3.6, which returns a new token at /new."
 }
 
 variable "discovery_url" {
   type        = string
   default     = null
-  nullable    = true
   description = "The URL of a token that such a service returned earlier."
 }
 
 variable "discovery_ca_file" {
   type        = string
   default     = null
-  nullable    = true
   description = "The CA file that verifies the registry's certificate, for https in discovery_endpoints with API 3. A path on every host, as etcd sees it. Default: the authorities that the host trusts, which API 2 always uses."
 }
 
 variable "discovery_cert_file" {
   type        = string
   default     = null
-  nullable    = true
   description = "The client certificate that the members present to such a registry, a file on every host. etcdplay itself presents the operator's certificate from the inventory."
 }
 
 variable "discovery_key_file" {
   type        = string
   default     = null
-  nullable    = true
   description = "The key of discovery_cert_file, a file on every host. etcdplay does not read it."
 
   validation {
@@ -107,21 +94,13 @@ variable "discovery_key_file" {
 variable "token" {
   type        = string
   default     = null
-  nullable    = true
   description = "The initial cluster token. Default: the inventory's token followed by the ID of this run, which makes it unique."
 }
 
 variable "etcd" {
   type        = string
   default     = null
-  nullable    = true
   description = "The path of the etcd program on the hosts. Needed only if the unit does not show which etcd it runs."
-}
-
-variable "most_members" {
-  type        = number
-  default     = 7
-  description = "The largest allowed number of members. Each additional member slows down every write."
 }
 
 variable "form_timeout" {
@@ -130,86 +109,13 @@ variable "form_timeout" {
   description = "How long the members may take to find each other and become healthy."
 }
 
-variable "ca_file" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "The certificate of the authority, on this machine. The members and this program are going to trust it."
-}
-
-variable "ca_key_file" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "The key of the authority in ca_file, on this machine. etcdplay signs with it."
-}
-
-variable "sign_command" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "A command on this machine that signs. It gets the request on stdin, and names and uses in ETCDPLAY_CERT_*. It prints the certificate."
-}
-
-variable "certificates" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "A folder on this machine with certificates and keys: HOST/NAME, or NAME for all hosts, named as on the host."
-
-  validation {
-    condition = (
-      var.ca_file != null || (var.certificates == null && var.sign_command == null && var.ca_key_file == null)
-    )
-    error_message = "The members need the certificate of the authority too: --var ca_file=FILE."
-  }
-}
-
-variable "valid_for" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "How long signed certificates are valid, such as 8760h. Default: a year."
-}
-
-variable "names" {
-  type        = list(string)
-  default     = []
-  description = "Further names and addresses for all certificates, such as that of a load balancer."
-}
-
-variable "client_cert_auth" {
-  type        = bool
-  default     = false
-  description = "Without server_tls in the inventory: require a certificate from each client. Members always require one from each other."
-}
-
-variable "directory" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "Without server_tls in the inventory: the directory for the certificates on the hosts. A container has to see it at the same path. Default: /etc/etcd-tls; on Container Linux /etc/ssl/certs/etcd."
-
-  validation {
-    condition     = alltrue([for d in compact([var.directory]) : startswith(d, "/") && !endswith(d, "/")])
-    error_message = "Write directory as an absolute path without a slash at its end, such as /etc/etcd-tls."
-  }
-}
+include "certificates/first" {}
+include "certificates/files" {}
 
 locals {
   # With a source of certificates, the hosts get them: where server_tls says, or else in the directory.
-  installs  = anytrue([for source in [var.certificates, var.sign_command, var.ca_key_file] : source != null])
-  directory = coalesce(var.directory, cluster.unit == "etcd-member.service" ? "/etc/ssl/certs/etcd" : "/etc/etcd-tls")
-  usual_files = {
-    cert_file             = "${local.directory}/server.pem"
-    key_file              = "${local.directory}/server-key.pem"
-    ca_file               = var.client_cert_auth ? "${local.directory}/ca.pem" : null
-    client_cert_auth      = var.client_cert_auth
-    peer_cert_file        = "${local.directory}/peer.pem"
-    peer_key_file         = "${local.directory}/peer-key.pem"
-    peer_ca_file          = "${local.directory}/ca.pem"
-    peer_client_cert_auth = true
-  }
+  installs    = anytrue([for source in [var.certificates, var.sign_command, var.ca_key_file] : source != null])
+  usual_files = merge(local.for_clients, local.for_peers)
   members = { for h in cluster.members : h.name => (
     local.installs && h.member.server_tls == null ? merge(h.member, { server_tls = local.usual_files }) : h.member
   ) }
@@ -279,10 +185,8 @@ locals {
   )
   clear_package = "It is the unused cluster of an etcd package. To move it away:"
   not_empty = [
-    for name, r in task.hosts : join("", [
-      "${name}: ${join("; ", r.why)}.",
-      r.untouched ? " ${local.clear_package} `etcdplay run clear-package --var hosts=${name}`" : "",
-    ]) if !r.ready
+    for name, r in task.hosts :
+    "${name}: ${join("; ", r.why)}.${r.untouched ? " ${local.clear_package} `etcdplay run clear-package --var hosts=${name}`" : ""}" if !r.ready
   ]
 
   # What follows a discovery that failed.
@@ -296,10 +200,7 @@ locals {
 phase "survey" {
   description = "Check that no host has a member or data of one."
 
-  task "assert" "not_too_many" {
-    condition     = local.size <= var.most_members
-    error_message = "The cluster would have ${local.size} members, but most_members is ${var.most_members}."
-  }
+  include "most-members" {}
 
   task "assert" "names_differ" {
     locked = true
@@ -308,9 +209,7 @@ phase "survey" {
       && length(distinct(flatten(cluster.members[*].member.peer_urls)))
       == length(flatten(cluster.members[*].member.peer_urls))
     )
-    error_message = join(" ", [
-      "Two members have the same name or peer URL: ${local.initial_cluster}. Give each host in the inventory its own.",
-    ])
+    error_message = "Two members have the same name or peer URL: ${local.initial_cluster}. Give each host in the inventory its own."
   }
 
   task "etcd_host" "hosts" {
@@ -331,13 +230,9 @@ phase "survey" {
   # A member that hangs, or requires client certificates from its peers, accepts connections but does not
   # identify itself.
   task "assert" "no_cluster_elsewhere" {
-    locked    = true
-    condition = length(task.elsewhere.answering) == 0
-    error_message = join(" ", [
-      "${local.cluster_exists}: ${join("; ", task.elsewhere.answering)}.",
-      "A second cluster with the same addresses would break it (Q17).",
-      "If these hosts run something else, remove them from this inventory.",
-    ])
+    locked        = true
+    condition     = length(task.elsewhere.answering) == 0
+    error_message = "${local.cluster_exists}: ${join("; ", task.elsewhere.answering)}. A second cluster with the same addresses would break it (Q17). If these hosts run something else, remove them from this inventory."
   }
 
   task "assert" "nothing_there" {
@@ -347,11 +242,8 @@ phase "survey" {
   }
 
   task "assert" "one_version" {
-    condition = length(distinct([for name, r in task.hosts : r.version])) == 1
-    error_message = join(" ", [
-      "The hosts have different versions of etcd: ${join(", ", [for name, r in task.hosts : "${name} ${r.version}"])}.",
-      "Install the same version on all of them.",
-    ])
+    condition     = length(distinct([for name, r in task.hosts : r.version])) == 1
+    error_message = "The hosts have different versions of etcd: ${join(", ", [for name, r in task.hosts : "${name} ${r.version}"])}. Install the same version on all of them."
   }
 
   # If the user etcd owns a directory, it could swap entries while root creates or moves them. Debian's package
@@ -363,21 +255,14 @@ phase "survey" {
     follow  = true
 
     postcondition {
-      condition = self.owner != "etcd"
-      error_message = join(" ", [
-        "The parent directory of ${cluster.data_dir} belongs to the user etcd,",
-        "so root cannot safely create anything in it.",
-        "Run this once on ${target.name}: chown root: ${local.above} && chmod 0755 ${local.above}.",
-      ])
+      condition     = self.owner != "etcd"
+      error_message = "The parent directory of ${cluster.data_dir} belongs to the user etcd, so root cannot safely create anything in it. Run this once on ${target.name}: chown root: ${local.above} && chmod 0755 ${local.above}."
     }
   }
 
   task "assert" "wants_tls" {
-    condition = local.installs ? cluster.scheme == "https" : !var.client_cert_auth && var.ca_file == null
-    error_message = join(" ", [
-      "A cluster with TLS needs scheme = \"https\" in its cluster block, https in the URLs that the inventory states,",
-      "and one of ca_key_file, sign_command and certificates.",
-    ])
+    condition     = local.installs ? cluster.scheme == "https" : !var.client_cert_auth && var.ca_file == null
+    error_message = "A cluster with TLS needs scheme = \"https\" in its cluster block, https in the URLs that the inventory states, and one of ca_key_file, sign_command and certificates."
   }
 
   task "assert" "urls_have_tls" {
@@ -389,11 +274,8 @@ phase "survey" {
   }
 
   task "assert" "clients_need_certificates" {
-    condition = !var.client_cert_auth || length(local.open_to_all) == 0
-    error_message = join(" ", [
-      "client_cert_auth would have no effect on ${join(", ", local.open_to_all)}, because server_tls counts instead.",
-      "Write ca_file and client_cert_auth = true into that block of the inventory.",
-    ])
+    condition     = !var.client_cert_auth || length(local.open_to_all) == 0
+    error_message = "client_cert_auth would have no effect on ${join(", ", local.open_to_all)}, because server_tls counts instead. Write ca_file and client_cert_auth = true into that block of the inventory."
   }
 
   # With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the member.
@@ -419,32 +301,20 @@ phase "survey" {
   }
 
   task "assert" "records_fit" {
-    when      = var.method == "srv"
-    condition = alltrue([for name, r in task.records : r.fit])
-    error_message = join(" ", [
-      "The DNS records do not match the inventory.",
-      "${join(" ", [for name, r in task.records : "${name}: ${join("; ", r.why)}." if !r.fit])} etcd uses the",
-      "peer URLs from the records: use the same names in peer_urls of the inventory, or correct the records.",
-    ])
+    when          = var.method == "srv"
+    condition     = alltrue([for name, r in task.records : r.fit])
+    error_message = "The DNS records do not match the inventory. ${join(" ", [for name, r in task.records : "${name}: ${join("; ", r.why)}." if !r.fit])} etcd uses the peer URLs from the records: use the same names in peer_urls of the inventory, or correct the records."
   }
 
   task "assert" "discovery_fits" {
-    when      = var.method == "discovery"
-    condition = local.discovery_api == 3 || version_matches(local.version, "< 3.7.0")
-    error_message = join(" ", [
-      "etcd ${local.version} no longer supports discovery by URL.",
-      "Instead of ${var.discovery_url != null ? "discovery_url" : "discovery_service"},",
-      "set discovery_endpoints to the client URLs of an etcd that keeps the registry.",
-    ])
+    when          = var.method == "discovery"
+    condition     = local.discovery_api == 3 || version_matches(local.version, "< 3.7.0")
+    error_message = "etcd ${local.version} no longer supports discovery by URL. Instead of ${var.discovery_url != null ? "discovery_url" : "discovery_service"}, set discovery_endpoints to the client URLs of an etcd that keeps the registry."
   }
 
   task "assert" "discovery_certificates_fit" {
-    condition = local.discovery_api == 3 || length(local.discovery_files) == 0
-    error_message = join(" ", [
-      "Certificates for discovery (${join(", ", local.discovery_files)}) require discovery_endpoints",
-      "and etcd 3.6 or later. Older versions use only the authorities that their host trusts:",
-      "add the registry's CA there, and remove discovery_ca_file, discovery_cert_file and discovery_key_file.",
-    ])
+    condition     = local.discovery_api == 3 || length(local.discovery_files) == 0
+    error_message = "Certificates for discovery (${join(", ", local.discovery_files)}) require discovery_endpoints and etcd 3.6 or later. Older versions use only the authorities that their host trusts: add the registry's CA there, and remove discovery_ca_file, discovery_cert_file and discovery_key_file."
   }
 }
 
@@ -499,12 +369,9 @@ phase "form" {
   }
 
   task "assert" "all_clean" {
-    locked    = true
-    condition = alltrue([for name, r in task.clean : r.ready])
-    error_message = join(" ", [
-      "A host has changed since the survey.",
-      "${join(" ", [for name, r in task.clean : "${name}: ${join("; ", r.why)}." if !r.ready])}",
-    ])
+    locked        = true
+    condition     = alltrue([for name, r in task.clean : r.ready])
+    error_message = "A host has changed since the survey. ${join(" ", [for name, r in task.clean : "${name}: ${join("; ", r.why)}." if !r.ready])}"
   }
 
   task "etcd_discovery" "registry" {
@@ -533,7 +400,6 @@ phase "form" {
   task "systemd_dropin" "begin_new" {
     on_each = cluster.members
     when    = cluster.layout != "debian"
-    unit    = cluster.unit
     name    = cluster.dropin
     content = templatefile("templates/etcd-member-new.conf.tmpl", {
       name     = target.member.name
@@ -559,50 +425,32 @@ phase "form" {
   # Otherwise a flag that this release of etcd does not support would show up only as a failed start.
   task "etcd_flags" "flags" {
     on_each = cluster.members
-    unit    = cluster.unit
   }
 
   # A member reports that it is ready only once there is a quorum, so this does not wait for any of them.
   task "systemd_unit" "launch" {
     on_each  = cluster.members
     parallel = local.size
-    unit     = cluster.unit
     state    = "started"
     wait     = false
 
     precondition {
-      condition = task.clean[target.name].ready
-      error_message = join(" ", [
-        "${local.left_alone}${target.name} has changed since this run configured it.",
-        "${join("; ", task.clean[target.name].why)}.",
-      ])
+      condition     = task.clean[target.name].ready
+      error_message = "${local.left_alone}${target.name} has changed since this run configured it. ${join("; ", task.clean[target.name].why)}."
     }
   }
 
   task "systemd_unit" "up" {
     on_each  = cluster.members
     parallel = local.size
-    unit     = cluster.unit
     state    = "started"
     timeout  = var.form_timeout
   }
 
   task "etcd_health" "formed" {
-    hash    = true
-    timeout = var.form_timeout
-
-    retry {
-      attempts     = 1000
-      interval     = "50ms"
-      backoff      = 1.25
-      max_interval = "2s"
-      until        = self.ok && self.hash_equal
-    }
-
-    postcondition {
-      condition     = self.ok && self.hash_equal
-      error_message = "The members did not form one healthy cluster. Not healthy: ${join(", ", self.unhealthy)}."
-    }
+    wait_for = "healthy"
+    hash     = true
+    timeout  = var.form_timeout
   }
 
   task "etcd_members" "members" {
@@ -616,17 +464,13 @@ phase "form" {
     task "systemd_journal" "why" {
       on_each = cluster.members
       when    = contains(keys(task.launch), target.name)
-      unit    = cluster.unit
       lines   = 50
     }
 
     task "assert" "token_is_spent" {
-      when      = var.method == "discovery" && task.registry.token != null && length(task.launch) > 0
-      condition = task.registry.token == null
-      error_message = join(" ", [
-        "Members may have registered under the token ${task.registry.token}, so it cannot be used again.",
-        local.next_token,
-      ])
+      when          = var.method == "discovery" && task.registry.token != null && length(task.launch) > 0
+      condition     = task.registry.token == null
+      error_message = "Members may have registered under the token ${task.registry.token}, so it cannot be used again. ${local.next_token}"
     }
 
     # A cluster that has a quorum and was written to is in use, and is not stopped.
@@ -643,19 +487,16 @@ phase "form" {
         && !startswith(error.message, local.left_alone)
         && coalesce(task.in_use.revision, 0) <= 1
       )
-      unit           = cluster.unit
       state          = "stopped"
       allow_downtime = true
     }
 
     # Data of a failed attempt would make the next one refuse to start. Each start has its own ID.
     task "move" "half_made" {
-      on_each = cluster.members
-      when    = task.stop_all[target.name].status == "ok" && task.stop_all[target.name].invocation_id != ""
-      from    = cluster.data_dir
-      to = format(
-        "%s.half-made-%s-%s", cluster.data_dir, run.id, substr(task.stop_all[target.name].invocation_id, 0, 8),
-      )
+      on_each    = cluster.members
+      when       = task.stop_all[target.name].status == "ok" && task.stop_all[target.name].invocation_id != ""
+      from       = cluster.data_dir
+      to         = "${cluster.data_dir}.half-made-${run.id}-${substr(task.stop_all[target.name].invocation_id, 0, 8)}"
       missing_ok = true
     }
   }
@@ -667,7 +508,6 @@ phase "settle" {
   task "systemd_dropin" "existing" {
     on_each = cluster.members
     when    = cluster.layout != "debian"
-    unit    = cluster.unit
     name    = cluster.dropin
     content = templatefile("templates/etcd-member.conf.tmpl", {
       name                  = target.member.name
@@ -696,7 +536,6 @@ phase "settle" {
   task "systemd_unit" "at_boot" {
     on_each  = cluster.members
     parallel = local.size
-    unit     = cluster.unit
     state    = "enabled"
   }
 }
@@ -705,26 +544,10 @@ phase "prove" {
   description = "Check that every member is healthy, on the same version and with the same data."
 
   task "etcd_health" "proof" {
-    hash    = true
-    timeout = var.form_timeout
-
-    retry {
-      attempts     = 1000
-      interval     = "50ms"
-      backoff      = 1.25
-      max_interval = "2s"
-      until        = self.ok && self.hash_equal
-    }
-
-    postcondition {
-      condition     = self.ok && length(self.healthy) == local.size
-      error_message = "Not healthy: ${join(", ", self.unhealthy)}."
-    }
-
-    postcondition {
-      condition     = self.hash_equal
-      error_message = "The members hold different data (HashKV). Do not write to the cluster."
-    }
+    wait_for = "healthy"
+    members  = local.names
+    hash     = true
+    timeout  = var.form_timeout
 
     postcondition {
       condition     = length(self.versions) == 1

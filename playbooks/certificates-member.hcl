@@ -1,8 +1,7 @@
 playbook "certificates-member" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Put the staged certificates of one host in use, and prove them by handshakes. If that fails, the old ones are put back. renew-certificates and rotate-ca call this playbook for each member."
+  language    = 1
+  version     = "1.0.0"
+  description = "Put the staged certificates of one host in use, and prove them by handshakes. If that fails, the old ones are put back. renew-certificates and rotate-ca call this playbook for each member."
 }
 
 variable "member" {
@@ -40,17 +39,7 @@ variable "outage" {
   description = "Certificates have expired: wait for no quorum, and put nothing back. The caller proves the new ones."
 }
 
-variable "allow_downtime" {
-  type        = bool
-  default     = false
-  description = "Restart the member even if the cluster accepts no writes without it."
-}
-
-variable "health_timeout" {
-  type        = string
-  default     = "3m"
-  description = "How long the member may take to be healthy again after a restart."
-}
+include "restart/options" {}
 
 phase "switch" {
   description = "Replace the files, and make a handshake with every peer."
@@ -80,7 +69,6 @@ phase "switch" {
   task "systemd_unit" "restart_at_once" {
     on             = var.member
     when           = var.restart && var.outage
-    unit           = cluster.unit
     state          = "restarted"
     wait           = false
     keep_release   = true
@@ -98,15 +86,8 @@ phase "switch" {
     }
 
     postcondition {
-      condition = self.ok && alltrue([for u in self.unreached : contains(var.may_be_down, u)])
-      error_message = join("", [
-        "The new certificates of ${var.member.name} are not proved: ",
-        join("; ", concat(
-          self.problems,
-          [for u in self.unreached : "${u} does not answer" if !contains(var.may_be_down, u)],
-        )),
-        self.stale ? ". After `etcdplay abort ${run.id}`, begin a new run with --var restart=true." : ".",
-      ])
+      condition     = self.ok && alltrue([for u in self.unreached : contains(var.may_be_down, u)])
+      error_message = "The new certificates of ${var.member.name} are not proved: ${join("; ", concat(self.problems, [for u in setsubtract(self.unreached, var.may_be_down) : "${u} does not answer"]))}.${self.stale ? " After `etcdplay abort ${run.id}`, begin a new run with --var restart=true." : ""}"
     }
   }
 
@@ -130,7 +111,6 @@ phase "switch" {
       when = task.load_certificates.status != "failed" ? false : task.after_failure.stale || anytrue([
         for u in var.member.member.peer_urls : contains(task.after_failure.unreached, u)
       ])
-      unit           = cluster.unit
       state          = "restarted"
       keep_release   = true
       allow_downtime = var.allow_downtime

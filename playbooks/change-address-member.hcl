@@ -1,8 +1,7 @@
 playbook "change-address-member" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Give one member of a cluster with a quorum the URLs of its host. change-address calls this playbook for each member."
+  language    = 1
+  version     = "1.0.0"
+  description = "Give one member of a cluster with a quorum the URLs of its host. change-address calls this playbook for each member."
 }
 
 variable "member" {
@@ -44,7 +43,6 @@ phase "move" {
 
   task "systemd_unit" "unmask" {
     on    = var.member
-    unit  = cluster.unit
     state = "unmasked"
   }
 
@@ -52,7 +50,6 @@ phase "move" {
   task "systemd_unit" "restart_moved" {
     when           = var.restart || task.new_urls.restart
     on             = var.member
-    unit           = cluster.unit
     state          = "restarted"
     wait           = false
     keep_release   = true

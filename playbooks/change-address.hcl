@@ -1,15 +1,11 @@
 playbook "change-address" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Give members the peer and client URLs that the inventory now has for their hosts. They keep their data."
+  language    = 1
+  version     = "1.0.0"
+  description = "Give members the peer and client URLs that the inventory now has for their hosts. They keep their data."
 }
 
 headline {
-  text = join("", [
-    "give ${join(", ", var.hosts[*].name)} the addresses of the inventory",
-    local.quorum ? "" : "; if the members do not find each other, build a new cluster from the data of one",
-  ])
+  text          = "give ${join(", ", var.hosts[*].name)} the addresses of the inventory${local.quorum ? "" : "; if the members do not find each other, build a new cluster from the data of one"}"
   nothing_to_do = "the members have these addresses already"
 }
 
@@ -42,10 +38,11 @@ variable "health_timeout" {
 }
 
 locals {
-  quorum    = anytrue([for s in task.found : s.quorum])
-  staying   = setsubtract(cluster.members[*].name, concat(var.hosts[*].name, var.lost[*].name))
-  obstacles = [for name, s in task.found : "On ${name}, ${s.obstacle}." if s.obstacle != ""]
-  strangers = [for h in var.hosts : h.name if !contains(cluster.members[*].name, h.name)]
+  bad_certificates = flatten([for name, r in task.certificates : [for p in r.problems : "${name}: ${p}"]])
+  quorum           = anytrue([for s in task.found : s.quorum])
+  staying          = setsubtract(cluster.members[*].name, concat(var.hosts[*].name, var.lost[*].name))
+  obstacles        = [for name, s in task.found : "On ${name}, ${s.obstacle}." if s.obstacle != ""]
+  strangers        = [for h in var.hosts : h.name if !contains(cluster.members[*].name, h.name)]
 
   # The hosts whose etcd serves at the new addresses already, so that only the member list is wrong.
   arrived = [
@@ -86,21 +83,15 @@ phase "survey" {
   }
 
   task "assert" "others_first" {
-    condition = local.quorum || length(local.staying) < etcd::quorum(length(cluster.members))
-    error_message = join(" ", [
-      "The cluster has no quorum, although most members have kept their address. Start these first:",
-      "`etcdplay run start-member --var hosts=${join(",", local.staying)}`.",
-    ])
+    condition     = local.quorum || length(local.staying) < etcd::quorum(length(cluster.members))
+    error_message = "The cluster has no quorum, although most members have kept their address. Start these first: `etcdplay run start-member --var hosts=${join(",", local.staying)}`."
   }
 
   # Other guards know a member by its peer URLs, which the member list does not have yet.
   task "assert" "can_restart" {
-    locked    = true
-    condition = length(local.needed) == 0 || length(cluster.members) == 1 || var.allow_downtime
-    error_message = join(" ", [
-      "The cluster accepts no writes while ${join(", ", local.needed)} restarts (Q8).",
-      "Start the members that are down first, or accept the interruption with --var allow_downtime=true.",
-    ])
+    locked        = true
+    condition     = length(local.needed) == 0 || length(cluster.members) == 1 || var.allow_downtime
+    error_message = "The cluster accepts no writes while ${join(", ", local.needed)} restarts (Q8). Start the members that are down first, or accept the interruption with --var allow_downtime=true."
   }
 
   task "etcd_certificates" "certificates" {
@@ -111,11 +102,8 @@ phase "survey" {
   }
 
   task "assert" "certificates_fit" {
-    condition = alltrue([for name, r in task.certificates : r.ok])
-    error_message = format(
-      "Nothing was changed, because the certificates do not fit the new addresses: %s.",
-      join("; ", flatten([for name, r in task.certificates : [for p in r.problems : "${name}: ${p}"]])),
-    )
+    condition     = alltrue([for name, r in task.certificates : r.ok])
+    error_message = "Nothing was changed, because the certificates do not fit the new addresses: ${join("; ", local.bad_certificates)}."
   }
 }
 
@@ -135,14 +123,12 @@ phase "start" {
   task "systemd_unit" "unmask" {
     on_each  = var.hosts
     parallel = length(var.hosts)
-    unit     = cluster.unit
     state    = "unmasked"
   }
 
   task "systemd_unit" "restart_all" {
     on_each        = var.hosts
     parallel       = length(var.hosts)
-    unit           = cluster.unit
     state          = "restarted"
     wait           = false
     keep_release   = true

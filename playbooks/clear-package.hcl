@@ -1,8 +1,7 @@
 playbook "clear-package" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Stop the single-member cluster that an etcd package creates when it is installed, and move its data away. A cluster that was used is refused."
+  language    = 1
+  version     = "1.0.0"
+  description = "Stop the single-member cluster that an etcd package creates when it is installed, and move its data away. A cluster that was used is refused."
 }
 
 headline {
@@ -40,12 +39,9 @@ phase "survey" {
   }
 
   task "assert" "unused" {
-    locked    = true
-    condition = alltrue([for name, r in task.found : r.untouched])
-    error_message = join(" ", [
-      "Not the unused cluster of a package, or this cannot be determined: ${join(" ", local.refused)} Such",
-      "a cluster is running, has one member that advertises localhost, and has no keys, users or leases.",
-    ])
+    locked        = true
+    condition     = alltrue([for name, r in task.found : r.untouched])
+    error_message = "Not the unused cluster of a package, or this cannot be determined: ${join(" ", local.refused)} Such a cluster is running, has one member that advertises localhost, and has no keys, users or leases."
   }
 }
 
@@ -54,7 +50,6 @@ phase "clear" {
 
   task "systemd_unit" "stop" {
     on_each        = var.hosts
-    unit           = cluster.unit
     state          = "stopped"
     allow_downtime = true
   }

@@ -1,8 +1,7 @@
 playbook "configure" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Change settings of etcd on all members, one at a time, the leader last. The first member that does not come back gets its old settings again."
+  language    = 1
+  version     = "1.0.0"
+  description = "Change settings of etcd on all members, one at a time, the leader last. The first member that does not come back gets its old settings again."
 }
 
 headline {
@@ -17,44 +16,9 @@ variable "set" {
   description = "The settings: flags of etcd and their values, such as quota-backend-bytes=8GiB,pre-vote=true. An empty value removes a setting. They take precedence over the settings in the inventory, which are always applied."
 }
 
-variable "members" {
-  type        = list(host)
-  default     = null
-  nullable    = true
-  description = "The hosts to configure. Default: all members of the cluster."
-
-  validation {
-    condition = (
-      var.members == null
-      || length(distinct(coalesce(var.members, [])[*].name)) == length(coalesce(var.members, []))
-    )
-    error_message = "A host is listed twice: ${join(", ", coalesce(var.members, [])[*].name)}."
-  }
-}
-
-variable "allow_downtime" {
-  type        = bool
-  default     = false
-  description = "Restart members even if the cluster serves nobody meanwhile, as in a cluster of one or two members."
-}
-
-variable "health_timeout" {
-  type        = string
-  default     = "3m"
-  description = "How long each member may take to be healthy again after its restart."
-}
+include "restart/options" {}
 
 locals {
-  inventory = [for name, h in host : h if name != "localhost"]
-  hosts = (
-    var.members == null
-    ? [for h in local.inventory : h if etcd::member_for(task.before.members, h) != null]
-    : var.members
-  )
-  members = { for h in local.hosts : h.name => etcd::member_for(task.before.members, h) }
-  voters  = [for m in task.before_health.members : m if !m.learner]
-  down    = [for m in local.voters : m if !m.serves]
-
   # Names can also be those of a command line or of variables: --quota-backend-bytes, ETCD_QUOTA_BACKEND_BYTES.
   given = {
     for name, value in var.set :
@@ -62,76 +26,31 @@ locals {
   }
   settings = { for h in local.hosts : h.name => merge(cluster.settings[h.name], local.given) }
 
-  # What would keep a member from rejoining after its restart, whatever its settings.
-  unfit = flatten([for name, r in task.certificates : [for p in r.problems : "${name}: ${p}"]])
-
-  # Learners first, since the quorum does not depend on them. Members are compared by ID, since two of them can have
-  # the same name.
-  order = concat(
-    [for h in local.hosts : h if local.members[h.name].learner],
-    [
-      for h in local.hosts : h
-      if !local.members[h.name].learner && local.members[h.name].id != task.before_health.leader_id
-    ],
-    [for h in local.hosts : h if local.members[h.name].id == task.before_health.leader_id],
-  )
-
-  # The members that are not in the inventory.
-  left_out = [for m in task.before_health.members : m.name == "" ? m.id : m.name if m.host == ""]
-
   # kubeadm has one list for all nodes.
   extra_args = merge({}, [for name, r in task.configure : r.extra_args]...)
   extra_set  = [for flag, value in local.extra_args : "{name: ${flag}, value: '${value}'}" if value != ""]
   extra_gone = [for flag, value in local.extra_args : flag if value == ""]
 
   # What to do if only one member is down, and its host is known.
-  one_is_down = length(local.down) == 1 && alltrue([for m in local.down : m.host != ""])
-  one_down_advice = !local.one_is_down ? "" : join(" ", [
-    " To configure only that one:",
-    "`etcdplay run configure-member --var member=${join("", local.down[*].host)} --var set=NAME=VALUE`.",
-  ])
+  one_is_down     = length(local.down) == 1 && alltrue([for m in local.down : m.host != ""])
+  one_down_advice = !local.one_is_down ? "" : " To configure only that one: `etcdplay run configure-member --var member=${join("", local.down[*].host)} --var set=NAME=VALUE`."
 }
 
 phase "survey" {
   description = "Check that every member is healthy."
 
-  task "etcd_members" "before" {}
-
-  task "etcd_health" "before_health" {}
-
-  task "assert" "are_members" {
-    condition = alltrue([for name, m in local.members : m != null])
-    error_message = join(" ", [
-      "No member of the running cluster has the peer URLs of",
-      "${join(", ", [for name, m in local.members : name if m == null])}.",
-      "Correct the inventory, or name the hosts to configure: --var members=HOST,HOST.",
-    ])
-  }
-
-  task "assert" "none_left_out" {
-    condition = var.members != null || length(local.hosts) == task.before.count
-    error_message = join(" ", [
-      "These members are not in the inventory, and would not be configured: ${join(", ", local.left_out)}.",
-      "Add them, or name the hosts to configure: --var members=${join(",", local.hosts[*].name)}.",
-    ])
-  }
+  include "restart/all-members" {}
 
   task "assert" "has_settings" {
-    condition = anytrue([for name, s in local.settings : length(s) > 0])
-    error_message = join(" ", [
-      "There is no setting to change. Name one: --var set=quota-backend-bytes=8GiB.",
-      "Or write settings = { ... } into the cluster block of the inventory.",
-    ])
+    condition     = anytrue([for name, s in local.settings : length(s) > 0])
+    error_message = "There is no setting to change. Name one: --var set=quota-backend-bytes=8GiB. Or write settings = { ... } into the cluster block of the inventory."
   }
 
   # An alarm does not matter: a higher quota is a way out of one.
   task "assert" "all_serve" {
-    locked    = true
-    condition = length(local.down) == 0
-    error_message = join(" ", [
-      "Nothing was changed,",
-      "because not every member is healthy: ${join("; ", task.before_health.problems)}.${local.one_down_advice}",
-    ])
+    locked        = true
+    condition     = length(local.down) == 0
+    error_message = "Nothing was changed, because not every member is healthy: ${join("; ", task.before_health.problems)}.${local.one_down_advice}"
   }
 
   # Also proves that every host is reachable.
@@ -141,35 +60,17 @@ phase "survey" {
   }
 
   task "assert" "no_manager" {
-    condition = alltrue([for name, s in task.installed : s.manager == ""])
-    error_message = join(" ", [
-      "Another program runs etcd, and only it may change the settings:",
-      "${join(", ", [for name, s in task.installed : "${s.manager} on ${name}" if s.manager != ""])}.",
-      "Write them into its configuration: extraArgs of etcd for kubeadm, etcd-arg for k3s and RKE2.",
-    ])
+    condition     = alltrue([for name, s in task.installed : s.manager == ""])
+    error_message = "Another program runs etcd, and only it may change the settings: ${join(", ", [for name, s in task.installed : "${s.manager} on ${name}" if s.manager != ""])}. Write them into its configuration: extraArgs of etcd for kubeadm, etcd-arg for k3s and RKE2."
   }
 
   # A member that could not start with its present files would not come back with them either.
   task "etcd_flags" "flags" {
     on_each  = local.hosts
     parallel = 10
-    unit     = cluster.unit
   }
 
-  task "etcd_certificates" "certificates" {
-    on_each   = local.hosts
-    parallel  = 10
-    member    = target.member
-    peers     = flatten([for m in task.before.members : m.peer_urls if m.id != local.members[target.name].id])
-    valid_for = "1h"
-  }
-
-  task "assert" "certificates_fit" {
-    condition = length(local.unfit) == 0
-    error_message = join(" ", [
-      "Nothing was changed, because these members could not rejoin after their restart: ${join("; ", local.unfit)}.",
-    ])
-  }
+  include "restart/certificates" {}
 }
 
 phase "configure" {

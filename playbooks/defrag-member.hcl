@@ -1,8 +1,7 @@
 playbook "defrag-member" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Make the database file of one member smaller. defrag and free-space call this playbook for each member."
+  language    = 1
+  version     = "1.0.0"
+  description = "Make the database file of one member smaller. defrag and free-space call this playbook for each member."
 }
 
 variable "id" {
@@ -22,11 +21,7 @@ variable "allow_downtime" {
   description = "Defragment the member even if another one is down, or if the cluster serves nobody meanwhile, as with one or two members."
 }
 
-variable "health_timeout" {
-  type        = string
-  default     = "3m"
-  description = "How long the cluster may take to be healthy before and after the defragmentation."
-}
+include "health-timeout" {}
 
 locals {
   # With 0, the size does not matter, so the plan need not know it.
@@ -66,9 +61,7 @@ phase "survey" {
     condition = alltrue([
       for m in task.before_health.members : m.serves if !m.learner && (m.id == var.id || !var.allow_downtime)
     ])
-    error_message = join(" ", [
-      "Not every member serves, so no other one is defragmented: ${join("; ", task.before_health.problems)}.",
-    ])
+    error_message = "Not every member serves, so no other one is defragmented: ${join("; ", task.before_health.problems)}."
   }
 
   task "etcd_space" "space" {}
@@ -91,26 +84,10 @@ phase "defragment" {
   }
 
   task "etcd_health" "after" {
-    timeout = var.health_timeout
-
-    retry {
-      attempts     = 1000
-      interval     = "50ms"
-      backoff      = 1.25
-      max_interval = "2s"
-      until = (
-        alltrue([for m in self.members : m.serves if !m.learner && (m.id == var.id || !var.allow_downtime)])
-        && self.lag <= 1000
-      )
-    }
-
-    postcondition {
-      condition = (
-        alltrue([for m in self.members : m.serves if !m.learner && (m.id == var.id || !var.allow_downtime)])
-        && self.lag <= 1000
-      )
-      error_message = "The member was defragmented, but the cluster is not healthy: ${join("; ", self.problems)}."
-    }
+    wait_for  = "serving"
+    members   = [var.id]
+    as_before = task.before_health.members
+    timeout   = var.health_timeout
   }
 }
 

@@ -1,15 +1,11 @@
 playbook "defrag" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Return unused space of the database files to the disk, one member at a time, the leader last."
+  language    = 1
+  version     = "1.0.0"
+  description = "Return unused space of the database files to the disk, one member at a time, the leader last."
 }
 
 headline {
-  text = join("", [
-    var.keep_revisions == null ? "" : "remove old revisions, and ",
-    "defragment ${length(local.order)} of ${length(task.space.members)} members, one at a time",
-  ])
+  text          = "${var.keep_revisions == null ? "" : "remove old revisions, and "}defragment ${length(local.order)} of ${length(task.space.members)} members, one at a time"
   way_back      = var.keep_revisions == null ? "none is needed" : "none: removed revisions are gone"
   nothing_to_do = "each member has less than ${var.min_free} of unused space; --var min_free=0 takes all"
 }
@@ -17,7 +13,6 @@ headline {
 variable "members" {
   type        = list(host)
   default     = null
-  nullable    = true
   description = "The hosts whose members are defragmented. Default: all members of the running cluster."
 }
 
@@ -30,21 +25,10 @@ variable "min_free" {
 variable "keep_revisions" {
   type        = number
   default     = null
-  nullable    = true
   description = "First remove the history of all keys except this many revisions. Watches and reads of older revisions then fail. Default: the history stays. Kubernetes removes it by itself."
 }
 
-variable "allow_downtime" {
-  type        = bool
-  default     = false
-  description = "Defragment members even if the cluster serves nobody meanwhile, as in a cluster of one or two members."
-}
-
-variable "health_timeout" {
-  type        = string
-  default     = "3m"
-  description = "How long each member may take to be healthy again."
-}
+include "restart/options" {}
 
 locals {
   voters = [for m in task.before_health.members : m if !m.learner]
@@ -58,10 +42,7 @@ locals {
   worth = [for m in local.chosen : m if var.keep_revisions != null || m.free >= parse_size(var.min_free)]
   order = concat([for m in local.worth : m if !m.leader], [for m in local.worth : m if m.leader])
 
-  # Why the cluster cannot do without a member.
-  too_few_voters = (
-    length(local.voters) == 1 ? "The cluster has only one voter" : "The cluster has only two voters, and needs both"
-  )
+  too_few_voters = "The cluster has only ${length(local.voters) == 1 ? "one voter" : "two voters, and needs both"}"
 }
 
 phase "survey" {
@@ -71,30 +52,21 @@ phase "survey" {
 
   # Alarms do not matter: a full database is a common reason for a defragmentation.
   task "assert" "all_serve" {
-    locked    = true
-    condition = alltrue(local.voters[*].serves)
-    error_message = join(" ", [
-      "Nothing was changed, because not every member is healthy: ${join("; ", task.before_health.problems)}.",
-    ])
+    locked        = true
+    condition     = alltrue(local.voters[*].serves)
+    error_message = "Nothing was changed, because not every member is healthy: ${join("; ", task.before_health.problems)}."
   }
 
   task "etcd_space" "space" {}
 
   task "assert" "are_members" {
-    condition = var.members == null || length(local.chosen) == length(coalesce(var.members, []))
-    error_message = join(" ", [
-      "These hosts have no member with a vote:",
-      "${join(", ", setsubtract(coalesce(var.members, [])[*].name, local.chosen[*].name))}.",
-      "etcd cannot defragment learners.",
-    ])
+    condition     = var.members == null || length(local.chosen) == length(coalesce(var.members, []))
+    error_message = "These hosts have no member with a vote: ${join(", ", setsubtract(coalesce(var.members, [])[*].name, local.chosen[*].name))}. etcd cannot defragment learners."
   }
 
   task "assert" "keeps_quorum" {
-    condition = var.allow_downtime || local.spare > 0 || length(local.order) == 0
-    error_message = join(" ", [
-      "${local.too_few_voters}, so it serves nobody while a member is defragmented,",
-      "which takes 1 s to 10 s for each GiB in use. To accept that, use --var allow_downtime=true.",
-    ])
+    condition     = var.allow_downtime || local.spare > 0 || length(local.order) == 0
+    error_message = "${local.too_few_voters}, so it serves nobody while a member is defragmented, which takes 1 s to 10 s for each GiB in use. To accept that, use --var allow_downtime=true."
   }
 }
 

@@ -1,8 +1,7 @@
 playbook "disable-auth" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Turn authentication off, without a restart. Users, roles and the inventory stay as they are."
+  language    = 1
+  version     = "1.0.0"
+  description = "Turn authentication off, without a restart. Users, roles and the inventory stay as they are."
 }
 
 headline {

@@ -1,8 +1,7 @@
 playbook "disarm-alarm" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Make a cluster accept writes again after the cause of an alarm is gone."
+  language    = 1
+  version     = "1.0.0"
+  description = "Make a cluster accept writes again after the cause of an alarm is gone."
 }
 
 headline {
@@ -36,18 +35,13 @@ phase "survey" {
   task "etcd_space" "space" {}
 
   task "assert" "room_is_left" {
-    condition = var.alarm != "NOSPACE" || !local.raised || length(local.full) == 0
-    error_message = join(" ", [
-      "The database is as large as its quota on ${join(", ", local.full)},",
-      "so the next write would raise the alarm again. Make room with `etcdplay run free-space`.",
-    ])
+    condition     = var.alarm != "NOSPACE" || !local.raised || length(local.full) == 0
+    error_message = "The database is as large as its quota on ${join(", ", local.full)}, so the next write would raise the alarm again. Make room with `etcdplay run free-space`."
   }
 
   task "assert" "data_is_equal" {
-    condition = !local.raised || coalesce(task.alarms.hash_equal, true)
-    error_message = join(" ", [
-      "The alarm stays, because the voters are not known to have the same data: ${join("; ", task.alarms.problems)}.",
-    ])
+    condition     = !local.raised || coalesce(task.alarms.hash_equal, true)
+    error_message = "The alarm stays, because the voters are not known to have the same data: ${join("; ", task.alarms.problems)}."
   }
 }
 

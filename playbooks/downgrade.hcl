@@ -1,8 +1,7 @@
 playbook "downgrade" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Take the cluster back to the minor release of etcd before the present one, with etcd's own procedure and without losing data. Possible from 3.6 on."
+  language    = 1
+  version     = "1.0.0"
+  description = "Take the cluster back to the minor release of etcd before the present one, with etcd's own procedure and without losing data. Possible from 3.6 on."
 }
 
 headline {
@@ -21,43 +20,8 @@ variable "to" {
   }
 }
 
-variable "source" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "Where the program comes from: see upgrade. Default: the old program, if the hosts still have it, else as for upgrade."
-}
-
-variable "sha256" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "The checksums of the source: see upgrade."
-}
-
-variable "snapshot" {
-  type        = bool
-  default     = true
-  description = "First take a snapshot on the host of a member, and test it by running an etcd on it."
-}
-
-variable "backup_dir" {
-  type        = string
-  default     = "/var/lib/etcd_backup"
-  description = "The directory for the snapshot, on the host."
-}
-
-variable "allow_downtime" {
-  type        = bool
-  default     = false
-  description = "Restart members even if the cluster serves nobody meanwhile, as in a cluster of one or two members."
-}
-
-variable "health_timeout" {
-  type        = string
-  default     = "3m"
-  description = "How long each member may take to be healthy again after its restart."
-}
+include "upgrade/source" {}
+include "restart/options" {}
 
 locals {
   to    = trimprefix(var.to, "v")
@@ -69,37 +33,14 @@ locals {
 phase "survey" {
   description = "Check that every member is healthy and has the same data."
 
-  task "etcd_health" "before_health" {
-    hash = true
-  }
-
-  task "assert" "all_healthy" {
-    locked    = true
-    condition = task.before_health.ok
-    error_message = join(" ", [
-      "Nothing was changed, because not every member is healthy: ${join("; ", task.before_health.problems)}.",
-    ])
-  }
-
-  task "assert" "same_data" {
-    locked    = true
-    condition = coalesce(task.before_health.hash_equal, true)
-    error_message = join(" ", [
-      "Nothing was changed, because the members do not have the same data: ${join("; ", task.before_health.problems)}.",
-    ])
-  }
+  include "upgrade/same-data" {}
 }
 
 phase "save" {
   description = "Take a snapshot, and try it."
   when        = !local.done && var.snapshot
 
-  task "playbook" "snapshot" {
-    source = "snapshot-v3.hcl"
-    with = {
-      backup_dir = var.backup_dir
-    }
-  }
+  include "upgrade/snapshot" {}
 }
 
 phase "downgrade" {
@@ -153,10 +94,8 @@ phase "prove" {
     }
 
     postcondition {
-      condition = self.downgrade == ""
-      error_message = join(" ", [
-        "All members run etcd ${local.to}, but etcd has not ended the downgrade. Look into the journal of the leader.",
-      ])
+      condition     = self.downgrade == ""
+      error_message = "All members run etcd ${local.to}, but etcd has not ended the downgrade. Look into the journal of the leader."
     }
   }
 }

@@ -1,8 +1,7 @@
 playbook "enable-auth" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Turn authentication on, without a restart. Creates the user root and those of applications. Clients that do not log in are refused from then on, so those that are connected are named first. Without a password, etcdplay logs in as the inventory's user, or by the name in its client certificate."
+  language    = 1
+  version     = "1.0.0"
+  description = "Turn authentication on, without a restart. Creates the user root and those of applications. Clients that do not log in are refused from then on, so those that are connected are named first. Without a password, etcdplay logs in as the inventory's user, or by the name in its client certificate."
 }
 
 headline {
@@ -14,7 +13,6 @@ headline {
 variable "password_file" {
   type        = string
   default     = null
-  nullable    = true
   description = "The absolute path of a file on this machine with the password for root. The inventory names that file afterwards."
 
   validation {
@@ -26,7 +24,6 @@ variable "password_file" {
 variable "password_env" {
   type        = string
   default     = null
-  nullable    = true
   description = "Instead of the file, the name of an environment variable with that password. Timers cannot use it."
 }
 
@@ -85,49 +82,33 @@ phase "survey" {
   }
 
   task "assert" "users_log_in" {
-    condition = length(local.without_login) == 0
-    error_message = join(" ", [
-      "These users have no password: ${join(", ", local.without_login)}.",
-      "Set ETCDPLAY_VAR_passwords=USER=PASSWORD, or list those with a client certificate in by_certificate.",
-    ])
+    condition     = length(local.without_login) == 0
+    error_message = "These users have no password: ${join(", ", local.without_login)}. Set ETCDPLAY_VAR_passwords=USER=PASSWORD, or list those with a client certificate in by_certificate."
   }
 
   task "assert" "logins_have_users" {
-    condition = length(var.passwords) + length(var.by_certificate) == length(var.users)
-    error_message = join(" ", [
-      "passwords and by_certificate have to name each of users once, and no other.",
-      "users has ${length(var.users) == 0 ? "none" : join(", ", keys(var.users))}.",
-    ])
+    condition     = length(var.passwords) + length(var.by_certificate) == length(var.users)
+    error_message = "passwords and by_certificate have to name each of users once, and no other. users has ${length(var.users) == 0 ? "none" : join(", ", keys(var.users))}."
   }
 
   task "etcd_health" "at_start" {}
 
   task "assert" "voters_serve" {
-    locked    = true
-    condition = alltrue(local.voters[*].serves)
-    error_message = join(" ", [
-      "The login has to be proved on each voter, and not all serve: ${join("; ", task.at_start.problems)}.",
-      "`etcdplay check` says what to do.",
-    ])
+    locked        = true
+    condition     = alltrue(local.voters[*].serves)
+    error_message = "The login has to be proved on each voter, and not all serve: ${join("; ", task.at_start.problems)}. `etcdplay check` says what to do."
   }
 
   task "etcd_auth" "before" {}
 
   task "assert" "same_login" {
-    condition = !local.names_password || local.uses_named_password
-    error_message = join(" ", [
-      "The inventory has an auth block with another user or password, and that is what etcdplay logs in with.",
-      "Leave out password_file and password_env, or remove that block.",
-    ])
+    condition     = !local.names_password || local.uses_named_password
+    error_message = "The inventory has an auth block with another user or password, and that is what etcdplay logs in with. Leave out password_file and password_env, or remove that block."
   }
 
   task "assert" "no_api2" {
-    condition = var.allow_api2 || length(task.before.api2) == 0
-    error_message = join(" ", [
-      "These members serve API 2, which would stay open to everybody: ${join(", ", task.before.api2)}.",
-      "If no client uses it, close it first: `etcdplay run configure --var set=enable-v2=false`.",
-      "Else add --var allow_api2=true.",
-    ])
+    condition     = var.allow_api2 || length(task.before.api2) == 0
+    error_message = "These members serve API 2, which would stay open to everybody: ${join(", ", task.before.api2)}. If no client uses it, close it first: `etcdplay run configure --var set=enable-v2=false`. Else add --var allow_api2=true."
   }
 
   task "etcd_clients" "at_risk" {
@@ -135,13 +116,9 @@ phase "survey" {
   }
 
   task "confirm" "clients_log_in" {
-    when = task.before.enabled ? false : length(task.at_risk.clients) > 0 || !task.at_risk.known
-    message = join(" ", [
-      "Clients that do not log in will be refused.",
-      "Connected now: ${join("; ", concat(task.at_risk.clients, task.at_risk.problems))}.",
-      "Does each have a user, with its password or certificate?",
-    ])
-    typed = "clients can log in"
+    when    = task.before.enabled ? false : length(task.at_risk.clients) > 0 || !task.at_risk.known
+    message = "Clients that do not log in will be refused. Connected now: ${join("; ", concat(task.at_risk.clients, task.at_risk.problems))}. Does each have a user, with its password or certificate?"
+    typed   = "clients can log in"
   }
 }
 

@@ -1,8 +1,7 @@
 playbook "enable-jwt" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Let etcd give JWTs to clients that log in, so that a restart logs nobody out. Copies the key to the hosts, and restarts one member at a time. Clients have to log in again once, and from then on after each change of users or roles. Patroni before 3.2 needs a restart after such a change."
+  language    = 1
+  version     = "1.0.0"
+  description = "Let etcd give JWTs to clients that log in, so that a restart logs nobody out. Copies the key to the hosts, and restarts one member at a time. Clients have to log in again once, and from then on after each change of users or roles. Patroni before 3.2 needs a restart after such a change."
 }
 
 headline {

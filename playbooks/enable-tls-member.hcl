@@ -1,8 +1,7 @@
 playbook "enable-tls-member" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Give one member https for its peers. All members must have their certificates for peers. enable-tls calls this playbook for each member."
+  language    = 1
+  version     = "1.0.0"
+  description = "Give one member https for its peers. All members must have their certificates for peers. enable-tls calls this playbook for each member."
 }
 
 variable "member" {
@@ -10,17 +9,7 @@ variable "member" {
   description = "The host of the member."
 }
 
-variable "allow_downtime" {
-  type        = bool
-  default     = false
-  description = "Restart the member even if the cluster serves nobody meanwhile, as in a cluster of one or two members."
-}
-
-variable "health_timeout" {
-  type        = string
-  default     = "3m"
-  description = "How long the member may take to be healthy again after its restart."
-}
+include "restart/options" {}
 
 locals {
   own    = etcd::member_for(task.listed.members, var.member)
@@ -63,11 +52,8 @@ phase "peers" {
     peers    = local.secure
 
     postcondition {
-      condition = self.ok && length(setsubtract(local.secure, self.unreached)) == length(local.secure)
-      error_message = join(" ", [
-        "${target.name} gets no TLS connection to ${var.member.name}:",
-        "${join("; ", concat(self.problems, [for u in self.unreached : "${u} does not answer"]))}.",
-      ])
+      condition     = self.ok && length(setsubtract(local.secure, self.unreached)) == length(local.secure)
+      error_message = "${target.name} gets no TLS connection to ${var.member.name}: ${join("; ", concat(self.problems, [for u in self.unreached : "${u} does not answer"]))}."
     }
   }
 

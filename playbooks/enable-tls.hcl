@@ -1,84 +1,16 @@
 playbook "enable-tls" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Turn TLS on in a running cluster, one member at a time. The first run gives peers https, and lets clients use http or https on the same port. A second run with close_http ends http."
+  language    = 1
+  version     = "1.0.0"
+  description = "Turn TLS on in a running cluster, one member at a time. The first run gives peers https, and lets clients use http or https on the same port. A second run with close_http ends http."
 }
 
 headline {
-  text = join("", [
-    var.close_http ? "end http for clients" : "turn TLS on for peers, and for clients beside http",
-    ", one member at a time; clients with https need ",
-    local.requires ? "a certificate of the authority" : "no certificate of their own",
-  ])
+  text          = "${local.job}, one member at a time; clients with https need ${local.requires ? "a certificate of the authority" : "no certificate of their own"}"
   nothing_to_do = "the members have TLS already"
 }
 
-variable "ca_file" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "The certificate of the authority, on this machine. The members and this program are going to trust it."
-}
-
-variable "ca_key_file" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "The key of the authority in ca_file, on this machine. etcdplay signs with it."
-}
-
-variable "sign_command" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "A command on this machine that signs. It gets the request on stdin, and names and uses in ETCDPLAY_CERT_*. It prints the certificate."
-}
-
-variable "certificates" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "A folder on this machine with server.pem, server-key.pem, peer.pem and peer-key.pem, in a folder HOST or for all hosts."
-
-  validation {
-    condition = (
-      var.ca_file != null || (var.certificates == null && var.sign_command == null && var.ca_key_file == null)
-    )
-    error_message = "The members need the certificate of the authority too: --var ca_file=FILE."
-  }
-}
-
-variable "valid_for" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "How long signed certificates are valid, such as 8760h. Default: a year."
-}
-
-variable "names" {
-  type        = list(string)
-  default     = []
-  description = "Further names and addresses for all certificates, such as that of a load balancer."
-}
-
-variable "client_cert_auth" {
-  type        = bool
-  default     = false
-  description = "Require a certificate of that authority from each client. Members always require one from each other."
-}
-
-variable "directory" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "The directory for the certificates on the hosts. A container has to see it at the same path. Default: /etc/etcd-tls; on Container Linux /etc/ssl/certs/etcd."
-
-  validation {
-    condition     = alltrue([for d in compact([var.directory]) : startswith(d, "/") && !endswith(d, "/")])
-    error_message = "Write directory as an absolute path without a slash at its end, such as /etc/etcd-tls."
-  }
-}
+include "certificates/first" {}
+include "certificates/files" {}
 
 variable "spares" {
   type        = list(host)
@@ -98,33 +30,10 @@ variable "even_if_old" {
   description = "Go on with etcd before 3.4.25 or 3.5.8, which at some starts serves only https on a port that has both."
 }
 
-variable "allow_downtime" {
-  type        = bool
-  default     = false
-  description = "Restart members even if the cluster serves nobody meanwhile, as in a cluster of one or two members."
-}
-
-variable "health_timeout" {
-  type        = string
-  default     = "3m"
-  description = "How long each member may take to be healthy again after a restart."
-}
+include "restart/options" {}
 
 locals {
-  directory = coalesce(var.directory, cluster.unit == "etcd-member.service" ? "/etc/ssl/certs/etcd" : "/etc/etcd-tls")
-  ca        = "${local.directory}/ca.pem"
-  for_clients = {
-    cert_file        = "${local.directory}/server.pem"
-    key_file         = "${local.directory}/server-key.pem"
-    ca_file          = var.client_cert_auth ? local.ca : null
-    client_cert_auth = var.client_cert_auth
-  }
-  for_peers = {
-    peer_cert_file        = "${local.directory}/peer.pem"
-    peer_key_file         = "${local.directory}/peer-key.pem"
-    peer_ca_file          = local.ca
-    peer_client_cert_auth = true
-  }
+  job = var.close_http ? "end http for clients" : "turn TLS on for peers, and for clients beside http"
   for_nobody = {
     cert_file      = null, key_file = null, ca_file = null, client_cert_auth = false
     peer_cert_file = null, peer_key_file = null, peer_ca_file = null, peer_client_cert_auth = false
@@ -189,10 +98,7 @@ locals {
 
   stays_open = !var.close_http && length(local.has_http) > 0
   connected  = concat(task.open.clients, task.open.problems)
-  needs = join("", [
-    "${join(",", local.endpoints)} and the authority${var.ca_file == null ? "" : " in ${coalesce(var.ca_file, "-")}"}",
-    local.requires ? ", and a certificate of it" : "",
-  ])
+  needs      = "${join(",", local.endpoints)} and the authority${var.ca_file == null ? "" : " in ${coalesce(var.ca_file, "-")}"}${local.requires ? ", and a certificate of it" : ""}"
 }
 
 phase "survey" {
@@ -203,12 +109,9 @@ phase "survey" {
   task "etcd_health" "before" {}
 
   task "assert" "members_serve" {
-    locked    = true
-    condition = alltrue([for m in task.before.members : m.serves])
-    error_message = join(" ", [
-      "Nothing was changed, because not every member is healthy: ${join("; ", task.before.problems)}.",
-      "Run `etcdplay repair` first.",
-    ])
+    locked        = true
+    condition     = alltrue([for m in task.before.members : m.serves])
+    error_message = "Nothing was changed, because not every member is healthy: ${join("; ", task.before.problems)}. Run `etcdplay repair` first."
   }
 
   # Some releases of etcd make a learner a voter when its peer URLs change.
@@ -218,10 +121,7 @@ phase "survey" {
       !anytrue(task.before.members[*].learner)
       && join(",", sort(task.before.members[*].host)) == join(",", sort(cluster.members[*].name))
     )
-    error_message = join(" ", [
-      "Nothing was changed, because the cluster has a learner, or other members than the inventory.",
-      "`etcdplay check` shows which.",
-    ])
+    error_message = "Nothing was changed, because the cluster has a learner, or other members than the inventory. `etcdplay check` shows which."
   }
 
   task "assert" "tolerates_restart" {
@@ -229,19 +129,13 @@ phase "survey" {
       var.allow_downtime || etcd::tolerance(length(cluster.members)) > 0
       || alltrue([for u in cluster.endpoints : startswith(u, "https:")]) && !var.close_http
     )
-    error_message = join(" ", [
-      "The cluster has fewer than three members, so it serves nobody while one restarts.",
-      "To accept that, use --var allow_downtime=true.",
-    ])
+    error_message = "The cluster has fewer than three members, so it serves nobody while one restarts. To accept that, use --var allow_downtime=true."
   }
 
   task "assert" "may_close" {
-    locked    = true
-    condition = !var.close_http || alltrue([for u in cluster.endpoints : startswith(u, "https:")])
-    error_message = join(" ", [
-      "close_http would lock etcdplay out: it still uses ${join(", ", cluster.endpoints)}.",
-      "First run enable-tls without close_http, and write what it says into the inventory.",
-    ])
+    locked        = true
+    condition     = !var.close_http || alltrue([for u in cluster.endpoints : startswith(u, "https:")])
+    error_message = "close_http would lock etcdplay out: it still uses ${join(", ", cluster.endpoints)}. First run enable-tls without close_http, and write what it says into the inventory."
   }
 
   task "etcd_settings" "installed" {
@@ -258,17 +152,12 @@ phase "survey" {
   task "etcd_flags" "flags" {
     on_each  = cluster.members
     parallel = length(cluster.members)
-    unit     = cluster.unit
   }
 
   # https://github.com/etcd-io/etcd/issues/15495
   task "assert" "serves_both" {
-    condition = var.even_if_old || length(local.has_server) == length(cluster.members) || length(local.too_old) == 0
-    error_message = join(" ", [
-      "At some starts, etcd ${join(", ", local.too_old)} serves only https on a port that has both.",
-      "Clients with http then miss that member until it is restarted. Upgrade to 3.4.25, 3.5.8 or later first.",
-      "To accept it, use --var even_if_old=true.",
-    ])
+    condition     = var.even_if_old || length(local.has_server) == length(cluster.members) || length(local.too_old) == 0
+    error_message = "At some starts, etcd ${join(", ", local.too_old)} serves only https on a port that has both. Clients with http then miss that member until it is restarted. Upgrade to 3.4.25, 3.5.8 or later first. To accept it, use --var even_if_old=true."
   }
 
   task "assert" "requires_still" {
@@ -276,18 +165,12 @@ phase "survey" {
       var.client_cert_auth || length(local.requiring) == 0
       || cluster.scheme == "https" && length(local.has_server) == length(cluster.members)
     )
-    error_message = join(" ", [
-      "Clients of ${join(", ", local.requiring)} need certificates already. Add --var client_cert_auth=true.",
-    ])
+    error_message = "Clients of ${join(", ", local.requiring)} need certificates already. Add --var client_cert_auth=true."
   }
 
   task "assert" "requires_already" {
-    condition = !var.client_cert_auth || length(local.requiring) == length(local.has_server)
-    error_message = join(" ", [
-      "Clients use https without certificates on ${join(", ", setsubtract(local.has_server, local.requiring))}.",
-      "Leave out client_cert_auth. When all clients and the inventory have one, require it with",
-      "`etcdplay run configure --var set=trusted-ca-file=${local.ca},client-cert-auth=true`.",
-    ])
+    condition     = !var.client_cert_auth || length(local.requiring) == length(local.has_server)
+    error_message = "Clients use https without certificates on ${join(", ", setsubtract(local.has_server, local.requiring))}. Leave out client_cert_auth. When all clients and the inventory have one, require it with `etcdplay run configure --var set=trusted-ca-file=${local.ca},client-cert-auth=true`."
   }
 
   # So that a second attempt with another authority changes nothing.
@@ -382,12 +265,9 @@ phase "close" {
   when        = var.close_http
 
   task "confirm" "clients" {
-    when = length(local.has_http) > 0 && length(local.connected) > 0
-    message = join(" ", [
-      "Connected now: ${join(", ", local.connected)}. A connection does not show whether it uses http or https.",
-      "Each client that does not have ${local.needs} is locked out.",
-    ])
-    typed = "clients use https"
+    when    = length(local.has_http) > 0 && length(local.connected) > 0
+    message = "Connected now: ${join(", ", local.connected)}. A connection does not show whether it uses http or https. Each client that does not have ${local.needs} is locked out."
+    typed   = "clients use https"
   }
 
   task "playbook" "close_http" {

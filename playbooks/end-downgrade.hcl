@@ -1,8 +1,7 @@
 playbook "end-downgrade" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Cancel a downgrade that was left enabled before any member got the lower release. Until then, etcd takes no new member and no upgrade."
+  language    = 1
+  version     = "1.0.0"
+  description = "Cancel a downgrade that was left enabled before any member got the lower release. Until then, etcd takes no new member and no upgrade."
 }
 
 headline {
@@ -34,12 +33,9 @@ phase "survey" {
 
   # etcd ends a downgrade by itself once all members run the lower release.
   task "assert" "not_begun" {
-    locked    = true
-    condition = length(local.lowered) == 0 || local.done
-    error_message = join(" ", [
-      "The downgrade to ${task.releases.downgrade} has begun: ${join(", ", local.lowered[*].name)} got that release.",
-      "Finish it with `etcdplay run downgrade --var to=${concat(local.lowered[*].version, [""])[0]}`.",
-    ])
+    locked        = true
+    condition     = length(local.lowered) == 0 || local.done
+    error_message = "The downgrade to ${task.releases.downgrade} has begun: ${join(", ", local.lowered[*].name)} got that release. Finish it with `etcdplay run downgrade --var to=${concat(local.lowered[*].version, [""])[0]}`."
   }
 }
 

@@ -1,8 +1,7 @@
 playbook "first-certificates" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Give hosts the certificates that their members are going to use, and the authorities that the members trust. Certificates of the same authority that fit already stay. enable-tls and bootstrap call this playbook."
+  language    = 1
+  version     = "1.0.0"
+  description = "Give hosts the certificates that their members are going to use, and the authorities that the members trust. Certificates of the same authority that fit already stay. enable-tls and bootstrap call this playbook."
 }
 
 variable "hosts" {
@@ -10,53 +9,7 @@ variable "hosts" {
   description = "The hosts, each with the URLs and the server_tls that its member is going to have. A side without a certificate file is left out."
 }
 
-variable "ca_file" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "The certificate of the authority, on this machine. Members that run have to trust it already."
-}
-
-variable "ca_key_file" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "The key of the authority in ca_file, on this machine. etcdplay signs with it."
-}
-
-variable "sign_command" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "A command on this machine that signs. It gets the request on stdin, and names and uses in ETCDPLAY_CERT_*. It prints the certificate."
-}
-
-variable "certificates" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "A folder on this machine with server.pem, server-key.pem, peer.pem and peer-key.pem, in a folder HOST or for all hosts."
-
-  validation {
-    condition = (
-      var.ca_file != null || (var.certificates == null && var.sign_command == null && var.ca_key_file == null)
-    )
-    error_message = "The members need the certificate of the authority too: --var ca_file=FILE."
-  }
-}
-
-variable "valid_for" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "How long signed certificates are valid, such as 8760h. Default: a year."
-}
-
-variable "names" {
-  type        = list(string)
-  default     = []
-  description = "Further names and addresses for all certificates, such as that of a load balancer."
-}
+include "certificates/first" {}
 
 variable "trusted_by" {
   type        = list(object({ role = string, name = string, pem = string }))
@@ -64,16 +17,7 @@ variable "trusted_by" {
   description = "Further authorities that have to accept the certificates, as from certificate_files."
 }
 
-variable "side" {
-  type        = string
-  default     = "both"
-  description = "Only the certificates for clients, or for peers, if these have different authorities."
-
-  validation {
-    condition     = contains(["both", "clients", "peers"], var.side)
-    error_message = "side is both, clients or peers."
-  }
-}
+include "certificates/side" {}
 
 locals {
   signs = var.ca_key_file != null || var.sign_command != null
@@ -130,11 +74,8 @@ phase "install" {
   description = "Make or send the certificates of all hosts, and then put them in their places."
 
   task "assert" "files_known" {
-    condition = length(local.unknown) == 0
-    error_message = join(" ", [
-      "No certificate files are known for ${join(", ", local.unknown)}: no member that could be read has any.",
-      "Add a server_tls block to the inventory. To turn TLS on, use enable-tls.",
-    ])
+    condition     = length(local.unknown) == 0
+    error_message = "No certificate files are known for ${join(", ", local.unknown)}: no member that could be read has any. Add a server_tls block to the inventory. To turn TLS on, use enable-tls."
   }
 
   task "certificate_trust" "asked" {
@@ -142,30 +83,19 @@ phase "install" {
   }
 
   task "assert" "none_in_use" {
-    locked    = true
-    condition = length(local.in_use) == 0
-    error_message = join(" ", [
-      "etcd runs with these certificates on ${join(", ", local.in_use)}.",
-      "Members get new ones from renew-certificates, and another authority from rotate-ca.",
-      "If that etcd is not a member, stop it first.",
-    ])
+    locked        = true
+    condition     = length(local.in_use) == 0
+    error_message = "etcd runs with these certificates on ${join(", ", local.in_use)}. Members get new ones from renew-certificates, and another authority from rotate-ca. If that etcd is not a member, stop it first."
   }
 
   task "assert" "one_authority" {
-    condition = !task.asked.apart || var.ca_key_file == null || alltrue([for all in local.wanted : length(all) < 2])
-    error_message = join(" ", [
-      "The members have different authorities for peers and for clients.",
-      "Run first-certificates twice, each time with the authority of that side:",
-      "with --var side=peers, and with --var side=clients. Each side needs a key file of its own.",
-    ])
+    condition     = !task.asked.apart || var.ca_key_file == null || alltrue([for all in local.wanted : length(all) < 2])
+    error_message = "The members have different authorities for peers and for clients. Run first-certificates twice, each time with the authority of that side: with --var side=peers, and with --var side=clients. Each side needs a key file of its own."
   }
 
   task "assert" "sides_stay_apart" {
-    condition = length(local.one_file) == 0 || !task.asked.apart || task.asked.for_clients == ""
-    error_message = join(" ", [
-      "The members have different authorities for peers and for clients, but ${join(", ", local.one_file)} would have",
-      "one file for both. In the inventory, give ca_file and peer_ca_file of server_tls different paths.",
-    ])
+    condition     = length(local.one_file) == 0 || !task.asked.apart || task.asked.for_clients == ""
+    error_message = "The members have different authorities for peers and for clients, but ${join(", ", local.one_file)} would have one file for both. In the inventory, give ca_file and peer_ca_file of server_tls different paths."
   }
 
   task "certificate_stage" "staged" {

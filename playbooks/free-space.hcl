@@ -1,8 +1,7 @@
 playbook "free-space" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Make a cluster with a full database accept writes again, and name the keys that filled it."
+  language    = 1
+  version     = "1.0.0"
+  description = "Make a cluster with a full database accept writes again, and name the keys that filled it."
 }
 
 headline {
@@ -28,11 +27,7 @@ variable "allow_downtime" {
   description = "Defragment members even if the cluster serves nobody meanwhile, as in a cluster of one or two members, or if a member is down."
 }
 
-variable "health_timeout" {
-  type        = string
-  default     = "3m"
-  description = "How long each member may take to be healthy again after it was defragmented."
-}
+include "health-timeout" {}
 
 locals {
   voters  = [for m in task.before_health.members : m if !m.learner]
@@ -53,12 +48,10 @@ locals {
 
   tight = [for m in task.after.members : m if m.quota > 0 && m.in_use >= 0.8 * m.quota]
 
+  fillers = [for p in coalesce(task.fills_it.prefixes, []) : "${p.prefix} (${format_size(p.bytes)})"]
   largest = task.largest_before.status == "skipped" ? task.largest.prefixes : task.largest_before.prefixes
 
-  # Why the cluster cannot do without a member.
-  too_few_voters = (
-    length(local.voters) == 1 ? "The cluster has only one voter" : "The cluster has only two voters, and needs both"
-  )
+  too_few_voters = "The cluster has only ${length(local.voters) == 1 ? "one voter" : "two voters, and needs both"}"
 }
 
 phase "survey" {
@@ -67,32 +60,21 @@ phase "survey" {
   task "etcd_health" "before_health" {}
 
   task "assert" "all_serve" {
-    locked    = true
-    condition = var.allow_downtime || alltrue(local.voters[*].serves)
-    error_message = join(" ", [
-      "Nothing was changed, because not every member serves: ${join("; ", local.other_problems)}.",
-      "If it cannot serve now, use --var allow_downtime=true.",
-      "That frees the space of the other members, but the cluster may serve nobody while one of them is defragmented.",
-    ])
+    locked        = true
+    condition     = var.allow_downtime || alltrue(local.voters[*].serves)
+    error_message = "Nothing was changed, because not every member serves: ${join("; ", local.other_problems)}. If it cannot serve now, use --var allow_downtime=true. That frees the space of the other members, but the cluster may serve nobody while one of them is defragmented."
   }
 
   task "assert" "keeps_quorum" {
-    condition = var.allow_downtime || etcd::tolerance(length(local.voters)) > 0
-    error_message = join(" ", [
-      "${local.too_few_voters}, so it serves nobody while a member is defragmented,",
-      "which takes 1 s to 10 s for each GiB in use. To accept that, use --var allow_downtime=true.",
-    ])
+    condition     = var.allow_downtime || etcd::tolerance(length(local.voters)) > 0
+    error_message = "${local.too_few_voters}, so it serves nobody while a member is defragmented, which takes 1 s to 10 s for each GiB in use. To accept that, use --var allow_downtime=true."
   }
 
   task "etcd_space" "before" {}
 
   task "assert" "learners_have_room" {
-    condition = length(local.stuck) == 0
-    error_message = join(" ", [
-      "The database of ${join(", ", local.stuck)} is full, and etcd cannot defragment it, because it is a learner.",
-      "Promote it with `etcdplay run promote-member --var member=${join(",", local.stuck)}`,",
-      "or remove it with remove-member, then start anew.",
-    ])
+    condition     = length(local.stuck) == 0
+    error_message = "The database of ${join(", ", local.stuck)} is full, and etcd cannot defragment it, because it is a learner. Promote it with `etcdplay run promote-member --var member=${join(",", local.stuck)}`, or remove it with remove-member, then start anew."
   }
 
   # While writes are refused, this waits until they are accepted again.
@@ -129,16 +111,8 @@ phase "free" {
   }
 
   task "assert" "has_room" {
-    condition = length(local.still) == 0
-    error_message = join(" ", [
-      "The history is removed and the members are defragmented,",
-      "but the present data still fills the quota on ${join(", ", local.still[*].name)}.",
-      format("The largest prefixes are %s.", join(", ", [
-        for p in coalesce(task.fills_it.prefixes, []) : "${p.prefix} (${format_size(p.bytes)})"
-      ])),
-      "Raise the quota with `etcdplay run configure --var set=quota-backend-bytes=8GiB`,",
-      "or delete keys that are not needed. Then start anew with `etcdplay run free-space`.",
-    ])
+    condition     = length(local.still) == 0
+    error_message = "The history is removed and the members are defragmented, but the present data still fills the quota on ${join(", ", local.still[*].name)}. The largest prefixes are ${join(", ", local.fillers)}. Raise the quota with `etcdplay run configure --var set=quota-backend-bytes=8GiB`, or delete keys that are not needed. Then start anew with `etcdplay run free-space`."
   }
 
   # Also proves that a write is accepted.
@@ -188,10 +162,7 @@ output "size" {
 }
 
 output "largest_prefixes" {
-  value = [for p in local.largest : join(" ", [
-    "${p.prefix}: ${format_size(p.written)} with old revisions, ${format_size(p.bytes)} without,",
-    "in ${p.keys} ${p.keys == 1 ? "key" : "keys"}",
-  ])]
+  value       = [for p in local.largest : "${p.prefix}: ${format_size(p.written)} with old revisions, ${format_size(p.bytes)} without, in ${p.keys} ${p.keys == 1 ? "key" : "keys"}"]
   description = "What took the most space, with its history. If it fills the database again soon, look for the program that writes these keys."
 }
 
@@ -201,11 +172,6 @@ output "compacted_to" {
 }
 
 output "still_nearly_full" {
-  value = length(local.tight) == 0 ? null : join(" ", [
-    "Soon the cluster will refuse writes again:",
-    "present data takes ${floor(max([for m in local.tight : 100 * m.in_use / m.quota]...))} % of the quota",
-    "on ${join(", ", local.tight[*].name)}.",
-    "Raise the quota, for which `etcdplay check` shows the command, or delete keys that are not needed.",
-  ])
+  value       = length(local.tight) == 0 ? null : "Soon the cluster will refuse writes again: present data takes ${floor(max([for m in local.tight : 100 * m.in_use / m.quota]...))} % of the quota on ${join(", ", local.tight[*].name)}. Raise the quota, for which `etcdplay check` shows the command, or delete keys that are not needed."
   description = "What to do if the databases are still nearly full, because present data fills them; null if there is room."
 }

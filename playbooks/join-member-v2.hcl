@@ -1,8 +1,7 @@
 playbook "join-member-v2" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Add one host to a healthy cluster over API 2. force-new-cluster-v2 calls this playbook for each host that rejoins."
+  language    = 1
+  version     = "1.0.0"
+  description = "Add one host to a healthy cluster over API 2. force-new-cluster-v2 calls this playbook for each host that rejoins."
 }
 
 variable "new" {
@@ -18,7 +17,6 @@ variable "new" {
 variable "endpoints" {
   type        = list(string)
   default     = null
-  nullable    = true
   description = "Client URLs to reach the cluster at. Default: those of the inventory's members."
 }
 
@@ -34,13 +32,11 @@ variable "enable_v2" {
   description = "Write a drop-in that makes the new member serve API 2 (ETCD_ENABLE_V2=true), which etcd 3.4 and 3.5 do not do by default. With false, the unit must already set it."
 }
 
-variable "health_timeout" {
-  type        = string
-  default     = "3m"
-  description = "How long the new member may take to catch up, and the cluster to become healthy."
-}
+include "health-timeout" {}
 
 locals {
+  target    = var.new
+  peers     = flatten(task.before.members[*].peer_urls)
   endpoints = coalesce(var.endpoints, cluster.endpoints)
 }
 
@@ -64,11 +60,9 @@ phase "survey" {
   }
 
   task "assert" "all_healthy" {
-    locked    = true
-    condition = task.before_health.ok
-    error_message = join(" ", [
-      "Not healthy: ${join("; ", task.before_health.problems)}. Members can only be added to a healthy cluster (Q9).",
-    ])
+    locked        = true
+    condition     = task.before_health.ok
+    error_message = "Not healthy: ${join("; ", task.before_health.problems)}. Members can only be added to a healthy cluster (Q9)."
   }
 
   task "assert" "not_a_member" {
@@ -77,35 +71,19 @@ phase "survey" {
   }
 
   task "etcd2_data" "old_data" {
-    on       = var.new
-    data_dir = cluster.data_dir
+    on = var.new
   }
 
   task "assert" "no_old_data" {
-    condition = !task.old_data.exists || var.set_old_data_aside
-    error_message = join(" ", [
-      "${var.new.name} has data of an earlier member in ${cluster.on[var.new.name].data_dir}.",
-      "To move it aside, use --var set_old_data_aside=true.",
-    ])
+    condition     = !task.old_data.exists || var.set_old_data_aside
+    error_message = "${var.new.name} has data of an earlier member in ${cluster.on[var.new.name].data_dir}. To move it aside, use --var set_old_data_aside=true."
   }
 
-  # With https, a bad certificate would otherwise show up only when peers refuse the new member. In a cluster that had a
-  # single member, the quorum would then be lost.
-  task "etcd_certificates" "certificates" {
-    on     = var.new
-    member = var.new.member
-    peers  = flatten(task.before.members[*].peer_urls)
-
-    postcondition {
-      condition     = self.ok
-      error_message = "The certificates of ${var.new.name} do not allow it to join: ${join("; ", self.problems)}."
-    }
-  }
+  include "join/certificates" {}
 
   # A reboot of the host must not start etcd with its old configuration.
   task "systemd_unit" "stop" {
     on    = var.new
-    unit  = cluster.unit
     state = "masked"
   }
 
@@ -122,18 +100,11 @@ phase "survey" {
 # single member, nothing can be written until the new one runs, not even its own removal. Correct the cause of
 # the failure, then resume the run.
 phase "join" {
-  task "directory" "data_dir" {
-    on    = var.new
-    path  = cluster.data_dir
-    mode  = "0700"
-    owner = cluster.user
-    group = cluster.group
-  }
+  include "join/data-dir" {}
 
   task "systemd_dropin" "v2" {
     on      = var.new
     when    = var.enable_v2
-    unit    = cluster.unit
     name    = "21-etcdplay-v2.conf"
     content = <<-EOT
       [Service]
@@ -155,63 +126,32 @@ phase "join" {
     member                = var.new.member
     initial_cluster       = task.add.initial_cluster
     initial_cluster_state = task.add.initial_cluster_state
-    token                 = cluster.token
     like                  = [for h in cluster.members : h.name if h.name != var.new.name]
   }
 
-  # For sites that write a whole file of their own: override content here, or in the next task.
-  task "systemd_dropin" "config" {
-    when    = cluster.layout != "debian"
-    on      = var.new
-    unit    = cluster.unit
-    name    = cluster.dropin
-    state   = "present"
-    content = null
-  }
-
-  task "file" "variables" {
-    when    = cluster.layout == "debian"
-    on      = var.new
-    path    = cluster.env_file
-    content = null
-  }
+  include "join/own-file" {}
 
   # Only now, with the old data moved aside and the new configuration written, may etcd start on this host again.
   task "systemd_unit" "release" {
     on    = var.new
-    unit  = cluster.unit
     state = "unmasked"
   }
 
   # Otherwise a flag that this release of etcd does not support would show up only as a failed start.
   task "etcd_flags" "flags" {
-    on   = var.new
-    unit = cluster.unit
+    on = var.new
   }
 
   task "systemd_unit" "start" {
     on      = var.new
-    unit    = cluster.unit
     state   = "started"
     timeout = var.health_timeout
   }
 
   task "etcd2_health" "joined" {
     endpoints = concat(local.endpoints, var.new.member.client_urls)
+    wait_for  = "healthy"
     timeout   = var.health_timeout
-
-    retry {
-      attempts     = 1000
-      interval     = "50ms"
-      backoff      = 1.25
-      max_interval = "2s"
-      until        = self.ok
-    }
-
-    postcondition {
-      condition     = self.ok
-      error_message = "The cluster is not healthy after the member was added: ${join("; ", self.problems)}."
-    }
   }
 }
 

@@ -1,8 +1,7 @@
 playbook "leave-member" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Take one member out of a cluster that does not need it. remove-member and move-cluster call this playbook for each member."
+  language    = 1
+  version     = "1.0.0"
+  description = "Take one member out of a cluster that does not need it. remove-member and move-cluster call this playbook for each member."
 }
 
 variable "id" {
@@ -13,7 +12,6 @@ variable "id" {
 variable "host" {
   type        = host
   default     = null
-  nullable    = true
   description = "The host of the member. Default: none is contacted, since the machine is lost or not in the inventory."
 }
 
@@ -26,20 +24,14 @@ variable "wal_dir" {
 variable "endpoints" {
   type        = list(string)
   default     = null
-  nullable    = true
   description = "Client URLs of members that stay. Default: those of the inventory's members."
 }
 
-variable "health_timeout" {
-  type        = string
-  default     = "3m"
-  description = "How long the cluster may take to be healthy before and after the removal."
-}
+include "health-timeout" {}
 
 variable "keep_tolerance" {
   type        = number
   default     = null
-  nullable    = true
   description = "Remove a member that serves only if this many others may fail afterwards, and do not stop it before."
 }
 
@@ -48,19 +40,7 @@ locals {
   id        = etcd::member_id(var.id)
   known     = var.host != null
   serves    = anytrue([for m in task.before_health.members : m.serves if m.id == local.id])
-  others    = [for m in task.before_health.members : m if !m.learner && m.id != local.id]
-
-  # Whether the cluster tolerates as much with the member stopped as with the member removed. That is not so with an
-  # even number of voters: of four, three are needed.
-  votes  = anytrue([for m in task.before_health.members : !m.learner if m.id == local.id])
-  quorum = etcd::quorum(length(local.others) + (local.votes ? 1 : 0))
-  stop_first = (
-    local.quorum == etcd::quorum(max(1, length(local.others)))
-    && length([for m in local.others : m if m.serves]) >= local.quorum
-  )
-
-  # How many of the others may fail after the removal.
-  spare = length([for m in local.others : m if m.serves]) - etcd::quorum(max(1, length(local.others)))
+  rest      = etcd::without(task.before_health.members, [local.id])
 
   # The host's member, if that is another one.
   mistaken = !local.known ? [] : [
@@ -100,15 +80,10 @@ phase "survey" {
   }
 
   task "assert" "keeps_tolerance" {
-    when      = var.keep_tolerance != null
-    locked    = true
-    condition = !local.serves || local.spare >= var.keep_tolerance
-    error_message = join(" ", [
-      "Member ${local.id} was not removed, because the cluster needs it while others are down:",
-      "${join("; ", task.before_health.problems)}.",
-      "Start these again, then resume. If one is lost for good, abort; `etcdplay repair` deals with it.",
-      "Then run the playbook again.",
-    ])
+    when          = var.keep_tolerance != null
+    locked        = true
+    condition     = !local.serves || local.rest.spare >= var.keep_tolerance
+    error_message = "Member ${local.id} was not removed, because the cluster needs it while others are down: ${join("; ", task.before_health.problems)}. Start these again, then resume. If one is lost for good, abort; `etcdplay repair` deals with it. Then run the playbook again."
   }
 
   task "stat" "above_data" {
@@ -142,9 +117,8 @@ phase "leave" {
   # Before the removal, so that no client is served by a member that has left. Otherwise etcd ends by itself when
   # it is removed.
   task "systemd_unit" "stop" {
-    when  = var.keep_tolerance != null ? false : local.known && local.serves && local.stop_first
+    when  = var.keep_tolerance != null ? false : local.known && local.serves && local.rest.stop_first
     on    = var.host
-    unit  = cluster.unit
     state = "masked"
   }
 
@@ -165,14 +139,12 @@ phase "leave" {
     task "systemd_unit" "unmask_again" {
       when  = local.known && local.needed
       on    = var.host
-      unit  = cluster.unit
       state = "unmasked"
     }
 
     task "systemd_unit" "start_again" {
       when    = local.known && local.needed
       on      = var.host
-      unit    = cluster.unit
       state   = "started"
       timeout = var.health_timeout
     }
@@ -186,7 +158,6 @@ phase "keep" {
   # Masked, so that a reboot does not start it again.
   task "systemd_unit" "mask" {
     on    = var.host
-    unit  = cluster.unit
     state = "masked"
   }
 
@@ -211,4 +182,13 @@ phase "keep" {
 output "data" {
   value       = coalesce(task.data.moved, false) ? task.data.to : null
   description = "Where the data directory was moved to; null if there was none, or the host was not contacted."
+}
+
+# For extensions.
+locals {
+  others     = [for m in task.before_health.members : m if !m.learner && m.id != local.id]
+  votes      = anytrue([for m in task.before_health.members : !m.learner if m.id == local.id])
+  quorum     = etcd::quorum(etcd::without(task.before_health.members, []).voters)
+  stop_first = local.rest.stop_first
+  spare      = local.rest.spare
 }

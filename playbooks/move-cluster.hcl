@@ -1,16 +1,11 @@
 playbook "move-cluster" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Move members to other hosts: add all new members, then remove the old ones, the leader last."
+  language    = 1
+  version     = "1.0.0"
+  description = "Move members to other hosts: add all new members, then remove the old ones, the leader last."
 }
 
 headline {
-  text = join("", [
-    "move to ${join(", ", var.to[*].name)}: add ${length(local.joining)} and remove ${length(local.leaving)},",
-    " which leaves ${local.size == 1 ? "1 member" : "${local.size} members"}.",
-    " Once the new ones vote, clients need the endpoints ${local.for_clients}",
-  ])
+  text          = "move to ${join(", ", var.to[*].name)}: add ${length(local.joining)} and remove ${length(local.leaving)}, which leaves ${local.size == 1 ? "1 member" : "${local.size} members"}. Once the new ones vote, clients need the endpoints ${local.for_clients}"
   way_back      = "another move: a removed member cannot return. Its old data is not deleted"
   nothing_to_do = "the members are on these hosts already"
 }
@@ -50,7 +45,6 @@ variable "lost" {
 variable "wait_for_clients" {
   type        = string
   default     = null
-  nullable    = true
   description = "How long to wait, such as 30m, until no client is connected to an old member. Default: ask instead."
 }
 
@@ -66,11 +60,7 @@ variable "set_old_data_aside" {
   description = "Move existing etcd data on the new hosts aside. Otherwise such data is an error."
 }
 
-variable "health_timeout" {
-  type        = string
-  default     = "3m"
-  description = "How long each new member may take to catch up, and the cluster to become healthy."
-}
+include "health-timeout" {}
 
 # A resumed run reads the health again. So who joins and who leaves follows from the member list alone.
 locals {
@@ -116,14 +106,8 @@ locals {
     [for m in local.staying : m.host == "" ? m.client_urls : host[m.host].member.client_urls],
     local.joining[*].member.client_urls,
   ))
+  arriving      = var.to
   all_endpoints = distinct(concat(local.new_endpoints, local.endpoints))
-
-  # Between the two runs of enable-tls, members advertise http, but clients are to use https.
-  has_https = alltrue(concat(
-    [for u in cluster.endpoints : startswith(u, "https:")],
-    [for h in var.to : strcontains(join(",", h.member.listen_client_urls), "https:")],
-  ))
-  for_clients = replace(join(",", local.new_endpoints), "http:", local.has_https ? "https:" : "http:")
 
   serving = [for m in task.state.members : m.id if m.serves]
   down    = [for m in local.leaving : m if !contains(local.serving, m.id)]
@@ -141,7 +125,8 @@ locals {
   less_secure = etcd::why_less_secure(local.joining, task.before.members, host)
 
   # For the checks and their messages.
-  unwell = [for m in task.state.members : m.id if !m.healthy && !contains(local.down[*].id, m.id)]
+  if_meant = "If that is meant, as after a move that stopped halfway, add --var from=${join(",", local.leaving[*].host)}."
+  unwell   = [for m in task.state.members : m.id if !m.healthy && !contains(local.down[*].id, m.id)]
   learner_commands = [
     for m in task.state.members : (
       m.host != "" && m.serves
@@ -174,6 +159,8 @@ locals {
   ])
 }
 
+include "client-endpoints" {}
+
 phase "survey" {
   description = "Check the cluster, and all new and old hosts."
 
@@ -193,29 +180,20 @@ phase "survey" {
   }
 
   task "assert" "no_learner" {
-    locked    = true
-    condition = length(task.state.learners) == 0 || !task.state.quorum
-    error_message = join(" ", [
-      "These members were added earlier and are still learners (Q2): ${join(", ", task.state.learners)}.",
-      "First promote or remove them: ${join("; ", local.learner_commands)}.",
-    ])
+    locked        = true
+    condition     = length(task.state.learners) == 0 || !task.state.quorum
+    error_message = "These members were added earlier and are still learners (Q2): ${join(", ", task.state.learners)}. First promote or remove them: ${join("; ", local.learner_commands)}."
   }
 
   task "assert" "can_move" {
-    locked    = true
-    condition = task.state.quorum && length(concat(local.unwell, task.state.alarms, task.state.refused)) == 0
-    error_message = join(" ", [
-      "Not healthy: ${join("; ", task.state.problems)}.",
-      "A move needs a quorum, and only members that leave may be down. `etcdplay check` shows what helps.",
-    ])
+    locked        = true
+    condition     = task.state.quorum && length(concat(local.unwell, task.state.alarms, task.state.refused)) == 0
+    error_message = "Not healthy: ${join("; ", task.state.problems)}. A move needs a quorum, and only members that leave may be down. `etcdplay check` shows what helps."
   }
 
   task "assert" "hosts_known" {
-    condition = length(var.from) > 0 || length(local.hostless) == 0
-    error_message = join(" ", [
-      "No host of the inventory has the peer URL of ${join(", ", local.hostless)}.",
-      "Add the host, or name those that leave with --var from=HOST,HOST.",
-    ])
+    condition     = length(var.from) > 0 || length(local.hostless) == 0
+    error_message = "No host of the inventory has the peer URL of ${join(", ", local.hostless)}. Add the host, or name those that leave with --var from=HOST,HOST."
   }
 
   task "assert" "enough_hosts" {
@@ -224,22 +202,12 @@ phase "survey" {
       length(var.to) >= length(local.leaving)
       && (length(var.from) > 0 || local.size > 2 || local.size >= length(cluster.members))
     )
-    error_message = join(" ", [
-      "The cluster would shrink from ${task.before.count} members to ${local.size}, without those on",
-      "${join(", ", local.leaving[*].host)}.",
-      length(var.to) >= length(local.leaving)
-      ? "If that is meant, as after a move that stopped halfway, add --var from=${join(",", local.leaving[*].host)}."
-      : "Name the hosts that leave with --var from=HOST,HOST, and as many in to.",
-      "To make a cluster smaller, use remove-member.",
-    ])
+    error_message = "The cluster would shrink from ${task.before.count} members to ${local.size}, without those on ${join(", ", local.leaving[*].host)}. ${length(var.to) >= length(local.leaving) ? local.if_meant : "Name the hosts that leave with --var from=HOST,HOST, and as many in to."} To make a cluster smaller, use remove-member."
   }
 
   task "assert" "lost_are_gone" {
-    condition = length(local.not_lost) == 0
-    error_message = join(" ", [
-      "lost is for old hosts whose members do not answer. Leave out ${join(", ", local.not_lost)},",
-      "or, if you cannot log in to an old host, switch its machine off first.",
-    ])
+    condition     = length(local.not_lost) == 0
+    error_message = "lost is for old hosts whose members do not answer. Leave out ${join(", ", local.not_lost)}, or, if you cannot log in to an old host, switch its machine off first."
   }
 
   task "stat" "old_data" {
@@ -263,20 +231,14 @@ phase "survey" {
 
   # The members that answer may be another cluster than the inventory's, if that one is down.
   task "assert" "same_cluster" {
-    locked    = true
-    condition = length(local.foreign) == 0
-    error_message = join(" ", [
-      "Cluster ${task.state.cluster_id} answers, and has no member on ${join(", ", local.foreign)}.",
-      "But the data there is not that of a member that it has removed. `etcdplay check` shows whose it is.",
-    ])
+    locked        = true
+    condition     = length(local.foreign) == 0
+    error_message = "Cluster ${task.state.cluster_id} answers, and has no member on ${join(", ", local.foreign)}. But the data there is not that of a member that it has removed. `etcdplay check` shows whose it is."
   }
 
   task "assert" "new_are_empty" {
-    condition = var.set_old_data_aside || length(local.occupied) == 0
-    error_message = join(" ", [
-      "${cluster.data_dir} has data of etcd on ${join(", ", local.occupied)}.",
-      "If it is that of earlier members, move it aside with --var set_old_data_aside=true.",
-    ])
+    condition     = var.set_old_data_aside || length(local.occupied) == 0
+    error_message = "${cluster.data_dir} has data of etcd on ${join(", ", local.occupied)}. If it is that of earlier members, move it aside with --var set_old_data_aside=true."
   }
 
   # join-member checks its host too, but only after the one before it has joined.
@@ -307,11 +269,8 @@ phase "survey" {
   }
 
   task "assert" "certificates_join" {
-    condition = length(local.bad_certificates) == 0
-    error_message = join(" ", [
-      "The certificates do not allow these hosts to join: ${join("; ", local.bad_certificates)}.",
-      "The playbook first-certificates gives them new ones.",
-    ])
+    condition     = length(local.bad_certificates) == 0
+    error_message = "The certificates do not allow these hosts to join: ${join("; ", local.bad_certificates)}. The playbook first-certificates gives them new ones."
   }
 
   # For the plan, which shows them.
@@ -328,7 +287,6 @@ phase "tidy" {
   # The guard cannot see a cluster that has no member on the hosts that the inventory lists.
   task "systemd_unit" "mask_vacated" {
     on_each        = local.untidy
-    unit           = cluster.unit
     state          = "masked"
     allow_downtime = !anytrue([for h in cluster.members : contains(local.members[*].host, h.name)])
   }
@@ -391,7 +349,6 @@ phase "grow" {
   task "systemd_unit" "enable_listed" {
     on_each = local.joining
     when    = contains(cluster.members[*].name, target.name)
-    unit    = cluster.unit
     state   = "enabled"
   }
 }
@@ -402,21 +359,9 @@ phase "compare" {
 
   task "etcd_health" "same_data" {
     endpoints = local.all_endpoints
+    wait_for  = "healthy"
     hash      = true
     timeout   = var.health_timeout
-
-    retry {
-      attempts     = 1000
-      interval     = "50ms"
-      backoff      = 1.25
-      max_interval = "2s"
-      until        = (self.ok || length(self.alarms) > 0) && self.hash_equal || length(self.lacking) > 0
-    }
-
-    postcondition {
-      condition     = self.ok && self.hash_equal
-      error_message = "No member that serves was removed, because of this: ${join("; ", self.problems)}."
-    }
   }
 }
 
@@ -430,12 +375,8 @@ phase "clients" {
   }
 
   task "confirm" "clients_moved" {
-    when = var.wait_for_clients == null
-    message = join(" ", [
-      "From now on, clients need these endpoints: ${local.for_clients}.",
-      "Connected to old members: ${length(local.connected) == 0 ? "nobody" : join(", ", local.connected)}.",
-      "Remove the members on ${join(", ", local.remaining[*].host)}?",
-    ])
+    when    = var.wait_for_clients == null
+    message = "From now on, clients need these endpoints: ${local.for_clients}. Connected to old members: ${length(local.connected) == 0 ? "nobody" : join(", ", local.connected)}. Remove the members on ${join(", ", local.remaining[*].host)}?"
   }
 
   task "etcd_clients" "clients_gone" {
@@ -457,10 +398,7 @@ phase "clients" {
       condition = self.known && alltrue([
         for c in self.connections : contains(var.ignore_clients, c.address) || contains(var.ignore_clients, c.process)
       ])
-      error_message = join(" ", [
-        "Still connected to old members: ${join(", ", concat(self.clients, self.problems))}.",
-        "Give them these endpoints, then resume: ${local.for_clients}.",
-      ])
+      error_message = "Still connected to old members: ${join(", ", concat(self.clients, self.problems))}. Give them these endpoints, then resume: ${local.for_clients}."
     }
   }
 }
@@ -488,20 +426,8 @@ phase "prove" {
 
   task "etcd_health" "moved" {
     endpoints = local.new_endpoints
+    wait_for  = "healthy"
     timeout   = var.health_timeout
-
-    retry {
-      attempts     = 1000
-      interval     = "50ms"
-      backoff      = 1.25
-      max_interval = "2s"
-      until        = self.ok || length(self.alarms) + length(self.lacking) > 0
-    }
-
-    postcondition {
-      condition     = self.ok
-      error_message = "The members were moved, but the cluster is not healthy: ${join("; ", self.problems)}."
-    }
   }
 }
 

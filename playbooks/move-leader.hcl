@@ -1,8 +1,7 @@
 playbook "move-leader" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Let another member lead the cluster, for example before a host is rebooted."
+  language    = 1
+  version     = "1.0.0"
+  description = "Let another member lead the cluster, for example before a host is rebooted."
 }
 
 headline {
@@ -13,14 +12,12 @@ headline {
 variable "to" {
   type        = host
   default     = null
-  nullable    = true
   description = "The host whose member has to lead. Default: the voter that is furthest in the log."
 }
 
 variable "from" {
   type        = host
   default     = null
-  nullable    = true
   description = "The host whose member must not lead. Nothing is done if another one leads. Default: the present leader."
 }
 
@@ -38,11 +35,8 @@ phase "survey" {
   task "etcd_members" "before" {}
 
   task "assert" "are_members" {
-    condition = length(local.strangers) == 0
-    error_message = join(" ", [
-      "No member of the running cluster has the peer URL of ${join(", ", local.strangers)}.",
-      "It has these members: ${join(", ", task.before.members[*].name)}.",
-    ])
+    condition     = length(local.strangers) == 0
+    error_message = "No member of the running cluster has the peer URL of ${join(", ", local.strangers)}. It has these members: ${join(", ", task.before.members[*].name)}."
   }
 }
 

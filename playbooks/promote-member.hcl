@@ -1,8 +1,7 @@
 playbook "promote-member" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Make a learner that was left over a voter, once it has caught up."
+  language    = 1
+  version     = "1.0.0"
+  description = "Make a learner that was left over a voter, once it has caught up."
 }
 
 headline {
@@ -14,15 +13,10 @@ headline {
 variable "member" {
   type        = host
   default     = null
-  nullable    = true
   description = "The host of the learner. Default: the only learner of the cluster."
 }
 
-variable "health_timeout" {
-  type        = string
-  default     = "3m"
-  description = "How long the learner may take to catch up, and the cluster to be healthy."
-}
+include "health-timeout" {}
 
 locals {
   learners = [for m in task.before_health.members : m if m.learner]
@@ -66,12 +60,8 @@ phase "survey" {
   }
 
   task "assert" "runs" {
-    condition = length(local.down) == 0
-    error_message = join(" ", [
-      "${join(", ", [for m in local.down : m.host == "" ? m.id : m.host])} does not serve, so it cannot catch up.",
-      "Start etcd there; or remove the member: `etcdplay run remove-member --var id=${join(",", local.down[*].id)}`.",
-      "Problems: ${join("; ", task.before_health.problems)}.",
-    ])
+    condition     = length(local.down) == 0
+    error_message = "${join(", ", [for m in local.down : m.host == "" ? m.id : m.host])} does not serve, so it cannot catch up. Start etcd there; or remove the member: `etcdplay run remove-member --var id=${join(",", local.down[*].id)}`. Problems: ${join("; ", task.before_health.problems)}."
   }
 }
 
@@ -89,20 +79,9 @@ phase "prove" {
   description = "Check that the new voter serves."
 
   task "etcd_health" "proof" {
-    timeout = var.health_timeout
-
-    retry {
-      attempts     = 1000
-      interval     = "50ms"
-      backoff      = 1.25
-      max_interval = "2s"
-      until        = alltrue([for m in self.members : m.serves if contains(local.chosen[*].id, m.id)])
-    }
-
-    postcondition {
-      condition     = alltrue([for m in self.members : m.serves if contains(local.chosen[*].id, m.id)])
-      error_message = "The member was promoted, but does not serve: ${join("; ", self.problems)}."
-    }
+    wait_for = "serving"
+    members  = local.chosen[*].id
+    timeout  = var.health_timeout
   }
 }
 
@@ -117,17 +96,11 @@ output "voters" {
 }
 
 output "tolerates" {
-  value = (
-    length([for m in task.proof.members : m if !m.learner && m.serves])
-    -etcd::quorum(length([for m in task.proof.members : m if !m.learner]))
-  )
+  value       = etcd::without(task.proof.members, []).spare
   description = "How many members may fail now before the cluster stops."
 }
 
 output "inventory_members" {
-  value = distinct(concat(
-    [for h in cluster.members : h.name if contains(task.proof.members[*].host, h.name)],
-    [for m in task.proof.members : m.host if m.host != ""],
-  ))
+  value       = etcd::inventory_members(cluster.members[*].name, task.proof.members[*].host)
   description = "The value that members of the cluster must have in the inventory from now on."
 }

@@ -1,8 +1,12 @@
+# Adds a member before its machine exists. The numbers are those of the CoreOS guide.
+#   1. Add the member.
+#   2. Keep the answer, in local.settings.
+#   3. Write the files that provision the machine with it.
+#   4. Wait for the machine, and check the health of the cluster.
 playbook "provision-member" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Add a machine that does not exist yet: write the files to provision it with, and wait until it joins."
+  language    = 1
+  version     = "1.0.0"
+  description = "Add a machine that does not exist yet: write the files to provision it with, and wait until it joins."
 }
 
 headline {
@@ -28,7 +32,6 @@ variable "directory" {
 variable "etcd_version" {
   type        = string
   default     = null
-  nullable    = true
   description = "The version of etcd that the machine should run, such as 3.5.16. Default: the version of its operating system."
 }
 
@@ -38,27 +41,19 @@ variable "allow_two" {
   description = "Allow a cluster of two members, which stops if either of them fails."
 }
 
-variable "most_members" {
-  type        = number
-  default     = 7
-  description = "The largest allowed number of members. Each additional member slows down every write."
-}
-
 variable "arrival_timeout" {
   type        = string
   default     = "1h"
   description = "How long to wait until the machine is created, has booted and has joined. After that the learner is removed again."
 }
 
-variable "health_timeout" {
-  type        = string
-  default     = "3m"
-  description = "How long the new member may take to catch up, and the cluster to become healthy."
-}
+include "health-timeout" {}
 
 locals {
-  member = var.new.member
-  tls    = local.member.server_tls
+  endpoints = cluster.endpoints
+  size      = task.before.count + 1
+  member    = var.new.member
+  tls       = local.member.server_tls
 
   wrong_release = (
     var.etcd_version == null
@@ -94,47 +89,15 @@ locals {
 phase "survey" {
   description = "Check that the cluster can accept a new member."
 
-  task "etcd_members" "before" {}
-
-  # A member that has just joined may not have published its name and client URLs yet.
-  task "etcd_health" "before_health" {
-    timeout = var.health_timeout
-
-    retry {
-      attempts     = 8
-      interval     = "100ms"
-      backoff      = 2
-      max_interval = "2s"
-      until        = self.ok
-    }
-  }
-
-  task "assert" "all_healthy" {
-    locked    = true
-    condition = task.before_health.ok
-    error_message = join(" ", [
-      "Not healthy: ${join("; ", task.before_health.problems)}. Members can only be added to a healthy cluster (Q9).",
-    ])
-  }
-
-  task "assert" "not_a_member" {
-    condition     = etcd::member_for(task.before.members, var.new) == null
-    error_message = "${var.new.name} is already a member (it has the same peer URL)."
-  }
+  include "join/healthy" {}
 
   task "assert" "no_less_safe" {
-    locked    = true
-    condition = task.before.count != 1 || var.allow_two
-    error_message = join(" ", [
-      "A cluster of two members is less safe than one member: it stops if either of them fails.",
-      "If you add a third member right afterwards, use --var allow_two=true.",
-    ])
+    locked        = true
+    condition     = task.before.count != 1 || var.allow_two
+    error_message = "A cluster of two members is less safe than one member: it stops if either of them fails. If you add a third member right afterwards, use --var allow_two=true."
   }
 
-  task "assert" "not_too_many" {
-    condition     = task.before.count + 1 <= var.most_members
-    error_message = "The cluster would have ${task.before.count + 1} members, but most_members is ${var.most_members}."
-  }
+  include "most-members" {}
 
   task "assert" "release_joins" {
     condition     = local.wrong_release == ""
@@ -157,11 +120,8 @@ phase "survey" {
   }
 
   task "assert" "not_in_debians_layout" {
-    condition = cluster.layout == "etcd-member"
-    error_message = join(" ", [
-      "These files provision only machines whose etcd is configured as on Container Linux, by a drop-in.",
-      "Install etcd on the machine, then add it: `etcdplay run scale --var new=${var.new.name}`.",
-    ])
+    condition     = cluster.layout == "etcd-member"
+    error_message = "These files provision only machines whose etcd is configured as on Container Linux, by a drop-in. Install etcd on the machine, then add it: `etcdplay run scale --var new=${var.new.name}`."
   }
 }
 
@@ -225,28 +185,9 @@ phase "prove" {
 
   task "etcd_health" "proof" {
     endpoints = concat(cluster.endpoints, local.member.client_urls)
+    wait_for  = "healthy"
     hash      = true
     timeout   = var.health_timeout
-
-    retry {
-      attempts     = 1000
-      interval     = "50ms"
-      backoff      = 1.25
-      max_interval = "2s"
-      until        = (self.ok || length(self.alarms) > 0) && self.hash_equal || length(self.lacking) > 0
-    }
-
-    postcondition {
-      condition     = self.ok
-      error_message = "The machine has joined, but the cluster is not healthy: ${join("; ", self.problems)}."
-    }
-
-    postcondition {
-      condition = self.hash_equal
-      error_message = join(" ", [
-        "The members hold different data (HashKV). Do not write to the cluster: ${join("; ", self.problems)}.",
-      ])
-    }
   }
 }
 
@@ -258,13 +199,4 @@ output "member_id" {
 output "files" {
   value       = [task.container_linux.path, task.butane.path, task.dropin.path]
   description = "The files to provision the machine with: a Container Linux Config, a Butane file, and the drop-in alone. Use one of them."
-}
-
-output "inventory_members" {
-  value = distinct(concat(
-    [for h in cluster.members : h.name if contains(task.before_health.members[*].host, h.name)],
-    [for m in task.before_health.members : m.host if m.host != ""],
-    [var.new.name],
-  ))
-  description = "The value that members of the cluster must have in the inventory from now on."
 }

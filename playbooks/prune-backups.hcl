@@ -1,21 +1,13 @@
 playbook "prune-backups" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Permanently remove backups without making a new one: those that keep in the inventory no longer asks for, those with certain names, or those from before a restore. The newest good one stays."
+  language    = 1
+  version     = "1.0.0"
+  description = "Permanently remove backups without making a new one: those that keep in the inventory no longer asks for, those with certain names, or those from before a restore. The newest good one stays."
 }
 
 headline {
   text          = "permanently remove backups from ${join(", ", local.places[*].name)}"
   way_back      = "none: a removed backup is gone"
   nothing_to_do = "no backup is to be removed"
-}
-
-variable "places" {
-  type        = list(string)
-  default     = null
-  nullable    = true
-  description = "The names of the backup blocks in the inventory to remove backups from. Default: all."
 }
 
 variable "names" {
@@ -30,16 +22,6 @@ variable "earlier" {
   description = "Remove all backups with these cluster IDs, which the cluster had before a restore, and none because of keep."
 }
 
-locals {
-  names   = [for p in cluster.backups : p.name]
-  unknown = setsubtract(coalesce(var.places, []), local.names)
-  places  = [for p in cluster.backups : p if var.places == null || contains(coalesce(var.places, []), p.name)]
-
-  # The messages if there is no such place.
-  no_places     = "The inventory does not say where to keep backups."
-  no_such_place = "The inventory has no backup block ${join(", ", local.unknown)}. It has: ${join(", ", local.names)}."
-}
-
 phase "survey" {
   description = "Check that the cluster serves: without a quorum, any backup may be needed."
 
@@ -47,10 +29,7 @@ phase "survey" {
     require = "quorum"
   }
 
-  task "assert" "has_places" {
-    condition     = length(local.places) > 0 && length(local.unknown) == 0
-    error_message = length(local.names) == 0 ? local.no_places : local.no_such_place
-  }
+  include "backup-places" {}
 }
 
 phase "remove" {

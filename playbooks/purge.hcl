@@ -1,8 +1,7 @@
 playbook "purge" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Permanently remove old data that a run has moved aside, by a plan that people can approve. The command etcdplay purge names its variable."
+  language    = 1
+  version     = "1.0.0"
+  description = "Permanently remove old data that a run has moved aside, by a plan that people can approve. The command etcdplay purge names its variable."
 }
 
 variable "old" {
@@ -13,9 +12,7 @@ variable "old" {
     condition = length(var.old) > 0 && alltrue([
       for o in var.old : can(regex("^[^:]+:/(.*/)?[^/]*[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}[^/]*$", o))
     ])
-    error_message = join(" ", [
-      "Each has to be HOST:PATH, with the ID of a run in the last part of the path. etcdplay purge RUN lists them.",
-    ])
+    error_message = "Each has to be HOST:PATH, with the ID of a run in the last part of the path. etcdplay purge RUN lists them."
   }
 }
 
@@ -29,11 +26,9 @@ phase "survey" {
   task "etcd_health" "health" {}
 
   task "assert" "all_healthy" {
-    locked    = true
-    condition = task.health.ok && length(task.health.learners) == 0
-    error_message = join(" ", [
-      "The cluster is not fully healthy, so the old data may still be needed: ${join("; ", local.problems)}.",
-    ])
+    locked        = true
+    condition     = task.health.ok && length(task.health.learners) == 0
+    error_message = "The cluster is not fully healthy, so the old data may still be needed: ${join("; ", local.problems)}."
   }
 }
 

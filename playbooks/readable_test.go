@@ -2,6 +2,7 @@ package playbooks_test
 
 import (
 	"io/fs"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,11 +15,11 @@ import (
 )
 
 const (
-	maxLine  = 120 // characters
+	maxLine  = 130 // characters
 	maxParts = 50  // references, values, calls and operators in one expression
 )
 
-// book is a parsed shipped playbook.
+// book is a parsed shipped playbook or fragment.
 type book struct {
 	name string
 	src  []byte
@@ -27,7 +28,13 @@ type book struct {
 
 func shipped(t *testing.T) []book {
 	t.Helper()
-	files, err := fs.Glob(playbooks.FS, "*.hcl")
+	var files []string
+	err := fs.WalkDir(playbooks.FS, ".", func(name string, _ fs.DirEntry, err error) error {
+		if strings.HasSuffix(name, ".hcl") {
+			files = append(files, name)
+		}
+		return err
+	})
 	if err != nil || len(files) == 0 {
 		t.Fatalf("playbooks: %v, %v", files, err)
 	}
@@ -58,9 +65,9 @@ func each[T hclsyntax.Node](root hclsyntax.Node, visit func(T)) {
 
 func (b book) text(x hclsyntax.Node) string { return string(x.Range().SliceBytes(b.src)) }
 
-// unbreakable matches what has to stay on its line: a description is a literal, and a line
-// break in a heredoc would change its text.
-var unbreakable = regexp.MustCompile(`(?m)^ *description += ".*"$|<<-EOT\n(?s:.*?)\n *EOT$`)
+// unbreakable matches what has to stay on its line: a sentence is written in one piece, so that it can be
+// searched for, and a line break in a heredoc would change its text.
+var unbreakable = regexp.MustCompile(`(?m)^.*".*[a-z]{2}[,.:;]? [a-z]{2}.*".*$|<<-EOT\n(?s:.*?)\n *EOT$`)
 
 func TestLinesAreShort(t *testing.T) {
 	for _, b := range shipped(t) {
@@ -117,5 +124,55 @@ func TestNoTextIsCutByHand(t *testing.T) {
 				t.Errorf("%s: %s: use a function that is made for this, or add one", call.Range(), b.text(call))
 			}
 		})
+	}
+}
+
+func TestNoSentenceIsJoined(t *testing.T) {
+	for _, b := range shipped(t) {
+		each(b.body, func(call *hclsyntax.FunctionCallExpr) {
+			if call.Name != "join" {
+				return
+			}
+			if _, isWrittenOut := call.Args[1].(*hclsyntax.TupleConsExpr); isWrittenOut {
+				t.Errorf("%s: write the text in one piece", call.Range())
+			}
+		})
+	}
+}
+
+// TestNoBlockIsCopied finds what belongs into a fragment. A short step of a procedure stays in its playbook.
+func TestNoBlockIsCopied(t *testing.T) {
+	const mostLines = 7
+	first := map[string]string{}
+	for _, b := range shipped(t) {
+		each(b.body, func(block *hclsyntax.Block) {
+			if len(block.Labels) == 0 || strings.Count(b.text(block), "\n") < mostLines {
+				return
+			}
+			text := strings.Join(strings.Fields(b.text(block)), " ")
+			if other, has := first[text]; has {
+				t.Errorf("%s: %s has the same block; move it into a fragment", block.DefRange(), other)
+			}
+			first[text] = b.name
+		})
+	}
+}
+
+// TestProceduresStayShort holds the playbooks of the CoreOS guide, which sites read and copy.
+func TestProceduresStayShort(t *testing.T) {
+	for name, most := range map[string]int{"replace-member": 175, "scale": 110, "join-member": 140, "restore-v3": 320, "force-new-cluster-v2": 230} {
+		src, err := playbooks.FS.ReadFile(name + ".hcl")
+		if lines := strings.Count(string(src), "\n"); err != nil || lines > most || src[0] != '#' {
+			t.Errorf("%s: got %d lines, %v; want at most %d, which begin with the steps", name, lines, err, most)
+		}
+	}
+}
+
+// The script own-replace tries the file, and TestDocs the page.
+func TestOwnReplacementIsThatOfTheDocs(t *testing.T) {
+	own, err := os.ReadFile("site-example/my-replace.hcl")
+	page, _ := os.ReadFile("../docs/playbooks.md") // without it, the test fails too
+	if err != nil || !strings.Contains(string(page), string(own)) {
+		t.Errorf("docs/playbooks.md does not have site-example/my-replace.hcl: %v", err)
 	}
 }

@@ -1,46 +1,19 @@
 playbook "recover-quorum-v3" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Continue with the data of a surviving member if the quorum is lost and there is no snapshot."
+  language    = 1
+  version     = "1.0.0"
+  description = "Continue with the data of a surviving member if the quorum is lost and there is no snapshot."
 }
 
 headline {
-  text = format(
-    "build a new cluster from the data of one surviving member; writes that it lacks are lost%s",
-    var.keep_revision || var.revision_bump > 0 ? "" : "; with Kubernetes keys, the revision is raised",
-  )
+  text     = "build a new cluster from the data of one surviving member; writes that it lacks are lost${local.raising}"
   way_back = "the old data is set aside, not deleted"
 }
 
-variable "lost" {
-  type        = list(host)
-  default     = []
-  description = "Hosts of members that are permanently lost. All other hosts must be reachable, and their members are stopped."
-
-  validation {
-    condition = alltrue([for h in var.lost : contains(cluster.members[*].name, h.name)])
-    error_message = format(
-      "Not a member of cluster %s: %s.",
-      cluster.name,
-      join(", ", [for h in var.lost : h.name if !contains(cluster.members[*].name, h.name)]),
-    )
-  }
-
-  validation {
-    condition = length(setsubtract(cluster.members[*].name, var.lost[*].name)) > 0
-    error_message = join(" ", [
-      "All members of cluster ${cluster.name} are listed as lost, so no host is left.",
-      "A host whose data is damaged is not lost: remove it from the list.",
-      "If all machines are gone, make new hosts the members in the inventory, and restore a backup with restore-v3.",
-    ])
-  }
-}
+include "recovery/options" {}
 
 variable "survivor" {
   type        = host
   default     = null
-  nullable    = true
   description = "The host whose data to keep. Default: the whole database with the highest revision."
 }
 
@@ -50,64 +23,9 @@ variable "even_if_behind" {
   description = "Keep the data of the given survivor even if another member has more."
 }
 
-variable "hosts" {
-  type        = list(host)
-  default     = null
-  nullable    = true
-  description = "The hosts that the cluster runs on afterwards. Default: all that are not lost."
-}
-
-variable "grow" {
-  type        = bool
-  default     = false
-  description = "Start with one member, then add the others one at a time."
-}
-
-variable "even_if_other" {
-  type        = bool
-  default     = false
-  description = "Go on even if etcd of another cluster runs on hosts of members. It is stopped with the others, and its data is set aside."
-}
-
-variable "even_if_alarm" {
-  type        = bool
-  default     = false
-  description = "End well even if the data has an alarm, so that the new cluster refuses writes. The output alarms then says so."
-}
-
-variable "quarantine" {
-  type        = bool
-  default     = false
-  description = "Keep clients out until the cluster is verified (see restore-v3)."
-}
-
-variable "revision_bump" {
-  type        = number
-  default     = 0
-  description = "Raise the revision by this number, for watchers that continue to run. With 0, it is raised only if the data has Kubernetes keys (see restore-v3)."
-}
-
-variable "keep_revision" {
-  type        = bool
-  default     = false
-  description = "Do not raise the revision, even if the data has Kubernetes keys (see restore-v3)."
-
-  validation {
-    condition     = !var.keep_revision || var.revision_bump == 0
-    error_message = "keep_revision and revision_bump contradict each other. Leave one of them out."
-  }
-}
-
-variable "form_timeout" {
-  type        = string
-  default     = "5m"
-  description = "How long the members may take to find each other and become healthy."
-}
-
 locals {
-  lost      = var.lost[*].name
-  reachable = [for h in cluster.members : h if !contains(local.lost, h.name)]
-  hosts     = [for h in local.reachable : h if contains(coalesce(var.hosts, local.reachable)[*].name, h.name)]
+  raising = var.keep_revision || var.revision_bump > 0 ? "" : "; with Kubernetes keys, the revision is raised"
+  hosts   = [for h in local.reachable : h if contains(coalesce(var.hosts, local.reachable)[*].name, h.name)]
 
   # The parent of the data directory.
   above = dirname(cluster.data_dir)
@@ -120,15 +38,6 @@ locals {
     : ""
   )
 
-  # The members get the inventory's URLs.
-  old_urls = [for s in task.settings : { peer_urls = s.peer_urls, client_urls = s.client_urls } if s.member]
-  with_http = {
-    for h in local.reachable : h.name => h if strcontains(task.settings[h.name].listen_client_urls, "http://")
-  }
-  less_secure = etcd::why_less_secure(local.hosts, local.old_urls, local.with_http)
-
-  # For the messages of the checks.
-  settings_problems = flatten([for name, s in task.settings : [for p in s.problems : "on ${name}, ${p}"]])
   cluster_problems = (
     length(task.before.problems) == 0 ? "It has no problems" : "Its problems: ${join("; ", task.before.problems)}"
   )
@@ -143,32 +52,12 @@ phase "evidence" {
     even_if_other = var.even_if_other
   }
 
-  task "assert" "all_answer" {
-    locked    = true
-    condition = length(task.before.unreachable) == 0
-    error_message = join(" ", [
-      "Unreachable: ${join(", ", task.before.unreachable)}.",
-      "A member that comes back later would continue the old cluster,",
-      "so every host must be reachable, to stop and mask it, or be listed as lost.",
-      "If these hosts are permanently lost: --var lost=${join(",", concat(local.lost, task.before.unreachable))}.",
-    ])
-  }
-
-  task "assert" "lost_are_silent" {
-    locked    = true
-    condition = length(task.before.answering) == 0
-    error_message = join(" ", [
-      "A member still answers on hosts listed as lost: ${join(", ", task.before.answering)}.",
-      "Remove them from the list, so that they are stopped with the others.",
-    ])
-  }
+  include "recovery/hosts-answer" {}
 
   task "assert" "quorum_is_lost" {
-    locked    = true
-    condition = !task.before.quorum
-    error_message = join(" ", [
-      "The cluster has a quorum (Q12): ${join(", ", task.before.serving)} serve. ${local.cluster_problems}.",
-    ])
+    locked        = true
+    condition     = !task.before.quorum
+    error_message = "The cluster has a quorum (Q12): ${join(", ", task.before.serving)} serve. ${local.cluster_problems}."
   }
 
   task "stat" "above_data" {
@@ -178,39 +67,14 @@ phase "evidence" {
     follow   = true
   }
 
-  # Data that is moved without its log is lost, and members with another data directory would not start with the
-  # restored data.
   task "etcd_settings" "settings" {
     on_each   = local.reachable
     parallel  = length(local.reachable)
     moves_log = true
   }
 
-  task "assert" "settings_fit" {
-    locked    = true
-    condition = alltrue([for name, s in task.settings : length(s.problems) == 0])
-    error_message = join(" ", [
-      "The settings of etcd do not match the inventory: ${join("; ", local.settings_problems)}.",
-      "Correct them, or the inventory, first.",
-    ])
-  }
-
-  # restore-v3 checks them too, but only after the members were stopped.
-  task "etcd_certificates" "certificates" {
-    on_each   = local.hosts
-    parallel  = length(local.hosts)
-    member    = target.member
-    alone     = length(local.hosts) == 1
-    valid_for = "1h"
-  }
-
-  task "assert" "certificates_fit" {
-    condition = alltrue([for name, r in task.certificates : r.ok])
-    error_message = format(
-      "The certificates do not allow these hosts to run the restored cluster: %s.",
-      join("; ", flatten([for name, r in task.certificates : [for p in r.problems : "${name}: ${p}"]])),
-    )
-  }
+  include "recovery/settings-fit" {}
+  include "recovery/certificates" {}
 
   # The database of a running member is locked, but its log can be read.
   task "etcd_data_dir" "data" {
@@ -222,36 +86,15 @@ phase "evidence" {
 phase "choose" {
   description = "Stop the surviving members, which cannot serve without a quorum, and compare their data."
 
-  task "confirm" "other_cluster" {
-    when = length(task.before.other_ids) > 0
-    message = join(" ", [
-      "etcd of another cluster runs on hosts of members. These have its data: ${join(", ", task.before.other)}.",
-      "It will be stopped, and its clients will get other data. Its own data is set aside.",
-    ])
-    typed = "replace cluster ${join(" and ", task.before.other_ids)}"
-  }
-
-  # restore-v3 asks too, but only after the members were stopped.
-  task "confirm" "without_tls" {
-    when = local.less_secure != ""
-    message = join(" ", [
-      "The old cluster had TLS, and the restored one would lose it. To keep it, abort this run, and begin again when",
-      "the inventory has the tls block, a server_tls block, and https in all peer URLs. ${local.less_secure}",
-    ])
-    typed = "restore with http"
-  }
+  include "recovery/questions" {}
 
   task "confirm" "stop" {
-    message = join(" ", [
-      "Stop etcd on ${join(", ", local.reachable[*].name)},",
-      "to compare their data and continue with the latest?${local.clients}",
-    ])
+    message = "Stop etcd on ${join(", ", local.reachable[*].name)}, to compare their data and continue with the latest?${local.clients}"
   }
 
   task "systemd_unit" "halt" {
     on_each             = local.reachable
     parallel            = length(local.reachable)
-    unit                = cluster.unit
     state               = "masked"
     allow_downtime      = true
     only_without_quorum = length(task.before.other_ids) == 0
@@ -290,7 +133,6 @@ phase "choose" {
       on_each  = local.reachable
       parallel = length(local.reachable)
       when     = contains(keys(task.halt), target.name)
-      unit     = cluster.unit
       state    = "unmasked"
     }
 
@@ -303,7 +145,6 @@ phase "choose" {
         && contains(task.before.running, target.name)
         && (task.data[target.name].locked || task.data[target.name].problem == "")
       )
-      unit  = cluster.unit
       state = "started"
       wait  = false
     }

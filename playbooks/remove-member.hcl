@@ -1,8 +1,7 @@
 playbook "remove-member" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Make a cluster smaller: remove one or more members, one at a time, the leader last."
+  language    = 1
+  version     = "1.0.0"
+  description = "Make a cluster smaller: remove one or more members, one at a time, the leader last."
 }
 
 headline {
@@ -27,11 +26,8 @@ variable "id" {
   description = "The IDs, hex, of members to remove. Only these can name a member that is not in the inventory."
 
   validation {
-    condition = alltrue([for id in var.id : can(etcd::member_id(id))])
-    error_message = join(" ", [
-      "Not the ID of a member: ${join(", ", [for id in var.id : id if !can(etcd::member_id(id))])}.",
-      "An ID is hex, as `etcdctl member list` prints it.",
-    ])
+    condition     = alltrue([for id in var.id : can(etcd::member_id(id))])
+    error_message = "Not the ID of a member: ${join(", ", [for id in var.id : id if !can(etcd::member_id(id))])}. An ID is hex, as `etcdctl member list` prints it."
   }
 
   validation {
@@ -52,11 +48,7 @@ variable "allow_no_tolerance" {
   description = "Allow a cluster that stops if one more member fails, such as one of two members."
 }
 
-variable "health_timeout" {
-  type        = string
-  default     = "3m"
-  description = "How long the cluster may take to be healthy after each removal."
-}
+include "health-timeout" {}
 
 locals {
   # A machine that is lost is never contacted.
@@ -105,31 +97,21 @@ locals {
   )
 
   # How many more voters may fail: now, and after the removal.
-  voters        = [for m in task.before.members : m.id if !m.learner]
-  staying       = [for id in local.voters : id if !contains(local.ids, id)]
-  serving_now   = length([for id in local.voters : id if contains(local.serving, id)])
-  serving_after = length([for id in local.staying : id if contains(local.serving, id)])
-  spare_now     = local.serving_now - etcd::quorum(length(local.voters))
-  spare         = local.serving_after - etcd::quorum(max(1, length(local.staying)))
-
-  # The voters that stay, but do not serve.
-  silent = [
-    for m in task.before.members : m.name == "" ? m.id : m.name
-    if contains(local.staying, m.id) && !contains(local.serving, m.id)
-  ]
+  spare_now = etcd::without(task.before_health.members, []).spare
+  rest      = etcd::without(task.before_health.members, local.ids)
 
   # For the messages of the checks.
   member_names = [for m in task.before.members : "${m.name == "" ? "a member that never started" : m.name} (${m.id})"]
   voters_left  = length(local.staying) == 1 ? "1 voter" : "${length(local.staying)} voters"
   why_no_quorum = (
-    length(local.staying) == 0
+    local.rest.voters == 0
     ? "No voter would be left"
     : "Too few of the remaining members serve: ${join("; ", task.before_health.problems)}"
   )
   tolerance_advice = (
-    length(local.silent) == 0
+    length(local.rest.silent) == 0
     ? "Add another member first: `etcdplay run scale --var new=HOST`"
-    : "First start or remove what does not serve: ${join(", ", local.silent)}"
+    : "First start or remove what does not serve: ${join(", ", local.rest.silent)}"
   )
   leader_advice = join("", [
     for m in local.leaving : " Before that, let another member lead: `etcdplay run move-leader --var from=${m.host}`."
@@ -145,11 +127,8 @@ phase "survey" {
   }
 
   task "assert" "are_members" {
-    condition = length(local.unknown) == 0
-    error_message = join(" ", [
-      "The running cluster has no such members: ${join(", ", local.unknown)}.",
-      "It has: ${join(", ", local.member_names)}.",
-    ])
+    condition     = length(local.unknown) == 0
+    error_message = "The running cluster has no such members: ${join(", ", local.unknown)}. It has: ${join(", ", local.member_names)}."
   }
 
   task "etcd_health" "before_health" {
@@ -157,38 +136,26 @@ phase "survey" {
   }
 
   task "assert" "lost_are_silent" {
-    condition = !var.lost || !anytrue([for id in local.ids : contains(local.serving, id)])
-    error_message = join(" ", [
-      "${join(", ", [for m in local.leaving : m.name if contains(local.serving, m.id)])} still answers,",
-      "so its machine is not lost. Leave out --var lost=true, so that etcd is stopped there;",
-      "or, if you cannot log in there, switch the machine off first.",
-    ])
+    condition     = !var.lost || !anytrue([for id in local.ids : contains(local.serving, id)])
+    error_message = "${join(", ", [for m in local.leaving : m.name if contains(local.serving, m.id)])} still answers, so its machine is not lost. Leave out --var lost=true, so that etcd is stopped there; or, if you cannot log in there, switch the machine off first."
   }
 
   task "assert" "has_quorum" {
-    locked    = true
-    condition = task.before_health.quorum
-    error_message = join(" ", [
-      "The cluster has no quorum (Q1), so no member can be removed. Wait a moment, or start members again.",
-      "Only if too many are gone for good, use restore-v3, or recover-quorum-v3 if there is no snapshot.",
-      "Problems: ${join("; ", task.before_health.problems)}.",
-    ])
+    locked        = true
+    condition     = task.before_health.quorum
+    error_message = "The cluster has no quorum (Q1), so no member can be removed. Wait a moment, or start members again. Only if too many are gone for good, use restore-v3, or recover-quorum-v3 if there is no snapshot. Problems: ${join("; ", task.before_health.problems)}."
   }
 
   task "assert" "keeps_quorum" {
     locked        = true
-    condition     = local.spare >= 0
+    condition     = local.rest.spare >= 0
     error_message = "${local.why_no_quorum}. Nothing was removed."
   }
 
   task "assert" "stays_safe" {
-    condition = var.allow_no_tolerance || local.spare > 0 || local.spare >= local.spare_now
-    error_message = join(" ", [
-      "After the removal, the cluster would have ${local.voters_left}, and stop if one of them fails (Q10).",
-      "${local.tolerance_advice}. To remove it anyway, use --var allow_no_tolerance=true.",
-    ])
+    condition     = var.allow_no_tolerance || local.rest.spare > 0 || local.rest.spare >= local.spare_now
+    error_message = "After the removal, the cluster would have ${local.voters_left}, and stop if one of them fails (Q10). ${local.tolerance_advice}. To remove it anyway, use --var allow_no_tolerance=true."
   }
-
 }
 
 phase "hosts" {
@@ -204,21 +171,15 @@ phase "hosts" {
   }
 
   task "assert" "no_manager" {
-    locked    = true
-    condition = length(local.managed) == 0
-    error_message = join(" ", [
-      "etcd belongs to another program,",
-      "which removes the member itself: ${join("; ", local.managed)}.${local.leader_advice}",
-    ])
+    locked        = true
+    condition     = length(local.managed) == 0
+    error_message = "etcd belongs to another program, which removes the member itself: ${join("; ", local.managed)}.${local.leader_advice}"
   }
 
   task "assert" "settings_fit" {
-    locked    = true
-    condition = length(local.unfit) == 0
-    error_message = join(" ", [
-      "Nothing was removed, because data could be moved wrongly: ${join("; ", local.unfit)}.",
-      "Correct this, or the inventory.",
-    ])
+    locked        = true
+    condition     = length(local.unfit) == 0
+    error_message = "Nothing was removed, because data could be moved wrongly: ${join("; ", local.unfit)}. Correct this, or the inventory."
   }
 }
 
@@ -244,20 +205,9 @@ phase "prove" {
   # Members that were down before are not waited for.
   task "etcd_health" "proof" {
     endpoints = local.endpoints
+    wait_for  = "serving"
+    as_before = task.before_health.members
     timeout   = var.health_timeout
-
-    retry {
-      attempts     = 1000
-      interval     = "50ms"
-      backoff      = 1.25
-      max_interval = "2s"
-      until        = alltrue([for m in self.members : m.serves if contains(local.serving, m.id)])
-    }
-
-    postcondition {
-      condition     = alltrue([for m in self.members : m.serves if contains(local.serving, m.id)])
-      error_message = "The members were removed, but the cluster is not healthy: ${join("; ", self.problems)}."
-    }
   }
 }
 
@@ -267,10 +217,7 @@ output "members" {
 }
 
 output "tolerates" {
-  value = (
-    length([for m in task.proof.members : m if m.serves && !m.learner])
-    -etcd::quorum(length([for m in task.proof.members : m if !m.learner]))
-  )
+  value       = etcd::without(task.proof.members, []).spare
   description = "How many members may fail now before the cluster stops."
 }
 
@@ -280,9 +227,16 @@ output "old_data" {
 }
 
 output "inventory_members" {
-  value = distinct(concat(
-    [for h in cluster.members : h.name if contains(task.proof.members[*].host, h.name)],
-    [for m in task.proof.members : m.host if m.host != ""],
-  ))
+  value       = etcd::inventory_members(cluster.members[*].name, task.proof.members[*].host)
   description = "The value that members of the cluster must have in the inventory from now on."
+}
+
+# For extensions.
+locals {
+  voters        = [for m in task.before.members : m.id if !m.learner]
+  staying       = [for id in local.voters : id if !contains(local.ids, id)]
+  serving_now   = etcd::without(task.before_health.members, []).serving
+  serving_after = local.rest.serving
+  spare         = local.rest.spare
+  silent        = local.rest.silent
 }

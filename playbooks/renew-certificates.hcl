@@ -1,8 +1,7 @@
 playbook "renew-certificates" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Give the members new certificates, one at a time, from your files, a signing command, the authority's key or kubeadm. A member is restarted only if it would not see them otherwise. It also works after all have expired."
+  language    = 1
+  version     = "1.0.0"
+  description = "Give the members new certificates, one at a time, from your files, a signing command, the authority's key or kubeadm. A member is restarted only if it would not see them otherwise. It also works after all have expired."
 }
 
 headline {
@@ -14,77 +13,15 @@ headline {
 variable "ca_file" {
   type        = string
   default     = null
-  nullable    = true
   description = "The certificate of the authority that signs, on this machine. The members must trust it already."
 }
 
-variable "certificates" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "A folder on this machine with the new certificates: HOST/NAME, or NAME for all hosts, named as on the host. A key that the host has may be missing."
-}
-
-variable "sign_command" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "A command on this machine that signs. It gets the request on stdin, and names and uses in ETCDPLAY_CERT_*. It prints the certificate."
-}
-
-variable "ca_key_file" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "The key of the authority in ca_file, on this machine. etcdplay signs with it."
-}
-
-variable "valid_for" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "How long signed certificates are valid, such as 8760h. Default: as long as the old ones, and at least a year."
-}
-
-variable "allow_changes" {
-  type        = bool
-  default     = false
-  description = "Accept certificates with another common name, or without names and uses of the old ones that the members do not need."
-}
-
-variable "side" {
-  type        = string
-  default     = "both"
-  description = "Only the certificates for clients, or for peers, if these have different authorities."
-
-  validation {
-    condition     = contains(["both", "clients", "peers"], var.side)
-    error_message = "side is both, clients or peers."
-  }
-}
-
-variable "restart" {
-  type        = bool
-  default     = false
-  description = "Restart each member that gets new certificates, also if its settings do not show that etcd reads a copy of them."
-}
-
-variable "allow_downtime" {
-  type        = bool
-  default     = false
-  description = "Restart members even if the cluster serves nobody meanwhile, as in a cluster of one or two members."
-}
-
-variable "health_timeout" {
-  type        = string
-  default     = "3m"
-  description = "How long members may take to be healthy after a start."
-}
+include "certificates/renewal" {}
+include "restart/options" {}
 
 variable "hosts" {
   type        = list(host)
   default     = null
-  nullable    = true
   description = "The hosts that get new certificates. Default: all members."
 }
 
@@ -97,7 +34,6 @@ variable "own" {
 variable "if_expires_within" {
   type        = string
   default     = null
-  nullable    = true
   description = "Leave the certificates that are in order and valid for longer than this, such as 720h. Default: renew all."
 }
 
@@ -139,11 +75,8 @@ phase "survey" {
   }
 
   task "assert" "have_members" {
-    condition = length(local.spares) == 0
-    error_message = join(" ", [
-      "The inventory has no member on ${join(", ", local.spares)}. For a spare host, give the same source to",
-      "`etcdplay run first-certificates --var hosts=${join(",", local.spares)}`.",
-    ])
+    condition     = length(local.spares) == 0
+    error_message = "The inventory has no member on ${join(", ", local.spares)}. For a spare host, give the same source to `etcdplay run first-certificates --var hosts=${join(",", local.spares)}`."
   }
 
   task "assert" "has_tls" {
@@ -237,15 +170,9 @@ phase "revive" {
   }
 
   task "etcd_health" "revived" {
-    timeout = var.health_timeout
-
-    retry {
-      attempts     = 1000
-      interval     = "50ms"
-      backoff      = 1.25
-      max_interval = "2s"
-      until        = alltrue([for m in self.members : m.serves if contains(local.hosts[*].name, m.host)])
-    }
+    wait_for = "serving"
+    members  = local.hosts[*].name
+    timeout  = var.health_timeout
   }
 
   task "playbook" "restart_rest" {
@@ -292,17 +219,11 @@ output "not_renewed" {
 }
 
 output "not_proved" {
-  value = length(local.silent) == 0 ? null : join(" ", [
-    "No answer from ${join(", ", local.silent)}, already before the run.",
-    "See `etcdplay check`.",
-  ])
+  value       = length(local.silent) == 0 ? null : "No answer from ${join(", ", local.silent)}, already before the run. See `etcdplay check`."
   description = "The URLs with which no handshake was made; null if there are none."
 }
 
 output "own_certificate" {
-  value = task.own.changed != true ? null : join(" ", [
-    "The certificate of this machine is new.",
-    "Timers have a copy of the old one until they are scheduled again.",
-  ])
+  value       = task.own.changed != true ? null : "The certificate of this machine is new. Timers have a copy of the old one until they are scheduled again."
   description = "What else has the old client certificate of this machine; null if that has not changed."
 }

@@ -1,8 +1,7 @@
 playbook "rotate-ca" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Change the authority of the certificates in three passes: trust both, new certificates, trust only the new one. Each run makes the pass that is next, and says what clients need before the one after it."
+  language    = 1
+  version     = "1.0.0"
+  description = "Change the authority of the certificates in three passes: trust both, new certificates, trust only the new one. Each run makes the pass that is next, and says what clients need before the one after it."
 }
 
 headline {
@@ -16,50 +15,7 @@ variable "ca_file" {
   description = "The certificate of the new authority, on this machine. In the end, the members trust only those in this file."
 }
 
-variable "certificates" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "A folder on this machine with the new certificates: HOST/NAME, or NAME for all hosts, named as on the host. A key that the host has may be missing."
-}
-
-variable "sign_command" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "A command on this machine that signs. It gets the request on stdin, and names and uses in ETCDPLAY_CERT_*. It prints the certificate."
-}
-
-variable "ca_key_file" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "The key of the authority in ca_file, on this machine. etcdplay signs with it."
-}
-
-variable "valid_for" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "How long signed certificates are valid, such as 8760h. Default: as long as the old ones, and at least a year."
-}
-
-variable "allow_changes" {
-  type        = bool
-  default     = false
-  description = "Accept certificates with another common name, or without names and uses of the old ones that the members do not need."
-}
-
-variable "side" {
-  type        = string
-  default     = "both"
-  description = "Only the certificates for clients, or for peers, if these have different authorities."
-
-  validation {
-    condition     = contains(["both", "clients", "peers"], var.side)
-    error_message = "side is both, clients or peers."
-  }
-}
+include "certificates/renewal" {}
 
 variable "merge_sides" {
   type        = bool
@@ -67,28 +23,11 @@ variable "merge_sides" {
   description = "Give peers and clients the same authority, although they have different ones now. A client's certificate can then act as a peer's."
 }
 
-variable "restart" {
-  type        = bool
-  default     = false
-  description = "Restart each member that gets new certificates, also if its settings do not show that etcd reads a copy of them."
-}
-
-variable "allow_downtime" {
-  type        = bool
-  default     = false
-  description = "Restart members even if the cluster serves nobody meanwhile, as in a cluster of one or two members."
-}
-
-variable "health_timeout" {
-  type        = string
-  default     = "3m"
-  description = "How long members may take to be healthy after a start."
-}
+include "restart/options" {}
 
 variable "stop_after" {
   type        = number
   default     = null
-  nullable    = true
   description = "Go on until this pass is done: 1, 2 or 3. Default: only the next one."
 
   validation {
@@ -169,12 +108,8 @@ phase "survey" {
   }
 
   task "assert" "none_expired" {
-    condition = var.at_once || length(local.expired) == 0
-    error_message = join(" ", [
-      "Certificates or their authority have expired on ${join(", ", local.expired)},",
-      "so members cannot be restarted one at a time.",
-      "If the old authority can still sign, first run `etcdplay run renew-certificates`. Else add --var at_once=true.",
-    ])
+    condition     = var.at_once || length(local.expired) == 0
+    error_message = "Certificates or their authority have expired on ${join(", ", local.expired)}, so members cannot be restarted one at a time. If the old authority can still sign, first run `etcdplay run renew-certificates`. Else add --var at_once=true."
   }
 
   task "certificate_trust" "present_trust" {
@@ -182,25 +117,16 @@ phase "survey" {
   }
 
   task "assert" "sides_share_authority" {
-    when      = local.may_merge
-    condition = !task.present_trust.apart
-    error_message = join(" ", [
-      "Peers and clients have different authorities. With one for both, a client could then act as a peer.",
-      "Change each with --var side=peers or --var side=clients. To give both the same, add --var merge_sides=true.",
-    ])
+    when          = local.may_merge
+    condition     = !task.present_trust.apart
+    error_message = "Peers and clients have different authorities. With one for both, a client could then act as a peer. Change each with --var side=peers or --var side=clients. To give both the same, add --var merge_sides=true."
   }
 
   # Otherwise etcdplay would lock itself out.
   task "assert" "own_files_fit" {
-    locked    = true
-    condition = var.own || local.own.pass > min(local.last, 3) - 1
-    error_message = join(" ", [
-      "Nothing was changed, because this machine could not connect afterwards.",
-      local.own.pass == 1
-      ? "Add ${var.ca_file} to ${join("", local.own.authorities)},"
-      : "Put a certificate of ${var.ca_file} into ${join("", local.own.wanted[*].cert_file)},",
-      "or leave out --var own=false.",
-    ])
+    locked        = true
+    condition     = var.own || local.own.pass > min(local.last, 3) - 1
+    error_message = "Nothing was changed, because this machine could not connect afterwards. ${local.own.pass == 1 ? "Add ${var.ca_file} to ${join("", local.own.authorities)}" : "Put a certificate of ${var.ca_file} into ${join("", local.own.wanted[*].cert_file)}"}, or leave out --var own=false."
   }
 
   task "etcd_health" "cluster_health" {
@@ -215,13 +141,10 @@ phase "survey" {
   }
 
   task "assert" "none_cut_off" {
-    locked    = true
-    when      = length(local.passes) > 0
-    condition = length(local.left_out) == 0
-    error_message = join(" ", [
-      "These members would be cut off: ${join(", ", local.left_out)}.",
-      "Add their hosts to the members in the inventory.",
-    ])
+    locked        = true
+    when          = length(local.passes) > 0
+    condition     = length(local.left_out) == 0
+    error_message = "These members would be cut off: ${join(", ", local.left_out)}. Add their hosts to the members in the inventory."
   }
 
   task "etcd_clients" "present_clients" {}
@@ -293,11 +216,8 @@ phase "new_certificates" {
     }
 
     postcondition {
-      condition = self.ok && length(self.unreached) == 0
-      error_message = format(
-        "No certificate was installed: %s.",
-        join("; ", concat(self.problems, [for u in self.unreached : "${u} does not answer"])),
-      )
+      condition     = self.ok && length(self.unreached) == 0
+      error_message = "No certificate was installed: ${join("; ", concat(self.problems, [for u in self.unreached : "${u} does not answer"]))}."
     }
   }
 
@@ -343,12 +263,9 @@ phase "trust_new" {
   }
 
   task "assert" "all_are_ready" {
-    locked    = true
-    condition = alltrue([for f in task.ready : f.pass >= 3])
-    error_message = join(" ", [
-      "The old authority was not removed, because these hosts still need it:",
-      "${join(", ", [for name, f in task.ready : name if f.pass < 3])}. Begin another run.",
-    ])
+    locked        = true
+    condition     = alltrue([for f in task.ready : f.pass >= 3])
+    error_message = "The old authority was not removed, because these hosts still need it: ${join(", ", [for name, f in task.ready : name if f.pass < 3])}. Begin another run."
   }
 
   task "confirm" "clients_renewed" {
@@ -380,7 +297,6 @@ phase "restart_all" {
   task "systemd_unit" "restart_together" {
     on_each        = cluster.members
     parallel       = 10
-    unit           = cluster.unit
     state          = "restarted"
     wait           = false
     keep_release   = true
@@ -388,15 +304,8 @@ phase "restart_all" {
   }
 
   task "etcd_health" "all_back" {
-    timeout = var.health_timeout
-
-    retry {
-      attempts     = 1000
-      interval     = "50ms"
-      backoff      = 1.25
-      max_interval = "2s"
-      until        = alltrue(self.members[*].serves)
-    }
+    wait_for = "serving"
+    timeout  = var.health_timeout
   }
 }
 

@@ -1,8 +1,7 @@
 playbook "schedule" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.1.0"
-  description      = "Run a playbook regularly on a host, or end that. The command etcdplay schedule runs this playbook, with its variables."
+  language    = 1
+  version     = "1.1.0"
+  description = "Run a playbook regularly on a host, or end that. The command etcdplay schedule runs this playbook, with its variables."
 }
 
 variable "name" {
@@ -18,7 +17,6 @@ variable "name" {
 variable "host" {
   type        = host
   default     = null
-  nullable    = true
   description = "The host that runs the playbook. Default: this machine."
 }
 

@@ -1,8 +1,7 @@
 playbook "snapshot-v3" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Take a snapshot of the cluster, check all of it, and test-restore it with a real etcd."
+  language    = 1
+  version     = "1.0.0"
+  description = "Take a snapshot of the cluster, check all of it, and test-restore it with a real etcd."
 }
 
 headline {
@@ -12,7 +11,6 @@ headline {
 variable "node" {
   type        = host
   default     = null
-  nullable    = true
   description = "The member to take the snapshot of. Default: the first of the inventory's members, or a healthy one if that is down."
 }
 
@@ -37,7 +35,6 @@ variable "try" {
 variable "etcd" {
   type        = string
   default     = null
-  nullable    = true
   description = "The etcd program to test the snapshot with. Default: the one in the search path, else the one built into etcdplay."
 }
 
@@ -50,6 +47,8 @@ variable "stale_ok" {
 locals {
   node     = coalesce(var.node, [for h in cluster.members : h if h.name == task.member.host]...)
   snapshot = "${var.backup_dir}/${cluster.name}-${run.id}.db"
+  lacking  = [for m in task.health.members : m.host if contains(task.health.lacking, m.name)]
+  complete = [for m in task.health.members : m.host if m.serves && m.host != "" && !contains(local.lacking, m.host)]
 }
 
 phase "survey" {
@@ -65,19 +64,8 @@ phase "survey" {
   }
 
   task "assert" "member_serves" {
-    condition = var.stale_ok || task.member.healthy
-    error_message = format(
-      "The member on %s %s. Hosts of serving members: %s. Choose one with --var node=HOST, or use --var stale_ok=true.",
-      local.node.name,
-      (
-        anytrue([for m in task.health.members : contains(task.health.lacking, m.name) if m.host == local.node.name])
-        ? "has lost writes"
-        : "does not serve, so its data may be stale"
-      ),
-      join(", ", [
-        for m in task.health.members : m.host if m.serves && m.host != "" && !contains(task.health.lacking, m.name)
-      ]),
-    )
+    condition     = var.stale_ok || task.member.healthy
+    error_message = "The member on ${local.node.name} ${contains(local.lacking, local.node.name) ? "has lost writes" : "does not serve, so its data may be stale"}. Hosts of serving members: ${join(", ", local.complete)}. Choose one with --var node=HOST, or use --var stale_ok=true."
   }
 }
 
@@ -120,10 +108,8 @@ phase "check" {
     path = local.snapshot
 
     postcondition {
-      condition = self.sha256 == task.to_node.sha256 && self.revision == task.to_node.revision
-      error_message = join(" ", [
-        "The file on disk differs from the saved snapshot: revision ${self.revision}, sha256 ${self.sha256}.",
-      ])
+      condition     = self.sha256 == task.to_node.sha256 && self.revision == task.to_node.revision
+      error_message = "The file on disk differs from the saved snapshot: revision ${self.revision}, sha256 ${self.sha256}."
     }
   }
 
@@ -132,10 +118,8 @@ phase "check" {
     path = local.snapshot
 
     postcondition {
-      condition = self.sha256 == task.to_controller.sha256 && self.revision == task.to_controller.revision
-      error_message = join(" ", [
-        "The file on disk differs from the saved snapshot: revision ${self.revision}, sha256 ${self.sha256}.",
-      ])
+      condition     = self.sha256 == task.to_controller.sha256 && self.revision == task.to_controller.revision
+      error_message = "The file on disk differs from the saved snapshot: revision ${self.revision}, sha256 ${self.sha256}."
     }
   }
 

@@ -1,8 +1,7 @@
 playbook "start-member" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Start etcd on hosts whose member is down, now and at each boot, also if the cluster has no quorum. No data is changed."
+  language    = 1
+  version     = "1.0.0"
+  description = "Start etcd on hosts whose member is down, now and at each boot, also if the cluster has no quorum. No data is changed."
 }
 
 headline {
@@ -60,12 +59,9 @@ phase "survey" {
   }
 
   task "assert" "in_inventory" {
-    locked    = true
-    condition = length(local.strangers) == 0
-    error_message = join(" ", [
-      "Not a member of cluster ${cluster.name} in the inventory: ${join(", ", local.strangers)}.",
-      "No member answers that could say otherwise. If it is one, add it to the members in the inventory.",
-    ])
+    locked        = true
+    condition     = length(local.strangers) == 0
+    error_message = "Not a member of cluster ${cluster.name} in the inventory: ${join(", ", local.strangers)}. No member answers that could say otherwise. If it is one, add it to the members in the inventory."
   }
 }
 
@@ -100,7 +96,6 @@ phase "start" {
     on_each  = var.hosts
     parallel = length(var.hosts)
     when     = task.found[target.name].masked
-    unit     = cluster.unit
     state    = "unmasked"
   }
 
@@ -108,7 +103,6 @@ phase "start" {
     on_each  = var.hosts
     parallel = length(var.hosts)
     when     = task.found[target.name].masked || task.found[target.name].disabled
-    unit     = cluster.unit
     state    = "enabled"
   }
 
@@ -117,7 +111,6 @@ phase "start" {
     on_each        = var.hosts
     parallel       = length(var.hosts)
     when           = !task.found[target.name].serves
-    unit           = cluster.unit
     state          = var.restart ? "restarted" : "started"
     wait           = false
     keep_release   = true

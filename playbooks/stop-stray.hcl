@@ -1,8 +1,7 @@
 playbook "stop-stray" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Stop etcd for good on hosts that are not members, such as a removed machine that came back, and set its data aside."
+  language    = 1
+  version     = "1.0.0"
+  description = "Stop etcd for good on hosts that are not members, such as a removed machine that came back, and set its data aside."
 }
 
 headline {
@@ -44,21 +43,15 @@ phase "survey" {
   }
 
   task "assert" "not_members" {
-    locked    = true
-    condition = length(local.members) == 0
-    error_message = join(" ", [
-      "Nothing was stopped, because the cluster has a member on ${join(", ", local.members)}.",
-      "To take a member out, use remove-member. To give it new data, use replace-member.",
-    ])
+    locked        = true
+    condition     = length(local.members) == 0
+    error_message = "Nothing was stopped, because the cluster has a member on ${join(", ", local.members)}. To take a member out, use remove-member. To give it new data, use replace-member."
   }
 
   task "assert" "known_strays" {
-    locked    = true
-    condition = length(local.doubtful) == 0
-    error_message = join(" ", [
-      "Cannot determine whether the cluster has a member on ${join(", ", local.doubtful)}, because it has no quorum.",
-      "Nothing was stopped. Bring the quorum back first: `etcdplay check` shows how.",
-    ])
+    locked        = true
+    condition     = length(local.doubtful) == 0
+    error_message = "Cannot determine whether the cluster has a member on ${join(", ", local.doubtful)}, because it has no quorum. Nothing was stopped. Bring the quorum back first: `etcdplay check` shows how."
   }
 
   task "stat" "above_data" {
@@ -93,7 +86,6 @@ phase "keep" {
   task "systemd_unit" "stop_stray" {
     on_each        = var.hosts
     parallel       = length(var.hosts)
-    unit           = cluster.unit
     state          = "masked"
     allow_downtime = !task.found[target.name].quorum
   }

@@ -1,8 +1,7 @@
 playbook "upgrade-check" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Find the versions that the cluster has to go through to another version of etcd, and everything on the hosts that would stop it on the way. Changes nothing. upgrade begins with this playbook."
+  language    = 1
+  version     = "1.0.0"
+  description = "Find the versions that the cluster has to go through to another version of etcd, and everything on the hosts that would stop it on the way. Changes nothing. upgrade begins with this playbook."
 }
 
 variable "to" {
@@ -17,8 +16,6 @@ variable "via" {
 }
 
 locals {
-  hosts    = [for name, h in host : h if name != "localhost" && etcd::member_for(task.before.members, h) != null]
-  members  = { for h in local.hosts : h.name => etcd::member_for(task.before.members, h) }
   versions = task.before_health.members[*].version
   way      = etcd::upgrade_path(local.versions, var.to, var.via)
   upgrade  = length(local.path) > 0
@@ -40,9 +37,6 @@ locals {
     "3.6" = local.old ? local.logs : []
     "3.7" = local.old ? local.hosts[*].name : local.logs
   }
-
-  # The members that are not in the inventory.
-  left_out = [for m in task.before_health.members : m.name == "" ? m.id : m.name if m.host == ""]
 }
 
 phase "survey" {
@@ -50,32 +44,8 @@ phase "survey" {
 
   task "etcd_members" "before" {}
 
-  task "etcd_health" "before_health" {
-    hash = true
-  }
-
-  task "assert" "all_healthy" {
-    locked    = true
-    condition = task.before_health.ok
-    error_message = join(" ", [
-      "Nothing was changed, because not every member is healthy: ${join("; ", task.before_health.problems)}.",
-    ])
-  }
-
-  task "assert" "same_data" {
-    locked    = true
-    condition = coalesce(task.before_health.hash_equal, true)
-    error_message = join(" ", [
-      "Nothing was changed, because the members do not have the same data: ${join("; ", task.before_health.problems)}.",
-    ])
-  }
-
-  task "assert" "none_left_out" {
-    condition = length(local.hosts) == task.before.count
-    error_message = join(" ", [
-      "These members are not in the inventory, and would keep their version: ${join(", ", local.left_out)}. Add them.",
-    ])
-  }
+  include "upgrade/same-data" {}
+  include "upgrade/all-members" {}
 
   task "etcd_settings" "installed" {
     on_each  = local.hosts
@@ -105,10 +75,8 @@ phase "survey" {
   }
 
   task "assert" "certificates_fit" {
-    condition = length(local.unfit) == 0
-    error_message = join(" ", [
-      "Nothing was changed, because these members could not rejoin after their restart: ${join("; ", local.unfit)}.",
-    ])
+    condition     = length(local.unfit) == 0
+    error_message = "Nothing was changed, because these members could not rejoin after their restart: ${join("; ", local.unfit)}."
   }
 }
 

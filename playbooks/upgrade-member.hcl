@@ -1,13 +1,7 @@
 playbook "upgrade-member" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Let the member on one host run another version of etcd. If it does not come back, it gets its old program and settings again. upgrade and downgrade call this playbook for each member."
-}
-
-variable "member" {
-  type        = host
-  description = "The host whose etcd changes its version. Its member may be unhealthy; all others must be healthy."
+  language    = 1
+  version     = "1.0.0"
+  description = "Let the member on one host run another version of etcd. If it does not come back, it gets its old program and settings again. upgrade and downgrade call this playbook for each member."
 }
 
 variable "to" {
@@ -18,7 +12,6 @@ variable "to" {
 variable "heir" {
   type        = host
   default     = null
-  nullable    = true
   description = "The host whose member takes over if this one leads. Default: the voter that is furthest in the log."
 }
 
@@ -28,34 +21,10 @@ variable "clear_log" {
   description = "First restart the member in a way that makes it begin its log anew. Needed if the log has requests that the new version refuses."
 }
 
-variable "source" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "Where the program comes from: see upgrade."
-}
-
-variable "sha256" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "The checksums of the source: see upgrade."
-}
-
-variable "allow_downtime" {
-  type        = bool
-  default     = false
-  description = "Restart the member even if the cluster serves nobody meanwhile, as in a cluster of one or two members."
-}
-
-variable "health_timeout" {
-  type        = string
-  default     = "3m"
-  description = "How long the member may take to be healthy again after its restart."
-}
+include "upgrade/source" {}
+include "restart/options" {}
 
 locals {
-  own     = etcd::member_for(task.before.members, var.member)
   voters  = length([for m in task.before_health.members : m if !m.learner])
   present = join("", [for m in task.before_health.members : m.version if m.id == local.own.id])
   restart = task.configure.restart || local.present != var.to
@@ -90,47 +59,15 @@ locals {
   final      = local.moved || local.moved_late
   keeps      = task.stop.status != "failed" && task.old_program.status == "skipped"
 
-  can_restart = var.allow_downtime || etcd::tolerance(local.voters) > 0 || local.own.learner
-  too_few_voters = (
-    local.voters == 1 ? "The cluster has only one voter" : "The cluster has only two voters, and needs both"
-  )
-  downtime = join(" ", [
-    "${local.too_few_voters}, so it serves nobody while a member restarts.",
-    "To accept that, use --var allow_downtime=true.",
-  ])
+  can_restart    = var.allow_downtime || etcd::tolerance(local.voters) > 0 || local.own.learner
+  too_few_voters = "The cluster has only ${local.voters == 1 ? "one voter" : "two voters, and needs both"}"
+  downtime       = "${local.too_few_voters}, so it serves nobody while a member restarts. To accept that, use --var allow_downtime=true."
 }
 
 phase "survey" {
   description = "Check that the other members are healthy."
 
-  task "etcd_members" "before" {}
-
-  task "assert" "is_member" {
-    condition     = local.own != null
-    error_message = "No member of the running cluster has the peer URL of ${var.member.name}."
-  }
-
-  # A member that has just been restarted may need a moment until it serves.
-  task "etcd_health" "before_health" {
-    timeout = var.health_timeout
-
-    retry {
-      attempts     = 8
-      interval     = "100ms"
-      backoff      = 2
-      max_interval = "2s"
-      until        = alltrue([for m in self.members : m.serves if !m.learner && m.id != local.own.id])
-    }
-  }
-
-  task "assert" "others_serve" {
-    locked    = true
-    condition = alltrue([for m in task.before_health.members : m.serves if !m.learner && m.id != local.own.id])
-    error_message = join(" ", [
-      "Other members than ${var.member.name} do not serve: ${join("; ", task.before_health.problems)}.",
-      "Nothing was changed on ${var.member.name}. Correct this first.",
-    ])
-  }
+  include "restart/one-member" {}
 }
 
 phase "clear" {
@@ -157,7 +94,6 @@ phase "clear" {
 
   task "systemd_unit" "save" {
     on             = var.member
-    unit           = cluster.unit
     state          = "restarted"
     keep_release   = true
     allow_downtime = var.allow_downtime
@@ -165,23 +101,8 @@ phase "clear" {
   }
 
   task "etcd_health" "saved" {
-    timeout = var.health_timeout
-
-    retry {
-      attempts     = 1000
-      interval     = "50ms"
-      backoff      = 1.25
-      max_interval = "2s"
-      until        = alltrue(self.members[*].serves)
-    }
-
-    postcondition {
-      condition = alltrue(self.members[*].serves)
-      error_message = join(" ", [
-        "${var.member.name} was restarted to save its state, but the cluster is not healthy:",
-        "${join("; ", self.problems)}.",
-      ])
-    }
+    wait_for = "serving"
+    timeout  = var.health_timeout
   }
 
   task "etcd_configure_undo" "as_before" {
@@ -196,7 +117,6 @@ phase "clear" {
     # A member that was restarted would go on with a raft snapshot for each change.
     task "systemd_unit" "go_on" {
       on             = var.member
-      unit           = cluster.unit
       state          = local.cleared ? "restarted" : "started"
       allow_downtime = var.allow_downtime
       timeout        = var.health_timeout
@@ -237,7 +157,6 @@ phase "change" {
   task "systemd_unit" "restart" {
     when           = task.program.restart || local.restart
     on             = var.member
-    unit           = cluster.unit
     state          = "restarted"
     allow_downtime = var.allow_downtime
     timeout        = var.health_timeout
@@ -245,21 +164,11 @@ phase "change" {
 
   # Only this member counts here: if another one fails, the version of this one is not the reason.
   task "etcd_health" "serves" {
-    when    = task.program.restart || local.restart
-    timeout = var.health_timeout
-
-    retry {
-      attempts     = 1000
-      interval     = "50ms"
-      backoff      = 1.25
-      max_interval = "2s"
-      until        = anytrue([for m in self.members : m.serves && m.version == var.to if m.id == local.own.id])
-    }
-
-    postcondition {
-      condition     = anytrue([for m in self.members : m.serves && m.version == var.to if m.id == local.own.id])
-      error_message = "${var.member.name} does not serve with etcd ${var.to}: ${join("; ", self.problems)}."
-    }
+    when     = task.program.restart || local.restart
+    wait_for = "serving"
+    members  = [local.own.id]
+    version  = var.to
+    timeout  = var.health_timeout
   }
 
   task "etcd_configure_done" "configured" {
@@ -275,7 +184,6 @@ phase "change" {
   rescue {
     task "systemd_journal" "why" {
       on    = var.member
-      unit  = cluster.unit
       lines = 50
     }
 
@@ -284,7 +192,6 @@ phase "change" {
     task "systemd_unit" "stop" {
       when           = local.restarted && local.has_old && local.may_stop && !local.moved
       on             = var.member
-      unit           = cluster.unit
       state          = "stopped"
       allow_downtime = var.allow_downtime
       timeout        = "5m" # systemd waits 90 s for a process that hangs
@@ -323,8 +230,7 @@ phase "change" {
         || coalesce(task.old_program.changed, false)
         || coalesce(task.old_settings.changed, false)
       )
-      on   = var.member
-      unit = cluster.unit
+      on = var.member
       state = (
         local.cleared && task.stop.status == "skipped" && !local.restarted && !local.final
         ? "restarted"
@@ -340,23 +246,9 @@ phase "prove" {
   description = "Check that the whole cluster is healthy again."
 
   task "etcd_health" "after" {
-    when    = task.program.restart || local.restart
-    timeout = var.health_timeout
-
-    retry {
-      attempts     = 1000
-      interval     = "50ms"
-      backoff      = 1.25
-      max_interval = "2s"
-      until        = alltrue(self.members[*].serves) && self.lag <= 1000
-    }
-
-    postcondition {
-      condition = alltrue(self.members[*].serves) && self.lag <= 1000
-      error_message = join(" ", [
-        "${var.member.name} runs etcd ${var.to}, but the cluster is not healthy: ${join("; ", self.problems)}.",
-      ])
-    }
+    when     = task.program.restart || local.restart
+    wait_for = "serving"
+    timeout  = var.health_timeout
   }
 }
 

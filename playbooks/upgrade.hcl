@@ -1,8 +1,7 @@
 playbook "upgrade" {
-  language         = 1
-  required_version = ">= 0.1.0, < 2.0.0"
-  version          = "1.0.0"
-  description      = "Take the cluster to another version of etcd, through the releases in between, one member at a time, the leader last. A member that does not come back gets its old program again."
+  language    = 1
+  version     = "1.0.0"
+  description = "Take the cluster to another version of etcd, through the releases in between, one member at a time, the leader last. A member that does not come back gets its old program again."
 }
 
 headline {
@@ -21,19 +20,7 @@ variable "to" {
   description = "The version, such as 3.7.3. With 3.7, the newest known version of that release."
 }
 
-variable "source" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "The program: a path on this machine or a URL, of a binary or a release archive, such as /srv/etcd/{version}/etcd; {arch} is the architecture, such as amd64. Default: the package manager of the hosts if etcd is from a package, else the archives of the etcd project. Containers get their image as before."
-}
-
-variable "sha256" {
-  type        = string
-  default     = null
-  nullable    = true
-  description = "The SHA-256 of the source, or the path or URL of a file SHA256SUMS; {version} and {arch} are possible too. Default: SHA256SUMS beside the source."
-}
+include "upgrade/source" {}
 
 variable "via" {
   type        = list(string)
@@ -41,29 +28,7 @@ variable "via" {
   description = "Versions to use on the way, if the newest ones of the releases in between are not at hand, such as 3.6.12."
 }
 
-variable "snapshot" {
-  type        = bool
-  default     = true
-  description = "First take a snapshot on the host of a member, and test it by running an etcd on it. It is the only way back from a finished upgrade to 3.5."
-}
-
-variable "backup_dir" {
-  type        = string
-  default     = "/var/lib/etcd_backup"
-  description = "The directory for the snapshot, on the host."
-}
-
-variable "allow_downtime" {
-  type        = bool
-  default     = false
-  description = "Restart members even if the cluster serves nobody meanwhile, as in a cluster of one or two members."
-}
-
-variable "health_timeout" {
-  type        = string
-  default     = "3m"
-  description = "How long each member may take to be healthy again after its restart."
-}
+include "restart/options" {}
 
 phase "survey" {
   description = "Find the way to the version, and everything on the hosts that would stop the cluster on it."
@@ -83,12 +48,7 @@ phase "save" {
   description = "Take a snapshot, and try it."
   when        = length(task.check.path) > 0 && var.snapshot
 
-  task "playbook" "snapshot" {
-    source = "snapshot-v3.hcl"
-    with = {
-      backup_dir = var.backup_dir
-    }
-  }
+  include "upgrade/snapshot" {}
 }
 
 phase "upgrade" {

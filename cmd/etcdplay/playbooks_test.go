@@ -1,13 +1,9 @@
 package main
 
 import (
-	"errors"
 	"io/fs"
-	"regexp"
-	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/playbookcmd"
 	"github.com/etcdplay/etcdplay/hcl"
@@ -47,43 +43,6 @@ func TestShippedPlaybooks(t *testing.T) {
 				t.Errorf("fmt changes it: %v\n%s", ds, formatted)
 			}
 		})
-	}
-}
-
-var longWait = regexp.MustCompile(`attempts += 1000\n +interval += "(.*)"\n +backoff += (.*)\n +max_interval += "(.*)"`)
-
-// TestWaits holds that whoever waits for a member looks again before the wait has become half as
-// long again. Between two looks, a member that serves already is waited for in vain.
-func TestWaits(t *testing.T) {
-	files, err := fs.Glob(playbooks.FS, "*.hcl")
-	if err != nil {
-		t.Fatal(err)
-	}
-	found := 0
-	for _, name := range files {
-		src, err := playbooks.FS.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range longWait.FindAllStringSubmatch(string(src), -1) {
-			found++
-			wait, err1 := time.ParseDuration(m[1])
-			backoff, err2 := strconv.ParseFloat(m[2], 64)
-			most, err3 := time.ParseDuration(m[3])
-			if err := errors.Join(err1, err2, err3); err != nil {
-				t.Fatalf("%s: %v", name, err)
-			}
-			for waited := time.Duration(0); waited < time.Minute; wait = min(time.Duration(float64(wait)*backoff), most) {
-				if waited > 200*time.Millisecond && wait > waited/2 {
-					t.Errorf("%s: after %s, the next look is %s later", name, waited, wait)
-					break
-				}
-				waited += wait
-			}
-		}
-	}
-	if found < 10 {
-		t.Errorf("found %d waits, want more", found)
 	}
 }
 

@@ -3,6 +3,7 @@ package programtest
 import (
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 	"strings"
 
@@ -21,11 +22,14 @@ func Variables(playbook string) map[string]bool {
 	}
 	file, _ := hclsyntax.ParseConfig(text, playbook, hcl.InitialPos) // package playbooks tests that
 	variables := map[string]bool{}
-	for _, b := range file.Body.(*hclsyntax.Body).Blocks {
-		if b.Type == "variable" {
+	_ = hclsyntax.VisitAll(file.Body.(*hclsyntax.Body), func(n hclsyntax.Node) hcl.Diagnostics { // it gets no findings
+		if b, ok := n.(*hclsyntax.Block); ok && b.Type == "variable" {
 			variables[b.Labels[0]] = b.Body.Attributes["default"] == nil
+		} else if ok && b.Type == "include" {
+			maps.Copy(variables, Variables("fragments/"+b.Labels[0]))
 		}
-	}
+		return nil
+	})
 	return variables
 }
 

@@ -19,7 +19,7 @@ func (c *checker) isDroppedTask(x *syntax.Expr, r scope.Reference) bool {
 		return false
 	}
 	d := c.Playbook.Dropped[i]
-	if isBaseOf(c.Playbook, d.File, x.File) {
+	if isBaseOf(c.Playbook, d.File.Main(), x.File.Main()) {
 		at := fmt.Sprintf("%s line %d", r.Range.Filename, r.Range.Start.Line)
 		if !slices.Contains(c.droppedUses[d], at) {
 			c.droppedUses[d] = append(c.droppedUses[d], at)

@@ -73,7 +73,7 @@ func noHostInDefault(v *Variable) string {
 	case v.Preset && (one || v.Type.Equals(cty.List(eval.HostType))):
 		return "A preset " + why + "Name it when the playbook runs, with --var " + v.Name + "=HOST, or in a file for --vars-file."
 	case one:
-		return "A default " + why + "Write default = null and nullable = true, and use coalesce(var." + v.Name + ", host[\"NAME\"])."
+		return "A default " + why + "Write default = null, and use coalesce(var." + v.Name + ", host[\"NAME\"])."
 	}
 	return ""
 }

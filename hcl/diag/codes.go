@@ -108,13 +108,14 @@ const (
 	UnusedDeclaration Code = "EP1609"
 )
 
-// Called playbooks.
+// Called playbooks, and fragments.
 const (
 	CallCycle      Code = "EP1701"
 	CallDepth      Code = "EP1702"
 	CallUnknown    Code = "EP1703"
 	CallMissing    Code = "EP1704"
 	CallUnreadable Code = "EP1705"
+	BadFragment    Code = "EP1706"
 )
 
 // Site playbooks.
@@ -276,6 +277,7 @@ func playbookCodes() []Entry {
 		{CallUnknown, "a call gives a value to a variable that the called playbook does not declare", "check its spelling; etcdplay vars lists the variables"},
 		{CallMissing, "a call does not give a value to a required variable", "add it to with"},
 		{CallUnreadable, "a called playbook cannot be read", "check the path in source"},
+		{BadFragment, "a fragment cannot be read, or is included twice", "check the name in include, and the folder fragments beside the playbook"},
 
 		{BaseUnreadable, "the playbook that a site playbook extends cannot be read", "check the path in extends"},
 		{BaseVersion, "the base has another version than the site playbook was written for", "compare the two, then change the version in extends"},

@@ -70,7 +70,7 @@ func playbookBlocks() []Block {
 			{Name: "default", Type: "of the type", Doc: "The value if none is given. Without a default, a value is required."},
 			text("description", "What the variable is for."),
 			{Name: "sensitive", Type: "bool", Default: "false", Doc: "If true, the value is never shown or stored."},
-			{Name: "nullable", Type: "bool", Default: "false", Doc: "Whether the value may be null."},
+			{Name: "nullable", Type: "bool", Default: "true if the default is null", Doc: "Whether the value may be null."},
 			text("deprecated", "Marks the variable as deprecated; says what to use instead."),
 		}, Blocks: []string{"validation"}, Example: "variable \"failed\" {\n  type        = host\n  description = \"The host whose member failed.\"\n}"},
 		{Name: "validation", Doc: "In a variable block: a condition that the value must meet. It is checked before the run begins.", Arguments: conditionArguments(), Example: "validation {\n  condition     = length(var.ticket) > 0\n  error_message = \"A change needs a ticket.\"\n}"},
@@ -106,6 +106,7 @@ func playbookBlocks() []Block {
 			text("way_back", "How to undo a run that has ended well."),
 			text("nothing_to_do", "Why nothing is changed. It replaces the others in such a plan."),
 		}, Example: "headline {\n  text     = \"restart ${var.member.name}\"\n  way_back = \"none is needed\"\n}"},
+		{Name: `include "NAME"`, Doc: "Takes the blocks of the file fragments/NAME.hcl beside the playbook, or else of the shipped fragment of that name, as if they were written here: at the top level, in a phase, or in its rescue or always. A fragment has no parameters, and its tasks keep their names.", Example: "include \"health-timeout\" {}"},
 	}
 }
 

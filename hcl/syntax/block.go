@@ -23,7 +23,8 @@ type decoder struct {
 	tool  string // version of etcdplay
 	found engine.Diagnostics
 
-	isSite bool // the file is a site playbook
+	isSite   bool      // the file is a site playbook
+	playbook *Playbook // that is decoded; nil in an inventory, which has no fragments
 }
 
 func (d *decoder) add(f engine.Diagnostic) { d.found = append(d.found, f) }

@@ -13,30 +13,18 @@ import (
 // required_version is compared with unless it is "". Playbook is nil if the file has
 // no playbook block or several, or the block asks for another language or version.
 func Decode(f *File, tool string) (*Playbook, engine.Diagnostics) {
-	d := &decoder{file: f, tool: tool}
 	p := &Playbook{File: f}
+	d := &decoder{file: f, tool: tool, playbook: p}
 	if !d.findHeader(f, p) {
 		return nil, diag.Sort(d.found)
 	}
-	for _, a := range sortedAttributes(f.Body) {
-		if slices.Contains([]string{"variable", "locals", "task", "phase", "output", "headline", "presets", "override", "drop"}, a.Name) {
-			d.add(diag.New(diag.UnsupportedArgument, "Unsupported argument", a.NameRange, diag.Place{},
-				"%s is a block, so it has no equals sign. Write %s { … }.", a.Name, a.Name))
-			continue
-		}
-		d.add(diag.New(diag.UnsupportedArgument, "Unsupported argument", a.NameRange, diag.Place{},
-			"%q is outside any block. Write a named value in locals { … }, and an input as variable %q { … }.", a.Name, a.Name))
+	for _, file := range f.WithFragments() {
+		d.checkFile(file)
 	}
 	var loose *Phase // the phase without a name that tasks outside any phase are added to
-	for _, b := range f.Body.Blocks {
+	for b := range d.spliceBlocks(f.Body) {
 		switch b.Type {
 		case "playbook":
-		case "variable":
-			d.decodeVariable(b, p)
-		case "locals":
-			d.decodeLocals(b, p)
-		case "output":
-			d.decodeOutput(b, p)
 		case "headline":
 			d.decodeHeadline(b, p)
 		case "phase":
@@ -66,11 +54,24 @@ func Decode(f *File, tool string) (*Playbook, engine.Diagnostics) {
 		d.add(diag.New(diag.EmptyPlaybook, "Empty playbook", p.Header.Range, diag.Place{In: blockTitle(f.Body.Blocks[0])},
 			"This playbook has no tasks. Write task \"TYPE\" \"NAME\" { … }."))
 	}
+	return p, diag.Sort(d.found)
+}
+
+// checkFile reports what is wrong in a file, whatever its blocks are.
+func (d *decoder) checkFile(f *File) {
+	for _, a := range sortedAttributes(f.Body) {
+		if slices.Contains([]string{"variable", "locals", "task", "phase", "output", "headline", "presets", "override", "drop"}, a.Name) {
+			d.add(diag.New(diag.UnsupportedArgument, "Unsupported argument", a.NameRange, diag.Place{},
+				"%s is a block, so it has no equals sign. Write %s { … }.", a.Name, a.Name))
+			continue
+		}
+		d.add(diag.New(diag.UnsupportedArgument, "Unsupported argument", a.NameRange, diag.Place{},
+			"%q is outside any block. Write a named value in locals { … }, and an input as variable %q { … }.", a.Name, a.Name))
+	}
 	for _, r := range f.splitSequences {
 		d.add(diag.Warn(diag.New(diag.SplitSequence, "Line break in a template", r, diag.Place{In: enclosingBlock(f.Body, r.Start.Byte)},
 			"This ${ } or %%{ } spans several lines, which HCL formatters can corrupt. Write it on one line. If that is too long, move a part of it to locals.")))
 	}
-	return p, diag.Sort(d.found)
 }
 
 func (d *decoder) decodeVariable(b *hclsyntax.Block, p *Playbook) {
@@ -87,7 +88,7 @@ func (d *decoder) decodeVariable(b *hclsyntax.Block, p *Playbook) {
 	v.Default = o.attrs["default"]
 	v.Description, _ = o.stringArgument("description")
 	v.Sensitive = o.boolArgument("sensitive")
-	v.Nullable = o.boolArgument("nullable")
+	v.Nullable = o.boolArgument("nullable") || o.attrs["nullable"] == nil && v.Default != nil && v.Default.Text() == "null"
 	v.Deprecated, _ = o.stringArgument("deprecated")
 	for _, inner := range b.Body.Blocks {
 		if inner.Type == "validation" {
@@ -133,7 +134,6 @@ func (d *decoder) decodePhase(b *hclsyntax.Block, p *Playbook) {
 		defer func() { d.isSite = true }()
 	}
 	o := d.openBlock(b, place, allowed...)
-	o.allowBlocks("task", "rescue", "always")
 	ph := &Phase{Block: b, Range: headerRange(b), Place: place, Anchor: d.decodePhaseAnchor(o)}
 	if labels, ok := o.requireLabels("NAME"); ok {
 		ph.Name, ph.NameRange = labels[0], b.LabelRanges[0]
@@ -142,7 +142,7 @@ func (d *decoder) decodePhase(b *hclsyntax.Block, p *Playbook) {
 	ph.Description, _ = o.stringArgument("description")
 	ph.When = o.attrs["when"]
 	seen := map[string]int{}
-	for _, inner := range b.Body.Blocks {
+	for inner := range d.spliceBlocks(b.Body) {
 		switch inner.Type {
 		case "task":
 			if line := max(seen["rescue"], seen["always"]); line > 0 {
@@ -166,6 +166,8 @@ func (d *decoder) decodePhase(b *hclsyntax.Block, p *Playbook) {
 			} else {
 				ph.Always = append(ph.Always, tasks...)
 			}
+		default:
+			d.reportUnsupportedBlock(inner, place, b.Type, []string{"task", "rescue", "always"})
 		}
 	}
 	if len(ph.Tasks) == 0 && len(ph.Rescue) > 0 && len(ph.Always) == 0 && (p.Site == nil || ph.Anchor != nil) {
@@ -182,14 +184,13 @@ func (d *decoder) decodeTasks(b *hclsyntax.Block, place diag.Place) []*Task {
 	for _, a := range sortedAttributes(b.Body) {
 		d.add(diag.New(diag.UnsupportedArgument, "Unsupported argument", a.NameRange, place, "%s", unsupportedDetail(b.Type, "argument", a.Name, []string{})))
 	}
-	o.allowBlocks("task")
 	o.requireLabels()
 	var tasks []*Task
-	for _, inner := range b.Body.Blocks {
-		if inner.Type == "task" {
-			if t := d.decodeTask(inner); t != nil {
-				tasks = append(tasks, t)
-			}
+	for inner := range d.spliceBlocks(b.Body) {
+		if inner.Type != "task" {
+			d.reportUnsupportedBlock(inner, place, b.Type, []string{"task"})
+		} else if t := d.decodeTask(inner); t != nil {
+			tasks = append(tasks, t)
 		}
 	}
 	return tasks

@@ -147,7 +147,7 @@ func (x *extension) placeTask(t *Task) {
 		return // already reported
 	}
 	if list, i := x.findTask(t.Name); list != nil {
-		if (*list)[i].File != t.File {
+		if (*list)[i].File.Main() != t.File.Main() {
 			x.add(duplicateTask(t, (*list)[i].NameRange))
 		}
 		return
@@ -173,7 +173,7 @@ func (x *extension) placeTask(t *Task) {
 // isPlacedAfter reports whether this site placed t after the task of that name,
 // directly or after others that are.
 func (x *extension) isPlacedAfter(t *Task, name string) bool {
-	for t != nil && t.File == x.site.File && t.Anchor != nil && !t.Anchor.Before {
+	for t != nil && t.File.Main() == x.site.File && t.Anchor != nil && !t.Anchor.Before {
 		if t.Anchor.Task == name {
 			return true
 		}

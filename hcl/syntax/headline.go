@@ -47,7 +47,7 @@ func (r *resolver) replaceHeadline() string {
 		return ""
 	}
 	if old != nil {
-		r.addEdit(old.Block.Range().Start.Byte, old.Block.Range().End.Byte, "")
+		r.replaceBlock(old.Block, "")
 	}
 	if now == nil {
 		return ""

@@ -31,6 +31,11 @@ type File struct {
 
 	splitSequences []hcl.Range // the "${" and "%{" of sequences that span several lines
 	renames        []Edit      // what renameIn changed in Body, for Resolve
+
+	fragments []*File          // that it includes
+	parent    *File            // of a fragment, the file that includes it
+	include   *hclsyntax.Block // and the block there
+	folder    string           // of a fragment; see Folder
 }
 
 // Parse reads the text of a playbook, an inventory or a file of variable values. Text

@@ -129,7 +129,9 @@ func (p *Playbook) declarations() (list []declaration) {
 
 // renamed changes the names in all files of p, and returns the playbook that they make then.
 func (p *Playbook) renamed(names map[symbol]string) *Playbook {
-	p.File.renameIn(p.File.Body, names)
+	for _, f := range p.File.WithFragments() {
+		f.renameIn(f.Body, names)
+	}
 	out, _ := Decode(p.File, "") // the findings were reported for p
 	if p.Base != nil {
 		out, _ = merge(out, p.Base.renamed(names)) // as above

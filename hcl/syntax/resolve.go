@@ -20,7 +20,7 @@ type Edit struct {
 	Text       string
 }
 
-// Resolve returns the text of a merged playbook without extends: the file of the lowest
+// Resolve returns the text of a merged playbook without extends and include: the file of the lowest
 // base, edited as the site playbooks say, with a comment at each change. paths are edits
 // that adapt relative paths in each file to the folder of the result. head becomes
 // comment lines at the top. The result is not formatted.
@@ -29,15 +29,15 @@ func Resolve(p *Playbook, paths map[*File][]Edit, head []string) []byte {
 	for root.Base != nil {
 		root = root.Base
 	}
-	r := &resolver{p: p, root: root, paths: paths}
+	r := &resolver{p: p, root: root, paths: paths, edits: map[*File][]Edit{}}
 	for _, b := range root.File.Body.Blocks {
 		if b.Type == "playbook" {
-			r.addEdit(b.TypeRange.Start.Byte, b.CloseBraceRange.End.Byte, r.playbookBlock(head))
+			r.replaceBlock(b, r.playbookBlock(head))
 		}
 	}
 	for _, v := range p.Variables {
-		if v.File == root.File {
-			r.edits = append(r.edits, r.variableEdits(v)...)
+		if v.File.Main() == root.File {
+			r.addEdits(v.File, r.variableEdits(v)...)
 		}
 	}
 	r.insertAddedPhases()
@@ -46,7 +46,7 @@ func Resolve(p *Playbook, paths map[*File][]Edit, head []string) []byte {
 	}
 	headline := r.replaceHeadline()
 	var out bytes.Buffer
-	out.WriteString(strings.TrimRight(r.editedText(root.File, 0, len(root.File.Source), r.edits), "\n"))
+	out.WriteString(r.splicedText(root.File, nil))
 	out.WriteString("\n")
 	for _, text := range r.addedDeclarations(p) {
 		out.WriteString("\n" + text + "\n")
@@ -58,11 +58,20 @@ func Resolve(p *Playbook, paths map[*File][]Edit, head []string) []byte {
 type resolver struct {
 	p, root *Playbook
 	paths   map[*File][]Edit
-	edits   []Edit // of the root's file
+	edits   map[*File][]Edit // of the root's file and its fragments
 }
 
-func (r *resolver) addEdit(start, end int, text string) {
-	r.edits = append(r.edits, Edit{start, end, text})
+func (r *resolver) addEdits(f *File, edits ...Edit) { r.edits[f] = append(r.edits[f], edits...) }
+
+func (r *resolver) replaceBlock(b *hclsyntax.Block, text string) {
+	r.addEdits(r.findFile(b.TypeRange), Edit{b.TypeRange.Start.Byte, b.CloseBraceRange.End.Byte, text})
+}
+
+// insertAbove inserts a text above a line and its comments.
+func (r *resolver) insertAbove(line hcl.Range, text string) {
+	f := r.findFile(line)
+	at := leadingCommentStart(f, line.Start.Byte)
+	r.addEdits(f, Edit{at, at, text})
 }
 
 // editedText returns a part of a file with the edits applied. An edit inside another is
@@ -206,17 +215,19 @@ func (r *resolver) addedDeclarations(p *Playbook) []string {
 		return nil
 	}
 	texts := r.addedDeclarations(p.Base)
-	for _, b := range p.File.Body.Blocks {
-		if b.Type != "variable" && b.Type != "locals" && b.Type != "output" {
-			continue
-		}
-		var edits []Edit
-		for _, v := range r.p.Variables {
-			if v.Block == b {
-				edits = r.variableEdits(v)
+	for _, f := range p.File.WithFragments() {
+		for _, b := range f.Body.Blocks {
+			if !isDeclaration(b) {
+				continue
 			}
+			var edits []Edit
+			for _, v := range r.p.Variables {
+				if v.Block == b {
+					edits = r.variableEdits(v)
+				}
+			}
+			texts = append(texts, r.addedBlock(f, b, edits))
 		}
-		texts = append(texts, r.addedBlock(p.File, b, edits))
 	}
 	return texts
 }

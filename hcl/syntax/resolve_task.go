@@ -29,43 +29,42 @@ func (r *resolver) removePhase(ph *Phase) {
 		text.WriteString(r.droppedComment(t.Name))
 	}
 	if ph.Block != nil {
-		r.addEdit(ph.Block.TypeRange.Start.Byte, ph.Block.CloseBraceRange.End.Byte, strings.TrimSuffix(text.String(), "\n"))
+		r.replaceBlock(ph.Block, strings.TrimSuffix(text.String(), "\n"))
 		return
 	}
 	for _, t := range ph.Tasks {
-		r.addEdit(t.Block.TypeRange.Start.Byte, t.Block.CloseBraceRange.End.Byte, strings.TrimSuffix(r.droppedComment(t.Name), "\n"))
+		r.replaceBlock(t.Block, strings.TrimSuffix(r.droppedComment(t.Name), "\n"))
 	}
 }
 
 // editTasks edits the tasks of one list of the lowest base, and inserts those that site
 // playbooks add: before the next task of the base, or after its last.
 func (r *resolver) editTasks(were, are []*Task) {
-	f := r.root.File
 	for _, t := range were {
 		b := t.Block
 		i := slices.IndexFunc(are, func(n *Task) bool { return n.Block == b })
 		if i < 0 {
-			r.addEdit(b.TypeRange.Start.Byte, b.CloseBraceRange.End.Byte, strings.TrimSuffix(r.droppedComment(t.Name), "\n"))
+			r.replaceBlock(b, strings.TrimSuffix(r.droppedComment(t.Name), "\n"))
 			continue
 		}
-		r.edits = append(r.edits, r.taskEdits(are[i])...)
+		r.addEdits(t.File, r.taskEdits(are[i])...)
 	}
 	var waiting strings.Builder
 	for _, t := range are {
-		if t.File != f {
+		if t.File.Main() != r.root.File {
 			waiting.WriteString(r.addedBlock(t.File, t.Block, r.taskEdits(t)) + "\n\n")
 			continue
 		}
 		if waiting.Len() > 0 {
-			at := leadingCommentStart(f, t.Block.TypeRange.Start.Byte)
-			r.addEdit(at, at, waiting.String())
+			r.insertAbove(t.Block.TypeRange, waiting.String())
 			waiting.Reset()
 		}
 	}
 	if waiting.Len() > 0 {
-		end := were[len(were)-1].Block.CloseBraceRange.End.Byte
-		end += len(trailingComment(f, end))
-		r.addEdit(end, end, "\n\n"+strings.TrimRight(waiting.String(), "\n"))
+		last := were[len(were)-1]
+		end := last.Block.CloseBraceRange.End.Byte
+		end += len(trailingComment(last.File, end))
+		r.addEdits(last.File, Edit{end, end, "\n\n" + strings.TrimRight(waiting.String(), "\n")})
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
-	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
@@ -44,7 +43,7 @@ func (x *extension) findPhase(name string) int {
 // placePhase applies a phase block of the site.
 func (x *extension) placePhase(ph *Phase) {
 	for _, t := range ph.All() {
-		if list, i := x.findTask(t.Name); list != nil && (*list)[i].File != t.File {
+		if list, i := x.findTask(t.Name); list != nil && (*list)[i].File.Main() != t.File.Main() {
 			x.add(duplicateTask(t, (*list)[i].NameRange))
 			return
 		}
@@ -77,7 +76,7 @@ func (x *extension) placePhase(ph *Phase) {
 func (x *extension) insertPhase(ph *Phase) {
 	i := x.findPhase(ph.Anchor.Task)
 	if !ph.Anchor.Before {
-		for i++; i < len(x.out.Phases) && x.out.Phases[i].Range.Filename == ph.Range.Filename && !x.out.Phases[i].Anchor.Before; i++ {
+		for i++; i < len(x.out.Phases) && x.addsPhase(x.out.Phases[i]) && !x.out.Phases[i].Anchor.Before; i++ {
 		}
 	}
 	c := *ph
@@ -86,6 +85,11 @@ func (x *extension) insertPhase(ph *Phase) {
 	for _, t := range ph.All() {
 		x.recordChange(Change{Kind: Added, Task: t.Name, Range: t.Range, What: fmt.Sprintf("%s in phase %s, %s %s", t.typeAndName(), ph.Name, ph.Anchor.Expr.Name, ph.Anchor.Task)})
 	}
+}
+
+// addsPhase reports whether a phase of the result is one that this site has placed.
+func (x *extension) addsPhase(ph *Phase) bool {
+	return slices.ContainsFunc(x.site.Site.Phases, func(own *Phase) bool { return own.Block == ph.Block })
 }
 
 // addCleanup appends the rescue and always tasks of the site's block to a phase of the base.
@@ -118,13 +122,12 @@ func (r *resolver) insertAddedPhases() {
 			continue
 		}
 		if waiting.Len() > 0 {
-			at := leadingCommentStart(r.root.File, ph.Range.Start.Byte)
-			r.addEdit(at, at, waiting.String())
+			r.insertAbove(ph.Range, waiting.String())
 			waiting.Reset()
 		}
 	}
 	if end := len(r.root.File.Source); waiting.Len() > 0 {
-		r.addEdit(end, end, "\n"+waiting.String())
+		r.addEdits(r.root.File, Edit{end, end, "\n" + waiting.String()})
 	}
 }
 
@@ -160,9 +163,9 @@ func (r *resolver) editPart(ph *Phase, name string, were, are []*Task) {
 		r.editTasks(were, are)
 		return
 	}
-	at := ph.Block.CloseBraceRange.Start.Byte
-	if i := slices.IndexFunc(ph.Block.Body.Blocks, func(b *hclsyntax.Block) bool { return b.Type == "always" }); i >= 0 && name == "rescue" {
-		at = leadingCommentStart(r.root.File, ph.Block.Body.Blocks[i].TypeRange.Start.Byte)
+	if always := findSplicedBlock(r.findFile(ph.Range), ph.Block.Body, "always"); always != nil && name == "rescue" {
+		r.insertAbove(always.TypeRange, r.addedPart(name, are))
+		return
 	}
-	r.addEdit(at, at, r.addedPart(name, are))
+	r.addEdits(r.findFile(ph.Range), appendToBlock(ph.Block, r.addedPart(name, are)))
 }

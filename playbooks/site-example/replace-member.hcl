@@ -60,3 +60,6 @@ output "ticket" {
   value       = var.ticket
   description = "Of which change this run was part."
 }
+
+# At fra1 the drop-in is always written anew, so that no edit by hand outlives a member.
+override "config" { content = templatefile("templates/member.conf.tmpl", local.added) }

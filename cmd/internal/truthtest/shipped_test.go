@@ -2,10 +2,9 @@ package truthtest
 
 import (
 	"fmt"
-	"io/fs"
 	"strings"
 
-	"github.com/etcdplay/etcdplay/playbooks"
+	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
 // shippedPlaybook returns a playbook that comes with the program, with generated variables that
@@ -46,7 +45,7 @@ func (g *generator) shippedPlaybook() playbook {
 		all = append(all, func() (string, []string) { return "remove-member", []string{"member=" + member} })
 	}
 	name, vars := pick(g, all...)()
-	if text, err := fs.ReadFile(playbooks.FS, name+".hcl"); err == nil && strings.Contains(string(text), `variable "health_timeout"`) {
+	if _, has := programtest.Variables(name)["health_timeout"]; has {
 		vars = append(vars, "health_timeout=15s")
 	}
 	return playbook{file: shipped + name + ".hcl", vars: vars}

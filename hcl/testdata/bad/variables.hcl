@@ -5,8 +5,8 @@ playbook "x" {
 variable "a" {
   type    = string
   default = null
+  nullable = false
 }
-
 variable "b" {
   type    = number
   default = "5"

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/playbooks"
@@ -22,13 +23,15 @@ func showCommand(ui *console.Console) *cobra.Command {
 playbooks that it extends are printed as one playbook, with a comment at each
 change of the site playbook: a preset, an override, an added or dropped task.
 
-It also prints a template that comes with the program, such as
-templates/etcd-member.conf.tmpl.`,
+Fragments are then written out too.
+
+It also prints a template or a fragment that comes with the program, such as
+templates/etcd-member.conf.tmpl or join/rescue.`,
 		Args:              console.Takes(1, 1, "one playbook"),
 		ValidArgsFunction: console.CompletePlaybooks,
 		RunE: func(_ *cobra.Command, args []string) error {
-			if text, err := fs.ReadFile(playbooks.FS, args[0]); err == nil && strings.HasPrefix(args[0], "templates/") {
-				ui.PrintFile(string(text), render.Record{Message: args[0], Type: "template", Data: map[string]any{"text": string(text)}})
+			if kind, text := readPart(args[0]); kind != "" {
+				ui.PrintFile(string(text), render.Record{Message: args[0], Type: kind, Data: map[string]any{"text": string(text)}})
 				return nil
 			}
 			pb, path, err := ui.Site.LoadPlaybook(args[0])
@@ -50,6 +53,23 @@ templates/etcd-member.conf.tmpl.`,
 			return nil
 		},
 	}
-	cmd.Flags().BoolVar(&resolved, "resolved", false, "merge a site playbook with the playbooks that it extends")
+	cmd.Flags().BoolVar(&resolved, "resolved", false, "merge a site playbook with the playbooks that it extends, and write out fragments")
 	return cmd
+}
+
+// readPart returns the template or the fragment that ref names; kind is "" if it names neither.
+func readPart(ref string) (kind string, text []byte) {
+	name := strings.TrimPrefix(strings.TrimPrefix(ref, "etcdplay:"), site.ShippedDir)
+	if text, err := fs.ReadFile(playbooks.FS, name); err == nil && strings.HasPrefix(name, "templates/") {
+		return "template", text
+	}
+	text, err := site.ReadFile(ref)
+	if err != nil {
+		ref = "fragments/" + strings.TrimSuffix(strings.TrimPrefix(name, "fragments/"), ".hcl") + ".hcl"
+		text, err = fs.ReadFile(playbooks.FS, ref)
+	}
+	if err == nil && isFragment(ref, text) {
+		return "fragment", text
+	}
+	return "", nil
 }

@@ -3,7 +3,9 @@ package playbookcmd
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -32,7 +34,7 @@ once. For a site playbook it also lists the changes to the playbook that it
 extends. An inventory is checked with all its clusters.
 
 A folder stands for all files *.hcl in it and below it, except hidden ones. Of a
-file with values of variables, only the syntax is checked.`,
+fragment or a file with values of variables, only the syntax is checked.`,
 		Example: `  etcdplay validate restart.hcl
   etcdplay validate .`,
 		Args:              console.Takes(1, -1, "at least one playbook, inventory or folder"),
@@ -60,18 +62,32 @@ file with values of variables, only the syntax is checked.`,
 // validateFound checks a file of a folder, which may also have values of variables.
 func validateFound(ui *console.Console, path string) error {
 	if src, err := site.ReadFile(path); err == nil && len(blockTypesOf(src)) == 0 {
-		_, ds := hcl.Format(path, src)
-		if err := exit.CheckFindings(ds, map[string][]byte{path: src}); err != nil {
-			return err
-		}
-		text := path + " has no blocks, like a file of values. Its syntax is valid."
-		ui.Result(text+"\n", render.Record{Message: text, Type: "valid", Data: map[string]any{"values": path}})
-		return nil
+		return validateSyntax(ui, path, src, "values", "has no blocks, like a file of values")
 	}
 	return validateFile(ui, path)
 }
 
+// validateSyntax checks a file that has a meaning only together with a playbook.
+func validateSyntax(ui *console.Console, path string, src []byte, kind, what string) error {
+	_, ds := hcl.Format(path, src)
+	if err := exit.CheckFindings(ds, map[string][]byte{path: src}); err != nil {
+		return err
+	}
+	text := path + " " + what + ". Its syntax is valid."
+	ui.Result(text+"\n", render.Record{Message: text, Type: "valid", Data: map[string]any{kind: path}})
+	return nil
+}
+
+// isFragment reports whether a file is below a folder fragments, and is neither a playbook nor an inventory.
+func isFragment(path string, src []byte) bool {
+	whole, _ := filepath.Abs(path) // without a working folder, no file was read
+	return strings.Contains(filepath.ToSlash(whole), "/fragments/") && !isInventory(path) && !slices.Contains(blockTypesOf(src), "playbook")
+}
+
 func validateFile(ui *console.Console, ref string) error {
+	if src, err := site.ReadFile(ref); err == nil && isFragment(ref, src) {
+		return validateSyntax(ui, ref, src, "fragment", "is a fragment, which is checked with the playbooks that include it")
+	}
 	if isInventory(ref) {
 		return validateInventory(ui, ref)
 	}

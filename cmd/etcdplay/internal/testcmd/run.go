@@ -62,6 +62,10 @@ func (t test) prepare(ctx context.Context, ui *console.Console, f flags, root st
 	if err := files.copyFolder(ctx, t.site); err != nil {
 		return "", err
 	}
+	// A playbook above the site, which that extends, reads no template through a link.
+	for above := filepath.Dir(t.site); above != filepath.Dir(above); above = filepath.Dir(above) {
+		_ = files.copyFolder(ctx, filepath.Join(above, "templates")) // a playbook that needs it reports that
+	}
 	script, err := site.ReadInput(input.Scenario, t.file)
 	if err != nil {
 		return "", err

@@ -1,0 +1,27 @@
+# Where the certificates come from that replace present ones.
+variable "certificates" {
+  type        = string
+  default     = null
+  description = "A folder on this machine with the new certificates: HOST/NAME, or NAME for all hosts, named as on the host. A key that the host has may be missing."
+}
+
+include "certificates/signer" {}
+include "certificates/side" {}
+
+variable "valid_for" {
+  type        = string
+  default     = null
+  description = "How long signed certificates are valid, such as 8760h. Default: as long as the old ones, and at least a year."
+}
+
+variable "allow_changes" {
+  type        = bool
+  default     = false
+  description = "Accept certificates with another common name, or without names and uses of the old ones that the members do not need."
+}
+
+variable "restart" {
+  type        = bool
+  default     = false
+  description = "Restart each member that gets new certificates, also if its settings do not show that etcd reads a copy of them."
+}

@@ -1,0 +1,48 @@
+# Whether var.new can run the member.
+locals {
+  peers         = flatten(task.before.members[*].peer_urls)
+  wrong_release = etcd::why_not_join(task.settings.version, task.before_health.members[*].version)
+  less_secure   = etcd::why_less_secure([var.new], task.before.members, host)
+}
+
+task "stat" "above_data" {
+  on     = var.new
+  path   = local.above
+  follow = true
+}
+
+task "etcd_settings" "settings" {
+  on        = var.new
+  moves_log = true
+  joins     = true
+}
+
+task "assert" "settings_fit" {
+  locked        = true
+  condition     = length(task.settings.problems) == 0
+  error_message = "On ${var.new.name}, ${join("; ", task.settings.problems)}. Correct this, or the inventory, before you add the member."
+}
+
+task "stat" "old_data" {
+  on   = var.new
+  path = "${cluster.data_dir}/member"
+}
+
+task "assert" "no_old_data" {
+  condition     = !task.old_data.exists || var.set_old_data_aside
+  error_message = "${var.new.name} has data of etcd in ${cluster.on[var.new.name].data_dir}. If it is that of an earlier member, move it aside with --var set_old_data_aside=true."
+}
+
+task "assert" "release_joins" {
+  condition     = local.wrong_release == ""
+  error_message = "${var.new.name} has ${local.wrong_release}."
+}
+
+# A restore brings back the members of the inventory as they were, under a new token.
+task "assert" "no_less_secure" {
+  when          = var.token == null || !contains(cluster.members[*].name, var.new.name)
+  condition     = local.less_secure == ""
+  error_message = local.less_secure
+}
+
+include "join/certificates" {}

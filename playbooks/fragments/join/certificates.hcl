@@ -1,0 +1,12 @@
+# With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the new member.
+# Uses local.target, and the URLs in local.peers.
+task "etcd_certificates" "certificates" {
+  on     = local.target
+  member = local.target.member
+  peers  = local.peers
+
+  postcondition {
+    condition     = self.ok
+    error_message = "The certificates of ${local.target.name} do not allow it to join: ${join("; ", self.problems)}. The playbook first-certificates gives a host new ones."
+  }
+}

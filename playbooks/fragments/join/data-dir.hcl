@@ -1,0 +1,7 @@
+task "directory" "data_dir" {
+  on    = local.target
+  path  = cluster.data_dir
+  mode  = "0700"
+  owner = cluster.user
+  group = cluster.group
+}

@@ -1,0 +1,7 @@
+variable "allow_downtime" {
+  type        = bool
+  default     = false
+  description = "Go on even if the cluster serves nobody while a member is away, as in a cluster of one or two members."
+}
+
+include "health-timeout" {}

@@ -1,0 +1,64 @@
+output "revision" {
+  value       = task.restore[local.restored[0].name].revision
+  description = "The revision that the restored cluster started with."
+}
+
+output "lost_revisions" {
+  value       = local.loss.counted ? local.final_loss.revisions : null
+  description = "How many revisions of the reachable hosts are lost, at most; null if this cannot be determined."
+}
+
+output "clients" {
+  value       = local.clients == "" ? null : "Restart all clients that log in with a password: the cluster does not answer requests with their old tokens."
+  description = "What to do about clients that have simple tokens of the old cluster; null if there can be none."
+}
+
+output "authentication" {
+  value       = local.open == "" ? null : local.open
+  description = "What to do if the cluster had authentication, and the snapshot has not; else null."
+}
+
+output "watchers" {
+  value       = !local.kubernetes || local.bump > 0 && !local.too_low ? null : "The snapshot had Kubernetes keys, and its revision was not raised above that of the old cluster. Restart all API servers, then controller managers, schedulers and kubelets: their caches are from the old cluster."
+  description = "What to do about clients that continue to watch; null if none are known."
+}
+
+output "space" {
+  value       = local.space == "" ? null : local.space
+  description = "What to do about a database that is larger than etcd's quota; null if it is not."
+}
+
+output "alarms" {
+  value       = !var.even_if_alarm ? null : length(task.proof.alarms) == 0 ? null : "The cluster refuses writes, because its data has an alarm (${join(", ", task.proof.alarms)}). `etcdplay repair` ends it."
+  description = "What to do about alarms that came with the data; null if there are none."
+}
+
+output "boot" {
+  value       = length(local.not_at_boot) == 0 ? null : "etcd would not start after a reboot of ${join(", ", local.not_at_boot)}. Run there: systemctl enable ${replace(cluster.unit, "etcd.static-pod", "kubelet.service")}."
+  description = "What to do about hosts that do not start etcd when they boot; null if all do."
+}
+
+output "cluster_id" {
+  value       = local.cluster_id
+  description = "The ID of the restored cluster, hex. Members of the old cluster have another cluster ID and cannot join."
+}
+
+output "token" {
+  value       = local.token
+  description = "The initial cluster token from now on. Write it into the inventory, and also the cluster's ID if the inventory has one."
+}
+
+output "old_data" {
+  value       = local.kept
+  description = "The directory that has the old data, on each host. A log that was outside the data directory is kept beside its old place, with the same ending."
+}
+
+output "inventory_members" {
+  value       = local.hosts[*].name
+  description = "The value that members of the cluster must have in the inventory from now on."
+}
+
+locals {
+  # A cluster whose members stay down after a reboot would be lost again.
+  not_at_boot = [for h in local.hosts : h.name if !task.settings[h.name].at_boot]
+}

@@ -1,0 +1,55 @@
+# What is lost, and what else the operator has to know. local.left is the part that needs no snapshot.
+locals {
+  left     = etcd::loss(task.data, task.before, cluster.members[*].name, null)
+  loss     = etcd::loss(task.data, task.before, cluster.members[*].name, merge(local.offered, { revision = local.revision }))
+  sure     = task.before.quorum || local.left.highest == 0 ? local.left.answer : local.loss.answer
+  old_id   = task.before.cluster_id != "" ? task.before.cluster_id : local.left.cluster_id
+  own_data = { for name, d in task.data : name => d if !contains(task.before.other, name) }
+  doubts   = local.backup ? task.fetch.doubts : []
+
+  # A member answers a request with a simple token only when it has applied the index at the token's end, and the
+  # restored cluster begins its log anew.
+  simple_tokens = local.auth && !alltrue([for h in local.hosts : task.settings[h.name].jwt])
+  clients       = !local.simple_tokens ? "" : "Restart all clients that log in with a password once the cluster is restored: it does not answer requests with their old tokens."
+
+  # The restored cluster has the users and passwords of the snapshot, which may be from before enable-auth.
+  login_problem = coalesce(local.offered.login_problem, "")
+  login         = local.login_problem == "" ? "" : " The restored cluster will refuse the inventory's login: ${local.login_problem}. The run then stops after the start of etcd, until the inventory has a login from the time of the snapshot and the run is resumed."
+  had_auth      = coalesce(local.offered.login_unused, false) || anytrue([for d in local.own_data : d.auth_enabled])
+  open          = local.auth || !local.had_auth ? "" : "Authentication is off in the snapshot, so each client can read and write without a login. After the restore, `etcdplay run enable-auth` turns it on; applications need their users again."
+
+  # A database that is larger than etcd's quota is read-only from the first write on.
+  quota = min([
+    for h in local.restored : contains(local.quota_not_known, h.name) ? local.size + 1 : task.settings[h.name].quota
+  ]...)
+  space = local.size < local.quota ? "" : "The snapshot has ${local.size} bytes, but etcd refuses writes from ${local.quota} bytes on (--quota-backend-bytes). Raise this quota, or make room once the cluster runs: `etcdplay run free-space`."
+
+  # A new host does not show the quota that it will get from the inventory.
+  quota_not_known = [
+    for h in local.restored : h.name
+    if task.settings[h.name].quota == 0
+    || !task.settings[h.name].member && contains(keys(cluster.settings[h.name]), "quota-backend-bytes")
+  ]
+
+  # If most hosts are new or lost, only the snapshot shows what they had. It may be meant as a copy without TLS.
+  snapshot_urls = coalesce(local.offered.members, [])
+  had_tls = (
+    2 * length(local.configured) <= length(cluster.members)
+    && etcd::why_less_secure(local.hosts, local.snapshot_urls, local.with_http) != ""
+  )
+  plain = local.had_tls ? "The cluster of the snapshot had https where the inventory has http, which counts." : ""
+
+  lost_hosts_warning = length(local.lost) == 0 ? "" : "${join(", ", local.lost)} must never come back with the old data. Data that only these hosts had is lost; how much that is cannot be determined."
+  warnings = compact([
+    local.advice, local.space, local.clients, local.open, trimspace(local.login),
+    "etcd will be stopped on ${join(", ", local.reachable[*].name)}.", local.plain, local.lost_hosts_warning,
+  ])
+}
+
+task "confirm" "right_backup" {
+  when    = length(local.doubts) > 0
+  message = "This may not be the backup that you want: ${join("; ", local.doubts)}. `etcdplay backups` lists all, and --var snapshot=NAME chooses another."
+  typed   = "use backup ${task.fetch.name}"
+}
+
+include "recovery/questions" {}

@@ -1,0 +1,28 @@
+# Checks that the old cluster has ended, and has taken no writes that were not counted.
+locals {
+  own_last_data = [for name, d in task.last_data : d if !contains(task.before.other, name)]
+  final_loss    = etcd::final_loss(local.own_last_data, local.loss)
+}
+
+task "etcd_remains" "still" {
+  lost = local.lost
+}
+
+task "assert" "nothing_runs" {
+  locked        = true
+  condition     = length(concat(task.still.running, task.still.answering, task.still.unreachable)) == 0
+  error_message = "Some members of the old cluster are not stopped (Q12): ${join(", ", concat(task.still.running, task.still.answering, task.still.unreachable))}. No data was changed, and members that were running are started again."
+}
+
+# The old cluster may have taken writes since its data was read.
+task "etcd_data_dir" "last_data" {
+  on_each    = local.reachable
+  parallel   = length(local.reachable)
+  wal_dir    = local.wal_dirs[target.name]
+  skip_pages = task.data[target.name].problem == ""
+}
+
+task "assert" "no_more_is_lost" {
+  condition     = task.before.quorum || local.left.highest == 0 || !local.final_loss.grew
+  error_message = "The old cluster has taken writes since the loss was counted: now ${local.final_loss.revisions} revisions would be lost, not ${local.loss.revisions}. No data was changed. Close this run with `etcdplay abort ${run.id}`, and begin a new one."
+}
