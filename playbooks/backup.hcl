@@ -110,7 +110,7 @@ output "total_keys" {
 
 output "warnings" {
   value = distinct([
-    for name, r in task.store : "WARNING: ${r.warning}. If the keys were deleted by mistake: `etcdplay plan restore-v3 --cluster ${cluster.name} --var snapshot=latest --var even_if_healthy=true`" if r.warning != "" && r.warning != null
+    for name, r in task.store : "WARNING: ${r.warning}. If the keys were deleted by mistake: `etcdplay plan restore-keys --cluster ${cluster.name} --var prefix=`" if r.warning != "" && r.warning != null
   ])
   description = "Says if the backup is empty, or much smaller than the one before it."
 }

@@ -29,6 +29,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/file"
 	"github.com/etcdplay/etcdplay/tasks/flags"
+	"github.com/etcdplay/etcdplay/tasks/internal/keys"
 	"github.com/etcdplay/etcdplay/tasks/network"
 	"github.com/etcdplay/etcdplay/tasks/program"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
@@ -44,6 +45,7 @@ func Types() []*engine.Type {
 		bootstrap.Types(),
 		snapshot.Types(),
 		backup.Types(),
+		keys.Types(),
 		systemd.Types(),
 		file.Types(),
 		certs.Types(),

@@ -65,6 +65,7 @@ var layers = []layer{
 	{path: "tasks/fetch"},
 	{path: "tasks/internal/recovery", ours: []string{"engine/world", "tasks/internal"}},
 	{path: "tasks/internal/inspect", ours: []string{"engine", "engine/conn", "engine/world", "tasks/etcdunit", "tasks/internal"}},
+	{path: "tasks/internal/keys", ours: append([]string{"tasks/backup", "tasks/etcd", "tasks/onhost"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/internal", ours: []string{"engine", "engine/conn"}},
 	{path: "tasks/program", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/fetch", "tasks/upgrade"}, tasksMay...)},
 	{path: "tasks/file", ours: append([]string{"tasks/etcdunit", "tasks/fetch", "tasks/onhost"}, tasksMay...), others: taskLibraries},

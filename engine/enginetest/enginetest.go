@@ -53,6 +53,8 @@ type Case struct {
 	Args    map[string]cty.Value // missing ones are null
 	Began   time.Time            // see engine.Look; zero means that a type which asks finds itself in a plan
 
+	StateDir string // see engine.Look
+
 	// Fingerprint returns a digest of everything that the task could change. It must
 	// differ after any change, even after writing the same content again.
 	Fingerprint func(t testing.TB) string
@@ -144,7 +146,7 @@ func Args(typ *engine.Type, given map[string]cty.Value) cty.Value {
 
 func (b *suite) look() engine.Look {
 	l := engine.Look{
-		Cluster: b.Cluster, RunID: "20261122T095500Z-7f3a", Dial: b.Dial, Began: b.Began,
+		Cluster: b.Cluster, RunID: "20261122T095500Z-7f3a", Dial: b.Dial, Began: b.Began, StateDir: b.StateDir,
 		Say: func(string, ...any) {}, Progress: func(int64, int64) {},
 	}
 	if b.Host != nil {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/size"
@@ -16,7 +17,7 @@ import (
 
 // fetchDir is the folder on this machine with the snapshots of fetched backups. They are not
 // encrypted. NAME.db is a snapshot, and RUN.json says which backup a run has chosen, so that all
-// of the run uses what its plan has shown.
+// of the run uses what its plan has shown. RUN.JOB*.keys have the keys that a run restores.
 type fetchDir string
 
 // unusedFor is how long a snapshot of a failed run, or of a plan that was not run, is kept.
@@ -101,7 +102,7 @@ func (d fetchDir) removeOld(now time.Time) {
 	}
 	for _, e := range entries {
 		keep := unusedFor
-		if filepath.Ext(e.Name()) == ".json" {
+		if filepath.Ext(e.Name()) == ".json" || d.isOfBegunRun(e.Name()) {
 			keep = plannedFor
 		}
 		if info, err := e.Info(); err == nil && now.Sub(info.ModTime()) > keep {
@@ -110,7 +111,15 @@ func (d fetchDir) removeOld(now time.Time) {
 	}
 }
 
-// RemoveFetched removes the snapshots that a run has fetched, once the run is over, and those that
+// isOfBegunRun reports whether a file has the keys of a run that may be resumed. Unlike a backup, they
+// cannot be fetched again after a compaction.
+func (d fetchDir) isOfBegunRun(name string) bool {
+	run, _, _ := strings.Cut(name, ".")
+	_, err := os.Stat(filepath.Join(string(d), "..", "runs", run))
+	return filepath.Ext(name) == ".keys" && err == nil
+}
+
+// RemoveFetched removes the snapshots and keys that a run has fetched, once the run is over, and those that
 // others have left long ago. stateDir is that of engine.Look.
 func RemoveFetched(stateDir, run string) {
 	d := fetchDirOf(stateDir)
@@ -119,6 +128,17 @@ func RemoveFetched(stateDir, run string) {
 		if f, ok := recall(path); ok {
 			_ = os.Remove(f.Path) // what remains is removed by a later call
 			_ = os.Remove(path)
+		}
+	}
+	keys, _ := filepath.Glob(filepath.Join(string(d), run+".*.keys"))
+	for _, path := range keys {
+		_ = os.Remove(path)
+		job := strings.Split(filepath.Base(path), ".")[1]
+		planned, _ := filepath.Glob(filepath.Join(string(d), "*."+job+"*.keys"))
+		for _, path := range planned { // the plans that came before the run
+			if !d.isOfBegunRun(filepath.Base(path)) {
+				_ = os.Remove(path)
+			}
 		}
 	}
 	d.removeOld(time.Now())

@@ -37,7 +37,7 @@ func (j *judge) judgeBackups() {
 	}
 	if small != "" {
 		j.add(Warning, "backup-small", wholeCluster, "The newest "+small+".",
-			"If the keys were deleted by mistake, restore the larger backup, which is kept. If not, nothing has to be done: the warning ends after a week in which the cluster has keys.", j.etcdplay("backups")...)
+			"If the keys were deleted by mistake, the playbook restore-keys brings them back; the larger backup is kept. If not, nothing has to be done: the warning ends after a week in which the cluster has keys.", j.etcdplay("backups")...)
 	}
 	cure := "Make a backup now, and find out why the last one is missing."
 	if len(causes) == 0 {

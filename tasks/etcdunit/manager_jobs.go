@@ -35,7 +35,7 @@ const (
 var jobs = map[Job][]string{
 	NoJob: {
 		"backup", "defrag", "defrag-member", "disarm-alarm", "end-downgrade", "free-space", "move-leader", "promote-member", "prune-backups",
-		"purge", "schedule", "snapshot-v3", "leave-member", "stop-stray", "rolling-reboot", "reboot-member", "disable-auth",
+		"purge", "schedule", "snapshot-v3", "leave-member", "stop-stray", "rolling-reboot", "reboot-member", "disable-auth", "restore-keys",
 	},
 	Restart:   {"rolling-restart", "restart-member", "start-member"},
 	Configure: {"configure", "configure-member", "enable-jwt"},

@@ -17,6 +17,7 @@ func Verbs() []onhost.Verb {
 		onhost.Define("snapshot-status", statusOf),
 		onhost.Define("snapshot-restore", restoreOnHost),
 		onhost.Define("snapshot-unpack", unpackSnapshot),
+		onhost.Define("snapshot-keys", extractKeys),
 		onhost.Define("snapshot-trial", tryOnHost),
 		onhost.Define("snapshot-practice", seedPractice),
 		onhost.Define("data-dir", answerHoldings),

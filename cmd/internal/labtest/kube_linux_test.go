@@ -36,6 +36,7 @@ var kubeSteps = []kubeStep{
 	{name: "replace-member", run: kube.replaceMember, short: true},
 	{name: "empty-disk", run: kube.repairFounder},
 	{name: "raised-revision", run: kube.restoreUnderServers},
+	{name: "restore-keys", run: kube.restoreNamespace},
 	{name: "lonely-kubelet-stop", run: kube.restartUnderLonelyKubelet, short: true},
 	{name: "lonely-kubelet-change", run: kube.configureUnderLonelyKubelet, short: true},
 	{name: "rolling-reboot", run: kube.rebootAll},

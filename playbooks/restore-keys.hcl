@@ -1,0 +1,68 @@
+# Bring back deleted keys, while the cluster serves.
+#
+# 1. Read the keys as they were, and compare the cluster with them.
+# 2. Ask, if keys that exist would be overwritten.
+# 3. Write each key, unless a client has changed it since step 1.
+playbook "restore-keys" {
+  language    = 1
+  version     = "1.0.0"
+  description = "Bring back deleted keys from the cluster's history or a backup, while the cluster serves."
+}
+
+headline {
+  text          = task.compare.summary
+  nothing_to_do = task.compare.summary
+}
+
+variable "prefix" {
+  type        = string
+  description = "What the keys begin with, such as /service/. Empty for all keys."
+}
+
+variable "from" {
+  type        = string
+  default     = null
+  description = "A revision of the cluster. Or a backup: latest, a name from `etcdplay backups`, or a time such as 2026-12-24. Or the absolute path of a snapshot. The last two may end with @REVISION. Default: the state before the largest recent deletion, or else the newest backup that has missing keys."
+}
+
+variable "overwrite" {
+  type        = bool
+  default     = false
+  description = "Also restore the keys that have another value now. That has to be confirmed by typing."
+}
+
+phase "restore" {
+  description = "Compare the keys, and put them back."
+
+  task "etcd_keys_compare" "compare" {
+    prefix    = var.prefix
+    from      = var.from
+    overwrite = var.overwrite
+  }
+
+  task "confirm" "overwrite" {
+    when    = task.compare.answer != ""
+    message = "This will ${task.compare.summary}. The present values are lost."
+    typed   = task.compare.answer
+  }
+
+  task "etcd_keys_restore" "write" {
+    comparison = task.compare.comparison
+    overwrite  = task.compare.answer != ""
+  }
+}
+
+output "source" {
+  value       = task.compare.source
+  description = "Where the values are from."
+}
+
+output "restored" {
+  value       = task.write.restored
+  description = "The number of keys that are back."
+}
+
+output "newer" {
+  value       = task.write.newer
+  description = "The number of keys that are left as a client has changed them since the plan."
+}

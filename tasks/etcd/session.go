@@ -1,0 +1,92 @@
+package etcd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/world"
+)
+
+// Session lets a task type of another package send requests with the inventory's login. It stays with one
+// member as long as that answers. It is for one goroutine, and need not be closed.
+type Session struct {
+	Cluster  world.Cluster // when the session began
+	access   *access
+	endpoint string // "" if a member has to be found
+}
+
+// OpenSession returns an error unless the inventory's cluster answers, and has a quorum.
+func OpenSession(ctx context.Context, l engine.Look) (*Session, error) {
+	a, err := newAccess(l, Reach{})
+	if err != nil {
+		return nil, err
+	}
+	list, err := a.readList(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if !list.Linear {
+		return nil, fmt.Errorf("the cluster has no quorum; %s comes first", advice.Inline("repair"))
+	}
+	c := a.survey(ctx)
+	if !c.Known {
+		return nil, UnheardError(c)
+	}
+	return &Session{Cluster: c, access: a, endpoint: list.Endpoint}, nil
+}
+
+// ReadSpace returns the size and the quota of each member that reports its size.
+func (s *Session) ReadSpace(ctx context.Context) []MemberSpace {
+	return s.access.readSpace(ctx, s.Cluster)
+}
+
+// sessionTries is how often a request is sent. With a second between them, the tries outlast an election.
+const sessionTries = 8
+
+// Send calls send until etcd accepts or refuses the request, which must be harmless if it arrives twice.
+// limit is for one try. A refusal is an error of package rpctypes, or gRPC's for a message that is too large.
+func (s *Session) Send(ctx context.Context, limit time.Duration, send func(context.Context, *grpc.ClientConn) error) error {
+	for try := 1; ; try++ {
+		err := s.sendOnce(ctx, limit, send)
+		if err == nil || isRefusal(err) || CredentialsRefused(err) || status.Code(err) == codes.ResourceExhausted || try == sessionTries {
+			return err
+		}
+		s.endpoint = ""
+		s.access.look.Say("etcd did not answer (%s); trying again", rpctypes.ErrorDesc(err))
+		if !engine.Sleep(ctx, s.access.elections.Timeout()) {
+			return err
+		}
+	}
+}
+
+func (s *Session) sendOnce(ctx context.Context, limit time.Duration, send func(context.Context, *grpc.ClientConn) error) error {
+	if s.endpoint == "" {
+		list, err := s.access.readAgreedList(ctx)
+		if err != nil {
+			return err
+		}
+		if list.ClusterID != s.Cluster.ID {
+			return fmt.Errorf("%s answers for cluster %s, and not %s", list.Endpoint, list.ClusterID, s.Cluster.ID)
+		}
+		s.endpoint = list.Endpoint
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit+s.access.elections.Longer())
+	defer cancel()
+	return s.access.readFrom(ctx, s.endpoint, func(c *client) error { return rpctypes.Error(send(c.requestCtx, c.ActiveConnection())) })
+}
+
+// AddLogin returns the context for a stream. Unlike other requests, a stream does not log in by itself:
+// it gets the token of the last request.
+func (s *Session) AddLogin(ctx context.Context, cc *grpc.ClientConn) context.Context {
+	shared, _ := s.access.sharedToken.read()
+	return withToken(ctx, cmp.Or(s.access.sharedToken.readOwn(cc), shared))
+}

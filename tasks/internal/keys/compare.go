@@ -1,0 +1,204 @@
+package keys
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
+)
+
+func compareType() *engine.Type {
+	return engine.Define(engine.Spec[compareArgs, comparison, compareResults]{
+		Name: "etcd_keys_compare",
+		Doc: "Reads the keys below a prefix from the cluster's history, a backup or a snapshot, and compares the cluster with them. " +
+			"It does so once for the same arguments: the run uses what its plan has shown. The values to restore are kept in etcdplay's " +
+			"own folder, with mode 0600, until the run has ended. They are neither shown nor recorded.",
+		Effect: engine.Read, Where: engine.Controller, Timeout: 2 * time.Hour,
+		Usual: engine.Usual{Seconds: 0.1}, Purpose: engine.FetchesBackup,
+		Check: checkCompare, Observe: observeCompare, Report: reportCompare, Plan: planCompare,
+	})
+}
+
+type compareArgs struct {
+	Prefix    string `play:"prefix,required,nosecret" doc:"What the keys begin with; empty for all. One in double quotes may have Go's escapes for any bytes, as a plan shows them."`
+	From      string `play:"from,nosecret" doc:"A revision of the cluster, a backup as etcd_backup_fetch names it, or the absolute path of a snapshot on this machine. The last two may end with @REVISION." default:"the state before the largest recent deletion, or else the newest backup that has missing keys"`
+	Overwrite bool   `play:"overwrite" doc:"Whether the keys that differ are to be restored too." default:"false"`
+}
+
+type compareResults struct {
+	Comparison string `play:"comparison" doc:"Its ID, for etcd_keys_restore. It differs if other keys would be written."`
+	Source     string `play:"source" doc:"The source, in words."`
+	Revision   int64  `play:"revision" doc:"The revision of the source."`
+	Missing    int    `play:"missing" doc:"The number of keys that only the source has."`
+	Differing  int    `play:"differing" doc:"The number of keys that have another value now."`
+	Same       int    `play:"same" doc:"The number of keys that have the same value."`
+	New        int    `play:"new" doc:"The number of keys that only the cluster has."`
+	Leased     int    `play:"leased" doc:"The number of keys that are left out because of a lease."`
+	Summary    string `play:"summary" doc:"What a restore would do, in words."`
+	Answer     string `play:"answer" doc:"What to have typed before that, such as: overwrite 3 keys. Empty if no key would be overwritten."`
+}
+
+// comparison is what a plan has found. Its entries are in the run's file with the name ID.
+type comparison struct {
+	ID        string
+	ClusterID string
+	Source    source
+	tally
+}
+
+func checkCompare(a compareArgs) error {
+	_, _, err := parseFrom(a.From)
+	return err
+}
+
+func observeCompare(ctx context.Context, l engine.Look, a compareArgs) (comparison, error) {
+	if !filepath.IsAbs(l.StateDir) {
+		return comparison{}, errors.New("this command has no folder to keep the values in")
+	}
+	job := makeID(l.Cluster.Name, a.Prefix, a.From, fmt.Sprint(a.Overwrite))
+	prefix, choice := parseKey(a.Prefix), locateFile(l, job)
+	for c, err := range keyset.Read[comparison](choice) {
+		if err == nil {
+			c.tally, err = tallyEntries(keyset.Read[entry](locateFile(l, c.ID)), prefix)
+		}
+		if err == nil { // else it is made anew, and the engine refuses an ID that is not the plan's
+			return c, nil
+		}
+	}
+	backup.RemoveFetched(l.StateDir, "") // what old plans have left
+	if err := os.MkdirAll(filepath.Dir(choice), 0o700); err != nil {
+		return comparison{}, err
+	}
+	session, err := etcd.OpenSession(ctx, l)
+	if err != nil {
+		return comparison{}, err
+	}
+	s := search{look: l, live: liveKeys{session, prefix}, overwrite: a.Overwrite, job: job, file: locateFile(l, job+".new")}
+	defer os.Remove(s.file) // it is there only after an error
+	if err := s.compareFrom(ctx, a.From); err != nil {
+		return comparison{}, err
+	}
+	s.ID, s.ClusterID = job+"."+makeID(s.Source.String(), s.Source.Sum, string(s.digest)), session.Cluster.ID
+	if err := os.Rename(s.file, locateFile(l, s.ID)); err != nil {
+		return comparison{}, err
+	}
+	return s.comparison, keyset.Write(choice, func(yield func(comparison, error) bool) { yield(s.comparison, nil) })
+}
+
+func makeID(parts ...string) string {
+	return fmt.Sprintf("%.10x", sha256.Sum256(fmt.Appendf(nil, "%q", parts)))
+}
+
+func reportCompare(a compareArgs, c comparison) compareResults {
+	r := compareResults{
+		Comparison: c.ID, Source: c.Source.String(), Revision: c.Source.Revision, Missing: len(c.names[missing]),
+		Differing: len(c.names[differing]), Same: len(c.names[same]), New: len(c.names[added]), Leased: len(c.names[leased]),
+	}
+	below := showKey(parseKey(a.Prefix))
+	r.Summary = fmt.Sprintf("%s below %s, from %s", describeWrites(r.Missing, c.wanted-r.Missing), below, r.Source)
+	switch {
+	case c.wanted > r.Missing:
+		r.Answer = describeWrites(0, r.Differing)
+	case len(c.names) == 0:
+		r.Summary = fmt.Sprintf("no key begins with %s, now or at %s; check the prefix", below, r.Source)
+	case c.wanted == 0 && r.Leased > 0:
+		r.Summary = fmt.Sprintf("no key without a lease is missing below %s since %s", below, r.Source)
+	case c.wanted == 0:
+		r.Summary = fmt.Sprintf("no key is missing below %s since %s", below, r.Source)
+	}
+	return r
+}
+
+// mostShown is how many deletions, folders and keys with a lease a plan names in short.
+const mostShown = 10
+
+const kubernetesWarning = "a controller may delete again an object whose owner is gone or has a new UID, one that was already being deleted, " +
+	"all in a namespace that is terminating, a Pod whose node is gone, and the token of a ServiceAccount that is gone. " +
+	"First create a deleted namespace with kubectl, and restore owners before what they own"
+
+func planCompare(p engine.Planning, a compareArgs, c comparison) (engine.Planned, compareResults) {
+	if !p.Observed {
+		return engine.Planned{Summary: "the keys are compared with an earlier state"}, compareResults{}
+	}
+	planned := engine.Planned{Evidence: true, Lists: c.names}
+	planned.Summary = describeStates(func(state string) int { return len(c.names[state]) }) + " below " + showKey(parseKey(a.Prefix))
+	add := func(name string, values ...string) {
+		for i, v := range shortenList(values) {
+			if d := (engine.Detail{Name: name, Value: v}); v != "" {
+				if len(values) > 1 { // --json has the details by name
+					d.Name += fmt.Sprint(" ", i+1)
+				}
+				planned.Details = append(planned.Details, d)
+			}
+		}
+	}
+	add("source", c.Source.String())
+	add("chosen", c.Source.Why)
+	add("note", c.Source.Notes...)
+	add("deletion", describeDeletions(c.Source)...)
+	add("folder", describeFolders(c.folders)...)
+	add("leased, left out", strings.Join(shortenList(c.names[leased]), ", "))
+	if len(c.names[differing]) > 0 && !a.Overwrite {
+		add("overwrite", "false, so the keys that differ stay as they are")
+	}
+	if c.kubernetes {
+		add("Kubernetes", kubernetesWarning)
+	}
+	return planned, reportCompare(a, c)
+}
+
+func shortenList(all []string) []string {
+	if len(all) <= mostShown {
+		return all
+	}
+	return append(all[:mostShown:mostShown], fmt.Sprintf("and %d more", len(all)-mostShown))
+}
+
+func describeStates(count func(state string) int) string {
+	var parts []string
+	for _, state := range []string{missing, differing, same, added, leased} {
+		if n := count(state); n > 0 {
+			parts = append(parts, fmt.Sprint(n, " ", state))
+		}
+	}
+	return cmp.Or(strings.Join(parts, ", "), "no keys")
+}
+
+// describeFolders begins with the folders that have lost most.
+func describeFolders(folders map[string]map[string]int) (lines []string) {
+	for _, name := range slices.SortedFunc(maps.Keys(folders), func(a, b string) int {
+		return cmp.Or(folders[b][missing]-folders[a][missing], folders[b][differing]-folders[a][differing], cmp.Compare(a, b))
+	}) {
+		lines = append(lines, describeStates(func(state string) int { return folders[name][state] })+" in "+showKey([]byte(name)))
+	}
+	return lines
+}
+
+// describeDeletions begins with those of which most keys are still gone.
+func describeDeletions(s source) (lines []string) {
+	for _, d := range slices.SortedFunc(slices.Values(s.Deletions), func(a, b keyset.Deletion) int {
+		return cmp.Or((b.Keys-b.Back)-(a.Keys-a.Back), cmp.Compare(b.First, a.First))
+	}) {
+		line := fmt.Sprintf("%s at revision %d", countKeys(d.Keys), d.First)
+		if d.Last > d.First {
+			line = fmt.Sprintf("%s one by one, at revisions %d to %d", countKeys(d.Keys), d.First, d.Last)
+		}
+		if d.Back > 0 {
+			line += fmt.Sprintf(", %d created again", d.Back)
+		}
+		lines = append(lines, line+"; before it: from="+strings.TrimPrefix(fmt.Sprintf("%s@%d", s.Name, d.First-1), "@"))
+	}
+	return lines
+}

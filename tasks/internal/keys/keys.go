@@ -1,0 +1,47 @@
+// Package keys has the task types that bring deleted keys back while the cluster serves. One compares the keys
+// below a prefix with an earlier state, and the other writes what that comparison has found. Values pass
+// between them in a file of the state folder, and never through the engine, so no plan or journal has them.
+// Begin reading at compare.go, then source.go and restore.go.
+package keys
+
+import (
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine"
+)
+
+// Types lists the task types of this package.
+func Types() []*engine.Type { return []*engine.Type{compareType(), restoreType()} }
+
+// locateFile returns the path of one of the run's files. The name begins with the job: a digest of the cluster's
+// name and the arguments. backup.RemoveFetched removes them.
+func locateFile(l engine.Look, name string) string {
+	return filepath.Join(l.StateDir, "fetched", l.RunID+"."+name+".keys")
+}
+
+// showKey returns a key as it is if that is one word of ASCII, and else in quotes, with Go's escapes.
+func showKey(key []byte) string {
+	quoted := strconv.QuoteToASCII(string(key))
+	if len(key) > 0 && len(quoted) == len(key)+2 && !strings.ContainsAny(quoted, " `") {
+		return string(key)
+	}
+	return strings.ReplaceAll(quoted, "`", `\x60`) // backquotes mark a command in a message
+}
+
+// parseKey reads what showKey returns.
+func parseKey(text string) []byte {
+	if key, err := strconv.Unquote(text); err == nil && text[0] == '"' {
+		return []byte(key)
+	}
+	return []byte(text)
+}
+
+func countKeys(n int) string {
+	if n == 1 {
+		return "1 key"
+	}
+	return fmt.Sprintf("%d keys", n)
+}

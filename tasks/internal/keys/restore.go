@@ -1,0 +1,200 @@
+package keys
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"iter"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
+)
+
+// Resuming is safe because each write holds only while its key is as the comparison saw it. A file counts the keys
+// that are done, so those are not written again even if a client has deleted them since. Only the request that
+// was under way is repeated.
+
+func restoreType() *engine.Type {
+	return engine.Define(engine.Spec[restoreArgs, restoreState, progress]{
+		Name: "etcd_keys_restore",
+		Doc: "Writes the keys that etcd_keys_compare has found, while the cluster serves. A key is written only if it is still as the " +
+			"comparison saw it, and none is deleted. The plan checks the quota. It tries the user's rights and etcd's limit on " +
+			"requests with transactions whose condition never holds.",
+		Example: `task "etcd_keys_compare" "flags" {
+  prefix = "/flags/"
+  from   = "latest"
+}
+
+task "etcd_keys_restore" "back" {
+  comparison = task.flags.comparison
+}`,
+		Effect: engine.Change, Where: engine.Controller, KeepsMembers: true, Retryable: true, Timeout: 2 * time.Hour,
+		EffectOf: func(a restoreArgs) engine.Effect {
+			if a.Overwrite {
+				return engine.Destroy
+			}
+			return engine.Change
+		},
+		Report:  func(restoreArgs, restoreState) progress { return progress{} }, // it is never a read
+		Observe: observeRestore, Plan: planRestore, Guard: guardRestore, Precheck: precheckRestore,
+		Apply: applyRestore, Settle: settleRestore, Verify: verifyRestore,
+	})
+}
+
+type restoreArgs struct {
+	Comparison string `play:"comparison,required,filename,nosecret" doc:"That result of etcd_keys_compare."`
+	Overwrite  bool   `play:"overwrite" doc:"Allows a comparison that overwrites keys. Have its answer typed first." default:"false"`
+}
+
+// progress counts the wanted entries that are done, from the first.
+type progress struct {
+	Restored int `play:"restored" doc:"The number of keys that have got the source's value."`
+	Newer    int `play:"newer" doc:"The number of keys that are left as a client has changed them since the comparison."`
+}
+
+// progressFormat has a fixed length, so that one write replaces the file's content.
+const progressFormat = "%19d %19d\n"
+
+// restoreState is what is left to do.
+type restoreState struct {
+	Done      progress           `json:"done"`
+	Missing   int                `json:"missing"`
+	Differing int                `json:"differing"`
+	Bytes     int64              `json:"bytes"` // that they take in a database
+	Request   int64              `json:"-"`     // the most that etcd counts against the quota for one transaction
+	Members   []etcd.MemberSpace `json:"-"`
+	Alarms    []string           `json:"-"`
+}
+
+// readLeft returns what is done, and the entries that are left.
+func (a restoreArgs) readLeft(l engine.Look) (done progress, left iter.Seq2[entry, error]) {
+	text, _ := os.ReadFile(locateFile(l, a.Comparison+".done")) // without it, all requests are repeated
+	_, _ = fmt.Sscan(string(text), &done.Restored, &done.Newer)
+	return done, keyset.Stream(func(yield func(entry) bool) error {
+		skip := done.Restored + done.Newer
+		for e, err := range keyset.Read[entry](locateFile(l, a.Comparison)) {
+			switch {
+			case errors.Is(err, fs.ErrNotExist):
+				return fmt.Errorf("the values of this comparison are not on this machine (%w). Abort the run, and begin a new one", err)
+			case err != nil:
+				return err
+			case !e.Wanted:
+			case e.State == differing && !a.Overwrite:
+				return errors.New("the comparison overwrites keys, so this task needs overwrite = true too")
+			case skip > 0:
+				skip--
+			case !yield(e):
+				return nil
+			}
+		}
+		return nil
+	})
+}
+
+func observeRestore(ctx context.Context, l engine.Look, a restoreArgs) (restoreState, error) {
+	done, left := a.readLeft(l)
+	s := restoreState{Done: done}
+	err := sendBatches(left, func(batch []entry) error {
+		var request int64
+		for _, e := range batch {
+			request += int64(measureRequest(e)) + putOverhead
+			if s.Bytes += estimateSpace(e); e.State == missing {
+				s.Missing++
+			} else {
+				s.Differing++
+			}
+		}
+		s.Request = max(s.Request, request)
+		return nil
+	})
+	if err != nil || s.Bytes == 0 {
+		return s, err
+	}
+	session, err := etcd.OpenSession(ctx, l)
+	if err != nil {
+		return s, err
+	}
+	s.Members = session.ReadSpace(ctx)
+	for _, alarm := range session.Cluster.Alarms {
+		s.Alarms = append(s.Alarms, alarm.Kind)
+	}
+	return s, nil
+}
+
+func planRestore(p engine.Planning, _ restoreArgs, s restoreState) (engine.Planned, progress) {
+	planned := engine.Planned{Needed: true, Summary: "the keys are known during the run", Unknown: []string{"restored", "newer"}, Action: engine.Action{Do: "restore", Whom: "keys"}}
+	if !p.Observed {
+		return planned, progress{}
+	}
+	if s.Missing+s.Differing == 0 {
+		return engine.Planned{Summary: "no key to write"}, s.Done
+	}
+	planned.Summary, planned.Action.Whom = describeWrites(s.Missing, s.Differing), countKeys(s.Missing+s.Differing)
+	planned.Details = []engine.Detail{{Name: "space", Value: describeSpace(s)}}
+	return planned, progress{}
+}
+
+func describeWrites(missing, differing int) string {
+	var parts []string
+	if missing > 0 {
+		parts = append(parts, "put back "+countKeys(missing))
+	}
+	if differing > 0 {
+		parts = append(parts, "overwrite "+countKeys(differing))
+	}
+	return strings.Join(parts, " and ")
+}
+
+func applyRestore(ctx context.Context, h engine.Hands, a restoreArgs, s restoreState) (progress, error) {
+	done, left := a.readLeft(h.Look)
+	session, err := etcd.OpenSession(ctx, h.Look)
+	if err != nil {
+		return done, engine.Definite(err)
+	}
+	f, err := os.OpenFile(locateFile(h.Look, a.Comparison+".done"), os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return done, engine.Definite(err)
+	}
+	defer f.Close()
+	total, bytes := done.Restored+done.Newer+s.Missing+s.Differing, int64(0)
+	err = sendBatches(left, func(batch []entry) error {
+		newer, err := writeBatch(ctx, session, batch)
+		if err != nil {
+			return err
+		}
+		for _, e := range batch {
+			bytes += estimateSpace(e)
+		}
+		h.Progress(bytes, s.Bytes)
+		done = progress{done.Restored + len(batch) - newer, done.Newer + newer}
+		_, err = f.WriteAt(fmt.Appendf(nil, progressFormat, done.Restored, done.Newer), 0)
+		return err
+	})
+	if err != nil {
+		return done, fmt.Errorf("after %d of %s: %w", done.Restored+done.Newer, countKeys(total), err)
+	}
+	return done, nil
+}
+
+func settleRestore(_ context.Context, l engine.Look, a restoreArgs, s restoreState) (engine.Settlement, progress, error) {
+	done, _ := a.readLeft(l)
+	if done.Restored+done.Newer < s.Done.Restored+s.Done.Newer+s.Missing+s.Differing {
+		return engine.Partial, done, nil
+	}
+	return engine.Done, done, nil
+}
+
+// verifyRestore checks that etcd has answered for each key. It does not read them: clients may have changed them again.
+func verifyRestore(_ context.Context, l engine.Look, a restoreArgs, _ progress) error {
+	_, left := a.readLeft(l)
+	for e, err := range left {
+		return cmp.Or(err, fmt.Errorf("%s was not written", showKey(e.Name)))
+	}
+	return nil
+}
