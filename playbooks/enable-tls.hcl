@@ -46,7 +46,7 @@ locals {
   # What the hosts have now. A side that has https keeps its files.
   has_server = [for name, s in task.installed : name if strcontains(s.listen_client_urls, "https://")]
   has_http   = [for name, s in task.installed : name if strcontains(s.listen_client_urls, "http://")]
-  has_peer   = [for name, f in task.found : name if contains(flatten(f.wanted[*].roles), "peer")]
+  has_peer   = [for name, f in task.found : name if contains(flatten([f.wanted[*].roles, f.automatic]), "peer")]
   requiring  = [for name, f in task.found : name if contains(f.trusted_by[*].role, "client")]
   requires   = var.client_cert_auth || length(local.requiring) > 0
 

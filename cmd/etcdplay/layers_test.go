@@ -39,12 +39,13 @@ var layers = []layer{
 	{path: "engine/etcdflags", others: []string{"github.com/agext/levenshtein"}},
 	{path: "engine/releases", others: []string{"github.com/hashicorp/go-version"}},
 	{path: lazyRegexp},
+	{path: "engine/signing"},
 	{path: "engine/size", others: []string{"github.com/dustin/go-humanize"}},
 	{path: "engine/conn/conntest", ours: []string{"engine/conn"}, others: []string{"github.com/rogpeppe/go-internal/lockedfile"}},
 	{path: "engine/internal/disktest", ours: []string{"engine/conn/conntest"}},
 	{path: "engine/conn/local", ours: []string{"engine/conn", "engine/conn/internal"}, others: connLibraries},
 	{path: "engine/conn/ssh", ours: []string{"engine/conn", "engine/conn/internal"}, others: append([]string{"github.com/klauspost/compress"}, connLibraries...)},
-	{path: "engine/conn/sandbox", ours: []string{"engine/conn", "engine/conn/internal", "engine/conn/local"}, others: append([]string{"golang.org/x/mod/semver"}, connLibraries...)},
+	{path: "engine/conn/sandbox", ours: []string{"engine/conn", "engine/conn/internal", "engine/conn/local", "engine/signing"}, others: append([]string{"golang.org/x/mod/semver"}, connLibraries...)},
 	{path: "engine/conn/internal", ours: []string{"engine/conn"}, others: connLibraries},
 	{path: "engine/conn", others: []string{"github.com/zclconf/go-cty"}},
 	{path: "engine/planfile", ours: []string{"engine", "engine/journal", "engine/runs", "engine/world"}, others: []string{"github.com/zclconf/go-cty"}},
@@ -59,17 +60,18 @@ var layers = []layer{
 	{path: "tasks/staticpod", ours: []string{"engine", "engine/conn", "engine/world"}, others: []string{"sigs.k8s.io/yaml"}},
 	{path: "tasks/etcdunit", ours: []string{"tasks/internal", "tasks/staticpod", "engine", "engine/conn", "engine/etcdflags", "engine/world"}, others: []string{"mvdan.cc/sh/v3", "sigs.k8s.io/yaml"}},
 	{path: "tasks/certs", ours: append([]string{"tasks/clientcert", "tasks/etcdunit", "tasks/onhost"}, tasksMay...)},
-	{path: "tasks/clientcert", ours: []string{"engine", "engine/conn", "tasks/etcdunit", "tasks/onhost"}},
+	{path: "tasks/clientcert", ours: []string{"engine", "engine/conn", "tasks/etcdunit", "tasks/internal", "tasks/onhost"}},
 	{path: "tasks/etcd", ours: append([]string{"tasks/clientcert", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/systemd", ours: append([]string{"tasks/configure", "tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/fetch"},
+	{path: "tasks/internal/startfile", ours: []string{"engine", "engine/conn", "engine/world", "engine/signing", "tasks/clientcert", "tasks/etcdunit", "tasks/internal"}},
 	{path: "tasks/internal/recovery", ours: []string{"engine/world", "tasks/internal"}},
 	{path: "tasks/internal/inspect", ours: []string{"engine", "engine/conn", "engine/world", "tasks/etcdunit", "tasks/internal"}},
 	{path: "tasks/internal/keys", ours: append([]string{"tasks/backup", "tasks/etcd", "tasks/onhost"}, tasksMay...), others: taskLibraries},
-	{path: "tasks/internal", ours: []string{"engine", "engine/conn"}},
+	{path: "tasks/internal", ours: []string{"engine", "engine/conn", "engine/signing"}},
 	{path: "tasks/program", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/fetch", "tasks/upgrade"}, tasksMay...)},
-	{path: "tasks/file", ours: append([]string{"tasks/etcdunit", "tasks/fetch", "tasks/onhost"}, tasksMay...), others: taskLibraries},
-	{path: "tasks/network", ours: append([]string{"tasks/etcd"}, tasksMay...), others: []string{"golang.org/x/net/http/httpguts"}},
+	{path: "tasks/file", ours: append([]string{"tasks/configure", "tasks/etcdunit", "tasks/fetch", "tasks/onhost"}, tasksMay...), others: taskLibraries},
+	{path: "tasks/network", ours: append([]string{"tasks/etcd"}, tasksMay...), others: []string{"golang.org/x/net/http"}},
 	{path: "tasks/control", ours: tasksMay, others: taskLibraries},
 	{path: "tasks/backup/store/s3test", ours: []string{"engine", "engine/conn/conntest"}},
 	{path: "tasks/backup/store", ours: []string{"tasks/internal", "engine", "engine/conn", "engine/conn/local"}, others: []string{"github.com/minio/minio-go/v7", "gopkg.in/ini.v1", "golang.org/x/sync"}},
@@ -124,7 +126,7 @@ func andLibraries(names ...string) []string {
 var (
 	libraries     = []string{"cmd", "engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "playbooks"}
 	commandsMay   = andLibraries("console", "exit", "operation", "repair", "report", "retention", "server", "site", "timers")
-	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/size", "engine/world", "tasks/internal", "tasks/internal/inspect"}
+	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/size", "engine/world", "engine/signing", "tasks/internal", "tasks/internal/inspect", "tasks/internal/startfile"}
 	taskLibraries = []string{
 		"github.com/zclconf/go-cty", "go.etcd.io/etcd/", "google.golang.org/grpc", "google.golang.org/protobuf/encoding/protowire", "go.uber.org/zap",
 		"github.com/coreos/go-systemd/v22", "github.com/hashicorp/go-version", "github.com/prometheus/",

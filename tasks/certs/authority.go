@@ -12,6 +12,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
 func authorityType() *engine.Type {
@@ -71,15 +73,15 @@ func (a authorityArgs) origin() string {
 }
 
 // read does not judge the authorities of the members: these may run with one that has expired.
-func (a authorityArgs) read() (chain, error) {
+func (a authorityArgs) read() (pki.Chain, error) {
 	if a.PEM == "" {
 		return readAuthorities("from", a.From)
 	}
-	all, err := parseChain([]byte(a.PEM))
+	all, err := pki.ParseChain([]byte(a.PEM))
 	if err != nil {
-		return nil, fmt.Errorf("pem: %w", err)
+		return nil, fmt.Errorf("pem %w", err)
 	}
-	return all.without(nil), nil
+	return all.Without(nil), nil
 }
 
 type authorityResults struct {
@@ -93,8 +95,8 @@ type authorityState struct {
 	Added   []string `json:"added"`
 	Removed []string `json:"removed"`
 
-	old, content chain
-	foreign      chain // those that stay, although the members do not trust them
+	old, content pki.Chain
+	foreign      pki.Chain // those that stay, although the members do not trust them
 }
 
 func (s authorityState) isDue() bool { return len(s.Added)+len(s.Removed) > 0 }
@@ -103,14 +105,14 @@ func (s authorityState) isDue() bool { return len(s.Added)+len(s.Removed) > 0 }
 const mostAuthorities = 30
 
 // readAuthorities reads authorities that hosts are to trust.
-func readAuthorities(arg, file string) (chain, error) {
-	all, err := readChain(arg, file)
+func readAuthorities(arg, file string) (pki.Chain, error) {
+	all, err := pki.ReadChain(arg, file)
 	for _, ca := range all {
 		if err := checkAuthority(ca, file); err != nil {
 			return nil, err
 		}
 	}
-	return all.without(nil), err
+	return all.Without(nil), err
 }
 
 func observeAuthority(ctx context.Context, l engine.Look, a authorityArgs) (s authorityState, err error) {
@@ -118,24 +120,24 @@ func observeAuthority(ctx context.Context, l engine.Look, a authorityArgs) (s au
 	if err != nil {
 		return s, err
 	}
-	if s.File, err = resolve(ctx, conn.Remember(l.Host), a.Path); err != nil {
+	if s.File, err = startfile.Resolve(ctx, conn.Remember(l.Host), a.Path); err != nil {
 		return s, err
 	}
-	seen, _, err := readFiles(ctx, l.Host, s.File)
+	seen, _, err := startfile.ReadFiles(ctx, l.Host, s.File)
 	if err != nil {
 		return s, err
 	}
-	old := seen[s.File].chain
+	old := seen[s.File].Chain
 	s.old = old
-	if seen[s.File].exists && old == nil {
+	if seen[s.File].Exists && old == nil {
 		return s, fmt.Errorf("%s on %s has no certificate, or a damaged one; correct or remove it", s.File, l.Host.Name())
 	}
-	describeAll := func(all chain) []string { return lists.Map([]*x509.Certificate(all), describeAuthority) }
-	s.Trusted, s.Added, s.content = describeAll(wanted), describeAll(wanted.without(old)), slices.Concat(old, wanted.without(old))
+	describeAll := func(all pki.Chain) []string { return lists.Map([]*x509.Certificate(all), pki.DescribeAuthority) }
+	s.Trusted, s.Added, s.content = describeAll(wanted), describeAll(wanted.Without(old)), slices.Concat(old, wanted.Without(old))
 	if a.Only {
-		s.Removed, s.content = describeAll(old.without(wanted)), wanted
+		s.Removed, s.content = describeAll(old.Without(wanted)), wanted
 	} else if a.PEM != "" {
-		s.foreign = old.without(wanted)
+		s.foreign = old.Without(wanted)
 	}
 	if len(old) > mostAuthorities && s.isDue() {
 		return s, fmt.Errorf("%s on %s has %d authorities, like the roots of a system; give etcd a file of its own first", s.File, l.Host.Name(), len(old))
@@ -160,12 +162,12 @@ func planAuthority(p engine.Planning, a authorityArgs, s authorityState) (engine
 	case !s.isDue():
 		planned = engine.Planned{Summary: a.Path + " has " + strings.Join(s.Trusted, ", ")}
 	}
-	planned.Warnings = warnOfExpiry(s.content.without(s.old))
+	planned.Warnings = warnOfExpiry(s.content.Without(s.old))
 	for _, ca := range s.foreign {
 		planned.Warnings = append(planned.Warnings, engine.Diagnostic{
 			Summary: "A host trusts more than the members",
 			Detail: fmt.Sprintf("%s on %s keeps %s, which no member trusts there. Once the host is a member, the playbook rotate-ca removes it.",
-				a.Path, p.Host, describeAuthority(ca)),
+				a.Path, p.Host, pki.DescribeAuthority(ca)),
 		})
 	}
 	for _, text := range s.Added {
@@ -187,18 +189,14 @@ func applyAuthority(ctx context.Context, h engine.Hands, a authorityArgs, s auth
 			return r, engine.Definite(err)
 		}
 	}
-	if err := makeFolders(ctx, h.Host, s.File); err != nil {
+	if err := startfile.MakeFolders(ctx, h.Host, s.File); err != nil {
 		return r, err
 	}
-	if err := writeStaged(ctx, h.Host, s.File, s.content.encode()); err != nil {
+	if err := startfile.WriteStaged(ctx, h.Host, s.File, s.content.Encode()); err != nil {
 		return r, err
 	}
-	if err := giveRights(ctx, h.Host, s.File, conn.Attr{Mode: 0o644}); err != nil {
+	if err := startfile.GiveRights(ctx, h.Host, s.File, conn.Attr{Mode: 0o644}); err != nil {
 		return r, err
 	}
-	seen, err := readForSwitch(ctx, h.Host, []string{s.File}, h.RunID)
-	if err != nil {
-		return r, err
-	}
-	return r, planSwitch([]string{s.File}, seen, h.RunID).run(ctx, h.Host)
+	return r, startfile.Switch(ctx, h, s.File)
 }

@@ -9,12 +9,14 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
 // checkNotNeeded refuses to replace the authorities before by those after, in a file of the look's host, if
 // its member would then refuse a certificate that a member's host uses. One whose successor is staged does
 // not count. It reads the hosts anew: a resumed run remembers them from before another run changed them.
-func checkNotNeeded(ctx context.Context, l engine.Look, file string, before, after chain) error {
+func checkNotNeeded(ctx context.Context, l engine.Look, file string, before, after pki.Chain) error {
 	owner := l.Host.Name()
 	if !slices.Contains(l.Cluster.Members, owner) {
 		return nil
@@ -23,7 +25,7 @@ func checkNotNeeded(ctx context.Context, l engine.Look, file string, before, aft
 	if err != nil {
 		return err
 	}
-	isJudged := func(role string) bool { return own.authorities[roles[role].trusted] == file }
+	isJudged := func(role string) bool { return own.authorities[pki.Roles[role].Trusted] == file }
 	for _, host := range l.Cluster.Members {
 		l.Cluster = l.Cluster.On(host)
 		if l.Host, err = l.At(ctx, host); err != nil {
@@ -36,13 +38,13 @@ func checkNotNeeded(ctx context.Context, l engine.Look, file string, before, aft
 			return err
 		}
 		for _, w := range y.wanted {
-			c := y.seen[w.CertFile].chain
-			if !slices.ContainsFunc(w.Roles, isJudged) || !isIssued(c, before) || isIssued(c, after) {
+			c := y.seen[w.CertFile].Chain
+			if !slices.ContainsFunc(w.Roles, isJudged) || !c.IsIssued(before) || c.IsIssued(after) {
 				continue
 			}
 			if next, err := readStaged(ctx, l.Host, w.CertFile); err != nil {
 				return err
-			} else if !isIssued(next, after) {
+			} else if !next.IsIssued(after) {
 				return fmt.Errorf("%s on %s was not changed: it would lose the authority of %s on %s, which is in use; "+
 					"begin a new run after %s", file, owner, w.CertFile, host, advice.Inline("abort", l.RunID))
 			}
@@ -52,11 +54,11 @@ func checkNotNeeded(ctx context.Context, l engine.Look, file string, before, aft
 }
 
 // readStaged returns the certificate that is staged for a file; nil if there is none.
-func readStaged(ctx context.Context, r conn.Reader, file string) (chain, error) {
-	file, err := resolve(ctx, r, file)
+func readStaged(ctx context.Context, r conn.Reader, file string) (pki.Chain, error) {
+	file, err := startfile.Resolve(ctx, r, file)
 	if err != nil {
 		return nil, err
 	}
-	seen, _, err := readFiles(ctx, r, file+newEnding)
-	return seen[file+newEnding].chain, err
+	seen, _, err := startfile.ReadFiles(ctx, r, file+startfile.NewEnding)
+	return seen[file+startfile.NewEnding].Chain, err
 }

@@ -6,12 +6,12 @@
 package certs
 
 import (
-	"crypto/x509"
 	"fmt"
 	"path"
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 )
 
 // Types lists the task types of this package.
@@ -21,27 +21,6 @@ func Types() []*engine.Type {
 
 // localhost is the machine that etcdplay runs on.
 const localhost = "localhost"
-
-// The roles of a certificate.
-const (
-	roleServer     = "server"      // clients see it
-	roleGateway    = "gateway"     // etcd's JSON gateway shows it to its own member
-	roleClient     = "client"      // another program logs in with it
-	rolePeer       = "peer"        // members see it when they connect to this one
-	rolePeerClient = "peer-client" // members see it when this one connects to them
-)
-
-// roles has for each role the usage that it needs, and the role of the authorities that judge it.
-var roles = map[string]struct {
-	usage   x509.ExtKeyUsage
-	trusted string
-}{
-	roleServer:     {x509.ExtKeyUsageServerAuth, roleServer},
-	roleGateway:    {x509.ExtKeyUsageClientAuth, roleClient},
-	roleClient:     {x509.ExtKeyUsageClientAuth, roleClient},
-	rolePeer:       {x509.ExtKeyUsageServerAuth, rolePeer},
-	rolePeerClient: {x509.ExtKeyUsageClientAuth, rolePeer},
-}
 
 // wanted is a certificate that a host has, or is to get.
 type wanted struct {
@@ -55,7 +34,7 @@ type wanted struct {
 func (w wanted) has(role string) bool { return slices.Contains(w.Roles, role) }
 
 // isOfProgram reports whether etcd itself does not use the certificate.
-func (w wanted) isOfProgram() bool { return slices.Equal(w.Roles, []string{roleClient}) }
+func (w wanted) isOfProgram() bool { return slices.Equal(w.Roles, []string{pki.Client}) }
 
 // trust is the authorities by which somebody judges certificates.
 type trust struct {
@@ -67,7 +46,7 @@ type trust struct {
 func checkWanted(all []wanted) error {
 	for _, w := range all {
 		text := ""
-		unknown := slices.IndexFunc(w.Roles, func(role string) bool { _, ok := roles[role]; return !ok })
+		unknown := slices.IndexFunc(w.Roles, func(role string) bool { _, ok := pki.Roles[role]; return !ok })
 		switch {
 		case !isClean(w.CertFile) || !isClean(w.KeyFile):
 			text = fmt.Sprintf("Write cert_file and key_file as absolute paths, not %q and %q.", w.CertFile, w.KeyFile)

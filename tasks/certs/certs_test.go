@@ -26,6 +26,9 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/local"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
+	"github.com/etcdplay/etcdplay/engine/signing"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -90,8 +93,8 @@ func write(file string, text []byte) {
 
 // write writes STEM.pem and STEM-key.pem.
 func (p pair) write(stem string, more ...*x509.Certificate) {
-	write(stem+".pem", append(chain{p.cert}, more...).encode())
-	write(stem+"-key.pem", must(encodeKey(p.key)))
+	write(stem+".pem", append(pki.Chain{p.cert}, more...).Encode())
+	write(stem+"-key.pem", signing.EncodeKey(p.key))
 }
 
 // site is a host with one certificate, and its authority.
@@ -113,9 +116,9 @@ func newSite(t *testing.T) *site {
 	s.old = s.ca.sign(memberTemplate(), newKey())
 	s.old.write(s.dir + "/host/peer")
 	s.args.Wanted = []wanted{{
-		CertFile: s.dir + "/host/peer.pem", KeyFile: s.dir + "/host/peer-key.pem", Roles: []string{rolePeer, rolePeerClient}, Names: []string{"https://10.0.0.1:2380"},
+		CertFile: s.dir + "/host/peer.pem", KeyFile: s.dir + "/host/peer-key.pem", Roles: []string{pki.Peer, pki.PeerClient}, Names: []string{"https://10.0.0.1:2380"},
 	}}
-	s.args.TrustedBy = []trust{{rolePeer, "ca.pem on node2", string(chain{s.ca.cert}.encode())}}
+	s.args.TrustedBy = []trust{{pki.Peer, "ca.pem on node2", string(pki.Chain{s.ca.cert}.Encode())}}
 	return s
 }
 
@@ -221,8 +224,8 @@ func TestSignersKeepTheOldCertificatesContent(t *testing.T) {
 			if got, want := describe(leaf), `"CN=node1,O=acme" for node1, localhost, 10.0.0.1, fd00::1; serverAuth, clientAuth`; got != want {
 				t.Errorf("got %s, want %s", got, want)
 			}
-			if isKeyOf(c.key.Public(), leaf) || kindAfter(leaf) != kindAfter(s.old.cert) || time.Until(leaf.NotAfter) < 8750*time.Hour {
-				t.Errorf("got a key of %v until %v, want a new one of %v for a year", kindAfter(leaf), leaf.NotAfter, kindAfter(s.old.cert))
+			if pki.IsSameKey(c.key.Public(), leaf.PublicKey) || signing.KindLike(leaf.PublicKey) != signing.KindLike(s.old.cert.PublicKey) || time.Until(leaf.NotAfter) < 8750*time.Hour {
+				t.Errorf("got a key of %v until %v, want a new one of %v for a year", signing.KindLike(leaf.PublicKey), leaf.NotAfter, signing.KindLike(s.old.cert.PublicKey))
 			}
 			if got, want := s.list("host"), "peer-key.pem peer-key.pem.before-RUN peer.pem peer.pem.before-RUN"; got != want {
 				t.Errorf("got the files %s, want %s", got, want)
@@ -250,7 +253,7 @@ func TestWrongFilesAreRefused(t *testing.T) {
 		"peer.pem expires as soon as":      edited(func(c *x509.Certificate) { c.NotAfter = time.Now().Add(time.Minute) }),
 		"peer.pem is not valid before":     edited(func(c *x509.Certificate) { c.NotBefore = time.Now().Add(time.Hour) }),
 		"localhost, not for 10.0.0.1":      edited(func(c *x509.Certificate) { c.IPAddresses = nil }),
-		"clientAuth, which it needs":       edited(func(c *x509.Certificate) { c.ExtKeyUsage = usages[:1] }),
+		"clientAuth: other members":        edited(func(c *x509.Certificate) { c.ExtKeyUsage = usages[:1] }),
 		`name "other" instead of "node1"`:  edited(func(c *x509.Certificate) { c.Subject.CommonName = "other" }),
 		"lacks localhost of the old":       edited(func(c *x509.Certificate) { c.DNSNames = c.DNSNames[:1] }),
 		"begins with the certificate of a": func() { s.ca.write(stem) },
@@ -259,11 +262,11 @@ func TestWrongFilesAreRefused(t *testing.T) {
 		},
 		"an intermediate certificate is missing": func() { s.ca.newAuthority("between").sign(memberTemplate(), newKey()).write(stem) },
 		"peer.pem does not match the key":        func() { pair{s.old.cert, newKey()}.write(stem) },
-		"does not match the host's key":          func() { write(stem+".pem", chain{s.ca.sign(memberTemplate(), newKey()).cert}.encode()) },
-		"peer.pem (certificates): it contains no certificate": func() {
+		"does not match the host's key":          func() { write(stem+".pem", pki.Chain{s.ca.sign(memberTemplate(), newKey()).cert}.Encode()) },
+		"peer.pem (certificates) contains no PEM certificate": func() {
 			write(stem+".pem", s.old.cert.Raw)
 		},
-		"peer-key.pem (certificates): it contains no private key": func() { s.old.write(stem); write(stem+"-key.pem", nil) },
+		"peer-key.pem (certificates) contains no PEM private key": func() { s.old.write(stem); write(stem+"-key.pem", nil) },
 		"peer.pem does not exist":                                 func() { write(s.dir+"/new/node2/peer.pem", nil) },
 	} {
 		must(0, os.RemoveAll(s.dir+"/new"))
@@ -300,7 +303,7 @@ func TestFilesOfTheOperator(t *testing.T) {
 	between := s.ca.newAuthority("between")
 	between.sign(memberTemplate(), s.old.key).write(s.dir+"/host/peer", between.cert)
 	next := between.sign(memberTemplate(), s.old.key)
-	write(s.dir+"/new/node1/peer.pem", chain{next.cert}.encode())
+	write(s.dir+"/new/node1/peer.pem", pki.Chain{next.cert}.Encode())
 	if got := s.renew(); !got.Leaf.Equal(next.cert) || len(got.Certificate) != 2 || s.list("host") != "peer-key.pem peer.pem peer.pem.before-RUN" {
 		t.Errorf("got %d certificates and the files %s, want the new one with its issuer, and the same key", len(got.Certificate), s.list("host"))
 	}
@@ -329,7 +332,7 @@ func TestWrongSignersAreRefused(t *testing.T) {
 		"is not an authority":                 {CAFile: new(s.dir + "/leaf.pem"), CAKeyFile: new(s.dir + "/leaf-key.pem")},
 		"is refused by ca.pem on node2":       {CAFile: new(s.dir + "/other.pem"), CAKeyFile: new(s.dir + "/other-key.pem")},
 		"exit status 3: sealed":               {SignCommand: new("echo sealed >&2; exit 3")},
-		"it contains no certificate":          {SignCommand: new("cat")},
+		"contains no PEM certificate":         {SignCommand: new("cat")},
 		"is for another key than the host's":  {SignCommand: new("cat " + s.dir + "/leaf.pem")},
 		`the authority "CN=other" is not tru`: {SignCommand: new("../../playbooks/site-example/sign/openssl.sh " + s.dir + "/other.pem " + s.dir + "/other-key.pem")},
 	} {
@@ -368,7 +371,7 @@ func TestSubjectIsNotLost(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	s.useAuthority()
-	write(s.args.Wanted[0].CertFile, append([]byte("\uFEFF"), chain{s.old.cert}.encode()...))
+	write(s.args.Wanted[0].CertFile, append([]byte("\uFEFF"), pki.Chain{s.old.cert}.Encode()...))
 	if _, err := s.stage(); err == nil || !strings.Contains(err.Error(), "subject and names are not known") {
 		t.Errorf("on a host: got %v, want a refusal", err)
 	}
@@ -383,7 +386,7 @@ func TestFirstCertificate(t *testing.T) {
 	s := newSite(t)
 	s.useAuthority()
 	s.args.KeepFor = new("720h")
-	s.args.Wanted = []wanted{{s.dir + "/a/b/server.pem", s.dir + "/a/b/server-key.pem", []string{roleServer}, []string{"node1", "https://0.0.0.0:2379"}, "one"}}
+	s.args.Wanted = []wanted{{s.dir + "/a/b/server.pem", s.dir + "/a/b/server-key.pem", []string{pki.Server}, []string{"node1", "https://0.0.0.0:2379"}, "one"}}
 	if got, want := describe(s.renew().Leaf), `"CN=one" for node1; serverAuth`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
@@ -406,7 +409,7 @@ func TestSwitchIsAtomic(t *testing.T) {
 	s.old.write(s.dir + "/private/real")
 	must(0, os.Symlink("../private/real.pem", s.dir+"/host/server.pem"))
 	s.args.Wanted[0].KeyFile = s.dir + "/private/real-key.pem"
-	s.args.Wanted = append(s.args.Wanted, wanted{CertFile: s.dir + "/host/server.pem", KeyFile: s.dir + "/private/real-key.pem", Roles: []string{roleServer}})
+	s.args.Wanted = append(s.args.Wanted, wanted{CertFile: s.dir + "/host/server.pem", KeyFile: s.dir + "/private/real-key.pem", Roles: []string{pki.Server}})
 	files := must(s.stage())
 	for _, back := range []bool{false, true, false} {
 		a := switchArgs{Wanted: s.args.Wanted, Files: files, Back: back}
@@ -414,7 +417,7 @@ func TestSwitchIsAtomic(t *testing.T) {
 			if strings.HasPrefix(step, "sync") {
 				continue
 			}
-			must(0, steps{step}.run(t.Context(), s.host))
+			must(0, startfile.Steps{step}.Run(t.Context(), s.host))
 			s.load(0)
 			s.load(1)
 		}
@@ -440,7 +443,7 @@ func TestInterruptedSwitch(t *testing.T) {
 		for range renames {
 			end += 1 + slices.IndexFunc(all[end+1:], func(step string) bool { return strings.HasPrefix(step, "mv") })
 		}
-		must(0, all[:end+1].run(t.Context(), s.host))
+		must(0, all[:end+1].Run(t.Context(), s.host))
 		if renames%2 == 1 {
 			files = must(s.stage())
 			s.load(0)
@@ -480,11 +483,11 @@ func TestLaws(t *testing.T) {
 	for _, step := range []struct {
 		from string
 		only bool
-		want chain
-	}{{"ca", false, chain{s.ca.cert}}, {"other", false, chain{s.ca.cert, other.cert}}, {"other", true, chain{other.cert}}} {
+		want pki.Chain
+	}{{"ca", false, pki.Chain{s.ca.cert}}, {"other", false, pki.Chain{s.ca.cert, other.cert}}, {"other", true, pki.Chain{other.cert}}} {
 		c.Args = map[string]cty.Value{"path": text(s.dir + "/trust/ca.pem"), "from": text(s.dir + "/" + step.from + ".pem"), "only": cty.BoolVal(step.only)}
 		enginetest.Run(t, authorityType(), c)
-		if got := must(readChain("", s.dir+"/trust/ca.pem")); !got.equal(step.want) {
+		if got := must(pki.ReadChain("", s.dir+"/trust/ca.pem")); !got.Equal(step.want) {
 			t.Errorf("%s, only %t: got %d authorities, want %d others", step.from, step.only, len(got), len(step.want))
 		}
 	}

@@ -2,17 +2,17 @@ package certs
 
 import (
 	"context"
-	"crypto/x509"
 	"fmt"
 	"maps"
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
 func filesType() *engine.Type {
@@ -28,7 +28,7 @@ func filesType() *engine.Type {
 			if !p.Observed {
 				return engine.Planned{Summary: "the certificates of the host"}, filesResults{}
 			}
-			return engine.Planned{Summary: s.summary}, s.filesResults
+			return engine.Planned{Summary: s.summary, Warnings: s.warnings}, s.filesResults
 		},
 	})
 }
@@ -47,19 +47,21 @@ type filesResults struct {
 	Copied      bool     `play:"copied" doc:"Whether etcd sees new certificates only after a restart: a container mounts the single file, or systemd loads it as a credential."`
 	Stale       bool     `play:"stale" doc:"Whether the member shows another certificate than its file has."`
 	StaleTrust  bool     `play:"stale_trust" doc:"Whether the member runs with other authorities than its files have."`
+	Automatic   []string `play:"automatic" doc:"The roles for which etcd makes a certificate itself: server, peer. These are not among wanted."`
 	Pass        int      `play:"pass" doc:"With ca_file, what the host needs next: 1 to trust that authority, 2 certificates of it, 3 to trust no other, 4 nothing. Else 0."`
 }
 
 type filesState struct {
 	filesResults
-	summary string
+	summary  string
+	warnings engine.Diagnostics
 }
 
 // sides has the roles of each side, also those of its authorities.
 var sides = map[string][]string{
-	"clients": {roleServer, roleGateway, roleClient},
-	"peers":   {rolePeer, rolePeerClient},
-	"both":    {roleServer, roleGateway, roleClient, rolePeer, rolePeerClient},
+	"clients": {pki.Server, pki.Gateway, pki.Client},
+	"peers":   {pki.Peer, pki.PeerClient},
+	"both":    {pki.Server, pki.Gateway, pki.Client, pki.Peer, pki.PeerClient},
 }
 
 func observeFiles(ctx context.Context, l engine.Look, a filesArgs) (s filesState, err error) {
@@ -76,12 +78,12 @@ func observeFiles(ctx context.Context, l engine.Look, a filesArgs) (s filesState
 	s.addAuthorities(l.Host.Name(), y, side)
 	var texts []string
 	for _, w := range s.Wanted {
-		c := y.seen[w.CertFile].chain
+		c := y.seen[w.CertFile].Chain
 		if c == nil {
 			texts, s.Expired = append(texts, path.Base(w.CertFile)+" has no certificate"), s.Expired || !w.isOfProgram()
 			continue
 		}
-		texts = append(texts, fmt.Sprintf("%s until %s", path.Base(w.CertFile), formatDay(c.until())))
+		texts = append(texts, fmt.Sprintf("%s until %s", path.Base(w.CertFile), pki.FormatDay(c.Until())))
 		s.Expired = s.Expired || !w.isOfProgram() && y.hasExpired(c)
 	}
 	if s.summary = strings.Join(texts, ", "); texts == nil {
@@ -89,7 +91,8 @@ func observeFiles(ctx context.Context, l engine.Look, a filesArgs) (s filesState
 	}
 	if l.Host.Name() != localhost {
 		running := y.compareRunning(ctx, l)
-		s.Stale, s.StaleTrust = running.stale != nil, running.staleTrust != nil
+		s.Stale, s.StaleTrust = running.stale != nil, running.staleTrust
+		s.noteAutomatic(y.set, side)
 	}
 	if file := ptr.Or(a.CAFile, ""); file != "" {
 		next, err := readAuthorities("ca_file", file)
@@ -102,6 +105,18 @@ func observeFiles(ctx context.Context, l engine.Look, a filesArgs) (s filesState
 	return s, nil
 }
 
+func (s *filesState) noteAutomatic(set *startfile.Set, side []string) {
+	for i, name := range []string{"clients", "peers"} {
+		if []startfile.Side{set.Clients, set.Peers}[i].IsAutomatic && slices.Contains(side, sides[name][0]) {
+			s.Automatic, s.warnings = append(s.Automatic, sides[name][0]), append(s.warnings, engine.Diagnostic{
+				Summary: "Automatic certificates stay",
+				Detail: "etcd makes its certificates for " + name + " itself (automatic TLS). Nobody verifies them, and this run does not change them. " +
+					"For new ones, remove the folder fixtures in a member's data directory, and restart it at once.",
+			})
+		}
+	}
+}
+
 func (s *filesState) addAuthorities(host string, y *layout, side []string) {
 	for _, role := range slices.Sorted(maps.Keys(y.authorities)) {
 		file := y.authorities[role]
@@ -109,12 +124,12 @@ func (s *filesState) addAuthorities(host string, y *layout, side []string) {
 		case file == "":
 			s.TrustedBy = append(s.TrustedBy, trust{Role: role, Name: "the system roots of this machine"})
 			continue
-		case y.seen[file].chain == nil:
+		case y.seen[file].Chain == nil:
 			s.Problems = lists.AppendNew(s.Problems, file+" does not exist, or has no certificate, or a damaged one")
 		case slices.ContainsFunc(y.wanted, func(w wanted) bool { return w.CertFile == file }):
 			s.Problems = lists.AppendNew(s.Problems, file+" is both a certificate and the file of trusted authorities; give these a file of their own first")
 		}
-		s.TrustedBy = append(s.TrustedBy, trust{role, file + " on " + host, string(y.seen[file].chain.encode())})
+		s.TrustedBy = append(s.TrustedBy, trust{role, file + " on " + host, string(y.seen[file].Chain.Encode())})
 		if slices.Contains(side, role) {
 			s.Authorities = lists.AppendNew(s.Authorities, file)
 		}
@@ -122,16 +137,13 @@ func (s *filesState) addAuthorities(host string, y *layout, side []string) {
 }
 
 // hasExpired reports whether the certificate has expired, or all of the host's authorities that have issued it.
-func (y *layout) hasExpired(c chain) bool {
-	var issuers chain
+func (y *layout) hasExpired(c pki.Chain) bool {
+	var issuers pki.Chain
 	for _, file := range y.authorities {
-		issuers = append(issuers, findIssuers(c, y.seen[file].chain)...)
+		issuers = append(issuers, c.Issuers(y.seen[file].Chain)...)
 	}
-	isValid := func(link *x509.Certificate) bool {
-		return time.Now().Before(link.NotAfter) && y.clock.Before(link.NotAfter)
-	}
-	return slices.ContainsFunc(c, func(link *x509.Certificate) bool { return !isValid(link) && (link == c[0] || !isRoot(link)) }) ||
-		issuers != nil && !slices.ContainsFunc(issuers, isValid)
+	d := pki.Demand{Clock: y.clock}
+	return slices.ContainsFunc(append(d.Judge(c), d.Judge(issuers.LongestLasting())...), func(p pki.Problem) bool { return p.Kind == pki.Expired })
 }
 
 // checkSides finds what keeps a side from getting another authority.
@@ -146,19 +158,19 @@ func (s *filesState) checkSides(y *layout, side []string) {
 		if slices.ContainsFunc(w.Roles, isOther) {
 			s.Problems = append(s.Problems, w.KeyFile+" is the key for both clients and peers, so side has to be both")
 		}
-		if w.has(rolePeer) && y.authorities[rolePeer] == "" {
+		if w.has(pki.Peer) && y.authorities[pki.Peer] == "" {
 			s.Problems = append(s.Problems, "the member trusts the roots of its system for peers; set peer-trusted-ca-file first")
 		}
 	}
 }
 
 // findPass returns the result pass. This machine never has to drop an authority: other clusters may have it.
-func (s *filesState) findPass(host string, y *layout, next chain) int {
-	lacks := slices.ContainsFunc(s.Authorities, func(file string) bool { return next.without(y.seen[file].chain) != nil })
-	hasMore := slices.ContainsFunc(s.Authorities, func(file string) bool { return y.seen[file].chain.without(next) != nil })
+func (s *filesState) findPass(host string, y *layout, next pki.Chain) int {
+	lacks := slices.ContainsFunc(s.Authorities, func(file string) bool { return next.Without(y.seen[file].Chain) != nil })
+	hasMore := slices.ContainsFunc(s.Authorities, func(file string) bool { return y.seen[file].Chain.Without(next) != nil })
 	isOld := slices.ContainsFunc(s.Wanted, func(w wanted) bool {
-		c := y.seen[w.CertFile].chain
-		return c == nil || verify(c, next, x509.ExtKeyUsageAny) != nil
+		c := y.seen[w.CertFile].Chain
+		return c == nil || !c.IsIssued(next) || pki.Demand{}.Judge(c) != nil
 	})
 	switch {
 	case lacks, s.StaleTrust && hasMore:

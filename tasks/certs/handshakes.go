@@ -3,19 +3,17 @@ package certs
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"net/url"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
 func handshakesType() *engine.Type {
@@ -53,9 +51,6 @@ type handshakesResults struct {
 	StaleTrust bool     `play:"stale_trust" doc:"Whether the member runs with other authorities than its files have. That is not among the problems."`
 }
 
-// handshakeTimeout bounds one connection, in which the host may have to sign.
-const handshakeTimeout = 5 * time.Second
-
 func observeHandshakes(ctx context.Context, l engine.Look, a handshakesArgs) (r handshakesResults, err error) {
 	y, err := readLayout(ctx, l)
 	if err != nil {
@@ -63,28 +58,28 @@ func observeHandshakes(ctx context.Context, l engine.Look, a handshakesArgs) (r 
 	}
 	if a.Staged == nil && l.Host.Name() != localhost {
 		running := y.compareRunning(ctx, l)
-		r = handshakesResults{Problems: running.stale, Unreached: running.unreached, Stale: running.stale != nil, StaleTrust: running.staleTrust != nil}
+		r = handshakesResults{Problems: running.stale, Unreached: running.unreached, Stale: running.stale != nil, StaleTrust: running.staleTrust}
 	}
 	if a.Peers == nil {
 		for _, host := range l.Cluster.Members {
 			a.Peers = append(a.Peers, l.Cluster.PeerURLs[host]...)
 		}
 	}
-	peers := lists.Filter(httpsURLs(a.Peers), func(u string) bool { return !slices.Contains(y.peerURLs, u) })
+	peers := lists.Filter(pki.SecureURLs(a.Peers), func(u string) bool { return !slices.Contains(y.peerURLs, u) })
 	keys, err := openKeyStore(ctx, l.Host)
 	if err != nil {
 		return r, err
 	}
 	for _, w := range y.wanted {
 		var urls []string
-		if w.has(rolePeerClient) || w.has(rolePeer) && y.authorities[rolePeer] == "" {
+		if w.has(pki.PeerClient) || w.has(pki.Peer) && y.authorities[pki.Peer] == "" {
 			urls = peers
 		}
-		if w.has(roleClient) || w.has(roleGateway) {
+		if w.has(pki.Client) || w.has(pki.Gateway) {
 			urls = slices.Concat(urls, lists.Filter(y.clientURLs, func(u string) bool { return !slices.Contains(r.Unreached, u) }))
 		}
 		own, file, err := loadPair(ctx, keys, y, w, a.Staged)
-		if errors.Is(err, errNoKey) {
+		if errors.Is(err, pki.ErrNoKey) {
 			r.Problems = append(r.Problems, err.Error())
 		} else if err != nil {
 			return r, err
@@ -100,19 +95,19 @@ func observeHandshakes(ctx context.Context, l engine.Look, a handshakesArgs) (r 
 // loadPair returns a certificate whose key signs on the host, and its file. It is nil if other files are staged.
 func loadPair(ctx context.Context, keys *keyStore, y *layout, w wanted, staged []string) (*tls.Certificate, string, error) {
 	files := []string{w.CertFile, w.KeyFile}
-	c := y.seen[w.CertFile].chain
+	c := y.seen[w.CertFile].Chain
 	if staged != nil {
 		for i, file := range files {
-			target, err := resolve(ctx, keys.host, file)
+			target, err := startfile.Resolve(ctx, keys.host, file)
 			if err != nil || i == 0 && !slices.Contains(staged, target) {
 				return nil, "", err
 			}
 			if slices.Contains(staged, target) {
-				files[i] = target + newEnding
+				files[i] = target + startfile.NewEnding
 			}
 		}
-		seen, _, err := readFiles(ctx, keys.host, files[0])
-		if c = seen[files[0]].chain; c == nil { // a resumed run may have put it in use
+		seen, _, err := startfile.ReadFiles(ctx, keys.host, files[0])
+		if c = seen[files[0]].Chain; c == nil { // a resumed run may have put it in use
 			return nil, "", err
 		}
 	}
@@ -120,115 +115,71 @@ func loadPair(ctx context.Context, keys *keyStore, y *layout, w wanted, staged [
 	if err != nil {
 		return nil, "", err
 	}
-	if c == nil || !isKeyOf(key.public, c[0]) {
-		return nil, "", fmt.Errorf("%s on %s %w for %s", files[1], keys.host.Name(), errNoKey, files[0])
+	if c == nil || !pki.IsSameKey(key.public, c[0].PublicKey) {
+		return nil, "", fmt.Errorf("%s on %s %w for %s", files[1], keys.host.Name(), pki.ErrNoKey, files[0])
 	}
-	return &tls.Certificate{PrivateKey: key, Leaf: c[0], Certificate: lists.Map([]*x509.Certificate(c), func(link *x509.Certificate) []byte { return link.Raw })}, files[0], nil
+	return c.WithKey(key), files[0], nil
 }
 
 // tryAll shows a certificate at each URL, side by side.
 func (r *handshakesResults) tryAll(ctx context.Context, l engine.Look, urls, peers []string, own *tls.Certificate, file string) {
-	answers := make([]answer, len(urls))
-	var wg sync.WaitGroup
-	for i, u := range urls {
-		wg.Go(func() { answers[i] = shake(ctx, l, u, own) })
-	}
-	wg.Wait()
+	answers := newCaller(l, own).Shake(ctx, urls...)
 	for i, u := range urls {
 		refusal := fmt.Sprintf("%s refuses %s of %s", u, file, l.Host.Name())
-		alert, isAlert := errors.AsType[*net.OpError](answers[i].err)
+		alert, isAlert := errors.AsType[*net.OpError](answers[i].Err)
 		switch isPeer := slices.Contains(peers, u); {
-		case answers[i].err == nil:
-		case answers[i].shown == nil || answers[i].isLate:
+		case answers[i].Err == nil:
+		case answers[i].Shown == nil || answers[i].IsLate:
 			r.Unreached = lists.AppendNew(r.Unreached, u)
 		case isAlert && alert.Op == "remote error":
 			r.Problems = append(r.Problems, fmt.Sprintf("%s (%s): etcd reads its authorities only when it starts, and may allow only some names", refusal, strings.TrimPrefix(alert.Err.Error(), "tls: ")))
-		case !answers[i].isShaken:
-			r.Problems = append(r.Problems, fmt.Sprintf("%s: %v", refusal, answers[i].err))
+		case !answers[i].IsShaken:
+			r.Problems = append(r.Problems, fmt.Sprintf("%s: %v", refusal, answers[i].Err))
 		case isPeer: // a port for clients may take only gRPC
-			r.Problems = append(r.Problems, refusal+": it closes the connection, as etcd does if a certificate lacks the address that the connection comes from")
+			r.Problems = append(r.Problems, refusal+": it closes the connection, as etcd does if a certificate is revoked, or lacks the address that the connection comes from")
 		}
 	}
 }
 
-// answer is what a member has revealed in a handshake.
-type answer struct {
-	shown    chain    // nil if it was not reached
-	accepts  []string // the subjects of its authorities, in DER
-	isShaken bool     // this side has finished the handshake
-	isLate   bool
-	err      error
-}
-
-// shake connects from the task's host. With a certificate, it also waits for the answer to a request, since
-// a server of TLS 1.3 refuses a client only after the handshake. It does not judge the server, whose
-// certificate may be one that has expired and is about to be replaced; nothing secret is sent.
-func shake(ctx context.Context, l engine.Look, address string, own *tls.Certificate) (a answer) {
-	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
-	defer cancel()
-	u, err := url.Parse(address)
-	if err != nil {
-		return answer{err: err}
-	}
-	dial := l.Host.Dial
+// newCaller connects from the task's host.
+func newCaller(l engine.Look, own *tls.Certificate) pki.Caller {
 	if l.Host.Name() == localhost && l.Dial != nil {
-		dial = l.Dial
+		return pki.Caller{Dial: l.Dial, Own: own}
 	}
-	raw, err := dial(ctx, u.Host)
-	if err != nil {
-		return answer{err: err}
-	}
-	defer raw.Close()
-	defer context.AfterFunc(ctx, func() { raw.Close() })()
-	c := tls.Client(raw, &tls.Config{
-		ServerName: u.Hostname(), MinVersion: tls.VersionTLS12, InsecureSkipVerify: true,
-		VerifyConnection: func(s tls.ConnectionState) error { a.shown = s.PeerCertificates; return nil },
-		GetClientCertificate: func(r *tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			if a.accepts = lists.Map(r.AcceptableCAs, func(der []byte) string { return string(der) }); own == nil {
-				return &tls.Certificate{}, nil
-			}
-			return own, nil
-		},
-	})
-	if a.err = c.Handshake(); a.err == nil && own != nil {
-		a.isShaken = true
-		_, _ = io.WriteString(c, "GET /version HTTP/1.0\r\n\r\n") // the read has the reason
-		_, a.err = c.Read(make([]byte, 1))
-	}
-	a.isLate = ctx.Err() != nil
-	return a
+	return pki.Caller{Dial: l.Host.Dial, Own: own}
 }
 
 // running is how a member differs from its files.
 type running struct {
-	stale                 []string // sentences
-	staleTrust, unreached []string // URLs
+	stale      []string // sentences
+	unreached  []string // URLs
+	staleTrust bool
 }
 
-// compareRunning connects to the member's own URLs. Authorities are compared by their subjects, each as
-// often as it occurs: a new authority often has the subject of the old one.
+// compareRunning connects to the member's own URLs. A handshake names only the subjects of authorities, so
+// the dates of their files count as well.
 func (y *layout) compareRunning(ctx context.Context, l engine.Look) (r running) {
+	r.staleTrust = y.set.FindUnloaded(ctx, l.Host) != nil
 	for _, side := range []struct {
 		urls           []string
 		shows, trusted string
-	}{{y.peerURLs, rolePeer, rolePeer}, {y.clientURLs, roleServer, roleClient}} {
+	}{{y.peerURLs, pki.Peer, pki.Peer}, {y.clientURLs, pki.Server, pki.Client}} {
 		w, ok := y.find(side.shows)
 		if !ok {
 			continue
 		}
-		c, file := y.seen[w.CertFile].chain, y.authorities[side.trusted]
-		subjects := lists.Map([]*x509.Certificate(y.seen[file].chain.without(nil)), func(ca *x509.Certificate) string { return string(ca.RawSubject) })
-		for _, u := range side.urls {
-			a := shake(ctx, l, u, nil)
-			if a.shown == nil {
+		c, file := y.seen[w.CertFile].Chain, y.authorities[side.trusted]
+		for i, a := range newCaller(l, nil).Shake(ctx, side.urls...) {
+			u := side.urls[i]
+			if a.Shown == nil {
 				r.unreached = append(r.unreached, u)
 				continue
 			}
-			if c != nil && !a.shown[0].Equal(c[0]) {
+			if c != nil && !a.Shown[0].Equal(c[0]) {
 				r.stale = append(r.stale, fmt.Sprintf("%s shows another certificate than %s has, so etcd has a copy of that file until it restarts", u, w.CertFile))
 			}
-			if a.accepts != nil && file != "" && !slices.Equal(slices.Sorted(slices.Values(a.accepts)), slices.Sorted(slices.Values(subjects))) {
-				r.staleTrust = append(r.staleTrust, u)
+			if _, differs := a.Accepts.FindLoaded(y.seen[file].Chain); differs && file != "" {
+				r.staleTrust = true
 			}
 		}
 	}

@@ -1,151 +1,85 @@
 package certs
 
 import (
-	"bytes"
-	"cmp"
+	"context"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
-const (
-	// leastLife is how long a new certificate has to be valid.
-	leastLife = time.Hour
-	// maxSkew is how far a clock may be behind the start of a certificate that was just signed.
-	maxSkew = 10 * time.Second
-)
+// leastLife is how long a new certificate has to be valid.
+const leastLife = time.Hour
 
-// judge says what is wrong with certificates for one host. Each problem is a predicate for the name of a file.
-type judge struct {
-	host         string
-	hostClock    time.Time
-	trusts       []trust
-	allowChanges bool // of subject, names and uses that the member does not need
-}
-
-// findProblems judges a certificate that is to fill an order, and to last for a time.
-func (j judge) findProblems(o *order, c chain, life time.Duration) (problems []string) {
-	leaf := c[0]
-	if problem := j.judgeDates(c, life); problem != "" {
-		problems = append(problems, problem)
+// findProblems judges a certificate that is to fill an order, and to last for a time. Each problem is a predicate
+// for the name of a file.
+func (s *staging) findProblems(o *order, c pki.Chain, life time.Duration) []string {
+	if c[0].IsCA && (o.old == nil || !o.old[0].IsCA) {
+		return []string{fmt.Sprintf("begins with the certificate of an authority, %q", c[0].Subject)}
 	}
-	if leaf.IsCA && (o.old == nil || !o.old[0].IsCA) {
-		return append(problems, fmt.Sprintf("begins with the certificate of an authority, %q", leaf.Subject))
-	}
-	if missing := lists.Filter(o.hosts(), func(name string) bool { return leaf.VerifyHostname(name) != nil }); missing != nil {
-		problems = append(problems, fmt.Sprintf("is valid for %s, not for %s", cmp.Or(strings.Join(namesOf(leaf), ", "), "no name"), strings.Join(missing, ", ")))
-	}
-	for _, usage := range usages {
-		if o.needs(usage) && !allows(leaf, usage) {
-			needy := lists.Filter(o.Roles, func(role string) bool { return roles[role].usage == usage })
-			problems = append(problems, fmt.Sprintf("lacks the extended key usage %s, which it needs as %s", usageName(usage), strings.Join(needy, " and ")))
-		}
-	}
-	if name := leaf.Subject.CommonName; !o.allowsName(name) {
-		problems = append(problems, fmt.Sprintf("has the common name %q, but the members allow only %s (peer-cert-allowed-cn)", name, strings.Join(o.allowed, ", ")))
-	}
-	if problems == nil {
-		problems = j.judgeIssuer(o, c)
-	}
-	if problems == nil && o.old != nil && !j.allowChanges && o.allowsName(o.old[0].Subject.CommonName) {
-		problems = findLosses(o.old[0], leaf)
+	problems := pki.Demand{Clock: s.clock, Life: life, Names: o.Names, Roles: o.Roles, Verifiers: slices.Concat(s.trusts, s.restrictions)}.Explain("", c)
+	if problems == nil && o.old != nil && !s.allowChanges && o.allowsName(o.old[0].Subject.CommonName) {
+		return findLosses(o.old[0], c[0])
 	}
 	return problems
 }
 
-// judgeDates compares the dates with both clocks.
-func (j judge) judgeDates(c chain, life time.Duration) string {
-	clocks := []time.Time{time.Now(), j.hostClock}
-	early, late := slices.MinFunc(clocks, time.Time.Compare), slices.MaxFunc(clocks, time.Time.Compare)
-	for i, link := range c {
-		text := ""
-		switch {
-		case i > 0 && isRoot(link): // nobody uses a root that comes with a certificate
-		case early.Add(maxSkew).Before(link.NotBefore):
-			text = "is not valid before " + formatTime(link.NotBefore)
-		case late.After(link.NotAfter):
-			text = "expired at " + formatTime(link.NotAfter)
-		case late.Add(life).After(link.NotAfter):
-			text = "expires as soon as " + formatTime(link.NotAfter)
-		}
-		if text == "" {
-			continue
-		}
-		if i > 0 {
-			text = fmt.Sprintf("has the issuer %q, which %s", link.Subject, text)
-		}
-		if late.Sub(early) > maxSkew {
-			text += fmt.Sprintf(" (the clock of %s shows %s, that of this machine %s)", j.host, formatTime(j.hostClock), formatTime(clocks[0]))
-		}
-		return text
-	}
-	return ""
+// judgeAuthority judges the certificate that the first of these authorities is going to sign.
+func (s *staging) judgeAuthority(o *order, c pki.Chain) []string {
+	return pki.Demand{Roles: o.Roles, Verifiers: s.trusts}.Explain("", c)
 }
 
-// judgeIssuer verifies the certificate as all do that will see it.
-func (j judge) judgeIssuer(o *order, c chain) []string {
-	return j.askTrusts(o, func(roots chain, usage x509.ExtKeyUsage) error { return verify(c, roots, usage) }, c)
+// addDemands notes who has to accept the new certificates: those in the arguments, and the revocation lists of the member.
+func (s *staging) addDemands(ctx context.Context, l engine.Look, a stageArgs) {
+	for _, t := range a.TrustedBy {
+		roots, _ := pki.ParseChain([]byte(t.PEM)) // nil stands for the system's
+		s.trusts = append(s.trusts, pki.Verifier{Role: t.Role, Name: t.Name, Authorities: roots})
+	}
+	for _, role := range []string{pki.Server, pki.Client, pki.Peer} {
+		s.trusts = append(s.trusts, pki.Verifier{Role: role, Name: ptr.Or(a.CAFile, "") + " (ca_file)", Authorities: s.authorities, AnyIssuer: s.authorities == nil})
+	}
+	hosts := l.Cluster.Members
+	if slices.Contains(hosts, s.host) {
+		hosts = []string{s.host}
+	}
+	s.restrictions = []pki.Verifier{{Role: pki.Peer, Name: "its peers", AnyIssuer: true, CommonNames: a.PeerNames}}
+	for _, v := range startfile.ReadRestrictions(ctx, l, hosts) {
+		v.CommonNames, v.Hostnames = nil, nil // the gateway need not have the names of clients
+		s.restrictions = append(s.restrictions, v)
+	}
 }
 
-// judgeAuthority is judgeIssuer for a certificate that the first of these authorities is going to sign.
-func (j judge) judgeAuthority(o *order, c chain) []string {
-	return j.askTrusts(o, func(roots chain, usage x509.ExtKeyUsage) error {
-		if slices.ContainsFunc(roots, func(root *x509.Certificate) bool { // perhaps another certificate of the same authority
-			return bytes.Equal(root.RawSubject, c[0].RawSubject) && isKeyOf(root.PublicKey, c[0]) && time.Now().Before(root.NotAfter) && allows(root, usage)
-		}) {
-			return nil
-		}
-		return verify(c, roots, usage)
-	}, c)
-}
-
-// askTrusts has one problem for each reason for which the authorities of some roles refuse c.
-func (j judge) askTrusts(o *order, ask func(roots chain, usage x509.ExtKeyUsage) error, c chain) (problems []string) {
-	var reasons []string
-	by := map[string][]string{}
-	for _, role := range o.Roles {
-		for _, t := range j.trusts {
-			if t.Role != roles[role].trusted {
-				continue
-			}
-			roots, _ := parseChain([]byte(t.PEM)) // nil stands for the system's
-			if err := ask(roots, roles[role].usage); err != nil {
-				reason := explainDistrust(err, c)
-				reasons, by[reason] = lists.AppendNew(reasons, reason), lists.AppendNew(by[reason], t.Name)
-			}
+// addSharedNames is for the certificate of a further host. What is signed gets the names that all members have.
+func (s *staging) addSharedNames(ctx context.Context, l engine.Look, o *order) {
+	if o.CommonName == "" && o.old != nil || l.Dial == nil { // a renewal keeps the names
+		return
+	}
+	peers := slices.Concat(lists.Map(l.Cluster.Members, func(host string) []string { return l.Cluster.PeerURLs[host] })...)
+	for i, urls := range [][]string{l.Cluster.Endpoints, peers} {
+		if o.has([]string{pki.Server, pki.Peer}[i]) {
+			o.shared = append(o.shared, pki.Caller{Dial: l.Dial}.FindSharedNames(ctx, urls)...)
 		}
 	}
-	return lists.Map(reasons, func(reason string) string {
-		return fmt.Sprintf("is refused by %s: %s", strings.Join(by[reason], ", "), reason)
-	})
+	if _, signs := s.source.(signer); signs {
+		o.Names = slices.Concat(o.Names, o.shared)
+	}
 }
 
-// verify verifies a certificate now, or as soon as it is valid. nil stands for the roots of the system.
-func verify(c, roots chain, usage x509.ExtKeyUsage) error {
-	options := x509.VerifyOptions{Intermediates: c[1:].pool(), KeyUsages: []x509.ExtKeyUsage{usage}}
-	if options.CurrentTime = time.Now(); options.CurrentTime.Before(c[0].NotBefore) {
-		options.CurrentTime = c[0].NotBefore
+// warnOfNames is for a finished certificate that lacks one of these names.
+func (s *staging) warnOfNames(o *order, c pki.Chain) {
+	if missing := pki.Uncovered(c[0], o.shared); missing != nil {
+		s.warnings = append(s.warnings, engine.Diagnostic{
+			Summary: "A certificate lacks a name that all members have",
+			Detail:  fmt.Sprintf("%s on %s lacks %s. Whoever connects by such a name refuses this member.", o.CertFile, s.host, strings.Join(missing, ", ")),
+		})
 	}
-	if roots != nil {
-		options.Roots = roots.pool()
-	}
-	_, err := c[0].Verify(options)
-	return err
-}
-
-func explainDistrust(err error, c chain) string {
-	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
-		return fmt.Sprintf("%q is valid only from %s to %s", invalid.Cert.Subject, formatTime(invalid.Cert.NotBefore), formatTime(invalid.Cert.NotAfter))
-	}
-	if errors.As(err, new(x509.UnknownAuthorityError)) {
-		return fmt.Sprintf("the authority %q is not trusted there, or an intermediate certificate is missing", c[len(c)-1].Issuer)
-	}
-	return strings.TrimPrefix(err.Error(), "x509: ")
 }
 
 // findLosses is for what others may depend on: the common name may be a user of etcd, or the one that
@@ -155,14 +89,14 @@ func findLosses(old, leaf *x509.Certificate) (problems []string) {
 	if old.Subject.CommonName != leaf.Subject.CommonName {
 		lost = append(lost, fmt.Sprintf("has the common name %q instead of %q", leaf.Subject.CommonName, old.Subject.CommonName))
 	}
-	if names := lists.Filter(namesOf(old), func(name string) bool {
-		return !slices.Contains(namesOf(leaf), name) && leaf.VerifyHostname(name) != nil
+	if names := lists.Filter(pki.Names(old), func(name string) bool {
+		return !slices.Contains(pki.Names(leaf), name) && leaf.VerifyHostname(name) != nil
 	}); names != nil {
 		lost = append(lost, "lacks "+strings.Join(names, ", ")+" of the old certificate")
 	}
 	for _, usage := range usages {
-		if allows(old, usage) && !allows(leaf, usage) {
-			lost = append(lost, "lacks the extended key usage "+usageName(usage)+" of the old certificate")
+		if pki.Allows(old, usage) && !pki.Allows(leaf, usage) {
+			lost = append(lost, "lacks the extended key usage "+pki.UsageName(usage)+" of the old certificate")
 		}
 	}
 	if lost == nil {

@@ -8,21 +8,23 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
 // isKeptOutdated reports whether other runs have made the certificate that this run has kept for a file worse
 // than the present one: they have replaced the file again, or removed the old authority. seen has both.
-func isKeptOutdated(ctx context.Context, l engine.Look, file string, seen map[string]hostFile) (bool, error) {
-	kept := seen[keptName(file, l.RunID)]
-	if !kept.exists {
+func isKeptOutdated(ctx context.Context, l engine.Look, file string, seen map[string]pki.File) (bool, error) {
+	kept := seen[startfile.KeptName(file, l.RunID)]
+	if !kept.Exists {
 		return false, nil
 	}
 	if y, err := readLayout(ctx, l); err == nil { // settings that cannot be read must not stop a rescue
-		var trusted chain
+		var trusted pki.Chain
 		for _, authorities := range y.authorities {
-			trusted = append(trusted, y.seen[authorities].chain...)
+			trusted = append(trusted, y.seen[authorities].Chain...)
 		}
-		if isIssued(seen[file].chain, trusted) && !isIssued(kept.chain, trusted) {
+		if seen[file].Chain.IsIssued(trusted) && !kept.Chain.IsIssued(trusted) {
 			return true, nil
 		}
 	}
@@ -30,7 +32,7 @@ func isKeptOutdated(ctx context.Context, l engine.Look, file string, seen map[st
 	if err != nil {
 		return false, err
 	}
-	prefix, name := keptName(path.Base(file), ""), keptName(path.Base(file), l.RunID)
+	prefix, name := startfile.KeptName(path.Base(file), ""), startfile.KeptName(path.Base(file), l.RunID)
 	own := slices.IndexFunc(all, func(i conn.Info) bool { return path.Base(i.Path) == name })
 	// Later runs come after it by name. One that has kept an older file has ended before this run was resumed.
 	return own >= 0 && slices.ContainsFunc(all[own+1:], func(i conn.Info) bool {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/local"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 )
 
 // putBack returns the certificate after the rescue of the first run.
@@ -32,7 +33,7 @@ func TestNoWayBackToARemovedAuthority(t *testing.T) {
 	next := pair{}.newAuthority("next")
 	next.write(s.dir + "/ca")
 	s.useAuthority()
-	s.args.TrustedBy[0] = trust{rolePeer, "ca.pem on node2", string(chain{s.ca.cert, next.cert}.encode())}
+	s.args.TrustedBy[0] = trust{pki.Peer, "ca.pem on node2", string(pki.Chain{s.ca.cert, next.cert}.Encode())}
 	renewed := s.renew().Leaf
 
 	s.host = must(local.Dial(localhost))

@@ -7,13 +7,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
 // layout is the files for TLS of a host, and where they are used. That of this machine has the files of the
@@ -27,8 +28,9 @@ type layout struct {
 	isCopied    bool     // etcd sees a certificate as it was at its start
 	problems    []string // why the files cannot be replaced
 
-	seen  map[string]hostFile
-	clock time.Time
+	seen  map[string]pki.File
+	clock pki.Clock
+	set   *startfile.Set // nil for this machine
 }
 
 func readLayout(ctx context.Context, l engine.Look) (y *layout, err error) {
@@ -47,7 +49,7 @@ func readLayout(ctx context.Context, l engine.Look) (y *layout, err error) {
 			files = append(files, file)
 		}
 	}
-	if y.seen, y.clock, err = readFiles(ctx, l.Host, files...); err != nil {
+	if y.seen, y.clock, err = startfile.ReadFiles(ctx, l.Host, files...); err != nil {
 		return nil, err
 	}
 	y.dropUnusedGateway()
@@ -55,7 +57,7 @@ func readLayout(ctx context.Context, l engine.Look) (y *layout, err error) {
 }
 
 func (y *layout) addOwnFiles(c engine.Cluster) (err error) {
-	if y.clientURLs = httpsURLs(c.Endpoints); c.TLS.OnHosts || y.clientURLs == nil {
+	if y.clientURLs = pki.SecureURLs(c.Endpoints); c.TLS.OnHosts || y.clientURLs == nil {
 		return nil
 	}
 	files := c.TLS.Files()
@@ -64,13 +66,9 @@ func (y *layout) addOwnFiles(c engine.Cluster) (err error) {
 			*file, err = filepath.Abs(*file)
 		}
 	}
-	y.authorities[roleServer] = files.CAFile
-	y.add(files.CertFile, files.KeyFile, nil, roleClient)
+	y.authorities[pki.Server] = files.CAFile
+	y.add(files.CertFile, files.KeyFile, nil, pki.Client)
 	return err
-}
-
-func httpsURLs(urls []string) []string {
-	return lists.Filter(lists.Map(urls, strings.TrimSpace), func(u string) bool { return strings.HasPrefix(u, "https://") })
 }
 
 // add adds roles to a certificate.
@@ -89,16 +87,14 @@ func (y *layout) add(cert, key string, names []string, roles ...string) {
 func (y *layout) addMemberFiles(ctx context.Context, l engine.Look) error {
 	r := conn.Remember(l.Host)
 	u, err := r.Unit(ctx, l.Cluster.Unit)
-	if err == nil {
-		u, err = etcdunit.Unmasked(ctx, r, u, l.Cluster.Unit)
-	}
 	if err != nil {
 		return err
 	}
-	start, err := etcdunit.Read(ctx, r, u)
+	start, err := etcdunit.ReadUnmasked(ctx, r, u, l.Cluster.Unit)
 	if err != nil {
 		return err
 	}
+	y.set = startfile.Find(start)
 	setting := func(flag string) string {
 		set, why := start.Setting(flag)
 		if why != "" {
@@ -119,17 +115,17 @@ func (y *layout) addMemberFiles(ctx context.Context, l engine.Look) error {
 		}
 		return origin
 	}
-	if httpsURLs(strings.Split(setting("listen-client-urls"), ",")) != nil {
-		y.clientURLs = httpsURLs(strings.Split(setting("advertise-client-urls"), ","))
+	if pki.SecureURLs(strings.Split(setting("listen-client-urls"), ",")) != nil {
+		y.clientURLs = pki.SecureURLs(strings.Split(setting("advertise-client-urls"), ","))
 		names := y.clientURLs
 		if l.Cluster.TLS.ServerName != "" {
 			names = []string{l.Cluster.TLS.ServerName}
 		}
-		y.addSide(file, "", names, roleServer, roleGateway, roleClient)
+		y.addSide(file, "", names, pki.Server, pki.Gateway, pki.Client)
 	}
-	if httpsURLs(strings.Split(setting("listen-peer-urls"), ",")) != nil {
-		y.peerURLs = httpsURLs(l.Cluster.PeerURLs[l.Host.Name()])
-		y.addSide(file, "peer-", y.peerURLs, rolePeer, rolePeerClient, rolePeer)
+	if pki.SecureURLs(strings.Split(setting("listen-peer-urls"), ",")) != nil {
+		y.peerURLs = pki.SecureURLs(l.Cluster.PeerURLs[l.Host.Name()])
+		y.addSide(file, "peer-", y.peerURLs, pki.Peer, pki.PeerClient, pki.Peer)
 		y.peerNames = strings.FieldsFunc(setting("peer-cert-allowed-cn"), func(r rune) bool { return r == ',' })
 	}
 	return y.addClientFiles(ctx, l)
@@ -152,11 +148,11 @@ func (y *layout) addSide(file func(flag string) string, prefix string, names []s
 
 // addClientFiles adds the certificates with which etcdplay and Kubernetes log in from the host.
 func (y *layout) addClientFiles(ctx context.Context, l engine.Look) error {
-	if ca := y.authorities[roleClient]; l.Cluster.Unit == engine.StaticPod && strings.HasSuffix(ca, "/etcd/ca.crt") {
+	if ca := y.authorities[pki.Client]; l.Cluster.Unit == engine.StaticPod && strings.HasSuffix(ca, "/etcd/ca.crt") {
 		for _, stem := range kubeadmCertificates[2:] {
 			stem = path.Join(path.Dir(path.Dir(ca)), stem)
 			if _, err := l.Host.Stat(ctx, stem+".crt"); err == nil { // a host without an API server lacks one
-				y.add(stem+".crt", stem+".key", nil, roleClient)
+				y.add(stem+".crt", stem+".key", nil, pki.Client)
 			}
 		}
 	}
@@ -165,8 +161,8 @@ func (y *layout) addClientFiles(ctx context.Context, l engine.Look) error {
 	}
 	// One host with these files is enough, so others may lack them.
 	if found, err := clientcert.Find(ctx, l.Host, l.Cluster); err == nil {
-		y.authorities[roleServer] = found.Files.CAFile
-		y.add(found.Files.CertFile, found.Files.KeyFile, nil, roleClient)
+		y.authorities[pki.Server] = found.Files.CAFile
+		y.add(found.Files.CertFile, found.Files.KeyFile, nil, pki.Client)
 	}
 	return ctx.Err()
 }
@@ -175,27 +171,11 @@ func (y *layout) addClientFiles(ctx context.Context, l engine.Look) error {
 // The gateway does not work with it now, and need not work with the next one.
 func (y *layout) dropUnusedGateway() {
 	for i, w := range y.wanted {
-		c, accepted := y.seen[w.CertFile].chain, y.seen[y.authorities[roleClient]].chain
-		if w.has(roleServer) && c != nil && !(allows(c[0], roles[roleGateway].usage) && isIssued(c, accepted)) {
-			y.wanted[i].Roles = lists.Filter(w.Roles, func(role string) bool { return role != roleGateway })
+		c, accepted := y.seen[w.CertFile].Chain, y.seen[y.authorities[pki.Client]].Chain
+		if w.has(pki.Server) && c != nil && !(pki.Allows(c[0], pki.Roles[pki.Gateway].Usage) && c.IsIssued(accepted)) {
+			y.wanted[i].Roles = lists.Filter(w.Roles, func(role string) bool { return role != pki.Gateway })
 		}
 	}
-}
-
-// isIssued reports whether the certificate leads to one of the authorities, whatever the dates are.
-func isIssued(c, authorities chain) bool { return findIssuers(c, authorities) != nil }
-
-// findIssuers returns the authorities that have signed a certificate of the chain, or are one.
-func findIssuers(c, authorities chain) (found chain) {
-	for _, ca := range authorities {
-		for _, link := range c {
-			if link.Equal(ca) || link.CheckSignatureFrom(ca) == nil {
-				found = append(found, ca)
-				break
-			}
-		}
-	}
-	return found
 }
 
 // find returns the certificate with a role.

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 )
 
 func membersType() *engine.Type {
@@ -60,13 +61,13 @@ type member struct {
 	*layout
 	host      string
 	isRunning bool
-	accepts   map[string][]string // by role, the subjects of the authorities that it has named in a handshake
+	accepts   map[string]pki.Subjects // by role
 }
 
 func readMember(ctx context.Context, l engine.Look, host string) (m member, err error) {
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
-	m = member{host: host, accepts: map[string][]string{}}
+	m = member{host: host, accepts: map[string]pki.Subjects{}}
 	l.Cluster = l.Cluster.On(host)
 	if l.Host, err = l.At(ctx, host); err != nil {
 		return m, err
@@ -74,12 +75,12 @@ func readMember(ctx context.Context, l engine.Look, host string) (m member, err 
 	if m.layout, err = readLayout(ctx, l); err != nil {
 		return m, err
 	}
-	for role, urls := range map[string][]string{rolePeer: m.peerURLs, roleClient: m.clientURLs} {
+	for role, urls := range map[string][]string{pki.Peer: m.peerURLs, pki.Client: m.clientURLs} {
 		if len(urls) == 0 {
 			continue
 		}
-		if a := shake(ctx, l, urls[0], nil); a.shown != nil {
-			m.isRunning, m.accepts[role] = true, a.accepts
+		if a := newCaller(l, nil).Shake(ctx, urls[0])[0]; a.Shown != nil {
+			m.isRunning, m.accepts[role] = true, a.Accepts
 		}
 	}
 	return m, nil
@@ -116,11 +117,11 @@ func observeMembers(ctx context.Context, l engine.Look, a membersArgs) (s member
 	}
 	s.add(running)
 	if file := l.Cluster.TLS.CAFile; file != "" && !l.Cluster.TLS.OnHosts && slices.ContainsFunc(running, func(m member) bool { return m.clientURLs != nil }) {
-		own, err := readChain("ca_file of the inventory", l.Cluster.TLS.Files().CAFile)
+		own, err := pki.ReadChain("ca_file of the inventory", l.Cluster.TLS.Files().CAFile)
 		if err != nil {
 			return s, err
 		}
-		s.TrustedBy = append(s.TrustedBy, trust{roleServer, file + " (of the inventory)", string(own.encode())})
+		s.TrustedBy = append(s.TrustedBy, trust{pki.Server, file + " (of the inventory)", string(own.Encode())})
 	}
 	s.Apart = areApart(s.TrustedBy)
 	return s, ctx.Err()
@@ -128,18 +129,19 @@ func observeMembers(ctx context.Context, l engine.Look, a membersArgs) (s member
 
 // add adds what these members trust and ask for.
 func (s *membersState) add(members []member) {
-	trusted := map[string]chain{}
+	trusted := map[string]pki.Chain{}
 	for _, m := range members {
 		for _, role := range slices.Sorted(maps.Keys(m.authorities)) {
 			file := m.authorities[role]
-			all := m.seen[file].chain
+			all := m.seen[file].Chain
 			if all == nil {
 				continue
 			}
-			trusted[role] = slices.Concat(trusted[role], all).without(nil)
+			trusted[role] = slices.Concat(trusted[role], all).Without(nil)
 			// The authorities for clients need not know the server's certificate.
-			if w, _ := m.find(roleServer); role != roleClient || w.has(roleGateway) || w.has(roleClient) {
-				s.TrustedBy = append(s.TrustedBy, trust{role, file + " on " + m.host, string(findLoaded(all, m.accepts[role]).encode())})
+			if w, _ := m.find(pki.Server); role != pki.Client || w.has(pki.Gateway) || w.has(pki.Client) {
+				loaded, _ := m.accepts[role].FindLoaded(all)
+				s.TrustedBy = append(s.TrustedBy, trust{role, file + " on " + m.host, string(loaded.Encode())})
 			}
 		}
 		if common := lists.Filter(m.peerNames, func(name string) bool { return slices.Contains(s.CommonNames, name) }); common != nil {
@@ -148,42 +150,27 @@ func (s *membersState) add(members []member) {
 			s.CommonNames = m.peerNames
 		}
 	}
-	encode := func(side string, all chain) string {
+	encode := func(side string, all pki.Chain) string {
 		if all == nil || len(all) > mostAuthorities {
 			return ""
 		}
-		s.details = append(s.details, engine.Detail{Name: side, Value: strings.Join(lists.Map([]*x509.Certificate(all), describeAuthority), ", ")})
-		return string(all.encode())
+		s.details = append(s.details, engine.Detail{Name: side, Value: strings.Join(lists.Map([]*x509.Certificate(all), pki.DescribeAuthority), ", ")})
+		return string(all.Encode())
 	}
-	s.ForPeers, s.ForClients = encode("peers", trusted[rolePeer]), encode("clients", trusted[roleClient])
-}
-
-// findLoaded returns the authorities of a file that its member runs with, by the subjects that it has named; all
-// if it has named none of them. Of two with the same subject, the first is the older one.
-func findLoaded(all chain, subjects []string) (loaded chain) {
-	subjects = slices.Clone(subjects)
-	for _, ca := range all.without(nil) {
-		if i := slices.Index(subjects, string(ca.RawSubject)); i >= 0 {
-			loaded, subjects = append(loaded, ca), slices.Delete(subjects, i, i+1)
-		}
-	}
-	if loaded == nil {
-		return all
-	}
-	return loaded
+	s.ForPeers, s.ForClients = encode("peers", trusted[pki.Peer]), encode("clients", trusted[pki.Client])
 }
 
 // areApart reports whether some authorities for peers have nothing to do with some on the side of the clients.
 func areApart(trusts []trust) bool {
-	var peers chain
-	var clients []chain
+	var peers pki.Chain
+	var clients []pki.Chain
 	for _, t := range trusts {
-		all, _ := parseChain([]byte(t.PEM)) // they were encoded here
-		if t.Role == rolePeer {
+		all, _ := pki.ParseChain([]byte(t.PEM)) // they were encoded here
+		if t.Role == pki.Peer {
 			peers = append(peers, all...)
 		} else {
 			clients = append(clients, all)
 		}
 	}
-	return peers != nil && slices.ContainsFunc(clients, func(all chain) bool { return !isIssued(all, peers) && !isIssued(peers, all) })
+	return peers != nil && slices.ContainsFunc(clients, func(all pki.Chain) bool { return !all.IsIssued(peers) && !peers.IsIssued(all) })
 }

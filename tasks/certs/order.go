@@ -10,22 +10,25 @@ import (
 	"encoding/pem"
 	"fmt"
 	"net"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/signing"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
 // order is one certificate that is to be issued.
 type order struct {
 	wanted
-	file string // CertFile without links
-	old  chain  // nil for a first certificate
+	file string    // CertFile without links
+	old  pki.Chain // nil for a first certificate
 
 	allowed   []string // the common names of which it needs one; nil for any
+	shared    []string // the names that all members have
 	isDamaged bool     // the file exists, and has no certificate that can be read
 }
 
@@ -42,16 +45,16 @@ func (g group) files() []string {
 
 // readGroups finds the files of the certificates, and reads the present ones and the host's clock. A file
 // that is named twice becomes one order.
-func readGroups(ctx context.Context, r conn.Reader, all []wanted) (groups []*group, now time.Time, err error) {
+func readGroups(ctx context.Context, r conn.Reader, all []wanted) (groups []*group, now pki.Clock, err error) {
 	r = conn.Remember(r)
 	orders, keys := map[string]*order{}, map[string]string{}
 	var files []string
 	for _, w := range all {
-		file, err := resolve(ctx, r, w.CertFile)
+		file, err := startfile.Resolve(ctx, r, w.CertFile)
 		if err != nil {
 			return nil, now, err
 		}
-		key, err := resolve(ctx, r, w.KeyFile)
+		key, err := startfile.Resolve(ctx, r, w.KeyFile)
 		switch o := orders[file]; {
 		case err != nil:
 			return nil, now, err
@@ -70,19 +73,19 @@ func readGroups(ctx context.Context, r conn.Reader, all []wanted) (groups []*gro
 		orders[file], keys[file], files = &order{wanted: w, file: file}, key, append(files, file)
 		groups[i].orders = append(groups[i].orders, orders[file])
 	}
-	seen, now, err := readFiles(ctx, r, files...)
+	seen, now, err := startfile.ReadFiles(ctx, r, files...)
 	for file, o := range orders {
-		o.old, o.isDamaged = seen[file].chain, seen[file].exists && seen[file].chain == nil
+		o.old, o.isDamaged = seen[file].Chain, seen[file].Exists && seen[file].Chain == nil
 	}
 	return groups, now, err
 }
 
-// oldLeaf is nil for a first certificate.
-func (o *order) oldLeaf() *x509.Certificate {
+// keyKind is that of the new key.
+func (o *order) keyKind() signing.KeyKind {
 	if o.old == nil {
-		return nil
+		return signing.KindLike(nil)
 	}
-	return o.old[0]
+	return signing.KindLike(o.old[0].PublicKey)
 }
 
 func (o *order) commonName() string {
@@ -100,37 +103,22 @@ func (o *order) allowsName(name string) bool {
 	return len(o.allowed) == 0 || slices.Contains(o.allowed, name)
 }
 
-// hosts returns the names and addresses that the certificate must cover.
-func (o *order) hosts() (all []string) {
-	for _, name := range o.Names {
-		if u, err := url.Parse(name); err == nil && strings.Contains(name, "://") {
-			name = u.Hostname()
-		}
-		if ip := net.ParseIP(name); name != "" && !ip.IsUnspecified() {
-			all = lists.AppendNew(all, name)
-		}
-	}
-	return all
-}
-
 // template returns the subject, the names and the uses of the new certificate: those of the old one, and
 // what its roles and URLs need.
 func (o *order) template() *x509.Certificate {
 	t := &x509.Certificate{Subject: pkix.Name{CommonName: o.CommonName}, KeyUsage: x509.KeyUsageDigitalSignature, BasicConstraintsValid: true}
-	if old := o.oldLeaf(); old != nil {
+	if o.old != nil {
+		old := o.old[0]
 		t.Subject, t.RawSubject, t.URIs, t.EmailAddresses = old.Subject, old.RawSubject, old.URIs, old.EmailAddresses
 		t.DNSNames, t.IPAddresses = slices.Clone(old.DNSNames), slices.Clone(old.IPAddresses)
-		if kindAfter(old).Algorithm == x509.RSA {
+		if o.keyKind().Algorithm == x509.RSA {
 			t.KeyUsage |= x509.KeyUsageKeyEncipherment
 		}
 	}
 	if name := o.commonName(); name != t.Subject.CommonName {
 		t.Subject.CommonName, t.RawSubject = name, nil
 	}
-	for _, name := range o.hosts() {
-		if t.VerifyHostname(name) == nil {
-			continue
-		}
+	for _, name := range pki.Uncovered(t, o.Names) {
 		if ip := net.ParseIP(name); ip != nil {
 			t.IPAddresses = append(t.IPAddresses, ip)
 		} else {
@@ -138,7 +126,7 @@ func (o *order) template() *x509.Certificate {
 		}
 	}
 	for _, usage := range usages {
-		if o.needs(usage) || o.old != nil && allows(o.old[0], usage) {
+		if o.needs(usage) || o.old != nil && pki.Allows(o.old[0], usage) {
 			t.ExtKeyUsage = append(t.ExtKeyUsage, usage)
 		}
 	}
@@ -146,32 +134,15 @@ func (o *order) template() *x509.Certificate {
 }
 
 func (o *order) needs(usage x509.ExtKeyUsage) bool {
-	return slices.ContainsFunc(o.Roles, func(role string) bool { return roles[role].usage == usage })
+	return slices.ContainsFunc(o.Roles, func(role string) bool { return pki.Roles[role].Usage == usage })
 }
 
 var usages = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 
-func usageName(usage x509.ExtKeyUsage) string {
-	if usage == x509.ExtKeyUsageClientAuth {
-		return "clientAuth"
-	}
-	return "serverAuth"
-}
-
-// allows reports whether the certificate has this extended key usage, or none, which allows all.
-func allows(c *x509.Certificate, usage x509.ExtKeyUsage) bool {
-	return len(c.ExtKeyUsage)+len(c.UnknownExtKeyUsage) == 0 || slices.Contains(c.ExtKeyUsage, usage) || slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageAny)
-}
-
-// namesOf returns all subject alternative names.
-func namesOf(c *x509.Certificate) []string {
-	return slices.Concat(c.DNSNames, lists.Map(c.IPAddresses, net.IP.String), c.EmailAddresses, lists.Map(c.URIs, (*url.URL).String))
-}
-
 // describe returns the subject, the names and the uses.
 func describe(c *x509.Certificate) string {
-	uses := lists.Map(lists.Filter(usages, func(u x509.ExtKeyUsage) bool { return allows(c, u) }), usageName)
-	return fmt.Sprintf("%q for %s; %s", c.Subject, cmp.Or(strings.Join(namesOf(c), ", "), "no name"), strings.Join(uses, ", "))
+	uses := lists.Map(lists.Filter(usages, func(u x509.ExtKeyUsage) bool { return pki.Allows(c, u) }), pki.UsageName)
+	return fmt.Sprintf("%q for %s; %s", c.Subject, pki.ListNames(c), strings.Join(uses, ", "))
 }
 
 // lifetime is validFor, unless that is zero.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto"
-	"crypto/rand"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -18,7 +17,10 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/signing"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -29,7 +31,7 @@ type source interface {
 	preview(ctx context.Context, s *staging, g *group) (offer, error)
 	// supply stages the group's new key, if it gets one, and returns a certificate for each order. The caller
 	// judges them.
-	supply(ctx context.Context, h engine.Hands, s *staging, g *group) ([]chain, error)
+	supply(ctx context.Context, h engine.Hands, s *staging, g *group) ([]pki.Chain, error)
 	// nameOf says, for messages, where the certificate of an order comes from.
 	nameOf(s *staging, o *order) string
 }
@@ -40,16 +42,16 @@ type offer struct {
 	why      string   // why it stays
 	isLeft   bool     // it stays only because the source has nothing for it
 	keepsKey bool
-	limits   chain    // the certificates and authorities with which the new ones expire, as far as they are known
-	pins     []string // what an approval of the plan covers, such as checksums of certificates
+	limits   pki.Chain // the certificates and authorities with which the new ones expire, as far as they are known
+	pins     []string  // what an approval of the plan covers, such as checksums of certificates
 }
 
 // signer is a source that has a key made on the host, and signs that.
 type signer struct {
 	name string
-	sign func(ctx context.Context, s *staging, o *order, key *hostKey) (chain, error)
+	sign func(ctx context.Context, s *staging, o *order, key *hostKey) (pki.Chain, error)
 	// issuer is the signing authority with those above it; nil if it is not known before.
-	issuer chain
+	issuer pki.Chain
 }
 
 func (n signer) nameOf(_ *staging, o *order) string {
@@ -57,9 +59,9 @@ func (n signer) nameOf(_ *staging, o *order) string {
 }
 
 func (n signer) preview(ctx context.Context, s *staging, g *group) (found offer, err error) {
-	kind := kindAfter(g.orders[0].oldLeaf())
+	kind := g.orders[0].keyKind()
 	if found.limits = n.issuer; n.issuer == nil {
-		found.limits = s.authorities.longestLasting()
+		found.limits = s.authorities.LongestLasting()
 	}
 	var problems []string
 	for _, o := range g.orders {
@@ -69,12 +71,12 @@ func (n signer) preview(ctx context.Context, s *staging, g *group) (found offer,
 		}
 		text := fmt.Sprintf("%s; new key (%s); signed by %s", describe(o.template()), kind, n.name)
 		if n.issuer != nil {
-			for _, problem := range s.judge.judgeAuthority(o, n.issuer) {
+			for _, problem := range s.judgeAuthority(o, n.issuer) {
 				problems = append(problems, n.nameOf(s, o)+" "+problem)
 			}
-			found.pins = []string{describeAuthority(n.issuer[0])}
-			if time.Now().Add(o.lifetime(s.validFor)).After(n.issuer.until()) {
-				text += " until the authority expires on " + formatDay(n.issuer.until())
+			found.pins = []string{pki.DescribeAuthority(n.issuer[0])}
+			if time.Now().Add(o.lifetime(s.validFor)).After(n.issuer.Until()) {
+				text += " until the authority expires on " + pki.FormatDay(n.issuer.Until())
 			} else {
 				text += " for " + describeLife(o.lifetime(s.validFor))
 			}
@@ -94,8 +96,8 @@ func describeLife(d time.Duration) string {
 	return fmt.Sprintf("%d days", d/(24*time.Hour))
 }
 
-func (n signer) supply(ctx context.Context, h engine.Hands, s *staging, g *group) (all []chain, err error) {
-	key, err := s.keys.create(ctx, h, g.keyFile+newEnding, kindAfter(g.orders[0].oldLeaf()))
+func (n signer) supply(ctx context.Context, h engine.Hands, s *staging, g *group) (all []pki.Chain, err error) {
+	key, err := s.keys.create(ctx, h, g.keyFile+startfile.NewEnding, g.orders[0].keyKind())
 	if err != nil {
 		return nil, err
 	}
@@ -110,21 +112,21 @@ func (n signer) supply(ctx context.Context, h engine.Hands, s *staging, g *group
 }
 
 // openAuthority returns the source that signs with the key of one of the authorities.
-func openAuthority(authorities chain, caFile, keyFile string) (source, error) {
-	key, err := readKey("ca_key_file", keyFile)
+func openAuthority(authorities pki.Chain, caFile, keyFile string) (source, error) {
+	key, err := pki.ReadKey("ca_key_file", keyFile)
 	if err != nil {
 		return nil, err
 	}
-	own := lists.Filter(authorities, func(c *x509.Certificate) bool { return isKeyOf(key.Public(), c) })
+	own := lists.Filter(authorities, func(c *x509.Certificate) bool { return pki.IsSameKey(key.Public(), c.PublicKey) })
 	if own == nil {
 		return nil, fmt.Errorf("%s (ca_key_file) is not the key of a certificate in %s (ca_file)", keyFile, caFile)
 	}
-	ca := chain(own).longestLasting()[0]
+	ca := pki.Chain(own).LongestLasting()[0]
 	if err := checkAuthority(ca, caFile); err != nil {
 		return nil, err
 	}
-	issuer := chain{ca}.completed(authorities)
-	return signer{name: strconv.Quote(ca.Subject.String()), issuer: issuer, sign: func(_ context.Context, s *staging, o *order, host *hostKey) (chain, error) {
+	issuer := pki.Chain{ca}.Completed(authorities)
+	return signer{name: strconv.Quote(ca.Subject.String()), issuer: issuer, sign: func(_ context.Context, s *staging, o *order, host *hostKey) (pki.Chain, error) {
 		return issue(o, host.public, issuer, key, s.validFor)
 	}}, nil
 }
@@ -134,28 +136,24 @@ func checkAuthority(ca *x509.Certificate, file string) error {
 	if ca.Version >= 3 && !ca.IsCA || ca.KeyUsage != 0 && ca.KeyUsage&x509.KeyUsageCertSign == 0 {
 		return fmt.Errorf("%q in %s is not an authority: it may not sign certificates", ca.Subject, file)
 	}
-	if problem := (judge{hostClock: time.Now()}).judgeDates(chain{ca}, leastLife); problem != "" {
-		return fmt.Errorf("the authority %q in %s %s", ca.Subject, file, problem)
+	if problems := (pki.Demand{Life: leastLife}).Judge(pki.Chain{ca}); problems != nil {
+		return fmt.Errorf("the authority %q in %s %s", ca.Subject, file, problems[0].Text)
 	}
 	return nil
 }
 
 // issue signs a certificate. It is valid from an hour ago, for clocks that are behind, and not longer than its issuers.
-func issue(o *order, public crypto.PublicKey, issuer chain, key crypto.Signer, validFor time.Duration) (chain, error) {
+func issue(o *order, public crypto.PublicKey, issuer pki.Chain, key crypto.Signer, validFor time.Duration) (pki.Chain, error) {
 	t := o.template()
 	t.NotBefore = time.Now().Add(-time.Hour)
-	t.NotAfter = slices.MinFunc([]time.Time{time.Now().Add(o.lifetime(validFor)), issuer.until()}, time.Time.Compare)
-	der, err := x509.CreateCertificate(rand.Reader, t, issuer[0], public, key)
-	if err != nil {
-		return nil, err
-	}
-	leaf, err := x509.ParseCertificate(der)
-	return chain{leaf}, err
+	t.NotAfter = slices.MinFunc([]time.Time{time.Now().Add(o.lifetime(validFor)), issuer.Until()}, time.Time.Compare)
+	leaf, err := signing.Pair{Cert: issuer[0], Key: key}.Sign(t, public)
+	return pki.Chain{leaf}, err
 }
 
 // openCommand returns the source that runs a command of the site.
 func openCommand(command string) source {
-	return signer{name: "sign_command", sign: func(ctx context.Context, s *staging, o *order, key *hostKey) (chain, error) {
+	return signer{name: "sign_command", sign: func(ctx context.Context, s *staging, o *order, key *hostKey) (pki.Chain, error) {
 		request, err := o.request(key)
 		if err != nil {
 			return nil, err
@@ -166,11 +164,11 @@ func openCommand(command string) source {
 		cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = bytes.NewReader(request), &stdout, &stderr, time.Second
 		onhost.EndWithParent(cmd)
 		if err := cmd.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) { // which is for a daemon that it has started
-			return nil, errors.New(strings.TrimSuffix(fmt.Sprintf("sign_command: %v: %s", err, lastLine(stderr.Bytes())), ": "))
+			return nil, errors.New(strings.TrimSuffix(fmt.Sprintf("sign_command: %v: %s", err, startfile.LastLine(stderr.Bytes())), ": "))
 		}
-		c, err := parseChain(stdout.Bytes())
+		c, err := pki.ParseChain(stdout.Bytes())
 		if err != nil {
-			return nil, errors.New(strings.TrimSuffix(fmt.Sprintf("the output of sign_command: %v: %s", err, lastLine(stderr.Bytes())), ": "))
+			return nil, errors.New(strings.TrimSuffix(fmt.Sprintf("the output of sign_command %v: %s", err, startfile.LastLine(stderr.Bytes())), ": "))
 		}
 		return c, nil
 	}}
@@ -185,7 +183,7 @@ func describeForCommand(s *staging, o *order) (env []string) {
 	addresses, hours := lists.Map(t.IPAddresses, net.IP.String), (o.lifetime(s.validFor)+time.Hour-1)/time.Hour
 	for name, values := range map[string][]string{
 		"CLUSTER": {s.cluster}, "HOST": {s.host}, "FILE": {o.CertFile}, "ROLES": o.Roles, "COMMON_NAME": {o.commonName()},
-		"DNS_NAMES": t.DNSNames, "ADDRESSES": addresses, "USES": lists.Map(t.ExtKeyUsage, usageName),
+		"DNS_NAMES": t.DNSNames, "ADDRESSES": addresses, "USES": lists.Map(t.ExtKeyUsage, pki.UsageName),
 		"ALT_NAMES": slices.Concat(prefixed("DNS:", t.DNSNames), prefixed("IP:", addresses),
 			prefixed("email:", t.EmailAddresses), prefixed("URI:", lists.Map(t.URIs, (*url.URL).String))),
 		"HOURS": {strconv.Itoa(int(hours))}, "DAYS": {strconv.Itoa(int(hours+23) / 24)},

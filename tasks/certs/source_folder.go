@@ -11,6 +11,9 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/signing"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
 // folder is the source with files of the operator.
@@ -44,20 +47,20 @@ func (f folder) nameOf(s *staging, o *order) string {
 }
 
 // read returns the certificates of a group, and its key if the folder has one.
-func (f folder) read(s *staging, g *group) (all []chain, key crypto.Signer, err error) {
+func (f folder) read(s *staging, g *group) (all []pki.Chain, key crypto.Signer, err error) {
 	for _, o := range g.orders {
 		file, exists := f.find(s.host, o.CertFile)
 		if !exists {
 			return nil, nil, refuse([]string{fmt.Sprintf("%s does not exist, and would replace %s", file, o.CertFile)})
 		}
-		c, err := readChain("certificates", file)
+		c, err := pki.ReadChain("certificates", file)
 		if err != nil {
 			return nil, nil, refuse([]string{err.Error()})
 		}
 		all = append(all, s.complete(o, c))
 	}
 	if file, exists := f.find(s.host, g.orders[0].KeyFile); exists {
-		if key, err = readKey("certificates", file); err != nil {
+		if key, err = pki.ReadKey("certificates", file); err != nil {
 			return nil, nil, refuse([]string{err.Error()})
 		}
 	}
@@ -80,33 +83,34 @@ func (f folder) preview(ctx context.Context, s *staging, g *group) (found offer,
 	var problems []string
 	for i, o := range g.orders {
 		c, name := all[i], f.nameOf(s, o)
-		wrong := s.judge.findProblems(o, c, leastLife)
+		s.warnOfNames(o, c)
+		wrong := s.findProblems(o, c, leastLife)
 		switch {
-		case key != nil && !isKeyOf(key.Public(), c[0]):
+		case key != nil && !pki.IsSameKey(key.Public(), c[0].PublicKey):
 			wrong = append(wrong, "does not match the key "+keyFile)
-		case key == nil && (!hostHasKey || !isKeyOf(all[0][0].PublicKey, c[0])):
+		case key == nil && (!hostHasKey || !pki.IsSameKey(all[0][0].PublicKey, c[0].PublicKey)):
 			wrong = append(wrong, fmt.Sprintf("does not match the host's key %s, and %s does not exist", g.keyFile, keyFile))
 		}
 		for _, problem := range wrong {
 			problems = append(problems, name+" "+problem)
 		}
-		text := fmt.Sprintf("%s: %s; until %s", name, describe(c[0]), formatDay(c[0].NotAfter))
+		text := fmt.Sprintf("%s: %s; until %s", name, describe(c[0]), pki.FormatDay(c[0].NotAfter))
 		if o.old != nil && c[0].NotAfter.Before(o.old[0].NotAfter) {
 			text += ", which is sooner than the present one"
 		}
-		found.limits = slices.Concat(found.limits, c, s.authorities.longestLasting())
+		found.limits = slices.Concat(found.limits, c, s.authorities.LongestLasting())
 		found.texts, found.pins = append(found.texts, text), append(found.pins, fmt.Sprintf("%s (SHA-256 %x)", name, sha256.Sum256(c[0].Raw)))
 	}
 	switch found.keepsKey = hostHasKey; {
 	case problems != nil:
 		return found, refuse(problems)
-	case hostHasKey && slices.EqualFunc(all, g.orders, func(c chain, o *order) bool { return c.equal(o.old) }):
+	case hostHasKey && slices.EqualFunc(all, g.orders, func(c pki.Chain, o *order) bool { return c.Equal(o.old) }):
 		return offer{why: "it is the one in " + string(f)}, nil
 	}
 	return found, nil
 }
 
-func (f folder) supply(ctx context.Context, h engine.Hands, s *staging, g *group) ([]chain, error) {
+func (f folder) supply(ctx context.Context, h engine.Hands, s *staging, g *group) ([]pki.Chain, error) {
 	all, key, err := f.read(s, g)
 	if err != nil || key == nil {
 		return all, err
@@ -114,9 +118,5 @@ func (f folder) supply(ctx context.Context, h engine.Hands, s *staging, g *group
 	if has, err := s.keys.matches(ctx, g.keyFile, all[0][0]); has || err != nil {
 		return all, err
 	}
-	text, err := encodeKey(key)
-	if err != nil {
-		return nil, err
-	}
-	return all, writeStaged(ctx, h.Host, g.keyFile, text)
+	return all, startfile.WriteStaged(ctx, h.Host, g.keyFile, signing.EncodeKey(key))
 }

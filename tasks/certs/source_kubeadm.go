@@ -8,6 +8,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
 // kubeadmCertificates are those that belong to etcd, by their paths in kubeadm's folder, without endings.
@@ -17,11 +20,16 @@ var kubeadmCertificates = []string{"etcd/server", "etcd/peer", "etcd/healthcheck
 // certificate one after the other, and unjudged.
 type kubeadm struct{}
 
+// kubeadmPath adds the folders in which Flatcar and snap have it.
+const kubeadmPath = "PATH=$PATH:${PWD%/}/opt/bin:${PWD%/}/snap/bin\n"
+
+var oldKubeadm = lazyregexp.New(`^v1\.1?\d\.`)
+
 // locateKubeadm returns kubeadm's folder and the certificate's path in it; "" if it is not one of kubeadm's.
-func locateKubeadm(g *group) (pki, stem string) {
+func locateKubeadm(g *group) (dir, stem string) {
 	for _, stem := range kubeadmCertificates {
-		if pki, ok := strings.CutSuffix(g.orders[0].CertFile, "/"+stem+".crt"); ok && len(g.orders) == 1 && g.orders[0].old != nil {
-			return pki, stem
+		if dir, ok := strings.CutSuffix(g.orders[0].CertFile, "/"+stem+".crt"); ok && len(g.orders) == 1 && g.orders[0].old != nil {
+			return dir, stem
 		}
 	}
 	return "", ""
@@ -33,29 +41,31 @@ func (kubeadm) nameOf(_ *staging, o *order) string {
 
 func (k kubeadm) preview(ctx context.Context, s *staging, g *group) (offer, error) {
 	o := g.orders[0]
-	pki, stem := locateKubeadm(g)
-	if pki == "" || s.host == localhost {
+	dir, stem := locateKubeadm(g)
+	if dir == "" || s.host == localhost {
 		return s.leave(g, "kubeadm does not renew it")
 	}
-	caFile, keyFile := pki+"/etcd/ca.crt", pki+"/etcd/ca.key"
-	seen, _, err := readFiles(ctx, s.keys.host, caFile, keyFile)
+	caFile, keyFile := dir+"/etcd/ca.crt", dir+"/etcd/ca.key"
+	seen, _, err := startfile.ReadFiles(ctx, s.keys.host, caFile, keyFile)
 	if err != nil {
 		return offer{}, err
 	}
-	result, err := s.keys.host.Query(ctx, conn.Command{Argv: []string{"/bin/sh", "-c", "command -v kubeadm"}, Unaffected: true})
-	ca := seen[caFile].chain
+	result, err := s.keys.host.Query(ctx, conn.Command{Argv: []string{"/bin/sh", "-c", kubeadmPath + "command -v kubeadm >/dev/null && { kubeadm version -o short || :; }"}, Unaffected: true})
+	ca := seen[caFile].Chain
 	switch {
 	case err != nil:
 		return offer{}, err
 	case result.ExitCode != 0:
 		return offer{}, refuse([]string{"kubeadm is not installed there; install it, or " + nameSource})
-	case ca == nil || !seen[keyFile].exists:
+	case oldKubeadm.MatchString(string(result.Stdout)):
+		return offer{}, refuse([]string{fmt.Sprintf("kubeadm is %s there, and has the command certs only from 1.20 on; %s", startfile.LastLine(result.Stdout), nameSource)})
+	case ca == nil || !seen[keyFile].Exists:
 		return offer{}, refuse([]string{fmt.Sprintf("kubeadm cannot sign without %s and %s; %s", caFile, keyFile, nameSource)})
 	}
 	if err := checkAuthority(ca[0], caFile); err != nil {
 		return offer{}, refuse([]string{err.Error()})
 	}
-	if problems := s.judge.judgeAuthority(o, ca[:1]); problems != nil {
+	if problems := s.judgeAuthority(o, ca[:1]); problems != nil {
 		return offer{}, refuse([]string{k.nameOf(s, o) + " " + strings.Join(problems, ", and ")})
 	}
 	return offer{limits: ca[:1], texts: []string{fmt.Sprintf("%s; by kubeadm certs renew %s", describe(o.old[0]), kubeadmName(stem))}}, nil
@@ -65,7 +75,7 @@ func kubeadmName(stem string) string { return strings.ReplaceAll(stem, "/", "-")
 
 // kubeadmScript has kubeadm renew the certificate $2 with the name $3 in a folder of its own. $1 is
 // kubeadm's folder. The new certificate and key become the files $4 and $5.
-const kubeadmScript = `umask 077
+const kubeadmScript = kubeadmPath + `umask 077
 pki=${PWD%/}$1 work=${PWD%/}$1/.etcdplay-renew
 rm -rf "$work"; mkdir "$work" "$work/etcd"; trap 'rm -rf "$work"' EXIT
 ln -s "$pki/etcd/ca.crt" "$pki/etcd/ca.key" "$work/etcd/"
@@ -74,15 +84,15 @@ kubeadm certs renew "$3" --cert-dir "$work" >"$work/log" 2>&1 && [ -s "$work/$2.
   { echo "kubeadm certs renew $3: $(grep -v '^To see the stack' "$work/log" | tail -n 1)" >&2; exit 1; }
 mv "$work/$2.crt" ".$4"; mv "$work/$2.key" ".$5"`
 
-func (kubeadm) supply(ctx context.Context, h engine.Hands, _ *staging, g *group) ([]chain, error) {
-	pki, stem := locateKubeadm(g)
-	staged := g.orders[0].file + newEnding
-	if err := runScript(ctx, h.Host, nil, kubeadmScript, pki, stem, kubeadmName(stem), staged, g.keyFile+newEnding); err != nil {
+func (kubeadm) supply(ctx context.Context, h engine.Hands, _ *staging, g *group) ([]pki.Chain, error) {
+	dir, stem := locateKubeadm(g)
+	staged := g.orders[0].file + startfile.NewEnding
+	if err := startfile.RunScript(ctx, h.Host, nil, kubeadmScript, dir, stem, kubeadmName(stem), staged, g.keyFile+startfile.NewEnding); err != nil {
 		return nil, err
 	}
-	seen, _, err := readFiles(ctx, h.Host, staged)
-	if err == nil && seen[staged].chain == nil {
+	seen, _, err := startfile.ReadFiles(ctx, h.Host, staged)
+	if err == nil && seen[staged].Chain == nil {
 		err = fmt.Errorf("kubeadm has written no certificate for %s on %s", path.Base(stem), h.Host.Name())
 	}
-	return []chain{seen[staged].chain}, err
+	return []pki.Chain{seen[staged].Chain}, err
 }

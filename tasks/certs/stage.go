@@ -14,7 +14,9 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/account"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
 func stageType() *engine.Type {
@@ -46,7 +48,7 @@ task "certificate_stage" "staged" {
 		},
 		Advance: func(host, _ string, _ stageArgs, r stageResults, w *world.World) {
 			for _, file := range r.Files {
-				w.Host(host).MarkPresent(file + newEnding)
+				w.Host(host).MarkPresent(file + startfile.NewEnding)
 			}
 		},
 	})
@@ -82,7 +84,7 @@ type stageState struct {
 	Left    []string        `json:"left"`
 	Details []engine.Detail `json:"-"`
 
-	limits chain
+	warnings engine.Diagnostics
 }
 
 const nameSource = "name a source: certificates (a folder), sign_command, or ca_file with ca_key_file"
@@ -126,24 +128,25 @@ func parseDuration(text *string) time.Duration {
 type staging struct {
 	cluster, host string
 	groups        []*group
-	source        source // nil if none is named
-	judge         judge
-	authorities   chain // of ca_file
+	source        source    // nil if none is named
+	authorities   pki.Chain // of ca_file
 	keys          *keyStore
 	validFor      time.Duration
+
+	clock                pki.Clock
+	trusts, restrictions []pki.Verifier
+	allowChanges         bool // of subject, names and uses that the member does not need
+	warnings             engine.Diagnostics
 }
 
 func openStaging(ctx context.Context, l engine.Look, a stageArgs) (s *staging, err error) {
-	s = &staging{cluster: l.Cluster.Name, host: l.Host.Name(), validFor: parseDuration(a.ValidFor)}
-	s.judge = judge{host: s.host, trusts: slices.Clone(a.TrustedBy), allowChanges: a.AllowChanges}
+	s = &staging{cluster: l.Cluster.Name, host: l.Host.Name(), validFor: parseDuration(a.ValidFor), allowChanges: a.AllowChanges}
 	if file := ptr.Or(a.CAFile, ""); file != "" {
-		if s.authorities, err = readChain("ca_file", file); err != nil {
+		if s.authorities, err = pki.ReadChain("ca_file", file); err != nil {
 			return nil, err
 		}
-		for _, role := range []string{roleServer, roleClient, rolePeer} {
-			s.judge.trusts = append(s.judge.trusts, trust{role, file + " (ca_file)", string(s.authorities.encode())})
-		}
 	}
+	s.addDemands(ctx, l, a)
 	switch {
 	case ptr.Or(a.Certificates, "") != "":
 		s.source, err = openFolder(*a.Certificates)
@@ -159,12 +162,12 @@ func openStaging(ctx context.Context, l engine.Look, a stageArgs) (s *staging, e
 	if err != nil {
 		return nil, err
 	}
-	if s.groups, s.judge.hostClock, err = readGroups(ctx, l.Host, a.Wanted); err != nil {
+	if s.groups, s.clock, err = readGroups(ctx, l.Host, a.Wanted); err != nil {
 		return nil, err
 	}
 	for _, g := range s.groups {
 		for _, o := range g.orders {
-			if o.has(rolePeer) || o.has(rolePeerClient) {
+			if s.addSharedNames(ctx, l, o); o.has(pki.Peer) || o.has(pki.PeerClient) {
 				o.allowed = a.PeerNames
 			}
 		}
@@ -181,8 +184,8 @@ func (r *refusal) Error() string { return strings.Join(r.problems, "; ") }
 func refuse(problems []string) error { return &refusal{problems} }
 
 // complete adds the intermediate authorities that a certificate came without.
-func (s *staging) complete(o *order, c chain) chain {
-	return c.completed(slices.Concat(s.authorities, o.old))
+func (s *staging) complete(o *order, c pki.Chain) pki.Chain {
+	return c.Completed(slices.Concat(s.authorities, o.old))
 }
 
 // leave is for a group that the source has nothing for. A client's certificate stays if it still works.
@@ -191,7 +194,7 @@ func (s *staging) leave(g *group, why string) (offer, error) {
 	if !o.isOfProgram() || o.old == nil {
 		return offer{}, refuse([]string{fmt.Sprintf("%s cannot be renewed: %s; %s", o.CertFile, why, nameSource)})
 	}
-	if problems := s.judge.findProblems(o, o.old, 0); problems != nil {
+	if problems := s.findProblems(o, o.old, 0); problems != nil {
 		return offer{}, refuse([]string{fmt.Sprintf("the client certificate %s %s, and %s; replace it first", o.CertFile, strings.Join(problems, ", and "), why)})
 	}
 	return offer{why: why, isLeft: true}, nil
@@ -200,7 +203,7 @@ func (s *staging) leave(g *group, why string) (offer, error) {
 // isGoodFor reports whether the present certificates of a group work for this long.
 func (s *staging) isGoodFor(ctx context.Context, g *group, life time.Duration) (bool, error) {
 	for _, o := range g.orders {
-		if life == 0 || o.old == nil || s.judge.findProblems(o, o.old, life) != nil {
+		if life == 0 || o.old == nil || s.findProblems(o, o.old, life) != nil {
 			return false, nil
 		}
 		if ok, err := s.keys.matches(ctx, g.keyFile, o.old[0]); !ok {
@@ -225,6 +228,7 @@ func observeStage(ctx context.Context, l engine.Look, a stageArgs) (state stageS
 		case err != nil:
 			return state, err
 		case good:
+			s.warnOfNames(g.orders[0], g.orders[0].old)
 		case s.source == nil:
 			return state, fmt.Errorf("%s needs a new certificate; %s", g.orders[0].CertFile, nameSource)
 		default:
@@ -241,6 +245,7 @@ func observeStage(ctx context.Context, l engine.Look, a stageArgs) (state stageS
 	if problems != nil {
 		return state, refuse(problems)
 	}
+	state.warnings = append(state.warnings, s.warnings...)
 	return state, s.checkOwner(ctx, l.Host, a)
 }
 
@@ -259,7 +264,7 @@ func (s *staging) checkOwner(ctx context.Context, host conn.Reader, a stageArgs)
 
 func (state *stageState) add(s *staging, g *group, found offer) {
 	state.From = lists.AppendNew(state.From, found.pins...)
-	state.limits = append(state.limits, found.limits...)
+	state.warnings = append(state.warnings, warnOfExpiry(found.limits)...)
 	if found.texts != nil && !found.keepsKey {
 		state.Files = append(state.Files, g.keyFile)
 	}
@@ -269,7 +274,7 @@ func (state *stageState) add(s *staging, g *group, found offer) {
 			state.Details = append(state.Details, engine.Detail{Name: path.Base(o.CertFile), Value: found.texts[i]})
 			continue
 		}
-		text := fmt.Sprintf("stays, and expires on %s: %s", formatDay(o.old.until()), found.why)
+		text := fmt.Sprintf("stays, and expires on %s: %s", pki.FormatDay(o.old.Until()), found.why)
 		state.Details = append(state.Details, engine.Detail{Name: path.Base(o.CertFile), Value: text})
 		if found.isLeft {
 			state.Left = append(state.Left, fmt.Sprintf("%s on %s %s.", o.CertFile, s.host, text))
@@ -283,9 +288,9 @@ func planStage(p engine.Planning, _ stageArgs, s stageState) (engine.Planned, st
 	}
 	r := stageResults{Changed: len(s.Files) > 0, Files: s.Files, From: s.From, Left: s.Left}
 	if !r.Changed {
-		return engine.Planned{Summary: "no certificate changes", Details: s.Details}, r
+		return engine.Planned{Summary: "no certificate changes", Details: s.Details, Warnings: s.warnings}, r
 	}
-	return engine.Planned{Needed: true, Summary: "stage " + listNames(s.Files), Details: s.Details, Unknown: []string{"expires"}, Warnings: warnOfExpiry(s.limits)}, r
+	return engine.Planned{Needed: true, Summary: "stage " + listNames(s.Files), Details: s.Details, Unknown: []string{"expires"}, Warnings: s.warnings}, r
 }
 
 // listNames returns the names of files without their folders.
@@ -297,44 +302,44 @@ func applyStage(ctx context.Context, h engine.Hands, a stageArgs, state stageSta
 	if err != nil {
 		return r, engine.Definite(err)
 	}
-	var all chain
+	var all pki.Chain
 	for _, g := range s.groups {
 		if !slices.Contains(state.Files, g.orders[0].file) {
 			continue
 		}
 		staged, err := s.stage(ctx, h, g, conn.Attr{Owner: ptr.Or(a.Owner, ""), Group: ptr.Or(a.Group, "")})
 		if err != nil {
-			_ = discardStaged(ctx, h.Host, state.Files) // what remains is not in use, and the next attempt replaces it
+			_ = startfile.DiscardStaged(ctx, h.Host, state.Files) // what remains is not in use, and the next attempt replaces it
 			return r, engine.Definite(err)
 		}
 		all = append(all, staged...)
 	}
 	if all != nil {
-		r.Expires = all.until().UTC().Format(time.RFC3339)
+		r.Expires = all.Until().UTC().Format(time.RFC3339)
 	}
 	return r, nil
 }
 
 // stage writes the new files of a group, and returns its certificates. first is the owner of files that replace none.
-func (s *staging) stage(ctx context.Context, h engine.Hands, g *group, first conn.Attr) (leaves chain, err error) {
-	if err := makeFolders(ctx, h.Host, g.files()...); err != nil {
+func (s *staging) stage(ctx context.Context, h engine.Hands, g *group, first conn.Attr) (leaves pki.Chain, err error) {
+	if err := startfile.MakeFolders(ctx, h.Host, g.files()...); err != nil {
 		return nil, err
 	}
-	if err := discardStaged(ctx, h.Host, g.files()); err != nil {
+	if err := startfile.DiscardStaged(ctx, h.Host, g.files()); err != nil {
 		return nil, err
 	}
 	all, err := s.source.supply(ctx, h, s, g)
 	if err != nil {
 		return nil, err
 	}
-	keyFile := g.keyFile + newEnding
-	seen, now, err := readFiles(ctx, h.Host, keyFile)
-	if s.judge.hostClock = now; err != nil {
+	keyFile := g.keyFile + startfile.NewEnding
+	seen, now, err := startfile.ReadFiles(ctx, h.Host, keyFile)
+	if s.clock = now; err != nil {
 		return nil, err
 	}
-	if first.Mode = 0o600; !seen[keyFile].exists {
+	if first.Mode = 0o600; !seen[keyFile].Exists {
 		keyFile = g.keyFile
-	} else if err := giveRights(ctx, h.Host, g.keyFile, first); err != nil {
+	} else if err := startfile.GiveRights(ctx, h.Host, g.keyFile, first); err != nil {
 		return nil, err
 	}
 	key, err := s.keys.open(ctx, keyFile)
@@ -344,17 +349,17 @@ func (s *staging) stage(ctx context.Context, h engine.Hands, g *group, first con
 	first.Mode = 0o644
 	for i, o := range g.orders {
 		c := s.complete(o, all[i])
-		problems := s.judge.findProblems(o, c, leastLife)
-		if !isKeyOf(key.public, c[0]) {
+		problems := s.findProblems(o, c, leastLife)
+		if !pki.IsSameKey(key.public, c[0].PublicKey) {
 			problems = append(problems, "is for another key than the host's")
 		}
 		if problems != nil {
 			return nil, fmt.Errorf("%s %s; no certificate was installed", s.source.nameOf(s, o), strings.Join(problems, ", and "))
 		}
-		if err := writeStaged(ctx, h.Host, o.file, c.encode()); err != nil {
+		if err := startfile.WriteStaged(ctx, h.Host, o.file, c.Encode()); err != nil {
 			return nil, err
 		}
-		if err := giveRights(ctx, h.Host, o.file, first); err != nil {
+		if err := startfile.GiveRights(ctx, h.Host, o.file, first); err != nil {
 			return nil, err
 		}
 		leaves = append(leaves, c[0])

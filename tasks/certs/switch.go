@@ -10,6 +10,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
 func switchType() *engine.Type {
@@ -70,7 +72,7 @@ type switchResults struct {
 type switchState struct {
 	IsDue bool `json:"is_due"`
 
-	steps steps
+	steps startfile.Steps
 }
 
 func observeSwitch(ctx context.Context, l engine.Look, a switchArgs) (s switchState, err error) {
@@ -78,7 +80,7 @@ func observeSwitch(ctx context.Context, l engine.Look, a switchArgs) (s switchSt
 		return s, nil
 	}
 	for _, file := range a.Files { // readFiles would not notice that a plan stages them
-		if _, err := l.Host.Stat(ctx, file+newEnding); errors.Is(err, engine.ErrImagined) {
+		if _, err := l.Host.Stat(ctx, file+startfile.NewEnding); errors.Is(err, engine.ErrImagined) {
 			return s, err
 		}
 	}
@@ -95,7 +97,7 @@ func observeSwitch(ctx context.Context, l engine.Look, a switchArgs) (s switchSt
 		if files == nil {
 			continue
 		}
-		seen, err := readForSwitch(ctx, l.Host, g.files(), l.RunID)
+		seen, err := startfile.ReadForSwitch(ctx, l.Host, g.files(), l.RunID)
 		if err != nil {
 			return s, err
 		}
@@ -119,16 +121,16 @@ func observeSwitch(ctx context.Context, l engine.Look, a switchArgs) (s switchSt
 }
 
 // planGroup returns the steps that are left for a group. It refuses staged files that do not fit together.
-func planGroup(ctx context.Context, keys *keyStore, g *group, files []string, seen map[string]hostFile, run string) (steps, error) {
+func planGroup(ctx context.Context, keys *keyStore, g *group, files []string, seen map[string]pki.File, run string) (startfile.Steps, error) {
 	next := func(file string) string {
-		if slices.Contains(files, file) && seen[file+newEnding].exists {
-			return file + newEnding
+		if slices.Contains(files, file) && seen[file+startfile.NewEnding].Exists {
+			return file + startfile.NewEnding
 		}
 		return file
 	}
 	for _, o := range g.orders {
-		c, kept := seen[next(o.file)].chain, seen[keptName(o.file, run)]
-		fits := c != nil && !c.equal(kept.chain)
+		c, kept := seen[next(o.file)].Chain, seen[startfile.KeptName(o.file, run)]
+		fits := c != nil && !c.Equal(kept.Chain)
 		if fits {
 			var err error
 			if fits, err = keys.matches(ctx, next(g.keyFile), c[0]); err != nil {
@@ -140,21 +142,21 @@ func planGroup(ctx context.Context, keys *keyStore, g *group, files []string, se
 				o.file, keys.host.Name(), advice.Inline("abort", run))
 		}
 	}
-	if !slices.ContainsFunc(files, func(file string) bool { return next(file) != file || seen[file].isLink }) {
+	if !slices.ContainsFunc(files, func(file string) bool { return next(file) != file || seen[file].IsLink }) {
 		return nil, nil
 	}
-	return planSwitch(files, seen, run), nil
+	return startfile.PlanSwitch(files, seen, run), nil
 }
 
 // planGroupBack returns the steps that bring back the kept files of a group. Until a switch has happened,
 // it may have kept only some.
-func planGroupBack(g *group, files []string, seen map[string]hostFile, run string) (s steps) {
+func planGroupBack(g *group, files []string, seen map[string]pki.File, run string) (s startfile.Steps) {
 	file := g.orders[0].file
-	if kept := seen[keptName(file, run)]; kept.exists && !kept.chain.equal(seen[file].chain) {
-		return planWayBack(files, seen, run)
+	if kept := seen[startfile.KeptName(file, run)]; kept.Exists && !kept.Chain.Equal(seen[file].Chain) {
+		return startfile.PlanWayBack(files, seen, run)
 	}
-	if slices.ContainsFunc(files, func(file string) bool { return seen[file].isLink }) {
-		s.settle(files, seen)
+	if slices.ContainsFunc(files, func(file string) bool { return seen[file].IsLink }) {
+		s.Settle(files, seen)
 	}
 	return s
 }
@@ -171,7 +173,7 @@ func planSwitchTask(p engine.Planning, a switchArgs, s switchState) (engine.Plan
 		return engine.Planned{Needed: true, Summary: "put back the old " + names, Unknown: []string{"changed"}}, switchResults{}
 	}
 	planned := engine.Planned{
-		Needed: true, Summary: fmt.Sprintf("replace %s; old files stay as %s", names, keptName("FILE", p.RunID)),
+		Needed: true, Summary: fmt.Sprintf("replace %s; old files stay as %s", names, startfile.KeptName("FILE", p.RunID)),
 		Action: engine.Action{Do: "install new certificates on", Whom: p.Host},
 	}
 	if p.Unknown["files"] {
@@ -184,5 +186,5 @@ func applySwitch(ctx context.Context, h engine.Hands, _ switchArgs, s switchStat
 	if !s.IsDue {
 		return switchResults{}, nil
 	}
-	return switchResults{Changed: true}, s.steps.run(ctx, h.Host)
+	return switchResults{Changed: true}, s.steps.Run(ctx, h.Host)
 }

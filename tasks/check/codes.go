@@ -38,7 +38,7 @@ var codes = []Code{
 	{"member-not-started", "A member was added to the cluster and has never served. A voter counts for the quorum from its addition on.", "etcdMembersDown"},
 	{"credentials-refused", "A member and this program do not accept each other's certificate or login, so the state of the member cannot be told.", ""},
 	{"certificate-unusable", "A certificate, key or authority in the files of a host keeps its member from starting, from reaching the others or from serving clients. Connections that are open go on working, so it may show only after a restart.", ""},
-	{"authority-not-loaded", "A member has not been restarted since its trusted authorities were changed, so it refuses new connections of other members.", ""},
+	{"authority-not-loaded", "A member has not been restarted since its trusted authorities were changed, so it may refuse new connections.", ""},
 	{"disk-not-mounted", "A member serves, but the disk that is configured for its data is not mounted. It may have begun anew without its data, and the next mount hides what it has written.", ""},
 	{"disk-full", "The disk with the data of a member is nearly full. etcd stops when it cannot write its log.", ""},
 	{"address-changed", "The member list has another peer URL for a member than the inventory has for its host.", ""},

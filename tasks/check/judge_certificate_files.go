@@ -90,14 +90,21 @@ func (j *judge) judgeCertificateFiles() {
 	j.offerRenewal(f)
 }
 
-// judgeLoadedAuthorities is for a member that refuses others until it is restarted.
+// judgeLoadedAuthorities is for a member that runs with other authorities than its files have.
 func (j *judge) judgeLoadedAuthorities(h HostFacts) {
-	refused := h.details().certificates.Refuses
+	refused, unloaded := h.details().certificates.Refuses, h.details().certificates.Unloaded
+	m := j.Cluster.OnHost(h.Host)
+	serves := m != nil && m.Health == world.Healthy
+	if len(refused) == 0 && len(unloaded) > 0 && serves && len(h.details().certificateProblems) == 0 {
+		j.add(Warning, "authority-not-loaded", h.Host,
+			fmt.Sprintf("etcd on %s has started before %s changed. It still trusts the former authorities, and only until these expire.", h.Host, list(unloaded)), "Restart it.",
+		).offer(j.upkeep("restart-member", "member="+h.Host))
+	}
 	if len(refused) == 0 || len(h.details().certificateProblems) > 0 {
 		return
 	}
 	restart := j.newRemedy(costsNothing, "restart-member", "member="+h.Host)
-	if m := j.Cluster.OnHost(h.Host); m == nil || m.Health != world.Healthy {
+	if !serves {
 		restart = j.startMembers(h.Host)
 	}
 	j.add(Warning, "authority-not-loaded", h.Host,

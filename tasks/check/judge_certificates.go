@@ -57,6 +57,10 @@ func (j *judge) judgeCertificates() {
 	authorities := map[string]time.Time{}
 	for _, by := range j.shown() {
 		for _, c := range by.certificates {
+			if c.Automatic {
+				j.judgeAutomatic(by, c)
+				continue
+			}
 			if daysLeft(c.Until, j.Now) < expiryWarning {
 				soon = append(soon, c)
 				members, ending = lists.AppendNew(members, by.about), lists.AppendNew(ending, by.hosts()...)
@@ -117,6 +121,14 @@ func (j *judge) judgeCertificates() {
 	j.judgeCertificateFiles()
 }
 
+// judgeAutomatic is for a certificate that etcd has made itself. No playbook renews it.
+func (j *judge) judgeAutomatic(by shownBy, c etcd.Certificate) {
+	if daysLeft(c.Until, j.Now) < expiryWarning {
+		j.add(Note, "certificate-expires", by.about, fmt.Sprintf("The certificate at %s, which etcd has made itself, %s. The members do not verify it.", c.URL, j.expiry(c.Until)),
+			"For a new one, remove the folder fixtures in the data directory, and restart the member at once.")
+	}
+}
+
 // judgeClientCertificatesOnHosts leaves out the hosts on which the tool that runs the cluster is to renew all
 // certificates anyway.
 func (j *judge) judgeClientCertificatesOnHosts(renewed []string) {
@@ -174,7 +186,7 @@ func (j *judge) explainsSilence(certificates []etcd.Certificate) bool {
 }
 
 func (j *judge) hasExpired(c etcd.Certificate) bool {
-	return c.Until.Before(j.Now) || !c.AuthorityUntil.IsZero() && c.AuthorityUntil.Before(j.Now)
+	return c.Until.Before(j.Now) && !c.Automatic || !c.AuthorityUntil.IsZero() && c.AuthorityUntil.Before(j.Now)
 }
 
 func daysLeft(until, now time.Time) int {

@@ -26,6 +26,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/local"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -89,7 +90,7 @@ func (h *host) Query(ctx context.Context, c conn.Command) (conn.Result, error) {
 		h.t.Errorf("a key has left the host by %q", c.Argv)
 	}
 	if h.noOpenSSL {
-		if r.Stdout = bytes.TrimPrefix(r.Stdout, []byte("@openssl\n")); c.Argv[0] == "openssl" {
+		if r.Stdout = bytes.Replace(r.Stdout, []byte("\nopenssl\n"), []byte("\n"), 1); c.Argv[0] == "openssl" {
 			h.t.Error("openssl was run")
 		}
 	}
@@ -131,7 +132,7 @@ func shake(ctx context.Context, h *Hosts, ca issued, member string, version uint
 	near, far := net.Pipe()
 	server := tls.Server(far, &tls.Config{
 		Certificates: []tls.Certificate{{Certificate: [][]byte{own.cert.Raw}, PrivateKey: own.key}}, MaxVersion: version,
-		ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: poolOf([]*x509.Certificate{ca.cert}), SessionTicketsDisabled: true,
+		ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: pki.Chain{ca.cert}.Pool(), SessionTicketsDisabled: true,
 	})
 	ended := make(chan error)
 	go func() { err := server.HandshakeContext(ctx); far.Close(); ended <- err }()
@@ -208,20 +209,20 @@ func TestSearch(t *testing.T) {
 	client := ca.issue("client", newKey(), 1, x509.ExtKeyUsageClientAuth)
 	member := engine.ServerTLS{CAFile: "/p/ca.crt", CertFile: "/p/server.crt", KeyFile: "/p/server.key", PeerCertFile: "/p/peer.crt", PeerKeyFile: "/p/peer.key"}
 	for name, c := range map[string]struct {
-		has  map[pair]issued
+		has  map[paths]issued
 		want string
 	}{
-		"kubeadm":   {map[pair]issued{{"/p/healthcheck-client.crt", "/p/healthcheck-client.key"}: client, {"/p/peer.crt", "/p/peer.key"}: client}, "/p/healthcheck-client.key"},
-		"k3s":       {map[pair]issued{{"/p/client.crt", "/p/client.key"}: client}, "/p/client.key"},
-		"kubespray": {map[pair]issued{{"/p/admin-n1.pem", "/p/admin-n1-key.pem"}: client}, "/p/admin-n1-key.pem"},
-		"the member's own": {map[pair]issued{
+		"kubeadm":   {map[paths]issued{{"/p/healthcheck-client.crt", "/p/healthcheck-client.key"}: client, {"/p/peer.crt", "/p/peer.key"}: client}, "/p/healthcheck-client.key"},
+		"k3s":       {map[paths]issued{{"/p/client.crt", "/p/client.key"}: client}, "/p/client.key"},
+		"kubespray": {map[paths]issued{{"/p/admin-n1.pem", "/p/admin-n1-key.pem"}: client}, "/p/admin-n1-key.pem"},
+		"the member's own": {map[paths]issued{
 			{"/p/client.crt", "/p/client.key"}:   other.issue("foreign", newKey(), 1),
 			{"/p/admin.crt", "/p/admin.key"}:     ca.issue("expired", newKey(), -1),
 			{cert: "/p/healthcheck-client.crt"}:  client,
 			{"/p/peer.crt", "/p/peer.key"}:       client,
 			{"/p/patroni.crt", "/p/patroni.key"}: client,
 		}, "/p/peer.key"},
-		"only an expired one": {map[pair]issued{{"/p/admin.crt", "/p/admin.key"}: ca.issue("expired", newKey(), -1)}, "/p/admin.key"},
+		"only an expired one": {map[paths]issued{{"/p/admin.crt", "/p/admin.key"}: ca.issue("expired", newKey(), -1)}, "/p/admin.key"},
 		"none":                {nil, "/p has no certificate for clients, with its key, that an authority in /p/ca.crt has issued"},
 	} {
 		h := newHost(t)
@@ -240,3 +241,6 @@ func TestSearch(t *testing.T) {
 		}
 	}
 }
+
+// paths is the files of a certificate and of its key.
+type paths struct{ cert, key string }

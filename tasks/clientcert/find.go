@@ -9,17 +9,16 @@ import (
 	"cmp"
 	"context"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 )
 
 // Found is what a host has for a client of its member.
@@ -35,7 +34,7 @@ type Found struct {
 }
 
 // Roots returns the authorities; nil stands for those of the system.
-func (f Found) Roots() *x509.CertPool { return poolOf(f.Authorities) }
+func (f Found) Roots() *x509.CertPool { return pki.Chain(f.Authorities).Pool() }
 
 // Find reads the files that the inventory names on the host. If it names none, they are looked for beside
 // those of the member.
@@ -52,14 +51,12 @@ func Find(ctx context.Context, r conn.Reader, c engine.Cluster) (Found, error) {
 
 // readNamed reads exactly these files.
 func readNamed(ctx context.Context, r conn.Reader, files engine.TLSFiles) (Found, error) {
-	seen, err := readFiles(ctx, r, "", []pair{{cert: files.CAFile}, {files.CertFile, files.KeyFile}})
-	if err != nil {
-		return Found{}, err
-	}
-	f := Found{Files: files, Authorities: seen.chainOf(files.CAFile), Chain: seen.chainOf(files.CertFile), hasOpenSSL: seen.hasOpenSSL}
-	switch {
-	case len(seen.denied) > 0:
-		return f, seen.describeDenied()
+	ca, own := nameFile(files.CAFile, pki.Certificates), newPair(files.CertFile, files.KeyFile)
+	host, err := pki.Read(ctx, r, "", "", ca, own.cert, own.key)
+	f := Found{Files: files, Authorities: ca.Certificates(), Chain: own.chain(), hasOpenSSL: host.HasOpenSSL}
+	switch err = cmp.Or(err, pki.CheckDenied(r.Name(), ca, own.cert, own.key)); {
+	case err != nil:
+		return f, err
 	case files.CAFile != "" && f.Authorities == nil:
 		return f, fmt.Errorf("%s (ca_file) does not exist, or has no certificate", files.CAFile)
 	case files.CertFile != "" && f.Chain == nil:
@@ -112,155 +109,71 @@ var clientNames = []string{"healthcheck-client", "client", "etcd-client", "admin
 // search chooses among the files beside those of a member. Its own certificates are the last choice.
 func search(ctx context.Context, r conn.Reader, member engine.ServerTLS) (Found, error) {
 	dir := path.Dir(member.CertFile)
-	own := []pair{{member.CertFile, member.KeyFile}, {member.PeerCertFile, member.PeerKeyFile}}
-	authorities := []string{member.CAFile, member.PeerCAFile, path.Join(dir, "ca.crt"), path.Join(dir, "ca.pem")}
-	var clients []pair
-	for _, name := range clientNames {
-		stem := path.Join(dir, name)
-		clients = append(clients, pair{stem + ".crt", stem + ".key"}, pair{stem + ".pem", stem + "-key.pem"})
-	}
-	wanted := slices.Concat(clients, own, []pair{{cert: member.CertFile}})
-	for _, file := range authorities {
-		wanted = append(wanted, pair{cert: file})
-	}
-	seen, err := readFiles(ctx, r, dir, wanted)
+	// kubespray has admin-HOST.pem.
+	admins, err := r.Query(ctx, conn.Command{Argv: []string{"/bin/sh", "-c", `cd ".$1" && ls admin-*-key.pem`, "sh", dir}, Unaffected: true})
 	if err != nil {
 		return Found{}, err
 	}
-	server := seen.chainOf(member.CertFile)
-	if server == nil {
-		return Found{}, cmp.Or(seen.describeDenied(), fmt.Errorf("%s, the certificate of the member, does not exist or is damaged", member.CertFile))
+	var pairs []pair
+	for _, name := range slices.Concat(clientNames, strings.Fields(string(admins.Stdout))) {
+		stem := path.Join(dir, strings.TrimSuffix(name, "-key.pem"))
+		pairs = append(pairs, newPair(stem+".crt", stem+".key"), newPair(stem+".pem", stem+"-key.pem"))
 	}
-	f := Found{Server: server[0], hasOpenSSL: seen.hasOpenSSL}
-	if i := slices.IndexFunc(authorities, func(file string) bool { return isIssued(server, seen.chainOf(file), x509.ExtKeyUsageAny) }); i >= 0 {
-		f.Files.CAFile, f.Authorities = authorities[i], seen.chainOf(authorities[i])
+	own := newPair(member.CertFile, member.KeyFile)
+	pairs = append(pairs, own, newPair(member.PeerCertFile, member.PeerKeyFile))
+	var authorities, files []*pki.File
+	for _, file := range []string{member.CAFile, member.PeerCAFile, path.Join(dir, "ca.crt"), path.Join(dir, "ca.pem")} {
+		authorities = append(authorities, nameFile(file, pki.Certificates))
+	}
+	for _, p := range pairs {
+		files = append(files, p.cert, p.key)
+	}
+	files = append(files, authorities...)
+	host, err := pki.Read(ctx, r, "", "", files...)
+	server, denied := own.cert.Certificates(), pki.CheckDenied(r.Name(), files...)
+	if server == nil {
+		return Found{}, cmp.Or(err, denied, fmt.Errorf("%s, the certificate of the member, does not exist or is damaged", member.CertFile))
+	}
+	f := Found{Server: server[0], hasOpenSSL: host.HasOpenSSL}
+	if i := slices.IndexFunc(authorities, func(ca *pki.File) bool { return server.IsIssued(ca.Certificates()) }); i >= 0 {
+		f.Files.CAFile, f.Authorities = authorities[i].Path, authorities[i].Chain
 	}
 	if member.CAFile == "" { // with one, etcd demands a certificate, whatever client-cert-auth says
 		return f, nil
 	}
-	for _, p := range slices.Concat(clients, seen.admins, own) {
-		chain := seen.chains[p]
-		if p.key == "" || !isIssued(chain, seen.chainOf(member.CAFile), x509.ExtKeyUsageClientAuth) {
-			continue
-		}
-		if f.Chain == nil || !isValid(f.Chain) && isValid(chain) {
-			f.Chain, f.Files.CertFile, f.Files.KeyFile = chain, p.cert, p.key
+	for _, p := range pairs {
+		c := p.chain()
+		if c.IsIssued(authorities[0].Certificates()) && pki.Allows(c[0], x509.ExtKeyUsageClientAuth) && (f.Chain == nil || !isValid(f.Chain) && isValid(c)) {
+			f.Chain, f.Files.CertFile, f.Files.KeyFile = c, p.cert.Path, p.key.Path
 		}
 	}
 	if f.Chain == nil {
-		return f, cmp.Or(seen.describeDenied(), fmt.Errorf("%s has no certificate for clients, with its key, that an authority in %s has issued", dir, member.CAFile))
+		return f, cmp.Or(denied, fmt.Errorf("%s has no certificate for clients, with its key, that an authority in %s has issued", dir, member.CAFile))
 	}
 	return f, nil
 }
 
-// isIssued reports whether one of the authorities has issued the certificate for this usage. It may have
-// expired since.
-func isIssued(chain, authorities []*x509.Certificate, usage x509.ExtKeyUsage) bool {
-	if len(chain) == 0 || len(authorities) == 0 {
-		return false
-	}
-	return slices.ContainsFunc([]time.Time{time.Now(), chain[0].NotAfter, chain[0].NotBefore}, func(at time.Time) bool {
-		_, err := chain[0].Verify(x509.VerifyOptions{Roots: poolOf(authorities), Intermediates: poolOf(chain[1:]), KeyUsages: []x509.ExtKeyUsage{usage}, CurrentTime: at})
-		return err == nil
-	})
-}
+func isValid(c pki.Chain) bool { return pki.Demand{}.Judge(c) == nil }
 
-func isValid(chain []*x509.Certificate) bool {
-	now := time.Now()
-	return len(chain) == 0 || !now.Before(chain[0].NotBefore) && !now.After(chain[0].NotAfter)
-}
-
-// poolOf returns nil for no certificates, which stands for the system's.
-func poolOf(all []*x509.Certificate) *x509.CertPool {
-	if len(all) == 0 {
+// nameFile returns nil unless the path is absolute.
+func nameFile(file string, content pki.Content) *pki.File {
+	if !path.IsAbs(file) {
 		return nil
 	}
-	pool := x509.NewCertPool()
-	for _, c := range all {
-		pool.AddCert(c)
-	}
-	return pool
+	return &pki.File{Path: file, Content: content}
 }
 
-// pair is the files of a certificate and of its key; key is "" if that does not matter.
-type pair struct{ cert, key string }
+// pair is the files of a certificate and of its key, which is not read.
+type pair struct{ cert, key *pki.File }
 
-// readScript prints the certificates of those pairs whose files exist. Of a key, it tests only that it can be
-// read. $1 is a folder with kubespray's admin-HOST.pem, and the pairs follow.
-const readScript = `! command -v openssl >/dev/null || echo @openssl
-show() {
-  for f in "$1" ${2:+"$2"}; do
-    if [ -d ".${f%/*}" ] && [ ! -x ".${f%/*}" ] || { [ -f ".$f" ] && [ ! -r ".$f" ]; }; then printf '@denied\t%s\n' "$f"; return; fi
-    [ -f ".$f" ] || return 0
-  done
-  printf '@%s\t%s\t%s\n' "$3" "$1" "$2"
-  sed -n '/^-----BEGIN CERTIFICATE-----/,/-----/p' ".$1"; echo
-}
-[ -z "$1" ] || for a in ".$1"/admin-*-key.pem; do a=${a#.}; show "${a%-key.pem}.pem" "$a" admin; done
-shift
-while [ $# -gt 0 ]; do show "$1" "$2" read; shift 2; done`
-
-// sighting is what readScript has printed.
-type sighting struct {
-	chains     map[pair][]*x509.Certificate
-	admins     []pair
-	denied     []string
-	hasOpenSSL bool
+func newPair(cert, key string) pair {
+	return pair{nameFile(cert, pki.Certificates), nameFile(key, pki.Secret)}
 }
 
-func (s sighting) chainOf(file string) []*x509.Certificate {
-	for p, chain := range s.chains {
-		if p.cert == file {
-			return chain
-		}
-	}
-	return nil
-}
-
-// describeDenied returns nil if all files that exist can be read.
-func (s sighting) describeDenied() error {
-	if len(s.denied) == 0 {
+// chain returns nil unless both files can be read.
+func (p pair) chain() pki.Chain {
+	if p.key == nil || !p.key.Exists {
 		return nil
 	}
-	return fmt.Errorf(`the user of the login cannot read %s; write become = "sudo" in the connection`, s.denied[0])
-}
-
-// readFiles reads certificates in one round trip.
-func readFiles(ctx context.Context, r conn.Reader, adminDir string, pairs []pair) (sighting, error) {
-	argv := []string{"/bin/sh", "-c", readScript, "sh", adminDir}
-	for _, p := range pairs {
-		if path.IsAbs(p.cert) {
-			argv = append(argv, p.cert, p.key)
-		}
-	}
-	result, err := r.Query(ctx, conn.Command{Argv: argv, Unaffected: true})
-	if err != nil {
-		return sighting{}, err
-	}
-	s := sighting{chains: map[pair][]*x509.Certificate{}}
-	for _, answer := range strings.Split("\n"+string(result.Stdout), "\n@")[1:] {
-		head, text, _ := strings.Cut(answer, "\n")
-		switch words := strings.Split(head, "\t"); {
-		case words[0] == "openssl":
-			s.hasOpenSSL = true
-		case len(words) == 2:
-			s.denied = append(s.denied, words[1])
-		case len(words) == 3:
-			p := pair{words[1], words[2]}
-			if s.chains[p] = parseChain([]byte(text)); words[0] == "admin" {
-				s.admins = append(s.admins, p)
-			}
-		}
-	}
-	return s, nil
-}
-
-// parseChain returns the certificates in PEM, without damaged ones.
-func parseChain(text []byte) (chain []*x509.Certificate) {
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		if c, err := x509.ParseCertificate(block.Bytes); err == nil {
-			chain = append(chain, c)
-		}
-	}
-	return chain
+	return p.cert.Certificates()
 }

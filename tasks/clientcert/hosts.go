@@ -14,6 +14,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 )
 
 const (
@@ -134,10 +135,7 @@ func (h *Hosts) Config(ctx context.Context, member string) (*tls.Config, error) 
 	if r.Chain == nil {
 		return c, nil
 	}
-	own := &tls.Certificate{Leaf: r.Chain[0], PrivateKey: &signer{ctx, h, r}}
-	for _, link := range r.Chain {
-		own.Certificate = append(own.Certificate, link.Raw)
-	}
+	own := pki.Chain(r.Chain).WithKey(&signer{ctx, h, r})
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own, nil }
 	return c, nil
 }

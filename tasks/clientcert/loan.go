@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -38,7 +39,7 @@ func (m *memory) borrow(ctx context.Context, r *reading) (*onhost.Tool, error) {
 				return
 			}
 			// Any answer, also the refusal of this empty request, means that the host has the program.
-			if err := l.tool.Ask(ctx, r.reader, signVerb, signRequest{}, new([]byte)); !errors.As(err, new(*onhost.Error)) {
+			if err := l.tool.Ask(ctx, r.reader, signVerb, pki.KeyRequest{}, new([]byte)); !errors.As(err, new(*onhost.Error)) {
 				l.err = err
 			}
 		}()
@@ -52,7 +53,7 @@ func (m *memory) borrow(ctx context.Context, r *reading) (*onhost.Tool, error) {
 	}
 }
 
-func (s *signer) signWithLoan(q signRequest) (signature []byte, err error) {
+func (s *signer) signWithLoan(q pki.KeyRequest) (signature []byte, err error) {
 	tool, err := s.hosts.borrow(s.ctx, s.reading)
 	if err != nil {
 		return nil, err

@@ -116,6 +116,8 @@ func (e certificateFindings) summarize() string {
 	switch {
 	case !e.Secure:
 		return "its URLs are http, so there is nothing to check"
+	case len(e.Problems)+len(e.Files) == 0:
+		return "etcd makes its certificates itself"
 	case len(e.Problems) > 0:
 		return memberlist.Count(len(e.Problems), "problem") + " in " + strings.Join(e.Files, ", ")
 	}

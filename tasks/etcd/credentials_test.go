@@ -10,6 +10,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 )
 
 // savedAs is text as editors of other systems save it.
@@ -91,7 +92,8 @@ func TestNonPEM(t *testing.T) {
 		"save it as UTF-8":      utf16Of("\uFEFF"+string(text), 0),
 		"it contains \"OTHER\"": pem.EncodeToMemory(&pem.Block{Type: "OTHER"}),
 	} {
-		if got := describeNonPEM(file); !strings.Contains(got, want) || (got == "") != (want == "") {
+		_, err := pki.ParseChain(file)
+		if got := strings.TrimPrefix(err.Error(), "contains no PEM certificate"); !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -127,7 +129,7 @@ func TestUnusableCredentials(t *testing.T) {
 		"a CA in DER":      {engine.TLS{CAFile: written(t, dir, "der", block.Bytes)}, "it contains one in DER; convert it with openssl x509 -inform DER"},
 		"a key as CA":      {engine.TLS{CAFile: good.KeyFile}, "key.pem (ca_file) contains no PEM certificate: it contains \"EC PRIVATE KEY\""},
 		"a CA in UTF-16":   {engine.TLS{CAFile: written(t, dir, "wide", utf16Of(string(ca), 0))}, "UTF-16 without a byte order mark"},
-		"a damaged CA":     {engine.TLS{CAFile: written(t, dir, "damaged", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("x")}))}, "certificate 1 in"},
+		"a damaged CA":     {engine.TLS{CAFile: written(t, dir, "damaged", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("x")}))}, "is damaged in certificate 1"},
 		"half a pair":      {engine.TLS{CertFile: good.CertFile}, "cert_file and key_file are required together"},
 		"of two pairs":     {engine.TLS{CertFile: good.CertFile, KeyFile: other.KeyFile}, other.KeyFile + " (key_file) does not match the certificate in " + good.CertFile + " (cert_file)"},
 		"no key in it":     {engine.TLS{CertFile: good.CertFile, KeyFile: good.CertFile}, "(key_file) contains no PEM private key: it contains \"CERTIFICATE\""},

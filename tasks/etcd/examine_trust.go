@@ -1,18 +1,35 @@
 package etcd
 
 import (
-	"bytes"
-	"cmp"
-	"crypto/x509"
-	"errors"
+	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
+
+// CertificateFiles is the files for TLS that etcd would start with on a host. CompareCertificates judges them.
+type CertificateFiles struct {
+	set      *startfile.Set
+	unloaded *[]string // a pointer, so that the type stays comparable
+}
+
+// ReadCertificateFiles reads the files for TLS that the settings name. Keys stay on the host. The result is nil if
+// etcd listens at no URL with https, or if the files are not known.
+func ReadCertificateFiles(ctx context.Context, r conn.Reader, start etcdunit.Start) *CertificateFiles {
+	set := startfile.Find(start)
+	if !set.Clients.IsSecure && !set.Peers.IsSecure || set.Read(ctx, r) != nil {
+		return nil // the other facts of the host still count
+	}
+	return &CertificateFiles{set, new(set.FindUnloaded(ctx, r))}
+}
 
 // HostCertificates is what is known of the certificates of one member.
 type HostCertificates struct {
@@ -32,6 +49,8 @@ type CertificateProblems struct {
 	Refuses []string
 	// TooEarly says that its certificate is such a one: it was installed before the members were restarted.
 	TooEarly bool
+	// Unloaded lists the files of authorities that were written after the member started.
+	Unloaded []string
 }
 
 // CompareCertificates returns the problems of each host, in their order. Where the files of two hosts do
@@ -41,7 +60,7 @@ func CompareCertificates(hosts []HostCertificates, own engine.TLS, now time.Time
 	found := make([]CertificateProblems, len(hosts))
 	for i, h := range hosts {
 		if h.Files != nil {
-			t.hosts = append(t.hosts, &trustee{h, &found[i]})
+			t.hosts, found[i].Unloaded = append(t.hosts, &trustee{h, h.Files.set, &found[i]}), ptr.Or(h.Files.unloaded, nil)
 		}
 	}
 	for _, h := range t.hosts {
@@ -57,18 +76,15 @@ func CompareCertificates(hosts []HostCertificates, own engine.TLS, now time.Time
 }
 
 // readOwn reads a file of this program. What is wrong with it is reported when a client is made.
-func readOwn(path string) *tlsFile {
-	f := &tlsFile{path: path}
-	if text, err := ReadCredential("", path); path != "" && err == nil {
-		f.certificates, _ = parseCertificates("", path, text)
-	}
-	return f
+func readOwn(path string) *pki.File {
+	chain, _ := pki.ReadChain("", path)
+	return &pki.File{Path: path, Chain: chain}
 }
 
 // trust compares the certificates and authorities of all hosts.
 type trust struct {
 	hosts               []*trustee // whose files are known
-	authorities, client *tlsFile   // of this program
+	authorities, client *pki.File  // of this program
 	serverName          string
 	now                 time.Time
 }
@@ -76,6 +92,7 @@ type trust struct {
 // trustee is a host with the problems that were found there.
 type trustee struct {
 	HostCertificates
+	*startfile.Set
 	found *CertificateProblems
 }
 
@@ -86,98 +103,75 @@ func addText(to *[]string, format string, args ...any) {
 // checkLoading is for files that etcd cannot load. It loads a pair at each connection, so one that it
 // has just shown is in order.
 func (h *trustee) checkLoading() {
-	for i, p := range []keyPair{h.Files.server, h.Files.peer, h.Files.peerClient} {
-		if i == 2 || !slices.ContainsFunc(h.Shown, func(c Certificate) bool { return c.Peer == (i == 1) }) {
-			h.found.Other = lists.AppendNew(h.found.Other, p.findProblems()...)
+	for i, side := range []startfile.Side{h.Clients, h.Peers} {
+		if !slices.ContainsFunc(h.Shown, func(c Certificate) bool { return c.Peer == (i == 1) }) {
+			h.found.Other = lists.AppendNew(h.found.Other, startfile.FindProblems(side.Cert, side.Key)...)
 		}
-	}
-	for _, f := range []*tlsFile{h.Files.clientCA, h.Files.peerCA} {
-		if f != nil && f.problem != "" {
-			h.found.Other = lists.AppendNew(h.found.Other, f.problem)
-		}
+		h.found.Other = lists.AppendNew(h.found.Other, append(startfile.FindProblems(side.DialCert, side.DialKey), startfile.FindProblems(side.Authorities, nil)...)...)
 	}
 }
 
-// checkCertificate checks a certificate by itself: its dates, one usage, and the names in the URLs.
-func (t *trust) checkCertificate(h *trustee, f *tlsFile, usage x509.ExtKeyUsage, consequence string, urls ...string) {
-	leaf := f.chain()[0]
-	t.checkDates(h, f.path, leaf)
-	if !allowsUsage(leaf, usage) {
-		addText(&h.found.Other, "%s lacks the extended key usage %s, so %s", f.path, usageName(usage), consequence)
-	}
-	for _, u := range httpsURLs(urls) {
-		if name, _, err := hostAndAddress(u); err == nil && leaf.VerifyHostname(name) != nil {
-			addText(&h.found.Names, "%s is valid for %s, not for %s", f.path, certificateNames(leaf), name)
-		}
-	}
-}
-
-func (t *trust) checkDates(h *trustee, what string, c *x509.Certificate) {
-	switch {
-	case t.now.After(c.NotAfter):
-		addText(&h.found.Expired, "%s is %s", what, describeValidity(c, t.now))
-	case t.now.Before(c.NotBefore):
-		addText(&h.found.Other, "%s is %s", what, describeValidity(c, t.now))
+// judge sorts the problems of a certificate, which may be nil, by their kinds.
+func (t *trust) judge(h *trustee, f *pki.File, d pki.Demand) {
+	d.Clock.Here = t.now
+	for _, p := range d.Judge(f.Certificates()) {
+		addText([]*[]string{pki.Unfit: &h.found.Other, pki.Expired: &h.found.Expired, pki.WrongName: &h.found.Names}[p.Kind], "%s %s", f.Path, p.Text)
 	}
 }
 
 // checkServer checks the certificate that clients see.
 func (t *trust) checkServer(h *trustee) {
-	f, urls := h.Files.server.cert, httpsURLs(h.Host.Member.ClientURLs)
-	if f.chain() == nil || len(urls) == 0 {
+	f, urls := h.Clients.Cert, pki.SecureURLs(h.Host.Member.ClientURLs)
+	if f.Certificates() == nil || len(urls) == 0 {
 		return
 	}
 	if t.serverName != "" {
-		urls = []string{"https://" + t.serverName}
+		urls = []string{t.serverName}
 	}
-	t.checkCertificate(h, f, x509.ExtKeyUsageServerAuth, "clients refuse it", urls...)
+	t.judge(h, f, pki.Demand{Names: urls, Roles: []string{pki.Server}})
 	// If this program trusts no certificate of any host, its own file is the wrong one.
 	fits := slices.ContainsFunc(t.hosts, func(o *trustee) bool {
-		return t.authorities.trusts(o.Files.server.cert) || t.authorities.trusts(o.Files.peer.cert) || t.authorities.trusts(o.Files.clientCA) && o.Files.clientCA.distrusts(f)
+		return trusts(t.authorities, o.Clients.Cert) || trusts(t.authorities, o.Peers.Cert) || trusts(t.authorities, o.Clients.Authorities) && distrusts(o.Clients.Authorities, f)
 	})
-	if fits && t.authorities.distrusts(f) {
-		addText(&h.found.Other, "the issuer %q of %s is not trusted by %s, which this program uses", f.issuerName(), f.path, t.authorities.path)
+	if fits && distrusts(t.authorities, f) {
+		addText(&h.found.Other, "the issuer %q of %s is not trusted by %s, which this program uses", f.Chain.IssuerName(), f.Path, t.authorities.Path)
 	}
 }
 
 // checkClientAuthority is for a member that would refuse this program, although the certificate of this
 // program is not the wrong one: another host accepts it, or the member does not trust itself either.
 func (t *trust) checkClientAuthority(h *trustee) {
-	ca, server := h.Files.clientCA, h.Files.server.cert
-	if !ca.distrusts(t.client) {
+	ca, server := h.Clients.Authorities, h.Clients.Cert
+	if (pki.Demand{Roles: []string{pki.Client}}).Judge(t.client.Chain) == nil && ca != nil { // else that has a finding of its own
+		t.judge(h, t.client, pki.Demand{Roles: []string{pki.Client}, Verifiers: []pki.Verifier{h.Clients.Restrictions("the member")}})
+	}
+	if !distrusts(ca, t.client) {
 		return
 	}
-	if slices.ContainsFunc(t.hosts, func(o *trustee) bool { return o.Files.clientCA.trusts(t.client) }) ||
-		ca.distrusts(server) && t.authorities.trusts(server) && t.authorities.trusts(t.client) {
-		addText(&h.found.Other, "%s lacks the authority %q, which has issued the certificate of this program", ca.path, t.client.issuerName())
+	if slices.ContainsFunc(t.hosts, func(o *trustee) bool { return trusts(o.Clients.Authorities, t.client) }) ||
+		distrusts(ca, server) && trusts(t.authorities, server) && trusts(t.authorities, t.client) {
+		addText(&h.found.Other, "%s lacks the authority %q, which has issued the certificate of this program", ca.Path, t.client.Chain.IssuerName())
 	}
 }
 
-// dialsWith is the certificate that the member shows when it connects to another one.
-func (h *trustee) dialsWith() *tlsFile { return cmp.Or(h.Files.peerClient.cert, h.Files.peer.cert) }
-
 // checkPeer checks the certificates that other members see, against the authorities in their files.
 func (t *trust) checkPeer(h *trustee) {
-	if f := h.Files.peer.cert; f.chain() != nil {
-		t.checkCertificate(h, f, x509.ExtKeyUsageServerAuth, "other members refuse it when they connect to this one", h.Host.Member.PeerURLs...)
-	}
+	t.judge(h, h.Peers.Cert, pki.Demand{Names: pki.SecureURLs(h.Host.Member.PeerURLs), Roles: []string{pki.Peer}})
 	for _, o := range t.hosts {
-		ca := o.Files.peerCA
+		ca := o.Peers.Authorities
 		if o == h || ca == nil {
 			continue
 		}
-		if f := h.dialsWith(); f.chain() != nil {
-			t.checkCertificate(h, f, x509.ExtKeyUsageClientAuth, "other members refuse it when this one connects to them")
-		}
-		for _, f := range []*tlsFile{h.Files.peer.cert, h.dialsWith()} {
-			switch issuer := ca.findIssuer(f); {
+		t.judge(h, h.Peers.DialsWith(), pki.Demand{Roles: []string{pki.PeerClient}, Verifiers: []pki.Verifier{o.Peers.Restrictions("other members")}})
+		for _, f := range []*pki.File{h.Peers.Cert, h.Peers.DialsWith()} {
+			switch issuer := f.Certificates().Issuers(ca.Chain).LongestLasting(); {
 			case issuer != nil:
-				t.checkDates(o, fmt.Sprintf("the authority %q in %s", issuer.Subject, ca.path), issuer)
-			case !ca.distrusts(f):
+				t.judge(o, &pki.File{Path: fmt.Sprintf("the authority %q in %s", issuer[0].Subject, ca.Path), Chain: issuer}, pki.Demand{})
+			case !distrusts(ca, f):
 			case t.isAuthorityWrong(o, f):
-				addText(&o.found.Other, "%s lacks the authority %q, which has issued the certificates of other members", ca.path, f.issuerName())
+				addText(&o.found.Other, "%s lacks the authority %q, which has issued the certificates of other members", ca.Path, f.Chain.IssuerName())
 			default:
-				addText(&h.found.Other, "the issuer %q of %s is not trusted by other members", f.issuerName(), f.path)
+				addText(&h.found.Other, "the issuer %q of %s is not trusted by other members", f.Chain.IssuerName(), f.Path)
 			}
 		}
 	}
@@ -185,13 +179,13 @@ func (t *trust) checkPeer(h *trustee) {
 
 // isAuthorityWrong reports whether a member that refuses the certificate f has the wrong authorities;
 // else f is wrong. What this program trusts decides, or else which of the two fits more hosts.
-func (t *trust) isAuthorityWrong(refuser *trustee, f *tlsFile) bool {
-	ca := refuser.Files.peerCA
-	if known := t.authorities.trusts(f); known != t.authorities.trusts(ca) {
+func (t *trust) isAuthorityWrong(refuser *trustee, f *pki.File) bool {
+	ca := refuser.Peers.Authorities
+	if known := trusts(t.authorities, f); known != trusts(t.authorities, ca) {
 		return known
 	}
-	accepted := lists.Filter(t.hosts, func(o *trustee) bool { return ca.trusts(o.Files.peer.cert) })
-	accepting := lists.Filter(t.hosts, func(o *trustee) bool { return o.Files.peerCA.trusts(f) })
+	accepted := lists.Filter(t.hosts, func(o *trustee) bool { return trusts(ca, o.Peers.Cert) })
+	accepting := lists.Filter(t.hosts, func(o *trustee) bool { return trusts(o.Peers.Authorities, f) })
 	return len(accepted) < len(accepting)
 }
 
@@ -201,7 +195,7 @@ func (t *trust) checkRunning(members int) {
 	var stale []*trustee
 	for _, o := range t.hosts {
 		for _, h := range t.hosts {
-			if f := h.dialsWith(); h != o && o.Files.peerCA.trusts(f) && o.refusesNow(f) {
+			if f := h.Peers.DialsWith(); h != o && trusts(o.Peers.Authorities, f) && o.refusesNow(f) {
 				o.found.Refuses, stale = append(o.found.Refuses, h.Host.Name), lists.AppendNew(stale, o)
 			}
 		}
@@ -210,9 +204,9 @@ func (t *trust) checkRunning(members int) {
 		return // they can be restarted while the others serve
 	}
 	for _, h := range t.hosts {
-		if f := h.dialsWith(); slices.ContainsFunc(stale, func(o *trustee) bool { return slices.Contains(o.found.Refuses, h.Host.Name) }) {
+		if f := h.Peers.DialsWith(); slices.ContainsFunc(stale, func(o *trustee) bool { return slices.Contains(o.found.Refuses, h.Host.Name) }) {
 			h.found.TooEarly = true
-			addText(&h.found.Other, "the issuer %q of %s is not trusted by the members as they run, since they read their authorities only at their start", f.issuerName(), f.path)
+			addText(&h.found.Other, "the issuer %q of %s is not trusted by the members as they run, since they read their authorities only at their start", f.Chain.IssuerName(), f.Path)
 		}
 	}
 	for _, o := range stale {
@@ -222,38 +216,13 @@ func (t *trust) checkRunning(members int) {
 
 // refusesNow reports whether the member names the authorities that it accepts of peers, and none of them
 // has issued the certificate.
-func (h *trustee) refusesNow(f *tlsFile) bool {
-	return slices.ContainsFunc(h.Shown, func(shown Certificate) bool {
-		return shown.Peer && shown.accepts != "" && !slices.ContainsFunc(f.chain(), func(c *x509.Certificate) bool {
-			return strings.Contains(shown.accepts, string(c.RawIssuer)) || strings.Contains(shown.accepts, string(c.RawSubject))
-		})
-	})
-}
-
-// findIssuer returns the authority in the file that has issued a certificate of the other file, whatever
-// their dates; of several, the one that ends last. It is nil if there is none.
-func (f *tlsFile) findIssuer(of *tlsFile) (found *x509.Certificate) {
-	for _, a := range f.chain() {
-		issued := slices.ContainsFunc(of.chain(), func(c *x509.Certificate) bool {
-			if !bytes.Equal(c.RawIssuer, a.RawSubject) {
-				return c.Equal(a)
-			}
-			err := a.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature)
-			_, old := errors.AsType[x509.InsecureAlgorithmError](err) // an older etcd may accept it
-			return err == nil || old
-		})
-		if issued && (found == nil || a.NotAfter.After(found.NotAfter)) {
-			found = a
-		}
-	}
-	return found
+func (h *trustee) refusesNow(f *pki.File) bool {
+	return slices.ContainsFunc(h.Shown, func(shown Certificate) bool { return shown.Peer && shown.accepts.Exclude(f.Chain) })
 }
 
 // trusts and distrusts are both false if either file is not known.
-func (f *tlsFile) trusts(other *tlsFile) bool { return f.findIssuer(other) != nil }
+func trusts(ca, f *pki.File) bool { return f.Certificates().IsIssued(ca.Certificates()) }
 
-func (f *tlsFile) distrusts(other *tlsFile) bool {
-	return f.chain() != nil && other.chain() != nil && !f.trusts(other)
+func distrusts(ca, f *pki.File) bool {
+	return ca.Certificates() != nil && f.Certificates() != nil && !trusts(ca, f)
 }
-
-func (f *tlsFile) issuerName() string { return f.certificates[len(f.certificates)-1].Issuer.String() }

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
 // issuedPeer returns a new authority of this name, and a certificate that it has issued.
@@ -62,13 +64,14 @@ func TestCompareCertificatesBlamesTheWrongFile(t *testing.T) {
 		var hosts []HostCertificates
 		for i, h := range strings.Fields(c.hosts) {
 			parts := strings.Split(h, "/")
-			files := &CertificateFiles{peer: keyPair{cert: &tlsFile{path: "peer.pem", certificates: []*x509.Certificate{leaves[rune(h[0])]}}}, peerCA: &tlsFile{path: "ca.pem"}}
+			peers := startfile.Side{Cert: &pki.File{Path: "peer.pem", Chain: pki.Chain{leaves[rune(h[0])]}}, Authorities: &pki.File{Path: "ca.pem"}}
+			files := &CertificateFiles{set: &startfile.Set{Peers: peers}}
 			for _, letter := range parts[1] {
-				files.peerCA.certificates = append(files.peerCA.certificates, authorities[letter])
+				peers.Authorities.Chain = append(peers.Authorities.Chain, authorities[letter])
 			}
 			shown := Certificate{Peer: true}
 			for _, letter := range parts[2] {
-				shown.accepts += string(authorities[letter].RawSubject)
+				shown.accepts += pki.Subjects(authorities[letter].RawSubject)
 			}
 			hosts = append(hosts, HostCertificates{Host: engine.HostSpec{Name: string(rune('a' + i))}, Files: files, Shown: []Certificate{shown}})
 		}

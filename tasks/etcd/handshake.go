@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 )
 
 // handshake is the TLS of an etcd client. It keeps the reason of a failure, because
@@ -170,9 +172,10 @@ func explainTLS(err error, ca, own string) error {
 	text := ""
 	switch {
 	case errors.As(err, &hostname):
-		text = fmt.Sprintf("its certificate is valid for %s, not for %s", certificateNames(hostname.Certificate), hostname.Host)
+		text = fmt.Sprintf("its certificate is valid for %s, not for %s", pki.ListNames(hostname.Certificate), hostname.Host)
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		text = "its certificate is " + describeValidity(invalid.Cert, time.Now()) + ", and the clock of this machine shows " + formatTime(time.Now()) + "; renew it, or correct the wrong clock"
+		why := append(pki.Demand{}.Explain("its certificate", pki.Chain{invalid.Cert}), "its certificate is not valid yet")[0]
+		text = why + ", and the clock of this machine shows " + pki.FormatTime(time.Now()) + "; renew it, or correct the wrong clock"
 	case errors.As(err, &invalid) && invalid.Reason == x509.IncompatibleUsage:
 		text = "its certificate cannot be used by a server: it lacks the extended key usage serverAuth"
 	case errors.As(err, &unknown):
@@ -194,24 +197,11 @@ func explainTLS(err error, ca, own string) error {
 	return &credentialError{text: text}
 }
 
-// certificateNames is the names and addresses that a certificate is valid for.
-func certificateNames(c *x509.Certificate) string {
-	all := c.DNSNames
-	for _, ip := range c.IPAddresses {
-		all = append(all, ip.String())
+// hostAndAddress is the host and the address with port of a URL.
+func hostAndAddress(raw string) (name, addr string, err error) {
+	u, err := url.Parse(raw)
+	if err != nil {
+		return "", "", err
 	}
-	if len(all) == 0 {
-		return "no name and no address"
-	}
-	return strings.Join(all, ", ")
+	return u.Hostname(), net.JoinHostPort(u.Hostname(), u.Port()), nil
 }
-
-// describeValidity says why a certificate is not valid now.
-func describeValidity(c *x509.Certificate, now time.Time) string {
-	if now.Before(c.NotBefore) {
-		return "not valid before " + formatTime(c.NotBefore)
-	}
-	return "expired since " + formatTime(c.NotAfter)
-}
-
-func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }

@@ -8,6 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 )
 
 // fitCertificates is remembered for a host on which etcd_certificates has found no problem.
@@ -32,7 +33,7 @@ func FindTLSProblems(ctx context.Context, l engine.Look, start etcdunit.Start, c
 			a.Peers, clients = append(a.Peers, m.PeerURLs...), append(clients, m.ClientURLs...)
 		}
 	}
-	isSecure := func(urls []string) bool { return len(urls) > 0 && len(httpsURLs(urls)) == len(urls) }
+	isSecure := func(urls []string) bool { return len(urls) > 0 && len(pki.SecureURLs(urls)) == len(urls) }
 	if isSecure(a.Peers) && !isSecure(a.Member.PeerURLs) || isSecure(clients) && !isSecure(a.Member.ClientURLs) {
 		return []string{"it would have http where the members have only https; write https into the URLs of its host in the inventory"}, nil
 	}

@@ -30,6 +30,12 @@ type metricsAnswer struct {
 	configuredQuota int64
 }
 
+// clocks is the time by the host's clock and by this machine's.
+type clocks struct {
+	host          time.Time // to the second
+	before, after time.Time // this machine's, before and after the host was asked
+}
+
 // quota is the limit of the database in bytes; 0 if it is not known, and negative if there is none.
 func (got metricsAnswer) quota() int64 { return cmp.Or(got.metrics.quota(), got.configuredQuota) }
 

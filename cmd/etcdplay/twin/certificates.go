@@ -3,15 +3,18 @@ package twin
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"io/fs"
+	"math/big"
 	"path"
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/signing"
 )
 
 // certificates is what a host has of them.
@@ -164,4 +167,22 @@ func compareKey(ctx context.Context, r conn.Reader, file string, cert *x509.Cert
 		return keyOfOther, nil
 	}
 	return keyFits, nil
+}
+
+// installRevocations writes empty lists, since etcd refuses everybody without the file. It does not verify them.
+func (h *Host) installRevocations(r root) error {
+	for _, flag := range []string{"client-crl-file", "peer-crl-file"} {
+		set, _ := h.Start.Setting(flag)
+		if file := h.Start.HostPath(set.Value); set.Value != "" && path.IsAbs(file) {
+			ca, err := signing.Pair{}.Issue(&x509.Certificate{IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCRLSign}, signing.KindLike(nil))
+			if err != nil {
+				return err
+			}
+			list, err := x509.CreateRevocationList(rand.Reader, &x509.RevocationList{Number: big.NewInt(1)}, ca.Cert, ca.Key)
+			if err := errors.Join(err, r.write(path.Clean(file), list, 0o644)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }

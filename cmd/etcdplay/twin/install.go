@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/signing"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -224,14 +225,11 @@ func (c *installation) installCertificates(h *Host, r root) error {
 			return err
 		}
 		if o.fits == keyOfOther {
-			if s.key, err = newKey(o.chain[0].PublicKey); err != nil {
+			if s.Key, err = signing.KindLike(s.Key.Public()).Generate(); err != nil {
 				return err
 			}
 		}
-		key, err := s.keyPEM()
-		if err != nil {
-			return err
-		}
+		key := signing.EncodeKey(s.Key)
 		if o.fits == keyBroken {
 			key = []byte("The key of the real host cannot be read.\n")
 		}
@@ -239,7 +237,7 @@ func (c *installation) installCertificates(h *Host, r root) error {
 			return err
 		}
 	}
-	return nil
+	return h.installRevocations(r)
 }
 
 // installClient replaces the certificates with which the sandbox is reached by ones like those of
@@ -257,7 +255,7 @@ func (c *installation) installClient(s *sandbox.Sandbox) error {
 		for _, h := range c.Hosts {
 			for _, o := range h.own {
 				for _, a := range c.mint.authorities {
-					if len(o.chain) > 0 && o.chain[len(o.chain)-1].CheckSignatureFrom(a) == nil && !slices.ContainsFunc(ca, a.Equal) {
+					if o.isIssuedBy(a) && !slices.ContainsFunc(ca, a.Equal) {
 						ca = append(ca, a)
 					}
 				}
@@ -280,19 +278,9 @@ func (c *installation) installClient(s *sandbox.Sandbox) error {
 	if err != nil {
 		return err
 	}
-	key, err := issued.keyPEM()
-	if err != nil {
-		return err
-	}
-	text := issued.certPEM()
-	if len(client) > 1 {
-		more, err := c.mint.chainPEM(client[1:], use{})
-		if err != nil {
-			return err
-		}
-		text = append(text, more...)
-	}
-	return errors.Join(os.WriteFile(certFile, text, 0o644), os.WriteFile(keyFile, key, 0o600))
+	key := signing.EncodeKey(issued.Key)
+	above, err := c.mint.chainPEM(client[1:], use{})
+	return errors.Join(err, os.WriteFile(certFile, append(signing.Encode(issued.Cert), above...), 0o644), os.WriteFile(keyFile, key, 0o600))
 }
 
 // inventClient returns the model of a client certificate that the members accept: a copy of one of their own
@@ -300,11 +288,7 @@ func (c *installation) installClient(s *sandbox.Sandbox) error {
 func (c *Cluster) inventClient() []*x509.Certificate {
 	for _, h := range c.Hosts {
 		for _, o := range h.own {
-			if len(o.chain) == 0 || len(h.trusted) == 0 {
-				continue
-			}
-			top := o.chain[len(o.chain)-1]
-			if slices.ContainsFunc(h.trusted[0].certs, func(a *x509.Certificate) bool { return top.CheckSignatureFrom(a) == nil }) {
+			if len(h.trusted) > 0 && slices.ContainsFunc(h.trusted[0].certs, o.isIssuedBy) {
 				client := *o.chain[0]
 				client.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 				return append([]*x509.Certificate{&client}, o.chain[1:]...)
@@ -312,4 +296,8 @@ func (c *Cluster) inventClient() []*x509.Certificate {
 		}
 	}
 	return nil
+}
+
+func (o ownCertificate) isIssuedBy(ca *x509.Certificate) bool {
+	return len(o.chain) > 0 && signing.HasSigned(ca, o.chain[len(o.chain)-1])
 }

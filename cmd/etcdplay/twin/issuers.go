@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/signing"
 )
 
 // installIssuers writes the stand-ins of the authorities that have issued the members' certificates, with their
@@ -21,11 +22,11 @@ func (c *installation) installIssuers(s *sandbox.Sandbox) error {
 				return err
 			}
 			above, chainErr := c.mint.chainPEM(o.chain[1:], use{})
-			key, keyErr := issuer.keyPEM()
-			err = errors.Join(chainErr, keyErr)
+			key := signing.EncodeKey(issuer.Key)
+			err = errors.Join(chainErr)
 			for side, isUsed := range map[string]bool{"clients": o.use.clients, "peers": o.use.peers} {
 				if stem := filepath.Join(s.PKI(), "issuer-"+side); isUsed {
-					err = errors.Join(err, os.WriteFile(stem+".pem", append(issuer.certPEM(), above...), 0o644), os.WriteFile(stem+"-key.pem", key, 0o600))
+					err = errors.Join(err, os.WriteFile(stem+".pem", append(signing.Encode(issuer.Cert), above...), 0o644), os.WriteFile(stem+"-key.pem", key, 0o600))
 				}
 			}
 			if err != nil {

@@ -1,38 +1,26 @@
 package twin
 
 import (
-	"crypto"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/rsa"
 	"crypto/x509"
-	"encoding/pem"
 	"fmt"
-	"math/big"
 	"net"
 	"slices"
 	"time"
+
+	"github.com/etcdplay/etcdplay/engine/signing"
 )
 
 // mint makes certificates that are like real ones, with keys of their own. An authority that was
 // not seen has a stand-in all the same, which nobody trusts.
 type mint struct {
 	names       *translation
-	authorities []*x509.Certificate // real ones that were seen
-	made        map[string]*standIn // by the real certificate, and by what it is used for
-	unknown     map[string]*standIn // authorities that were not seen, by subject and key
-}
-
-// standIn is a certificate that takes the place of a real one.
-type standIn struct {
-	der  []byte
-	cert *x509.Certificate
-	key  crypto.Signer
+	authorities []*x509.Certificate     // real ones that were seen
+	made        map[string]signing.Pair // by the real certificate, and by what it is used for
+	unknown     map[string]signing.Pair // authorities that were not seen, by subject and key
 }
 
 func newMint(names *translation, seen []*x509.Certificate) *mint {
-	m := &mint{names: names, made: map[string]*standIn{}, unknown: map[string]*standIn{}}
+	m := &mint{names: names, made: map[string]signing.Pair{}, unknown: map[string]signing.Pair{}}
 	for _, c := range seen {
 		if c.IsCA && !slices.ContainsFunc(m.authorities, c.Equal) {
 			m.authorities = append(m.authorities, c)
@@ -43,12 +31,12 @@ func newMint(names *translation, seen []*x509.Certificate) *mint {
 
 // standInFor returns the certificate that takes the place of a real one. u is what a member uses it
 // for; the zero value is for an authority, and for the client of this program.
-func (m *mint) standInFor(real *x509.Certificate, u use) (*standIn, error) {
+func (m *mint) standInFor(real *x509.Certificate, u use) (signing.Pair, error) {
 	id := string(real.Raw) + fmt.Sprint(u)
 	if real.IsCA {
 		id = string(real.Raw)
 	}
-	if made := m.made[id]; made != nil {
+	if made := m.made[id]; made.Cert != nil {
 		return made, nil
 	}
 	made, err := m.issue(real, m.names.addresses(real, u))
@@ -59,90 +47,46 @@ func (m *mint) standInFor(real *x509.Certificate, u use) (*standIn, error) {
 }
 
 // standInAt returns a certificate like a real one, which is right for this address.
-func (m *mint) standInAt(real *x509.Certificate, address net.IP) (*standIn, error) {
+func (m *mint) standInAt(real *x509.Certificate, address net.IP) (signing.Pair, error) {
 	return m.issue(real, []net.IP{address, net.IPv4(127, 0, 0, 1)})
 }
 
 // issue makes a certificate like a real one, with these addresses.
-func (m *mint) issue(real *x509.Certificate, addresses []net.IP) (*standIn, error) {
-	key, err := newKey(real.PublicKey)
-	if err != nil {
-		return nil, err
-	}
-	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 120))
-	if err != nil {
-		return nil, err
-	}
+func (m *mint) issue(real *x509.Certificate, addresses []net.IP) (issuer signing.Pair, err error) {
 	template := &x509.Certificate{
-		SerialNumber: serial, RawSubject: real.RawSubject, NotBefore: real.NotBefore, NotAfter: real.NotAfter,
+		RawSubject: real.RawSubject, NotBefore: real.NotBefore, NotAfter: real.NotAfter,
 		KeyUsage: real.KeyUsage, ExtKeyUsage: real.ExtKeyUsage, UnknownExtKeyUsage: real.UnknownExtKeyUsage,
 		IsCA: real.IsCA, BasicConstraintsValid: real.BasicConstraintsValid, MaxPathLen: real.MaxPathLen, MaxPathLenZero: real.MaxPathLenZero,
 		DNSNames: real.DNSNames, URIs: real.URIs, EmailAddresses: real.EmailAddresses, IPAddresses: addresses,
 	}
-	issuer := &standIn{cert: template, key: key} // of itself
-	if !isSelfSigned(real) {
+	if !signing.HasSigned(real, real) {
 		if issuer, err = m.issuerOf(real); err != nil {
-			return nil, err
+			return issuer, err
 		}
 	}
-	return issuer.sign(template, key)
-}
-
-func isSelfSigned(c *x509.Certificate) bool {
-	return string(c.RawSubject) == string(c.RawIssuer) && c.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) == nil
+	return issuer.Issue(template, signing.KeyKind{Algorithm: real.PublicKeyAlgorithm, Bits: 256}) // ciphers may need the algorithm; small keys are fast
 }
 
 // issuerOf returns the stand-in of the authority that issued a real certificate.
-func (m *mint) issuerOf(real *x509.Certificate) (*standIn, error) {
+func (m *mint) issuerOf(real *x509.Certificate) (signing.Pair, error) {
 	for _, a := range m.authorities {
-		if string(a.RawSubject) == string(real.RawIssuer) && a.CheckSignature(real.SignatureAlgorithm, real.RawTBSCertificate, real.Signature) == nil {
+		if signing.HasSigned(a, real) {
 			return m.standInFor(a, use{})
 		}
 	}
 	id := string(real.RawIssuer) + string(real.AuthorityKeyId)
-	if made := m.unknown[id]; made != nil {
+	if made := m.unknown[id]; made.Cert != nil {
 		return made, nil
 	}
-	key, err := newKey(nil)
-	if err != nil {
-		return nil, err
-	}
 	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), RawSubject: real.RawIssuer, NotBefore: real.NotBefore, NotAfter: time.Now().Add(10 * 365 * 24 * time.Hour),
+		RawSubject: real.RawIssuer, NotBefore: real.NotBefore, NotAfter: time.Now().Add(10 * 365 * 24 * time.Hour),
 		KeyUsage: x509.KeyUsageCertSign, IsCA: true, BasicConstraintsValid: true,
 	}
-	made, err := (&standIn{cert: template, key: key}).sign(template, key)
+	made, err := signing.Pair{}.Issue(template, signing.KindLike(nil))
 	if err == nil {
 		m.unknown[id] = made
 	}
 	return made, err
-}
-
-// sign issues a certificate for a key.
-func (s *standIn) sign(template *x509.Certificate, key crypto.Signer) (*standIn, error) {
-	der, err := x509.CreateCertificate(rand.Reader, template, s.cert, key.Public(), s.key)
-	if err != nil {
-		return nil, err
-	}
-	cert, err := x509.ParseCertificate(der)
-	return &standIn{der: der, cert: cert, key: key}, err
-}
-
-// newKey makes a key of the same kind as a public one, since the ciphers of a member may need it.
-func newKey(like crypto.PublicKey) (crypto.Signer, error) {
-	if _, isRSA := like.(*rsa.PublicKey); isRSA {
-		return rsa.GenerateKey(rand.Reader, 2048)
-	}
-	return ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-}
-
-func (s *standIn) certPEM() []byte {
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.der})
-}
-
-func (s *standIn) keyPEM() ([]byte, error) {
-	der, err := x509.MarshalPKCS8PrivateKey(s.key)
-	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), err
 }
 
 // chainPEM returns the stand-ins of certificates as one text.
@@ -156,7 +100,7 @@ func (m *mint) chainPEM(real []*x509.Certificate, u use) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		text = append(text, s.certPEM()...)
+		text = append(text, signing.Encode(s.Cert)...)
 	}
 	return text, nil
 }

@@ -53,7 +53,7 @@ func TestStandIns(t *testing.T) {
 		t.Fatal(err)
 	}
 	roots := x509.NewCertPool()
-	roots.AddCert(standIn.cert)
+	roots.AddCert(standIn.Cert)
 
 	both := []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	dns := []string{"etcd-1.example.com"}
@@ -75,14 +75,14 @@ func TestStandIns(t *testing.T) {
 		if err != nil {
 			t.Fatal(name, err)
 		}
-		if realKey.PublicKey.Equal(made.key.Public()) {
+		if realKey.PublicKey.Equal(made.Key.Public()) {
 			t.Errorf("%s: the key of the real host was used", name)
 		}
-		_, err = made.cert.Verify(x509.VerifyOptions{Roots: roots, DNSName: "127.9.9.1", KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
+		_, err = made.Cert.Verify(x509.VerifyOptions{Roots: roots, DNSName: "127.9.9.1", KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
 		if (err == nil) != x.right {
 			t.Errorf("%s: got %v, want right: %v", name, err, x.right)
 		}
-		if fromPeer := made.cert.VerifyHostname("127.0.0.1") == nil; fromPeer != (name != "of another name") {
+		if fromPeer := made.Cert.VerifyHostname("127.0.0.1") == nil; fromPeer != (name != "of another name") {
 			t.Errorf("%s: peers accept its source address: %v", name, fromPeer)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/signing"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -139,11 +140,8 @@ func (i *installation) repairCertificates(model, h *Host, to root) error {
 		if err != nil {
 			return err
 		}
-		key, err := made.keyPEM()
-		if err != nil {
-			return err
-		}
-		text = append(made.certPEM(), text...)
+		key := signing.EncodeKey(made.Key)
+		text = append(signing.Encode(made.Cert), text...)
 		at := [][2]string{{o.file, o.key}}
 		if n < len(h.own) {
 			at = append(at, [2]string{h.own[n].file, h.own[n].key})

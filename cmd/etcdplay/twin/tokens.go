@@ -1,19 +1,13 @@
 package twin
 
 import (
-	"crypto"
-	"crypto/ecdsa"
-	"crypto/ed25519"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/rsa"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"path"
-	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/signing"
 )
 
 // installTokenKeys gives all hosts of a sandbox a new key for JWTs, if the members have one.
@@ -23,15 +17,11 @@ func (c *Cluster) installTokenKeys(s *sandbox.Sandbox) error {
 		return nil
 	}
 	tokens, _ := first.Start.Setting("auth-token")
-	options := map[string]string{}
-	for option := range strings.SplitSeq(tokens.Value, ",") {
-		name, value, _ := strings.Cut(option, "=")
-		options[name] = value
-	}
+	options, _ := signing.ParseTokenOptions(tokens.Value) // the members run with them
 	if options["sign-method"] == "" {
 		return nil
 	}
-	key, err := newTokenKey(options["sign-method"])
+	key, err := signing.TokenKeys[options["sign-method"]].Generate() // a shared secret may be any file
 	if err != nil {
 		return err
 	}
@@ -52,16 +42,4 @@ func (c *Cluster) installTokenKeys(s *sandbox.Sandbox) error {
 		}
 	}
 	return nil
-}
-
-// newTokenKey returns a key for one of etcd's methods of signing. Those with a shared secret accept any file.
-func newTokenKey(method string) (crypto.Signer, error) {
-	if curve := map[string]elliptic.Curve{"ES256": elliptic.P256(), "ES384": elliptic.P384(), "ES512": elliptic.P521()}[method]; curve != nil {
-		return ecdsa.GenerateKey(curve, rand.Reader)
-	}
-	if method == "EdDSA" {
-		_, key, err := ed25519.GenerateKey(rand.Reader)
-		return key, err
-	}
-	return rsa.GenerateKey(rand.Reader, 2048)
 }

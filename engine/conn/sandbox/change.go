@@ -2,15 +2,15 @@ package sandbox
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
+	"crypto"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/etcdplay/etcdplay/engine/signing"
 )
 
 // This file has what an operator does to the hosts of a sandbox after it was created.
@@ -40,11 +40,7 @@ func (s *Sandbox) Certify(h Host, name string, edit func(*x509.Certificate)) err
 	if err != nil {
 		return fmt.Errorf("the authority of the sandbox: %w", err)
 	}
-	key, ok := pair.PrivateKey.(*ecdsa.PrivateKey)
-	if !ok {
-		return fmt.Errorf("%s is not an ECDSA key", filepath.Join(s.PKI(), caKeyFile))
-	}
-	a := &authority{cert: pair.Leaf, key: key}
+	a := &authority{signing.Pair{Cert: pair.Leaf, Key: pair.PrivateKey.(crypto.Signer)}}
 	c, file := a.hostCertificate(h, name), filepath.Join(s.HostRoot(h.Name), CertDir, name)
 	if name == "client" {
 		c, file = a.clientCertificate(), filepath.Join(s.PKI(), name)
@@ -53,8 +49,8 @@ func (s *Sandbox) Certify(h Host, name string, edit func(*x509.Certificate)) err
 		edit(c)
 	}
 	if c.Issuer.CommonName != "" {
-		a.cert = &x509.Certificate{Subject: c.Issuer}
-		if a.key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
+		a.Cert = &x509.Certificate{Subject: c.Issuer}
+		if a.Key, err = signing.KindLike(nil).Generate(); err != nil {
 			return err
 		}
 	}

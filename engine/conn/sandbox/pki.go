@@ -1,16 +1,13 @@
 package sandbox
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
+	"cmp"
 	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/hex"
-	"encoding/pem"
+	"errors"
 	"fmt"
-	"io/fs"
-	"math/big"
 	"net"
 	"os"
 	"path/filepath"
@@ -18,6 +15,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/supervisor"
+	"github.com/etcdplay/etcdplay/engine/signing"
 )
 
 // Files in the folder of a sandbox with TLS or authentication. The folder includes the
@@ -39,10 +37,7 @@ const CertDir = "/etc/ssl/certs/etcd"
 const certLife = 365 * 24 * time.Hour
 
 // authority issues the certificates of one sandbox.
-type authority struct {
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
-}
+type authority struct{ signing.Pair }
 
 // PKI is the folder with the client's certificates and the authority's; empty
 // in a sandbox without TLS.
@@ -104,7 +99,7 @@ func (a *authority) issueHostCertificates(h Host, dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	if err := writePEM(filepath.Join(dir, caFile), "CERTIFICATE", a.cert.Raw, 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, caFile), signing.Encode(a.Cert), 0o644); err != nil {
 		return err
 	}
 	for _, name := range hostCertificates {
@@ -119,7 +114,7 @@ func (a *authority) issueHostCertificates(h Host, dir string) error {
 // certificate for the user, unless the client gives another one. There is no user of this name.
 func (a *authority) clientCertificate() *x509.Certificate {
 	return &x509.Certificate{
-		Subject: pkix.Name{CommonName: "etcdplay"}, NotBefore: a.cert.NotBefore, NotAfter: a.cert.NotAfter,
+		Subject: pkix.Name{CommonName: "etcdplay"}, NotBefore: a.Cert.NotBefore, NotAfter: a.Cert.NotAfter,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}
 }
@@ -135,11 +130,11 @@ func (s *Sandbox) NewAuthority(name string) (cert, key string, err error) {
 // writeAuthority makes a self-signed authority.
 func writeAuthority(commonName, certPath, keyPath string) (a *authority, err error) {
 	now := time.Now()
-	a = &authority{cert: &x509.Certificate{
+	a = &authority{}
+	a.Pair, err = a.issue(&x509.Certificate{
 		Subject: pkix.Name{CommonName: commonName}, IsCA: true, BasicConstraintsValid: true,
 		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(certLife), KeyUsage: x509.KeyUsageCertSign,
-	}}
-	a.key, err = a.issue(a.cert, certPath, keyPath)
+	}, certPath, keyPath)
 	return a, err
 }
 
@@ -148,7 +143,7 @@ var hostCertificates = []string{"server", "peer"}
 
 func (a *authority) hostCertificate(h Host, name string) *x509.Certificate {
 	return &x509.Certificate{
-		Subject: pkix.Name{CommonName: h.Name + " " + name}, NotBefore: a.cert.NotBefore, NotAfter: a.cert.NotAfter,
+		Subject: pkix.Name{CommonName: h.Name + " " + name}, NotBefore: a.Cert.NotBefore, NotAfter: a.Cert.NotAfter,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 		DNSNames:    []string{h.Name, "localhost"},
 		// Connections from a host of a sandbox have the source address 127.0.0.1, which
@@ -157,43 +152,14 @@ func (a *authority) hostCertificate(h Host, name string) *x509.Certificate {
 	}
 }
 
-// issue creates a key and a certificate for it, signed by the authority. The certificate
-// of the authority itself is signed with the new key.
-func (a *authority) issue(c *x509.Certificate, certPath, keyPath string) (*ecdsa.PrivateKey, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+// issue writes a new key and a certificate for it.
+func (a *authority) issue(c *x509.Certificate, certPath, keyPath string) (signing.Pair, error) {
+	c.KeyUsage = cmp.Or(c.KeyUsage, x509.KeyUsageDigitalSignature)
+	p, err := a.Issue(c, signing.KindLike(nil))
 	if err != nil {
-		return nil, err
+		return p, err
 	}
-	if c.SerialNumber, err = rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 120)); err != nil {
-		return nil, err
-	}
-	signer := a.key
-	if c == a.cert {
-		signer = key
-	} else {
-		c.KeyUsage = x509.KeyUsageDigitalSignature
-	}
-	der, err := x509.CreateCertificate(rand.Reader, c, a.cert, &key.PublicKey, signer)
-	if err != nil {
-		return nil, err
-	}
-	if c == a.cert {
-		if a.cert, err = x509.ParseCertificate(der); err != nil {
-			return nil, err
-		}
-	}
-	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return nil, err
-	}
-	if err := writePEM(certPath, "CERTIFICATE", der, 0o644); err != nil {
-		return nil, err
-	}
-	return key, writePEM(keyPath, "PRIVATE KEY", keyDER, 0o600)
-}
-
-func writePEM(path, kind string, der []byte, mode fs.FileMode) error {
-	return os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), mode)
+	return p, errors.Join(os.WriteFile(certPath, signing.Encode(p.Cert), 0o644), os.WriteFile(keyPath, signing.EncodeKey(p.Key), 0o600))
 }
 
 // writePassword generates the password of etcd's user root.

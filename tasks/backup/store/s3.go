@@ -19,7 +19,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/tasks/internal/textfile"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 )
 
 // bucket is a place in a bucket of an S3 storage.
@@ -91,15 +91,8 @@ func readAuthorities(file string) (*x509.CertPool, error) {
 	if file == "" {
 		return nil, nil
 	}
-	text, err := textfile.ReadCredential("ca_file", file)
-	if err != nil {
-		return nil, err
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("ca_file: %s has no certificate in PEM format", file)
-	}
-	return pool, nil
+	roots, err := pki.ReadChain("ca_file", file)
+	return roots.Pool(), err
 }
 
 // dial makes a connection that fails when it transfers nothing for a while.

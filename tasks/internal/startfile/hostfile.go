@@ -1,0 +1,114 @@
+package startfile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+)
+
+// The endings of the files that are made beside one in use.
+const (
+	NewEnding    = ".etcdplay-new"    // staged; the next staging replaces it
+	oldEnding    = ".etcdplay-old"    // only during a switch
+	tempEnding   = ".etcdplay-tmp"    // as well
+	switchEnding = ".etcdplay-switch" // as well; a folder
+	undoneEnding = ".etcdplay-undone" // only on the way back
+)
+
+// KeptName is where a run keeps the file that it replaces.
+func KeptName(file, run string) string { return file + ".before-" + run }
+
+// ReadFiles reads the certificates in files, and the host's clock. Of other files, it tells whether they exist.
+func ReadFiles(ctx context.Context, r conn.Reader, paths ...string) (map[string]pki.File, pki.Clock, error) {
+	files := lists.Map(paths, func(file string) *pki.File { return &pki.File{Path: file, Content: pki.Certificates} })
+	host, err := pki.Read(ctx, r, "", "", files...)
+	found := map[string]pki.File{}
+	for _, f := range files {
+		if r.Name() == "localhost" && f.Exists {
+			f.Chain, _ = pki.ReadChain("", f.Path) // it may be in an encoding that only this program reads
+		}
+		found[f.Path] = *f
+	}
+	return found, host.Clock, cmp.Or(err, pki.CheckDenied(r.Name(), files...))
+}
+
+// Resolve returns the path of the file itself, without links. Those of an interrupted switch do not count.
+func Resolve(ctx context.Context, r conn.Reader, file string) (string, error) {
+	if _, err := conn.Follow(ctx, r, file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", err
+	}
+	target, err := conn.Resolve(ctx, r, file)
+	return strings.TrimSuffix(strings.TrimSuffix(target, NewEnding), oldEnding), err
+}
+
+// RunScript runs a script that changes the host. Paths in it begin with a dot, since the root of a
+// sandbox's host is its working directory.
+func RunScript(ctx context.Context, h conn.Host, stdin []byte, script string, args ...string) error {
+	result, err := h.Run(ctx, conn.Command{Argv: append([]string{"/bin/sh", "-ec", script, "sh"}, args...), Stdin: stdin})
+	if err == nil && result.ExitCode != 0 {
+		err = fmt.Errorf("on %s: %s", h.Name(), cmp.Or(LastLine(result.Stderr), fmt.Sprint("exit code ", result.ExitCode)))
+	}
+	return err
+}
+
+// LastLine returns the last line of what a program has printed.
+func LastLine(b []byte) string {
+	lines := strings.Split(strings.TrimSpace(strings.ToValidUTF8(string(b), "?")), "\n")
+	return strings.TrimSpace(lines[len(lines)-1])
+}
+
+// CreateScript writes the output of a command to the new file $1, which only its owner can read.
+const CreateScript = `f=.$1; shift; umask 077; set -C; rm -f "$f"; "$@" >"$f"`
+
+// WriteStaged writes what is to replace a file. conn.Host.WriteFile would pass the checksum of a key around.
+func WriteStaged(ctx context.Context, h conn.Host, file string, text []byte) error {
+	return RunScript(ctx, h, text, CreateScript, file+NewEnding, "cat")
+}
+
+// extrasScript gives $2 the access control list and the SELinux label of $1, and writes it to disk.
+const extrasScript = `acl=$(getfacl -cs ".$1" 2>/dev/null) || :
+[ -z "$acl" ] || printf '%s\n' "$acl" | setfacl -P --set-file=- ".$2"
+chcon -h --reference=".$1" ".$2" 2>/dev/null || :
+sync ".$2" ".${2%/*}"`
+
+// GiveRights gives the staged file the rights of the one in use; first if there is none.
+func GiveRights(ctx context.Context, h conn.Host, file string, first conn.Attr) error {
+	switch old, err := h.Stat(ctx, file); {
+	case err == nil:
+		first = conn.Attr{Mode: old.Mode.Perm(), Owner: old.Owner, Group: old.Group}
+	case !errors.Is(err, fs.ErrNotExist):
+		return err
+	}
+	if err := h.SetAttr(ctx, file+NewEnding, first, false); err != nil {
+		return err
+	}
+	return RunScript(ctx, h, nil, extrasScript, file, file+NewEnding)
+}
+
+// MakeFolders creates the missing folders above the files, so that everybody can enter them.
+func MakeFolders(ctx context.Context, h conn.Host, files ...string) error {
+	var made []string
+	for _, file := range files {
+		above := conn.GlancesTo(path.Dir(file))
+		conn.LookAt(ctx, h, above...)
+		for _, g := range above {
+			if !errors.Is(g.Err, fs.ErrNotExist) || slices.Contains(made, g.Path) {
+				continue
+			}
+			if err := h.Mkdir(ctx, g.Path, conn.Attr{Mode: 0o755}); err != nil {
+				return err
+			}
+			made = append(made, g.Path)
+		}
+	}
+	return nil
+}

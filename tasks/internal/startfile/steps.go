@@ -1,0 +1,180 @@
+package startfile
+
+import (
+	"context"
+	"path"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+)
+
+// A key and its certificates are several files, and a rename replaces only one. etcd does not start with a
+// key that does not match. So each file first becomes a link to itself that leads through one common link,
+// FIRST.etcdplay-switch/now. One rename turns that link to the new files. Then each link becomes the file
+// that it leads to. After every step, all paths show the old files, or all show the new ones.
+
+// Steps is lines of a script, each of which is one atomic change.
+type Steps []string
+
+// add appends a command. Its files are absolute paths of the host.
+func (s *Steps) add(command string, files ...string) {
+	for _, file := range files {
+		command += " " + quote("."+file)
+	}
+	*s = append(*s, command)
+}
+
+func quote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
+
+// link creates a relative symbolic link, which also holds in a container that has the folder.
+func (s *Steps) link(at, target string) {
+	rel, _ := filepath.Rel(path.Dir(at), target) // both are absolute
+	s.add("rm -f", at)
+	s.add("ln -sn "+quote("./"+rel), at)
+}
+
+// alias gives the file that from leads to another name.
+func (s *Steps) alias(from, to string) {
+	s.add("rm -f", to)
+	s.add("ln -Ln", from, to)
+}
+
+// rename replaces a file, and waits until that is on disk.
+func (s *Steps) rename(from, to string) {
+	s.add("mv -f", from, to)
+	s.add("sync", path.Dir(to))
+}
+
+// Settle ends a switch of these files where it is. seen has their state.
+func (s *Steps) Settle(files []string, seen map[string]pki.File) {
+	for _, file := range files {
+		if seen[file].IsLink {
+			s.alias(file, file+tempEnding)
+			s.rename(file+tempEnding, file)
+		}
+	}
+	for _, file := range files {
+		s.add("rm -rf", file+switchEnding, file+oldEnding, file+tempEnding)
+	}
+}
+
+// turn puts the staged files in use. All files must exist, and none may be a link.
+func (s *Steps) turn(files []string) {
+	dir := files[len(files)-1] + switchEnding // beside a certificate, which more users can reach than the key
+	s.add("mkdir", dir, dir+"/old", dir+"/new", dir+"/next")
+	for i, file := range files {
+		s.alias(file, file+oldEnding)
+		s.link(dir+"/old/"+strconv.Itoa(i), file+oldEnding)
+		s.link(dir+"/new/"+strconv.Itoa(i), file+NewEnding)
+		s.add("sync", path.Dir(file))
+	}
+	s.link(dir+"/now", dir+"/old")
+	s.add("sync", dir+"/old", dir+"/new", dir)
+	links := map[string]pki.File{}
+	for i, file := range files {
+		s.link(file+tempEnding, dir+"/now/"+strconv.Itoa(i))
+		s.rename(file+tempEnding, file)
+		links[file] = pki.File{IsLink: true}
+	}
+	// Not every mv puts a link over a link to a folder if it is given that name, but all do if they are given its folder.
+	s.add("ln -s ./new", dir+"/next/now")
+	s.add("mv -f", dir+"/next/now", dir)
+	s.add("sync", dir)
+	s.Settle(files, links)
+}
+
+// PlanSwitch returns the steps that put the staged ones among these files in use, from any state in which
+// an earlier attempt has ended. files is a key and its certificates, or one file; seen has them with the
+// endings of staged and kept files.
+func PlanSwitch(files []string, seen map[string]pki.File, run string) (s Steps) {
+	s.Settle(files, seen)
+	var staged []string
+	isWhole := true
+	for _, file := range files {
+		if !seen[file+NewEnding].Exists {
+			continue
+		}
+		staged, isWhole = append(staged, file), isWhole && seen[file].Exists
+		if seen[file].Exists && !seen[KeptName(file, run)].Exists {
+			s.alias(file, KeptName(file, run))
+		}
+	}
+	if isWhole && len(staged) > 1 {
+		s.turn(staged)
+	} else {
+		for _, file := range staged { // mv refuses two names of one file
+			s.add("[ " + quote("."+file) + " -ef " + quote("."+file+NewEnding) + " ] || mv -f " + quote("."+file+NewEnding) + " " + quote("."+file))
+			s.add("sync", path.Dir(file))
+		}
+	}
+	for _, file := range staged {
+		s.add("rm -f", file+NewEnding)
+	}
+	return s
+}
+
+// PlanWayBack returns the steps that put the files back that the run has kept. The present ones are staged
+// again, so that the run can go on.
+func PlanWayBack(files []string, seen map[string]pki.File, run string) (s Steps) {
+	s.Settle(files, seen)
+	var kept []string
+	for _, file := range files {
+		if seen[KeptName(file, run)].Exists {
+			kept = append(kept, file)
+		}
+	}
+	if len(kept) == 0 {
+		return s
+	}
+	for _, file := range kept {
+		s.alias(file, file+undoneEnding)
+		s.alias(KeptName(file, run), file+NewEnding)
+	}
+	s.turn(kept)
+	for _, file := range kept {
+		s.rename(file+undoneEnding, file+NewEnding)
+	}
+	return s
+}
+
+// Run takes the steps in one script.
+func (s Steps) Run(ctx context.Context, h conn.Host) error {
+	return RunScript(ctx, h, nil, "umask 022\n"+strings.Join(s, "\n"))
+}
+
+// Switch puts in use what is staged for these files, and keeps the old ones.
+func Switch(ctx context.Context, h engine.Hands, files ...string) error {
+	seen, err := ReadForSwitch(ctx, h.Host, files, h.RunID)
+	if err != nil {
+		return err
+	}
+	return PlanSwitch(files, seen, h.RunID).Run(ctx, h.Host)
+}
+
+// ReadForSwitch reads files with their staged and kept ones.
+func ReadForSwitch(ctx context.Context, r conn.Reader, files []string, run string) (map[string]pki.File, error) {
+	var all []string
+	for _, file := range files {
+		all = append(all, file, file+NewEnding, KeptName(file, run))
+	}
+	seen, _, err := ReadFiles(ctx, r, all...)
+	return seen, err
+}
+
+// DiscardStaged ends an interrupted switch of these files, and removes what is staged.
+func DiscardStaged(ctx context.Context, h conn.Host, files []string) error {
+	seen, _, err := ReadFiles(ctx, h, files...)
+	if err != nil {
+		return err
+	}
+	var s Steps
+	s.Settle(files, seen)
+	for _, file := range files {
+		s.add("rm -f", file+NewEnding, file+undoneEnding)
+	}
+	return s.Run(ctx, h)
+}
