@@ -8,11 +8,12 @@ const BootIDFile = "/proc/sys/kernel/random/boot_id"
 // RebootMark is a file that exists from the request for a reboot until the next boot.
 const RebootMark = "/run/etcdplay-reboot"
 
-// rebootScript keeps the mark if a signal has ended systemctl: the shutdown may have sent it.
+// rebootScript keeps the mark if a signal has ended systemctl: the shutdown may have sent it. Without the
+// variable, /run/nextroot would make it a soft reboot, which keeps the kernel and the boot ID.
 const rebootScript = `read -r now <` + BootIDFile + ` || exit
 [ "$now" = "$1" ] || exit 0
 : >` + RebootMark + `
-systemctl reboot
+SYSTEMCTL_SKIP_AUTO_SOFT_REBOOT=1 systemctl reboot
 s=$?
 [ $s = 0 ] || [ $s -gt 128 ] || rm -f ` + RebootMark + `
 exit $s`

@@ -127,8 +127,8 @@ func checkHTTP(a httpArgs) error {
 }
 
 func observeHTTP(ctx context.Context, l engine.Look, a httpArgs) (s httpState, err error) {
-	if !a.ReadOnly {
-		return s, nil
+	if err := a.checkProxy(l.Host); err != nil || !a.ReadOnly {
+		return s, err
 	}
 	r, err := newRequest(a)
 	if err != nil {

@@ -49,6 +49,8 @@ func (b *balancer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch r.URL.Path {
 	case "/lost":
 		panic(http.ErrAbortHandler)
+	case "/502", "/503", "/504":
+		w.WriteHeader(500 + int(r.URL.Path[3]-'0'))
 	case "/slow":
 		<-r.Context().Done()
 	case "/moved":
@@ -118,6 +120,9 @@ func TestHTTPRequests(t *testing.T) {
 		"expected refusal": {"/refused", values{"success_codes": cty.ListVal([]cty.Value{cty.NumberIntVal(403)})}, "GET /refused", "", false},
 		"redirect":         {"/moved", values{}, "GET /moved", "redirects are not followed", false},
 		"lost":             {"/lost?Zq9", values{}, "GET /lost", "got no answer", true},
+		"bad gateway":      {"/502", values{}, "GET /502", "may have passed it on", true},
+		"unavailable":      {"/503", values{}, "GET /503", "503 Service Unavailable", false},
+		"gateway timeout":  {"/504", values{}, "GET /504", "may have passed it on", true},
 		"slow":             {"/slow", values{"answer_within": str("500ms")}, "GET /slow", "no answer within 500ms", true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -134,6 +139,18 @@ func TestHTTPRequests(t *testing.T) {
 				t.Errorf("got %v (definite: %t), want %q", err, errors.Is(err, engine.ErrDefinite), test.err)
 			}
 		})
+	}
+}
+
+// TestHostThroughProxy sends nothing.
+func TestHostThroughProxy(t *testing.T) {
+	t.Setenv("HTTP_PROXY", "http://"+closedPort(t))
+	t.Setenv("NO_PROXY", "direct.invalid")
+	for url, want := range map[string]bool{"http://node.invalid": true, "https://node.invalid": false, "http://direct.invalid": false, "http://service.invalid": false} {
+		args := values{"url": str(url), "headers": cty.MapVal(values{"host": str("service.invalid")})}
+		if _, err := network.HTTP().Observe(t.Context(), engine.Look{}, enginetest.Args(network.HTTP(), args)); (err != nil) != want {
+			t.Errorf("%s: got %v, want a refusal: %t", url, err, want)
+		}
 	}
 }
 

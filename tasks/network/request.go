@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"golang.org/x/net/http/httpguts"
+	"golang.org/x/net/http/httpproxy"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -107,6 +108,9 @@ func (r *request) send(ctx context.Context, from conn.Reader) (httpResults, erro
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, conn.MaxOutput))
 	answer := httpResults{StatusCode: resp.StatusCode, Body: r.removeSecrets(strings.ToValidUTF8(string(body), "\uFFFD"))}
+	if !r.accepts(resp.StatusCode) && isOfGateway(resp.StatusCode) {
+		return answer, fmt.Errorf("%s %s, which comes from a gateway that may have passed it on", what, describeRefusal(answer))
+	}
 	if !r.accepts(resp.StatusCode) {
 		return answer, engine.Definite(fmt.Errorf("%s %s", what, describeRefusal(answer)))
 	}
@@ -116,6 +120,30 @@ func (r *request) send(ctx context.Context, from conn.Reader) (httpResults, erro
 	return answer, nil
 }
 
+// isOfGateway reports whether a status says that the answer of the server behind a gateway was lost. Those from 520 on are
+// in no standard, and proxies use them for that.
+func isOfGateway(status int) bool {
+	return status == http.StatusBadGateway || status == http.StatusGatewayTimeout || status >= 520
+}
+
+// checkProxy refuses another Host for plain HTTP through a proxy. net/http would make it the target, and a proxy that is
+// given the right target replaces the header.
+func (a httpArgs) checkProxy(from conn.Reader) error {
+	u, err := url.Parse(a.URL)
+	if err != nil || u.Scheme != "http" || !isHere(from) {
+		return nil
+	}
+	proxy, _ := httpproxy.FromEnvironment().ProxyFunc()(u) // sending reports it
+	for name, value := range a.Headers {
+		if proxy != nil && strings.HasPrefix(proxy.Scheme, "http") && strings.EqualFold(name, "Host") && value != "" && !strings.EqualFold(value, u.Host) {
+			return fmt.Errorf("the proxy in HTTP_PROXY would send the request to the machine in the header Host, and not to %s; add that to NO_PROXY, use https, or send it from a host with on", u.Hostname())
+		}
+	}
+	return nil
+}
+
+func isHere(from conn.Reader) bool { return from == nil || from.Name() == "localhost" }
+
 // clientAt returns a client that connects from the host. It uses each connection once, so that net/http
 // never repeats a request by itself.
 func (r *request) clientAt(from conn.Reader) *http.Client {
@@ -123,7 +151,7 @@ func (r *request) clientAt(from conn.Reader) *http.Client {
 		TLSClientConfig: r.tls, DisableKeepAlives: true,
 		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) { return dial(ctx, from, addr) },
 	}
-	if from == nil || from.Name() == "localhost" {
+	if isHere(from) {
 		t.Proxy = http.ProxyFromEnvironment
 	}
 	return &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}

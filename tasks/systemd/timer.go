@@ -103,6 +103,11 @@ func checkTimer(a timerArgs) error {
 }
 
 func observeTimer(ctx context.Context, l engine.Look, a timerArgs) (s timerState, err error) {
+	if strings.HasPrefix(a.Name, "etcdplay-") && !a.absent() {
+		if err := checkRelease(ctx, l.Host, "a timer of etcdplay"); err != nil {
+			return s, err
+		}
+	}
 	for i, file := range a.paths() {
 		content, err := l.Host.ReadFile(ctx, file)
 		switch {

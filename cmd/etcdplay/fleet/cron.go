@@ -107,8 +107,12 @@ func listBits(bits uint64, name func(int) string) string {
 
 // Calendars returns the values of OnCalendar= for a timer of systemd.
 func (c *Cron) Calendars() (values []string) {
+	zone := c.Zone
+	if zone == "Local" { // Go's name for the zone of the machine, which systemd takes without one
+		zone = ""
+	}
 	for _, t := range c.Times {
-		value := fmt.Sprintf("%s *-%s-%s %s:%s:00 %s", strings.TrimPrefix(t.Weekday, "*"), t.Month, t.Day, t.Hour, t.Minute, c.Zone)
+		value := fmt.Sprintf("%s *-%s-%s %s:%s:00 %s", strings.TrimPrefix(t.Weekday, "*"), t.Month, t.Day, t.Hour, t.Minute, zone)
 		values = append(values, strings.TrimSpace(value))
 	}
 	return values

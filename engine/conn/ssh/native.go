@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -19,8 +20,9 @@ import (
 
 // native is the transport that uses golang.org/x/crypto/ssh.
 type native struct {
-	config Config
-	hops   []hop
+	config   Config
+	hops     []hop
+	attempts *attempts
 
 	connectToken chan struct{} // holds one token: the right to connect
 	mu           sync.Mutex
@@ -33,10 +35,16 @@ type monitoredConn struct {
 	net.Conn
 	opened   time.Time
 	lastRead atomic.Int64 // nanoseconds after opened
+	greeted  atomic.Bool  // sshd has named its version, which is read byte by byte
+	head     []byte       // what was read until then
 }
 
 func (l *monitoredConn) Read(p []byte) (int, error) {
 	n, err := l.Conn.Read(p)
+	if !l.greeted.Load() {
+		l.head = append(l.head, p[:n]...)
+		l.greeted.Store(bytes.Contains(l.head, []byte("SSH-")))
+	}
 	if n > 0 {
 		l.lastRead.Store(int64(time.Since(l.opened)))
 	}
@@ -59,7 +67,7 @@ type chain struct {
 func (c *chain) client() *ssh.Client { return c.clients[len(c.clients)-1] }
 
 func newNative(c Config, hops []hop) *native {
-	n := &native{config: c, hops: hops, connectToken: make(chan struct{}, 1)}
+	n := &native{config: c, hops: hops, attempts: newAttempts(c.Shared, hops), connectToken: make(chan struct{}, 1)}
 	n.connectToken <- struct{}{}
 	return n
 }
@@ -81,7 +89,12 @@ func (n *native) ensureConnected(ctx context.Context) (*chain, error) {
 	if now != nil {
 		return now, nil
 	}
-	clients, hostConn, err := n.connectHops(ctx)
+	var clients []*ssh.Client
+	var hostConn *monitoredConn
+	err := n.attempts.make(ctx, func() (err error) {
+		clients, hostConn, err = n.connectHops(ctx)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -157,6 +170,9 @@ func (n *native) connectHops(ctx context.Context) (clients []*ssh.Client, hostCo
 		if err != nil {
 			closeClients(clients)
 		}
+		if len(clients) < len(n.hops)-1 {
+			err = jumpError{err}
+		}
 	}()
 	for _, h := range n.hops {
 		c, err := n.dialHop(ctx, clients, h)
@@ -201,7 +217,7 @@ func (n *native) dialHop(ctx context.Context, before []*ssh.Client, h hop) (net.
 }
 
 // handshake checks the host key of h and logs in.
-func (n *native) handshake(ctx context.Context, c net.Conn, h hop) (*ssh.Client, error) {
+func (n *native) handshake(ctx context.Context, c *monitoredConn, h hop) (*ssh.Client, error) {
 	checker := newHostKeyChecker(&n.config, h)
 	algorithms, err := checker.requestedAlgorithms()
 	if err != nil {
@@ -238,6 +254,9 @@ func (n *native) handshake(ctx context.Context, c net.Conn, h hop) (*ssh.Client,
 	if err == nil {
 		return ssh.NewClient(cc, channels, requests), nil
 	}
+	if !c.greeted.Load() && h.proxyCommand == "" && ctx.Err() == nil && slow.Stop() {
+		return nil, fmt.Errorf("%w: %s closed the connection at once; %w", conn.ErrUnreachable, h.addr(), errDropped)
+	}
 	return nil, handshakeError(ctx, h, err, keyErr, keyAccepted, keys)
 }
 
@@ -258,6 +277,9 @@ func handshakeError(ctx context.Context, h hop, err, keyErr error, keyAccepted b
 		return ctx.Err()
 	case keyErr != nil:
 		return keyErr
+	case errors.As(err, &negotiation) && negotiation.What != "host key":
+		return fmt.Errorf(`%w: the built-in SSH client has no algorithm for the %s that %s offers (%s); write transport = "openssh" in the connection`,
+			conn.ErrRefused, negotiation.What, h.addr(), strings.Join(negotiation.RequestedAlgorithms, ", "))
 	case errors.As(err, &negotiation):
 		return fmt.Errorf("%w: %s has no host key of a type that known_hosts lists for it, or supports only weak algorithms: %s",
 			conn.ErrRefused, h.addr(), strings.TrimPrefix(err.Error(), "ssh: handshake failed: ssh: "))

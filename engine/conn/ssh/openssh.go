@@ -26,6 +26,7 @@ import (
 type openSSH struct {
 	config     Config
 	knownHosts []string // the files for the host and its jump hosts
+	attempts   *attempts
 
 	connectToken chan struct{} // holds one token: the right to connect
 	mu           sync.Mutex
@@ -37,7 +38,7 @@ type openSSH struct {
 }
 
 func newOpenSSH(c Config, hops []hop) *openSSH {
-	o := &openSSH{config: c, connectToken: make(chan struct{}, 1)}
+	o := &openSSH{config: c, attempts: newAttempts(c.Shared, hops), connectToken: make(chan struct{}, 1)}
 	for _, h := range slices.Backward(hops) {
 		o.knownHosts = append(o.knownHosts, h.knownHosts...)
 	}
@@ -86,6 +87,10 @@ func (o *openSSH) ensureMaster(ctx context.Context) error {
 	if err := os.WriteFile(filepath.Join(o.dir, "config"), []byte(o.clientConfig()), 0o600); err != nil {
 		return err
 	}
+	return o.attempts.make(ctx, func() error { return o.startMaster(ctx) })
+}
+
+func (o *openSSH) startMaster(ctx context.Context) error {
 	said := new(lockedBuffer)
 	cmd := lastingCommand("ssh", o.masterArgs()...)
 	cmd.Stderr = said

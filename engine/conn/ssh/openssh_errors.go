@@ -20,6 +20,9 @@ var (
 	offendingLinePattern = lazyregexp.New(`(?m)^Offending \S+ key in (\S+):(\d+)`)
 )
 
+// droppedPattern matches the end of a connection to an address, and not to another ssh.
+var droppedPattern = lazyregexp.New(`Connection (closed|reset) by [0-9a-f.:]+ port`)
+
 // masterError turns the log of an ssh that could not connect into an error that wraps
 // conn.ErrRefused or conn.ErrUnreachable. An unknown key can be added to knownHosts.
 func masterError(knownHosts, said string) error {
@@ -39,7 +42,14 @@ func masterError(knownHosts, said string) error {
 			kind = conn.ErrRefused
 		}
 	}
-	return fmt.Errorf("%w: ssh: %s", kind, text)
+	err := fmt.Errorf("%w: ssh: %s", kind, text)
+	if kind == conn.ErrUnreachable && droppedPattern.MatchString(text) {
+		err = fmt.Errorf("%w; %w", err, errDropped)
+	}
+	if strings.Contains(text, "by UNKNOWN port") && !shownKeyPattern.MatchString(said) { // the ssh to the jump host has ended first
+		return jumpError{err}
+	}
+	return err
 }
 
 // parseHostKeyError finds the refusal of a host key in the log of ssh. It returns nil

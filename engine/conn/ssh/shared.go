@@ -22,6 +22,7 @@ type Shared struct {
 	accepted     acceptedKeys
 	hostBlocks   map[string]*hostBlocks              // by the arguments of ssh -G
 	settled      map[string]func() (settings, error) // by these and hostBlocks.group
+	routes       sync.Map                            // *route by the jump hosts
 	promptMu     sync.Mutex                          // held while a passphrase is asked for, so that there is one prompt at a time
 }
 

@@ -116,9 +116,12 @@ func startServerWith(t testing.TB, perl string, namespaces []string, lines ...st
 	config := append(lines,
 		"ListenAddress 127.0.0.1", "PidFile none", "StrictModes no", "UsePAM no",
 		"PermitRootLogin prohibit-password", "AuthorizedKeysFile "+writeAuthorizedKeys(t, s.identity), "LogLevel VERBOSE",
-		"MaxStartups 100", "Subsystem sftp internal-sftp",
+		"Subsystem sftp internal-sftp",
 		"SetEnv SHLVL=1", // bash then skips ~/.bashrc, which on some machines takes seconds
 	)
+	if !strings.Contains(fmt.Sprint(lines), "MaxStartups") {
+		config = append(config, "MaxStartups 100")
+	}
 	if os.Geteuid() != 0 { // ledger and lease are then in the folder in which a login begins
 		config = append(config, fmt.Sprintf(`ForceCommand cd '%s' && eval "$SSH_ORIGINAL_COMMAND"`, s.dir))
 	}
