@@ -25,15 +25,36 @@ locals {
     trimprefix(trimprefix(trimprefix(replace(lower(name), "_", "-"), "etcd-"), "-"), "-") => value
   }
   settings = { for h in local.hosts : h.name => merge(cluster.settings[h.name], local.given) }
+  named    = var.members == null ? cluster.members : var.members
+  mended   = [for h in local.named : h if task.mend[h.name].restart]
 
   # kubeadm has one list for all nodes.
   extra_args = merge({}, [for name, r in task.configure : r.extra_args]...)
   extra_set  = [for flag, value in local.extra_args : "{name: ${flag}, value: '${value}'}" if value != ""]
+  extra_map  = [for flag, value in local.extra_args : "${flag}: '${value}'" if value != ""]
+  extra_add  = "add extraArgs: [${join(", ", local.extra_set)}], or before apiVersion v1beta4 (kubeadm 1.31) extraArgs: {${join(", ", local.extra_map)}}"
   extra_gone = [for flag, value in local.extra_args : flag if value == ""]
 
   # What to do if only one member is down, and its host is known.
   one_is_down     = length(local.down) == 1 && alltrue([for m in local.down : m.host != ""])
   one_down_advice = !local.one_is_down ? "" : " To configure only that one: `etcdplay run configure-member --var member=${join("", local.down[*].host)} --var set=NAME=VALUE`."
+}
+
+phase "mend" {
+  description = "Start the members that are down because of these settings. This needs no quorum."
+
+  task "etcd_configure" "mend" {
+    on_each      = local.named
+    parallel     = 10
+    settings     = merge(cluster.settings[target.name], local.given)
+    only_to_mend = true
+  }
+
+  task "playbook" "start_mended" {
+    when   = length(local.mended) > 0
+    source = "start-member.hcl"
+    with   = { hosts = local.mended, health_timeout = var.health_timeout }
+  }
 }
 
 phase "survey" {
@@ -97,7 +118,7 @@ output "kubeadm" {
   value = length(local.extra_args) == 0 ? null : join(" ", compact([
     "kubeadm upgrade writes the manifests anew from its own configuration.",
     "Run `kubectl -n kube-system edit configmap kubeadm-config`, and below etcd.local",
-    length(local.extra_set) == 0 ? "" : "add extraArgs: [${join(", ", local.extra_set)}]",
+    length(local.extra_set) == 0 ? "" : local.extra_add,
     length(local.extra_set) == 0 || length(local.extra_gone) == 0 ? "" : "and",
     length(local.extra_gone) == 0 ? "" : "remove from extraArgs: ${join(", ", local.extra_gone)}",
   ]))

@@ -46,6 +46,7 @@ type args struct {
 	Settings       map[string]string `play:"settings" doc:"Further settings: flags of etcd without dashes, and their values. Sizes and durations can have a unit, such as 8GiB or 500ms. An empty value removes the setting." default:"none"`
 	Version        *string           `play:"version,nosecret" doc:"The version that etcd will run after this, such as 3.6.16." default:"the one that the host has"`
 	Keep           bool              `play:"keep" doc:"Keep the former files on the host, for etcd_configure_undo. etcd_configure_done removes them." default:"false"`
+	OnlyToMend     bool              `play:"only_to_mend" doc:"Without a member: do nothing unless etcd keeps failing because of the given settings, or of their files. restart then says that it can be started." default:"false"`
 	Moves          bool              `play:"moves" doc:"The member keeps its data and only gets other URLs. etcd then ignores the initial cluster, so that is not compared with the member list, and the token is not touched." default:"false"`
 	ClientScheme   *string           `play:"client_scheme" enum:"both https" doc:"Without a member: both lets etcd also listen with https wherever it listens for clients with http. https replaces http there, and in the client URLs that it advertises." default:"unchanged"`
 	PeerScheme     *string           `play:"peer_scheme" enum:"https" doc:"Without a member: https replaces http in the peer URLs. The member list must have the new ones already." default:"unchanged"`
@@ -107,6 +108,8 @@ func plan(p engine.Planning, a args, s state) (engine.Planned, results) {
 		return engine.Planned{Needed: true, Summary: "change the settings of the member where they are", Unknown: []string{"changed", "files", "settings", "restart", "like", "extra_args"}}, results{}
 	case s.Problem != "":
 		return engine.Planned{Needed: true, Summary: "cannot be configured"}, s.results()
+	case !s.needed() && !s.Restart && a.OnlyToMend:
+		return engine.Planned{Summary: "etcd does not fail because of these settings"}, s.results()
 	case !s.needed() && s.Restart && a.Member == nil:
 		return engine.Planned{Summary: "already configured, but etcd does not run with these settings yet"}, s.results()
 	case !s.needed():

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/flags"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
 // NextStart is what a unit would start, compared with the etcd that it runs.
@@ -83,14 +84,16 @@ func findProblems(ctx context.Context, r conn.Reader, start etcdunit.Start, sinc
 			return StartProblems{Program: []string{why}}, ctx.Err()
 		}
 	}
+	if p.Settings = startfile.FindBroken(ctx, r, start, version); len(p.Settings) > 0 {
+		return p, nil
+	}
 	// The data of a member that is down is judged by itself.
 	changed, exact := slices.DeleteFunc(start.Flags(), func(flag string) bool { return flag == "data-dir" || flag == "name" }), true
 	if since != nil {
 		if changed, exact = since.Settings, len(since.Files) == 0; !exact {
 			changed = start.Flags()
 		}
-		p.Settings = findMissingKeys(ctx, r, start)
-		if len(p.Settings) > 0 || askErr != nil || len(changed) == 0 && !since.Program { // the login may lack the permission to run etcd
+		if askErr != nil || len(changed) == 0 && !since.Program { // the login may lack the permission to run etcd
 			return p, nil
 		}
 	}
@@ -105,20 +108,6 @@ func findProblems(ctx context.Context, r conn.Reader, start etcdunit.Start, sinc
 func isDamaged(ctx context.Context, r conn.Reader, file string) bool {
 	head, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", `head -c 4 "$SANDBOX_ROOT$1"`, "sh", file}})
 	return err == nil && head.ExitCode == 0 && path.IsAbs(file) && !bytes.HasPrefix(head.Stdout, []byte("#!")) && string(head.Stdout) != "\x7fELF"
-}
-
-// findMissingKeys returns a problem for each key for JWTs that the settings name and the host lacks.
-func findMissingKeys(ctx context.Context, r conn.Reader, start etcdunit.Start) (problems []string) {
-	tokens, _ := start.Setting("auth-token")
-	for _, file := range filesIn("auth-token", tokens.Value) {
-		if file = start.HostPath(file); !path.IsAbs(file) {
-			continue
-		}
-		if _, err := r.Stat(ctx, file); errors.Is(err, fs.ErrNotExist) {
-			problems = append(problems, fmt.Sprintf("%s does not exist, the key for JWTs that all members need (auth-token in %s)", file, tokens.At))
-		}
-	}
-	return problems
 }
 
 // whyNotExecutable says why nobody can run a program; "" if somebody can, or if that is not known.
@@ -138,6 +127,10 @@ func whyNotExecutable(ctx context.Context, r conn.Reader, program string) string
 // isRefusedLate reports whether etcd refuses at its start a value that checkText refuses. For other flags,
 // checkText is stricter than etcd.
 func isRefusedLate(flag, value string) bool {
+	if flag == "auth-token" {
+		_, err := parseTokens(value)
+		return err != nil
+	}
 	if flag == "log-level" {
 		return checkText(flag, strings.ToLower(value)) != nil && !strings.EqualFold(value, "dpanic")
 	}

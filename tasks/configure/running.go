@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/flags"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
 // findUnsupported returns why etcd cannot have the given settings: the release that it will run
@@ -66,6 +67,16 @@ func (a args) findUnsupported(ctx context.Context, host conn.Reader, start etcdu
 	return why, ignoreImagined(err)
 }
 
+// compareFiles returns why etcd cannot use the files that its new settings name, or whom it would lock out.
+func (a args) compareFiles(ctx context.Context, l engine.Look, before, after etcdunit.Start) ([]string, error) {
+	was, next := startfile.Find(before), startfile.Find(after)
+	if next.Clients.Revocations != nil || next.Peers.Revocations != nil {
+		was.Version, _, _ = before.Version(ctx, l.Host, nil) // a plan may not know it
+		next.Version = cmp.Or(a.version(), was.Version)
+	}
+	return startfile.Compare(ctx, l, was, next)
+}
+
 func ignoreImagined(err error) error {
 	if errors.Is(err, engine.ErrImagined) {
 		return nil
@@ -82,6 +93,14 @@ func (a args) runsOtherwise(ctx context.Context, l engine.Look, start etcdunit.S
 	}
 	if u.ActiveState != "active" {
 		return true, nil
+	}
+	// A run that has failed may have replaced a file, and not restarted the member. One that replaces it now sees to that.
+	if files := a.files(start); files != nil {
+		for _, file := range start.WrittenSinceStart(ctx, l.Host, files...) {
+			if _, err := l.Host.Stat(ctx, startfile.KeptName(file, l.RunID)); err != nil && startfile.Find(start).IsReadOnce(file) {
+				return true, nil
+			}
+		}
 	}
 	running, known, err := start.Running(ctx, l.Host, u.MainPID)
 	if errors.Is(err, engine.ErrImagined) || err != nil || !known {

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/flags"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
 // state is what has to be changed on the host, and what etcd would start with after that.
@@ -58,6 +59,9 @@ func (s state) needed() bool { return len(s.Edits) > 0 || s.Reload || s.Enable }
 func dropinOf(c engine.Cluster) string { return cmp.Or(c.Dropin, "20-etcdplay-member.conf") }
 
 func observe(ctx context.Context, l engine.Look, a args) (s state, err error) {
+	if a.OnlyToMend && a.Member == nil {
+		return a.observeMend(ctx, l)
+	}
 	unit := a.unit(l.Cluster)
 	c, err := etcdunit.ReadConfiguration(ctx, l.Host, unit, dropinOf(l.Cluster))
 	if err != nil {
@@ -163,6 +167,9 @@ func (a args) observeSettings(ctx context.Context, l engine.Look, c *etcdunit.Co
 	if why := findConflict(get, s.Settings); why != "" {
 		return s.refuse(l, errors.New(why)), nil
 	}
+	if problems, err := a.compareFiles(ctx, l, before, c.Start()); err != nil || problems != nil {
+		return s.refuse(l, errors.New(strings.Join(problems, "; "))), err
+	}
 	_, isPod := c.Start().Pod()
 	if isPod { // which depend on its settings
 		if reasons, err := c.Start().FindObstacles(ctx, l.Host); err != nil || len(reasons) > 0 {
@@ -191,7 +198,7 @@ func (a args) observeSettings(ctx context.Context, l engine.Look, c *etcdunit.Co
 // files of a model, it may still have another release of etcd, or another unit of a package.
 func findObstacles(ctx context.Context, l engine.Look, m model, copied bool, start etcdunit.Start) ([]string, error) {
 	reasons, err := start.FindObstacles(ctx, l.Host)
-	reasons = append(reasons, findMissingKeys(ctx, l.Host, start)...)
+	reasons = append(reasons, startfile.FindBroken(ctx, l.Host, start, "")...)
 	if err != nil || len(reasons) > 0 || !copied {
 		return reasons, err
 	}

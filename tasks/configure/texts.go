@@ -1,10 +1,12 @@
 package configure
 
 import (
+	"cmp"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/url"
 	"slices"
@@ -13,6 +15,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
+	"github.com/etcdplay/etcdplay/engine/signing"
 )
 
 // checkText returns why etcd would refuse the value of a flag that takes any text on its command line.
@@ -33,8 +36,41 @@ func checkText(flag, value string) error {
 		return errors.New("etcd accepts default only by itself; write stderr")
 	case flag == "log-rotation-config-json" && !json.Valid([]byte(value)):
 		return errors.New(`write JSON, such as {"maxsize": 100}`)
-	case flag == "auth-token" && value != "simple" && !strings.HasPrefix(value, "jwt,"):
-		return errors.New("write simple, or jwt with its options: jwt,pub-key=FILE,priv-key=FILE,sign-method=RS256")
+	case flag == "auth-token":
+		return checkTokens(value)
+	}
+	return nil
+}
+
+// parseTokens returns the options for JWTs, or why etcd does not start with them.
+func parseTokens(value string) (map[string]string, error) {
+	options, err := signing.ParseTokenOptions(value)
+	_, isMethod := signing.TokenKeys[options["sign-method"]]
+	switch kind, _, _ := strings.Cut(value, ","); {
+	case kind == "simple" || err != nil:
+		return nil, err
+	case kind != "jwt" || options["priv-key"]+options["pub-key"] == "":
+		return nil, errors.New("write simple, or jwt with its options: jwt,pub-key=FILE,priv-key=FILE,sign-method=RS256")
+	case !isMethod:
+		return nil, errors.New("sign-method has to be one of " + strings.Join(slices.Sorted(maps.Keys(signing.TokenKeys)), ", "))
+	}
+	if _, err := time.ParseDuration(cmp.Or(options["ttl"], "5m")); err != nil {
+		return nil, errors.New("write ttl as a number with s, m or h")
+	}
+	return options, nil
+}
+
+// checkTokens also refuses the options with which etcd starts, and nobody stays logged in.
+func checkTokens(value string) error {
+	options, err := parseTokens(value)
+	if options == nil {
+		return err
+	}
+	if ttl, err := time.ParseDuration(options["ttl"]); err == nil && ttl < 5*time.Second {
+		return errors.New("with a ttl below 5s, tokens expire before they are used, which locks all clients out")
+	}
+	if options["priv-key"] == "" {
+		return errors.New("without priv-key, etcd signs no token, which locks all clients out")
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ import (
 // nanoseconds.
 func spell(flag, value string, inFile bool) (string, error) {
 	meaning, err := meaningOf(flag, value, inFile)
-	switch err = cmp.Or(checkOneSetting(value), err, checkSign(flag, meaning)); {
+	switch err = cmp.Or(checkOneSetting(value), err, checkSign(flag, meaning), checkLimit(flag, meaning)); {
 	case err != nil:
 		return "", fmt.Errorf("%s = %q: %w", flag, value, err)
 	case etcdflags.KindOf(flag) == etcdflags.Duration && !inFile:
@@ -32,6 +32,15 @@ func checkSign(flag, meaning string) error {
 		return nil
 	}
 	return errors.New("it must not be negative")
+}
+
+// checkLimit refuses a limit that etcd accepts, and that the requests of every client exceed.
+func checkLimit(flag, meaning string) error {
+	least, limited := map[string]int{"max-request-bytes": 1024, "max-txn-ops": 1}[flag]
+	if n, err := strconv.Atoi(meaning); limited && err == nil && n < least {
+		return fmt.Errorf("etcd would refuse the requests of its clients; it must be at least %d", least)
+	}
+	return nil
 }
 
 // meaningOf returns a value in the one form that all values of the same meaning share.

@@ -20,7 +20,8 @@ func Download() *engine.Type {
 		Name: "download",
 		Doc: "Downloads a file over HTTP through the host's network, checks its checksum, and installs it on the host. " +
 			"With member, only that file of a .tar.gz, .tgz or .zip archive is installed. No proxy is used. " +
-			"With member, the archive is also downloaded in a plan if path exists, to compare the file.",
+			"With member, the archive is also downloaded in a plan if path exists, to compare the file. " +
+			"A file that etcd reads at its start is judged first, and the old one is kept.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: downloadTimeout, Writes: []string{"path"},
 		Usual: engine.Usual{Seconds: 1, Unsure: true},
 		ReachOf: func(a downloadArgs) engine.Reach {
@@ -52,6 +53,8 @@ type downloadState struct {
 	Parent pathState `json:"parent"`
 	SHA256 string    `json:"sha256"` // of the existing file; "" if unknown
 	Want   string    `json:"want"`   // of the wanted file; "" if a download is needed to know it
+
+	start startFile
 }
 
 // contentMatches reports whether the file has the wanted content.
@@ -72,7 +75,23 @@ func checkDownload(a downloadArgs) error {
 	return nil
 }
 
-func observeDownload(ctx context.Context, l engine.Look, a downloadArgs) (s downloadState, err error) {
+func observeDownload(ctx context.Context, l engine.Look, a downloadArgs) (downloadState, error) {
+	s, err := observeTarget(ctx, l, a)
+	if err != nil || s.contentMatches() {
+		return s, err
+	}
+	s.start, err = observeStartFile(ctx, l, a.Path, func() ([]byte, error) {
+		f, err := fetchFile(ctx, l, a)
+		if err != nil {
+			return nil, err
+		}
+		defer f.Remove()
+		return readAll(os.Open(f.Path))
+	})
+	return s, err
+}
+
+func observeTarget(ctx context.Context, l engine.Look, a downloadArgs) (s downloadState, err error) {
 	if s.pathState, err = statPath(ctx, l.Host, a.Path); err != nil {
 		return s, err
 	}
@@ -117,14 +136,14 @@ func planDownload(p engine.Planning, a downloadArgs, s downloadState) (engine.Pl
 		return needed, r
 	}
 	if !s.matches(a) {
-		return needed, r
+		return s.start.describe(a.Path, needed), r
 	}
 	r.Changed = false
 	return engine.Planned{Summary: fmt.Sprintf("%q: already up to date", a.Path)}, r
 }
 
-func guardDownload(_ string, a downloadArgs, s downloadState, _ *world.World) world.Verdict {
-	return guardTarget(a.Path, s.pathState, s.Parent)
+func guardDownload(host string, a downloadArgs, s downloadState, _ *world.World) world.Verdict {
+	return s.start.guard(host, a.Path, guardTarget(a.Path, s.pathState, s.Parent))
 }
 
 func applyDownload(ctx context.Context, h engine.Hands, a downloadArgs, s downloadState) (downloadResults, error) {
@@ -150,7 +169,7 @@ func applyDownload(ctx context.Context, h engine.Hands, a downloadArgs, s downlo
 		attr.Mode = 0o644
 	}
 	h.Say("writing %s", a.Path)
-	return r, h.Host.WriteFile(ctx, a.Path, conn.File{
+	return r, s.start.write(ctx, h, a.Path, conn.File{
 		Content: content, Size: f.Size, SHA256: f.SHA256, Attr: attr,
 		Progress: func(written int64) { h.Progress(written, f.Size) },
 	})
@@ -176,7 +195,7 @@ func settleDownload(ctx context.Context, l engine.Look, a downloadArgs, before d
 func verifyDownload(ctx context.Context, l engine.Look, a downloadArgs, _ downloadResults) error {
 	s, err := observeDownload(ctx, l, a)
 	switch {
-	case err != nil:
+	case err != nil, s.start.awaits():
 		return err
 	case !s.Exists:
 		return fmt.Errorf("%s does not exist", a.Path)

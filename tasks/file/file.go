@@ -1,7 +1,7 @@
 // Package file has the task types that work on a host's files: file, directory, move,
 // remove, chown, stat, upload and download. It knows paths, modes, owners and inodes. It
-// must not know how a host is reached, nor what the files are for, except that one of them
-// may configure a member. Begin reading at Directory, the simplest type.
+// must not know how a host is reached, nor what the files are for, except that etcd may read
+// one of them at its start. Begin reading at Directory, the simplest type.
 package file
 
 import (

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -19,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -27,7 +29,8 @@ func Upload() *engine.Type {
 	return engine.Define(engine.Spec[uploadArgs, uploadState, uploadResults]{
 		Name: "upload",
 		Doc: "Copies a file to a host, from the machine that etcdplay runs on, or with from_host from another host. " +
-			"Over SSH, a large file is compressed on its way. The file gets its name only once it is complete and its checksum is correct. An existing file is replaced.",
+			"Over SSH, a large file is compressed on its way. The file gets its name only once it is complete and its checksum is correct. An existing file is replaced. " +
+			"A file that etcd reads at its start is judged first, and the old one is kept.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: 2 * time.Hour, Thorough: true, Writes: []string{"path"},
 		Usual:   engine.Usual{Seconds: 1, PerGiB: 6},
 		Observe: observeUpload, Plan: planUpload, Guard: guardUpload, Apply: applyUpload,
@@ -60,6 +63,8 @@ type uploadState struct {
 	Bytes  int64      `json:"-"`      // of the file to copy
 	Secret bool       `json:"-"`      // it has one
 	Free   uint64     `json:"free"`   // bytes on the target's file system
+
+	start startFile
 }
 
 func (s uploadState) matches(a uploadArgs) bool {
@@ -96,8 +101,30 @@ func observeUpload(ctx context.Context, l engine.Look, a uploadArgs) (s uploadSt
 	if s.Secret {
 		s.Size = 0 // it would be recorded
 	}
+	if !s.matches(a) {
+		if s.start, err = a.observeStartFile(ctx, l, s); err != nil {
+			return s, err
+		}
+	}
 	s.Free, err = l.Host.FreeBytes(ctx, a.Path)
 	return s, err
+}
+
+func (a uploadArgs) observeStartFile(ctx context.Context, l engine.Look, s uploadState) (startFile, error) {
+	read := sync.OnceValues(func() ([]byte, error) {
+		content, err := readAll(a.openSource(ctx, l))
+		if err == nil && conn.HashText(string(content)) != s.Want {
+			err = fmt.Errorf("%s has changed while it was read", a.describeSource())
+		}
+		return content, err
+	})
+	start, err := observeStartFile(ctx, l, a.Path, read)
+	if s.Bytes <= largestSecret && l.Began.IsZero() {
+		if content, err := read(); err == nil { // else the run judges it
+			startfile.Expect(l, a.Path, content)
+		}
+	}
+	return start, err
 }
 
 // largestSecret is the size in bytes up to which a file is searched for secrets.
@@ -108,12 +135,7 @@ func (a uploadArgs) hasSecret(ctx context.Context, l engine.Look, size int64) (b
 	if a.Sensitive != nil || size > largestSecret {
 		return a.Sensitive != nil && *a.Sensitive, nil
 	}
-	source, err := a.openSource(ctx, l)
-	if err != nil {
-		return false, err
-	}
-	defer source.Close()
-	content, err := io.ReadAll(source)
+	content, err := readAll(a.openSource(ctx, l))
 	isPassword := len(bytes.Fields(content)) == 1 && (passwordFile.MatchString(path.Base(a.From)) || a.isPrivate(ctx, l))
 	return isPassword || secret.InFile(string(content)), err
 }
@@ -211,27 +233,27 @@ func planUpload(p engine.Planning, a uploadArgs, s uploadState) (engine.Planned,
 	switch {
 	case !p.Observed:
 		needed.Unknown = append(unknownResults(p, "changed", "path"), "sha256")
-		return needed, r
+		return s.start.describe(a.Path, needed), r
 	case s.Imagined():
 		needed.Unknown = []string{"changed"}
-		return needed, r
+		return s.start.describe(a.Path, needed), r
 	case !s.matches(a) && s.Secret:
-		return needed, r
+		return s.start.describe(a.Path, needed), r
 	case !s.matches(a):
 		needed.Details = []engine.Detail{{Name: "size", Value: fmt.Sprintf("%d bytes", s.Bytes)}, {Name: "sha256", Value: s.Want}}
-		return needed, r
+		return s.start.describe(a.Path, needed), r
 	}
 	r.Changed = false
 	return engine.Planned{Summary: fmt.Sprintf("%q: already up to date", a.Path), Secrets: needed.Secrets}, r
 }
 
-func guardUpload(_ string, a uploadArgs, s uploadState, _ *world.World) world.Verdict {
+func guardUpload(host string, a uploadArgs, s uploadState, _ *world.World) world.Verdict {
 	v := guardTarget(a.Path, s.pathState, s.Parent)
 	if s.Looked && !s.matches(a) && s.Free > 0 && !s.Secret {
 		v.Checks = append(v.Checks, newCheck("enough-space", s.Free >= uint64(s.Bytes),
 			"free some space, or use a path on another file system", "%d bytes are needed at %q, %d are free", s.Bytes, a.Path, s.Free))
 	}
-	return v
+	return s.start.guard(host, a.Path, v)
 }
 
 func applyUpload(ctx context.Context, h engine.Hands, a uploadArgs, s uploadState) (uploadResults, error) {
@@ -258,10 +280,10 @@ func applyUpload(ctx context.Context, h engine.Hands, a uploadArgs, s uploadStat
 		},
 	}
 	if s.Bytes < memo.Large {
-		return r, h.Host.WriteFile(ctx, a.Path, f)
+		return r, s.start.write(ctx, h, a.Path, f)
 	}
 	f.Unpacker = onhost.Unpacker(ctx, h.Host)
-	if err := h.Host.WriteFile(ctx, a.Path, f); err != nil {
+	if err := s.start.write(ctx, h, a.Path, f); err != nil {
 		return r, err
 	}
 	memo.Put(h.Kept, memo.Stamp(ctx, h.Host, a.Path), memo.SHA256(s.Want)) // the host has just compared it
@@ -296,6 +318,11 @@ func settleUpload(ctx context.Context, l engine.Look, a uploadArgs, before uploa
 
 func verifyUpload(ctx context.Context, l engine.Look, a uploadArgs, r uploadResults) error {
 	sum, _, err := sumOnHost(ctx, l, l.Host, a.Path)
+	if sum != r.SHA256 {
+		if s, err := observeUpload(ctx, l, a); err == nil && s.start.awaits() {
+			return nil
+		}
+	}
 	if err == nil && sum != r.SHA256 {
 		return fmt.Errorf("%s has another sha256 than what was sent", a.Path)
 	}

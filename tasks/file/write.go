@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
 // Write makes sure that a file has the given content.
@@ -24,7 +25,7 @@ func Write() *engine.Type {
 		Name: "file",
 		Doc: "Makes sure that a file exists with the given content. The file is replaced atomically, and its directory must " +
 			"exist. The environment file of a member (env_file in the inventory) is first compared with the member list, and " +
-			"the service must read it. Use systemd_dropin for drop-ins of units.",
+			"the service must read it. Use systemd_dropin for drop-ins of units. A file that etcd reads at its start is judged first, and the old one is kept.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Surveyed: true, Writes: []string{"path"},
 		Usual:   engine.Usual{Seconds: 0.05},
 		Observe: observeWrite, Plan: planWrite, Guard: guardWrite, Apply: applyWrite,
@@ -61,9 +62,20 @@ type writeState struct {
 	// is the reason, and "" for all other files.
 	Unread     string `json:"unread"`
 	Configures bool   `json:"configures"`
+
+	start startFile
 }
 
-func observeWrite(ctx context.Context, l engine.Look, a writeArgs) (st writeState, err error) {
+func observeWrite(ctx context.Context, l engine.Look, a writeArgs) (writeState, error) {
+	st, err := observeContent(ctx, l, a)
+	if err == nil && a.Content != nil && !st.matches(a) {
+		st.start, err = observeStartFile(ctx, l, a.Path, func() ([]byte, error) { return []byte(*a.Content), nil })
+		startfile.Expect(l, a.Path, []byte(*a.Content))
+	}
+	return st, err
+}
+
+func observeContent(ctx context.Context, l engine.Look, a writeArgs) (st writeState, err error) {
 	if st.pathState, err = statPath(ctx, l.Host, a.Path); err != nil {
 		return st, err
 	}
@@ -113,7 +125,7 @@ func planWrite(p engine.Planning, a writeArgs, st writeState) (engine.Planned, w
 	if a.Content == nil || secret.InFile(*a.Content) { // what a file has that is left as it is, nobody has said
 		planned.Secrets = []string{r.SHA256}
 	}
-	return planned, r
+	return st.start.describe(a.Path, planned), r
 }
 
 func planContent(p engine.Planning, a writeArgs, st writeState) (engine.Planned, writeResults) {
@@ -154,7 +166,7 @@ func planContent(p engine.Planning, a writeArgs, st writeState) (engine.Planned,
 	return engine.Planned{Needed: true, Summary: diff.Action, Diff: diff}, r
 }
 
-func guardWrite(_ string, a writeArgs, st writeState, w *world.World) (v world.Verdict) {
+func guardWrite(host string, a writeArgs, st writeState, w *world.World) (v world.Verdict) {
 	if st.Exists && !st.Mode.IsRegular() {
 		v.Checks = append(v.Checks, newCheck("is-file", false, "use another path, or move the existing file aside", "%q is %s, not a file", a.Path, st.Kind()))
 	}
@@ -164,7 +176,7 @@ func guardWrite(_ string, a writeArgs, st writeState, w *world.World) (v world.V
 	if st.Unread != "" {
 		v.Checks = append(v.Checks, newCheck("takes-effect", false, "add the file to EnvironmentFile= of the service, or correct layout and env_file in the inventory", "%s", st.Unread))
 	}
-	if !st.Configures {
+	if v = st.start.guard(host, a.Path, v); !st.Configures {
 		return v
 	}
 	vars := etcdunit.Variables(ptr.Or(a.Content, ""))
@@ -194,7 +206,7 @@ func applyWrite(ctx context.Context, h engine.Hands, a writeArgs, st writeState)
 	if st.Exists {
 		attr.Owner, attr.Group = cmp.Or(attr.Owner, st.Owner), cmp.Or(attr.Group, st.Group)
 	}
-	return a.results(true), h.Host.WriteFile(ctx, a.Path, conn.TextFile(ptr.Or(a.Content, ""), attr))
+	return a.results(true), st.start.write(ctx, h, a.Path, conn.TextFile(ptr.Or(a.Content, ""), attr))
 }
 
 func settleWrite(ctx context.Context, l engine.Look, a writeArgs, before writeState) (engine.Settlement, writeResults, error) {
@@ -218,7 +230,7 @@ func verifyWrite(ctx context.Context, l engine.Look, a writeArgs, _ writeResults
 	switch {
 	case err != nil:
 		return err
-	case a.Content == nil, st.matches(a):
+	case a.Content == nil, st.matches(a), st.start.awaits():
 		return nil
 	case len(st.Mismatch) > 0:
 		return fmt.Errorf("%s has the wrong attributes: %s", a.Path, strings.Join(st.Mismatch, ", "))

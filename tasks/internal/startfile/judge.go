@@ -1,0 +1,130 @@
+package startfile
+
+import (
+	"cmp"
+	"context"
+	"crypto/rsa"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/signing"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+)
+
+// planned is the content that a task is going to give a file. The model of a plan lacks that of an upload.
+type planned []byte
+
+// load reads files as they are after the changes of a plan. Of one whose content only the run knows, nothing is known.
+func (s *Set) load(ctx context.Context, l engine.Look, r conn.Reader, files []*pki.File) error {
+	if l.Began.IsZero() { // a plan does not know the owners that earlier tasks set
+		s.user, s.group = "", ""
+	}
+	if err := s.read(ctx, r, files); err != nil || !l.Began.IsZero() || files == nil {
+		return err
+	}
+	stats := lists.Map(files, func(f *pki.File) *conn.Glance { return &conn.Glance{What: conn.Stat, Path: f.Path} })
+	conn.LookAt(ctx, r, stats...)
+	for i, f := range files {
+		if g := stats[i]; !errors.Is(g.Err, engine.ErrImagined) && (g.Err != nil || !g.Info.MTime.IsZero()) {
+			continue
+		}
+		*f, s.replaced = pki.File{Path: f.Path, Content: f.Content}, append(s.replaced, f.Path)
+		if text, ok := memo.Get[planned](l.Kept, r.Name()+":"+f.Path); ok {
+			f.Parse(text)
+		}
+	}
+	return nil
+}
+
+// FindBroken returns what is wrong with the keys for JWTs and the revocation lists, each with its setting. Certificates
+// are judged together with those of the other members. version is that of etcd; "" if it is not known.
+func FindBroken(ctx context.Context, r conn.Reader, start etcdunit.Start, version string) []string {
+	s := Find(start)
+	s.Version = version
+	files := lists.Filter(s.files(), func(f *pki.File) bool {
+		return f == s.TokenKey || f == s.TokenPublicKey || f.Content == pki.Revocations
+	})
+	if s.load(ctx, engine.Look{}, r, files) != nil {
+		return nil // the other facts still count
+	}
+	return s.findUnusable()
+}
+
+// findUnusable returns why etcd cannot use its files.
+func (s *Set) findUnusable() (problems []string) {
+	add := func(flag string, texts ...string) {
+		set, _ := s.Start.Setting(flag)
+		for _, text := range texts {
+			problems = append(problems, fmt.Sprintf("%s (%s in %s)", text, flag, placeOf(set)))
+		}
+	}
+	add("auth-token", append(FindProblems(s.TokenPublicKey, s.TokenKey), s.judgeTokenKey()...)...)
+	for _, d := range []Side{s.Clients, s.Peers} {
+		problems = lists.AppendNew(problems, slices.Concat(FindProblems(d.Cert, d.Key), FindProblems(d.DialCert, d.DialKey), FindProblems(d.Authorities, nil))...)
+		if f := d.Revocations; f != nil && d.Authorities != nil && f.Problem != "" && (!f.Doubtful || s.Version != "" && !oldRelease.MatchString(s.Version)) {
+			add(d.verifier.Role+"-crl-file", f.Problem)
+		}
+	}
+	return problems
+}
+
+// oldRelease matches the versions that also read revocation lists in PEM, and of version 1.
+var oldRelease = lazyregexp.New(`^(2|3\.[0-5])\.`)
+
+// placeOf returns the file of a setting, without the line, which other edits move.
+func placeOf(set etcdunit.Setting) string {
+	file, _, _ := strings.Cut(set.At, ":")
+	return file
+}
+
+// judgeTokenKey compares the key with the method. With the wrong size, etcd starts, and fails at each login.
+func (s *Set) judgeTokenKey() []string {
+	options, _ := signing.ParseTokenOptions(s.get("auth-token")) // judged as a setting
+	want, known := signing.TokenKeys[options["sign-method"]]
+	f := cmp.Or(s.TokenKey, s.TokenPublicKey)
+	if !known || f == nil || f.Public == nil {
+		return nil
+	}
+	if have := signing.KindLike(f.Public); have.Algorithm != want.Algorithm || want.Bits != 0 && have != want {
+		return []string{fmt.Sprintf("%s has a key of %s, but %s needs one of %s", f.Path, have, options["sign-method"], want)}
+	}
+	if key, ok := f.Public.(*rsa.PublicKey); ok && key.N.BitLen() < 1024 {
+		return []string{fmt.Sprintf("%s has only %d bits, with which etcd signs no token; use 2048", f.Path, key.N.BitLen())}
+	}
+	return nil
+}
+
+// Compare returns what gets worse if the member on the look's host changes from one set to another: a file that it
+// cannot use, or who is locked out. What is wrong already does not count, so that it can be mended step by step.
+func Compare(ctx context.Context, l engine.Look, before, after *Set) ([]string, error) {
+	if before.describe() == after.describe() && (before.Version == after.Version || after.revocations() == nil) {
+		return nil, nil
+	}
+	if err := cmp.Or(before.load(ctx, l, l.Host, before.files()), after.load(ctx, l, l.Host, after.files())); err != nil {
+		return nil, err
+	}
+	return append(subtract(after.findUnusable(), before.findUnusable()), findLockedOut(ctx, l, before, after)...), nil
+}
+
+// describe returns the settings that this package judges.
+func (s *Set) describe() string {
+	text := fmt.Sprint(s.Clients.IsSecure, s.Peers.IsSecure)
+	for _, flag := range s.Start.Flags() {
+		if strings.HasSuffix(flag, "-file") || strings.Contains(flag, "-cert-") || flag == "auth-token" || flag == "cipher-suites" {
+			text += " " + flag + "=" + s.get(flag)
+		}
+	}
+	return text
+}
+
+func subtract(all, known []string) []string {
+	return lists.Filter(all, func(text string) bool { return !slices.Contains(known, text) })
+}
