@@ -20,6 +20,12 @@ variable "restart" {
   description = "Restart etcd even if its settings have the URLs already. With false, it is restarted only if they change."
 }
 
+variable "served" {
+  type        = bool
+  default     = false
+  description = "The member serves at its old address, so it goes back there if it cannot start at the new one."
+}
+
 variable "allow_downtime" {
   type        = bool
   default     = false
@@ -39,6 +45,7 @@ phase "move" {
     on     = var.member
     member = var.member.member
     moves  = true
+    keep   = var.served
   }
 
   task "systemd_unit" "unmask" {
@@ -54,6 +61,11 @@ phase "move" {
     wait           = false
     keep_release   = true
     allow_downtime = var.allow_downtime
+  }
+
+  task "etcd_configure_done" "started" {
+    when = var.served && task.new_urls.changed
+    on   = var.member
   }
 
   task "etcd_health" "quorum" {
@@ -78,5 +90,18 @@ phase "move" {
     on      = var.member
     wait    = true
     timeout = var.health_timeout
+  }
+
+  rescue {
+    task "etcd_configure_undo" "old_urls" {
+      when = var.served
+      on   = var.member
+    }
+
+    task "systemd_unit" "start_as_before" {
+      when  = task.old_urls.changed == true
+      on    = var.member
+      state = "started"
+    }
   }
 }

@@ -154,6 +154,7 @@ phase "move" {
     with = {
       member         = each.value
       id             = task.found[each.value.name].member_id
+      served         = task.found[each.value.name].serves
       restart        = local.quorum && !contains(local.arrived, each.value.name)
       allow_downtime = var.allow_downtime || length(cluster.members) == 1 || local.all_old
       health_timeout = var.health_timeout

@@ -28,7 +28,7 @@ const (
 )
 
 // usual are the subjects of make test. They need neither root nor Temporal.
-var usual = []string{units, "kills", "matrix", "drills", "plans", "scripts", "faults", "tasks", "library"}
+var usual = []string{units, "kills", "failures", "matrix", "drills", "plans", "scripts", "faults", "tasks", "library"}
 
 var (
 	sandboxTools = []string{"etcd", "versitygw"}
@@ -63,6 +63,7 @@ var groups = []group{
 	{subject: "fleets", pkg: "fleettest", take: 4, tools: []string{"temporal"}},
 
 	{subject: "kills", pkg: "killtest", take: 6, tools: sandboxTools, strict: true},
+	{subject: "failures", pkg: "scripttest", tests: "TestFailures/", take: 1, limit: time.Hour, tools: sandboxTools, strict: true},
 	{subject: "matrix", pkg: "scripttest", tests: "TestLayout", take: 1, tools: sandboxTools},
 	{subject: "matrix", pkg: "scripttest", tests: "TestMatrix", take: 2, tools: sandboxTools},
 	{subject: "plans", pkg: "truthtest", take: 2, tools: sandboxTools},
