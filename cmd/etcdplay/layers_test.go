@@ -61,7 +61,7 @@ var layers = []layer{
 	{path: "tasks/etcdunit", ours: []string{"tasks/internal", "tasks/staticpod", "engine", "engine/conn", "engine/etcdflags", "engine/world"}, others: []string{"mvdan.cc/sh/v3", "sigs.k8s.io/yaml"}},
 	{path: "tasks/certs", ours: append([]string{"tasks/clientcert", "tasks/etcdunit", "tasks/onhost"}, tasksMay...)},
 	{path: "tasks/clientcert", ours: []string{"engine", "engine/conn", "tasks/etcdunit", "tasks/internal", "tasks/onhost"}},
-	{path: "tasks/etcd", ours: append([]string{"tasks/clientcert", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
+	{path: "tasks/etcd", ours: append([]string{"tasks/clientcert", "tasks/etcdunit"}, tasksMay...), others: append([]string{"google.golang.org/protobuf/proto"}, taskLibraries...)},
 	{path: "tasks/systemd", ours: append([]string{"tasks/configure", "tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/fetch"},
 	{path: "tasks/internal/startfile", ours: []string{"engine", "engine/conn", "engine/world", "engine/signing", "tasks/clientcert", "tasks/etcdunit", "tasks/internal"}},

@@ -174,8 +174,13 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 		reading.Go(func() { lostSpares = findLostSpares(ctx, look, o.SpareHosts) })
 	}
 	early := &judge{id: examined.Cluster.ID, Facts: Facts{Examination: examined, Client: look.Cluster, Backups: backups, Now: start}}
-	doubted := early.hasOtherBackup() || early.findBackupAhead() != nil
+	early.members = examined.Cluster.Members
+	served := early.classify()
+	doubted := early.hasOtherBackup() || slices.ContainsFunc(served.Machines, served.IsAhead)
 	gatherEvidence(ctx, look, examined.Cluster, hosts, doubted, o)
+	breakTie(examined, hosts, func(m world.Member, revision int64) (uint32, error) {
+		return etcd.SumKeys(ctx, look, m.Endpoint, revision)
+	})
 	reading.Wait()
 	until, err := etcd.ClientCertificateUntil(look.Cluster.TLS)
 	if err != nil {

@@ -3,6 +3,7 @@ package check
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/url"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
@@ -27,6 +29,7 @@ type probed struct {
 	strayLogs, closedFiles []string
 	failedTrial            string
 	lacksInodes            bool
+	mayDial                bool // sshd lets this program connect from there
 }
 
 func (h *HostFacts) newProbe(r conn.Reader) probe.Host {
@@ -48,12 +51,23 @@ func (h *HostFacts) readClues(ctx context.Context, r conn.Reader, spec engine.Ho
 		return
 	}
 	reading.Go(func() { d.history = p.ReadHistory(ctx) })
+	reading.Go(func() { d.mayDial = mayDial(ctx, r, spec.Member.PeerURLs) })
 	if h.DataDir == "" {
 		return
 	}
 	reading.Go(func() { d.failedTrial = p.TryUnit(ctx) })
 	reading.Go(func() { d.strayLogs, d.closedFiles = p.FindStrayLogs(ctx), p.ListClosedFiles(ctx) })
 	d.lacksInodes, d.idleDisks, d.otherLogs = p.LacksInodes(ctx), p.ListIdleDisks(ctx), p.FindOtherLogs(ctx)
+}
+
+// mayDial reports whether a connection from a host to one of its own URLs gets as far as that port.
+func mayDial(ctx context.Context, r conn.Reader, own []string) (may bool) {
+	_, _, _ = inspect.FindListener(ctx, func(ctx context.Context, address string) (net.Conn, error) { // only the errors of dials matter
+		c, err := r.Dial(ctx, address)
+		may = may || err == nil || strings.Contains(strings.ToLower(err.Error()), "connection refused") // sshd sends only the text
+		return c, err
+	}, own, dialTimeout)
+	return may
 }
 
 // listGoodSetups returns those of the other hosts that serve, and how to call these hosts. Without a quorum, none

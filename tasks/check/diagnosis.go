@@ -24,6 +24,12 @@ type obstacle struct {
 	elsewhere bool // another finding says it
 }
 
+// An etcd that runs keeps its directory, whatever its settings say by now.
+const (
+	cureDataDir   = "If that setting is wrong, correct it, and stop etcd there. Otherwise correct the inventory."
+	cureAbandoned = "If the next start has the right data, stop etcd there. Otherwise correct that setting before the host reboots."
+)
+
 // findObstacle returns nil if nothing is known to be in the way.
 func (j *judge) findObstacle(h *HostFacts) *obstacle {
 	if h == nil || h.Manager != "" {
@@ -67,7 +73,9 @@ func (j *judge) findObstacle(h *HostFacts) *obstacle {
 	case len(e.Settings) > 0:
 		return &obstacle{need: NeedSettings, why: strings.Join(e.Settings, "; "), cure: "Correct that setting."}
 	case h.otherDataDir != "":
-		return &obstacle{need: NeedSettings, why: h.otherDataDir, cure: "Correct that setting, or the inventory."}
+		return &obstacle{need: NeedSettings, why: h.otherDataDir, cure: cureDataDir}
+	case h.seen().Abandoned != "": // so the data that was read is not what a run would set aside
+		return &obstacle{need: NeedSettings, why: h.seen().Abandoned, cure: cureAbandoned}
 	case e.Listening != "" && (!h.runs() && !h.Loops || h.Loops && strings.Contains(h.Failure, "address already in use")):
 		return &obstacle{
 			need: NeedNetwork, why: "another program listens at " + e.Listening,
@@ -149,11 +157,21 @@ func (j *judge) whyUnusable(m world.Member) string {
 	case d.Member != "" && m.ID != "" && d.Member != m.ID:
 		return "its data is that of another member, " + d.Member
 	}
-	// Only the leader knows that a log has lost entries, and tells a member when it starts.
 	if h != nil && (d == nil || j.hasQuorum()) && damageWords.MatchString(h.Failure) {
-		return "its data is damaged or out of date"
+		return refusedData
 	}
 	return ""
+}
+
+// refusedData is whyUnusable if nothing but the last end of etcd speaks against the data.
+const refusedData = "its data is damaged or out of date"
+
+// mayBeMended reports whether that end may have been on other data, as before a disk was mounted. Only the leader
+// knows that a log has lost entries. etcd then says where its log ends, which shows whether it is still the same.
+func (j *judge) mayBeMended(m world.Member) bool {
+	h := j.hostFacts(m.Host)
+	d := h.evidence().Data
+	return d != nil && j.whyUnusable(m) == refusedData && !strings.Contains(h.Failure, fmt.Sprintf("lastIndex(%d)", d.Index))
 }
 
 // findCutHosts returns the hosts on which etcd runs, and to which the host gets no connection.

@@ -9,6 +9,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
@@ -72,6 +75,13 @@ func (f *Facts) addBackup(revision int64) {
 	f.Backups = []backup.Contents{{Backups: []backup.Backup{{State: backup.Complete, Record: record}}}}
 }
 
+// tie lets the keys of a and b have the sums 1 and 2. c has a damaged log, and a database with this sum.
+func (f *Facts) tie(sum uint32) {
+	d := f.fail(2)
+	d.Problem, d.KeysSum, f.Data = "cannot read the log", sum, &etcd.Comparison{Revision: 50, Missing: []string{"3"}}
+	breakTie(f.Examination, f.Hosts, func(m world.Member, _ int64) (uint32, error) { return uint32(m.ID[0] - '0'), nil })
+}
+
 func damage(d *snapshot.Holdings) {
 	d.Problem, d.Whole, d.Outline = "the database is damaged", false, nil
 }
@@ -112,8 +122,40 @@ func TestDiagnosis(t *testing.T) {
 			want: "data",
 		},
 		"its log has lost entries": {
-			change: func(f *Facts) { f.fail(1); f.Hosts[1].Failure = "tocommit(100) is out of range" }, want: "replace-member failed=b",
+			change: func(f *Facts) { f.fail(1); f.Hosts[1].Failure = "tocommit(120) is out of range [lastIndex(100)]" }, want: "replace-member failed=b",
 		},
+		"etcd has ended on another log than it has now": {
+			change: func(f *Facts) { f.fail(1); f.Hosts[1].Failure = "tocommit(100) is out of range [lastIndex(0)]" },
+			want:   "start-member hosts=b; replace-member failed=b",
+		},
+		"it runs on another cluster's directory, and the setting was corrected": {
+			change: func(f *Facts) {
+				f.fail(1).Cluster, f.Hosts[1].details().seen = "c2", &inspect.Host{Data: inspect.Data{Abandoned: "x"}}
+				f.wait(1)
+			},
+			want: "settings b",
+		},
+		"it has begun a log in a directory that only its own settings name": {
+			change: func(f *Facts) {
+				setProgress(f.fail(1), 0, 1)
+				f.Hosts[1].Failure, f.Hosts[0].details().setup = "tocommit(100) is out of range [lastIndex(0)]", probe.Setup{"--data-dir": {Value: "/srv/HOST"}}
+				f.Hosts[1].details().probed = probed{setup: probe.Setup{"--data-dir": {Value: "/srv/new"}}, otherLogs: []string{"/srv/b/member/wal"}}
+			},
+			want: "settings b",
+		},
+		"two survivors have different values": {
+			change: func(f *Facts) {
+				d := f.cutPower()
+				damage(d[0])
+				d[1].Problem, d[1].KeysHash, d[2].KeysHash = "cannot read the log", "x", "y"
+				f.addBackup(30)
+			},
+			want: "data",
+		},
+		"two voters differ, and the third database decides": {
+			change: func(f *Facts) { f.tie(2) }, want: "restore-v3 snapshot_on=b even_if_healthy=true; replace-member failed=c",
+		},
+		"two voters differ, and the third database is like neither": {change: func(f *Facts) { f.tie(9) }, want: "replace-member failed=c; data"},
 		"its log needs a raft snapshot that is gone": {
 			members: 1, change: func(f *Facts) { f.cutPower(); f.Hosts[0].Failure = "failed to open WAL: wal: file not found" }, want: "recover-quorum-v3",
 		},
@@ -133,6 +175,16 @@ func TestDiagnosis(t *testing.T) {
 		},
 		"cut off": {
 			change: func(f *Facts) { f.fail(1); f.wait(1); f.Hosts[1].Evidence.Unreached = []string{"a", "c"} }, want: "network b",
+		},
+		"damaged, and cut off": {
+			change: func(f *Facts) {
+				damage(f.fail(1))
+				f.Hosts[1].Evidence.Unreached, f.Hosts[1].details().mayDial = []string{"a", "c"}, true
+			},
+			want: "network b",
+		},
+		"damaged, and sshd forwards nothing": {
+			change: func(f *Facts) { damage(f.fail(1)); f.Hosts[1].Evidence.Unreached = []string{"a", "c"} }, want: "replace-member failed=b",
 		},
 		"a new address": {
 			change: func(f *Facts) {
@@ -266,11 +318,19 @@ func TestDiagnosis(t *testing.T) {
 		},
 		"the survivor waits": {
 			change: func(f *Facts) { d := f.cutPower(); damage(d[0]); damage(d[1]); f.wait(2); f.addBackup(30) },
-			want:   "recover-quorum-v3; restore-v3 snapshot=latest",
+			want:   "recover-quorum-v3",
 		},
 		"the survivor has less than the backup": {
 			change: func(f *Facts) { d := f.cutPower(); damage(d[0]); damage(d[1]); f.wait(2); f.addBackup(70) },
 			want:   "restore-v3 snapshot=latest",
+		},
+		"the backup is too new for a program": {
+			members: 1, want: "program a",
+			change: func(f *Facts) {
+				damage(f.cutPower()[0])
+				f.addBackup(30)
+				f.Backups[0].Backups[0].Version, f.Hosts[0].Evidence.Version = "3.6.0", "3.5.16"
+			},
 		},
 		"the backup has an alarm": {
 			members: 1, want: "restore-v3 snapshot=latest even_if_alarm=true",

@@ -1,12 +1,17 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/go-version"
+
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 )
@@ -17,8 +22,8 @@ func (j *judge) addDoubts(s recovery.State) {
 	j.doubts = map[string]*obstacle{}
 	for i, h := range j.Hosts {
 		good, _ := j.listGoodSetups(&h)
-		isOdd := len(empty) >= min(2, len(j.Hosts)) || h.details().setup.HasOtherMount(good)
-		j.doubts[h.Host] = j.findDoubt(&j.Hosts[i], wentBack || slices.Contains(empty, h.Host) && isOdd)
+		isOdd := len(empty) >= min(2, len(j.Hosts)) || h.details().setup.HasOtherPlace(good)
+		j.doubts[h.Host] = cmp.Or(j.findDoubt(&j.Hosts[i], wentBack || slices.Contains(empty, h.Host) && isOdd), j.findOldProgram(s, &h))
 	}
 	for _, m := range s.Machines {
 		m.Doubted = j.doubts[m.Member.Host] != nil
@@ -32,7 +37,7 @@ func (j *judge) addDoubts(s recovery.State) {
 // findDoubt says why the true data may be elsewhere on a host, or why no new member would run there; nil if nothing
 // suggests that. Unlike findObstacle, it keeps nobody from trying a start.
 //
-// isOdd says that the host is not the only one that has lost data, or also has other mounts than the rest. That
+// isOdd says that the host is not the only one that has lost data, or also looks for it elsewhere than the rest. That
 // hardly happens by chance. Otherwise another log or disk is mostly somebody's copy.
 func (j *judge) findDoubt(h *HostFacts, isOdd bool) *obstacle {
 	d := h.details()
@@ -40,13 +45,18 @@ func (j *judge) findDoubt(h *HostFacts, isOdd bool) *obstacle {
 		return isOdd || dir == path.Join(h.DataDir, "member/wal") ||
 			slices.ContainsFunc(j.Hosts, func(other HostFacts) bool { return other.details().logDir == dir })
 	})
-	switch {
+	switch untried := j.listUntried(h); {
 	case d.unmounted.Dir != "":
 		return describeUnmounted(h)
+	case h.seen().Displaced:
+		return &obstacle{
+			need: NeedDisk, why: "etcd runs on other files than its next start would find, and either may be the right ones",
+			cure: "If the files that etcd has open are right, put them back. Otherwise stop etcd on all such hosts, and check again.",
+		}
 	case len(logs) > 0:
 		return &obstacle{
 			need: NeedSettings, why: fmt.Sprintf("etcd looks for its log in %s, but there is one in %s", d.logDir, list(logs)),
-			cure: "If that is the member's data, correct data-dir, wal-dir and the mounts, or move it back.",
+			cure: "If that is the member's data, stop etcd there. Then correct data-dir, wal-dir and the mounts, or move it back.",
 		}
 	case len(d.strayLogs) > 0:
 		return &obstacle{
@@ -57,8 +67,60 @@ func (j *judge) findDoubt(h *HostFacts, isOdd bool) *obstacle {
 		return &obstacle{need: NeedDisk, why: "nothing has mounted " + strings.Join(d.idleDisks, " or "), cure: "Look whether the data is there, and mount it."}
 	case d.failedTrial != "":
 		return &obstacle{need: NeedSettings, why: "no new member would start: " + d.failedTrial, cure: "Correct the unit first."}
+	case d.mayDial && slices.ContainsFunc(j.findCutHosts(h), func(host string) bool { return j.hasQuorum() && j.memberOn(host).ID == j.Cluster.Leader }):
+		return &obstacle{
+			need: NeedNetwork, why: "a new member would get no connection to the peer URLs of " + list(j.findCutHosts(h)),
+			cure: "Look at the network and the firewalls between them.",
+		}
+	case len(untried) > 0:
+		return &obstacle{
+			need: NeedSettings, why: "a new member may not start either, since no etcd has run with " + strings.Join(untried, "; "),
+			cure: "Correct that. If it is right, start the unit once, so that etcd gets as far as its data.",
+		}
 	}
 	return nil
+}
+
+// listUntried returns what has changed on a host since etcd served there, and is on no host that serves. An etcd that
+// runs, or has ended by itself, has tried the unit. Its own settings are checked elsewhere, so they count only if it
+// has refused one.
+func (j *judge) listUntried(h *HostFacts) []string {
+	isRefused := h.suspectNeed() == NeedSettings
+	if !isRefused && (h.seen().Process != nil || h.exitCode == 1 || h.exitCode == 2) {
+		return nil
+	}
+	changed := maps.Clone(h.details().setup)
+	maps.DeleteFunc(changed, func(name string, item probe.Item) bool {
+		isMask := path.Base(item.File) == world.MaskDropin // which a run lifts
+		return isMask || !slices.Contains(h.details().history.Changed, item.File) || strings.HasPrefix(name, "--") && !isRefused
+	})
+	good, _ := j.listGoodSetups(h)
+	untried, _ := changed.Compare(good)
+	return untried
+}
+
+// findOldProgram is findDoubt for a host whose etcd would refuse the data that a new cluster has to be made of. Data
+// has a storage version from etcd 3.6 on.
+func (j *judge) findOldProgram(s recovery.State, h *HostFacts) *obstacle {
+	program, stored, revision := h.evidence().Version, "", int64(-1)
+	if h.Next != nil {
+		program = cmp.Or(program, h.Next.Version)
+	}
+	for _, m := range s.Machines {
+		switch o := j.hostFacts(m.Member.Host).outline(); {
+		case !m.Copy.Readable || m.Copy.Revision <= revision || j.hasQuorum() && !s.IsAhead(m):
+		case m.Role == recovery.Backup:
+			stored, revision = j.findBackup().Version, m.Copy.Revision
+		case o != nil:
+			stored, revision = o.Version, m.Copy.Revision
+		}
+	}
+	has, _ := version.NewVersion(world.Release(program)) // nil if it is not known
+	needed, _ := version.NewVersion(world.Release(stored))
+	if has == nil || needed == nil || needed.Segments()[1] < 6 || !has.LessThan(needed) {
+		return nil
+	}
+	return &obstacle{need: NeedProgram, why: fmt.Sprintf("etcd %s would not accept the newest data, which is of release %s", program, strings.TrimSuffix(needed.String(), ".0")), cure: "Install that release there first."}
 }
 
 func describeUnmounted(h *HostFacts) *obstacle {
@@ -69,10 +131,10 @@ func describeUnmounted(h *HostFacts) *obstacle {
 	}
 }
 
-// listWithoutLog returns the hosts that have no log of a member.
+// listWithoutLog returns the hosts that have no log of a member, or the empty one of a first start.
 func (j *judge) listWithoutLog() (hosts []string) {
 	for _, h := range j.Hosts {
-		if d := h.evidence().Data; h.NoData || d != nil && d.Member == "" {
+		if d := h.evidence().Data; h.NoData || d != nil && (d.Member == "" || d.Index == 0) {
 			hosts = append(hosts, h.Host)
 		}
 	}

@@ -164,14 +164,14 @@ func (all rules) checkOutage(c incident) {
 	current := c.count(func(s hostState) bool { return s.whole && s.revision == best })
 	running := c.count(func(s hostState) bool { return s.runs })
 	all.forbid(c, "no step, although there are hosts and data", len(c.steps) == 0 && blocked == 0 && running < quorum && max(best, c.backup) > 0)
-	for i, r := range c.steps {
+	for _, r := range c.steps {
 		all.forbid(c, "a removal without a quorum", removesMember(r))
 		all.forbid(c, "a new cluster while a host needs a person", makesNewCluster(r) && blocked > 0)
 		// A removed member knows of revision 50, so that those at 10 are behind.
 		all.forbid(c, "a new cluster where a start would do", makesNewCluster(r) && current >= quorum && best >= 50)
 		switch r.Playbook {
 		case "restore-v3":
-			all.forbid(c, "a restore although a database has more", i == 0 && c.backup < best)
+			all.forbid(c, "a restore although a database has more", c.backup < best)
 		case "recover-quorum-v3":
 			all.forbid(c, "a recovery although the backup has more", c.backup > best)
 			var survivor rune

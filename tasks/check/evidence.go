@@ -84,7 +84,7 @@ func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, host
 		}
 		e.Frozen = h.seen().IsFrozen()
 		all.Go(func() { e.StartProblems, _ = configure.FindStartProblems(ctx, r, *h.start) })
-		all.Go(func() { e.Listening, e.Unreached = dialMembers(ctx, r, o.Hosts) })
+		all.Go(func() { e.Listening, e.Unreached = dialMembers(ctx, r, o.Hosts, 3*dialTimeout) }) // a busy host is not cut off
 		if h.DataDir == "" {
 			continue
 		}
@@ -93,7 +93,7 @@ func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, host
 			all.Go(func() {
 				e.Data = readData(ctx, r, h)
 				if complete, o := c.Complete(), h.outline(); c.Known && len(complete) > 0 && o != nil && o.LastPut != nil {
-					e.Forked = etcd.LacksWrite(ctx, look, complete[0].Endpoint, *o.LastPut)
+					e.Forked = !slices.ContainsFunc(complete, func(m world.Member) bool { return !etcd.LacksWrite(ctx, look, m.Endpoint, *o.LastPut) })
 				}
 			})
 		}

@@ -126,7 +126,7 @@ func TestJudgeEvidence(t *testing.T) {
 			change: func(f *Facts) {
 				f.Strays = []StrayFacts{{Host: "d", UnitRuns: true, Stray: etcd.Stray{ClusterID: "c0"}}}
 			},
-			want: "warning stray-etcd d, stop-stray hosts=d",
+			want: "warning stray-etcd d, needs data [d], stop-stray hosts=d by hand",
 		},
 		"another cluster serves": {
 			change: func(f *Facts) {

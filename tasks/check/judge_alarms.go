@@ -2,7 +2,6 @@ package check
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -88,7 +87,7 @@ func (j *judge) judgeLostWrites() {
 		j.offerReplacement(f, m.ID)
 		if better := c.BetterLeader(); better != nil {
 			f.Cure = "Let " + c.UniqueLabel(*better) + " lead, which has the most data. Then replace " + about + ": it gets the data of the leader."
-			if f.Commands = j.etcdplay("run", "move-leader", "--var", "to="+j.hostOf(*better)); j.hostOf(*better) == "" {
+			if j.hostOf(*better) == "" {
 				f.Commands = []string{j.etcdctl("move-leader " + better.ID)}
 			}
 		}
@@ -121,7 +120,7 @@ func (j *judge) judgeData() {
 	}
 	for _, id := range d.Different {
 		m := j.Cluster.Member(id)
-		if m == nil || m.Lacks > 0 {
+		if m == nil || !j.differs(*m) {
 			continue
 		}
 		about := j.Cluster.UniqueLabel(*m)
@@ -131,10 +130,12 @@ func (j *judge) judgeData() {
 	if !d.Equal && len(d.Different) == 0 && len(j.Cluster.Lacking()) == 0 {
 		f := j.add(Critical, "data-differs", wholeCluster, fmt.Sprintf("The voters have different data at revision %d, and no majority of them has the same.", d.Revision),
 			"Stop all clients that write. Save the data of each member, then choose the one that is right, and replace the others.", j.etcdctl("endpoint hashkv --cluster")).require(NeedData)
-		if first := slices.IndexFunc(j.Hosts, func(h HostFacts) bool { m := j.Cluster.OnHost(h.Host); return m != nil && m.Health == world.Healthy }); first >= 0 {
-			restore := j.restorePresent()
-			restore.Cost = "Only if the data on " + j.Hosts[first].Host + " is right: all members get it. " + restore.Cost
-			f.offer(restore)
+		for _, h := range j.Hosts {
+			if m := j.Cluster.OnHost(h.Host); m != nil && m.Health == world.Healthy {
+				restore := j.restorePresent("snapshot_on=" + h.Host)
+				restore.Cost = "Only if the data on " + h.Host + " is right: all members get it. " + restore.Cost
+				f.offer(restore)
+			}
 		}
 	}
 	if d.Denied != "" {

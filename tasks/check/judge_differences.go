@@ -81,8 +81,10 @@ func compareNextStart(h *HostFacts, m world.Member) (found []difference) {
 	if seen.Process == nil || seen.Unowned || h.Next != nil && len(h.Next.Problems) > 0 || len(h.pod().Rivals) > 0 { // these have a finding
 		return nil
 	}
-	if why := cmp.Or(seen.Abandoned, seen.Denied); why != "" && seen.Lost == "" {
-		found = append(found, difference{why, kind})
+	if seen.Abandoned != "" && seen.Lost == "" {
+		found = append(found, difference{seen.Abandoned, differenceKind{Warning, kind.code, cureAbandoned, NeedSettings}})
+	} else if seen.Denied != "" && seen.Lost == "" {
+		found = append(found, difference{seen.Denied, kind})
 	}
 	set, unclear := seen.Next.Setting("listen-peer-urls")
 	next := inspect.ParseListeners(cmp.Or(set.Value, "http://localhost:2380"))

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 )
 
@@ -72,15 +71,6 @@ func (j *judge) judgeHistory() {
 		j.offerSteps(j.add(Critical, "data-went-back", wholeCluster, fmt.Sprintf("The cluster has lost writes: it is at revision %d, but %s has revision %d.", revision, place, m.Copy.Revision),
 			"Restore the cluster from that. If it was set back on purpose, make a new backup, and replace the members that are down."), []recovery.Step{s})
 	}
-}
-
-// findBackupAhead returns the newest backup if it has writes that the cluster lacks; else nil.
-func (j *judge) findBackupAhead() *backup.Backup {
-	revision, _ := j.findProgress()
-	if b := j.findNewestBackup(j.id); j.hasQuorum() && b != nil && b.ClusterID == j.id && b.Revision > revision {
-		return b
-	}
-	return nil
 }
 
 // judgeLeaderLog is for a leader that was started on a log that had lost entries, beside a whole database.

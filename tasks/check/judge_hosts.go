@@ -131,12 +131,11 @@ func (j *judge) judgeDataDirs() {
 		if m := j.Cluster.OnHost(h.Host); m == nil || m.Health != world.Healthy || h.otherDataDir == "" || !broken && !h.leftData {
 			continue
 		}
-		cause, cure := fmt.Sprintf("On %s, %s.", h.Host, h.otherDataDir), "Correct the inventory, or that setting."
+		cause := fmt.Sprintf("On %s, %s.", h.Host, h.otherDataDir)
 		if h.leftData {
 			cause += " That directory has data too."
-			cure = "If etcd was started on the wrong one, correct that setting, and restart it. Otherwise correct the inventory."
 		}
-		j.add(Warning, "data-dir-differs", h.Host, cause, cure).require(NeedSettings, h.Host)
+		j.add(Warning, "data-dir-differs", h.Host, cause, cureDataDir).require(NeedSettings, h.Host)
 	}
 }
 

@@ -86,6 +86,7 @@ func (j *judge) judgeInventory() {
 	if len(j.Move.Hosts) > 0 {
 		return // see judgeUnlisted: no playbook works until the inventory is corrected
 	}
+	const noMember = "The inventory lists %s as a member, but the cluster has no member there."
 	var retired []string
 	for _, name := range j.listStrangers() {
 		m, h := findMachine(j.state, world.Member{Host: name}), j.hostFacts(name)
@@ -93,7 +94,7 @@ func (j *judge) judgeInventory() {
 			retired = append(retired, name)
 			continue
 		}
-		cause := fmt.Sprintf("The inventory lists %s as a member, but the cluster has no member there.", name)
+		cause := fmt.Sprintf(noMember, name)
 		f := j.add(Warning, "not-a-member", name, cause, "")
 		switch j.adviseOn(f, m); {
 		case m.Host == recovery.Unread:
@@ -105,11 +106,10 @@ func (j *judge) judgeInventory() {
 			f.Cure = "Write the ID of the right cluster into the inventory (id)."
 		}
 	}
-	if len(retired) > 0 && j.hasSuccessors() {
-		j.add(Note, "not-a-member", list(retired), fmt.Sprintf("The inventory lists %s as a member, but the cluster has no member there.", list(retired)),
-			"Remove it from members in the inventory: another host has taken its place.")
+	if cause := fmt.Sprintf(noMember, list(retired)); len(retired) > 0 && j.hasSuccessors() {
+		j.add(Note, "not-a-member", list(retired), cause, "Remove it from members in the inventory: another host has taken its place.")
 	} else if len(retired) > 0 {
-		j.add(Note, "not-a-member", list(retired), fmt.Sprintf("The inventory lists %s as a member, but the cluster has no member there.", list(retired)),
+		j.add(Note, "not-a-member", list(retired), cause,
 			"Remove it from members in the inventory, or add it to the cluster.", j.etcdplay("run", "join-member", "--var", "new="+retired[0])...)
 	}
 }

@@ -217,7 +217,9 @@ func (j *judge) adviseRecovery(f *Finding, steps []recovery.Step) {
 	default:
 		f.Cure, f.Commands = "No member has a whole database, and the inventory knows no backup. Restore a snapshot from elsewhere. The plan changes nothing yet.", restore
 	}
-	if !slices.ContainsFunc(steps, func(s recovery.Step) bool { return s.Refusal.ID == "" }) {
+	if !slices.ContainsFunc(steps, func(s recovery.Step) bool {
+		return s.Refusal.ID == "" && s.Doubt != recovery.Older && s.Doubt != recovery.Rival
+	}) {
 		f.require(NeedData)
 	}
 }

@@ -24,8 +24,7 @@ func (j *judge) judgeQuorum() {
 	case !c.Known && j.isUndecided():
 		j.judgeOtherClusters()
 	case !c.Known && c.Refused && j.mayBeRefused():
-		j.add(Warning, "credentials-refused", wholeCluster, engine.Capitalize(c.Why)+".",
-			"Correct the certificates or the login. Until then nobody can tell from here whether the cluster is well.")
+		j.judgeLockedOut()
 	case !c.Known || !j.hasQuorum():
 		j.judgeOutage()
 	case b.Voters == b.Healthy && b.Voters == 2:
@@ -40,6 +39,31 @@ func (j *judge) judgeQuorum() {
 	case b.Voters%2 == 0:
 		j.add(Note, "even-voters", wholeCluster, fmt.Sprintf("The cluster has %d voters and tolerates no more failures than with %d.", b.Voters, b.Voters-1),
 			"Add a member, or remove one.")
+	}
+}
+
+// judgeLockedOut is for a cluster that refuses this program. No playbook runs then, but the hosts show who is down.
+func (j *judge) judgeLockedOut() {
+	f := j.add(Warning, "credentials-refused", wholeCluster, engine.Capitalize(j.Cluster.Why)+".",
+		"Correct the certificates or the login. Until then nobody can tell from here whether the cluster is well.")
+	if j.Client.Auth.Username != "" {
+		f.Cure += " If the password is lost, a client certificate with the common name root can set a new one: see docs/how-to/authentication.md."
+	}
+	for _, m := range j.members {
+		h, machine := j.hostFacts(m.Host), findMachine(j.state, m)
+		if machine.Process != recovery.Stopped {
+			continue
+		}
+		f := j.add(Warning, "member-down", h.Host, fmt.Sprintf("Member %s does not serve: %s.", h.Host, j.describeDown(m)), "Correct the login, and check again.")
+		f.Clues = j.listClues(m)
+		if o := j.findObstacle(h); o != nil {
+			f.require(o.need, h.Host).Cure, f.Commands = o.cure, o.commands
+		} else if len(j.listSteps(machine, recovery.Start)) > 0 && h.Masked+h.HeldBy == "" && h.Unit != engine.StaticPod {
+			f.Cure, f.Commands = "Start it by hand, since playbooks need the login.", []string{j.onHost(h.Host, "systemctl", "restart", h.Unit)}
+			if j.hostSpec(h.Host).Connection.Kind == "sandbox" { // which has no systemctl
+				f.Commands = []string{j.sandbox("stop", h.Host), j.sandbox("start", h.Host)}
+			}
+		}
 	}
 }
 

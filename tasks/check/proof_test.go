@@ -1,12 +1,16 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
 
 // listFinalSteps returns the remedies that cannot be undone: those that repair may choose, and those that it names.
@@ -134,5 +138,61 @@ func TestMemberAheadIsNotOfferedForReplacement(t *testing.T) {
 	setProgress(f.fail(1), 100, 70)
 	if chosen, named := listFinalSteps(Judge(f)); chosen != nil || named != nil {
 		t.Errorf("repair may choose %v, and names %v", chosen, named)
+	}
+}
+
+// The members have begun anew, and the disks with the true data were then mounted over their files.
+func TestDataUnderRunningMembers(t *testing.T) {
+	for _, size := range []int{1, 3} {
+		f := withData(size)
+		for i := range f.Hosts {
+			f.Hosts[i].details().seen = &inspect.Host{Process: &proc.Process{Database: proc.File{Inode: 1}}, Data: inspect.Data{Lost: "it is covered", Displaced: true}}
+		}
+		if chosen, named := listFinalSteps(Judge(f)); chosen != nil || named == nil {
+			t.Errorf("%d members: repair may choose %v, and names %v", size, chosen, named)
+		}
+	}
+}
+
+func TestLostPassword(t *testing.T) {
+	f := withData(5)
+	f.fail(1)
+	damage(f.fail(2))
+	f.Cluster, f.Members, f.Client.Auth.Username = world.Cluster{Refused: true, Why: "etcd refuses the login"}, nil, "root"
+	var got []string
+	for _, found := range Judge(f).Findings {
+		got = append(got, fmt.Sprint(oneLine(found), found.Commands, strings.Contains(found.Cure, "If the password is lost")))
+	}
+	want := []string{
+		"warning member-down b[ssh core@10.0.0.2 sudo systemctl restart etcd.service] false", "warning member-down c[] false",
+		"warning credentials-refused cluster[] true",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// The data is damaged, and the unit has a line that the other hosts lack.
+func TestUntriedUnit(t *testing.T) {
+	for name, c := range map[string]struct {
+		item, file, changed, failure string
+		exitCode                     int
+		replaces                     bool
+	}{
+		"etcd was not reached":      {item: "ExecStartPre", changed: "/x.conf"},
+		"etcd has served with it":   {item: "ExecStartPre", changed: "/other", replaces: true},
+		"etcd has reached its data": {item: "ExecStartPre", changed: "/x.conf", exitCode: 2, replaces: true},
+		"a run has masked it":       {item: "ConditionPathExists", file: world.MaskDropin, changed: world.MaskDropin, replaces: true},
+		"an address of its own":     {item: "--listen-peer-urls", changed: "/x.conf", replaces: true},
+		"etcd refuses that":         {item: "--listen-peer-urls", changed: "/x.conf", exitCode: 1, failure: "cannot assign requested address"},
+	} {
+		f := withData(3)
+		damage(f.fail(1))
+		h := &f.Hosts[1]
+		f.Hosts[0].details().setup, h.exitCode, h.Failure = probe.Setup{}, c.exitCode, c.failure
+		h.details().probed = probed{setup: probe.Setup{c.item: {Value: "x", Text: c.item, File: cmp.Or(c.file, "/x.conf")}}, history: probe.History{Changed: []string{c.changed}}}
+		if chosen, _ := listFinalSteps(Judge(f)); (chosen != nil) != c.replaces {
+			t.Errorf("%s: repair may choose %v", name, chosen)
+		}
 	}
 }

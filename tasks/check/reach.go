@@ -69,7 +69,7 @@ func (w *ways) try(ctx context.Context, i int) (found reach) {
 		return found
 	}
 	if p.Stalled {
-		if listening, unreached := dialMembers(ctx, w.readers[i], w.specs); listening != "" { // sshd may forbid all connections
+		if listening, unreached := dialMembers(ctx, w.readers[i], w.specs, dialTimeout); listening != "" { // sshd may forbid all connections
 			found.cutOff = unreached
 		}
 	}
@@ -128,8 +128,8 @@ func hasVisitor(p *proc.Process, url string) bool {
 
 // dialMembers connects from a host to its own URLs, and to the peer URLs of the other hosts. It returns an own
 // address that accepts connections, and the other hosts that accept none.
-func dialMembers(ctx context.Context, r conn.Reader, hosts []engine.HostSpec) (listening string, unreached []string) {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+func dialMembers(ctx context.Context, r conn.Reader, hosts []engine.HostSpec, timeout time.Duration) (listening string, unreached []string) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	accepting := make([]string, len(hosts))
 	var all sync.WaitGroup
@@ -138,7 +138,7 @@ func dialMembers(ctx context.Context, r conn.Reader, hosts []engine.HostSpec) (l
 		if h.Name == r.Name() {
 			urls = slices.Concat(urls, h.Member.ClientURLs)
 		}
-		all.Go(func() { accepting[i], _, _ = inspect.FindListener(ctx, r.Dial, urls, dialTimeout) }) // only a plan gets an error
+		all.Go(func() { accepting[i], _, _ = inspect.FindListener(ctx, r.Dial, urls, timeout) }) // only a plan gets an error
 	}
 	all.Wait()
 	for i, h := range hosts {

@@ -95,7 +95,7 @@ func (j *judge) classifyHost(member world.Member) *recovery.Machine {
 
 func (j *judge) classifyMember(member world.Member) *recovery.Machine {
 	m, h, quorum := j.classifyHost(member), j.hostFacts(member.Host), j.hasQuorum()
-	m.Unborn = j.isUnborn(member)
+	m.Unborn, m.Accused = j.isUnborn(member), j.mayBeMended(member)
 	switch {
 	case member.Health == world.Healthy:
 		m.Process = recovery.Serving
@@ -125,10 +125,12 @@ func (j *judge) classifyMember(member world.Member) *recovery.Machine {
 func (j *judge) classifyData(m world.Member) recovery.Data {
 	h := j.hostFacts(m.Host)
 	if m.Health == world.Healthy {
-		switch {
-		case h != nil && h.logLacksWrites, j.servesDeleted(h) && j.Cluster.Budget().Tolerance() <= 0:
+		switch b := j.Cluster.Budget(); {
+		case h != nil && h.logLacksWrites, j.servesDeleted(h) && b.Tolerance() <= 0:
 			return recovery.Unsafe
-		case m.Lacks > 0, j.Data != nil && slices.Contains(j.Data.Different, m.ID), j.servesDeleted(h):
+		case j.differs(m) && 2*len(j.Data.Different) >= b.Healthy: // Q21 then lets no member join
+			return recovery.Unsafe
+		case m.Lacks > 0, j.differs(m), j.servesDeleted(h):
 			return recovery.Useless
 		}
 		return recovery.Own
@@ -144,6 +146,11 @@ func (j *judge) classifyData(m world.Member) recovery.Data {
 		return recovery.Behind
 	}
 	return recovery.Own
+}
+
+// differs reports whether the member has all revisions, but other keys or values than most voters.
+func (j *judge) differs(m world.Member) bool {
+	return j.Data != nil && slices.Contains(j.Data.Different, m.ID) && m.Lacks == 0
 }
 
 // classifyStranger is for a host that the inventory lists as a member, and that is none. That is a fault unless

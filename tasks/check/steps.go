@@ -22,9 +22,7 @@ func (j *judge) listSteps(on *recovery.Machine, actions ...recovery.Action) []re
 	})
 }
 
-func hostsOn(machines []*recovery.Machine) []string {
-	return lists.Map(machines, func(m *recovery.Machine) string { return m.Member.Host })
-}
+func hostsOn(machines []*recovery.Machine) []string { return hostsOf(membersOf(machines)) }
 
 // offerSteps gives the finding their remedies. It is the only way to one that cannot be undone, and is not Manual.
 func (j *judge) offerSteps(f *Finding, steps []recovery.Step) *Finding {
@@ -83,9 +81,11 @@ func (j *judge) addCondition(s recovery.Step, cost string) string {
 		}
 		return condition
 	case recovery.Elsewhere:
-		return "Only if that is as it should be. " + cost
+		return "Only if that is as it should be. " + strings.Replace(cost, costsACopy, "The data on "+host+" is set aside.", 1)
 	case recovery.Older:
-		return "Only if the backup cannot be used. " + cost
+		return "Only if the newer data cannot be used. " + cost
+	case recovery.Rival:
+		return "Only if the data on " + host + " is the right one: another database has other values at that revision. " + cost
 	case recovery.Mistyped:
 		return "Only if the inventory is right: the member is restarted at that address."
 	case recovery.ServesOthers:
@@ -138,7 +138,7 @@ func (j *judge) describeStep(s recovery.Step) (r Remedy) {
 		return j.describeNewCluster(s)
 	}
 	// Such data cannot be compared by revisions.
-	if r.Cost == costsACopy && (m.Member.Foreign != "" || world.IsOtherCluster(m.Stored.Cluster, j.id) || j.Data != nil && slices.Contains(j.Data.Different, m.Member.ID) && m.Member.Lacks == 0) {
+	if r.Cost == costsACopy && (m.Member.Foreign != "" || world.IsOtherCluster(m.Stored.Cluster, j.id) || j.differs(m.Member)) {
 		r.Cost = "The cluster keeps its data. What only " + host + " has is set aside."
 	}
 	return r
@@ -155,6 +155,10 @@ func (j *judge) describeNewCluster(s recovery.Step) Remedy {
 	host, b := s.On[0].Member.Host, j.findBackup()
 	switch {
 	case s.Action == recovery.Rebuild:
+		right := slices.IndexFunc(j.Cluster.Complete(), func(m world.Member) bool { return j.hostFacts(m.Host) != nil && !j.differs(m) })
+		if right >= 0 && slices.ContainsFunc(j.members, j.differs) {
+			vars = append(vars, "snapshot_on="+j.Cluster.Complete()[right].Host)
+		}
 		return j.restorePresent(vars...)
 	case j.hasQuorum() && s.Action == recovery.Restore:
 		return j.newRestore(later, b, b.Name, append(vars, "even_if_healthy=true")...)
@@ -170,7 +174,7 @@ func (j *judge) describeNewCluster(s recovery.Step) Remedy {
 		cost := fmt.Sprintf("Writes are lost that are not in the backup of %s, which has revision %d.", b.Taken.UTC().Format(time.DateTime), b.Revision)
 		return j.newRestore(cost+typed, b, "latest", vars...)
 	}
-	if len(foreign) > 0 {
+	if len(foreign) > 0 || s.Doubt == recovery.Rival {
 		vars = append(vars, "survivor="+host)
 	}
 	cost := "Writes are lost that are not in the database on " + host

@@ -44,7 +44,7 @@ func TestDatabaseAheadOfLog(t *testing.T) {
 	}{
 		"the others serve":           {func(f *Facts) { trail(f.fail(1)) }, "start-member hosts=b"},
 		"its pages are damaged":      {func(f *Facts) { d := f.fail(1); trail(d); d.Whole = false }, "replace-member failed=b"},
-		"it had acknowledged more":   {func(f *Facts) { trail(f.fail(1)); f.Hosts[1].Failure = "tocommit(100) is out of range" }, "replace-member failed=b"},
+		"it had acknowledged more":   {func(f *Facts) { trail(f.fail(1)); f.Hosts[1].Failure = "tocommit(100) is out of range [lastIndex(90)]" }, "replace-member failed=b"},
 		"one has the entries":        {func(f *Facts) { d := f.cutPower(); trail(d[0]); damage(d[2]) }, "start-member hosts=a,b"},
 		"a quorum lacks them":        {func(f *Facts) { trail(f.cutPower()[:2]...) }, "start-member hosts=a,c"},
 		"all lack them":              {func(f *Facts) { trail(f.cutPower()...) }, "recover-quorum-v3"},

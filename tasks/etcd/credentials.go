@@ -111,7 +111,7 @@ func LoginRefused(auth engine.Auth, password, said string, err error) error {
 	if auth.PasswordEnv != "" {
 		source = "password_env (" + auth.PasswordEnv + ")"
 	}
-	text := "etcd refuses the login of its user " + auth.Username + " (" + said + "): compare username and " + source + " with etcdctl user list"
+	text := "etcd refuses the login of its user " + auth.Username + " (" + said + "): check username and " + source
 	if odd := describeOddities(password); odd != "" {
 		text += "; the password in " + source + " " + odd
 	}

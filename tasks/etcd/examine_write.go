@@ -5,9 +5,11 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"hash/crc32"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/engine"
 )
@@ -44,4 +46,29 @@ func LacksWrite(ctx context.Context, l engine.Look, endpoint string, w Write) (l
 		return err
 	})
 	return lacks
+}
+
+// SumKeys reads all keys that the member at the endpoint had at a revision. It returns the sum of their CRC-32, each
+// encoded as in a database, with its value and revisions.
+func SumKeys(ctx context.Context, l engine.Look, endpoint string, revision int64) (sum uint32, err error) {
+	a, err := newAccess(l, Reach{Endpoints: []string{endpoint}})
+	if err != nil {
+		return 0, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, hashTimeout)
+	defer cancel()
+	for from, page := "\x00", (&clientv3.GetResponse{More: true}); page.More; {
+		err := a.readFrom(ctx, endpoint, func(c *client) (err error) {
+			page, err = c.Get(c.requestCtx, from, clientv3.WithFromKey(), clientv3.WithRev(revision), clientv3.WithLimit(1000))
+			return err
+		})
+		if err != nil {
+			return 0, err
+		}
+		for _, kv := range page.Kvs {
+			stored, _ := proto.Marshal(kv) // it was just decoded
+			sum, from = sum+crc32.ChecksumIEEE(stored), string(kv.Key)+"\x00"
+		}
+	}
+	return sum, nil
 }

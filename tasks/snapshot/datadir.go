@@ -61,6 +61,7 @@ type Holdings struct {
 	RestoredFrom string   `json:"restored_from,omitempty"` // the checksum at the end of the snapshot
 	Whole        bool     `json:"whole,omitempty"`         // the database was read, and can be restored
 	KeysHash     string   `json:"keys_hash,omitempty"`     // of the present keys in the database
+	KeysSum      uint32   `json:"keys_sum,omitempty"`      // the same for a comparison with etcd.SumKeys
 	Auth         bool     `json:"auth,omitempty"`          // clients have to log in
 	LastWrite    uint64   `json:"last_write,omitempty"`    // the last index of the log that may have raised the revision
 	Members      []string `json:"members,omitempty"`       // the IDs in the database

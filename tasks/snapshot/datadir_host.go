@@ -286,22 +286,23 @@ func (h *Holdings) readDB(file string, skipPages bool) error {
 		if err := h.readBuckets(tx); err != nil {
 			return err
 		}
-		h.KeysHash = hashKeys(tx.Bucket([]byte("key")))
+		h.KeysHash, h.KeysSum = hashKeys(tx.Bucket([]byte("key")))
 		return nil
 	})
 }
 
 // hashKeys returns a hash of the present keys, with their values and revisions. Unlike HashKV, it
 // does not depend on how far a compaction has come.
-func hashKeys(b *bbolt.Bucket) string {
+func hashKeys(b *bbolt.Bucket) (hash string, unordered uint32) {
 	sum, seen := crc32.New(crc32.MakeTable(crc32.Castagnoli)), keySet{}
 	c := b.Cursor()
 	for rev, v := c.Last(); rev != nil; rev, v = c.Prev() {
 		if seen.add(fieldOf(v, keyField)) && !mvcc.IsTombstone(rev) {
 			sum.Write(v)
+			unordered += crc32.ChecksumIEEE(v)
 		}
 	}
-	return fmt.Sprintf("%08x", sum.Sum32())
+	return fmt.Sprintf("%08x", sum.Sum32()), unordered
 }
 
 // readBuckets reads index, revision, version and members from the database.

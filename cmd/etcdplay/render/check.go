@@ -27,7 +27,7 @@ func (p Paint) Check(r check.Report, width int) string {
 	}
 	notes := 0
 	for _, f := range r.Findings {
-		if f.Level <= check.Note && !p.Verbose {
+		if f.Level <= check.Note && !p.Verbose && f.Code != "run-open" { // its work is half done, however well the cluster serves
 			notes++
 			continue
 		}

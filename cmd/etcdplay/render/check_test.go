@@ -131,3 +131,10 @@ func TestWriteMetrics(t *testing.T) {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
 }
+
+func TestCheckNamesOpenRun(t *testing.T) {
+	r := check.Report{Level: check.Note, Findings: []check.Finding{{Code: "run-open", Level: check.Note, Cause: "Run r1 was interrupted."}}}
+	if got := (Paint{}).Check(r, 80); !strings.Contains(got, "Run r1") {
+		t.Errorf("got %q, want the run in it", got)
+	}
+}

@@ -24,6 +24,7 @@ type Data struct {
 	Lost      string // a file that etcd has open was deleted, moved or covered by a mount
 	Abandoned string // it is in its place, but the next start would use another
 	Denied    string // the next start could not open it
+	Displaced bool   // a file of Lost still exists, or another one is in its place
 
 	next string // the data directory of the next start; "" if it is not known
 }
@@ -71,7 +72,7 @@ func (h *Host) ReadData(ctx context.Context) {
 		again.Next, again.DataDir, again.next = h.Next, h.DataDir, h.next
 		again.compareFiles(ctx)
 	}
-	h.Lost, h.Abandoned, h.Unowned = again.Lost, again.Abandoned, h.Unowned && again.Unowned
+	h.Lost, h.Displaced, h.Abandoned, h.Unowned = again.Lost, again.Displaced, again.Abandoned, h.Unowned && again.Unowned
 }
 
 func (h *Host) compareFiles(ctx context.Context) {
@@ -140,16 +141,16 @@ func (h *Host) compareFile(ctx context.Context, f *openFile) {
 	its := fmt.Sprintf("the %s that %s has open", f.what, h.Process)
 	switch {
 	case f.Deleted && isOther(f.own) && f.own.Err == nil:
-		h.Lost = cmp.Or(h.Lost, fmt.Sprintf("%s was replaced by another file, %s", its, f.own.Path))
+		h.Displaced, h.Lost = true, cmp.Or(h.Lost, fmt.Sprintf("%s was replaced by another file, %s", its, f.own.Path))
 	case f.Deleted:
 		h.Lost = cmp.Or(h.Lost, fmt.Sprintf("%s was deleted from %s", its, cmp.Or(f.own.Path, f.Path)))
 	case isSame(f.next):
 		h.Denied = cmp.Or(h.Denied, h.whyDenied(ctx, f.next.Info))
 	case f.Hidden:
-		h.Lost = cmp.Or(h.Lost, fmt.Sprintf("%s is not at %s any more, since the mounts have changed", its, cmp.Or(f.now.Path, f.Path)))
+		h.Displaced, h.Lost = true, cmp.Or(h.Lost, fmt.Sprintf("%s is not at %s any more, since the mounts have changed", its, cmp.Or(f.now.Path, f.Path)))
 	case !isSame(f.own): // the process sees other mounts than the host, so no path of the host proves anything
 	case isOther(f.now):
-		h.Lost = cmp.Or(h.Lost, fmt.Sprintf("%s was moved from %s to %s", its, f.now.Path, f.own.Path))
+		h.Displaced, h.Lost = true, cmp.Or(h.Lost, fmt.Sprintf("%s was moved from %s to %s", its, f.now.Path, f.own.Path))
 	case isOther(f.next):
 		set, _ := h.Next.Setting("wal-dir")
 		if f.what != "log" || set.Value == "" {

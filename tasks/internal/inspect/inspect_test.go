@@ -138,6 +138,9 @@ func TestRead(t *testing.T) {
 			}
 			h.FindDataDir(t.Context())
 			h.ReadData(t.Context())
+			if want := h.Lost != "" && !strings.Contains(h.Lost, "was deleted"); h.Displaced != want {
+				t.Errorf("Displaced is %t for %q", h.Displaced, h.Lost)
+			}
 			got := h.DataDir
 			if h.NoData {
 				got += " has no data"

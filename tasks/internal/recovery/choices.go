@@ -39,11 +39,11 @@ func (v view) helps(a Action, m *Machine) bool {
 		case Readdress:
 			return v.mayElect && v.needsAddresses && slices.Contains(v.voters.Able(), m) && m.Address != Same
 		case Recover, Restore:
-			return !v.needsRun && v.has(isReachable) && (a == Recover && m == v.survivor || a == Restore && m.Role == Backup)
+			return !v.needsRun && v.has(isReachable) && (a == Recover && (m == v.survivor || m == v.rival) || a == Restore && m.Role == Backup)
 		}
 		return false
 	}
-	mayRun := m.hasMember() && m.Host == Usable && m.isSound() && m.Address == Same && !m.Diverged && (!v.IsAhead(m) || v.canCatchUp(m))
+	mayRun := m.hasMember() && m.Host == Usable && (m.isSound() || m.Accused) && m.Address == Same && !m.Diverged && (!v.IsAhead(m) || v.canCatchUp(m))
 	mayGo := m.Data != Unsafe && !v.IsAhead(m)
 	switch a {
 	case Resume:

@@ -124,7 +124,7 @@ func (e *explorer) explore(s State, path []string) {
 	for _, step := range steps {
 		further := append(slices.Clip(path), fmt.Sprintf("action %d on %s", step.Action, step.On[0].Member.Host))
 		next := s.apply(step)
-		e.checkStep(s, all[0], step, next, further)
+		e.checkStep(s, step, next, further)
 		e.explore(next, further)
 	}
 	if len(steps) > 0 || isHealthy(s) {
@@ -152,7 +152,7 @@ func findNewest(s State) int64 {
 	return max(findRevision(s), slices.Max(lists.Map(s.Machines, func(m *Machine) int64 { return m.Copy.Revision })))
 }
 
-func (e *explorer) checkStep(s State, first, step Step, next State, path []string) {
+func (e *explorer) checkStep(s State, step Step, next State, path []string) {
 	on, serves := step.On[0], s.hasQuorum()
 	e.forbid("the quorum is lost", serves && !next.hasQuorum(), path)
 	e.forbid("the only copy of writes is given up unconfirmed", findNewest(next) < findNewest(s) && !step.Action.MakesCluster(), path)
@@ -178,7 +178,7 @@ func (e *explorer) checkStep(s State, first, step Step, next State, path []strin
 	if step.Action.MakesCluster() && !serves {
 		whole := lists.Filter(s.Machines, func(m *Machine) bool { return m.isVoter() && m.Data != Useless && m.Data != Behind })
 		e.forbid("a new cluster where a start would do", len(whole) >= s.listCluster().Budget().Quorum, path)
-		e.forbid("the first choice is not the newest data", first.On[0].Copy.Revision < findNewest(s), path)
+		e.forbid("a new cluster is not made of the newest data", on.Copy.Revision < findNewest(s), path)
 	}
 	e.forbid("a new cluster although this one is well", step.Action.MakesCluster() && serves && findNewest(s) == findRevision(s) &&
 		!s.has(func(m *Machine) bool { return m.Data == Unsafe }) && s.count((*Machine).isVoter) > 2, path)

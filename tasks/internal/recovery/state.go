@@ -28,10 +28,11 @@ type Machine struct {
 	Data    Data
 	Address Address
 	Stored  world.Data    // whose data it has
-	Copy    world.Remains // Readable if a new cluster can be made of it
+	Copy    world.Remains // Readable if a new cluster can be made of it; KeysHash is its Host if the keys were not read
 
 	Unborn   bool // its member was added, and has never served
 	Fails    bool // the last start of etcd has failed
+	Accused  bool // its data is Useless only by what etcd said then, so another start has to confirm that
 	Apart    bool // etcd runs, and gets no connection to other members
 	Diverged bool // its data may have writes that are in no other history
 	Doubted  bool // the true data may be elsewhere on the host, or a trial shows that no new member would run there

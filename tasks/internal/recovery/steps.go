@@ -27,7 +27,8 @@ const (
 	HostFirst                 // a host has to be mended first
 	Unproven                  // whether the data is the cause
 	Elsewhere                 // see Machine.Doubted
-	Older                     // whether the backup, which has more, cannot be used
+	Older                     // whether the backup or database that has more cannot be used
+	Rival                     // which of two databases with the same revision is right
 	Mistyped                  // whether the inventory is right
 	ServesOthers              // whether members that do not answer here serve other clients
 )
@@ -100,8 +101,11 @@ func (v view) findDoubt(a Action, m *Machine) Doubt {
 		return Unproven
 	case has(func(o *Machine) bool { return o.Doubted }):
 		return Elsewhere
-	case a == Recover && v.isBackupNewer():
+	case a == Recover && v.isBackupNewer(),
+		a == Restore && v.survivor != nil && v.survivor.Copy.Revision > m.Copy.Revision && v.judge(Recover, v.survivor).OK():
 		return Older
+	case a == Recover && v.rival != nil:
+		return Rival
 	}
 	return Shown
 }

@@ -19,6 +19,7 @@ type view struct {
 	needsAddresses bool     // these would not find each other
 	onlyWaits      bool     // enough of them run, and nothing is known to keep them apart
 	survivor       *Machine // it has the database with which the least is lost
+	rival          *Machine // see world.Remains.Rival
 
 	// If it has one:
 	useless      []*Machine // the members that are down, and have to be replaced
@@ -54,9 +55,19 @@ func (s State) view() view {
 	v.needsAddresses = moved > 0 && (len(v.voters.Starts) == 0 || moved == len(able))
 	v.onlyWaits = v.mayElect && moved == 0 && len(v.voters.Starts) == 0 && !slices.ContainsFunc(able, func(m *Machine) bool { return m.Apart })
 	if best := world.BestRemains(s.listDatabases()); best >= 0 {
-		v.survivor = s.Machines[best]
+		v.survivor, v.rival = s.Machines[best], s.findRival(s.Machines[best].Copy)
 	}
 	return v
+}
+
+// findRival leaves it to the playbook if the keys of a database were not read, since these may decide.
+func (s State) findRival(of world.Remains) *Machine {
+	all := s.listDatabases()
+	host, _ := of.Rival(all)
+	if host == "" || slices.ContainsFunc(all, func(r world.Remains) bool { return r.Readable && r.KeysHash == r.Host }) {
+		return nil
+	}
+	return s.Machines[slices.IndexFunc(all, func(r world.Remains) bool { return r.Host == host })]
 }
 
 // listDatabases returns the Copy of each machine, and none of a backup.

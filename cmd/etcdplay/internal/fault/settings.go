@@ -10,13 +10,15 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
+const wrongDataDir = "/var/lib/etcd-new"
+
 func settingsFaults() []Fault {
 	some := []step{hasData}
 	return []Fault{
 		{Kind: "flag-unknown", Summary: "etcd is started with a flag that it does not have", Need: "settings", requires: some, apply: offline(addUnknownFlag, reload), undo: removeUnknownFlag},
 		{Kind: "value-bad", Summary: "a setting has a value that etcd refuses", Need: "settings", requires: some, apply: offline(set("election-timeout", "10")), undo: unset("election-timeout")},
 		{Kind: "force-new-cluster", Summary: "force-new-cluster is left in the settings, for the next start", Need: "settings", MinMembers: 3, requires: some, apply: each(set("force-new-cluster", "true")), undo: unset("force-new-cluster")},
-		{Kind: "data-dir-wrong", Summary: "the settings name an empty data directory", Need: "settings", requires: some, apply: offline(set("data-dir", "/var/lib/etcd-new")), undo: correctDataDir},
+		{Kind: "data-dir-wrong", Summary: "the settings name an empty data directory", Need: "settings", requires: some, apply: offline(set("data-dir", wrongDataDir)), undo: correctDataDir},
 	}
 }
 
@@ -72,8 +74,16 @@ func unset(flag string) step {
 	}
 }
 
+// correctDataDir also stops etcd, which would go on in the wrong directory.
 func correctDataDir(ctx context.Context, h *host) error {
-	return set("data-dir", h.scene.Sandbox.DataDir())(ctx, h)
+	c, err := h.settings(ctx)
+	if err != nil {
+		return err
+	}
+	if dir, _ := c.Value("data-dir"); dir != wrongDataDir {
+		return nil
+	}
+	return errors.Join(stop(ctx, h), set("data-dir", h.scene.Sandbox.DataDir())(ctx, h))
 }
 
 // tuning is the drop-in with the unknown flag. etcd would ignore an unknown variable.

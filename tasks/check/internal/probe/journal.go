@@ -65,8 +65,8 @@ func (h Host) ReadHistory(ctx context.Context) (found History) {
 	return found
 }
 
-// listErrors returns at most three. A member without a quorum also logs each request that has timed out, which
-// explains nothing.
+// listErrors returns at most three. A member without a quorum also logs each request that has timed out, and one
+// that stops each listener. That explains nothing.
 func listErrors(entries []conn.JournalEntry) (texts []string) {
 	var seen []string
 	for _, e := range slices.Backward(entries) {
@@ -76,7 +76,7 @@ func listErrors(entries []conn.JournalEntry) (texts []string) {
 				line.Msg, line.Error, _ = strings.Cut(text, ": ")
 			}
 		}
-		isEffect := strings.Contains(line.Error, "context ") || strings.Contains(line.Error, "request timed out")
+		isEffect := strings.Contains(line.Error, "context ") || strings.Contains(line.Error, "request timed out") || strings.Contains(line.Error, "use of closed")
 		if line.Error != "" && line.Level != "info" && !isEffect && len(texts) < 3 && !slices.Contains(seen, line.Msg) {
 			seen, texts = append(seen, line.Msg), append(texts, fmt.Sprintf("%.250s", secret.Mask(line.Msg+": "+line.Error)))
 		}

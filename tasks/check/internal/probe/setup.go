@@ -158,10 +158,11 @@ func (s Setup) Compare(others []Setup) (has, lacks []string) {
 	return has, lacks
 }
 
-// HasOtherMount reports whether there are others, and the log is on another mount than on each of them.
-func (s Setup) HasOtherMount(others []Setup) bool {
-	own := s[mountItem].Value
-	return own != "" && len(others) > 0 && !slices.ContainsFunc(others, func(o Setup) bool { return o[mountItem].Value == own })
+// HasOtherPlace reports whether there are others, and something that says where the data is differs from each of them.
+func (s Setup) HasOtherPlace(others []Setup) bool {
+	return s != nil && len(others) > 0 && slices.ContainsFunc([]string{mountItem, "--data-dir", "--wal-dir", "--name", "WorkingDirectory"}, func(name string) bool {
+		return !slices.ContainsFunc(others, func(o Setup) bool { return o[name].Value == s[name].Value })
+	})
 }
 
 // ListFrom returns what a file of the unit sets.
