@@ -4,6 +4,10 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 )
 
 // TestIndependent: a mistake of the product cannot also be one of its judge.
@@ -33,5 +37,25 @@ func TestNamedLoss(t *testing.T) {
 		if revisions, bounded := namedLoss(c.asked); revisions != c.revisions || bounded != c.bounded {
 			t.Errorf("%v: got %d, %t, want %d, %t", c.asked, revisions, bounded, c.revisions, c.bounded)
 		}
+	}
+}
+
+func TestRefusedPutIsNotStored(t *testing.T) {
+	entries, has := map[uint64]*raftpb.Entry{}, keys{}
+	for i, r := range map[uint64]*pb.InternalRaftRequest{
+		1: {Alarm: &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE}},
+		2: {Put: &pb.PutRequest{Key: []byte("/refused")}},
+		3: {Alarm: &pb.AlarmRequest{Action: pb.AlarmRequest_DEACTIVATE}},
+		4: {Put: &pb.PutRequest{Key: []byte("/stored")}},
+		6: {Put: &pb.PutRequest{Key: []byte("/after a gap")}},
+	} {
+		data, err := proto.Marshal(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		entries[i] = &raftpb.Entry{Data: data}
+	}
+	if (&Drill{FaultKeys: "/"}).noteEntries(has, entries, 1); len(has) != 1 || !has.has("/stored") {
+		t.Errorf("got %v, want only /stored", has)
 	}
 }

@@ -5,9 +5,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 
 	"go.etcd.io/bbolt"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -42,16 +44,30 @@ func (d *Drill) stored(dir string) keys {
 		has, applied = keys{}, 0
 	}
 	entries := readLog(filepath.Join(dir, "member", "wal"))
-	for i := applied + 1; entries[i] != nil; i++ {
-		var r pb.InternalRaftRequest
-		if proto.Unmarshal(entries[i].Data, &r) == nil && r.Put != nil {
-			d.note(has, r.Put.Key, r.Put.Value)
-		}
-	}
+	d.noteEntries(has, entries, applied)
 	if !has.has(firstKey) {
 		return nil // the data of another cluster
 	}
 	return has
+}
+
+// noteEntries adds the keys of the entries that follow the index applied. During an alarm, etcd logs a put and then
+// refuses it, so that of a fault does not count.
+func (d *Drill) noteEntries(to keys, entries map[uint64]*raftpb.Entry, applied uint64) {
+	refuses := false
+	for _, i := range slices.Sorted(maps.Keys(entries)) {
+		follows := i == applied+1
+		if follows {
+			applied = i
+		}
+		switch r := new(pb.InternalRaftRequest); {
+		case proto.Unmarshal(entries[i].Data, r) != nil:
+		case r.Alarm != nil && r.Alarm.Action != pb.AlarmRequest_GET:
+			refuses = r.Alarm.Action == pb.AlarmRequest_ACTIVATE
+		case follows && r.Put != nil && (!refuses || d.written.has(string(r.Put.Key))):
+			d.note(to, r.Put.Key, r.Put.Value)
+		}
+	}
 }
 
 // readDatabase returns the acknowledged keys in a database, and the index of the last entry that
