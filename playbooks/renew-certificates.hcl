@@ -169,10 +169,15 @@ phase "revive" {
     }
   }
 
+  # Unlike with wait_for, a host need not be in the member list.
   task "etcd_health" "revived" {
-    wait_for = "serving"
-    members  = local.hosts[*].name
-    timeout  = var.health_timeout
+    timeout = var.health_timeout
+
+    retry {
+      attempts = 1000
+      interval = "500ms"
+      until    = alltrue([for m in self.members : m.serves if contains(local.hosts[*].name, m.host)])
+    }
   }
 
   task "playbook" "restart_rest" {
