@@ -24,7 +24,7 @@ var completions = map[string]string{
 // collectExtras returns the files beside the program: README and licences, and what the
 // program itself writes, for which it is built for this machine.
 func (r *release) collectExtras(work string) ([]file, error) {
-	readme, err := os.ReadFile("README.md")
+	manual, err := collectManual(os.DirFS("."))
 	if err != nil {
 		return nil, err
 	}
@@ -32,7 +32,7 @@ func (r *release) collectExtras(work string) ([]file, error) {
 	if err != nil {
 		return nil, err
 	}
-	files := append([]file{{name: "README.md", install: "/usr/share/doc/etcdplay/README.md", mode: 0o644, data: readme}}, licences...)
+	files := append(manual, licences...)
 	if _, err := r.compile(runtime.GOOS, runtime.GOARCH, work); err != nil {
 		return nil, err
 	}
