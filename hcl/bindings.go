@@ -290,10 +290,13 @@ func (e *expr) evaluate(s *engine.Scope) (cty.Value, engine.Diagnostics) {
 	return v, nil
 }
 
-// explainNull adds to findings about a null that it is the result of a skipped task.
+// explainNull adds to findings about a null where it comes from: a host without a member, or a skipped task.
 func (e *expr) explainNull(found engine.Diagnostics, s *engine.Scope) {
 	if s == nil || len(found) == 0 {
 		return
+	}
+	if d := &found[0]; strings.HasSuffix(d.Summary, "from null value") && strings.Contains(e.x.Text(), "etcd::member_for(") {
+		d.Detail += " etcd::member_for is null if no member of the running cluster has the peer URL of the host."
 	}
 	for _, name := range e.Tasks() {
 		if taskStatus(s.Tasks[name]) != "skipped" {
