@@ -69,7 +69,7 @@ var jobs = []job{
 	},
 	{
 		run:    "restore-v3 --var snapshot=$WORK/saved.db --var even_if_healthy=true --confirm 'replace the living cluster'",
-		before: "etcdctl 3.6 demo-etcd-1 snapshot save saved.db", spoil: "exec truncate -s 8192 saved.db",
+		before: "etcdctl 3.6 demo-etcd-1 snapshot save $WORK/saved.db", spoil: "exec truncate -s 8192 saved.db",
 	},
 	{run: "recover-quorum-v3 --var lost=demo-etcd-2,demo-etcd-3 --confirm 'lose 0 revisions'", before: loseTwo},
 	{
