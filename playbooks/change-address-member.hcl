@@ -63,6 +63,14 @@ phase "move" {
     allow_downtime = var.allow_downtime
   }
 
+  task "wait" "listens" {
+    for_each = [var.member.member.peer_urls[0], var.member.member.client_urls[0]]
+    when     = var.served && task.new_urls.changed && startswith(each.value, "http")
+    on       = var.member
+    address  = split("/", each.value)[2]
+    timeout  = var.health_timeout
+  }
+
   task "etcd_configure_done" "started" {
     when = var.served && task.new_urls.changed
     on   = var.member
@@ -99,9 +107,10 @@ phase "move" {
     }
 
     task "systemd_unit" "start_as_before" {
-      when  = task.old_urls.changed == true
-      on    = var.member
-      state = "started"
+      when           = task.old_urls.changed == true && task.restart_moved.status != "skipped"
+      on             = var.member
+      state          = "restarted"
+      allow_downtime = var.allow_downtime
     }
   }
 }
