@@ -20,7 +20,7 @@ func TestChooseDeletion(t *testing.T) {
 		{"a series, beside other keys", "+abc -a +x -x -b +y -c", 2, 3},
 		{"a later value is not in a series", "+abc -a +b -b -c", 2, 2},
 		{"a pause ends a series", "+abc -a" + pause + " -b -c", 3 + seriesGap, 2},
-		{"a second run takes the same", "+abcde -a -bcd -e +bcd", 3, 3},
+		{"a second run takes the same", "+abcdef -a -bcd -ef +bcd", 3, 3},
 		{"another accident after a restore", "+abcd -abc +abc -cd", 4, 2},
 		{"a restore that was begun", "+abcde -abc +a -de", 2, 3},
 		{"newer values were deleted too", "+abcd -abcd +abc +a -abc", 5, 3},
