@@ -13,10 +13,11 @@ import (
 const settleTime = 20 * time.Second
 
 // Settle checks until no fault is left that may end by itself, such as an election, for settleTime at
-// most. It calls waiting before each pause. If ctx ends in a pause, the error is runs.ErrInterrupted.
+// most after the first check, which may itself take longer on a busy cluster.
+// It calls waiting before each pause. If ctx ends in a pause, the error is runs.ErrInterrupted.
 func Settle(ctx context.Context, checkOnce func() (check.Report, error), waiting func()) (check.Report, error) {
-	for begun := time.Now(); ; {
-		report, err := checkOnce()
+	report, err := checkOnce()
+	for begun := time.Now(); ; report, err = checkOnce() {
 		if err != nil || time.Since(begun) > settleTime || !slices.ContainsFunc(report.Faults(), func(f check.Finding) bool { return f.Passing }) {
 			return report, err
 		}

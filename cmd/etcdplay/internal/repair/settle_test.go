@@ -38,3 +38,18 @@ func TestSettle(t *testing.T) {
 		})
 	}
 }
+
+func TestSlowCheckIsRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		checks, f := 0, fault(start)
+		f.Passing = true
+		_, err := Settle(t.Context(), func() (check.Report, error) {
+			checks++
+			time.Sleep(2 * settleTime)
+			return check.Report{Findings: []check.Finding{f}}, nil
+		}, func() {})
+		if checks != 2 || err != nil {
+			t.Errorf("got %d checks and %v, want 2", checks, err)
+		}
+	})
+}
