@@ -28,7 +28,9 @@ type probed struct {
 	otherLogs, idleDisks   []string
 	strayLogs, closedFiles []string
 	failedTrial            string
+	brokenCommand          string
 	lacksInodes            bool
+	timedOut               bool // before program and settings were checked
 	mayDial                bool // sshd lets this program connect from there
 }
 
@@ -50,7 +52,7 @@ func (h *HostFacts) readClues(ctx context.Context, r conn.Reader, spec engine.Ho
 	if reading.Go(func() { d.setup = p.ReadSetup(ctx) }); !suspect {
 		return
 	}
-	reading.Go(func() { d.history = p.ReadHistory(ctx) })
+	reading.Go(func() { d.history, d.brokenCommand = p.ReadHistory(ctx), p.FindBrokenCommand(ctx) })
 	reading.Go(func() { d.mayDial = mayDial(ctx, r, spec.Member.PeerURLs) })
 	if h.DataDir == "" {
 		return

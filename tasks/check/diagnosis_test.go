@@ -402,6 +402,14 @@ func TestDiagnosis(t *testing.T) {
 		"all are on spares, and are down": {
 			change: func(f *Facts) { f.cutPower(); f.addBackup(30); f.Move = Move{Hosts: []string{"new"}, IsWhole: true} }, want: "settings",
 		},
+		"the quorum is lost for good during a replacement": {
+			change: func(f *Facts) {
+				d := f.cutPower()
+				damage(d[0])
+				d[1].Removed, f.Hosts[1].HeldBy, f.Runs = true, "r1", []RunFacts{{ID: "r1", Open: true}}
+			},
+			want: "recover-quorum-v3",
+		},
 		"a restore is half done": {
 			change: func(f *Facts) {
 				f.cutPower()

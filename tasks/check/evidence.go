@@ -83,7 +83,10 @@ func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, host
 			continue
 		}
 		e.Frozen = h.seen().IsFrozen()
-		all.Go(func() { e.StartProblems, _ = configure.FindStartProblems(ctx, r, *h.start) })
+		all.Go(func() {
+			e.StartProblems, _ = configure.FindStartProblems(ctx, r, *h.start)
+			h.details().timedOut = ctx.Err() != nil
+		})
 		all.Go(func() { e.Listening, e.Unreached = dialMembers(ctx, r, o.Hosts, 3*dialTimeout) }) // a busy host is not cut off
 		if h.DataDir == "" {
 			continue

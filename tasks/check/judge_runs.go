@@ -8,6 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 )
 
 // RunFacts is a run on the cluster, as this machine has recorded it.
@@ -124,6 +125,14 @@ func (j *judge) continueRun(run RunFacts) []Remedy {
 		return []Remedy{resume, abort.leaveToPerson()}
 	}
 	return []Remedy{resume, abort}
+}
+
+// isOvertaken reports whether only a new cluster can help, and the open run is not making one: that masks all hosts
+// before it changes any data. Such a run can be neither resumed nor aborted, since both ask the old cluster.
+func (j *judge) isOvertaken(run *RunFacts, s recovery.State) bool {
+	return run.Open && j.Client.API != 2 && !j.hasQuorum() && s.SortVoters().AreTooFew() &&
+		slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.Evidence != nil && h.HeldBy == "" }) &&
+		!slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.evidence().RestoredBy == run.ID })
 }
 
 // judgeRuns names the runs that may explain the other findings, so it comes after them.

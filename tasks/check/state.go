@@ -30,6 +30,11 @@ func (j *judge) classify() recovery.State {
 			machine.Copy.Revision = b.Revision
 		}
 	}
+	for _, m := range s.Machines {
+		if m.Host == recovery.Held && j.isOvertaken(j.findHolder(j.hostFacts(m.Member.Host)), s) {
+			m.Host = recovery.Usable
+		}
+	}
 	j.addDoubts(s)
 	return s
 }

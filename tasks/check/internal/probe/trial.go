@@ -59,3 +59,14 @@ func (h Host) TryUnit(ctx context.Context) string {
 	}
 	return ""
 }
+
+// FindBrokenCommand returns the file that the unit starts, if that has failed to run and still cannot. It may be a
+// wrapper, which nobody asks for a version.
+func (h Host) FindBrokenCommand(ctx context.Context) string {
+	const script = `f=$SANDBOX_ROOT$1; [ -r "$f" ] || exit
+case $(head -c 5 "$f" | od -An -tx1 | tr -d ' ') in 2321* | 7f454c460[12]) [ -x "$f" ] && exit ;; esac; echo "$1"`
+	if status := h.Unit.ExecMainStatus; status != 126 && status != 203 {
+		return ""
+	}
+	return strings.Join(h.query(ctx, script, h.Start.Argv[0]), "")
+}
