@@ -10,7 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 )
 
-var dnsForm = lazyregexp.New(`^([A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?\.)*[A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?$`)
+var dnsForm = lazyregexp.New(`^([A-Za-z0-9]([\w-]{0,61}[A-Za-z0-9])?\.)*[A-Za-z0-9]([\w-]{0,61}[A-Za-z0-9])?\.?$`)
 
 // digitsOnly matches names such as 10.0.0, which programs can take for an IPv4
 // address.

@@ -160,6 +160,9 @@ func readMember(h engine.HostSpec, m engine.MemberSpec) engine.MemberSpec {
 		}
 	}
 	m.ClientURLs = clients
+	for _, urls := range []*[]string{&m.ClientURLs, &m.ListenClientURLs, &m.ListenPeerURLs} { // Unix sockets stay in the host's settings
+		*urls = append([]string(nil), slices.DeleteFunc(slices.Clone(*urls), func(u string) bool { return strings.HasPrefix(u, "unix") })...)
+	}
 	for _, urls := range []*[]string{&m.PeerURLs, &m.ClientURLs} {
 		if slices.ContainsFunc(*urls, func(u string) bool { return memberURLProblem(u, false) != "" }) {
 			*urls = nil

@@ -133,6 +133,8 @@ func (d Draft) describeManager(c *cluster) string {
 		return "# kubeadm runs this etcd as a static pod. Upgrades and new nodes stay with kubeadm.\n"
 	case found.Manager != "":
 		return "# " + found.Manager + " runs this etcd. Checks and backups work; changes of the hosts stay with " + found.Manager + ".\n"
+	case found.Running && found.Unit == "":
+		return "# No unit of systemd runs this etcd. Checks and backups work; playbooks cannot stop or start it.\n"
 	}
 	return ""
 }
@@ -222,7 +224,7 @@ func (d Draft) writeCluster(b *strings.Builder, c *cluster, hosts []engine.HostS
 	writeAttribute(b, "scheme", cmp.Or(schemeOf(hosts[0].Member), "http"))
 	fmt.Fprintf(b, "members = %s\n%s", quoteList(c.spec.Members), d.client())
 	first := hosts[0].Member.ServerTLS
-	if first == nil {
+	if first == nil || schemeOf(hosts[0].Member) != "https" { // only peers may use them
 		return false
 	}
 	if common = !slices.ContainsFunc(hosts, func(h engine.HostSpec) bool {

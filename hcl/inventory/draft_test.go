@@ -102,3 +102,16 @@ func TestDraftOfOddName(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// TestDraftOfUnusualURLs has what etcd accepts: a Unix socket, an underscore and a last dot in a name, and TLS
+// for peers only.
+func TestDraftOfUnusualURLs(t *testing.T) {
+	m := engine.MemberSpec{
+		Name: "a", PeerURLs: []string{"https://etcd_1.example.:2380"}, ClientURLs: []string{"http://etcd_1:2379"},
+		ListenClientURLs: []string{"unix:///run/etcd.sock", "http://0.0.0.0:2379"}, ServerTLS: &engine.ServerTLS{PeerCertFile: "/c", PeerKeyFile: "/k"},
+	}
+	src, err := Draft{Name: "c", Members: []engine.MemberSpec{m}, Found: map[string]engine.Installation{"a": {Member: m}}}.Write()
+	if err != nil || !strings.Contains(string(src), `["http://0.0.0.0:2379"]`) || !strings.Contains(string(src), "peer_cert_file") {
+		t.Errorf("got %v\n%s", err, src)
+	}
+}

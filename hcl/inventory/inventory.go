@@ -208,7 +208,7 @@ func (h *host) resolve(c *cluster) engine.HostSpec {
 		maps.Copy(s.Settings, h.spec.Settings)
 	}
 	s.Member.ServerTLS = cmp.Or(s.Member.ServerTLS, c.serverTLS)
-	if own, read := c.found[s.Name]; read {
+	if own := c.found[s.Name]; own.HasMember() || own.Manager != "" || len(c.spec.Members) == 1 { // else it is the etcd of a package
 		fillMember(&s.Member, readMember(s, own.Member))
 	}
 	if c.model != nil {

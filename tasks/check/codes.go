@@ -90,4 +90,5 @@ var codes = []Code{
 	{"data-not-compared", "The data of a voter could not be compared with that of the others.", ""},
 	{"figures-unread", "The figures that a member publishes could not be read, so nothing is known of its disk.", ""},
 	{"host-unread", "A host of the inventory could not be read, so nothing is known of its disk, its certificates and its next start.", ""},
+	{"repair-refused", "The members serve, but a replacement of one or a restore would be refused, because of how etcd is installed.", ""},
 }

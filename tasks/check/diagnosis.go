@@ -50,7 +50,7 @@ func (j *judge) findObstacle(h *HostFacts) *obstacle {
 	case len(h.pod().Rivals) > 0:
 		return &obstacle{need: NeedSettings, why: "its pod has a second manifest", cure: "Move that away first.", elsewhere: true}
 	case h.State == "" && h.Unit != "":
-		return &obstacle{need: NeedProgram, cure: "Install etcd there, or correct the unit in the inventory."}
+		return &obstacle{need: NeedProgram, cure: "Install etcd there, or correct the unit in the inventory. If another tool runs etcd, such as Compose, start it with that."}
 	case h.details().unmounted.AtBoot:
 		return describeUnmounted(h)
 	case h.details().lacksInodes:

@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
@@ -55,6 +56,7 @@ func TestJudgeDifferences(t *testing.T) {
 		},
 		"all listen on localhost":   {change: onLocalhost, all: true, blocked: []string{":2379"}, want: "note member-differs cluster"},
 		"a proxy listens for one":   {change: onLocalhost},
+		"the unit has no file":      {change: func(h *inspect.Host) { h.Unit.UnitFileState = "transient" }, want: "note repair-refused b", says: "gone after a stop"},
 		"started by hand":           {change: unowned("session-1.scope"), want: "warning member-differs b, needs settings [b]", says: "process 7"},
 		"no unit, but another one":  {change: func(h *inspect.Host) { unowned("kv.service")(h); h.NoUnit = true }, want: "note member-differs b"},
 		"the unit's file is gone":   {change: func(h *inspect.Host) { unowned("etcd.service")(h); h.NoUnit = true }, want: "warning next-start-fails b, needs settings [b]"},
@@ -66,7 +68,7 @@ func TestJudgeDifferences(t *testing.T) {
 			w := newWays(engine.Look{}, f.InventoryHosts)
 			for i, m := range f.Cluster.Members {
 				f.InventoryHosts[i].Member = engine.MemberSpec{PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs}
-				seen := &inspect.Host{Process: &proc.Process{PID: 7, Database: proc.File{Inode: 1}, Listeners: inspect.ParseListeners("http://0.0.0.0:2379,http://0.0.0.0:2380")}}
+				seen := &inspect.Host{Host: etcdunit.Host{Process: &proc.Process{PID: 7, Database: proc.File{Inode: 1}, Listeners: inspect.ParseListeners("http://0.0.0.0:2379,http://0.0.0.0:2380")}}}
 				if c.change != nil && (c.all || i == 1) {
 					c.change(seen)
 				}
@@ -91,7 +93,7 @@ func TestJudgeDifferences(t *testing.T) {
 func TestJudgeUnownedDown(t *testing.T) {
 	f := healthy(3)
 	f.stop(1)
-	f.Hosts[1].details().seen = &inspect.Host{Unowned: true, Process: &proc.Process{PID: 7}}
+	f.Hosts[1].details().seen = &inspect.Host{Host: etcdunit.Host{Unowned: true, Process: &proc.Process{PID: 7}}}
 	if found := Judge(f).Findings[0]; oneLine(found) != "critical member-down b, needs settings [b]" || !strings.Contains(found.Cause, "process 7") {
 		t.Errorf("got %s: %s", oneLine(found), found.Cause)
 	}

@@ -40,7 +40,7 @@ func (j *judge) judgeDifferences() {
 		if m == nil || m.Health != world.Healthy || h.Why != "" {
 			continue
 		}
-		for _, d := range slices.Concat(compareWithUnit(h), compareNextStart(h, *m), j.compareURLs(h, *m)) {
+		for _, d := range slices.Concat(compareWithUnit(h), compareNextStart(h, *m), j.compareURLs(h, *m), findRefusal(h)) {
 			kinds, hosts[d.kind] = lists.AppendNew(kinds, d.kind), lists.AppendNew(hosts[d.kind], h.Host)
 			causes[d.kind] = append(causes[d.kind], fmt.Sprintf("On %s, %s.", h.Host, d.text))
 		}
@@ -92,6 +92,19 @@ func compareNextStart(h *HostFacts, m world.Member) (found []difference) {
 		found = append(found, difference{fmt.Sprintf("the member list has the peer URL %s, but after a restart listen-peer-urls would be %s", list(m.PeerURLs), describeSetting(set)), kind})
 	}
 	return found
+}
+
+// findRefusal finds what would keep a playbook from replacing the member, as far as that needs no plan.
+func findRefusal(h *HostFacts) []difference {
+	seen := h.seen()
+	why := cmp.Or(seen.WhyUncontrolled(), seen.Next.Unclear())
+	if why == "" && !h.leftData {
+		why = h.otherDataDir
+	}
+	if why == "" || seen.Unowned || h.Manager != "" || h.Next != nil && len(h.Next.Problems) > 0 { // these have a finding
+		return nil
+	}
+	return []difference{{why, differenceKind{Note, "repair-refused", "A replacement or a restore would be refused. Correct that while the cluster is well.", ""}}}
 }
 
 func coversOne(listeners []netip.AddrPort, urls []string) bool {

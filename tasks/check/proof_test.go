@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
@@ -148,7 +149,7 @@ func TestDataUnderRunningMembers(t *testing.T) {
 	for _, size := range []int{1, 3} {
 		f := withData(size)
 		for i := range f.Hosts {
-			f.Hosts[i].details().seen = &inspect.Host{Process: &proc.Process{Database: proc.File{Inode: 1}}, Data: inspect.Data{Lost: "it is covered", Displaced: true}}
+			f.Hosts[i].details().seen = &inspect.Host{Host: etcdunit.Host{Process: &proc.Process{Database: proc.File{Inode: 1}}}, Data: inspect.Data{Lost: "it is covered", Displaced: true}}
 		}
 		if chosen, named := listFinalSteps(Judge(f)); chosen != nil || named == nil {
 			t.Errorf("%d members: repair may choose %v, and names %v", size, chosen, named)

@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 )
 
@@ -29,6 +30,9 @@ type Found struct {
 	Authorities []*x509.Certificate
 	Chain       []*x509.Certificate // of the client, the leaf first
 	Server      *x509.Certificate   // of the member; nil if the inventory names the files
+	// Automatic says that the member has signed its certificate itself (auto-tls). That is then the authority, and
+	// it differs between hosts.
+	Automatic bool
 
 	hasOpenSSL bool
 }
@@ -42,11 +46,16 @@ func Find(ctx context.Context, r conn.Reader, c engine.Cluster) (Found, error) {
 	if c.TLS.Host != (engine.TLSFiles{}) {
 		return readNamed(ctx, r, c.TLS.Host)
 	}
-	member, err := locateMemberFiles(ctx, conn.Remember(r), c.Unit)
-	if err != nil {
+	found, start, err := readMember(ctx, conn.Remember(r), c)
+	switch automatic, _ := start.Setting("auto-tls"); {
+	case err != nil:
 		return Found{}, err
+	case found.Member.ServerTLS != nil && found.Member.ServerTLS.CertFile != "":
+		return search(ctx, r, locateFiles(*found.Member.ServerTLS, start))
+	case automatic.Value == "true":
+		return readAutomatic(ctx, r, found.DataDir)
 	}
-	return search(ctx, r, member)
+	return Found{}, errors.New("no settings of etcd there name a certificate (cert-file)")
 }
 
 // readNamed reads exactly these files.
@@ -65,33 +74,26 @@ func readNamed(ctx context.Context, r conn.Reader, files engine.TLSFiles) (Found
 	return f, nil
 }
 
-// locateMemberFiles returns the member's files for TLS, by their paths on the host.
-func locateMemberFiles(ctx context.Context, r conn.Reader, unit string) (engine.ServerTLS, error) {
-	found, err := etcdunit.FindInstallation(ctx, r, unit)
-	if err == nil && found.Member.ServerTLS == nil && unit != "" { // which may be only a default
+// readMember returns how the member is installed, and how it is started. The start is empty under a manager, whose
+// pod has the files under the host's paths.
+func readMember(ctx context.Context, r conn.Reader, c engine.Cluster) (engine.Installation, etcdunit.Start, error) {
+	found, err := etcdunit.FindInstallation(ctx, r, c.Unit)
+	if err == nil && !found.HasMember() && found.Member.ServerTLS == nil && c.Unit != "" { // which may be only a default
 		found, err = etcdunit.FindInstallation(ctx, r, "")
 	}
-	switch {
-	case err != nil:
-		return engine.ServerTLS{}, err
-	case found.Member.ServerTLS == nil || found.Member.ServerTLS.CertFile == "":
-		return engine.ServerTLS{}, errors.New("no settings of etcd there name a certificate (cert-file)")
+	if err != nil || found.Manager != "" {
+		return found, etcdunit.Start{}, err
 	}
-	t := *found.Member.ServerTLS
-	if found.Manager != "" || path.Ext(found.Unit) != ".service" { // a pod has them under the host's paths
-		return t, nil
+	c.Unit, c.DataDir = cmp.Or(found.Unit, "etcd.service"), found.DataDir
+	h, err := inspect.Read(ctx, r, c)
+	if h.Process != nil && (found.Unit == "" || !h.Next.ShowsAll()) {
+		return found, h.Now, err
 	}
-	u, err := r.Unit(ctx, found.Unit)
-	if err == nil {
-		u, err = etcdunit.Unmasked(ctx, r, u, found.Unit)
-	}
-	if err != nil {
-		return t, err
-	}
-	start, err := etcdunit.Read(ctx, r, u)
-	if err != nil {
-		return t, err
-	}
+	return found, h.Next, cmp.Or(err, h.Unread)
+}
+
+// locateFiles returns the member's files for TLS by their paths on the host.
+func locateFiles(t engine.ServerTLS, start etcdunit.Start) engine.ServerTLS {
 	for _, file := range []*string{&t.CAFile, &t.CertFile, &t.KeyFile, &t.PeerCAFile, &t.PeerCertFile, &t.PeerKeyFile} {
 		if rest, ok := strings.CutPrefix(*file, "/etc/ssl/certs/"); ok && start.Env["ETCD_SSL_DIR"] != "" && !start.InContainer() {
 			*file = path.Join(start.Env["ETCD_SSL_DIR"], rest) // Container Linux's wrapper mounts it
@@ -99,7 +101,7 @@ func locateMemberFiles(ctx context.Context, r conn.Reader, unit string) (engine.
 			*file = start.HostPath(*file)
 		}
 	}
-	return t, nil
+	return t
 }
 
 // clientNames are those of client certificates, without their endings, in the order of preference: kubeadm's,

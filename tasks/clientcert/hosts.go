@@ -131,6 +131,9 @@ func (h *Hosts) Config(ctx context.Context, member string) (*tls.Config, error) 
 	if err != nil {
 		return nil, err
 	}
+	if r.Automatic {
+		return h.trustAutomatic(ctx, h.ownerOf(member)), nil
+	}
 	c := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: r.Roots(), ServerName: h.look.Cluster.TLS.ServerName}
 	if r.Chain == nil {
 		return c, nil

@@ -143,6 +143,11 @@ func isSame(flag, a, b string) bool {
 	if a == b || !strings.HasSuffix(flag, "-urls") && flag != "initial-cluster" {
 		return a == b
 	}
+	if flag == "initial-cluster" { // in which a blank is a part of a name
+		x, err := world.ParseInitialCluster(a)
+		y, err2 := world.ParseInitialCluster(b)
+		return err == nil && err2 == nil && maps.EqualFunc(x, y, func(p, q []string) bool { return isSame("peer-urls", strings.Join(p, ","), strings.Join(q, ",")) })
+	}
 	sorted := func(text string) []string { return slices.Sorted(slices.Values(splitList(text))) }
 	return slices.Equal(sorted(a), sorted(b))
 }

@@ -102,6 +102,9 @@ func observe(ctx context.Context, l engine.Look, a args) (s state, err error) {
 				return s.refuse(l, err), ctx.Err()
 			}
 		case own, len(a.Like) == 0 && c.Starts():
+		case c.Unclear() != "" && !joins:
+			s.Problem, s.Help = c.Unclear(), "let the unit start etcd itself or by a shell script, with its settings in files"
+			return s, nil
 		default:
 			s.Problem = fmt.Sprintf("%s has no settings of a member for %s, and no model for them could be read: %s", l.Host.Name(), unit, strings.ReplaceAll(why.Error(), "\n", "; "))
 			s.Help = "install and configure etcd there like on the other members, or start one of these hosts"

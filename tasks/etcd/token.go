@@ -311,7 +311,8 @@ func (a *access) explainPermission(err error) error {
 	case strings.Contains(said, "authentication failed"):
 		return LoginRefused(auth, a.password, said, err)
 	case strings.Contains(said, "user name is empty"):
-		text = "etcd requires a user, but the inventory has none: add an auth block to its cluster block, with username and password_env or password_file"
+		text = "etcd requires a user, but the inventory has none: add an auth block to its cluster block, with username and password_env or password_file; " +
+			"without an inventory, give --etcd-user and --etcd-password-env"
 	case auth.Username == "" && (strings.Contains(said, "permission denied") || strings.Contains(said, "user name not found") || strings.Contains(said, "auth: user not found")):
 		text = "etcd uses the name in the client certificate as its user, and this user lacks the permission (" + said + "): add an auth block to the inventory, with a user that has the role root"
 	case strings.Contains(said, "permission denied"):

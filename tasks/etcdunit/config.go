@@ -83,7 +83,7 @@ func parseConfig(content []byte) (map[string]Setting, error) {
 	}
 	settings := map[string]Setting{}
 	add := func(flag, key string, value any) {
-		settings[flag] = Setting{Flag: flag, Value: configValue(value), Name: key}
+		settings[flag] = newSetting(flag, key, configValue(value))
 	}
 	for key, value := range keys {
 		name := strings.ToLower(key)

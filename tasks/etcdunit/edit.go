@@ -139,12 +139,7 @@ func (c *Configuration) ReadFile(ctx context.Context, path string) ([]byte, erro
 func (c *Configuration) IsStaged() bool { return c.pod != nil && c.pod.Staged }
 
 // Unclear returns why the settings cannot be determined; "" if they can.
-func (c *Configuration) Unclear() string {
-	if c.now.whyUnread == "" && c.now.trail.broken != "" {
-		return "the settings of etcd depend on a script that cannot be evaluated: " + c.now.trail.broken
-	}
-	return c.now.whyUnread
-}
+func (c *Configuration) Unclear() string { return c.now.Unclear() }
 
 // NeedsReload reports whether systemd has not read the unit's files since they changed.
 func (c *Configuration) NeedsReload() bool { return c.systemd.NeedDaemonReload }
@@ -240,6 +235,7 @@ func (c *Configuration) keep(path, text string, r reading) {
 // Set gives a setting a value, in the place where it is. A new setting is added beside
 // similar ones. The error says where the setting has to be changed by hand.
 func (c *Configuration) Set(ctx context.Context, flag, value string) error {
+	value = normalize(flag, value)
 	if have, ok := c.now.values[flag]; ok && have == value {
 		return nil
 	}

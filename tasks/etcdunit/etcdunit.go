@@ -4,7 +4,7 @@
 // for a unit of systemd or for a static pod, and starts and stops it. All else only reads from the
 // host: of etcd, it starts nothing but etcd --version. It must not know whether a setting is right
 // or wrong.
-// Begin reading at Runner and Read. ReadProcess determines the same of an etcd that runs.
+// Begin reading at ReadHost, which joins Read for the next start and ReadProcess for the etcd that runs.
 package etcdunit
 
 import (

@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
 
 // usualUnits are the names of etcd's unit in the packages and guides that are common.
@@ -32,10 +33,10 @@ const (
 // coreosWrapper is the script that starts etcd on Container Linux and Flatcar.
 const coreosWrapper = "/usr/lib/coreos/etcd-wrapper"
 
-// FindInstallation determines how etcd is installed on a host. named is the unit that the
-// inventory names; "" means that it has to be found: the one that is active, else one that
-// is enabled, else one that has the settings of a member. The result is empty if the host
-// has no etcd. An error says what could not be read.
+// FindInstallation determines how etcd is installed on a host: it chooses the unit, and returns a view of
+// ReadHost. named is the unit that the inventory names; "" means the one that runs etcd, else one that
+// is enabled, else one that has the settings of a member. The result has no Unit if etcd runs without one, and
+// is empty if the host has no etcd. An error says what could not be read.
 //
 // r is to remember what it was asked, see conn.Remember: while systemd answers, much is read that the
 // settings of a unit usually depend on.
@@ -47,12 +48,14 @@ func FindInstallation(ctx context.Context, r conn.Reader, named string) (engine.
 	if named != "" {
 		names = []string{named}
 	}
-	managed := managedGlances()
+	processes := beginListing(ctx, r)
+	defer processes()
 	site := conn.Glance{What: conn.ReadDir, Path: unitDir}
 	enabled := conn.Glance{What: conn.ReadDir, Path: enabledDir}
 	var looks sync.WaitGroup
 	looks.Go(func() {
-		conn.LookAt(ctx, r, slices.Concat(managed, []*conn.Glance{&site, &enabled}, usualGlances())...)
+		configs := []*conn.Glance{{What: conn.ReadFile, Path: k3sData + "/config"}, {What: conn.ReadFile, Path: rke2Data + "/config"}}
+		conn.LookAt(ctx, r, slices.Concat(managerGlances(), configs, []*conn.Glance{&site, &enabled}, usualGlances())...)
 	})
 	units, err := readUnits(ctx, r, names)
 	looks.Wait()
@@ -74,13 +77,35 @@ func FindInstallation(ctx context.Context, r conn.Reader, named string) (engine.
 		units = append(units, others...)
 	}
 	found, err := chooseInstallation(ctx, r, units)
-	if err != nil || found.Running || named != "" {
+	if err != nil || found.Running && found.HasMember() || named != "" {
 		return found, err
 	}
-	if m, err := readManaged(ctx, r, managed); err != nil || m.Manager != "" && (m.Running || !found.HasMember()) {
-		return m, err
+	if !found.Running {
+		if m, err := readManaged(ctx, r); err != nil || m.Manager != "" && (m.Running || !found.HasMember()) {
+			return m, err
+		}
+	}
+	// A member that is down keeps its unit, since the etcd beside it may be of another cluster.
+	all := processes()
+	if found.HasMember() || len(all) == 0 {
+		return found, nil
+	}
+	if other, err := followProcess(ctx, r, all[0]); err != nil || other.HasMember() || !found.Running {
+		return other, err
 	}
 	return found, nil
+}
+
+// followProcess returns the installation of an etcd that no unit with etcd in its name has started.
+func followProcess(ctx context.Context, r conn.Reader, p proc.Process) (engine.Installation, error) {
+	if path.Ext(p.Unit) == ".service" && engine.ManagerOf(p.Unit) == "" {
+		if h, err := ReadHost(ctx, r, p.Unit, nil); err == nil && h.isOwnUnit() {
+			return h.describeInstallation(ctx, r)
+		}
+	}
+	h := Host{NoUnit: true}
+	h.findProcess(ctx, r, []proc.Process{p}, func(proc.Process, Start) bool { return true })
+	return h.describeInstallation(ctx, r)
 }
 
 // ReadUsualFiles asks r in one round trip for what the settings of etcd usually depend on. It is for a host
@@ -228,27 +253,41 @@ func chooseInstallation(ctx context.Context, r conn.Reader, units []conn.Unit) (
 
 // readInstallation returns the installation of a unit.
 func readInstallation(ctx context.Context, r conn.Reader, u conn.Unit) (engine.Installation, error) {
-	found := engine.Installation{Unit: u.Name, Running: isRunning(u)}
 	others, _ := unitFileGlances(u, u.Name) // where a plan looks next
-	start, err := Read(ctx, r, u, append(others, &conn.Glance{What: conn.ReadFile, Path: "/etc/hostname"})...)
-	if err != nil || len(start.Argv) == 0 {
-		return found, err
+	h, err := ReadHost(ctx, r, u.Name, nil, append(others, &conn.Glance{What: conn.ReadFile, Path: "/etc/hostname"})...)
+	if err = cmp.Or(err, h.Unread); err != nil {
+		return engine.Installation{}, err
 	}
-	get := start.installed()
-	found.Token = get("initial-cluster-token")
-	found.Member = readMember(get)
-	if dir, _ := start.DataDir(); dir.Name != "" || found.HasMember() {
+	return h.describeInstallation(ctx, r)
+}
+
+// describeInstallation returns what an inventory states of the host.
+func (h Host) describeInstallation(ctx context.Context, r conn.Reader) (engine.Installation, error) {
+	found := engine.Installation{
+		Unit: h.Loaded.Name, Running: isRunning(h.Unit) || h.NoUnit && h.Process != nil, Layout: "other",
+		Token: h.value("initial-cluster-token"), Member: readMember(h.value),
+	}
+	dir, _ := h.Next.DataDir()
+	if now, _ := h.Now.DataDir(); now.Value != "" && (dir.Value == "" || h.Next.GuessesDataDir()) {
+		found.DataDir = now.Value
+	} else if dir.Name != "" || found.HasMember() {
 		found.DataDir = dir.Value
 	}
-	if !found.HasMember() {
+	if found.Unit != "" && len(h.Next.Argv) > 0 {
+		found.Layout, found.Dropin, found.EnvFile = h.Next.layout(h.Loaded, found.HasMember())
+	}
+	if found.Unit != "" && !found.HasMember() && (h.Process == nil || found.Member.ListenClientURLs == nil) {
 		found.Member = engine.MemberSpec{} // Container Linux's unit has a name for every host
 	}
-	found.Layout, found.Dropin, found.EnvFile = start.layout(u, found.HasMember())
-	if start.hasDynamicUser() { // which exists only while etcd runs; each start gives it what root owns
+	if h.Next.hasDynamicUser() { // which exists only while etcd runs; each start gives it what root owns
 		found.User, found.Group = "root", "root"
 		return found, nil
 	}
-	return found, addOwner(ctx, r, &found)
+	err := addOwner(ctx, r, &found)
+	if p := h.Process; p != nil && p.Unit == found.Unit && p.Unit != "" && !slices.Contains([]string{"", "root", found.User}, p.User) {
+		found.User, found.Group = p.User, p.Group // a new data directory is open only to its owner
+	}
+	return found, err
 }
 
 // addOwner sets the owner of the data directory, or of the one that it is a symbolic link to.
@@ -267,18 +306,9 @@ func addOwner(ctx context.Context, r conn.Reader, found *engine.Installation) er
 	return nil
 }
 
-// installed returns a function for the value of each flag; "" if it is not set or cannot be
-// determined.
-func (s Start) installed() func(flag string) string {
-	return func(flag string) string {
-		set, _ := s.Setting(flag)
-		return set.Value
-	}
-}
-
 // AdvertisedURLs returns the URLs that the member advertises; nil for those that are not set or cannot be determined.
 func (s Start) AdvertisedURLs() (peers, clients []string) {
-	m := readMember(s.installed())
+	m := readMember(Host{Next: s}.value)
 	return m.PeerURLs, m.ClientURLs
 }
 

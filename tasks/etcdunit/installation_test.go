@@ -21,6 +21,15 @@ type machine struct {
 	host
 	units  map[string]conn.Unit
 	owners map[string]string
+	etcd   string // the unit in whose cgroup etcd runs, as process 7 of the user kv; "" if none runs
+}
+
+func (m machine) Query(context.Context, conn.Command) (conn.Result, error) {
+	if m.etcd == "" {
+		return conn.Result{}, nil
+	}
+	return conn.Result{Stdout: []byte("complete\nprocess 7" + strings.Repeat(" 0", 20) + "\ncgroup /system.slice/" + m.etcd + "\ninode /proc/7 1 9 9 kv kv\nargv etcd\nenviron\n" +
+		"variable ETCD_NAME=n1\nvariable ETCD_DATA_DIR=/d\nvariable ETCD_INITIAL_ADVERTISE_PEER_URLS=http://10.0.0.1:2380\nend\n")}, nil
 }
 
 func (m machine) Unit(_ context.Context, name string) (conn.Unit, error) {
@@ -92,12 +101,32 @@ func TestFindInstallation(t *testing.T) {
 	flags := []string{"/usr/local/bin/etcd", "--name", "n1", "--data-dir", "/data/etcd", "--initial-advertise-peer-urls", "http://10.0.0.1:2380"}
 	flagsFile := "[Service]\nExecStart=/usr/local/bin/etcd --name n1 --data-dir /data/etcd --initial-advertise-peer-urls http://10.0.0.1:2380\n"
 	instance := service("etcd@.service", program, "--data-dir=/d", "--name=n1", "--initial-advertise-peer-urls=http://10.0.0.1:2380")
+	withoutUnit := engine.Installation{Running: true, Layout: "other", DataDir: "/d", Member: peer}
+	const k3s, rke2 = "/var/lib/rancher/k3s/server/db/etcd", "/var/lib/rancher/rke2/server/db/etcd"
 	for name, c := range map[string]struct {
 		m     machine
 		named string
 		want  engine.Installation
 	}{
 		"nothing": {},
+		"no unit": {m: machine{etcd: "docker-1.scope", units: map[string]conn.Unit{"etcd-member.service": coreos()}}, want: withoutUnit},
+		"started by cron": {
+			m: machine{etcd: "cron.service", units: map[string]conn.Unit{"cron.service": with(service("cron.service", "/usr/sbin/cron"), running)}}, want: withoutUnit,
+		},
+		"only the process shows unit, settings and user": {
+			m: machine{etcd: "kv.service", owners: map[string]string{"/d": "root"}, units: map[string]conn.Unit{
+				"kv.service": with(service("kv.service", "/opt/kv"), func(u *conn.Unit) { u.ActiveState, u.MainPID = "active", 7 }),
+			}},
+			want: engine.Installation{Unit: "kv.service", Running: true, Layout: "other", DataDir: "/d", User: "kv", Group: "kv", Member: peer},
+		},
+		"k3s with another datastore": {
+			m:    machine{host: host{files: files{k3s + "/name": "n"}}, owners: map[string]string{"/var": "root", "/var/lib": "root", k3s: "root"}, units: map[string]conn.Unit{"etcd.service": instance}},
+			want: engine.Installation{Unit: "etcd.service", Layout: "other", DataDir: "/d", Member: peer},
+		},
+		"a stopped RKE2": {
+			m:    machine{host: host{files: files{rke2 + "/config": "name: n1\ninitial-advertise-peer-urls: http://10.0.0.1:2380\n"}}, owners: map[string]string{rke2: "root"}},
+			want: engine.Installation{Manager: "rke2", Layout: "other", DataDir: rke2, User: "root", Group: "root", Member: peer},
+		},
 		"flags in the unit": {
 			m: machine{
 				host:   host{files: files{unit: flagsFile}},

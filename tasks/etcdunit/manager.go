@@ -23,28 +23,44 @@ type Manager struct {
 // managers are the tools, by the path that shows that they run a member.
 var managers = []Manager{
 	{"kubeadm", kubeadmPod},
+	{"rke2", rke2Pod},
 	{"rke2", rke2Data},
 	{"k3s", k3sData},
 }
 
-// FindManager returns the tool that runs a member on a host. It reads only a few paths, in one
-// round trip.
-func FindManager(ctx context.Context, r conn.Reader) (Manager, error) {
-	seen := make([]*conn.Glance, len(managers))
-	for i, m := range managers {
-		seen[i] = &conn.Glance{What: conn.Stat, Path: m.At}
+// managerGlances returns a look for each of managers, and then one for the folder of Kubernetes.
+func managerGlances() (all []*conn.Glance) {
+	for _, m := range managers {
+		all = append(all, &conn.Glance{What: conn.Stat, Path: m.At})
 	}
-	kubernetes := conn.Glance{What: conn.Stat, Path: staticpod.Folder}
-	conn.LookAt(ctx, r, append(seen, &kubernetes)...)
+	return append(all, &conn.Glance{What: conn.Stat, Path: staticpod.Folder})
+}
+
+// hasOnlyName reports whether a folder is as k3s and RKE2 leave it if they use another datastore than their own etcd.
+func hasOnlyName(ctx context.Context, r conn.Reader, dir string) bool {
+	files, err := r.ReadDir(ctx, dir)
+	return err == nil && len(files) == 1 && path.Base(files[0].Path) == "name"
+}
+
+// FindManager returns the tool that runs a member on a host. If there is none, that takes one round trip.
+func FindManager(ctx context.Context, r conn.Reader) (Manager, error) {
+	return findManager(ctx, r, func(err error) bool { return err == nil })
+}
+
+// findManager takes a path for present if exists holds for the error of looking at it.
+func findManager(ctx context.Context, r conn.Reader, exists func(error) bool) (Manager, error) {
+	seen := managerGlances()
+	conn.LookAt(ctx, r, seen...)
 	for i, m := range managers {
 		switch err := seen[i].Err; {
-		case err == nil:
+		case err == nil && path.Base(m.At) == "etcd" && hasOnlyName(ctx, r, m.At):
+		case exists(err):
 			return m, nil
 		case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission):
 			return Manager{}, fmt.Errorf("%s: %w", m.At, err)
 		}
 	}
-	if kubernetes.Err == nil {
+	if seen[len(managers)].Err == nil {
 		if p, err := staticpod.Find(ctx, r); err == nil && p.File != "" && (!p.Parked || path.Dir(p.File) == p.Dir) {
 			return Manager{"kubeadm", p.File}, nil
 		}

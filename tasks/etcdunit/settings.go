@@ -19,14 +19,16 @@ import (
 // Setting is one setting that etcd would start with.
 type Setting struct {
 	Flag  string // its flag, without dashes
-	Value string // "true" for a flag without a value
+	Value string // as etcd understands it: "true" for TRUE, and for a flag without a value
 	Name  string // as written: --wal-dir, ETCD_WAL_DIR, or wal-dir in a configuration file
 	At    string // file and line, such as "/etc/default/etcd:3"; "" if unknown
+
+	written string // the value in another spelling; "" if it is written as Value
 }
 
 // String returns the setting as written, with its file and line.
 func (s Setting) String() string {
-	text := s.Name + "=" + s.Value
+	text := s.Name + "=" + cmp.Or(s.written, s.Value)
 	if s.At != "" {
 		text += " in " + s.At
 	}
@@ -93,7 +95,7 @@ func settingsOf(env map[string]string, args []string) map[string]Setting {
 	for name, value := range env {
 		if bare, ok := strings.CutPrefix(name, "ETCD_"); ok && value != "" {
 			flag := strings.ToLower(strings.ReplaceAll(bare, "_", "-"))
-			all[flag] = Setting{Flag: flag, Value: value, Name: name}
+			all[flag] = newSetting(flag, name, value)
 		}
 	}
 	for i, w := range args {
@@ -101,16 +103,16 @@ func settingsOf(env map[string]string, args []string) map[string]Setting {
 		if w == "--" {
 			break
 		}
-		if !strings.HasPrefix(w, "-") || flag == "" {
+		if !isFlag(w) || flag == "" {
 			continue
 		}
-		if !valued && i+1 < len(args) && !strings.HasPrefix(args[i+1], "-") {
+		if !valued && i+1 < len(args) && !isFlag(args[i+1]) {
 			value, valued = args[i+1], true
 		}
 		if !valued {
 			value = "true"
 		}
-		all[flag] = Setting{Flag: flag, Value: value, Name: "--" + flag}
+		all[flag] = newSetting(flag, "--"+flag, value)
 	}
 	return all
 }
@@ -131,7 +133,7 @@ func (s *Start) locate(set Setting) string {
 				continue
 			}
 			at := fmt.Sprintf("%s:%d", text.path, n)
-			if strings.Contains(line, set.Value) || set.Value == "true" && !strings.Contains(line, "=") {
+			if strings.Contains(line, cmp.Or(set.written, set.Value)) || set.Value == "true" && !strings.Contains(line, "=") {
 				return at
 			}
 			named = cmp.Or(named, at)
@@ -163,6 +165,14 @@ func (s Start) Setting(flag string) (set Setting, why string) {
 		return Setting{Flag: flag}, "the arguments of etcd depend on the output of a program, in " + s.lastScript()
 	}
 	return set, ""
+}
+
+// Unclear returns why the settings cannot be determined; "" if they can.
+func (s Start) Unclear() string {
+	if s.whyUnread == "" && s.trail.broken != "" {
+		return "the settings of etcd depend on a script that cannot be evaluated: " + s.trail.broken
+	}
+	return s.whyUnread
 }
 
 // hasUnknownArgs reports whether the output of a program becomes arguments other than the

@@ -78,6 +78,8 @@ func observeSettings(ctx context.Context, l engine.Look, a settingsArgs) (st set
 		return st, nil
 	case h.NoUnit && c.Unit == engine.StaticPod:
 		st.addProblem("%s", etcdunit.NoPod)
+	case h.WhyUncontrolled() != "":
+		st.addProblem("%s", h.WhyUncontrolled())
 	}
 	if st.AtBoot = !h.NoUnit && h.Unit.UnitFileState != "disabled"; h.Unread != nil || len(h.Next.Argv) == 0 {
 		return st, h.Unread

@@ -1,10 +1,12 @@
 package snapshot
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"net"
@@ -38,6 +40,8 @@ type source struct {
 	ServerName string `json:"server_name,omitempty"`
 	// Files are on the host that saves, which reads them instead of getting CA, Cert and Key.
 	Files engine.TLSFiles `json:"files,omitzero"`
+	// Automatic says that the authority is the member's own certificate, whatever names that has.
+	Automatic bool `json:"automatic,omitempty"`
 
 	hosts *clientcert.Hosts // they sign for this machine; nil unless they have the certificate
 }
@@ -51,8 +55,10 @@ func sourceOf(ctx context.Context, l engine.Look, endpoint string) (s source, er
 	if l.Host == nil {
 		s.hosts = clientcert.Of(l)
 		s.hosts.Wait(ctx)
-	} else if s.Files, err = findFilesOnHost(ctx, l); err != nil {
+	} else if found, err := findFilesOnHost(ctx, l); err != nil {
 		return s, err
+	} else {
+		s.Files, s.Automatic = found.Files, found.Automatic
 	}
 	for _, f := range []struct {
 		to        *[]byte
@@ -70,16 +76,16 @@ func sourceOf(ctx context.Context, l engine.Look, endpoint string) (s source, er
 
 // findFilesOnHost returns the files with which the task's host logs in to etcd; none unless the inventory says
 // that they are on the hosts.
-func findFilesOnHost(ctx context.Context, l engine.Look) (engine.TLSFiles, error) {
+func findFilesOnHost(ctx context.Context, l engine.Look) (clientcert.Found, error) {
 	hosts := clientcert.Of(l)
 	if hosts == nil {
-		return engine.TLSFiles{}, nil
+		return clientcert.Found{}, nil
 	}
 	found, err := hosts.On(ctx, l.Host.Name())
 	if err != nil {
-		return found.Files, fmt.Errorf("%s needs a client certificate of its own to save a snapshot, since keys stay on their hosts: %w. Save on the host of a member, or on this machine", l.Host.Name(), err)
+		return found, fmt.Errorf("%s needs a client certificate of its own to save a snapshot, since keys stay on their hosts: %w. Save on the host of a member, or on this machine", l.Host.Name(), err)
 	}
-	return found.Files, nil
+	return found, nil
 }
 
 // readFiles reads Files, on the host that has them.
@@ -108,6 +114,14 @@ func (s source) tlsConfig(ctx context.Context, member string) (*tls.Config, erro
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM(s.CA) {
 			return nil, errors.New("the inventory's ca_file has no certificate")
+		}
+	}
+	if own, _ := pem.Decode(s.CA); s.Automatic && own != nil {
+		c.InsecureSkipVerify, c.VerifyConnection = true, func(shown tls.ConnectionState) error {
+			if !bytes.Equal(shown.PeerCertificates[0].Raw, own.Bytes) {
+				return errors.New("its certificate is not " + s.Files.CAFile + "; with auto-tls, save on the member's own host or on this machine")
+			}
+			return nil
 		}
 	}
 	if len(s.Cert) > 0 {

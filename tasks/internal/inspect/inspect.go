@@ -1,5 +1,5 @@
-// Package inspect is the one reader of a member's host. It knows what runs there (package proc), what the unit
-// would start (package etcdunit), and where the data is. The running process is the first witness. Each
+// Package inspect reads a host for the member that the inventory has there. etcdunit.ReadHost says what runs
+// and what would start; this package adds where the data is. The running process is the first witness. Each
 // setting has its place, and what could not be read is zero, never a default. It must not know the cluster's
 // state, findings or remedies: check and the task types make their views of a Host.
 //
@@ -7,7 +7,6 @@
 package inspect
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -16,7 +15,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -28,85 +26,24 @@ import (
 
 // Host is what was read on the host of a member.
 type Host struct {
-	NoUnit  bool
-	Unit    conn.Unit        // its state; zero with NoUnit
-	Loaded  conn.Unit        // the same as it is without a mask
-	Manager etcdunit.Manager // read only if the unit is not active
-
-	Next   etcdunit.Start // what the unit would start; empty if it starts nothing
-	Unread error          // why Next or Manager could not be read; nil if they were
-
-	Process *proc.Process  // the etcd of the member; nil if none is seen
-	Now     etcdunit.Start // what Process was started with
-	// Unowned says that the unit has not started Process, so that a stop of the unit would not end it.
-	Unowned bool
-
+	etcdunit.Host
 	Data // see FindDataDir and ReadData
 
 	reader  conn.Reader
 	cluster engine.Cluster
 }
 
-// processGrace is how much longer than systemd the list of processes may take. One that waits for a dead disk
-// can block its reader.
-const processGrace = 3 * time.Second
-
-// Read reads the unit that the cluster names for the host, what that would start, and the etcd that runs. It
-// takes the round trips of the unit and its files. The error is that of asking for the unit.
+// Read reads the unit that the cluster names for the host, and the etcd that has the data or the address of the
+// member. The error is that of asking for the unit.
 func Read(ctx context.Context, r conn.Reader, c engine.Cluster) (*Host, error) {
-	h := &Host{reader: r, cluster: c}
-	listing, stop := context.WithCancel(ctx)
-	var reading sync.WaitGroup
-	defer reading.Wait()
-	defer stop()
-	var running proc.Host
-	reading.Go(func() { running, _ = proc.List(listing, r) }) // without it no process is seen
-	u, err := r.Unit(ctx, c.Unit)
-	if h.NoUnit = errors.Is(err, conn.ErrNoUnit); err == nil {
-		h.Unit = u
-	} else if !h.NoUnit {
-		return h, err
-	}
-	defer time.AfterFunc(processGrace, stop).Stop()
-	var noManager error
-	if h.Unit.ActiveState != "active" && c.Unit != engine.StaticPod {
-		reading.Go(func() { h.Manager, noManager = etcdunit.FindManager(ctx, r) })
-	}
-	if err == nil {
-		if h.Loaded, h.Unread = etcdunit.Unmasked(ctx, r, u, c.Unit); h.Unread == nil {
-			h.Next, h.Unread = etcdunit.Read(ctx, r, h.Loaded)
-		}
-	}
-	reading.Wait()
-	h.Unread = cmp.Or(h.Unread, noManager)
-	h.findProcess(ctx, running.Processes)
-	return h, nil
-}
-
-// findProcess sets the etcd that the unit has started, or else one that has the data or the address of the member.
-func (h *Host) findProcess(ctx context.Context, all []proc.Process) {
-	own := h.Next.FindProcess(all, h.Unit)
-	if own != nil {
-		all = []proc.Process{*own}
-	}
-	next, _ := h.Next.DataDir()
-	peerURLs := h.cluster.PeerURLs[h.reader.Name()]
-	for _, p := range all {
-		now, err := etcdunit.ReadProcess(ctx, h.reader, p)
-		if err != nil {
-			now = etcdunit.Start{}
-		}
+	h, err := etcdunit.ReadHost(ctx, r, c.Unit, func(p proc.Process, now etcdunit.Start) bool {
+		peerURLs := c.PeerURLs[r.Name()]
 		dir, _ := now.DataDir()
 		advertised, _ := now.AdvertisedURLs()
 		listens := func(u string) bool { return !p.Contained && Covers(p.Listeners, u) } // a container may have its own network
-		if own != nil || dir.Value != "" && (dir.Value == next.Value || dir.Value == h.cluster.DataDir) ||
-			world.SharesAddress(advertised, peerURLs) || slices.ContainsFunc(peerURLs, listens) {
-			// A daemon may run a container for the unit, and a process without a cgroup may be newer than the unit's state.
-			idle := h.Unit.ActiveState != "active" && h.Unit.MainPID == 0
-			h.Process, h.Now, h.Unowned = &p, now, own == nil && (idle || !p.Contained && p.Unit != "")
-			return
-		}
-	}
+		return dir.Value != "" && dir.Value == c.DataDir || world.SharesAddress(advertised, peerURLs) || slices.ContainsFunc(peerURLs, listens)
+	})
+	return &Host{Host: h, reader: r, cluster: c}, err
 }
 
 // IsStopped reports whether the unit has no process, and is not about to get one.
@@ -140,6 +77,17 @@ func (h *Host) DescribeUnowned() string {
 		return "etcd runs as " + h.Process.String() + ", which does not belong to " + h.cluster.Unit
 	}
 	return "etcd runs as " + h.Process.String() + ", which belongs to " + h.Process.Unit + " and not to " + h.cluster.Unit
+}
+
+// WhyUncontrolled says why the unit could not stop the etcd that runs, and start it again; "" if nothing shows that.
+func (h *Host) WhyUncontrolled() string {
+	switch {
+	case h.Unit.UnitFileState == "transient":
+		return h.Unit.Name + " has no unit file, so it is gone after a stop"
+	case h.Unowned && h.cluster.Unit != engine.StaticPod && h.Process.Unit != "" && (h.NoUnit || !h.Next.InContainer()):
+		return h.DescribeUnowned() + ", so playbooks cannot stop it"
+	}
+	return ""
 }
 
 // Covers reports whether one of the listeners accepts what is sent to a URL. A name may be that of any address but

@@ -73,7 +73,7 @@ func parseProcess(host, f facts) (p Process, ok bool) {
 	p.setFiles(f)
 	p.setSockets(f, strings.TrimSpace(host.first("order")) == "0100")
 	if len(p.Logs) > 0 && len(p.Listeners) > 0 { // the flags of the etcd that is built into this program follow a command
-		for len(p.Argv) > 1 && !strings.HasPrefix(p.Argv[1], "-") {
+		for len(p.Argv) > 1 && (p.Argv[1] == "--" || !strings.HasPrefix(p.Argv[1], "-")) {
 			p.Argv = slices.Delete(p.Argv, 1, 2)
 		}
 		return p, true

@@ -9,11 +9,13 @@ print_cgroups() {
 	done <"$2/cgroup"
 }
 
-# print_links prints the files and the sockets of the process $1.
+# print_links prints the files and the sockets of the process $1. After a chroot, /proc puts its root before each file.
 print_links() {
-	{ ls -ln "$1/exe" "$1/cwd" "$1/fd/"; cat "$1/net/tcp" "$1/net/tcp6"; } | awk '
+	[ "$1/root" -ef / ] && root=/ || root=$(readlink "$1/root")
+	{ ls -ln "$1/exe" "$1/cwd" "$1/fd/"; cat "$1/net/tcp" "$1/net/tcp6"; } | awk -v root="$root/" '
 		(at = index($0, " -> ")) {
 			target = substr($0, at + 4)
+			if (index(target "/", root) == 1) target = "/" substr(target, length(root) + 1)
 			n = split(substr($0, 1, at - 1), words, "[ /]")
 			if (target ~ /^socket:/) own[substr(target, 9, length(target) - 9)]
 			else if (target ~ /^\// && target !~ /^\/dev\/[a-z]*$/) print "link", words[n], target

@@ -108,8 +108,8 @@ func (d *discovery) readFirst(ctx context.Context) (err error) {
 		}
 		return err
 	}
-	if len(d.listEndpoints()) == 0 && d.installation.Unit == "" {
-		return engine.Tag(fmt.Errorf("%s has no etcd: no unit with etcd in its name, no static pod of kubeadm, and no server of k3s or RKE2 with etcd. Name the host of a member", d.address.host), runs.ErrInput)
+	if len(d.listEndpoints()) == 0 && d.installation.Unit == "" && (!d.installation.Running || d.installation.Manager != "") {
+		return engine.Tag(fmt.Errorf("%s has no etcd: none runs, and there is no unit with etcd in its name, no static pod of kubeadm, and no server of k3s or RKE2 with etcd. Name the host of a member", d.address.host), runs.ErrInput)
 	}
 	isSecure := slices.ContainsFunc(d.listEndpoints(), func(u string) bool { return strings.HasPrefix(u, "https:") })
 	if !isSecure || d.TLS.Files() != (engine.TLSFiles{}) {
@@ -122,8 +122,9 @@ func (d *discovery) readFirst(ctx context.Context) (err error) {
 	if d.certificate, err = clientcert.Find(ctx, host, engine.Cluster{Unit: d.installation.Unit}); err != nil {
 		return engine.Tag(fmt.Errorf("no client certificate was found on %s: %w. Give one with --cacert, --cert and --key", d.address.host, err), conn.ErrRefused)
 	}
-	d.TLS.Host = d.certificate.Files
-	d.TLS.OnHosts = d.TLS.Host != engine.TLSFiles{}
+	if d.TLS.OnHosts = d.certificate.Files != (engine.TLSFiles{}); !d.certificate.Automatic {
+		d.TLS.Host = d.certificate.Files
+	}
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
@@ -24,7 +25,7 @@ func (b *Binding) refuseManaged() error {
 	if c.Unit == engine.StaticPod {
 		manager.Name = "kubeadm"
 	}
-	if manager.Name == "" {
+	if manager.Name == "" && !runsWithoutUnit(found) {
 		return nil
 	}
 	base := b.playbook.Playbook.Playbook
@@ -41,14 +42,29 @@ func (b *Binding) refuseManaged() error {
 			vars[written] = formatInput(in.Value)
 		}
 	}
-	way := manager.OwnWay(etcdunit.FindJob(name, vars, c.Members))
-	if way == "" {
+	job := etcdunit.FindJob(name, vars, c.Members)
+	var detail string
+	switch way := manager.OwnWay(job); {
+	case way != "":
+		detail = fmt.Sprintf("%s runs the etcd of cluster %s, and this job of %s has to be done with %[1]s. Nothing was changed.\n\n%[4]s", manager.Name, c.Name, b.Program.Name, way)
+	case manager.Name == "" && !slices.Contains([]etcdunit.Job{"", etcdunit.NoJob, etcdunit.EnableAuth}, job):
+		detail = "No unit of systemd runs the etcd of cluster " + c.Name + ", so playbooks cannot stop, configure or start its members. Checks and backups work.\n\n" +
+			"Do this job with the tool that starts etcd, such as Compose. Or let a unit file start it, and write that unit into the inventory."
+	default:
 		return nil
 	}
-	return &exit.FindingsError{Code: runs.ExitRefused, Findings: engine.Diagnostics{{
-		Severity: engine.Error, Summary: "Refused",
-		Detail: fmt.Sprintf("%s runs the etcd of cluster %s, and this job of %s has to be done with %[1]s. Nothing was changed.\n\n%[4]s", manager.Name, c.Name, b.Program.Name, way),
-	}}}
+	return &exit.FindingsError{Code: runs.ExitRefused, Findings: engine.Diagnostics{{Severity: engine.Error, Summary: "Refused", Detail: detail}}}
+}
+
+// runsWithoutUnit reports whether etcd runs, and no host has a unit for a member.
+func runsWithoutUnit(found map[string]engine.Installation) (runs bool) {
+	for _, i := range found {
+		if i.Unit != "" && i.HasMember() {
+			return false
+		}
+		runs = runs || i.Running && i.Unit == ""
+	}
+	return runs
 }
 
 // formatInput returns a text, a truth value, a host or a list of these as it is typed; else "".

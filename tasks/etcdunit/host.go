@@ -1,0 +1,115 @@
+package etcdunit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/proc"
+)
+
+// Host is the etcd that runs on a member's host, and the one that its unit would start. What could not be read
+// is zero, never a default.
+type Host struct {
+	NoUnit  bool
+	Unit    conn.Unit // its state; zero with NoUnit
+	Loaded  conn.Unit // the same as it is without a mask
+	Manager Manager   // read only if the unit is not active
+
+	Next   Start // what the unit would start; empty if it starts nothing
+	Unread error // why Next or Manager could not be read; nil if they were
+
+	Process *proc.Process // the etcd of the member; nil if none is seen
+	Now     Start         // what Process was started with
+	// Unowned says that the unit has not started Process, so that a stop of the unit would not end it.
+	Unowned bool
+}
+
+// ReadHost is the one reader of a member's host. It takes the round trips of the unit and its files, and reads more
+// with them. If the unit has started no etcd, the member's is the first that has its data, or for which isMember
+// holds. The error is that of asking for the unit.
+func ReadHost(ctx context.Context, r conn.Reader, unit string, isMember func(proc.Process, Start) bool, more ...*conn.Glance) (h Host, err error) {
+	processes := beginListing(ctx, r)
+	defer processes()
+	u, err := r.Unit(ctx, unit)
+	if h.NoUnit = errors.Is(err, conn.ErrNoUnit); err == nil {
+		h.Unit = u
+	} else if !h.NoUnit {
+		return h, err
+	}
+	var noManager error
+	var reading sync.WaitGroup
+	if h.Unit.ActiveState != "active" && unit != engine.StaticPod {
+		reading.Go(func() { h.Manager, noManager = FindManager(ctx, r) })
+	}
+	if err == nil {
+		if h.Loaded, h.Unread = Unmasked(ctx, r, u, unit); h.Unread == nil {
+			h.Next, h.Unread = Read(ctx, r, h.Loaded, more...)
+		}
+	}
+	reading.Wait()
+	h.Unread = cmp.Or(h.Unread, noManager)
+	h.findProcess(ctx, r, processes(), isMember)
+	return h, nil
+}
+
+// processGrace is how much longer than systemd the list of processes may take. One that waits for a dead disk
+// can block its reader.
+const processGrace = 3 * time.Second
+
+// beginListing asks for the etcd that runs, and returns the function that waits for the answer.
+func beginListing(ctx context.Context, r conn.Reader) func() []proc.Process {
+	ctx, stop := context.WithCancel(ctx)
+	var running proc.Host
+	var listing sync.WaitGroup
+	listing.Go(func() {
+		defer stop()
+		running, _ = proc.List(ctx, r) // without it no process is seen
+	})
+	return func() []proc.Process {
+		defer time.AfterFunc(processGrace, stop).Stop()
+		listing.Wait()
+		return running.Processes
+	}
+}
+
+func (h *Host) findProcess(ctx context.Context, r conn.Reader, all []proc.Process, isMember func(proc.Process, Start) bool) {
+	own := h.Next.FindProcess(all, h.Unit)
+	if own != nil {
+		all = []proc.Process{*own}
+	}
+	next, _ := h.Next.DataDir()
+	for _, p := range all {
+		now, err := ReadProcess(ctx, r, p)
+		if err != nil {
+			now = Start{}
+		}
+		if dir, _ := now.DataDir(); own != nil || dir.Value != "" && dir.Value == next.Value || isMember != nil && isMember(p, now) {
+			// A daemon may run a container for the unit, and a process without a cgroup may be newer than the unit's state.
+			idle := h.Unit.ActiveState != "active" && h.Unit.MainPID == 0
+			h.Process, h.Now, h.Unowned = &p, now, own == nil && (idle || !p.Contained && p.Unit != "")
+			return
+		}
+	}
+}
+
+// value returns a setting of the next start. If the files do not show it, the process does. It is "" if it is
+// not set, or not known.
+func (h Host) value(flag string) string {
+	set, why := h.Next.Setting(flag)
+	if why != "" || set.Name == "" && !h.Next.ShowsAll() {
+		set, _ = h.Now.Setting(flag)
+	}
+	return set.Value
+}
+
+// isOwnUnit reports whether the unit is there for etcd, whatever its name. One that only happens to have started
+// it, such as that of cron or sshd, must never be stopped in its place.
+func (h Host) isOwnUnit() bool {
+	return h.Process != nil && h.Unit.Name != "rc-local.service" && h.Unit.UnitFileState != "transient" &&
+		(h.Process.PID == h.Unit.MainPID || h.Next.etcdProgram() != "")
+}
