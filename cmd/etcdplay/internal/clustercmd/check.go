@@ -53,6 +53,9 @@ needed, and the hosts are read as well. Without both, etcdctl's variables are us
 With ssh://USER@HOST, nothing else is needed: members, hosts and the client
 certificate are found there, as by init.
 
+With --verbose, it also plans a replacement of each member and a restore, and says
+what would be refused.
+
 Of an inventory with several clusters it checks all, or those of --select, and prints
 one table, worst first. It ends with 1 unless all of them are well.
 
@@ -109,6 +112,11 @@ func runCheck(ui *console.Console, f checkFlags, args []string) error {
 	r, err := checkOnce(in.Ctx, ui, f, t)
 	if err != nil {
 		return err
+	}
+	if ui.Screen.Paint.Verbose && !ui.Nagios {
+		if t.addRepairPlans(in.Ctx, ui, &r); in.Ctx.Err() != nil {
+			return runs.ErrInterrupted
+		}
 	}
 	printReport(ui, r)
 	if _, _, ok := r.ChooseRemedy(func(check.Remedy) bool { return false }); ok && !ui.Nagios && len(t.hosts) > 0 {

@@ -44,16 +44,10 @@ func targetOfHost(ctx context.Context, ui *console.Console, f checkFlags, at ssh
 	if err != nil {
 		return nil, err
 	}
-	src, err := d.Write()
+	t, err := targetOfDraft(ctx, ui, d.pool, d.Draft)
 	if err != nil {
-		d.pool.Close()
 		return nil, err
 	}
-	inv, _ := inventory.Load("inventory.hcl", src) // Write has loaded it
-	inv = inv.Complete(d.Name, d.Found)
-	c := inv.Clusters[0]
-	d.pool.SetHosts(inv.Hosts(c))
-	t := newCheckTarget(ctx, ui, d.pool, inv, c)
 	t.naming = check.Naming{Init: words}
 	if _, err := ui.Site.FindInventory(&site.Target{}, ""); err == nil { // that one must stay
 		file := d.Name + ".hcl"

@@ -43,6 +43,11 @@ type checkTarget struct {
 	recent      *check.RecentRuns // nil unless several checks share them
 	label       string            // names the cluster in metrics, also if it does not answer
 	close       func()
+
+	// For planRepairs.
+	inventory string      // its path; "" if there is none, or if it lacks the login
+	draft     site.Reader // nil if it is on disk
+	pool      *hosts.Pool
 }
 
 // findCheckTarget returns the cluster that the command line means: the one at the addresses,
@@ -193,6 +198,9 @@ func targetOfCluster(ctx context.Context, ui *console.Console, f checkFlags, pat
 	}
 	t := newCheckTarget(ctx, ui, pool, inv, c)
 	t.naming.Select, t.hasHooks = selectionOf(ui, inv, c.Name), len(inv.Hooks) > 0
+	if len(f.client.words()) == 0 {
+		t.inventory = path
+	}
 	if !f.watch {
 		t.readTimers = func(ctx context.Context) []check.TimerFacts {
 			return readTimers(ctx, pool, t.look.StateDir, operation.SubjectOf(inv, path, c), t.naming.Select)
@@ -204,7 +212,7 @@ func targetOfCluster(ctx context.Context, ui *console.Console, f checkFlags, pat
 // newCheckTarget returns a cluster of an inventory that is complete. It closes the pool when it is closed.
 func newCheckTarget(ctx context.Context, ui *console.Console, pool *hosts.Pool, inv *inventory.Inventory, c engine.Cluster) *checkTarget {
 	early, stop := context.WithCancel(ctx) // a host that does not answer must not delay the end
-	t := &checkTarget{endpoints: c.Endpoints, hosts: site.MemberHosts(c, inv.Hosts(c)), label: c.Name, close: func() { stop(); pool.Close() }}
+	t := &checkTarget{endpoints: c.Endpoints, hosts: site.MemberHosts(c, inv.Hosts(c)), label: c.Name, pool: pool, close: func() { stop(); pool.Close() }}
 	for _, h := range t.hosts {
 		pool.Prepare(early, h, true) // its unit is read first
 	}

@@ -43,7 +43,8 @@ func Init(ui *console.Console) *cobra.Command {
 		Long: `Reads the members of a running cluster, and from their hosts, over SSH, how etcd
 is installed there: unit, data directory, form and files of the settings, URLs
 and certificates. Prints an inventory that states all of it. A host that cannot
-be read is reported on stderr. Nothing is changed.
+be read is reported on stderr. So is what would refuse a replacement of a member
+or a restore: init plans these at its end. Nothing is changed.
 
 It takes the same addresses as check: one URL is enough, and 10.0.0.1:2379 and
 10.0.0.1 work too. What the flags do not say is taken from etcdctl's variables
@@ -102,13 +103,21 @@ func printInventory(ui *console.Console, endpoints []string, client clientFlags,
 	}
 	in := ui.CatchSignals()
 	defer in.Stop()
+	var pool *hosts.Pool
 	if at != nil {
-		err = draftFromHost(in.Ctx, ui, *at, &d)
-	} else {
-		err = draftFromMembers(in.Ctx, ui, members, &d, skip)
+		pool, err = draftFromHost(in.Ctx, ui, *at, &d)
+	} else if err = draftFromMembers(in.Ctx, members, &d); err == nil && !skip {
+		pool, err = findInstallations(in.Ctx, ui, &d)
 	}
 	if err != nil {
 		return err
+	}
+	var t *checkTarget
+	if !skip {
+		if t, err = targetOfDraft(in.Ctx, ui, pool, d); err != nil { // while its paths are absolute
+			return err
+		}
+		defer t.close()
 	}
 	makeRelative(relative, findFolderOf(ui.Screen.Out))
 	src, err := d.Write()
@@ -118,6 +127,9 @@ func printInventory(ui *console.Console, endpoints []string, client clientFlags,
 	ui.PrintText("inventory", "inventory.hcl", string(src))
 	if name := d.Auth.PasswordEnv; name == etcdctlPassword && ui.Site.Env[name] == "" {
 		ui.Notice("password", "", "An inventory has no password in it. Set "+name+" to the one in ETCDCTL_USER before you use it.")
+	}
+	if !skip {
+		t.printRepairPlans(in.Ctx, ui, len(d.Found) == len(d.Members))
 	}
 	return nil
 }
@@ -138,7 +150,7 @@ func findAddresses(ui *console.Console, endpoints []string, client *clientFlags)
 }
 
 // draftFromMembers completes the draft with the cluster at these addresses.
-func draftFromMembers(outer context.Context, ui *console.Console, members []memberAddress, d *inventory.Draft, skip bool) error {
+func draftFromMembers(outer context.Context, members []memberAddress, d *inventory.Draft) error {
 	d.Name = cmp.Or(d.Name, "etcd")
 	ctx, cancel := context.WithTimeout(outer, initTimeout)
 	defer cancel()
@@ -170,22 +182,18 @@ func draftFromMembers(outer context.Context, ui *console.Console, members []memb
 		d.Sandbox = s.Dir
 		nameBySandbox(d.Members, s)
 	}
-	if skip {
-		return nil
-	}
-	return findInstallations(outer, ui, d)
+	return nil
 }
 
 // initPatience is how long init looks for a way to the other hosts.
 const initPatience = 15 * time.Second
 
-// draftFromHost completes the draft with the cluster of the member on a host.
-func draftFromHost(ctx context.Context, ui *console.Console, at sshAddress, d *inventory.Draft) error {
+// draftFromHost completes the draft with the cluster of the member on a host. The caller closes the pool.
+func draftFromHost(ctx context.Context, ui *console.Console, at sshAddress, d *inventory.Draft) (*hosts.Pool, error) {
 	found, err := discover(ctx, ui, at, *d, initPatience, ui.Site.NewScrubber())
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer found.pool.Close()
 	if etcd.CredentialsRefused(found.notListed) {
 		ui.Notice("refused", "", exit.Sentence(found.notListed)+" The inventory needs that login: see --etcd-user, --cacert, --cert and --key.")
 	}
@@ -196,7 +204,7 @@ func draftFromHost(ctx context.Context, ui *console.Console, at sshAddress, d *i
 		noteUnread(ui, name, found.unread[name])
 	}
 	*d = found.Draft
-	return nil
+	return found.pool, nil
 }
 
 func noteUnread(ui *console.Console, host string, why error) {
@@ -274,8 +282,8 @@ func sandboxOf(members []engine.MemberSpec) *sandbox.Sandbox {
 }
 
 // findInstallations reads how etcd is installed on the members' hosts, and reports those
-// that cannot be read.
-func findInstallations(ctx context.Context, ui *console.Console, d *inventory.Draft) error {
+// that cannot be read. The caller closes the pool.
+func findInstallations(ctx context.Context, ui *console.Console, d *inventory.Draft) (*hosts.Pool, error) {
 	ctx, cancel := context.WithTimeout(ctx, initTimeout)
 	defer cancel()
 	specs, err := d.Hosts()
@@ -284,10 +292,9 @@ func findInstallations(ctx context.Context, ui *console.Console, d *inventory.Dr
 		specs, err = d.Hosts()
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	pool := newReadingPool(ui, specs)
-	defer pool.Close()
 	var unread map[string]error
 	d.Found, unread = site.ReadInstallations(ctx, specs, initTimeout, site.FindInstallation(pool, ""))
 	for _, spec := range specs {
@@ -295,7 +302,7 @@ func findInstallations(ctx context.Context, ui *console.Console, d *inventory.Dr
 			noteUnread(ui, spec.Name, err)
 		}
 	}
-	return nil
+	return pool, nil
 }
 
 // newReadingPool returns a pool for hosts that are only read, each for itself.

@@ -13,7 +13,6 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/sandboxtest"
@@ -147,10 +146,3 @@ func bindFar(t *testing.T, box *sandbox.Sandbox, playbook string, vars ...string
 	t.Cleanup(func() { close(l.work) })
 	return b, l
 }
-
-type noView struct{}
-
-func (noView) Findings(engine.Diagnostics, map[string][]byte) {}
-func (noView) Notice(_, _, _ string)                          {}
-func (noView) Scrub(func(string) string)                      {}
-func (noView) Select(advice.Selection)                        {}

@@ -1,0 +1,98 @@
+package operation
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+)
+
+// Refusal is one reason for which repairs would be refused.
+type Refusal struct {
+	Hosts   []string // whose members could not be replaced
+	Restore bool     // the cluster could not be restored
+	Why     string   // sentences, with the remedy
+	Unknown bool     // the plans have not ended, so they may not be refused
+}
+
+// repairPlanTimeout limits each plan of PlanRepairs.
+const repairPlanTimeout = time.Minute
+
+// PlanRepairs plans what an outage would need while the cluster is well: a replacement of each of these members,
+// and a restore. It takes the playbooks that repair would take, and the connections of pool. It changes and
+// shows nothing.
+func PlanRepairs(ctx context.Context, s site.Site, t site.Target, pool *hosts.Pool, members []string) (all []Refusal) {
+	s.View = noView{}
+	plan := func(playbook string, vars ...string) *Refusal {
+		limited, cancel := context.WithTimeout(ctx, repairPlanTimeout)
+		defer cancel()
+		t.Vars = append(vars, "even_if_healthy=true")
+		r := Refusal{Why: whyRefused(limited, s, Source{Playbook: playbook, Target: t, Advised: true, skipsHooks: true}, pool)}
+		if r.Why == "" {
+			return &r
+		}
+		if r.Unknown = limited.Err() != nil; r.Unknown {
+			r.Why = "The plan has not ended within a minute."
+		}
+		i := slices.IndexFunc(all, func(other Refusal) bool { return other.Why == r.Why })
+		if i < 0 {
+			i, all = len(all), append(all, r)
+		}
+		return &all[i]
+	}
+	if len(members) > 2 { // else the loss of one needs a restore
+		for _, host := range members {
+			r := plan("replace-member", "failed="+host)
+			r.Hosts = append(r.Hosts, host)
+		}
+	}
+	plan("restore-v3").Restore = true
+	return all
+}
+
+// whyRefused returns why a run could not be carried out; "" if it could.
+func whyRefused(ctx context.Context, s site.Site, src Source, pool *hosts.Pool) string {
+	b, err := Bind(s, src)
+	if err != nil {
+		return describeErrors(exit.Diagnose(err).Findings)
+	}
+	defer b.end()
+	b.Hosts = pool
+	plan, err := b.MakePlan(ctx, nil)
+	if err != nil {
+		return b.Scrub.String(describeErrors(exit.Diagnose(err).Findings))
+	}
+	b.Scrub.AddPlan(plan)
+	return b.Scrub.String(describeErrors(plan.Failed))
+}
+
+// describeErrors returns the paragraphs of the errors as sentences in one line.
+func describeErrors(ds engine.Diagnostics) string {
+	var sentences []string
+	for _, d := range ds {
+		for i, text := range append(strings.Split(cmp.Or(d.Detail, d.Summary), "\n\n"), d.Notes...) {
+			if text = strings.Join(strings.Fields(text), " "); i > 0 {
+				text = engine.Capitalize(text)
+			}
+			if d.Severity == engine.Error && text != "" {
+				sentences = append(sentences, strings.TrimSuffix(text, ".")+".")
+			}
+		}
+	}
+	return strings.Join(sentences, " ")
+}
+
+// noView shows nothing.
+type noView struct{}
+
+func (noView) Findings(engine.Diagnostics, map[string][]byte) {}
+func (noView) Notice(_, _, _ string)                          {}
+func (noView) Scrub(func(string) string)                      {}
+func (noView) Select(advice.Selection)                        {}
