@@ -54,6 +54,7 @@ var groups = []group{
 	{subject: "kubeadm", pkg: "labtest", tests: "TestKube/", weight: all, limit: time.Hour, tools: []string{"kube"}, strict: true},
 	{subject: "patroni", pkg: "labtest", tests: "TestPatroni", weight: 2, limit: time.Hour, tools: []string{"etcd", "lab/patroni"}},
 	{subject: "story", pkg: "labtest", tests: "TestStory", weight: 3, limit: time.Hour, tools: labTools},
+	{subject: "installations", pkg: "labtest", tests: "TestInstallations", weight: all, limit: time.Hour, tools: labTools, strict: true},
 	{subject: "lab", pkg: "labtest", tests: "TestLab(Cable|Reboot)/", take: 1, weight: 2, tools: labTools, strict: true},
 	{subject: "lab", pkg: "labtest", take: 5, weight: 2, tools: labTools, strict: true},
 	{subject: "reversible", pkg: "drilltest", tests: "TestReversible", weight: all, limit: 2 * time.Hour, tools: labTools, strict: true},
