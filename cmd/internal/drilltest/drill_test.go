@@ -58,8 +58,8 @@ var fixed = []string{
 	"seed=8 members=3 release=3.5.16 promoted=2 debian=false tls=false auth=false id=true cut=true faults=log-missing@1+host-lost@3",
 	"seed=8 members=3 release=3.4 debian=false tls=false auth=false id=true cut=false faults=database-cut@1+peer-port-changed@1",
 	"seed=9 members=3 release=3.6 debian=false tls=false auth=false id=true cut=false faults=data-of-other-member@1+database-missing@3",
-	"seed=10 members=3 release=3.5 debian=true tls=false auth=true id=true cut=false faults=value-changed@1+log-garbage@3",
-	"seed=11 members=3 release=3.6 debian=true tls=false auth=false id=true cut=false faults=data-dir-wrong@1,2,3",
+	"seed=581695320 members=3 release=3.7 debian=false tls=true auth=false id=true cut=false faults=value-changed@2+log-garbage@3",
+	"seed=323264825 members=3 release=3.7 debian=false tls=true auth=false id=true cut=true faults=data-dir-wrong@1+host-off@1,2",
 }
 
 // TestSample: all rules hold in the fixed drills, or in the one drill that $ETCDPLAY_DRILL describes.
