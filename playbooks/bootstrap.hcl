@@ -478,6 +478,13 @@ phase "form" {
       when = length(task.launch) > 0
     }
 
+    task "systemd_unit" "in_use_at_boot" {
+      on_each  = cluster.members
+      parallel = local.size
+      when     = coalesce(task.in_use.revision, 0) > 1
+      state    = "enabled"
+    }
+
     task "systemd_unit" "stop_all" {
       on_each  = cluster.members
       parallel = local.size
@@ -537,6 +544,15 @@ phase "settle" {
     on_each  = cluster.members
     parallel = local.size
     state    = "enabled"
+  }
+
+  # The cluster serves, whatever has failed here.
+  rescue {
+    task "systemd_unit" "formed_at_boot" {
+      on_each  = cluster.members
+      parallel = local.size
+      state    = "enabled"
+    }
   }
 }
 

@@ -64,8 +64,6 @@ var groups = []group{
 	{subject: "fleets", pkg: "fleettest", take: 4, tools: []string{"temporal"}},
 
 	{subject: "kills", pkg: "killtest", take: 6, tools: sandboxTools, strict: true},
-	// It fails: bootstrap enables the units last, so after a failure in its phase settle, no member starts at boot.
-	{subject: "failures", pkg: "scripttest", tests: "TestFailures/bootstrap/tasks", limit: time.Hour, tools: sandboxTools, strict: true},
 	{subject: "failures", pkg: "scripttest", tests: "TestFailures/", take: 1, limit: time.Hour, tools: sandboxTools, strict: true},
 	{subject: "matrix", pkg: "scripttest", tests: "TestLayout", take: 1, tools: sandboxTools},
 	{subject: "matrix", pkg: "scripttest", tests: "TestMatrix", take: 2, tools: sandboxTools},
