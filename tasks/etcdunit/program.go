@@ -143,7 +143,7 @@ func (s Start) FindObstacles(ctx context.Context, r conn.Reader) (obstacles []st
 	if errors.Is(err, engine.ErrImagined) {
 		// A plan can look at files only.
 		result.Stdout, err = nil, nil
-		if strings.Contains(path.Base(s.Argv[0]), "etcd") {
+		if path.IsAbs(s.Argv[0]) && strings.Contains(path.Base(s.Argv[0]), "etcd") {
 			result.Stdout = []byte(s.Argv[0])
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
@@ -64,6 +65,23 @@ func TestUnitRunsEtcd(t *testing.T) {
 		}
 		if got, err := s.FindObstacles(t.Context(), h); len(got) != want || err != nil {
 			t.Errorf("main process %d: got %q, %v; want %d obstacles", pid, got, err, want)
+		}
+	}
+}
+
+// plannedHost is one that a plan has changed, so that it runs no query.
+type plannedHost struct{ host }
+
+func (plannedHost) Query(context.Context, conn.Command) (conn.Result, error) {
+	return conn.Result{}, engine.ErrImagined
+}
+
+// TestProgramInPath does not call a program missing that a plan cannot search for.
+func TestProgramInPath(t *testing.T) {
+	for name, want := range map[string]int{"etcd": 0, "/gone/etcd": 1} {
+		s := layout{exec: []string{name}}.read(t)
+		if got, err := s.FindObstacles(t.Context(), plannedHost{}); len(got) != want || err != nil {
+			t.Errorf("%s: got %q, %v; want %d obstacles", name, got, err, want)
 		}
 	}
 }
