@@ -67,7 +67,7 @@ phase "move" {
     for_each = [var.member.member.peer_urls[0], var.member.member.client_urls[0]]
     when     = var.served && task.new_urls.changed && startswith(each.value, "http")
     on       = var.member
-    address  = split("/", each.value)[2]
+    address  = hostport(each.value)
     timeout  = var.health_timeout
   }
 
