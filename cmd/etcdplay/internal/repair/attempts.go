@@ -50,17 +50,13 @@ func (a *attempts) noteRun(remedy check.Remedy, wasOutdated bool) {
 	a.ran = append(a.ran, remedy)
 }
 
-// noteRefusal records a remedy whose plan fails. A member is replaced only if its start has failed, and
-// not because it may not be started.
-func (a *attempts) noteRefusal(report check.Report, refused check.Remedy) {
-	a.refused = append(a.refused, refused.Command)
-	for _, f := range report.Faults() {
-		if refused.Playbook == "start-member" && len(f.Remedies) > 0 && f.Remedies[0].Command == refused.Command {
-			for _, further := range f.Remedies[1:] {
-				a.refused = append(a.refused, further.Command)
-			}
-		}
-	}
+// followsRefusedStart reports whether the report advises the remedy after a start whose plan fails. A member is not
+// replaced because it may not be started. A later check may show that its data is lost, and then advises no start.
+func (a *attempts) followsRefusedStart(report check.Report, remedy check.Remedy) bool {
+	return slices.ContainsFunc(report.Faults(), func(f check.Finding) bool {
+		return slices.ContainsFunc(f.Remedies, func(r check.Remedy) bool { return r.Command == remedy.Command }) &&
+			f.Remedies[0].Playbook == "start-member" && slices.Contains(a.refused, f.Remedies[0].Command)
+	})
 }
 
 // listRejoining returns the hosts whose members were removed so that they can join again.

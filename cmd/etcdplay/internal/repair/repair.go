@@ -110,7 +110,7 @@ func (l *loop) noteAnswers(ask Ask) Ask {
 // is a step too: the next check shows what it has left. The error ends the repair.
 func (l *loop) runStep(report check.Report) (isRun bool, err error) {
 	for l.mayTryMore() {
-		found, remedy, ok := report.ChooseRemedy(l.wasTried)
+		found, remedy, ok := report.ChooseRemedy(func(r check.Remedy) bool { return l.wasTried(r) || l.followsRefusedStart(report, r) })
 		if !ok {
 			break
 		}
@@ -123,7 +123,7 @@ func (l *loop) runStep(report check.Report) (isRun bool, err error) {
 		case l.declined || endsRepair(err):
 			return false, err
 		case exit.FindRefusal(err) != nil:
-			l.noteRefusal(report, remedy)
+			l.refused = append(l.refused, remedy.Command)
 		default:
 			l.noteRun(remedy, errors.Is(err, runs.ErrDrift))
 			l.view.EndStep(err)

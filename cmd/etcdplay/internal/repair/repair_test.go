@@ -135,6 +135,7 @@ func TestSteps(t *testing.T) {
 		{"a host goes away", checks{{down}, {lost}}, map[string]error{start: conn.ErrUnreachable}, []string{start}, "person 1"},
 		{"a start is refused", checks{{down}}, map[string]error{start: errPlan}, []string{start}, "stuck 0"},
 		{"a start is refused, since the member serves", checks{{down}, nil}, map[string]error{start: errPlan}, []string{start}, "healthy 0"},
+		{"a start is refused, and the data is then shown to be lost", checks{{down}, {fault(replace)}, nil}, map[string]error{start: errPlan}, []string{start, replace}, "healthy 1"},
 		{"another plan is refused", checks{{fault(replace, remove)}, nil}, map[string]error{replace: errPlan}, []string{replace, remove}, "healthy 1"},
 		{"it is planned again after a step", checks{{down, fault(remove)}}, map[string]error{start: errPlan}, []string{start, remove, start}, "stuck 1"},
 		{
