@@ -158,6 +158,8 @@ func checkOnce(ctx context.Context, ui *console.Console, f checkFlags, t *checkT
 	switch {
 	case ctx.Err() != nil:
 		return r, runs.ErrInterrupted
+	case errors.Is(err, context.DeadlineExceeded):
+		return r, fmt.Errorf("the check has not ended within %s, since members or hosts answer too slowly. Look at their load, and check again", checkTimeout)
 	case err != nil:
 		return r, engine.Tag(err, runs.ErrInput)
 	}
