@@ -113,7 +113,7 @@ $new -subj /CN=ca -keyout ca-key.pem -out ca.pem
 $new -subj /CN=member -keyout key.pem -out cert.pem -CA ca.pem -CAkey ca-key.pem -addext basicConstraints=CA:false -addext subjectAltName=`+names+`
 tar c -C / pki | base64 -w0`)
 	for host := 1; host <= 3; host++ {
-		l.shell(host, "echo "+pki+" | base64 -d | tar x -C / && rm -r /{etc,lib}/systemd/system/etcd*.service /etc/systemd/system/multi-user.target.wants/etcd.service /etc/{init.d,default}/etcd /var/lib/etcd")
+		l.shell(host, "echo "+pki+" | base64 -d | tar x -C / && rm -r /{etc,lib}/systemd/system/etcd*.service /etc/systemd/system/multi-user.target.wants/etcd.service /etc/{init.d,default}/etcd /var/lib/etcd && systemctl daemon-reload")
 	}
 	return l
 }
