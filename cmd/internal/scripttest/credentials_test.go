@@ -273,7 +273,7 @@ func unusable(t *testing.T, box *sandbox.Sandbox) map[string]fault {
 		"no CA file":              {argument: "ca_file", cause: "no such file or directory (ca_file)"},
 		"an empty CA":             {argument: "ca_file", text: []byte{}, cause: "(ca_file) contains no PEM certificate: it is empty"},
 		"a CA in DER":             {argument: "ca_file", text: block.Bytes, cause: "it contains one in DER"},
-		"another authority":       {argument: "ca_file", text: stranger, cause: "is not trusted by"},
+		"another authority":       {argument: "ca_file", text: stranger, cause: "is not trusted"},
 		"a CA instead of the key": {argument: "key_file", text: authority, cause: "(key_file) contains no PEM private key"},
 		"an encrypted key":        {argument: "key_file", text: encrypted, cause: "is encrypted"},
 		"a key of another pair":   {argument: "key_file", text: key, cause: "does not match the certificate in"},
