@@ -75,7 +75,7 @@ phase "downgrade" {
 
 phase "prove" {
   description = "Wait until etcd has ended the downgrade. Until then, it takes no new member and no upgrade."
-  when        = !local.done
+  when        = !local.done || task.enable.status != "skipped" # a resumed run may find all members changed
 
   task "etcd_members" "after" {}
 
