@@ -81,7 +81,7 @@ func TestShellReads(t *testing.T) {
 	} {
 		paths = append(paths, at(name))
 	}
-	paths = append(paths, "/", "/proc/self/mountinfo/none", "/proc/version", "/dev/null", "/etc", "/usr")
+	paths = append(paths, "/", "/proc/self/mountinfo/none", "/proc/version", "/dev/null", "/usr/share", "/usr")
 	ask := func(h conn.Host, together bool) (all []*conn.Glance) {
 		for _, p := range paths {
 			for _, what := range []conn.GlanceKind{conn.Stat, conn.ReadDir, conn.ReadFile} {

@@ -279,7 +279,7 @@ func TestS3Wrong(t *testing.T) {
 		"bucket":     {func(p *engine.S3) { p.Bucket = "none" }, nil, "create the bucket"},
 		"region":     {func(p *engine.S3) { p.Region = "eu-other-1" }, nil, "region"},
 		"ca":         {func(p *engine.S3) { p.CAFile = "" }, conn.ErrRefused, "ca_file"},
-		"ca file":    {func(p *engine.S3) { p.CAFile = file("x") }, nil, "no certificate"},
+		"ca file":    {func(p *engine.S3) { p.CAFile = file("x") }, nil, "no PEM certificate"},
 		"no ca file": {func(p *engine.S3) { p.CAFile = "/none" }, fs.ErrNotExist, "ca_file"},
 		"no TLS":     {func(p *engine.S3) { p.Endpoint = strings.Replace(plain.URL, "http:", "https:", 1) }, nil, "HTTP response to HTTPS client"},
 		"secret key": {func(p *engine.S3) { p.CredentialsFile = file("[default]\n" + keys + "wrong-secret\n") }, conn.ErrRefused, "does not belong"},
