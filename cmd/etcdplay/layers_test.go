@@ -14,6 +14,7 @@ import (
 const (
 	modulePath = "github.com/etcdplay/etcdplay/"
 	lazyRegexp = "engine/lazyregexp" // every package may import it
+	wording    = "internal/prose"    // and this one
 	secrets    = "engine/secret"     // and this one
 	commands   = "engine/advice"     // and this one
 	reader     = "engine/input"      // and this one
@@ -31,6 +32,7 @@ type layer struct {
 // layers is the table of CONTRIBUTING.md. No layer imports one above it, and hcl and
 // tasks do not import each other.
 var layers = []layer{
+	{path: wording},
 	{path: secrets},
 	{path: commands},
 	{path: reader, ours: []string{"engine/size"}},
@@ -190,7 +192,7 @@ func layerOf(path string) *layer {
 func (l *layer) allows(imp string) bool {
 	if path, ours := strings.CutPrefix(imp, modulePath); ours {
 		to := layerOf(path)
-		return to != nil && (to.path == l.path || to.path == lazyRegexp || to.path == secrets || to.path == commands || to.path == reader || slices.ContainsFunc(l.ours, func(o string) bool {
+		return to != nil && (to.path == l.path || to.path == lazyRegexp || to.path == wording || to.path == secrets || to.path == commands || to.path == reader || slices.ContainsFunc(l.ours, func(o string) bool {
 			return to.path == o || strings.HasSuffix(o, "/") && strings.HasPrefix(to.path, o)
 		}))
 	}

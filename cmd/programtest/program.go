@@ -82,7 +82,7 @@ func build(file string, tags []string) error {
 // result of a test until a file changes that the test itself has looked at, and it
 // does not see what the build looks at.
 func readSources(root string) error {
-	for _, folder := range []string{"cmd/companion", "cmd/etcdplay", "cmd/internal/scenario", "engine", "hcl", "playbooks", "tasks"} {
+	for _, folder := range []string{"cmd/companion", "cmd/etcdplay", "cmd/internal/scenario", "engine", "hcl", "internal", "playbooks", "tasks"} {
 		err := filepath.WalkDir(filepath.Join(root, folder), func(_ string, _ fs.DirEntry, err error) error { return err })
 		if err != nil {
 			return err

@@ -34,9 +34,7 @@ func TestReleasedAPI(t *testing.T) {
 			api := released.Build(t, commit, "api", `go list -f '{{if or (eq .Name "main") (not .GoFiles)}}{{.Dir}}{{end}}' ./... |
 				while read -r dir; do rm "$dir"/*.go; done
 				"$APIDIFF" -m -w "$OUT" "$1"`, module, version)
-			if changes := run(t, root, apidiff, "-m", "-incompatible", api, module); changes != "" {
-				t.Errorf("programs that use this release would break:\n%s", changes)
-			}
+			run(t, tool, "go", "test", "-count=1", ".", "-api", api)
 		})
 	}
 }
@@ -50,7 +48,7 @@ func run(t *testing.T, dir, program string, args ...string) string {
 	cmd.Env = append(cmd.Environ(), "GOFLAGS="+strings.TrimSpace(os.Getenv("GOFLAGS")+" -trimpath"))
 	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("%s: %v\n%s", cmd, err, &stderr)
+		t.Fatalf("%s: %v\n%s%s", cmd, err, out, &stderr)
 	}
 	return string(out)
 }
