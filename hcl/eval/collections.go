@@ -68,7 +68,7 @@ func collectionFunctions() []Function {
 		{
 			Name: "merge", Group: "collections", Signature: "merge(maps...) map or object",
 			Doc:     "One map with the elements of all maps. If a key occurs more than once, the last value is used.",
-			Example: `merge({ a = 1 }, { b = 2 })`, Yields: `{ a = 1, b = 2 }`, Impl: bounded(stdlib.MergeFunc, nil),
+			Example: `merge({ a = 1 }, { b = 2 })`, Yields: `{ a = 1, b = 2 }`, Impl: bounded(stdlib.MergeFunc, requireMaps),
 		},
 		{
 			Name: "reverse", Group: "collections", Signature: "reverse(list) list",
@@ -207,6 +207,16 @@ func checkKeys(args []cty.Value) error {
 	for i, k := range args[0].Elements() {
 		if k.IsNull() {
 			return function.NewArgErrorf(0, "key %s is null", diag.Value(i, ""))
+		}
+	}
+	return nil
+}
+
+// requireMaps is for cty's merge, which checks no argument after a null without a type.
+func requireMaps(args []cty.Value) error {
+	for i, a := range args {
+		if ty := a.Type(); ty != cty.DynamicPseudoType && !ty.IsMapType() && !ty.IsObjectType() {
+			return function.NewArgErrorf(i, "a map or an object is needed, and this is %s", TypeName(ty))
 		}
 	}
 	return nil

@@ -278,6 +278,8 @@ func arguments(r *rand.Rand, f function.Function, expr hcl.Expression) []cty.Val
 			args[i] = customdecode.ExpressionClosureVal(&customdecode.ExpressionClosure{Expression: expr, EvalContext: &hcl.EvalContext{}})
 		case p.Type.Equals(customdecode.ExpressionType):
 			args[i] = customdecode.ExpressionVal(expr)
+		case p.AllowNull && r.IntN(3) == 0: // else many parameters hardly ever fit together
+			args[i] = cty.NullVal(p.Type)
 		default:
 			args[i] = randomArgument(r, p.Type)
 		}
