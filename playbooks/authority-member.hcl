@@ -55,11 +55,7 @@ task "certificate_handshakes" "authorities_proved" {
   on   = var.member
   when = var.restart
 
-  retry {
-    attempts = 4
-    interval = "1s"
-    until    = self.ok && !self.stale_trust && length(self.unreached) == 0
-  }
+  retry { until = self.ok && !self.stale_trust && length(self.unreached) == 0 }
 
   postcondition {
     condition = self.ok && !self.stale_trust && length(self.unreached) == 0

@@ -114,42 +114,13 @@ include "certificates/files" {}
 
 locals {
   # With a source of certificates, the hosts get them: where server_tls says, or else in the directory.
-  installs    = anytrue([for source in [var.certificates, var.sign_command, var.ca_key_file] : source != null])
-  usual_files = merge(local.for_clients, local.for_peers)
+  installs = anytrue([for source in [var.certificates, var.sign_command, var.ca_key_file] : source != null])
   members = { for h in cluster.members : h.name => (
     local.installs && h.member.server_tls == null ? merge(h.member, { server_tls = local.usual_files }) : h.member
   ) }
   first_files = local.members[cluster.members[0].name].server_tls
-
-  # The arguments of each member block that need https: with a source, those of the sides that get a certificate.
-  # Without one, a side may have http, but not both.
-  url_names = { cert_file = "client_urls", peer_cert_file = "peer_urls" }
-  all_plain = [
-    for name, m in local.members : name
-    if cluster.scheme == "https" && !strcontains(join(",", concat(m.client_urls, m.peer_urls)), "https://")
-  ]
-  secured = { for name, m in local.members : name => flatten([
-    for file, urls in local.url_names : [urls, "listen_${urls}"]
-    if contains(local.all_plain, name) || local.installs && merge(local.no_files, m.server_tls)[file] != null
-  ]) }
-  no_files = { cert_file = null, peer_cert_file = null, client_cert_auth = false }
-
-  # A listener for programs on the host itself may have http, unless all clients need a certificate.
-  stays_plain = [for h in ["127.0.0.1", "localhost", "[::1]"] : "http://${h}:" if !var.client_cert_auth]
-  plain_urls = { for name, m in local.members : name => { for urls in local.secured[name] : urls => [
-    for u in m[urls] : u if startswith(u, "http://")
-    && !(urls == "listen_client_urls" && anytrue([for start in local.stays_plain : startswith(u, start)]))
-  ] } }
-  secure_lines = { for name, all in local.plain_urls : name => [
-    for urls, plain in all : format("%s = [\"%s\"]", urls, join("\", \"", distinct([
-      for u in local.members[name][urls] : replace(u, "http://", "https://")
-    ]))) if length(plain) > 0
-  ] }
-  needs_https = [
-    for name, lines in local.secure_lines :
-    "In the inventory, write into the member block of host \"${name}\": ${join(" and ", lines)}." if length(lines) > 0
-  ]
-  open_to_all = [for name, m in local.members : name if !merge(local.no_files, m.server_tls).client_cert_auth]
+  missing     = etcd::missing_https(local.members, cluster.scheme, local.installs, var.client_cert_auth)
+  open_to_all = [for name, m in local.members : name if m.server_tls == null ? true : !m.server_tls.client_cert_auth]
 
   size            = length(cluster.members)
   names           = cluster.members[*].name
@@ -266,9 +237,9 @@ phase "survey" {
   }
 
   task "assert" "urls_have_tls" {
-    condition = length(local.needs_https) == 0
+    condition = length(local.missing.advice) == 0
     error_message = join(" ", concat(
-      ["The cluster is to have TLS, but members would have http."], local.needs_https,
+      ["The cluster is to have TLS, but members would have http."], local.missing.advice,
       local.installs ? [] : ["For a cluster without TLS, write scheme = \"http\" into the cluster block."],
     ))
   }
@@ -577,15 +548,7 @@ output "token" {
   description = "The initial cluster token that the members use."
 }
 
-output "members" {
-  value       = local.size
-  description = "How many members the cluster has."
-}
-
-output "tolerates" {
-  value       = etcd::tolerance(local.size)
-  description = "How many members may fail before the cluster stops."
-}
+include "size" {}
 
 output "endpoints" {
   value       = cluster.endpoints
@@ -611,4 +574,16 @@ output "inventory_tls" {
     key_file  = local.first_files.ca_file == null ? null : local.first_files.key_file
   }
   description = "The tls block that the inventory needs, if it has none."
+}
+
+# For extensions.
+locals {
+  needs_https  = local.missing.advice
+  secure_lines = local.missing.lines
+  plain_urls   = local.missing.plain
+  all_plain    = local.missing.all_plain
+  secured      = { for name, urls in local.missing.plain : name => keys(urls) }
+  url_names    = { cert_file = "client_urls", peer_cert_file = "peer_urls" }
+  no_files     = { cert_file = null, peer_cert_file = null, client_cert_auth = false }
+  stays_plain  = [for h in ["127.0.0.1", "localhost", "[::1]"] : "http://${h}:" if !var.client_cert_auth]
 }

@@ -79,11 +79,7 @@ phase "switch" {
     on   = var.member
     when = !var.outage
 
-    retry {
-      attempts = 4
-      interval = "1s"
-      until    = self.ok && alltrue([for u in self.unreached : contains(var.may_be_down, u)])
-    }
+    retry { until = self.ok && alltrue([for u in self.unreached : contains(var.may_be_down, u)]) }
 
     postcondition {
       condition     = self.ok && alltrue([for u in self.unreached : contains(var.may_be_down, u)])

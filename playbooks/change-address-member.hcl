@@ -32,11 +32,7 @@ variable "allow_downtime" {
   description = "Restart the member even if the cluster may accept no writes without it."
 }
 
-variable "health_timeout" {
-  type        = string
-  default     = "1m"
-  description = "How long the member may take to serve at its new address."
-}
+include "short-timeout" {}
 
 phase "move" {
   description = "Start the member at its new address, tell the others, and wait until it serves."

@@ -31,11 +31,7 @@ variable "allow_downtime" {
   description = "Restart a member even if the cluster accepts no writes without it. A single member is always restarted."
 }
 
-variable "health_timeout" {
-  type        = string
-  default     = "1m"
-  description = "How long each member may take to serve at its new address."
-}
+include "short-timeout" {}
 
 locals {
   bad_certificates = flatten([for name, r in task.certificates : [for p in r.problems : "${name}: ${p}"]])
@@ -60,7 +56,8 @@ locals {
   ]
 
   # Whether the members have found each other, so that the member list can be changed.
-  in_place = local.quorum ? true : task.after_start.quorum
+  in_place  = local.quorum ? true : task.after_start.quorum
+  recovered = task.recover
 }
 
 phase "survey" {
@@ -176,35 +173,7 @@ phase "recover" {
   }
 }
 
-output "lost_revisions" {
-  value       = local.in_place ? null : task.recover.lost_revisions
-  description = "After a recovery: how many revisions of the readable members are missing. Otherwise null, and nothing is lost."
-}
-
-output "clients" {
-  value       = local.in_place ? null : task.recover.clients
-  description = "After a recovery: what to do about clients that have simple tokens of the old cluster."
-}
-
-output "alarms" {
-  value       = local.in_place ? null : task.recover.alarms
-  description = "After a recovery: what to do about alarms that came with the data."
-}
-
-output "cluster_id" {
-  value       = local.in_place ? null : task.recover.cluster_id
-  description = "After a recovery: the ID of the new cluster, hex. Otherwise null, and the cluster keeps its ID."
-}
-
-output "token" {
-  value       = local.in_place ? null : task.recover.token
-  description = "After a recovery: the initial cluster token from now on."
-}
-
-output "inventory_members" {
-  value       = local.in_place ? null : task.recover.inventory_members
-  description = "After a recovery: the value that members of the cluster must have in the inventory from now on."
-}
+include "recovery/outputs" {}
 
 output "old_client_urls" {
   value       = { for name, s in task.found : name => s.client_urls }

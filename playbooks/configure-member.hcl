@@ -22,14 +22,11 @@ variable "peer_scheme" {
 }
 
 include "restart/options" {}
+include "restart/downtime" {}
 
 locals {
-  voters = length([for m in task.before_health.members : m if !m.learner])
-
   # A restart that was refused has changed nothing.
   restarted = task.restart.status != "skipped" && coalesce(task.restart.changed, true)
-
-  too_few_voters = "The cluster has only ${local.voters == 1 ? "one voter" : "two voters, and needs both"}"
 }
 
 phase "survey" {
@@ -51,8 +48,8 @@ phase "change" {
 
   task "assert" "keeps_quorum" {
     when          = task.configure.restart
-    condition     = var.allow_downtime || etcd::tolerance(local.voters) > 0 || local.own.learner
-    error_message = "${local.too_few_voters}, so it serves nobody while a member restarts with its new settings. To accept that, use --var allow_downtime=true."
+    condition     = local.can_restart
+    error_message = local.downtime
   }
 
   # So that clients wait for no election. Does nothing if another member leads.

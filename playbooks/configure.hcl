@@ -30,10 +30,6 @@ locals {
 
   # kubeadm has one list for all nodes.
   extra_args = merge({}, [for name, r in task.configure : r.extra_args]...)
-  extra_set  = [for flag, value in local.extra_args : "{name: ${flag}, value: '${value}'}" if value != ""]
-  extra_map  = [for flag, value in local.extra_args : "${flag}: '${value}'" if value != ""]
-  extra_add  = "add extraArgs: [${join(", ", local.extra_set)}], or before apiVersion v1beta4 (kubeadm 1.31) extraArgs: {${join(", ", local.extra_map)}}"
-  extra_gone = [for flag, value in local.extra_args : flag if value == ""]
 
   # What to do if only one member is down, and its host is known.
   one_is_down     = length(local.down) == 1 && alltrue([for m in local.down : m.host != ""])
@@ -115,12 +111,12 @@ output "changed" {
 }
 
 output "kubeadm" {
-  value = length(local.extra_args) == 0 ? null : join(" ", compact([
-    "kubeadm upgrade writes the manifests anew from its own configuration.",
-    "Run `kubectl -n kube-system edit configmap kubeadm-config`, and below etcd.local",
-    length(local.extra_set) == 0 ? "" : local.extra_add,
-    length(local.extra_set) == 0 || length(local.extra_gone) == 0 ? "" : "and",
-    length(local.extra_gone) == 0 ? "" : "remove from extraArgs: ${join(", ", local.extra_gone)}",
-  ]))
+  value       = length(local.extra_args) == 0 ? null : etcd::kubeadm_advice(local.extra_args)
   description = "What makes the settings outlast kubeadm upgrade; null without kubeadm."
+}
+
+# For extensions.
+locals {
+  extra_set  = [for flag, value in local.extra_args : "{name: ${flag}, value: '${value}'}" if value != ""]
+  extra_gone = [for flag, value in local.extra_args : flag if value == ""]
 }

@@ -15,13 +15,7 @@ variable "min_free" {
   description = "Do nothing if less of the file is unused than this, such as 100MiB."
 }
 
-variable "allow_downtime" {
-  type        = bool
-  default     = false
-  description = "Defragment the member even if another one is down, or if the cluster serves nobody meanwhile, as with one or two members."
-}
-
-include "health-timeout" {}
+include "defrag-options" {}
 
 locals {
   # With 0, the size does not matter, so the plan need not know it.
@@ -44,15 +38,7 @@ phase "survey" {
   task "etcd_health" "before_health" {
     timeout = var.health_timeout
 
-    retry {
-      attempts     = 8
-      interval     = "100ms"
-      backoff      = 2
-      max_interval = "2s"
-      until = alltrue([
-        for m in self.members : m.serves if !m.learner && (m.id == var.id || !var.allow_downtime)
-      ])
-    }
+    retry { until = alltrue([for m in self.members : m.serves if !m.learner && (m.id == var.id || !var.allow_downtime)]) }
   }
 
   # Alarms do not matter: a full database is a common reason for a defragmentation.

@@ -40,11 +40,7 @@ variable "directory" {
   description = "The directory for the key on the hosts. A container has to see it at the same path."
 }
 
-variable "allow_downtime" {
-  type        = bool
-  default     = false
-  description = "Restart members even if the cluster serves nobody meanwhile, as in a cluster of one or two members."
-}
+include "restart/options" {}
 
 locals {
   with_key = distinct(concat(cluster.members, var.spares))
@@ -89,6 +85,7 @@ phase "configure" {
     with = {
       set            = { auth-token = "jwt,priv-key=${local.key_file},sign-method=RS256,ttl=${var.ttl}" }
       allow_downtime = var.allow_downtime
+      health_timeout = var.health_timeout
     }
   }
 
@@ -98,6 +95,7 @@ phase "configure" {
     with = {
       members        = local.with_old_key
       allow_downtime = var.allow_downtime
+      health_timeout = var.health_timeout
     }
   }
 }

@@ -34,10 +34,6 @@ include "restart/options" {}
 
 locals {
   job = var.close_http ? "end http for clients" : "turn TLS on for peers, and for clients beside http"
-  for_nobody = {
-    cert_file      = null, key_file = null, ca_file = null, client_cert_auth = false
-    peer_cert_file = null, peer_key_file = null, peer_ca_file = null, peer_client_cert_auth = false
-  }
 
   spares = [for h in distinct(var.spares) : h if !contains(cluster.members[*].name, h.name)]
   hosts  = concat(cluster.members, local.spares)
@@ -62,39 +58,15 @@ locals {
   ]
 
   # The files that each host gets. Once the members have TLS, the inventory knows those of a spare.
-  is_secure = length(local.has_server) + length(local.has_peer) == 2 * length(cluster.members)
-  added = { for h in local.hosts : h.name => merge(
-    { for name, value in local.for_clients : name => value if !contains(local.has_server, h.name) },
-    { for name, value in local.for_peers : name => value if !contains(local.has_peer, h.name) },
-  ) }
+  is_secure    = length(local.has_server) + length(local.has_peer) == 2 * length(cluster.members)
   like_members = [for h in local.spares : h.name if local.is_secure && h.member.server_tls != null]
-  files = { for h in local.hosts : h.name => (
-    contains(local.like_members, h.name) ? h.member.server_tls : merge(local.for_nobody, local.added[h.name])
-  ) }
-  all_files = { for h in local.hosts : h.name => merge(
-    local.for_nobody, h.member.server_tls,
-    { for name, value in local.added[h.name] : name => value if !contains(local.like_members, h.name) },
-  ) }
-  lacking = [
-    for h in local.hosts : merge(h, { member = merge(h.member, { server_tls = local.files[h.name] }) })
-    if length(local.added[h.name]) > 0
-  ]
+  tls          = etcd::add_tls(local.hosts, local.usual_files, local.has_server, local.has_peer, local.like_members)
 
   # The URLs of all spares follow, also of those that get no certificates now: no member may join with less.
-  inventory = [for name, h in host : h if name != "localhost"]
-
-  https = { for h in local.inventory : h.name => {
-    for name in ["peer_urls", "listen_peer_urls", "client_urls", "listen_client_urls"] :
-    name => distinct([for u in h.member[name] : replace(u, "http://", "https://")])
-  } }
-  endpoints = flatten([for h in cluster.members : local.https[h.name].client_urls])
-
-  from_now_on = { for h in local.inventory : h.name => {
-    peer_urls        = local.https[h.name].peer_urls
-    listen_peer_urls = local.https[h.name].listen_peer_urls
-    client_urls      = local.stays_open ? h.member.client_urls : local.https[h.name].client_urls
-  } }
-  http_left = { for h in local.inventory : h.name => [for u in h.member.listen_client_urls : u if local.stays_open] }
+  inventory   = [for name, h in host : h if name != "localhost"]
+  https       = { for h in local.inventory : h.name => etcd::with_https(h.member, false) }
+  endpoints   = flatten([for h in cluster.members : local.https[h.name].client_urls])
+  from_now_on = { for h in local.inventory : h.name => etcd::with_https(h.member, local.stays_open) }
 
   stays_open = !var.close_http && length(local.has_http) > 0
   connected  = concat(task.open.clients, task.open.problems)
@@ -185,12 +157,12 @@ phase "survey" {
 
 phase "certificates" {
   description = "Give the hosts the certificates that they lack. No member uses them yet."
-  when        = length(local.lacking) > 0
+  when        = length(local.tls.lacking) > 0
 
   task "playbook" "certificates" {
     source = "first-certificates.hcl"
     with = {
-      hosts        = local.lacking
+      hosts        = local.tls.lacking
       ca_file      = var.ca_file
       ca_key_file  = var.ca_key_file
       sign_command = var.sign_command
@@ -201,8 +173,8 @@ phase "certificates" {
   }
 
   task "etcd_certificates" "fit" {
-    on_each  = local.lacking
-    parallel = length(local.lacking)
+    on_each  = local.tls.lacking
+    parallel = length(local.tls.lacking)
     member = merge(target.member, {
       client_urls        = target.member.server_tls.cert_file == null ? [] : local.https[target.name].client_urls
       peer_urls          = target.member.server_tls.peer_cert_file == null ? [] : local.https[target.name].peer_urls
@@ -225,14 +197,14 @@ phase "certificates" {
 # A member needs its certificate to connect to a peer with https, so all get theirs before the first one has that.
 phase "open" {
   description = "Restart one member at a time with its certificates. It then serves clients with http and https."
-  when        = length(local.lacking) > 0 || length(local.has_http) > 0
+  when        = length(local.tls.lacking) > 0 || length(local.has_http) > 0
 
   task "playbook" "open_https" {
     for_each = local.order
     source   = "configure-member.hcl"
     with = {
       member         = each.value
-      set            = etcd::tls_flags(local.files[each.value.name])
+      set            = etcd::tls_flags(local.tls.new[each.value.name])
       client_scheme  = "both"
       allow_downtime = var.allow_downtime
       health_timeout = var.health_timeout
@@ -284,11 +256,7 @@ phase "close" {
 }
 
 output "clients" {
-  value = !local.stays_open ? null : join(" ", compact([
-    "Give each client ${local.needs}.",
-    length(local.connected) == 0 ? "" : "Connected when this run began: ${join(", ", local.connected)}.",
-    "Then end http: `etcdplay run enable-tls --var close_http=true`.",
-  ]))
+  value       = !local.stays_open ? null : "Give each client ${local.needs}. ${length(local.connected) == 0 ? "" : "Connected when this run began: ${join(", ", local.connected)}. "}Then end http: `etcdplay run enable-tls --var close_http=true`."
   description = "What clients need before http can end; null if it has ended."
 }
 
@@ -305,8 +273,23 @@ output "inventory_tls" {
 
 output "inventory_hosts" {
   value = { for h in local.inventory : h.name => merge(local.from_now_on[h.name], {
-    listen_client_urls = distinct(concat(local.http_left[h.name], local.https[h.name].listen_client_urls))
-    server_tls         = one([for name, files in local.all_files : files if name == h.name])
+    server_tls = one([for name, files in local.tls.all : files if name == h.name])
   }) }
   description = "The URLs and certificate files of the hosts from now on."
+}
+
+# For extensions.
+locals {
+  files     = local.tls.new
+  all_files = local.tls.all
+  lacking   = local.tls.lacking
+  for_nobody = {
+    cert_file      = null, key_file = null, ca_file = null, client_cert_auth = false
+    peer_cert_file = null, peer_key_file = null, peer_ca_file = null, peer_client_cert_auth = false
+  }
+  added = { for h in local.hosts : h.name => merge(
+    { for name, value in local.for_clients : name => value if !contains(local.has_server, h.name) },
+    { for name, value in local.for_peers : name => value if !contains(local.has_peer, h.name) },
+  ) }
+  http_left = { for h in local.inventory : h.name => [for u in h.member.listen_client_urls : u if local.stays_open] }
 }

@@ -20,43 +20,13 @@ variable "trusted_by" {
 include "certificates/side" {}
 
 locals {
-  signs = var.ca_key_file != null || var.sign_command != null
+  signs  = var.ca_key_file != null || var.sign_command != null
+  needs  = { for h in var.hosts : h.name => etcd::first_certificates(h, var.names, var.side, local.signs) }
+  files  = { for name, n in local.needs : name => n.files }
+  wanted = { for name, n in local.needs : name => n.wanted }
 
   # If the inventory does not state server_tls, it is null until the members' hosts are read.
-  no_files = {
-    cert_file      = null, key_file = null, ca_file = null
-    peer_cert_file = null, peer_key_file = null, peer_ca_file = null
-  }
-  files   = { for h in var.hosts : h.name => merge(local.no_files, h.member.server_tls) }
   unknown = [for h in var.hosts : h.name if h.member.server_tls == null]
-
-  # etcd's gateway shows the server's certificate as a client's, if the member asks for one. What is signed here
-  # always allows that.
-  for_clients = { for h in var.hosts : h.name => {
-    cert_file   = local.files[h.name].cert_file
-    key_file    = local.files[h.name].key_file
-    roles       = compact(["server", local.signs || local.files[h.name].ca_file != null ? "gateway" : ""])
-    names       = concat(h.member.client_urls, var.names, local.own_names[h.name])
-    common_name = h.name
-  } }
-
-  # A peer is accepted only from an address that its certificate has.
-  for_peers = { for h in var.hosts : h.name => {
-    cert_file   = local.files[h.name].peer_cert_file
-    key_file    = local.files[h.name].peer_key_file
-    roles       = compact(["peer", "peer-client"])
-    names       = concat(h.member.peer_urls, [for name in var.names : name if local.signs], local.own_names[h.name])
-    common_name = h.name
-  } }
-
-  # A new key concerns all its certificates.
-  sides = { for name, f in local.files : name => f.key_file == f.peer_key_file ? "both" : var.side }
-  wanted = { for name, side in local.sides : name => [
-    for s, w in { clients = local.for_clients[name], peers = local.for_peers[name] } :
-    w if w.cert_file != null && contains(["both", s], side)
-  ] }
-  own_names = { for h in var.hosts : h.name => [for n in [h.address, "localhost", "127.0.0.1"] : n if local.signs] }
-
   in_use = [
     for name, all in local.wanted : name
     if anytrue([for w in all : contains(task.asked.in_use, "${name}:${w.cert_file}")])
@@ -134,4 +104,16 @@ phase "install" {
     pem     = task.asked.for_clients
     from    = var.ca_file
   }
+}
+
+# For extensions.
+locals {
+  for_clients = { for name, n in local.needs : name => n.clients }
+  for_peers   = { for name, n in local.needs : name => n.peers }
+  no_files = {
+    cert_file      = null, key_file = null, ca_file = null
+    peer_cert_file = null, peer_key_file = null, peer_ca_file = null
+  }
+  sides     = { for name, f in local.files : name => f.key_file == f.peer_key_file ? "both" : var.side }
+  own_names = { for h in var.hosts : h.name => [for n in [h.address, "localhost", "127.0.0.1"] : n if local.signs] }
 }

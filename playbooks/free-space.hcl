@@ -21,13 +21,7 @@ variable "min_free" {
   description = "After the cluster accepts writes again, also defragment the members that have at least this much unused space. Those whose database was nearly full are always defragmented."
 }
 
-variable "allow_downtime" {
-  type        = bool
-  default     = false
-  description = "Defragment members even if the cluster serves nobody meanwhile, as in a cluster of one or two members, or if a member is down."
-}
-
-include "health-timeout" {}
+include "defrag-options" {}
 
 locals {
   voters  = [for m in task.before_health.members : m if !m.learner]

@@ -50,13 +50,7 @@ phase "survey" {
     endpoints = local.endpoints
     timeout   = var.health_timeout
 
-    retry {
-      attempts     = 8
-      interval     = "100ms"
-      backoff      = 2
-      max_interval = "2s"
-      until        = self.ok
-    }
+    retry { until = self.ok }
   }
 
   task "assert" "all_healthy" {
@@ -155,12 +149,4 @@ phase "join" {
   }
 }
 
-output "member_id" {
-  value       = task.add.id
-  description = "The ID of the new member, hex."
-}
-
-output "initial_cluster" {
-  value       = task.add.initial_cluster
-  description = "The initial cluster that the new member was configured with."
-}
+include "join/outputs" {}

@@ -64,13 +64,7 @@ phase "survey" {
     endpoints = local.endpoints
     timeout   = var.health_timeout
 
-    retry {
-      attempts     = 8
-      interval     = "100ms"
-      backoff      = 2
-      max_interval = "2s"
-      until        = self.quorum && self.leader_id != ""
-    }
+    retry { until = self.quorum && self.leader_id != "" }
   }
 
   task "assert" "is_its_host" {

@@ -5,7 +5,7 @@ playbook "move-cluster" {
 }
 
 headline {
-  text          = "move to ${join(", ", var.to[*].name)}: add ${length(local.joining)} and remove ${length(local.leaving)}, which leaves ${local.size == 1 ? "1 member" : "${local.size} members"}. Once the new ones vote, clients need the endpoints ${local.for_clients}"
+  text          = "move to ${join(", ", var.to[*].name)}: add ${length(local.move.joining)} and remove ${length(local.move.leaving)}, which leaves ${local.move.size == 1 ? "1 member" : "${local.move.size} members"}. Once the new ones vote, clients need the endpoints ${local.for_clients}"
   way_back      = "another move: a removed member cannot return. Its old data is not deleted"
   nothing_to_do = "the members are on these hosts already"
 }
@@ -71,91 +71,55 @@ locals {
     concat(local.listed, [for h in var.to : h if task.new_data[h.name].exists])[*].member.client_urls
   ))
 
-  # Each member with the name of its host, which is empty if that is not in the inventory.
-  inventory = [for name, h in host : h if name != "localhost"]
-  members = [
-    for m in task.before.members :
-    merge(m, { host = join("", [for h in local.inventory : h.name if etcd::member_for([m], h) != null]) })
-  ]
-  hostless = [for m in local.members : m.name == "" ? m.id : m.name if m.host == ""]
-
-  # The names of the old hosts, whether they still have a member or not.
-  old = length(var.from) > 0 ? distinct(var.from[*].name) : [
-    for name in distinct(concat(cluster.members[*].name, local.members[*].host)) :
-    name if name != "" && !contains(var.to[*].name, name)
-  ]
-  reached = [for name in local.old : host[name] if !contains(var.lost[*].name, name)]
-
-  joining = [for h in var.to : h if !contains(local.members[*].host, h.name)]
-  leaving = [for m in local.members : merge(m, { name = m.host }) if contains(local.old, m.host)]
-  staying = [for m in local.members : m if !contains(local.old, m.host)]
-  size    = length(local.staying) + length(local.joining)
+  members = etcd::with_hosts(task.before.members, host)
+  move    = etcd::move(local.members, host, cluster.members[*].name, var.from[*].name, var.to[*].name, var.lost[*].name)
 
   # Old hosts whose members an earlier run has removed, perhaps without cleaning up.
-  vacated = [for h in local.reached : h if !contains(local.members[*].host, h.name)]
-  untidy = [
-    for h in local.vacated : h
-    if task.old_data[h.name].exists || contains(cluster.members[*].name, h.name)
-  ]
+  untidy = [for h in local.move.vacated : h if task.old_data[h.name].exists || contains(cluster.members[*].name, h.name)]
 
-  present   = [for m in local.members : host[m.host] if m.host != "" && !contains(var.lost[*].name, m.host)]
-  endpoints = flatten(local.present[*].member.client_urls)
-
-  # What clients need afterwards.
-  new_endpoints = flatten(concat(
-    [for m in local.staying : m.host == "" ? m.client_urls : host[m.host].member.client_urls],
-    local.joining[*].member.client_urls,
-  ))
-  arriving      = var.to
+  endpoints     = flatten(local.move.present[*].member.client_urls)
+  new_endpoints = local.move.endpoints
   all_endpoints = distinct(concat(local.new_endpoints, local.endpoints))
+  arriving      = var.to
 
   serving = [for m in task.state.members : m.id if m.serves]
-  down    = [for m in local.leaving : m if !contains(local.serving, m.id)]
+  down    = [for m in local.move.leaving : m if !contains(local.serving, m.id)]
 
   # What is left once the members that were down are removed.
-  dropped = [for name, r in task.drop : name if r.status == "ok"]
-  models  = [for h in local.present : h.name if !contains(local.dropped, h.name)]
-  remaining = concat(
-    [for m in local.leaving : m if !contains(local.dropped, m.host) && m.id != task.state.leader_id],
-    [for m in local.leaving : m if !contains(local.dropped, m.host) && m.id == task.state.leader_id],
-  )
+  dropped   = [for name, r in task.drop : name if r.status == "ok"]
+  models    = [for h in local.move.present : h.name if !contains(local.dropped, h.name)]
+  remaining = etcd::removal_order([for m in local.move.leaving : m if !contains(local.dropped, m.host)], task.state)
 
   connected = concat(task.clients_left.clients, task.clients_left.problems)
 
-  less_secure = etcd::why_less_secure(local.joining, task.before.members, host)
+  less_secure = etcd::why_less_secure(local.move.joining, task.before.members, host)
 
   # For the checks and their messages.
-  if_meant = "If that is meant, as after a move that stopped halfway, add --var from=${join(",", local.leaving[*].host)}."
-  unwell   = [for m in task.state.members : m.id if !m.healthy && !contains(local.down[*].id, m.id)]
-  learner_commands = [
-    for m in task.state.members : (
-      m.host != "" && m.serves
-      ? "`etcdplay run promote-member --var member=${m.host}`"
-      : "`etcdplay run remove-member --var id=${m.id}`"
-    ) if m.learner
-  ]
+  if_meant         = "If that is meant, as after a move that stopped halfway, add --var from=${join(",", local.move.leaving[*].host)}."
+  unwell           = [for m in task.state.members : m.id if !m.healthy && !contains(local.down[*].id, m.id)]
+  learner_commands = etcd::learner_commands(task.state.members)
   not_lost = [
     for h in var.lost : h.name
-    if !contains(local.old, h.name) || anytrue([for m in task.state.members : m.serves if m.host == h.name])
+    if !contains(local.move.old, h.name) || anytrue([for m in task.state.members : m.serves if m.host == h.name])
   ]
-  strangers = [for h in local.vacated : h.name if !contains(local.untidy[*].name, h.name)]
+  strangers = [for h in local.move.vacated : h.name if !contains(local.untidy[*].name, h.name)]
   foreign = [
-    for h in local.vacated : h.name if !task.old_data[h.name].exists ? false : (
+    for h in local.move.vacated : h.name if !task.old_data[h.name].exists ? false : (
       task.left_data[h.name].cluster_id != task.state.cluster_id
       || contains(local.members[*].id, task.left_data[h.name].member_id)
     )
   ]
-  occupied = [for h in local.joining : h.name if task.new_data[h.name].exists]
+  occupied = [for h in local.move.joining : h.name if task.new_data[h.name].exists]
   unfit = concat(
     flatten([for name, s in task.host_settings : [for p in s.problems : "On ${name}, ${p}"]]),
     [for name, why in local.wrong_releases : "${name} has ${why}" if why != ""],
   )
   wrong_releases = {
-    for h in local.joining :
+    for h in local.move.joining :
     h.name => etcd::why_not_join(task.host_settings[h.name].version, task.state.members[*].version)
   }
   bad_certificates = flatten([
-    for h in local.joining : [for p in task.new_certificates[h.name].problems : "${h.name}: ${p}"]
+    for h in local.move.joining : [for p in task.new_certificates[h.name].problems : "${h.name}: ${p}"]
   ])
 }
 
@@ -192,17 +156,17 @@ phase "survey" {
   }
 
   task "assert" "hosts_known" {
-    condition     = length(var.from) > 0 || length(local.hostless) == 0
-    error_message = "No host of the inventory has the peer URL of ${join(", ", local.hostless)}. Add the host, or name those that leave with --var from=HOST,HOST."
+    condition     = length(var.from) > 0 || length(local.move.hostless) == 0
+    error_message = "No host of the inventory has the peer URL of ${join(", ", local.move.hostless)}. Add the host, or name those that leave with --var from=HOST,HOST."
   }
 
   task "assert" "enough_hosts" {
     locked = true
     condition = (
-      length(var.to) >= length(local.leaving)
-      && (length(var.from) > 0 || local.size > 2 || local.size >= length(cluster.members))
+      length(var.to) >= length(local.move.leaving)
+      && (length(var.from) > 0 || local.move.size > 2 || local.move.size >= length(cluster.members))
     )
-    error_message = "The cluster would shrink from ${task.before.count} members to ${local.size}, without those on ${join(", ", local.leaving[*].host)}. ${length(var.to) >= length(local.leaving) ? local.if_meant : "Name the hosts that leave with --var from=HOST,HOST, and as many in to."} To make a cluster smaller, use remove-member."
+    error_message = "The cluster would shrink from ${task.before.count} members to ${local.move.size}, without those on ${join(", ", local.move.leaving[*].host)}. ${length(var.to) >= length(local.move.leaving) ? local.if_meant : "Name the hosts that leave with --var from=HOST,HOST, and as many in to."} To make a cluster smaller, use remove-member."
   }
 
   task "assert" "lost_are_gone" {
@@ -213,19 +177,19 @@ phase "survey" {
   task "stat" "old_data" {
     description = "etcd is ended there for good. If the machine is lost, use --var lost=HOST."
 
-    on_each  = local.reached
+    on_each  = local.move.reached
     parallel = 10
     path     = "${cluster.data_dir}/member"
   }
 
   task "etcd_data_dir" "left_data" {
-    on_each    = local.reached
-    when       = task.old_data[target.name].exists && contains(local.vacated[*].name, target.name)
+    on_each    = local.move.reached
+    when       = task.old_data[target.name].exists && contains(local.move.vacated[*].name, target.name)
     skip_pages = true
   }
 
   task "assert" "were_members" {
-    condition     = length(local.strangers) == 0 || length(local.joining) == 0
+    condition     = length(local.strangers) == 0 || length(local.move.joining) == 0
     error_message = "The cluster has no member on ${join(", ", local.strangers)}. Correct from."
   }
 
@@ -243,10 +207,10 @@ phase "survey" {
 
   # join-member checks its host too, but only after the one before it has joined.
   task "etcd_settings" "host_settings" {
-    on_each   = concat(var.to, local.reached)
+    on_each   = concat(var.to, local.move.reached)
     parallel  = 10
     moves_log = true
-    joins     = contains(local.joining[*].name, target.name)
+    joins     = contains(local.move.joining[*].name, target.name)
   }
 
   task "assert" "hosts_fit" {
@@ -262,7 +226,7 @@ phase "survey" {
 
   task "etcd_certificates" "new_certificates" {
     on_each  = var.to
-    when     = contains(local.joining[*].name, target.name)
+    when     = contains(local.move.joining[*].name, target.name)
     parallel = length(var.to)
     member   = target.member
     peers    = flatten([for m in local.members : m.peer_urls if contains(local.serving, m.id)])
@@ -275,8 +239,8 @@ phase "survey" {
 
   # For the plan, which shows them.
   task "etcd_clients" "clients_now" {
-    when  = length(local.leaving) > length(local.down)
-    hosts = [for m in local.leaving : m.host if contains(local.serving, m.id)]
+    when  = length(local.move.leaving) > length(local.down)
+    hosts = [for m in local.move.leaving : m.host if contains(local.serving, m.id)]
   }
 }
 
@@ -312,12 +276,12 @@ phase "drop" {
   when        = length(local.down) > 0
 
   task "playbook" "drop" {
-    for_each = local.leaving
+    for_each = local.move.leaving
     when     = !contains(local.serving, each.value.id)
     source   = "leave-member.hcl"
     with = {
       id             = each.value.id
-      host           = one([for h in local.reached : h if h.name == each.value.host])
+      host           = one([for h in local.move.reached : h if h.name == each.value.host])
       wal_dir        = join("", [for name, s in task.host_settings : s.wal_dir if name == each.value.host])
       endpoints      = local.endpoints
       health_timeout = var.health_timeout
@@ -328,10 +292,10 @@ phase "drop" {
 
 phase "grow" {
   description = "Add one host at a time. Clients can keep their endpoints meanwhile."
-  when        = length(local.joining) > 0
+  when        = length(local.move.joining) > 0
 
   task "playbook" "arrive" {
-    for_each = local.joining
+    for_each = local.move.joining
     source   = "join-member.hcl"
     with = {
       new                = each.value
@@ -347,7 +311,7 @@ phase "grow" {
 
   # join-member takes a host that the inventory lists as a member for one that starts at each boot.
   task "systemd_unit" "enable_listed" {
-    on_each = local.joining
+    on_each = local.move.joining
     when    = contains(cluster.members[*].name, target.name)
     state   = "enabled"
   }
@@ -412,11 +376,11 @@ phase "shrink" {
     source   = "leave-member.hcl"
     with = {
       id             = each.value.id
-      host           = one([for h in local.reached : h if h.name == each.value.host])
+      host           = one([for h in local.move.reached : h if h.name == each.value.host])
       wal_dir        = join("", [for name, s in task.host_settings : s.wal_dir if name == each.value.host])
       endpoints      = local.all_endpoints
       health_timeout = var.health_timeout
-      keep_tolerance = etcd::tolerance(local.size)
+      keep_tolerance = etcd::tolerance(local.move.size)
     }
   }
 }
@@ -437,11 +401,25 @@ output "endpoints" {
 }
 
 output "tolerates" {
-  value       = etcd::tolerance(local.size)
+  value       = etcd::tolerance(local.move.size)
   description = "How many members may fail now before the cluster stops."
 }
 
 output "inventory_members" {
-  value       = concat([for m in local.staying : m.host if m.host != ""], local.joining[*].name)
+  value       = concat([for m in local.move.staying : m.host if m.host != ""], local.move.joining[*].name)
   description = "The value that members of the cluster must have in the inventory from now on."
+}
+
+# For extensions.
+locals {
+  inventory = [for name, h in host : h if name != "localhost"]
+  old       = local.move.old
+  reached   = local.move.reached
+  vacated   = local.move.vacated
+  present   = local.move.present
+  joining   = local.move.joining
+  leaving   = local.move.leaving
+  staying   = local.move.staying
+  hostless  = local.move.hostless
+  size      = local.move.size
 }

@@ -45,13 +45,7 @@ phase "survey" {
   task "etcd_health" "before_health" {
     timeout = var.health_timeout
 
-    retry {
-      attempts     = 8
-      interval     = "100ms"
-      backoff      = 2
-      max_interval = "2s"
-      until        = alltrue([for m in self.members : m.serves if m.learner])
-    }
+    retry { until = alltrue([for m in self.members : m.serves if m.learner]) }
   }
 
   task "assert" "is_clear" {
@@ -95,12 +89,4 @@ output "voters" {
   description = "How many voters the cluster has now."
 }
 
-output "tolerates" {
-  value       = etcd::without(task.proof.members, []).spare
-  description = "How many members may fail now before the cluster stops."
-}
-
-output "inventory_members" {
-  value       = etcd::inventory_members(cluster.members[*].name, task.proof.members[*].host)
-  description = "The value that members of the cluster must have in the inventory from now on."
-}
+include "proved-members" {}

@@ -24,8 +24,9 @@ variable "even_if_behind" {
 }
 
 locals {
-  raising = var.keep_revision || var.revision_bump > 0 ? "" : "; with Kubernetes keys, the revision is raised"
-  hosts   = [for h in local.reachable : h if contains(coalesce(var.hosts, local.reachable)[*].name, h.name)]
+  recovered = task.restore
+  raising   = var.keep_revision || var.revision_bump > 0 ? "" : "; with Kubernetes keys, the revision is raised"
+  hosts     = [for h in local.reachable : h if contains(coalesce(var.hosts, local.reachable)[*].name, h.name)]
 
   # The parent of the data directory.
   above = dirname(cluster.data_dir)
@@ -178,57 +179,4 @@ output "survivor" {
   description = "The host whose data the cluster continues with."
 }
 
-output "revision" {
-  value       = task.restore.revision
-  description = "The revision that the cluster started with: that of the survivor's database, unless it was raised."
-}
-
-output "lost_revisions" {
-  value       = task.restore.lost_revisions
-  description = "How many revisions of the readable members are missing in the cluster. Revisions that only lost members had are not counted."
-}
-
-output "clients" {
-  value       = task.restore.clients
-  description = "What to do about clients that have simple tokens of the old cluster; null if there can be none."
-}
-
-output "watchers" {
-  value       = task.restore.watchers
-  description = "What to do about clients that continue to watch; null if none are known."
-}
-
-output "space" {
-  value       = task.restore.space
-  description = "What to do about a database that is larger than etcd's quota; null if it is not."
-}
-
-output "alarms" {
-  value       = task.restore.alarms
-  description = "What to do about alarms that came with the data; null if there are none."
-}
-
-output "boot" {
-  value       = task.restore.boot
-  description = "What to do about hosts that do not start etcd when they boot; null if all do."
-}
-
-output "cluster_id" {
-  value       = task.restore.cluster_id
-  description = "The ID of the new cluster, hex. Members of the old cluster have another cluster ID and cannot join."
-}
-
-output "token" {
-  value       = task.restore.token
-  description = "The initial cluster token from now on. Write it into the inventory, and also the cluster's ID if the inventory has one."
-}
-
-output "old_data" {
-  value       = task.restore.old_data
-  description = "The directory that has the old data, on each host."
-}
-
-output "inventory_members" {
-  value       = task.restore.inventory_members
-  description = "The value that members of the cluster must have in the inventory from now on."
-}
+include "recovery/outputs" {}

@@ -65,17 +65,9 @@ locals {
   )
 
   # Each member that leaves, under the name of its host, or under its ID if that is not in the inventory.
-  inventory = [for name, h in host : h if name != "localhost"]
-  found = {
-    for m in task.before.members :
-    m.id => join("", [for h in local.inventory : h.name if etcd::member_for([m], h) != null])
-  }
-  leaving = [
-    for m in task.before.members :
-    merge(m, { host = local.found[m.id], name = local.found[m.id] == "" ? m.id : local.found[m.id] })
-    if contains(local.ids, m.id)
-  ]
-  hosts = [for m in local.leaving : host[m.host] if m.host != "" && !var.lost]
+  placed  = etcd::with_hosts(task.before.members, host)
+  leaving = [for m in local.placed : merge(m, { name = m.host == "" ? m.id : m.host }) if contains(local.ids, m.id)]
+  hosts   = [for m in local.leaving : host[m.host] if m.host != "" && !var.lost]
 
   # What keeps etcdplay from cleaning up on the hosts.
   managed = [
@@ -87,14 +79,9 @@ locals {
   ]
   unfit = flatten([for name, s in task.settings : [for p in s.problems : "on ${name}, ${p}"]])
 
-  # Members that are down go first, since the quorum gains by that, and the leader goes last.
   serving = [for m in task.before_health.members : m.id if m.serves]
   leader  = task.before_health.leader_id
-  order = concat(
-    [for m in local.leaving : m if m.id != local.leader && !contains(local.serving, m.id)],
-    [for m in local.leaving : m if m.id != local.leader && contains(local.serving, m.id)],
-    [for m in local.leaving : m if m.id == local.leader],
-  )
+  order   = etcd::removal_order(local.leaving, task.before_health)
 
   # How many more voters may fail: now, and after the removal.
   spare_now = etcd::without(task.before_health.members, []).spare
@@ -216,23 +203,17 @@ output "members" {
   description = "How many members the cluster has now."
 }
 
-output "tolerates" {
-  value       = etcd::without(task.proof.members, []).spare
-  description = "How many members may fail now before the cluster stops."
-}
-
 output "old_data" {
   value       = { for name, r in task.remove : name => r.data if r.data != null }
   description = "Where the data directories were moved to. etcdplay purge removes them."
 }
 
-output "inventory_members" {
-  value       = etcd::inventory_members(cluster.members[*].name, task.proof.members[*].host)
-  description = "The value that members of the cluster must have in the inventory from now on."
-}
+include "proved-members" {}
 
 # For extensions.
 locals {
+  inventory     = [for name, h in host : h if name != "localhost"]
+  found         = { for m in local.placed : m.id => m.host }
   voters        = [for m in task.before.members : m.id if !m.learner]
   staying       = [for id in local.voters : id if !contains(local.ids, id)]
   serving_now   = etcd::without(task.before_health.members, []).serving

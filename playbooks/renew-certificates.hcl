@@ -194,11 +194,7 @@ phase "revive" {
     on_each  = local.hosts
     parallel = 10
 
-    retry {
-      attempts = 5
-      interval = "1s"
-      until    = self.ok
-    }
+    retry { until = self.ok }
 
     postcondition {
       condition     = self.ok

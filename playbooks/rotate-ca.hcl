@@ -7,7 +7,7 @@ playbook "rotate-ca" {
 headline {
   text          = local.headline
   way_back      = "rotate-ca with the old authority; the old files stay as FILE.before-RUN"
-  nothing_to_do = local.first > 3 ? "the members use and trust only this authority" : "pass ${local.last} is done"
+  nothing_to_do = local.turn.first > 3 ? "the members use and trust only this authority" : "pass ${local.turn.last} is done"
 }
 
 variable "ca_file" {
@@ -55,17 +55,14 @@ locals {
   expired  = [for name, f in task.state : name if f.expired]
   own      = task.state["localhost"]
 
-  first  = min([for h in local.holders : task.state[h.name].pass]...)
-  last   = var.at_once ? 3 : coalesce(var.stop_after, local.first)
-  passes = [for pass in [1, 2, 3] : pass if local.first <= pass && pass <= local.last && !var.at_once]
-  stages = var.at_once || contains(local.passes, 2)
-  done   = max(local.first - 1, min(local.last, 3))
+  turn   = etcd::passes([for h in local.holders : task.state[h.name].pass], var.stop_after, var.at_once)
+  stages = var.at_once || contains(local.turn.passes, 2)
 
   may_merge = var.side == "both" && !var.merge_sides
 
   titles = ["trust both authorities", "install certificates of the new authority", "trust only the new authority"]
   headline = var.at_once ? "replace the authority and all certificates, and restart all members together" : join("; ", [
-    for pass in local.passes : "pass ${pass} of 3: ${local.titles[pass - 1]}"
+    for pass in local.turn.passes : "pass ${pass} of 3: ${local.titles[pass - 1]}"
   ])
 
   order = var.at_once ? cluster.members : etcd::leader_last(cluster.members, task.cluster_health)
@@ -125,7 +122,7 @@ phase "survey" {
   # Otherwise etcdplay would lock itself out.
   task "assert" "own_files_fit" {
     locked        = true
-    condition     = var.own || local.own.pass > min(local.last, 3) - 1
+    condition     = var.own || local.own.pass >= min(local.turn.last, 3)
     error_message = "Nothing was changed, because this machine could not connect afterwards. ${local.own.pass == 1 ? "Add ${var.ca_file} to ${join("", local.own.authorities)}" : "Put a certificate of ${var.ca_file} into ${join("", local.own.wanted[*].cert_file)}"}, or leave out --var own=false."
   }
 
@@ -135,14 +132,14 @@ phase "survey" {
 
   task "assert" "every_member_serves" {
     locked        = true
-    when          = length(local.passes) > 0
+    when          = length(local.turn.passes) > 0
     condition     = alltrue(task.cluster_health.members[*].serves)
     error_message = "Nothing was changed, because not all members serve: ${join("; ", task.cluster_health.problems)}."
   }
 
   task "assert" "none_cut_off" {
     locked        = true
-    when          = length(local.passes) > 0
+    when          = length(local.turn.passes) > 0
     condition     = length(local.left_out) == 0
     error_message = "These members would be cut off: ${join(", ", local.left_out)}. Add their hosts to the members in the inventory."
   }
@@ -174,7 +171,7 @@ phase "stage" {
 
 phase "trust_both" {
   description = "Pass 1: add the new authority, and restart one member at a time."
-  when        = var.at_once || contains(local.passes, 1)
+  when        = var.at_once || contains(local.turn.passes, 1)
 
   task "certificate_authority" "own_authority" {
     on   = localhost
@@ -252,7 +249,7 @@ phase "new_certificates" {
 
 phase "trust_new" {
   description = "Pass 3: remove the other authorities, and restart one member at a time."
-  when        = contains(local.passes, 3)
+  when        = contains(local.turn.passes, 3)
 
   # From the files as they are now, not from what this run has meant to do.
   task "certificate_files" "ready" {
@@ -310,7 +307,7 @@ phase "restart_all" {
 }
 
 output "passes_done" {
-  value       = local.done
+  value       = local.turn.done
   description = "How many of the three passes are done."
 }
 
@@ -329,9 +326,17 @@ locals {
 
 output "next" {
   value = join(" ", concat(
-    local.done == 3 ? ["The members trust only the new authority."] : [],
-    var.side == "peers" ? [] : [local.for_clients[local.done - 1]],
-    [local.to_go_on[local.done - 1]],
+    local.turn.done == 3 ? ["The members trust only the new authority."] : [],
+    var.side == "peers" ? [] : [local.for_clients[local.turn.done - 1]],
+    [local.to_go_on[local.turn.done - 1]],
   ))
   description = "What clients need before the next pass."
+}
+
+# For extensions.
+locals {
+  first  = local.turn.first
+  last   = local.turn.last
+  passes = local.turn.passes
+  done   = local.turn.done
 }

@@ -74,15 +74,7 @@ phase "prove" {
   }
 }
 
-output "members" {
-  value       = local.size
-  description = "How many members the cluster has now."
-}
-
-output "tolerates" {
-  value       = etcd::tolerance(local.size)
-  description = "How many members may fail now before the cluster stops."
-}
+include "size" {}
 
 output "member_ids" {
   value       = { for name, r in task.join : name => r.member_id }

@@ -31,11 +31,7 @@ variable "own_data" {
   description = "First give the data directory and the log back to the cluster's user."
 }
 
-variable "health_timeout" {
-  type        = string
-  default     = "1m"
-  description = "How long the members may take to serve."
-}
+include "short-timeout" {}
 
 locals {
   obstacles = [for name, s in task.found : "On ${name}, ${s.obstacle}." if s.obstacle != ""]

@@ -4,16 +4,7 @@ playbook "upgrade-check" {
   description = "Find the versions that the cluster has to go through to another version of etcd, and everything on the hosts that would stop it on the way. Changes nothing. upgrade begins with this playbook."
 }
 
-variable "to" {
-  type        = string
-  description = "The version, such as 3.7.3. With 3.7, the newest known version of that release."
-}
-
-variable "via" {
-  type        = list(string)
-  default     = []
-  description = "Versions to use on the way, if the newest ones of the releases in between are not at hand, such as 3.6.12."
-}
+include "upgrade/way" {}
 
 locals {
   versions = task.before_health.members[*].version

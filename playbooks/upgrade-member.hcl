@@ -23,9 +23,9 @@ variable "clear_log" {
 
 include "upgrade/source" {}
 include "restart/options" {}
+include "restart/downtime" {}
 
 locals {
-  voters  = length([for m in task.before_health.members : m if !m.learner])
   present = join("", [for m in task.before_health.members : m.version if m.id == local.own.id])
   restart = task.configure.restart || local.present != var.to
   heir    = var.heir == null ? null : etcd::member_for(task.before.members, var.heir).id
@@ -58,10 +58,6 @@ locals {
   moved_late = anytrue(flatten([for v in local.old : [for c in local.after_stop : version_matches(v, "< ${c}")]]))
   final      = local.moved || local.moved_late
   keeps      = task.stop.status != "failed" && task.old_program.status == "skipped"
-
-  can_restart    = var.allow_downtime || etcd::tolerance(local.voters) > 0 || local.own.learner
-  too_few_voters = "The cluster has only ${local.voters == 1 ? "one voter" : "two voters, and needs both"}"
-  downtime       = "${local.too_few_voters}, so it serves nobody while a member restarts. To accept that, use --var allow_downtime=true."
 }
 
 phase "survey" {

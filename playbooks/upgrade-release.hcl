@@ -32,13 +32,7 @@ phase "survey" {
   task "etcd_health" "before_health" {
     timeout = var.health_timeout
 
-    retry {
-      attempts     = 8
-      interval     = "100ms"
-      backoff      = 2
-      max_interval = "2s"
-      until        = self.ok
-    }
+    retry { until = self.ok }
   }
 
   task "assert" "all_healthy" {

@@ -15,19 +15,8 @@ headline {
   nothing_to_do = "all members run etcd ${join(" and ", plan.versions)} already"
 }
 
-variable "to" {
-  type        = string
-  description = "The version, such as 3.7.3. With 3.7, the newest known version of that release."
-}
-
+include "upgrade/way" {}
 include "upgrade/source" {}
-
-variable "via" {
-  type        = list(string)
-  default     = []
-  description = "Versions to use on the way, if the newest ones of the releases in between are not at hand, such as 3.6.12."
-}
-
 include "restart/options" {}
 
 phase "survey" {

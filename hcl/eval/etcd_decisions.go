@@ -51,5 +51,65 @@ func decisionFunctions() []Function {
 			Example: `etcd::raise_revision(40, 42, "2026-12-24T00:00:00Z").revision`,
 			Yields:  `17980704000000`, Impl: typedFunction(raiseRevision, "snapshot", "highest", "time"),
 		},
+		{
+			Name: "etcd::with_hosts", Group: "etcd::", Signature: "etcd::with_hosts(members list of objects, hosts map(host)) list of objects",
+			Doc:     "The result members of etcd_members, each with the name of its host as host. That is empty if no host has its peer URL.",
+			Example: `etcd::with_hosts(task.before.members, host)`,
+			Impl:    typedFunction(placeMembers, "members", "hosts"),
+		},
+		{
+			Name: "etcd::removal_order", Group: "etcd::", Signature: "etcd::removal_order(members list of objects, health object) list of objects",
+			Doc:     "Members from etcd::with_hosts in the order of their removal: those that are down first, the leader last. health is the results of etcd_health.",
+			Example: `etcd::removal_order(local.leaving, task.health)`,
+			Impl:    typedFunction(orderRemovals, "members", "health"),
+		},
+		{
+			Name: "etcd::move", Group: "etcd::", Signature: "etcd::move(members list of objects, hosts map(host), listed list(string), from list(string), to list(string), lost list(string)) object",
+			Doc:     "Who joins, leaves and stays in a move. members is from etcd::with_hosts; the lists have names of hosts. old is from, or else all that are listed or have a member, except those in to. Of these, reached are not lost, and vacated also have no member. present has a member now, and joining gets one. leaving, staying and hostless are members. size and endpoints are those after the move.",
+			Example: `etcd::move(local.members, host, cluster.members[*].name, [], var.to[*].name, []).joining`,
+			Impl:    typedFunction(divideMove, "members", "hosts", "listed", "from", "to", "lost"),
+		},
+		{
+			Name: "etcd::learner_commands", Group: "etcd::", Signature: "etcd::learner_commands(members list of objects) list(string)",
+			Doc:     "For each learner, the command that promotes it if it serves, or else removes it. members is that result of etcd_health.",
+			Example: `etcd::learner_commands(task.health.members)`,
+			Impl:    typedFunction(adviseOnLearners, "members"),
+		},
+		{
+			Name: "etcd::kubeadm_advice", Group: "etcd::", Signature: "etcd::kubeadm_advice(settings map(string)) string",
+			Doc:     "What makes the result extra_args of etcd_configure outlast kubeadm upgrade; empty without settings.",
+			Example: `etcd::kubeadm_advice(task.configure.extra_args)`,
+			Impl:    typedFunction(adviseExtraArgs, "settings"),
+		},
+		{
+			Name: "etcd::with_https", Group: "etcd::", Signature: "etcd::with_https(member object, keep_http bool) object",
+			Doc:     "The four lists of URLs of the member of a host, with https. With keep_http, it advertises its present client URLs, and listens on these too.",
+			Example: `etcd::with_https({ peer_urls = [], listen_peer_urls = [], client_urls = [], listen_client_urls = ["http://a:1"] }, true).listen_client_urls`,
+			Yields:  `["http://a:1", "https://a:1"]`, Impl: typedFunction(secureMember, "member", "keep_http"),
+		},
+		{
+			Name: "etcd::missing_https", Group: "etcd::", Signature: "etcd::missing_https(members map of objects, scheme string, installs bool, client_cert_auth bool) object",
+			Doc:     "Where a new cluster would have http although it is to have TLS. If certificates are installed, each side with one needs https; else one side is enough, which the hosts in all_plain lack. A listener on loopback may have http, unless clients need certificates. plain has the URLs by host and argument, lines their corrections, and advice a sentence for each host.",
+			Example: `etcd::missing_https({ for h in cluster.members : h.name => h.member }, cluster.scheme, true, false).advice`,
+			Impl:    typedFunction(findMissingHTTPS, "members", "scheme", "installs", "client_cert_auth"),
+		},
+		{
+			Name: "etcd::add_tls", Group: "etcd::", Signature: "etcd::add_tls(hosts list(host), files object, has_server list(string), has_peer list(string), as_listed list(string)) object",
+			Doc:     "The server_tls of hosts when TLS is turned on. A side gets files unless it has https; the lists name hosts. Those in as_listed get the files of the inventory. By host, new has the added files, and all the present ones too. lacking is the hosts that get any, with these as their server_tls.",
+			Example: `etcd::add_tls(cluster.members, local.files, [], [], []).lacking`,
+			Impl:    typedFunction(addTLSFiles, "hosts", "files", "has_server", "has_peer", "as_listed"),
+		},
+		{
+			Name: "etcd::first_certificates", Group: "etcd::", Signature: "etcd::first_certificates(host host, names list(string), side string, signs bool) object",
+			Doc:     "The certificates that a host needs for its files, which are its server_tls: one for clients, and one for peers. wanted has those of the side, for certificate_stage. names are further names. With signs, they also cover the address of the host and loopback.",
+			Example: `etcd::first_certificates(target, [], "both", true).wanted`,
+			Impl:    typedFunction(listFirstCertificates, "host", "names", "side", "signs"),
+		},
+		{
+			Name: "etcd::passes", Group: "etcd::", Signature: "etcd::passes(next list(number), stop_after number, at_once bool) object",
+			Doc:     "The passes, from first to last, that a change of the authority makes now, and how many are done afterwards. next has the result pass of certificate_files for each host. Without stop_after it makes one; with at_once it makes none of them, and ends as after the third.",
+			Example: `etcd::passes([3, 2], 3, false).passes`,
+			Yields:  `[2, 3]`, Impl: typedFunction(choosePasses, "next", "stop_after", "at_once"),
+		},
 	}
 }

@@ -1,7 +1,6 @@
 package eval
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -29,7 +28,7 @@ func whyLessSecure() function.Function {
 		var reasons []string
 		for _, h := range args[0].AsValueSlice() {
 			if lines := secureURLs(memberOfHost(h), present); lines != nil {
-				reasons = append(reasons, fmt.Sprintf("In the inventory, write into the member block of host %q: %s.", h.GetAttr("name").AsString(), strings.Join(lines, " and ")))
+				reasons = append(reasons, adviseMemberLines(h.GetAttr("name").AsString(), lines))
 			}
 		}
 		if reasons == nil {
@@ -43,8 +42,6 @@ func whyLessSecure() function.Function {
 // secureURLs returns the arguments that a member block needs so that member has no http where the present ones
 // have none. Each of these is an entry of the member list, or the member of a host.
 func secureURLs(member cty.Value, present []cty.Value) (lines []string) {
-	isHTTP := func(u string) bool { return strings.HasPrefix(u, "http://") }
-	isHTTPS := func(u string) bool { return strings.HasPrefix(u, "https://") }
 	for _, side := range []string{"peer_urls", "client_urls"} {
 		var advertised, listened []string
 		for _, m := range present {
@@ -62,14 +59,8 @@ func secureURLs(member cty.Value, present []cty.Value) (lines []string) {
 			continue
 		}
 		for _, name := range []string{side, "listen_" + side} {
-			var quoted []string
-			for _, u := range urlsOf(member, name) {
-				if q := fmt.Sprintf("%q", world.WithTLS(u)); !slices.Contains(quoted, q) {
-					quoted = append(quoted, q)
-				}
-			}
 			if slices.ContainsFunc(urlsOf(member, name), isHTTP) {
-				lines = append(lines, name+" = ["+strings.Join(quoted, ", ")+"]")
+				lines = append(lines, formatSecureURLs(name, urlsOf(member, name)))
 			}
 		}
 	}

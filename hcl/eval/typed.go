@@ -42,8 +42,11 @@ func typedFunction(f any, names ...string) function.Function {
 			return cty.NilVal, err
 		}
 		return cty.Transform(out, func(_ cty.Path, v cty.Value) (cty.Value, error) {
-			if v.IsNull() && v.Type().IsListType() {
+			switch {
+			case v.IsNull() && v.Type().IsListType():
 				return cty.ListValEmpty(v.Type().ElementType()), nil
+			case v.IsNull() && v.Type().IsMapType():
+				return cty.MapValEmpty(v.Type().ElementType()), nil
 			}
 			return v, nil
 		})
@@ -63,6 +66,9 @@ func (d *argumentDecoder) decode(v cty.Value, into reflect.Value) error {
 		if ty != cty.String || into.Addr().Interface().(*time.Time).UnmarshalText([]byte(v.AsString())) != nil {
 			return inputError("a time such as run.started_at is needed")
 		}
+	case into.Kind() == reflect.Pointer:
+		into.Set(reflect.New(into.Type().Elem()))
+		return d.decode(v, into.Elem())
 	case into.Kind() == reflect.Struct:
 		return d.decodeAttributes(v, into)
 	case into.Kind() == reflect.Slice && v.CanIterateElements(), into.Kind() == reflect.Map && (ty.IsMapType() || ty.IsObjectType()):

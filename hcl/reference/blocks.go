@@ -89,9 +89,9 @@ func playbookBlocks() []Block {
 		},
 		{Name: "precondition", Doc: "In a task: a condition that must be true before the task runs.", Arguments: conditionArguments()},
 		{Name: "postcondition", Doc: "In a task: a condition that must be true after the task; self contains its results. If it is false, the task fails, but its changes remain.", Arguments: conditionArguments()},
-		{Name: "retry", Doc: "In a task: repeats the task after an error, or until a condition is true. Some task types cannot be retried.", Arguments: []Argument{
-			{Name: "attempts", Type: "number", Required: true, Doc: "The maximum number of attempts."},
-			{Name: "interval", Type: "string", Required: true, Kind: string(engine.Duration), Doc: "How long to wait between two attempts."},
+		{Name: "retry", Doc: "In a task: repeats the task after an error, or until a condition is true. A block with nothing but until makes 8 attempts in about 7 s; any other needs attempts and interval. Some task types cannot be retried.", Arguments: []Argument{
+			{Name: "attempts", Type: "number", Doc: "The maximum number of attempts."},
+			{Name: "interval", Type: "string", Kind: string(engine.Duration), Doc: "How long to wait between two attempts."},
 			{Name: "backoff", Type: "number", Default: "1", Doc: "The factor by which the wait grows after each attempt."},
 			{Name: "max_interval", Type: "string", Kind: string(engine.Duration), Default: "no limit", Doc: "The longest wait between two attempts."},
 			{Name: "until", Type: "bool", Default: "true", Doc: "The condition that ends the attempts; self contains the results of the last one."},

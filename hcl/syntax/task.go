@@ -2,6 +2,7 @@ package syntax
 
 import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
@@ -89,14 +90,7 @@ func (d *decoder) decodeTaskBlocks(b *hclsyntax.Block, t *Task) {
 				d.add(diag.New(diag.DuplicateBlock, "Block given twice", headerRange(inner), t.Place, "This task already has a retry block at line %d. Keep one of the two.", t.Retry.TypeRange.Start.Line))
 				continue
 			}
-			o := d.openBlock(inner, t.Place, "attempts", "interval", "backoff", "max_interval", "until")
-			o.allowBlocks()
-			o.requireLabels()
-			t.Retry = &Retry{
-				Attempts: o.requireArgument("attempts"), Interval: o.requireArgument("interval"),
-				Backoff: o.attrs["backoff"], MaxInterval: o.attrs["max_interval"], Until: o.attrs["until"],
-				TypeRange: inner.TypeRange, Place: t.Place,
-			}
+			t.Retry = d.decodeRetry(inner, t.Place)
 		case "rescue", "always":
 			d.add(diag.New(diag.UnsupportedBlock, "Unsupported block", inner.TypeRange, t.Place,
 				"%s belongs to a phase, not to a task: phase \"NAME\" { task … %s { task … } }.", inner.Type, inner.Type))
@@ -108,5 +102,23 @@ func (d *decoder) decodeTaskBlocks(b *hclsyntax.Block, t *Task) {
 			}
 			d.reportUnsupportedBlock(inner, t.Place, "A task", []string{"precondition", "postcondition", "retry"})
 		}
+	}
+}
+
+func (d *decoder) decodeRetry(b *hclsyntax.Block, place diag.Place) *Retry {
+	o := d.openBlock(b, place, "attempts", "interval", "backoff", "max_interval", "until")
+	o.allowBlocks()
+	o.requireLabels()
+	if o.attrs["until"] != nil && len(o.attrs) == 1 { // 7 s in all, which outlasts an election
+		for name, v := range map[string]cty.Value{
+			"attempts": cty.NumberIntVal(8), "interval": cty.StringVal("100ms"), "backoff": cty.NumberIntVal(2), "max_interval": cty.StringVal("2s"),
+		} {
+			o.attrs[name] = d.newExpr(&hclsyntax.Attribute{Name: name, NameRange: b.TypeRange, Expr: &hclsyntax.LiteralValueExpr{Val: v, SrcRange: b.TypeRange}}, place)
+		}
+	}
+	return &Retry{
+		Attempts: o.requireArgument("attempts"), Interval: o.requireArgument("interval"),
+		Backoff: o.attrs["backoff"], MaxInterval: o.attrs["max_interval"], Until: o.attrs["until"],
+		TypeRange: b.TypeRange, Place: place,
 	}
 }

@@ -31,4 +31,5 @@ locals {
     peer_ca_file          = local.ca
     peer_client_cert_auth = true
   }
+  usual_files = merge(local.for_clients, local.for_peers)
 }

@@ -19,13 +19,7 @@ task "assert" "is_member" {
 task "etcd_health" "before_health" {
   timeout = var.health_timeout
 
-  retry {
-    attempts     = 8
-    interval     = "100ms"
-    backoff      = 2
-    max_interval = "2s"
-    until        = alltrue([for m in self.members : m.serves if !m.learner && m.id != local.own.id])
-  }
+  retry { until = alltrue([for m in self.members : m.serves if !m.learner && m.id != local.own.id]) }
 }
 
 # An alarm does not matter here: a full database is a common reason for a restart with a higher quota.

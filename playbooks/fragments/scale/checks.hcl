@@ -14,14 +14,8 @@ locals {
   }
 
   # For the messages of the survey.
-  not_serving = [for m in task.before_health.members : m.name == "" ? m.id : m.name if !m.serves]
-  learner_commands = [
-    for m in task.before_health.members : (
-      m.host != "" && m.serves
-      ? "`etcdplay run promote-member --var member=${m.host}`"
-      : "`etcdplay run remove-member --var id=${m.id}`"
-    ) if m.learner
-  ]
+  not_serving      = [for m in task.before_health.members : m.name == "" ? m.id : m.name if !m.serves]
+  learner_commands = etcd::learner_commands(task.before_health.members)
 }
 
 task "assert" "has_quorum" {

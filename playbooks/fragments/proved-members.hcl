@@ -1,0 +1,10 @@
+# Uses task.proof, of type etcd_health.
+output "tolerates" {
+  value       = etcd::without(task.proof.members, []).spare
+  description = "How many members may fail now before the cluster stops."
+}
+
+output "inventory_members" {
+  value       = etcd::inventory_members(cluster.members[*].name, task.proof.members[*].host)
+  description = "The value that members of the cluster must have in the inventory from now on."
+}

@@ -1,0 +1,60 @@
+# The outputs of local.recovered, a task that makes a new cluster. They are null if it is skipped.
+output "revision" {
+  value       = local.recovered.revision
+  description = "The revision that the cluster started with: that of the survivor's database, unless it was raised."
+}
+
+output "lost_revisions" {
+  value       = local.recovered.lost_revisions
+  description = "How many revisions of the readable members are missing in the cluster. Revisions that only lost members had are not counted."
+}
+
+output "clients" {
+  value       = local.recovered.clients
+  description = "What to do about clients that have simple tokens of the old cluster; null if there can be none."
+}
+
+output "authentication" {
+  value       = local.recovered.authentication
+  description = "What to do if the cluster had authentication, and the data has not; else null."
+}
+
+output "watchers" {
+  value       = local.recovered.watchers
+  description = "What to do about clients that continue to watch; null if none are known."
+}
+
+output "space" {
+  value       = local.recovered.space
+  description = "What to do about a database that is larger than etcd's quota; null if it is not."
+}
+
+output "alarms" {
+  value       = local.recovered.alarms
+  description = "What to do about alarms that came with the data; null if there are none."
+}
+
+output "boot" {
+  value       = local.recovered.boot
+  description = "What to do about hosts that do not start etcd when they boot; null if all do."
+}
+
+output "cluster_id" {
+  value       = local.recovered.cluster_id
+  description = "The ID of the new cluster, hex. Members of the old cluster have another cluster ID and cannot join."
+}
+
+output "token" {
+  value       = local.recovered.token
+  description = "The initial cluster token from now on. Write it into the inventory, and also the cluster's ID if the inventory has one."
+}
+
+output "old_data" {
+  value       = local.recovered.old_data
+  description = "The directory that has the old data, on each host."
+}
+
+output "inventory_members" {
+  value       = local.recovered.inventory_members
+  description = "The value that members of the cluster must have in the inventory from now on."
+}
