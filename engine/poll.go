@@ -11,16 +11,16 @@ import (
 // ErrStop ends a Poll at once: what it wraps says why waiting cannot help.
 var ErrStop = errors.New("waiting cannot help")
 
-// pollFirst is the wait after the first look; it grows by half each time.
+// pollFirst is the wait after the first observation; it grows by half each time.
 const pollFirst = 5 * time.Millisecond
 
-// Poll calls look until it reports true, ctx ends, or it returns an error that
+// Poll calls observe until it reports true, ctx ends, or it returns an error that
 // wraps ErrStop. It waits 5 ms at first and up to most between calls. If ctx ends
-// first, the error wraps the last one that look returned, or else ctx's.
-func Poll(ctx context.Context, most time.Duration, look func(ctx context.Context) (bool, error)) error {
+// first, the error wraps the last one that observe returned, or else ctx's.
+func Poll(ctx context.Context, most time.Duration, observe func(ctx context.Context) (bool, error)) error {
 	var last error
 	for wait := min(pollFirst, most); ; wait = min(wait*3/2, most) {
-		done, err := look(ctx)
+		done, err := observe(ctx)
 		switch {
 		case err == nil && done:
 			return nil

@@ -74,7 +74,7 @@ type Spec[A, S, R any] struct {
 	ReachOf func(a A) Reach
 
 	// Check finds what is wrong with arguments that are all known, beyond what
-	// the tags say. It looks at nothing. Its error names the argument:
+	// the tags say. It observes nothing. Its error names the argument:
 	// &ArgError{Arg, Text}.
 	Check func(a A) error
 
@@ -96,7 +96,7 @@ type Spec[A, S, R any] struct {
 	// Precheck asks the live cluster, in a plan, for what the task will need, such as a permission.
 	// Unlike Observe it is also called behind planned changes, with their model in w. Arguments that
 	// are not known yet are zero. An error stops the plan; a *world.Refusal is shown like a guard's,
-	// and one from Definite like a precondition. The look has the task's host, if that is known, as the planned changes leave it.
+	// and one from Definite like a precondition. The Look has the task's host, if that is known, as the planned changes leave it.
 	Precheck func(ctx context.Context, l Look, a A, w *world.World) error
 
 	// Footprint says where the task changes the files of its host. It is called in a plan, also with

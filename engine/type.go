@@ -283,7 +283,7 @@ type Planned struct {
 	// Evidence says that the operator needs what a read found to decide on the run, such as
 	// the state of each member before a restore. The short form of the plan has it too.
 	Evidence bool
-	Details  []Detail // further facts, in order
+	Details  []Detail // further items, in order
 	Diff     *Diff    // of a file that would be written or removed
 	// Diffs has one for each file, for a task that writes several; Diff is then nil. The
 	// later tasks of a plan read these files as they are After.

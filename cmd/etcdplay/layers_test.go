@@ -14,7 +14,8 @@ import (
 const (
 	modulePath = "github.com/etcdplay/etcdplay/"
 	lazyRegexp = "engine/lazyregexp" // every package may import it
-	wording    = "internal/prose"    // and this one
+	wording    = "engine/prose"      // and this one
+	ages       = "engine/maxage"     // and this one
 	secrets    = "engine/secret"     // and this one
 	commands   = "engine/advice"     // and this one
 	reader     = "engine/input"      // and this one
@@ -33,6 +34,7 @@ type layer struct {
 // tasks do not import each other.
 var layers = []layer{
 	{path: wording},
+	{path: ages},
 	{path: secrets},
 	{path: commands},
 	{path: reader, ours: []string{"engine/size"}},
@@ -50,6 +52,16 @@ var layers = []layer{
 	{path: "engine/conn/sandbox", ours: []string{"engine/conn", "engine/conn/internal", "engine/conn/local", "engine/signing"}, others: append([]string{"golang.org/x/mod/semver"}, connLibraries...)},
 	{path: "engine/conn/internal", ours: []string{"engine/conn"}, others: connLibraries},
 	{path: "engine/conn", others: []string{"github.com/zclconf/go-cty"}},
+	{path: "engine/internal/outcome", ours: andContract(), others: engineLibraries},
+	{path: "engine/internal/evaluate", ours: andContract("outcome"), others: engineLibraries},
+	{path: "engine/internal/observe", ours: andContract("evaluate"), others: engineLibraries},
+	{path: "engine/internal/history", ours: append(andContract("evaluate", "outcome"), "engine/journal"), others: engineLibraries},
+	{path: "engine/internal/lease", ours: append(andContract("evaluate", "history", "outcome"), "engine/journal"), others: engineLibraries},
+	{path: "engine/internal/planner", ours: andContract("evaluate", "history", "observe", "outcome"), others: engineLibraries},
+	{path: "engine/internal/event", ours: append(andContract("evaluate", "history", "outcome", "planner"), "engine/journal"), others: engineLibraries},
+	{path: "engine/internal/redact", ours: andContract("planner"), others: engineLibraries},
+	{path: "engine/internal"}, // a new package there needs a row of its own
+	{path: "engine/runs", ours: append(andContract(), "engine/internal/", "engine/journal"), others: engineLibraries},
 	{path: "engine/planfile", ours: []string{"engine", "engine/journal", "engine/runs", "engine/world"}, others: []string{"github.com/zclconf/go-cty"}},
 	{path: "engine/enginetest", ours: []string{"engine", "engine/conn", "engine/world"}, others: []string{"github.com/zclconf/go-cty"}},
 	{path: "engine", ours: []string{"engine/journal", "engine/world", "engine/conn"}, others: []string{"github.com/rogpeppe/go-internal/diff", "github.com/zclconf/go-cty", "golang.org/x/sys"}},
@@ -93,6 +105,7 @@ var layers = []layer{
 	{path: inner + "server", ours: libraries},
 	{path: inner + "report", ours: andLibraries("exit"), others: []string{"github.com/zclconf/go-cty"}},
 	{path: inner + "site", ours: andLibraries("exit"), others: []string{"github.com/zclconf/go-cty", "golang.org/x/mod", "golang.org/x/sys"}},
+	{path: inner + "discovery", ours: andLibraries("exit", "site")},
 	{path: inner + "retention", ours: andLibraries("report"), others: []string{"github.com/zclconf/go-cty"}},
 	{path: inner + "timers", ours: libraries},
 	{path: inner + "operation", ours: andLibraries("exit", "report", "retention", "site", "timers"), others: []string{"github.com/zclconf/go-cty", "golang.org/x/crypto/ssh"}},
@@ -100,7 +113,7 @@ var layers = []layer{
 	{path: "cmd/etcdplay/play", ours: andLibraries("exit", "report", "site", "operation", "server"), others: []string{"github.com/zclconf/go-cty"}},
 	{path: inner + "console", ours: andLibraries("exit", "report", "site", "operation"), any: true},
 	{path: inner + "runcmd", ours: commandsMay, any: true},
-	{path: inner + "clustercmd", ours: commandsMay, any: true},
+	{path: inner + "clustercmd", ours: append([]string{inner + "discovery"}, commandsMay...), any: true},
 	{path: inner + "playbookcmd", ours: commandsMay, any: true},
 	{path: inner + "schedulecmd", ours: commandsMay, any: true},
 	{path: inner + "fleetcmd", ours: commandsMay, any: true},
@@ -116,6 +129,15 @@ var layers = []layer{
 // inner is the folder of the program's internal packages.
 const inner = "cmd/etcdplay/internal/"
 
+// andContract returns these internal packages of the engine, and those that task types know too.
+func andContract(names ...string) []string {
+	all := []string{"engine", "engine/conn", "engine/world"}
+	for _, name := range names {
+		all = append(all, "engine/internal/"+name)
+	}
+	return all
+}
+
 // andLibraries returns these internal packages, and the libraries.
 func andLibraries(names ...string) []string {
 	all := slices.Clone(libraries)
@@ -128,12 +150,13 @@ func andLibraries(names ...string) []string {
 var (
 	libraries     = []string{"cmd", "engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "playbooks"}
 	commandsMay   = andLibraries("console", "exit", "operation", "repair", "report", "retention", "server", "site", "timers")
-	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/size", "engine/world", "engine/signing", "tasks/internal", "tasks/internal/inspect", "tasks/internal/startfile"}
+	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/runs", "engine/size", "engine/world", "engine/signing", "tasks/internal", "tasks/internal/inspect", "tasks/internal/startfile"}
 	taskLibraries = []string{
 		"github.com/zclconf/go-cty", "go.etcd.io/etcd/", "google.golang.org/grpc", "google.golang.org/protobuf/encoding/protowire", "go.uber.org/zap",
 		"github.com/coreos/go-systemd/v22", "github.com/hashicorp/go-version", "github.com/prometheus/",
 	}
-	connLibraries = []string{
+	engineLibraries = []string{"github.com/zclconf/go-cty", "golang.org/x/sys"}
+	connLibraries   = []string{
 		"golang.org/x/crypto", "golang.org/x/sys", "github.com/coreos/go-systemd/v22", "github.com/godbus/dbus/v5",
 		"github.com/pkg/sftp", "github.com/kevinburke/ssh_config", "go.etcd.io/etcd/server/v3/etcdmain",
 	}
@@ -192,7 +215,7 @@ func layerOf(path string) *layer {
 func (l *layer) allows(imp string) bool {
 	if path, ours := strings.CutPrefix(imp, modulePath); ours {
 		to := layerOf(path)
-		return to != nil && (to.path == l.path || to.path == lazyRegexp || to.path == wording || to.path == secrets || to.path == commands || to.path == reader || slices.ContainsFunc(l.ours, func(o string) bool {
+		return to != nil && (to.path == l.path || to.path == lazyRegexp || to.path == wording || to.path == ages || to.path == secrets || to.path == commands || to.path == reader || slices.ContainsFunc(l.ours, func(o string) bool {
 			return to.path == o || strings.HasSuffix(o, "/") && strings.HasPrefix(to.path, o)
 		}))
 	}

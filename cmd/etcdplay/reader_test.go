@@ -19,7 +19,7 @@ var ownFiles = []string{
 	// Tools and tests of this repository.
 	"cmd/dist/", "cmd/internal/", "cmd/programtest/", "engine/conn/conntest/", "engine/enginetest/", "engine/internal/disktest/",
 	// The state folder and sandboxes.
-	"engine/journal/", "engine/runs/", "engine/conn/sandbox/", "tasks/backup/fetch_dir.go",
+	"engine/journal/", "engine/internal/history/", "engine/internal/lease/", "engine/conn/sandbox/", "tasks/backup/fetch_dir.go",
 	"cmd/etcdplay/internal/timers/", "tasks/internal/keys/", "tasks/internal/keyset/",
 	"cmd/etcdplay/internal/fault/", "cmd/etcdplay/internal/sandboxcmd/", "cmd/etcdplay/internal/rehearsecmd/reproduce_replay.go", "cmd/etcdplay/twin/repair.go",
 	// Files of hosts and of the kernel, and folders that are locked.

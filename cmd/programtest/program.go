@@ -79,10 +79,10 @@ func build(file string, tags []string) error {
 }
 
 // readSources lists the folders that the program is built from. Go reuses the
-// result of a test until a file changes that the test itself has looked at, and it
-// does not see what the build looks at.
+// result of a test until a file changes that the test itself has read, and it
+// does not see what the build reads.
 func readSources(root string) error {
-	for _, folder := range []string{"cmd/companion", "cmd/etcdplay", "cmd/internal/scenario", "engine", "hcl", "internal", "playbooks", "tasks"} {
+	for _, folder := range []string{"cmd/companion", "cmd/etcdplay", "cmd/internal/scenario", "engine", "hcl", "playbooks", "tasks"} {
 		err := filepath.WalkDir(filepath.Join(root, folder), func(_ string, _ fs.DirEntry, err error) error { return err })
 		if err != nil {
 			return err

@@ -195,7 +195,7 @@ type Command struct {
 	// may then be one that the same file has given before.
 	Fixed bool
 
-	// Brief says that a Query reads little and ends at once. Like a look at a file, it may then be made a
+	// Brief says that a Query reads little and ends at once. Like a read of a file, it may then be made a
 	// moment before it is asked for, and be answered by a Memory.
 	Brief bool
 }

@@ -18,7 +18,7 @@ type Glance struct {
 // GlanceKind is the method of Reader that a Glance calls.
 type GlanceKind int
 
-// The kinds of glances.
+// The kinds of reads.
 const (
 	Stat GlanceKind = iota
 	ReadDir

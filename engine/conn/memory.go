@@ -10,14 +10,12 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/etcdplay/etcdplay/engine/maxage"
 )
 
-// memoryLasts is how long a Memory gives an answer again. A plan that takes minutes, because it
-// checks a snapshot, does not end with what its hosts were like at its beginning.
-const memoryLasts = 10 * time.Second
-
 // Memory is a host as it was a moment ago: it is asked for each file, folder and unit once, and for
-// free space and brief queries, also by several goroutines. This is for a plan, which changes nothing and looks at the
+// free space and brief queries, also by several goroutines. This is for a plan, which changes nothing and reads the
 // same things many times. Whoever changes the host, or waits until something has changed there, must
 // ask the host itself, or use Afresh.
 //
@@ -51,7 +49,7 @@ func Remember(r Reader) *Memory {
 
 type afresh struct{}
 
-// Afresh returns a context for a look that is repeated until something has changed: with it, a
+// Afresh returns a context for an observation that is repeated until something has changed: with it, a
 // Memory asks the host again.
 func Afresh(ctx context.Context) context.Context { return context.WithValue(ctx, afresh{}, true) }
 
@@ -59,7 +57,7 @@ func Afresh(ctx context.Context) context.Context { return context.WithValue(ctx,
 // asked. The caller has locked m.mu.
 func (m *Memory) known(ctx context.Context, q question) *answer {
 	a := m.answers[q]
-	if a == nil || ctx.Value(afresh{}) != nil || time.Since(a.asked) > memoryLasts {
+	if a == nil || ctx.Value(afresh{}) != nil || time.Since(a.asked) > maxage.Remembered {
 		return nil
 	}
 	return a
@@ -192,7 +190,7 @@ func (m *Memory) Glance(ctx context.Context, all []*Glance) {
 	}
 }
 
-// conclude answers a glance from what is known of the folders above it: the listing of a folder
+// conclude answers a read from what is known of the folders above it: the listing of a folder
 // describes all that is in it, and below what does not exist there is nothing. It returns false if
 // that is not enough. The caller has locked m.mu.
 func (m *Memory) conclude(ctx context.Context, g *Glance) bool {

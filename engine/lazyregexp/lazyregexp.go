@@ -1,5 +1,5 @@
 // Package lazyregexp has regular expressions that are compiled when they are first used. The
-// program has about a hundred, of which a command needs a few. Begin with New.
+// program has about a hundred, of which a command needs a few. Begin with New. It must not know any of them.
 package lazyregexp
 
 import (

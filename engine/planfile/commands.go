@@ -8,7 +8,7 @@ import (
 )
 
 // markCommands marks the commands in a plan of an earlier version, which took them for harmless. That
-// version had no types of sites, and one opaque type, so its name is a fact of the old format.
+// version had no types of sites, and one opaque type, so its name is a part of the old format.
 func (p *Plan) markCommands() {
 	for i := range p.Steps {
 		s := &p.Steps[i]

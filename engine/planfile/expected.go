@@ -90,7 +90,7 @@ func (past pastTimes) expect(e *runs.Entry) *Expected {
 // usually returns what the task takes according to its type.
 func usually(e *runs.Entry) *Expected {
 	if !e.Needed && e.Effect != engine.Read && e.Effect != engine.Control {
-		return &Expected{Seconds: 0.04} // it only looks whether something has to be changed
+		return &Expected{Seconds: 0.04} // it only checks whether something has to be changed
 	}
 	if e.Definition == nil {
 		return &Expected{Unsure: true}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -100,7 +101,7 @@ func (s stop) describeMembers() []string {
 		}
 	}
 	for i, text := range texts {
-		texts[i] = joinNames(members[text]) + ": " + text + "."
+		texts[i] = prose.List(members[text]) + ": " + text + "."
 	}
 	return texts
 }
@@ -260,7 +261,7 @@ func (s stop) describeCleanup() string {
 	if len(texts) == 0 {
 		return ""
 	}
-	return "`abort` would " + joinNames(texts) + "."
+	return "`abort` would " + prose.List(texts) + "."
 }
 
 // finds reports whether a task of rescue, which stops members, finds them stopped already.
@@ -279,11 +280,4 @@ func (s stop) finds(at int) bool {
 	return len(stops) > 0 && !slices.ContainsFunc(stops, func(host string) bool {
 		return !slices.Contains(s.before.Stopped, host) || !slices.Contains(s.after.Stopped, host)
 	})
-}
-
-func joinNames(names []string) string {
-	if n := len(names); n > 1 {
-		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
-	}
-	return names[0]
 }

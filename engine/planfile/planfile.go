@@ -154,7 +154,7 @@ type Action struct {
 	Whom string `json:"whom"`
 }
 
-// Detail is a further fact about a step.
+// Detail is a further item about a step.
 type Detail struct {
 	Name  string `json:"name"`
 	Value string `json:"value"`

@@ -1,6 +1,6 @@
 // Package releases knows the releases of etcd, and what can go wrong on the way from one
-// minor release to the next. It is a fixed table: it must not run etcd, read files or look
-// at a cluster. Begin with Path and Traps.
+// minor release to the next. It is a fixed table: it must not run etcd, read files or observe
+// a cluster. Begin with Path and Traps.
 package releases
 
 import "slices"

@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/journal"
 )
 
@@ -25,11 +29,11 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	m.emit(Event{Kind: RunStart, Message: p.Name})
 	w := runWalk{runner: m, program: p}
 	var hooksErr error // the run is closed all the same
-	repetition := m.past.findRepetition(opts.StateDir)
+	repetition := m.past.FindRepetition(opts.StateDir)
 	err := m.surveyAtStart(ctx)
 	if err == nil {
 		if err = errAborted; repetition == "" {
-			err = w.runPhases(ctx, newScope(r.Identity))
+			err = w.runPhases(ctx, evaluate.NewScope(r.Identity))
 		}
 		hooksErr = m.endHooks(ctx, err)
 	}
@@ -37,16 +41,16 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 		return m.finish(nil, err)
 	}
 	now := m.env.now()
-	exposed := m.exposure.end(now)
-	out := Outcome{RunID: r.Identity.ID, Status: OK, Exposed: m.past.exposed + exposed, sent: m.sent}
+	exposed := m.exposure.End(now)
+	out := Outcome{RunID: r.Identity.ID, Status: OK, Exposed: m.past.Exposed + exposed, sent: m.sent}
 	if err := m.recordEnd(RunAborted, nil, exposed, now); err != nil {
-		out.Status, out.Err, out.Failure = statusOf(err), err, m.newFailure(err)
+		out.Status, out.Err, out.Failure = outcome.StatusOf(err), err, m.newFailure(err)
 	} else if hooksErr != nil {
-		out.Status, out.Err, out.Failure = statusOf(hooksErr), hooksErr, m.newHookFailure(hooksErr)
+		out.Status, out.Err, out.Failure = outcome.StatusOf(hooksErr), hooksErr, m.newHookFailure(hooksErr)
 	}
 	out.LeftHooks = m.reportHooks(nil, true)
 	if payloads, err := journal.Read(r.Dir); err == nil { // else only what earlier processes recorded is listed
-		if all, err := readLines(payloads); err == nil {
+		if all, err := history.ReadLines(payloads); err == nil {
 			m.past = all
 		}
 	}
@@ -56,13 +60,13 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	}
 	d := m.remainingWork()
 	if repetition != "" {
-		d = describeRepetition(repetition)
+		d = history.DescribeRepetition(repetition)
 	}
 	if len(d.Notes) > 0 || repetition != "" {
-		m.emit(Event{Kind: Finding, Message: d.Summary, Diagnostics: engine.Diagnostics{d}})
+		m.warn(d)
 	}
 	m.reportParked()
-	end := Event{Kind: Summary, Status: out.Status, Elapsed: now.Sub(m.began), Exposed: out.Exposed, NoQuorum: m.past.outage + m.exposure.outage.end(now), Blind: m.exposure.blind, Failure: out.Failure}
+	end := Event{Kind: Summary, Status: out.Status, Elapsed: now.Sub(m.began), Exposed: out.Exposed, NoQuorum: m.past.Outage + m.exposure.Outage.End(now), Blind: m.exposure.Blind, Failure: out.Failure}
 	if end.Failure == nil && len(m.owing) > 0 { // the status stays: it says that the run is closed
 		end.Failure = &Failure{Cause: "the run is closed, but its rescue is incomplete", Owing: m.owing}
 	}
@@ -76,17 +80,17 @@ func (r *runner) remainingWork() engine.Diagnostic {
 		Severity: engine.Warning, Code: CodeRemains, Summary: "Changes remain",
 		Detail: "The run is closed. Its changes stay in place. To continue from there, begin a new run.",
 	}
-	d.Notes = r.past.describeChanges(r.undone)
-	for _, address := range sortedNames(r.past.open) {
+	d.Notes = r.past.DescribeChanges(r.undone)
+	for _, address := range slices.Sorted(maps.Keys(r.past.Open)) {
 		d.Notes = append(d.Notes, address+": it is not known whether it took effect")
 	}
 	for _, address := range r.owing {
 		d.Notes = append(d.Notes, address+": it failed, and what it was to take back is still there")
 	}
-	if r.past.members != nil {
-		for _, m := range r.past.members.Members {
+	if r.past.Members != nil {
+		for _, m := range r.past.Members.Members {
 			live := r.world.Cluster.Member(m.ID)
-			if r.past.own[m.ID] != "" && m.Learner && (live == nil || live.Learner) {
+			if r.past.Own[m.ID] != "" && m.Learner && (live == nil || live.Learner) {
 				d.Detail += fmt.Sprintf("\n\nThe member %s at %s was added by this run and is still a learner; to remove it: %s",
 					m.ID, strings.Join(m.PeerURLs, ", "), advice.Run("remove-member", "id="+m.ID))
 			}
@@ -96,46 +100,4 @@ func (r *runner) remainingWork() engine.Diagnostic {
 		d.Notes = append(d.Notes, address+": run now, to clean up")
 	}
 	return d
-}
-
-// describeChanges lists every task that has changed something, wholly or in part, but for
-// those in except.
-func (f *journalState) describeChanges(except []string) (notes []string) {
-	told := map[string]bool{}
-	for _, address := range slices.Concat(except, sortedNames(f.open)) {
-		told[address] = true
-	}
-	for _, address := range f.order {
-		if l := f.done[address]; l.Changed && !told[address] && !IsHook(address) {
-			told[address], notes = true, append(notes, l.describe())
-		}
-	}
-	for i, h := range f.history {
-		l, how := h.done, ""
-		switch {
-		case l == nil && (h.fail.Effect == effectPartial || h.fail.Effect == effectThere) && h.intent.Task != "":
-			l, how = &doneLine{Task: h.fail.Task, Type: h.intent.Type, Host: h.fail.Host, Place: h.intent.Place}, ": it failed after it had changed something"
-		case l == nil || !l.Changed:
-			continue
-		}
-		if told[l.Task] || l.Place != engine.InPhase || IsHook(l.Task) {
-			continue
-		}
-		cleaned := slices.ContainsFunc(f.history[i:], func(a attempt) bool {
-			return a.done != nil && a.done.Changed && a.done.Place != engine.InPhase
-		})
-		if cleaned {
-			how += "; the rescue of its phase may have undone it"
-		}
-		told[l.Task], notes = true, append(notes, l.describe()+how)
-	}
-	return notes
-}
-
-func (l doneLine) describe() string {
-	text := fmt.Sprintf("%s (%s)", l.Task, l.Type)
-	if l.Host != "" {
-		text += " on " + l.Host
-	}
-	return text
 }

@@ -1,14 +1,18 @@
 package runs
 
 import (
-	"fmt"
-	"slices"
+	"context"
+	"path"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/internal/lease"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/internal/planner"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // An approved run makes no change that its plan does not have, however often it is resumed. Each
@@ -25,130 +29,54 @@ func (x *taskRun) refuseUnapproved(predicted cty.Value) error {
 	e := Entry{Address: x.address, Type: x.t.Type.Name, Host: x.host, Place: x.place, Adapts: x.t.Type.Adapts, Needed: true, Args: x.args, Results: predicted}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if why := x.env.Approved.whyUnapproved(&e, x.past, x.scrub); why != "" {
-		return unapprovedError(x.env.Identity.ID, why)
+	if why := planner.WhyUnapproved(x.env.Approved, &e, x.past, x.format); why != "" {
+		return planner.UnapprovedError(x.env.Identity.ID, why)
 	}
 	return nil
 }
 
-// refuseUnapprovedRest returns an error if the plan of a resume has a change that the approved plan
-// does not have.
-func refuseUnapprovedRest(approved, rest *Plan, past *journalState, scrub *Scrubber) error {
-	certain := true // after a task in doubt, the plan assumes that the later ones are needed
-	for usual := range rest.usualEntries() {
-		e := *usual
-		certain = certain && !e.Open && !(e.Later && e.Needed) && e.Doubt == ""
-		if !e.mayChange() || !e.Needed || e.Perhaps || e.Place != engine.InPhase || strings.HasSuffix(e.Address, "[*]") || IsHook(e.Address) {
-			continue
-		}
-		e.Needed = certain
-		scrub.AddValue(e.Args)
-		if why := approved.whyUnapproved(&e, past, scrub); why != "" {
-			return unapprovedError(rest.Identity.ID, e.Address+": "+why)
-		}
-	}
-	return nil
-}
+// An approval is for one run. A state folder knows only its own runs, so a run of an approved plan also
+// leaves an empty file on its hosts, where other users and machines see it. The file lasts until the host
+// is rebooted. A host that does not answer, or on which the login may not write it, is left out: that
+// must not keep a cluster from being repaired.
 
-func unapprovedError(run, why string) error {
-	return errorf(ErrDrift, "%s. This change needs new approval, and was not made. Either undo what has changed since the plan was made, and resume; "+
-		"or close the run with %s, and have a new plan approved", why, advice.Inline("abort", run))
-}
+// begunPlans is the folder of these files. Each is named like its run.
+const begunPlans = "/run/etcdplay-plans"
 
-// whyUnapproved returns in which point a change is another one than this plan has; "" if the plan
-// has it, or leaves it open. now.Needed is false if it is not certain that there is a change.
-func (p *Plan) whyUnapproved(now *Entry, past *journalState, scrub *Scrubber) string {
-	if now.Needed && !p.ChangesSomething() {
-		return "the plan with which the run began changes nothing"
-	}
-	if now.Place != engine.InPhase || p.leavesOpen(now.Address) {
-		return ""
-	}
-	needed := now.Needed && !now.Adapts && !past.mayHaveUndone(now.Address, now.Host)
-	at := slices.IndexFunc(p.Entries, func(e Entry) bool { return e.Address == now.Address })
-	if at < 0 || p.Entries[at].Skipped {
-		if needed {
-			return "the approved plan does not run this task"
-		}
-		return ""
-	}
-	then := &p.Entries[at]
-	if then.Host != "" && now.Host != "" && then.Host != now.Host {
-		return fmt.Sprintf("the approved plan runs this task on %s, and not on %s", then.Host, now.Host)
-	}
-	args, approved := attributesOf(now.Args), attributesOf(then.Args)
-	for _, name := range sortedNames(args) {
-		was, isSet := approved[name]
-		if !isSet { // a saved plan leaves out what is null
-			was = cty.NullVal(cty.DynamicPseudoType)
-		}
-		if approved != nil && contradicts(was, args[name]) {
-			return fmt.Sprintf("the approved plan has %s = %s, and now it is %s", name, scrub.format(was), scrub.format(args[name]))
-		}
-	}
-	if needed && !then.Needed {
-		return "the approved plan has nothing to change here"
-	}
-	// Other results may differ after an interruption. This one stands for content that no argument has.
-	was, is := attributesOf(then.Results)["sha256"], attributesOf(now.Results)["sha256"]
-	if then.Needed && isOtherContent(was, is) {
-		return fmt.Sprintf("the approved plan has the content with sha256 = %s, and now it is %s", scrub.format(was), scrub.format(is))
-	}
-	return ""
-}
-
-// leavesOpen reports whether the plan cannot know the task: it belongs to a loop whose rounds are not
-// known, or to a playbook that a task of rescue or always calls.
-func (p *Plan) leavesOpen(address string) bool {
-	return slices.ContainsFunc(p.Entries, func(e Entry) bool {
-		if loop, open := strings.CutSuffix(e.Address, "[*]"); open {
-			return strings.HasPrefix(address, loop+"[")
-		}
-		return e.Role == engine.Calls && e.Place != engine.InPhase && strings.HasPrefix(address, e.Address+"/")
+// refuseSecondUse returns an error if a host knows that the plan was carried out. The run has the lease.
+func (r *runner) refuseSecondUse(ctx context.Context) error {
+	has := r.onLeasedHosts(ctx, func(ctx context.Context, h conn.Host) error {
+		_, err := h.Stat(ctx, path.Join(begunPlans, r.env.Identity.ID))
+		return err
 	})
-}
-
-// mayHaveUndone reports whether a task may have something to do that its plan could not show: it was
-// run before and its effect is lost, or the run's own rescue has changed its host.
-func (f *journalState) mayHaveUndone(address, host string) bool {
-	return f.gone[address] || f.isDone(address) || slices.ContainsFunc(f.history, func(a attempt) bool {
-		return a.done != nil && a.done.Changed && a.done.Place == engine.InRescue && (a.done.Host == host || a.done.Host == "" || host == "")
-	})
-}
-
-// attributesOf returns the attributes of arguments or results; nil if they are not known.
-func attributesOf(v cty.Value) map[string]cty.Value {
-	if v == cty.NilVal || v.IsMarked() || !v.IsKnown() || v.IsNull() || !v.Type().IsObjectType() {
+	if len(has) == 0 {
 		return nil
 	}
-	attrs := map[string]cty.Value{}
-	for name := range v.Type().AttributeTypes() {
-		attrs[name] = v.GetAttr(name)
-	}
-	return attrs
+	return outcome.Errorf(ErrDrift, "this plan was carried out already, by another user or from another machine: run %s is known on %s. "+
+		"An approval is for one run. Resume that run where it was begun, or make a new plan", r.env.Identity.ID, prose.List(has))
 }
 
-// contradicts reports whether a value is certainly another one than was approved. A saved plan has no
-// sensitive values.
-func contradicts(approved, now cty.Value) bool {
-	return !approved.ContainsMarked() && !now.ContainsMarked() && now.IsWhollyKnown() && !MatchesPlan(approved, now)
+// noteUse lets the hosts know that the plan is carried out.
+func (r *runner) noteUse(ctx context.Context) {
+	const sumOfNothing = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
+	r.onLeasedHosts(ctx, func(ctx context.Context, h conn.Host) error {
+		if err := h.Mkdir(ctx, begunPlans, conn.Attr{Mode: 0o755}); err != nil {
+			return err
+		}
+		return h.WriteFile(ctx, path.Join(begunPlans, r.env.Identity.ID), conn.File{Content: strings.NewReader(""), SHA256: sumOfNothing, Attr: conn.Attr{Mode: 0o644}})
+	})
 }
 
-// isOtherContent compares two checksums, or two maps of them in the files that both have.
-func isOtherContent(approved, now cty.Value) bool {
-	for _, v := range []cty.Value{approved, now} {
-		if v == cty.NilVal || v.ContainsMarked() || !v.IsWhollyKnown() || v.IsNull() {
-			return false
+// onLeasedHosts is lease.OnHosts with a connection to each host.
+func (r *runner) onLeasedHosts(ctx context.Context, do func(context.Context, conn.Host) error) []string {
+	if r.env.Host == nil {
+		return nil
+	}
+	return lease.OnHosts(ctx, r.env.Lease, func(ctx context.Context, spec engine.HostSpec) error {
+		h, err := r.env.Host(ctx, spec)
+		if err != nil {
+			return err
 		}
-	}
-	if !approved.Type().IsMapType() || !now.Type().IsMapType() {
-		return contradicts(approved, now)
-	}
-	sums := approved.AsValueMap()
-	for file, sum := range now.AsValueMap() {
-		if was, has := sums[file]; has && contradicts(was, sum) {
-			return true
-		}
-	}
-	return false
+		return do(ctx, h)
+	})
 }

@@ -7,6 +7,8 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/planner"
 )
 
 func TestWhyUnapproved(t *testing.T) {
@@ -22,23 +24,23 @@ func TestWhyUnapproved(t *testing.T) {
 		change("task.program", "1"), change("task.open[*]", "1"), change(`task.each["a"]`, "1"), idle,
 		{Kind: CallEntry, Address: "task.undo", Role: engine.Calls, Place: engine.InRescue, Perhaps: true},
 	}}
-	rescued := newFold()
-	rescued.history = []attempt{{done: &doneLine{Place: engine.InRescue, Host: "a", Changed: true}}}
+	rescued := history.NewState()
+	rescued.Attempts = []history.Attempt{{Done: &history.DoneLine{Place: engine.InRescue, Host: "a", Changed: true}}}
 	for _, c := range []struct {
 		now  Entry
-		past *journalState
+		past *history.State
 		want string
 	}{
-		{change("task.program", "1"), newFold(), ""},
+		{change("task.program", "1"), history.NewState(), ""},
 		{change("task.program", "2"), rescued, "has the content with sha256"},
-		{elsewhere, newFold(), "on a, and not on b"},
-		{change(`task.open["z"]/task.stop`, "2"), newFold(), ""},
-		{change(`task.each["z"]`, "1"), newFold(), "does not run this task"},
-		{change("task.undo/task.start", "1"), newFold(), ""},
-		{change("task.idle", "1"), newFold(), "nothing to change here"},
+		{elsewhere, history.NewState(), "on a, and not on b"},
+		{change(`task.open["z"]/task.stop`, "2"), history.NewState(), ""},
+		{change(`task.each["z"]`, "1"), history.NewState(), "does not run this task"},
+		{change("task.undo/task.start", "1"), history.NewState(), ""},
+		{change("task.idle", "1"), history.NewState(), "nothing to change here"},
 		{change("task.idle", "1"), rescued, ""},
 	} {
-		if got := approved.whyUnapproved(&c.now, c.past, &Scrubber{}); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		if got := planner.WhyUnapproved(approved, &c.now, c.past, new(runner).format); !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", c.now.Address, got, c.want)
 		}
 	}

@@ -14,7 +14,12 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/engine/maxage"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -38,7 +43,7 @@ type retryPolicy struct {
 	until                 engine.Expr
 }
 
-// usualWait is for a task that waits, and has no retry block. Only its timeout ends it. It looks again before
+// usualWait is for a task that waits, and has no retry block. Only its timeout ends it. It observes again before
 // the wait has become half as long again.
 var usualWait = retryPolicy{most: math.MaxInt, interval: 20 * time.Millisecond, backoff: 1.25, maxInterval: time.Second}
 
@@ -51,14 +56,14 @@ func (x *taskRun) retryPolicy() (retryPolicy, engine.Diagnostics) {
 	case b == nil:
 		return a, nil
 	}
-	n, all := numberOf(b.Attempts, x.scope, 1)
+	n, all := evaluate.Number(b.Attempts, x.scope, 1)
 	a.most, a.until = max(1, int(n)), b.Until
 	var ds engine.Diagnostics
-	a.interval, ds = durationOf(b.Interval, x.scope, time.Second)
+	a.interval, ds = evaluate.Duration(b.Interval, x.scope, time.Second)
 	all = append(all, ds...)
-	a.maxInterval, ds = durationOf(b.MaxInterval, x.scope, 24*time.Hour)
+	a.maxInterval, ds = evaluate.Duration(b.MaxInterval, x.scope, 24*time.Hour)
 	all = append(all, ds...)
-	a.backoff, ds = numberOf(b.Backoff, x.scope, 1)
+	a.backoff, ds = evaluate.Number(b.Backoff, x.scope, 1)
 	return a, append(all, ds...)
 }
 
@@ -128,9 +133,9 @@ func describeRetry(err error, attempt, most int, wait time.Duration) string {
 		count += fmt.Sprintf(" of %d", most)
 	}
 	if e, ok := errors.AsType[*notYetError](err); ok && e.problems != "" {
-		return fmt.Sprintf("waiting: %s (%s, next one in %s)", oneLine(e.problems), count, wait.Round(time.Millisecond))
+		return fmt.Sprintf("waiting: %s (%s, next one in %s)", prose.OneLine(e.problems), count, wait.Round(time.Millisecond))
 	}
-	return fmt.Sprintf("%s failed: %s; next one in %s", count, oneLine(err.Error()), wait.Round(time.Millisecond))
+	return fmt.Sprintf("%s failed: %s; next one in %s", count, prose.OneLine(err.Error()), wait.Round(time.Millisecond))
 }
 
 // listProblems returns the result "problems", which says what is wrong; "" if the task type
@@ -153,12 +158,12 @@ func listProblems(results cty.Value) string {
 }
 
 func (x *taskRun) checkUntil(e engine.Expr, results cty.Value) error {
-	self := withStatus(results, OK)
+	self := evaluate.WithStatus(results, OK)
 	v, ds := e.Eval(x.scope.With(func(s *engine.Scope) { s.Self = self }))
 	if ds.HasErrors() {
 		return ds
 	}
-	if b, known := boolOf(v); !known || !b {
+	if b, known := evaluate.Bool(v); !known || !b {
 		return x.untilError(self)
 	}
 	return nil
@@ -167,10 +172,10 @@ func (x *taskRun) checkUntil(e engine.Expr, results cty.Value) error {
 // untilError is errNotYet with the message of the first postcondition that does not
 // hold, which says what is wrong.
 func (x *taskRun) untilError(self cty.Value) error {
-	_, ds := evalConditions(x.t, x.t.Post, "Postcondition failed", x.address, x.scope.With(func(s *engine.Scope) { s.Self = self }))
+	_, ds := evaluate.Conditions(x.t, x.t.Post, "Postcondition failed", x.address, x.scope.With(func(s *engine.Scope) { s.Self = self }))
 	err := errNotYet
 	if ds.HasErrors() {
-		err = fmt.Errorf("%w: %s", errNotYet, oneLine(ds[0].Detail))
+		err = fmt.Errorf("%w: %s", errNotYet, prose.OneLine(ds[0].Detail))
 	}
 	return &notYetError{err, listProblems(self)}
 }
@@ -193,7 +198,7 @@ func mayRetry(ctx context.Context, err error) bool {
 		return false
 	}
 	var ds engine.Diagnostics
-	return ctx.Err() == nil && statusOf(err) == Failed &&
+	return ctx.Err() == nil && outcome.StatusOf(err) == Failed &&
 		!errors.Is(err, ErrState) && !errors.Is(err, errAborted) && !errors.Is(err, errGone) && !errors.Is(err, errAnotherRun) && !errors.Is(err, engine.ErrOthers) && !errors.As(err, &ds)
 }
 
@@ -258,7 +263,7 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		return cty.NilVal, err
 	}
 	surveyed := make(chan struct{})
-	go func() { // beside the look at the host: the guard has both
+	go func() { // beside the observation of the host: the guard has both
 		defer close(surveyed)
 		if x.t.Type.Surveyed {
 			x.surveySince(ctx, look.Quiet)
@@ -271,7 +276,9 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		return cty.NilVal, err
 	}
 	planned, predicted := x.planNow(state)
-	x.scrub.addAll(planned.Secrets)
+	for _, text := range planned.Secrets {
+		x.scrub.Add(text)
+	}
 	if planned.Needed || !predicted.IsWhollyKnown() {
 		if err := x.refuseForeignMember(ctx, look); err != nil {
 			return cty.NilVal, err
@@ -307,15 +314,15 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 	if err := x.recordIntent(state, verdict, budget); err != nil {
 		return cty.NilVal, err
 	}
-	waited := x.env.Fleet.Mirror != nil && time.Since(guarded) > slowMirror
+	waited := x.env.Fleet.Mirror != nil && time.Since(guarded) > maxage.BeforeMirror
 	if !waited && x.suspensions.countNow() == wakes {
 		if err := x.confirmGuard(ctx, state, verdict); err != nil {
-			return cty.NilVal, x.recordOutcome(effectNone, err)
+			return cty.NilVal, x.recordOutcome(history.EffectNone, err)
 		}
 	}
 	if waited || x.suspensions.countNow() != wakes {
 		// The process was suspended, or has waited for the store, so what it observed may be out of date.
-		if err := x.recordFailure(effectNone, errors.New("the process was suspended before the change was begun"), nil); err != nil {
+		if err := x.recordFailure(history.EffectNone, errors.New("the process was suspended before the change was begun"), nil); err != nil {
 			return cty.NilVal, err
 		}
 		look.Quiet = x.endQuiet()
@@ -342,10 +349,10 @@ func (x *taskRun) applyAndVerify(ctx context.Context, h engine.Hands, state engi
 	plain, _ := results.UnmarkDeep()
 	if err := x.verify(ctx, look, plain); err != nil {
 		if errors.Is(ctx.Err(), context.Canceled) {
-			return cty.NilVal, err // stopped at once; resume looks
+			return cty.NilVal, err // stopped at once; resume checks it
 		}
 		err = fmt.Errorf("the change was made, but its result could not be verified: %w", err)
-		if ferr := x.recordFailure(effectThere, err, x.membersAfter(x.address, x.advanceBy(results))); ferr != nil {
+		if ferr := x.recordFailure(history.EffectThere, err, x.membersAfter(x.address, x.advanceBy(results))); ferr != nil {
 			return cty.NilVal, ferr
 		}
 		return cty.NilVal, err
@@ -374,7 +381,7 @@ func (x *taskRun) recordIntent(state engine.State, verdict world.Verdict, budget
 	if err != nil {
 		return fmt.Errorf("its state cannot be recorded: %w", err)
 	}
-	line := intentLine{
+	line := history.IntentLine{
 		T: "intent", Task: x.address, Type: x.t.Type.Name, Effect: x.effect, Host: x.host, Phase: x.ph.Name,
 		Place: x.place, Attempt: x.attempt, Args: args,
 		State: json.RawMessage(x.scrub.String(string(raw))), Verdict: verdict, Budget: budget, At: x.env.now(),
@@ -401,7 +408,7 @@ func (x *taskRun) recordIntent(state engine.State, verdict world.Verdict, budget
 // results if it did, else the error that the task ends with.
 func (x *taskRun) settleError(ctx context.Context, look engine.Look, state engine.State, cause error) (cty.Value, error) {
 	if errors.Is(ctx.Err(), context.Canceled) {
-		return cty.NilVal, cause // stopped at once; the open intent tells resume to look
+		return cty.NilVal, cause // stopped at once; the open intent tells resume to check it
 	}
 	definite := errors.Is(cause, engine.ErrDefinite)
 	if !x.t.Type.Settles() {
@@ -409,13 +416,13 @@ func (x *taskRun) settleError(ctx context.Context, look engine.Look, state engin
 		definite = definite || !errors.Is(cause, conn.ErrOutcomeUnknown) && ctx.Err() == nil
 	}
 	if definite {
-		return cty.NilVal, x.recordOutcome(effectNone, cause)
+		return cty.NilVal, x.recordOutcome(history.EffectNone, cause)
 	}
 	sctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleTimeout(x.t.Type))
 	defer cancel()
 	found, results, err := x.t.Type.Settle(sctx, look, x.plain, state)
 	if err != nil {
-		return cty.NilVal, x.recordOutcome(effectUnknown,
+		return cty.NilVal, x.recordOutcome(history.EffectUnknown,
 			fmt.Errorf("%w: %w; whether it took effect could not be checked: %w", ErrUnknownEffect, cause, err))
 	}
 	switch found {
@@ -423,15 +430,15 @@ func (x *taskRun) settleError(ctx context.Context, look engine.Look, state engin
 		x.how = Reconciled
 		return results, nil
 	case engine.Conflict:
-		return cty.NilVal, x.recordOutcome(effectUnknown, fmt.Errorf("%w: %w", errConflict, cause))
+		return cty.NilVal, x.recordOutcome(history.EffectUnknown, fmt.Errorf("%w: %w", errConflict, cause))
 	case engine.Partial:
-		return cty.NilVal, x.recordOutcome(effectPartial, cause)
+		return cty.NilVal, x.recordOutcome(history.EffectPartial, cause)
 	}
-	return cty.NilVal, x.recordOutcome(effectNone, cause)
+	return cty.NilVal, x.recordOutcome(history.EffectNone, cause)
 }
 
 // recordOutcome records the failure and returns it, or the journal's own error.
-func (x *taskRun) recordOutcome(effect failEffect, err error) error {
+func (x *taskRun) recordOutcome(effect history.FailEffect, err error) error {
 	if ferr := x.recordFailure(effect, err, nil); ferr != nil {
 		return ferr
 	}

@@ -31,9 +31,9 @@ type Env struct {
 	// Survey reads the cluster: members, health, versions. If no member answers, it
 	// returns a Cluster that is not Known, and no error.
 	Survey func(ctx context.Context, l engine.Look, endpoints []string) world.Cluster
-	// Data reads whose data the data directory of the look's host holds. It may be nil.
+	// Data reads whose data the data directory of the Look's host holds. It may be nil.
 	Data func(ctx context.Context, l engine.Look) (world.Data, error)
-	// AwaitDependents waits until what stops and starts with etcd on the look's host works. It may be nil.
+	// AwaitDependents waits until what stops and starts with etcd on the Look's host works. It may be nil.
 	AwaitDependents func(ctx context.Context, l engine.Look) error
 	// SimpleTokens reports whether the restart of a member of a surveyed cluster logs clients out. It may be nil.
 	SimpleTokens func(ctx context.Context, l engine.Look, c world.Cluster) bool
@@ -60,37 +60,6 @@ type Env struct {
 	Ask func(ctx context.Context, q Question) (answer string, yes bool, err error)
 	// Now is the clock for events and for the journal; no decision depends on it.
 	Now func() time.Time
-}
-
-// Question is what the operator is asked.
-type Question struct {
-	Address string // of the task
-	Text    string
-	// Typed is the text that has to be typed, exactly, for the answer to mean yes;
-	// "" for an ordinary question. An option that confirms all questions, such as
-	// --yes, must not answer one with such a text.
-	Typed string
-	// Repeats is set if yes runs a task again that may have taken effect.
-	Repeats bool
-}
-
-// Invocation is how a run was started: everything that is needed to build its Program again.
-type Invocation struct {
-	Tool      string   `json:"tool"`      // version of etcdplay
-	Dir       string   `json:"dir"`       // working directory, absolute
-	Playbook  string   `json:"playbook"`  // path as given
-	Inventory string   `json:"inventory"` // path as given
-	Cluster   string   `json:"cluster"`   // name, where the inventory has several
-	Vars      []string `json:"vars"`      // --var as given; the caller leaves out sensitive values
-	VarsFiles []string `json:"vars_files"`
-	// AbsolutePaths says that the playbook asks for its own folder, and gets an absolute path. Earlier
-	// releases gave it the path as it was typed.
-	AbsolutePaths bool `json:"absolute_paths,omitempty"`
-	// Installations is what was read from the members' hosts to complete the inventory,
-	// by the name of the host.
-	Installations map[string]engine.Installation `json:"installations,omitempty"`
-	// SkipHooks says that the inventory has hooks, and the program was made without them.
-	SkipHooks bool `json:"skip_hooks,omitempty"`
 }
 
 // RunOptions is what a run needs besides program and environment.
@@ -129,4 +98,12 @@ type ResumeOptions struct {
 	Stop        <-chan struct{}
 	Invocation  Invocation
 	Scrub       *Scrubber
+}
+
+// Fleet is the fleet run that a run is a part of.
+type Fleet struct {
+	ID string
+	// Mirror is that of journal.Journal; nil if only this machine has the journal. With one, another
+	// machine may take the run over at any time, and the folder here is only a copy.
+	Mirror func(payload []byte) error
 }

@@ -18,7 +18,7 @@ import (
 //
 // For every task with an effect they are P1 before the intent is written, P2 in
 // the middle of writing it, P3 when it is on disk and nothing sent, P4 when
-// Apply has returned and nothing is looked at, P5 when the effect is proved and
+// Apply has returned and nothing is observed, P5 when the effect is proved and
 // done not written, P6 in the middle of writing done, P7 when done is on disk;
 // and three each around the beginning and the end of the run.
 var points struct {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/maxage"
 )
 
 // No change follows an intent that the mirror has refused, or has taken too long for.
@@ -21,7 +22,7 @@ func TestMirroredIntent(t *testing.T) {
 		}
 		switch intents++; intents {
 		case 1:
-			time.Sleep(slowMirror)
+			time.Sleep(maxage.BeforeMirror)
 		case 2:
 			return errors.New("another worker has the run")
 		}

@@ -63,7 +63,7 @@ func TestJournalFullAnywhere(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		path := filepath.Join(runDir(b.state, b.env.Identity.ID), "journal")
+		path := filepath.Join(Folder(b.state, b.env.Identity.ID), "journal")
 		info, err := os.Stat(path)
 		if err != nil {
 			t.Fatal(err)

@@ -3,49 +3,40 @@ package runs
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
-	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/observe"
+	"github.com/etcdplay/etcdplay/engine/maxage"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
-)
-
-// A member that is busy with its disk for some seconds answers late, and is not down.
-// So before a refusal the cluster is surveyed again, looksAgain times, with pauseAgain
-// between two surveys.
-const (
-	looksAgain = 2
-	pauseAgain = time.Second
 )
 
 // checkGuard asks the guard whether the change is safe, and then the lease whether this
 // process may still make it. If the guard refuses while not every voter was seen healthy,
 // the cluster is surveyed again first.
 func (x *taskRun) checkGuard(ctx context.Context, state engine.State) (world.Verdict, world.Budget, error) {
-	for look := 0; ; look++ {
+	for again := 0; ; again++ {
 		verdict, budget, passing := x.askGuard(state)
 		err := verdict.Err()
-		if err == nil || !passing || !x.t.Type.Surveyed || look == looksAgain || x.stopping() {
+		if err == nil || !passing || !x.t.Type.Surveyed || again == observe.SurveysAgain || x.stopping() {
 			return verdict, budget, cmp.Or(err, x.env.Lease.Check(ctx))
 		}
 		x.emit(x.newEvent(TaskProgress, func(e *Event) {
-			e.Message = oneLine(err.Error()) + "; checking again, in case the member is only slow"
+			e.Message = prose.OneLine(err.Error()) + "; checking again, in case the member is only slow"
 		}))
-		if x.waitUnlessStopped(ctx, pauseAgain) != nil {
+		if x.waitUnlessStopped(ctx, observe.PauseAgain) != nil {
 			return verdict, budget, err
 		}
 		x.resurvey(ctx)
 	}
 }
 
-// staleAfter is how old a survey may be when a change is sent that depends on the voters that serve. The
-// answers in a survey are at most as old again at its end; etcd's default election timeout is 1 s.
-const staleAfter = 250 * time.Millisecond
-
 // confirmGuard asks the guard again, on a new survey, if the one that gave the verdict has become old while
 // the host was read or the intent was written.
 func (x *taskRun) confirmGuard(ctx context.Context, state engine.State, verdict world.Verdict) error {
-	if !x.t.Type.Surveyed || !verdict.CountsVoters() || x.sinceSurvey() < staleAfter {
+	if !x.t.Type.Surveyed || !verdict.CountsVoters() || x.sinceSurvey() < maxage.SurveyInRun {
 		return nil
 	}
 	x.unmarkMemberStopping(nil)
@@ -72,7 +63,7 @@ func (x *taskRun) claimStop(state engine.State) (*world.Budget, error) {
 
 // judge returns the guard's verdict, without the members that other rounds are stopping. The caller holds mu.
 func (x *taskRun) judge(state engine.State) world.Verdict {
-	others := slices.DeleteFunc(sortedNames(x.down), func(host string) bool { return host == x.host })
+	others := slices.DeleteFunc(slices.Sorted(maps.Keys(x.down)), func(host string) bool { return host == x.host })
 	return x.t.Type.Guard(x.host, x.plain, state, x.world.WithStopped(others))
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/observe"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -127,7 +128,7 @@ func TestPlannedRefusalThatPasses(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := len(plan.Failed) > 0; got != refused || looks != min(sick, looksAgain)+1 {
+			if got := len(plan.Failed) > 0; got != refused || looks != min(sick, observe.SurveysAgain)+1 {
 				t.Errorf("refused %v after %d surveys, want %v", got, looks, refused)
 			}
 		})

@@ -11,6 +11,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -23,24 +26,24 @@ const servesWithin = 15 * time.Second
 func (r *runner) endHooks(ctx context.Context, cause error) (err error) {
 	r.hooks.mu.Lock()
 	defer r.hooks.mu.Unlock()
-	if len(r.past.pairs.listOpen()) == 0 || ctx.Err() != nil || errors.Is(cause, ErrState) || r.lostLease(ctx, cause) {
+	if len(r.past.Pairs.ListOpen()) == 0 || ctx.Err() != nil || errors.Is(cause, ErrState) || r.lostLease(ctx, cause) {
 		return r.checkHooksInterrupted(ctx)
 	}
-	status := string(statusOf(cause))
-	if errors.Is(cause, errAborted) || r.past.end != nil && r.past.end.State == RunAborted {
+	status := string(outcome.StatusOf(cause))
+	if errors.Is(cause, errAborted) || r.past.End != nil && r.past.End.State == RunAborted {
 		status = string(RunAborted)
 	}
 	if !errors.Is(cause, ErrUnknownEffect) || r.aborting { // else a member that serves may be about to stop
 		r.awaitStarted(ctx)
-		err = r.endServed(ctx, func(l hookLine) bool { return r.aborting || r.past.end != nil || r.mayEnd(l) })
+		err = r.endServed(ctx, func(l history.HookLine) bool { return r.aborting || r.past.End != nil || r.mayEnd(l) })
 	}
 	if cause == nil {
 		if err = cmp.Or(err, r.dropRemoved(ctx), r.checkHooksExist()); err != nil {
 			status = string(Failed)
 		}
 	}
-	for _, l := range r.past.pairs.listOpen() {
-		if l.Host == "" && findHook(r.program, l) != nil && ctx.Err() == nil {
+	for _, l := range r.past.Pairs.ListOpen() {
+		if l.Host == "" && history.FindHook(r.program, l) != nil && ctx.Err() == nil {
 			err = cmp.Or(err, r.endPair(ctx, l, status))
 		}
 	}
@@ -52,7 +55,7 @@ func (r *runner) endHooks(ctx context.Context, cause error) (err error) {
 
 // checkHooksInterrupted returns ErrInterrupted if the run was stopped at once, and after tasks are left.
 func (r *runner) checkHooksInterrupted(ctx context.Context) error {
-	if ctx.Err() != nil && len(r.past.pairs.listLeft()) > 0 {
+	if ctx.Err() != nil && len(r.past.Pairs.ListLeft()) > 0 {
 		return ErrInterrupted
 	}
 	return nil
@@ -60,9 +63,9 @@ func (r *runner) checkHooksInterrupted(ctx context.Context) error {
 
 // checkHooksExist fails if an open pair has after tasks, and the inventory no longer has its hook.
 func (r *runner) checkHooksExist() error {
-	for _, l := range r.past.pairs.listOpen() {
-		if l.Owes && !r.skipsHooks && findHook(r.program, l) == nil {
-			return fmt.Errorf("%s is unfinished, and the inventory no longer has it. %s", LeftHook{l.Hook, l.Host}, r.adviseOnLostHook())
+	for _, l := range r.past.Pairs.ListOpen() {
+		if l.Owes && !r.skipsHooks && history.FindHook(r.program, l) == nil {
+			return fmt.Errorf("%s is unfinished, and the inventory no longer has it. %s", l.Use(), r.adviseOnLostHook())
 		}
 	}
 	return nil
@@ -70,7 +73,7 @@ func (r *runner) checkHooksExist() error {
 
 // awaitStarted waits a while for the members of open pairs that this process has started.
 func (r *runner) awaitStarted(ctx context.Context) {
-	pairs := r.listMemberPairs(func(l hookLine) bool {
+	pairs := r.listMemberPairs(func(l history.HookLine) bool {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		h := r.world.Hosts[l.Host]
@@ -78,7 +81,7 @@ func (r *runner) awaitStarted(ctx context.Context) {
 	})
 	for until := time.Now().Add(servesWithin); len(pairs) > 0 && time.Now().Before(until); {
 		c := r.surveyQuietly(ctx)
-		pairs = slices.DeleteFunc(pairs, func(l hookLine) bool { return r.servesClients(&c, l.Host) })
+		pairs = slices.DeleteFunc(pairs, func(l history.HookLine) bool { return r.servesClients(&c, l.Host) })
 		if len(pairs) > 0 && !engine.Sleep(ctx, 200*time.Millisecond) {
 			return
 		}
@@ -87,12 +90,12 @@ func (r *runner) awaitStarted(ctx context.Context) {
 
 // dropRemoved closes the pairs of hosts that have no member any more.
 func (r *runner) dropRemoved(ctx context.Context) error {
-	pairs := r.listMemberPairs(func(hookLine) bool { return true })
+	pairs := r.listMemberPairs(func(history.HookLine) bool { return true })
 	if len(pairs) == 0 {
 		return nil
 	}
 	c := r.surveyQuietly(ctx)
-	if _, agreed := seenMembers(&c); !agreed {
+	if _, agreed := history.SeenMembers(&c); !agreed {
 		return nil
 	}
 	for _, l := range pairs {
@@ -114,9 +117,9 @@ func (r *runner) reportHooks(cause error, closed bool) []LeftHook {
 	r.hooks.mu.Lock()
 	defer r.hooks.mu.Unlock()
 	var lines []string
-	for _, l := range r.past.pairs {
-		if l.isOpen() && l.Owes {
-			lines = append(lines, fmt.Sprintf("The after tasks of %s are not done: %s.", LeftHook{l.Hook, l.Host}, r.whyLeft(l, cause)))
+	for _, l := range r.past.Pairs {
+		if l.IsOpen() && l.Owes {
+			lines = append(lines, fmt.Sprintf("The after tasks of %s are not done: %s.", l.Use(), r.whyLeft(l, cause)))
 		}
 	}
 	if len(lines) == 0 {
@@ -124,21 +127,21 @@ func (r *runner) reportHooks(cause error, closed bool) []LeftHook {
 	}
 	d := engine.Diagnostic{
 		Severity: engine.Warning, Summary: "Hooks are unfinished",
-		Detail: strings.Join(lines, "\n") + "\n\n" + adviseOnHooks(r.env.Identity.ID, closed),
+		Detail: strings.Join(lines, "\n") + "\n\n" + history.AdviseOnHooks(r.env.Identity.ID, closed),
 	}
-	r.emit(Event{Kind: Finding, Message: d.Summary, Diagnostics: engine.Diagnostics{d}})
-	return r.past.pairs.listLeft()
+	r.warn(d)
+	return r.past.Pairs.ListLeft()
 }
 
-func (r *runner) whyLeft(l hookLine, cause error) string {
+func (r *runner) whyLeft(l history.HookLine, cause error) string {
 	switch progress := r.hooks.progressOf(l, r.env.Identity); {
 	case r.skipsHooks:
 		return "hooks are skipped"
-	case findHook(r.program, l) == nil:
+	case history.FindHook(r.program, l) == nil:
 		return "the inventory no longer has this hook"
 	case progress.unserved != "":
 		return progress.unserved
-	case progress.err != nil && l.State == pairEnding:
+	case progress.err != nil && l.State == history.PairEnding:
 		return "one has failed"
 	case errors.Is(cause, ErrUnknownEffect):
 		return "it is not known whether the last change took effect"
@@ -174,27 +177,27 @@ func (r *runner) finishClosedRun(ctx context.Context) Outcome {
 	r.resurvey(ctx)
 	var err error
 	if r.skipsHooks {
-		for _, l := range r.past.pairs.listOpen() {
+		for _, l := range r.past.Pairs.ListOpen() {
 			err = cmp.Or(err, r.dropPair(l, "hooks are skipped"))
 		}
 	} else {
 		err = r.endHooks(ctx, nil)
 	}
-	end := *r.past.end
+	end := *r.past.End
 	end.Exposed, end.Outage, end.At = 0, 0, r.env.now()
 	err = cmp.Or(err, r.record(end))
 	o := Outcome{RunID: r.env.Identity.ID, LeftHooks: r.reportHooks(err, true)}
 	if err == nil && len(o.LeftHooks) > 0 {
 		err = fmt.Errorf("the after tasks of %s are not done", o.LeftHooks[0])
 	}
-	if o.Status, o.Err = statusOf(err), err; err != nil {
+	if o.Status, o.Err = outcome.StatusOf(err), err; err != nil {
 		o.Failure = r.newHookFailure(err)
 	}
-	r.emit(Event{Kind: Summary, Status: o.Status, Elapsed: end.At.Sub(r.began), Exposed: r.exposure.end(end.At), Blind: r.exposure.blind, Failure: o.Failure})
+	r.emit(Event{Kind: Summary, Status: o.Status, Elapsed: end.At.Sub(r.began), Exposed: r.exposure.End(end.At), Blind: r.exposure.Blind, Failure: o.Failure})
 	return o
 }
 
 // newHookFailure is for a run that is closed, but for its hooks.
 func (r *runner) newHookFailure(err error) *Failure {
-	return &Failure{Cause: r.scrub.String(oneLine(err.Error())), GoOn: advice.Command("resume", r.env.Identity.ID)}
+	return &Failure{Cause: r.scrub.String(prose.OneLine(err.Error())), GoOn: advice.Command("resume", r.env.Identity.ID)}
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
 )
 
 // The after tasks of a pair may need results of its before tasks that are not there. This file says why.
@@ -18,7 +20,7 @@ import (
 // condition of its own. It could never succeed.
 func findMissingResults(t *engine.Task, before []*engine.Task, s *engine.Scope) *engine.Task {
 	for _, b := range before {
-		if t.When == nil && !b.Looping() && taskRefersTo(t, b.Name) && !s.Tasks[b.Name].GetAttr("status").RawEquals(cty.StringVal(string(OK))) {
+		if t.When == nil && !b.Looping() && evaluate.TaskRefersTo(t, b.Name) && !s.Tasks[b.Name].GetAttr("status").RawEquals(cty.StringVal(string(OK))) {
 			return b
 		}
 	}
@@ -26,9 +28,9 @@ func findMissingResults(t *engine.Task, before []*engine.Task, s *engine.Scope) 
 }
 
 // warnOfSkipped says that an after task is skipped, if the before task without results may have taken effect.
-func (r *runner) warnOfSkipped(l hookLine, after, before *engine.Task) {
+func (r *runner) warnOfSkipped(l history.HookLine, after, before *engine.Task) {
 	r.mu.Lock()
-	untouched := r.past.traces[l.Pair+"/task."+before.Name] == trace{}
+	untouched := r.past.IsUntouched(l.Pair + "/task." + before.Name)
 	r.mu.Unlock()
 	if untouched {
 		return
@@ -36,18 +38,18 @@ func (r *runner) warnOfSkipped(l hookLine, after, before *engine.Task) {
 	d := engine.Diagnostic{
 		Severity: engine.Warning, Summary: "A hook cannot be finished",
 		Detail: fmt.Sprintf("In %s, task.%s may have taken effect, but its results are lost. Without them task.%s cannot run. Check that by hand.",
-			LeftHook{l.Hook, l.Host}, before.Name, after.Name),
+			l.Use(), before.Name, after.Name),
 	}
-	r.emit(Event{Kind: Finding, Message: d.Summary, Diagnostics: engine.Diagnostics{d}})
+	r.warn(d)
 }
 
 // explainWithheld adds to the error of a pair's after tasks that an earlier process has not recorded all
 // results of the before tasks.
-func (r *runner) explainWithheld(l hookLine, before []*engine.Task, err error) error {
+func (r *runner) explainWithheld(l history.HookLine, before []*engine.Task, err error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, t := range before {
-		if done := r.past.done[l.Pair+"/task."+t.Name]; len(done.Results.Sensitive) > 0 && !r.hooks.progress[l.Pair].done[t.Name] {
+		if done := r.past.Done[l.Pair+"/task."+t.Name]; len(done.Results.Sensitive) > 0 && !r.hooks.progress[l.Pair].done[t.Name] {
 			return fmt.Errorf("%w. The results of task.%s had a secret, so they were not recorded. If the after tasks need them, do these by hand, and then %s",
 				err, t.Name, advice.Inline("resume", r.env.Identity.ID, "--skip-hooks"))
 		}
@@ -57,19 +59,19 @@ func (r *runner) explainWithheld(l hookLine, before []*engine.Task, err error) e
 
 // findLostTask returns the name of a task that the pair has run and its hook no longer has, if an after
 // task would be skipped for want of results; else "". The task was probably renamed.
-func (r *runner) findLostTask(l hookLine, p *engine.Program) string {
+func (r *runner) findLostTask(l history.HookLine, p *engine.Program) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	prefix, before, after := l.Pair+"/task.", p.Phases[0].Tasks, p.Phases[1].Tasks
 	needsMissing := func(t *engine.Task) bool {
 		return slices.ContainsFunc(before, func(b *engine.Task) bool {
-			return !b.Looping() && taskRefersTo(t, b.Name) && !r.past.isDone(prefix+b.Name)
+			return !b.Looping() && evaluate.TaskRefersTo(t, b.Name) && !r.past.IsDone(prefix+b.Name)
 		})
 	}
 	if !r.inventoryChanged || !slices.ContainsFunc(after, needsMissing) {
 		return ""
 	}
-	for _, address := range slices.Sorted(maps.Keys(r.past.done)) {
+	for _, address := range slices.Sorted(maps.Keys(r.past.Done)) {
 		name, ok := strings.CutPrefix(address, prefix)
 		if ok && !strings.ContainsAny(name, "[/") && !slices.ContainsFunc(slices.Concat(before, after), func(t *engine.Task) bool { return t.Name == name }) {
 			return name

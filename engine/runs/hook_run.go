@@ -14,6 +14,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -38,13 +41,13 @@ type pairProgress struct {
 	scope *engine.Scope
 	done  map[string]bool // names of tasks
 	err   error           // of the last attempt at its before or after tasks
-	// unserved is why its member served no clients at the last look; "" if it did.
+	// unserved is why its member served no clients at the last observation; "" if it did.
 	unserved string
 }
 
-func (h *hookRuns) progressOf(l hookLine, id engine.Identity) *pairProgress {
+func (h *hookRuns) progressOf(l history.HookLine, id engine.Identity) *pairProgress {
 	if h.progress[l.Pair] == nil {
-		h.progress[l.Pair] = &pairProgress{scope: newScope(id), done: map[string]bool{}}
+		h.progress[l.Pair] = &pairProgress{scope: evaluate.NewScope(id), done: map[string]bool{}}
 	}
 	return h.progress[l.Pair]
 }
@@ -88,7 +91,7 @@ func (x *taskRun) checkHooks(v world.Verdict) error {
 		return nil
 	}
 	x.mu.Lock()
-	host := findInterrupted(x.runner.program, &x.world.Cluster, x.host, v)
+	host := evaluate.FindInterrupted(x.runner.program, &x.world.Cluster, x.host, v)
 	x.mu.Unlock()
 	if x.hooks.begun.Load() && (host == "" || slices.Contains(x.holds, host)) {
 		x.round.finishHooks(nil)
@@ -150,8 +153,8 @@ func (x *taskRun) beginHooks(ctx context.Context, host string) error {
 			return x.blockedBy(ctx, err)
 		}
 	}
-	for _, h := range orderHooks(x.runner.program) {
-		if of, ok := hostFor(h, host); ok {
+	for _, h := range evaluate.OrderHooks(x.runner.program) {
+		if of, ok := evaluate.HostFor(h, host); ok {
 			if err := x.beginPair(ctx, h, of); err != nil {
 				return x.blockedBy(ctx, err)
 			}
@@ -171,15 +174,15 @@ func (x *taskRun) blockedBy(ctx context.Context, err error) error {
 
 // beginPair runs what is missing of a hook's before tasks. The caller holds hooks.mu.
 func (x *taskRun) beginPair(ctx context.Context, h *engine.Hook, host string) error {
-	l := x.past.pairs.findOrNew(h.Name, host, x.address)
-	if l.State == pairEnding { // its after tasks may have undone the others
+	l := x.past.Pairs.FindOrNew(h.Name, host, x.address)
+	if l.State == history.PairEnding { // its after tasks may have undone the others
 		if err := x.dropPair(l, "the hook begins again"); err != nil {
 			return err
 		}
-		l = x.past.pairs.findOrNew(h.Name, host, x.address)
+		l = x.past.Pairs.FindOrNew(h.Name, host, x.address)
 	}
 	done := x.hooks.progressOf(l, x.env.Identity)
-	if l.State == pairReady || done.err != nil {
+	if l.State == history.PairReady || done.err != nil {
 		return done.err
 	}
 	p, err := x.bindHook(h, l, string(RunGoing))
@@ -187,16 +190,16 @@ func (x *taskRun) beginPair(ctx context.Context, h *engine.Hook, host string) er
 		return err
 	}
 	l.Owes = len(p.Phases[1].Tasks) > 0
-	if err := x.recordPair(l, pairBegun); err != nil {
+	if err := x.recordPair(l, history.PairBegun); err != nil {
 		return err
 	}
 	if done.err = x.runHookTasks(ctx, p, l, p.Phases[0].Tasks); done.err != nil {
 		return done.err
 	}
-	return x.recordPair(l, pairReady)
+	return x.recordPair(l, history.PairReady)
 }
 
-func (r *runner) bindHook(h *engine.Hook, l hookLine, status string) (*engine.Program, error) {
+func (r *runner) bindHook(h *engine.Hook, l history.HookLine, status string) (*engine.Program, error) {
 	p, ds := h.Bind(l.Host, cty.StringVal(status))
 	if ds.HasErrors() {
 		return nil, hookError(l, &taskError{address: l.Pair, err: ds})
@@ -206,52 +209,52 @@ func (r *runner) bindHook(h *engine.Hook, l hookLine, status string) (*engine.Pr
 
 // hookError returns the error of a pair. How its task has failed says nothing about the cluster: a request
 // whose effect is unknown must not keep a rescue from running.
-func hookError(l hookLine, err error) error {
+func hookError(l history.HookLine, err error) error {
 	if code := ExitCode(err); code == ExitState || code == ExitLocked {
 		return err
 	}
-	cause := oneLine(err.Error())
+	cause := prose.OneLine(err.Error())
 	if te, ok := errors.AsType[*taskError](err); ok {
 		cause = te.address[len(CallPath(te.address)):] + ": " + te.cause()
 	}
-	return fmt.Errorf("%s has failed at %s", LeftHook{l.Hook, l.Host}, strings.TrimSuffix(cause, "."))
+	return fmt.Errorf("%s has failed at %s", l.Use(), strings.TrimSuffix(cause, "."))
 }
 
-func (r *runner) recordPair(l hookLine, state pairState) error {
+func (r *runner) recordPair(l history.HookLine, state history.PairState) error {
 	l.State, l.At = state, r.env.now()
 	if err := r.record(l); err != nil {
 		return err
 	}
-	r.past.pairs.add(l)
+	r.past.Pairs.Add(l)
 	return nil
 }
 
-func (r *runner) dropPair(l hookLine, why string) error {
+func (r *runner) dropPair(l history.HookLine, why string) error {
 	l.Why = why
-	return r.recordPair(l, pairDropped)
+	return r.recordPair(l, history.PairDropped)
 }
 
 // hookPhase returns the walk through the tasks of a pair.
-func (r *runner) hookPhase(p *engine.Program, l hookLine) *runPhase {
+func (r *runner) hookPhase(p *engine.Program, l history.HookLine) *runPhase {
 	return &runPhase{runWalk: &runWalk{runner: r, program: p, prefix: l.Pair + "/"}, ph: &engine.Phase{}}
 }
 
 // runHookTasks runs those of the tasks that are not done.
-func (r *runner) runHookTasks(ctx context.Context, p *engine.Program, l hookLine, tasks []*engine.Task) error {
+func (r *runner) runHookTasks(ctx context.Context, p *engine.Program, l history.HookLine, tasks []*engine.Task) error {
 	walk, progress := r.hookPhase(p, l), r.hooks.progressOf(l, r.env.Identity)
 	for _, t := range tasks {
 		var err error
 		var missing *engine.Task
-		if l.State == pairEnding {
+		if l.State == history.PairEnding {
 			missing = findMissingResults(t, p.Phases[0].Tasks, progress.scope)
 		}
 		switch {
 		case progress.done[t.Name]:
-		case r.past.isDone(walk.prefix + "task." + t.Name):
-			err = walk.restoreResults(t, progress.scope)
+		case r.past.IsDone(walk.prefix + "task." + t.Name):
+			err = walk.past.RestoreResults(walk.prefix, t, progress.scope)
 		case missing != nil:
 			r.warnOfSkipped(l, t, missing)
-			progress.scope.Tasks[t.Name] = skippedResults(t)
+			progress.scope.Tasks[t.Name] = evaluate.SkippedResults(t)
 			err = walk.newTaskRun(t, walk.prefix+"task."+t.Name, engine.InPhase, nil).skipTask()
 		default:
 			err = walk.runTask(ctx, t, engine.InPhase, progress.scope)
@@ -265,38 +268,38 @@ func (r *runner) runHookTasks(ctx context.Context, p *engine.Program, l hookLine
 }
 
 // endPair runs what is missing of a pair's after tasks. The caller holds hooks.mu.
-func (r *runner) endPair(ctx context.Context, l hookLine, status string) (err error) {
+func (r *runner) endPair(ctx context.Context, l history.HookLine, status string) (err error) {
 	progress := r.hooks.progressOf(l, r.env.Identity)
 	defer func() { progress.err = err }()
-	p, err := r.bindHook(findHook(r.program, l), l, status)
+	p, err := r.bindHook(history.FindHook(r.program, l), l, status)
 	if err != nil {
 		return err
 	}
 	if name := r.findLostTask(l, p); name != "" {
-		return fmt.Errorf("%s has run task.%s, which the inventory no longer has, and whose results its after tasks may need. %s", LeftHook{l.Hook, l.Host}, name, r.adviseOnLostHook())
+		return fmt.Errorf("%s has run task.%s, which the inventory no longer has, and whose results its after tasks may need. %s", l.Use(), name, r.adviseOnLostHook())
 	}
 	for _, t := range p.Phases[0].Tasks {
 		if _, known := progress.scope.Tasks[t.Name]; known {
 			continue
 		}
 		r.mu.Lock()
-		err := r.hookPhase(p, l).restoreResults(t, progress.scope)
+		err := r.past.RestoreResults(l.Pair+"/", t, progress.scope)
 		r.mu.Unlock()
 		if err != nil {
 			return hookError(l, err)
 		}
 	}
 	if r.inventoryChanged && l.At.Before(r.began) && l.Owes {
-		r.emit(Event{Kind: Finding, Message: fmt.Sprintf("The inventory has changed since the run began. The after tasks of %s are those that it has now.", LeftHook{l.Hook, l.Host})})
+		r.emit(Event{Kind: Finding, Message: fmt.Sprintf("The inventory has changed since the run began. The after tasks of %s are those that it has now.", l.Use())})
 	}
-	l.State = pairEnding
-	if err := r.recordPair(l, pairEnding); err != nil {
+	l.State = history.PairEnding
+	if err := r.recordPair(l, history.PairEnding); err != nil {
 		return err
 	}
 	if err := r.runHookTasks(ctx, p, l, p.Phases[1].Tasks); err != nil {
 		return r.explainWithheld(l, p.Phases[0].Tasks, err)
 	}
-	return r.recordPair(l, pairEnded)
+	return r.recordPair(l, history.PairEnded)
 }
 
 // endHooksOfServing ends the pairs whose members serve after the task. A failure is not the task's, whose
@@ -308,18 +311,18 @@ func (x *taskRun) endHooksOfServing(ctx context.Context) {
 	}
 	x.hooks.mu.Lock()
 	defer x.hooks.mu.Unlock()
-	_ = x.endServed(ctx, func(l hookLine) bool {
-		hasFailed := l.State == pairEnding && x.hooks.progressOf(l, x.env.Identity).err != nil
+	_ = x.endServed(ctx, func(l history.HookLine) bool {
+		hasFailed := l.State == history.PairEnding && x.hooks.progressOf(l, x.env.Identity).err != nil
 		return !hasFailed && x.mayEnd(l) && !x.isKeptStopped(l.Host)
 	})
 }
 
 // mayEnd reports whether no task is still going to interrupt the pair's member: one that runs, or one that
 // an earlier process has begun. The caller holds hooks.mu.
-func (r *runner) mayEnd(l hookLine) bool {
+func (r *runner) mayEnd(l history.HookLine) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, begun := range r.past.open {
+	for _, begun := range r.past.Open {
 		if begun.Verdict.Interrupts == l.Host || begun.Verdict.Stops && begun.Host == l.Host {
 			return false
 		}
@@ -331,18 +334,18 @@ func (r *runner) mayEnd(l hookLine) bool {
 func (r *runner) isKeptStopped(host string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.hasStopped(host) && !hasHealthyVoter(&r.world.Cluster, host)
+	return r.hasStopped(host) && !evaluate.HasHealthyVoter(&r.world.Cluster, host)
 }
 
 // listMemberPairs returns the open pairs of members that this process could end.
-func (r *runner) listMemberPairs(wanted func(hookLine) bool) []hookLine {
-	return slices.DeleteFunc(r.past.pairs.listOpen(), func(l hookLine) bool {
-		return l.Host == "" || findHook(r.program, l) == nil || !wanted(l)
+func (r *runner) listMemberPairs(wanted func(history.HookLine) bool) []history.HookLine {
+	return slices.DeleteFunc(r.past.Pairs.ListOpen(), func(l history.HookLine) bool {
+		return l.Host == "" || history.FindHook(r.program, l) == nil || !wanted(l)
 	})
 }
 
 // endServed ends those of the wanted pairs whose members serve clients now. The caller holds hooks.mu.
-func (r *runner) endServed(ctx context.Context, wanted func(hookLine) bool) (err error) {
+func (r *runner) endServed(ctx context.Context, wanted func(history.HookLine) bool) (err error) {
 	pairs := r.listMemberPairs(wanted)
 	if len(pairs) == 0 {
 		return nil
@@ -364,10 +367,10 @@ func (r *runner) endServed(ctx context.Context, wanted func(hookLine) bool) (err
 
 // servesClients reports whether a voter on the host serves, and not only where a restore keeps it from them.
 func (r *runner) servesClients(c *world.Cluster, host string) bool {
-	if !c.Known || !hasHealthyVoter(c, host) {
+	if !c.Known || !evaluate.HasHealthyVoter(c, host) {
 		return false
 	}
 	at := c.OnHost(host).Endpoint
-	spec, _ := findHost(r.program, host)
+	spec, _ := evaluate.FindHost(r.program, host)
 	return !slices.Contains(r.newEndpoints(), at) || slices.Contains(spec.Member.ClientURLs, at)
 }

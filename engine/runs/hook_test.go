@@ -13,6 +13,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -204,10 +205,10 @@ func TestWhichMemberGetsHooks(t *testing.T) {
 		"learner":     {world.Member{Host: "a", Health: world.Healthy, Learner: true}, ""},
 		"no member":   {world.Member{Host: "b", Health: world.Healthy}, ""},
 	} {
-		want(t, name, findInterrupted(p, &world.Cluster{Known: true, Members: []world.Member{c.member}}, "a", stops), c.want)
+		want(t, name, evaluate.FindInterrupted(p, &world.Cluster{Known: true, Members: []world.Member{c.member}}, "a", stops), c.want)
 	}
-	want(t, "unknown cluster", findInterrupted(p, &world.Cluster{}, "a", stops), "a")
-	want(t, "removal", findInterrupted(p, &world.Cluster{}, "", world.Verdict{Interrupts: "b"}), "b")
+	want(t, "unknown cluster", evaluate.FindInterrupted(p, &world.Cluster{}, "a", stops), "a")
+	want(t, "removal", evaluate.FindInterrupted(p, &world.Cluster{}, "", world.Verdict{Interrupts: "b"}), "b")
 }
 
 func TestHookFails(t *testing.T) {

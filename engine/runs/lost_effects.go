@@ -5,9 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
 )
 
 // While a run is interrupted, the effect of a finished task can be lost: a reboot empties
@@ -23,34 +24,26 @@ import (
 // errGone makes the walk through a phase go back to tasks whose effect is lost.
 var errGone = errors.New("an earlier task has lost its effect")
 
-// goneLine says that finished tasks have lost their effects: they count as not run from
-// then on.
-type goneLine struct {
-	T     string    `json:"t"` // "gone"
-	Tasks []string  `json:"tasks"`
-	At    time.Time `json:"at"`
-}
-
 // phaseEffects is what is known about the effects of one phase's tasks. The rounds of a
 // parallel task share it.
 type phaseEffects struct {
-	looked map[string]bool          // hosts
-	gone   []string                 // addresses
-	ended  map[string]doneLine      // by this process, by address
-	told   map[string]bool          // tasks whose end was reported
-	loops  map[*engine.Task][]round // of tasks before and at the present one, since all hosts need them
+	checked map[string]bool                   // hosts
+	gone    []string                          // addresses
+	ended   map[string]history.DoneLine       // by this process, by address
+	told    map[string]bool                   // tasks whose end was reported
+	loops   map[*engine.Task][]evaluate.Round // of tasks before and at the present one, since all hosts need them
 }
 
 // checkEffects checks, once in this walk, the effects of the phase on the task's host.
 // errGone means that some tasks have to be run again first.
 func (x *taskRun) checkEffects(ctx context.Context, look engine.Look) error {
-	if x.past.n == 0 || x.host == "" || x.place != engine.InPhase || x.inHook() {
+	if x.past.ProcessCount == 0 || x.host == "" || x.place != engine.InPhase || x.inHook() {
 		return nil
 	}
 	x.mu.Lock()
-	looked := x.effects.looked[x.host]
+	checked := x.effects.checked[x.host]
 	x.mu.Unlock()
-	if looked {
+	if checked {
 		return nil
 	}
 	gone, err := x.lostEffects(ctx, look)
@@ -59,10 +52,10 @@ func (x *taskRun) checkEffects(ctx context.Context, look engine.Look) error {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.effects.looked == nil {
-		x.effects.looked = map[string]bool{}
+	if x.effects.checked == nil {
+		x.effects.checked = map[string]bool{}
 	}
-	x.effects.looked[x.host] = true
+	x.effects.checked[x.host] = true
 	x.effects.gone = append(x.effects.gone, gone...)
 	if len(gone) > 0 {
 		return errGone
@@ -81,9 +74,9 @@ func (x *taskRun) lostEffects(ctx context.Context, look engine.Look) ([]string, 
 			return gone, nil
 		}
 		for _, r := range slices.Backward(rs) {
-			l, ended := x.lastDone(r.address)
+			l, ended := x.lastDone(r.Address)
 			switch {
-			case r.address == x.address, !ended, l.Status != OK, t.Call == nil && l.Host != x.host:
+			case r.Address == x.address, !ended, l.Status != OK, t.Call == nil && l.Host != x.host:
 				continue
 			case t.Call != nil:
 				return gone, nil // it may have done anything
@@ -105,9 +98,9 @@ func (x *taskRun) lostEffects(ctx context.Context, look engine.Look) ([]string, 
 				return nil, err
 			}
 			if why != "" {
-				gone = append(gone, r.address)
+				gone = append(gone, r.Address)
 				y.emit(y.newEvent(Finding, func(e *Event) {
-					e.Message = fmt.Sprintf("%s on %s is run again: %s", r.address, y.host, why)
+					e.Message = fmt.Sprintf("%s on %s is run again: %s", r.Address, y.host, why)
 				}))
 			}
 		}
@@ -117,14 +110,14 @@ func (x *taskRun) lostEffects(ctx context.Context, look engine.Look) ([]string, 
 
 // earlierRounds returns the rounds of a task that the phase has come to; false if they are not
 // known here.
-func (x *taskRun) earlierRounds(t *engine.Task) ([]round, bool) {
+func (x *taskRun) earlierRounds(t *engine.Task) ([]evaluate.Round, bool) {
 	x.mu.Lock()
 	rs, known := x.effects.loops[t]
 	x.mu.Unlock()
 	if known {
 		return rs, true
 	}
-	rs, known, ds := loopRounds(t, x.prefix+"task."+t.Name, x.scope)
+	rs, known, ds := evaluate.LoopRounds(t, x.prefix+"task."+t.Name, x.scope)
 	if ds.HasErrors() || !known {
 		return nil, false
 	}
@@ -132,7 +125,7 @@ func (x *taskRun) earlierRounds(t *engine.Task) ([]round, bool) {
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		if x.effects.loops == nil {
-			x.effects.loops = map[*engine.Task][]round{}
+			x.effects.loops = map[*engine.Task][]evaluate.Round{}
 		}
 		x.effects.loops[t] = rs
 	}
@@ -141,9 +134,9 @@ func (x *taskRun) earlierRounds(t *engine.Task) ([]round, bool) {
 
 // earlierRound returns a round that has ended, with its present arguments, and a key for
 // what it sets; false if its arguments are not known here.
-func (x *taskRun) earlierRound(t *engine.Task, r round) (y *taskRun, key string, ok bool) {
-	y = x.newTaskRun(t, r.address, engine.InPhase, r.scope)
-	host, s, known, ds := targetHost(t, r.scope)
+func (x *taskRun) earlierRound(t *engine.Task, r evaluate.Round) (y *taskRun, key string, ok bool) {
+	y = x.newTaskRun(t, r.Address, engine.InPhase, r.Scope)
+	host, s, known, ds := evaluate.TargetHost(t, r.Scope)
 	y.host, y.scope = host, s
 	if ds.HasErrors() || !known || y.bindArguments() != nil {
 		return nil, "", false
@@ -156,13 +149,13 @@ func (x *taskRun) earlierRound(t *engine.Task, r round) (y *taskRun, key string,
 }
 
 // lastDone returns how a task ended, in this process or according to the journal.
-func (x *taskRun) lastDone(address string) (doneLine, bool) {
+func (x *taskRun) lastDone(address string) (history.DoneLine, bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if l, ok := x.effects.ended[address]; ok {
 		return l, true
 	}
-	l, ok := x.past.done[address]
+	l, ok := x.past.Done[address]
 	return l, ok
 }
 
@@ -186,9 +179,9 @@ func (s *phaseEffects) markReported(address string) {
 }
 
 // addEnded remembers how a task ended, for a walk that goes back.
-func (s *phaseEffects) addEnded(l doneLine) {
+func (s *phaseEffects) addEnded(l history.DoneLine) {
 	if s.ended == nil {
-		s.ended = map[string]doneLine{}
+		s.ended = map[string]history.DoneLine{}
 	}
 	s.ended[l.Task] = l
 	s.markReported(l.Task)
@@ -198,29 +191,15 @@ func (s *phaseEffects) addEnded(l doneLine) {
 // that has to be run again. No round runs meanwhile.
 func (p *runPhase) rewind() (int, error) {
 	for _, l := range p.effects.ended {
-		p.past.addDone(l)
+		p.past.AddDone(l)
 	}
-	line := goneLine{T: "gone", Tasks: p.effects.gone, At: p.env.now()}
+	line := history.GoneLine{T: "gone", Tasks: p.effects.gone, At: p.env.now()}
 	if err := p.record(line); err != nil {
 		return 0, err
 	}
-	p.past.markLost(line)
+	p.past.MarkLost(line)
 	p.effects.gone, p.effects.ended, p.effects.loops = nil, nil, nil
 	return slices.IndexFunc(p.ph.Tasks, func(t *engine.Task) bool {
-		return slices.ContainsFunc(line.Tasks, func(a string) bool { return belongsTo(a, []string{p.prefix + "task." + t.Name}) })
+		return slices.ContainsFunc(line.Tasks, func(a string) bool { return evaluate.BelongsTo(a, []string{p.prefix + "task." + t.Name}) })
 	}), nil
-}
-
-// isLost reports whether a round of the task has lost its effect.
-func (f *journalState) isLost(task string) bool {
-	return hasTask(f.gone, task)
-}
-
-// markLost makes the tasks count as not run.
-func (f *journalState) markLost(l goneLine) {
-	for _, address := range l.Tasks {
-		delete(f.done, address)
-		f.gone[address] = true
-	}
-	f.order = slices.DeleteFunc(f.order, func(address string) bool { return slices.Contains(l.Tasks, address) })
 }

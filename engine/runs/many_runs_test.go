@@ -14,7 +14,7 @@ func TestRunsNamed(t *testing.T) {
 	for i := range 5 {
 		id := fmt.Sprintf("2026010%dT000000Z-beef", i+1)
 		head := fmt.Sprintf(`{"v":1,"t":"run","id":%q,"cluster":"demo"}`, id)
-		if err := journal.Write(runDir(state, id), []json.RawMessage{[]byte(head), []byte(`{"t":"end","state":"ok"}`)}); err != nil {
+		if err := journal.Write(Folder(state, id), []json.RawMessage{[]byte(head), []byte(`{"t":"end","state":"ok"}`)}); err != nil {
 			t.Fatal(err)
 		}
 	}

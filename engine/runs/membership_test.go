@@ -11,6 +11,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -282,7 +283,7 @@ func TestOtherMembersLater(t *testing.T) {
 	}
 	b.events = nil
 	wantCode(t, Abort(context.Background(), p, b.env, b.record(), ResumeOptions{StateDir: b.state}), ExitOK)
-	if d := b.events[1].Diagnostics; len(d) != 1 || d[0].Code != codeMembers || d[0].Severity != engine.Warning {
+	if d := b.events[1].Diagnostics; len(d) != 1 || d[0].Code != outcome.CodeMembers || d[0].Severity != engine.Warning {
 		t.Errorf("abort told %+v", b.events[1])
 	}
 }

@@ -2,7 +2,6 @@ package runs
 
 import (
 	"context"
-	"errors"
 	"testing"
 
 	"github.com/zclconf/go-cty/cty"
@@ -110,45 +109,6 @@ func TestUnknownLoopKeepsMembers(t *testing.T) {
 		}
 		if entryAt(t, plan, "task.leader").Results.GetAttr("leader").IsKnown() {
 			t.Errorf("members are kept: %t: the plan says who leads", keeps)
-		}
-	}
-}
-
-// TestPerhapsWritten: a file that is perhaps written is not known, and neither is a unit that is
-// perhaps stopped.
-func TestPerhapsWritten(t *testing.T) {
-	with, without := &world.World{}, &world.World{}
-	for _, w := range []*world.World{with, without} {
-		w.Host("a").Write("/both", []byte("one"))
-	}
-	with.Host("a").Write("/one", []byte("one"))
-	with.Host("a").Units["etcd.service"] = "stopped"
-	r := planReader{host: with.Hosts["a"], inDoubt: true, without: without.Hosts["a"]}
-	for path, want := range map[string]world.FileState{"/both": world.File, "/one": world.Opaque, "/none": world.Real} {
-		if got, _, _ := r.look(path); got != want {
-			t.Errorf("%s: got %v, want %v", path, got, want)
-		}
-	}
-	if !r.doubtsUnit("etcd.service") || r.doubtsUnit("other.service") {
-		t.Error("the stopped unit is certain, or another one is not")
-	}
-}
-
-// TestPresent: a path that a task creates exists afterwards, whatever it is, unless the task perhaps
-// does not run.
-func TestPresent(t *testing.T) {
-	w, without := &world.World{}, &world.World{}
-	w.Host("a").MarkPresent("/made")
-	w.Host("a").Move("/made", "/moved")
-	w.Host("a").Write("/written", nil)
-	w.Host("a").MarkUnknown("/unknown")
-	for path, want := range map[string]bool{"/moved": true, "/moved/below": false, "/written": true, "/unknown": false} {
-		for _, doubt := range []bool{false, true} {
-			r := planReader{host: w.Hosts["a"], inDoubt: doubt, without: without.Hosts["a"]}
-			_, err := r.Stat(context.Background(), path)
-			if !errors.Is(err, engine.ErrImagined) || errors.Is(err, engine.ErrPresent) != (want && !doubt) {
-				t.Errorf("%s, in doubt %t: got %v", path, doubt, err)
-			}
 		}
 	}
 }

@@ -10,9 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zclconf/go-cty/cty"
+
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/zclconf/go-cty/cty"
+	"github.com/etcdplay/etcdplay/engine/internal/planner"
 )
 
 // TestLookTakesAsLongAsItsTask holds the time of a look in a plan against that of
@@ -60,8 +62,8 @@ func TestLookTakesAsLongAsItsTask(t *testing.T) {
 	if len(looks) != 2 || looks[0] < 19*time.Minute || looks[0] > 20*time.Minute || looks[1] < 179*time.Minute {
 		t.Errorf("looks may take %v, want 20m and 3h", looks)
 	}
-	if len(waits) != 2 || slices.Max(waits) > planPatience {
-		t.Errorf("hosts may take %v to answer, want at most %s each", waits, planPatience)
+	if len(waits) != 2 || slices.Max(waits) > planner.ConnectTimeout {
+		t.Errorf("hosts may take %v to answer, want at most %s each", waits, planner.ConnectTimeout)
 	}
 	want(t, "told", strings.Join(told[:4], "\n"), "task_start task.first a  0/0\ntask_progress task.first a reading all 0/0\n"+
 		"task_progress task.first a  1/2\ntask_end task.first a  0/0")
@@ -82,7 +84,7 @@ func TestLookGivesUp(t *testing.T) {
 	it := task(stuck, "it", map[string]engine.Expr{"key": str("k")})
 	it.Timeout = str("1ms")
 	plan, err := MakePlan(t.Context(), b.program(&engine.Phase{Tasks: []*engine.Task{it}}), b.env)
-	if err != nil || len(plan.Failed) != 1 || !strings.Contains(plan.Failed[0].Detail, "Timed out after 1ms") || !errors.Is(plan.cause, context.DeadlineExceeded) {
+	if err != nil || len(plan.Failed) != 1 || !strings.Contains(plan.Failed[0].Detail, "Timed out after 1ms") || !errors.Is(plan.Err(), context.DeadlineExceeded) {
 		t.Errorf("got %v, %+v", err, plan)
 	}
 }

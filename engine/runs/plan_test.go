@@ -2,9 +2,7 @@ package runs
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -167,28 +166,9 @@ func TestBudgets(t *testing.T) {
 	}
 }
 
-// diskHost answers every path with the path itself.
-type diskHost struct{ conn.Reader }
-
-func (diskHost) ReadFile(_ context.Context, path string) ([]byte, error) { return []byte(path), nil }
-
-func (diskHost) Stat(_ context.Context, path string) (conn.Info, error) {
-	return conn.Info{Path: path, Size: 7}, nil
-}
-
-func (diskHost) ReadDir(_ context.Context, path string) ([]conn.Info, error) {
-	return []conn.Info{{Path: path + "/a"}, {Path: path + "/b"}}, nil
-}
-
-func (diskHost) Unit(_ context.Context, name string) (conn.Unit, error) {
-	return conn.Unit{Name: name, ActiveState: "failed", SubState: "failed"}, nil
-}
-
-func (diskHost) Query(context.Context, conn.Command) (conn.Result, error) { return conn.Result{}, nil }
-
 // TestSafetyIsCheckedLater: where a plan cannot see what a guard judges by, it says so.
 func TestSafetyIsCheckedLater(t *testing.T) {
-	for seen, want := range map[error]string{nil: "", engine.ErrImagined: safetyLater} {
+	for seen, want := range map[error]string{nil: "", engine.ErrImagined: "its safety is checked during the run"} {
 		b := newBench(t)
 		guarded := b.site.addType(func(s *engine.Spec[addArgs, addState, addResults]) {
 			s.Observe = func(context.Context, engine.Look, addArgs) (addState, error) { return addState{}, seen }
@@ -206,62 +186,11 @@ func TestSafetyIsCheckedLater(t *testing.T) {
 	}
 }
 
-func TestOverlay(t *testing.T) {
-	ctx := context.Background()
-	w := &world.World{}
-	h := w.Host("a")
-	r := planReader{Reader: diskHost{}, host: h}
-	if _, err := r.Query(ctx, conn.Command{Argv: []string{"x"}}); err != nil {
-		t.Errorf("untouched host: %v", err)
+func TestPlanCannotChangeHosts(t *testing.T) {
+	reader, err := newBench(t).env.forPlan().Host(t.Context(), engine.HostSpec{Name: "a"})
+	if err != nil {
+		t.Fatal(err)
 	}
-	h.Move("/data", "/data.old")
-	h.Write("/etc/unit", []byte("text"))
-	h.Write("/etc/blind", nil)
-	h.Remove("/etc/a")
-	h.Units["u"] = "started"
-	for path, wanted := range map[string]string{
-		"/other": "/other", "/data.old": "/data", "/data.old/x": "/data/x", "/data": "missing", "/data/x": "missing",
-		"/etc/unit": "text", "/etc/blind": "unknown", "/etc/a": "missing",
-	} {
-		data, err := r.ReadFile(ctx, path)
-		got := string(data)
-		switch {
-		case errors.Is(err, fs.ErrNotExist):
-			got = "missing"
-		case errors.Is(err, engine.ErrImagined):
-			got = "unknown"
-		}
-		if got != wanted {
-			t.Errorf("%s: got %s, want %s", path, got, wanted)
-		}
-	}
-	if info, err := r.Stat(ctx, "/etc/blind"); !errors.Is(err, engine.ErrImagined) || info.Path != "/etc/blind" {
-		t.Errorf("stat of a file whose content is not known: got %+v, %v, want that it is there", info, err)
-	}
-	if info, err := r.Stat(ctx, "/data.old"); err != nil || info.Path != "/data.old" || info.Size != 7 {
-		t.Errorf("stat of what was moved: got %+v, %v", info, err)
-	}
-	infos, err := r.ReadDir(ctx, "/etc")
-	if err != nil || len(infos) != 1 || infos[0].Path != "/etc/b" {
-		t.Errorf("directory with a removed file: got %+v, %v", infos, err)
-	}
-	if infos, err = r.ReadDir(ctx, "/data.old"); err != nil || infos[0].Path != "/data.old/a" {
-		t.Errorf("directory that was moved: got %+v, %v", infos, err)
-	}
-	// One that has failed is stopped as it is.
-	for state, want := range map[string]string{"started": "active", "starting": "activating", "stopped": "failed"} {
-		h.Units["u"] = state
-		if u, err := r.Unit(ctx, "u"); err != nil || u.ActiveState != want {
-			t.Errorf("unit that is %s: got %+v, %v, want %s", state, u, err, want)
-		}
-	}
-	if u, err := r.Unit(ctx, "other"); err != nil || u.ActiveState != "failed" {
-		t.Errorf("unit: got %+v, %v", u, err)
-	}
-	if _, err := r.Query(ctx, conn.Command{Argv: []string{"x"}}); !errors.Is(err, engine.ErrImagined) {
-		t.Errorf("touched host: got %v", err)
-	}
-	var reader conn.Reader = readOnly{stubHost{name: "a"}}
 	if _, ok := reader.(conn.Host); ok {
 		t.Error("a plan's host can be changed")
 	}
@@ -283,7 +212,7 @@ func TestAgree(t *testing.T) {
 		{obj(x, cty.ListVal([]cty.Value{x})), obj(x, cty.ListVal([]cty.Value{x, y})), "b"},
 		{obj(x.Mark(engine.Sensitive), y), obj(x, y), ""},
 	} {
-		if got := strings.Join(differingAttributes(tc.planned, tc.now), " "); got != tc.want {
+		if got := strings.Join(evaluate.DifferingAttributes(tc.planned, tc.now), " "); got != tc.want {
 			t.Errorf("%#v and %#v: got %q, want %q", tc.planned, tc.now, got, tc.want)
 		}
 	}

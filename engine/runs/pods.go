@@ -5,18 +5,24 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // Under kubeadm, the API server of a node stops and starts with its etcd. No playbook names it, so the end of
-// a run looks after it.
+// a run checks it.
 
 // readyWithin is how long an API server may take once its etcd serves.
 const readyWithin = 2 * time.Minute
@@ -35,16 +41,16 @@ func (r *runner) awaitServers(ctx context.Context, listHosts func() []string) {
 	}
 	all.Wait()
 	d := engine.Diagnostic{
-		Severity: engine.Warning, Code: codeServer, Summary: "API servers are not ready",
+		Severity: engine.Warning, Code: outcome.CodeServer, Summary: "API servers are not ready",
 		Detail: "Their logs say why, on each node: `tail /var/log/pods/kube-system_kube-apiserver-*/*/*.log`.",
 	}
 	for i, err := range errs {
 		if err != nil && ctx.Err() == nil {
-			d.Notes = append(d.Notes, fmt.Sprintf("%s: etcd runs, but %s", hosts[i], oneLine(err.Error())))
+			d.Notes = append(d.Notes, fmt.Sprintf("%s: etcd runs, but %s", hosts[i], prose.OneLine(err.Error())))
 		}
 	}
 	if len(d.Notes) > 0 {
-		r.emit(Event{Kind: Finding, Message: d.Summary, Diagnostics: engine.Diagnostics{d}})
+		r.warn(d)
 	}
 }
 
@@ -56,7 +62,7 @@ func (r *runner) awaitServer(ctx context.Context, host string) error {
 	await := func(limit time.Duration) error {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
-		return r.env.AwaitDependents(ctx, newLook(r.program, r.env, h))
+		return r.env.AwaitDependents(ctx, r.env.access().NewLook(r.program, h))
 	}
 	if await(2*time.Second) == nil {
 		return nil
@@ -65,7 +71,7 @@ func (r *runner) awaitServer(ctx context.Context, host string) error {
 	return await(readyWithin)
 }
 
-// parkedTimeout limits the look at one host. A restart that the host ends by itself may be under way.
+// parkedTimeout limits the observation of one host. A restart that the host ends by itself may be under way.
 const parkedTimeout = 30 * time.Second
 
 // reportParked names the hosts on which a run that is closed leaves a manifest parked. Nothing else would
@@ -75,7 +81,7 @@ func (r *runner) reportParked() {
 		return
 	}
 	d := engine.Diagnostic{
-		Severity: engine.Warning, Code: codeParked, Summary: "Manifests stay parked",
+		Severity: engine.Warning, Code: outcome.CodeParked, Summary: "Manifests stay parked",
 		Detail: "kubelet does not start a pod whose manifest is parked, also not after a reboot. If the member is to run again: " +
 			advice.Inline("repair") + ". If the node has left the cluster: `kubeadm reset` there, and `kubectl delete node`.",
 	}
@@ -83,36 +89,36 @@ func (r *runner) reportParked() {
 		switch _, u, err := r.readPod(context.Background(), host); {
 		case errors.Is(err, conn.ErrNoUnit):
 		case err != nil:
-			d.Notes = append(d.Notes, fmt.Sprintf("%s: it is not known whether a manifest is parked: %s", host, oneLine(err.Error())))
+			d.Notes = append(d.Notes, fmt.Sprintf("%s: it is not known whether a manifest is parked: %s", host, prose.OneLine(err.Error())))
 		case u.SubState == engine.Parked:
 			d.Notes = append(d.Notes, fmt.Sprintf("%s: parked in %s, under names with a leading dot: etcd, the API server, or both", host, path.Dir(u.FragmentPath)))
 		}
 	}
 	if len(d.Notes) > 0 {
-		r.emit(Event{Kind: Finding, Message: d.Summary, Diagnostics: engine.Diagnostics{d}})
+		r.warn(d)
 	}
 }
 
 // listChangedHosts returns the hosts on which the run has begun to start or stop something.
 func (r *runner) listChangedHosts() []string {
 	hosts := map[string]bool{}
-	payloads, _ := journal.Read(runDir(r.env.StateDir, r.env.Identity.ID)) // it has just been written
+	payloads, _ := journal.Read(Folder(r.env.StateDir, r.env.Identity.ID)) // it has just been written
 	for _, p := range payloads {
-		var l intentLine
-		if kindOf(p) != "intent" || json.Unmarshal(p, &l) != nil || l.Host == "" || l.Host == localhost {
+		var l history.IntentLine
+		if history.KindOf(p) != "intent" || json.Unmarshal(p, &l) != nil || l.Host == "" || l.Host == evaluate.Localhost {
 			continue
 		}
 		if args, err := l.Args.Decode(); err == nil && args.Type().IsObjectType() && args.Type().HasAttribute("unit") {
 			hosts[l.Host] = true
 		}
 	}
-	return sortedNames(hosts)
+	return slices.Sorted(maps.Keys(hosts))
 }
 
 func (r *runner) readPod(ctx context.Context, host string) (h conn.Reader, u conn.Unit, err error) {
 	ctx, cancel := context.WithTimeout(ctx, parkedTimeout)
 	defer cancel()
-	if h, err = newLook(r.program, r.env, nil).At(ctx, host); err != nil {
+	if h, err = r.env.access().NewLook(r.program, nil).At(ctx, host); err != nil {
 		return nil, u, err
 	}
 	err = engine.Poll(ctx, time.Second, func(ctx context.Context) (bool, error) {

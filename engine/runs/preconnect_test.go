@@ -9,6 +9,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -80,7 +81,7 @@ func TestForesee(t *testing.T) {
 			}
 			p := b.program(c.phases...)
 			p.Cluster.Members = []string{"a", "b", "c", "d"}
-			preconnect(t.Context(), p, env)
+			env.access().Preconnect(t.Context(), p)
 			if s := strings.Join(got, " "); s != c.want {
 				t.Errorf("got %q, want %q", s, c.want)
 			}
@@ -89,13 +90,13 @@ func TestForesee(t *testing.T) {
 
 	// A plan that logs in anywhere also prepares the members that the lease needs.
 	eachUnit := &engine.Task{Name: "u", Type: unit, OnEach: late("t"), Args: testArgs{unit.Args, map[string]engine.Expr{"unit": str("x.service")}}}
-	for want, task := range map[string]*engine.Task{"b a": on("b"), "a+units b+units": eachUnit, "": on(localhost)} {
+	for want, task := range map[string]*engine.Task{"b a": on("b"), "a+units b+units": eachUnit, "": on(evaluate.Localhost)} {
 		var got []string
 		env := b.env
 		env.Prepare = func(_ context.Context, spec engine.HostSpec, units bool) {
 			got = append(got, spec.Name+map[bool]string{true: "+units"}[units])
 		}
-		preconnectForPlan(t.Context(), b.program(&engine.Phase{Tasks: []*engine.Task{task}}), env)
+		env.access().PreconnectForPlan(t.Context(), b.program(&engine.Phase{Tasks: []*engine.Task{task}}))
 		if s := strings.Join(got, " "); s != want {
 			t.Errorf("for a plan: got %q, want %q", s, want)
 		}
@@ -105,7 +106,7 @@ func TestForesee(t *testing.T) {
 	spare := b.program(&engine.Phase{Tasks: []*engine.Task{on("d")}})
 	early := b.env
 	early.Prepare = func(_ context.Context, spec engine.HostSpec, _ bool) { t.Errorf("%s was contacted early", spec.Name) }
-	preconnect(t.Context(), spare, early)
+	early.access().Preconnect(t.Context(), spare)
 
 	// It is done before the survey, which takes the time that connecting takes.
 	var order []string

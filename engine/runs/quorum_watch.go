@@ -3,11 +3,15 @@ package runs
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/observe"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -19,17 +23,11 @@ func (r *runner) currentBudget() world.Budget { return r.budgetOf(&r.world.Clust
 func (r *runner) budgetOf(c *world.Cluster) world.Budget {
 	b := c.Budget()
 	for host := range r.down {
-		if hasHealthyVoter(c, host) {
+		if evaluate.HasHealthyVoter(c, host) {
 			b.Healthy--
 		}
 	}
 	return b
-}
-
-// hasHealthyVoter reports whether a voter on the host counts for the quorum now.
-func hasHealthyVoter(c *world.Cluster, host string) bool {
-	m := c.OnHost(host)
-	return m != nil && !m.Learner && m.Health == world.Healthy
 }
 
 // markMemberStopping notes that the task is about to stop the member on its host, and
@@ -68,28 +66,20 @@ func (r *runner) noteExposure() {
 // nothing once a member has answered: quiet surveys add no members to it. The caller holds mu.
 func (r *runner) noteModel() world.Budget {
 	b := r.currentBudget()
-	if b.Known || !r.exposure.seen {
-		r.exposure.note(b, r.env.now())
+	if b.Known || !r.exposure.Seen {
+		r.exposure.Note(b, r.env.now())
 	}
 	return b
 }
 
 // A member may fail while a task waits for something else, or only reads. So the cluster is
 // surveyed while tasks run, if no task has done so for watchEvery. A failure counts once it
-// has lasted for pauseAgain, and is reported after a second survey.
+// has lasted for observe.PauseAgain, and is reported after a second survey.
 const watchEvery = 1500 * time.Millisecond
 
 // exposedEvery is how often it is recorded that the cluster still cannot tolerate a failure.
 // If the process is killed, only the time since the last record has to be estimated.
 const exposedEvery = 5 * time.Second
-
-// spareLine says that a survey between the tasks found the cluster unable to tolerate a
-// failure, still unable, or able again.
-type spareLine struct {
-	T      string       `json:"t"` // "spare"
-	Budget world.Budget `json:"budget"`
-	At     time.Time    `json:"at"`
-}
 
 // watchQuorum begins to survey the cluster while tasks run. The function that it returns
 // ends that.
@@ -119,10 +109,10 @@ func (r *runner) watchOnce(ctx context.Context) {
 	c := r.surveyQuietly(ctx)
 	lost := r.lostMembers(&c)
 	if len(lost) > 0 {
-		if time.Since(asked) > pauseAgain && ctx.Err() == nil { // it has been silent for that long already
+		if time.Since(asked) > observe.PauseAgain && ctx.Err() == nil { // it has been silent for that long already
 			r.adoptSurvey(&c, began, asked)
 		}
-		if !engine.Sleep(ctx, pauseAgain) {
+		if !engine.Sleep(ctx, observe.PauseAgain) {
 			return
 		}
 		asked = time.Now()
@@ -146,7 +136,7 @@ func (r *runner) sinceSurvey() time.Duration {
 
 // surveyQuietly surveys the cluster beside the tasks.
 func (r *runner) surveyQuietly(ctx context.Context) world.Cluster {
-	return survey(ctx, r.program, r.env, r.isReplaced(), slices.Concat(r.newEndpoints(), r.joinedEndpoints()), time.Time{})
+	return r.env.access().SurveyCluster(ctx, r.program, r.isReplaced(), slices.Concat(r.newEndpoints(), r.joinedEndpoints()), time.Time{})
 }
 
 // adoptSurvey measures the exposure by a quiet survey that was asked for at asked; a failure counts from
@@ -169,21 +159,21 @@ func (r *runner) adoptSurvey(c *world.Cluster, began, asked time.Time) {
 // noteSurvey measures the exposure by a survey that began at began and has just ended, and records what has
 // changed. If that cannot be recorded, the run ends at its next record. The caller holds mu.
 func (r *runner) noteSurvey(c *world.Cluster, began time.Time) {
-	if !c.Known && began.Before(r.exposure.firstAnswer) {
+	if !c.Known && began.Before(r.exposure.FirstAnswer) {
 		return // it has asked before the cluster was there
 	}
-	if c.Known && r.exposure.firstAnswer.IsZero() {
-		r.exposure.firstAnswer = r.env.now()
+	if c.Known && r.exposure.FirstAnswer.IsZero() {
+		r.exposure.FirstAnswer = r.env.now()
 	}
 	budgets := []world.Budget{r.budgetOf(c)}
 	if c.Outage.Known {
 		budgets = slices.Insert(budgets, 0, c.Outage)
 	}
 	for _, b := range budgets {
-		at, isChange := r.exposure.dateChange(b, began, r.env.now())
-		r.exposure.note(b, at)
+		at, isChange := r.exposure.DateChange(b, began, r.env.now())
+		r.exposure.Note(b, at)
 		if isChange {
-			_ = r.recordLocked(spareLine{T: "spare", Budget: b, At: at})
+			_ = r.recordLocked(history.SpareLine{T: "spare", Budget: b, At: at})
 		}
 	}
 }
@@ -197,7 +187,7 @@ func (r *runner) lostMembers(c *world.Cluster) map[string]string {
 	lost := map[string]string{}
 	if !c.Known {
 		if slices.ContainsFunc(r.world.Cluster.Members, func(m world.Member) bool { return r.served[m.ID] && !r.hasStopped(m.Host) }) {
-			lost[""] = "The cluster no longer answers: " + oneLine(c.Why)
+			lost[""] = "The cluster no longer answers: " + prose.OneLine(c.Why)
 		}
 		return lost
 	}
@@ -223,13 +213,13 @@ func (r *runner) hasStopped(host string) bool {
 func (r *runner) reportMembers(c *world.Cluster, lost map[string]string) {
 	var texts []string
 	r.mu.Lock()
-	for _, id := range sortedNames(lost) {
+	for _, id := range slices.Sorted(maps.Keys(lost)) {
 		if !r.missed[id] {
 			r.missed[id] = true
 			texts = append(texts, lost[id])
 		}
 	}
-	for _, id := range sortedNames(r.missed) {
+	for _, id := range slices.Sorted(maps.Keys(r.missed)) {
 		m := c.Member(id)
 		switch {
 		case lost[id] != "" || !c.Known:
@@ -266,58 +256,12 @@ func (r *runner) recordStillExposed() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := r.env.now()
-	if r.exposure.since.IsZero() || now.Sub(r.recorded) < exposedEvery {
+	if r.exposure.Since.IsZero() || now.Sub(r.recorded) < exposedEvery {
 		return
 	}
-	b := r.exposure.last
+	b := r.exposure.Last
 	if !b.IsExposed() {
 		return // the members do not answer at this moment
 	}
-	_ = r.recordLocked(spareLine{T: "spare", Budget: b, At: now})
-}
-
-// The last line of a process has its measured exposure. A killed process has none; then the
-// exposure is computed from the budgets in the journal and the times of their lines.
-
-// noteBudget adds a budget from the journal.
-func (f *journalState) noteBudget(b *world.Budget, at time.Time) {
-	if b == nil {
-		return
-	}
-	f.live.note(*b, at)
-	if n := len(f.budgets); n == 0 || f.budgets[n-1].Budget != *b {
-		f.budgets = append(f.budgets, BudgetAt{At: at, Budget: *b})
-	}
-}
-
-// budgetDuring returns the budget while the task of an intent is carried out.
-func (l intentLine) budgetDuring() *world.Budget {
-	if l.Meanwhile != nil {
-		return l.Meanwhile
-	}
-	b := l.Budget
-	for _, c := range l.Verdict.Checks {
-		// In journals of 0.1, only this text shows that a healthy voter was stopped.
-		if c.ID == "Q8" && strings.HasPrefix(c.Text, "stopping ") && strings.Contains(c.Text, " leaves ") {
-			b.Healthy--
-		}
-	}
-	return &b
-}
-
-// addExposure adds what one process has measured. Earlier releases could record a negative time.
-func (f *journalState) addExposure(exposed, outage time.Duration) {
-	f.exposed, f.outage = f.exposed+max(exposed, 0), f.outage+outage
-}
-
-// endProcess adds the exposure of a process that was killed, up to its last record.
-func (f *journalState) endProcess(last time.Time) {
-	f.died = time.Time{}
-	if f.n > 0 && f.stop == nil && f.end == nil {
-		if !f.live.since.IsZero() {
-			f.died = last
-		}
-		f.addExposure(f.live.end(last), f.live.outage.end(last))
-	}
-	f.live = exposure{died: f.died}
+	_ = r.recordLocked(history.SpareLine{T: "spare", Budget: b, At: now})
 }

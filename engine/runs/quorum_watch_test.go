@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/maxage"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -99,12 +101,12 @@ func TestExposureOfAKilledProcess(t *testing.T) {
 			for _, l := range c.lines {
 				payloads = append(payloads, json.RawMessage(l))
 			}
-			f, err := readLines(payloads)
+			f, err := history.ReadLines(payloads)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if f.exposed != c.want || f.died.IsZero() == c.died {
-				t.Errorf("got %s, died %s; want %s, died %t", f.exposed, f.died, c.want, c.died)
+			if f.Exposed != c.want || f.Died.IsZero() == c.died {
+				t.Errorf("got %s, died %s; want %s, died %t", f.Exposed, f.Died, c.want, c.died)
 			}
 		})
 	}
@@ -112,12 +114,12 @@ func TestExposureOfAKilledProcess(t *testing.T) {
 
 // Silence does not end what was so before.
 func TestExposureInSilence(t *testing.T) {
-	var x exposure
+	var x history.Exposure
 	now := time.Date(2026, 11, 22, 9, 55, 0, 0, time.UTC)
 	for i, c := range []world.Cluster{village(3), village(1), {}, {}, village(3), {}} {
-		x.note(c.Budget(), now.Add(time.Duration(i)*time.Second))
+		x.Note(c.Budget(), now.Add(time.Duration(i)*time.Second))
 	}
-	if got := x.end(now.Add(time.Minute)); got != 3*time.Second {
+	if got := x.End(now.Add(time.Minute)); got != 3*time.Second {
 		t.Errorf("got %s, want 3s", got)
 	}
 }
@@ -153,7 +155,7 @@ func TestWatchNamesLostMembers(t *testing.T) {
 	step(village(3), "")
 	step(village(2), "c no longer serves: it does not answer (2 of 3 voters serve, quorum 2).")
 	lines := func() int {
-		data, err := os.ReadFile(filepath.Join(runDir(b.state, b.env.Identity.ID), "journal"))
+		data, err := os.ReadFile(filepath.Join(Folder(b.state, b.env.Identity.ID), "journal"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -199,27 +201,14 @@ func TestExposureOfASecondFailure(t *testing.T) {
 	now = now.Add(time.Second)
 	live, takes = village(3), 2*time.Second
 	r.watchOnce(t.Context())
-	if got, outage := r.exposure.end(now), r.exposure.outage.end(now); got != 9*time.Second || outage != 0 {
+	if got, outage := r.exposure.End(now), r.exposure.Outage.End(now); got != 9*time.Second || outage != 0 {
 		t.Errorf("a frozen member: got %s, %s without a quorum; want 9s and 0s", got, outage)
 	}
 	lost := village(0)
 	live.Outage, takes = lost.Budget(), 4*time.Second
 	r.resurvey(t.Context())
-	if got, outage := r.exposure.end(now), r.exposure.outage.end(now); got != 13*time.Second || outage != 4*time.Second {
+	if got, outage := r.exposure.End(now), r.exposure.Outage.End(now); got != 13*time.Second || outage != 4*time.Second {
 		t.Errorf("a quorum that came back during a survey: got %s, %s without a quorum; want 13s and 4s", got, outage)
-	}
-}
-
-// Surveys do not end in the order in which they began.
-func TestExposureIsNeverNegative(t *testing.T) {
-	var s stopwatch
-	at := func(second int) time.Time { return time.Date(2026, 11, 22, 9, 55, second, 0, time.UTC) }
-	s.set(true, at(10))
-	s.set(false, at(7))
-	s.set(true, at(8))
-	s.set(false, at(12))
-	if got := s.end(at(20)); got != 2*time.Second {
-		t.Errorf("got %s, want 2s", got)
 	}
 }
 
@@ -250,7 +239,7 @@ func TestGuardLooksAgainAfterASlowLook(t *testing.T) {
 			if running.Swap(false) {
 				<-surveyed
 				healthy.Store(2)
-				time.Sleep(2 * staleAfter)
+				time.Sleep(2 * maxage.SurveyInRun)
 			}
 			return observe(ctx, l, a)
 		}
@@ -287,11 +276,11 @@ func TestFormingClusterIsNotLost(t *testing.T) {
 	r.noteSurvey(&formed, time.Now())
 	r.advanceModel(func(*world.World) {})
 	r.noteSurvey(&world.Cluster{}, early)
-	if r.exposure.budgetIfRestored() == nil {
+	if r.exposure.BudgetIfRestored() == nil {
 		t.Error("the cluster counts as lost")
 	}
 	r.noteSurvey(&world.Cluster{}, time.Now())
-	if r.noteSurvey(&formed, time.Now()); r.exposure.budgetIfRestored() != nil {
+	if r.noteSurvey(&formed, time.Now()); r.exposure.BudgetIfRestored() != nil {
 		t.Error("a later survey without an answer does not count")
 	}
 }

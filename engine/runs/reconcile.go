@@ -7,8 +7,12 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/etcdplay/etcdplay/engine"
 	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 )
 
 // Why resuming is safe. A task without a line in the journal was not begun, because its
@@ -29,38 +33,38 @@ var (
 
 	// errOtherPlaybook says that the journal does not match the playbook. Then rescue is
 	// not run: it may have changed too.
-	errOtherPlaybook = errorf(ErrDrift, "the playbook has changed since the run was begun")
+	errOtherPlaybook = outcome.Errorf(ErrDrift, "the playbook has changed since the run was begun")
 
 	// errConflict says that somebody else changed what an open task was changing.
-	errConflict = errorf(ErrDrift, "somebody else changed the same thing")
+	errConflict = outcome.Errorf(ErrDrift, "somebody else changed the same thing")
 )
 
 // takeRecorded takes the task's results from the journal. again is true if they have to be
 // read again, because they are volatile or were not recorded, and a later task needs them.
-func (x *taskRun) takeRecorded(l doneLine) (v cty.Value, again bool, err error) {
+func (x *taskRun) takeRecorded(l history.DoneLine) (v cty.Value, again bool, err error) {
 	if l.Type != x.t.Type.Name {
-		return cty.NilVal, false, errorf(errOtherPlaybook, "the playbook has changed since the run was begun: then the task was of type %s", l.Type)
+		return cty.NilVal, false, outcome.Errorf(errOtherPlaybook, "the playbook has changed since the run was begun: then the task was of type %s", l.Type)
 	}
 	if err := x.checkArguments(); err != nil {
 		return cty.NilVal, false, err
 	}
 	v, err = l.Results.Decode()
 	if err != nil {
-		return cty.NilVal, false, errorf(ErrState, "results of %s: %w", x.address, err)
+		return cty.NilVal, false, outcome.Errorf(ErrState, "results of %s: %w", x.address, err)
 	}
 	if l.Status != OK {
-		return nullResults(x.t, l.Status), false, nil
+		return evaluate.NullResults(x.t, l.Status), false, nil
 	}
-	if v, err = convertResults(x.t, v); err != nil {
+	if v, err = history.ConvertResults(x.t, v); err != nil {
 		return cty.NilVal, false, err
 	}
 	withheld := len(l.Results.Sensitive) > 0
-	if (x.t.Type.Volatile || withheld) && x.runWalk.isStillNeeded(x.t, x.past) {
+	if (x.t.Type.Volatile || withheld) && x.past.IsStillNeeded(x.runWalk.program, x.prefix, x.t) {
 		if x.t.Type.Effect == engine.Read {
 			return cty.NilVal, true, nil
 		}
 		if withheld {
-			return cty.NilVal, false, errorf(ErrDrift, "a later task needs a sensitive result of this one, and the journal does not keep sensitive values; begin a new run")
+			return cty.NilVal, false, outcome.Errorf(ErrDrift, "a later task needs a sensitive result of this one, and the journal does not keep sensitive values; begin a new run")
 		}
 	}
 	x.how, x.host, x.effect = Recorded, l.Host, l.Effect
@@ -78,15 +82,15 @@ func (x *taskRun) takeRecorded(l doneLine) (v cty.Value, again bool, err error) 
 // is already made, unless checkEffects makes it again with its new arguments. An abort only
 // needs the results, and has to be possible whatever was edited.
 func (x *taskRun) checkArguments() error {
-	l, ok := x.past.args[x.address]
+	l, ok := x.past.Args[x.address]
 	if !x.changesAccepted && !x.inventoryChanged || x.aborting || x.inHook() || !ok || len(l.Sensitive) > 0 {
 		return nil
 	}
 	before, err := l.Decode()
 	if err != nil {
-		return errorf(ErrState, "arguments of %s: %w", x.address, err)
+		return outcome.Errorf(ErrState, "arguments of %s: %w", x.address, err)
 	}
-	_, s, _, ds := targetHost(x.t, x.scope)
+	_, s, _, ds := evaluate.TargetHost(x.t, x.scope)
 	if ds.HasErrors() {
 		return engine.Tag(ds, errOtherPlaybook)
 	}
@@ -94,146 +98,36 @@ func (x *taskRun) checkArguments() error {
 	if ds.HasErrors() {
 		return engine.Tag(ds, errOtherPlaybook)
 	}
-	names := differingAttributes(before, now)
+	names := evaluate.DifferingAttributes(before, now)
 	switch {
 	case len(names) == 0:
 		return nil
 	case x.changesAccepted:
-		return errorf(errOtherPlaybook, "the playbook has changed since the run was begun: the task was run with %s = %s, and the playbook now has %s", names[0],
-			x.scrub.format(before.GetAttr(names[0])), x.scrub.format(now.GetAttr(names[0])))
+		return outcome.Errorf(errOtherPlaybook, "the playbook has changed since the run was begun: the task was run with %s = %s, and the playbook now has %s", names[0],
+			x.format(before.GetAttr(names[0])), x.format(now.GetAttr(names[0])))
 	case x.isMadeAgain():
 		return nil
 	}
-	return errorf(errOtherPlaybook, "the inventory has changed since the run was begun: the task was run with %s = %s, which would now be %s; close this run with etcdplay abort, and begin a new one", names[0],
-		x.scrub.format(before.GetAttr(names[0])), x.scrub.format(now.GetAttr(names[0])))
+	return outcome.Errorf(errOtherPlaybook, "the inventory has changed since the run was begun: the task was run with %s = %s, which would now be %s; close this run with etcdplay abort, and begin a new one", names[0],
+		x.format(before.GetAttr(names[0])), x.format(now.GetAttr(names[0])))
 }
 
 // isMadeAgain reports whether checkEffects compares the finished change with the present
 // arguments before the run does anything new on its host: see the comment in
 // lost_effects.go.
 func (x *taskRun) isMadeAgain() bool {
-	if x.place != engine.InPhase || x.past.phases[x.key].State != phaseBegun || !x.t.Type.Lasting() || x.past.done[x.address].Host == "" {
+	if x.place != engine.InPhase || x.past.Phases[x.key].State != history.PhaseBegun || !x.t.Type.Lasting() || x.past.Done[x.address].Host == "" {
 		return false
 	}
 	after := x.ph.Tasks[slices.Index(x.ph.Tasks, x.t)+1:]
 	return !slices.ContainsFunc(after, func(t *engine.Task) bool {
-		return !t.Type.Lasting() && t.Type.Effect != engine.Read && x.past.hasBegun(x.prefix+"task."+t.Name)
+		return !t.Type.Lasting() && t.Type.Effect != engine.Read && x.past.HasBegun(x.prefix+"task."+t.Name)
 	})
-}
-
-// convertResults returns recorded results in the form that the type has now. A result that
-// was added in a later release than the run's is null: the run's playbook does not use it.
-// A result of another type is an error.
-func convertResults(t *engine.Task, v cty.Value) (cty.Value, error) {
-	if t.Call != nil {
-		return v, nil
-	}
-	attrs := map[string]cty.Value{}
-	for name, ty := range t.Type.ResultType().AttributeTypes() {
-		if !v.Type().HasAttribute(name) {
-			attrs[name] = cty.NullVal(ty)
-			continue
-		}
-		now, ok := extendValue(v.GetAttr(name), ty)
-		if !ok {
-			return cty.NilVal, errorf(ErrDrift, "the journal has result %q as %s, and this version of etcdplay has it as %s", name,
-				v.GetAttr(name).Type().FriendlyName(), ty.FriendlyName())
-		}
-		attrs[name] = now
-	}
-	return cty.ObjectVal(attrs), nil
-}
-
-// extendValue returns a value with the type ty, whose objects may have more attributes: these
-// are null. ok is false if the types differ in any other way.
-func extendValue(v cty.Value, ty cty.Type) (extended cty.Value, ok bool) {
-	have := v.Type()
-	switch {
-	case have.Equals(ty):
-		return v, true
-	case have.IsObjectType() && ty.IsObjectType():
-		for name := range have.AttributeTypes() {
-			if !ty.HasAttribute(name) {
-				return v, false
-			}
-		}
-	case !have.IsListType() || !ty.IsListType():
-		return v, false
-	}
-	v, marks := v.Unmark()
-	switch {
-	case v.IsNull():
-		return cty.NullVal(ty).WithMarks(marks), true
-	case have.IsListType():
-		elements := []cty.Value{}
-		for _, e := range v.Elements() {
-			e, ok := extendValue(e, ty.ElementType())
-			if !ok {
-				return v, false
-			}
-			elements = append(elements, e)
-		}
-		if len(elements) == 0 {
-			return cty.ListValEmpty(ty.ElementType()).WithMarks(marks), true
-		}
-		return cty.ListVal(elements).WithMarks(marks), true
-	}
-	attrs := map[string]cty.Value{}
-	for name, to := range ty.AttributeTypes() {
-		attrs[name] = cty.NullVal(to)
-		if have.HasAttribute(name) {
-			if attrs[name], ok = extendValue(v.GetAttr(name), to); !ok {
-				return v, false
-			}
-		}
-	}
-	return cty.ObjectVal(attrs).WithMarks(marks), true
-}
-
-// isStillNeeded reports whether a task that is not finished, or an output, refers
-// to t.
-func (w *runWalk) isStillNeeded(t *engine.Task, f *journalState) bool {
-	for i, ph := range w.program.Phases {
-		state := f.phases[fmt.Sprintf("%sphase[%d]", w.prefix, i)].State
-		if state == phaseSkipped || state == phaseOK {
-			continue
-		}
-		for _, other := range slices.Concat(ph.Tasks, ph.Rescue, ph.Always) {
-			if !f.isDone(w.prefix+"task."+other.Name) && taskRefersTo(other, t.Name) {
-				return true
-			}
-		}
-		if state == "" && exprRefersTo(ph.When, t.Name) {
-			return true
-		}
-	}
-	return slices.ContainsFunc(w.program.Outputs, func(o *engine.Output) bool { return exprRefersTo(o.Value, t.Name) })
-}
-
-// taskRefersTo reports whether any expression of the task refers to the other.
-func taskRefersTo(t *engine.Task, name string) bool {
-	es := []engine.Expr{t.On, t.OnEach, t.Parallel, t.ForEach, t.When, t.Become, t.Timeout}
-	if t.Retry != nil {
-		es = append(es, t.Retry.Attempts, t.Retry.Interval, t.Retry.Backoff, t.Retry.MaxInterval, t.Retry.Until)
-	}
-	for _, c := range slices.Concat(t.Pre, t.Post) {
-		es = append(es, c.Condition, c.Message)
-	}
-	if t.Args != nil {
-		for _, a := range t.Type.Args {
-			es = append(es, t.Args.Expr(a.Name))
-		}
-	}
-	return slices.ContainsFunc(es, func(e engine.Expr) bool { return exprRefersTo(e, name) })
-}
-
-func exprRefersTo(e engine.Expr, name string) bool {
-	return e != nil && slices.Contains(e.Tasks(), name)
 }
 
 // readAgain repeats a finished read.
 func (x *taskRun) readAgain(ctx context.Context) (cty.Value, error) {
-	host, s, known, ds := targetHost(x.t, x.scope)
+	host, s, known, ds := evaluate.TargetHost(x.t, x.scope)
 	x.host, x.scope = host, s
 	if ds.HasErrors() {
 		return cty.NilVal, ds
@@ -244,7 +138,7 @@ func (x *taskRun) readAgain(ctx context.Context) (cty.Value, error) {
 	if err := x.bindArguments(); err != nil {
 		return cty.NilVal, err
 	}
-	limit, ds := durationOf(x.t.Timeout, x.scope, x.t.Type.Timeout)
+	limit, ds := evaluate.Duration(x.t.Timeout, x.scope, x.t.Type.Timeout)
 	if ds.HasErrors() {
 		return cty.NilVal, ds
 	}
@@ -268,48 +162,13 @@ func (x *taskRun) readAgain(ctx context.Context) (cty.Value, error) {
 	v := x.t.Type.Report(x.plain, state)
 	x.scrub.AddValue(v)
 	x.emitDone(nil, nil)
-	return withStatus(v, OK), nil
-}
-
-// restoreResults puts the recorded results of a task into s, without running anything.
-func (p *runPhase) restoreResults(t *engine.Task, s *engine.Scope) error {
-	base := p.prefix + "task." + t.Name
-	one := func(address string) (cty.Value, error) {
-		l, ok := p.past.done[address]
-		if !ok {
-			return p.past.unfinishedResults(t, address), nil
-		}
-		if l.Status != OK {
-			return nullResults(t, l.Status), nil
-		}
-		v, err := l.Results.Decode()
-		if err != nil {
-			return cty.NilVal, errorf(ErrState, "results of %s: %w", address, err)
-		}
-		return convertResults(t, v)
-	}
-	if !t.Looping() {
-		v, err := one(base)
-		s.Tasks[t.Name] = v
-		return err
-	}
-	results := map[string]cty.Value{}
-	keys := p.past.loops[base]
-	for _, k := range keys {
-		v, err := one(fmt.Sprintf("%s[%q]", base, k))
-		if err != nil {
-			return err
-		}
-		results[k] = v
-	}
-	s.Tasks[t.Name] = loopResults(t, keys, results)
-	return nil
+	return evaluate.WithStatus(v, OK), nil
 }
 
 // settleOpen finds out whether a change took effect that an earlier process began and did
 // not end. settled is true if it did; v is then its results. If it did not, or only in
 // part, the task runs as if for the first time.
-func (x *taskRun) settleOpen(ctx context.Context, look engine.Look, l intentLine) (v cty.Value, settled bool, err error) {
+func (x *taskRun) settleOpen(ctx context.Context, look engine.Look, l history.IntentLine) (v cty.Value, settled bool, err error) {
 	x.emitStart(engine.Planned{Needed: true, Summary: "checks whether the interrupted run has done it"})
 	args, err := x.intendedArguments(l)
 	if err != nil {
@@ -346,9 +205,9 @@ func (x *taskRun) settleOpen(ctx context.Context, look engine.Look, l intentLine
 		}
 		return results, true, nil
 	}
-	effect := effectNone
+	effect := history.EffectNone
 	if found == engine.Partial {
-		effect = effectPartial
+		effect = history.EffectPartial
 	}
 	if err := x.recordFailure(effect, errors.New("interrupted"), nil); err != nil {
 		return cty.NilVal, false, err
@@ -357,19 +216,19 @@ func (x *taskRun) settleOpen(ctx context.Context, look engine.Look, l intentLine
 	return cty.NilVal, false, nil
 }
 
-// hasBegun reports whether an earlier process began the task or one of a playbook that it calls.
+// HasBegun reports whether an earlier process began the task or one of a playbook that it calls.
 func (r *runner) hasBegun(address string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.past.hasBegun(address)
+	return r.past.HasBegun(address)
 }
 
 // openIntent returns the intent of a task that an earlier process began and that is not
 // settled yet. The task of a hook is not settled, but run again.
-func (x *taskRun) openIntent() (intentLine, bool) {
+func (x *taskRun) openIntent() (history.IntentLine, bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	l, ok := x.past.open[x.address]
+	l, ok := x.past.Open[x.address]
 	return l, ok && !x.inHook()
 }
 
@@ -377,25 +236,25 @@ func (x *taskRun) openIntent() (intentLine, bool) {
 func (x *taskRun) clearOpen() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	delete(x.past.open, x.address)
+	delete(x.past.Open, x.address)
 }
 
 // intendedArguments returns the arguments of the intent. They must be equal to those of the
 // task now. Sensitive ones, which the journal does not keep, are taken from the task.
-func (x *taskRun) intendedArguments(l intentLine) (cty.Value, error) {
+func (x *taskRun) intendedArguments(l history.IntentLine) (cty.Value, error) {
 	if l.Type != x.t.Type.Name || l.Host != x.host {
-		return cty.NilVal, errorf(ErrDrift, "the playbook has changed since the run was begun: the task was begun as a %s on %q", l.Type, l.Host)
+		return cty.NilVal, outcome.Errorf(ErrDrift, "the playbook has changed since the run was begun: the task was begun as a %s on %q", l.Type, l.Host)
 	}
 	args, err := l.Args.Decode()
 	if err != nil {
-		return cty.NilVal, errorf(ErrState, "arguments of %s: %w", x.address, err)
+		return cty.NilVal, outcome.Errorf(ErrState, "arguments of %s: %w", x.address, err)
 	}
 	if len(l.Args.Sensitive) > 0 {
 		return x.plain, nil
 	}
-	if names := differingAttributes(args, x.plain); len(names) > 0 {
-		return cty.NilVal, errorf(ErrDrift, "the task was begun with %s = %s, and now it is %s", names[0],
-			x.scrub.format(args.GetAttr(names[0])), x.scrub.format(x.args.GetAttr(names[0])))
+	if names := evaluate.DifferingAttributes(args, x.plain); len(names) > 0 {
+		return cty.NilVal, outcome.Errorf(ErrDrift, "the task was begun with %s = %s, and now it is %s", names[0],
+			x.format(args.GetAttr(names[0])), x.format(x.args.GetAttr(names[0])))
 	}
 	attrs := x.plain.AsValueMap() // also arguments that came with a later release than the run's
 	maps.Copy(attrs, args.AsValueMap())

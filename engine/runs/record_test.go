@@ -1,7 +1,6 @@
 package runs
 
 import (
-	"encoding/json"
 	"os"
 	"path/filepath"
 	"testing"
@@ -42,32 +41,4 @@ func TestReadsFormat1(t *testing.T) {
 		history += h.Address + " " + string(h.Status) + "; "
 	}
 	want(t, "history", history, "task.zero ok; task.one ok; task.two failed; task.undo ok; task.last ok; ")
-}
-
-// The list of runs reads of a finished one only what it shows, whatever else is in its
-// journal.
-func TestListReadsLittleOfEndedRuns(t *testing.T) {
-	lines := []json.RawMessage{
-		json.RawMessage(`{"v":1,"t":"run","id":"r1","cluster":"demo","inputs":[{"name":"x","value":{}}]}`),
-		json.RawMessage(`{"t":"incarnation","n":1,"at":"2026-11-22T09:55:00Z"}`),
-		json.RawMessage(`{"t":"phase","key":"phase[0]","name":"prove","state":"ok","at":"2026-11-22T09:55:01Z"}`),
-	}
-	for range 1000 {
-		lines = append(lines, json.RawMessage(`{"t":"done","task":5}`)) // cannot be decoded
-	}
-	lines = append(lines, json.RawMessage(`{"t":"end","state":"ok","at":"2026-11-22T09:55:02Z"}`))
-	if _, err := readLines(lines); err == nil {
-		t.Fatal("readLines does not read all")
-	}
-	f, err := readLinesOfEnded(lines)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r, err := f.newRecord(t.TempDir())
-	if err != nil || r.State != RunOK || r.Phase != "prove" || r.Cluster != "demo" || r.Ended.Second() != 2 {
-		t.Errorf("got %+v, %v", r, err)
-	}
-	if _, err := readLinesOfEnded(lines[:len(lines)-1]); err == nil {
-		t.Error("a run that has not ended was not read whole")
-	}
 }

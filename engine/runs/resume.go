@@ -9,10 +9,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/zclconf/go-cty/cty"
-
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // Resume continues an interrupted or failed run. p is built again from r.Invocation, with
@@ -24,7 +25,7 @@ func Resume(ctx context.Context, p *engine.Program, env Env, r *Record, opts Res
 	if o != nil {
 		return *o
 	}
-	if m.past.end != nil {
+	if m.past.End != nil {
 		return m.finishClosedRun(ctx)
 	}
 	return m.run(ctx)
@@ -49,20 +50,20 @@ func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts 
 	}
 	j, payloads, repair, err := journal.Open(r.Dir)
 	if err != nil {
-		return nil, lock.release, over(journalError(err, p.Cluster.Name, r.Identity.ID))
+		return nil, lock.Release, over(journalError(err, p.Cluster.Name, r.Identity.ID))
 	}
 	release = func() {
 		_ = j.Close() // every record is on disk already
-		lock.release()
+		lock.Release()
 	}
 	m.journal, j.Mirror = j, env.Fleet.Mirror
-	if m.past, err = readLines(payloads); err != nil {
+	if m.past, err = history.ReadLines(payloads); err != nil {
 		return nil, release, over(err)
 	}
-	if m.past.head.ID == "" {
-		return nil, release, over(errorf(ErrInput, "the process of run %s died before it changed anything; run the playbook again", r.Identity.ID))
+	if m.past.Head.ID == "" {
+		return nil, release, over(outcome.Errorf(ErrInput, "the process of run %s died before it changed anything; run the playbook again", r.Identity.ID))
 	}
-	if end := m.past.end; end != nil && (operation != "resume" || len(m.past.pairs.listLeft()) == 0) {
+	if end := m.past.End; end != nil && (operation != "resume" || len(m.past.Pairs.ListLeft()) == 0) {
 		return nil, release, endedOutcome(r, end, over)
 	}
 	j.Reopen() // for hooks that are left
@@ -89,11 +90,11 @@ func journalError(err error, cluster, id string) error {
 }
 
 // endedOutcome returns the outcome of resuming or aborting a run that has ended.
-func endedOutcome(r *Record, end *endLine, over func(error) *Outcome) *Outcome {
+func endedOutcome(r *Record, end *history.EndLine, over func(error) *Outcome) *Outcome {
 	if end.State == RunOK {
 		return &Outcome{RunID: r.Identity.ID, Status: OK, Outputs: r.Outputs, Exposed: r.Exposed}
 	}
-	return over(errorf(ErrInput, "run %s has been aborted; begin a new one", r.Identity.ID))
+	return over(outcome.Errorf(ErrInput, "run %s has been aborted; begin a new one", r.Identity.ID))
 }
 
 // acceptChanges returns an error if the playbook or the inputs have changed since the run
@@ -106,16 +107,16 @@ func (r *runner) acceptChanges(accept bool) error {
 		return err
 	}
 	r.changesAccepted = true
-	return r.recordOverride("changes of " + joinNames(other))
+	return r.recordOverride("changes of " + prose.List(other))
 }
 
 // findChanges returns the names of what has changed since the run was begun. It returns an
 // error for changes that are not accepted.
 func (r *runner) findChanges(accept bool) ([]string, error) {
-	h, p := r.past.head, r.program
+	h, p := r.past.Head, r.program
 	var other []string
 	r.inventoryChanged = h.Inventory != p.Inventory
-	if r.past.end != nil {
+	if r.past.End != nil {
 		return nil, nil // only hooks are left
 	}
 	if h.Cluster != p.Cluster.Name {
@@ -127,7 +128,7 @@ func (r *runner) findChanges(accept bool) ([]string, error) {
 	}
 	other = append(other, names...)
 	if len(other) > 0 {
-		return nil, errorf(ErrDrift, "%s changed since the run was begun; begin a new run", joinWithHave(other))
+		return nil, outcome.Errorf(ErrDrift, "%s changed since the run was begun; begin a new run", joinWithHave(other))
 	}
 	if h.Playbook.Digest != p.Digest {
 		other = append(other, "the playbook")
@@ -139,7 +140,7 @@ func (r *runner) findChanges(accept bool) ([]string, error) {
 		return nil, nil
 	}
 	if !accept {
-		return nil, errorf(ErrDrift, "%s changed since the run was begun. To go on with the new text, add --accept-changes; tasks that have run must be the same. The run's folder has the old text", joinWithHave(other))
+		return nil, outcome.Errorf(ErrDrift, "%s changed since the run was begun. To go on with the new text, add --accept-changes; tasks that have run must be the same. The run's folder has the old text", joinWithHave(other))
 	}
 	if err := r.checkDoneTasks(p, ""); err != nil {
 		return nil, err
@@ -147,23 +148,16 @@ func (r *runner) findChanges(accept bool) ([]string, error) {
 	return other, nil
 }
 
-func joinNames(names []string) string {
-	if n := len(names); n > 1 {
-		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
-	}
-	return names[0]
-}
-
 func joinWithHave(names []string) string {
 	if len(names) > 1 {
-		return joinNames(names) + " have"
+		return prose.List(names) + " have"
 	}
 	return names[0] + " has"
 }
 
 func (r *runner) changedInputs() ([]string, error) {
-	before := map[string]inputLine{}
-	for _, l := range r.past.head.Inputs {
+	before := map[string]history.InputLine{}
+	for _, l := range r.past.Head.Inputs {
 		before[l.Name] = l
 	}
 	var other []string
@@ -171,49 +165,30 @@ func (r *runner) changedInputs() ([]string, error) {
 		l, ok := before[in.Name]
 		delete(before, in.Name)
 		if ok && l.Sensitive {
-			seal, err := sealValue(r.past.head.Key, in.Value)
+			seal, err := history.SealValue(r.past.Head.Key, in.Value)
 			if err != nil {
 				return nil, err
 			}
-			ok = r.past.head.Mirrored || hmac.Equal(seal, l.HMAC)
+			ok = r.past.Head.Mirrored || hmac.Equal(seal, l.HMAC)
 		} else if ok {
 			v, err := l.Value.Decode()
 			if err != nil {
-				return nil, errorf(ErrState, "variable %s: %w", in.Name, err)
+				return nil, outcome.Errorf(ErrState, "variable %s: %w", in.Name, err)
 			}
 			plain, _ := in.Value.UnmarkDeep()
-			ok = nameHosts(plain).RawEquals(nameHosts(v))
+			ok = history.NameHosts(plain).RawEquals(history.NameHosts(v))
 		}
 		if !ok && l.Sensitive && l.Source == "--var" && in.Source != l.Source {
-			return nil, errorf(ErrDrift, "the value of variable %s has a secret, so it was not recorded; give it again with `--var %[1]s=...`", in.Name)
+			return nil, outcome.Errorf(ErrDrift, "the value of variable %s has a secret, so it was not recorded; give it again with `--var %[1]s=...`", in.Name)
 		}
 		if !ok {
 			other = append(other, "variable "+in.Name)
 		}
 	}
-	for _, name := range sortedNames(before) {
+	for _, name := range slices.Sorted(maps.Keys(before)) {
 		other = append(other, "variable "+name)
 	}
 	return other, nil
-}
-
-// nameHosts replaces each host of the inventory in v by its name. What the inventory says
-// about a host may change during a run, like everything else in it: see acceptChanges.
-func nameHosts(v cty.Value) cty.Value {
-	named, err := cty.Transform(v, func(_ cty.Path, v cty.Value) (cty.Value, error) {
-		ty := v.Type()
-		switch {
-		case !ty.IsObjectType() || !ty.HasAttribute("name") || !ty.HasAttribute("address") || !ty.HasAttribute("member"):
-			return v, nil
-		case v.IsNull():
-			return cty.NullVal(cty.String), nil
-		}
-		return v.GetAttr("name"), nil
-	})
-	if err != nil {
-		return v
-	}
-	return named
 }
 
 // checkDoneTasks compares the tasks in the journal, in the order in which they ended, with
@@ -227,8 +202,8 @@ func (r *runner) checkDoneTasks(p *engine.Program, prefix string) error {
 			name := prefix + "task." + t.Name
 			at[name] = len(names)
 			names = append(names, name)
-			if l, ok := r.past.done[name]; ok && l.Type != t.Type.Name {
-				return errorf(ErrDrift, "%s is finished, and its type was %s", name, l.Type)
+			if l, ok := r.past.Done[name]; ok && l.Type != t.Type.Name {
+				return outcome.Errorf(ErrDrift, "%s is finished, and its type was %s", name, l.Type)
 			}
 		}
 		for _, t := range slices.Concat(ph.Rescue, ph.Always) {
@@ -247,27 +222,27 @@ func (r *runner) checkDoneTasks(p *engine.Program, prefix string) error {
 		case !inside || IsHook(rest) || aside[base] || !ok && place != engine.InPhase:
 			return nil
 		case !ok:
-			return errorf(ErrDrift, "%s was begun, and the playbook no longer has it", base)
+			return outcome.Errorf(ErrDrift, "%s was begun, and the playbook no longer has it", base)
 		case i < latest:
-			return errorf(ErrDrift, "%s was run after %s, and in the changed playbook it comes before it", base, names[latest])
+			return outcome.Errorf(ErrDrift, "%s was run after %s, and in the changed playbook it comes before it", base, names[latest])
 		}
 		known[base], last, latest = true, max(last, i), i
 		return nil
 	}
-	for _, address := range r.past.order {
-		if err := check(address, r.past.done[address].Place); err != nil {
+	for _, address := range r.past.Order {
+		if err := check(address, r.past.Done[address].Place); err != nil {
 			return err
 		}
 	}
-	for _, address := range sortedNames(r.past.open) {
+	for _, address := range slices.Sorted(maps.Keys(r.past.Open)) {
 		latest = -1
-		if err := check(address, r.past.open[address].Place); err != nil {
+		if err := check(address, r.past.Open[address].Place); err != nil {
 			return err
 		}
 	}
 	for i := 0; i <= last; i++ {
-		if !known[names[i]] && !r.past.isLost(names[i]) {
-			return errorf(ErrDrift, "%s is new, and comes before a task that was already begun", names[i])
+		if !known[names[i]] && !r.past.IsLost(names[i]) {
+			return outcome.Errorf(ErrDrift, "%s is new, and comes before a task that was already begun", names[i])
 		}
 	}
 	return nil

@@ -6,10 +6,17 @@ import (
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
+	ctyjson "github.com/zclconf/go-cty/cty/json"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/internal/planner"
 	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -45,7 +52,7 @@ func (x *taskRun) emitStart(planned engine.Planned) {
 		e.Entry = &Entry{
 			Kind: kind, Address: x.address, Name: name, Type: x.t.Type.Name,
 			Effect: x.effect, Role: x.t.Type.Role, Host: x.host, Place: x.place, Needed: planned.Needed,
-			Summary: planned.Summary, Action: planned.Action, Details: maskDetails(planned.Details), Diff: planned.Diff, Diffs: planned.Diffs, Args: x.args,
+			Summary: planned.Summary, Action: planned.Action, Details: planner.MaskDetails(planned.Details), Diff: planned.Diff, Diffs: planned.Diffs, Args: x.args,
 		}
 	}))
 }
@@ -54,7 +61,7 @@ func (x *taskRun) emitStart(planned engine.Planned) {
 // already reported the reason.
 func (x *taskRun) emitFailed(te *taskError) {
 	x.emit(x.newEvent(TaskEnd, func(e *Event) {
-		e.Status, e.Elapsed, e.Message = statusOf(te.err), x.env.now().Sub(x.began), te.cause()
+		e.Status, e.Elapsed, e.Message = outcome.StatusOf(te.err), x.env.now().Sub(x.began), te.cause()
 		if te.address == x.address {
 			e.Diagnostics = te.ds
 		}
@@ -68,30 +75,30 @@ func (x *taskRun) explainFailure(te *taskError) engine.Diagnostics {
 	switch {
 	case ds.HasErrors():
 	case errors.As(te.err, &refusal):
-		ds = engine.Diagnostics{refusalFinding(x.t, world.Verdict{Checks: refusal.Failed}, x.address)}
+		ds = engine.Diagnostics{evaluate.RefusalFinding(x.t, world.Verdict{Checks: refusal.Failed}, x.address)}
 	default:
-		code, summary := codeTask, "Task failed"
-		switch statusOf(te.err) {
+		code, summary := outcome.CodeTask, "Task failed"
+		switch outcome.StatusOf(te.err) {
 		case Refused:
-			code, summary = codeDrift, "Changed since the plan"
+			code, summary = outcome.CodeDrift, "Changed since the plan"
 		case UnknownEnd:
-			code, summary = codeEffect, "Effect unknown"
+			code, summary = outcome.CodeEffect, "Effect unknown"
 		case Interrupted:
 			summary = "Interrupted"
 		}
 		silent := false
 		if ExitCode(te.err) == ExitUnreachable {
-			code, summary = codeUnreachable, refusalSummary(te.err)
+			code, summary = outcome.CodeUnreachable, evaluate.RefusalSummary(te.err)
 			if silent = !errors.Is(te.err, conn.ErrRefused); silent {
-				summary = unreachable
+				summary = evaluate.Unreachable
 			}
 		}
 		cause, words, _ := strings.Cut(strings.TrimSpace(te.err.Error()), "\n")
-		text := sentence(cause)
+		text := evaluate.Sentence(cause)
 		if silent {
-			text += purposeOf(x.t)
+			text += evaluate.PurposeOf(x.t)
 		}
-		d := taskFinding(x.t, code, summary, text, x.address, nil)
+		d := evaluate.TaskFinding(x.t, code, summary, text, x.address, nil)
 		for line := range strings.Lines(strings.TrimSpace(words)) {
 			d.Notes = append(d.Notes, strings.TrimSpace(line))
 		}
@@ -106,12 +113,12 @@ func (x *taskRun) explainFailure(te *taskError) engine.Diagnostics {
 }
 
 // recordDone records the task's end. The task is reported as done only after that.
-func (x *taskRun) recordDone(results cty.Value, status Status, after *world.Budget, members *membersLine) error {
+func (x *taskRun) recordDone(results cty.Value, status Status, after *world.Budget, members *history.MembersLine) error {
 	v, err := journal.Encode(x.scrub.MarkSecrets(results))
 	if err != nil {
 		return fmt.Errorf("its results cannot be recorded: %w", err)
 	}
-	line := doneLine{
+	line := history.DoneLine{
 		T: "done", Task: x.address, Type: x.t.Type.Name, Effect: x.effect, Host: x.host, Phase: x.ph.Name,
 		Place: x.place, Status: status, How: x.how, Changed: x.changed, Attempt: x.attempt, Results: v,
 		Elapsed: x.env.now().Sub(x.began), Budget: after, Members: members, At: x.env.now(),
@@ -122,8 +129,8 @@ func (x *taskRun) recordDone(results cty.Value, status Status, after *world.Budg
 	if err := x.record(line); err != nil {
 		x.emit(x.newEvent(Finding, func(e *Event) {
 			e.Message = "the task is done, but the journal could not be written"
-			e.Diagnostics = engine.Diagnostics{taskFinding(x.t, codeJournal, "Journal not written",
-				"The task is done, but the journal could not be written: "+oneLine(err.Error())+". Mend that, then resume: it checks the task's effect on the live system.",
+			e.Diagnostics = engine.Diagnostics{evaluate.TaskFinding(x.t, outcome.CodeJournal, "Journal not written",
+				"The task is done, but the journal could not be written: "+prose.OneLine(err.Error())+". Mend that, then resume: it checks the task's effect on the live system.",
 				x.address, nil)}
 		}))
 		return err
@@ -144,7 +151,7 @@ func (x *taskRun) finishTask(results cty.Value, advance func(*world.World)) (cty
 		x.how, x.changed = LeftOut, false
 	}
 	x.scrub.AddValue(results)
-	results = withStatus(results, OK)
+	results = evaluate.WithStatus(results, OK)
 	if !results.IsWhollyKnown() {
 		return cty.NilVal, fmt.Errorf("a task of type %s returned an unknown result", x.t.Type.Name)
 	}
@@ -153,17 +160,17 @@ func (x *taskRun) finishTask(results cty.Value, advance func(*world.World)) (cty
 		before, after = x.advanceModel(advance)
 	}
 	members := x.membersAfter(x.address, advance)
-	if x.changed && x.isChange() && runsCommand(x.t.Type) && !x.inHook() {
+	if x.changed && x.isChange() && evaluate.RunsCommand(x.t.Type) && !x.inHook() {
 		x.mu.Lock()
 		x.opaque = true
 		x.mu.Unlock()
 	}
-	open, ds := evalConditions(x.t, x.t.Post, "Postcondition failed", x.address, x.scope.With(func(s *engine.Scope) { s.Self = results }))
+	open, ds := evaluate.Conditions(x.t, x.t.Post, "Postcondition failed", x.address, x.scope.With(func(s *engine.Scope) { s.Self = results }))
 	if !ds.HasErrors() && open {
-		ds = engine.Diagnostics{taskFinding(x.t, CodeCondition, "Postcondition failed", "The condition is null.", x.address, nil)}
+		ds = engine.Diagnostics{evaluate.TaskFinding(x.t, CodeCondition, "Postcondition failed", "The condition is null.", x.address, nil)}
 	}
 	if ds.HasErrors() {
-		if err := x.recordFailure(effectThere, ds, members); err != nil {
+		if err := x.recordFailure(history.EffectThere, ds, members); err != nil {
 			return cty.NilVal, err
 		}
 		return cty.NilVal, ds
@@ -189,12 +196,34 @@ func (x *taskRun) emitDone(before, after *world.Budget) {
 
 // recordFailure records that an attempt failed, what is known about its effect, and the
 // members after it, nil if it did not change them.
-func (x *taskRun) recordFailure(effect failEffect, cause error, members *membersLine) error {
-	return x.record(failLine{
+func (x *taskRun) recordFailure(effect history.FailEffect, cause error, members *history.MembersLine) error {
+	return x.record(history.FailLine{
 		T: "fail", Task: x.address, Host: x.host, Effect: effect,
-		Message: x.scrub.String(oneLine(cause.Error())), Members: members, At: x.env.now(),
+		Message: x.scrub.String(prose.OneLine(cause.Error())), Members: members, At: x.env.now(),
 	})
 }
 
 // isChange reports whether the task may change anything outside the run.
 func (x *taskRun) isChange() bool { return x.effect == engine.Change || x.effect == engine.Destroy }
+
+// plainSigns undoes the escapes that Go's JSON encoder makes for HTML.
+var plainSigns = strings.NewReplacer(`\u003c`, "<", `\u003e`, ">", `\u0026`, "&")
+
+// format returns a value for a message: as JSON, shortened, with sensitive values hidden.
+func (r *runner) format(v cty.Value) string {
+	if v.ContainsMarked() {
+		return secret.Masked
+	}
+	if !v.IsWhollyKnown() {
+		return "(not known)"
+	}
+	b, err := ctyjson.Marshal(v, v.Type())
+	if err != nil {
+		return v.Type().FriendlyName()
+	}
+	text := r.scrub.String(plainSigns.Replace(string(b)))
+	if runes := []rune(text); len(runes) > 120 {
+		text = string(runes[:120]) + "…"
+	}
+	return text
+}

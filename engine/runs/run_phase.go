@@ -7,8 +7,14 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/etcdplay/etcdplay/engine"
 	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/lease"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // runWalk runs one program: the playbook itself, or one that it calls.
@@ -67,30 +73,20 @@ func (p *runPhase) allTasks() []*engine.Task {
 	return slices.Concat(p.ph.Tasks, p.ph.Rescue, p.ph.Always)
 }
 
-// listRepeated returns the addresses of the tasks that count as not run after the phase has failed.
-func listRepeated(ph *engine.Phase, prefix string) (addresses []string) {
-	for _, t := range slices.Concat(ph.Tasks, ph.Rescue, ph.Always) {
-		if !t.StaysDone {
-			addresses = append(addresses, prefix+"task."+t.Name)
-		}
-	}
-	return addresses
-}
-
 func (p *runPhase) run(ctx context.Context, s *engine.Scope) error {
-	owes := p.past.hasUnfinishedRescue(p.ph, p.prefix, p.key)
-	if state := p.past.phases[p.key].State; p.closes() && !owes && (state == "" || state == phaseFailed) {
+	owes := p.past.HasUnfinishedRescue(p.ph, p.prefix, p.key)
+	if state := p.past.Phases[p.key].State; p.closes() && !owes && (state == "" || state == history.PhaseFailed) {
 		return errAborted
-	} else if owes && state == phaseFailed {
+	} else if owes && state == history.PhaseFailed {
 		if err := p.reopenRescue(); err != nil {
 			return err
 		}
 	}
-	state := p.past.phases[p.key].State
+	state := p.past.Phases[p.key].State
 	if skip, err := p.checkWhen(s); err != nil || skip {
 		return err
 	}
-	if state == phaseRescuing {
+	if state == history.PhaseRescuing {
 		// The process died during the rescue, or could not complete it. The rescue is
 		// finished first; then the phase begins again.
 		if err := p.finishRescue(ctx, s); err != nil {
@@ -100,25 +96,25 @@ func (p *runPhase) run(ctx context.Context, s *engine.Scope) error {
 			return errAborted
 		}
 	}
-	if state != phaseOK && state != phaseBegun {
-		if err := p.recordState(phaseBegun, nil); err != nil {
+	if state != history.PhaseOK && state != history.PhaseBegun {
+		if err := p.recordState(history.PhaseBegun, nil); err != nil {
 			return err
 		}
 	}
 	err := p.runTasks(ctx, s)
 	if err == nil {
 		err = p.runAlways(ctx, s)
-		if err == nil && state != phaseOK {
-			err = p.recordState(phaseOK, nil)
+		if err == nil && state != history.PhaseOK {
+			err = p.recordState(history.PhaseOK, nil)
 		}
-		p.emitEnd(statusOf(err))
+		p.emitEnd(outcome.StatusOf(err))
 		return err
 	}
 	if !p.mayCleanUp(ctx, err) {
-		p.emitEnd(statusOf(err))
+		p.emitEnd(outcome.StatusOf(err))
 		return err
 	}
-	if serr := p.recordState(phaseRescuing, err); serr != nil {
+	if serr := p.recordState(history.PhaseRescuing, err); serr != nil {
 		return serr
 	}
 	if _, cerr := p.cleanUp(ctx, s, err); cerr != nil {
@@ -137,7 +133,7 @@ func (p *runPhase) run(ctx context.Context, s *engine.Scope) error {
 // last task took effect: without that knowledge they could do harm. After Ctrl-C, neither does a
 // rescue that only reads: it takes nothing back, and a resume would repeat the phase's changes.
 func (p *runPhase) mayCleanUp(ctx context.Context, err error) bool {
-	if errors.Is(err, ErrInterrupted) && len(p.ph.Always) == 0 && !slices.ContainsFunc(p.ph.Rescue, taskMayChange) {
+	if errors.Is(err, ErrInterrupted) && len(p.ph.Always) == 0 && !slices.ContainsFunc(p.ph.Rescue, evaluate.TaskMayChange) {
 		return false
 	}
 	return p.hasCleanup() && ctx.Err() == nil && !errors.Is(err, ErrState) && !p.lostLease(ctx, err) &&
@@ -149,26 +145,26 @@ func (p *runPhase) checkWhen(s *engine.Scope) (bool, error) {
 	if p.ph.When == nil {
 		return false, nil
 	}
-	state := p.past.phases[p.key].State
-	skip := state == phaseSkipped
-	if state == "" || state == phaseFailed {
+	state := p.past.Phases[p.key].State
+	skip := state == history.PhaseSkipped
+	if state == "" || state == history.PhaseFailed {
 		v, ds := p.ph.When.Eval(s)
 		if ds.HasErrors() {
 			return false, ds
 		}
-		b, known := boolOf(v)
+		b, known := evaluate.Bool(v)
 		if !known {
 			return false, fmt.Errorf("the condition of phase %q is null", p.ph.Name)
 		}
 		if skip = !b; skip {
-			if err := p.recordState(phaseSkipped, nil); err != nil {
+			if err := p.recordState(history.PhaseSkipped, nil); err != nil {
 				return false, err
 			}
 		}
 	}
 	if skip {
 		for _, t := range p.allTasks() {
-			s.Tasks[t.Name] = skippedResults(t)
+			s.Tasks[t.Name] = evaluate.SkippedResults(t)
 		}
 		p.emitStart()
 		p.emitEnd(Skipped)
@@ -194,23 +190,23 @@ func (p *runPhase) emitEnd(status Status) {
 }
 
 // recordState records the state of the phase.
-func (p *runPhase) recordState(state phaseState, err error) error {
-	if _, lost := p.env.Lease.isConfirmed(); lost != nil && state == phaseFailed {
+func (p *runPhase) recordState(state history.PhaseState, err error) error {
+	if lost := lease.Lost(p.env.Lease); lost != nil && state == history.PhaseFailed {
 		return lost // the rescue could not be completed, so it stays unfinished
 	}
-	l := phaseLine{T: "phase", Key: p.key, Name: p.ph.Name, State: state, At: p.env.now()}
+	l := history.PhaseLine{T: "phase", Key: p.key, Name: p.ph.Name, State: state, At: p.env.now()}
 	if te, ok := errors.AsType[*taskError](err); ok {
 		l.Task, l.Message = te.address, p.scrub.String(te.cause())
 	} else if err != nil {
-		l.Message = p.scrub.String(oneLine(err.Error()))
+		l.Message = p.scrub.String(prose.OneLine(err.Error()))
 	}
-	if state == phaseFailed {
-		l.Tasks = listRepeated(p.ph, p.prefix)
+	if state == history.PhaseFailed {
+		l.Tasks = evaluate.ListRepeated(p.ph, p.prefix)
 	}
 	if err := p.record(l); err != nil {
 		return err
 	}
-	p.past.addPhase(l)
+	p.past.AddPhase(l)
 	return nil
 }
 
@@ -221,7 +217,7 @@ func (p *runPhase) runTasks(ctx context.Context, s *engine.Scope) error {
 		if p.closes() && !p.hasBegun(address) {
 			return errAborted
 		}
-		if p.stopping() && !p.past.isDone(address) {
+		if p.stopping() && !p.past.IsDone(address) {
 			return ErrInterrupted
 		}
 		p.emitStart()
@@ -238,9 +234,9 @@ func (p *runPhase) runTasks(ctx context.Context, s *engine.Scope) error {
 		}
 	}
 	for _, t := range p.ph.Rescue {
-		s.Tasks[t.Name] = skippedResults(t)
+		s.Tasks[t.Name] = evaluate.SkippedResults(t)
 	}
-	if p.closes() && p.past.phases[p.key].State != phaseOK {
+	if p.closes() && p.past.Phases[p.key].State != history.PhaseOK {
 		return errAborted
 	}
 	return nil
@@ -260,7 +256,7 @@ func (p *runPhase) runAlways(ctx context.Context, s *engine.Scope) error {
 // run; only a lost journal, drift or the operator ends it. stuck is the error of a failed
 // task that should have changed a member; nil if there is none.
 func (p *runPhase) cleanUp(ctx context.Context, s *engine.Scope, cause error) (stuck, err error) {
-	task, text := "", oneLine(cause.Error())
+	task, text := "", prose.OneLine(cause.Error())
 	if te, ok := errors.AsType[*taskError](cause); ok {
 		task, text = te.address, te.cause()
 	}
@@ -271,7 +267,7 @@ func (p *runPhase) cleanUp(ctx context.Context, s *engine.Scope, cause error) (s
 	})
 	for _, t := range p.allTasks() {
 		if _, ok := s.Tasks[t.Name]; !ok {
-			s.Tasks[t.Name] = skippedResults(t)
+			s.Tasks[t.Name] = evaluate.SkippedResults(t)
 		}
 	}
 	defer func() { p.incomplete = false }()
@@ -286,7 +282,7 @@ func (p *runPhase) cleanUp(ctx context.Context, s *engine.Scope, cause error) (s
 			return nil, err
 		case ctx.Err() != nil:
 			return nil, fmt.Errorf("%w: %w", ErrInterrupted, ctx.Err())
-		case err != nil && taskMayChange(t):
+		case err != nil && evaluate.TaskMayChange(t):
 			p.incomplete = true
 			p.owing = append(p.owing, p.prefix+"task."+t.Name)
 			if slices.ContainsFunc(t.Type.Args, func(a engine.Arg) bool { return a.Kind == engine.MemberID }) {
@@ -294,15 +290,15 @@ func (p *runPhase) cleanUp(ctx context.Context, s *engine.Scope, cause error) (s
 			}
 		}
 	}
-	return stuck, p.recordState(phaseFailed, cause)
+	return stuck, p.recordState(history.PhaseFailed, cause)
 }
 
 // finishRescue runs the remaining rescue and always tasks of a phase.
 func (p *runPhase) finishRescue(ctx context.Context, s *engine.Scope) error {
 	p.emitStart()
-	l := p.past.phases[p.key]
+	l := p.past.Phases[p.key]
 	for _, t := range p.ph.Tasks {
-		if err := p.restoreResults(t, s); err != nil {
+		if err := p.past.RestoreResults(p.prefix, t, s); err != nil {
 			return err
 		}
 	}
@@ -316,4 +312,27 @@ func (p *runPhase) finishRescue(ctx context.Context, s *engine.Scope) error {
 	}
 	p.emitEnd(Rescued)
 	return p.rescueBlocker(stuck)
+}
+
+// reopenRescue records that the rescue of a failed phase continues.
+func (p *runPhase) reopenRescue() error {
+	l := p.past.Phases[p.key]
+	return p.recordState(history.PhaseRescuing, &taskError{address: l.Task, err: errors.New(l.Message)})
+}
+
+// rescueBlocker returns the error of a phase that cannot begin again, because a member that
+// it has added could still not be removed; nil if it can. stuck is the error of a rescue task
+// that should have changed a member.
+func (p *runPhase) rescueBlocker(stuck error) error {
+	if stuck == nil || p.closes() {
+		return nil
+	}
+	var tasks []string
+	for _, t := range p.ph.Tasks {
+		tasks = append(tasks, p.prefix+"task."+t.Name)
+	}
+	if len(p.past.MembersAddedBy(tasks)) == 0 {
+		return nil
+	}
+	return stuck
 }

@@ -7,6 +7,10 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/planner"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 func (x *taskRun) runByRole(ctx context.Context) (cty.Value, error) {
@@ -23,9 +27,9 @@ func (x *taskRun) runByRole(ctx context.Context) (cty.Value, error) {
 
 func (x *taskRun) runAssert() (cty.Value, error) {
 	x.emitStart(engine.Planned{})
-	holds, known := boolOf(x.plain.GetAttr("condition"))
+	holds, known := evaluate.Bool(x.plain.GetAttr("condition"))
 	if !known || !holds {
-		return cty.NilVal, engine.Diagnostics{assertFinding(x.t, x.args, x.address, x.scope)}
+		return cty.NilVal, engine.Diagnostics{evaluate.AssertFinding(x.t, x.args, x.address, x.scope)}
 	}
 	return x.finishTask(cty.EmptyObjectVal, nil)
 }
@@ -36,9 +40,9 @@ func (x *taskRun) runConfirm(ctx context.Context) (cty.Value, error) {
 	if v := x.plain.GetAttr("typed"); !v.IsNull() {
 		typed = v.AsString()
 	}
-	x.emitStart(engine.Planned{Summary: oneLine(message)})
+	x.emitStart(engine.Planned{Summary: prose.OneLine(message)})
 	q := Question{Address: x.address, Text: x.scrub.String(message), Typed: typed}
-	a, known := x.past.answers[x.address]
+	a, known := x.past.Answers[x.address]
 	if !known || a.Question != q.Text || !a.Yes || typed != "" && a.Answer != typed {
 		var err error
 		if a, err = x.askOperator(ctx, x.address, q); err != nil {
@@ -65,18 +69,18 @@ func (x *taskRun) runConfirm(ctx context.Context) (cty.Value, error) {
 }
 
 // askOperator asks the operator a question and records the answer under key.
-func (x *taskRun) askOperator(ctx context.Context, key string, q Question) (answerLine, error) {
+func (x *taskRun) askOperator(ctx context.Context, key string, q Question) (history.AnswerLine, error) {
 	if x.env.Ask == nil {
-		return answerLine{}, fmt.Errorf("this question needs an answer, and there is no terminal: %s", q.Text)
+		return history.AnswerLine{}, fmt.Errorf("this question needs an answer, and there is no terminal: %s", q.Text)
 	}
-	if err := x.record(askLine{T: "ask", Task: x.address, Question: x.scrub.String(q.Text), Typed: x.scrub.String(q.Typed), At: x.env.now()}); err != nil {
-		return answerLine{}, err
+	if err := x.record(history.AskLine{T: "ask", Task: x.address, Question: x.scrub.String(q.Text), Typed: x.scrub.String(q.Typed), At: x.env.now()}); err != nil {
+		return history.AnswerLine{}, err
 	}
 	answer, yes, err := x.env.Ask(ctx, q)
 	if err != nil {
-		return answerLine{}, err
+		return history.AnswerLine{}, err
 	}
-	a := answerLine{
+	a := history.AnswerLine{
 		T: "answer", Task: key, Question: q.Text, Answer: x.scrub.String(answer),
 		Yes: yes, By: x.by, At: x.env.now(),
 	}
@@ -87,7 +91,7 @@ func (x *taskRun) askOperator(ctx context.Context, key string, q Question) (answ
 // one, but no names.
 func (x *taskRun) runCall(ctx context.Context) (cty.Value, error) {
 	x.emitStart(engine.Planned{Summary: x.t.Call.Source})
-	program, ds := x.t.Call.Bind(callValues(x.args), x.scope)
+	program, ds := x.t.Call.Bind(evaluate.CallValues(x.args), x.scope)
 	if ds.HasErrors() {
 		return cty.NilVal, ds
 	}
@@ -100,7 +104,7 @@ func (x *taskRun) runCall(ctx context.Context) (cty.Value, error) {
 		}
 	}
 	w := runWalk{runner: x.runner, program: program, prefix: x.address + "/"}
-	s := newScope(x.env.Identity)
+	s := evaluate.NewScope(x.env.Identity)
 	if err := w.runPhases(ctx, s); err != nil {
 		return cty.NilVal, err
 	}
@@ -108,5 +112,5 @@ func (x *taskRun) runCall(ctx context.Context) (cty.Value, error) {
 	if err != nil {
 		return cty.NilVal, err
 	}
-	return x.finishTask(outputsValue(outs), nil)
+	return x.finishTask(planner.OutputsValue(outs), nil)
 }

@@ -8,15 +8,21 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zclconf/go-cty/cty"
+
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/zclconf/go-cty/cty"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/observe"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // runTask runs all rounds of a task and puts their results into s.
 func (p *runPhase) runTask(ctx context.Context, t *engine.Task, place engine.Place, s *engine.Scope) error {
 	address := p.prefix + "task." + t.Name
-	rs, known, ds := loopRounds(t, address, s)
+	rs, known, ds := evaluate.LoopRounds(t, address, s)
 	switch {
 	case ds.HasErrors():
 		return p.failTask(t, place, ds)
@@ -27,38 +33,38 @@ func (p *runPhase) runTask(ctx context.Context, t *engine.Task, place engine.Pla
 		s.Tasks[t.Name] = v
 		return err
 	}
-	before, begun := p.past.loops[address]
+	before, begun := p.past.Loops[address]
 	if begun {
-		rs = keepOrder(rs, before)
+		rs = evaluate.KeepOrder(rs, before)
 	}
 	var keys []string
 	for _, r := range rs {
-		keys = append(keys, r.key)
+		keys = append(keys, r.Key)
 	}
 	if !begun {
-		if err := p.record(loopLine{T: "loop", Task: address, Keys: keys}); err != nil {
+		if err := p.record(history.LoopLine{T: "loop", Task: address, Keys: keys}); err != nil {
 			return err
 		}
 	} else if !slices.Equal(before, keys) {
-		return p.failTask(t, place, errorf(errOtherPlaybook, "the task looped over %q and would now loop over %q", before, keys))
+		return p.failTask(t, place, outcome.Errorf(errOtherPlaybook, "the task looped over %q and would now loop over %q", before, keys))
 	}
 	width := 1
 	if t.Parallel != nil && t.OnEach != nil {
-		n, ds := numberOf(t.Parallel, s, 1)
+		n, ds := evaluate.Number(t.Parallel, s, 1)
 		if ds.HasErrors() {
 			return p.failTask(t, place, ds)
 		}
 		width = max(1, int(n))
 	}
 	results, err := p.runRounds(ctx, t, rs, place, width)
-	s.Tasks[t.Name] = loopResults(t, keys, results)
+	s.Tasks[t.Name] = evaluate.LoopResults(t, keys, results)
 	return err
 }
 
 // runRounds runs the rounds, width at a time. After a failure no further one is begun, and
 // running ones are notified and waited for; with keep_going, only after one that concerns all.
 // The error is that of the first round, in order, that did not fail as a consequence of another.
-func (p *runPhase) runRounds(ctx context.Context, t *engine.Task, rs []round, place engine.Place, width int) (map[string]cty.Value, error) {
+func (p *runPhase) runRounds(ctx context.Context, t *engine.Task, rs []evaluate.Round, place engine.Place, width int) (map[string]cty.Value, error) {
 	values, errs := make([]cty.Value, len(rs)), make([]error, len(rs))
 	var wg sync.WaitGroup
 	others := make(chan struct{})
@@ -72,9 +78,9 @@ func (p *runPhase) runRounds(ctx context.Context, t *engine.Task, rs []round, pl
 			quit = true
 		default:
 		}
-		if !quit && place == engine.InPhase && !p.past.isDone(r.address) {
+		if !quit && place == engine.InPhase && !p.past.IsDone(r.Address) {
 			switch {
-			case p.closes() && !p.hasBegun(r.address):
+			case p.closes() && !p.hasBegun(r.Address):
 				errs[i] = errAborted
 			case p.stopping():
 				errs[i] = ErrInterrupted
@@ -97,9 +103,9 @@ func (p *runPhase) runRounds(ctx context.Context, t *engine.Task, rs []round, pl
 	var first error
 	for i, r := range rs {
 		if values[i] == cty.NilVal {
-			values[i] = nullResults(t, Skipped)
+			values[i] = evaluate.NullResults(t, Skipped)
 		}
-		results[r.key] = values[i]
+		results[r.Key] = values[i]
 		if first == nil || errs[i] != nil && isConsequence(first) && !isConsequence(errs[i]) {
 			first = errs[i]
 		}
@@ -129,8 +135,8 @@ func (p *runPhase) failTask(t *engine.Task, place engine.Place, err error) error
 
 // runOrRestore runs one round, or takes its results from the journal. others is closed when
 // another round fails. The results, with their status, are never cty.NilVal.
-func (p *runPhase) runOrRestore(ctx context.Context, t *engine.Task, r round, place engine.Place, others <-chan struct{}) (cty.Value, error) {
-	x := p.newTaskRun(t, r.address, place, r.scope)
+func (p *runPhase) runOrRestore(ctx context.Context, t *engine.Task, r evaluate.Round, place engine.Place, others <-chan struct{}) (cty.Value, error) {
+	x := p.newTaskRun(t, r.Address, place, r.Scope)
 	x.others = others
 	v, err := x.runRound(ctx)
 	switch {
@@ -138,21 +144,21 @@ func (p *runPhase) runOrRestore(ctx context.Context, t *engine.Task, r round, pl
 		x.endHooksOfServing(ctx)
 		return v, nil
 	case errors.Is(err, errAnotherRun):
-		return nullResults(t, Skipped), x.skipTask()
+		return evaluate.NullResults(t, Skipped), x.skipTask()
 	}
 	if !errors.Is(err, errAborted) && !errors.Is(err, errGone) && driftFindings(err) == nil {
 		err = x.reportFailure(err)
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return x.past.failedResults(t, x.address), err
+	return x.past.FailedResults(t, x.address), err
 }
 
 // reportFailure makes err the error of the task and reports it. The error of a task in a
 // called playbook stays that task's.
 func (x *taskRun) reportFailure(err error) error {
 	te := (*taskError)(nil)
-	err = x.env.Lease.preferLostLease(err)
+	err = x.preferLostLease(err)
 	if !errors.As(err, &te) || x.t.Call == nil {
 		te = &taskError{task: x.t, address: x.address, host: x.host, err: err}
 		errors.As(err, &te.ds)
@@ -195,7 +201,7 @@ func (p *runPhase) newTaskRun(t *engine.Task, address string, place engine.Place
 // runRound runs one round: it takes recorded results, or evaluates when, the arguments and
 // the preconditions, and then does what the type does.
 func (x *taskRun) runRound(ctx context.Context) (cty.Value, error) {
-	if l, ok := x.past.done[x.address]; ok {
+	if l, ok := x.past.Done[x.address]; ok {
 		v, again, err := x.takeRecorded(l)
 		if err != nil || !again {
 			return v, err
@@ -208,10 +214,10 @@ func (x *taskRun) runRound(ctx context.Context) (cty.Value, error) {
 			return cty.NilVal, err
 		}
 	}
-	host, s, known, hds := targetHost(x.t, x.scope)
+	host, s, known, hds := evaluate.TargetHost(x.t, x.scope)
 	x.host, x.scope = host, s
 	if skip, err := x.checkWhen(); err != nil || skip {
-		return nullResults(x.t, Skipped), err
+		return evaluate.NullResults(x.t, Skipped), err
 	}
 	if hds.HasErrors() {
 		return cty.NilVal, hds
@@ -237,7 +243,7 @@ func (x *taskRun) runRound(ctx context.Context) (cty.Value, error) {
 }
 
 func (x *taskRun) checkPreconditions() error {
-	open, ds := evalConditions(x.t, x.t.Pre, "Precondition failed", x.address, x.scope)
+	open, ds := evaluate.Conditions(x.t, x.t.Pre, "Precondition failed", x.address, x.scope)
 	if ds.HasErrors() {
 		return ds
 	}
@@ -256,7 +262,7 @@ func (x *taskRun) checkWhen() (bool, error) {
 	if ds.HasErrors() {
 		return false, ds
 	}
-	b, known := boolOf(v)
+	b, known := evaluate.Bool(v)
 	if !known {
 		return false, errors.New("its condition when is null")
 	}
@@ -271,7 +277,7 @@ func (x *taskRun) checkWhen() (bool, error) {
 func (x *taskRun) skipTask() error {
 	x.how, x.effect = "", engine.Control
 	if !x.incomplete {
-		if err := x.recordDone(nullResults(x.t, Skipped), Skipped, nil, nil); err != nil {
+		if err := x.recordDone(evaluate.NullResults(x.t, Skipped), Skipped, nil, nil); err != nil {
 			return err
 		}
 	}
@@ -293,16 +299,16 @@ func (x *taskRun) bindArguments() error {
 	x.args = args
 	x.plain, _ = args.UnmarkDeep()
 	x.effect = x.t.Type.EffectOf(x.plain)
-	if ds := argumentFinding(x.t, x.t.Type.Check(x.plain), x.address); ds.HasErrors() {
+	if ds := evaluate.ArgumentFinding(x.t, x.t.Type.Check(x.plain), x.address); ds.HasErrors() {
 		return ds
 	}
 	if x.leftOut == "" {
-		if x.leftOut = whyLeftOut(x.env, x.runWalk.program, x.t.Type, x.host, x.plain); x.leftOut != "" {
-			x.t = leaveOut(x.t)
+		if x.leftOut = x.env.containment().WhyLeftOut(x.runWalk.program, x.t.Type, x.host, x.plain); x.leftOut != "" {
+			x.t = evaluate.LeaveOut(x.t)
 		}
 	}
 	if x.host != "" {
-		if x.spec, ds = hostSpec(x.runWalk.program, x.t, x.host, x.scope); ds.HasErrors() {
+		if x.spec, ds = evaluate.HostSpec(x.runWalk.program, x.t, x.host, x.scope); ds.HasErrors() {
 			return ds
 		}
 	}
@@ -320,29 +326,29 @@ func (x *taskRun) checkAgainstPlan(predicted *cty.Value) error {
 		return nil // it changes nothing, and what it waits for follows from what the run has found
 	}
 	planned, now, what := e.Args, x.args, "argument"
-	names := differingAttributes(planned, now)
+	names := evaluate.DifferingAttributes(planned, now)
 	if x.t.Type.Role == engine.Assert {
 		// Its message may change; whether it holds must not.
 		names = slices.DeleteFunc(names, func(name string) bool { return name != "condition" })
 	}
 	if len(names) == 0 && predicted != nil && !x.t.Type.Adapts {
 		if !e.Needed {
-			return errorf(ErrDrift, "the plan expected no change here, but one is needed now; nothing was changed")
+			return outcome.Errorf(ErrDrift, "the plan expected no change here, but one is needed now; nothing was changed")
 		}
 		planned, now, what = e.Results, *predicted, "result"
-		names = differingAttributes(planned, now)
+		names = evaluate.DifferingAttributes(planned, now)
 	}
 	if len(names) == 0 {
 		return nil
 	}
-	return errorf(ErrDrift, "the plan had %s %s = %s, and now it is %s; nothing was changed", what, names[0],
-		x.scrub.format(planned.GetAttr(names[0])), x.scrub.format(now.GetAttr(names[0])))
+	return outcome.Errorf(ErrDrift, "the plan had %s %s = %s, and now it is %s; nothing was changed", what, names[0],
+		x.format(planned.GetAttr(names[0])), x.format(now.GetAttr(names[0])))
 }
 
 // withTimeout runs the task within its timeout, retries included. A call and a question have
 // no default timeout.
 func (x *taskRun) withTimeout(ctx context.Context) (cty.Value, error) {
-	limit, ds := durationOf(x.t.Timeout, x.scope, x.t.Type.Timeout)
+	limit, ds := evaluate.Duration(x.t.Timeout, x.scope, x.t.Type.Timeout)
 	if ds.HasErrors() {
 		return cty.NilVal, ds
 	}
@@ -357,7 +363,7 @@ func (x *taskRun) withTimeout(ctx context.Context) (cty.Value, error) {
 	case err == nil || errors.Is(err, errAborted):
 	case ctx.Err() != nil && !errors.Is(err, ErrState):
 		return cty.NilVal, fmt.Errorf("%w: %w", ErrInterrupted, err)
-	case errors.Is(tctx.Err(), context.DeadlineExceeded) && statusOf(err) == Failed && !errors.Is(err, ErrState):
+	case errors.Is(tctx.Err(), context.DeadlineExceeded) && outcome.StatusOf(err) == Failed && !errors.Is(err, ErrState):
 		return cty.NilVal, fmt.Errorf("timed out after %s: %w", limit.Round(time.Millisecond), err)
 	}
 	return v, err
@@ -380,25 +386,37 @@ func (x *taskRun) connectHost(ctx context.Context) (conn.Host, error) {
 
 // readOnlyLook returns the task's read-only access to its host and cluster.
 func (x *taskRun) readOnlyLook(h conn.Host) engine.Look {
-	l := newLook(x.runWalk.program, x.env, nil)
+	l := x.env.access().NewLook(x.runWalk.program, nil)
 	l.Cluster = l.Cluster.On(x.host)
 	l.Cluster.Endpoints = slices.Concat(l.Cluster.Endpoints, x.joinedEndpoints())
 	l.Task, l.Began = x.address, x.runner.began
-	if past := x.past.processes; len(past) > 0 {
+	if past := x.past.Processes; len(past) > 0 {
 		l.Began = past[0].At
 	}
 	if x.isReplaced() {
 		l.Cluster.ID = "" // the inventory's is of the cluster that was there before
 	}
 	if h != nil {
-		l.Host = readOnly{h}
+		l.Host = observe.ReadOnly{Reader: h}
 	}
 	l.Failed = x.others
 	l.Say = func(format string, args ...any) {
-		x.emit(x.newEvent(TaskProgress, func(e *Event) { e.Message = oneLine(fmt.Sprintf(format, args...)) }))
+		x.emit(x.newEvent(TaskProgress, func(e *Event) { e.Message = prose.OneLine(fmt.Sprintf(format, args...)) }))
 	}
 	l.Progress = limitProgress(func(done, total int64) {
 		x.emit(x.newEvent(TaskProgress, func(e *Event) { e.Done, e.Total = done, total }))
 	})
 	return l
+}
+
+// recordOutside records the task if a rehearsal leaves it out, or runs it only because it asks for that.
+func (x *taskRun) recordOutside() error {
+	o := OutsideTask{Task: x.address, Type: x.t.Type.Name, Host: x.host, Does: x.leftOut}
+	if reach := x.t.Type.ReachOf(x.plain); x.env.Identity.Rehearsal && reach.Asked {
+		o.Does, o.Ran = reach.Does, true
+	}
+	if o.Does == "" {
+		return nil
+	}
+	return x.record(history.OutsideLine{T: "outside", OutsideTask: o})
 }

@@ -12,6 +12,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/event"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -283,9 +285,9 @@ func TestPlanDoesNotBlameLocalhost(t *testing.T) {
 		b := newBench(t)
 		b.env.Host = func(context.Context, engine.HostSpec) (conn.Host, error) { return nil, fmt.Errorf("bucket b: %w", why) }
 		only := b.add("only", "only")
-		only.On = onHost(localhost)
+		only.On = onHost(evaluate.Localhost)
 		p := b.program(&engine.Phase{Name: "only", Tasks: []*engine.Task{only}})
-		p.Hosts = append(p.Hosts, engine.HostSpec{Name: localhost})
+		p.Hosts = append(p.Hosts, engine.HostSpec{Name: evaluate.Localhost})
 		plan, err := MakePlan(t.Context(), p, b.env)
 		if err != nil || plan.ExitCode() != ExitUnreachable || !strings.HasPrefix(plan.Failed[0].Detail, "Bucket b") {
 			t.Errorf("got %v, %v", plan.Failed, err)
@@ -482,7 +484,7 @@ func TestChooseGoOn(t *testing.T) {
 		"close the other run with `etcdplay abort B`": "resume",
 		"`etcdplay resume A`, or `etcdplay abort A`":  "resume",
 	} {
-		want(t, cause, chooseGoOn("A", cause), "etcdplay "+verb+" A")
+		want(t, cause, event.ChooseGoOn("A", cause), "etcdplay "+verb+" A")
 	}
 }
 

@@ -8,15 +8,19 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/lease"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -38,10 +42,10 @@ type runner struct {
 	scrub            *Scrubber
 	by               string // who runs this process
 	began            time.Time
-	past             *journalState // from the lines of earlier processes
+	past             *history.State // from the lines of earlier processes
 	skipsHooks       bool
 	hooks            hookRuns
-	first            firstLooks
+	first            sync.Map // by address, the *observe.Observation that was begun before its task; nil once the task has begun
 
 	mu       sync.Mutex
 	journal  *journal.Journal
@@ -52,7 +56,7 @@ type runner struct {
 	seenWake int       // how often the process had been suspended before that
 	opaque   bool      // a task has run a command, which may have changed anything
 	recorded time.Time // when the last line was written
-	exposure exposure
+	exposure history.Exposure
 	served   map[string]bool // by ID, members that were seen to serve
 	missed   map[string]bool // by ID, members that are reported as lost
 	down     map[string]bool // hosts whose member a task is stopping; true after that task has failed
@@ -67,39 +71,6 @@ type runner struct {
 	drift       error // of sameMembers
 }
 
-// taskError is the error of a task.
-type taskError struct {
-	task    *engine.Task // nil if only its address is known
-	address string
-	host    string
-	err     error
-	ds      engine.Diagnostics
-}
-
-func (e *taskError) Error() string {
-	if e.host != "" {
-		return fmt.Sprintf("%s on %s: %v", e.address, e.host, e.err)
-	}
-	return fmt.Sprintf("%s: %v", e.address, e.err)
-}
-
-func (e *taskError) Unwrap() error { return e.err }
-
-// statusOf returns the status of a run or a task that ended with err.
-func statusOf(err error) Status {
-	switch ExitCode(err) {
-	case ExitOK:
-		return OK
-	case ExitRefused:
-		return Refused
-	case ExitUnknown:
-		return UnknownEnd
-	case ExitInterrupted:
-		return Interrupted
-	}
-	return Failed
-}
-
 // record writes a line, on disk when it returns. Its error ends the run.
 func (r *runner) record(line any) error {
 	r.mu.Lock()
@@ -112,7 +83,7 @@ func (r *runner) recordLocked(line any) error {
 		return engine.Tag(err, ErrState)
 	}
 	r.recorded = r.env.now()
-	r.past.noteTrace(line)
+	r.past.NoteTrace(line)
 	return nil
 }
 
@@ -125,8 +96,13 @@ func (r *runner) emit(e Event) {
 	defer r.mu.Unlock()
 	e.Time, e.RunID = r.env.now(), r.env.Identity.ID
 	e.Message = r.scrub.String(e.Message)
-	e.Diagnostics = r.scrub.diagnostics(e.Diagnostics)
+	e.Diagnostics = scrubDiagnostics(r.scrub, e.Diagnostics)
 	r.env.Emit(e)
+}
+
+// warn reports a finding that does not stop the run.
+func (r *runner) warn(d engine.Diagnostic) {
+	r.emit(Event{Kind: Finding, Message: d.Summary, Diagnostics: engine.Diagnostics{d}})
 }
 
 func (env Env) now() time.Time {
@@ -136,8 +112,8 @@ func (env Env) now() time.Time {
 	return env.Now()
 }
 
-// diagnostics returns ds without secrets in their texts.
-func (s *Scrubber) diagnostics(ds engine.Diagnostics) engine.Diagnostics {
+// scrubDiagnostics returns ds without secrets in their texts.
+func scrubDiagnostics(s *Scrubber, ds engine.Diagnostics) engine.Diagnostics {
 	var out engine.Diagnostics
 	for _, d := range ds {
 		d.Summary, d.Detail = s.String(d.Summary), s.String(d.Detail)
@@ -172,7 +148,7 @@ func (r *runner) quietSince() time.Time {
 // surveySince is resurvey, but takes a survey that was begun after quiet and has only just ended.
 func (r *runner) surveySince(ctx context.Context, quiet time.Time) {
 	wakes, began := r.suspensions.countNow(), r.env.now()
-	c := survey(ctx, r.program, r.env, r.isReplaced(), slices.Concat(r.newEndpoints(), r.joinedEndpoints()), quiet)
+	c := r.env.access().SurveyCluster(ctx, r.program, r.isReplaced(), slices.Concat(r.newEndpoints(), r.joinedEndpoints()), quiet)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.world.Cluster, r.seen, r.seenWake = c, time.Now(), wakes
@@ -187,7 +163,7 @@ func (r *runner) surveySince(ctx context.Context, quiet time.Time) {
 func (r *runner) isReplaced() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.past != nil && r.past.replaced
+	return r.past != nil && r.past.Replaced
 }
 
 // newEndpoints returns the endpoints of the new cluster, beside the inventory's.
@@ -197,13 +173,13 @@ func (r *runner) newEndpoints() []string {
 	if r.past == nil {
 		return nil
 	}
-	return r.past.elsewhere
+	return r.past.Elsewhere
 }
 
 // surveyAtStart surveys the cluster before the first task, and compares its members with
 // those that the journal expects, unless an open task has to be settled first.
 func (r *runner) surveyAtStart(ctx context.Context) error {
-	r.exposure.died = r.past.died
+	r.exposure.Died = r.past.Died
 	r.resurvey(ctx)
 	if err := r.recordContacts(); err != nil {
 		return err
@@ -211,7 +187,7 @@ func (r *runner) surveyAtStart(ctx context.Context) error {
 	if err := r.expectMembers(); err != nil {
 		return err
 	}
-	if r.settling = len(r.past.open) > 0; r.settling {
+	if r.settling = len(r.past.Open) > 0; r.settling {
 		return nil
 	}
 	return r.sameMembers(ctx)
@@ -235,8 +211,8 @@ func (r *runner) advanceModel(f func(w *world.World)) (before, after *world.Budg
 
 // recordStart records that this process works on the run from now on.
 func (r *runner) recordStart(operation string) error {
-	return r.record(incarnationLine{
-		T: "incarnation", N: r.past.n + 1, Operation: operation, PID: os.Getpid(),
+	return r.record(history.IncarnationLine{
+		T: "incarnation", N: r.past.ProcessCount + 1, Operation: operation, PID: os.Getpid(),
 		User: r.by, At: r.env.now(),
 	})
 }
@@ -246,12 +222,12 @@ func (r *runner) run(ctx context.Context) Outcome {
 	defer r.suspensions.startWatching()()
 	r.emit(Event{Kind: RunStart, Message: r.program.Name})
 	w := runWalk{runner: r, program: r.program}
-	s := newScope(r.env.Identity)
-	if r.past.n == 0 { // else open tasks are settled before any host is taken over
-		preconnect(ctx, r.program, r.env)
+	s := evaluate.NewScope(r.env.Identity)
+	if r.past.ProcessCount == 0 { // else open tasks are settled before any host is taken over
+		r.env.access().Preconnect(ctx, r.program)
 		ahead, cancel := context.WithCancel(ctx)
 		defer cancel()
-		r.beginFirstLooks(ahead)
+		r.prefetchFirstReads(ahead)
 	}
 	err := r.surveyAtStart(ctx)
 	if err == nil {
@@ -272,7 +248,7 @@ func (r *runner) run(ctx context.Context) Outcome {
 		released := make(chan struct{})
 		go func() {
 			defer close(released)
-			r.env.Lease.release()
+			lease.Release(r.env.Lease)
 		}()
 		defer func() { <-released }()
 	}
@@ -287,13 +263,13 @@ func (r *runner) run(ctx context.Context) Outcome {
 
 // finish records and reports that the run has ended or stopped.
 func (r *runner) finish(outs []PlannedOutput, err error) Outcome {
-	err = r.env.Lease.preferLostLease(err)
+	err = r.preferLostLease(err)
 	if merr := r.recordContacts(); err == nil || errors.Is(merr, ErrState) {
 		err = merr
 	}
 	now := r.env.now()
-	exposed := r.exposure.end(now)
-	o := Outcome{RunID: r.env.Identity.ID, Exposed: r.past.exposed + exposed, sent: r.sent}
+	exposed := r.exposure.End(now)
+	o := Outcome{RunID: r.env.Identity.ID, Exposed: r.past.Exposed + exposed, sent: r.sent}
 	if err == nil {
 		o.Outputs = map[string]cty.Value{}
 		for _, out := range outs {
@@ -305,7 +281,7 @@ func (r *runner) finish(outs []PlannedOutput, err error) Outcome {
 			err = serr
 		}
 	}
-	o.Status, o.Err, o.LeftHooks = statusOf(err), err, r.reportHooks(err, err == nil)
+	o.Status, o.Err, o.LeftHooks = outcome.StatusOf(err), err, r.reportHooks(err, err == nil)
 	if err == nil {
 		r.reportParked()
 	}
@@ -315,15 +291,15 @@ func (r *runner) finish(outs []PlannedOutput, err error) Outcome {
 		r.emit(Event{Kind: OutputsKnown, Outputs: outs})
 	}
 	r.emit(Event{
-		Kind: Summary, Status: o.Status, Elapsed: now.Sub(r.began), Exposed: o.Exposed, NoQuorum: r.past.outage + r.exposure.outage.end(now), Blind: r.exposure.blind, Outputs: outs,
-		After: r.exposure.budgetIfRestored(), Failure: o.Failure, Diagnostics: driftFindings(err),
+		Kind: Summary, Status: o.Status, Elapsed: now.Sub(r.began), Exposed: o.Exposed, NoQuorum: r.past.Outage + r.exposure.Outage.End(now), Blind: r.exposure.Blind, Outputs: outs,
+		After: r.exposure.BudgetIfRestored(), Failure: o.Failure, Diagnostics: driftFindings(err),
 	})
 	return o
 }
 
 // recordEnd closes the run for good.
 func (r *runner) recordEnd(state RunState, outputs map[string]cty.Value, exposed time.Duration, now time.Time) error {
-	line := endLine{T: "end", State: state, Exposed: exposed, Outage: r.exposure.outage.end(now), At: now}
+	line := history.EndLine{T: "end", State: state, Exposed: exposed, Outage: r.exposure.Outage.End(now), At: now}
 	if outputs != nil {
 		v, err := journal.Encode(r.scrub.MarkSecrets(cty.ObjectVal(outputs)))
 		if err != nil {
@@ -341,8 +317,8 @@ func (r *runner) recordEnd(state RunState, outputs map[string]cty.Value, exposed
 }
 
 func (r *runner) recordStop(err error, exposed time.Duration, now time.Time) error {
-	line := stopLine{
-		T: "stop", Status: statusOf(err), Message: r.scrub.String(oneLine(err.Error())), Exposed: exposed, Outage: r.exposure.outage.end(now), At: now,
+	line := history.StopLine{
+		T: "stop", Status: outcome.StatusOf(err), Message: r.scrub.String(prose.OneLine(err.Error())), Exposed: exposed, Outage: r.exposure.Outage.End(now), At: now,
 		Exit: Outcome{Err: err, sent: r.sent}.ExitCode(),
 	}
 	if te, ok := errors.AsType[*taskError](err); ok {
@@ -351,51 +327,30 @@ func (r *runner) recordStop(err error, exposed time.Duration, now time.Time) err
 	return r.record(line)
 }
 
-// cause returns why the task failed, in one line.
-func (e *taskError) cause() string {
-	var ds engine.Diagnostics
-	if errors.As(e.err, &ds) {
-		for _, d := range ds {
-			if d.Severity == engine.Error {
-				return oneLine(d.Detail)
-			}
+// recordContacts records what was learnt about machines since its last call. It refuses a
+// host whose key differs from the one that an earlier process of this run saw, whatever
+// known_hosts says.
+func (r *runner) recordContacts() error {
+	if r.env.Contacts == nil {
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	learnt := r.env.Contacts()
+	if len(learnt) == 0 {
+		return nil
+	}
+	for _, c := range learnt {
+		before := r.past.Contacts[cmp.Or(c.Host, c.Address)]
+		if before.Key != "" && c.Key != "" && c.Address == before.Address && c.Key != before.Key {
+			return fmt.Errorf("%w: the host key of %s has changed during this run: it is %s and was %s; another machine may have its address",
+				conn.ErrRefused, c.Address, c.Key, before.Key)
 		}
 	}
-	return oneLine(e.err.Error())
-}
-
-// chooseGoOn returns the command that follows a failure. A task whose message advises the abort of its run,
-// and no resume, says thereby that a resume cannot help.
-func chooseGoOn(id, cause string) string {
-	resume, abort := advice.Command("resume", id), advice.Command("abort", id)
-	if strings.Contains(cause, abort) && !strings.Contains(cause, resume) {
-		return abort
+	l := history.ContactsLine{T: "contacts", Contacts: slices.Clone(learnt), At: r.env.now()}
+	if err := r.recordLocked(l); err != nil {
+		return err
 	}
-	return resume
-}
-
-// newFailure returns why the run stopped, and how to continue it.
-func (r *runner) newFailure(err error) *Failure {
-	f := &Failure{Cause: oneLine(err.Error()), Undone: r.undone, Owing: r.owing}
-	if te, ok := errors.AsType[*taskError](err); ok {
-		f.Address, f.Host, f.Cause = te.address, te.host, te.cause()
-		if te.task != nil {
-			f.Subject = &te.task.Range
-		}
-		if len(te.ds) > 0 && te.ds[0].Subject != nil {
-			f.Subject = te.ds[0].Subject
-		}
-	}
-	f.GoOn = chooseGoOn(r.env.Identity.ID, f.Cause)
-	if len(r.spared) > 0 {
-		f.Spared, f.GoOn = r.spared, advice.Command("abort", r.env.Identity.ID)
-	}
-	if drift, ok := errors.AsType[*driftError](err); ok && drift.final {
-		f.GoOn = ""
-	}
-	if r.env.Fleet.Mirror != nil {
-		f.GoOn = advice.Command("fleet", "status", r.env.Fleet.ID)
-	}
-	f.Cause = r.scrub.String(f.Cause)
-	return f
+	r.past.AddContacts(l)
+	return nil
 }

@@ -4,12 +4,13 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/engine/internal/disktest"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
 )
 
 // An abort after a power cut needs the run's plan and sources.
 func TestSyncOrder(t *testing.T) {
 	disktest.Check(t, func(dir string) {
-		if err := writeCopies(dir, map[string][]byte{"a.hcl": []byte("a")}, map[string][]byte{planName: []byte("{}")}); err != nil {
+		if err := history.WriteCopies(dir, map[string][]byte{"a.hcl": []byte("a")}, map[string][]byte{history.PlanName: []byte("{}")}); err != nil {
 			t.Fatal(err)
 		}
 	}, `

@@ -1,4 +1,4 @@
-// Package size reads and writes amounts of bytes as people do: "8GiB", "100MiB".
+// Package size reads and writes amounts of bytes as people do: "8GiB", "100MiB". It must not know what is measured.
 package size
 
 import (

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // MaxLearners is how many learners etcd allows by default.
@@ -34,7 +36,7 @@ func (c *Cluster) MayAdd(a Addition) Verdict {
 			ID:    "Q3",
 			Holds: b.Healthy >= next,
 			Text: fmt.Sprintf("adding a voter makes %s, quorum %d, %d serving until the new one runs",
-				count(b.Voters+1, "voter"), next, b.Healthy),
+				prose.Count(b.Voters+1, "voter"), next, b.Healthy),
 		}
 		switch {
 		case q.Holds:
@@ -71,7 +73,7 @@ func (c *Cluster) checkLearnerLimit(b Budget) Check {
 	q := Check{
 		ID:    "Q4",
 		Holds: b.Learners < MaxLearners,
-		Text:  fmt.Sprintf("a learner has no vote: quorum stays %d; %s after the addition, at most %d allowed", b.Quorum, count(b.Learners+1, "learner"), MaxLearners),
+		Text:  fmt.Sprintf("a learner has no vote: quorum stays %d; %s after the addition, at most %d allowed", b.Quorum, prose.Count(b.Learners+1, "learner"), MaxLearners),
 	}
 	if !q.Holds {
 		q.Help = "promote or remove the existing learner first"
@@ -103,7 +105,7 @@ func (c *Cluster) checkAdditionOrder(b Budget) Check {
 		}
 	}
 	q.Holds = b.Healthy >= next
-	q.Text = fmt.Sprintf("etcd requires %d connected voters for an addition to %s, and %d serve; down: %s", next, count(b.Voters, "voter"), b.Healthy, down)
+	q.Text = fmt.Sprintf("etcd requires %d connected voters for an addition to %s, and %d serve; down: %s", next, prose.Count(b.Voters, "voter"), b.Healthy, down)
 	if q.Holds {
 		q.Help = ""
 	}

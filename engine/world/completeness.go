@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // A member can lose writes and still serve: its database says that it has applied entries whose
@@ -39,7 +40,7 @@ func (c *Cluster) Complete() []Member {
 
 // DescribeLoss says what a member lacks, as words that follow its name.
 func (m Member) DescribeLoss() string {
-	return "has lost writes: it lacks " + count(int(m.Lacks), "revision") + " that another member has"
+	return "has lost writes: it lacks " + prose.Count(int(m.Lacks), "revision") + " that another member has"
 }
 
 // BetterLeader returns the member that has to lead before data is copied, because the leader has

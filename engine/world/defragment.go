@@ -1,6 +1,10 @@
 package world
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/etcdplay/etcdplay/engine/prose"
+)
 
 // MayDefragment is the verdict on the defragmentation of a member: Q0, that it serves, Q8,
 // and Q18 for the leader. Until the member has copied its database, it serves no clients. It
@@ -25,7 +29,7 @@ func (c *Cluster) MayDefragment(id string, downtime bool) Verdict {
 	}
 	v.Interrupts = m.Host
 	q.Holds = b.Healthy-1 >= b.Quorum || downtime
-	q.Text = fmt.Sprintf("if %s fails while it is defragmented, %d of %s still serve, quorum %d", m.Label(), b.Healthy-1, count(b.Voters, "voter"), b.Quorum)
+	q.Text = fmt.Sprintf("if %s fails while it is defragmented, %d of %s still serve, quorum %d", m.Label(), b.Healthy-1, prose.Count(b.Voters, "voter"), b.Quorum)
 	if b.Voters == 1 {
 		q.Text = m.Label() + " is the only voter: the cluster serves nobody while it is defragmented"
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Halfway is what somebody finds who looks at the cluster at one point of a plan, as far as the
+// Halfway is what somebody finds who observes the cluster at one point of a plan, as far as the
 // plan has changed it until then.
 type Halfway struct {
 	Budget   Budget

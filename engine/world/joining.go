@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // MayJoin is Q16: whether a member may start with this --name, --initial-cluster
@@ -27,7 +29,7 @@ func (c *Cluster) MayJoin(name, initialCluster, state string) Verdict {
 	}
 	if q.Text == "" {
 		q.Holds, q.Help = true, ""
-		q.Text = fmt.Sprintf("the initial cluster matches the member list (%s)", count(len(c.Members), "member"))
+		q.Text = fmt.Sprintf("the initial cluster matches the member list (%s)", prose.Count(len(c.Members), "member"))
 	}
 	return Verdict{Checks: append(v.Checks, q)}
 }
@@ -57,7 +59,7 @@ func (c *Cluster) findMismatch(name string, given map[string][]string) string {
 		return "the initial cluster does not have the member's own name " + name
 	}
 	if len(given) != len(c.Members) {
-		return fmt.Sprintf("the initial cluster has %s, the member list %d", count(len(given), "member"), len(c.Members))
+		return fmt.Sprintf("the initial cluster has %s, the member list %d", prose.Count(len(given), "member"), len(c.Members))
 	}
 	for _, m := range c.Members {
 		found := ""

@@ -4,7 +4,7 @@ package world
 type Reach struct {
 	Revision int64   // of the best database that is Readable; 0 if there is none
 	Applied  uint64  // the last index of the log that this one includes
-	Beyond   []int64 // for each of the remains, how many writes its log can have beyond it; negative if it ends before
+	Beyond   []int64 // for each of the copies of the data, how many writes its log can have beyond it; negative if it ends before
 	Highest  int64   // the highest revision that the cluster can have had; 0 if that is not known
 }
 

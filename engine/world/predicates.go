@@ -3,8 +3,9 @@ package world
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // The functions May… say whether one change to a cluster is safe, by the rules
@@ -169,7 +170,7 @@ func (c *Cluster) MayUpdate(id string, urls []string) Verdict {
 			rest--
 		}
 		q8.Holds = rest >= b.Quorum
-		q8.Text = fmt.Sprintf("if the new peer URLs of %s are wrong, %d of %s still serve, quorum %d", m.Label(), rest, count(b.Voters, "voter"), b.Quorum)
+		q8.Text = fmt.Sprintf("if the new peer URLs of %s are wrong, %d of %s still serve, quorum %d", m.Label(), rest, prose.Count(b.Voters, "voter"), b.Quorum)
 		if !q8.Holds {
 			q8.Help = "start the voters that are down first"
 		}
@@ -208,7 +209,7 @@ func (c *Cluster) MayPromote(id string) Verdict {
 	default:
 		next := Quorum(b.Voters + 1)
 		q.Holds = b.Healthy+1 >= next
-		q.Text = fmt.Sprintf("promoting %s makes %s, quorum %d, %d serving", m.Label(), count(b.Voters+1, "voter"), next, b.Healthy+1)
+		q.Text = fmt.Sprintf("promoting %s makes %s, quorum %d, %d serving", m.Label(), prose.Count(b.Voters+1, "voter"), next, b.Healthy+1)
 		if !q.Holds {
 			q.Help = "start the voters that are down first, or remove them"
 		}
@@ -236,7 +237,7 @@ func (m Member) CaughtUp() Check {
 	case m.Lag > MaxLag:
 		q.Text = fmt.Sprintf("the learner %s is %d entries behind the leader, at most %d are allowed", m.Label(), m.Lag, MaxLag)
 	default:
-		return Check{ID: "Q5", Holds: true, Text: fmt.Sprintf("the learner %s answers and is %s behind the leader", m.Label(), count(int(m.Lag), "entry"))}
+		return Check{ID: "Q5", Holds: true, Text: fmt.Sprintf("the learner %s answers and is %s behind the leader", m.Label(), prose.Count(int(m.Lag), "entry"))}
 	}
 	return q
 }
@@ -275,7 +276,7 @@ func (c *Cluster) MayRemove(id string, consent bool) Verdict {
 		return v
 	}
 	q.Holds = serving >= Quorum(left)
-	q.Text = fmt.Sprintf("removing %s leaves %s, quorum %d, %d serving", m.Label(), count(left, "voter"), Quorum(left), serving)
+	q.Text = fmt.Sprintf("removing %s leaves %s, quorum %d, %d serving", m.Label(), prose.Count(left, "voter"), Quorum(left), serving)
 	if !q.Holds {
 		q.Help = "start a voter that is down first, or remove that one instead"
 	}
@@ -300,7 +301,7 @@ func checkHealthyRemoval(m Member, left, serving int, consent bool) []Check {
 		q7.Text = m.Label() + " still serves"
 		q7.Help = "check that this is the right member; if it is, set even_if_healthy = true"
 	}
-	q10 := Check{ID: "Q10", Holds: consent || tolerance >= 1, Text: fmt.Sprintf("after the removal the cluster tolerates the failure of %s", count(max(tolerance, 0), "member"))}
+	q10 := Check{ID: "Q10", Holds: consent || tolerance >= 1, Text: fmt.Sprintf("after the removal the cluster tolerates the failure of %s", prose.Count(max(tolerance, 0), "member"))}
 	if !q10.Holds {
 		q10.Help = "add the replacement first: add it as a learner, promote it, then remove this member"
 	}
@@ -340,7 +341,7 @@ func (c *Cluster) MayStop(host, unit string, downtime bool) Verdict {
 	case m.Health != Healthy && b.Healthy > 0 && b.Healthy < b.Quorum:
 		// A voter serves only with a quorum, so some of those that did not answer are part of it.
 		q.Holds = downtime
-		q.Text = fmt.Sprintf("%d of %s answered, which requires a quorum of %d: %s may be part of that quorum, although it did not answer", b.Healthy, count(b.Voters, "voter"), b.Quorum, m.Label())
+		q.Text = fmt.Sprintf("%d of %s answered, which requires a quorum of %d: %s may be part of that quorum, although it did not answer", b.Healthy, prose.Count(b.Voters, "voter"), b.Quorum, m.Label())
 		if !q.Holds {
 			q.Help = downtimeHelp
 		}
@@ -350,7 +351,7 @@ func (c *Cluster) MayStop(host, unit string, downtime bool) Verdict {
 		return Verdict{Checks: []Check{q}}
 	}
 	q.Holds = b.Healthy-1 >= b.Quorum || downtime
-	q.Text = fmt.Sprintf("stopping %s leaves %d of %s serving, quorum %d", m.Label(), b.Healthy-1, count(b.Voters, "voter"), b.Quorum)
+	q.Text = fmt.Sprintf("stopping %s leaves %d of %s serving, quorum %d", m.Label(), b.Healthy-1, prose.Count(b.Voters, "voter"), b.Quorum)
 	if !q.Holds {
 		q.Help = downtimeHelp
 	}
@@ -410,14 +411,4 @@ func (b Budget) String() string {
 		return fmt.Sprintf("%d of 1 voter serves, quorum 1", b.Healthy)
 	}
 	return fmt.Sprintf("%d of %d voters serve, quorum %d", b.Healthy, b.Voters, b.Quorum)
-}
-
-func count(n int, one string) string {
-	switch {
-	case n == 1:
-		return "1 " + one
-	case strings.HasSuffix(one, "y"):
-		return strconv.Itoa(n) + " " + strings.TrimSuffix(one, "y") + "ies"
-	}
-	return strconv.Itoa(n) + " " + one + "s"
 }

@@ -4,7 +4,7 @@ import "slices"
 
 // A cluster that has lost its quorum may go through disaster recovery, which cannot
 // be undone. So the loss has to be proved: a voter of which nothing is known may
-// serve. The evidence comes from the members themselves (Member.Standing) and from
+// serve. The observations come from the members themselves (Member.Standing) and from
 // their hosts (Bystander).
 
 // Standing is what is known of a voter's part in the quorum of its cluster.
@@ -60,7 +60,7 @@ func JudgeQuorum(voters []Voter) QuorumState {
 	return NoLeader
 }
 
-// Voters lists the voters of the cluster. The standing of each is taken from its own
+// Voters lists the voters of the cluster. The Standing of each is taken from its own
 // answer, or else from the state of its host. If no member answered, the voters are
 // those of the inventory, one on each host.
 func (c *Cluster) Voters(hosts []HostEvidence) []Voter {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // The rules of disaster recovery. They guard the replacement of one cluster by
@@ -168,7 +170,7 @@ func MaySurvive(chosen string, all []Remains, consent bool) Verdict {
 	return Verdict{Checks: []Check{q}}
 }
 
-// Rival returns remains of which only a person can say whether they are better than r: those of
+// Rival returns data of which only a person can say whether they are better than r: those of
 // another cluster, or those that have other data at the same revision and no fewer members that
 // agree. why is "" if there are none.
 func (r Remains) Rival(all []Remains) (host, why string) {
@@ -184,7 +186,7 @@ func (r Remains) Rival(all []Remains) (host, why string) {
 	return "", ""
 }
 
-// agreeing counts the remains with the same data as r.
+// agreeing counts the members with the same data as r.
 func agreeing(r Remains, all []Remains) (n int) {
 	for _, o := range all {
 		if o.Readable && o.Revision == r.Revision && o.KeysHash == r.KeysHash {
@@ -194,7 +196,7 @@ func agreeing(r Remains, all []Remains) (n int) {
 	return n
 }
 
-// BestRemains returns the index of the remains with which the least is lost, -1 if none can
+// BestRemains returns the index of the copy of the data with which the least is lost, -1 if none can
 // be used. The revision counts first, then how many members agree, then the vote, then the log. Of
 // equals it is the first, so that the choice is always the same.
 //
@@ -275,7 +277,7 @@ func SameRestore(all []Restoring, used []string) Verdict {
 		return Verdict{Checks: []Check{{ID: "Q15", Text: "nothing is restored", Help: "name the hosts to restore on"}}}
 	}
 	first := all[0]
-	q.Text = fmt.Sprintf("%s restored from one snapshot, with the new token %s", count(len(all), "member"), first.Token)
+	q.Text = fmt.Sprintf("%s restored from one snapshot, with the new token %s", prose.Count(len(all), "member"), first.Token)
 	for _, r := range all {
 		what := ""
 		switch {

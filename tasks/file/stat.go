@@ -3,6 +3,7 @@ package file
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -45,7 +46,11 @@ type statState struct {
 }
 
 func observeStat(ctx context.Context, l engine.Look, a statArgs) (s statState, err error) {
+	var noSpace error
+	var asking sync.WaitGroup
+	asking.Go(func() { s.Free, noSpace = l.Host.FreeBytes(ctx, a.Path) }) // in the same round trip
 	i, err := l.Host.Stat(ctx, a.Path)
+	asking.Wait()
 	if s.Followed = a.Follow && i.IsLink(); s.Followed {
 		i, err = conn.Follow(ctx, l.Host, a.Path)
 	}
@@ -53,8 +58,7 @@ func observeStat(ctx context.Context, l engine.Look, a statArgs) (s statState, e
 		return s, err
 	}
 	s.Modified = i.MTime
-	s.Free, err = l.Host.FreeBytes(ctx, a.Path)
-	return s, err
+	return s, noSpace
 }
 
 func reportStat(_ statArgs, s statState) statResults {

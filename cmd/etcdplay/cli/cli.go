@@ -1,5 +1,6 @@
 // Package cli is etcdplay's command line as a library. A program that calls Main is an etcdplay
-// with all commands, and with the task types that it adds: see docs/how-to/extending.md.
+// with all commands, and with the task types that it adds: see docs/how-to/extending.md. It must not know what a
+// command does.
 //
 // It only puts the commands together. They are in the packages internal/*cmd, and print through
 // internal/console. Begin reading at console.Play, which plans, asks and runs.

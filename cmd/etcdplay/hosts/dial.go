@@ -237,7 +237,7 @@ func (a *attempt) discard() {
 
 // ensureConnected returns no error once the host is connected. The caller that begins the attempt
 // also gets its connection to addr, if there is one. There is one attempt at a
-// time, and it goes on when its callers give up: a look at the cluster may be shorter
+// time, and it goes on when its callers give up: an observation of the cluster may be shorter
 // than a slow login, which it must not break off, and it must not queue behind a dead
 // host.
 func (p *Pool) ensureConnected(ctx context.Context, c *connection, addr string) (net.Conn, error) {

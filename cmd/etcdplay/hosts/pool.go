@@ -95,7 +95,7 @@ func (p *Pool) Host(ctx context.Context, spec engine.HostSpec) (conn.Host, error
 	return leasedHost{etcdunit.WithRunners(host), p.Lease.Check}, nil
 }
 
-// HostForPlan is Host for one plan, from the first look at the hosts until it is complete: what is read
+// HostForPlan is Host for one plan, from the first observation of the hosts until it is complete: what is read
 // twice is answered from memory. After AllowChanges, it is Host.
 func (p *Pool) HostForPlan(ctx context.Context, spec engine.HostSpec) (conn.Host, error) {
 	host, err := p.Host(ctx, spec)
@@ -230,7 +230,7 @@ func (p *Pool) acquire(ctx context.Context, spec engine.HostSpec) (c *connection
 }
 
 // openedConnection returns the connection to spec without waiting for whoever has
-// acquired it: looking at a member need not wait until a task's shell has started.
+// acquired it: observing a member need not wait until a task's shell has started.
 func (p *Pool) openedConnection(ctx context.Context, spec engine.HostSpec) (*connection, conn.Host, error) {
 	p.mu.Lock()
 	if c := p.connections[spec.Name]; c != nil && c.host != nil && p.keyRefused == nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -37,7 +38,7 @@ func (l level) Means() string {
 	case "exposed":
 		return "no member may fail"
 	}
-	return count(l.Tolerance(), "member") + " may fail"
+	return prose.Count(l.Tolerance(), "member") + " may fail"
 }
 
 // From is when it began, and Text the budget, for the table below the picture.
@@ -46,7 +47,7 @@ func (l level) From() time.Time { return l.from }
 func (l level) Text() string { return describeBudget(l.Budget) }
 
 // runLevels returns the budgets of a run. Before the first one, nothing had changed. Between two
-// processes, nobody looked.
+// processes, nobody observed it.
 func runLevels(r *runs.Record) []level {
 	var levels []level
 	for i, p := range r.Processes {

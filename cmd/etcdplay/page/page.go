@@ -1,5 +1,6 @@
 // Package page writes a plan, a run or a rehearsal as one HTML page that needs nothing else: no
-// script, and no file from elsewhere. Its values are also in it as JSON; see Data.
+// script, and no file from elsewhere. Its values are also in it as JSON; see Data. It must not know hosts or the
+// command line.
 //
 // Begin with Write. The text is in page.html, and how it looks in page.css.
 package page
@@ -40,7 +41,7 @@ func Write(w io.Writer, c Content) error {
 	if err != nil {
 		return err
 	}
-	return writeLayout(w, layout, v, template.FuncMap{"utc": utc, "span": span, "prose": prose, "pieces": pieces, "names": names})
+	return writeLayout(w, layout, v, template.FuncMap{"utc": utc, "span": span, "prose": splitCode, "pieces": pieces, "names": names})
 }
 
 func writeLayout(w io.Writer, layout string, v any, funcs template.FuncMap) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/planfile"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -134,7 +135,7 @@ func describeBudget(b world.Budget) string {
 	}
 	text := fmt.Sprintf("%d of %d healthy, quorum %d", b.Healthy, b.Voters, b.Quorum)
 	if b.Learners > 0 {
-		text += ", " + count(b.Learners, "learner")
+		text += ", " + prose.Count(b.Learners, "learner")
 	}
 	return text
 }
@@ -232,7 +233,7 @@ func lowestMeasured(r *runs.Record, plan *planfile.Plan) (text string, kept bool
 	case lowest == 0:
 		return "for " + span(r.Exposed) + ", one more failure would have stopped all writes", kept
 	}
-	return "at least " + count(lowest, "failure"), kept
+	return "at least " + prose.Count(lowest, "failure"), kept
 }
 
 func lowestTolerance(budgets []world.Budget) (lowest int, known bool) {

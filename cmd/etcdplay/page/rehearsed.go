@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/rehearsal"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -96,7 +97,7 @@ func rehearsalTop(r *rehearsal.Result) top {
 	}
 	if n := r.Faults(); n > 0 {
 		x.Class = "bad"
-		x.Lead += fmt.Sprintf(" Correct %s before the real run.", count(n, "finding"))
+		x.Lead += fmt.Sprintf(" Correct %s before the real run.", prose.Count(n, "finding"))
 	}
 	enough := 0
 	for _, s := range r.Stops {
@@ -115,7 +116,7 @@ func rehearsalTop(r *rehearsal.Result) top {
 	x.addOutside("Left out", r.LeftOut)
 	x.addOutside("Really run", r.RanOutside)
 	if n := len(r.LeftOut); n > 0 {
-		x.Lead += fmt.Sprintf(" It left out %s that a sandbox cannot contain.", count(n, "step"))
+		x.Lead += fmt.Sprintf(" It left out %s that a sandbox cannot contain.", prose.Count(n, "step"))
 	}
 	x.add("Cluster", r.Cluster)
 	x.add("Hosts", strings.Join(r.Hosts, ", "))

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/planfile"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -186,9 +187,9 @@ func (b *rowBuilder) describe(v *groupView, g *group) {
 		}
 		took += s.took()
 	}
-	parts := []string{count(ran, "step")}
+	parts := []string{prose.Count(ran, "step")}
 	if changes > 0 {
-		parts = append(parts, count(changes, "change"))
+		parts = append(parts, prose.Count(changes, "change"))
 	}
 	if b.run != nil && ran > 0 {
 		parts = append(parts, span(took))

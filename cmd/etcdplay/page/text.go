@@ -21,22 +21,6 @@ func span(d time.Duration) string {
 
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
-// count is "1 change", "2 changes".
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
-// list joins texts as in a sentence: "a, b and c".
-func list(texts []string) string {
-	if len(texts) < 2 {
-		return strings.Join(texts, "")
-	}
-	return strings.Join(texts[:len(texts)-1], ", ") + " and " + texts[len(texts)-1]
-}
-
 // mostText is how much of a value is shown. The journal has all of it.
 const mostText = 3000
 
@@ -58,8 +42,8 @@ type part struct {
 	Text string
 }
 
-// prose splits a text at its backquotes, which stand around what an operator types.
-func prose(s string) []part {
+// splitCode splits a text at its backquotes, which stand around what an operator types.
+func splitCode(s string) []part {
 	texts := strings.Split(s, "`")
 	if len(texts)%2 == 0 {
 		return []part{{Text: s}}

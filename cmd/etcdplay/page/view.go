@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/planfile"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -120,7 +121,7 @@ func planTop(f *planfile.File, t *tree, plan *runs.Plan) top {
 		Lead: fmt.Sprintf("This run would change nothing on cluster %s: all is as it should be.", p.Cluster.Name),
 	}
 	if changes > 0 {
-		x.Lead = fmt.Sprintf("This run would make %s on cluster %s", count(changes, "change"), p.Cluster.Name)
+		x.Lead = fmt.Sprintf("This run would make %s on cluster %s", prose.Count(changes, "change"), p.Cluster.Name)
 		if destroys > 0 {
 			x.Lead += fmt.Sprintf(", %d of them destructive", destroys)
 		}
@@ -185,7 +186,7 @@ func runTop(r *runs.Record, t *tree) top {
 		{Label: "Accepted by the operator", Texts: r.Overrides},
 	}, func(f render.Fact) bool { return len(f.Texts) == 0 })
 	worked := timeWorked(r)
-	made := "made " + count(changes, "change")
+	made := "made " + prose.Count(changes, "change")
 	if changes == 0 {
 		made = "changed nothing"
 	}
@@ -238,7 +239,7 @@ func runTop(r *runs.Record, t *tree) top {
 		x.add("Tolerated no failure", "never")
 	}
 	x.add("Playbook", title(r.Playbook.Name, r.Playbook.Version))
-	x.add("Run by", list(usersOf(r)))
+	x.add("Run by", prose.List(usersOf(r)))
 	x.add("Began", utc(r.Started))
 	x.add("Last record", utc(r.Ended))
 	for _, a := range r.Approvals {
@@ -268,7 +269,7 @@ func resumed(r *runs.Record) string {
 	n := len(r.Processes) - 1
 	switch {
 	case n > 0 && len(r.Overrides) > 0:
-		return fmt.Sprintf(" It was resumed %s, and the operator accepted %s: see below.", times(n), count(len(r.Overrides), "difference"))
+		return fmt.Sprintf(" It was resumed %s, and the operator accepted %s: see below.", times(n), prose.Count(len(r.Overrides), "difference"))
 	case n > 0:
 		return fmt.Sprintf(" It was resumed %s.", times(n))
 	}
@@ -282,7 +283,7 @@ func stopped(s runs.RunState) string {
 	return "failed"
 }
 
-// add adds a fact, unless its value is empty.
+// add adds a row, unless its value is empty.
 func (x *top) add(name, value string) {
 	if value != "" {
 		x.Facts = append(x.Facts, planfile.Detail{Name: name, Value: value})

@@ -1,7 +1,7 @@
 // Package play runs etcdplay's playbooks from another program, with the guarantees of the command
 // line: a run takes the lease, is refused without the approvals that the inventory demands, does what
 // its plan says, has a journal, and keeps secrets out of all texts. etcdplay status, resume and
-// abort work on its runs.
+// abort work on its runs. It must not know flags or the terminal.
 //
 // Open, OpenResume and OpenAbort return an Operation. The caller calls its Plan, shows the plan and
 // asks, calls Run, and in any case Close. The package prints nothing, catches no signal, and does not

@@ -87,7 +87,7 @@ func (l *Load) write(ctx context.Context, c *clientv3.Client, interval time.Dura
 	}
 }
 
-// tryWrite reports whether the cluster accepts a write. Etcd looks at the condition when the write
+// tryWrite reports whether the cluster accepts a write. Etcd checks the condition when the write
 // has gone through all members that it needs. So it does at the user: a write that is refused because
 // the run has turned authentication on counts.
 func tryWrite(ctx context.Context, c *clientv3.Client) bool {

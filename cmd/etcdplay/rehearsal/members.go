@@ -28,8 +28,8 @@ type member struct {
 // answerPatience is how long a member that runs may take to answer.
 const answerPatience = 2 * time.Second
 
-// look returns the members that answer, and how many voters the cluster has.
-func (dial Dial) look(ctx context.Context, s *sandbox.Sandbox) (up []member, voters int) {
+// observe returns the members that answer, and how many voters the cluster has.
+func (dial Dial) observe(ctx context.Context, s *sandbox.Sandbox) (up []member, voters int) {
 	ctx, cancel := context.WithTimeout(ctx, answerPatience)
 	defer cancel()
 	var asking sync.WaitGroup
@@ -115,7 +115,7 @@ func chooseVictim(up []member, voters int, host string, stopping bool) *member {
 
 // Voters returns how many voters of a sandbox's cluster answer.
 func (dial Dial) Voters(ctx context.Context, s *sandbox.Sandbox) int {
-	up, _ := dial.look(ctx, s)
+	up, _ := dial.observe(ctx, s)
 	return len(votersOf(up))
 }
 
@@ -135,7 +135,7 @@ func (dial Dial) waitHealthy(ctx context.Context, s *sandbox.Sandbox, voters int
 }
 
 func (dial Dial) checkHealth(ctx context.Context, s *sandbox.Sandbox, voters int) error {
-	up, _ := dial.look(ctx, s)
+	up, _ := dial.observe(ctx, s)
 	if up = votersOf(up); len(up) == 0 || len(up) < voters {
 		return fmt.Errorf("%d of %d members answer", len(up), voters)
 	}

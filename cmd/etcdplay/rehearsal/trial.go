@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -39,7 +40,7 @@ func (t *trial) confirmations() []string {
 // killMember kills a member at the moment at which the run has died, unless the cluster can lose
 // none. It returns its host.
 func (t *trial) killMember(ctx context.Context, r *runs.Record, host string) string {
-	up, voters := t.Dial.look(ctx, t.s)
+	up, voters := t.Dial.observe(ctx, t.s)
 	// The journal has the members that were healthy without the one that the task was stopping.
 	stopping := false
 	if r != nil && r.Open != nil && len(r.Budgets) > 0 {
@@ -146,7 +147,7 @@ func (e Ending) cause() string {
 			text = cmp.Or(ev.Diagnostic.Detail, ev.Diagnostic.Summary)
 		}
 	}
-	return strings.Join(strings.Fields(cmp.Or(text, e.Text, "no reason was given")), " ")
+	return prose.OneLine(cmp.Or(text, e.Text, "no reason was given"))
 }
 
 // recommended returns the arguments of the command that the output of a failed one recommends; nil if

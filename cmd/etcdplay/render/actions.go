@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -67,7 +68,7 @@ func (d *Deeds) describeBriefly(plan *runs.Plan) (texts []string) {
 	for i, a := range d.actions {
 		whom := strings.Join(a.Whom, ", ")
 		if len(a.Whom) > 2 && !slices.ContainsFunc(a.Whom, func(name string) bool { return !isHostOf(plan, name) }) {
-			whom = count(len(a.Whom), "host")
+			whom = prose.Count(len(a.Whom), "host")
 		}
 		do, isOnHosts := strings.CutSuffix(a.Do, " on")
 		do = strings.TrimSuffix(do, ",") + d.describeOrder(i)

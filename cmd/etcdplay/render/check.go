@@ -7,6 +7,7 @@ import (
 
 	"github.com/mitchellh/go-wordwrap"
 
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/check"
 )
 
@@ -37,7 +38,7 @@ func (p Paint) Check(r check.Report, width int) string {
 		if notes < len(r.Findings) {
 			b.WriteString("\n")
 		}
-		b.WriteString(p.faint(count(notes, "note")+", shown with --verbose.") + "\n")
+		b.WriteString(p.faint(prose.Count(notes, "note")+", shown with --verbose.") + "\n")
 	}
 	if p.Verbose && len(r.Cluster.Members) > 0 {
 		b.WriteString("\n" + p.memberTable(r))
@@ -52,7 +53,7 @@ func (p Paint) finding(f check.Finding, width int) string {
 		width = 80
 	}
 	wrap := func(text string) string {
-		lines := wordwrap.WrapString(strings.Join(strings.Fields(text), " "), uint(max(min(width, 100)-len(checkMargin)-1, 20)))
+		lines := wordwrap.WrapString(prose.OneLine(text), uint(max(min(width, 100)-len(checkMargin)-1, 20)))
 		return strings.ReplaceAll(lines, "\n", "\n"+checkMargin)
 	}
 	label := f.Level.String()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/check"
 )
 
@@ -56,5 +57,5 @@ func NagiosUnknown(why string) string {
 
 // nagiosText makes text fit the one line: a bar would begin the performance data.
 func nagiosText(text string) string {
-	return strings.Join(strings.Fields(strings.ReplaceAll(text, "|", "/")), " ")
+	return prose.OneLine(strings.ReplaceAll(text, "|", "/"))
 }

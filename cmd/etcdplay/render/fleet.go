@@ -9,10 +9,11 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // Up to allRows clusters, a table has a row for each. Of more, it has a bar for each wave, up to allWaves,
-// and rows for the clusters that need a look.
+// and rows for the clusters that need attention.
 const (
 	allRows  = 16
 	allWaves = 12
@@ -20,7 +21,9 @@ const (
 )
 
 // FleetTitle returns "defrag on 3 clusters".
-func FleetTitle(f *fleet.Fleet) string { return f.Name + " on " + count(len(f.Clusters), "cluster") }
+func FleetTitle(f *fleet.Fleet) string {
+	return f.Name + " on " + prose.Count(len(f.Clusters), "cluster")
+}
 
 // Waves returns what a new fleet run is going to do.
 func (p Paint) Waves(f *fleet.Fleet) string {
@@ -32,7 +35,7 @@ func (p Paint) Waves(f *fleet.Fleet) string {
 	waves := f.Waves()
 	for i, wave := range waves {
 		if i == allWaves && !p.Verbose {
-			rows = append(rows, []string{"", "and " + count(len(waves)-i, "more wave") + ", shown with --verbose"})
+			rows = append(rows, []string{"", "and " + prose.Count(len(waves)-i, "more wave") + ", shown with --verbose"})
 			break
 		}
 		names := fleet.ListNames(clusterNames(wave))
@@ -138,7 +141,7 @@ func DescribeGate(f *fleet.Fleet, now time.Time) string {
 	case now.Before(g.Until):
 		return fmt.Sprintf("before wave %d: waiting until %s", g.Wave, g.Until.UTC().Format("2006-01-02 15:04:05Z"))
 	case len(g.Serving) > 0:
-		return fmt.Sprintf("before wave %d: checking %s again", g.Wave, count(len(g.Serving), "cluster"))
+		return fmt.Sprintf("before wave %d: checking %s again", g.Wave, prose.Count(len(g.Serving), "cluster"))
 	}
 	return ""
 }

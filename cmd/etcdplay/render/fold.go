@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -75,9 +76,9 @@ func (r *Reporter) foldPhase(ev runs.Event) bool {
 	case ev.Status == runs.Skipped:
 		what = "skipped"
 	case what == "" && f.counts.changes > 0:
-		what = count(f.counts.changes, "change")
+		what = prose.Count(f.counts.changes, "change")
 	case what == "":
-		what = count(f.counts.others, "read") + " and checks"
+		what = prose.Count(f.counts.others, "read") + " and checks"
 		if f.counts.others == 1 {
 			what = "1 read or check"
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -54,9 +55,9 @@ func describePlan(plan *runs.Plan, isBrief bool) []Fact {
 		will = does.describeBriefly(plan)
 	}
 	if !builtIn && unnamed > 0 {
-		text := count(unnamed, "change")
+		text := prose.Count(unnamed, "change")
 		if len(will) > 0 {
-			text = count(unnamed, "other change")
+			text = prose.Count(unnamed, "other change")
 		}
 		if len(hosts) > 0 {
 			text += " on " + strings.Join(hosts, ", ")
@@ -161,9 +162,9 @@ func describeSteps(steps []step) string {
 
 func describeServing(b world.Budget) string {
 	if b.Healthy == 1 {
-		return fmt.Sprintf("1 of %s serves", count(b.Voters, "member"))
+		return fmt.Sprintf("1 of %s serves", prose.Count(b.Voters, "member"))
 	}
-	return fmt.Sprintf("%d of %s serve", b.Healthy, count(b.Voters, "member"))
+	return fmt.Sprintf("%d of %s serve", b.Healthy, prose.Count(b.Voters, "member"))
 }
 
 // describeFailures returns a number of tolerated failures in words.
@@ -174,7 +175,7 @@ func describeFailures(n int) string {
 	case n == 0:
 		return "no failure"
 	}
-	return count(n, "failure")
+	return prose.Count(n, "failure")
 }
 
 // whatRemains says for each phase what happens to its changes if it fails. Phases with the

@@ -10,6 +10,7 @@ import (
 
 	"github.com/schollz/progressbar/v3"
 
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -57,7 +58,7 @@ func (r *Reporter) drawLive(now time.Time) {
 func (l *live) liveLine(now time.Time, others int) string {
 	text := "  " + l.describe(now)
 	if others > 0 {
-		text += fmt.Sprintf("  (and %s)", count(others, "other"))
+		text += fmt.Sprintf("  (and %s)", prose.Count(others, "other"))
 	}
 	if l.total > 0 {
 		text += "  " + l.progressBar()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/etcdplay/etcdplay/engine/planfile"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // About returns how long a task is expected to take.
@@ -23,7 +24,7 @@ func estimate(span string, isUnsure bool) string {
 func describeExpected(x *planfile.Expected) string {
 	text := About(x)
 	if x.Runs > 0 && !x.Unsure {
-		text += ", as in " + count(x.Runs, "earlier run")
+		text += ", as in " + prose.Count(x.Runs, "earlier run")
 	}
 	if x.Most > 0 {
 		text += "; given up after " + seconds(x.Most)
@@ -33,7 +34,7 @@ func describeExpected(x *planfile.Expected) string {
 
 // Forecast returns what is left of a run, in one line.
 func Forecast(f planfile.Forecast) string {
-	return count(f.Tasks, "task") + ", " + Duration(f)
+	return prose.Count(f.Tasks, "task") + ", " + Duration(f)
 }
 
 // Duration returns how long a run takes, and for how long the cluster tolerates no failure.

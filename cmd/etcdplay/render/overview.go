@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/check"
 )
 
@@ -78,7 +79,7 @@ func (o Overview) Verdict() string {
 			parts = append(parts, fmt.Sprint(n, " ", g))
 		}
 	}
-	return count(total, "cluster") + ": " + strings.Join(parts, ", ") + "."
+	return prose.Count(total, "cluster") + ": " + strings.Join(parts, ", ") + "."
 }
 
 // Overview returns the table with the worst problem of each row, and how to learn more about the first.
@@ -87,7 +88,7 @@ func (p Paint) Overview(o Overview) string {
 	for _, r := range o.Rows {
 		problem := ""
 		if len(r.Problems) > 0 {
-			problem = strings.Join(strings.Fields(r.Problems[0]), " ")
+			problem = prose.OneLine(r.Problems[0])
 		}
 		if len(r.Problems) > 1 {
 			problem += fmt.Sprintf(" (and %d more)", len(r.Problems)-1)

@@ -1,7 +1,8 @@
 // Package render turns plans, events and findings into text for people, with or without
 // colour and live lines, and into JSON for programs, one object a line. It knows the types of
 // package engine/runs and the size of a terminal. The caller says where to write. The only files
-// that it opens are those with metrics for Prometheus: it reads the old one, and replaces it.
+// that it opens are those with metrics for Prometheus: it reads the old one, and replaces it. It must not know how
+// to reach a host.
 //
 // Begin reading with Paint.Plan for plans, and with Reporter.Event for runs.
 package render

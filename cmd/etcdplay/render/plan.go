@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/planfile"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
@@ -146,7 +147,7 @@ func readFromHosts(read string) string { return "read from the hosts: " + diag.C
 func Change(c engine.SiteChange) string {
 	what := c.What
 	if c.Why != "" {
-		what += ": " + strings.Join(strings.Fields(c.Why), " ")
+		what += ": " + prose.OneLine(c.Why)
 	}
 	return fmt.Sprintf("%-8s %s  (%s line %d)", c.Kind, diag.Clean(what), diag.Clean(c.File), c.Line)
 }
@@ -169,13 +170,13 @@ func Counts(c runs.Counts) string {
 	switch {
 	case c.Done+c.Open == 0:
 	case c.Open > 0:
-		before = fmt.Sprintf("%s done, %d begun. Left: ", count(c.Done, "task"), c.Open)
+		before = fmt.Sprintf("%s done, %d begun. Left: ", prose.Count(c.Done, "task"), c.Open)
 	default:
-		before = count(c.Done, "task") + " done. Left: "
+		before = prose.Count(c.Done, "task") + " done. Left: "
 	}
 	return before + fmt.Sprintf("%s, %s, %s, %d destructive, %s.",
-		count(c.Reads, "read"), count(c.Checks, "check"), count(c.Changes, "change"),
-		c.Destructive, count(c.Questions, "question"))
+		prose.Count(c.Reads, "read"), prose.Count(c.Checks, "check"), prose.Count(c.Changes, "change"),
+		c.Destructive, prose.Count(c.Questions, "question"))
 }
 
 // maxDepth is more than playbooks may call each other.
@@ -261,7 +262,7 @@ func (w *planWriter) foldRescue(entries []runs.Entry) {
 	if changes := slices.ContainsFunc(entries[:n], func(e runs.Entry) bool { return willChange(&e) }); !changes || !w.begun {
 		return
 	}
-	w.writeLine(strings.Repeat("    ", entries[0].Depth), w.faint("  if this phase fails: "+count(n, "more task")))
+	w.writeLine(strings.Repeat("    ", entries[0].Depth), w.faint("  if this phase fails: "+prose.Count(n, "more task")))
 }
 
 func (w *planWriter) writePhase(indent string, e *runs.Entry) {

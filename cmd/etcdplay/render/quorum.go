@@ -53,11 +53,3 @@ func Quorum(before, after *world.Budget) string {
 	}
 	return strings.Join(parts, ", ")
 }
-
-// count is "1 member", "2 members".
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mitchellh/go-wordwrap"
 
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/check"
 )
 
@@ -78,7 +79,7 @@ func (e RepairEnd) describe() string {
 	case e.Steps == 0:
 		return "There is nothing to repair."
 	}
-	return "Repaired in " + count(e.Steps, "step") + "."
+	return "Repaired in " + prose.Count(e.Steps, "step") + "."
 }
 
 // RepairEnd returns the last sentence of a repair.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/planfile"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
@@ -43,7 +44,7 @@ func (p Paint) Differences(ds []planfile.Difference) string {
 	var b strings.Builder
 	for i, d := range ds {
 		if i == mostDifferences && !p.Verbose {
-			fmt.Fprintf(&b, "and %s; --verbose shows all\n", count(len(ds)-i, "more difference"))
+			fmt.Fprintf(&b, "and %s; --verbose shows all\n", prose.Count(len(ds)-i, "more difference"))
 			break
 		}
 		b.WriteString(p.bold(cleanLine(d.What)) + "\n")

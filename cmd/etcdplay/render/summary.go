@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/planfile"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -29,11 +30,11 @@ func Lead(plan *runs.Plan) string {
 	case plan.Headline.Text != "":
 		return plan.Headline.Text
 	case c.Destructive > 0:
-		return fmt.Sprintf("%s, %d of them destructive", count(c.Changes+c.Destructive, "change"), c.Destructive)
+		return fmt.Sprintf("%s, %d of them destructive", prose.Count(c.Changes+c.Destructive, "change"), c.Destructive)
 	case c.Changes == 0:
 		return "changes that are known during the run"
 	}
-	return count(c.Changes, "change")
+	return prose.Count(c.Changes, "change")
 }
 
 // Summary returns the end of a plan: all that one has to know to answer the question below it. On a terminal it

@@ -182,13 +182,13 @@ func (h *Host) readFileSystems(ctx context.Context, r conn.Reader, c engine.Clus
 	}
 	slices.Sort(dirs)
 	dirs = slices.Compact(dirs)
-	looks := make([]*conn.Glance, len(dirs))
+	reads := make([]*conn.Glance, len(dirs))
 	for i, dir := range dirs {
-		looks[i] = &conn.Glance{What: conn.Stat, Path: dir}
+		reads[i] = &conn.Glance{What: conn.Stat, Path: dir}
 	}
-	conn.LookAt(ctx, r, looks...)
+	conn.LookAt(ctx, r, reads...)
 	known := map[uint64]int{}
-	for i, l := range looks {
+	for i, l := range reads {
 		switch {
 		case errors.Is(l.Err, fs.ErrNotExist), errors.Is(l.Err, fs.ErrPermission):
 			continue // it is on the file system of the directory above

@@ -1,5 +1,5 @@
 // Package drill judges from outside whether etcdplay's advice cures a broken cluster. It runs
-// etcdplay as a process, does only what that says, and looks at the members with etcd's own client
+// etcdplay as a process, does only what that says, and observes the members with etcd's own client
 // and libraries. It must not import any code of etcdplay, nor know how a Site breaks its machines.
 //
 // Begin writes known keys and takes a backup. Then the caller applies faults, and calls Judge. For

@@ -65,7 +65,7 @@ type remedy struct {
 // operate runs etcdplay at a terminal, types each confirmation that it asks for, and calls each for
 // every record. The exit code of etcdplay is no error.
 //
-// The pipe for the records is as small as can be. So while each looks at the cluster at the
+// The pipe for the records is as small as can be. So while each observes the cluster at the
 // beginning of a step, etcdplay is held up in printing the plan, and has changed nothing yet.
 func (d *Drill) operate(ctx context.Context, args []string, each func(record)) error {
 	keyboard, stdin, err := OpenTerminal()

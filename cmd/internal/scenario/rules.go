@@ -49,7 +49,7 @@ type Call struct {
 // State is what the processes of a scenario share.
 type State struct {
 	Rules []Rule
-	Calls []Call // that the script has not looked at yet
+	Calls []Call // that the script has not read yet
 }
 
 // File is where the state is. It is missing before the first Update.

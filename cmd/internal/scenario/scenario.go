@@ -1,7 +1,7 @@
 // Package scenario is what the processes of a site's test share. etcdplay test makes a sandbox, and starts
 // a process for the Job. That one runs the script (package script), which sets rules and starts etcdplay.
 // There the task types follow the rules, and record their calls. Rules and calls are in a file of the
-// sandbox, so they outlast a run that is killed.
+// sandbox, so they outlast a run that is killed. It must not know the syntax of scripts.
 //
 // It must not import package testing, since each command would then start more slowly. Begin reading at
 // Sandbox.Wrap.

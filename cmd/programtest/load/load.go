@@ -1,7 +1,8 @@
 // Package load is clients that use an etcd cluster while a test does something to it, and the
 // judgement on what they saw: that a client which tries twice is always served, that no
 // accepted write is lost, and that the cluster stayed linearizable. It knows etcd's client
-// alone; whoever starts it knows the cluster. Begin reading with Start.
+// alone; whoever starts it knows the cluster. Begin reading with Start. It must not know what the test does to the
+// cluster.
 package load
 
 import (

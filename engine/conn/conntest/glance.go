@@ -45,7 +45,7 @@ func testGlance(t *testing.T, f Fixture) {
 		}
 	}
 	wantError(t, "nothing there", all[3*8].Err, fs.ErrNotExist)
-	conn.LookAt(t.Context(), f.Host) // nothing to look at
+	conn.LookAt(t.Context(), f.Host) // nothing to read
 
 	late := &conn.Glance{What: conn.Stat, Path: f.Dir}
 	conn.LookAt(endedContext(), f.Host, late)

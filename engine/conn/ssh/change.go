@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // Exit statuses of functions of host.sh that had no effect.
@@ -167,7 +168,7 @@ func (h *Host) settleChange(ctx context.Context, id string, c change) (o outcome
 			case line == "lost":
 				return outcome{}, false, errors.New("the host was restarted during the change, or the process that made it was killed")
 			case line != "running":
-				return outcome{}, false, fmt.Errorf("cannot read the host's ledger: %s", lastLine(string(a.stderr)))
+				return outcome{}, false, fmt.Errorf("cannot read the host's ledger: %s", prose.LastLine(string(a.stderr)))
 			}
 			pause = 50 * time.Millisecond
 		}

@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // programErrors maps the ends of messages that programs print in the C locale to
@@ -81,7 +82,7 @@ func scriptError(status int, stderr string) error {
 			break
 		}
 	}
-	last := lastLine(stderr)
+	last := prose.LastLine(stderr)
 	for _, r := range programErrors {
 		if err == nil && strings.HasSuffix(last, r.message) {
 			err = r.err

@@ -23,7 +23,7 @@ func (h *Host) Glance(ctx context.Context, all []*conn.Glance) {
 	script := "glances=1\n"
 	for _, g := range all {
 		if err := files.CheckPath(g.Path); err != nil {
-			g.Err = h.wrapError(glanceOp(g), g.Path, err)
+			g.Err = h.wrapError(readOp(g), g.Path, err)
 			continue
 		}
 		switch g.What {
@@ -56,7 +56,7 @@ func (h *Host) Glance(ctx context.Context, all []*conn.Glance) {
 	}
 	if err != nil {
 		for _, g := range asked {
-			g.Err = h.wrapError(glanceOp(g), g.Path, err)
+			g.Err = h.wrapError(readOp(g), g.Path, err)
 		}
 		return
 	}
@@ -76,7 +76,7 @@ func (h *Host) Glance(ctx context.Context, all []*conn.Glance) {
 
 // setStat sets the result of a Stat: the one of found with the path that the host
 // answered.
-func (h *Host) setStat(ctx context.Context, g *conn.Glance, out glanceAnswer, stderr []byte, found []conn.Info, err error) {
+func (h *Host) setStat(ctx context.Context, g *conn.Glance, out readAnswer, stderr []byte, found []conn.Info, err error) {
 	switch failure := out.failure(stderr); {
 	case failure != nil:
 		err = failure
@@ -89,17 +89,17 @@ func (h *Host) setStat(ctx context.Context, g *conn.Glance, out glanceAnswer, st
 		g.Info = found[i]
 		g.Info.Path = g.Path
 	}
-	g.Err = h.wrapError(glanceOp(g), g.Path, err)
+	g.Err = h.wrapError(readOp(g), g.Path, err)
 }
 
-// glanceAnswer is the output and the exit status of one glance.
-type glanceAnswer struct {
+// readAnswer is the output and the exit status of one read.
+type readAnswer struct {
 	data   []byte
-	status string // empty for the output after the last glance
+	status string // empty for the output after the last read
 }
 
-// failure returns the error of a glance that failed with this stderr, or nil.
-func (a glanceAnswer) failure(stderr []byte) error {
+// failure returns the error of a read that failed with this stderr, or nil.
+func (a readAnswer) failure(stderr []byte) error {
 	status, err := strconv.Atoi(a.status)
 	if err == nil && status != 0 {
 		err = scriptError(status, string(stderr))
@@ -109,21 +109,21 @@ func (a glanceAnswer) failure(stderr []byte) error {
 
 // splitAnswers splits out at the lines that have the mark and a status. The last element
 // is the output after the last such line.
-func splitAnswers(out []byte, mark string) []glanceAnswer {
-	var answers []glanceAnswer
+func splitAnswers(out []byte, mark string) []readAnswer {
+	var answers []readAnswer
 	for {
 		data, rest, more := bytes.Cut(out, []byte("\n"+mark+" "))
 		if !more {
-			return append(answers, glanceAnswer{data: out})
+			return append(answers, readAnswer{data: out})
 		}
 		status, after, _ := bytes.Cut(rest, []byte("\n"))
-		answers = append(answers, glanceAnswer{data, string(status)})
+		answers = append(answers, readAnswer{data, string(status)})
 		out = after
 	}
 }
 
 // setFile sets the result of a ReadFile.
-func (h *Host) setFile(g *conn.Glance, out glanceAnswer, stderr []byte) {
+func (h *Host) setFile(g *conn.Glance, out readAnswer, stderr []byte) {
 	err := out.failure(stderr)
 	switch {
 	case err != nil:
@@ -132,12 +132,12 @@ func (h *Host) setFile(g *conn.Glance, out glanceAnswer, stderr []byte) {
 	default:
 		g.Data = out.data
 	}
-	g.Err = h.wrapError(glanceOp(g), g.Path, err)
+	g.Err = h.wrapError(readOp(g), g.Path, err)
 }
 
 // setListing sets the result of a ReadDir. The files of a small folder are in found, and
 // the answer is its path. The answer for a large folder describes its files itself.
-func (h *Host) setListing(g *conn.Glance, out glanceAnswer, stderr, mounted []byte, found []conn.Info, err error) {
+func (h *Host) setListing(g *conn.Glance, out readAnswer, stderr, mounted []byte, found []conn.Info, err error) {
 	switch failure := out.failure(stderr); {
 	case failure != nil:
 		err = failure
@@ -147,7 +147,7 @@ func (h *Host) setListing(g *conn.Glance, out glanceAnswer, stderr, mounted []by
 	case err == nil:
 		g.Infos = sortListing(g.Path, infosIn(string(out.data), found))
 	}
-	g.Err = h.wrapError(glanceOp(g), g.Path, err)
+	g.Err = h.wrapError(readOp(g), g.Path, err)
 }
 
 // infosIn returns those of found that are in the folder dir, each once and with its name
@@ -165,8 +165,8 @@ func infosIn(dir string, found []conn.Info) []conn.Info {
 	return infos
 }
 
-// glanceOp returns the name that errors have for the method that g stands for.
-func glanceOp(g *conn.Glance) string {
+// readOp returns the name that errors have for the method that g stands for.
+func readOp(g *conn.Glance) string {
 	return map[conn.GlanceKind]string{conn.Stat: "stat", conn.ReadDir: "readdir", conn.ReadFile: "read"}[g.What]
 }
 

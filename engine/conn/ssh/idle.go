@@ -18,7 +18,7 @@ const (
 	idleAfterTurn = 500 * time.Millisecond
 )
 
-// spareShells is how many shells are started ahead on a host that is far. A look at a member sends up to
+// spareShells is how many shells are started ahead on a host that is far. An observation of a member sends up to
 // four requests at once.
 const spareShells = 3
 

@@ -7,8 +7,9 @@ import (
 	"io"
 	"net"
 	"os"
-	"strings"
 	"time"
+
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // startProxyCommand runs the ProxyCommand of a client configuration, as ssh does. Its
@@ -57,7 +58,7 @@ func (e *proxyEnd) explain(err error) error {
 	case <-e.ended:
 	case <-time.After(time.Second): // unless it has only closed its side
 	}
-	if text := strings.Join(strings.Fields(e.said.String()), " "); text != "" {
+	if text := prose.OneLine(e.said.String()); text != "" {
 		return fmt.Errorf("ProxyCommand: %s: %w", text, err)
 	}
 	return err

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 var (
@@ -185,14 +186,9 @@ func (s *shell) waitUntilReady(ctx context.Context) error {
 		return &sudoError{message}
 	}
 	if message != "" {
-		return fmt.Errorf("%w: cannot start a shell: %s", conn.ErrRefused, lastLine(message))
+		return fmt.Errorf("%w: cannot start a shell: %s", conn.ErrRefused, prose.LastLine(message))
 	}
 	return &connectionLostError{errors.New("the host closed it before a shell was ready")}
-}
-
-func lastLine(s string) string {
-	s = strings.TrimSpace(s)
-	return s[strings.LastIndexByte(s, '\n')+1:]
 }
 
 // run runs one script and removes doneEntries from the ledger afterwards. A

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // sudoersUserPattern allows only names that have no other meaning in a sudoers file.
@@ -53,7 +54,7 @@ var sudoRefusals = []struct {
 var sudoMessage = lazyregexp.New(`sudo(-rs)?:|sudoers|env: .*sudo`)
 
 func (e *sudoError) Error() string {
-	text := "sudo: " + strings.TrimPrefix(lastLine(e.stderr), "sudo: ")
+	text := "sudo: " + strings.TrimPrefix(prose.LastLine(e.stderr), "sudo: ")
 	for _, r := range sudoRefusals {
 		if r.pattern.MatchString(e.stderr) {
 			text = r.meaning

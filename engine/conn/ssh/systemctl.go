@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/internal/systemd"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // This file does with systemctl and busctl what bus.go does over D-Bus, for hosts
@@ -28,7 +29,7 @@ func (h *Host) runSystemctl(ctx context.Context, args ...string) error {
 	if strings.Contains(stderr, "not found.") || strings.Contains(stderr, "not loaded.") {
 		return fmt.Errorf("%w: %s", conn.ErrNoUnit, args[len(args)-1])
 	}
-	return fmt.Errorf("systemctl %s: exit code %d: %s", strings.Join(args, " "), r.ExitCode, lastLine(stderr))
+	return fmt.Errorf("systemctl %s: exit code %d: %s", strings.Join(args, " "), r.ExitCode, prose.LastLine(stderr))
 }
 
 func (h *Host) systemctlMask(ctx context.Context, verb, unit string, runtime bool) error {
@@ -82,7 +83,7 @@ func (h *Host) systemctlProperties(ctx context.Context, unit string) (map[string
 		return nil, err
 	}
 	if r.ExitCode != 0 {
-		return nil, fmt.Errorf("systemctl show: exit code %d: %s", r.ExitCode, lastLine(string(r.Stderr)))
+		return nil, fmt.Errorf("systemctl show: exit code %d: %s", r.ExitCode, prose.LastLine(string(r.Stderr)))
 	}
 	p := make(map[string]string)
 	for line := range strings.Lines(string(r.Stdout)) {
@@ -133,7 +134,7 @@ func (h *Host) busctlService(ctx context.Context, u *conn.Unit) error {
 		return err
 	}
 	if r.ExitCode != 0 {
-		return fmt.Errorf("busctl: exit code %d: %s", r.ExitCode, lastLine(string(r.Stderr)))
+		return fmt.Errorf("busctl: exit code %d: %s", r.ExitCode, prose.LastLine(string(r.Stderr)))
 	}
 	lines := bytes.Split(bytes.TrimSpace(r.Stdout), []byte("\n"))
 	if len(lines) != 3 {

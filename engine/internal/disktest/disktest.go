@@ -1,5 +1,6 @@
 // Package disktest shows a test in which order code changes files and syncs them. A killed process
-// leaves the page cache behind, so only the system calls show that a sync is missing. It needs strace.
+// leaves the page cache behind, so only the system calls show that a sync is missing. It needs strace. It must not
+// know what the files contain.
 package disktest
 
 import (

@@ -1,5 +1,5 @@
-// Package clustercmd has the commands that look at a cluster: check, backups and init, which change nothing,
-// and repair, which runs what check advises.
+// Package clustercmd has the commands that observe a cluster: check, backups and init, which change nothing,
+// and repair, which runs what check advises. It must not know how a cluster is found or judged.
 package clustercmd
 
 import (

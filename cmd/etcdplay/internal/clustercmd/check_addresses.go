@@ -16,16 +16,10 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/discovery"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine/advice"
-)
-
-// clientPort is where members serve clients, and peerPort where they speak to each other,
-// unless they are configured otherwise.
-const (
-	clientPort = "2379"
-	peerPort   = "2380"
 )
 
 // memberAddress is where a member serves clients, as an operator wrote it.
@@ -68,7 +62,7 @@ func parseAddress(word string) (memberAddress, error) {
 		text = after // as in ETCD_ENDPOINTS=URL, and in the setting initial-cluster
 	}
 	if ip, err := netip.ParseAddr(strings.Trim(text, "[]")); err == nil {
-		return memberAddress{host: ip.String(), port: clientPort, hostOnly: true}, nil
+		return memberAddress{host: ip.String(), port: discovery.ClientPort, hostOnly: true}, nil
 	}
 	if !strings.Contains(text, "://") {
 		text = "//" + text
@@ -80,27 +74,17 @@ func parseAddress(word string) (memberAddress, error) {
 	case u.Scheme != "" && u.Scheme != "http" && u.Scheme != "https":
 		return memberAddress{}, exit.Usagef(addressHint, "%q does not begin with http:// or https://.", word)
 	}
-	if !isHostName(u.Hostname()) {
+	if !discovery.IsHostName(u.Hostname()) {
 		return memberAddress{}, exit.Usagef(addressHint, "%q is not the address of a member.", word)
 	}
 	m := memberAddress{scheme: u.Scheme, host: u.Hostname(), port: u.Port()}
 	if m.port == "" {
-		m.port, m.hostOnly = clientPort, true
+		m.port, m.hostOnly = discovery.ClientPort, true
 	}
 	if n, err := strconv.Atoi(m.port); err != nil || n < 1 || n > 65535 {
 		return memberAddress{}, exit.Usagef(addressHint, "%q has a port that does not exist.", word)
 	}
 	return m, nil
-}
-
-// isHostName reports whether s can be the name or the address of a host.
-func isHostName(s string) bool {
-	if _, err := netip.ParseAddr(s); err == nil {
-		return true
-	}
-	return s != "" && !strings.ContainsFunc(s, func(r rune) bool {
-		return !(r == '-' || r == '.' || r == '_' || r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z')
-	})
 }
 
 // explainNoAddress returns a *exit.UsageError if an argument is something else that etcdplay

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/discovery"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/tasks/check"
 )
@@ -25,9 +26,9 @@ func explainSilence(ctx context.Context, endpoints []string, r *check.Report) {
 		if err != nil {
 			continue
 		}
-		if u.Port() == peerPort {
-			f.Cure = "Members use port " + peerPort + " among themselves. Clients usually use " + clientPort + "."
-			f.Commands = []string{advice.Command("check", memberAddress{scheme: u.Scheme, host: u.Hostname(), port: clientPort}.url())}
+		if u.Port() == discovery.PeerPort {
+			f.Cure = "Members use port " + discovery.PeerPort + " among themselves. Clients usually use " + discovery.ClientPort + "."
+			f.Commands = []string{advice.Command("check", memberAddress{scheme: u.Scheme, host: u.Hostname(), port: discovery.ClientPort}.url())}
 			return
 		}
 		if scheme := findScheme(ctx, u.Host); scheme != "" && scheme != u.Scheme {
@@ -42,8 +43,8 @@ func explainSilence(ctx context.Context, endpoints []string, r *check.Report) {
 	}
 	if r.Cluster.Refused {
 		f.Cure = "Give the certificates with --cacert, --cert and --key, and the login with --etcd-user and --etcd-password-file."
-		if host := hostOfURL(endpoints); strings.HasPrefix(endpoints[0], "https:") {
-			f.Cure += " Or use the certificate on the member's host: " + advice.Inline("check", "ssh://"+sshAddress{user: "USER", host: host}.target()) + "."
+		if host := discovery.HostOfURL(endpoints); strings.HasPrefix(endpoints[0], "https:") {
+			f.Cure += " Or use the certificate on the member's host: " + advice.Inline("check", discovery.Address{User: "USER", Host: host}.String()) + "."
 		}
 	}
 }

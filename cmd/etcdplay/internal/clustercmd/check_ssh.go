@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/discovery"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine/advice"
@@ -19,7 +20,7 @@ import (
 const checkPatience = 3 * time.Second
 
 // targetOfHost returns the cluster of the member on a host, with the inventory that init would write.
-func targetOfHost(ctx context.Context, ui *console.Console, f checkFlags, at sshAddress) (*checkTarget, error) {
+func targetOfHost(ctx context.Context, ui *console.Console, f checkFlags, at discovery.Address) (*checkTarget, error) {
 	if f.Target.Inventory != "" || f.Target.Cluster != "" {
 		return nil, exit.Usagef("Leave out either the address or the inventory.", "With an SSH address, the cluster is found on its hosts.")
 	}
@@ -40,11 +41,11 @@ func targetOfHost(ctx context.Context, ui *console.Console, f checkFlags, at ssh
 	limited, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	draft := inventory.Draft{TLS: f.client.tls, Auth: f.client.auth, Identities: f.login.identities, SudoPasswordEnv: f.login.sudoPasswordEnv}
-	d, err := discover(limited, ui, at, draft, checkPatience, ui.Site.NewScrubber())
+	d, err := discovery.Find(limited, &ui.Site, at, draft, checkPatience)
 	if err != nil {
 		return nil, err
 	}
-	t, err := targetOfDraft(ctx, ui, d.pool, d.Draft)
+	t, err := targetOfDraft(ctx, ui, d.Pool, d.Draft)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/discovery"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
@@ -54,7 +55,7 @@ type checkTarget struct {
 // or that of the inventory, or the one that etcdctl would use. An inventory that was found,
 // and not named by a flag, is used only if the addresses belong to it.
 func findCheckTarget(ctx context.Context, ui *console.Console, f checkFlags, args []string) (*checkTarget, error) {
-	switch at, err := parseSSHAddress(append(args, f.endpoints...)); {
+	switch at, err := discovery.ParseAddress(append(args, f.endpoints...)); {
 	case err != nil:
 		return nil, err
 	case at != nil:

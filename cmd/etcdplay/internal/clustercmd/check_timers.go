@@ -53,11 +53,11 @@ func readTimers(ctx context.Context, pool *hosts.Pool, state string, s timers.Su
 				if t.Origin != nil && !t.Origin.IsFor(s) {
 					continue
 				}
-				facts := check.TimerFacts{Playbook: t.Playbook, Host: timers.HostTitle(on), Unit: t.Unit, Failed: t.Result == "failed", Off: !t.Active}
+				observed := check.TimerFacts{Playbook: t.Playbook, Host: timers.HostTitle(on), Unit: t.Unit, Failed: t.Result == "failed", Off: !t.Active}
 				if t.Compare(on, s); len(t.Outdated) > 0 {
-					facts.Outdated, facts.Update = t.Origin.DescribeOutdated(t.Outdated), t.Origin.Update(selection)
+					observed.Outdated, observed.Update = t.Origin.DescribeOutdated(t.Outdated), t.Origin.Update(selection)
 				}
-				found[i] = append(found[i], facts)
+				found[i] = append(found[i], observed)
 			}
 		})
 	}

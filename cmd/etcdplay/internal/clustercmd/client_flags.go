@@ -1,10 +1,14 @@
 package clustercmd
 
 import (
+	"errors"
+
 	"github.com/spf13/pflag"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/input"
 )
 
 // clientFlags say how to log in to the members of a cluster without an inventory.
@@ -56,6 +60,38 @@ func (c *clientFlags) words() (words []string) {
 		if f[1] != "" {
 			words = append(words, f[:]...)
 		}
+	}
+	return words
+}
+
+// loginFlags say how to log in to hosts without an inventory.
+type loginFlags struct {
+	identities      []string
+	sudoPasswordEnv string
+}
+
+func (l *loginFlags) addFlags(f *pflag.FlagSet) {
+	f.StringArrayVar(&l.identities, "identity", nil, "`FILE` with a private key for the SSH login; may be repeated")
+	f.StringVar(&l.sudoPasswordEnv, "sudo-password-env", "", "environment `VARIABLE` with the password for sudo on the hosts")
+}
+
+// checkIdentities refuses a file that is too large for a key. The login reports all else.
+func checkIdentities(files []string) error {
+	for _, file := range files {
+		if _, err := site.ReadInput(input.Key, file); errors.Is(err, input.ErrTooLarge) {
+			return err
+		}
+	}
+	return nil
+}
+
+// words returns the flags as they are typed.
+func (l loginFlags) words() (words []string) {
+	for _, file := range l.identities {
+		words = append(words, "--identity", file)
+	}
+	if l.sudoPasswordEnv != "" {
+		words = append(words, "--sudo-password-env", l.sudoPasswordEnv)
 	}
 	return words
 }

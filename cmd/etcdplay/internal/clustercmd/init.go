@@ -17,6 +17,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/discovery"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
@@ -75,7 +76,7 @@ func printInventory(ui *console.Console, endpoints []string, client clientFlags,
 	if i := slices.IndexFunc(endpoints, func(e string) bool { return strings.HasSuffix(e, ".hcl") }); i >= 0 {
 		return exit.Usagef("The inventory is printed. Redirect it to the file with >.", "%s is not the address of a member.", endpoints[i])
 	}
-	at, err := parseSSHAddress(endpoints)
+	at, err := discovery.ParseAddress(endpoints)
 	var members []memberAddress
 	switch {
 	case at != nil && skip:
@@ -170,7 +171,7 @@ func draftFromMembers(outer context.Context, members []memberAddress, d *invento
 		return engine.Tag(errors.New(c.Why), runs.ErrInput)
 	case c.Refused:
 		return engine.Tag(fmt.Errorf("%s. Give the login with the flags of init, or have the certificate found on the member's host: %s", c.Why,
-			advice.Inline("init", "ssh://"+sshAddress{user: cmp.Or(d.User, "USER"), host: members[0].host}.target())), conn.ErrRefused)
+			advice.Inline("init", discovery.Address{User: cmp.Or(d.User, "USER"), Host: members[0].host}.String())), conn.ErrRefused)
 	case !c.Known:
 		return engine.Tag(errors.New(c.Why), conn.ErrUnreachable)
 	}
@@ -189,22 +190,22 @@ func draftFromMembers(outer context.Context, members []memberAddress, d *invento
 const initPatience = 15 * time.Second
 
 // draftFromHost completes the draft with the cluster of the member on a host. The caller closes the pool.
-func draftFromHost(ctx context.Context, ui *console.Console, at sshAddress, d *inventory.Draft) (*hosts.Pool, error) {
-	found, err := discover(ctx, ui, at, *d, initPatience, ui.Site.NewScrubber())
+func draftFromHost(ctx context.Context, ui *console.Console, at discovery.Address, d *inventory.Draft) (*hosts.Pool, error) {
+	found, err := discovery.Find(ctx, &ui.Site, at, *d, initPatience)
 	if err != nil {
 		return nil, err
 	}
-	if etcd.CredentialsRefused(found.notListed) {
-		ui.Notice("refused", "", exit.Sentence(found.notListed)+" The inventory needs that login: see --etcd-user, --cacert, --cert and --key.")
+	if etcd.CredentialsRefused(found.NotListed) {
+		ui.Notice("refused", "", exit.Sentence(found.NotListed)+" The inventory needs that login: see --etcd-user, --cacert, --cert and --key.")
 	}
-	if found.notListed != nil {
-		ui.Notice("members", "", "No member has answered. The members are those in the data on "+at.host+", which may be old.")
+	if found.NotListed != nil {
+		ui.Notice("members", "", "No member has answered. The members are those in the data on "+at.Host+", which may be old.")
 	}
-	for _, name := range slices.Sorted(maps.Keys(found.unread)) {
-		noteUnread(ui, name, found.unread[name])
+	for _, name := range slices.Sorted(maps.Keys(found.Unread)) {
+		noteUnread(ui, name, found.Unread[name])
 	}
 	*d = found.Draft
-	return found.pool, nil
+	return found.Pool, nil
 }
 
 func noteUnread(ui *console.Console, host string, why error) {

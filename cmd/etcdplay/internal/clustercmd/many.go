@@ -20,7 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 )
 
-// manyFlags are those by which check and backups look at many clusters.
+// manyFlags are those by which check and backups observe many clusters.
 type manyFlags struct {
 	patterns []string
 	html     string

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 )
@@ -130,7 +131,7 @@ func editRecord(cluster string, e *operation.InventoryEdit) render.Record {
 		}
 	}
 	r := render.Record{
-		Message: strings.Join(strings.Fields(describeRest(cluster, e)), " "), Type: "inventory",
+		Message: prose.OneLine(describeRest(cluster, e)), Type: "inventory",
 		Data: map[string]any{"file": e.File, "cluster": cluster, "written": written, "left": left, "effects": append([]string{}, e.Effects...)},
 	}
 	if len(left) > 0 {

@@ -20,11 +20,11 @@ import (
 )
 
 // ShowPlanning calls plan. Meanwhile the live line shows doing, or the check that takes long.
-func (ui *Console) ShowPlanning(doing string, plan func(look func(runs.Event))) {
-	looks := &render.Looks{Screen: ui.Screen, Doing: doing}
-	looks.Tick(time.Now())
-	defer ui.keepDrawing(looks.Tick)()
-	plan(ui.showLooks(looks))
+func (ui *Console) ShowPlanning(doing string, plan func(progress func(runs.Event))) {
+	observations := &render.Looks{Screen: ui.Screen, Doing: doing}
+	observations.Tick(time.Now())
+	defer ui.keepDrawing(observations.Tick)()
+	plan(ui.showObservations(observations))
 }
 
 // PrintPlan prints a plan with its notes, and why it cannot be run. outlook may be nil.

@@ -53,7 +53,7 @@ func (ui *Console) PlayTo(req operation.Request, out PlanOutput) error {
 	defer in.Stop()
 
 	var plan *operation.Plan
-	ui.ShowPlanning(words.doing, func(look func(runs.Event)) { plan, err = op.Plan(in.Ctx, look) })
+	ui.ShowPlanning(words.doing, func(progress func(runs.Event)) { plan, err = op.Plan(in.Ctx, progress) })
 	if plan != nil && plan.Plan != nil {
 		if op.Saved != nil && err != nil {
 			words.title = "the saved plan does not hold now"

@@ -1,5 +1,5 @@
 // Package exit has the errors that end a command, their exit codes, and their form as diagnostics.
-// It prints nothing.
+// It prints nothing. It must not know any command.
 package exit
 
 import (

@@ -46,7 +46,7 @@ func certifyBoth(flaw func(*x509.Certificate)) step {
 	}
 }
 
-// expireAll leaves out the spare hosts, whose certificates no playbook looks after.
+// expireAll leaves out the spare hosts, whose certificates no playbook renews.
 func expireAll(ctx context.Context, s *scene) error {
 	s.hosts = nil
 	if s.hosts = s.others(ctx, isOn, hasData); len(s.hosts) == 0 {

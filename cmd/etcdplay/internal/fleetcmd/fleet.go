@@ -1,5 +1,5 @@
 // Package fleetcmd has the commands that run a playbook on many clusters. Package fleet has the waves;
-// each cluster gets a process of this program, see jobCommand.
+// each cluster gets a process of this program, see jobCommand. It must not know what a playbook does.
 package fleetcmd
 
 import (

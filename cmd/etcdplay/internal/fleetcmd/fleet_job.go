@@ -19,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl"
 )
@@ -148,5 +149,5 @@ func (p *fleets) judgeJob(err error) (o fleet.Outcome, mayRetry bool) {
 
 // shortenNote returns a text as one line of limited length.
 func shortenNote(text string) string {
-	return fmt.Sprintf("%.1000s", strings.Join(strings.Fields(text), " "))
+	return fmt.Sprintf("%.1000s", prose.OneLine(text))
 }

@@ -39,7 +39,7 @@ func TestInventoryTakesHiddenOutputs(t *testing.T) {
 		{Name: "token", Range: ours},
 		{Name: "inventory_members", Range: ours},
 	}}
-	got := readFacts(p, map[string]cty.Value{
+	got := readObserved(p, map[string]cty.Value{
 		"base_token": cty.StringVal("of etcd"), "base_inventory_members": cty.ListVal([]cty.Value{cty.StringVal("a")}),
 		"token": cty.StringVal("of a ticket"), "inventory_members": cty.ListVal([]cty.Value{cty.StringVal("b")}),
 	})

@@ -14,7 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/hcl/syntax"
 )
 
-// loadHooks checks the hooks of the inventory. Skipped ones are not looked at, so that a mistake in them
+// loadHooks checks the hooks of the inventory. Skipped ones are not read, so that a mistake in them
 // cannot stop a run in an emergency.
 func (b *Binding) loadHooks(src *Source) (err error) {
 	b.Invocation.SkipHooks = src.skipsHooks && (len(b.Bound.Hooks) > 0 || src.Past != nil && len(src.Past.LeftHooks) > 0)

@@ -37,8 +37,8 @@ func (b *Binding) Env() runs.Env {
 }
 
 // MakePlan plans the playbook, with what the inventory does not state taken from the hosts.
-// Nothing is read twice for it. look may be nil, see runs.Env.Looking.
-func (b *Binding) MakePlan(ctx context.Context, look func(runs.Event)) (*runs.Plan, error) {
+// Nothing is read twice for it. progress may be nil, see runs.Env.Looking.
+func (b *Binding) MakePlan(ctx context.Context, progress func(runs.Event)) (*runs.Plan, error) {
 	return b.watchPlan(ctx, func(ctx context.Context) (*runs.Plan, error) {
 		if err := b.ReadHosts(ctx); err != nil {
 			return nil, err
@@ -47,7 +47,7 @@ func (b *Binding) MakePlan(ctx context.Context, look func(runs.Event)) (*runs.Pl
 			return nil, err
 		}
 		env := b.Env()
-		env.Host, env.Looking = b.Hosts.HostForPlan, look
+		env.Host, env.Looking = b.Hosts.HostForPlan, progress
 		if c := b.Program.Cluster.Name; !b.Bound.NeedsHosts(c) {
 			env.Prepare = readAhead(env.Prepare, site.FindInstallation(b.Hosts, b.Bound.StatedUnit(c)))
 		}

@@ -31,24 +31,24 @@ type InventoryEdit struct {
 	// Effects are sentences about what else depends on the old text.
 	Effects []string
 
-	facts inventory.Facts
+	observed inventory.Facts
 }
 
 // reviewInventory compares the inventory with what a successful run says about the cluster.
 func (op *Operation) reviewInventory(end *Result) {
-	facts := readFacts(op.Program, outputsOf(end.Outcome))
-	if facts.Members == nil {
+	observed := readObserved(op.Program, outputsOf(end.Outcome))
+	if observed.Members == nil {
 		end.Timers = op.findOldCertificates()
 		return
 	}
 	if op.KeepsMembers {
-		facts.Members, facts.After = op.Program.Cluster.Members, facts.Before
+		observed.Members, observed.After = op.Program.Cluster.Members, observed.Before
 	}
-	if !slices.Equal(slices.Sorted(slices.Values(facts.Members)), slices.Sorted(slices.Values(op.Program.Cluster.Members))) {
-		end.Members = facts.Members
+	if !slices.Equal(slices.Sorted(slices.Values(observed.Members)), slices.Sorted(slices.Values(op.Program.Cluster.Members))) {
+		end.Members = observed.Members
 	}
-	end.Timers = op.findOutdatedTimers(facts)
-	edit := op.prepareEdit(facts)
+	end.Timers = op.findOutdatedTimers(observed)
+	edit := op.prepareEdit(observed)
 	if len(edit.Corrections) == 0 {
 		return
 	}
@@ -85,11 +85,11 @@ func summarize(corrections []inventory.Correction) string {
 	return strings.Join(parts, "; ")
 }
 
-// readFacts returns what the outputs say about the cluster. A playbook names the members in
+// readObserved returns what the outputs say about the cluster. A playbook names the members in
 // inventory_members. Only then cluster_id and token count: other playbooks may mean anything by them.
 // One that moves members has the client URLs that their hosts had in old_client_urls. One that changes how
 // the cluster is reached has inventory_tls, inventory_auth or inventory_hosts.
-func readFacts(p *engine.Program, outputs map[string]cty.Value) inventory.Facts {
+func readObserved(p *engine.Program, outputs map[string]cty.Value) inventory.Facts {
 	outputs = withShippedOutputs(p, outputs)
 	f := inventory.Facts{Members: stringsOf(outputs["inventory_members"]), ID: stringOf(outputs["cluster_id"]), Token: stringOf(outputs["token"])}
 	f.Before = site.MemberHosts(p.Cluster, p.Hosts)
@@ -138,8 +138,8 @@ func stringsOf(list cty.Value) (all []string) {
 }
 
 // prepareEdit works out the edit from the files as they are now.
-func (op *Operation) prepareEdit(facts inventory.Facts) *InventoryEdit {
-	e, cluster, sources := &InventoryEdit{facts: facts}, op.Program.Cluster.Name, map[string][]byte{}
+func (op *Operation) prepareEdit(observed inventory.Facts) *InventoryEdit {
+	e, cluster, sources := &InventoryEdit{observed: observed}, op.Program.Cluster.Name, map[string][]byte{}
 	inv, err := op.rereadInventory(site.ReadFile, sources)
 	if err != nil {
 		inv, e.Obstacle = op.Bound, fmt.Errorf("it cannot be read any more: %w", err)
@@ -147,9 +147,9 @@ func (op *Operation) prepareEdit(facts inventory.Facts) *InventoryEdit {
 	if op.Job != nil {
 		inv, e.Obstacle = op.Bound, errors.New("a fleet run has only a copy of it")
 	}
-	e.File, e.Corrections = inv.Corrections(cluster, facts)
-	for _, h := range facts.Before {
-		if !slices.Contains(facts.Members, h.Name) {
+	e.File, e.Corrections = inv.Corrections(cluster, observed)
+	for _, h := range observed.Before {
+		if !slices.Contains(observed.Members, h.Name) {
 			e.Unused = append(e.Unused, h.Member.ClientURLs...)
 		}
 	}
@@ -197,7 +197,7 @@ func (op *Operation) correctText(e *InventoryEdit, old *inventory.Inventory, sou
 func (op *Operation) WriteInventory(e *InventoryEdit) {
 	file := e.File
 	err := site.EditFile(file, func() ([]byte, error) {
-		*e = *op.prepareEdit(e.facts)
+		*e = *op.prepareEdit(e.observed)
 		if e.New == nil || e.File != file {
 			return nil, errors.New("it has changed meanwhile")
 		}

@@ -23,9 +23,9 @@ type Plan struct {
 	Outlook *planfile.Outlook // how long it is expected to take; may be nil
 }
 
-// Plan reads the cluster and returns what a run would do. look may be nil, see runs.Env.Looking. If
+// Plan reads the cluster and returns what a run would do. progress may be nil, see runs.Env.Looking. If
 // the run would fail or be refused, there is both the plan up to that task and an error.
-func (op *Operation) Plan(ctx context.Context, look func(runs.Event)) (p *Plan, err error) {
+func (op *Operation) Plan(ctx context.Context, progress func(runs.Event)) (p *Plan, err error) {
 	if op.planned {
 		return nil, errors.New("the operation was planned or closed already; open another one")
 	}
@@ -39,9 +39,9 @@ func (op *Operation) Plan(ctx context.Context, look func(runs.Event)) (p *Plan, 
 	case op.Stage != nil:
 		p, err = &Plan{}, op.ReadHosts(ctx)
 	case op.Past != nil:
-		p, err = op.planRest(ctx, look)
+		p, err = op.planRest(ctx, progress)
 	default:
-		p, err = op.planNew(ctx, look)
+		p, err = op.planNew(ctx, progress)
 	}
 	if err == nil && p.Plan != nil && len(p.Failed) > 0 {
 		err = &exit.ShownError{Code: p.ExitCode(), Failed: p.Failed, Cause: p.Err()}
@@ -76,7 +76,7 @@ func (op *Operation) blameOtherRun(ctx context.Context, err error) error {
 }
 
 // planNew plans a new run, and compares that with the saved plan, if there is one.
-func (op *Operation) planNew(ctx context.Context, look func(runs.Event)) (*Plan, error) {
+func (op *Operation) planNew(ctx context.Context, progress func(runs.Event)) (*Plan, error) {
 	var expect func(*runs.Entry) *planfile.Expected
 	if op.Job == nil { // else each of a thousand runs would read all those before it
 		op.warnOfInterrupted()
@@ -85,7 +85,7 @@ func (op *Operation) planNew(ctx context.Context, look func(runs.Event)) (*Plan,
 		}
 		expect = planfile.ReadDurations(op.state, op.Program.Cluster.Name)
 	}
-	plan, err := op.MakePlan(ctx, look)
+	plan, err := op.MakePlan(ctx, progress)
 	if err != nil {
 		return nil, err
 	}
@@ -135,7 +135,7 @@ func (op *Operation) warn(summary, detail string) {
 }
 
 // planRest plans the remaining tasks of a past run.
-func (op *Operation) planRest(ctx context.Context, look func(runs.Event)) (*Plan, error) {
+func (op *Operation) planRest(ctx context.Context, progress func(runs.Event)) (*Plan, error) {
 	planPast := runs.PlanResume
 	if op.Abort {
 		planPast = runs.PlanAbort
@@ -143,7 +143,7 @@ func (op *Operation) planRest(ctx context.Context, look func(runs.Event)) (*Plan
 	plan := func() (*runs.Plan, error) {
 		return op.watchPlan(ctx, func(ctx context.Context) (*runs.Plan, error) {
 			env := op.runEnv()
-			env.Looking = look
+			env.Looking = progress
 			return planPast(ctx, op.Program, env, op.Past, op.AcceptChanges)
 		})
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // Refusal is one reason for which repairs would be refused.
@@ -78,7 +79,7 @@ func describeErrors(ds engine.Diagnostics) string {
 	var sentences []string
 	for _, d := range ds {
 		for i, text := range append(strings.Split(cmp.Or(d.Detail, d.Summary), "\n\n"), d.Notes...) {
-			if text = strings.Join(strings.Fields(text), " "); i > 0 {
+			if text = prose.OneLine(text); i > 0 {
 				text = engine.Capitalize(text)
 			}
 			if d.Severity == engine.Error && text != "" {

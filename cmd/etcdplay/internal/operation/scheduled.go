@@ -91,27 +91,27 @@ func (op *Operation) findOldCertificates() (sentences []string) {
 
 // findOutdatedTimers returns a sentence about each timer whose copy of the inventory does not describe the
 // cluster after a run, and about timers and backups on hosts that have lost their members. It contacts no host.
-func (op *Operation) findOutdatedTimers(facts inventory.Facts) (sentences []string) {
+func (op *Operation) findOutdatedTimers(observed inventory.Facts) (sentences []string) {
 	s := SubjectOf(op.Bound, op.Invocation.Inventory, op.Program.Cluster)
 	noted := timers.FindNoted(op.state, s)
-	s.Cluster.Members = facts.Members
-	if facts.Auth != nil {
-		s.Cluster.Auth = *facts.Auth
+	s.Cluster.Members = observed.Members
+	if observed.Auth != nil {
+		s.Cluster.Auth = *observed.Auth
 	}
-	if facts.TLS != nil {
+	if observed.TLS != nil {
 		s.Cluster.Endpoints = slices.Clone(s.Cluster.Endpoints)
 		for i, url := range s.Cluster.Endpoints {
 			s.Cluster.Endpoints[i] = world.WithTLS(url)
 		}
 	}
-	if s.Cluster.ID != "" && facts.ID != "" {
-		s.Cluster.ID = facts.ID
+	if s.Cluster.ID != "" && observed.ID != "" {
+		s.Cluster.ID = observed.ID
 	}
 	isVacated := func(host string) bool {
-		return slices.Contains(op.Program.Cluster.Members, host) && !slices.Contains(facts.Members, host)
+		return slices.Contains(op.Program.Cluster.Members, host) && !slices.Contains(observed.Members, host)
 	}
 	for _, o := range noted {
-		if facts.Auth != nil {
+		if observed.Auth != nil {
 			o.AssumeNoLogin()
 		}
 		if parts := o.FindOutdated(s); len(parts) > 0 {

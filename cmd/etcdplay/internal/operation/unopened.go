@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 )
@@ -41,7 +42,7 @@ func describeFirstError(err error) string {
 		if d.Severity != engine.Error {
 			continue
 		}
-		text := d.Summary + ": " + strings.Join(strings.Fields(d.Detail), " ")
+		text := d.Summary + ": " + prose.OneLine(d.Detail)
 		if d.Subject != nil {
 			return fmt.Sprintf("%s line %d: %s", d.Subject.File, d.Subject.Start.Line, text)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/diag"
@@ -73,7 +74,7 @@ func placeholderOf(v hcl.Variable) string {
 
 // wrap returns a text as indented lines of at most 80 columns; nothing for an empty one.
 func wrap(text, indent string) (lines string) {
-	for line := range strings.Lines(wordwrap.WrapString(strings.Join(strings.Fields(text), " "), uint(80-len(indent)))) {
+	for line := range strings.Lines(wordwrap.WrapString(prose.OneLine(text), uint(80-len(indent)))) {
 		lines += indent + strings.TrimSuffix(line, "\n") + "\n"
 	}
 	return lines

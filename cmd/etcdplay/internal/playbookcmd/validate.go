@@ -1,4 +1,5 @@
-// Package playbookcmd has the commands that help to write and to understand playbooks. They contact no host.
+// Package playbookcmd has the commands that help to write and to understand playbooks. They contact no host. It
+// must not know how a run is carried out.
 package playbookcmd
 
 import (

@@ -1,5 +1,6 @@
 // Package rehearsecmd has the commands that run a playbook on a copy of a cluster: rehearse before a
-// change, and reproduce after one. It changes nothing on real hosts.
+// change, and reproduce after one. It changes nothing on real hosts. It must not know how hosts are copied: package
+// twin does that.
 package rehearsecmd
 
 import (

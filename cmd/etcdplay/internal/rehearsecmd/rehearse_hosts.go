@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/twin"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks"
@@ -132,7 +133,7 @@ func (r *realHosts) unread() (all []rehearsal.Finding) {
 			continue
 		}
 		name := host.Spec.Name
-		why := strings.TrimPrefix(strings.Join(strings.Fields(host.Unread.Error()), " "), "host "+name+": ")
+		why := strings.TrimPrefix(prose.OneLine(host.Unread.Error()), "host "+name+": ")
 		f := rehearsal.Finding{
 			Host: name, Text: fmt.Sprintf("The host could not be read: %s.", strings.TrimRight(why, ".")),
 			Help: "In the rehearsal it has the settings of another member, so faults of its own do not show.", Note: !slices.Contains(r.changed, name),

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/rehearsal"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/eval"
@@ -167,7 +168,7 @@ var sentenceEnd = lazyregexp.New(`([.])\s+[A-Z]|;\s`)
 func splitFinding(text string) (f rehearsal.Finding) {
 	f.Text = text
 	if said, help, ok := strings.Cut(text, "\n\n"); ok {
-		f.Text, f.Help = said, strings.Join(strings.Fields(help), " ")
+		f.Text, f.Help = said, prose.OneLine(help)
 	} else if at := sentenceEnd.FindStringSubmatchIndex(text); at != nil && at[2] >= 0 {
 		f.Text, f.Help = text[:at[3]], strings.TrimSpace(text[at[3]:])
 	} else if at != nil {
@@ -177,7 +178,7 @@ func splitFinding(text string) (f rehearsal.Finding) {
 	return f
 }
 
-// hostsCheck looks at every member's host, whatever the playbook does: a member that could not start
+// hostsCheck observes every member's host, whatever the playbook does: a member that could not start
 // again is a danger to any change.
 const hostsCheck = `playbook "hosts" {
   language = 1

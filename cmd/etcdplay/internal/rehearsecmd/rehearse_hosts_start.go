@@ -130,7 +130,7 @@ func (r *realHosts) keepStarts(findings []rehearsal.Finding) {
 }
 
 // describeStart returns the finding that a member would not start again. isNew says that no task that
-// looks at the real hosts could have found the reason.
+// observations of the real hosts could have found the reason.
 func (r *realHosts) describeStart(ctx context.Context, s *sandbox.Sandbox, h *twin.Host, why error) (f rehearsal.Finding, isNew bool, err error) {
 	name, unit := h.Spec.Name, s.Unit()
 	f.Host = name

@@ -1,5 +1,5 @@
 // Package report has the texts and records about runs that several commands, notices and bug reports
-// share. It only formats.
+// share. It only formats. It must not know where a text goes.
 package report
 
 import (

@@ -64,7 +64,7 @@ func Look(ctx context.Context, cluster []*Run, connect Connect) {
 			if l.Err = down[l.Host]; l.Err == nil {
 				var host conn.Host
 				if host, l.Err = connect(ctx, l.Host); l.Err == nil {
-					l.Err = l.look(ctx, host, r.Ended)
+					l.Err = l.observe(ctx, host, r.Ended)
 				} else {
 					down[l.Host] = l.Err
 				}
@@ -98,8 +98,8 @@ func Look(ctx context.Context, cluster []*Run, connect Connect) {
 // clockSlack is how far the clock of a host may be ahead of the one that has dated the run.
 const clockSlack = time.Hour
 
-// look finds out whether the path still is what the run has left when it ended.
-func (l *Leftover) look(ctx context.Context, host conn.Reader, ended time.Time) error {
+// observe finds out whether the path still is what the run has left when it ended.
+func (l *Leftover) observe(ctx context.Context, host conn.Reader, ended time.Time) error {
 	info, err := host.Stat(ctx, l.Path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

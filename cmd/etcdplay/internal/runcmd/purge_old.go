@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -182,11 +183,5 @@ func reportOpen(ui *console.Console, p *retention.Purge, before time.Time) {
 }
 
 func countRecords(ofRuns, ofFleets int) string {
-	count := func(n int, what string) string {
-		if n != 1 {
-			what += "s"
-		}
-		return fmt.Sprintf("%d %s", n, what)
-	}
-	return count(ofRuns, "run") + " and " + count(ofFleets, "fleet run")
+	return prose.Count(ofRuns, "run") + " and " + prose.Count(ofFleets, "fleet run")
 }

@@ -1,5 +1,5 @@
 // Package runcmd has the commands that plan, approve, carry out and inspect runs. They turn flags into
-// a request; the sequence is that of console.Play.
+// a request; the sequence is that of console.Play. It must not know how tasks are carried out.
 package runcmd
 
 import (

@@ -20,7 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
-// watchEvery is how often watch looks at the journal. It does so without disturbing the run.
+// watchEvery is how often watch reads the journal. It does so without disturbing the run.
 const watchEvery = 200 * time.Millisecond
 
 func watchCommand(ui *console.Console) *cobra.Command {

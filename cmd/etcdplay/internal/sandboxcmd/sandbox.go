@@ -1,4 +1,5 @@
-// Package sandboxcmd has the commands that create, break and remove sandboxes, and the demos.
+// Package sandboxcmd has the commands that create, break and remove sandboxes, and the demos. It must not know how
+// a fault is made: package fault does that.
 package sandboxcmd
 
 import (

@@ -1,4 +1,5 @@
-// Package schedulecmd has the command that runs a playbook every night, by a timer of systemd.
+// Package schedulecmd has the command that runs a playbook every night, by a timer of systemd. It must not know the
+// text of the units: package schedule has that.
 package schedulecmd
 
 import (
@@ -148,7 +149,7 @@ func prepareSchedule(ui *console.Console, ref string, f scheduleFlags) (origin *
 	if err != nil {
 		return nil, nil, err
 	}
-	folder, err := lookAtScheduleHost(in.Ctx, ui, host, f)
+	folder, err := observeScheduleHost(in.Ctx, ui, host, f)
 	if err != nil {
 		return nil, nil, err
 	}

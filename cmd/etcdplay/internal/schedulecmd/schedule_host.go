@@ -88,9 +88,9 @@ done
 exit 0
 `
 
-// lookAtScheduleHost checks that the host can have the timer, and returns the folder for metrics; ""
+// observeScheduleHost checks that the host can have the timer, and returns the folder for metrics; ""
 // for none. It changes nothing.
-func lookAtScheduleHost(ctx context.Context, ui *console.Console, host conn.Host, f scheduleFlags) (string, error) {
+func observeScheduleHost(ctx context.Context, ui *console.Console, host conn.Host, f scheduleFlags) (string, error) {
 	title := timers.HostTitle(f.on)
 	res, err := host.Query(ctx, conn.Command{Argv: []string{"/bin/sh", "-c", scheduleScript, "sh", f.at, f.textfile}})
 	if err != nil {

@@ -1,6 +1,6 @@
 // Package server starts what needs etcd's server: the verbs of tasks/onhost, and the etcd of a sandbox.
 // It also starts scenarios. A release has all these in its companion program, see cmd/companion; any
-// other build links them.
+// other build links them. It must not know the command line.
 package server
 
 import (

@@ -1,6 +1,6 @@
 // Package site is the machine that etcdplay runs on: its environment, its task types, the operator's
 // playbooks and inventories, and the logins to hosts. It only reads them. It prints nothing: what
-// the operator has to know goes to a View.
+// the operator has to know goes to a View. It must not know flags or the terminal.
 package site
 
 import (

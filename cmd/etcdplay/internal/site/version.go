@@ -43,7 +43,7 @@ func findVersion(info *debug.BuildInfo) string {
 
 // moduleVersion is a Go module's version in the form of this program's: a commit without a
 // release is the next release with the commit after a plus sign, which no comparison of
-// versions looks at.
+// versions reads.
 func moduleVersion(v string) string {
 	switch {
 	case !module.IsPseudoVersion(v) && semver.IsValid(v):

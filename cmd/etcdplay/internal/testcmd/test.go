@@ -1,6 +1,6 @@
 // Package testcmd has the command that runs a site's scenarios. It gives each a copy of the site, a
 // sandbox like its inventory, and a process; and it removes all three. What a script can say is in
-// cmd/internal/scenario. Begin reading at runScenarios.
+// cmd/internal/scenario. Begin reading at runScenarios. It must not know how a script is carried out.
 package testcmd
 
 import (

@@ -12,8 +12,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
-// sighting is where a timer has last found its cluster.
-type sighting struct {
+// observation is where a timer has last found its cluster.
+type observation struct {
 	Origin    string   `json:"origin"` // its digest: an updated timer begins anew
 	ID        string   `json:"id"`
 	Endpoints []string `json:"endpoints"`
@@ -31,8 +31,8 @@ type Survey func(id string, endpoints []string) world.Cluster
 // and only if the inventory states none. If the cluster is not found, the result has these members.
 func (o *Origin) Follow(c engine.Cluster, state string, survey Survey) (engine.Cluster, error) {
 	file := filepath.Join(state, "members.json")
-	last := sighting{Origin: conn.HashText(o.Text()), ID: o.ClusterID, Endpoints: c.Endpoints}
-	var kept sighting
+	last := observation{Origin: conn.HashText(o.Text()), ID: o.ClusterID, Endpoints: c.Endpoints}
+	var kept observation
 	if text, err := os.ReadFile(file); err == nil && json.Unmarshal(text, &kept) == nil && kept.Origin == last.Origin {
 		last = kept
 	}
@@ -49,7 +49,7 @@ func (o *Origin) Follow(c engine.Cluster, state string, survey Survey) (engine.C
 		c.Endpoints = last.Endpoints
 		return c, nil
 	}
-	now := sighting{Origin: last.Origin, ID: found.ID}
+	now := observation{Origin: last.Origin, ID: found.ID}
 	for _, m := range found.Members {
 		switch {
 		case m.Endpoint != "": // what it advertises may not be reachable from here
@@ -70,7 +70,7 @@ func (o *Origin) Follow(c engine.Cluster, state string, survey Survey) (engine.C
 func serves(c world.Cluster) bool { return c.Known && c.Budget().Healthy > 0 }
 
 // write leaves the earlier file as it is if the disk is full.
-func (s sighting) write(file string) error {
+func (s observation) write(file string) error {
 	text, _ := json.Marshal(s) // has only strings
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 		return err

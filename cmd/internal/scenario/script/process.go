@@ -30,7 +30,7 @@ type background struct {
 	stdout, stderr bytes.Buffer
 }
 
-// shared is a buffer of a background command that a script may look at.
+// shared is a buffer of a background command that a script may read.
 type shared struct {
 	of  *background
 	buf *bytes.Buffer
@@ -135,7 +135,7 @@ func sendSignal(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(ts.Value(processesKey{}).(processes).named(ts, args[0]).cmd.Process.Signal(signals[args[1]]))
 }
 
-// ends waits for the end of a background command; its output is then looked at
+// ends waits for the end of a background command; its output is then read
 // like that of any command.
 func ends(ts *testscript.TestScript, neg bool, args []string) {
 	if len(args) != 2 || neg {

@@ -42,7 +42,7 @@ func checkHasCommands(file string) error {
 	return errors.New(file + " has no commands; they stand above the first line -- NAME --")
 }
 
-// checkAllEnded fails a script that has not looked at the end of a command that it has begun.
+// checkAllEnded fails a script that has not read the end of a command that it has begun.
 func checkAllEnded(env *testscript.Env) {
 	begun, _ := env.Values[processesKey{}].(processes)
 	for _, name := range slices.Sorted(maps.Keys(begun)) {

@@ -38,7 +38,7 @@ func Swap(ctx context.Context, dir, old, claim string) (conn.Lease, error) {
 	if strings.Contains(claim, "\n") {
 		return conn.Lease{}, errors.New("the claim has more than one line")
 	}
-	if _, err := os.Stat(dir); old != "" && errors.Is(err, fs.ErrNotExist) { // there is no line, and a look creates nothing
+	if _, err := os.Stat(dir); old != "" && errors.Is(err, fs.ErrNotExist) { // there is no line, and reading creates nothing
 		now, uptime, err := bootAndUptime()
 		if err != nil {
 			return conn.Lease{}, err

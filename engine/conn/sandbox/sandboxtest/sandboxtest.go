@@ -1,7 +1,7 @@
 // Package sandboxtest lets a test binary start sandboxes. A sandbox runs its
 // supervisor and its etcd servers from the program that made it; in a test that
 // program is the test binary, which therefore has to answer to the same commands
-// as etcdplay. It knows these two commands, and no test in particular.
+// as etcdplay. It knows these two commands, and no test in particular. It must not know task types.
 //
 // A package whose tests call sandbox.Up has this TestMain:
 //

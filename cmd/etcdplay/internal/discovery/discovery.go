@@ -1,0 +1,261 @@
+// Package discovery finds a cluster from the SSH address of one of its hosts, and changes nothing. It knows how to
+// get from a host to the members, and from those to their hosts. It must not know flags or the terminal.
+//
+// Begin reading at Find.
+package discovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/hcl/inventory"
+	"github.com/etcdplay/etcdplay/tasks/clientcert"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/snapshot"
+)
+
+// Cluster is what was found from the first host, the one whose address was given.
+type Cluster struct {
+	inventory.Draft
+	Pool   *hosts.Pool      // to the hosts of Draft, once they are known
+	Unread map[string]error // why hosts are not in Draft.Found
+	// NotListed is why no member has listed the members, so that they are those in the data of the first host.
+	NotListed error
+
+	address      Address
+	first        engine.HostSpec
+	installation engine.Installation // of the first host
+	certificate  clientcert.Found    // of the first host, if Draft.TLS is on the hosts
+	patience     time.Duration       // for the other hosts
+}
+
+// Find completes a draft that has the logins to hosts and to etcd. The caller closes the pool.
+func Find(ctx context.Context, s *site.Site, at Address, draft inventory.Draft, patience time.Duration) (*Cluster, error) {
+	if err := etcd.CheckCredentials(engine.Cluster{TLS: draft.TLS, Auth: draft.Auth}); err != nil {
+		return nil, engine.Tag(err, runs.ErrInput)
+	}
+	scrub := s.NewScrubber()
+	if password, _ := etcd.Password(draft.Auth); password != "" {
+		scrub.Add(password)
+	}
+	d := &Cluster{Draft: draft, address: at, patience: patience, Pool: s.NewPool(nil, scrub)}
+	d.Pool.KeysApart = true
+	d.User, d.Port = cmp.Or(at.User, d.User), at.port
+	for _, step := range []func(context.Context) error{d.logIn, d.readFirst, d.findMembers, d.readOthers} {
+		if err := step(ctx); err != nil {
+			d.Pool.Close()
+			if errors.Is(ctx.Err(), context.Canceled) {
+				return nil, runs.ErrInterrupted
+			}
+			return nil, err
+		}
+	}
+	d.Name = cmp.Or(d.Name, nameCluster(d.Draft, d.installation))
+	return d, nil
+}
+
+// listHosts returns the hosts of a draft, which need not have a name yet.
+func listHosts(d inventory.Draft) ([]engine.HostSpec, error) {
+	d.Name = cmp.Or(d.Name, "etcd")
+	specs, err := d.Hosts()
+	if err != nil {
+		return nil, engine.Tag(err, runs.ErrInput)
+	}
+	return specs, nil
+}
+
+// logIn sets the first host, and the user if the address has none: one who is not root needs sudo.
+func (d *Cluster) logIn(ctx context.Context) error {
+	alone := d.Draft
+	alone.Members = []engine.MemberSpec{{Name: d.address.Host, PeerURLs: []string{"http://" + net.JoinHostPort(d.address.Host, PeerPort)}}}
+	specs, err := listHosts(alone)
+	if err != nil {
+		return err
+	}
+	d.first, d.Pool = specs[0], d.Pool.HandOver(specs)
+	if d.User != "" {
+		return nil
+	}
+	host, err := d.Pool.Host(ctx, d.first)
+	if err != nil {
+		return err
+	}
+	id, err := host.Query(ctx, conn.Command{Argv: []string{"id", "-un"}})
+	if err != nil {
+		return err
+	}
+	if d.User = strings.TrimSpace(string(id.Stdout)); d.User == "" {
+		return fmt.Errorf("%s does not say who has logged in. Write the user in the address", d.address.Host)
+	}
+	return d.logIn(ctx)
+}
+
+// readFirst reads the member's settings on the first host, and its client certificate unless one was given.
+func (d *Cluster) readFirst(ctx context.Context) (err error) {
+	if d.installation, err = site.FindInstallation(d.Pool, "")(ctx, d.first); err != nil {
+		if strings.Contains(err.Error(), "become_password_env") {
+			err = fmt.Errorf("%w, here with --sudo-password-env", err)
+		}
+		return err
+	}
+	if len(d.listEndpoints()) == 0 && d.installation.Unit == "" && (!d.installation.Running || d.installation.Manager != "") {
+		return engine.Tag(fmt.Errorf("%s has no etcd: none runs, and there is no unit with etcd in its name, no static pod of kubeadm, and no server of k3s or RKE2 with etcd. Name the host of a member", d.address.Host), runs.ErrInput)
+	}
+	isSecure := slices.ContainsFunc(d.listEndpoints(), func(u string) bool { return strings.HasPrefix(u, "https:") })
+	if !isSecure || d.TLS.Files() != (engine.TLSFiles{}) {
+		return nil
+	}
+	host, err := d.Pool.HostForPlan(ctx, d.first)
+	if err != nil {
+		return err
+	}
+	if d.certificate, err = clientcert.Find(ctx, host, engine.Cluster{Unit: d.installation.Unit}); err != nil {
+		return engine.Tag(fmt.Errorf("no client certificate was found on %s: %w. Give one with --cacert, --cert and --key", d.address.Host, err), conn.ErrRefused)
+	}
+	if d.TLS.OnHosts = d.certificate.Files != (engine.TLSFiles{}); !d.certificate.Automatic {
+		d.TLS.Host = d.certificate.Files
+	}
+	return nil
+}
+
+// listEndpoints returns the URLs at which the first host may reach its own member.
+func (d *Cluster) listEndpoints() (all []string) {
+	m := d.installation.Member
+	for _, text := range slices.Concat(m.ClientURLs, m.ListenClientURLs) {
+		u, err := url.Parse(text)
+		if err != nil || u.Scheme != "http" && u.Scheme != "https" {
+			continue
+		}
+		if ip, err := netip.ParseAddr(u.Hostname()); err == nil && ip.IsUnspecified() {
+			u.Host = net.JoinHostPort("127.0.0.1", u.Port())
+		}
+		if !slices.Contains(all, u.String()) {
+			all = append(all, u.String())
+		}
+	}
+	return all
+}
+
+// findMembers asks the member on the first host. If that is down, its data has the members.
+func (d *Cluster) findMembers(ctx context.Context) error {
+	host, err := d.Pool.Host(ctx, d.first)
+	if err != nil {
+		return err
+	}
+	endpoints := d.listEndpoints()
+	if len(endpoints) == 0 { // etcd's default, as after the installation of a package
+		endpoints = []string{"http://localhost:" + ClientPort}
+	}
+	look := d.newLook([]engine.HostSpec{d.first})
+	look.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		c, err := host.Dial(ctx, addr)
+		if _, port, _ := net.SplitHostPort(addr); err != nil { // it may listen only on loopback, with a certificate for addr
+			if c, loopErr := host.Dial(ctx, net.JoinHostPort("127.0.0.1", port)); loopErr == nil {
+				return c, nil
+			}
+		}
+		return c, err
+	}
+	c, err := etcd.ListMembers(ctx, look, endpoints)
+	if err == nil {
+		d.setMembers(c)
+		return nil
+	}
+	d.NotListed = err
+	data, _ := snapshot.ReadHoldings(ctx, host, d.installation.DataDir, "", true) // the first error says more
+	if data.Outline == nil || len(data.Outline.Members) == 0 {
+		return engine.Tag(fmt.Errorf("the members are not known: %w, and %s has no data in %s that lists them. Name the host of another member",
+			err, d.address.Host, cmp.Or(d.installation.DataDir, "its data directory")), conn.ErrUnreachable)
+	}
+	d.ID = data.Cluster
+	for _, m := range data.Outline.Members {
+		d.Members = append(d.Members, engine.MemberSpec{Name: m.Name, PeerURLs: m.PeerURLs})
+	}
+	slices.SortFunc(d.Members, func(a, b engine.MemberSpec) int { return strings.Compare(a.Name, b.Name) })
+	return nil
+}
+
+func (d *Cluster) setMembers(c world.Cluster) {
+	d.ID, d.Members, d.NotListed = c.ID, nil, nil
+	for _, m := range c.Members {
+		d.Members = append(d.Members, engine.MemberSpec{Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs})
+	}
+}
+
+// newLook returns the way to the members on these hosts.
+func (d *Cluster) newLook(specs []engine.HostSpec) engine.Look {
+	c := engine.Cluster{API: 3, TLS: d.TLS, Auth: d.Auth, Unit: d.installation.Unit}
+	for _, spec := range specs {
+		c.Members = append(c.Members, spec.Name)
+	}
+	return runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: specs}, runs.Env{Host: d.Pool.Host, Dial: d.Pool.Dial, Kept: &d.Pool.Kept})
+}
+
+// readOthers reads the hosts of all members. A list from old data is replaced by that of a member that answers.
+func (d *Cluster) readOthers(ctx context.Context) error {
+	specs, err := d.reachHosts(ctx)
+	if err != nil || d.NotListed == nil {
+		return err
+	}
+	var endpoints []string
+	for _, found := range d.Found {
+		endpoints = append(endpoints, found.Member.ClientURLs...)
+	}
+	slices.Sort(endpoints)
+	c, err := etcd.ListMembers(ctx, d.newLook(specs), slices.Compact(endpoints))
+	if err != nil || d.ID != "" && c.ID != d.ID {
+		return nil
+	}
+	d.setMembers(c)
+	_, err = d.reachHosts(ctx)
+	return err
+}
+
+// nameCluster returns a name that says what the cluster is, and that no other one has: the folders of
+// backups and the timers are named after it.
+func nameCluster(d inventory.Draft, first engine.Installation) string {
+	stem := first.Manager
+	if stem == "kubeadm" || strings.HasSuffix(first.Unit, ".static-pod") {
+		stem = "kubernetes"
+	}
+	if stem == "" {
+		stem = findStem(d.Members)
+	}
+	return strings.TrimSuffix(cmp.Or(stem, "etcd")+"-"+d.ID[:min(len(d.ID), 6)], "-")
+}
+
+// findStem returns the words with which the names of all members begin, such as pg-fra of pg-fra-1 and
+// pg-fra2; "" if there are none.
+func findStem(members []engine.MemberSpec) string {
+	var stem []string
+	for _, m := range members {
+		name, _, _ := strings.Cut(strings.ToLower(m.Name), ".")
+		words := strings.FieldsFunc(strings.TrimRight(name, "0123456789"), func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') })
+		switch {
+		case m.Name == "":
+		case stem == nil:
+			stem = append([]string{}, words...)
+		default:
+			n := 0
+			for n < min(len(stem), len(words)) && stem[n] == words[n] {
+				n++
+			}
+			stem = stem[:n]
+		}
+	}
+	return strings.Join(stem, "-")
+}

@@ -1,0 +1,51 @@
+package discovery
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/hcl/inventory"
+)
+
+func TestSSHAddress(t *testing.T) {
+	for text, want := range map[string]string{
+		"ssh://admin@node1":            "ssh://admin@node1",
+		"SSH://node1:2222/":            "ssh://node1:2222",
+		"ssh://admin@[fd00::1]":        "ssh://admin@[fd00::1]",
+		"ssh://admin:hunter2@node1":    "An SSH address with a password is not accepted.",
+		"ssh://admin:hun%ter2@node1":   "The SSH address is not valid.",
+		"ssh://node1:0":                `"ssh://node1:0" has a port that does not exist.`,
+		"ssh://node1/etc":              `"ssh://node1/etc" is not the SSH address of a host.`,
+		"ssh://-F":                     `"ssh://-F" is not the SSH address of a host.`,
+		"ssh://":                       `"ssh://" is not the SSH address of a host.`,
+		"ssh://node1 https://node2:23": "An SSH address must be the only address.",
+	} {
+		a, err := ParseAddress(strings.Fields(text))
+		if err != nil && err.Error() != want || err == nil && a.String() != want {
+			t.Errorf("%s: got %v, %v, want %s", text, a, err, want)
+		}
+	}
+}
+
+func TestNameCluster(t *testing.T) {
+	for _, c := range []struct {
+		members string
+		first   engine.Installation
+		want    string
+	}{
+		{"cp1 cp2", engine.Installation{Unit: "etcd.static-pod"}, "kubernetes-3f2a1b"},
+		{"n1-8c1f n2-77aa", engine.Installation{Manager: "k3s"}, "k3s-3f2a1b"},
+		{"PG-fra-1.example.com pg-fra2.example.com", engine.Installation{}, "pg-fra-3f2a1b"},
+		{"anna bert anna2", engine.Installation{}, "etcd-3f2a1b"},
+		{"10.0.0.1", engine.Installation{}, "etcd-3f2a1b"},
+	} {
+		d := inventory.Draft{ID: "3f2a1b9c"}
+		for name := range strings.FieldsSeq(c.members) {
+			d.Members = append(d.Members, engine.MemberSpec{Name: name})
+		}
+		if got := nameCluster(d, c.first); got != c.want {
+			t.Errorf("%s: got %s, want %s", c.members, got, c.want)
+		}
+	}
+}

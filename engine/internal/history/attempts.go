@@ -1,0 +1,135 @@
+package history
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+)
+
+// Attempt is the end of an attempt, according to the journal.
+type Attempt struct {
+	Done   *DoneLine // nil if it failed
+	Fail   FailLine
+	status outcome.Status // if it failed
+	began  time.Time
+	intent IntentLine // the line before the change was sent; empty if there is none
+}
+
+// addFailure adds a failed attempt.
+func (f *State) addFailure(l FailLine, status outcome.Status) {
+	a := Attempt{Fail: l, status: status, began: f.paused, intent: f.Open[l.Task]}
+	if !a.intent.At.IsZero() {
+		a.began = a.intent.At
+	}
+	if a.began.Before(f.processBegan()) {
+		a.began = l.At // this process has only found how it ended
+	}
+	f.Attempts = append(f.Attempts, a)
+	f.failing[l.Task] = true
+}
+
+// addFailureOnce adds the failure that ended a phase or a process, unless the attempt has a line
+// of its own. Tasks that change nothing have none.
+func (f *State) addFailureOnce(l FailLine, status outcome.Status) {
+	if l.Task != "" && !f.failing[l.Task] {
+		f.addFailure(l, status)
+	}
+}
+
+// addCutOff adds the attempts that the last process had begun when it ended.
+func (f *State) addCutOff(ended time.Time) {
+	for _, task := range slices.Sorted(maps.Keys(f.Open)) {
+		if l := f.Open[task]; !f.failing[task] && !l.At.Before(f.processBegan()) {
+			f.addFailure(FailLine{Task: task, Host: l.Host, Message: "the process ended before the task did", At: ended}, outcome.UnknownEnd)
+		}
+	}
+	clear(f.failing)
+}
+
+// notePause remembers when a task ended or a phase or process began. A task that has no line at
+// its beginning has begun then.
+func (f *State) notePause(kind string, at time.Time) {
+	switch kind {
+	case "incarnation", "phase", "done", "fail":
+		f.paused = at
+	}
+}
+
+// processBegan returns when the last process began.
+func (f *State) processBegan() time.Time {
+	if len(f.Processes) == 0 {
+		return time.Time{}
+	}
+	return f.Processes[len(f.Processes)-1].At
+}
+
+// Task returns the attempt for a Record.
+func (a *Attempt) Task() (RecordedTask, error) {
+	if a.Done != nil {
+		t, err := a.Done.task()
+		t.Attempt, t.Rules = a.Done.Attempt, a.intent.Verdict.Checks
+		return t, err
+	}
+	i := &a.intent
+	return RecordedTask{
+		Address: a.Fail.Task, Type: i.Type, Effect: i.Effect, Host: a.Fail.Host, Status: a.status, Message: a.Fail.Message,
+		At: a.Fail.At, Elapsed: a.Fail.At.Sub(a.began), Phase: i.Phase, Place: i.Place, Attempt: i.Attempt, Rules: i.Verdict.Checks,
+		Results: cty.NullVal(cty.EmptyObject),
+	}, nil
+}
+
+func (l FailLine) status() outcome.Status {
+	if l.Effect == EffectUnknown {
+		return outcome.UnknownEnd
+	}
+	return outcome.Failed
+}
+
+// DescribeChanges lists every task that has changed something, wholly or in part, but for
+// those in except.
+func (f *State) DescribeChanges(except []string) (notes []string) {
+	told := map[string]bool{}
+	for _, address := range slices.Concat(except, slices.Sorted(maps.Keys(f.Open))) {
+		told[address] = true
+	}
+	for _, address := range f.Order {
+		if l := f.Done[address]; l.Changed && !told[address] && !evaluate.IsHook(address) {
+			told[address], notes = true, append(notes, l.describe())
+		}
+	}
+	for i, h := range f.Attempts {
+		l, how := h.Done, ""
+		switch {
+		case l == nil && (h.Fail.Effect == EffectPartial || h.Fail.Effect == EffectThere) && h.intent.Task != "":
+			l, how = &DoneLine{Task: h.Fail.Task, Type: h.intent.Type, Host: h.Fail.Host, Place: h.intent.Place}, ": it failed after it had changed something"
+		case l == nil || !l.Changed:
+			continue
+		}
+		if told[l.Task] || l.Place != engine.InPhase || evaluate.IsHook(l.Task) {
+			continue
+		}
+		cleaned := slices.ContainsFunc(f.Attempts[i:], func(a Attempt) bool {
+			return a.Done != nil && a.Done.Changed && a.Done.Place != engine.InPhase
+		})
+		if cleaned {
+			how += "; the rescue of its phase may have undone it"
+		}
+		told[l.Task], notes = true, append(notes, l.describe()+how)
+	}
+	return notes
+}
+
+func (l DoneLine) describe() string {
+	text := fmt.Sprintf("%s (%s)", l.Task, l.Type)
+	if l.Host != "" {
+		text += " on " + l.Host
+	}
+	return text
+}

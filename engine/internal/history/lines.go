@@ -1,0 +1,237 @@
+package history
+
+import (
+	"encoding/json"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/engine/world"
+)
+
+// The lines of a run's journal. "t" is the kind of a line. An older release skips kinds
+// and fields that it does not know, so a new one must be safe to skip.
+
+// runLine is the first line.
+type runLine struct {
+	V          int                 `json:"v"`
+	T          string              `json:"t"` // "run"
+	ID         string              `json:"id"`
+	StartedAt  time.Time           `json:"started_at"`
+	User       string              `json:"user"`
+	Rehearsal  bool                `json:"rehearsal,omitempty"`
+	Invocation Invocation          `json:"invocation"`
+	Playbook   playbookLine        `json:"playbook"`
+	Cluster    string              `json:"cluster"`
+	Inventory  string              `json:"inventory"`
+	Templates  map[string]string   `json:"templates,omitempty"`
+	Inputs     []InputLine         `json:"inputs,omitempty"`
+	Changes    []engine.SiteChange `json:"changes,omitempty"` // by site playbooks
+	Apart      bool                `json:"apart,omitempty"`   // it changes nothing that another run depends on
+	Fleet      string              `json:"fleet,omitempty"`
+	Mirrored   bool                `json:"mirrored,omitempty"` // see Fleet.Mirror
+	PlanHash   string              `json:"plan_hash,omitempty"`
+	Approvals  []Approval          `json:"approvals,omitempty"` // of that plan
+	Key        []byte              `json:"key"`                 // for the hashes of sensitive inputs
+}
+
+type playbookLine struct {
+	Name     string `json:"name"`
+	Version  string `json:"version,omitempty"`
+	Language int    `json:"language"`
+	File     string `json:"file"`
+	Digest   string `json:"digest"`
+}
+
+// InputLine is the value of a variable; of a sensitive one, only a keyed hash.
+type InputLine struct {
+	Name      string        `json:"name"`
+	Value     journal.Value `json:"value"`
+	Source    string        `json:"source"`
+	Sensitive bool          `json:"sensitive,omitempty"`
+	HMAC      []byte        `json:"hmac,omitempty"`
+}
+
+// IncarnationLine is the first line of each process that works on the run.
+type IncarnationLine struct {
+	T         string    `json:"t"` // "incarnation"
+	N         int       `json:"n"`
+	Operation string    `json:"operation"` // run, resume, abort
+	PID       int       `json:"pid"`
+	User      string    `json:"user"`
+	At        time.Time `json:"at"`
+}
+
+// PhaseLine is the state of a phase. "failed" is written after its rescue and always
+// have run: from then on the tasks that it names count as not run.
+type PhaseLine struct {
+	T       string     `json:"t"` // "phase"
+	Key     string     `json:"key"`
+	Name    string     `json:"name,omitempty"`
+	State   PhaseState `json:"state"`
+	Task    string     `json:"task,omitempty"`    // which failed
+	Message string     `json:"message,omitempty"` // why
+	Tasks   []string   `json:"tasks,omitempty"`   // addresses without keys
+	At      time.Time  `json:"at"`
+}
+
+// PhaseState is how far a phase has come.
+type PhaseState string
+
+const (
+	PhaseBegun    PhaseState = "begun"
+	PhaseRescuing PhaseState = "rescuing"
+	PhaseFailed   PhaseState = "failed"
+	PhaseOK       PhaseState = "ok"
+	PhaseSkipped  PhaseState = "skipped"
+)
+
+// IntentLine is on disk before the first byte of an effect is sent.
+type IntentLine struct {
+	T       string          `json:"t"` // "intent"
+	Task    string          `json:"task"`
+	Type    string          `json:"type"`
+	Effect  engine.Effect   `json:"effect"`
+	Host    string          `json:"host,omitempty"`
+	Phase   string          `json:"phase,omitempty"`
+	Place   engine.Place    `json:"place"`
+	Attempt int             `json:"attempt"`
+	Args    journal.Value   `json:"args"`
+	State   json.RawMessage `json:"state"`
+	Verdict world.Verdict   `json:"verdict"`
+	Budget  world.Budget    `json:"budget"`
+	// Meanwhile is the budget while the change is made, if that stops a member.
+	Meanwhile *world.Budget `json:"meanwhile,omitempty"`
+	At        time.Time     `json:"at"`
+}
+
+// DoneLine is on disk before the task is reported as done.
+type DoneLine struct {
+	T       string         `json:"t"` // "done"
+	Task    string         `json:"task"`
+	Type    string         `json:"type"`
+	Effect  engine.Effect  `json:"effect"`
+	Host    string         `json:"host,omitempty"`
+	Phase   string         `json:"phase,omitempty"`
+	Place   engine.Place   `json:"place"`
+	Status  outcome.Status `json:"status"`
+	How     outcome.How    `json:"how,omitempty"`
+	Changed bool           `json:"changed"`
+	Attempt int            `json:"attempt,omitempty"`
+	Results journal.Value  `json:"results"`
+	Elapsed time.Duration  `json:"elapsed_ns"`
+	Budget  *world.Budget  `json:"budget,omitempty"`  // afterwards, if the task changed it
+	Members *MembersLine   `json:"members,omitempty"` // expected afterwards, if the task changed them
+	At      time.Time      `json:"at"`
+}
+
+// FailLine ends an attempt that failed. If its effect is unknown, the intent before it
+// stays open.
+type FailLine struct {
+	T       string       `json:"t"` // "fail"
+	Task    string       `json:"task"`
+	Host    string       `json:"host,omitempty"`
+	Effect  FailEffect   `json:"effect"`
+	Message string       `json:"message"`
+	Members *MembersLine `json:"members,omitempty"` // expected after, where they changed
+	At      time.Time    `json:"at"`
+}
+
+// FailEffect is what a failed attempt has left.
+type FailEffect string
+
+const (
+	EffectNone    FailEffect = "none"
+	EffectPartial FailEffect = "partial"
+	EffectThere   FailEffect = "there" // the change was made, and a check after it failed
+	EffectUnknown FailEffect = "unknown"
+)
+
+// LoopLine is the keys of a loop when it began.
+type LoopLine struct {
+	T    string   `json:"t"` // "loop"
+	Task string   `json:"task"`
+	Keys []string `json:"keys"`
+}
+
+// AskLine is on disk before the operator is asked.
+type AskLine struct {
+	T        string    `json:"t"` // "ask"
+	Task     string    `json:"task"`
+	Question string    `json:"question"`
+	Typed    string    `json:"typed,omitempty"` // what has to be typed
+	At       time.Time `json:"at"`
+}
+
+// AnswerLine is the operator's answer to a question.
+type AnswerLine struct {
+	T        string    `json:"t"` // "answer"
+	Task     string    `json:"task"`
+	Question string    `json:"question"`
+	Answer   string    `json:"answer"`
+	Yes      bool      `json:"yes"`
+	By       string    `json:"by"`
+	At       time.Time `json:"at"`
+}
+
+// OverrideLine is a warning or difference that the operator accepted.
+type OverrideLine struct {
+	T    string    `json:"t"` // "override"
+	Text string    `json:"text"`
+	By   string    `json:"by"`
+	At   time.Time `json:"at"`
+}
+
+// StopLine is the last line of a process; the run can be resumed.
+type StopLine struct {
+	T       string         `json:"t"` // "stop"
+	Status  outcome.Status `json:"status"`
+	Task    string         `json:"task,omitempty"`
+	Host    string         `json:"host,omitempty"`
+	Message string         `json:"message"`
+	Exposed time.Duration  `json:"exposed_ns"`
+	Outage  time.Duration  `json:"no_quorum_ns,omitempty"`
+	Exit    int            `json:"exit,omitempty"` // the exit code of the process
+	At      time.Time      `json:"at"`
+}
+
+// EndLine closes the run for good.
+type EndLine struct {
+	T       string         `json:"t"` // "end"
+	State   RunState       `json:"state"`
+	Outputs *journal.Value `json:"outputs,omitempty"`
+	Exposed time.Duration  `json:"exposed_ns"`
+	Outage  time.Duration  `json:"no_quorum_ns,omitempty"`
+	At      time.Time      `json:"at"`
+}
+
+// SpareLine says that a survey between the tasks found the cluster unable to tolerate a
+// failure, still unable, or able again.
+type SpareLine struct {
+	T      string       `json:"t"` // "spare"
+	Budget world.Budget `json:"budget"`
+	At     time.Time    `json:"at"`
+}
+
+// GoneLine says that finished tasks have lost their effects: they count as not run from
+// then on.
+type GoneLine struct {
+	T     string    `json:"t"` // "gone"
+	Tasks []string  `json:"tasks"`
+	At    time.Time `json:"at"`
+}
+
+// FoundLine is the cluster of a run that began without a quorum: its ID was known, but its
+// members were not certain.
+type FoundLine struct {
+	T       string    `json:"t"` // "found"
+	Cluster string    `json:"cluster"`
+	At      time.Time `json:"at"`
+}
+
+// OutsideLine is written before such a task begins.
+type OutsideLine struct {
+	T string `json:"t"` // "outside"
+	OutsideTask
+}

@@ -1,0 +1,180 @@
+package history
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+)
+
+// A rescue undoes only what its run has done. So it has to tell three kinds of unfinished
+// tasks apart: one that was not reached has the status skipped, one that failed before it
+// changed anything has changed = false, and any other has changed = null.
+
+// trace is what the attempts at a change have left, since its phase began last.
+type trace struct {
+	sent bool // the last attempt was begun, and is not known to be without effect
+	left bool // an attempt has failed, and had an effect or may have had one
+}
+
+// NoteTrace follows a line of the journal.
+func (f *State) NoteTrace(line any) {
+	switch l := line.(type) {
+	case IntentLine:
+		f.traces[l.Task] = trace{sent: true, left: f.traces[l.Task].left}
+	case FailLine:
+		f.traces[l.Task] = trace{left: f.traces[l.Task].left || l.Effect != EffectNone}
+	}
+}
+
+// IsUntouched reports whether no attempt at the task can have had an effect.
+func (f *State) IsUntouched(address string) bool { return f.traces[address] == trace{} }
+
+// FailedResults returns the results of a round that has failed.
+func (f *State) FailedResults(t *engine.Task, address string) cty.Value {
+	v := evaluate.NullResults(t, outcome.Failed)
+	if t.Call != nil || !f.IsUntouched(address) || evaluate.ResultTypes(t)["changed"] != cty.Bool {
+		return v
+	}
+	attrs := v.AsValueMap()
+	attrs["changed"] = cty.False
+	return cty.ObjectVal(attrs)
+}
+
+// unfinishedResults returns the results of a round whose end is not recorded.
+func (f *State) unfinishedResults(t *engine.Task, address string) cty.Value {
+	_, sent := f.traces[address]
+	failed := slices.ContainsFunc(f.Attempts, func(a Attempt) bool { return evaluate.BelongsTo(a.Fail.Task, []string{address}) })
+	if !sent && !failed && !f.HasBegun(address) {
+		return evaluate.NullResults(t, outcome.Skipped)
+	}
+	return f.FailedResults(t, address)
+}
+
+// RestoreResults puts the recorded results of a task into s, without running anything.
+func (f *State) RestoreResults(prefix string, t *engine.Task, s *engine.Scope) error {
+	base := prefix + "task." + t.Name
+	one := func(address string) (cty.Value, error) {
+		l, ok := f.Done[address]
+		if !ok {
+			return f.unfinishedResults(t, address), nil
+		}
+		if l.Status != outcome.OK {
+			return evaluate.NullResults(t, l.Status), nil
+		}
+		v, err := l.Results.Decode()
+		if err != nil {
+			return cty.NilVal, outcome.Errorf(outcome.ErrState, "results of %s: %w", address, err)
+		}
+		return ConvertResults(t, v)
+	}
+	if !t.Looping() {
+		v, err := one(base)
+		s.Tasks[t.Name] = v
+		return err
+	}
+	results := map[string]cty.Value{}
+	keys := f.Loops[base]
+	for _, k := range keys {
+		v, err := one(fmt.Sprintf("%s[%q]", base, k))
+		if err != nil {
+			return err
+		}
+		results[k] = v
+	}
+	s.Tasks[t.Name] = evaluate.LoopResults(t, keys, results)
+	return nil
+}
+
+// IsStillNeeded reports whether a task that is not finished, or an output, refers
+// to t.
+func (f *State) IsStillNeeded(p *engine.Program, prefix string, t *engine.Task) bool {
+	for i, ph := range p.Phases {
+		state := f.Phases[fmt.Sprintf("%sphase[%d]", prefix, i)].State
+		if state == PhaseSkipped || state == PhaseOK {
+			continue
+		}
+		for _, other := range slices.Concat(ph.Tasks, ph.Rescue, ph.Always) {
+			if !f.IsDone(prefix+"task."+other.Name) && evaluate.TaskRefersTo(other, t.Name) {
+				return true
+			}
+		}
+		if state == "" && evaluate.ExprRefersTo(ph.When, t.Name) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(p.Outputs, func(o *engine.Output) bool { return evaluate.ExprRefersTo(o.Value, t.Name) })
+}
+
+// ConvertResults returns recorded results in the form that the type has now. A result that
+// was added in a later release than the run's is null: the run's playbook does not use it.
+// A result of another type is an error.
+func ConvertResults(t *engine.Task, v cty.Value) (cty.Value, error) {
+	if t.Call != nil {
+		return v, nil
+	}
+	attrs := map[string]cty.Value{}
+	for name, ty := range t.Type.ResultType().AttributeTypes() {
+		if !v.Type().HasAttribute(name) {
+			attrs[name] = cty.NullVal(ty)
+			continue
+		}
+		now, ok := extendValue(v.GetAttr(name), ty)
+		if !ok {
+			return cty.NilVal, outcome.Errorf(outcome.ErrDrift, "the journal has result %q as %s, and this version of etcdplay has it as %s", name,
+				v.GetAttr(name).Type().FriendlyName(), ty.FriendlyName())
+		}
+		attrs[name] = now
+	}
+	return cty.ObjectVal(attrs), nil
+}
+
+// extendValue returns a value with the type ty, whose objects may have more attributes: these
+// are null. ok is false if the types differ in any other way.
+func extendValue(v cty.Value, ty cty.Type) (extended cty.Value, ok bool) {
+	have := v.Type()
+	switch {
+	case have.Equals(ty):
+		return v, true
+	case have.IsObjectType() && ty.IsObjectType():
+		for name := range have.AttributeTypes() {
+			if !ty.HasAttribute(name) {
+				return v, false
+			}
+		}
+	case !have.IsListType() || !ty.IsListType():
+		return v, false
+	}
+	v, marks := v.Unmark()
+	switch {
+	case v.IsNull():
+		return cty.NullVal(ty).WithMarks(marks), true
+	case have.IsListType():
+		elements := []cty.Value{}
+		for _, e := range v.Elements() {
+			e, ok := extendValue(e, ty.ElementType())
+			if !ok {
+				return v, false
+			}
+			elements = append(elements, e)
+		}
+		if len(elements) == 0 {
+			return cty.ListValEmpty(ty.ElementType()).WithMarks(marks), true
+		}
+		return cty.ListVal(elements).WithMarks(marks), true
+	}
+	attrs := map[string]cty.Value{}
+	for name, to := range ty.AttributeTypes() {
+		attrs[name] = cty.NullVal(to)
+		if have.HasAttribute(name) {
+			if attrs[name], ok = extendValue(v.GetAttr(name), to); !ok {
+				return v, false
+			}
+		}
+	}
+	return cty.ObjectVal(attrs).WithMarks(marks), true
+}

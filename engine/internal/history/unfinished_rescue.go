@@ -1,0 +1,110 @@
+package history
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+)
+
+// If a task of rescue or always fails, the others still run. Then something that it should
+// have undone remains, such as a member that was added and cannot be removed without a
+// quorum, and the phase cannot begin again beside it. So a resumed run first repeats the
+// failed tasks, with the results that the phase's tasks had.
+
+// failedPhase is what is recorded about the tasks of a phase when it fails.
+type failedPhase struct {
+	done  map[string]DoneLine
+	order []string
+	loops map[string][]string
+}
+
+// changeState updates what is recorded about a phase's tasks after a new state of the phase.
+func (f *State) changeState(l PhaseLine, before PhaseState) {
+	switch {
+	case l.State == PhaseRescuing && before == PhaseFailed:
+		f.restorePhase(l.Key)
+	case l.State == PhaseFailed:
+		f.forgetPhase(l)
+	default:
+		delete(f.Failed, l.Key)
+	}
+}
+
+// forgetPhase makes the tasks of a failed phase count as not run, because the phase begins
+// again. A task that has added a member stays done if rescue did not remove that member.
+func (f *State) forgetPhase(l PhaseLine) {
+	past := failedPhase{done: map[string]DoneLine{}, loops: map[string][]string{}}
+	still := f.MembersAddedBy(l.Tasks)
+	for address, d := range f.Done {
+		if evaluate.BelongsTo(address, l.Tasks) {
+			past.done[address] = d
+		}
+	}
+	for address, keys := range f.Loops {
+		if evaluate.BelongsTo(address, l.Tasks) {
+			past.loops[address] = keys
+		}
+	}
+	var order []string
+	for _, address := range f.Order {
+		_, stays := still[address]
+		if evaluate.BelongsTo(address, l.Tasks) {
+			past.order = append(past.order, address)
+		}
+		if stays || !evaluate.BelongsTo(address, l.Tasks) {
+			order = append(order, address)
+		}
+	}
+	DeleteTasks(f.Done, l.Tasks)
+	DeleteTasks(f.Loops, l.Tasks)
+	DeleteTasks(f.Answers, l.Tasks)
+	DeleteTasks(f.Phases, l.Tasks)
+	for address := range still {
+		if d, ok := past.done[address]; ok {
+			f.Done[address] = d
+		}
+	}
+	f.Order = order
+	f.Failed[l.Key] = past
+}
+
+// restorePhase undoes forgetPhase, because the phase's rescue continues.
+func (f *State) restorePhase(key string) {
+	past := f.Failed[key]
+	for _, address := range past.order {
+		if _, ok := f.Done[address]; !ok {
+			f.Order = append(f.Order, address)
+		}
+		f.Done[address] = past.done[address]
+	}
+	maps.Copy(f.Loops, past.loops)
+	delete(f.Failed, key)
+}
+
+// HasUnfinishedRescue reports whether the rescue of the phase has to be finished first: its
+// process died during it, or a task of it failed that should have changed something.
+func (f *State) HasUnfinishedRescue(ph *engine.Phase, prefix, key string) bool {
+	if state := f.Phases[key].State; state != PhaseFailed {
+		return state == PhaseRescuing
+	}
+	past, ok := f.Failed[key]
+	return ok && slices.ContainsFunc(slices.Concat(ph.Rescue, ph.Always), func(t *engine.Task) bool {
+		return evaluate.TaskMayChange(t) && !past.hasEnded(t, prefix+"task."+t.Name)
+	})
+}
+
+// hasEnded reports whether every round of the task has ended.
+func (p failedPhase) hasEnded(t *engine.Task, address string) bool {
+	if !t.Looping() {
+		_, ok := p.done[address]
+		return ok
+	}
+	keys, ok := p.loops[address]
+	return ok && !slices.ContainsFunc(keys, func(key string) bool {
+		_, ok := p.done[fmt.Sprintf("%s[%q]", address, key)]
+		return !ok
+	})
+}

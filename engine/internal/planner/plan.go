@@ -1,0 +1,207 @@
+package planner
+
+import (
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/secret"
+	"github.com/etcdplay/etcdplay/engine/world"
+)
+
+// Plan is what a run would do, as far as that is known before.
+type Plan struct {
+	Program  *engine.Program
+	Identity engine.Identity // of the run
+	Before   world.Budget    // of the cluster now
+	Cluster  world.Cluster   // now; Before is its budget
+	Entries  []Entry         // in the order in which they would run
+	Outputs  []PlannedOutput
+	Counts   Counts
+	Headline Headline // zero if the playbook states none, and for the rest of a past run
+	// Failed is the first thing that would stop the run: a condition that does not hold,
+	// a refusal, an unreachable host. Entries ends there.
+	Failed engine.Diagnostics
+	Notes  engine.Diagnostics // warnings
+
+	cause error // why Failed is set, for the exit code; nil if it is not
+}
+
+// ChangesSomething reports whether the run would change anything if no task of it fails.
+func (p *Plan) ChangesSomething() bool {
+	for e := range p.usualEntries() {
+		if e.mayChange() && (e.Needed || e.Open) {
+			return true
+		}
+	}
+	return false
+}
+
+// MayChange reports whether the run could change anything: also after a failure, and where
+// nothing has to be changed now.
+func (p *Plan) MayChange() bool {
+	return slices.ContainsFunc(p.Entries, func(e Entry) bool {
+		return e.Kind == TaskEntry && e.Open || e.mayChange() && !e.Closes
+	})
+}
+
+// FirstObstacle returns the first task that the plan has gone past although it would fail or be refused in the
+// present state, and why; nil if there is none. A plan goes past a task that only perhaps runs, and past any
+// task of a past run.
+func (p *Plan) FirstObstacle() (e *Entry, why string) {
+	for e := range p.usualEntries() {
+		if refusal := e.Verdict.Err(); refusal != nil && !e.Skipped {
+			return e, prose.OneLine(refusal.Error())
+		}
+		if e.Doubt != "" {
+			return e, e.Doubt
+		}
+	}
+	return nil, ""
+}
+
+// mayChange reports whether the entry is a task of this run that is there to change something.
+func (e *Entry) mayChange() bool {
+	return e.Kind == TaskEntry && !e.Skipped && !e.Recorded && (e.Effect == engine.Change || e.Effect == engine.Destroy)
+}
+
+// usualEntries returns the entries without those that only follow a failure: the tasks of rescue,
+// and those of the playbooks that these call.
+func (p *Plan) usualEntries() iter.Seq[*Entry] {
+	return func(yield func(*Entry) bool) {
+		rescue := ""
+		for i := range p.Entries {
+			e := &p.Entries[i]
+			switch {
+			case rescue != "" && strings.HasPrefix(e.Address, rescue+"/"):
+			case e.Place == engine.InRescue && e.Perhaps:
+				rescue = e.Address
+			case !yield(e):
+				return
+			}
+		}
+	}
+}
+
+// Entry is one task or heading of a plan.
+type Entry struct {
+	Kind    EntryKind
+	Depth   int    // 0, or one more for each playbook called
+	Number  int    // of a task, counted within its playbook
+	Address string // `task.join["b"]/task.add`
+	Name    string // what to show: `task.stop["demo-etcd-1"]`; of a phase its name
+	Type    string
+	Effect  engine.Effect
+	Role    engine.Role
+	Adapts  bool   // what it does depends on what changes by itself; see engine.Type
+	Host    string // "" if none
+	Place   engine.Place
+	Perhaps bool // whether it runs is known only during the run
+	Skipped bool // its when is false
+	Needed  bool // of a change: false if nothing has to be changed
+	ByModel bool // a read that the model answers, after a planned change
+	Later   bool // a read whose answer is known only during the run
+	// The next fields are set in the plan of a resume or an abort only.
+	Recorded bool          // done, according to the journal
+	Open     bool          // begun, and its end is not recorded
+	Owed     bool          // a phase whose rescue is finished first
+	Closes   bool          // a phase whose rescue runs before an abort closes the run, or an open task of it
+	Others   string        // skipped, because this member was added by somebody else
+	Doubt    string        // why it would fail in the present state
+	Summary  string        // one line
+	Action   engine.Action // for the top of the plan
+	// Own marks a command, or a step that a site has added. Unjudged marks a command on a member's host:
+	// how many failures the cluster tolerates meanwhile is not known.
+	Own, Unjudged bool
+	LeftOut       string // what it would do, if a rehearsal leaves it out
+	Evidence      bool   // a read that the operator needs to see
+	Details       []engine.Detail
+	Lists         map[string][]string // see engine.Planned
+	Diff          *engine.Diff
+	Diffs         []engine.Diff // of a task that writes several files
+	Waits         []string      // addresses of the tasks whose results its arguments wait for
+	Checks        []string      // "postcondition is checked during the run"
+	Verdict       world.Verdict
+	// Before and After are the healthy voters and the quorum around a change of the
+	// members, or a stop or start of one; nil for other tasks.
+	Before, After *world.Budget
+	// During is the budget while the task has a healthy member stopped; nil if it has none.
+	During *world.Budget
+
+	Timeout  time.Duration // after which the task is given up; zero if it never is
+	Parallel int           // how many rounds of the task run at the same time; zero means one
+	Bytes    int64         // of the largest database, for what takes longer with more data; zero if not known
+	// Halfway is the cluster after the change, nil for a task that changes nothing; Cleanup is
+	// what an abort would run if the run ended at this task.
+	Halfway *world.Halfway
+	Cleanup []Cleanup
+
+	Args    cty.Value // as planned, to compare the run with it; unknown where not known yet
+	Results cty.Value // as predicted
+	Secrets []string  // see engine.Planned
+
+	Definition *engine.Type // the type that Type names; nil for a phase, and in a plan that was read from a file
+
+	hooks hookMoment
+}
+
+// Cleanup is a task of rescue or always that runs if a run is aborted.
+type Cleanup struct {
+	Address string
+	Host    string
+	Starts  bool // it starts a member that the plan has stopped
+	Perhaps bool // whether it runs depends on how far the run had come
+}
+
+// EntryKind tells headings from tasks.
+type EntryKind string
+
+const (
+	PhaseEntry EntryKind = "phase"
+	TaskEntry  EntryKind = "task"
+	CallEntry  EntryKind = "call" // a task of type playbook; its own tasks follow, one deeper
+)
+
+// PlannedOutput is one output of the playbook; unknown if it is known only during the run.
+type PlannedOutput struct {
+	Name      string
+	Value     cty.Value
+	Sensitive bool
+	Waits     []string // addresses of the tasks it waits for
+}
+
+// Counts sums up what the run does if no task fails. A change that is already there is not counted.
+type Counts struct {
+	Reads       int `json:"reads"`
+	Checks      int `json:"checks"`
+	Changes     int `json:"changes"`
+	Destructive int `json:"destructive"`
+	Questions   int `json:"questions"`
+	// Done is the tasks that a resume finds done, Open those that it finds begun. An open
+	// task is counted by its effect too.
+	Done int `json:"done,omitempty"`
+	Open int `json:"open,omitempty"`
+}
+
+// ExitCode is the exit code of the program that made this plan and no more.
+func (p *Plan) ExitCode() int { return outcome.ExitCode(p.cause) }
+
+// Err returns why the plan cannot be run; nil if it can.
+func (p *Plan) Err() error { return p.cause }
+
+// MaskDetails returns details without the values of those that have the name of a secret.
+func MaskDetails(details []engine.Detail) []engine.Detail {
+	details = slices.Clone(details)
+	for i, d := range details {
+		if secret.IsName(d.Name) {
+			details[i].Value = secret.Masked
+		}
+	}
+	return details
+}

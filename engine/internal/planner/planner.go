@@ -1,0 +1,391 @@
+// Package planner finds out what a run would do. It knows the order of tasks, and answers them from the live hosts
+// until the first change, and from a model after it. It must not know how to change a host or write a journal.
+package planner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/observe"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/world"
+)
+
+// errPlanned ends the walk after Plan.Failed was set.
+var errPlanned = errors.New("the run would stop here")
+
+// errClosed ends the walk of an abort's plan where the run had stopped.
+var errClosed = errors.New("the run is closed here")
+
+// Env is what a plan needs. It has no way to change a host, to write a journal or to ask the operator.
+type Env struct {
+	observe.Access
+	Containment  evaluate.Containment
+	Data         func(context.Context, engine.Look) (world.Data, error) // may be nil
+	SimpleTokens func(context.Context, engine.Look, world.Cluster) bool // may be nil
+	// Report is called when the observation for an entry begins. It may set Say and Progress.
+	Report func(Entry, *engine.Look) (end func())
+}
+
+// planner is the state of one plan while it is made.
+type planner struct {
+	env       Env
+	plan      *Plan
+	world     *world.World  // after the planned changes, also those that are perhaps made
+	without   *world.World  // after those that are certain only; nil if all are
+	changed   bool          // a change is planned: from here on the model answers
+	begun     world.Cluster // before the first change
+	largest   int64         // bytes of the largest file that was read about
+	alongside []string      // the hosts whose members other rounds of a parallel task may have stopped
+	resumed   *pastRun      // nil for a new run
+
+	attrs    map[hostFolder]conn.Attr // that the planned changes give to folders
+	dataRead map[string]bool          // the hosts of which planDataOwner has read whose data they have
+
+	survey   func(context.Context)  // reads the cluster anew
+	quiet    time.Time              // when that was called last; see engine.Look.Quiet
+	observed map[string]observation // those that were begun before it is their turn, by address
+
+	mu    sync.Mutex // of hosts: a task may observe several at once
+	hosts map[string]conn.Reader
+}
+
+// MakeNew plans a new run. What would stop the run is in Plan.Failed; an error means that no plan could be made.
+func MakeNew(ctx context.Context, p *engine.Program, env Env) (*Plan, error) {
+	return newPlanner(p, env).make(ctx, p)
+}
+
+// MakeRest plans the rest of a past run: its resume or, with closes, its abort. It changes past as the run would.
+func MakeRest(ctx context.Context, p *engine.Program, env Env, past *history.State, closes bool) (*Plan, error) {
+	m := newPlanner(p, env)
+	m.resumed = &pastRun{past: past, dead: map[string]error{}, closes: closes}
+	return m.make(ctx, p)
+}
+
+func newPlanner(p *engine.Program, env Env) *planner {
+	return &planner{
+		env:   limitConnecting(env),
+		plan:  &Plan{Program: p, Identity: env.Identity},
+		world: &world.World{Hosts: map[string]*world.Host{}},
+		hosts: map[string]conn.Reader{}, observed: map[string]observation{},
+		attrs: map[hostFolder]conn.Attr{}, dataRead: map[string]bool{},
+	}
+}
+
+func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
+	m.env.PreconnectForPlan(ctx, p)
+	var replaced bool
+	var elsewhere []string
+	if m.resumed != nil {
+		replaced, elsewhere = m.resumed.past.Replaced, slices.Concat(m.resumed.past.Elsewhere, m.joinedEndpoints(p))
+	}
+	m.survey = func(ctx context.Context) {
+		m.quiet = time.Now()
+		m.world.Cluster = m.env.SurveyCluster(ctx, p, replaced, elsewhere, m.quiet)
+		m.plan.Before, m.plan.Cluster = m.world.Cluster.Budget(), m.world.Clone().Cluster
+		if !m.changed {
+			m.without = nil
+		}
+	}
+	m.survey(ctx)
+	s := evaluate.NewScope(m.env.Identity)
+	w := planWalk{planner: m, program: p}
+	err := errClosed // of a run that has ended, only hooks are left
+	repetition := ""
+	if m.isAbort() {
+		repetition = m.resumed.past.FindRepetition(m.env.StateDir)
+	}
+	if repetition != "" {
+		m.plan.Notes = append(m.plan.Notes, history.DescribeRepetition(repetition))
+	} else if m.resumed == nil || m.resumed.past.End == nil {
+		err = w.planPhases(ctx, s)
+	}
+	if ctx.Err() != nil {
+		return nil, fmt.Errorf("%w: %w", outcome.ErrInterrupted, ctx.Err())
+	}
+	if err == nil && !m.isAbort() {
+		m.plan.Outputs, err = w.planOutputs(s)
+	}
+	if err != nil && !errors.Is(err, errPlanned) && !errors.Is(err, errClosed) {
+		return nil, err
+	}
+	if err := m.planHooks(ctx); err != nil {
+		return nil, err
+	}
+	m.warnOfLogouts(ctx)
+	m.countEntries()
+	if m.resumed == nil && len(m.plan.Failed) == 0 {
+		m.planHeadline(s)
+	}
+	return m.plan, nil
+}
+
+// isAbort reports whether the plan is that of an abort.
+func (m *planner) isAbort() bool { return m.resumed != nil && m.resumed.closes }
+
+// countEntries counts what the run does if no task fails.
+func (m *planner) countEntries() {
+	c := &m.plan.Counts
+	for e := range m.plan.usualEntries() {
+		if e.Open && e.Kind == TaskEntry {
+			c.Open++
+		}
+		switch {
+		case e.Kind != TaskEntry || e.Skipped || e.Closes:
+		case e.Recorded:
+			c.Done++
+		case e.Role == engine.Assert:
+			c.Checks++
+		case e.Role == engine.Confirm:
+			c.Questions++
+		case e.Effect == engine.Read:
+			c.Reads++
+		case !e.Needed && !e.Open:
+		case e.Effect == engine.Destroy:
+			c.Destructive++
+		case e.Effect == engine.Change:
+			c.Changes++
+		}
+	}
+}
+
+// stopPlan records what would stop the run, and ends the walk.
+func (m *planner) stopPlan(cause error, ds ...engine.Diagnostic) error {
+	m.plan.Failed = append(m.plan.Failed, ds...)
+	if cause == nil {
+		cause = errPlanned
+	}
+	m.plan.cause = cause
+	return errPlanned
+}
+
+// warnInstead turns what was found since Plan.Failed was failed into warnings, so that the plan
+// goes on.
+func (m *planner) warnInstead(failed engine.Diagnostics, cause error) {
+	for _, d := range m.plan.Failed[len(failed):] {
+		m.plan.Notes = append(m.plan.Notes, asWarning(d))
+	}
+	m.plan.Failed, m.plan.cause = failed, cause
+}
+
+// addWarnings adds those that the plan does not have yet.
+func (m *planner) addWarnings(ds engine.Diagnostics) {
+	for _, d := range ds {
+		if !slices.ContainsFunc(m.plan.Notes, func(n engine.Diagnostic) bool { return n.Summary == d.Summary && n.Detail == d.Detail }) {
+			m.plan.Notes = append(m.plan.Notes, asWarning(d))
+		}
+	}
+}
+
+func asWarning(d engine.Diagnostic) engine.Diagnostic {
+	d.Severity = engine.Warning
+	return d
+}
+
+// stopOnErrors calls stopPlan if ds has errors, and keeps warnings.
+func (m *planner) stopOnErrors(ds engine.Diagnostics) error {
+	if ds.HasErrors() {
+		return m.stopPlan(nil, ds...)
+	}
+	m.plan.Notes = append(m.plan.Notes, ds...)
+	return nil
+}
+
+// host returns the host after the changes that are planned so far.
+func (m *planner) host(ctx context.Context, spec engine.HostSpec) (planReader, error) {
+	key := spec.Name + " " + spec.Connection.Become
+	m.mu.Lock()
+	r := m.hosts[key]
+	m.mu.Unlock()
+	if r == nil {
+		if m.env.Host == nil {
+			return planReader{}, fmt.Errorf("%w: no connections here", conn.ErrUnreachable)
+		}
+		if err := m.unreachableSince(spec.Name); err != nil {
+			return planReader{}, err
+		}
+		h, err := m.env.Host(ctx, spec)
+		if err != nil {
+			m.rememberUnreachable(spec.Name, err)
+			return planReader{}, err
+		}
+		r = h
+		m.mu.Lock()
+		m.hosts[key] = r
+		m.mu.Unlock()
+	}
+	reader := planReader{Reader: r, host: m.world.Hosts[spec.Name]}
+	if m.without != nil {
+		reader.inDoubt, reader.without = true, m.without.Hosts[spec.Name]
+	}
+	return reader, nil
+}
+
+// planWalk plans one program: the playbook itself, or one that it calls.
+type planWalk struct {
+	*planner
+	program *engine.Program
+	prefix  string // of addresses: "" or `task.join["b"]/`
+	depth   int
+	number  int
+	perhaps bool // whether the program runs at all is not known
+}
+
+func (w *planWalk) planPhases(ctx context.Context, s *engine.Scope) error {
+	for i, ph := range w.program.Phases {
+		if err := w.planPhase(ctx, ph, fmt.Sprintf("%sphase[%d]", w.prefix, i), s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *planWalk) planPhase(ctx context.Context, ph *engine.Phase, key string, s *engine.Scope) error {
+	perhaps, skipped, decided := w.perhaps, false, false
+	if w.resumed != nil {
+		if state := w.resumed.past.Phases[key].State; w.resumed.closes && state != history.PhaseOK && state != history.PhaseSkipped {
+			return w.planClosingPhase(ctx, ph, key, s)
+		}
+		if err := w.planUnfinishedRescue(ctx, ph, key, s); err != nil {
+			return err
+		}
+		state := w.resumed.past.Phases[key].State
+		skipped, decided = state == history.PhaseSkipped, state != "" && state != history.PhaseFailed
+	}
+	if ph.When != nil && !decided {
+		v, ds := ph.When.Eval(s)
+		if err := w.stopOnErrors(ds); err != nil {
+			return err
+		}
+		b, known := evaluate.Bool(v)
+		skipped, perhaps = known && !b, perhaps || !known
+	}
+	if ph.Name != "" {
+		w.plan.Entries = append(w.plan.Entries, Entry{
+			Kind: PhaseEntry, Depth: w.depth, Name: ph.Name, Address: w.prefix + "phase." + ph.Name,
+			Summary: ph.Description, Skipped: skipped, Perhaps: perhaps && !skipped,
+		})
+	}
+	if skipped {
+		for _, t := range slices.Concat(ph.Tasks, ph.Rescue, ph.Always) {
+			w.number++
+			s.Tasks[t.Name] = evaluate.SkippedResults(t)
+		}
+		return nil
+	}
+	if perhaps && !w.perhaps {
+		defer w.beginDoubt()()
+	}
+	for _, t := range ph.Tasks {
+		begun, before := len(w.plan.Entries), w.cleanupAt(ph, s)
+		if err := w.planLoop(ctx, t, s, engine.InPhase, perhaps); err != nil {
+			return err
+		}
+		w.noteCleanup(w.plan.Entries[begun:], before, w.cleanupAt(ph, s))
+	}
+	if w.resumed != nil && w.resumed.past.Phases[key].State == history.PhaseOK {
+		for _, t := range ph.Rescue {
+			w.number++
+			s.Tasks[t.Name] = evaluate.SkippedResults(t)
+		}
+	} else if err := w.planRescue(ctx, ph, s); err != nil {
+		return err
+	}
+	return w.planAlways(ctx, ph, s, perhaps)
+}
+
+// planRescue plans the rescue tasks on a copy of the model, since normally they do not run.
+// Their findings are warnings.
+func (w *planWalk) planRescue(ctx context.Context, ph *engine.Phase, s *engine.Scope) error {
+	if len(ph.Rescue) == 0 {
+		return nil
+	}
+	model, without, changed, failed, cause := w.world, w.without, w.changed, w.plan.Failed, w.plan.cause
+	w.world = model.Clone()
+	if without != nil {
+		w.without = without.Clone()
+	}
+	inner := afterFailure(ph, s)
+	for _, t := range ph.Rescue {
+		err := w.planLoop(ctx, t, inner, engine.InRescue, true)
+		if err != nil && !errors.Is(err, errPlanned) {
+			return err
+		}
+		w.warnInstead(failed, cause)
+		if _, ok := inner.Tasks[t.Name]; !ok {
+			inner.Tasks[t.Name] = evaluate.UnknownTaskResults(t)
+		}
+	}
+	w.world, w.without, w.changed = model, without, changed
+	for _, t := range ph.Rescue {
+		s.Tasks[t.Name] = evaluate.SkippedResults(t)
+	}
+	return nil
+}
+
+// afterFailure returns a scope in which the results of the phase's tasks are not certain.
+func afterFailure(ph *engine.Phase, s *engine.Scope) *engine.Scope {
+	inner := s.With(func(c *engine.Scope) {
+		c.Tasks = map[string]cty.Value{}
+		maps.Copy(c.Tasks, s.Tasks)
+		c.Error = cty.UnknownVal(cty.Object(map[string]cty.Type{"task": cty.String, "message": cty.String}))
+	})
+	for _, t := range ph.Tasks {
+		v := s.Tasks[t.Name]
+		switch {
+		case t.Looping() && v.IsKnown() && v.CanIterateElements() && v.LengthInt() > 0:
+			var keys []string
+			attrs := map[string]cty.Value{}
+			for key := range v.AsValueMap() {
+				keys, attrs[key] = append(keys, key), evaluate.UnknownResults(t)
+			}
+			inner.Tasks[t.Name] = evaluate.LoopResults(t, keys, attrs)
+		case t.Looping():
+			inner.Tasks[t.Name] = v
+		default:
+			inner.Tasks[t.Name] = evaluate.UnknownResults(t)
+		}
+	}
+	return inner
+}
+
+func (w *planWalk) planOutputs(s *engine.Scope) ([]PlannedOutput, error) {
+	var outs []PlannedOutput
+	for _, o := range w.program.Outputs {
+		v, ds := o.Value.Eval(s)
+		if err := w.stopOnErrors(ds); err != nil {
+			return nil, err
+		}
+		out := PlannedOutput{Name: o.Name, Value: v, Sensitive: o.Sensitive}
+		if !v.IsWhollyKnown() {
+			out.Waits = w.waitsFor(o.Value, s)
+		}
+		outs = append(outs, out)
+	}
+	return outs, nil
+}
+
+// waitsFor returns the addresses of the tasks whose results e needs and that are not known yet.
+func (w *planWalk) waitsFor(e engine.Expr, s *engine.Scope) []string {
+	if e == nil {
+		return nil
+	}
+	var addresses []string
+	for _, name := range e.Tasks() {
+		if v, ok := s.Tasks[name]; !ok || !v.IsWhollyKnown() {
+			addresses = append(addresses, w.prefix+"task."+name)
+		}
+	}
+	return addresses
+}

@@ -1,0 +1,159 @@
+package planner
+
+import (
+	"context"
+	"errors"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/prose"
+)
+
+// pastRun is an earlier run, for the plan of its resume or abort.
+type pastRun struct {
+	past *history.State
+	dead map[string]error // hosts that did not answer, by name; "" is the cluster
+	// closes: the run is closed by an abort, and not resumed.
+	closes bool
+}
+
+// planPastRound plans one round of an earlier run.
+func (w *planWalk) planPastRound(ctx context.Context, t *engine.Task, r evaluate.Round, place engine.Place, perhaps bool) (cty.Value, error) {
+	f := w.resumed.past
+	l, done := f.Done[r.Address]
+	if done && place == l.Place {
+		if v, ok := w.planRecorded(t, r, l, place); ok {
+			return v, nil
+		}
+	}
+	_, isOpen := f.Open[r.Address]
+	if w.resumed.closes && place == engine.InPhase && t.Call == nil && !done {
+		if !isOpen {
+			return cty.NilVal, errClosed
+		}
+		return w.planClosingRound(t, r, place), nil
+	}
+	begun, before := len(w.plan.Entries), w.changed
+	v, err := w.planFreshRound(ctx, t, r, place, perhaps)
+	if err != nil && !errors.Is(err, errPlanned) {
+		return cty.NilVal, err
+	}
+	if err != nil {
+		v = w.planDoubtful(t, r, place, begun, before)
+	}
+	e := &w.plan.Entries[begun]
+	if t.Type.Role == engine.Confirm && f.Answers[r.Address].Yes {
+		e.Recorded = true
+	}
+	if !isOpen || t.Call != nil {
+		return v, nil
+	}
+	e.Open = true
+	if e.Needed {
+		v = maybeResults(v)
+	}
+	return v, nil
+}
+
+// planDoubtful adds the entry of a task that would fail in the present state. Its results
+// are known only during the run.
+func (w *planWalk) planDoubtful(t *engine.Task, r evaluate.Round, place engine.Place, begun int, before bool) cty.Value {
+	why := "it would fail"
+	if len(w.plan.Failed) > 0 {
+		why = prose.OneLine(w.plan.Failed[0].Detail)
+	}
+	w.plan.Failed, w.plan.cause = nil, nil
+	if len(w.plan.Entries) == begun {
+		e := w.newEntry(t, r.Address, place)
+		w.number-- // it was counted when it was planned
+		e.Number = w.number
+		e.Host, _, _, _ = evaluate.TargetHost(t, r.Scope) // "" if it is not known
+		w.plan.Entries = append(w.plan.Entries, *e)
+	}
+	e := &w.plan.Entries[begun]
+	e.Later, e.Doubt = true, why
+	e.Needed = e.Effect == engine.Change || e.Effect == engine.Destroy
+	w.changed = before || e.Needed
+	return evaluate.UnknownResults(t)
+}
+
+// planRecorded adds the entry of a round that is done according to the journal; false if
+// its results have to be read again.
+func (w *planWalk) planRecorded(t *engine.Task, r evaluate.Round, l history.DoneLine, place engine.Place) (cty.Value, bool) {
+	v, err := l.Results.Decode()
+	if err != nil || l.Type != t.Type.Name {
+		return cty.NilVal, false
+	}
+	withheld := len(l.Results.Sensitive) > 0
+	if (t.Type.Volatile || withheld) && l.Status == outcome.OK && w.resumed.past.IsStillNeeded(w.program, w.prefix, t) && t.Type.Effect == engine.Read {
+		return cty.NilVal, false
+	}
+	e := w.newEntry(t, r.Address, place)
+	e.Host, e.Recorded, e.Skipped = l.Host, true, l.Status != outcome.OK
+	if t.Call != nil {
+		e.Kind = CallEntry
+	}
+	if e.Skipped {
+		e.Results = evaluate.NullResults(t, outcome.Skipped)
+	} else if e.Results, err = history.ConvertResults(t, v); err != nil {
+		return cty.NilVal, false
+	} else if withheld {
+		e.Results = evaluate.UnknownResults(t)
+	}
+	w.plan.Entries = append(w.plan.Entries, *e)
+	return e.Results, true
+}
+
+// planUnfinishedRescue plans the rest of a phase's rescue, after which the phase begins
+// again.
+func (w *planWalk) planUnfinishedRescue(ctx context.Context, ph *engine.Phase, key string, s *engine.Scope) error {
+	f := w.resumed.past
+	if !f.HasUnfinishedRescue(ph, w.prefix, key) {
+		return nil
+	}
+	if f.Phases[key].State == history.PhaseFailed {
+		f.AddPhase(history.PhaseLine{Key: key, Name: ph.Name, State: history.PhaseRescuing})
+	}
+	w.addPhaseHeading(ph)
+	number := w.number
+	w.number += len(ph.Tasks)
+	if err := w.planCleanup(ctx, ph, s); err != nil {
+		return err
+	}
+	w.number = number
+	again := history.PhaseLine{Key: key, Name: ph.Name, State: history.PhaseFailed, Tasks: evaluate.ListRepeated(ph, w.prefix)}
+	f.AddPhase(again)
+	delete(f.Failed, key)
+	history.DeleteTasks(f.Open, again.Tasks)
+	history.DeleteTasks(f.Done, again.Tasks)
+	return nil
+}
+
+// unreachableSince returns the error for which the host, or with "" the cluster, is not
+// asked again; nil if it is.
+func (m *planner) unreachableSince(host string) error {
+	if m.resumed == nil {
+		return nil
+	}
+	return m.resumed.dead[host]
+}
+
+// rememberUnreachable remembers a host that did not answer, so that a plan of many tasks
+// does not wait for it many times.
+func (m *planner) rememberUnreachable(host string, err error) {
+	if m.resumed != nil {
+		m.resumed.dead[host] = err
+	}
+}
+
+// JoinedEndpoints is that of the run which the plan continues, if there is one.
+func (m *planner) joinedEndpoints(p *engine.Program) []string {
+	if m.resumed == nil {
+		return nil
+	}
+	return m.resumed.past.JoinedEndpoints(p)
+}

@@ -1,0 +1,275 @@
+// Package redact removes secrets from texts and values. It knows the forms that a secret may take, and where a plan
+// has some. It must not know where a text goes.
+package redact
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"io"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/internal/planner"
+	"github.com/etcdplay/etcdplay/engine/secret"
+)
+
+// minSecret is the shortest sensitive string that is removed, in bytes: shorter ones occur
+// in ordinary text.
+const minSecret = 4
+
+// Scrubber removes sensitive strings from text, in addition to the marks on values. It finds
+// each secret plain, in base64 (both alphabets, with and without padding), URL-encoded,
+// shell-quoted and escaped for JSON, and its SHA-256. It also removes what looks like a secret: see
+// package secret. The zero Scrubber knows no secret. It may be used from
+// several goroutines.
+type Scrubber struct {
+	mu       sync.RWMutex
+	known    map[string]bool
+	replacer *strings.Replacer
+	byLine   *strings.Replacer // the same, but it leaves the line break at the end of a secret
+	longest  int
+}
+
+// Add adds a secret to remove. It ignores secrets of fewer than four bytes. If a secret has
+// several lines, each line is removed by itself too.
+func (s *Scrubber) Add(text string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before := len(s.known)
+	for _, line := range append(strings.Split(text, "\n"), text) {
+		if line = strings.TrimRight(line, "\r"); len(line) >= minSecret {
+			s.add(line)
+		}
+	}
+	if len(s.known) == before {
+		return
+	}
+	// The replacer takes the first match, so longer forms come first.
+	forms := slices.SortedFunc(maps.Keys(s.known), func(a, b string) int {
+		if len(a) != len(b) {
+			return len(b) - len(a)
+		}
+		return strings.Compare(a, b)
+	})
+	var pairs, lines []string
+	for _, f := range forms {
+		pairs = append(pairs, f, secret.Masked)
+		lines = append(lines, f, secret.Masked+f[len(strings.TrimRight(f, "\n")):])
+	}
+	s.byLine = strings.NewReplacer(lines...)
+	s.replacer, s.longest = strings.NewReplacer(pairs...), len(forms[0])
+}
+
+func (s *Scrubber) add(text string) {
+	if s.known == nil {
+		s.known = map[string]bool{}
+	}
+	inJSON, _ := json.Marshal(text) // a string always has a JSON form
+	forms := []string{
+		text,
+		base64.StdEncoding.EncodeToString([]byte(text)),
+		base64.RawStdEncoding.EncodeToString([]byte(text)),
+		base64.URLEncoding.EncodeToString([]byte(text)),
+		base64.RawURLEncoding.EncodeToString([]byte(text)),
+		url.QueryEscape(text),
+		url.PathEscape(text),
+		strings.ReplaceAll(text, "'", `'\''`),
+		string(inJSON[1 : len(inJSON)-1]),
+		plainJSON(text),
+		conn.HashText(text),
+		conn.HashText(text + "\n"), // of a file that has it
+	}
+	for _, f := range forms {
+		if len(f) >= minSecret {
+			s.known[f] = true
+		}
+	}
+}
+
+// plainJSON returns text in JSON without the escapes that only HTML needs.
+func plainJSON(text string) string {
+	var b strings.Builder
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	if err := e.Encode(text); err != nil {
+		return text
+	}
+	return strings.TrimSuffix(strings.TrimPrefix(strings.TrimSuffix(b.String(), "\n"), `"`), `"`)
+}
+
+// AddValue adds every string in v that is marked or inside a marked value.
+func (s *Scrubber) AddValue(v cty.Value) {
+	if v == cty.NilVal {
+		return
+	}
+	s.addMarked(v, false)
+}
+
+// AddInput adds the value of a variable if it is sensitive. Of one that only contains a secret, it adds that.
+func (s *Scrubber) AddInput(in engine.Input) {
+	if in.Sensitive && !in.Undeclared && in.Value != cty.NilVal {
+		in.Value = in.Value.Mark(engine.Sensitive)
+	}
+	s.AddValue(in.Value)
+	if in.Undeclared {
+		s.addAll(engine.SecretsIn(in.Value))
+	}
+}
+
+// AddPlan adds every secret of a plan, since a summary or a diff may quote one.
+func (s *Scrubber) AddPlan(p *planner.Plan) {
+	for _, in := range p.Program.Inputs {
+		s.AddInput(in)
+	}
+	for _, e := range p.Entries {
+		s.AddValue(e.Args)
+		s.AddValue(e.Results)
+		s.addAll(e.Secrets)
+	}
+	for _, out := range p.Outputs {
+		if s.AddValue(out.Value); out.Sensitive && out.Value != cty.NilVal {
+			s.AddValue(out.Value.Mark(engine.Sensitive))
+		}
+	}
+}
+
+func (s *Scrubber) addAll(secrets []string) {
+	for _, text := range secrets {
+		s.Add(text)
+	}
+}
+
+func (s *Scrubber) addMarked(v cty.Value, within bool) {
+	within = within || v.IsMarked()
+	v, _ = v.Unmark()
+	if v.IsNull() || !v.IsKnown() {
+		return
+	}
+	switch {
+	case v.Type() == cty.String:
+		if within {
+			s.Add(v.AsString())
+		}
+	case v.CanIterateElements():
+		for _, e := range v.Elements() {
+			s.addMarked(e, within)
+		}
+	}
+}
+
+// MarkSecrets returns v with every string marked that contains a secret, so that journals and
+// saved plans leave it out even if the mark was lost on the way.
+func (s *Scrubber) MarkSecrets(v cty.Value) cty.Value {
+	plain, marks := v.UnmarkDeepWithPaths()
+	_ = cty.Walk(plain, func(p cty.Path, e cty.Value) (bool, error) { // its function returns no error
+		if e.Type() != cty.String || !e.IsKnown() || e.IsNull() {
+			return true, nil
+		}
+		if text := e.AsString(); s.Known(text) != text || secret.InFile(text) || text != "" && engine.NamesSecret(plain, p) {
+			marks = append(marks, cty.PathValueMarks{Path: p.Copy(), Marks: cty.NewValueMarks(engine.Sensitive)})
+		}
+		return true, nil
+	})
+	return plain.MarkWithPaths(marks)
+}
+
+// String returns text without the secrets that were added, and without what looks like one.
+func (s *Scrubber) String(text string) string {
+	if s != nil {
+		s.mu.RLock()
+		if s.byLine != nil {
+			text = s.byLine.Replace(text)
+		}
+		s.mu.RUnlock()
+	}
+	return secret.Mask(text)
+}
+
+// Known returns text without the secrets that were added.
+func (s *Scrubber) Known(text string) string {
+	if s == nil {
+		return text
+	}
+	s.mu.RLock()
+	r := s.replacer
+	s.mu.RUnlock()
+	if r == nil {
+		return text
+	}
+	return r.Replace(text)
+}
+
+// Writer returns a writer that removes secrets from what it writes to w, also if a secret is
+// split over several writes: it holds back the end of the text while a secret may begin
+// there. Flush writes the rest; call it at the end, and before waiting for the operator.
+func (s *Scrubber) Writer(w io.Writer) *ScrubWriter { return &ScrubWriter{scrub: s, to: w} }
+
+// ScrubWriter is what Scrubber.Writer returns. It may be used from several
+// goroutines.
+type ScrubWriter struct {
+	scrub *Scrubber
+	to    io.Writer
+
+	mu   sync.Mutex
+	held string
+}
+
+// Write reports all of p as written, although it may hold back a part.
+func (w *ScrubWriter) Write(p []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	text := w.held + string(p)
+	keep := w.scrub.partialSecret(text)
+	w.held = text[len(text)-keep:]
+	if _, err := io.WriteString(w.to, w.scrub.String(text[:len(text)-keep])); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+// Flush writes what is held back.
+func (w *ScrubWriter) Flush() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	text := w.held
+	w.held = ""
+	_, err := io.WriteString(w.to, w.scrub.String(text))
+	return err
+}
+
+// partialSecret returns the length of the end of text that must be held back: the longest
+// one that is the beginning of a secret, and into which no complete secret reaches.
+func (s *Scrubber) partialSecret(text string) int {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for n := min(len(text), s.longest-1); n > 0; n-- {
+		end := text[len(text)-n:]
+		for f := range s.known {
+			if len(f) > n && strings.HasPrefix(f, end) {
+				return s.widen(text, n)
+			}
+		}
+	}
+	return 0
+}
+
+// widen moves the cut so that no secret is on both sides of it.
+func (s *Scrubber) widen(text string, keep int) int {
+	cut := len(text) - keep
+	for f := range s.known {
+		for i := max(0, cut-len(f)+1); i < cut; i++ {
+			if strings.HasPrefix(text[i:], f) {
+				cut = i
+				break
+			}
+		}
+	}
+	return len(text) - cut
+}

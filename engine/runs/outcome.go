@@ -1,0 +1,125 @@
+package runs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/internal/event"
+	"github.com/etcdplay/etcdplay/engine/internal/lease"
+	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/prose"
+)
+
+// Outcome is how a run ended.
+type Outcome struct {
+	RunID   string
+	Status  Status
+	Outputs map[string]cty.Value
+	Exposed time.Duration
+	Failure *Failure // nil exactly if Status is OK
+	Err     error    // nil exactly if Status is OK
+	// LeftHooks have not finished their after tasks. A run that is OK may have left a member stopped.
+	LeftHooks []LeftHook
+	// Voters are the hosts of the voters after an abort, if the run has added one that the inventory does not list.
+	Voters []string
+
+	sent bool // an effect was begun
+}
+
+// ExitCode is the exit code of the program for this outcome.
+func (o Outcome) ExitCode() int {
+	code := ExitCode(o.Err)
+	if code == ExitUnreachable && o.sent {
+		return ExitFailed // a host became unreachable during the run, which is a failed task like any other
+	}
+	return code
+}
+
+// taskError is the error of a task.
+type taskError struct {
+	task    *engine.Task // nil if only its address is known
+	address string
+	host    string
+	err     error
+	ds      engine.Diagnostics
+}
+
+func (e *taskError) Error() string {
+	if e.host != "" {
+		return fmt.Sprintf("%s on %s: %v", e.address, e.host, e.err)
+	}
+	return fmt.Sprintf("%s: %v", e.address, e.err)
+}
+
+func (e *taskError) Unwrap() error { return e.err }
+
+// cause returns why the task failed, in one line.
+func (e *taskError) cause() string {
+	var ds engine.Diagnostics
+	if errors.As(e.err, &ds) {
+		for _, d := range ds {
+			if d.Severity == engine.Error {
+				return prose.OneLine(d.Detail)
+			}
+		}
+	}
+	return prose.OneLine(e.err.Error())
+}
+
+// lostLease reports whether another engine works on the cluster or on a host now, as err
+// or the lease itself shows. Then nothing more may be changed, also not by rescue.
+func (r *runner) lostLease(ctx context.Context, err error) bool {
+	return ExitCode(err) == ExitLocked || ExitCode(r.env.Lease.Check(ctx)) == ExitLocked
+}
+
+// preferLostLease returns the loss of the lease instead of err, if it is lost: requests
+// then fail with errors that do not say so.
+func (r *runner) preferLostLease(err error) error {
+	lost := lease.Lost(r.env.Lease)
+	if err == nil || lost == nil || ExitCode(err) == ExitLocked || errors.Is(err, ErrState) {
+		return err
+	}
+	var te *taskError
+	if errors.As(err, &te) {
+		return &taskError{task: te.task, address: te.address, host: te.host, err: lost}
+	}
+	return lost
+}
+
+// newFailure returns why the run stopped, and how to continue it.
+func (r *runner) newFailure(err error) *Failure {
+	f := &Failure{Cause: prose.OneLine(err.Error()), Undone: r.undone, Owing: r.owing}
+	if te, ok := errors.AsType[*taskError](err); ok {
+		f.Address, f.Host, f.Cause = te.address, te.host, te.cause()
+		if te.task != nil {
+			f.Subject = &te.task.Range
+		}
+		if len(te.ds) > 0 && te.ds[0].Subject != nil {
+			f.Subject = te.ds[0].Subject
+		}
+	}
+	f.GoOn = event.ChooseGoOn(r.env.Identity.ID, f.Cause)
+	if len(r.spared) > 0 {
+		f.Spared, f.GoOn = r.spared, advice.Command("abort", r.env.Identity.ID)
+	}
+	if drift, ok := errors.AsType[*driftError](err); ok && drift.final {
+		f.GoOn = ""
+	}
+	if r.env.Fleet.Mirror != nil {
+		f.GoOn = advice.Command("fleet", "status", r.env.Fleet.ID)
+	}
+	f.Cause = r.scrub.String(f.Cause)
+	return f
+}
+
+// notBegun returns the outcome of a run that ended before its first task.
+func (r *runner) notBegun(err error) Outcome {
+	f := &Failure{Cause: r.scrub.String(prose.OneLine(err.Error()))}
+	return Outcome{RunID: r.env.Identity.ID, Status: outcome.StatusOf(err), Failure: f, Err: err}
+}
