@@ -26,7 +26,8 @@ func (j *judge) addDoubts(s recovery.State) {
 		j.doubts[h.Host] = cmp.Or(j.findDoubt(&j.Hosts[i], wentBack || slices.Contains(empty, h.Host) && isOdd), j.findOldProgram(s, &h))
 	}
 	for _, m := range s.Machines {
-		m.Doubted = j.doubts[m.Member.Host] != nil
+		h := j.hostFacts(m.Member.Host)
+		m.Doubted = j.doubts[m.Member.Host] != nil || h != nil && h.leftData
 		if host := j.findSuccessor(m.Member); host != "" {
 			next := findMachine(s, world.Member{Host: host})
 			m.Doubted = j.doubts[host] != nil || next.Host != recovery.Usable || next.Data == recovery.NotRead

@@ -96,6 +96,26 @@ func TestNoRestoreBesideAnIdleDisk(t *testing.T) {
 	}
 }
 
+// The others have begun anew, with the same IDs. Once they are back on their data, a new member would be a stranger.
+func TestNoReplacementInAWrongCluster(t *testing.T) {
+	for name, c := range map[string]struct {
+		backup    int64
+		elsewhere int
+		replaces  bool
+	}{"a backup has more": {70, 0, false}, "all have left data": {30, 2, false}, "one has left data": {30, 1, true}} {
+		f := withData(3)
+		f.addBackup(c.backup)
+		damage(f.fail(2))
+		for i := range c.elsewhere {
+			f.Hosts[i].otherDataDir, f.Hosts[i].leftData = "etcd uses /new", true
+		}
+		chosen, named := listFinalSteps(Judge(f))
+		if slices.Contains(chosen, "replace-member") != c.replaces || slices.Contains(named, "replace-member") == c.replaces {
+			t.Errorf("%s: repair may choose %v, and names %v", name, chosen, named)
+		}
+	}
+}
+
 func TestClues(t *testing.T) {
 	f := withData(3)
 	f.fail(1)

@@ -101,6 +101,8 @@ func (v view) findDoubt(a Action, m *Machine) Doubt {
 		return Unproven
 	case has(func(o *Machine) bool { return o.Doubted }):
 		return Elsewhere
+	case !a.MakesCluster() && v.mayBeWrong: // the true data would not know the new members
+		return OtherHistory
 	case a == Recover && v.isBackupNewer(),
 		a == Restore && v.survivor != nil && v.survivor.Copy.Revision > m.Copy.Revision && v.judge(Recover, v.survivor).OK():
 		return Older
