@@ -27,7 +27,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/local"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/engine/signing"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -183,8 +183,11 @@ func (s *site) list(dir string) string {
 type withoutOpenSSL struct{ conn.Host }
 
 func (h withoutOpenSSL) Query(ctx context.Context, c conn.Command) (conn.Result, error) {
-	if c.Argv[0] == "openssl" || slices.Contains(c.Argv, "openssl version") {
+	if c.Argv[0] == "openssl" {
 		return conn.Result{ExitCode: 127}, nil
+	}
+	if c.Argv[0] == "/bin/sh" {
+		c.Argv[2] = "openssl() { return 127; }\n" + c.Argv[2]
 	}
 	return h.Host.Query(ctx, c)
 }

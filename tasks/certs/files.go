@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
@@ -91,7 +91,7 @@ func observeFiles(ctx context.Context, l engine.Look, a filesArgs) (s filesState
 	}
 	if l.Host.Name() != localhost {
 		running := y.compareRunning(ctx, l)
-		s.Stale, s.StaleTrust = running.stale != nil, running.staleTrust
+		s.Stale, s.StaleTrust = running.Stale, running.StaleTrust
 		s.noteAutomatic(y.set, side)
 	}
 	if file := ptr.Or(a.CAFile, ""); file != "" {
@@ -142,7 +142,7 @@ func (y *layout) hasExpired(c pki.Chain) bool {
 	for _, file := range y.authorities {
 		issuers = append(issuers, c.Issuers(y.seen[file].Chain)...)
 	}
-	d := pki.Demand{Clock: y.clock}
+	d := pki.Demand{Clock: y.machine.Clock}
 	return slices.ContainsFunc(append(d.Judge(c), d.Judge(issuers.LongestLasting())...), func(p pki.Problem) bool { return p.Kind == pki.Expired })
 }
 

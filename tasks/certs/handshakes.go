@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
@@ -57,8 +57,7 @@ func observeHandshakes(ctx context.Context, l engine.Look, a handshakesArgs) (r 
 		return r, err
 	}
 	if a.Staged == nil && l.Host.Name() != localhost {
-		running := y.compareRunning(ctx, l)
-		r = handshakesResults{Problems: running.stale, Unreached: running.unreached, Stale: running.stale != nil, StaleTrust: running.staleTrust}
+		r = y.compareRunning(ctx, l)
 	}
 	if a.Peers == nil {
 		for _, host := range l.Cluster.Members {
@@ -66,10 +65,7 @@ func observeHandshakes(ctx context.Context, l engine.Look, a handshakesArgs) (r 
 		}
 	}
 	peers := lists.Filter(pki.SecureURLs(a.Peers), func(u string) bool { return !slices.Contains(y.peerURLs, u) })
-	keys, err := openKeyStore(ctx, l.Host)
-	if err != nil {
-		return r, err
-	}
+	keys := newKeyStore(l.Host, y.machine)
 	for _, w := range y.wanted {
 		var urls []string
 		if w.has(pki.PeerClient) || w.has(pki.Peer) && y.authorities[pki.Peer] == "" {
@@ -115,7 +111,7 @@ func loadPair(ctx context.Context, keys *keyStore, y *layout, w wanted, staged [
 	if err != nil {
 		return nil, "", err
 	}
-	if c == nil || !pki.IsSameKey(key.public, c[0].PublicKey) {
+	if c == nil || !pki.IsSameKey(key.PublicKey, c[0].PublicKey) {
 		return nil, "", fmt.Errorf("%s on %s %w for %s", files[1], keys.host.Name(), pki.ErrNoKey, files[0])
 	}
 	return c.WithKey(key), files[0], nil
@@ -149,17 +145,10 @@ func newCaller(l engine.Look, own *tls.Certificate) pki.Caller {
 	return pki.Caller{Dial: l.Host.Dial, Own: own}
 }
 
-// running is how a member differs from its files.
-type running struct {
-	stale      []string // sentences
-	unreached  []string // URLs
-	staleTrust bool
-}
-
-// compareRunning connects to the member's own URLs. A handshake names only the subjects of authorities, so
-// the dates of their files count as well.
-func (y *layout) compareRunning(ctx context.Context, l engine.Look) (r running) {
-	r.staleTrust = y.set.FindUnloaded(ctx, l.Host) != nil
+// compareRunning says how the member differs from its files, at its own URLs. A handshake names only the subjects of
+// authorities, so the dates of their files count as well.
+func (y *layout) compareRunning(ctx context.Context, l engine.Look) (r handshakesResults) {
+	r.StaleTrust = y.set.FindUnloaded(ctx, l.Host) != nil
 	for _, side := range []struct {
 		urls           []string
 		shows, trusted string
@@ -172,14 +161,14 @@ func (y *layout) compareRunning(ctx context.Context, l engine.Look) (r running) 
 		for i, a := range newCaller(l, nil).Shake(ctx, side.urls...) {
 			u := side.urls[i]
 			if a.Shown == nil {
-				r.unreached = append(r.unreached, u)
+				r.Unreached = append(r.Unreached, u)
 				continue
 			}
 			if c != nil && !a.Shown[0].Equal(c[0]) {
-				r.stale = append(r.stale, fmt.Sprintf("%s shows another certificate than %s has, so etcd has a copy of that file until it restarts", u, w.CertFile))
+				r.Stale, r.Problems = true, append(r.Problems, fmt.Sprintf("%s shows another certificate than %s has, so etcd has a copy of that file until it restarts", u, w.CertFile))
 			}
 			if _, differs := a.Accepts.FindLoaded(y.seen[file].Chain); differs && file != "" {
-				r.staleTrust = true
+				r.StaleTrust = true
 			}
 		}
 	}

@@ -2,12 +2,9 @@ package certs
 
 import (
 	"context"
-	"crypto"
-	"crypto/ed25519"
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"strconv"
@@ -15,7 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/signing"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -27,12 +24,8 @@ type keyStore struct {
 	tool       *onhost.Tool // nil until it is needed
 }
 
-func openKeyStore(ctx context.Context, r conn.Reader) (*keyStore, error) {
-	if r.Name() == localhost {
-		return &keyStore{host: r}, nil
-	}
-	result, err := r.Query(ctx, conn.Command{Argv: []string{"/bin/sh", "-c", "openssl version"}, Unaffected: true})
-	return &keyStore{host: r, hasOpenSSL: result.ExitCode == 0}, err
+func newKeyStore(r conn.Reader, h pki.Host) *keyStore {
+	return &keyStore{host: r, hasOpenSSL: h.HasOpenSSL && r.Name() != localhost}
 }
 
 // findTool returns an error if this program cannot run on the host.
@@ -62,7 +55,7 @@ func (s *keyStore) usesOpenSSL(a x509.PublicKeyAlgorithm) bool {
 }
 
 // create makes a key in a new file, which only its owner can read.
-func (s *keyStore) create(ctx context.Context, h engine.Hands, file string, kind signing.KeyKind) (*hostKey, error) {
+func (s *keyStore) create(ctx context.Context, h engine.Hands, file string, kind signing.KeyKind) (*pki.HostKey, error) {
 	var err error
 	switch q := (createRequest{file, kind}); {
 	case s.host.Name() == localhost:
@@ -84,13 +77,14 @@ func (s *keyStore) create(ctx context.Context, h engine.Hands, file string, kind
 }
 
 // open returns a key of the host. It signs until ctx ends.
-func (s *keyStore) open(ctx context.Context, file string) (*hostKey, error) {
-	k := &hostKey{ctx: ctx, store: s, file: file}
-	der, err := k.use(s.hasOpenSSL, pki.KeyRequest{File: file})
+func (s *keyStore) open(ctx context.Context, file string) (*pki.HostKey, error) {
+	k := &pki.HostKey{File: file}
+	k.Ask = func(q pki.KeyRequest) ([]byte, error) { return s.ask(ctx, signing.KindLike(k.PublicKey), q) }
+	der, err := k.Ask(pki.KeyRequest{File: file})
 	if err != nil {
 		return nil, err
 	}
-	if k.public, err = x509.ParsePKIXPublicKey(der); err != nil {
+	if k.PublicKey, err = x509.ParsePKIXPublicKey(der); err != nil {
 		return nil, fmt.Errorf("%s on %s %w: %w", file, s.host.Name(), pki.ErrNoKey, err)
 	}
 	return k, nil
@@ -102,42 +96,26 @@ func (s *keyStore) matches(ctx context.Context, file string, c *x509.Certificate
 	if errors.Is(err, pki.ErrNoKey) {
 		return false, nil
 	}
-	return err == nil && pki.IsSameKey(key.public, c.PublicKey), err
+	return err == nil && pki.IsSameKey(key.PublicKey, c.PublicKey), err
 }
 
-// hostKey is a crypto.Signer whose key stays on its host.
-type hostKey struct {
-	ctx    context.Context // crypto.Signer has no place for one
-	store  *keyStore
-	file   string
-	public crypto.PublicKey
-}
-
-func (k *hostKey) Public() crypto.PublicKey { return k.public }
-
-func (k *hostKey) Sign(_ io.Reader, digest []byte, opts crypto.SignerOpts) ([]byte, error) {
-	_, isEd25519 := k.public.(ed25519.PublicKey)
-	return k.use(k.store.hasOpenSSL && !isEd25519, pki.NewKeyRequest(k.file, digest, opts))
-}
-
-// use has the host answer the request, with openssl or with this program.
-func (k *hostKey) use(withOpenSSL bool, q pki.KeyRequest) (answer []byte, err error) {
-	host := k.store.host
+// ask has the host answer the request, with openssl or with this program.
+func (s *keyStore) ask(ctx context.Context, kind signing.KeyKind, q pki.KeyRequest) (answer []byte, err error) {
 	switch {
-	case withOpenSSL:
-		return q.AskOpenSSL(k.ctx, host)
-	case host.Name() == localhost:
-		answer, err = useOnHost(k.ctx, "", q)
+	case s.usesOpenSSL(kind.Algorithm):
+		return q.AskOpenSSL(ctx, s.host)
+	case s.host.Name() == localhost:
+		answer, err = useOnHost(ctx, "", q)
 	default:
-		if err := k.store.findTool(k.ctx); err != nil {
+		if err := s.findTool(ctx); err != nil {
 			return nil, err
 		}
-		if err = k.store.tool.Ask(k.ctx, host, useVerb, q, &answer); !errors.As(err, new(*onhost.Error)) {
+		if err = s.tool.Ask(ctx, s.host, useVerb, q, &answer); !errors.As(err, new(*onhost.Error)) {
 			return answer, err
 		}
 	}
 	if err != nil {
-		err = fmt.Errorf("%s on %s %w: %w", k.file, host.Name(), pki.ErrNoKey, err)
+		err = fmt.Errorf("%s on %s %w: %w", q.File, s.host.Name(), pki.ErrNoKey, err)
 	}
 	return answer, err
 }

@@ -10,10 +10,10 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
@@ -28,9 +28,9 @@ type layout struct {
 	isCopied    bool     // etcd sees a certificate as it was at its start
 	problems    []string // why the files cannot be replaced
 
-	seen  map[string]pki.File
-	clock pki.Clock
-	set   *startfile.Set // nil for this machine
+	seen    map[string]pki.File
+	machine pki.Host
+	set     *startfile.Set // nil for this machine
 }
 
 func readLayout(ctx context.Context, l engine.Look) (y *layout, err error) {
@@ -49,7 +49,7 @@ func readLayout(ctx context.Context, l engine.Look) (y *layout, err error) {
 			files = append(files, file)
 		}
 	}
-	if y.seen, y.clock, err = startfile.ReadFiles(ctx, l.Host, files...); err != nil {
+	if y.seen, y.machine, err = startfile.ReadFiles(ctx, l.Host, files...); err != nil {
 		return nil, err
 	}
 	y.dropUnusedGateway()

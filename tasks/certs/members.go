@@ -8,13 +8,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 )
 
 func membersType() *engine.Type {
@@ -62,18 +61,19 @@ type member struct {
 	host      string
 	isRunning bool
 	accepts   map[string]pki.Subjects // by role
+	err       error
 }
 
-func readMember(ctx context.Context, l engine.Look, host string) (m member, err error) {
+func readMember(ctx context.Context, l engine.Look, host string) (m member) {
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
 	m = member{host: host, accepts: map[string]pki.Subjects{}}
 	l.Cluster = l.Cluster.On(host)
-	if l.Host, err = l.At(ctx, host); err != nil {
-		return m, err
+	if l.Host, m.err = l.At(ctx, host); m.err != nil {
+		return m
 	}
-	if m.layout, err = readLayout(ctx, l); err != nil {
-		return m, err
+	if m.layout, m.err = readLayout(ctx, l); m.err != nil {
+		return m
 	}
 	for role, urls := range map[string][]string{pki.Peer: m.peerURLs, pki.Client: m.clientURLs} {
 		if len(urls) == 0 {
@@ -83,22 +83,17 @@ func readMember(ctx context.Context, l engine.Look, host string) (m member, err 
 			m.isRunning, m.accepts[role] = true, a.Accepts
 		}
 	}
-	return m, nil
+	return m
 }
 
 func observeMembers(ctx context.Context, l engine.Look, a membersArgs) (s membersState, err error) {
 	hosts := lists.AppendNew(slices.Clone(l.Cluster.Members), a.Hosts...)
-	all, errs := make([]member, len(hosts)), make([]error, len(hosts))
-	var wg sync.WaitGroup
-	for i, host := range hosts {
-		wg.Go(func() { all[i], errs[i] = readMember(ctx, l, host) })
-	}
-	wg.Wait()
+	all := lists.MapParallel(hosts, func(host string) member { return readMember(ctx, l, host) })
 	var running, stopped []member
-	for i, m := range all {
-		if errs[i] != nil {
-			if !errors.Is(errs[i], conn.ErrNoUnit) {
-				s.details = append(s.details, engine.Detail{Name: "not read", Value: fmt.Sprintf("%s: %v", m.host, errs[i])})
+	for _, m := range all {
+		if m.err != nil {
+			if !errors.Is(m.err, conn.ErrNoUnit) {
+				s.details = append(s.details, engine.Detail{Name: "not read", Value: fmt.Sprintf("%s: %v", m.host, m.err)})
 			}
 			continue
 		}

@@ -16,8 +16,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/signing"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
@@ -45,23 +45,23 @@ func (g group) files() []string {
 
 // readGroups finds the files of the certificates, and reads the present ones and the host's clock. A file
 // that is named twice becomes one order.
-func readGroups(ctx context.Context, r conn.Reader, all []wanted) (groups []*group, now pki.Clock, err error) {
+func readGroups(ctx context.Context, r conn.Reader, all []wanted) (groups []*group, machine pki.Host, err error) {
 	r = conn.Remember(r)
 	orders, keys := map[string]*order{}, map[string]string{}
 	var files []string
 	for _, w := range all {
 		file, err := startfile.Resolve(ctx, r, w.CertFile)
 		if err != nil {
-			return nil, now, err
+			return nil, machine, err
 		}
 		key, err := startfile.Resolve(ctx, r, w.KeyFile)
 		switch o := orders[file]; {
 		case err != nil:
-			return nil, now, err
+			return nil, machine, err
 		case file == key:
-			return nil, now, fmt.Errorf("%s on %s has both a certificate and its key; give the key a file of its own first", file, r.Name())
+			return nil, machine, fmt.Errorf("%s on %s has both a certificate and its key; give the key a file of its own first", file, r.Name())
 		case o != nil && keys[file] != key:
-			return nil, now, fmt.Errorf("%s on %s is used with two keys, %s and %s; name one of them in both settings first", file, r.Name(), keys[file], key)
+			return nil, machine, fmt.Errorf("%s on %s is used with two keys, %s and %s; name one of them in both settings first", file, r.Name(), keys[file], key)
 		case o != nil:
 			o.Roles, o.Names = lists.AppendNew(slices.Clip(o.Roles), w.Roles...), lists.AppendNew(slices.Clip(o.Names), w.Names...)
 			continue
@@ -73,11 +73,11 @@ func readGroups(ctx context.Context, r conn.Reader, all []wanted) (groups []*gro
 		orders[file], keys[file], files = &order{wanted: w, file: file}, key, append(files, file)
 		groups[i].orders = append(groups[i].orders, orders[file])
 	}
-	seen, now, err := startfile.ReadFiles(ctx, r, files...)
+	seen, machine, err := startfile.ReadFiles(ctx, r, files...)
 	for file, o := range orders {
 		o.old, o.isDamaged = seen[file].Chain, seen[file].Exists && seen[file].Chain == nil
 	}
-	return groups, now, err
+	return groups, machine, err
 }
 
 // keyKind is that of the new key.
@@ -155,7 +155,7 @@ func (o *order) lifetime(validFor time.Duration) time.Duration {
 }
 
 // request returns the certificate request in PEM. It also has the uses, for signers that copy extensions.
-func (o *order) request(key *hostKey) ([]byte, error) {
+func (o *order) request(key *pki.HostKey) ([]byte, error) {
 	t := o.template()
 	oids := lists.Map(t.ExtKeyUsage, func(usage x509.ExtKeyUsage) asn1.ObjectIdentifier {
 		return asn1.ObjectIdentifier{1, 3, 6, 1, 5, 5, 7, 3, 1 + slices.Index(usages, usage)}

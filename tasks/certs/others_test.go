@@ -13,7 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/signing"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/internal/pki"
 )
 
 // rooted is a host whose programs begin in a folder, as in a sandbox.

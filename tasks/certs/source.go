@@ -18,8 +18,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/signing"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -49,7 +49,7 @@ type offer struct {
 // signer is a source that has a key made on the host, and signs that.
 type signer struct {
 	name string
-	sign func(ctx context.Context, s *staging, o *order, key *hostKey) (pki.Chain, error)
+	sign func(ctx context.Context, s *staging, o *order, key *pki.HostKey) (pki.Chain, error)
 	// issuer is the signing authority with those above it; nil if it is not known before.
 	issuer pki.Chain
 }
@@ -84,7 +84,7 @@ func (n signer) preview(ctx context.Context, s *staging, g *group) (found offer,
 		found.texts = append(found.texts, text)
 	}
 	if problems != nil {
-		return found, refuse(problems)
+		return found, refusal(problems)
 	}
 	return found, s.keys.checkKind(ctx, kind)
 }
@@ -126,8 +126,8 @@ func openAuthority(authorities pki.Chain, caFile, keyFile string) (source, error
 		return nil, err
 	}
 	issuer := pki.Chain{ca}.Completed(authorities)
-	return signer{name: strconv.Quote(ca.Subject.String()), issuer: issuer, sign: func(_ context.Context, s *staging, o *order, host *hostKey) (pki.Chain, error) {
-		return issue(o, host.public, issuer, key, s.validFor)
+	return signer{name: strconv.Quote(ca.Subject.String()), issuer: issuer, sign: func(_ context.Context, s *staging, o *order, host *pki.HostKey) (pki.Chain, error) {
+		return issue(o, host.PublicKey, issuer, key, s.validFor)
 	}}, nil
 }
 
@@ -153,7 +153,7 @@ func issue(o *order, public crypto.PublicKey, issuer pki.Chain, key crypto.Signe
 
 // openCommand returns the source that runs a command of the site.
 func openCommand(command string) source {
-	return signer{name: "sign_command", sign: func(ctx context.Context, s *staging, o *order, key *hostKey) (pki.Chain, error) {
+	return signer{name: "sign_command", sign: func(ctx context.Context, s *staging, o *order, key *pki.HostKey) (pki.Chain, error) {
 		request, err := o.request(key)
 		if err != nil {
 			return nil, err

@@ -12,7 +12,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/signing"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
@@ -51,17 +51,17 @@ func (f folder) read(s *staging, g *group) (all []pki.Chain, key crypto.Signer, 
 	for _, o := range g.orders {
 		file, exists := f.find(s.host, o.CertFile)
 		if !exists {
-			return nil, nil, refuse([]string{fmt.Sprintf("%s does not exist, and would replace %s", file, o.CertFile)})
+			return nil, nil, refusal{fmt.Sprintf("%s does not exist, and would replace %s", file, o.CertFile)}
 		}
 		c, err := pki.ReadChain("certificates", file)
 		if err != nil {
-			return nil, nil, refuse([]string{err.Error()})
+			return nil, nil, refusal{err.Error()}
 		}
 		all = append(all, s.complete(o, c))
 	}
 	if file, exists := f.find(s.host, g.orders[0].KeyFile); exists {
 		if key, err = pki.ReadKey("certificates", file); err != nil {
-			return nil, nil, refuse([]string{err.Error()})
+			return nil, nil, refusal{err.Error()}
 		}
 	}
 	return all, key, nil
@@ -103,7 +103,7 @@ func (f folder) preview(ctx context.Context, s *staging, g *group) (found offer,
 	}
 	switch found.keepsKey = hostHasKey; {
 	case problems != nil:
-		return found, refuse(problems)
+		return found, refusal(problems)
 	case hostHasKey && slices.EqualFunc(all, g.orders, func(c pki.Chain, o *order) bool { return c.Equal(o.old) }):
 		return offer{why: "it is the one in " + string(f)}, nil
 	}

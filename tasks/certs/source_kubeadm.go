@@ -9,7 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
@@ -56,17 +56,17 @@ func (k kubeadm) preview(ctx context.Context, s *staging, g *group) (offer, erro
 	case err != nil:
 		return offer{}, err
 	case result.ExitCode != 0:
-		return offer{}, refuse([]string{"kubeadm is not installed there; install it, or " + nameSource})
+		return offer{}, refusal{"kubeadm is not installed there; install it, or " + nameSource}
 	case oldKubeadm.MatchString(string(result.Stdout)):
-		return offer{}, refuse([]string{fmt.Sprintf("kubeadm is %s there, and has the command certs only from 1.20 on; %s", startfile.LastLine(result.Stdout), nameSource)})
+		return offer{}, refusal{fmt.Sprintf("kubeadm is %s there, and has the command certs only from 1.20 on; %s", startfile.LastLine(result.Stdout), nameSource)}
 	case ca == nil || !seen[keyFile].Exists:
-		return offer{}, refuse([]string{fmt.Sprintf("kubeadm cannot sign without %s and %s; %s", caFile, keyFile, nameSource)})
+		return offer{}, refusal{fmt.Sprintf("kubeadm cannot sign without %s and %s; %s", caFile, keyFile, nameSource)}
 	}
 	if err := checkAuthority(ca[0], caFile); err != nil {
-		return offer{}, refuse([]string{err.Error()})
+		return offer{}, refusal{err.Error()}
 	}
 	if problems := s.judgeAuthority(o, ca[:1]); problems != nil {
-		return offer{}, refuse([]string{k.nameOf(s, o) + " " + strings.Join(problems, ", and ")})
+		return offer{}, refusal{k.nameOf(s, o) + " " + strings.Join(problems, ", and ")}
 	}
 	return offer{limits: ca[:1], texts: []string{fmt.Sprintf("%s; by kubeadm certs renew %s", describe(o.old[0]), kubeadmName(stem))}}, nil
 }

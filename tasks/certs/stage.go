@@ -12,9 +12,9 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/account"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
@@ -89,19 +89,14 @@ type stageState struct {
 
 const nameSource = "name a source: certificates (a folder), sign_command, or ca_file with ca_key_file"
 
-func reachOfStage(a stageArgs) engine.Reach {
-	reach := engine.Reach{Paths: listFiles(a.Wanted)}
+func reachOfStage(a stageArgs) (reach engine.Reach) {
+	for _, w := range a.Wanted {
+		reach.Paths = lists.AppendNew(reach.Paths, w.KeyFile, w.CertFile)
+	}
 	if ptr.Or(a.SignCommand, "") != "" {
 		reach.Does = "runs a command"
 	}
 	return reach
-}
-
-func listFiles(all []wanted) (files []string) {
-	for _, w := range all {
-		files = lists.AppendNew(files, w.KeyFile, w.CertFile)
-	}
-	return files
 }
 
 func checkStage(a stageArgs) error {
@@ -162,9 +157,11 @@ func openStaging(ctx context.Context, l engine.Look, a stageArgs) (s *staging, e
 	if err != nil {
 		return nil, err
 	}
-	if s.groups, s.clock, err = readGroups(ctx, l.Host, a.Wanted); err != nil {
+	groups, machine, err := readGroups(ctx, l.Host, a.Wanted)
+	if err != nil {
 		return nil, err
 	}
+	s.groups, s.clock, s.keys = groups, machine.Clock, newKeyStore(l.Host, machine)
 	for _, g := range s.groups {
 		for _, o := range g.orders {
 			if s.addSharedNames(ctx, l, o); o.has(pki.Peer) || o.has(pki.PeerClient) {
@@ -172,16 +169,13 @@ func openStaging(ctx context.Context, l engine.Look, a stageArgs) (s *staging, e
 			}
 		}
 	}
-	s.keys, err = openKeyStore(ctx, l.Host)
-	return s, err
+	return s, nil
 }
 
 // refusal is an error about certificates that must not be installed.
-type refusal struct{ problems []string }
+type refusal []string
 
-func (r *refusal) Error() string { return strings.Join(r.problems, "; ") }
-
-func refuse(problems []string) error { return &refusal{problems} }
+func (r refusal) Error() string { return strings.Join(r, "; ") }
 
 // complete adds the intermediate authorities that a certificate came without.
 func (s *staging) complete(o *order, c pki.Chain) pki.Chain {
@@ -192,10 +186,10 @@ func (s *staging) complete(o *order, c pki.Chain) pki.Chain {
 func (s *staging) leave(g *group, why string) (offer, error) {
 	o := g.orders[0]
 	if !o.isOfProgram() || o.old == nil {
-		return offer{}, refuse([]string{fmt.Sprintf("%s cannot be renewed: %s; %s", o.CertFile, why, nameSource)})
+		return offer{}, refusal{fmt.Sprintf("%s cannot be renewed: %s; %s", o.CertFile, why, nameSource)}
 	}
 	if problems := s.findProblems(o, o.old, 0); problems != nil {
-		return offer{}, refuse([]string{fmt.Sprintf("the client certificate %s %s, and %s; replace it first", o.CertFile, strings.Join(problems, ", and "), why)})
+		return offer{}, refusal{fmt.Sprintf("the client certificate %s %s, and %s; replace it first", o.CertFile, strings.Join(problems, ", and "), why)}
 	}
 	return offer{why: why, isLeft: true}, nil
 }
@@ -233,8 +227,8 @@ func observeStage(ctx context.Context, l engine.Look, a stageArgs) (state stageS
 			return state, fmt.Errorf("%s needs a new certificate; %s", g.orders[0].CertFile, nameSource)
 		default:
 			found, err = s.source.preview(ctx, s, g)
-			if refused, ok := errors.AsType[*refusal](err); ok {
-				problems = append(problems, refused.problems...)
+			if refused, ok := errors.AsType[refusal](err); ok {
+				problems = append(problems, refused...)
 				continue
 			} else if err != nil {
 				return state, err
@@ -243,7 +237,7 @@ func observeStage(ctx context.Context, l engine.Look, a stageArgs) (state stageS
 		state.add(s, g, found)
 	}
 	if problems != nil {
-		return state, refuse(problems)
+		return state, refusal(problems)
 	}
 	state.warnings = append(state.warnings, s.warnings...)
 	return state, s.checkOwner(ctx, l.Host, a)
@@ -333,8 +327,8 @@ func (s *staging) stage(ctx context.Context, h engine.Hands, g *group, first con
 		return nil, err
 	}
 	keyFile := g.keyFile + startfile.NewEnding
-	seen, now, err := startfile.ReadFiles(ctx, h.Host, keyFile)
-	if s.clock = now; err != nil {
+	seen, machine, err := startfile.ReadFiles(ctx, h.Host, keyFile)
+	if s.clock = machine.Clock; err != nil {
 		return nil, err
 	}
 	if first.Mode = 0o600; !seen[keyFile].Exists {
@@ -350,7 +344,7 @@ func (s *staging) stage(ctx context.Context, h engine.Hands, g *group, first con
 	for i, o := range g.orders {
 		c := s.complete(o, all[i])
 		problems := s.findProblems(o, c, leastLife)
-		if !pki.IsSameKey(key.public, c[0].PublicKey) {
+		if !pki.IsSameKey(key.PublicKey, c[0].PublicKey) {
 			problems = append(problems, "is for another key than the host's")
 		}
 		if problems != nil {

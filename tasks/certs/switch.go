@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,8 +10,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
@@ -84,14 +85,11 @@ func observeSwitch(ctx context.Context, l engine.Look, a switchArgs) (s switchSt
 			return s, err
 		}
 	}
-	groups, _, err := readGroups(ctx, l.Host, a.Wanted)
+	groups, machine, err := readGroups(ctx, l.Host, a.Wanted)
 	if err != nil {
 		return s, err
 	}
-	keys, err := openKeyStore(ctx, l.Host)
-	if err != nil {
-		return s, err
-	}
+	keys := newKeyStore(l.Host, machine)
 	for _, g := range groups {
 		files := lists.Filter(g.files(), func(file string) bool { return slices.Contains(a.Files, file) })
 		if files == nil {
@@ -165,10 +163,7 @@ func planSwitchTask(p engine.Planning, a switchArgs, s switchState) (engine.Plan
 	if p.Observed && !s.IsDue || !p.Unknown["files"] && len(a.Files) == 0 {
 		return engine.Planned{Summary: "no file changes"}, switchResults{}
 	}
-	names := listNames(a.Files)
-	if names == "" {
-		names = "certificates and keys"
-	}
+	names := cmp.Or(listNames(a.Files), "certificates and keys")
 	if a.Back {
 		return engine.Planned{Needed: true, Summary: "put back the old " + names, Unknown: []string{"changed"}}, switchResults{}
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/internal/pki"
 )
 
 const (
@@ -138,7 +138,8 @@ func (h *Hosts) Config(ctx context.Context, member string) (*tls.Config, error) 
 	if r.Chain == nil {
 		return c, nil
 	}
-	own := pki.Chain(r.Chain).WithKey(&signer{ctx, h, r})
+	sign := func(q pki.KeyRequest) ([]byte, error) { return h.sign(ctx, r, q) }
+	own := pki.Chain(r.Chain).WithKey(&pki.HostKey{File: r.Files.KeyFile, PublicKey: r.Chain[0].PublicKey, Ask: sign})
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own, nil }
 	return c, nil
 }

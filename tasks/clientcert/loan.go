@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -53,15 +53,15 @@ func (m *memory) borrow(ctx context.Context, r *reading) (*onhost.Tool, error) {
 	}
 }
 
-func (s *signer) signWithLoan(q pki.KeyRequest) (signature []byte, err error) {
-	tool, err := s.hosts.borrow(s.ctx, s.reading)
+func (m *memory) signWithLoan(ctx context.Context, r *reading, q pki.KeyRequest) (signature []byte, err error) {
+	tool, err := m.borrow(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	if err = tool.Ask(s.ctx, s.reader, signVerb, q, &signature); err != nil { // a reboot ends a loan
-		s.hosts.mu.Lock()
-		defer s.hosts.mu.Unlock()
-		delete(s.hosts.loans, s.host)
+	if err = tool.Ask(ctx, r.reader, signVerb, q, &signature); err != nil { // a reboot ends a loan
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		delete(m.loans, r.host)
 	}
 	return signature, err
 }

@@ -11,10 +11,10 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
@@ -173,7 +173,7 @@ func (x *certificateChecker) checkServerSide(ctx context.Context, side startfile
 	if err := CheckCredentials(x.Cluster); err != nil {
 		return err // later tasks need them to connect to the member
 	}
-	roots := readOwn(x.Cluster.TLS.CAFile)
+	roots := pki.ReadOwn(x.Cluster.TLS.CAFile)
 	if hosts := clientcert.Of(x.Look); hosts != nil {
 		found, err := hosts.Choose(ctx)
 		if err != nil {
@@ -198,7 +198,7 @@ func (x *certificateChecker) checkServerSide(ctx context.Context, side startfile
 		if x.found.Problems == nil {
 			x.found.Warnings = append(x.found.Warnings, pki.Demand{Roles: []string{pki.Gateway}}.Explain(side.Cert.Path, side.Cert.Chain)...)
 		}
-		x.judge(readOwn(x.Cluster.TLS.CertFile), pki.Demand{Roles: []string{pki.Client}, Verifiers: []pki.Verifier{
+		x.judge(pki.ReadOwn(x.Cluster.TLS.CertFile), pki.Demand{Roles: []string{pki.Client}, Verifiers: []pki.Verifier{
 			{Role: pki.Client, Name: ca.Path + " (which the member uses for clients)", Authorities: ca.Chain},
 		}})
 	}

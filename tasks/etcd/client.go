@@ -16,6 +16,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -226,7 +227,7 @@ func (a *access) dialOptions(endpoint string, l *pooledClient) []grpc.DialOption
 		return conn, err
 	}), grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window)}
 	if strings.HasPrefix(endpoint, "https:") {
-		options = append(options, grpc.WithTransportCredentials(newHandshake(a.tls, a.look.Cluster.TLS, a.hosts, l)))
+		options = append(options, grpc.WithTransportCredentials(&handshake{credentials.NewTLS(a.tls), l, *a}))
 	}
 	if a.look.Cluster.Auth.Username != "" {
 		options = append(options, grpc.WithChainUnaryInterceptor(a.addToken))

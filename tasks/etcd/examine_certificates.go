@@ -5,11 +5,11 @@ import (
 	"context"
 	"crypto/tls"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/internal/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Certificate is a certificate that a member shows at one of its URLs.
@@ -34,12 +34,7 @@ func (a *access) readCertificates(ctx context.Context, wait time.Duration, clien
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	clients, peers := pki.SecureURLs(clientURLs), pki.SecureURLs(peerURLs)
-	found := make([]*Certificate, len(clients)+len(peers))
-	var all sync.WaitGroup
-	for i, u := range slices.Concat(clients, peers) {
-		all.Go(func() { found[i] = a.readCertificate(ctx, u) })
-	}
-	all.Wait()
+	found := lists.MapParallel(slices.Concat(clients, peers), func(u string) *Certificate { return a.readCertificate(ctx, u) })
 	var list []Certificate
 	for i, c := range found {
 		if c != nil {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
@@ -56,7 +56,7 @@ type CertificateProblems struct {
 // CompareCertificates returns the problems of each host, in their order. Where the files of two hosts do
 // not fit together, the problem is of the one that fits fewer others. own is the files of this program.
 func CompareCertificates(hosts []HostCertificates, own engine.TLS, now time.Time) []CertificateProblems {
-	t := &trust{serverName: own.ServerName, now: now, authorities: readOwn(own.CAFile), client: readOwn(own.CertFile)}
+	t := &trust{serverName: own.ServerName, now: now, authorities: pki.ReadOwn(own.CAFile), client: pki.ReadOwn(own.CertFile)}
 	found := make([]CertificateProblems, len(hosts))
 	for i, h := range hosts {
 		if h.Files != nil {
@@ -73,12 +73,6 @@ func CompareCertificates(hosts []HostCertificates, own engine.TLS, now time.Time
 	}
 	t.checkRunning(len(hosts))
 	return found
-}
-
-// readOwn reads a file of this program. What is wrong with it is reported when a client is made.
-func readOwn(path string) *pki.File {
-	chain, _ := pki.ReadChain("", path)
-	return &pki.File{Path: path, Chain: chain}
 }
 
 // trust compares the certificates and authorities of all hosts.

@@ -17,8 +17,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 )
 
 // handshake is the TLS of an etcd client. It keeps the reason of a failure, because
@@ -26,15 +26,7 @@ import (
 type handshake struct {
 	credentials.TransportCredentials
 	client *pooledClient
-	files  engine.TLS
-	hosts  *clientcert.Hosts // nil unless they have the certificate
-}
-
-func newHandshake(config *tls.Config, files engine.TLS, hosts *clientcert.Hosts, l *pooledClient) *handshake {
-	if config == nil {
-		config = &tls.Config{MinVersion: tls.VersionTLS12}
-	}
-	return &handshake{TransportCredentials: credentials.NewTLS(config), client: l, files: files, hosts: hosts}
+	access access
 }
 
 // ClientHandshake verifies the server's certificate for the name or address in the
@@ -51,21 +43,14 @@ func (h *handshake) ClientHandshake(ctx context.Context, authority string, raw n
 }
 
 func (h *handshake) shake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	own := h.TransportCredentials
-	if h.hosts != nil {
-		member, _, _ := net.SplitHostPort(authority) // without a port, any host will do
-		config, err := h.hosts.Config(ctx, member)
-		if err != nil {
-			return nil, nil, err
-		}
-		own = credentials.NewTLS(config)
+	config, err := h.access.configureTLS(ctx, (&url.URL{Host: authority}).Hostname())
+	if err != nil {
+		return nil, nil, err
 	}
-	return own.ClientHandshake(ctx, cmp.Or(h.files.ServerName, authority), raw)
+	return credentials.NewTLS(config).ClientHandshake(ctx, cmp.Or(h.access.look.Cluster.TLS.ServerName, authority), raw)
 }
 
-func (h *handshake) Clone() credentials.TransportCredentials {
-	return &handshake{TransportCredentials: h.TransportCredentials.Clone(), client: h.client, files: h.files, hosts: h.hosts}
-}
+func (h *handshake) Clone() credentials.TransportCredentials { return new(*h) }
 
 // unconfirmedConn is a connection that notices a late refusal. With TLS 1.3 a server
 // can refuse the client's certificate after the handshake, which the client learns when
@@ -130,7 +115,7 @@ func (e *credentialError) Unwrap() []error {
 	return []error{conn.ErrRefused, e.err}
 }
 
-func (h *handshake) explainError(err error) error { return ExplainTLS(err, h.files) }
+func (h *handshake) explainError(err error) error { return ExplainTLS(err, h.access.look.Cluster.TLS) }
 
 // ExplainTLS adds the cause and the remedy to an error of TLS between this program and
 // a member. files are those of the inventory. Other errors are returned unchanged.
@@ -139,7 +124,7 @@ func ExplainTLS(err error, files engine.TLS) error {
 	if files.CAFile != "" {
 		ca = files.CAFile + " (ca_file)"
 	}
-	own := "none is set; add cert_file and key_file"
+	own := "none is set; add cert_file and key_file" // the remedy if the member refuses this program's certificate
 	if files.CertFile != "" {
 		own = "check that the member's trusted-ca-file has the issuer of " + files.CertFile + " (cert_file), its extended key usage clientAuth, its validity, and the clocks"
 	}
@@ -154,14 +139,6 @@ func ExplainTLS(err error, files engine.TLS) error {
 	if _, failed, ok := strings.Cut(fmt.Sprint(err), "tls: failed to sign handshake: "); ok && files.OnHosts {
 		return &credentialError{text: failed}
 	}
-	return explainTLS(err, ca, own)
-}
-
-// explainTLS adds the cause and the remedy to an error of TLS. ca names where the
-// authorities come from that are trusted to issue server certificates; own is the
-// remedy if the server refuses this program's certificate. Other errors are returned
-// unchanged.
-func explainTLS(err error, ca, own string) error {
 	var (
 		unknown  x509.UnknownAuthorityError
 		hostname x509.HostnameError

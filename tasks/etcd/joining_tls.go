@@ -6,9 +6,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 )
 
 // fitCertificates is remembered for a host on which etcd_certificates has found no problem.

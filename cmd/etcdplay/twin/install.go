@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
-	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/signing"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -75,25 +75,16 @@ func (c *Cluster) install(s *sandbox.Sandbox) error {
 }
 
 // seen returns all certificates that were read, on the hosts and on this machine.
-func (c *Cluster) seen() (all []*x509.Certificate) {
+func (c *Cluster) seen() (all pki.Chain) {
 	for _, h := range c.Hosts {
 		for _, t := range h.trusted {
-			all = append(all, t.certs...)
+			all = append(all, t.Chain...)
 		}
 		for _, o := range h.own {
-			all = append(all, o.chain...)
+			all = append(all, o.Chain...)
 		}
 	}
-	ca, client := c.clientCertificates()
-	return slices.Concat(all, ca, client)
-}
-
-// clientCertificates returns the certificates on this machine with which the cluster is reached.
-func (c *Cluster) clientCertificates() (ca, client []*x509.Certificate) {
-	// What cannot be read has stopped the plan against the real hosts.
-	text, _ := input.Read(input.Key, c.Spec.TLS.CAFile)
-	own, _ := input.Read(input.Key, c.Spec.TLS.CertFile)
-	return parsePEM(text), parsePEM(own)
+	return slices.Concat(all, pki.ReadOwn(c.Spec.TLS.CAFile).Chain, pki.ReadOwn(c.Spec.TLS.CertFile).Chain)
 }
 
 // root is the root directory of a host of a sandbox.
@@ -200,104 +191,88 @@ func linkUnit(h *Host, r root) error {
 
 // installCertificates writes certificates like those of the real host, with keys of their own.
 func (c *installation) installCertificates(h *Host, r root) error {
-	for _, t := range h.trusted {
-		text, err := c.mint.chainPEM(t.certs, use{})
-		if err != nil {
-			return err
-		}
-		if err := r.write(t.file, text, 0o644); err != nil {
-			return err
-		}
-	}
+	err := errors.Join(c.installTrusted(h, r), h.installRevocations(r))
 	for _, o := range h.own {
-		text, err := c.mint.chainPEM(o.chain, o.use)
-		if err != nil {
-			return err
-		}
-		if err := r.write(o.file, text, 0o644); err != nil {
-			return err
-		}
-		if o.key == "" || o.fits == keyMissing || len(o.chain) == 0 {
-			continue
-		}
-		s, err := c.mint.standInFor(o.chain[0], o.use)
-		if err != nil {
-			return err
-		}
-		if o.fits == keyOfOther {
-			if s.Key, err = signing.KindLike(s.Key.Public()).Generate(); err != nil {
-				return err
-			}
-		}
-		key := signing.EncodeKey(s.Key)
-		if o.fits == keyBroken {
-			key = []byte("The key of the real host cannot be read.\n")
-		}
-		if err := r.write(o.key, key, 0o600); err != nil {
-			return err
-		}
+		err = errors.Join(err, c.installOwn(o, r))
 	}
-	return h.installRevocations(r)
+	return err
+}
+
+func (c *installation) installTrusted(h *Host, r root) (err error) {
+	for _, t := range h.trusted {
+		err = errors.Join(err, c.mint.writeChain(r, t.Path, nil, t.Chain))
+	}
+	return err
+}
+
+// installOwn writes a certificate and its key, with the flaws of the real ones.
+func (c *installation) installOwn(o ownCertificate, r root) error {
+	if o.Chain == nil {
+		return r.write(o.Path, nil, 0o644)
+	}
+	s, err := c.mint.standInFor(o.Chain[0], o.use)
+	if err == nil && o.key.Mismatch(o.File) != "" {
+		s.Key, err = signing.KindLike(s.Key.Public()).Generate()
+	}
+	if err != nil {
+		return err
+	}
+	if err := c.mint.writeChain(r, o.Path, signing.Encode(s.Cert), o.Chain[1:]); err != nil || isMissing(o.key) {
+		return err
+	}
+	if o.key.Problem != "" {
+		return r.write(o.key.Path, []byte("The key of the real host cannot be read.\n"), 0o600)
+	}
+	return r.write(o.key.Path, signing.EncodeKey(s.Key), 0o600)
 }
 
 // installClient replaces the certificates with which the sandbox is reached by ones like those of
 // this machine. An expired one is valid again: the plan against the real hosts has shown that.
 func (c *installation) installClient(s *sandbox.Sandbox) error {
 	caFile, certFile, keyFile := s.ClientFiles()
-	ca, client := c.clientCertificates()
 	if caFile == "" {
 		return nil
 	}
-	if err := c.installIssuers(s); err != nil {
-		return err
-	}
-	if len(ca) == 0 { // this machine trusts the authority by itself
-		for _, h := range c.Hosts {
-			for _, o := range h.own {
-				for _, a := range c.mint.authorities {
-					if o.isIssuedBy(a) && !slices.ContainsFunc(ca, a.Equal) {
-						ca = append(ca, a)
-					}
-				}
+	dir, ca, client := root(s.PKI()), pki.ReadOwn(c.Spec.TLS.CAFile).Chain, pki.ReadOwn(c.Spec.TLS.CertFile).Chain
+	var members pki.Chain
+	for _, h := range c.Hosts {
+		for _, o := range h.own {
+			if err := c.installIssuer(o, dir); err != nil {
+				return err
+			}
+			members = append(members, o.Chain...)
+			// If the certificate is on the hosts, or the members ask for none, the model is one of their own that they accept.
+			if client == nil && len(h.trusted) > 0 && o.Chain.IsIssued(h.trusted[0].Chain) {
+				client = append(pki.Chain{new(*o.Chain[0])}, o.Chain[1:]...)
+				client[0].ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 			}
 		}
 	}
-	if text, err := c.mint.chainPEM(ca, use{}); err != nil {
-		return err
-	} else if err := os.WriteFile(caFile, text, 0o644); err != nil {
+	if ca == nil { // this machine trusts the authority by itself
+		ca = members.Issuers(c.mint.authorities)
+	}
+	if err := c.mint.writeChain(dir, filepath.Base(caFile), nil, ca); err != nil || client == nil {
 		return err
 	}
-	if len(client) == 0 { // it is on the hosts, or the members ask for none
-		if client = c.inventClient(); len(client) == 0 {
-			return nil
-		}
-	}
-	valid := *client[0]
-	valid.NotAfter = latest(valid.NotAfter)
-	issued, err := c.mint.standInFor(&valid, use{})
+	client[0].NotAfter = latest(client[0].NotAfter)
+	issued, err := c.mint.standInFor(client[0], use{})
 	if err != nil {
 		return err
 	}
-	key := signing.EncodeKey(issued.Key)
-	above, err := c.mint.chainPEM(client[1:], use{})
-	return errors.Join(err, os.WriteFile(certFile, append(signing.Encode(issued.Cert), above...), 0o644), os.WriteFile(keyFile, key, 0o600))
+	return c.mint.writePair(dir, filepath.Base(certFile), filepath.Base(keyFile), issued, client[1:])
 }
 
-// inventClient returns the model of a client certificate that the members accept: a copy of one of their own
-// that the trusted authority has issued, for use by a client. It returns nil if there is none.
-func (c *Cluster) inventClient() []*x509.Certificate {
-	for _, h := range c.Hosts {
-		for _, o := range h.own {
-			if len(h.trusted) > 0 && slices.ContainsFunc(h.trusted[0].certs, o.isIssuedBy) {
-				client := *o.chain[0]
-				client.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
-				return append([]*x509.Certificate{&client}, o.chain[1:]...)
-			}
+// installIssuer writes the stand-in of the authority that has issued a member's certificate, with its
+// key, so that a rehearsal can renew that: issuer-clients.pem, issuer-peers.pem, and each with -key.
+func (c *installation) installIssuer(o ownCertificate, dir root) error {
+	if o.Chain == nil {
+		return nil
+	}
+	issuer, err := c.mint.issuerOf(o.Chain[0])
+	for stem, isUsed := range map[string]bool{"issuer-clients": o.use.clients, "issuer-peers": o.use.peers} {
+		if isUsed && err == nil {
+			err = c.mint.writePair(dir, stem+".pem", stem+"-key.pem", issuer, o.Chain[1:])
 		}
 	}
-	return nil
-}
-
-func (o ownCertificate) isIssuedBy(ca *x509.Certificate) bool {
-	return len(o.chain) > 0 && signing.HasSigned(ca, o.chain[len(o.chain)-1])
+	return err
 }

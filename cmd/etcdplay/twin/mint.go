@@ -2,31 +2,27 @@ package twin
 
 import (
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/signing"
+	"github.com/etcdplay/etcdplay/internal/pki"
 )
 
 // mint makes certificates that are like real ones, with keys of their own. An authority that was
 // not seen has a stand-in all the same, which nobody trusts.
 type mint struct {
 	names       *translation
-	authorities []*x509.Certificate     // real ones that were seen
-	made        map[string]signing.Pair // by the real certificate, and by what it is used for
-	unknown     map[string]signing.Pair // authorities that were not seen, by subject and key
+	authorities pki.Chain               // real ones that were seen
+	made        map[string]signing.Pair // by the real certificate, and by what it is used for; of an unseen authority, by subject and key
 }
 
-func newMint(names *translation, seen []*x509.Certificate) *mint {
-	m := &mint{names: names, made: map[string]signing.Pair{}, unknown: map[string]signing.Pair{}}
-	for _, c := range seen {
-		if c.IsCA && !slices.ContainsFunc(m.authorities, c.Equal) {
-			m.authorities = append(m.authorities, c)
-		}
-	}
-	return m
+func newMint(names *translation, seen pki.Chain) *mint {
+	authorities := slices.DeleteFunc(seen.Without(nil), func(c *x509.Certificate) bool { return !c.IsCA })
+	return &mint{names, authorities, map[string]signing.Pair{}}
 }
 
 // standInFor returns the certificate that takes the place of a real one. u is what a member uses it
@@ -40,15 +36,8 @@ func (m *mint) standInFor(real *x509.Certificate, u use) (signing.Pair, error) {
 		return made, nil
 	}
 	made, err := m.issue(real, m.names.addresses(real, u))
-	if err == nil {
-		m.made[id] = made
-	}
+	m.made[id] = made // without a certificate after an error
 	return made, err
-}
-
-// standInAt returns a certificate like a real one, which is right for this address.
-func (m *mint) standInAt(real *x509.Certificate, address net.IP) (signing.Pair, error) {
-	return m.issue(real, []net.IP{address, net.IPv4(127, 0, 0, 1)})
 }
 
 // issue makes a certificate like a real one, with these addresses.
@@ -75,7 +64,7 @@ func (m *mint) issuerOf(real *x509.Certificate) (signing.Pair, error) {
 		}
 	}
 	id := string(real.RawIssuer) + string(real.AuthorityKeyId)
-	if made := m.unknown[id]; made.Cert != nil {
+	if made := m.made[id]; made.Cert != nil {
 		return made, nil
 	}
 	template := &x509.Certificate{
@@ -83,26 +72,25 @@ func (m *mint) issuerOf(real *x509.Certificate) (signing.Pair, error) {
 		KeyUsage: x509.KeyUsageCertSign, IsCA: true, BasicConstraintsValid: true,
 	}
 	made, err := signing.Pair{}.Issue(template, signing.KindLike(nil))
-	if err == nil {
-		m.unknown[id] = made
-	}
+	m.made[id] = made // without a certificate after an error
 	return made, err
 }
 
-// chainPEM returns the stand-ins of certificates as one text.
-func (m *mint) chainPEM(real []*x509.Certificate, u use) ([]byte, error) {
-	var text []byte
-	for i, c := range real {
-		if i > 0 {
-			u = use{}
-		}
-		s, err := m.standInFor(c, u)
+// writeChain writes a file with the text first, and then the stand-ins of real certificates.
+func (m *mint) writeChain(r root, file string, first []byte, real pki.Chain) error {
+	for _, c := range real {
+		s, err := m.standInFor(c, use{})
 		if err != nil {
-			return nil, err
+			return err
 		}
-		text = append(text, signing.Encode(s.Cert)...)
+		first = append(first, signing.Encode(s.Cert)...)
 	}
-	return text, nil
+	return r.write(file, first, 0o644)
+}
+
+// writePair writes a certificate with the stand-ins of the authorities above it, and its key.
+func (m *mint) writePair(r root, certFile, keyFile string, p signing.Pair, above pki.Chain) error {
+	return errors.Join(m.writeChain(r, certFile, signing.Encode(p.Cert), above), r.write(keyFile, signing.EncodeKey(p.Key), 0o600))
 }
 
 // addresses returns the IP addresses of the stand-in of a certificate: those of the hosts of the

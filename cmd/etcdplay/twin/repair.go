@@ -6,11 +6,11 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
-	"github.com/etcdplay/etcdplay/engine/signing"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -113,47 +113,25 @@ func copyMissing(from, to root, program string) error {
 // repairCertificates gives a host certificates like those of another one, which are right for its
 // own address, in the files that the other one has them in and in its own.
 func (i *installation) repairCertificates(model, h *Host, to root) error {
-	for _, t := range model.trusted {
-		text, err := i.mint.chainPEM(t.certs, use{})
-		if err != nil {
-			return err
-		}
-		if err := to.write(t.file, text, 0o644); err != nil {
-			return err
-		}
-	}
-	address := ""
+	addresses := []net.IP{net.IPv4(127, 0, 0, 1)}
 	for _, n := range i.names.hosts {
 		if n.name == h.Spec.Name {
-			address = n.address
+			addresses = slices.Insert(addresses, 0, net.ParseIP(n.address))
 		}
 	}
 	for n, o := range model.own {
-		if len(o.chain) == 0 {
+		if o.Chain == nil {
 			continue
 		}
-		made, err := i.mint.standInAt(o.chain[0], net.ParseIP(address))
+		made, err := i.mint.issue(o.Chain[0], addresses)
+		for _, own := range [][]ownCertificate{model.own, h.own} {
+			if err == nil && n < len(own) && own[n].key != nil {
+				err = i.mint.writePair(to, own[n].Path, own[n].key.Path, made, o.Chain[1:])
+			}
+		}
 		if err != nil {
 			return err
-		}
-		text, err := i.mint.chainPEM(o.chain[1:], use{})
-		if err != nil {
-			return err
-		}
-		key := signing.EncodeKey(made.Key)
-		text = append(signing.Encode(made.Cert), text...)
-		at := [][2]string{{o.file, o.key}}
-		if n < len(h.own) {
-			at = append(at, [2]string{h.own[n].file, h.own[n].key})
-		}
-		for _, files := range at {
-			if err := to.write(files[0], text, 0o644); err != nil {
-				return err
-			}
-			if err := to.write(files[1], key, 0o600); err != nil {
-				return err
-			}
 		}
 	}
-	return nil
+	return i.installTrusted(model, to)
 }

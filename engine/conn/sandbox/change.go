@@ -5,7 +5,9 @@ import (
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,10 +25,8 @@ func (s *Sandbox) Move(h Host) error {
 		return fmt.Errorf("the sandbox has no host %q", h.Name)
 	}
 	if s.meta.TLS && h.Address != s.meta.Hosts[at].Address {
-		for _, name := range hostCertificates {
-			if err := s.Certify(h, name, nil); err != nil {
-				return err
-			}
+		if err := s.certifyMember(h); err != nil {
+			return err
 		}
 	}
 	s.meta.Hosts[at] = h
@@ -40,10 +40,21 @@ func (s *Sandbox) Certify(h Host, name string, edit func(*x509.Certificate)) err
 	if err != nil {
 		return fmt.Errorf("the authority of the sandbox: %w", err)
 	}
-	a := &authority{signing.Pair{Cert: pair.Leaf, Key: pair.PrivateKey.(crypto.Signer)}}
-	c, file := a.hostCertificate(h, name), filepath.Join(s.HostRoot(h.Name), CertDir, name)
-	if name == "client" {
-		c, file = a.clientCertificate(), filepath.Join(s.PKI(), name)
+	a := signing.Pair{Cert: pair.Leaf, Key: pair.PrivateKey.(crypto.Signer)}
+	// With authentication enabled, etcd takes the common name of a client certificate for the user, unless the
+	// client gives another one. There is no user of this name.
+	c := &x509.Certificate{
+		Subject: pkix.Name{CommonName: "etcdplay"}, NotBefore: a.Cert.NotBefore, NotAfter: a.Cert.NotAfter,
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+	}
+	file := filepath.Join(s.PKI(), name)
+	if name != "client" {
+		file = filepath.Join(s.HostRoot(h.Name), CertDir, name)
+		c.Subject.CommonName, c.DNSNames = h.Name+" "+name, []string{h.Name, "localhost"}
+		c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
+		// Connections from a host of a sandbox have the source address 127.0.0.1, which
+		// peers compare with the certificate.
+		c.IPAddresses = []net.IP{net.ParseIP(h.Address), net.IPv4(127, 0, 0, 1)}
 	}
 	if edit != nil {
 		edit(c)
@@ -54,7 +65,7 @@ func (s *Sandbox) Certify(h Host, name string, edit func(*x509.Certificate)) err
 			return err
 		}
 	}
-	_, err = a.issue(c, file+".pem", file+"-key.pem")
+	_, err = issue(a, c, file+".pem", file+"-key.pem")
 	return err
 }
 

@@ -8,13 +8,11 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
-	"github.com/etcdplay/etcdplay/engine/conn/sandbox/supervisor"
 	"github.com/etcdplay/etcdplay/engine/signing"
 )
 
@@ -35,9 +33,6 @@ const CertDir = "/etc/ssl/certs/etcd"
 
 // certLife is the validity of the certificates of a sandbox.
 const certLife = 365 * 24 * time.Hour
-
-// authority issues the certificates of one sandbox.
-type authority struct{ signing.Pair }
 
 // PKI is the folder with the client's certificates and the authority's; empty
 // in a sandbox without TLS.
@@ -74,49 +69,27 @@ func (s *Sandbox) issueCertificates() error {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return err
 	}
-	a, err := writeAuthority("CA of sandbox "+s.Name(), filepath.Join(dir, caFile), filepath.Join(dir, caKeyFile))
+	ca, err := writeAuthority("CA of sandbox "+s.Name(), filepath.Join(dir, caFile), filepath.Join(dir, caKeyFile))
 	if err != nil {
 		return err
 	}
-	if _, err := a.issue(a.clientCertificate(), filepath.Join(dir, clientFile), filepath.Join(dir, clientKey)); err != nil {
-		return err
-	}
 	for _, h := range s.meta.Hosts {
-		root := filepath.Join(s.Dir, supervisor.HostsDir, h.Name)
-		if err := a.issueHostCertificates(h, filepath.Join(root, CertDir)); err != nil {
+		root := s.HostRoot(h.Name)
+		if err := os.MkdirAll(filepath.Join(root, CertDir), 0o755); err != nil {
 			return err
 		}
-		if err := s.copyCertificates(h, root); err != nil {
+		err := os.WriteFile(filepath.Join(root, CertDir, caFile), signing.Encode(ca.Cert), 0o644)
+		if err := cmp.Or(err, s.certifyMember(h), s.copyCertificates(h, root)); err != nil {
 			return err
 		}
 	}
-	return nil
+	return s.Certify(Host{}, "client", nil)
 }
 
-// issueHostCertificates creates two certificates for the member on a host: one for its
+// certifyMember creates two certificates for the member on a host: one for its
 // clients and one for its peers. The latter is also its client certificate there.
-func (a *authority) issueHostCertificates(h Host, dir string) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-	if err := os.WriteFile(filepath.Join(dir, caFile), signing.Encode(a.Cert), 0o644); err != nil {
-		return err
-	}
-	for _, name := range hostCertificates {
-		if _, err := a.issue(a.hostCertificate(h, name), filepath.Join(dir, name+".pem"), filepath.Join(dir, name+"-key.pem")); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// clientCertificate is the operator's. With authentication enabled, etcd takes the common name of a client
-// certificate for the user, unless the client gives another one. There is no user of this name.
-func (a *authority) clientCertificate() *x509.Certificate {
-	return &x509.Certificate{
-		Subject: pkix.Name{CommonName: "etcdplay"}, NotBefore: a.Cert.NotBefore, NotAfter: a.Cert.NotAfter,
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
-	}
+func (s *Sandbox) certifyMember(h Host) error {
+	return cmp.Or(s.Certify(h, "server", nil), s.Certify(h, "peer", nil))
 }
 
 // NewAuthority writes a further authority into the folder of the sandbox, as NAME-ca.pem and NAME-ca-key.pem, and
@@ -128,34 +101,18 @@ func (s *Sandbox) NewAuthority(name string) (cert, key string, err error) {
 }
 
 // writeAuthority makes a self-signed authority.
-func writeAuthority(commonName, certPath, keyPath string) (a *authority, err error) {
+func writeAuthority(commonName, certPath, keyPath string) (signing.Pair, error) {
 	now := time.Now()
-	a = &authority{}
-	a.Pair, err = a.issue(&x509.Certificate{
+	return issue(signing.Pair{}, &x509.Certificate{
 		Subject: pkix.Name{CommonName: commonName}, IsCA: true, BasicConstraintsValid: true,
 		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(certLife), KeyUsage: x509.KeyUsageCertSign,
 	}, certPath, keyPath)
-	return a, err
-}
-
-// hostCertificates are the names of the certificates that each host has.
-var hostCertificates = []string{"server", "peer"}
-
-func (a *authority) hostCertificate(h Host, name string) *x509.Certificate {
-	return &x509.Certificate{
-		Subject: pkix.Name{CommonName: h.Name + " " + name}, NotBefore: a.Cert.NotBefore, NotAfter: a.Cert.NotAfter,
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-		DNSNames:    []string{h.Name, "localhost"},
-		// Connections from a host of a sandbox have the source address 127.0.0.1, which
-		// peers compare with the certificate.
-		IPAddresses: []net.IP{net.ParseIP(h.Address), net.IPv4(127, 0, 0, 1)},
-	}
 }
 
 // issue writes a new key and a certificate for it.
-func (a *authority) issue(c *x509.Certificate, certPath, keyPath string) (signing.Pair, error) {
+func issue(ca signing.Pair, c *x509.Certificate, certPath, keyPath string) (signing.Pair, error) {
 	c.KeyUsage = cmp.Or(c.KeyUsage, x509.KeyUsageDigitalSignature)
-	p, err := a.Issue(c, signing.KindLike(nil))
+	p, err := ca.Issue(c, signing.KindLike(nil))
 	if err != nil {
 		return p, err
 	}

@@ -1,7 +1,10 @@
 // Package lists has operations on slices that the package slices lacks.
 package lists
 
-import "slices"
+import (
+	"slices"
+	"sync"
+)
 
 // Map returns the result of f for each element; nil if there is none.
 func Map[E, R any](all []E, f func(E) R) (results []R) {
@@ -29,4 +32,15 @@ func AppendNew[E comparable](all []E, more ...E) []E {
 		}
 	}
 	return all
+}
+
+// MapParallel is Map with all calls at the same time.
+func MapParallel[E, R any](all []E, f func(E) R) []R {
+	results := make([]R, len(all))
+	var calls sync.WaitGroup
+	for i, e := range all {
+		calls.Go(func() { results[i] = f(e) })
+	}
+	calls.Wait()
+	return results
 }

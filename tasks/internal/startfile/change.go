@@ -8,10 +8,10 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 )
 
 // Change is new content for a file that the settings of a member name. It is parsed and judged in the plan. A run

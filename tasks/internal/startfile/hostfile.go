@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 )
 
 // The endings of the files that are made beside one in use.
@@ -28,7 +28,7 @@ const (
 func KeptName(file, run string) string { return file + ".before-" + run }
 
 // ReadFiles reads the certificates in files, and the host's clock. Of other files, it tells whether they exist.
-func ReadFiles(ctx context.Context, r conn.Reader, paths ...string) (map[string]pki.File, pki.Clock, error) {
+func ReadFiles(ctx context.Context, r conn.Reader, paths ...string) (map[string]pki.File, pki.Host, error) {
 	files := lists.Map(paths, func(file string) *pki.File { return &pki.File{Path: file, Content: pki.Certificates} })
 	host, err := pki.Read(ctx, r, "", "", files...)
 	found := map[string]pki.File{}
@@ -38,7 +38,7 @@ func ReadFiles(ctx context.Context, r conn.Reader, paths ...string) (map[string]
 		}
 		found[f.Path] = *f
 	}
-	return found, host.Clock, cmp.Or(err, pki.CheckDenied(r.Name(), files...))
+	return found, host, cmp.Or(err, pki.CheckDenied(r.Name(), files...))
 }
 
 // Resolve returns the path of the file itself, without links. Those of an interrupted switch do not count.

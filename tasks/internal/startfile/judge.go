@@ -13,10 +13,10 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/signing"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 )
 
 // planned is the content that a task is going to give a file. The model of a plan lacks that of an upload.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 )
 
 // findLockedOut returns who connects with the member before a change, and not after it. Of the clients, only this
@@ -35,9 +35,7 @@ func readOwn(ctx context.Context, l engine.Look) (own clientcert.Found) {
 		own, _ = hosts.Choose(ctx)
 		return own
 	}
-	own.Authorities, _ = pki.ReadChain("", l.Cluster.TLS.CAFile)
-	own.Chain, _ = pki.ReadChain("", l.Cluster.TLS.CertFile)
-	return own
+	return clientcert.Found{Authorities: pki.ReadOwn(l.Cluster.TLS.CAFile).Chain, Chain: pki.ReadOwn(l.Cluster.TLS.CertFile).Chain}
 }
 
 func (s *Set) judgeClients(l engine.Look, own clientcert.Found) (problems []string) {

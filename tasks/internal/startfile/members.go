@@ -2,13 +2,12 @@ package startfile
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
 )
 
 // memberTimeout bounds the reading of another host, which may be lost.
@@ -18,22 +17,17 @@ const memberTimeout = 10 * time.Second
 func readEach(ctx context.Context, l engine.Look, hosts []string, read func(context.Context, conn.Reader, *Set) error) []Set {
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
-	sets := make([]Set, len(hosts))
-	if l.At == nil {
-		return sets
-	}
-	var wg sync.WaitGroup
-	for i, host := range hosts {
-		wg.Go(func() {
-			if r, err := l.At(ctx, host); err == nil {
-				if s, err := FindOn(ctx, r, l.Cluster); err == nil && read(ctx, r, s) == nil {
-					sets[i] = *s
-				}
+	return lists.MapParallel(hosts, func(host string) (none Set) {
+		if l.At == nil {
+			return none
+		}
+		if r, err := l.At(ctx, host); err == nil {
+			if s, err := FindOn(ctx, r, l.Cluster); err == nil && read(ctx, r, s) == nil {
+				return *s
 			}
-		})
-	}
-	wg.Wait()
-	return sets
+		}
+		return none
+	})
 }
 
 // ReadRestrictions returns the allowed names and the revocation lists of the members on these hosts, for both sides.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/tasks/internal/pki"
+	"github.com/etcdplay/etcdplay/internal/pki"
 )
 
 // A key and its certificates are several files, and a rename replaces only one. etcd does not start with a

@@ -11,12 +11,13 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"go.etcd.io/etcd/client/pkg/v3/transport"
 	clientv2 "go.etcd.io/etcd/client/v2"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
 )
 
 // etcdRoot is the name of etcd's superuser and of its role.
@@ -39,11 +40,7 @@ func NewClient(s *sandbox.Sandbox, endpoints []string, password string) (*client
 // sandboxTLS returns the TLS configuration of a client, nil for a sandbox without TLS.
 func sandboxTLS(s *sandbox.Sandbox) (*tls.Config, error) {
 	ca, cert, key := s.ClientFiles()
-	if ca == "" {
-		return nil, nil
-	}
-	info := transport.TLSInfo{TrustedCAFile: ca, CertFile: cert, KeyFile: key, Logger: zap.NewNop()}
-	return info.ClientConfig()
+	return etcd.ClientTLS(engine.TLS{CAFile: ca, CertFile: cert, KeyFile: key})
 }
 
 // ReadPassword returns the password of etcd's user root, "" for a sandbox without

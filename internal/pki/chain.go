@@ -65,6 +65,12 @@ func describeNonPEM(text []byte) string {
 // ReadChain reads a file of this machine. arg is the name of the argument, for errors.
 func ReadChain(arg, file string) (Chain, error) { return readLocal(arg, file, ParseChain) }
 
+// ReadOwn reads a file that the inventory names for this program. What is wrong with it is reported when a client is made.
+func ReadOwn(file string) *File {
+	chain, _ := ReadChain("", file)
+	return &File{Path: file, Chain: chain}
+}
+
 func readLocal[T any](arg, file string, parse func([]byte) (T, error)) (parsed T, err error) {
 	text, err := input.Read(input.Key, file)
 	if err != nil {

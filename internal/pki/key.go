@@ -11,6 +11,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -65,10 +66,18 @@ type KeyRequest struct {
 	PSS    bool        `json:"pss"` // with a salt as long as the digest, as in TLS
 }
 
-// NewKeyRequest returns the request for a call of crypto.Signer.
-func NewKeyRequest(file string, digest []byte, opts crypto.SignerOpts) KeyRequest {
+// HostKey is a crypto.Signer whose key stays on its host.
+type HostKey struct {
+	File      string
+	PublicKey crypto.PublicKey
+	Ask       func(KeyRequest) ([]byte, error)
+}
+
+func (k *HostKey) Public() crypto.PublicKey { return k.PublicKey }
+
+func (k *HostKey) Sign(_ io.Reader, digest []byte, opts crypto.SignerOpts) ([]byte, error) {
 	_, isPSS := opts.(*rsa.PSSOptions)
-	return KeyRequest{file, digest, opts.HashFunc(), isPSS}
+	return k.Ask(KeyRequest{k.File, digest, opts.HashFunc(), isPSS})
 }
 
 // ErrNoKey says that a file on a host is missing, or has no key that etcd could use.

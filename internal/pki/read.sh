@@ -4,7 +4,7 @@ user=$1 group=$2 as= able=
 shift 2
 public='/-----BEGIN (CERTIFICATE|(RSA )?PUBLIC KEY)-----[[:space:]]*$/,/-----/{p;d;}'
 date +%s
-ssl=$(command -v openssl) && echo openssl
+ssl=$(openssl version 2>/dev/null) && echo openssl
 if [ -n "$user" ]; then # only root can try to read a file as another user
   as="setpriv --reuid=$user --regid=${group:-$(id -g "$user" 2>/dev/null)} --init-groups --"
   if $as true 2>/dev/null; then able=user; else as=; [ "$(id -un)" != "$user" ] || able=user; fi
