@@ -194,24 +194,8 @@ func sumOnHost(ctx context.Context, l engine.Look, r conn.Reader, file string) (
 	if err != nil {
 		return "", 0, err
 	}
-	stamp := memo.StampOf(r.Name(), i)
-	if known, ok := memo.Get[memo.SHA256](l.Kept, stamp); ok {
-		return string(known), i.Size, nil
-	}
-	res, err := r.Query(ctx, conn.Command{Argv: []string{"/bin/sh", "-c", `sha256sum -- "$SANDBOX_ROOT$1"`, "sh", file}})
-	if err != nil {
-		return "", 0, err
-	}
-	// sha256sum begins the line with a backslash if the name has special characters.
-	out := string(res.Stdout)
-	if len(out) > 0 && out[0] == '\\' {
-		out = out[1:]
-	}
-	if res.ExitCode != 0 || len(out) < 64 {
-		return "", 0, fmt.Errorf("cannot compute the checksum of %s on %s: %s", file, r.Name(), res.Stderr[:min(len(res.Stderr), 200)])
-	}
-	memo.Put(l.Kept, stamp, memo.SHA256(out[:64]))
-	return out[:64], i.Size, nil
+	sum, err := memo.SumOnHost(ctx, l.Kept, r, file, memo.StampOf(r.Name(), i), false)
+	return sum, i.Size, err
 }
 
 func (a uploadArgs) describeSource() string {

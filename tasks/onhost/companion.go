@@ -30,7 +30,7 @@ const sumSize = 32
 // hostProgram returns the program that has the verbs. It is not unpacked before somebody needs
 // the file.
 func hostProgram() (program, error) {
-	return program{sum: hex.EncodeToString([]byte(packed[:sumSize]))}, nil
+	return program{sum: hex.EncodeToString([]byte(packed[:sumSize])), zstd: packed[sumSize:]}, nil
 }
 
 // hostFile returns where this process and its children find that program.

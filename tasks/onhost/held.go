@@ -62,16 +62,25 @@ func (p heldProgram) command(script string, args ...string) []string {
 	return append([]string{"/bin/sh", "-c", open + script, "sh", string(p)}, args...)
 }
 
-// holders has the heldProgram of each host and program.
+// holders has the Tool with which each host was given a program to hold, by the name of the host.
 var holders sync.Map
-
-func (t *Tool) holderKey() string { return t.Host + " " + t.path }
 
 // held returns the program that the host was holding when it was last asked.
 func (t *Tool) held() (heldProgram, bool) {
-	v, _ := holders.Load(t.holderKey())
-	p, ok := v.(heldProgram)
-	return p, ok
+	v, _ := holders.Load(t.Host)
+	last, ok := v.(Tool)
+	return last.holder, ok && last.path == t.path
+}
+
+// findHeld returns that Tool if the host still holds its program; else nil. That takes a fraction of the time of findScript.
+func findHeld(ctx context.Context, r conn.Reader) *Tool {
+	v, _ := holders.Load(r.Name())
+	if t, ok := v.(Tool); ok {
+		if res, err := r.Query(ctx, conn.Command{Argv: t.holder.command(":")}); err == nil && res.ExitCode == 0 {
+			return &t
+		}
+	}
+	return nil
 }
 
 // askHeld runs a verb with the held program, which it sends if there is none.
@@ -83,7 +92,9 @@ func (t *Tool) askHeld(ctx context.Context, r conn.Reader, verb string, request 
 		}
 	}
 	unpack, read := "cat", t.send.read
-	if t.hasGzip {
+	if t.hasZstd && t.send.zstd != "" {
+		unpack, read = "zstd -dcq", func() ([]byte, error) { return []byte(t.send.zstd), nil }
+	} else if t.hasGzip {
 		unpack, read = "gzip -dc", t.send.readCompressed
 	}
 	program, err := read()
@@ -95,7 +106,9 @@ func (t *Tool) askHeld(ctx context.Context, r conn.Reader, verb string, request 
 		Stdin: program,
 	})
 	if line, rest, ok := bytes.Cut(res.Stdout, []byte("\n")); ok {
-		holders.Store(t.holderKey(), heldProgram(line))
+		holding := *t
+		holding.holder = heldProgram(line)
+		holders.Store(t.Host, holding)
 		res.Stdout = rest
 	}
 	return res, err

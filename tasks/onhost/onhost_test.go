@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -167,13 +168,26 @@ func TestSentOnce(t *testing.T) {
 			t.Fatalf("got %+v, %v after %d bytes; want that it is sent compressed: %t", r, err, host.bytes, sends)
 		}
 	}
+	hold := func(p heldProgram) { holders.Store(tool.Host, Tool{path: tool.path, holder: p}) }
+	t.Cleanup(holders.Clear)
+	tool.Host = host.Name()
 	ask(true)
 	ask(false)
+	if found := findHeld(t.Context(), host); found == nil || found.path != tool.path {
+		t.Errorf("got %+v, want the program that is held", found)
+	}
 	held, _ := tool.held()
 	pid, _, _ := strings.Cut(string(held), " ")
-	holders.Store(tool.holderKey(), heldProgram(pid+" of another file"))
+	hold(heldProgram(pid+" of another file"))
 	ask(true)
-	holders.Store(tool.holderKey(), heldProgram("0"+held[len(pid):]))
+	hold(heldProgram("0"+held[len(pid):]))
+	if findHeld(t.Context(), host) != nil {
+		t.Error("a program is found that is no longer held")
+	}
+	if _, err := exec.LookPath("zstd"); err == nil {
+		program, _ := tool.send.read() // the host compares its sum
+		tool.hasGzip, tool.hasZstd, tool.send.zstd = false, true, string(zstd.EncodeTo(nil, program))
+	}
 	ask(true)
 
 	for _, isHeld := range []bool{true, false} {
@@ -183,7 +197,7 @@ func TestSentOnce(t *testing.T) {
 		if err != nil || r.Word != "hello" || (host.bytes == 0) != isHeld || tool.Installed() == isHeld {
 			t.Errorf("held: %t: got %+v, %v after %d bytes", isHeld, r, err, host.bytes)
 		}
-		holders.Store(tool.holderKey(), heldProgram("0 gone"))
+		hold(heldProgram("0 gone"))
 	}
 }
 

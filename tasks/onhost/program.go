@@ -18,6 +18,7 @@ import (
 type program struct {
 	file string // "" for the one of hostFile
 	sum  string // its SHA-256
+	zstd string // itself, if it has come compressed
 }
 
 func (p program) path() (string, error) {

@@ -37,14 +37,16 @@ type Tool struct {
 	installed bool   // path has exactly the program to send
 	parent    string // an existing directory for a temporary file
 	hasGzip   bool
-	cannotRun error // why this program cannot run there
+	hasZstd   bool
+	holder    heldProgram // "" unless Find has seen that the host holds the program
+	cannotRun error       // why this program cannot run there
 }
 
 // findScript prints what Find needs, one value per line. It changes nothing.
 const findScript = `
 uname -s; uname -m
 me=$(id -u)
-command -v gzip || echo none
+echo $(command -v gzip; command -v zstd)
 case $me in
 0)
   case ,$(findmnt -no OPTIONS -T /var/lib 2>/dev/null | tail -n 1), in
@@ -78,7 +80,7 @@ type machine struct {
 	system, arch     string // as uname prints them
 	state, parent    string // etcdplay's own directory, and an existing one above it
 	sandbox          string
-	hasGzip          bool
+	unpackers        string // the paths of gzip and zstd
 	boot, inode      string // of the running file, if the host has it
 	installed        string // SHA-256 of the installed program
 	stamp            string // of that file: it changes when the file does
@@ -103,7 +105,7 @@ func look(ctx context.Context, r conn.Reader, self, sum string) (machine, error)
 		return machine{}, fmt.Errorf("cannot determine the machine's type: %s", firstLine(res.Stderr))
 	}
 	m := machine{
-		system: said[0], arch: said[1], hasGzip: path.IsAbs(said[2]), state: said[3], parent: said[4], sandbox: said[5], boot: said[6], inode: said[7],
+		system: said[0], arch: said[1], unpackers: said[2], state: said[3], parent: said[4], sandbox: said[5], boot: said[6], inode: said[7],
 		installed: said[8], stamp: said[9], etcdutl: strings.TrimSpace(said[10]), installedProgram: path.Join(said[3], "bin", sum, "etcdplay"),
 	}
 	if strings.HasPrefix(m.installed, sum) {
@@ -115,6 +117,9 @@ func look(ctx context.Context, r conn.Reader, self, sum string) (machine, error)
 // Find finds out whether this program can run on the host, and is installed there. It
 // changes nothing.
 func Find(ctx context.Context, r conn.Reader) (*Tool, error) {
+	if t := findHeld(ctx, r); t != nil {
+		return t, nil
+	}
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -127,7 +132,8 @@ func Find(ctx context.Context, r conn.Reader) (*Tool, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Tool{Host: r.Name(), Sandbox: m.sandbox != "", Etcdutl: m.etcdutl, parent: m.parent, send: own, hasGzip: m.hasGzip}
+	t := &Tool{Host: r.Name(), Sandbox: m.sandbox != "", Etcdutl: m.etcdutl, parent: m.parent, send: own}
+	t.hasGzip, t.hasZstd = strings.Contains(m.unpackers, "/gzip"), strings.Contains(m.unpackers, "/zstd")
 	if isThisMachine(m, self) {
 		t.Here, t.path, t.installed = true, self, true
 		return t, nil
@@ -258,6 +264,7 @@ func (t *Tool) Install(ctx context.Context, h conn.Host, progress func(done, tot
 		return fmt.Errorf("installing etcdplay on host %s: %w", t.Host, err)
 	}
 	t.installed = true
+	holders.Delete(t.Host)
 	t.removeOlder(ctx, h)
 	return nil
 }

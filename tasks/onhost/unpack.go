@@ -25,15 +25,10 @@ func Unpacker(ctx context.Context, r conn.Reader) []string {
 		return nil // the file is sent without it
 	case t.installed:
 		return []string{t.path, Command, unpackVerb}
-	}
-	p, ok := t.held()
-	if !ok {
+	case t.holder == "":
 		return nil
 	}
-	if res, err := r.Query(ctx, conn.Command{Argv: p.command(":")}); err != nil || res.ExitCode != 0 {
-		return nil
-	}
-	return p.command(execHeld, Command, unpackVerb)
+	return t.holder.command(execHeld, Command, unpackVerb)
 }
 
 // serveUnpack decompresses stdin to stdout, and returns the exit code. It prints the SHA-256 of what it

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 )
 
 // Why an interrupted task can begin again: a new program is written under another name. It is run
@@ -119,6 +120,7 @@ func (s state) send(ctx context.Context, h engine.Hands, a args) error {
 		if err := sendProgram(ctx, h, r.programs[i.Name].Path, i); err != nil {
 			return err
 		}
+		memo.Put(h.Kept, memo.Stamp(ctx, h.Host, i.File), memo.SHA256(i.SHA256)) // the host has just compared it
 	}
 	return nil
 }

@@ -3,9 +3,9 @@ package program
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 )
 
 // observe reads the state of the host, and chooses where the version comes from.
@@ -23,10 +23,15 @@ func observe(ctx context.Context, l engine.Look, a args) (state, error) {
 	if !s.needed(a) && len(own) == 0 {
 		return s, nil
 	}
-	if !s.sandbox { // whose programs see the packages of this machine
+	// With a source, the package matters only for a warning.
+	program := l.Host.Name() + " " + s.Program
+	if known, ok := memo.Get[pkg](l.Kept, program); ok && a.Source != nil {
+		s.Owner = known
+	} else if !s.sandbox { // whose programs see the packages of this machine
 		if s.Owner, err = findOwner(ctx, l.Host, s.Program); err != nil {
 			return s, err
 		}
+		memo.Put(l.Kept, program, s.Owner)
 	}
 	if !s.needed(a) {
 		if a.Source != nil || s.Owner.Name == "" || s.Owner.whole {
@@ -79,7 +84,7 @@ func observe(ctx context.Context, l engine.Look, a args) (state, error) {
 		return s, nil
 	}
 	if s.How == binary {
-		if err := s.findSent(ctx, l.Host, spots); err != nil {
+		if err := s.findSent(ctx, l, spots); err != nil {
 			return s, err
 		}
 		s.Details = append(s.Details, s.Owner.warn()...)
@@ -89,17 +94,19 @@ func observe(ctx context.Context, l engine.Look, a args) (state, error) {
 	return s.checkRoom(l.Host.Name(), spots), nil
 }
 
-// sumScript prints the SHA-256 of the file $1.
-const sumScript = `sum=$(sha256sum <"$SANDBOX_ROOT$1") && printf 'sum\t%s\n' "${sum%% *}"`
+// sumOnHost returns the SHA-256 of a program.
+func sumOnHost(ctx context.Context, l engine.Look, file string) (string, error) {
+	return memo.SumOnHost(ctx, l.Kept, l.Host, file, memo.Stamp(ctx, l.Host, file), true)
+}
 
 // pinOwn notes the sum of a program that the host has itself. If the task names a source, it has to be
 // that program.
 func (s state) pinOwn(ctx context.Context, l engine.Look, a args, file string) (state, error) {
-	said, err := ask(ctx, l.Host, true, sumScript, file)
+	sum, err := sumOnHost(ctx, l, file)
 	if err != nil {
 		return s, err
 	}
-	s.Sums = map[string]string{"etcd": strings.Join(said["sum"], "")}
+	s.Sums = map[string]string{"etcd": sum}
 	if a.Source == nil || s.sandbox { // there, a script takes etcd's place
 		return s, nil
 	}

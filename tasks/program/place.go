@@ -70,18 +70,19 @@ type spot struct {
 // spotsScript prints what is at each of its arguments but the first, and the room in its directory,
 // or in the nearest one that exists. The first is a program whose version is known.
 const spotsScript = etcdVersion + `
-program=$1
+program=$1 me=$(id -u)
 shift
 for f do
-  e= w= d=$f
+  e= w= v= d=$f
   [ ! -e "$r$f" ] || e=yes
   while d=${d%/*}; [ ! -d "$r$d/" ]; do :; done
   [ ! -w "$r$d/" ] || w=yes
-  printf 'spot\t%s\t%s\t%s\t%s\t%s\t%s\n' "$f" "$e" "$([ "$f" = "$program" ] || version "$r$f")" "$w" "$(id -u)" "$(stat -f -c '%a	%S	%T' "$r$d/")"
+  case $f in "$program" | *.new | */etcdctl | */etcdutl) ;; *) v=$(version "$r$f") ;; esac
+  printf 'spot\t%s\t%s\t%s\t%s\t%s\t%s\n' "$f" "$e" "$v" "$w" "$me" "$(stat -f -c '%a	%S	%T' "$r$d/")"
 done
 `
 
-// readSpots finds out what is at the paths. It leaves out the version of s.Program.
+// readSpots finds out what is at the paths. It leaves out the versions of s.Program, of tools and of files that were sent.
 func (s state) readSpots(ctx context.Context, r conn.Reader, files []string) (map[string]spot, error) {
 	said, err := ask(ctx, r, true, spotsScript, append([]string{s.Program}, files...)...)
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
@@ -38,16 +37,16 @@ func observeSend(ctx context.Context, l engine.Look, a args) (state, error) {
 }
 
 // findSent marks the items that the host has already under their new name.
-func (s state) findSent(ctx context.Context, r conn.Reader, spots map[string]spot) error {
+func (s state) findSent(ctx context.Context, l engine.Look, spots map[string]spot) error {
 	for n, i := range s.Items {
 		if i.SHA256 == "" || i.Link != "" || !spots[i.File].exists {
 			continue
 		}
-		said, err := ask(ctx, r, true, sumScript, i.File)
+		sum, err := sumOnHost(ctx, l, i.File)
 		if err != nil {
 			return err
 		}
-		s.Items[n].There = strings.Join(said["sum"], "") == i.SHA256
+		s.Items[n].There = sum == i.SHA256
 	}
 	return nil
 }

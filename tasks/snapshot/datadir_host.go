@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"io/fs"
 	"math"
 	"os"
@@ -280,7 +281,7 @@ func (h *Holdings) readDB(file string, skipPages bool) error {
 		if err := checkPages(tx); err != nil {
 			return err
 		}
-		if _, _, err := readEntries(tx, func([]byte, bool) {}); err != nil { // as for a snapshot
+		if _, err := readEntries(tx, io.Discard, func([]byte, bool) {}); err != nil { // as for a snapshot
 			return err
 		}
 		if err := h.readBuckets(tx); err != nil {

@@ -8,8 +8,8 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
 
-	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/authpb"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -17,6 +17,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
 // inspectSnapshot checks and reads a snapshot, and never opens it for writing. It compares
@@ -55,7 +57,9 @@ func (f plainFile) inspect(ctx context.Context, path string, unhashed bool) (Con
 			return Contents{}, err
 		}
 	}
-	c.SHA256 = hex.EncodeToString(whole)
+	if c.SHA256 = hex.EncodeToString(whole); f.checked != nil && f.checked.SHA256 == c.SHA256 {
+		return *f.checked, nil
+	}
 	err = c.readDatabase(f.path, path)
 	return c, err
 }
@@ -96,15 +100,16 @@ func (c *Contents) readKeys(tx *bbolt.Tx) error {
 	if err := checkPages(tx); err != nil {
 		return err
 	}
-	present := keySet{}
-	hash, revision, err := readEntries(tx, func(key []byte, deleted bool) {
-		if deleted {
+	present, sum := keySet{}, crc32.New(crc32.MakeTable(crc32.Castagnoli))
+	revision, err := readEntries(tx, sum, func(entry []byte, deleted bool) {
+		if key := fieldOf(entry, keyField); deleted {
 			present.remove(key)
 		} else if len(key) > 0 { // a raised revision has an entry without one
 			present.add(key)
+			c.Kubernetes = c.Kubernetes || isOfKubernetes(key, fieldOf(entry, valueField))
 		}
 	})
-	c.Hash, c.Revision, c.TotalKeys = fmt.Sprintf("%x", hash), max(revision, leastRevision(tx)), int64(len(present))
+	c.Hash, c.Revision, c.TotalKeys = fmt.Sprintf("%x", sum.Sum32()), max(revision, leastRevision(tx)), int64(len(present))
 	return err
 }
 
@@ -155,7 +160,6 @@ func (c *Contents) readDetails(tx *bbolt.Tx) error {
 	if b := tx.Bucket([]byte("lease")); b != nil {
 		c.Leases = int64(b.Stats().KeyN)
 	}
-	c.Kubernetes = hasKubernetesKey(tx.Bucket([]byte("key")))
 	return nil
 }
 
@@ -193,22 +197,10 @@ func keysIn(tx *bbolt.Tx, bucket string) (keys []string) {
 	return keys
 }
 
-// hasKubernetesKey reports whether etcd's bucket of revisions has an entry of Kubernetes that is not a
-// deletion. It stops at the first. Under another --etcd-prefix than /registry, the values show it: API
-// servers begin those of built-in resources with "k8s\x00", and encrypted ones with "k8s:enc:".
-func hasKubernetesKey(b *bbolt.Bucket) bool {
-	c := b.Cursor()
-	for rev, entry := c.First(); rev != nil; rev, entry = c.Next() {
-		if mvcc.IsTombstone(rev) {
-			continue
-		}
-		value := fieldOf(entry, valueField)
-		if bytes.HasPrefix(fieldOf(entry, keyField), []byte("/registry/")) ||
-			bytes.HasPrefix(value, []byte("k8s\x00")) || bytes.HasPrefix(value, []byte("k8s:enc:")) {
-			return true
-		}
-	}
-	return false
+// isOfKubernetes reports whether Kubernetes has written a key. Under another --etcd-prefix than /registry, the values
+// show it: API servers begin those of built-in resources with "k8s\x00", and encrypted ones with "k8s:enc:".
+func isOfKubernetes(key, value []byte) bool {
+	return bytes.HasPrefix(key, []byte("/registry/")) || bytes.HasPrefix(value, []byte("k8s\x00")) || bytes.HasPrefix(value, []byte("k8s:enc:"))
 }
 
 // The fields of an mvccpb.KeyValue.

@@ -5,8 +5,10 @@ package snapshot
 import (
 	"bufio"
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"os"
@@ -65,7 +67,8 @@ func readRaftLog(dir string) (l raftLog, err error) {
 		return l, err
 	}
 	var files []fileutil.FileReader
-	current, ahead := int32(-1), bufio.NewReaderSize(nil, 256<<10)
+	var opened []*os.File
+	current, ahead := int32(-1), bufio.NewReaderSize(nil, 64<<10)
 	for _, name := range names {
 		var sequence, first uint64
 		if _, err := fmt.Sscanf(name.Name(), "%016x-%016x.wal", &sequence, &first); err != nil || filepath.Ext(name.Name()) != ".wal" {
@@ -79,13 +82,22 @@ func readRaftLog(dir string) (l raftLog, err error) {
 			return l, err
 		}
 		defer f.Close() // nothing was written
+		opened = append(opened, f)
 		files = append(files, logFile{fileutil.NewFileReader(f), int32(len(files)), first, &current, ahead})
 	}
 	if len(files) == 0 {
 		return l, wal.ErrFileNotFound
 	}
-	if err := l.decode(wal.NewDecoder(files...), &current); err != nil {
-		return l, err
+	if l.decode(&intactLog{files: files}, &current) != nil { // etcd's decoder tells a torn end from damage
+		for _, f := range opened {
+			if _, err := f.Seek(0, io.SeekStart); err != nil {
+				return l, err
+			}
+		}
+		l, current = raftLog{}, -1
+		if err := l.decode(wal.NewDecoder(files...), &current); err != nil {
+			return l, err
+		}
 	}
 	if l.from == nil {
 		l.from, err = &walpb.Snapshot{}, wal.ErrSnapshotNotFound
@@ -107,8 +119,64 @@ func readRaftLog(dir string) (l raftLog, err error) {
 	return l, l.dropReplaced(begin)
 }
 
+// recordDecoder is the part of wal.Decoder that is used here. The data of a record lasts until the next one is decoded.
+type recordDecoder interface {
+	Decode(*walpb.Record) error
+	LastCRC() uint32
+	UpdateCRC(uint32)
+}
+
+// intactLog decodes all records in one buffer. etcd's decoder makes two copies of each, which takes most of its time.
+type intactLog struct {
+	files []fileutil.FileReader
+	buf   []byte
+	crc   uint32
+}
+
+var errNotIntact = errors.New("a record is incomplete, damaged or very large")
+
+func (d *intactLog) LastCRC() uint32      { return d.crc }
+func (d *intactLog) UpdateCRC(crc uint32) { d.crc = crc }
+
+func (d *intactLog) Decode(r *walpb.Record) error {
+	const dataField, largest = 3, 64 << 20
+	for ; len(d.files) > 0; d.files = d.files[1:] {
+		var frame uint64 // the size in 56 bits; with the highest bit, the padding above them
+		if err := binary.Read(d.files[0], binary.LittleEndian, &frame); err != nil && err != io.EOF {
+			return errNotIntact
+		} else if frame == 0 {
+			continue
+		}
+		size, padding := frame<<8>>8, (frame>>56&7)*(frame>>63)
+		if size > largest {
+			return errNotIntact
+		}
+		d.buf = slices.Grow(d.buf[:0], int(size+padding))[:size+padding]
+		if _, err := io.ReadFull(d.files[0], d.buf); err != nil || unmarshalInPlace(d.buf[:size], r, dataField, &r.Data) != nil {
+			return errNotIntact
+		}
+		if r.GetType() == wal.CrcType {
+			return nil
+		}
+		d.crc = crc32.Update(d.crc, crc32.MakeTable(crc32.Castagnoli), r.Data)
+		return r.Validate(d.crc)
+	}
+	return io.EOF
+}
+
+// unmarshalInPlace is proto.Unmarshal. If the field of data comes last, that is not copied.
+func unmarshalInPlace(b []byte, m proto.Message, field protowire.Number, data *[]byte) error {
+	content := fieldOf(b, field)
+	if len(content) == 0 || &content[len(content)-1] != &b[len(b)-1] {
+		return proto.Unmarshal(b, m)
+	}
+	err := proto.Unmarshal(b[:len(b)-protowire.SizeTag(field)-protowire.SizeBytes(len(content))], m)
+	*data = content
+	return err
+}
+
 // decode reads all records. file is the position of the file that the last one came from.
-func (l *raftLog) decode(d wal.Decoder, file *int32) error {
+func (l *raftLog) decode(d recordDecoder, file *int32) error {
 	l.changes, l.names = map[logEntry][]byte{}, map[string]string{}
 	for r := new(walpb.Record); ; {
 		switch err := d.Decode(r); {
@@ -119,10 +187,14 @@ func (l *raftLog) decode(d wal.Decoder, file *int32) error {
 		}
 		switch r.GetType() {
 		case wal.EntryType:
-			e := wal.MustUnmarshalEntry(r.Data)
+			const dataField = 4
+			e := new(raftpb.Entry)
+			if err := unmarshalInPlace(r.Data, e, dataField, &e.Data); err != nil {
+				return err
+			}
 			l.entries = append(l.entries, logEntry{e.GetTerm(), e.GetIndex(), *file, e.GetType() == 0 && mayRaiseRevision(e.GetData())})
 			if e.GetType() == raftpb.EntryConfChange {
-				l.changes[l.entries[len(l.entries)-1]] = e.GetData()
+				l.changes[l.entries[len(l.entries)-1]] = bytes.Clone(e.GetData())
 			}
 			l.noteName(e.GetData())
 		case wal.StateType:
@@ -139,7 +211,7 @@ func (l *raftLog) decode(d wal.Decoder, file *int32) error {
 			if l.metadata != nil && !bytes.Equal(l.metadata, r.Data) {
 				return wal.ErrMetadataConflict
 			}
-			l.metadata = r.Data
+			l.metadata = bytes.Clone(r.Data)
 		case wal.CrcType:
 			if last := d.LastCRC(); last != 0 && r.Validate(last) != nil {
 				return wal.ErrCRCMismatch

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/client/pkg/v3/fileutil"
 	etcdutl "go.etcd.io/etcd/etcdutl/v3/snapshot"
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/storage/wal"
@@ -89,6 +90,23 @@ func TestLargeData(t *testing.T) {
 			if g := got.entries[i]; g.index != e.GetIndex() || g.term != e.GetTerm() {
 				t.Errorf("got %+v, want index %d, term %d", g, e.GetIndex(), e.GetTerm())
 			}
+		}
+	})
+
+	t.Run("an intact log is read once", func(t *testing.T) {
+		names, _ := filepath.Glob(filepath.Join(dir, "member/wal/*.wal")) // the pattern is valid
+		var d intactLog
+		for _, name := range names {
+			f, err := os.Open(name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer f.Close()
+			d.files = append(d.files, fileutil.NewFileReader(f))
+		}
+		var got raftLog
+		if err := got.decode(&d, new(int32)); err != nil || got.commit < 105 {
+			t.Errorf("got commit %d, %v; want all entries without etcd's decoder", got.commit, err)
 		}
 	})
 

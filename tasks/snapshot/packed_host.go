@@ -32,6 +32,8 @@ type plainFile struct {
 	size   int64    // in bytes
 	packed *os.File // the file that it was unpacked from; nil if there is none
 	given  int64    // the size of the file that was opened, packed or not
+
+	checked *Contents // of a file whose pages were checked; may be nil
 }
 
 func (p plainFile) close() {

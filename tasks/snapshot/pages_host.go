@@ -5,8 +5,8 @@ package snapshot
 import (
 	"bytes"
 	"fmt"
-	"hash/crc32"
 	"hash/maphash"
+	"io"
 	"strings"
 
 	"go.etcd.io/bbolt"
@@ -36,10 +36,9 @@ func checkPages(tx *bbolt.Tx) error {
 	return nil
 }
 
-// readEntries reads every entry of every bucket. It returns their hash and the last revision, and gives
-// the key of each revision to visit, in their order.
-func readEntries(tx *bbolt.Tx, visit func(key []byte, deleted bool)) (hash uint32, revision int64, err error) {
-	sum := crc32.New(crc32.MakeTable(crc32.Castagnoli))
+// readEntries reads every entry of every bucket, and writes it to sum. It returns the last revision, and gives
+// each one to visit, in their order.
+func readEntries(tx *bbolt.Tx, sum io.Writer, visit func(entry []byte, deleted bool)) (revision int64, err error) {
 	err = tx.ForEach(func(name []byte, b *bbolt.Bucket) error {
 		if b == nil {
 			return fmt.Errorf("%q is not a bucket", name)
@@ -58,11 +57,11 @@ func readEntries(tx *bbolt.Tx, visit func(key []byte, deleted bool)) (hash uint3
 			if revision = mvcc.BytesToRev(k).Main; !isMessage(v) {
 				return fmt.Errorf("cannot parse the entry of revision %d", revision)
 			}
-			visit(fieldOf(v, keyField), mvcc.IsTombstone(k))
+			visit(v, mvcc.IsTombstone(k))
 			return nil
 		})
 	})
-	return sum.Sum32(), revision, err
+	return revision, err
 }
 
 // isMessage reports whether b is a sequence of protobuf fields.

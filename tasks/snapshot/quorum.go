@@ -34,7 +34,7 @@ func surveyRemains(ctx context.Context, l engine.Look, a remainsArgs) (s remains
 	for begun := time.Now(); ; {
 		surveyed := make(chan world.Cluster, 1)
 		go func() { surveyed <- surveyCluster(ctx, l, endpointsWithout(l.Cluster, a.Lost)) }()
-		s.Hosts, s.Units, err = inspectHosts(ctx, l, a.Lost)
+		s.Hosts, s.Units, err = inspectHosts(ctx, l, a.Lost, true)
 		if s.Cluster = <-surveyed; err != nil {
 			return s, err
 		}

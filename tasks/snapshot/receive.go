@@ -121,7 +121,8 @@ func receiveSnapshot(ctx context.Context, c *clientv3.Client, path string, patie
 	if err != nil {
 		return got, err
 	}
-	defer func() { err = cmp.Or(err, f.Close()) }()
+	stopSyncing := onhost.KeepSyncing(f.Sync)
+	defer func() { err = cmp.Or(err, stopSyncing(), f.Close()) }()
 	received := func() {}
 	if patience > 0 {
 		waiting, cancel := context.WithCancelCause(ctx)

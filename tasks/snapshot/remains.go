@@ -190,15 +190,15 @@ func describeHost(h world.HostEvidence) string {
 // dialTimeout limits the connection to a member's port.
 const dialTimeout = 3 * time.Second
 
-// inspectHosts inspects the hosts of all members in parallel.
-func inspectHosts(ctx context.Context, l engine.Look, lost []string) (hosts []world.HostEvidence, units []unitFacts, err error) {
+// inspectHosts inspects the hosts of all members in parallel. Without withSettings, units has only Unowned.
+func inspectHosts(ctx context.Context, l engine.Look, lost []string, withSettings bool) (hosts []world.HostEvidence, units []unitFacts, err error) {
 	hosts = make([]world.HostEvidence, len(l.Cluster.Members))
 	units = make([]unitFacts, len(hosts))
 	errs := make([]error, len(hosts))
 	var wg sync.WaitGroup
 	for i, name := range l.Cluster.Members {
 		wg.Go(func() {
-			hosts[i], units[i], errs[i] = inspectHost(ctx, l, name, slices.Contains(lost, name))
+			hosts[i], units[i], errs[i] = inspectHost(ctx, l, name, slices.Contains(lost, name), withSettings)
 		})
 	}
 	wg.Wait()
@@ -207,14 +207,14 @@ func inspectHosts(ctx context.Context, l engine.Look, lost []string) (hosts []wo
 
 // inspectHost inspects one host. It returns an error only if the plan has changed the host,
 // so that its state is known only during the run.
-func inspectHost(ctx context.Context, l engine.Look, name string, dead bool) (b world.HostEvidence, u unitFacts, err error) {
+func inspectHost(ctx context.Context, l engine.Look, name string, dead, withSettings bool) (b world.HostEvidence, u unitFacts, err error) {
 	b = world.HostEvidence{Host: name, Dead: dead}
 	l.Cluster = l.Cluster.On(name)
 	dial := l.Dial
 	if !dead {
 		r, err := l.At(ctx, name)
 		if err == nil {
-			u, err = inspectUnit(ctx, &b, r, l)
+			u, err = inspectUnit(ctx, &b, r, l, withSettings)
 			dial = r.Dial
 		}
 		if errors.Is(err, engine.ErrImagined) {
@@ -233,8 +233,12 @@ func inspectHost(ctx context.Context, l engine.Look, name string, dead bool) (b 
 }
 
 // inspectUnit is the view of a host for the quorum and for Q12.
-func inspectUnit(ctx context.Context, b *world.HostEvidence, r conn.Reader, l engine.Look) (facts unitFacts, err error) {
-	h, err := inspect.Read(ctx, r, l.Cluster)
+func inspectUnit(ctx context.Context, b *world.HostEvidence, r conn.Reader, l engine.Look, withSettings bool) (facts unitFacts, err error) {
+	read := inspect.ReadRunning
+	if withSettings {
+		read = inspect.Read
+	}
+	h, err := read(ctx, r, l.Cluster)
 	if err != nil {
 		return facts, err
 	}
@@ -246,6 +250,9 @@ func inspectUnit(ctx context.Context, b *world.HostEvidence, r conn.Reader, l en
 	}
 	if b.Ours, b.Looked = ok && m.Run == l.RunID, true; errors.Is(h.Unread, engine.ErrImagined) {
 		return facts, h.Unread
+	}
+	if !withSettings {
+		return unitFacts{Unowned: h.Unowned}, nil
 	}
 	etcdunit.ElectionsOf(l).Note(h.Next)
 	log, _ := h.Next.LogOutside(l.Cluster.DataDir) // etcd_settings reports settings that cannot be determined

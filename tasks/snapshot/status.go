@@ -57,6 +57,8 @@ type statusRequest struct {
 	Path     string `json:"path"`
 	Unhashed bool   `json:"unhashed"`
 	User     string `json:"user,omitempty"` // whose login to read
+
+	Checked *Contents `json:"checked,omitempty"` // if the file still has this SHA-256, its pages are not checked again
 }
 
 // statusAnswer is its answer.
@@ -98,7 +100,11 @@ func readStatus(ctx context.Context, l engine.Look, q statusRequest) (read statu
 		return read, err
 	}
 	defer repeatStatus(ctx, l, "checking %s, %d bytes", q.Path, file.Size)()
-	if err := askVerb(ctx, l, q.Path, "snapshot-status", q, &read); err != nil {
+	asked := q
+	if stamp != "" {
+		asked.Checked = findChecked(ctx, l, q.Path, q.Unhashed)
+	}
+	if err := askVerb(ctx, l, q.Path, "snapshot-status", asked, &read); err != nil {
 		return read, err
 	}
 	memo.Put(l.Kept, stamp, status{q, read})

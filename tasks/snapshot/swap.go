@@ -97,7 +97,7 @@ func observeSwap(ctx context.Context, l engine.Look, a swapArgs) (s swapState, e
 	var reading sync.WaitGroup
 	var readErr error
 	reading.Go(func() { s.Restorings, readErr = readRestorings(ctx, l, a) })
-	s.Hosts, _, err = inspectHosts(ctx, l, a.Lost)
+	s.Hosts, _, err = inspectHosts(ctx, l, a.Lost, l.Began.IsZero()) // a plan has to notice the settings that it changes
 	reading.Wait()
 	s.Looked = err == nil
 	return s, cmp.Or(err, readErr)

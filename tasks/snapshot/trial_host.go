@@ -367,7 +367,7 @@ func (s *trial) askEtcd(ctx context.Context, ended <-chan struct{}, patience tim
 	late := time.NewTimer(patience)
 	defer late.Stop()
 	// etcd does not listen yet, and gRPC would wait a second before it tries again.
-	soon := grpc.ConnectParams{MinConnectTimeout: 5 * time.Second, Backoff: backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.2, MaxDelay: time.Second}}
+	soon := grpc.ConnectParams{MinConnectTimeout: 5 * time.Second, Backoff: backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.05, MaxDelay: time.Second}}
 	cl, err := clientv3.New(clientv3.Config{
 		Endpoints: []string{s.client}, Context: ctx, Logger: zap.NewNop(), DialOptions: []grpc.DialOption{grpc.WithConnectParams(soon)},
 	})
@@ -394,7 +394,7 @@ func (s *trial) askEtcd(ctx context.Context, ended <-chan struct{}, patience tim
 			return r, fmt.Errorf("etcd does not serve the restored data: %w; %s", context.Cause(ctx), s.reason())
 		case <-late.C:
 			return r, fmt.Errorf("etcd does not serve the restored data after %s: %s", patience, s.reason())
-		case <-time.After(50 * time.Millisecond):
+		case <-time.After(trialHeartbeat * time.Millisecond):
 		}
 	}
 	h, err := cl.HashKV(ctx, s.client, 0)

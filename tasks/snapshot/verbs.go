@@ -61,6 +61,7 @@ func statusOf(ctx context.Context, root onhost.Root, q statusRequest) (a statusA
 		return a, err
 	}
 	defer f.close()
+	f.checked = q.Checked
 	if a.Contents, err = f.inspect(ctx, q.Path, q.Unhashed); err != nil || !a.Auth || q.User == "" {
 		return a, err
 	}

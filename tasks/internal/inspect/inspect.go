@@ -46,6 +46,21 @@ func Read(ctx context.Context, r conn.Reader, c engine.Cluster) (*Host, error) {
 	return &Host{Host: h, reader: r, cluster: c}, err
 }
 
+// ReadRunning is Read for those who only ask what runs. On a host without any etcd, it reads no settings.
+func ReadRunning(ctx context.Context, r conn.Reader, c engine.Cluster) (*Host, error) {
+	isIdle := make(chan bool, 1)
+	go func() {
+		ctx, cancel := context.WithTimeout(ctx, 3*time.Second) // a process that waits for a dead disk can block its reader
+		defer cancel()
+		running, err := proc.List(ctx, r)
+		isIdle <- err == nil && len(running.Processes) == 0
+	}()
+	if u, err := r.Unit(ctx, c.Unit); <-isIdle && err == nil {
+		return &Host{Host: etcdunit.Host{Unit: u}, reader: r, cluster: c}, nil
+	}
+	return Read(ctx, r, c)
+}
+
 // IsStopped reports whether the unit has no process, and is not about to get one.
 func (h *Host) IsStopped() bool {
 	return slices.Contains([]string{"", "inactive", "failed", "maintenance"}, h.Unit.ActiveState) && h.Unit.MainPID == 0

@@ -72,3 +72,22 @@ func Get[T any](k *engine.Kept, key string) (value T, ok bool) {
 	value, ok = v.(T)
 	return value, ok
 }
+
+// sumScript prefers openssl, which is several times as fast as sha256sum on processors with SHA instructions.
+const sumScript = `openssl dgst -sha256 -r 2>/dev/null <".$1" || sha256sum <".$1"`
+
+// SumOnHost returns the SHA-256 of a file with this stamp, which its host computes once. See conn.Command for unaffected.
+func SumOnHost(ctx context.Context, k *engine.Kept, r conn.Reader, file, stamp string, unaffected bool) (string, error) {
+	if known, ok := Get[SHA256](k, stamp); ok {
+		return string(known), nil
+	}
+	res, err := r.Query(ctx, conn.Command{Argv: []string{"/bin/sh", "-c", sumScript, "sh", file}, Unaffected: unaffected})
+	if err != nil {
+		return "", err
+	}
+	if res.ExitCode != 0 || len(res.Stdout) < 64 {
+		return "", fmt.Errorf("cannot compute the checksum of %s on %s: %.200s", file, r.Name(), res.Stderr)
+	}
+	Put(k, stamp, SHA256(res.Stdout[:64]))
+	return string(res.Stdout[:64]), nil
+}
