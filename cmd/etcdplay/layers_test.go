@@ -44,7 +44,7 @@ var layers = []layer{
 	{path: "engine/releases", others: []string{"github.com/hashicorp/go-version"}},
 	{path: lazyRegexp},
 	{path: "engine/signing"},
-	{path: "internal/pki", ours: []string{"engine/conn", "engine/signing"}},
+	{path: "engine/pki", ours: []string{"engine/conn", "engine/signing"}},
 	{path: "engine/size", others: []string{"github.com/dustin/go-humanize"}},
 	{path: "engine/conn/conntest", ours: []string{"engine/conn"}, others: []string{"github.com/rogpeppe/go-internal/lockedfile"}},
 	{path: "engine/internal/disktest", ours: []string{"engine/conn/conntest"}},
@@ -75,11 +75,11 @@ var layers = []layer{
 	{path: "tasks/staticpod", ours: []string{"engine", "engine/conn", "engine/world"}, others: []string{"sigs.k8s.io/yaml"}},
 	{path: "tasks/etcdunit", ours: []string{"tasks/internal", "tasks/staticpod", "engine", "engine/conn", "engine/etcdflags", "engine/world"}, others: []string{"go.etcd.io/etcd/client/pkg/v3/types", "mvdan.cc/sh/v3", "sigs.k8s.io/yaml"}},
 	{path: "tasks/certs", ours: append([]string{"tasks/clientcert", "tasks/etcdunit", "tasks/onhost"}, tasksMay...)},
-	{path: "tasks/clientcert", ours: []string{"engine", "engine/conn", "tasks/etcdunit", "internal/pki", "tasks/internal", "tasks/internal/inspect", "tasks/onhost"}},
+	{path: "tasks/clientcert", ours: []string{"engine", "engine/conn", "tasks/etcdunit", "engine/pki", "tasks/internal", "tasks/internal/inspect", "tasks/onhost"}},
 	{path: "tasks/etcd", ours: append([]string{"tasks/clientcert", "tasks/etcdunit"}, tasksMay...), others: append([]string{"google.golang.org/protobuf/proto"}, taskLibraries...)},
 	{path: "tasks/systemd", ours: append([]string{"tasks/configure", "tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/fetch"},
-	{path: "tasks/internal/startfile", ours: []string{"engine", "engine/conn", "engine/world", "engine/signing", "internal/pki", "tasks/clientcert", "tasks/etcdunit", "tasks/internal"}},
+	{path: "tasks/internal/startfile", ours: []string{"engine", "engine/conn", "engine/world", "engine/signing", "engine/pki", "tasks/clientcert", "tasks/etcdunit", "tasks/internal"}},
 	{path: "tasks/internal/recovery", ours: []string{"engine/world", "tasks/internal"}},
 	{path: "tasks/internal/inspect", ours: []string{"engine", "engine/conn", "engine/world", "tasks/etcdunit", "tasks/internal"}},
 	{path: "tasks/internal/keys", ours: append([]string{"tasks/backup", "tasks/etcd", "tasks/onhost"}, tasksMay...), others: taskLibraries},
@@ -89,7 +89,7 @@ var layers = []layer{
 	{path: "tasks/network", ours: append([]string{"tasks/etcd"}, tasksMay...), others: []string{"golang.org/x/net/http"}},
 	{path: "tasks/control", ours: tasksMay, others: taskLibraries},
 	{path: "tasks/backup/store/s3test", ours: []string{"engine", "engine/conn/conntest"}},
-	{path: "tasks/backup/store", ours: []string{"internal/pki", "tasks/internal", "engine", "engine/conn", "engine/conn/local"}, others: []string{"github.com/minio/minio-go/v7", "gopkg.in/ini.v1", "golang.org/x/sync"}},
+	{path: "tasks/backup/store", ours: []string{"engine/pki", "tasks/internal", "engine", "engine/conn", "engine/conn/local"}, others: []string{"github.com/minio/minio-go/v7", "gopkg.in/ini.v1", "golang.org/x/sync"}},
 	{path: "tasks/backup", ours: append([]string{"engine/journal", "tasks/backup/", "tasks/snapshot", "tasks/staticpod"}, tasksMay...), others: []string{"filippo.io/age", "github.com/klauspost/compress", "golang.org/x/sync"}},
 	{path: "tasks/onhost", ours: []string{"engine/conn"}, others: []string{"github.com/klauspost/compress", "golang.org/x/sys"}},
 	{path: "tasks/snapshot", ours: append(tasksMay, "tasks/clientcert", "tasks/onhost", "tasks/etcd", "tasks/etcd2", "tasks/etcdunit", "tasks/systemd"), others: append(taskLibraries, "github.com/klauspost/compress", "go.etcd.io/bbolt", "go.etcd.io/raft/v3/raftpb", "golang.org/x/crypto/bcrypt", "golang.org/x/sys", "google.golang.org/protobuf")},
@@ -149,9 +149,9 @@ func andLibraries(names ...string) []string {
 }
 
 var (
-	libraries     = []string{"cmd", "engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "internal/pki", "playbooks"}
+	libraries     = []string{"cmd", "engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "engine/pki", "playbooks"}
 	commandsMay   = andLibraries("console", "exit", "operation", "repair", "report", "retention", "server", "site", "timers")
-	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/runs", "engine/size", "engine/world", "engine/signing", "internal/pki", "tasks/internal", "tasks/internal/inspect", "tasks/internal/startfile"}
+	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/runs", "engine/size", "engine/world", "engine/signing", "engine/pki", "tasks/internal", "tasks/internal/inspect", "tasks/internal/startfile"}
 	taskLibraries = []string{
 		"github.com/zclconf/go-cty", "go.etcd.io/etcd/", "google.golang.org/grpc", "google.golang.org/protobuf/encoding/protowire", "go.uber.org/zap",
 		"github.com/coreos/go-systemd/v22", "github.com/hashicorp/go-version", "github.com/prometheus/",

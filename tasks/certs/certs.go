@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/internal/pki"
+	"github.com/etcdplay/etcdplay/engine/pki"
 )
 
 // Types lists the task types of this package.

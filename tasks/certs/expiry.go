@@ -6,8 +6,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/internal/pki"
 )
 
 // warnOfExpiry returns a warning for each of these certificates of which check is going to warn at once.

@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/engine/signing"
-	"github.com/etcdplay/etcdplay/internal/pki"
 )
 
 // rooted is a host whose programs begin in a folder, as in a sandbox.

@@ -11,8 +11,8 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/engine/signing"
-	"github.com/etcdplay/etcdplay/internal/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 

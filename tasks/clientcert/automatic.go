@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/internal/pki"
+	"github.com/etcdplay/etcdplay/engine/pki"
 )
 
 // With auto-tls, a member signs a certificate for itself, and keeps it with its data. No authority vouches for it,

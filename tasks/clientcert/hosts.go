@@ -14,7 +14,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/internal/pki"
+	"github.com/etcdplay/etcdplay/engine/pki"
 )
 
 const (

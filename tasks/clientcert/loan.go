@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/etcdplay/etcdplay/internal/pki"
+	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 

@@ -10,7 +10,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/internal/pki"
+	"github.com/etcdplay/etcdplay/engine/pki"
 )
 
 // savedAs is text as editors of other systems save it.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/engine/signing"
-	"github.com/etcdplay/etcdplay/internal/pki"
 )
 
 // mint makes certificates that are like real ones, with keys of their own. An authority that was

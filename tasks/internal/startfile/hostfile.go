@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/internal/pki"
+	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
