@@ -59,7 +59,7 @@ func Types() []*engine.Type {
 	)
 }
 
-// DataOf reads which member and cluster the data directory on the look's host belongs to.
+// DataOf reads which member and cluster the data directory on the task's host belongs to.
 func DataOf(ctx context.Context, l engine.Look) (world.Data, error) { return systemd.DataOf(ctx, l) }
 
 // AwaitDependents is for runs.Env.AwaitDependents.

@@ -76,7 +76,11 @@ var layers = []layer{
 	{path: "tasks/etcdunit", ours: []string{"tasks/internal", "tasks/staticpod", "engine", "engine/conn", "engine/etcdflags", "engine/world"}, others: []string{"go.etcd.io/etcd/client/pkg/v3/types", "mvdan.cc/sh/v3", "sigs.k8s.io/yaml"}},
 	{path: "tasks/certs", ours: append([]string{"tasks/clientcert", "tasks/etcdunit", "tasks/onhost"}, tasksMay...)},
 	{path: "tasks/clientcert", ours: []string{"engine", "engine/conn", "tasks/etcdunit", "engine/pki", "tasks/internal", "tasks/internal/inspect", "tasks/onhost"}},
-	{path: "tasks/etcd", ours: append([]string{"tasks/clientcert", "tasks/etcdunit"}, tasksMay...), others: append([]string{"google.golang.org/protobuf/proto"}, taskLibraries...)},
+	{path: "tasks/etcd/memberlist", ours: tasksMay, others: taskLibraries},
+	{path: "tasks/etcd/internal/access", ours: append([]string{"tasks/clientcert", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
+	{path: "tasks/etcd/internal/auth", ours: append([]string{"tasks/etcd/internal/access", "tasks/clientcert"}, tasksMay...), others: taskLibraries},
+	{path: "tasks/etcd/internal/trust", ours: append([]string{"tasks/etcd/internal/access", "tasks/clientcert", "tasks/etcdunit"}, tasksMay...)},
+	{path: "tasks/etcd", ours: append([]string{"tasks/etcd/", "tasks/clientcert", "tasks/etcdunit"}, tasksMay...), others: append([]string{"google.golang.org/protobuf/proto"}, taskLibraries...)},
 	{path: "tasks/systemd", ours: append([]string{"tasks/configure", "tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/fetch"},
 	{path: "tasks/internal/startfile", ours: []string{"engine", "engine/conn", "engine/world", "engine/signing", "engine/pki", "tasks/clientcert", "tasks/etcdunit", "tasks/internal"}},
@@ -92,7 +96,9 @@ var layers = []layer{
 	{path: "tasks/backup/store", ours: []string{"engine/pki", "tasks/internal", "engine", "engine/conn", "engine/conn/local"}, others: []string{"github.com/minio/minio-go/v7", "gopkg.in/ini.v1", "golang.org/x/sync"}},
 	{path: "tasks/backup", ours: append([]string{"engine/journal", "tasks/backup/", "tasks/snapshot", "tasks/staticpod"}, tasksMay...), others: []string{"filippo.io/age", "github.com/klauspost/compress", "golang.org/x/sync"}},
 	{path: "tasks/onhost", ours: []string{"engine/conn"}, others: []string{"github.com/klauspost/compress", "golang.org/x/sys"}},
-	{path: "tasks/snapshot", ours: append(tasksMay, "tasks/clientcert", "tasks/onhost", "tasks/etcd", "tasks/etcd2", "tasks/etcdunit", "tasks/systemd"), others: append(taskLibraries, "github.com/klauspost/compress", "go.etcd.io/bbolt", "go.etcd.io/raft/v3/raftpb", "golang.org/x/crypto/bcrypt", "golang.org/x/sys", "google.golang.org/protobuf")},
+	{path: "tasks/snapshot/internal/dbfile", ours: []string{"tasks/internal", "tasks/onhost"}, others: []string{"github.com/klauspost/compress", "go.etcd.io/", "google.golang.org/protobuf"}},
+	{path: "tasks/snapshot/internal/datadir", ours: []string{"tasks/snapshot/internal/dbfile", "tasks/etcd", "tasks/internal", "tasks/onhost"}, others: []string{"go.etcd.io/", "go.uber.org/zap", "golang.org/x/sys", "google.golang.org/protobuf"}},
+	{path: "tasks/snapshot", ours: append(tasksMay, "tasks/snapshot/", "tasks/clientcert", "tasks/onhost", "tasks/etcd", "tasks/etcd2", "tasks/etcdunit", "tasks/systemd"), others: append(taskLibraries, "go.etcd.io/bbolt", "golang.org/x/crypto/bcrypt", "google.golang.org/protobuf")},
 	{path: "tasks/upgrade", ours: append([]string{"tasks/onhost", "tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks", ours: []string{"engine", "engine/world", "tasks/"}},
 	{path: "hcl", ours: []string{"engine", "engine/etcdflags", "engine/releases", "engine/size", "engine/world"}, others: []string{
@@ -151,7 +157,7 @@ func andLibraries(names ...string) []string {
 var (
 	libraries     = []string{"cmd", "engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "engine/pki", "playbooks"}
 	commandsMay   = andLibraries("console", "exit", "operation", "repair", "report", "retention", "server", "site", "timers")
-	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/runs", "engine/size", "engine/world", "engine/signing", "engine/pki", "tasks/internal", "tasks/internal/inspect", "tasks/internal/startfile"}
+	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/runs", "engine/size", "engine/world", "engine/signing", "engine/pki", "tasks/internal", "tasks/internal/inspect", "tasks/internal/startfile", "tasks/etcd/memberlist"}
 	taskLibraries = []string{
 		"github.com/zclconf/go-cty", "go.etcd.io/etcd/", "google.golang.org/grpc", "google.golang.org/protobuf/encoding/protowire", "go.uber.org/zap",
 		"github.com/coreos/go-systemd/v22", "github.com/hashicorp/go-version", "github.com/prometheus/",

@@ -26,7 +26,7 @@ func OfCluster(all []Backup, id string) []Backup {
 	return slices.DeleteFunc(slices.Clone(all), func(b Backup) bool { return !wanted{clusterID: id}.isOwn(b) })
 }
 
-// ReadPlaces reads all places of the look's cluster at once.
+// ReadPlaces reads all places of the task's cluster at once.
 func ReadPlaces(ctx context.Context, l engine.Look) []Contents {
 	all := make([]Contents, len(l.Cluster.Backups))
 	var reading sync.WaitGroup

@@ -215,7 +215,7 @@ func applyRemove(ctx context.Context, h engine.Hands, a removeArgs, s removeStat
 
 func settleRemove(ctx context.Context, l engine.Look, a removeArgs, before removeState) (engine.Settlement, removeResults, error) {
 	r := before.results()
-	left, err := findRemains(ctx, l, a.Place, r.Removed)
+	left, err := findUnremoved(ctx, l, a.Place, r.Removed)
 	switch {
 	case err != nil:
 		return "", removeResults{}, err
@@ -228,15 +228,15 @@ func settleRemove(ctx context.Context, l engine.Look, a removeArgs, before remov
 }
 
 func verifyRemove(ctx context.Context, l engine.Look, a removeArgs, r removeResults) error {
-	left, err := findRemains(ctx, l, a.Place, r.Removed)
+	left, err := findUnremoved(ctx, l, a.Place, r.Removed)
 	if err == nil && len(left) > 0 {
 		return fmt.Errorf("%s still has %s", a.Place, strings.Join(left, ", "))
 	}
 	return err
 }
 
-// findRemains returns those of the names of which a place has a record or an object.
-func findRemains(ctx context.Context, l engine.Look, place string, names []string) ([]string, error) {
+// findUnremoved returns those of the names of which a place has a record or an object.
+func findUnremoved(ctx context.Context, l engine.Look, place string, names []string) ([]string, error) {
 	p, err := findPlace(l.Cluster, place)
 	if err != nil {
 		return nil, err

@@ -226,7 +226,7 @@ func guardStore(_ string, a storeArgs, s storeState, _ *world.World) (v world.Ve
 	if s.isStored() {
 		return v
 	}
-	if s.Size > 0 { // it is zero if the plan could not look
+	if s.Size > 0 { // it is zero if the plan could not observe
 		help := "save the snapshot again with etcd_snapshot_save"
 		check("has-record", s.Record != nil, help, "%q has no record next to it, so it may be incomplete or not a snapshot", a.Snapshot)
 		if s.Record != nil {

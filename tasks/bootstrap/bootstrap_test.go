@@ -235,7 +235,7 @@ func TestNewToken(t *testing.T) {
 	}
 }
 
-// TestHost looks at a host on which nothing is, and at one with a member.
+// TestHost reads a host on which nothing is, and at one with a member.
 func TestHost(t *testing.T) {
 	member, spare, urls := up(t)
 	cluster := engine.Cluster{Unit: sandbox.Unit, DataDir: sandbox.DataDir}

@@ -13,7 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
-// checkNotNeeded refuses to replace the authorities before by those after, in a file of the look's host, if
+// checkNotNeeded refuses to replace the authorities before by those after, in a file of the task's host, if
 // its member would then refuse a certificate that a member's host uses. One whose successor is staged does
 // not count. It reads the hosts anew: a resumed run remembers them from before another run changed them.
 func checkNotNeeded(ctx context.Context, l engine.Look, file string, before, after pki.Chain) error {

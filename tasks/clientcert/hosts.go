@@ -42,7 +42,7 @@ type memory struct {
 	settled  bool // a host has had a certificate that needs no loan
 }
 
-// reading is one look at a host. Its results are set when done is closed.
+// reading is one observation of a host. Its results are set when done is closed.
 type reading struct {
 	host         string
 	began, ended time.Time

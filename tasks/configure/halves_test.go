@@ -11,7 +11,7 @@ import (
 
 // remains are files that a new host may have from something else than the layout of the
 // cluster, or from a setup that was not finished.
-var remains = map[string]map[string]string{
+var observation = map[string]map[string]string{
 	"nothing":                        {},
 	"an old unit with flags":         {unitFile: "[Service]\nExecStart=/usr/local/bin/etcd --name=old --data-dir=/old --wal-dir=/old/wal --heartbeat-interval=500 --client-cert-auth\n"},
 	"an old unit with variables":     {unitFile: "[Service]\nEnvironmentFile=/etc/old\nExecStart=/usr/local/bin/etcd\n", "/etc/old": "ETCD_DATA_DIR=/old\nETCD_HEARTBEAT_INTERVAL=500\n"},
@@ -27,7 +27,7 @@ func TestPartialHosts(t *testing.T) {
 	initial, existing := "n3=http://10.0.0.3:2380,n4=http://10.0.0.4:2380", "existing"
 	a := args{Member: memberOf("n4"), InitialCluster: &initial, State: &existing, Like: []string{"n3"}}
 	for layoutName, layout := range layouts {
-		for name, files := range remains {
+		for name, files := range observation {
 			for _, part := range []string{"alone", "with the package"} {
 				t.Run(layoutName+"/"+name+"/"+part, func(t *testing.T) {
 					files := maps.Clone(files)

@@ -47,7 +47,7 @@ type StartProblems struct {
 	Settings []string // likewise
 }
 
-// FindStartProblems looks at the program and at all settings.
+// FindStartProblems reads the program and at all settings.
 func FindStartProblems(ctx context.Context, r conn.Reader, start etcdunit.Start) (p StartProblems, err error) {
 	return findProblems(ctx, r, start, nil)
 }

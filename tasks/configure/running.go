@@ -21,7 +21,7 @@ import (
 // does not have a flag, or the one on the host cannot parse a value.
 func (a args) findUnsupported(ctx context.Context, host conn.Reader, start etcdunit.Start) (string, error) {
 	installed, _, err := start.Version(ctx, host, nil)
-	imagined := errors.Is(err, engine.ErrImagined) // a plan can look at files only; the run checks the rest
+	imagined := errors.Is(err, engine.ErrImagined) // a plan can read files only; the run checks the rest
 	if err != nil && !imagined || imagined && a.Version == nil {
 		return "", ignoreImagined(err)
 	}

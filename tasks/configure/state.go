@@ -152,7 +152,7 @@ func (a args) observeSettings(ctx context.Context, l engine.Look, c *etcdunit.Co
 	if problem, err := a.findUnsupported(ctx, l.Host, c.Start()); err != nil || problem != "" {
 		return state{Problem: "on " + l.Host.Name() + ", " + problem, Help: "no file was changed"}, err
 	}
-	if _, others, err := findKept(ctx, l, c); len(others) > 0 || ignoreImagined(err) != nil { // in a plan, an earlier task has looked
+	if _, others, err := findKept(ctx, l, c); len(others) > 0 || ignoreImagined(err) != nil { // in a plan, an earlier task has read it
 		return refuseLeft(l.Host.Name(), others), err
 	}
 	before := c.Start()
@@ -212,7 +212,7 @@ func findObstacles(ctx context.Context, l engine.Look, m model, copied bool, sta
 	}
 	rejected, err := flags.FindRejected(ctx, l.Host, start)
 	if errors.Is(err, engine.ErrImagined) {
-		return reasons, nil // a plan can look at files only
+		return reasons, nil // a plan can read files only
 	}
 	if err != nil || len(rejected) == 0 {
 		return reasons, err

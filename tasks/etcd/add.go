@@ -12,32 +12,33 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 func memberAddType(settle time.Duration) *engine.Type {
-	return engine.Define(engine.Spec[AddArgs, listing, memberlist.AddResults]{
+	return engine.Define(engine.Spec[AddArgs, access.Listing, memberlist.AddResults]{
 		Name: "etcd_member_add",
 		Doc: "Adds a member that has not been started yet. The task recognizes the member by its peer URLs, also when etcd's answer was lost. " +
 			"It never takes over a member that was in the list before.",
 		Effect:   engine.Change,
 		Where:    engine.Controller,
 		Usual:    engine.Usual{Seconds: 0.08},
-		Timeout:  changeTimeout,
+		Timeout:  access.ChangeTimeout,
 		Surveyed: true,
 		Check:    checkAdd,
-		Observe: func(ctx context.Context, l engine.Look, a AddArgs) (listing, error) {
-			return observeList(ctx, l, a.Reach)
+		Observe: func(ctx context.Context, l engine.Look, a AddArgs) (access.Listing, error) {
+			return access.ObserveList(ctx, l, a.Reach)
 		},
 		Plan:     planAdd,
 		Precheck: precheckAdd,
-		Guard: func(_ string, a AddArgs, _ listing, w *world.World) world.Verdict {
+		Guard: func(_ string, a AddArgs, _ access.Listing, w *world.World) world.Verdict {
 			return w.Cluster.MayAdd(a.addition())
 		},
 		Apply:  applyAdd,
 		Longer: etcdunit.Longer,
-		Settle: func(ctx context.Context, l engine.Look, a AddArgs, s listing) (engine.Settlement, memberlist.AddResults, error) {
+		Settle: func(ctx context.Context, l engine.Look, a AddArgs, s access.Listing) (engine.Settlement, memberlist.AddResults, error) {
 			return settleAdd(ctx, l, a, s, settle)
 		},
 		Verify: verifyAdd,
@@ -60,10 +61,10 @@ func (a AddArgs) addition() world.Addition {
 }
 
 func checkAdd(a AddArgs) error {
-	return cmp.Or(memberlist.CheckName(a.Name), memberlist.CheckPeerURLs(a.PeerURLs), a.check())
+	return cmp.Or(memberlist.CheckName(a.Name), memberlist.CheckPeerURLs(a.PeerURLs), a.CheckAPI())
 }
 
-func planAdd(p engine.Planning, a AddArgs, _ listing) (engine.Planned, memberlist.AddResults) {
+func planAdd(p engine.Planning, a AddArgs, _ access.Listing) (engine.Planned, memberlist.AddResults) {
 	planned, r := memberlist.PlanAdd(p, a.addition())
 	if !p.World.Cluster.Known {
 		return planned, r
@@ -80,15 +81,15 @@ func planAdd(p engine.Planning, a AddArgs, _ listing) (engine.Planned, memberlis
 	return planned, r
 }
 
-func applyAdd(ctx context.Context, h engine.Hands, a AddArgs, s listing) (memberlist.AddResults, error) {
-	acc, err := newAccess(h.Look, a.Reach)
+func applyAdd(ctx context.Context, h engine.Hands, a AddArgs, s access.Listing) (memberlist.AddResults, error) {
+	acc, err := access.New(h.Look, a.Reach)
 	if err != nil {
 		return memberlist.AddResults{}, engine.Definite(err)
 	}
 	if err := s.CheckFree(a.PeerURLs, removeType); err != nil {
 		return memberlist.AddResults{}, engine.Definite(err)
 	}
-	var added listing
+	var added access.Listing
 	send := func(ctx context.Context, c *clientv3.Client) error {
 		add := c.MemberAdd
 		if a.addition().Learner {
@@ -96,16 +97,16 @@ func applyAdd(ctx context.Context, h engine.Hands, a AddArgs, s listing) (member
 		}
 		resp, err := add(ctx, a.PeerURLs)
 		if err == nil {
-			added = listing{Members: listedFrom(resp.Members)}
+			added = access.Listing{Members: access.ListedFrom(resp.Members)}
 		}
 		return err
 	}
-	err = acc.sendUntilTaken(ctx, s, send, func(ctx context.Context, o outcome, err error) (bool, error) {
-		if o == outcomeUnknown {
-			return false, stopPolling("the answer to the addition was lost: %w", err)
+	err = acc.SendUntilTaken(ctx, s, send, func(ctx context.Context, o access.Outcome, err error) (bool, error) {
+		if o == access.OutcomeUnknown {
+			return false, access.StopPolling("the answer to the addition was lost: %w", err)
 		}
 		// An earlier request of this task may have succeeded, and this one is refused for it.
-		l, listErr := acc.readAgreedList(ctx)
+		l, listErr := acc.ReadAgreedList(ctx)
 		if m := l.FindAdded(s, a.addition()); listErr == nil && m != nil {
 			added = l
 			return true, nil
@@ -116,7 +117,7 @@ func applyAdd(ctx context.Context, h engine.Hands, a AddArgs, s listing) (member
 			h.Say("a member with these peer URLs was removed a moment ago; trying again in the next second, when etcd gives another ID")
 			return false, err
 		}
-		return false, stopPolling("%s", describeRefusal(err, l, a))
+		return false, access.StopPolling("%s", describeRefusal(err, l, a))
 	})
 	if err != nil {
 		return memberlist.AddResults{}, err
@@ -125,7 +126,7 @@ func applyAdd(ctx context.Context, h engine.Hands, a AddArgs, s listing) (member
 }
 
 // describeRefusal is etcd's refusal, with the member that causes it and the remedy.
-func describeRefusal(err error, l listing, a AddArgs) string {
+func describeRefusal(err error, l access.Listing, a AddArgs) string {
 	text := rpctypes.ErrorDesc(err)
 	for _, m := range l.Members {
 		exact, _ := l.FindByPeerURLs(a.PeerURLs)
@@ -141,15 +142,15 @@ func describeRefusal(err error, l listing, a AddArgs) string {
 	return text
 }
 
-func settleAdd(ctx context.Context, l engine.Look, a AddArgs, s listing, settle time.Duration) (engine.Settlement, memberlist.AddResults, error) {
-	acc, err := newAccess(l, a.Reach)
+func settleAdd(ctx context.Context, l engine.Look, a AddArgs, s access.Listing, settle time.Duration) (engine.Settlement, memberlist.AddResults, error) {
+	acc, err := access.New(l, a.Reach)
 	if err != nil {
 		return "", memberlist.AddResults{}, err
 	}
 	if s.CheckFree(a.PeerURLs, removeType) != nil {
 		return engine.Conflict, memberlist.AddResults{}, nil // there was no reason to send anything
 	}
-	_, last, err := acc.watchList(ctx, settle, func(now listing) bool {
+	_, last, err := acc.WatchList(ctx, settle, func(now access.Listing) bool {
 		exact, overlapping := now.FindByPeerURLs(a.PeerURLs)
 		return exact != nil || overlapping != nil
 	})
@@ -171,8 +172,8 @@ func settleAdd(ctx context.Context, l engine.Look, a AddArgs, s listing, settle 
 // verifyAdd waits until the list that a quorum agrees on has the member, and checks
 // that the configuration in the results lets it join.
 func verifyAdd(ctx context.Context, l engine.Look, a AddArgs, r memberlist.AddResults) error {
-	return pollCluster(ctx, l, a.Reach, func(ctx context.Context, acc *access) (bool, error) {
-		list, err := acc.readAgreedList(ctx)
+	return access.Poll(ctx, l, a.Reach, func(ctx context.Context, acc *access.Cluster) (bool, error) {
+		list, err := acc.ReadAgreedList(ctx)
 		if err != nil {
 			return false, err
 		}

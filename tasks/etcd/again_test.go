@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 )
 
 // etcd makes a member's ID of its peer URLs and the second in which it is added,
@@ -14,7 +16,7 @@ func TestAddRightAfterRemoval(t *testing.T) {
 	c := boot(t, 1)
 	given := map[string]cty.Value{"name": str("b"), "peer_urls": strs("http://127.0.4.8:2380")}
 	for range 3 {
-		added := c.act(memberAddType(settleFor), given)
-		c.act(memberRemoveType(settleFor), map[string]cty.Value{"id": str(texts(added, "id"))})
+		added := c.act(memberAddType(access.SettleFor), given)
+		c.act(memberRemoveType(access.SettleFor), map[string]cty.Value{"id": str(texts(added, "id"))})
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 )
 
 // A change of the leader fails some requests, and clients send them again to another member. A member
@@ -26,9 +27,9 @@ func keptLastMove(l engine.Look) *lastMove {
 }
 
 // awaitCalm waits before the removal of a member that still answers, if the leadership has just moved.
-func (a *access) awaitCalm(ctx context.Context, h engine.Hands, m world.Member) error {
+func awaitCalm(ctx context.Context, a *access.Cluster, h engine.Hands, m world.Member) error {
 	moved := keptLastMove(h.Look).Load()
-	if moved == nil || time.Since(*moved) > calmAfterMove || a.findEndpoint(ctx, m) == "" {
+	if moved == nil || time.Since(*moved) > calmAfterMove || a.FindEndpoint(ctx, m) == "" {
 		return nil
 	}
 	if !engine.Sleep(ctx, calmAfterMove-time.Since(*moved)) {

@@ -24,6 +24,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 )
 
 // node is one genuine etcd in this process.
@@ -244,7 +245,7 @@ func (c *cluster) act(typ *engine.Type, given map[string]cty.Value) cty.Value {
 	if err := typ.Check(a); err != nil {
 		c.t.Fatalf("%s: check: %v", typ.Name, err)
 	}
-	w := &world.World{Cluster: Survey(ctx, l, nil)}
+	w := &world.World{Cluster: access.Survey(ctx, l, nil)}
 	s, err := typ.Observe(ctx, l, a)
 	if err != nil {
 		c.t.Fatalf("%s: observe: %v", typ.Name, err)
@@ -270,7 +271,7 @@ func (c *cluster) act(typ *engine.Type, given map[string]cty.Value) cty.Value {
 		}
 	}
 	typ.Advance("", "task.x", a, r, w)
-	after := Survey(ctx, l, nil)
+	after := access.Survey(ctx, l, nil)
 	if got, want := len(w.Cluster.Members), len(after.Members); got != want {
 		c.t.Errorf("%s: the model has %d members, the cluster %d", typ.Name, got, want)
 	}
@@ -286,7 +287,7 @@ func (c *cluster) hold(typ *engine.Type, given map[string]cty.Value) world.Clust
 	c.t.Helper()
 	ctx, l := within(c.t, time.Minute), c.look()
 	enginetest.Run(c.t, typ, enginetest.Case{
-		Cluster: l.Cluster, Dial: l.Dial, Args: given, World: &world.World{Cluster: Survey(ctx, l, nil)},
+		Cluster: l.Cluster, Dial: l.Dial, Args: given, World: &world.World{Cluster: access.Survey(ctx, l, nil)},
 		AlwaysNeeded: typ.Name == "etcd_member_add", // the second time, it is there and not ours
 		Fingerprint: func(t testing.TB) string {
 			list, err := c.client().MemberList(ctx)
@@ -300,10 +301,10 @@ func (c *cluster) hold(typ *engine.Type, given map[string]cty.Value) world.Clust
 			// etcd lists them in any order.
 			slices.SortFunc(alarms.Alarms, func(a, b *pb.AlarmMember) int { return cmp.Compare(a.MemberID, b.MemberID) })
 			_, err = c.client().Get(ctx, "x", clientv3.WithRev(max(alarms.Header.Revision-1, 0)))
-			return fmt.Sprint(listedFrom(list.Members), alarms.Alarms, err)
+			return fmt.Sprint(access.ListedFrom(list.Members), alarms.Alarms, err)
 		},
 	})
-	return Survey(ctx, l, nil)
+	return access.Survey(ctx, l, nil)
 }
 
 // read carries out a read, and returns its summary and its results.

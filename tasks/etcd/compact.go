@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -30,26 +31,26 @@ func compactType(settle time.Duration) *engine.Type {
 			if a.Keep != nil && *a.Keep < 0 {
 				return &engine.ArgError{Arg: "keep", Text: "The number of revisions to keep cannot be negative."}
 			}
-			return a.check()
+			return a.CheckAPI()
 		},
 		Observe: func(ctx context.Context, l engine.Look, a CompactArgs) (history, error) {
-			acc, err := newAccess(l, a.Reach)
+			acc, err := access.New(l, a.Reach)
 			if err != nil {
 				return history{}, err
 			}
-			return acc.readHistory(ctx)
+			return readHistory(ctx, acc)
 		},
 		Plan:   planCompact,
 		Apply:  applyCompact,
 		Longer: etcdunit.Longer,
 		Settle: func(ctx context.Context, l engine.Look, a CompactArgs, s history) (engine.Settlement, CompactResults, error) {
-			acc, err := newAccess(l, a.Reach)
+			acc, err := access.New(l, a.Reach)
 			if err != nil {
 				return "", CompactResults{}, err
 			}
 			revision := s.target(a)
-			done, err := acc.watch(ctx, settle, func(ctx context.Context) (bool, error) {
-				done, err := acc.isCompacted(ctx, revision)
+			done, err := acc.Watch(ctx, settle, func(ctx context.Context) (bool, error) {
+				done, err := isCompacted(ctx, acc, revision)
 				if errors.Is(err, rpctypes.ErrPermissionDenied) {
 					return false, nil // to compact once more does no harm
 				}
@@ -64,18 +65,18 @@ func compactType(settle time.Duration) *engine.Type {
 			if !a.physical() || r.Revision <= 1 {
 				return nil
 			}
-			acc, err := newAccess(l, a.Reach)
+			acc, err := access.New(l, a.Reach)
 			if err != nil {
 				return err
 			}
-			done, err := acc.isCompacted(ctx, r.Revision)
+			done, err := isCompacted(ctx, acc, r.Revision)
 			if err != nil && !errors.Is(err, rpctypes.ErrPermissionDenied) {
 				return err
 			}
 			if err == nil && !done {
 				return fmt.Errorf("revision %d can still be read", r.Revision-1)
 			}
-			return acc.awaitCompactions(ctx, r.Revision)
+			return awaitCompactions(ctx, acc, r.Revision)
 		},
 		Advance: func(_, _ string, _ CompactArgs, r CompactResults, w *world.World) {
 			w.Cluster.Compacted = w.Cluster.Compacted || r.Changed
@@ -141,7 +142,7 @@ func planCompact(p engine.Planning, a CompactArgs, s history) (engine.Planned, C
 }
 
 func applyCompact(ctx context.Context, h engine.Hands, a CompactArgs, s history) (CompactResults, error) {
-	acc, err := newAccess(h.Look, a.Reach)
+	acc, err := access.New(h.Look, a.Reach)
 	if err != nil {
 		return CompactResults{}, engine.Definite(err)
 	}
@@ -156,11 +157,11 @@ func applyCompact(ctx context.Context, h engine.Hands, a CompactArgs, s history)
 		}
 		return err
 	}
-	if err := acc.sendRepeatable(ctx, "the compaction", send); err != nil {
+	if err := acc.SendRepeatable(ctx, "the compaction", send); err != nil {
 		return r, err
 	}
 	if a.physical() {
-		acc.refreshSizes(ctx, r.Revision)
+		refreshSizes(ctx, acc, r.Revision)
 	}
 	return r, nil
 }
@@ -168,40 +169,40 @@ func applyCompact(ctx context.Context, h engine.Hands, a CompactArgs, s history)
 // refreshSizes makes the members report how much space a compaction has freed. etcd counts
 // that only at a write after it. If a write could fill a database, it is left to the clients.
 // Errors are ignored: the compaction is done, and Verify reports a member that has not finished.
-func (a *access) refreshSizes(ctx context.Context, revision int64) {
-	if a.awaitCompactions(ctx, revision) != nil {
+func refreshSizes(ctx context.Context, a *access.Cluster, revision int64) {
+	if awaitCompactions(ctx, a, revision) != nil {
 		return
 	}
-	if c := a.survey(ctx); len(c.Alarms) == 0 && a.checkRoom(ctx, c) == nil {
-		_ = a.proveWrites(ctx) // see above
+	if c := a.Survey(ctx); len(c.Alarms) == 0 && checkRoom(ctx, a, c) == nil {
+		_ = proveWrites(ctx, a) // see above
 	}
 }
 
 // readHistory reads the present revision that a quorum agrees on, and the one that was
 // compacted to.
-func (a *access) readHistory(ctx context.Context) (h history, err error) {
-	l, err := a.readAgreedList(ctx)
+func readHistory(ctx context.Context, a *access.Cluster) (h history, err error) {
+	l, err := a.ReadAgreedList(ctx)
 	if err != nil {
 		return history{}, err
 	}
-	err = a.readFrom(ctx, l.Endpoint, func(c *client) error {
-		if h.Revision, err = c.readRevision(); err != nil {
+	err = a.ReadFrom(ctx, l.Endpoint, func(c *access.Client) error {
+		if h.Revision, err = readRevision(c); err != nil {
 			return err
 		}
-		h.Compacted, err = c.findCompacted(h.Revision)
+		h.Compacted, err = findCompacted(c, h.Revision)
 		return err
 	})
 	return h, err
 }
 
 // isCompacted reports whether revisions before this one can no longer be read. It is above 1.
-func (a *access) isCompacted(ctx context.Context, revision int64) (bool, error) {
-	l, err := a.readAgreedList(ctx)
+func isCompacted(ctx context.Context, a *access.Cluster, revision int64) (bool, error) {
+	l, err := a.ReadAgreedList(ctx)
 	if err != nil {
 		return false, err
 	}
-	err = a.readFrom(ctx, l.Endpoint, func(c *client) error {
-		_, err := c.Get(c.requestCtx, "health", clientv3.WithKeysOnly(), clientv3.WithRev(revision-1))
+	err = a.ReadFrom(ctx, l.Endpoint, func(c *access.Client) error {
+		_, err := c.Get(c.RequestCtx, "health", clientv3.WithKeysOnly(), clientv3.WithRev(revision-1))
 		return err
 	})
 	if errors.Is(err, rpctypes.ErrCompacted) {
@@ -212,15 +213,15 @@ func (a *access) isCompacted(ctx context.Context, revision int64) (bool, error) 
 
 // readRevision reads the present revision. A user without permission for the key gets it
 // from the status of the member, which has caught up by this read.
-func (c *client) readRevision() (int64, error) {
-	r, err := c.Get(c.requestCtx, "health", clientv3.WithKeysOnly())
+func readRevision(c *access.Client) (int64, error) {
+	r, err := c.Get(c.RequestCtx, "health", clientv3.WithKeysOnly())
 	if err == nil {
 		return r.Header.Revision, nil
 	}
 	if !errors.Is(err, rpctypes.ErrPermissionDenied) {
 		return 0, err
 	}
-	s, err := c.maintenance().Status(c.requestCtx, c.endpoint)
+	s, err := c.Maintain().Status(c.RequestCtx, c.Endpoint)
 	if err != nil {
 		return 0, err
 	}
@@ -230,14 +231,14 @@ func (c *client) readRevision() (int64, error) {
 // findCompacted finds the revision that was compacted to, which etcd tells nobody: reads of
 // earlier ones fail. It is 0 if every revision can be read, and for a user without
 // permission for the key.
-func (c *client) findCompacted(present int64) (int64, error) {
+func findCompacted(c *access.Client, present int64) (int64, error) {
 	gone, there := int64(0), present
 	for there-gone > 1 {
 		at := gone + (there-gone)/2
 		if gone == 0 {
 			at = 1 // most often, either nothing was compacted or a lot
 		}
-		_, err := c.Get(c.requestCtx, "health", clientv3.WithKeysOnly(), clientv3.WithSerializable(), clientv3.WithRev(at))
+		_, err := c.Get(c.RequestCtx, "health", clientv3.WithKeysOnly(), clientv3.WithSerializable(), clientv3.WithRev(at))
 		switch {
 		case errors.Is(err, rpctypes.ErrCompacted):
 			gone = at
@@ -260,10 +261,10 @@ func (c *client) findCompacted(present int64) (int64, error) {
 // awaitCompactions waits until every voter that serves has removed the revisions before
 // this one from its database. To compact to a revision again changes nothing, but etcd
 // answers only when the member that was asked has finished.
-func (a *access) awaitCompactions(ctx context.Context, revision int64) error {
-	c := a.survey(ctx)
+func awaitCompactions(ctx context.Context, a *access.Cluster, revision int64) error {
+	c := a.Survey(ctx)
 	if !c.Known {
-		return UnheardError(c)
+		return access.UnheardError(c)
 	}
 	var wg sync.WaitGroup
 	errs := make([]error, len(c.Members))
@@ -272,8 +273,8 @@ func (a *access) awaitCompactions(ctx context.Context, revision int64) error {
 			continue
 		}
 		wg.Go(func() {
-			errs[i] = engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
-				err := a.awaitCompaction(ctx, m, revision)
+			errs[i] = engine.Poll(ctx, access.MaxPollInterval, func(ctx context.Context) (bool, error) {
+				err := awaitCompaction(ctx, a, m, revision)
 				if err != nil {
 					err = fmt.Errorf("%s has not removed the old revisions yet: %w", m.Label(), err)
 				}
@@ -285,13 +286,13 @@ func (a *access) awaitCompactions(ctx context.Context, revision int64) error {
 	return errors.Join(errs...)
 }
 
-func (a *access) awaitCompaction(ctx context.Context, m world.Member, revision int64) error {
-	endpoint := a.findEndpoint(ctx, m)
+func awaitCompaction(ctx context.Context, a *access.Cluster, m world.Member, revision int64) error {
+	endpoint := a.FindEndpoint(ctx, m)
 	if endpoint == "" {
 		return errors.New("it does not answer")
 	}
-	err := a.readFrom(ctx, endpoint, func(c *client) error {
-		_, err := c.Compact(c.requestCtx, revision, clientv3.WithCompactPhysical())
+	err := a.ReadFrom(ctx, endpoint, func(c *access.Client) error {
+		_, err := c.Compact(c.RequestCtx, revision, clientv3.WithCompactPhysical())
 		return err
 	})
 	if errors.Is(err, rpctypes.ErrCompacted) {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 )
 
@@ -99,7 +100,7 @@ func (c *cluster) alarms() {
 		if _, err := observeHealth(within(c.t, restartFor), c.look(), HealthArgs{Require: &all}); err == nil || !strings.Contains(err.Error(), x.cure) {
 			c.t.Errorf("%s: all required: got %v", x.name, err)
 		}
-		w := &world.World{Cluster: Survey(within(c.t, restartFor), c.look(), nil)}
+		w := &world.World{Cluster: access.Survey(within(c.t, restartFor), c.look(), nil)}
 		if err := w.Cluster.MayReplace([]world.HostEvidence{{Host: "host-a", Looked: true, Masked: true}}, false).Err(); err == nil {
 			c.t.Errorf("%s: the cluster may be replaced as one without a quorum", x.name)
 		}
@@ -146,12 +147,12 @@ func (c *cluster) twins() {
 	c.eventually("both up", func() bool { return c.health(false).OK })
 
 	n := c.newNode("d")
-	added := c.act(memberAddType(settleFor), map[string]cty.Value{"name": str("d"), "peer_urls": strs(n.peer)})
+	added := c.act(memberAddType(access.SettleFor), map[string]cty.Value{"name": str("d"), "peer_urls": strs(n.peer)})
 	n.start(c.t, texts(added, "initial_cluster"), "existing")
 	if !slices.Equal(c.health(false).Learners, []string{"d"}) {
 		c.t.Errorf("beside two members of one name, d did not join: got %+v", c.health(false))
 	}
-	c.act(memberRemoveType(settleFor), map[string]cty.Value{"id": added.GetAttr("id")})
+	c.act(memberRemoveType(access.SettleFor), map[string]cty.Value{"id": added.GetAttr("id")})
 	n.stop()
 	c.nodes = c.nodes[:3]
 }
@@ -207,25 +208,25 @@ func (c *cluster) foreign() {
 	if r.OK || !r.Quorum || len(r.Problems) != 1 || !strings.Contains(r.Problems[0], "runs on the data of another cluster") || !strings.HasSuffix(r.Problems[0], "--var failed=host-c`") {
 		c.t.Errorf("on the data of another cluster: got %+v", r)
 	}
-	acc, err := newAccess(c.look(), Reach{})
+	acc, err := access.New(c.look(), Reach{})
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	for range 5 {
-		if l, err := acc.readAgreedList(within(c.t, restartFor)); err != nil || len(l.Members) != 3 {
+		if l, err := acc.ReadAgreedList(within(c.t, restartFor)); err != nil || len(l.Members) != 3 {
 			c.t.Fatalf("the member list: got %+v, %v", l, err)
 		}
 	}
-	remove := memberRemoveType(settleFor)
+	remove := memberRemoveType(access.SettleFor)
 	c.act(remove, map[string]cty.Value{"id": str(id)})
-	if s := Survey(within(c.t, restartFor), c.look(), nil); !s.Known || len(s.Members) != 2 {
+	if s := access.Survey(within(c.t, restartFor), c.look(), nil); !s.Known || len(s.Members) != 2 {
 		c.t.Errorf("after its removal: got %+v", s)
 	}
 }
 
 func (c *cluster) eventually(what string, holds func() bool) {
 	c.t.Helper()
-	err := engine.Poll(within(c.t, restartFor), maxPollInterval, func(context.Context) (bool, error) { return holds(), nil })
+	err := engine.Poll(within(c.t, restartFor), access.MaxPollInterval, func(context.Context) (bool, error) { return holds(), nil })
 	if err != nil {
 		c.t.Fatalf("%s: %v; got %+v", what, err, c.health(true))
 	}

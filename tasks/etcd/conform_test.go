@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 )
 
@@ -33,11 +34,11 @@ func TestPredicatesAgree(t *testing.T) {
 				n.stop()
 			}
 			ctx, l := within(t, 60*time.Second), c.look()
-			s := Survey(ctx, l, nil)
+			s := access.Survey(ctx, l, nil)
 			if !s.Known || s.Budget().Healthy != x.n-x.down {
 				t.Fatalf("got %+v", s)
 			}
-			acc, err := newAccess(l, Reach{})
+			acc, err := access.New(l, Reach{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -57,7 +58,7 @@ func TestPredicatesAgree(t *testing.T) {
 				t.Errorf("adding a learner: allowed %v, taken %v", allowed, taken)
 			}
 			if taken {
-				now := Survey(ctx, l, nil)
+				now := access.Survey(ctx, l, nil)
 				if !now.MayRemove(memberlist.HexID(id), false).OK() {
 					t.Errorf("removing the learner: refused: %v", now.MayRemove(memberlist.HexID(id), false).Err())
 				}
@@ -92,13 +93,13 @@ func TestPredicatesAgree(t *testing.T) {
 
 // takes reports whether etcd takes the change within the time that its health
 // interval may need.
-func (c *cluster) takes(ctx context.Context, acc *access, send func(context.Context, *clientv3.Client) error) bool {
+func (c *cluster) takes(ctx context.Context, acc *access.Cluster, send func(context.Context, *clientv3.Client) error) bool {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	var last error
 	err := engine.Poll(ctx, 200*time.Millisecond, func(ctx context.Context) (bool, error) {
-		err := acc.sendChange(ctx, "", send)
+		err := acc.SendChange(ctx, "", send)
 		// While a leader is elected nobody answers; what etcd says after that counts.
 		if err != nil && ctx.Err() == nil && (last == nil || !strings.Contains(err.Error(), "no endpoint of the cluster answers")) {
 			last = err

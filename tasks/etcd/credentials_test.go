@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/pki"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 )
 
 // savedAs is text as editors of other systems save it.
@@ -47,7 +48,7 @@ func TestSavedCredentials(t *testing.T) {
 				}
 				return written(t, dir, filepath.Base(from), save(string(text)))
 			}
-			config, err := ClientTLS(engine.TLS{CAFile: again(files.CAFile), CertFile: again(files.CertFile), KeyFile: again(files.KeyFile), ServerName: "etcd"})
+			config, err := access.ClientTLS(engine.TLS{CAFile: again(files.CAFile), CertFile: again(files.CertFile), KeyFile: again(files.KeyFile), ServerName: "etcd"})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -58,7 +59,7 @@ func TestSavedCredentials(t *testing.T) {
 			if _, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: config.RootCAs}); err != nil {
 				t.Error(err)
 			}
-			password, err := Password(engine.Auth{Username: "root", PasswordFile: written(t, dir, "password", save("sécret \n"))})
+			password, err := access.Password(engine.Auth{Username: "root", PasswordFile: written(t, dir, "password", save("sécret \n"))})
 			if err != nil || password != "sécret " {
 				t.Errorf("the password: got %q, %v", password, err)
 			}
@@ -74,7 +75,7 @@ func TestIndentedCredentials(t *testing.T) {
 		t.Fatal(err)
 	}
 	indented := written(t, t.TempDir(), "ca.pem", []byte("  "+strings.ReplaceAll(string(text), "\n", "\n  ")))
-	if _, err := ClientTLS(engine.TLS{CAFile: indented}); err != nil {
+	if _, err := access.ClientTLS(engine.TLS{CAFile: indented}); err != nil {
 		t.Error(err)
 	}
 }
@@ -137,21 +138,21 @@ func TestUnusableCredentials(t *testing.T) {
 		"encrypted by 1.0": {engine.TLS{CertFile: good.CertFile, KeyFile: written(t, dir, "old", old)}, "is encrypted"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if _, err := ClientTLS(c.files); err == nil || !strings.Contains(err.Error(), c.want) {
+			if _, err := access.ClientTLS(c.files); err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}
 		})
 	}
 	auth := engine.Auth{Username: "root", PasswordFile: written(t, dir, "password", utf16Of("secret", 0))}
-	if _, err := Password(auth); err == nil || !strings.Contains(err.Error(), "save it as UTF-8") {
+	if _, err := access.Password(auth); err == nil || !strings.Contains(err.Error(), "save it as UTF-8") {
 		t.Errorf("a password in UTF-16: got %v", err)
 	}
 	for password, want := range map[string]string{"a ": "ends with a space", " a": "begins with a space", "a\nb": "several lines", "a\t": "invisible"} {
-		if err := LoginRefused(auth, password, "no", nil); !strings.Contains(err.Error(), want) || !CredentialsRefused(err) {
+		if err := access.LoginRefused(auth, password, "no", nil); !strings.Contains(err.Error(), want) || !access.CredentialsRefused(err) {
 			t.Errorf("%q: got %v, want %q", password, err, want)
 		}
 	}
-	if err := LoginRefused(auth, "a b", "no", nil); strings.Contains(err.Error(), ";") {
+	if err := access.LoginRefused(auth, "a b", "no", nil); strings.Contains(err.Error(), ";") {
 		t.Errorf("nothing is unusual: got %v", err)
 	}
 }

@@ -2,7 +2,6 @@ package etcd
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -14,6 +13,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/auth"
 )
 
 type values = map[string]cty.Value
@@ -29,15 +30,15 @@ func TestDeclared(t *testing.T) {
 			c := bootReleases(t, release)
 			ctx, l := within(t, 3*time.Minute), c.look()
 			l.Cluster.Auth = engine.Auth{Username: "root", PasswordEnv: "ROOT_PASSWORD"}
-			acc, err := newAccess(l, Reach{})
+			acc, err := access.New(l, Reach{})
 			if err != nil {
 				t.Fatal(err)
 			}
-			admin, err := acc.openClient(ctx, c.nodes[0].client)
+			admin, err := acc.OpenClient(ctx, c.nodes[0].client)
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer admin.close()
+			defer admin.Release()
 			contents := func(testing.TB) string { return describeContents(admin) }
 			declare := func(typ *engine.Type, args values, want string) {
 				t.Helper()
@@ -63,31 +64,31 @@ func TestDeclared(t *testing.T) {
 			on := func(key, kind string) cty.Value { return cty.MapVal(values{key: str(kind)}) }
 			app, absent := str("app"), str("absent")
 
-			declare(userType(), values{"name": str("root"), "password": str("of-root"), "roles": strs("root")}, "user root [root]")
+			declare(auth.UserType(), values{"name": str("root"), "password": str("of-root"), "roles": strs("root")}, "user root [root]")
 			for _, authentication := range []bool{false, true} {
 				if authentication {
 					if _, err := admin.AuthEnable(ctx); err != nil {
 						t.Fatal(err)
 					}
 				}
-				refuses(userType(), values{"name": app, "roles": strs("app")}, "role-exists")
-				declare(roleType(), values{"name": app, "prefixes": on("", "read")}, "role app [read on all keys]")
-				declare(roleType(), values{"name": app, "prefixes": on("/a", "read"), "keys": on("/a", "read")}, `read on key "/a"`)
-				declare(roleType(), values{"name": app, "prefixes": on("/a", "write"), "keys": on("/a", "write")}, `write on key "/a"`)
-				declare(roleType(), values{"name": app, "prefixes": on("/a", "readwrite")}, `role app [readwrite on prefix "/a"]`)
-				declare(userType(), values{"name": app, "password": str("first"), "roles": strs("app", "root", "app")}, "user app [app root]")
-				declare(userType(), values{"name": app, "password": str("first"), "roles": strs("app")}, "user app [app]")
-				declare(userType(), values{"name": str("cert")}, "user cert []")
+				refuses(auth.UserType(), values{"name": app, "roles": strs("app")}, "role-exists")
+				declare(auth.RoleType(), values{"name": app, "prefixes": on("", "read")}, "role app [read on all keys]")
+				declare(auth.RoleType(), values{"name": app, "prefixes": on("/a", "read"), "keys": on("/a", "read")}, `read on key "/a"`)
+				declare(auth.RoleType(), values{"name": app, "prefixes": on("/a", "write"), "keys": on("/a", "write")}, `write on key "/a"`)
+				declare(auth.RoleType(), values{"name": app, "prefixes": on("/a", "readwrite")}, `role app [readwrite on prefix "/a"]`)
+				declare(auth.UserType(), values{"name": app, "password": str("first"), "roles": strs("app", "root", "app")}, "user app [app root]")
+				declare(auth.UserType(), values{"name": app, "password": str("first"), "roles": strs("app")}, "user app [app]")
+				declare(auth.UserType(), values{"name": str("cert")}, "user cert []")
 				if authentication {
-					declare(userType(), values{"name": app, "password": str("second")}, "app logs in with second")
-					refuses(userType(), values{"name": str("root"), "password": str("other")}, "keeps-login")
-					refuses(userType(), values{"name": str("cert"), "password": str("other")}, "has-password")
+					declare(auth.UserType(), values{"name": app, "password": str("second")}, "app logs in with second")
+					refuses(auth.UserType(), values{"name": str("root"), "password": str("other")}, "keeps-login")
+					refuses(auth.UserType(), values{"name": str("cert"), "password": str("other")}, "has-password")
 				}
-				declare(userType(), values{"name": str("cert"), "state": absent}, "users [app root]")
-				declare(userType(), values{"name": app, "state": absent}, "users [root]")
-				declare(roleType(), values{"name": app, "state": absent}, "roles []")
-				declare(keyType(), values{"key": str("k"), "value": str("")}, `k=""`)
-				declare(keyType(), values{"key": str("k"), "value": str("v")}, `k="v"`)
+				declare(auth.UserType(), values{"name": str("cert"), "state": absent}, "users [app root]")
+				declare(auth.UserType(), values{"name": app, "state": absent}, "users [root]")
+				declare(auth.RoleType(), values{"name": app, "state": absent}, "roles []")
+				declare(auth.KeyType(), values{"key": str("k"), "value": str("")}, `k=""`)
+				declare(auth.KeyType(), values{"key": str("k"), "value": str("v")}, `k="v"`)
 				lease, err := admin.Grant(ctx, 600)
 				if err == nil {
 					_, err = admin.Put(ctx, "k", "held", clientv3.WithLease(lease.ID))
@@ -95,8 +96,8 @@ func TestDeclared(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				refuses(keyType(), values{"key": str("k"), "value": str("v")}, "no-lease")
-				declare(keyType(), values{"key": str("k"), "state": absent}, "no key")
+				refuses(auth.KeyType(), values{"key": str("k"), "value": str("v")}, "no-lease")
+				declare(auth.KeyType(), values{"key": str("k"), "state": absent}, "no key")
 			}
 		})
 	}
@@ -117,8 +118,8 @@ func carryOut(ctx context.Context, l engine.Look, typ *engine.Type, given values
 }
 
 // describeContents returns the users, the roles and the key k; or errors, which no test expects.
-func describeContents(c *client) string {
-	ctx := c.requestCtx
+func describeContents(c *access.Client) string {
+	ctx := c.RequestCtx
 	users, err1 := c.UserList(ctx)
 	roles, err2 := c.RoleList(ctx)
 	key, err3 := c.Get(ctx, "k")
@@ -127,15 +128,27 @@ func describeContents(c *client) string {
 	}
 	text := fmt.Sprintln("users", users.Users, "roles", roles.Roles, "revision", key.Header.Revision)
 	for _, name := range users.Users {
-		s, err := userArgs{Name: name}.read(c)
-		text += fmt.Sprintln("user", name, s.Roles, err)
+		s, err := c.UserGet(ctx, name)
+		if err != nil {
+			return err.Error()
+		}
+		text += fmt.Sprintln("user", name, s.Roles)
 	}
-	if s, _ := (userArgs{Name: "app", Password: new("second")}).read(c); s.Login == loginAccepted {
+	if _, err := c.Authenticate(ctx, "app", "second"); err == nil {
 		text += "app logs in with second\n"
 	}
 	for _, name := range roles.Roles {
-		s, err := roleArgs{Name: name}.read(c)
-		text += fmt.Sprintln("role", name, s.Permissions, err)
+		s, err := c.RoleGet(ctx, name)
+		if err != nil {
+			return err.Error()
+		}
+		var permissions []string
+		for _, p := range s.Perm {
+			key := string(p.Key)
+			on := map[string]string{"": fmt.Sprintf("key %q", key), clientv3.GetPrefixRangeEnd(key): fmt.Sprintf("prefix %q", key), "\x00": "all keys"}
+			permissions = append(permissions, strings.ToLower(p.PermType.String())+" on "+on[string(p.RangeEnd)])
+		}
+		text += fmt.Sprintln("role", name, permissions)
 	}
 	if len(key.Kvs) == 0 {
 		return text + "no key"
@@ -143,40 +156,10 @@ func describeContents(c *client) string {
 	return text + fmt.Sprintf("k=%q", key.Kvs[0].Value)
 }
 
-func TestOperatorKeepsLogin(t *testing.T) {
-	t.Setenv("OPS_PASSWORD", "of-ops")
-	byPassword := engine.Cluster{Auth: engine.Auth{Username: "etcd", PasswordEnv: "OPS_PASSWORD"}}
-	byCertificate := engine.Cluster{TLS: authority(t)} // which names etcd
-	for _, test := range []struct {
-		login   engine.Cluster
-		args    userArgs
-		refused bool
-	}{
-		{byPassword, userArgs{Name: "etcd", Presence: Presence{new("absent")}}, true},
-		{byPassword, userArgs{Name: "etcd", Roles: []string{}}, true},
-		{byPassword, userArgs{Name: "etcd", Password: new("other")}, true},
-		{byPassword, userArgs{Name: "etcd", Password: new("of-ops"), Roles: []string{"app", "root"}}, false},
-		{byPassword, userArgs{Name: "root", Password: new("other")}, false},
-		{byCertificate, userArgs{Name: "etcd", Roles: []string{"app"}}, true},
-		{byCertificate, userArgs{Name: "etcd", Password: new("other")}, false},
-	} {
-		if err := test.args.checkLogin(t.Context(), engine.Look{Cluster: test.login}); (err != nil) != test.refused {
-			text, _ := json.Marshal(test.args)
-			t.Errorf("%s: got %v", text, err)
-		}
-	}
-	for _, typ := range []*engine.Type{userType(), roleType()} {
+func TestRootIsNotDeleted(t *testing.T) {
+	for _, typ := range []*engine.Type{auth.UserType(), auth.RoleType()} {
 		if typ.Check(args(typ, values{"name": str("root"), "state": str("absent")})) == nil {
 			t.Errorf("%s may delete root", typ.Name)
-		}
-	}
-}
-
-func TestNoPasswordDuringUpgrade(t *testing.T) {
-	for other, ok := range map[string]bool{"3.4.30": true, "3.5.35": false} {
-		w := &world.World{Cluster: world.Cluster{Members: []world.Member{{Version: "3.4.23"}, {Version: other}}}}
-		if v := guardUser("", userArgs{Name: "app", Password: new("first")}, userState{}, w); v.OK() != ok {
-			t.Errorf("3.4 beside %s: got %v", other, v.Err())
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 )
 
@@ -36,7 +37,7 @@ func defragmentType() *engine.Type {
 		Check:        checkDefragment,
 		Observe:      observeSpace,
 		Plan:         planDefragment,
-		Precheck:     requireRoot[DefragmentArgs],
+		Precheck:     access.PrecheckRoot[DefragmentArgs],
 		Guard: func(_ string, a DefragmentArgs, _ spaceState, w *world.World) world.Verdict {
 			return w.Cluster.MayDefragment(memberlist.CanonicalID(a.ID), a.AllowDowntime != nil && *a.AllowDowntime)
 		},
@@ -105,15 +106,15 @@ func checkDefragment(a DefragmentArgs) error {
 	if _, err := a.minFree(); err != nil {
 		return &engine.ArgError{Arg: "min_free", Text: err.Error() + "."}
 	}
-	return a.check()
+	return a.CheckAPI()
 }
 
 func observeSpace(ctx context.Context, l engine.Look, a DefragmentArgs) (spaceState, error) {
-	acc, err := newAccess(l, a.Reach)
+	acc, err := access.New(l, a.Reach)
 	if err != nil {
 		return spaceState{}, err
 	}
-	c := acc.survey(ctx)
+	c := acc.Survey(ctx)
 	if m := c.Member(memberlist.CanonicalID(a.ID)); m != nil {
 		return spaceState{m.Size, m.InUse}, nil
 	}
@@ -164,19 +165,19 @@ func applyDefragment(ctx context.Context, h engine.Hands, a DefragmentArgs, s sp
 	if a.isSpared(s) {
 		return s.unchanged(), nil
 	}
-	acc, err := newAccess(h.Look, a.Reach)
+	acc, err := access.New(h.Look, a.Reach)
 	if err != nil {
 		return DefragmentResults{}, engine.Definite(err)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	id := memberlist.CanonicalID(a.ID)
-	c := acc.survey(ctx)
+	c := acc.Survey(ctx)
 	m := c.Member(id)
 	if m == nil {
 		return DefragmentResults{}, engine.Definite(fmt.Errorf("member %s is not in the list", id))
 	}
-	endpoint := acc.endpointOf(ctx, *m)
+	endpoint := acc.EndpointOf(ctx, *m)
 	if endpoint == "" && m.Learner && len(m.ClientURLs) > 0 {
 		endpoint = m.ClientURLs[0] // a learner gives no member list
 	}
@@ -189,9 +190,9 @@ func applyDefragment(ctx context.Context, h engine.Hands, a DefragmentArgs, s sp
 	if err := h.GuardAgain(ctx); err != nil {
 		return DefragmentResults{}, engine.Definite(err)
 	}
-	watch := acc.watchWrites(ctx, otherVoters(c, id))
+	watch := watchWrites(ctx, acc, otherVoters(c, id))
 	begun := time.Now()
-	if err := acc.sendDefragment(ctx, endpoint, *m); err != nil {
+	if err := sendDefragment(ctx, acc, endpoint, *m); err != nil {
 		return DefragmentResults{}, explainDefragment(err, *m)
 	}
 	took := time.Since(begun)
@@ -210,17 +211,17 @@ func applyDefragment(ctx context.Context, h engine.Hands, a DefragmentArgs, s sp
 
 // sendDefragment asks the member at the endpoint to defragment its database, and waits for
 // the answer as long as ctx allows: etcd has no limit for this request.
-func (a *access) sendDefragment(ctx context.Context, endpoint string, m world.Member) error {
-	c, err := a.openClient(ctx, endpoint)
+func sendDefragment(ctx context.Context, a *access.Cluster, endpoint string, m world.Member) error {
+	c, err := a.OpenClient(ctx, endpoint)
 	if err != nil {
-		return &dialError{err}
+		return &access.DialError{Err: err}
 	}
-	defer c.close()
+	defer c.Release()
 	answer := make(chan error, 1)
 	begun := time.Now()
 	go func() {
-		_, err := c.maintenance().Defragment(c.requestCtx, endpoint)
-		answer <- a.explainPermission(c.explainError(err))
+		_, err := c.Maintain().Defragment(c.RequestCtx, endpoint)
+		answer <- a.ExplainPermission(c.ExplainError(err))
 	}()
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -229,7 +230,7 @@ func (a *access) sendDefragment(ctx context.Context, endpoint string, m world.Me
 		case err := <-answer:
 			return err
 		case <-tick.C:
-			a.look.Say("%s copies the %s in use of its database, for %s so far", m.Label(), size.Format(m.InUse), time.Since(begun).Round(time.Second))
+			a.Look.Say("%s copies the %s in use of its database, for %s so far", m.Label(), size.Format(m.InUse), time.Since(begun).Round(time.Second))
 		}
 	}
 }
@@ -237,14 +238,14 @@ func (a *access) sendDefragment(ctx context.Context, endpoint string, m world.Me
 // explainDefragment is the error of a request that failed, definite if it had no effect.
 func explainDefragment(err error, m world.Member) error {
 	text := rpctypes.ErrorDesc(err)
-	switch o := classifyError(err); {
+	switch o := access.ClassifyError(err); {
 	case strings.Contains(text, "rpc not supported for learner"):
 		return engine.Definite(fmt.Errorf("etcd %s cannot defragment %s, because it is a learner; promote it first", m.Version, m.Label()))
-	case o == outcomeRefused:
+	case o == access.OutcomeRefused:
 		return engine.Definite(errors.New(text))
-	case o == outcomeNotSent:
+	case o == access.OutcomeNotSent:
 		return engine.Definite(fmt.Errorf("the request could not be sent to %s: %w", m.Label(), err))
-	case isConnectionLost(err):
+	case access.IsConnectionLost(err):
 		return fmt.Errorf("the connection to %s broke during the defragmentation (%s). Perhaps etcd ended there: look into its journal, and whether its memory or disk is full", m.Label(), text)
 	}
 	return fmt.Errorf("the answer of %s to the defragmentation was lost: %w", m.Label(), err)
@@ -271,26 +272,26 @@ const downPatience = time.Minute
 // awaitService waits until the member serves, and returns the space of its database. One that
 // gives no answer may still copy it; one that refuses connections does not run.
 func awaitService(ctx context.Context, l engine.Look, a DefragmentArgs) (now spaceState, err error) {
-	acc, err := newAccess(l, a.Reach)
+	acc, err := access.New(l, a.Reach)
 	if err != nil {
 		return now, err
 	}
 	id := memberlist.CanonicalID(a.ID)
 	alive := time.Now()
-	err = engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
-		c := acc.survey(ctx)
+	err = engine.Poll(ctx, access.MaxPollInterval, func(ctx context.Context) (bool, error) {
+		c := acc.Survey(ctx)
 		m := c.Member(id)
 		switch {
 		case !c.Known:
-			return false, UnheardError(c)
+			return false, access.UnheardError(c)
 		case m == nil:
-			return false, stopPolling("member %s is not in the list", id)
+			return false, access.StopPolling("member %s is not in the list", id)
 		case m.Health != world.Healthy:
 			if m.Silent || m.Version != "" {
 				alive = time.Now()
 			}
 			if time.Since(alive) > downPatience {
-				return false, stopPolling("%s is down: %s; look into the journal of etcd there, and whether its disk is full", m.Label(), m.Why)
+				return false, access.StopPolling("%s is down: %s; look into the journal of etcd there, and whether its disk is full", m.Label(), m.Why)
 			}
 			l.Say("waiting until %s serves again: %s", m.Label(), m.Why)
 			return false, fmt.Errorf("%s does not serve: %s", m.Label(), m.Why)

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
@@ -30,16 +31,16 @@ func disarmType(settle time.Duration) *engine.Type {
 		Usual:        engine.Usual{Seconds: 0.1},
 		Retryable:    true,
 		Adapts:       true,
-		Timeout:      changeTimeout,
-		Check:        func(a DisarmArgs) error { return a.check() },
+		Timeout:      access.ChangeTimeout,
+		Check:        func(a DisarmArgs) error { return a.CheckAPI() },
 		Observe: func(ctx context.Context, l engine.Look, a DisarmArgs) (alarmed, error) {
-			acc, err := newAccess(l, a.Reach)
+			acc, err := access.New(l, a.Reach)
 			if err != nil {
 				return alarmed{}, err
 			}
-			c := acc.survey(ctx)
+			c := acc.Survey(ctx)
 			if !c.Known {
-				return alarmed{}, UnheardError(c)
+				return alarmed{}, access.UnheardError(c)
 			}
 			return alarmed{Alarms: alarmsOfKind(c, a.kind())}, nil
 		},
@@ -47,12 +48,12 @@ func disarmType(settle time.Duration) *engine.Type {
 		Apply:  applyDisarm,
 		Longer: etcdunit.Longer,
 		Settle: func(ctx context.Context, l engine.Look, a DisarmArgs, s alarmed) (engine.Settlement, DisarmResults, error) {
-			acc, err := newAccess(l, a.Reach)
+			acc, err := access.New(l, a.Reach)
 			if err != nil {
 				return "", DisarmResults{}, err
 			}
-			done, err := acc.watch(ctx, settle, func(ctx context.Context) (bool, error) {
-				left, err := acc.listAlarms(ctx, a.kind())
+			done, err := acc.Watch(ctx, settle, func(ctx context.Context) (bool, error) {
+				left, err := listAlarms(ctx, acc, a.kind())
 				return len(left) == 0, err
 			})
 			if err != nil || !done {
@@ -61,10 +62,10 @@ func disarmType(settle time.Duration) *engine.Type {
 			return engine.Done, s.results(), nil
 		},
 		Verify: func(ctx context.Context, l engine.Look, a DisarmArgs, _ DisarmResults) error {
-			return pollCluster(ctx, l, a.Reach, func(ctx context.Context, acc *access) (bool, error) {
-				left, err := acc.listAlarms(ctx, a.kind())
+			return access.Poll(ctx, l, a.Reach, func(ctx context.Context, acc *access.Cluster) (bool, error) {
+				left, err := listAlarms(ctx, acc, a.kind())
 				if err == nil && len(left) > 0 {
-					err = stopPolling("etcd has raised the alarm %s again: its cause is still there", a.kind())
+					err = access.StopPolling("etcd has raised the alarm %s again: its cause is still there", a.kind())
 				}
 				return err == nil, err
 			})
@@ -122,23 +123,23 @@ func applyDisarm(ctx context.Context, h engine.Hands, a DisarmArgs, s alarmed) (
 	if len(s.Alarms) == 0 {
 		return s.results(), nil
 	}
-	acc, err := newAccess(h.Look, a.Reach)
+	acc, err := access.New(h.Look, a.Reach)
 	if err != nil {
 		return DisarmResults{}, engine.Definite(err)
 	}
-	c := acc.survey(ctx)
+	c := acc.Survey(ctx)
 	if !c.Known {
-		return DisarmResults{}, engine.Definite(UnheardError(c))
+		return DisarmResults{}, engine.Definite(access.UnheardError(c))
 	}
-	check := acc.checkRoom
+	check := checkRoom
 	if a.kind() == world.Corrupt {
-		check = acc.checkEqualData
+		check = checkEqualData
 	}
-	if err := check(ctx, c); err != nil {
+	if err := check(ctx, acc, c); err != nil {
 		return DisarmResults{}, engine.Definite(err)
 	}
-	err = acc.sendRepeatable(ctx, "disarming the alarm", func(ctx context.Context, cl *clientv3.Client) error {
-		left, err := listAlarms(ctx, cl, a.kind())
+	err = acc.SendRepeatable(ctx, "disarming the alarm", func(ctx context.Context, cl *clientv3.Client) error {
+		left, err := askForAlarms(ctx, cl, a.kind())
 		if err != nil {
 			return err
 		}
@@ -150,15 +151,15 @@ func applyDisarm(ctx context.Context, h engine.Hands, a DisarmArgs, s alarmed) (
 		return nil
 	})
 	if err == nil && !slices.ContainsFunc(c.Alarms, func(other world.Alarm) bool { return other.Kind != a.kind() }) {
-		err = acc.proveWrites(ctx)
+		err = proveWrites(ctx, acc)
 	}
 	return s.results(), err
 }
 
 // proveWrites makes sure that etcd accepts writes. It grants a lease and revokes it, which
 // changes no key. Like any write, that raises the alarm again if a database is still full.
-func (a *access) proveWrites(ctx context.Context) error {
-	return a.sendRepeatable(ctx, "a write", func(ctx context.Context, c *clientv3.Client) error {
+func proveWrites(ctx context.Context, a *access.Cluster) error {
+	return a.SendRepeatable(ctx, "a write", func(ctx context.Context, c *clientv3.Client) error {
 		lease, err := c.Grant(ctx, 1)
 		if err != nil {
 			return err
@@ -173,9 +174,9 @@ func (a *access) proveWrites(ctx context.Context) error {
 
 // checkRoom refuses if a database is full, because the next write would raise the alarm
 // again.
-func (a *access) checkRoom(ctx context.Context, c world.Cluster) error {
+func checkRoom(ctx context.Context, a *access.Cluster, c world.Cluster) error {
 	var full []string
-	for _, m := range a.readSpace(ctx, c) {
+	for _, m := range readSpace(ctx, a, c) {
 		if m.isFull() {
 			full = append(full, fmt.Sprintf("%s (%s)", m.Name, m.describe()))
 		}
@@ -192,19 +193,19 @@ func (a *access) checkRoom(ctx context.Context, c world.Cluster) error {
 }
 
 // listAlarms reads the alarms of one kind that a quorum agrees on.
-func (a *access) listAlarms(ctx context.Context, kind string) (all []*clientv3.AlarmMember, err error) {
-	l, err := a.readAgreedList(ctx)
+func listAlarms(ctx context.Context, a *access.Cluster, kind string) (all []*clientv3.AlarmMember, err error) {
+	l, err := a.ReadAgreedList(ctx)
 	if err != nil {
 		return nil, err
 	}
-	err = a.readFrom(ctx, l.Endpoint, func(c *client) error {
-		all, err = listAlarms(c.requestCtx, c.Client, kind)
+	err = a.ReadFrom(ctx, l.Endpoint, func(c *access.Client) error {
+		all, err = askForAlarms(c.RequestCtx, c.Client, kind)
 		return err
 	})
 	return all, err
 }
 
-func listAlarms(ctx context.Context, c *clientv3.Client, kind string) (all []*clientv3.AlarmMember, err error) {
+func askForAlarms(ctx context.Context, c *clientv3.Client, kind string) (all []*clientv3.AlarmMember, err error) {
 	found, err := c.AlarmList(ctx)
 	if err != nil {
 		return nil, err
@@ -218,14 +219,14 @@ func listAlarms(ctx context.Context, c *clientv3.Client, kind string) (all []*cl
 }
 
 // checkEqualData refuses unless all voters are known to have the same data.
-func (a *access) checkEqualData(ctx context.Context, c world.Cluster) error {
-	h, err := a.compareHashes(ctx, c)
+func checkEqualData(ctx context.Context, a *access.Cluster, c world.Cluster) error {
+	h, err := a.CompareHashes(ctx, c)
 	if err != nil {
 		return err
 	}
-	check := world.Check{ID: "equal-data", Holds: h.allEqual(), Text: "the members are not known to have the same data: " + h.describe(c)}
+	check := world.Check{ID: "equal-data", Holds: h.AllEqual(), Text: "the members are not known to have the same data: " + h.Describe(c)}
 	var cures []string
-	for _, id := range h.outliers() {
+	for _, id := range h.Outliers() {
 		if m := c.Member(id); m != nil {
 			cures = append(cures, adviseReplacement(c, *m, true))
 		}

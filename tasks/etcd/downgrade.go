@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -25,30 +26,30 @@ func downgradeType(settle time.Duration) *engine.Type {
 		Usual:     engine.Usual{Seconds: 0.2},
 		Retryable: true,
 		Surveyed:  true,
-		Timeout:   changeTimeout,
+		Timeout:   access.ChangeTimeout,
 		Check:     checkDowngrade,
 		Observe: func(ctx context.Context, l engine.Look, a DowngradeArgs) (versionState, error) {
-			acc, err := newAccess(l, a.Reach)
+			acc, err := access.New(l, a.Reach)
 			if err != nil {
 				return versionState{}, err
 			}
-			c, err := acc.surveyVersions(ctx)
+			c, err := surveyVersions(ctx, acc)
 			return newVersionState(a, c), err
 		},
 		Plan:     planDowngrade,
-		Precheck: requireRoot[DowngradeArgs],
+		Precheck: access.PrecheckRoot[DowngradeArgs],
 		Guard: func(_ string, a DowngradeArgs, _ versionState, w *world.World) world.Verdict {
 			return w.Cluster.MayDowngrade(a.target())
 		},
 		Apply:  applyDowngrade,
 		Longer: etcdunit.Longer,
 		Settle: func(ctx context.Context, l engine.Look, a DowngradeArgs, s versionState) (engine.Settlement, DowngradeResults, error) {
-			acc, err := newAccess(l, a.Reach)
+			acc, err := access.New(l, a.Reach)
 			if err != nil {
 				return "", DowngradeResults{}, err
 			}
-			done, err := acc.watch(ctx, settle, func(ctx context.Context) (bool, error) {
-				c, err := acc.surveyVersions(ctx)
+			done, err := acc.Watch(ctx, settle, func(ctx context.Context) (bool, error) {
+				c, err := surveyVersions(ctx, acc)
 				return a.isAccepted(c), err
 			})
 			if err != nil || !done {
@@ -57,8 +58,8 @@ func downgradeType(settle time.Duration) *engine.Type {
 			return engine.Done, s.results(), nil
 		},
 		Verify: func(ctx context.Context, l engine.Look, a DowngradeArgs, _ DowngradeResults) error {
-			return pollCluster(ctx, l, a.Reach, func(ctx context.Context, acc *access) (bool, error) {
-				c, err := acc.surveyVersions(ctx)
+			return access.Poll(ctx, l, a.Reach, func(ctx context.Context, acc *access.Cluster) (bool, error) {
+				c, err := surveyVersions(ctx, acc)
 				if err != nil {
 					return false, err
 				}
@@ -112,7 +113,7 @@ func checkDowngrade(a DowngradeArgs) error {
 	if a.To != nil && !minorRelease.MatchString(*a.To) {
 		return &engine.ArgError{Arg: "to", Text: fmt.Sprintf("%q is not a minor release. Write it without the patch level, such as \"3.6\".", *a.To)}
 	}
-	return a.check()
+	return a.CheckAPI()
 }
 
 // whyNotDone says what is not yet as the task has to make it; "" if everything is.
@@ -129,10 +130,10 @@ func (a DowngradeArgs) isAccepted(c world.Cluster) bool {
 }
 
 // surveyVersions surveys the cluster.
-func (a *access) surveyVersions(ctx context.Context) (world.Cluster, error) {
-	c := a.survey(ctx)
+func surveyVersions(ctx context.Context, a *access.Cluster) (world.Cluster, error) {
+	c := a.Survey(ctx)
 	if !c.Known {
-		return c, UnheardError(c)
+		return c, access.UnheardError(c)
 	}
 	return c, nil
 }
@@ -164,20 +165,20 @@ func planDowngrade(p engine.Planning, a DowngradeArgs, s versionState) (engine.P
 
 // applyDowngrade sends the request. Verify waits for its effect, which takes some seconds.
 func applyDowngrade(ctx context.Context, h engine.Hands, a DowngradeArgs, s versionState) (DowngradeResults, error) {
-	acc, err := newAccess(h.Look, a.Reach)
+	acc, err := access.New(h.Look, a.Reach)
 	if err != nil {
 		return DowngradeResults{}, engine.Definite(err)
 	}
 	var c world.Cluster
-	err = engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
-		if c, err = acc.surveyVersions(ctx); err != nil || a.isAccepted(c) || a.To == nil {
+	err = engine.Poll(ctx, access.MaxPollInterval, func(ctx context.Context) (bool, error) {
+		if c, err = surveyVersions(ctx, acc); err != nil || a.isAccepted(c) || a.To == nil {
 			return err == nil, err
 		}
 		if c.Downgrade != "" {
 			return false, fmt.Errorf("the downgrade to %s is not over yet", c.Downgrade)
 		}
 		// After an upgrade, the cluster has the new version some seconds later.
-		if now := acc.readClusterVersion(ctx, c); now != c.LowestRelease() {
+		if now := acc.ReadClusterVersion(ctx, c); now != c.LowestRelease() {
 			return false, fmt.Errorf("all members run %s, but the cluster still has version %s", c.LowestRelease(), now)
 		}
 		return true, nil
@@ -188,10 +189,10 @@ func applyDowngrade(ctx context.Context, h engine.Hands, a DowngradeArgs, s vers
 	// Members before 3.6 carry the request out but never answer it.
 	for _, m := range c.Members {
 		if m.StorageVersion != "" && m.Health == world.Healthy && !m.Learner {
-			acc.leader = &m
+			acc.Leader = &m
 		}
 	}
-	return s.results(), acc.sendRepeatable(ctx, "the downgrade", func(ctx context.Context, cl *clientv3.Client) error {
+	return s.results(), acc.SendRepeatable(ctx, "the downgrade", func(ctx context.Context, cl *clientv3.Client) error {
 		if a.To == nil {
 			_, err := cl.Downgrade(ctx, clientv3.DowngradeCancel, "")
 			return err

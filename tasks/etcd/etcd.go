@@ -1,17 +1,14 @@
-// Package etcd holds the task types that use the v3 API of an etcd cluster: for members,
-// health, the leader, space, compaction, defragmentation, alarms, certificates,
-// downgrades, authentication, users, roles and keys. It also reads the client's credentials, and has the survey that fills the
-// engine's model of the cluster.
-// It knows etcd's API, its errors and what their texts prove. It
-// does not know how a host is reached (it gets a dial function), nor whether a
-// change is safe (that is engine/world). Begin reading at Types, then add.go for
-// a change, and Survey for the model of the cluster.
+// Package etcd has the task types for the members and the space of a cluster with API 3, and the examination of
+// its members. It lists those of internal/auth and internal/trust too. It knows etcd's requests. It must not know
+// how they reach the cluster (internal/access), nor whether a change is safe (engine/world).
+// Begin reading at Types, then add.go.
 package etcd
 
 import (
-	"fmt"
-
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/auth"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/trust"
 )
 
 // Types lists the task types of this package.
@@ -19,66 +16,20 @@ func Types() []*engine.Type {
 	return []*engine.Type{
 		membersType(),
 		healthType(),
-		memberAddType(settleFor),
-		memberRemoveType(settleFor),
-		memberPromoteType(settleFor),
-		memberUpdateType(settleFor),
-		moveLeaderType(settleFor),
+		memberAddType(access.SettleFor),
+		memberRemoveType(access.SettleFor),
+		memberPromoteType(access.SettleFor),
+		memberUpdateType(access.SettleFor),
+		moveLeaderType(access.SettleFor),
 		defragmentType(),
-		certificatesType(),
+		trust.Type(),
 		spaceType(),
-		compactType(settleFor),
-		disarmType(settleFor),
-		downgradeType(settleFor),
-		roleType(),
-		userType(),
-		authType(),
-		keyType(),
+		compactType(access.SettleFor),
+		disarmType(access.SettleFor),
+		downgradeType(access.SettleFor),
+		auth.RoleType(),
+		auth.UserType(),
+		auth.SwitchType(),
+		auth.KeyType(),
 	}
-}
-
-// Via is a host object of a playbook. Only its name is used here; the engine knows
-// how the host is reached.
-type Via struct {
-	Name    string            `play:"name"`
-	Address string            `play:"address"`
-	Labels  map[string]string `play:"labels"`
-	Member  ViaMember         `play:"member"`
-}
-
-// ViaMember is the member of a host object.
-type ViaMember struct {
-	Name             string   `play:"name"`
-	PeerURLs         []string `play:"peer_urls"`
-	ClientURLs       []string `play:"client_urls"`
-	ListenPeerURLs   []string `play:"listen_peer_urls"`
-	ListenClientURLs []string `play:"listen_client_urls"`
-	ServerTLS        *ViaTLS  `play:"server_tls"`
-}
-
-// ViaTLS is the certificate files of the member of a host object.
-type ViaTLS struct {
-	CertFile           *string `play:"cert_file"`
-	KeyFile            *string `play:"key_file"`
-	CAFile             *string `play:"ca_file"`
-	ClientCertAuth     bool    `play:"client_cert_auth"`
-	PeerCertFile       *string `play:"peer_cert_file"`
-	PeerKeyFile        *string `play:"peer_key_file"`
-	PeerCAFile         *string `play:"peer_ca_file"`
-	PeerClientCertAuth bool    `play:"peer_client_cert_auth"`
-}
-
-// Reach is the arguments that say how the cluster is reached. Every type that speaks
-// to etcd takes them.
-type Reach struct {
-	Endpoints []string `play:"endpoints,url" default:"cluster.endpoints" doc:"Client URLs of the cluster. One reachable endpoint is enough."`
-	API       *int     `play:"api" default:"cluster.api" doc:"The version of etcd's API; has to be 3. The types for API 2 are etcd2_*."`
-	Via       *Via     `play:"via" default:"as in the inventory" doc:"The host from which the endpoints are reached."`
-}
-
-func (r Reach) check() error {
-	if r.API != nil && *r.API != 3 {
-		return &engine.ArgError{Arg: "api", Text: fmt.Sprintf("This type uses API 3, not %d. For API 2 use the etcd2_* types.", *r.API)}
-	}
-	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 )
 
@@ -74,86 +75,86 @@ type Comparison struct {
 	Denied    string   // the permission that the user lacks for it, and the remedy; else ""
 }
 
-// Examine surveys the cluster and asks all its members at once for their facts. It
+// Examine surveys the cluster and asks all its members at once about themselves. It
 // compares their data if that is wanted, if they have raised the alarm CORRUPT, or if there
 // is little of it. The error is for credentials that cannot be read.
 func Examine(ctx context.Context, l engine.Look, endpoints []string, compare bool) (Examination, error) {
 	if l.Kept == nil {
-		l.Kept = &engine.Kept{} // the connections of the survey serve for the facts too
+		l.Kept = &engine.Kept{} // the connections of the survey serve for the other requests too
 		defer l.Kept.Close()
 	}
-	a, err := newAccess(l, Reach{Endpoints: endpoints})
+	a, err := access.New(l, Reach{Endpoints: endpoints})
 	if err != nil {
 		return Examination{}, err
 	}
-	a.hosts.Wait(ctx)
-	e := Examination{Cluster: a.surveyWithRetries(ctx, 1, 2)}
+	a.Hosts.Wait(ctx)
+	e := Examination{Cluster: a.SurveyWithRetries(ctx, 1, 2)}
 	if !e.Cluster.Known {
 		var peerURLs []string
 		for _, host := range l.Cluster.Members {
 			peerURLs = append(peerURLs, l.Cluster.PeerURLs[host]...)
 		}
-		e.Certificates = a.readCertificates(ctx, certificateTimeout, a.endpoints, peerURLs)
+		e.Certificates = readCertificates(ctx, a, certificateTimeout, a.Endpoints, peerURLs)
 		return e, nil
 	}
 	e.Members = make([]MemberFacts, len(e.Cluster.Members))
 	corrupt := slices.ContainsFunc(e.Cluster.Alarms, func(a world.Alarm) bool { return a.Kind == world.Corrupt })
 	var all sync.WaitGroup
 	for i, m := range e.Cluster.Members {
-		all.Go(func() { e.Members[i] = a.examineMember(ctx, m) })
+		all.Go(func() { e.Members[i] = examineMember(ctx, a, m) })
 	}
-	all.Go(func() { e.SimpleTokens = HasSimpleTokens(ctx, l, e.Cluster) })
-	token, loggedIn := keptToken(l).read()
+	all.Go(func() { e.SimpleTokens = access.HasSimpleTokens(ctx, l, e.Cluster) })
+	token, loggedIn := access.KeptToken(l).Read()
 	e.LoginUnused = loggedIn && token == "" && l.Cluster.Auth.Username != ""
 	if compare || corrupt {
-		all.Go(func() { e.Data = a.compareData(ctx, e.Cluster) })
+		all.Go(func() { e.Data = compareData(ctx, a, e.Cluster) })
 	} else {
-		all.Go(func() { e.Data = a.compareLittleData(ctx, e.Cluster) })
+		all.Go(func() { e.Data = compareLittleData(ctx, a, e.Cluster) })
 	}
 	all.Wait()
-	a.confirmApart(ctx, e.Cluster, e.Members)
+	confirmApart(ctx, a, e.Cluster, e.Members)
 	return e, nil
 }
 
 // certificateTimeout limits how long a member that does not serve is asked for its certificates.
 const certificateTimeout = time.Second
 
-// examineMember reads the facts of one member. Of one that the survey has found silent, it
+// examineMember observes one member. Of one that the survey has found silent, it
 // reads only its connections, and the certificates for other members, since these refuse an
 // expired one. It takes no longer than a request of the survey.
-func (a *access) examineMember(ctx context.Context, m world.Member) MemberFacts {
+func examineMember(ctx context.Context, a *access.Cluster, m world.Member) MemberFacts {
 	if m.Silent || m.Version == "" && !m.Refused {
-		facts := MemberFacts{ID: m.ID}
+		observation := MemberFacts{ID: m.ID}
 		var asking sync.WaitGroup
 		if m.Silent {
-			asking.Go(func() { a.askForConnected(ctx, m, &facts) })
+			asking.Go(func() { askForConnected(ctx, a, m, &observation) })
 		}
-		shown := a.readCertificates(ctx, certificateTimeout, nil, m.PeerURLs)
+		shown := readCertificates(ctx, a, certificateTimeout, nil, m.PeerURLs)
 		asking.Wait()
-		facts.Certificates = shown
-		return facts
+		observation.Certificates = shown
+		return observation
 	}
-	ctx, cancel := context.WithTimeout(ctx, a.readTimeout)
+	ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
 	defer cancel()
 	var shown []Certificate
 	var all sync.WaitGroup
-	all.Go(func() { shown = a.readCertificates(ctx, a.readTimeout, m.ClientURLs, m.PeerURLs) })
-	facts := MemberFacts{}
+	all.Go(func() { shown = readCertificates(ctx, a, a.ReadTimeout, m.ClientURLs, m.PeerURLs) })
+	observation := MemberFacts{}
 	if m.Version != "" {
-		facts = a.askForFacts(ctx, m)
+		observation = observeMember(ctx, a, m)
 	}
 	all.Wait()
-	facts.ID, facts.Certificates = m.ID, shown
-	return facts
+	observation.ID, observation.Certificates = m.ID, shown
+	return observation
 }
 
-// askForFacts asks at the client URLs of the member. They may be wrong from here, such as
+// observeMember asks at the client URLs of the member. They may be wrong from here, such as
 // localhost; then it asks at the endpoints.
-func (a *access) askForFacts(ctx context.Context, m world.Member) MemberFacts {
-	for _, urls := range [][]string{m.ClientURLs, a.endpoints} {
+func observeMember(ctx context.Context, a *access.Cluster, m world.Member) MemberFacts {
+	for _, urls := range [][]string{m.ClientURLs, a.Endpoints} {
 		answers := make(chan MemberFacts, len(urls))
 		for _, u := range urls {
-			go func() { answers <- a.askAt(ctx, u, m) }()
+			go func() { answers <- askAt(ctx, a, u, m) }()
 		}
 		for range urls {
 			if got := <-answers; got.URL != "" {
@@ -164,20 +165,20 @@ func (a *access) askForFacts(ctx context.Context, m world.Member) MemberFacts {
 	return MemberFacts{NoMetrics: "it does not answer at its client URLs"}
 }
 
-// askAt reads status and metrics at one URL. The facts have no URL if that is not the
+// askAt reads status and metrics at one URL. The result has no URL if that is not the
 // member's.
-func (a *access) askAt(ctx context.Context, url string, m world.Member) MemberFacts {
+func askAt(ctx context.Context, a *access.Cluster, url string, m world.Member) MemberFacts {
 	var f MemberFacts
 	var all sync.WaitGroup
 	all.Go(func() {
-		got, err := a.findMetrics(ctx, url, m.Host)
+		got, err := findMetrics(ctx, a, url, m.Host)
 		f.readMetrics(got.metrics, got.clock)
 		f.Quota = cmp.Or(f.Quota, got.configuredQuota)
 		if err != nil {
-			f.NoMetrics = describeConnectError(err)
+			f.NoMetrics = access.DescribeConnectError(err)
 		}
 	})
-	status, err := a.readStatus(ctx, url)
+	status, err := a.ReadStatus(ctx, url)
 	all.Wait()
 	if err != nil || memberlist.HexID(status.Header.MemberId) != m.ID {
 		return MemberFacts{}
@@ -187,7 +188,7 @@ func (a *access) askAt(ctx context.Context, url string, m world.Member) MemberFa
 	return f
 }
 
-// readMetrics takes the facts from metrics, and from the clock of their answer.
+// readMetrics takes the values from metrics, and from the clock of their answer.
 func (f *MemberFacts) readMetrics(m metrics, clock clocks) {
 	if !clock.host.IsZero() { // the host's clock was cut to the second
 		f.ClockMin, f.ClockMax = clock.host.Sub(clock.after), clock.host.Add(time.Second).Sub(clock.before)
@@ -217,16 +218,16 @@ func (f *MemberFacts) readMetrics(m metrics, clock clocks) {
 }
 
 // compareData compares HashKV of the voters. It is nil if that was interrupted.
-func (a *access) compareData(ctx context.Context, c world.Cluster) *Comparison {
-	h, err := a.compareHashes(ctx, c)
+func compareData(ctx context.Context, a *access.Cluster, c world.Cluster) *Comparison {
+	h, err := a.CompareHashes(ctx, c)
 	if errors.Is(err, context.Canceled) {
 		return nil
 	}
-	if !h.isComparable() { // compactions came between all tries
-		return &Comparison{Revision: h.Revision, Equal: true, Missing: append(h.Missing, h.listAnswered()...)}
+	if !h.IsComparable() { // compactions came between all tries
+		return &Comparison{Revision: h.Revision, Equal: true, Missing: append(h.Missing, h.ListAnswered()...)}
 	}
-	answered := hashes{By: h.By}
-	found := &Comparison{Revision: h.Revision, Equal: len(h.By) == 0 || answered.allEqual(), Different: h.outliers(), Missing: h.Missing}
+	answered := access.Hashes{By: h.By}
+	found := &Comparison{Revision: h.Revision, Equal: len(h.By) == 0 || answered.AllEqual(), Different: h.Outliers(), Missing: h.Missing}
 	if errors.Is(err, conn.ErrNotPermitted) {
 		found.Denied = err.Error()
 	}
@@ -241,13 +242,13 @@ const (
 
 // compareLittleData is compareData where that costs next to nothing. Nobody has asked for it, so the
 // result is nil unless it is a difference.
-func (a *access) compareLittleData(ctx context.Context, c world.Cluster) *Comparison {
+func compareLittleData(ctx context.Context, a *access.Cluster, c world.Cluster) *Comparison {
 	if c.Budget().Healthy < 2 || slices.ContainsFunc(c.Members, func(m world.Member) bool { return m.InUse > littleData }) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, littleTimeout)
 	defer cancel()
-	if found := a.compareData(ctx, c); found != nil && !found.Equal {
+	if found := compareData(ctx, a, c); found != nil && !found.Equal {
 		found.Missing = nil
 		return found
 	}

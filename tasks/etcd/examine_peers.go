@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 )
 
 // IsApart reports whether two members say that they have no connection to each other. The word of one is
@@ -22,15 +23,15 @@ func (f *MemberFacts) readConnected(m metrics) {
 }
 
 // A member that has just started tries to connect ten times a second. Members count as apart only if they
-// still are after these further looks.
+// still are after these further readings.
 const (
-	apartLooks = 3
-	apartPause = 700 * time.Millisecond
+	apartReadings = 3
+	apartPause    = 700 * time.Millisecond
 )
 
 // confirmApart asks members again that have no connection to another one which answers.
-func (a *access) confirmApart(ctx context.Context, c world.Cluster, all []MemberFacts) {
-	for range apartLooks {
+func confirmApart(ctx context.Context, a *access.Cluster, c world.Cluster, all []MemberFacts) {
+	for range apartReadings {
 		var apart []int
 		for i, f := range all {
 			if slices.ContainsFunc(all, f.IsApart) {
@@ -46,7 +47,7 @@ func (a *access) confirmApart(ctx context.Context, c world.Cluster, all []Member
 		}
 		var asking sync.WaitGroup
 		for _, i := range apart {
-			asking.Go(func() { a.askForConnected(ctx, c.Members[i], &all[i]) })
+			asking.Go(func() { askForConnected(ctx, a, c.Members[i], &all[i]) })
 		}
 		asking.Wait()
 	}
@@ -54,14 +55,14 @@ func (a *access) confirmApart(ctx context.Context, c world.Cluster, all []Member
 
 // askForConnected reads only the connections of a member. etcd serves its metrics also where it serves
 // nothing else, as to a login without a leader.
-func (a *access) askForConnected(ctx context.Context, m world.Member, f *MemberFacts) {
+func askForConnected(ctx context.Context, a *access.Cluster, m world.Member, f *MemberFacts) {
 	ctx, cancel := context.WithTimeout(ctx, certificateTimeout)
 	defer cancel()
 	url := f.URL
 	if url == "" && len(m.ClientURLs) > 0 {
 		url = m.ClientURLs[0]
 	}
-	got, _ := a.findMetrics(ctx, url, m.Host) // without metrics, its connections are not known
+	got, _ := findMetrics(ctx, a, url, m.Host) // without metrics, its connections are not known
 	if !slices.Contains(got.metrics.labelsOfSet("etcd_server_id", "server_id"), m.ID) {
 		got.metrics = nil
 	}

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 )
 
@@ -34,7 +35,7 @@ func IsListening(ctx context.Context, l engine.Look, m engine.MemberSpec) bool {
 	answers := make(chan bool, len(urls))
 	for _, u := range urls {
 		go func() {
-			_, addr, err := hostAndAddress(u)
+			_, addr, err := access.HostAndAddress(u)
 			if err == nil {
 				var c io.Closer
 				if c, err = l.Dial(ctx, addr); err == nil {
@@ -55,7 +56,7 @@ func IsListening(ctx context.Context, l engine.Look, m engine.MemberSpec) bool {
 // Accepts reports whether l.Dial gets a connection to a URL. With https it completes the handshake, since etcd logs
 // a warning otherwise.
 func Accepts(ctx context.Context, l engine.Look, url string) bool {
-	_, addr, err := hostAndAddress(url)
+	_, addr, err := access.HostAndAddress(url)
 	if err != nil {
 		return false
 	}
@@ -65,8 +66,8 @@ func Accepts(ctx context.Context, l engine.Look, url string) bool {
 	}
 	defer c.Close()
 	l.Dial = func(context.Context, string) (net.Conn, error) { return c, nil }
-	if a, err := newAccess(l, Reach{Endpoints: []string{url}}); err == nil {
-		a.readCertificates(ctx, certificateTimeout, []string{url}, nil)
+	if a, err := access.New(l, Reach{Endpoints: []string{url}}); err == nil {
+		readCertificates(ctx, a, certificateTimeout, []string{url}, nil)
 	}
 	return true
 }
@@ -74,30 +75,30 @@ func Accepts(ctx context.Context, l engine.Look, url string) bool {
 // ExamineStray asks the etcd at the URLs of a host's member. One that waits for a quorum may answer only
 // at its peer URL. The result is zero if no etcd answers.
 func ExamineStray(ctx context.Context, l engine.Look, m engine.MemberSpec) (s Stray) {
-	a, err := newAccess(l, Reach{Endpoints: m.ClientURLs})
+	a, err := access.New(l, Reach{Endpoints: m.ClientURLs})
 	if err != nil {
 		return s // Examine reports it
 	}
-	ctx, cancel := context.WithTimeout(ctx, a.readTimeout)
+	ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
 	defer cancel()
 	var asPeer Stray
 	var all sync.WaitGroup
 	if len(m.PeerURLs) > 0 {
-		all.Go(func() { asPeer = a.askAsPeer(ctx, m.PeerURLs[0]) })
+		all.Go(func() { asPeer = askAsPeer(ctx, a, m.PeerURLs[0]) })
 	}
 	if len(m.ClientURLs) > 0 {
 		all.Go(func() {
-			if status, err := a.readStatus(ctx, m.ClientURLs[0]); err == nil {
+			if status, err := a.ReadStatus(ctx, m.ClientURLs[0]); err == nil {
 				s.ClusterID, s.MemberID = memberlist.HexID(status.Header.ClusterId), memberlist.HexID(status.Header.MemberId)
 			}
 		})
 		all.Go(func() {
-			err := a.readFrom(ctx, m.ClientURLs[0], func(c *client) error {
-				_, err := a.reads.read(c)
+			err := a.ReadFrom(ctx, m.ClientURLs[0], func(c *access.Client) error {
+				_, err := a.Reads.Read(c)
 				return err
 			})
 			s.Serves = err == nil || errors.Is(err, rpctypes.ErrPermissionDenied)
-			s.Refused = !s.Serves && (CredentialsRefused(err) || errors.Is(err, rpctypes.ErrUserEmpty))
+			s.Refused = !s.Serves && (access.CredentialsRefused(err) || errors.Is(err, rpctypes.ErrUserEmpty))
 		})
 	}
 	all.Wait()
@@ -108,8 +109,8 @@ func ExamineStray(ctx context.Context, l engine.Look, m engine.MemberSpec) (s St
 }
 
 // askAsPeer reads the member list that etcd serves to its peers. With TLS, it may refuse this program.
-func (a *access) askAsPeer(ctx context.Context, url string) (s Stray) {
-	response, err := a.get(ctx, strings.TrimSuffix(url, "/")+"/members")
+func askAsPeer(ctx context.Context, a *access.Cluster, url string) (s Stray) {
+	response, err := a.Get(ctx, strings.TrimSuffix(url, "/")+"/members")
 	if err != nil {
 		return s
 	}

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 )
 
 // TestMetrics reads the metrics of each release, recorded from a member that had got five
@@ -80,7 +81,7 @@ func TestLatency(t *testing.T) {
 	}
 }
 
-// checkExamined reads the facts of the member of TestSecured, whose certificates end
+// checkExamined observes the member of TestSecured, whose certificates end
 // within an hour.
 func checkExamined(ctx context.Context, t *testing.T, l engine.Look) {
 	t.Helper()
@@ -128,7 +129,7 @@ func TestProxyIsNoMember(t *testing.T) {
 	pb.RegisterClusterServer(s, proxy{})
 	go func() { _ = s.Serve(l) }()
 	t.Cleanup(s.Stop)
-	if c := Survey(t.Context(), engine.Look{Dial: dialTCP}, []string{"http://" + l.Addr().String()}); c.Known || !strings.Contains(c.Why, "proxy") {
+	if c := access.Survey(t.Context(), engine.Look{Dial: dialTCP}, []string{"http://" + l.Addr().String()}); c.Known || !strings.Contains(c.Why, "proxy") {
 		t.Errorf("got %+v", c)
 	}
 }

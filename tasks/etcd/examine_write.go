@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 )
 
 // Write is a put that a database has stored.
@@ -27,17 +28,17 @@ func SumValue(value []byte) string { return fmt.Sprintf("%x", sha256.Sum256(valu
 // LacksWrite reports whether the member at the endpoint proves that its cluster has passed the revision of
 // the write without it. The two then have different histories. It is false if that cannot be told.
 func LacksWrite(ctx context.Context, l engine.Look, endpoint string, w Write) (lacks bool) {
-	a, err := newAccess(l, Reach{Endpoints: []string{endpoint}})
+	a, err := access.New(l, Reach{Endpoints: []string{endpoint}})
 	if err != nil {
 		return false
 	}
 	has := func(r *clientv3.GetResponse) bool { return len(r.Kvs) == 1 && SumValue(r.Kvs[0].Value) == w.Sum }
-	_ = a.readFrom(ctx, endpoint, func(c *client) error { // an error proves nothing
-		now, err := c.Get(c.requestCtx, string(w.Key))
+	_ = a.ReadFrom(ctx, endpoint, func(c *access.Client) error { // an error proves nothing
+		now, err := c.Get(c.RequestCtx, string(w.Key))
 		if err != nil || has(now) {
 			return err
 		}
-		then, err := c.Get(c.requestCtx, string(w.Key), clientv3.WithRev(w.Revision))
+		then, err := c.Get(c.RequestCtx, string(w.Key), clientv3.WithRev(w.Revision))
 		if errors.Is(err, rpctypes.ErrCompacted) {
 			lacks = len(now.Kvs) == 1 && now.Kvs[0].ModRevision <= w.Revision
 			return nil
@@ -51,15 +52,15 @@ func LacksWrite(ctx context.Context, l engine.Look, endpoint string, w Write) (l
 // SumKeys reads all keys that the member at the endpoint had at a revision. It returns the sum of their CRC-32, each
 // encoded as in a database, with its value and revisions.
 func SumKeys(ctx context.Context, l engine.Look, endpoint string, revision int64) (sum uint32, err error) {
-	a, err := newAccess(l, Reach{Endpoints: []string{endpoint}})
+	a, err := access.New(l, Reach{Endpoints: []string{endpoint}})
 	if err != nil {
 		return 0, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, hashTimeout)
+	ctx, cancel := context.WithTimeout(ctx, access.HashTimeout)
 	defer cancel()
 	for from, page := "\x00", (&clientv3.GetResponse{More: true}); page.More; {
-		err := a.readFrom(ctx, endpoint, func(c *client) (err error) {
-			page, err = c.Get(c.requestCtx, from, clientv3.WithFromKey(), clientv3.WithRev(revision), clientv3.WithLimit(1000))
+		err := a.ReadFrom(ctx, endpoint, func(c *access.Client) (err error) {
+			page, err = c.Get(c.RequestCtx, from, clientv3.WithFromKey(), clientv3.WithRev(revision), clientv3.WithLimit(1000))
 			return err
 		})
 		if err != nil {

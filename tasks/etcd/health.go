@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
@@ -22,7 +23,7 @@ func healthType() *engine.Type {
 		Usual:     engine.Usual{Seconds: 0.04},
 		Retryable: true,
 		Volatile:  true,
-		Check:     func(a HealthArgs) error { return cmp.Or(a.checkWait(), a.check()) },
+		Check:     func(a HealthArgs) error { return cmp.Or(a.checkWait(), a.CheckAPI()) },
 		Observe:   observeHealth,
 		Report:    func(_ HealthArgs, s healthState) HealthResults { return newHealthResults(s) },
 		Await:     awaitHealth,
@@ -39,7 +40,7 @@ func healthType() *engine.Type {
 			if !a.hash() {
 				return nil
 			}
-			return requireRoot(ctx, l, a, w)
+			return access.PrecheckRoot(ctx, l, a, w)
 		},
 		Model: func(_ string, a HealthArgs, w *world.World) (HealthResults, []string, bool) {
 			r := newHealthResults(predictedHealth(w))
@@ -127,7 +128,7 @@ type MemberHealth struct {
 // healthState is what etcd_health observes.
 type healthState struct {
 	Cluster world.Cluster
-	Hashes  *hashes
+	Hashes  *access.Hashes
 }
 
 // predictedHealth is the state after the planned changes, once etcd has adapted the version of the
@@ -144,19 +145,19 @@ func predictedHealth(w *world.World) healthState {
 }
 
 func observeHealth(ctx context.Context, l engine.Look, a HealthArgs) (healthState, error) {
-	acc, err := newAccess(l, a.Reach)
+	acc, err := access.New(l, a.Reach)
 	if err != nil {
 		return healthState{}, err
 	}
-	acc.recallSurvey()
-	acc.expectVersion()
-	s := healthState{Cluster: acc.surveyWithRetries(ctx, 2, maxSurveys)}
+	acc.RecallSurvey()
+	acc.ExpectVersion()
+	s := healthState{Cluster: acc.SurveyWithRetries(ctx, 2, access.MaxSurveys)}
 	if !s.Cluster.Known {
-		return healthState{}, UnheardError(s.Cluster)
+		return healthState{}, access.UnheardError(s.Cluster)
 	}
-	s.Cluster.Version = acc.readClusterVersion(ctx, s.Cluster)
+	s.Cluster.Version = acc.ReadClusterVersion(ctx, s.Cluster)
 	if a.hash() {
-		if s.Hashes, err = acc.compareHashes(ctx, s.Cluster); err != nil {
+		if s.Hashes, err = acc.CompareHashes(ctx, s.Cluster); err != nil {
 			return healthState{}, err
 		}
 	}
@@ -227,8 +228,8 @@ func newHealthResults(s healthState) HealthResults {
 		r.Leader, r.LeaderID = m.Label(), m.ID
 	}
 	if s.Hashes != nil {
-		equal := s.Hashes.allEqual()
-		r.HashEqual, r.Revision, r.Agreeing = &equal, s.Hashes.Revision, s.Hashes.agreeing()
+		equal := s.Hashes.AllEqual()
+		r.HashEqual, r.Revision, r.Agreeing = &equal, s.Hashes.Revision, s.Hashes.Agreeing()
 	}
 	return r
 }
@@ -246,7 +247,7 @@ func healthSummary(s healthState) string {
 		text += "; versions " + strings.Join(r.Versions, ", ")
 	}
 	if s.Hashes != nil {
-		text += "; " + s.Hashes.describe(s.Cluster)
+		text += "; " + s.Hashes.Describe(s.Cluster)
 	}
 	return text
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/zclconf/go-cty/cty"
+
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 )
 
 // TestLateAnswer: a member that is silent for a moment, as one is whose disk is
@@ -22,7 +24,7 @@ func TestLateAnswer(t *testing.T) {
 		silent  time.Duration // from the first time that it is asked
 		healthy int
 	}{
-		{silent: lookTimeout + 200*time.Millisecond, healthy: 3},
+		{silent: access.ReadTimeout + 200*time.Millisecond, healthy: 3},
 		{silent: time.Hour, healthy: 2},
 	} {
 		awake := sync.OnceValue(func() <-chan time.Time {

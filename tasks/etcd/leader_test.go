@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 )
 
 // slowToAnswer is a member that gives up the leadership, but does not say so. The other member
@@ -48,11 +49,11 @@ func TestMoveLeaderSeen(t *testing.T) {
 	t.Cleanup(server.Stop)
 	at := "http://" + l.Addr().String()
 	c := &cluster{t: t}
-	acc, err := newAccess(c.look(), Reach{Endpoints: []string{at}})
+	acc, err := access.New(c.look(), Reach{Endpoints: []string{at}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := acc.sendMoveLeader(t.Context(), world.Member{ID: "1", Endpoint: at}, world.Member{ID: "2", Endpoint: at}); err != nil {
+	if err := sendMoveLeader(t.Context(), acc, world.Member{ID: "1", Endpoint: at}, world.Member{ID: "2", Endpoint: at}); err != nil {
 		t.Error(err)
 	}
 	if got := members.asked.Load(); got != 3 {
@@ -65,7 +66,7 @@ func TestMoveLeaderSeen(t *testing.T) {
 func TestEndpointOfLeader(t *testing.T) {
 	t.Parallel()
 	c := boot(t, 3)
-	all := Survey(t.Context(), c.look(), nil)
+	all := access.Survey(t.Context(), c.look(), nil)
 	for _, n := range c.nodes {
 		m := all.AtURLs([]string{n.peer})
 		if m == nil {
@@ -75,11 +76,11 @@ func TestEndpointOfLeader(t *testing.T) {
 		if n == c.nodes[0] {
 			given = c.nodes[1].client
 		}
-		acc, err := newAccess(c.look(), Reach{Endpoints: []string{given}})
+		acc, err := access.New(c.look(), Reach{Endpoints: []string{given}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := acc.findEndpoint(t.Context(), *m); got != n.client {
+		if got := acc.FindEndpoint(t.Context(), *m); got != n.client {
 			t.Errorf("%s answers at %q, want %q", n.name, got, n.client)
 		}
 	}

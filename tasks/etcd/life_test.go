@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 )
 
 // TestReplace takes a genuine cluster through a replacement: a member dies, is
@@ -57,8 +58,8 @@ func TestReplace(t *testing.T) {
 	if _, _, err := c.read(healthType(), map[string]cty.Value{"require": str("quorum")}); err != nil {
 		t.Errorf("quorum required with b down: got %v", err)
 	}
-	w := &world.World{Cluster: Survey(within(t, time.Minute), c.look(), nil)}
-	add := memberAddType(settleFor)
+	w := &world.World{Cluster: access.Survey(within(t, time.Minute), c.look(), nil)}
+	add := memberAddType(access.SettleFor)
 	fresh := args(add, map[string]cty.Value{"name": str("d"), "peer_urls": strs("http://127.0.4.9:1")})
 	if err := add.Guard("", fresh, engine.State{}, w).Err(); err == nil || !strings.Contains(err.Error(), "Q9") {
 		t.Errorf("adding while b is down: got %v", err)
@@ -66,14 +67,14 @@ func TestReplace(t *testing.T) {
 
 	// It is removed; that it was removed already is no error.
 	id := w.Cluster.OnHost("host-b").ID
-	remove := memberRemoveType(settleFor)
+	remove := memberRemoveType(access.SettleFor)
 	byID := map[string]cty.Value{"id": str(id)}
 	r = c.act(remove, byID)
 	if texts(r, "id") != id || !r.GetAttr("count").RawEquals(cty.NumberIntVal(2)) {
 		t.Errorf("removed: got %#v", r)
 	}
 	ctx, l, a := within(t, time.Minute), c.look(), args(remove, byID)
-	w = &world.World{Cluster: Survey(ctx, l, nil)}
+	w = &world.World{Cluster: access.Survey(ctx, l, nil)}
 	s, err := remove.Observe(ctx, l, a)
 	if err != nil {
 		t.Fatal(err)
@@ -104,7 +105,7 @@ func TestReplace(t *testing.T) {
 
 	// One that is healthy is not removed without consent.
 	ctx = within(t, time.Minute)
-	w = &world.World{Cluster: Survey(within(t, time.Minute), l, nil)}
+	w = &world.World{Cluster: access.Survey(within(t, time.Minute), l, nil)}
 	healthy := w.Cluster.OnHost("host-a")
 	if healthy == nil {
 		t.Fatalf("got %+v", w.Cluster)
@@ -121,12 +122,12 @@ func TestReplace(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 10 {
-			if got, err := acc.readList(ctx); err != nil || !got.Linear || slices.Contains(m.ClientURLs, got.Endpoint) {
+			if got, err := acc.ReadList(ctx); err != nil || !got.Linear || slices.Contains(m.ClientURLs, got.Endpoint) {
 				t.Errorf("%s leaves: got the list of %s, %v", m.Name, got.Endpoint, err)
 			}
 		}
-		acc.endpoints = m.ClientURLs
-		if got, err := acc.readList(ctx); err != nil || !got.Linear || got.Endpoint != m.ClientURLs[0] {
+		acc.Endpoints = m.ClientURLs
+		if got, err := acc.ReadList(ctx); err != nil || !got.Linear || got.Endpoint != m.ClientURLs[0] {
 			t.Errorf("%s leaves, and is the only endpoint: got %+v, %v", m.Name, got, err)
 		}
 	}
@@ -145,7 +146,7 @@ func TestReplace(t *testing.T) {
 // join adds n as a learner, starts it from the results, and promotes it.
 func join(t *testing.T, c *cluster, n *node) {
 	t.Helper()
-	r := c.act(memberAddType(settleFor), map[string]cty.Value{"name": str(n.name), "peer_urls": strs(n.peer)})
+	r := c.act(memberAddType(access.SettleFor), map[string]cty.Value{"name": str(n.name), "peer_urls": strs(n.peer)})
 	id := texts(r, "id")
 	if texts(r, "initial_cluster_state") != "existing" || texts(r, "initial_advertise_peer_urls") != n.peer || texts(r, "name") != n.name {
 		t.Errorf("added: got %#v", r)
@@ -159,9 +160,9 @@ func join(t *testing.T, c *cluster, n *node) {
 		t.Errorf("before the learner starts: got %q, %v", summary, err)
 	}
 	// A second addition is refused before anything is sent.
-	w := &world.World{Cluster: Survey(within(t, time.Minute), c.look(), nil)}
-	again := args(memberAddType(settleFor), map[string]cty.Value{"name": str("z"), "peer_urls": strs(n.peer)})
-	if err := memberAddType(settleFor).Guard("", again, engine.State{}, w).Err(); err == nil || !strings.Contains(err.Error(), "Q2") || !strings.Contains(err.Error(), "Q16") {
+	w := &world.World{Cluster: access.Survey(within(t, time.Minute), c.look(), nil)}
+	again := args(memberAddType(access.SettleFor), map[string]cty.Value{"name": str("z"), "peer_urls": strs(n.peer)})
+	if err := memberAddType(access.SettleFor).Guard("", again, engine.State{}, w).Err(); err == nil || !strings.Contains(err.Error(), "Q2") || !strings.Contains(err.Error(), "Q16") {
 		t.Errorf("adding the same again: got %v", err)
 	}
 	n.start(t, texts(r, "initial_cluster"), texts(r, "initial_cluster_state"))
@@ -179,7 +180,7 @@ func join(t *testing.T, c *cluster, n *node) {
 	if found, _, err := promote.Settle(ctx, l, a, engine.State{}); err != nil || found != engine.Done {
 		t.Errorf("settling the promotion: got %s, %v", found, err)
 	}
-	w = &world.World{Cluster: Survey(ctx, l, nil)}
+	w = &world.World{Cluster: access.Survey(ctx, l, nil)}
 	if planned, _ := promote.Plan(engine.Planning{World: w}, a, engine.State{}); planned.Needed {
 		t.Errorf("promoting again: planned %+v", planned)
 	}
@@ -190,8 +191,8 @@ func join(t *testing.T, c *cluster, n *node) {
 func TestGrowFromOne(t *testing.T) {
 	t.Parallel()
 	c := boot(t, 1)
-	w := &world.World{Cluster: Survey(within(t, time.Minute), c.look(), nil)}
-	add := memberAddType(settleFor)
+	w := &world.World{Cluster: access.Survey(within(t, time.Minute), c.look(), nil)}
+	add := memberAddType(access.SettleFor)
 	voter := args(add, map[string]cty.Value{"name": str("b"), "peer_urls": strs("http://127.0.4.2:1"), "learner": cty.False})
 	if err := add.Guard("", voter, engine.State{}, w).Err(); err == nil || !strings.Contains(err.Error(), "Q3") {
 		t.Errorf("a second voter: got %v", err)
@@ -224,7 +225,7 @@ func TestGrowFromOne(t *testing.T) {
 	// Two members, one dies: the quorum is lost.
 	c.nodes[1].stop()
 	ctx, l := within(t, 40*time.Second), c.look()
-	lost := Survey(ctx, l, nil)
+	lost := access.Survey(ctx, l, nil)
 	if !lost.Known || len(lost.Members) != 2 || lost.Budget().Healthy != 0 {
 		t.Fatalf("without a quorum: got %+v", lost)
 	}
@@ -248,8 +249,8 @@ func TestGrowFromOne(t *testing.T) {
 		given map[string]cty.Value
 	}{
 		{add, map[string]cty.Value{"name": str("c"), "peer_urls": strs("http://127.0.4.3:1")}},
-		{memberRemoveType(settleFor), map[string]cty.Value{"id": str(lost.OnHost("host-b").ID)}},
-		{memberPromoteType(settleFor), map[string]cty.Value{"id": str(lost.OnHost("host-b").ID)}},
+		{memberRemoveType(access.SettleFor), map[string]cty.Value{"id": str(lost.OnHost("host-b").ID)}},
+		{memberPromoteType(access.SettleFor), map[string]cty.Value{"id": str(lost.OnHost("host-b").ID)}},
 	} {
 		a := args(g.typ, g.given)
 		v := g.typ.Guard("", a, engine.State{}, w)
@@ -259,7 +260,7 @@ func TestGrowFromOne(t *testing.T) {
 	}
 	// Nobody answers at all.
 	c.nodes[0].stop()
-	none := Survey(ctx, l, nil)
+	none := access.Survey(ctx, l, nil)
 	if none.Known || !strings.Contains(none.Why, "connection refused") {
 		t.Errorf("nobody answers: got %+v", none)
 	}
@@ -273,7 +274,7 @@ func TestUpdate(t *testing.T) {
 	t.Parallel()
 	c := boot(t, 2)
 	update := memberUpdateType(time.Second)
-	w := &world.World{Cluster: Survey(within(t, time.Minute), c.look(), nil)}
+	w := &world.World{Cluster: access.Survey(within(t, time.Minute), c.look(), nil)}
 	first, second := w.Cluster.Members[0], w.Cluster.Members[1]
 	both := strs(first.PeerURLs[0], "http://127.0.4.99:2380")
 	for rule, given := range map[string]map[string]cty.Value{

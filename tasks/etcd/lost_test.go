@@ -19,6 +19,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 )
 
 // TestMain runs more tests at once than there are cores, since they mostly wait
@@ -140,7 +141,7 @@ func (r *robbed) Read(b []byte) (int, error) {
 // lose applies the task while the thief steals its call, and returns the state
 // as a resumed run has it. Until the server has carried the change out, as seen
 // says, no answer comes.
-func (c *cluster) lose(th *thief, typ *engine.Type, a cty.Value, method string, request bool, seen func(listing) bool) engine.State {
+func (c *cluster) lose(th *thief, typ *engine.Type, a cty.Value, method string, request bool, seen func(access.Listing) bool) engine.State {
 	c.t.Helper()
 	ctx, l := within(c.t, time.Minute), c.look()
 	s, err := typ.Observe(ctx, l, a)
@@ -152,12 +153,12 @@ func (c *cluster) lose(th *thief, typ *engine.Type, a cty.Value, method string, 
 	direct.Dial = dialTCP
 	go func() {
 		defer close(carried)
-		acc, err := newAccess(direct, Reach{})
+		acc, err := access.New(direct, Reach{})
 		if err != nil || request {
 			return
 		}
 		_ = engine.Poll(ctx, 50*time.Millisecond, func(ctx context.Context) (bool, error) {
-			now, err := acc.readAgreedList(ctx)
+			now, err := acc.ReadAgreedList(ctx)
 			return err == nil && seen(now), nil
 		})
 	}()
@@ -207,14 +208,14 @@ func TestLostAnswers(t *testing.T) {
 	add, promote, remove := memberAddType(time.Second), memberPromoteType(time.Second), memberRemoveType(time.Second)
 	n := c.newNode("d")
 	a := args(add, map[string]cty.Value{"name": str("d"), "peer_urls": strs(n.peer)})
-	has := func(l listing) bool { exact, _ := l.FindByPeerURLs([]string{n.peer}); return exact != nil }
+	has := func(l access.Listing) bool { exact, _ := l.FindByPeerURLs([]string{n.peer}); return exact != nil }
 
 	// Right after the start etcd refuses every change; an addition waits that out.
-	first := c.act(memberAddType(settleFor), map[string]cty.Value{"name": str("w"), "peer_urls": strs("http://127.0.4.8:1")})
+	first := c.act(memberAddType(access.SettleFor), map[string]cty.Value{"name": str("w"), "peer_urls": strs("http://127.0.4.8:1")})
 	if after := th.added().Sub(begun); after < 5*time.Second && !c.heard("connected for 5 s") {
 		t.Errorf("an addition %s after the start, and nothing was said of etcd's health interval: %q", after, c.said)
 	}
-	c.act(memberRemoveType(settleFor), map[string]cty.Value{"id": first.GetAttr("id")})
+	c.act(memberRemoveType(access.SettleFor), map[string]cty.Value{"id": first.GetAttr("id")})
 
 	// The request is lost: the member is not there, and is not said to be.
 	s := c.lose(th, add, a, "MemberAdd", true, nil)
@@ -271,13 +272,13 @@ func TestLostAnswers(t *testing.T) {
 	ra := args(remove, map[string]cty.Value{"id": str(id)})
 	s = c.lose(th, remove, ra, "MemberRemove", true, nil)
 	c.settled(remove, ra, s, engine.NotDone)
-	s = c.lose(th, remove, ra, "MemberRemove", false, func(l listing) bool { return l.Find(id) == nil })
+	s = c.lose(th, remove, ra, "MemberRemove", false, func(l access.Listing) bool { return l.Find(id) == nil })
 	c.settled(remove, ra, s, engine.Done)
 	c.settled(promote, pa, s, engine.Conflict)
 	if _, err := promote.Apply(ctx, engine.Hands{Look: l}, pa, s); !errors.Is(err, engine.ErrDefinite) || !strings.Contains(err.Error(), "is not in the list") {
 		t.Errorf("promoting what is gone: got %v", err)
 	}
-	c.deadlines(memberAddType(settleFor), remove)
+	c.deadlines(memberAddType(access.SettleFor), remove)
 }
 
 // TestMemoryDecidesNothing: what a member without a quorum remembers of the members
@@ -341,11 +342,11 @@ func (c *cluster) deadlines(add, remove *engine.Type) {
 			}
 			outcomes[found]++
 		}
-		acc, err := newAccess(l, Reach{})
+		acc, err := access.New(l, Reach{})
 		if err != nil {
 			c.t.Fatal(err)
 		}
-		now, err := acc.readAgreedList(ctx)
+		now, err := acc.ReadAgreedList(ctx)
 		if err != nil {
 			c.t.Fatal(err)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 )
 
@@ -17,16 +18,16 @@ func membersType() *engine.Type {
 		Where:     engine.Controller,
 		Usual:     engine.Usual{Seconds: 0.02},
 		Retryable: true,
-		Check:     func(a MembersArgs) error { return a.check() },
+		Check:     func(a MembersArgs) error { return a.CheckAPI() },
 		Observe: func(ctx context.Context, l engine.Look, a MembersArgs) (membersState, error) {
-			acc, err := newAccess(l, a.Reach)
+			acc, err := access.New(l, a.Reach)
 			if err != nil {
 				return membersState{}, err
 			}
-			if acc.recallSurvey(); acc.recent != nil {
-				return membersState{acc.recent.list.Cluster(l.Cluster), true}, nil
+			if acc.RecallSurvey(); acc.Recent != nil {
+				return membersState{acc.Recent.List.Cluster(l.Cluster), true}, nil
 			}
-			list, err := acc.readList(ctx)
+			list, err := acc.ReadList(ctx)
 			return membersState{list.Cluster(l.Cluster), list.Linear}, err
 		},
 		Report: func(_ MembersArgs, s membersState) MembersResults { return newMembersResults(s.Cluster) },

@@ -17,6 +17,8 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
+
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 )
 
 // metrics is the figures that a member publishes for monitoring, by name.
@@ -45,9 +47,9 @@ const maxMetrics = 16 << 20
 // readMetrics reads the metrics at a URL such as http://10.0.0.1:2379: a client URL, or
 // one of the settings listen-metrics-urls and listen-client-http-urls. With an error, the
 // answer may still have the member's clock.
-func (a *access) readMetrics(ctx context.Context, dial dialer, url string) (got metricsAnswer, err error) {
+func readMetrics(ctx context.Context, a *access.Cluster, dial access.Dialer, url string) (got metricsAnswer, err error) {
 	got.clock.before = time.Now()
-	response, err := a.getThrough(ctx, dial, strings.TrimSuffix(url, "/")+"/metrics")
+	response, err := a.GetThrough(ctx, dial, strings.TrimSuffix(url, "/")+"/metrics")
 	if err != nil {
 		return got, err
 	}

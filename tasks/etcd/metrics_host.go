@@ -7,17 +7,18 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // findMetrics reads the metrics of a member at a client URL. With listen-client-http-urls, etcd does not serve
 // them there; then the settings on its host say where, and what its quota is. host is "" if it is not known.
-func (a *access) findMetrics(ctx context.Context, clientURL, host string) (metricsAnswer, error) {
-	got, err := a.readMetrics(ctx, a.dial, clientURL)
-	if err == nil || host == "" || a.look.At == nil || ctx.Err() != nil {
+func findMetrics(ctx context.Context, a *access.Cluster, clientURL, host string) (metricsAnswer, error) {
+	got, err := readMetrics(ctx, a, a.Dial, clientURL)
+	if err == nil || host == "" || a.Look.At == nil || ctx.Err() != nil {
 		return got, err
 	}
-	r, start, hostErr := a.readStart(ctx, host)
+	r, start, hostErr := readStart(ctx, a, host)
 	if hostErr != nil || len(start.Argv) == 0 {
 		return got, err
 	}
@@ -25,7 +26,7 @@ func (a *access) findMetrics(ctx context.Context, clientURL, host string) (metri
 		set, _ := start.Setting(flag)
 		for listen := range strings.SplitSeq(set.Value, ",") {
 			if u := urlToReach(listen, clientURL); u != "" {
-				if there, err := a.readMetrics(ctx, r.Dial, u); err == nil { // from the host, since it may be localhost
+				if there, err := readMetrics(ctx, a, r.Dial, u); err == nil { // from the host, since it may be localhost
 					return there, nil
 				}
 			}
@@ -38,11 +39,11 @@ func (a *access) findMetrics(ctx context.Context, clientURL, host string) (metri
 }
 
 // readStart reads what the unit on a host starts.
-func (a *access) readStart(ctx context.Context, host string) (r conn.Reader, start etcdunit.Start, err error) {
-	if r, err = a.look.At(ctx, host); err != nil {
+func readStart(ctx context.Context, a *access.Cluster, host string) (r conn.Reader, start etcdunit.Start, err error) {
+	if r, err = a.Look.At(ctx, host); err != nil {
 		return nil, start, err
 	}
-	u, err := r.Unit(ctx, a.look.Cluster.On(host).Unit)
+	u, err := r.Unit(ctx, a.Look.Cluster.On(host).Unit)
 	if err != nil {
 		return nil, start, err
 	}
@@ -57,7 +58,7 @@ func urlToReach(listen, clientURL string) string {
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" {
 		return ""
 	}
-	if name, _, err := hostAndAddress(clientURL); err == nil && net.ParseIP(u.Hostname()).IsUnspecified() {
+	if name, _, err := access.HostAndAddress(clientURL); err == nil && net.ParseIP(u.Hostname()).IsUnspecified() {
 		u.Host = net.JoinHostPort(name, u.Port())
 	}
 	return u.String()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
@@ -30,19 +31,19 @@ func moveLeaderType(settle time.Duration) *engine.Type {
 		Adapts:       true,
 		Check:        checkMoveLeader,
 		Observe: func(ctx context.Context, l engine.Look, a MoveLeaderArgs) (leaderState, error) {
-			acc, err := newAccess(l, a.Reach)
+			acc, err := access.New(l, a.Reach)
 			if err != nil {
 				return leaderState{}, err
 			}
-			acc.recallSurvey()
-			c, err := acc.surveyLeader(ctx)
+			acc.RecallSurvey()
+			c, err := surveyLeader(ctx, acc)
 			if err != nil {
 				return leaderState{}, nil // the task waits until there is one
 			}
 			return leaderState{Leader: c.Leader}, nil
 		},
 		Plan:     planMoveLeader,
-		Precheck: requireRoot[MoveLeaderArgs],
+		Precheck: access.PrecheckRoot[MoveLeaderArgs],
 		Guard: func(_ string, a MoveLeaderArgs, _ leaderState, w *world.World) world.Verdict {
 			return w.Cluster.MayMoveLeader(a.target())
 		},
@@ -100,7 +101,7 @@ func checkMoveLeader(a MoveLeaderArgs) error {
 	if a.target() != "" && a.source() == a.target() {
 		return &engine.ArgError{Arg: "to", Text: "This is the same member as in from. Name another one, or leave out to."}
 	}
-	return a.check()
+	return a.CheckAPI()
 }
 
 // whyNoMove says why leadership can stay where it is; "" if it has to move. leader is the ID
@@ -157,11 +158,11 @@ func planMoveLeader(p engine.Planning, a MoveLeaderArgs, s leaderState) (engine.
 
 // surveyLeader surveys the cluster. It is an error if there is no leader at this moment, or if a
 // member that serves does not know it yet.
-func (a *access) surveyLeader(ctx context.Context) (world.Cluster, error) {
-	c := a.survey(ctx)
+func surveyLeader(ctx context.Context, a *access.Cluster) (world.Cluster, error) {
+	c := a.Survey(ctx)
 	switch {
 	case !c.Known:
-		return c, UnheardError(c)
+		return c, access.UnheardError(c)
 	case c.Member(c.Leader) == nil:
 		return c, errors.New("the cluster has no leader at this moment")
 	}
@@ -176,7 +177,7 @@ func (a *access) surveyLeader(ctx context.Context) (world.Cluster, error) {
 // applyMoveLeader sends the request to the present leader, until the leadership is where it
 // should be. To send it again does no harm.
 func applyMoveLeader(ctx context.Context, h engine.Hands, a MoveLeaderArgs, _ leaderState) (MoveLeaderResults, error) {
-	acc, err := newAccess(h.Look, a.Reach)
+	acc, err := access.New(h.Look, a.Reach)
 	if err != nil {
 		return MoveLeaderResults{}, engine.Definite(err)
 	}
@@ -185,9 +186,9 @@ func applyMoveLeader(ctx context.Context, h engine.Hands, a MoveLeaderArgs, _ le
 	r := MoveLeaderResults{Stall: formatElapsed(0)}
 	first := "" // ID of the first leader
 	var watch *writeWatch
-	acc.recallSurvey() // the guard's
-	err = engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
-		c, err := acc.surveyLeader(ctx)
+	acc.RecallSurvey() // the guard's
+	err = engine.Poll(ctx, access.MaxPollInterval, func(ctx context.Context) (bool, error) {
+		c, err := surveyLeader(ctx, acc)
 		if err != nil {
 			return false, err
 		}
@@ -204,14 +205,14 @@ func applyMoveLeader(ctx context.Context, h engine.Hands, a MoveLeaderArgs, _ le
 			next = c.Member(a.target())
 		}
 		if next == nil {
-			return false, engine.Definite(stopPolling("no other voter can take over the leadership from %s", r.From))
+			return false, engine.Definite(access.StopPolling("no other voter can take over the leadership from %s", r.From))
 		}
 		if watch == nil {
-			watch = acc.watchWrites(ctx, otherVoters(c, ""))
+			watch = watchWrites(ctx, acc, otherVoters(c, ""))
 		}
-		if err := acc.sendMoveLeader(ctx, leader, *next); err != nil {
-			if classifyError(err) == outcomeRefused {
-				return false, engine.Definite(stopPolling("%s", rpctypes.ErrorDesc(err)))
+		if err := sendMoveLeader(ctx, acc, leader, *next); err != nil {
+			if access.ClassifyError(err) == access.OutcomeRefused {
+				return false, engine.Definite(access.StopPolling("%s", rpctypes.ErrorDesc(err)))
 			}
 			h.Say("%s has not taken over the leadership yet (%s); trying again", next.Label(), rpctypes.ErrorDesc(err))
 			return false, fmt.Errorf("%s did not take over the leadership from %s: %w", next.Label(), leader.Label(), err)
@@ -233,23 +234,23 @@ const moveTimeout = 3 * time.Second
 
 // sendMoveLeader asks the leader to give the leadership to another member, and waits until
 // that leads. Both are from a survey made just before.
-func (a *access) sendMoveLeader(ctx context.Context, leader, next world.Member) error {
+func sendMoveLeader(ctx context.Context, a *access.Cluster, leader, next world.Member) error {
 	id, err := memberlist.ParseID(next.ID)
 	if err != nil {
 		return err
 	}
-	endpoint := a.endpointOf(ctx, leader)
+	endpoint := a.EndpointOf(ctx, leader)
 	if endpoint == "" {
-		return &dialError{fmt.Errorf("the leader %s does not answer", leader.Label())}
+		return &access.DialError{Err: fmt.Errorf("the leader %s does not answer", leader.Label())}
 	}
-	ctx, cancel := context.WithTimeout(ctx, moveTimeout+a.elections.Longer())
+	ctx, cancel := context.WithTimeout(ctx, moveTimeout+a.Elections.Longer())
 	defer cancel()
 	leads := make(chan bool, 1)
 	go func() {
-		leads <- a.awaitLeadership(ctx, next)
+		leads <- awaitLeadership(ctx, a, next)
 		cancel()
 	}()
-	err = a.sendChange(ctx, endpoint, func(ctx context.Context, c *clientv3.Client) error {
+	err = a.SendChange(ctx, endpoint, func(ctx context.Context, c *clientv3.Client) error {
 		_, err := c.MoveLeader(ctx, id)
 		return err
 	})
@@ -269,9 +270,9 @@ const leadershipPause = 5 * time.Millisecond
 
 // awaitLeadership asks a member until it says that it leads, or ctx ends. The old leader looks
 // only once every heartbeat interval, of 100 ms or more, whether it may answer.
-func (a *access) awaitLeadership(ctx context.Context, m world.Member) bool {
+func awaitLeadership(ctx context.Context, a *access.Cluster, m world.Member) bool {
 	for m.Endpoint != "" && engine.Sleep(ctx, leadershipPause) {
-		status, err := a.readStatus(ctx, m.Endpoint)
+		status, err := a.ReadStatus(ctx, m.Endpoint)
 		if err == nil && memberlist.HexID(status.Header.MemberId) == m.ID && memberlist.HexID(status.Leader) == m.ID {
 			return true
 		}
@@ -282,15 +283,15 @@ func (a *access) awaitLeadership(ctx context.Context, m world.Member) bool {
 // settleMoveLeader waits until leadership has moved, or until the request that was sent can
 // no longer cause it.
 func settleMoveLeader(ctx context.Context, l engine.Look, a MoveLeaderArgs, s leaderState, settle time.Duration) (engine.Settlement, MoveLeaderResults, error) {
-	acc, err := newAccess(l, a.Reach)
+	acc, err := access.New(l, a.Reach)
 	if err != nil {
 		return "", MoveLeaderResults{}, err
 	}
 	deadline := time.Now().Add(settle)
 	found, r := engine.NotDone, MoveLeaderResults{}
-	err = engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
-		late := time.Now().After(deadline.Add(acc.elections.Longer()))
-		c, err := acc.surveyLeader(ctx)
+	err = engine.Poll(ctx, access.MaxPollInterval, func(ctx context.Context) (bool, error) {
+		late := time.Now().After(deadline.Add(acc.Elections.Longer()))
+		c, err := surveyLeader(ctx, acc)
 		if err != nil {
 			return false, err
 		}
@@ -309,8 +310,8 @@ func verifyMoveLeader(ctx context.Context, l engine.Look, a MoveLeaderArgs, r Mo
 	if !r.Changed {
 		return nil
 	}
-	return pollCluster(ctx, l, a.Reach, func(ctx context.Context, acc *access) (bool, error) {
-		c, err := acc.surveyLeader(ctx)
+	return access.Poll(ctx, l, a.Reach, func(ctx context.Context, acc *access.Cluster) (bool, error) {
+		c, err := surveyLeader(ctx, acc)
 		if err != nil {
 			return false, err
 		}

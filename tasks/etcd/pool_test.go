@@ -3,12 +3,14 @@ package etcd
 import (
 	"context"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 )
 
 // wires counts the connections that are dialled, and can cut them.
@@ -68,14 +70,14 @@ func TestLinksAreKept(t *testing.T) {
 	l.Kept = kept
 
 	for range 5 {
-		if s := Survey(ctx, l, nil); healthy(s) != 3 {
+		if s := access.Survey(ctx, l, nil); healthy(s) != 3 {
 			t.Fatalf("got %+v", s)
 		}
-		acc, err := newAccess(l, Reach{})
+		acc, err := access.New(l, Reach{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if list, err := acc.readAgreedList(ctx); err != nil || len(list.Members) != 3 {
+		if list, err := acc.ReadAgreedList(ctx); err != nil || len(list.Members) != 3 {
 			t.Fatalf("got %+v, %v", list, err)
 		}
 	}
@@ -84,23 +86,23 @@ func TestLinksAreKept(t *testing.T) {
 	}
 
 	w.cut()
-	if s := Survey(ctx, l, nil); healthy(s) != 3 {
+	if s := access.Survey(ctx, l, nil); healthy(s) != 3 {
 		t.Errorf("after the connections were cut: %+v", s)
 	}
 
 	// Long enough down for gRPC to pause before it dials again.
 	c.nodes[2].stop()
 	for range 4 {
-		if s := Survey(ctx, l, nil); healthy(s) != 2 {
+		if s := access.Survey(ctx, l, nil); healthy(s) != 2 {
 			t.Errorf("with c stopped: %+v", s)
 		}
 	}
 	c.nodes[2].start(t, "", "existing")
-	if s := Survey(ctx, l, nil); healthy(s) != 3 {
+	if s := access.Survey(ctx, l, nil); healthy(s) != 3 {
 		t.Errorf("after c was started again: %+v", s)
 	}
 	before := w.dialled()
-	if s := Survey(ctx, l, nil); healthy(s) != 3 {
+	if s := access.Survey(ctx, l, nil); healthy(s) != 3 {
 		t.Errorf("got %+v", s)
 	}
 	if n := w.dialled() - before; n != 0 {
@@ -111,28 +113,26 @@ func TestLinksAreKept(t *testing.T) {
 // TestLinksEnd: what is kept ends with its keeper, and without one with its use.
 func TestLinksEnd(t *testing.T) {
 	t.Parallel()
-	c := boot(t, 1)
+	c, w := boot(t, 1), &wires{}
+	c.dial = w.dial
 	ctx, l := within(t, time.Minute), c.look()
-	links := func(l engine.Look) int {
-		all := keptClientPool(l)
-		all.mu.Lock()
-		defer all.mu.Unlock()
-		return len(all.byKey)
+	awaitOpen := func(when string, want int) {
+		t.Helper()
+		err := engine.Poll(ctx, 50*time.Millisecond, func(context.Context) (bool, error) {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			w.conns = slices.DeleteFunc(w.conns, func(c net.Conn) bool { return c.SetWriteDeadline(time.Time{}) != nil })
+			return len(w.conns) == want, nil
+		})
+		if err != nil {
+			t.Fatalf("%s: %d connections are open, want %d", when, len(w.conns), want)
+		}
 	}
-	acc, err := newAccess(l, Reach{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if acc.survey(ctx); len(acc.pool.byKey) != 0 {
-		t.Errorf("%d links stay where nobody keeps them", len(acc.pool.byKey))
-	}
+	access.Survey(ctx, l, nil)
+	awaitOpen("where nobody keeps them", 0)
 	l.Kept = &engine.Kept{}
-	if Survey(ctx, l, nil); links(l) != 1 {
-		t.Errorf("%d links are kept, want 1", links(l))
-	}
-	all := keptClientPool(l)
+	access.Survey(ctx, l, nil)
+	awaitOpen("with a keeper", 1)
 	l.Kept.Close()
-	if len(all.byKey) != 0 {
-		t.Errorf("%d links stay after the end", len(all.byKey))
-	}
+	awaitOpen("after its end", 0)
 }

@@ -9,6 +9,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 )
 
 // To name the largest prefixes, keys are read without their values, and then a few whole
@@ -27,20 +28,20 @@ const (
 const allKeys = "\x00"
 
 // findPrefixes names the largest prefixes. complete is false if not every key was read.
-func (a *access) findPrefixes(ctx context.Context, c world.Cluster, since *int64) (found []PrefixSpace, complete bool, err error) {
+func findPrefixes(ctx context.Context, a *access.Cluster, c world.Cluster, since *int64) (found []PrefixSpace, complete bool, err error) {
 	m := chooseReader(c)
 	if m == nil {
 		return nil, false, errors.New("no member serves reads, so the largest prefixes are not known")
 	}
-	endpoint := a.endpointOf(ctx, *m)
+	endpoint := a.EndpointOf(ctx, *m)
 	if endpoint == "" {
 		endpoint = m.ClientURLs[0]
 	}
-	err = a.readFrom(ctx, endpoint, func(c *client) error {
-		s := keyScan{client: c, inUse: m.InUse, deadline: time.Now().Add(scanTime)}
+	err = a.ReadFrom(ctx, endpoint, func(c *access.Client) error {
+		s := keyScan{Client: c, inUse: m.InUse, deadline: time.Now().Add(scanTime)}
 		if since != nil {
 			s.since = *since
-		} else if s.since, err = c.findCompacted(m.Revision); err != nil {
+		} else if s.since, err = findCompacted(c, m.Revision); err != nil {
 			return err
 		}
 		if complete, err = s.readKeys(); err != nil {
@@ -69,7 +70,7 @@ func chooseReader(c world.Cluster) (best *world.Member) {
 
 // keyScan reads keys from one member.
 type keyScan struct {
-	*client
+	*access.Client
 	tree     keyTree
 	inUse    int64 // bytes
 	since    int64 // writes count from this revision on
@@ -77,7 +78,7 @@ type keyScan struct {
 }
 
 func (s *keyScan) count(from, to string) (int64, error) {
-	r, err := s.Get(s.requestCtx, from, clientv3.WithRange(to), clientv3.WithSerializable(), clientv3.WithCountOnly())
+	r, err := s.Get(s.RequestCtx, from, clientv3.WithRange(to), clientv3.WithSerializable(), clientv3.WithCountOnly())
 	if err != nil {
 		return 0, err
 	}
@@ -98,7 +99,7 @@ func (s *keyScan) readKeys() (complete bool, err error) {
 	}
 	from, to := allKeys, allKeys
 	for time.Now().Before(s.deadline) {
-		page, err := s.Get(s.requestCtx, from, clientv3.WithRange(to), clientv3.WithSerializable(), clientv3.WithKeysOnly(), clientv3.WithLimit(limit))
+		page, err := s.Get(s.RequestCtx, from, clientv3.WithRange(to), clientv3.WithSerializable(), clientv3.WithKeysOnly(), clientv3.WithLimit(limit))
 		if err != nil {
 			return false, err
 		}
@@ -152,7 +153,7 @@ func (s *keyScan) passOver(last string, most int64) (from, to string, passed int
 
 // findLargest measures groups of the keys that were read, and returns the largest.
 func (s *keyScan) findLargest() []PrefixSpace {
-	ctx, cancel := context.WithTimeout(s.requestCtx, sampleTime)
+	ctx, cancel := context.WithTimeout(s.RequestCtx, sampleTime)
 	defer cancel()
 	hot := make([]float64, len(s.tree.hot))
 	inParallel(len(hot), func(i int) { hot[i] = s.measure(ctx, []string{s.tree.hot[i].key}) })

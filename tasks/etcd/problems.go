@@ -61,13 +61,13 @@ func findProblems(s healthState) []problem {
 			all = append(all, p)
 		}
 	}
-	if s.Hashes != nil && !s.Hashes.allEqual() {
+	if s.Hashes != nil && !s.Hashes.AllEqual() {
 		for _, id := range s.Hashes.Missing {
 			if m := c.Member(id); m != nil && m.Health == world.Healthy {
 				all = append(all, problem{about: c.UniqueLabel(*m), what: "gave no hash of its data to compare (HashKV)"})
 			}
 		}
-		odd := s.Hashes.outliers()
+		odd := s.Hashes.Outliers()
 		for _, id := range odd {
 			if m := c.Member(id); m != nil && m.Lacks == 0 {
 				all = append(all, problem{c.UniqueLabel(*m), fmt.Sprintf("has different data from the other members (HashKV at revision %d)", s.Hashes.Revision), adviseReplacement(c, *m, true)})

@@ -12,42 +12,43 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 func memberPromoteType(settle time.Duration) *engine.Type {
-	return engine.Define(engine.Spec[PromoteArgs, listing, PromoteResults]{
+	return engine.Define(engine.Spec[PromoteArgs, access.Listing, PromoteResults]{
 		Name:      "etcd_member_promote",
 		Doc:       "Makes a learner a voter. Waits until the learner answers and has caught up with the leader. Does nothing if it is already a voter.",
 		Effect:    engine.Change,
 		Where:     engine.Controller,
 		Usual:     engine.Usual{Seconds: 0.12},
 		Retryable: true,
-		Timeout:   changeTimeout,
+		Timeout:   access.ChangeTimeout,
 		Surveyed:  true,
 		Check: func(a PromoteArgs) error {
 			_, err := memberlist.ParseID(a.ID)
-			return cmp.Or(err, a.check())
+			return cmp.Or(err, a.CheckAPI())
 		},
-		Observe: func(ctx context.Context, l engine.Look, a PromoteArgs) (listing, error) {
-			return observeList(ctx, l, a.Reach)
+		Observe: func(ctx context.Context, l engine.Look, a PromoteArgs) (access.Listing, error) {
+			return access.ObserveList(ctx, l, a.Reach)
 		},
 		Plan:     planPromote,
-		Precheck: requireRoot[PromoteArgs],
-		Guard: func(_ string, a PromoteArgs, _ listing, w *world.World) world.Verdict {
+		Precheck: access.PrecheckRoot[PromoteArgs],
+		Guard: func(_ string, a PromoteArgs, _ access.Listing, w *world.World) world.Verdict {
 			return w.Cluster.MayPromote(memberlist.CanonicalID(a.ID))
 		},
-		Apply: func(ctx context.Context, h engine.Hands, a PromoteArgs, _ listing) (PromoteResults, error) {
+		Apply: func(ctx context.Context, h engine.Hands, a PromoteArgs, _ access.Listing) (PromoteResults, error) {
 			return applyPromote(ctx, h, a, settle)
 		},
 		Longer: etcdunit.Longer,
-		Settle: func(ctx context.Context, l engine.Look, a PromoteArgs, _ listing) (engine.Settlement, PromoteResults, error) {
+		Settle: func(ctx context.Context, l engine.Look, a PromoteArgs, _ access.Listing) (engine.Settlement, PromoteResults, error) {
 			return settlePromote(ctx, l, a, settle)
 		},
 		Verify: func(ctx context.Context, l engine.Look, a PromoteArgs, r PromoteResults) error {
-			return pollCluster(ctx, l, a.Reach, func(ctx context.Context, acc *access) (bool, error) {
-				list, err := acc.readAgreedList(ctx)
+			return access.Poll(ctx, l, a.Reach, func(ctx context.Context, acc *access.Cluster) (bool, error) {
+				list, err := acc.ReadAgreedList(ctx)
 				if err != nil {
 					return false, err
 				}
@@ -71,7 +72,7 @@ type PromoteResults struct {
 	ID string `play:"id" doc:"As given, hex without leading zeros."`
 }
 
-func planPromote(p engine.Planning, a PromoteArgs, s listing) (engine.Planned, PromoteResults) {
+func planPromote(p engine.Planning, a PromoteArgs, s access.Listing) (engine.Planned, PromoteResults) {
 	c := p.World.Cluster
 	planned := engine.Planned{Needed: true}
 	if p.Unknown["id"] {
@@ -96,7 +97,7 @@ func planPromote(p engine.Planning, a PromoteArgs, s listing) (engine.Planned, P
 }
 
 func applyPromote(ctx context.Context, h engine.Hands, a PromoteArgs, settle time.Duration) (PromoteResults, error) {
-	acc, err := newAccess(h.Look, a.Reach)
+	acc, err := access.New(h.Look, a.Reach)
 	if err != nil {
 		return PromoteResults{}, engine.Definite(err)
 	}
@@ -105,43 +106,43 @@ func applyPromote(ctx context.Context, h engine.Hands, a PromoteArgs, settle tim
 		return PromoteResults{}, engine.Definite(err)
 	}
 	r := PromoteResults{ID: memberlist.HexID(id)}
-	acc.recallSurvey() // the guard's
-	if done, err := acc.awaitLearner(ctx, r.ID); done || err != nil {
+	acc.RecallSurvey() // the guard's
+	if done, err := awaitLearner(ctx, acc, r.ID); done || err != nil {
 		return r, engine.Definite(err)
 	}
 	send := func(ctx context.Context, c *clientv3.Client) error {
 		_, err := c.MemberPromote(ctx, id)
 		return err
 	}
-	var first listing
-	if acc.leader != nil { // it has answered a moment ago
-		first = listing{Linear: acc.leader.Health == world.Healthy, Endpoint: acc.leader.Endpoint}
+	var first access.Listing
+	if acc.Leader != nil { // it has answered a moment ago
+		first = access.Listing{Linear: acc.Leader.Health == world.Healthy, Endpoint: acc.Leader.Endpoint}
 	}
-	err = acc.sendUntilTaken(ctx, first, send, func(ctx context.Context, o outcome, err error) (bool, error) {
+	err = acc.SendUntilTaken(ctx, first, send, func(ctx context.Context, o access.Outcome, err error) (bool, error) {
 		switch o {
-		case outcomeLearnerBehind:
+		case access.OutcomeLearnerBehind:
 			h.Say("the learner has not caught up with the leader; trying again")
 			return false, fmt.Errorf("etcd still refuses the promotion: %s", rpctypes.ErrorDesc(err))
-		case outcomeUnknown:
-			return acc.awaitPromotion(ctx, r.ID, settle, err)
+		case access.OutcomeUnknown:
+			return awaitPromotion(ctx, acc, r.ID, settle, err)
 		}
-		if l, listErr := acc.readAgreedList(ctx); listErr == nil {
+		if l, listErr := acc.ReadAgreedList(ctx); listErr == nil {
 			if done, _ := hasVote(l, r.ID); done {
 				return true, nil
 			}
 		}
-		return false, stopPolling("%s", rpctypes.ErrorDesc(err))
+		return false, access.StopPolling("%s", rpctypes.ErrorDesc(err))
 	})
 	return r, err
 }
 
 func settlePromote(ctx context.Context, l engine.Look, a PromoteArgs, settle time.Duration) (engine.Settlement, PromoteResults, error) {
-	acc, err := newAccess(l, a.Reach)
+	acc, err := access.New(l, a.Reach)
 	if err != nil {
 		return "", PromoteResults{}, err
 	}
 	id := memberlist.CanonicalID(a.ID)
-	_, last, err := acc.watchList(ctx, settle, func(now listing) bool {
+	_, last, err := acc.WatchList(ctx, settle, func(now access.Listing) bool {
 		m := now.Find(id)
 		return m == nil || !m.Learner
 	})
@@ -158,10 +159,10 @@ func settlePromote(ctx context.Context, l engine.Look, a PromoteArgs, settle tim
 }
 
 // hasVote reports whether the member is a voter; the error says why not.
-func hasVote(l listing, id string) (bool, error) {
+func hasVote(l access.Listing, id string) (bool, error) {
 	switch m := l.Find(id); {
 	case m == nil:
-		return false, stopPolling("member %s is not in the list", id)
+		return false, access.StopPolling("member %s is not in the list", id)
 	case m.Learner:
 		return false, fmt.Errorf("member %s is still a learner", id)
 	}
@@ -171,18 +172,18 @@ func hasVote(l listing, id string) (bool, error) {
 // awaitPromotion waits for a promotion whose answer was lost. If it does not take effect,
 // it can be sent again, because promoting a member twice does no harm. Another member may
 // be the leader by then.
-func (a *access) awaitPromotion(ctx context.Context, id string, settle time.Duration, lost error) (votes bool, err error) {
-	arrived, _, err := a.watchList(ctx, settle, func(l listing) bool {
+func awaitPromotion(ctx context.Context, a *access.Cluster, id string, settle time.Duration, lost error) (votes bool, err error) {
+	arrived, _, err := a.WatchList(ctx, settle, func(l access.Listing) bool {
 		done, _ := hasVote(l, id)
 		return done
 	})
 	if arrived || err != nil {
 		return arrived, err
 	}
-	if votes, err = a.awaitLearner(ctx, id); votes || err != nil {
+	if votes, err = awaitLearner(ctx, a, id); votes || err != nil {
 		return votes, err
 	}
-	a.look.Say("the promotion had no effect; sending it again")
+	a.Look.Say("the promotion had no effect; sending it again")
 	return false, fmt.Errorf("the answer to the promotion was lost: %w", lost)
 }
 
@@ -190,28 +191,28 @@ func (a *access) awaitPromotion(ctx context.Context, id string, settle time.Dura
 // true if it is already a voter. It makes the promotion go to the leader, because a
 // follower has to forward it, and one older than 3.5.28 or 3.6.6 cannot do that while
 // authentication is on.
-func (a *access) awaitLearner(ctx context.Context, id string) (votes bool, err error) {
-	err = engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
-		c := a.survey(ctx)
+func awaitLearner(ctx context.Context, a *access.Cluster, id string) (votes bool, err error) {
+	err = engine.Poll(ctx, access.MaxPollInterval, func(ctx context.Context) (bool, error) {
+		c := a.Survey(ctx)
 		if !c.Known {
 			return false, fmt.Errorf("%s", c.Why)
 		}
 		m := c.Member(id)
 		switch {
 		case m == nil:
-			return false, stopPolling("member %s is not in the list", id)
+			return false, access.StopPolling("member %s is not in the list", id)
 		case !m.Learner:
 			votes = true
 			return true, nil
 		}
-		a.leader = c.Member(c.Leader)
+		a.Leader = c.Member(c.Leader)
 		ready := m.CaughtUp()
 		if m.Health == world.Healthy && m.Lacks > 0 { // it does not get them by waiting
-			return false, stopPolling("%s. If the leader has all data, its log does not lead to that data. Then make a new cluster of it: %s",
+			return false, access.StopPolling("%s. If the leader has all data, its log does not lead to that data. Then make a new cluster of it: %s",
 				ready.Text, advice.Inline("run", "restore-v3", "--var", "even_if_healthy=true"))
 		}
 		if !ready.Holds {
-			a.look.Say("%s", ready.Text)
+			a.Look.Say("%s", ready.Text)
 			return false, fmt.Errorf("%s", ready.Text)
 		}
 		return true, nil

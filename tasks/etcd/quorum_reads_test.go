@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 )
 
 // Each survey has one linearizable read of a member: not two, and not that of the survey before.
@@ -32,12 +33,12 @@ func TestSurveyReadsOnce(t *testing.T) {
 		n, _ := strconv.Atoi(string(found[1])) // it has only digits
 		return n
 	}
-	Survey(ctx, l, nil)
+	access.Survey(ctx, l, nil)
 	// The server also counts reads of other tests, whose stopped member may have had its port.
 	fewest := math.MaxInt
 	for i := 0; i < 3 || fewest > 1 && i < 200; i++ {
 		before := countReads()
-		if c := Survey(ctx, l, nil); healthy(c) != 1 {
+		if c := access.Survey(ctx, l, nil); healthy(c) != 1 {
 			t.Fatalf("got %+v, want a healthy member", c)
 		}
 		fewest = min(fewest, countReads()-before)

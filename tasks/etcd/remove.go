@@ -11,47 +11,48 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 func memberRemoveType(settle time.Duration) *engine.Type {
-	return engine.Define(engine.Spec[RemoveArgs, listing, RemoveResults]{
+	return engine.Define(engine.Spec[RemoveArgs, access.Listing, RemoveResults]{
 		Name:     removeType,
 		Doc:      "Removes a member from the cluster permanently: etcd never uses its ID again, and its data can no longer join. Does nothing if it is already removed.",
 		Effect:   engine.Destroy,
 		Where:    engine.Controller,
 		Usual:    engine.Usual{Seconds: 0.08},
-		Timeout:  changeTimeout,
+		Timeout:  access.ChangeTimeout,
 		Surveyed: true,
 		Check: func(a RemoveArgs) error {
 			_, err := memberlist.ParseID(a.ID)
-			return cmp.Or(err, a.check())
+			return cmp.Or(err, a.CheckAPI())
 		},
-		Observe: func(ctx context.Context, l engine.Look, a RemoveArgs) (listing, error) {
+		Observe: func(ctx context.Context, l engine.Look, a RemoveArgs) (access.Listing, error) {
 			acc, err := newRemovalAccess(l, a)
 			if err != nil {
-				return listing{}, err
+				return access.Listing{}, err
 			}
-			return acc.readList(ctx)
+			return acc.ReadList(ctx)
 		},
 		Plan:     planRemove,
-		Precheck: requireRoot[RemoveArgs],
+		Precheck: access.PrecheckRoot[RemoveArgs],
 		Guard:    guardRemove,
 		Apply:    applyRemove,
 		Longer:   etcdunit.Longer,
-		Settle: func(ctx context.Context, l engine.Look, a RemoveArgs, _ listing) (engine.Settlement, RemoveResults, error) {
-			acc, err := newAccess(l, a.Reach)
+		Settle: func(ctx context.Context, l engine.Look, a RemoveArgs, _ access.Listing) (engine.Settlement, RemoveResults, error) {
+			acc, err := access.New(l, a.Reach)
 			if err != nil {
 				return "", RemoveResults{}, err
 			}
 			id := memberlist.CanonicalID(a.ID)
-			gone, last, err := acc.watchList(ctx, settle, func(now listing) bool { return now.Find(id) == nil })
+			gone, last, err := acc.WatchList(ctx, settle, func(now access.Listing) bool { return now.Find(id) == nil })
 			switch {
 			case err != nil:
 				return "", RemoveResults{}, err
 			case gone:
-				return engine.Done, RemoveResults{ID: id, Count: len(last.Members)}, acc.persistRemoval(ctx, last.CountVoters())
+				return engine.Done, RemoveResults{ID: id, Count: len(last.Members)}, persistRemoval(ctx, acc, last.CountVoters())
 			}
 			return engine.NotDone, RemoveResults{}, nil
 		},
@@ -78,13 +79,13 @@ type RemoveResults struct {
 	Count int    `play:"count" doc:"The number of remaining members, including learners."`
 }
 
-func planRemove(p engine.Planning, a RemoveArgs, s listing) (engine.Planned, RemoveResults) {
+func planRemove(p engine.Planning, a RemoveArgs, s access.Listing) (engine.Planned, RemoveResults) {
 	id := memberlist.CanonicalID(a.ID)
 	planned, left := s.PlanRemove(p, id)
 	return planned, RemoveResults{ID: id, Count: left}
 }
 
-func guardRemove(_ string, a RemoveArgs, _ listing, w *world.World) world.Verdict {
+func guardRemove(_ string, a RemoveArgs, _ access.Listing, w *world.World) world.Verdict {
 	id, consent := memberlist.CanonicalID(a.ID), a.EvenIfHealthy != nil && *a.EvenIfHealthy
 	v := w.Cluster.MayRemove(id, consent)
 	if m := w.Cluster.Member(id); m != nil && m.Refused && !m.Learner && !consent {
@@ -96,7 +97,7 @@ func guardRemove(_ string, a RemoveArgs, _ listing, w *world.World) world.Verdic
 	return v
 }
 
-func applyRemove(ctx context.Context, h engine.Hands, a RemoveArgs, s listing) (RemoveResults, error) {
+func applyRemove(ctx context.Context, h engine.Hands, a RemoveArgs, s access.Listing) (RemoveResults, error) {
 	acc, err := newRemovalAccess(h.Look, a)
 	if err != nil {
 		return RemoveResults{}, engine.Definite(err)
@@ -111,7 +112,7 @@ func applyRemove(ctx context.Context, h engine.Hands, a RemoveArgs, s listing) (
 		if !m.Learner {
 			voters--
 		}
-		if err := acc.awaitCalm(ctx, h, world.Member{ID: m.ID, ClientURLs: m.ClientURLs}); err != nil {
+		if err := awaitCalm(ctx, acc, h, world.Member{ID: m.ID, ClientURLs: m.ClientURLs}); err != nil {
 			return RemoveResults{}, engine.Definite(err)
 		}
 	}
@@ -122,33 +123,33 @@ func applyRemove(ctx context.Context, h engine.Hands, a RemoveArgs, s listing) (
 		}
 		return err
 	}
-	err = acc.sendUntilTaken(ctx, s, send, func(ctx context.Context, o outcome, err error) (bool, error) {
-		if o == outcomeUnknown {
-			return false, stopPolling("the answer to the removal was lost: %w", err)
+	err = acc.SendUntilTaken(ctx, s, send, func(ctx context.Context, o access.Outcome, err error) (bool, error) {
+		if o == access.OutcomeUnknown {
+			return false, access.StopPolling("the answer to the removal was lost: %w", err)
 		}
-		if l, listErr := acc.readAgreedList(ctx); listErr == nil && l.Find(r.ID) == nil {
+		if l, listErr := acc.ReadAgreedList(ctx); listErr == nil && l.Find(r.ID) == nil {
 			r.Count = len(l.Members)
 			return true, nil
 		}
-		return false, stopPolling("%s", rpctypes.ErrorDesc(err))
+		return false, access.StopPolling("%s", rpctypes.ErrorDesc(err))
 	})
 	if err != nil {
 		return r, err
 	}
-	return r, acc.persistRemoval(ctx, voters)
+	return r, persistRemoval(ctx, acc, voters)
 }
 
 // persistRemoval makes the voters that are left store that a removal is committed, if their quorum
 // can have become smaller by it. etcd writes that to disk only with the next entry of its log. After a power
 // cut before that, they count the removed member again: the last of two never gets a quorum.
 // A request for the alarms is such an entry, and changes nothing.
-func (a *access) persistRemoval(ctx context.Context, voters int) error {
+func persistRemoval(ctx context.Context, a *access.Cluster, voters int) error {
 	if voters%2 == 0 {
 		return nil
 	}
-	a.leader = nil // it may be the removed member
-	return engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
-		err := a.sendChange(ctx, "", func(ctx context.Context, c *clientv3.Client) error {
+	a.Leader = nil // it may be the removed member
+	return engine.Poll(ctx, access.MaxPollInterval, func(ctx context.Context) (bool, error) {
+		err := a.SendChange(ctx, "", func(ctx context.Context, c *clientv3.Client) error {
 			_, err := c.AlarmList(ctx)
 			return err
 		})
@@ -162,8 +163,8 @@ func (a *access) persistRemoval(ctx context.Context, voters int) error {
 // verifyRemove waits until a quorum agrees that the member is removed. If it was the
 // leader, that takes an election.
 func verifyRemove(ctx context.Context, l engine.Look, a RemoveArgs, r RemoveResults) error {
-	return pollCluster(ctx, l, a.Reach, func(ctx context.Context, acc *access) (bool, error) {
-		list, err := acc.readAgreedList(ctx)
+	return access.Poll(ctx, l, a.Reach, func(ctx context.Context, acc *access.Cluster) (bool, error) {
+		list, err := acc.ReadAgreedList(ctx)
 		if err != nil {
 			return false, err
 		}
@@ -174,12 +175,12 @@ func verifyRemove(ctx context.Context, l engine.Look, a RemoveArgs, r RemoveResu
 	})
 }
 
-// newRemovalAccess is newAccess for a task that removes a member, which is then asked
+// newRemovalAccess is New for a task that removes a member, which is then asked
 // only if no other member answers.
-func newRemovalAccess(l engine.Look, a RemoveArgs) (*access, error) {
-	acc, err := newAccess(l, a.Reach)
+func newRemovalAccess(l engine.Look, a RemoveArgs) (*access.Cluster, error) {
+	acc, err := access.New(l, a.Reach)
 	if err == nil {
-		acc.leaving = memberlist.CanonicalID(a.ID)
+		acc.Leaving = memberlist.CanonicalID(a.ID)
 	}
 	return acc, err
 }

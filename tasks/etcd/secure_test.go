@@ -21,6 +21,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 )
 
 // authority writes a CA and one certificate for loopback, of server and client.
@@ -81,23 +82,23 @@ func TestSecured(t *testing.T) {
 	n.start(t, "a="+n.peer, "new")
 
 	ctx, l := within(t, 30*time.Second), c.look()
-	if s := Survey(ctx, l, nil); s.Known {
+	if s := access.Survey(ctx, l, nil); s.Known {
 		t.Errorf("without a certificate: got %+v", s)
 	}
 	l.Cluster.TLS = files
-	if s := Survey(ctx, l, nil); !s.Known || s.Budget().Healthy != 1 || s.Members[0].Host != "host-a" || s.Leader != s.Members[0].ID {
+	if s := access.Survey(ctx, l, nil); !s.Known || s.Budget().Healthy != 1 || s.Members[0].Host != "host-a" || s.Leader != s.Members[0].ID {
 		t.Fatalf("with a certificate: got %+v", s)
 	}
 
-	acc, err := newAccess(l, Reach{})
+	acc, err := access.New(l, Reach{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	root, err := acc.openClient(ctx, n.client)
+	root, err := acc.OpenClient(ctx, n.client)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer root.close()
+	defer root.Release()
 	if _, err := root.UserAdd(ctx, "root", "s3cret"); err != nil {
 		t.Fatal(err)
 	}
@@ -112,11 +113,11 @@ func TestSecured(t *testing.T) {
 		t.Fatal(err)
 	}
 	// Who has a certificate is somebody, and a read that is denied was agreed on.
-	if s := Survey(ctx, l, nil); !s.Known || s.Budget().Healthy != 1 {
+	if s := access.Survey(ctx, l, nil); !s.Known || s.Budget().Healthy != 1 {
 		t.Errorf("without a password: got %+v", s)
 	}
 	l.Cluster.Auth = engine.Auth{Username: "root", PasswordEnv: "ETCD_TEST_PASSWORD"}
-	s := Survey(ctx, l, nil)
+	s := access.Survey(ctx, l, nil)
 	if !s.Known || s.Members[0].Health != world.Healthy || s.WhyUnhealthy(s.Members[0]) != "has the alarm NOSPACE" {
 		t.Fatalf("with an alarm: got %+v", s)
 	}
@@ -130,7 +131,7 @@ func TestSecured(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.Cluster.Auth = engine.Auth{Username: "root", PasswordFile: password}
-	if s := Survey(ctx, l, nil); s.Known || !strings.Contains(s.Why, "authentication failed") || strings.Contains(s.Why, "wrong") {
+	if s := access.Survey(ctx, l, nil); s.Known || !strings.Contains(s.Why, "authentication failed") || strings.Contains(s.Why, "wrong") {
 		t.Errorf("with a wrong password: got %+v", s)
 	}
 }
@@ -141,20 +142,20 @@ func TestWrongCluster(t *testing.T) {
 	t.Parallel()
 	one, two := boot(t, 1), boot(t, 1)
 	ctx, l := within(t, 30*time.Second), one.look()
-	s := Survey(ctx, l, nil)
+	s := access.Survey(ctx, l, nil)
 	if !s.Known {
 		t.Fatalf("got %+v", s)
 	}
 	l.Cluster.ID = s.ID
-	if s := Survey(ctx, l, nil); !s.Known {
+	if s := access.Survey(ctx, l, nil); !s.Known {
 		t.Errorf("the cluster that is expected: got %+v", s)
 	}
 	l.Cluster.ID = "abc"
-	if s := Survey(ctx, l, nil); s.Known || !strings.Contains(s.Why, "the inventory expects cluster abc") {
+	if s := access.Survey(ctx, l, nil); s.Known || !strings.Contains(s.Why, "the inventory expects cluster abc") {
 		t.Errorf("another one is expected: got %+v", s)
 	}
 	l.Cluster.ID = ""
-	if s := Survey(ctx, l, []string{one.nodes[0].client, two.nodes[0].client}); s.Known || !strings.Contains(s.Why, "different clusters") {
+	if s := access.Survey(ctx, l, []string{one.nodes[0].client, two.nodes[0].client}); s.Known || !strings.Contains(s.Why, "different clusters") {
 		t.Errorf("two clusters: got %+v", s)
 	}
 	// An endpoint that takes the connection and says nothing holds nobody up.
@@ -164,11 +165,11 @@ func TestWrongCluster(t *testing.T) {
 	}
 	defer mute.Close()
 	begun := time.Now()
-	s = Survey(ctx, l, []string{"http://" + mute.Addr().String(), one.nodes[0].client})
-	if took := time.Since(begun); !s.Known || s.Budget().Healthy != 1 || took > 10*lookTimeout {
+	s = access.Survey(ctx, l, []string{"http://" + mute.Addr().String(), one.nodes[0].client})
+	if took := time.Since(begun); !s.Known || s.Budget().Healthy != 1 || took > 10*access.ReadTimeout {
 		t.Errorf("with a mute endpoint: got %+v after %s", s, took)
 	}
-	if s := Survey(ctx, l, []string{"http://" + mute.Addr().String()}); s.Known || !strings.Contains(s.Why, "does not answer") {
+	if s := access.Survey(ctx, l, []string{"http://" + mute.Addr().String()}); s.Known || !strings.Contains(s.Why, "does not answer") {
 		t.Errorf("a mute endpoint alone: got %+v", s)
 	}
 	// A host of the inventory reaches the endpoints, where via says so.
@@ -178,11 +179,11 @@ func TestWrongCluster(t *testing.T) {
 		return dialTCP(ctx, addr)
 	}
 	l.Dial = nil
-	acc, err := newAccess(l, Reach{Via: &Via{Name: "bastion"}})
+	acc, err := access.New(l, Reach{Via: &Via{Name: "bastion"}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if list, err := acc.readAgreedList(ctx); err != nil || len(list.Members) != 1 || from != "bastion" {
+	if list, err := acc.ReadAgreedList(ctx); err != nil || len(list.Members) != 1 || from != "bastion" {
 		t.Errorf("via bastion: got %+v, %v, from %q", list, err, from)
 	}
 }

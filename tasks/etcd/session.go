@@ -14,39 +14,40 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 )
 
 // Session lets a task type of another package send requests with the inventory's login. It stays with one
 // member as long as that answers. It is for one goroutine, and need not be closed.
 type Session struct {
 	Cluster  world.Cluster // when the session began
-	access   *access
+	access   *access.Cluster
 	endpoint string // "" if a member has to be found
 }
 
 // OpenSession returns an error unless the inventory's cluster answers, and has a quorum.
 func OpenSession(ctx context.Context, l engine.Look) (*Session, error) {
-	a, err := newAccess(l, Reach{})
+	a, err := access.New(l, Reach{})
 	if err != nil {
 		return nil, err
 	}
-	list, err := a.readList(ctx)
+	list, err := a.ReadList(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if !list.Linear {
 		return nil, fmt.Errorf("the cluster has no quorum; %s comes first", advice.Inline("repair"))
 	}
-	c := a.survey(ctx)
+	c := a.Survey(ctx)
 	if !c.Known {
-		return nil, UnheardError(c)
+		return nil, access.UnheardError(c)
 	}
 	return &Session{Cluster: c, access: a, endpoint: list.Endpoint}, nil
 }
 
 // ReadSpace returns the size and the quota of each member that reports its size.
 func (s *Session) ReadSpace(ctx context.Context) []MemberSpace {
-	return s.access.readSpace(ctx, s.Cluster)
+	return readSpace(ctx, s.access, s.Cluster)
 }
 
 // sessionTries is how often a request is sent. With a second between them, the tries outlast an election.
@@ -57,12 +58,12 @@ const sessionTries = 8
 func (s *Session) Send(ctx context.Context, limit time.Duration, send func(context.Context, *grpc.ClientConn) error) error {
 	for try := 1; ; try++ {
 		err := s.sendOnce(ctx, limit, send)
-		if err == nil || isRefusal(err) || CredentialsRefused(err) || status.Code(err) == codes.ResourceExhausted || try == sessionTries {
+		if err == nil || access.IsRefusal(err) || access.CredentialsRefused(err) || status.Code(err) == codes.ResourceExhausted || try == sessionTries {
 			return err
 		}
 		s.endpoint = ""
-		s.access.look.Say("etcd did not answer (%s); trying again", rpctypes.ErrorDesc(err))
-		if !engine.Sleep(ctx, s.access.elections.Timeout()) {
+		s.access.Look.Say("etcd did not answer (%s); trying again", rpctypes.ErrorDesc(err))
+		if !engine.Sleep(ctx, s.access.Elections.Timeout()) {
 			return err
 		}
 	}
@@ -70,7 +71,7 @@ func (s *Session) Send(ctx context.Context, limit time.Duration, send func(conte
 
 func (s *Session) sendOnce(ctx context.Context, limit time.Duration, send func(context.Context, *grpc.ClientConn) error) error {
 	if s.endpoint == "" {
-		list, err := s.access.readAgreedList(ctx)
+		list, err := s.access.ReadAgreedList(ctx)
 		if err != nil {
 			return err
 		}
@@ -79,14 +80,14 @@ func (s *Session) sendOnce(ctx context.Context, limit time.Duration, send func(c
 		}
 		s.endpoint = list.Endpoint
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit+s.access.elections.Longer())
+	ctx, cancel := context.WithTimeout(ctx, limit+s.access.Elections.Longer())
 	defer cancel()
-	return s.access.readFrom(ctx, s.endpoint, func(c *client) error { return rpctypes.Error(send(c.requestCtx, c.ActiveConnection())) })
+	return s.access.ReadFrom(ctx, s.endpoint, func(c *access.Client) error { return rpctypes.Error(send(c.RequestCtx, c.ActiveConnection())) })
 }
 
 // AddLogin returns the context for a stream. Unlike other requests, a stream does not log in by itself:
 // it gets the token of the last request.
 func (s *Session) AddLogin(ctx context.Context, cc *grpc.ClientConn) context.Context {
-	shared, _ := s.access.sharedToken.read()
-	return withToken(ctx, cmp.Or(s.access.sharedToken.readOwn(cc), shared))
+	shared, _ := s.access.SharedToken.Read()
+	return access.WithToken(ctx, cmp.Or(s.access.SharedToken.ReadOwn(cc), shared))
 }

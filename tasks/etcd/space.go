@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
@@ -21,7 +22,7 @@ func spaceType() *engine.Type {
 		Where:     engine.Controller,
 		Usual:     engine.Usual{Seconds: 0.04},
 		Retryable: true,
-		Check:     func(a SpaceArgs) error { return a.check() },
+		Check:     func(a SpaceArgs) error { return a.CheckAPI() },
 		Observe:   observeDatabases,
 		Report:    func(_ SpaceArgs, s SpaceResults) SpaceResults { return s },
 		Plan: func(p engine.Planning, _ SpaceArgs, s SpaceResults) (engine.Planned, SpaceResults) {
@@ -70,15 +71,15 @@ type PrefixSpace struct {
 }
 
 func observeDatabases(ctx context.Context, l engine.Look, a SpaceArgs) (SpaceResults, error) {
-	acc, err := newAccess(l, a.Reach)
+	acc, err := access.New(l, a.Reach)
 	if err != nil {
 		return SpaceResults{}, err
 	}
-	c := acc.survey(ctx)
+	c := acc.Survey(ctx)
 	if !c.Known {
-		return SpaceResults{}, UnheardError(c)
+		return SpaceResults{}, access.UnheardError(c)
 	}
-	r := SpaceResults{Members: acc.readSpace(ctx, c)}
+	r := SpaceResults{Members: readSpace(ctx, acc, c)}
 	for _, m := range c.Members {
 		r.Revision = max(r.Revision, m.Revision)
 	}
@@ -86,14 +87,14 @@ func observeDatabases(ctx context.Context, l engine.Look, a SpaceArgs) (SpaceRes
 		return SpaceResults{}, fmt.Errorf("no member reports the size of its database: %s", strings.Join(Problems(c), "; "))
 	}
 	if a.Prefixes != nil && *a.Prefixes {
-		r.Prefixes, r.Complete, err = acc.findPrefixes(ctx, c, a.Since)
+		r.Prefixes, r.Complete, err = findPrefixes(ctx, acc, c, a.Since)
 	}
 	return r, err
 }
 
 // readSpace returns the space of the members that answered the survey. It asks for the quota
 // where the survey does not have it.
-func (a *access) readSpace(ctx context.Context, c world.Cluster) []MemberSpace {
+func readSpace(ctx context.Context, a *access.Cluster, c world.Cluster) []MemberSpace {
 	var all []MemberSpace
 	for _, m := range c.Members {
 		if m.Size > 0 {
@@ -106,7 +107,7 @@ func (a *access) readSpace(ctx context.Context, c world.Cluster) []MemberSpace {
 	var wg sync.WaitGroup
 	for i := range all {
 		if all[i].Quota == 0 {
-			wg.Go(func() { all[i].Quota = a.readQuota(ctx, *c.Member(all[i].ID)) })
+			wg.Go(func() { all[i].Quota = readQuota(ctx, a, *c.Member(all[i].ID)) })
 		}
 	}
 	wg.Wait()
@@ -115,14 +116,14 @@ func (a *access) readSpace(ctx context.Context, c world.Cluster) []MemberSpace {
 
 // readQuota reads the quota from the metrics or the settings of a member; 0 if it is not known, or
 // if there is none.
-func (a *access) readQuota(ctx context.Context, m world.Member) int64 {
-	endpoint := a.endpointOf(ctx, m)
+func readQuota(ctx context.Context, a *access.Cluster, m world.Member) int64 {
+	endpoint := a.EndpointOf(ctx, m)
 	if endpoint == "" {
 		return 0
 	}
-	ctx, cancel := context.WithTimeout(ctx, a.readTimeout)
+	ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
 	defer cancel()
-	got, _ := a.findMetrics(ctx, endpoint, m.Host) // without metrics, its settings may have the quota
+	got, _ := findMetrics(ctx, a, endpoint, m.Host) // without metrics, its settings may have the quota
 	return max(got.quota(), 0)
 }
 

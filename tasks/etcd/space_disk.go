@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// diskTimeout limits the look at a host. A defragmentation needs no access to it.
+	// diskTimeout limits the reading of a host. A defragmentation needs no access to it.
 	diskTimeout = 3 * time.Second
 	// diskReserve has to stay free while the copy exists, for etcd's log.
 	diskReserve = 128 << 20

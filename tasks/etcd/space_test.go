@@ -14,6 +14,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 )
 
 // TestFullDatabase fills the database of a genuine cluster with the history of one key. Then
@@ -47,7 +48,7 @@ func TestFullDatabase(t *testing.T) {
 			t.Fatal(refusal)
 		}
 		// The write is refused a moment before the alarm is there.
-		err := engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
+		err := engine.Poll(ctx, access.MaxPollInterval, func(ctx context.Context) (bool, error) {
 			raised, err := cl.AlarmList(ctx)
 			return err == nil && len(raised.Alarms) > 0, err
 		})
@@ -107,7 +108,7 @@ func TestFullDatabase(t *testing.T) {
 	}
 	c.hold(compactType(settle), nil)
 
-	for _, m := range Survey(ctx, l, nil).Members {
+	for _, m := range access.Survey(ctx, l, nil).Members {
 		if m.InUse > 2<<20 {
 			t.Errorf("%s has %d bytes in use after the compaction", m.Name, m.InUse)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
@@ -14,7 +15,7 @@ import (
 // writes nothing: it asks for the list of alarms, a request that etcd 3.4 to 3.7 pass
 // through the Raft log like a write, and that changes nothing.
 type writeWatch struct {
-	access    *access
+	access    *access.Cluster
 	endpoints []string // of the members that are asked, in turn
 	next      int
 	finish    chan struct{} // closed by stop
@@ -40,23 +41,23 @@ const (
 // watchWrites begins a watch that asks these members, which must be voters and not the one
 // that the task works on. It returns once they are connected. The watch ends with stop, or
 // with ctx.
-func (a *access) watchWrites(ctx context.Context, members []world.Member) *writeWatch {
+func watchWrites(ctx context.Context, a *access.Cluster, members []world.Member) *writeWatch {
 	ctx, cancel := context.WithCancel(ctx)
 	w := &writeWatch{access: a, finish: make(chan struct{}), ended: make(chan struct{}), cancel: cancel}
-	held := make([]*client, len(members)) // so that the requests share one connection to each member
+	held := make([]*access.Client, len(members)) // so that the requests share one connection to each member
 	accepted := make([]bool, len(members))
 	var all sync.WaitGroup
 	for i, m := range members {
 		all.Go(func() {
-			endpoint := a.endpointOf(ctx, m)
+			endpoint := a.EndpointOf(ctx, m)
 			if endpoint == "" {
 				return
 			}
-			c, err := a.openClient(ctx, endpoint)
+			c, err := a.OpenClient(ctx, endpoint)
 			if err != nil {
 				return
 			}
-			first, cancel := context.WithTimeout(ctx, a.readTimeout)
+			first, cancel := context.WithTimeout(ctx, a.ReadTimeout)
 			defer cancel()
 			held[i], accepted[i] = c, w.ask(first, endpoint) == nil
 		})
@@ -64,7 +65,7 @@ func (a *access) watchWrites(ctx context.Context, members []world.Member) *write
 	all.Wait()
 	for i, c := range held {
 		if accepted[i] {
-			w.endpoints = append(w.endpoints, c.endpoint)
+			w.endpoints = append(w.endpoints, c.Endpoint)
 		}
 	}
 	go func() {
@@ -73,7 +74,7 @@ func (a *access) watchWrites(ctx context.Context, members []world.Member) *write
 		cancel()
 		for _, c := range held {
 			if c != nil {
-				c.close()
+				c.Release()
 			}
 		}
 	}()
@@ -87,7 +88,7 @@ func (w *writeWatch) watches() bool { return len(w.endpoints) > 0 }
 // to wait for that.
 func (w *writeWatch) stop() time.Duration {
 	close(w.finish)
-	late := time.AfterFunc(settleFor, w.cancel)
+	late := time.AfterFunc(access.SettleFor, w.cancel)
 	defer late.Stop()
 	<-w.ended
 	return w.longest
@@ -141,8 +142,8 @@ func (w *writeWatch) awaitWrite(ctx context.Context) time.Duration {
 }
 
 func (w *writeWatch) ask(ctx context.Context, endpoint string) error {
-	return w.access.readFrom(ctx, endpoint, func(c *client) error {
-		_, err := c.maintenance().AlarmList(c.requestCtx)
+	return w.access.ReadFrom(ctx, endpoint, func(c *access.Client) error {
+		_, err := c.Maintain().AlarmList(c.RequestCtx)
 		return err
 	})
 }

@@ -11,48 +11,49 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 func memberUpdateType(settle time.Duration) *engine.Type {
-	return engine.Define(engine.Spec[updateArgs, listing, memberlist.UpdateResults]{
+	return engine.Define(engine.Spec[updateArgs, access.Listing, memberlist.UpdateResults]{
 		Name:      "etcd_member_update",
 		Doc:       "Changes the peer URLs of a member in the member list. The URLs at which it listens do not change.",
 		Effect:    engine.Change,
 		Where:     engine.Controller,
 		Usual:     engine.Usual{Seconds: 0.08},
 		Retryable: true,
-		Timeout:   changeTimeout,
+		Timeout:   access.ChangeTimeout,
 		Surveyed:  true,
 		Check: func(a updateArgs) error {
 			_, err := memberlist.ParseID(a.ID)
-			return cmp.Or(err, memberlist.CheckPeerURLs(a.PeerURLs), a.check())
+			return cmp.Or(err, memberlist.CheckPeerURLs(a.PeerURLs), a.CheckAPI())
 		},
-		Observe: func(ctx context.Context, l engine.Look, a updateArgs) (listing, error) {
-			return observeList(ctx, l, a.Reach)
+		Observe: func(ctx context.Context, l engine.Look, a updateArgs) (access.Listing, error) {
+			return access.ObserveList(ctx, l, a.Reach)
 		},
-		Plan: func(p engine.Planning, a updateArgs, s listing) (engine.Planned, memberlist.UpdateResults) {
+		Plan: func(p engine.Planning, a updateArgs, s access.Listing) (engine.Planned, memberlist.UpdateResults) {
 			return s.PlanUpdate(p, a.update())
 		},
 		Precheck: func(ctx context.Context, l engine.Look, a updateArgs, w *world.World) error {
 			if !w.Cluster.Known {
 				return nil // no member can be asked before the plan has started one
 			}
-			return requireRoot(ctx, l, a, w)
+			return access.PrecheckRoot(ctx, l, a, w)
 		},
 		Guard: guardUpdate, Apply: applyUpdate, Longer: etcdunit.Longer,
-		Settle: func(ctx context.Context, l engine.Look, a updateArgs, s listing) (engine.Settlement, memberlist.UpdateResults, error) {
-			acc, err := newAccess(l, a.Reach)
+		Settle: func(ctx context.Context, l engine.Look, a updateArgs, s access.Listing) (engine.Settlement, memberlist.UpdateResults, error) {
+			acc, err := access.New(l, a.Reach)
 			if err != nil {
 				return "", memberlist.UpdateResults{}, err
 			}
-			_, last, err := acc.watchList(ctx, settle, func(now listing) bool { return now.Has(a.update()) })
+			_, last, err := acc.WatchList(ctx, settle, func(now access.Listing) bool { return now.Has(a.update()) })
 			return s.SettleUpdate(a.update(), last), s.Updated(a.update(), true), err
 		},
 		Verify: func(ctx context.Context, l engine.Look, a updateArgs, _ memberlist.UpdateResults) error {
-			return pollCluster(ctx, l, a.Reach, func(ctx context.Context, acc *access) (bool, error) {
-				list, err := acc.readAgreedList(ctx)
+			return access.Poll(ctx, l, a.Reach, func(ctx context.Context, acc *access.Cluster) (bool, error) {
+				list, err := acc.ReadAgreedList(ctx)
 				if err == nil {
 					err = list.Require(a.update())
 				}
@@ -76,7 +77,7 @@ func (a updateArgs) update() memberlist.Update {
 	return memberlist.Update{ID: memberlist.CanonicalID(a.ID), PeerURLs: a.PeerURLs}
 }
 
-func guardUpdate(_ string, a updateArgs, s listing, w *world.World) world.Verdict {
+func guardUpdate(_ string, a updateArgs, s access.Listing, w *world.World) world.Verdict {
 	id := memberlist.CanonicalID(a.ID)
 	if !a.Moved {
 		return w.Cluster.MayUpdate(id, a.PeerURLs)
@@ -91,11 +92,11 @@ func guardUpdate(_ string, a updateArgs, s listing, w *world.World) world.Verdic
 	return v
 }
 
-func applyUpdate(ctx context.Context, h engine.Hands, a updateArgs, s listing) (memberlist.UpdateResults, error) {
+func applyUpdate(ctx context.Context, h engine.Hands, a updateArgs, s access.Listing) (memberlist.UpdateResults, error) {
 	if s.Has(a.update()) && s.Linear {
 		return s.Updated(a.update(), false), nil
 	}
-	acc, err := newAccess(h.Look, a.Reach)
+	acc, err := access.New(h.Look, a.Reach)
 	if err != nil {
 		return memberlist.UpdateResults{}, engine.Definite(err)
 	}
@@ -108,13 +109,13 @@ func applyUpdate(ctx context.Context, h engine.Hands, a updateArgs, s listing) (
 		return err
 	}
 	// A second update to the same URLs is refused, since they exist. So the list decides.
-	return s.Updated(a.update(), true), acc.sendUntilTaken(ctx, s, send, func(ctx context.Context, o outcome, err error) (bool, error) {
-		if l, listErr := acc.readAgreedList(ctx); listErr == nil && l.Has(a.update()) {
+	return s.Updated(a.update(), true), acc.SendUntilTaken(ctx, s, send, func(ctx context.Context, o access.Outcome, err error) (bool, error) {
+		if l, listErr := acc.ReadAgreedList(ctx); listErr == nil && l.Has(a.update()) {
 			return true, nil
 		}
-		if o == outcomeUnknown {
-			return false, stopPolling("the answer to the update was lost: %w", err)
+		if o == access.OutcomeUnknown {
+			return false, access.StopPolling("the answer to the update was lost: %w", err)
 		}
-		return false, stopPolling("%s", rpctypes.ErrorDesc(err))
+		return false, access.StopPolling("%s", rpctypes.ErrorDesc(err))
 	})
 }

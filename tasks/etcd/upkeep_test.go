@@ -15,9 +15,12 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 )
 
-func (c *cluster) survey() world.Cluster { return Survey(within(c.t, time.Minute), c.look(), nil) }
+func (c *cluster) survey() world.Cluster {
+	return access.Survey(within(c.t, time.Minute), c.look(), nil)
+}
 
 // awaitHealthy waits until all members serve.
 func (c *cluster) awaitHealthy() {

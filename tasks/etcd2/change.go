@@ -80,7 +80,7 @@ func (a *access) sendUntilTaken(ctx context.Context, before listing, r changeReq
 		done, last, watchErr := a.watchList(ctx, before, settle-time.Since(sent), arrived)
 		switch {
 		case watchErr != nil:
-			return listing{}, errors.Join(err, watchErr) // Settle will look again
+			return listing{}, errors.Join(err, watchErr) // Settle will observe again
 		case done:
 			return last, nil
 		case err == nil:

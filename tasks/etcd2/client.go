@@ -25,7 +25,7 @@ import (
 // delay the report about the others. A change has a little more than the 7 s after which a
 // server with the default election timeout itself gives up.
 const (
-	lookTimeout          = 3 * time.Second
+	readTimeout          = 3 * time.Second
 	changeRequestTimeout = 8 * time.Second
 	maxBody              = 1 << 20 // bytes
 )
@@ -199,7 +199,7 @@ func describeConnectError(err error) string {
 	return err.Error()
 }
 
-// isTimeout reports whether err is a timeout, which is weaker evidence against a member
+// isTimeout reports whether err is a timeout, which is a weaker sign against a member
 // than a refused connection.
 func isTimeout(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)

@@ -114,7 +114,7 @@ func observeHealth(ctx context.Context, l engine.Look, a healthArgs) (healthStat
 // member of the cluster, for example one that was removed and started again. Each comes
 // with the cluster that it belongs to.
 func (a *access) findStrangers(ctx context.Context, c *world.Cluster) []string {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var wg sync.WaitGroup

@@ -188,7 +188,7 @@ func (s *endpointState) readIndexes(h http.Header) {
 // readList reads the member list that a quorum agrees on or, without a quorum, the one
 // that the member with the longest log remembers. The error says why no endpoint answered.
 func (a *access) readList(ctx context.Context) (listing, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	seen := make(chan endpointState, len(a.endpoints))
 	for _, e := range a.endpoints {

@@ -30,7 +30,7 @@ func checkOtherHosts(ctx context.Context, l engine.Look, a forceArgs) (held map[
 			continue
 		}
 		wg.Go(func() {
-			port, _, _ := inspect.FindListener(ctx, l.Host.Dial, l.Cluster.PeerURLs[host], lookTimeout) // a plan then knows of none
+			port, _, _ := inspect.FindListener(ctx, l.Host.Dial, l.Cluster.PeerURLs[host], readTimeout) // a plan then knows of none
 			mu.Lock()
 			defer mu.Unlock()
 			if port != "" {

@@ -35,7 +35,7 @@ func Survey(ctx context.Context, l engine.Look, endpoints []string) world.Cluste
 	began := time.Now()
 	c, states := a.survey(ctx)
 	memberlist.Freshen(&c, began, etcdunit.ElectionsOf(l).Timeout(), func(m world.Member) bool {
-		ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+		ctx, cancel := context.WithTimeout(ctx, readTimeout)
 		defer cancel()
 		return a.askEndpoint(ctx, states[m.ID].Endpoint).Linear
 	})
@@ -63,14 +63,14 @@ func (a *access) survey(ctx context.Context) (world.Cluster, map[string]endpoint
 			c.Outage = outage
 			return c, states
 		}
-		if time.Since(began) >= lookTimeout { // else reads failed at a change of the leader
+		if time.Since(began) >= readTimeout { // else reads failed at a change of the leader
 			outage = b
 		}
 	}
 }
 
 func (a *access) surveyOnce(outer context.Context) (world.Cluster, map[string]endpointState) {
-	ctx, cancel := context.WithTimeout(outer, lookTimeout)
+	ctx, cancel := context.WithTimeout(outer, readTimeout)
 	defer cancel()
 	var (
 		mu    sync.Mutex
@@ -160,7 +160,7 @@ func (a *access) surveyPeerPorts(ctx context.Context, silent error) world.Cluste
 // answer even if a member waits for a quorum before it serves clients. It prefers hosts
 // that an endpoint is on. If no port answers, it returns silent.
 func (a *access) readListFromPeers(ctx context.Context, silent error) (listing, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	meant := map[string]bool{}
 	for _, e := range a.endpoints {
@@ -230,7 +230,7 @@ func (a *access) markLearners(ctx context.Context, l *listing) {
 	if self == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	for _, u := range self.PeerURLs {
 		byPeer, err := a.readListFromPeer(ctx, u)

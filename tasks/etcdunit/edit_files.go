@@ -119,28 +119,28 @@ func (f *editedFiles) Stat(ctx context.Context, path string) (conn.Info, error) 
 // unitDirs are the directories with unit files, in the order of their precedence.
 var unitDirs = []string{"/etc/systemd/system", "/run/systemd/system", "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"}
 
-// unitFileGlances returns looks at all places of a unit's files: first at those where a unit file can
+// unitFileReads returns reads of all places of a unit's files: first at those where a unit file can
 // be, in the order of their precedence, then at the directories of drop-ins.
-func unitFileGlances(u conn.Unit, unit string) (glances []*conn.Glance, fragments int) {
+func unitFileReads(u conn.Unit, unit string) (reads []*conn.Glance, fragments int) {
 	names := []string{unit}
 	if prefix, _, instance := strings.Cut(unit, "@"); instance {
 		names = append(names, prefix+"@.service")
 	}
 	if u.FragmentPath != "" {
-		glances = append(glances, &conn.Glance{What: conn.ReadFile, Path: u.FragmentPath})
+		reads = append(reads, &conn.Glance{What: conn.ReadFile, Path: u.FragmentPath})
 	}
 	for _, name := range names {
 		for _, dir := range unitDirs {
-			glances = append(glances, &conn.Glance{What: conn.ReadFile, Path: path.Join(dir, name)})
+			reads = append(reads, &conn.Glance{What: conn.ReadFile, Path: path.Join(dir, name)})
 		}
 	}
-	fragments = len(glances)
+	fragments = len(reads)
 	for _, name := range names {
 		for _, dir := range unitDirs {
-			glances = append(glances, &conn.Glance{What: conn.ReadDir, Path: path.Join(dir, name+".d")})
+			reads = append(reads, &conn.Glance{What: conn.ReadDir, Path: path.Join(dir, name+".d")})
 		}
 	}
-	return glances, fragments
+	return reads, fragments
 }
 
 // findUnitFiles returns the unit file and the drop-ins in the order in which they take
@@ -148,10 +148,10 @@ func unitFileGlances(u conn.Unit, unit string) (glances []*conn.Glance, fragment
 // the unit in systemd. It may be masked: then the result is what unmasking it brings back.
 // Without a unit file, the result is the drop-ins that one would have.
 func findUnitFiles(ctx context.Context, r conn.Reader, u conn.Unit, unit string) ([]string, error) {
-	glances, fragments := unitFileGlances(u, unit)
-	conn.LookAt(ctx, r, glances...)
+	reads, fragments := unitFileReads(u, unit)
+	conn.LookAt(ctx, r, reads...)
 	fragment, dropins := "", map[string]string{}
-	for i, g := range glances {
+	for i, g := range reads {
 		switch {
 		case errors.Is(g.Err, fs.ErrNotExist):
 		case u.Planned && errors.Is(g.Err, engine.ErrImagined): // the unit has the drop-ins of the plan

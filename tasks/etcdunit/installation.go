@@ -52,13 +52,13 @@ func FindInstallation(ctx context.Context, r conn.Reader, named string) (engine.
 	defer processes()
 	site := conn.Glance{What: conn.ReadDir, Path: unitDir}
 	enabled := conn.Glance{What: conn.ReadDir, Path: enabledDir}
-	var looks sync.WaitGroup
-	looks.Go(func() {
+	var reads sync.WaitGroup
+	reads.Go(func() {
 		configs := []*conn.Glance{{What: conn.ReadFile, Path: k3sData + "/config"}, {What: conn.ReadFile, Path: rke2Data + "/config"}}
-		conn.LookAt(ctx, r, slices.Concat(managerGlances(), configs, []*conn.Glance{&site, &enabled}, usualGlances())...)
+		conn.LookAt(ctx, r, slices.Concat(managerReads(), configs, []*conn.Glance{&site, &enabled}, usualReads())...)
 	})
 	units, err := readUnits(ctx, r, names)
-	looks.Wait()
+	reads.Wait()
 	if err != nil {
 		return engine.Installation{}, err
 	}
@@ -110,11 +110,11 @@ func followProcess(ctx context.Context, r conn.Reader, p proc.Process) (engine.I
 
 // ReadUsualFiles asks r in one round trip for what the settings of etcd usually depend on. It is for a host
 // that remembers its answers, see conn.Remember.
-func ReadUsualFiles(ctx context.Context, r conn.Reader) { conn.LookAt(ctx, r, usualGlances()...) }
+func ReadUsualFiles(ctx context.Context, r conn.Reader) { conn.LookAt(ctx, r, usualReads()...) }
 
-// usualGlances returns looks at what the settings of etcd usually depend on, besides the files of its
+// usualReads returns reads of what the settings of etcd usually depend on, besides the files of its
 // unit.
-func usualGlances() []*conn.Glance {
+func usualReads() []*conn.Glance {
 	all := []*conn.Glance{
 		{What: conn.ReadDir, Path: "/var/lib"}, // with the data directory and its owner
 		{What: conn.Stat, Path: "/var/lib/etcd/member"},
@@ -124,7 +124,7 @@ func usualGlances() []*conn.Glance {
 		{What: conn.ReadFile, Path: coreosWrapper},
 		{What: conn.Stat, Path: kubeadmPod},
 	}
-	for _, dir := range []string{"/", "/var", "/var/lib", "/etc", "/etc/systemd", unitDir} { // a plan looks at the folders above what it changes
+	for _, dir := range []string{"/", "/var", "/var/lib", "/etc", "/etc/systemd", unitDir} { // a plan reads the folders above what it changes
 		all = append(all, &conn.Glance{What: conn.Stat, Path: dir})
 	}
 	for _, dir := range []string{"/usr/bin", "/usr/local/bin", "/opt/bin", "/opt/etcd"} {
@@ -253,7 +253,7 @@ func chooseInstallation(ctx context.Context, r conn.Reader, units []conn.Unit) (
 
 // readInstallation returns the installation of a unit.
 func readInstallation(ctx context.Context, r conn.Reader, u conn.Unit) (engine.Installation, error) {
-	others, _ := unitFileGlances(u, u.Name) // where a plan looks next
+	others, _ := unitFileReads(u, u.Name) // where a plan reads next
 	h, err := ReadHost(ctx, r, u.Name, nil, append(others, &conn.Glance{What: conn.ReadFile, Path: "/etc/hostname"})...)
 	if err = cmp.Or(err, h.Unread); err != nil {
 		return engine.Installation{}, err

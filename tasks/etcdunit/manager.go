@@ -28,8 +28,8 @@ var managers = []Manager{
 	{"k3s", k3sData},
 }
 
-// managerGlances returns a look for each of managers, and then one for the folder of Kubernetes.
-func managerGlances() (all []*conn.Glance) {
+// managerReads returns a read for each of managers, and then one for the folder of Kubernetes.
+func managerReads() (all []*conn.Glance) {
 	for _, m := range managers {
 		all = append(all, &conn.Glance{What: conn.Stat, Path: m.At})
 	}
@@ -49,7 +49,7 @@ func FindManager(ctx context.Context, r conn.Reader) (Manager, error) {
 
 // findManager takes a path for present if exists holds for the error of looking at it.
 func findManager(ctx context.Context, r conn.Reader, exists func(error) bool) (Manager, error) {
-	seen := managerGlances()
+	seen := managerReads()
 	conn.LookAt(ctx, r, seen...)
 	for i, m := range managers {
 		switch err := seen[i].Err; {

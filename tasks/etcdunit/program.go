@@ -123,8 +123,8 @@ func (s Start) FindObstacles(ctx context.Context, r conn.Reader) (obstacles []st
 		}
 		return []string{fmt.Sprintf("the unit does not run etcd, but %s (%s)", s.Argv[0], s.whereStarted(s.Argv[0]))}, nil
 	}
-	oneshot, remains := s.unit.last("Type"), s.unit.last("RemainAfterExit")
-	if oneshot.Value == "oneshot" && !slices.Contains([]string{"yes", "true", "on", "1"}, remains.Value) {
+	oneshot, observation := s.unit.last("Type"), s.unit.last("RemainAfterExit")
+	if oneshot.Value == "oneshot" && !slices.Contains([]string{"yes", "true", "on", "1"}, observation.Value) {
 		obstacles = append(obstacles, fmt.Sprintf("the unit runs a command that ends, and not etcd (%s)", oneshot))
 	}
 	if s.unit.last("RootDirectory").Value != "" || s.unit.last("RootImage").Value != "" {
@@ -141,7 +141,7 @@ func (s Start) FindObstacles(ctx context.Context, r conn.Reader) (obstacles []st
 	}
 	result, err := r.Query(ctx, conn.Command{Argv: append([]string{"sh", "-c", missingScript, "sh", name, search}, s.programs()...), Brief: true})
 	if errors.Is(err, engine.ErrImagined) {
-		// A plan can look at files only.
+		// A plan can read files only.
 		result.Stdout, err = nil, nil
 		if path.IsAbs(s.Argv[0]) && strings.Contains(path.Base(s.Argv[0]), "etcd") {
 			result.Stdout = []byte(s.Argv[0])

@@ -71,7 +71,7 @@ func observeChown(ctx context.Context, l engine.Look, a chownArgs) (chownState, 
 // findWrongOwner returns the first file below dir, on one file system, whose owner is not
 // the wanted one.
 func findWrongOwner(ctx context.Context, r conn.Reader, dir string, device uint64, right func(owner, group string) bool) (string, error) {
-	looked := 0
+	observed := 0
 	for dirs := []string{dir}; len(dirs) > 0; {
 		entries, err := r.ReadDir(ctx, dirs[0])
 		if err != nil {
@@ -82,7 +82,7 @@ func findWrongOwner(ctx context.Context, r conn.Reader, dir string, device uint6
 			if e.Device != device {
 				continue
 			}
-			if looked++; looked > maxWalk {
+			if observed++; observed > maxWalk {
 				return tooMany, nil
 			}
 			if !right(e.Owner, e.Group) {

@@ -142,7 +142,7 @@ func planRemove(p engine.Planning, a removeArgs, s removeState) (engine.Planned,
 		return engine.Planned{Needed: true, Summary: showArg(p, "path", a.Path) + ": delete", Unknown: unknownResults(p, "removed", "path")}, r
 	}
 	switch {
-	case !s.Allowed || s.Link != "": // so it was not looked at, and the guard refuses it
+	case !s.Allowed || s.Link != "": // so it was not observed, and the guard refuses it
 		return engine.Planned{Needed: true, Summary: fmt.Sprintf("%q: delete", a.Path)}, r
 	case s.Exists && s.Mode.IsDir():
 		return engine.Planned{Needed: true, Summary: fmt.Sprintf("%q: delete with everything in it", a.Path)}, r

@@ -11,7 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
-// followLinks looks at the symbolic links that lead to the data in dir and to the log.
+// followLinks reads the symbolic links that lead to the data in dir and to the log.
 func (st *settingsState) followLinks(ctx context.Context, r conn.Reader, a settingsArgs, start etcdunit.Start, dir string) error {
 	data, member := conn.Glance{What: conn.Stat, Path: dir}, conn.Glance{What: conn.Stat, Path: path.Join(dir, "member")}
 	log := conn.Glance{What: conn.Stat, Path: cmp.Or(st.WALDir, path.Join(dir, "member/wal"))}

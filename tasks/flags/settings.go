@@ -65,7 +65,7 @@ type settingsState struct{ settingsResults }
 func (a settingsArgs) unit(c engine.Cluster) string { return ptr.Or(a.Unit, c.Unit) }
 
 func observeSettings(ctx context.Context, l engine.Look, a settingsArgs) (st settingsState, err error) {
-	l.Host = conn.Remember(l.Host) // several checks look at the same files
+	l.Host = conn.Remember(l.Host) // several checks read the same files
 	c := l.Cluster
 	c.Unit = a.unit(c)
 	h, err := inspect.Read(ctx, l.Host, c)

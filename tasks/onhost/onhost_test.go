@@ -117,7 +117,7 @@ func TestElsewhere(t *testing.T) {
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 0 {
 		t.Errorf("a question leaves %v, %v", left, err)
 	}
-	holders.Delete(tool.holderKey()) // as in the next command
+	holders.Delete(tool.Host) // as in the next command
 	var sent int64
 	if err := tool.Do(t.Context(), here(t), func(done, _ int64) { sent = done }, "echo", question{"hello"}, &r); err != nil || r.Exe != tool.path {
 		t.Errorf("got %+v, %v; want %s", r, err, tool.path)
@@ -178,9 +178,9 @@ func TestSentOnce(t *testing.T) {
 	}
 	held, _ := tool.held()
 	pid, _, _ := strings.Cut(string(held), " ")
-	hold(heldProgram(pid+" of another file"))
+	hold(heldProgram(pid + " of another file"))
 	ask(true)
-	hold(heldProgram("0"+held[len(pid):]))
+	hold(heldProgram("0" + held[len(pid):]))
 	if findHeld(t.Context(), host) != nil {
 		t.Error("a program is found that is no longer held")
 	}
@@ -382,7 +382,7 @@ func TestInstalledIsReadOnce(t *testing.T) {
 	host := asUser{here(t), dir}
 	content := []byte("program")
 	sum := fmt.Sprintf("%x", sha256.Sum256(content))
-	m, err := look(t.Context(), host, "/none", sum)
+	m, err := observeMachine(t.Context(), host, "/none", sum)
 	if err != nil || m.installed != "none" {
 		t.Fatalf("got %+v, %v", m, err)
 	}
@@ -401,7 +401,7 @@ func TestInstalledIsReadOnce(t *testing.T) {
 		if c.content != "" {
 			put([]byte(c.content))
 		}
-		m, err := look(t.Context(), host, "/none", sum)
+		m, err := observeMachine(t.Context(), host, "/none", sum)
 		read, _ := os.ReadFile(dir + "/sums") // missing means none
 		if err != nil || strings.HasPrefix(m.installed, sum) != c.whole || len(read) != c.sums {
 			t.Errorf("%+v: got %s after %d sums, %v", c, m.installed, len(read), err)

@@ -92,8 +92,8 @@ type machine struct {
 // the sum takes most of the time of findScript.
 var checked sync.Map
 
-// look runs findScript on the host, for a program with this SHA-256.
-func look(ctx context.Context, r conn.Reader, self, sum string) (machine, error) {
+// observeMachine runs findScript on the host, for a program with this SHA-256.
+func observeMachine(ctx context.Context, r conn.Reader, self, sum string) (machine, error) {
 	known, _ := checked.Load(r.Name() + " " + sum)
 	stamp, _ := known.(string)
 	res, err := r.Query(ctx, conn.Command{Argv: []string{"/bin/sh", "-c", findScript, "sh", self, sum, stamp}})
@@ -128,7 +128,7 @@ func Find(ctx context.Context, r conn.Reader) (*Tool, error) {
 	if err != nil {
 		return nil, err
 	}
-	m, err := look(ctx, r, self, own.sum)
+	m, err := observeMachine(ctx, r, self, own.sum)
 	if err != nil {
 		return nil, err
 	}
@@ -150,7 +150,7 @@ func Find(ctx context.Context, r conn.Reader) (*Tool, error) {
 				t.Host, m.system, m.arch, runtime.GOOS, runtime.GOARCH, remedy)
 			return t, nil
 		}
-		if m, err = look(ctx, r, self, t.send.sum); err != nil {
+		if m, err = observeMachine(ctx, r, self, t.send.sum); err != nil {
 			return nil, err
 		}
 	}

@@ -89,10 +89,10 @@ version() {
 }
 `
 
-// lookScript prints what is known of the program $1 and of the processes of the unit with the
-// main process $2, one fact a line. $3 is the PATH for a program without a slash. If $4 is not
+// observeScript prints what is known of the program $1 and of the processes of the unit with the
+// main process $2, one value a line. $3 is the PATH for a program without a slash. If $4 is not
 // empty, it runs no program for its version.
-const lookScript = etcdVersion + `
+const observeScript = etcdVersion + `
 say() { printf '%s\t%s\n' "$1" "$2"; }
 [ -z "$4" ] || version() { :; }
 p=$1
@@ -163,7 +163,7 @@ func observeHost(ctx context.Context, l engine.Look, unit *string, version strin
 	if filesOnly {
 		words = append(words, "files only")
 	}
-	said, err := ask(ctx, l.Host, version != "" && !inContainer, lookScript, words...)
+	said, err := ask(ctx, l.Host, version != "" && !inContainer, observeScript, words...)
 	if err != nil {
 		return s, err
 	}
@@ -196,16 +196,16 @@ func observeHost(ctx context.Context, l engine.Look, unit *string, version strin
 // architectures maps the names of uname -m to those in the names of etcd's releases.
 var architectures = map[string]string{"x86_64": "amd64", "aarch64": "arm64", "arm64": "arm64", "ppc64le": "ppc64le", "s390x": "s390x"}
 
-// facts are the lines that a script prints, by their first word.
-type facts map[string][]string
+// observation is the lines that a script prints, by their first word.
+type observation map[string][]string
 
-func (f facts) get(name string) string {
+func (f observation) get(name string) string {
 	return cmp.Or(f[name]...)
 }
 
 // ask runs a script that changes nothing, and prints lines of a word, a tab and a value. See
 // conn.Command for unaffected.
-func ask(ctx context.Context, r conn.Reader, unaffected bool, script string, args ...string) (facts, error) {
+func ask(ctx context.Context, r conn.Reader, unaffected bool, script string, args ...string) (observation, error) {
 	result, err := r.Query(ctx, conn.Command{Argv: append([]string{"/bin/sh", "-c", script, "sh"}, args...), Unaffected: unaffected})
 	if err != nil {
 		return nil, err
@@ -213,7 +213,7 @@ func ask(ctx context.Context, r conn.Reader, unaffected bool, script string, arg
 	if result.ExitCode != 0 {
 		return nil, fmt.Errorf("looking at etcd on %s: %s", r.Name(), lastLines(result))
 	}
-	f := facts{}
+	f := observation{}
 	for line := range strings.Lines(string(result.Stdout)) {
 		name, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
 		f[name] = append(f[name], value)

@@ -162,8 +162,8 @@ func TestKubernetes(t *testing.T) {
 		path := t.TempDir() + "/backup.db"
 		s.save(t, path)
 		got, err := inspectSnapshot(t.Context(), "", path, false)
-		if err != nil || got.Kubernetes != tc.want || strings.Contains(strings.Join(got.warnings(), " "), "raise the revision") != tc.want {
-			t.Errorf("with %q: got %v, %v, %v; want %v", tc.key, got.Kubernetes, got.warnings(), err, tc.want)
+		if err != nil || got.Kubernetes != tc.want || strings.Contains(strings.Join(listWarnings(got), " "), "raise the revision") != tc.want {
+			t.Errorf("with %q: got %v, %v, %v; want %v", tc.key, got.Kubernetes, listWarnings(got), err, tc.want)
 		}
 		if _, err := c.Delete(t.Context(), tc.key); err != nil {
 			t.Fatal(err)

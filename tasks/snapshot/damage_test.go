@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"errors"
 	"io/fs"
@@ -21,6 +22,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/datadir"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
 )
 
 // refusedAs fails unless the file is refused with this code.
@@ -76,8 +79,8 @@ func TestDamage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for n := (len(good) - 1) / sector * sector; n >= 0; n -= sector {
-		for _, size := range []int{n, n + sumSize} {
+	for n := (len(good) - 1) / dbfile.Sector * dbfile.Sector; n >= 0; n -= dbfile.Sector {
+		for _, size := range []int{n, n + dbfile.SumSize} {
 			if size >= len(good) {
 				continue
 			}
@@ -97,7 +100,7 @@ func TestOtherKinds(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	bare := good[:len(good)-sumSize]
+	bare := good[:len(good)-dbfile.SumSize]
 	other := filepath.Join(t.TempDir(), "other.db")
 	db, err := bbolt.Open(other, 0o600, nil)
 	if err != nil {
@@ -120,19 +123,19 @@ func TestOtherKinds(t *testing.T) {
 		unhashed bool
 		code     string
 	}{
-		{"empty", nil, false, codeFormat},
-		{"text", []byte("not a snapshot\n"), false, codeFormat},
-		{"text of 32 bytes", bytes.Repeat([]byte("x"), 32), false, codeHash},
-		{"without checksum", bare, false, codeNoHash},
-		{"another database", foreign, true, codeFormat},
-		{"another database with a checksum", append(foreign, sum[:]...), false, codeFormat},
+		{"empty", nil, false, dbfile.CodeFormat},
+		{"text", []byte("not a snapshot\n"), false, dbfile.CodeFormat},
+		{"text of 32 bytes", bytes.Repeat([]byte("x"), 32), false, dbfile.CodeHash},
+		{"without checksum", bare, false, dbfile.CodeNoHash},
+		{"another database", foreign, true, dbfile.CodeFormat},
+		{"another database with a checksum", append(foreign, sum[:]...), false, dbfile.CodeFormat},
 	} {
 		t.Run(c.name, func(t *testing.T) { refusedAs(t, store(t, c.content), c.unhashed, c.code) })
 	}
-	t.Run("directory", func(t *testing.T) { refusedAs(t, t.TempDir(), false, codeFormat) })
+	t.Run("directory", func(t *testing.T) { refusedAs(t, t.TempDir(), false, dbfile.CodeFormat) })
 	t.Run("missing", func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "none")
-		refusedAs(t, path, false, codeFormat)
+		refusedAs(t, path, false, dbfile.CodeFormat)
 		if err := onhost.Here(t.Context(), "snapshot-status", statusRequest{Path: path}, &Contents{}); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("got %v, want one that is fs.ErrNotExist", err)
 		}
@@ -149,7 +152,7 @@ func TestOtherKinds(t *testing.T) {
 		var c Contents
 		err := askVerb(t.Context(), l, "backup.db", "snapshot-status", statusRequest{Path: store(t, damaged), Unhashed: true}, &c)
 		var said *onhost.Error
-		if !errors.As(err, &said) || said.Code != codeCorrupt && said.Code != codeFormat {
+		if !errors.As(err, &said) || said.Code != dbfile.CodeCorrupt && said.Code != dbfile.CodeFormat {
 			t.Errorf("got %+v, %v", c, err)
 		}
 	})
@@ -185,7 +188,7 @@ func TestTooNew(t *testing.T) {
 	}
 }
 
-// stateOf is what a look at the snapshot finds.
+// stateOf is what an observation of the snapshot finds.
 func stateOf(t *testing.T, path string) restoreState {
 	t.Helper()
 	i, err := os.Stat(path)
@@ -284,7 +287,7 @@ func TestWhatComesAlong(t *testing.T) {
 	if err != nil || trial.TotalKeys != 3 {
 		t.Errorf("a trial without a login: %+v, %v", trial, err)
 	}
-	if ws := strings.Join(r.warnings(), "; "); !strings.Contains(ws, "clients must log in as one of its 2 users") {
+	if ws := strings.Join(listWarnings(r.Contents), "; "); !strings.Contains(ws, "clients must log in as one of its 2 users") {
 		t.Errorf("warnings: %s", ws)
 	}
 }
@@ -305,7 +308,17 @@ func TestAlarm(t *testing.T) {
 	if err != nil || len(c.Alarms) != 1 || !strings.HasPrefix(c.Alarms[0], "NOSPACE of member ") {
 		t.Errorf("got %+v, %v", c, err)
 	}
-	if ws := strings.Join(c.warnings(), "; "); !strings.Contains(ws, "even_if_alarm=true") {
+	if ws := strings.Join(listWarnings(c), "; "); !strings.Contains(ws, "even_if_alarm=true") {
 		t.Errorf("warnings: %s", ws)
 	}
+}
+
+func inspectSnapshot(ctx context.Context, root onhost.Root, path string, unhashed bool) (Contents, error) {
+	a, err := statusOf(ctx, root, statusRequest{Path: path, Unhashed: unhashed})
+	return a.Contents, err
+}
+
+func readDataDir(ctx context.Context, root onhost.Root, q datadir.Request) (datadir.Observation, error) {
+	a, err := datadir.Read(ctx, root, q)
+	return a.Observation, err
 }

@@ -23,7 +23,7 @@ func TestDamagedDataIsAResult(t *testing.T) {
 		t.Fatal(err)
 	}
 	const db = "member/snap/db"
-	log, page, whole := "member/wal/"+filepath.Base(logs[0]), os.Getpagesize(), holdings(t, good)
+	log, page, whole := "member/wal/"+filepath.Base(logs[0]), os.Getpagesize(), observeData(t, good)
 	fillPagesWith := func(text string, with byte) func([]byte) []byte {
 		return func(b []byte) []byte {
 			for i := bytes.Index(b, []byte(text)); i >= 0; i = bytes.Index(b, []byte(text)) {
@@ -62,7 +62,7 @@ func TestDamagedDataIsAResult(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			h := holdings(t, dir)
+			h := observeData(t, dir)
 			if h.Problem == "" || h.Ahead != -1 || h.Whole != (c.file == log) || h.LogReadable != (c.file == db) {
 				t.Errorf("got %+v", h)
 			}
@@ -99,7 +99,7 @@ func TestSurvivorByDatabase(t *testing.T) {
 		for i, d := range c.dbs {
 			host := string(rune('a' + i))
 			a.Databases[host] = d
-			a.Remains = append(a.Remains, hostRemains{Host: host, Readable: d.ClusterID != "", Term: 2, Index: uint64(40 - i)})
+			a.Remains = append(a.Remains, hostData{Host: host, Readable: d.ClusterID != "", Term: 2, Index: uint64(40 - i)})
 		}
 		s, err := observeSurvivor(t.Context(), engine.Look{}, a)
 		if fails := len(c.want) > 1; fails != (err != nil) || fails && !strings.Contains(err.Error(), c.want) || !fails && s.Chosen.Host != c.want {

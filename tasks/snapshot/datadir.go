@@ -10,16 +10,16 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/datadir"
 )
 
 // DataDir reads a member's data directory.
 func DataDir() *engine.Type {
-	return engine.Define(engine.Spec[dataDirArgs, Holdings, dataDirResults]{
+	return engine.Define(engine.Spec[dataDirArgs, datadir.Observation, dataDirResults]{
 		Name: "etcd_data_dir",
 		Doc: "Reads a member's data directory: the IDs of member and cluster, the end of its log, and the state of its database, " +
 			"whose pages are all checked. Nothing is opened for writing. While etcd is running only the log is read, since the database is locked. " +
@@ -30,84 +30,14 @@ func DataDir() *engine.Type {
 	})
 }
 
-// Holdings is what was read of a member's data directory.
-type Holdings struct {
-	Exists  bool   `json:"exists"`  // the directory has a member's data
-	Locked  bool   `json:"locked"`  // an etcd is running with it, so the database was not read
-	Problem string `json:"problem"` // why the data is incomplete or damaged; "" if it is good
-	// LogReadable reports that the log could be read, to its end or to the position where
-	// etcd is writing.
-	LogReadable bool   `json:"log_readable"`
-	Member      string `json:"member"` // IDs, lower-case hex without leading zeros
-	Cluster     string `json:"cluster"`
-	Term        uint64 `json:"term"`   // of the last entry of the log
-	Index       uint64 `json:"index"`  // of that entry
-	Commit      uint64 `json:"commit"` // the highest index that the member knew to be committed
-	Snap        uint64 `json:"snap"`   // index of the newest raft snapshot that etcd would use
-	// Ahead is how many writes the log is ahead of the database, at most; -1 if one of them
-	// was not read.
-	Ahead    int64  `json:"ahead"`
-	Applied  uint64 `json:"applied"`  // the last log index that the database includes
-	Revision int64  `json:"revision"` // the last in the database
-	Size     int64  `json:"size"`     // of the database, in bytes
-	Version  string `json:"version"`  // of the cluster that wrote it, such as 3.6.0
-	Learner  bool   `json:"learner"`
-	Removed  bool   `json:"removed"` // the member knows that it was removed
-	Mount    bool   `json:"mount"`   // the directory is a mount point
-	Free     uint64 `json:"free"`    // bytes, where a restore creates data
-	// Immovable is why data or log cannot be renamed, and what to do; "" if they can.
-	Immovable string `json:"immovable,omitempty"`
-
-	RestoredFrom string   `json:"restored_from,omitempty"` // the checksum at the end of the snapshot
-	Whole        bool     `json:"whole,omitempty"`         // the database was read, and can be restored
-	KeysHash     string   `json:"keys_hash,omitempty"`     // of the present keys in the database
-	KeysSum      uint32   `json:"keys_sum,omitempty"`      // the same for a comparison with etcd.SumKeys
-	Auth         bool     `json:"auth,omitempty"`          // clients have to log in
-	LastWrite    uint64   `json:"last_write,omitempty"`    // the last index of the log that may have raised the revision
-	Members      []string `json:"members,omitempty"`       // the IDs in the database
-	Learners     []string `json:"learners,omitempty"`      // those without a vote
-	Gone         []string `json:"gone,omitempty"`          // the IDs of removed members
-
-	// RaisedBy is the revision_bump of the restore that made the data, and RaisedTo the revision after it.
-	RaisedBy int64 `json:"raised_by,omitempty"`
-	RaisedTo int64 `json:"raised_to,omitempty"`
-
-	// LogLacksWrites is set if the log has no raft snapshot, and too few entries for the revision of the database.
-	LogLacksWrites bool `json:"log_lacks_writes,omitempty"`
-	// LogTrails is set if the log ends before the database in a way that a power cut can cause. That is no
-	// damage if another member has the entries. One directory cannot show this, so Problem calls the log cut.
-	LogTrails bool `json:"log_trails,omitempty"`
-
-	Outline *Outline `json:"outline,omitempty"` // nil if the database is missing or damaged
-}
-
-// Outline is what can be read of a database even while etcd has it locked. Its members are corrected
-// by raft's snapshot and log, where these can be read.
-type Outline struct {
-	Revision int64           `json:"revision"`
-	Applied  uint64          `json:"applied"`
-	Version  string          `json:"version"` // of the cluster, such as 3.6.0
-	Members  []OutlineMember `json:"members"`
-	LastPut  *etcd.Write     `json:"last_put,omitempty"` // nil if it has no key
-	HasAlarm bool            `json:"has_alarm,omitempty"`
-}
-
-// OutlineMember is an entry of the member list in a database, with the names that it has there.
-type OutlineMember struct {
-	ID       string   `json:"member"` // lower-case hex without leading zeros
-	Name     string   `json:"name"`   // "" if it has never started
-	PeerURLs []string `json:"peerURLs"`
-	Learner  bool     `json:"isLearner"`
-}
-
 // ReadHoldings reads a data directory on a host. log is the directory of its log; "" for the default.
 // With skipPages, it takes no time however large the database is.
 func ReadHoldings(ctx context.Context, r conn.Reader, dir, log string, skipPages bool) (h Holdings, err error) {
-	a, err := askHoldings(ctx, r, holdingsRequest{DataDir: dir, WALDir: log, SkipPages: skipPages})
-	return a.Holdings, err
+	a, err := askDataDir(ctx, r, datadir.Request{DataDir: dir, WALDir: log, SkipPages: skipPages})
+	return a.Observation, err
 }
 
-func askHoldings(ctx context.Context, r conn.Reader, q holdingsRequest) (a holdingsAnswer, err error) {
+func askDataDir(ctx context.Context, r conn.Reader, q datadir.Request) (a datadir.Answer, err error) {
 	t, err := onhost.Find(ctx, r)
 	if err != nil {
 		return a, err
@@ -116,13 +46,13 @@ func askHoldings(ctx context.Context, r conn.Reader, q holdingsRequest) (a holdi
 	return a, err
 }
 
-// readHoldingsOnce is ReadHoldings for a task. If this command has read all of the data, as its plan does, and
+// readDataDirOnce is ReadHoldings for a task. If this command has read all of the data, as its plan does, and
 // no file has changed since, it is not read again.
-func readHoldingsOnce(ctx context.Context, l engine.Look, q holdingsRequest) (Holdings, error) {
+func readDataDirOnce(ctx context.Context, l engine.Look, q datadir.Request) (datadir.Observation, error) {
 	key := l.Host.Name() + " " + q.DataDir
-	last, _ := memo.Get[holdingsAnswer](l.Kept, key)
+	last, _ := memo.Get[datadir.Answer](l.Kept, key)
 	q.Stamp = last.Stamp
-	a, err := askHoldings(ctx, l.Host, q)
+	a, err := askDataDir(ctx, l.Host, q)
 	switch {
 	case err != nil:
 	case a.Stamp != "" && a.Stamp == last.Stamp:
@@ -132,21 +62,7 @@ func readHoldingsOnce(ctx context.Context, l engine.Look, q holdingsRequest) (Ho
 	case !q.SkipPages && !a.Locked && a.Problem == "": // a problem may pass, such as a lack of memory
 		memo.Put(l.Kept, key, a)
 	}
-	return a.Holdings, err
-}
-
-// holdingsRequest is the request of the verb data-dir.
-type holdingsRequest struct {
-	DataDir   string `json:"data_dir"`
-	WALDir    string `json:"wal_dir"` // "" for the default
-	SkipPages bool   `json:"skip_pages"`
-	Stamp     string `json:"stamp,omitempty"` // of an earlier answer
-}
-
-// holdingsAnswer is its answer. Holdings is zero if Stamp is that of the request, and not "".
-type holdingsAnswer struct {
-	Holdings
-	Stamp string `json:"stamp,omitempty"`
+	return a.Observation, err
 }
 
 type dataDirArgs struct {
@@ -186,7 +102,7 @@ type dataDirResults struct {
 	RaisedTo     int64    `play:"raised_to" doc:"The revision that it has raised it to; 0 if it has not."`
 }
 
-func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h Holdings, err error) {
+func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h datadir.Observation, err error) {
 	dir, log := l.Cluster.DataDir, ptr.Or(a.WALDir, "")
 	if a.Path != nil {
 		dir = *a.Path
@@ -196,7 +112,7 @@ func observeDataDir(ctx context.Context, l engine.Look, a dataDirArgs) (h Holdin
 		}
 	}
 	l.Say("reading %s", dir)
-	if h, err = readHoldingsOnce(ctx, l, holdingsRequest{DataDir: dir, WALDir: log, SkipPages: a.SkipPages}); err != nil {
+	if h, err = readDataDirOnce(ctx, l, datadir.Request{DataDir: dir, WALDir: log, SkipPages: a.SkipPages}); err != nil {
 		return h, err
 	}
 	h.Outline = nil // a run records what it has observed, and must not record a user's key
@@ -247,7 +163,7 @@ func logOutside(ctx context.Context, l engine.Look) (string, error) {
 	return "", nil
 }
 
-func reportDataDir(_ dataDirArgs, h Holdings) dataDirResults {
+func reportDataDir(_ dataDirArgs, h datadir.Observation) dataDirResults {
 	ids := slices.Concat(h.Members, h.Gone)
 	if h.Member != "" && !slices.Contains(ids, h.Member) {
 		ids = append(ids, h.Member)
@@ -261,7 +177,7 @@ func reportDataDir(_ dataDirArgs, h Holdings) dataDirResults {
 	}
 }
 
-func planDataDir(p engine.Planning, a dataDirArgs, h Holdings) (engine.Planned, dataDirResults) {
+func planDataDir(p engine.Planning, a dataDirArgs, h datadir.Observation) (engine.Planned, dataDirResults) {
 	dir := ptr.Or(a.Path, p.Cluster.DataDir)
 	switch {
 	case p.Unknown["path"]:
@@ -269,11 +185,11 @@ func planDataDir(p engine.Planning, a dataDirArgs, h Holdings) (engine.Planned, 
 	case !p.Observed:
 		return engine.Planned{Summary: fmt.Sprintf("the contents of %q", dir)}, dataDirResults{}
 	}
-	return engine.Planned{Summary: fmt.Sprintf("%q: %s", dir, h.describe()), Evidence: true}, reportDataDir(a, h)
+	return engine.Planned{Summary: fmt.Sprintf("%q: %s", dir, describeData(h)), Evidence: true}, reportDataDir(a, h)
 }
 
-// describe returns the contents of the directory in one line.
-func (h Holdings) describe() string {
+// describeData returns the contents of the directory in one line.
+func describeData(h datadir.Observation) string {
 	if !h.Exists {
 		return "no member's data"
 	}

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"go.etcd.io/etcd/client/pkg/v3/fileutil"
 	etcdutl "go.etcd.io/etcd/etcdutl/v3/snapshot"
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/storage/wal"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/datadir"
 )
 
 // answers is a host that keeps what the verbs have answered.
@@ -66,50 +66,6 @@ func TestLargeData(t *testing.T) {
 	host := &answers{Host: here(t)}
 	l := engine.Look{Host: host, Kept: &engine.Kept{}, Say: func(string, ...any) {}}
 
-	t.Run("log as etcd reads it", func(t *testing.T) {
-		logDir := filepath.Join(dir, "member/wal")
-		got, err := readRaftLog(logDir)
-		if err != nil {
-			t.Fatal(err)
-		}
-		snaps, err := wal.ValidSnapshotEntries(zap.NewNop(), logDir)
-		if err != nil || len(snaps) < 2 {
-			t.Fatalf("got %v, %v, want several snapshots", snaps, err)
-		}
-		w, err := wal.OpenForRead(zap.NewNop(), logDir, snaps[len(snaps)-1])
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer w.Close()
-		metadata, state, entries, err := w.ReadAll()
-		if err != nil || !bytes.Equal(got.metadata, metadata) || got.commit != state.GetCommit() ||
-			got.from.GetIndex() != snaps[len(snaps)-1].GetIndex() || len(got.entries) != len(entries) {
-			t.Fatalf("got %+v, want %d entries after %v, and %v; %v", got, len(entries), snaps, state, err)
-		}
-		for i, e := range entries {
-			if g := got.entries[i]; g.index != e.GetIndex() || g.term != e.GetTerm() {
-				t.Errorf("got %+v, want index %d, term %d", g, e.GetIndex(), e.GetTerm())
-			}
-		}
-	})
-
-	t.Run("an intact log is read once", func(t *testing.T) {
-		names, _ := filepath.Glob(filepath.Join(dir, "member/wal/*.wal")) // the pattern is valid
-		var d intactLog
-		for _, name := range names {
-			f, err := os.Open(name)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer f.Close()
-			d.files = append(d.files, fileutil.NewFileReader(f))
-		}
-		var got raftLog
-		if err := got.decode(&d, new(int32)); err != nil || got.commit < 105 {
-			t.Errorf("got commit %d, %v; want all entries without etcd's decoder", got.commit, err)
-		}
-	})
-
 	t.Run("snapshot is checked once", func(t *testing.T) {
 		if c := findChecked(t.Context(), l, file, false); c != nil {
 			t.Errorf("before the check: got %+v", c)
@@ -134,9 +90,9 @@ func TestLargeData(t *testing.T) {
 	})
 
 	t.Run("data is read once", func(t *testing.T) {
-		read := func(again bool) Holdings {
+		read := func(again bool) datadir.Observation {
 			t.Helper()
-			h, err := readHoldingsOnce(t.Context(), l, holdingsRequest{DataDir: dir})
+			h, err := readDataDirOnce(t.Context(), l, datadir.Request{DataDir: dir})
 			if answer := host.all[len(host.all)-1]; err != nil || strings.Contains(answer, `"exists":true`) != again {
 				t.Fatalf("got %s, %v; want that it is read: %t", answer, err, again)
 			}
@@ -156,15 +112,4 @@ func TestLargeData(t *testing.T) {
 			t.Error("a damaged log is readable")
 		}
 	})
-}
-
-func TestReplacedEntries(t *testing.T) {
-	l := raftLog{entries: []logEntry{{1, 1, 0, true}, {1, 1, 1, true}, {1, 2, 1, true}, {1, 3, 1, true}, {2, 2, 1, false}}}
-	if err := l.dropReplaced(1); err != nil || !reflect.DeepEqual(l.entries, []logEntry{{1, 1, 1, true}, {2, 2, 1, false}}) {
-		t.Errorf("got %v, %v", l.entries, err)
-	}
-	l.entries = append(l.entries, logEntry{2, 4, 1, true})
-	if err := l.dropReplaced(0); err == nil {
-		t.Error("a gap is accepted")
-	}
 }

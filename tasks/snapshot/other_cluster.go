@@ -13,7 +13,7 @@ import (
 // clients may use it, so it counts as down only if the operator says so.
 
 // ownCluster returns the ID of the cluster that is recovered; "" if nothing says which it is.
-func (s remains) ownCluster(c engine.Cluster, a remainsArgs) string {
+func (s observation) ownCluster(c engine.Cluster, a clusterArgs) string {
 	if c.ID != "" {
 		return c.ID
 	}
@@ -39,7 +39,7 @@ func (s remains) ownCluster(c engine.Cluster, a remainsArgs) string {
 }
 
 // markOthers notes which hosts have the data of another cluster, and returns those whose etcd counts as down.
-func (s remains) markOthers(c engine.Cluster, a remainsArgs) (down []string) {
+func (s observation) markOthers(c engine.Cluster, a clusterArgs) (down []string) {
 	own := s.ownCluster(c, a)
 	for i := range s.Hosts {
 		s.Units[i].Other = world.IsOtherCluster(s.Units[i].Cluster, own)
@@ -51,7 +51,7 @@ func (s remains) markOthers(c engine.Cluster, a remainsArgs) (down []string) {
 }
 
 // reportOthers adds the hosts with other data to the results, and the clusters that run on it.
-func (s remains) reportOthers(r *remainsResults) {
+func (s observation) reportOthers(r *clusterResults) {
 	for i, h := range s.Hosts {
 		if s.Units[i].Other {
 			r.Other = append(r.Other, h.Host)

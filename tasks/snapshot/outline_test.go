@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/datadir"
 )
 
 // TestOutline reads a database that is open for writing, small and large, and damaged copies of it.
@@ -45,7 +47,7 @@ func TestOutline(t *testing.T) {
 			put("cluster", []byte("clusterVersion"), []byte("3.6.0"))
 			return failed
 		})
-		if got := readOutline(file); err != nil || !reflect.DeepEqual(got, want) {
+		if got := datadir.ReadOutline(file); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%d keys: got %+v, %v; want %+v", keys, got, err, want)
 		}
 	}
@@ -62,7 +64,7 @@ func TestOutline(t *testing.T) {
 		if err := os.WriteFile(file+".damaged", content, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got := readOutline(file + ".damaged"); got != nil {
+		if got := datadir.ReadOutline(file + ".damaged"); got != nil {
 			t.Errorf("%s: got %+v, want nil", name, got)
 		}
 	}

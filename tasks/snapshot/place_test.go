@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/datadir"
 )
 
 // cutOff is a host with a mount point, which after some changes makes no more of them.
@@ -224,7 +225,7 @@ func TestRestoreInLayouts(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				if got, err := holdingsOf(t.Context(), "", holdingsRequest{DataDir: data, WALDir: r.WALDir}); err != nil || got.Problem != "" || !got.LogReadable {
+				if got, err := readDataDir(t.Context(), "", datadir.Request{DataDir: data, WALDir: r.WALDir}); err != nil || got.Problem != "" || !got.LogReadable {
 					t.Errorf("got %+v, %v", got, err)
 				}
 				want := 1

@@ -2,24 +2,16 @@ package snapshot
 
 import (
 	"context"
-	"errors"
 
 	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
 )
 
 // Inspect checks a snapshot on this machine, as the task type etcd_snapshot_status does, and
 // describes it. path is absolute.
 func Inspect(ctx context.Context, path string) (c Contents, err error) {
 	err = asDamaged(path, onhost.Here(ctx, "snapshot-status", statusRequest{Path: path}, &c))
-	return c, requireChecksum(path, err)
-}
-
-// requireChecksum rewords the error for a file without a checksum, where no argument can allow one.
-func requireChecksum(path string, err error) error {
-	if said, ok := errors.AsType[*onhost.Error](err); ok && said.Code == codeNoHash {
-		return refuse(codeNoHash, "%s does not end with a checksum: it was copied from a data directory, or is incomplete. Use a file that etcdctl snapshot save has written", path)
-	}
-	return err
+	return c, dbfile.RequireChecksum(path, err)
 }
 
 // PracticeMember is a member of a new cluster on this machine that practises with the data of a

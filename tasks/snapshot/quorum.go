@@ -25,9 +25,9 @@ func electionTime(l engine.Look) time.Duration {
 	return 10*time.Second + 5*etcdunit.Longer(l) // Longer is for two timeouts
 }
 
-// surveyRemains reads members and hosts until it is known whether there is a quorum. It
+// awaitQuorumState reads members and hosts until it is known whether there is a quorum. It
 // returns an error if this stays unknown, for example because of wrong credentials.
-func surveyRemains(ctx context.Context, l engine.Look, a remainsArgs) (s remains, err error) {
+func awaitQuorumState(ctx context.Context, l engine.Look, a clusterArgs) (s observation, err error) {
 	if err := etcd.CheckCredentials(l.Cluster); err != nil {
 		return s, engine.Tag(fmt.Errorf("cannot determine whether the cluster has a quorum: %w", err), conn.ErrRefused)
 	}
@@ -61,16 +61,16 @@ func surveyRemains(ctx context.Context, l engine.Look, a remainsArgs) (s remains
 	}
 }
 
-// mayBecomeClear reports whether another look may say more: members may elect a leader, and an etcd that has
+// mayBecomeClear reports whether another observation may say more: members may elect a leader, and an etcd that has
 // ended before may end again.
-func (s remains) mayBecomeClear() bool {
-	restarted := slices.ContainsFunc(s.Units, func(u unitFacts) bool { return u.Restarted })
+func (s observation) mayBecomeClear() bool {
+	restarted := slices.ContainsFunc(s.Units, func(u unitObservation) bool { return u.Restarted })
 	return s.quorumState() == world.NoLeader || s.quorumState() == world.QuorumUnknown && restarted
 }
 
 // markUnstarted counts a member as down that has never started, is on none of the hosts that are read,
 // and accepts no connection at its peer URLs.
-func (s remains) markUnstarted(ctx context.Context, l engine.Look) {
+func (s observation) markUnstarted(ctx context.Context, l engine.Look) {
 	for i, m := range s.Cluster.Members {
 		if m.Name == "" && !slices.Contains(l.Cluster.Members, m.Host) && l.Dial != nil {
 			if at, _, err := inspect.FindListener(ctx, l.Dial, m.PeerURLs, dialTimeout); at == "" && err == nil {
@@ -88,12 +88,14 @@ func surveyCluster(ctx context.Context, l engine.Look, endpoints []string) world
 	return etcd.Survey(ctx, l, endpoints)
 }
 
-func (s remains) quorumState() world.QuorumState { return world.JudgeQuorum(s.Cluster.Voters(s.Hosts)) }
+func (s observation) quorumState() world.QuorumState {
+	return world.JudgeQuorum(s.Cluster.Voters(s.Hosts))
+}
 
 // packageError returns an error if etcd runs on a host as a package starts it when it is installed.
 // Such an etcd is no member of the cluster, but it may answer at a member's address. A cluster of one
 // may be in use like that.
-func (s remains) packageError() error {
+func (s observation) packageError() error {
 	var names []string
 	for i, u := range s.Units {
 		if u.Unconfigured && (len(s.Hosts) > 1 || s.revision() <= 1) {
@@ -108,7 +110,7 @@ func (s remains) packageError() error {
 }
 
 // revision returns the highest revision of the members that answer.
-func (s remains) revision() (highest int64) {
+func (s observation) revision() (highest int64) {
 	for _, m := range s.Cluster.Members {
 		highest = max(highest, m.Revision)
 	}
@@ -118,7 +120,7 @@ func (s remains) revision() (highest int64) {
 // unclearError returns an error if it is unknown whether there is a quorum. It returns nil
 // if the reason is an unreachable host, or a lost host on which a member answers: these
 // are results, and the operator can correct the list of lost hosts.
-func (s remains) unclearError() error {
+func (s observation) unclearError() error {
 	const unclear = "cannot determine whether the cluster has a quorum: "
 	if s.Cluster.Refused {
 		return engine.Tag(errors.New(unclear+s.Cluster.Why), conn.ErrRefused)

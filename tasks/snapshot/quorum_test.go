@@ -49,7 +49,7 @@ func TestDoubt(t *testing.T) {
 			if c.cluster.Why == "" {
 				c.cluster.Why = "timeout"
 			}
-			err := remains{Cluster: c.cluster, Hosts: c.hosts}.unclearError()
+			err := observation{Cluster: c.cluster, Hosts: c.hosts}.unclearError()
 			if (err != nil) != (c.want != "") || err != nil && !strings.Contains(err.Error(), c.want) {
 				t.Fatalf("got %v, want %q", err, c.want)
 			}
@@ -84,7 +84,7 @@ func TestElection(t *testing.T) {
 					},
 					Say: func(string, ...any) {},
 				}
-				s, err := surveyRemains(t.Context(), l, remainsArgs{})
+				s, err := awaitQuorumState(t.Context(), l, clusterArgs{})
 				if took := time.Since(begun); err != nil || s.quorumState() != c.want || took < c.least || took > c.least+2*time.Second {
 					t.Errorf("got %+v after %s, %v; want %d after %s", s, took, err, c.want, c.least)
 				}

@@ -25,6 +25,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
 )
 
 // Record describes a snapshot, in the file PATH.json next to it.
@@ -75,7 +76,7 @@ func readPagesApart(ctx context.Context, q pagesRequest) (c Contents, err error)
 // only when it is complete and on disk, its checksum and all pages are verified, and its
 // record is written.
 func saveSnapshot(ctx context.Context, root onhost.Root, q saveRequest, dial func(ctx context.Context, addr string) (net.Conn, error),
-	progress func(done, total int64), look func(context.Context, pagesRequest) (Contents, error),
+	progress func(done, total int64), check func(context.Context, pagesRequest) (Contents, error),
 ) (r Record, err error) {
 	c, err := q.Source.connect(ctx, dial)
 	if err != nil {
@@ -105,7 +106,7 @@ func saveSnapshot(ctx context.Context, root onhost.Root, q saveRequest, dial fun
 		return r, fmt.Errorf("%s: %w", q.Source.Endpoint, err)
 	}
 	got := r.Contents
-	if r.Contents, err = look(ctx, pagesRequest{File: part, Path: q.Path}); err != nil {
+	if r.Contents, err = check(ctx, pagesRequest{File: part, Path: q.Path}); err != nil {
 		return r, err
 	}
 	r.Size, r.SHA256, r.Sum = got.Size, got.SHA256, got.Sum
@@ -161,8 +162,8 @@ func receiveSnapshot(ctx context.Context, c *clientv3.Client, path string, patie
 	}
 	whole, pages, said := sum.finish()
 	got.SHA256, got.Sum = hex.EncodeToString(whole), hex.EncodeToString(said)
-	if got.Size%sector != sumSize || !bytes.Equal(pages, said) {
-		return got, refuse(codeHash, "the snapshot was damaged during the transfer: %d bytes with sha256 %x, but the checksum at the end is %x", got.Size, pages, said)
+	if got.Size%dbfile.Sector != dbfile.SumSize || !bytes.Equal(pages, said) {
+		return got, dbfile.Refuse(dbfile.CodeHash, "the snapshot was damaged during the transfer: %d bytes with sha256 %x, but the checksum at the end is %x", got.Size, pages, said)
 	}
 	return got, f.Sync()
 }
@@ -201,15 +202,15 @@ func (s *checksummer) finish() (whole, pages, last []byte) {
 
 // hashAllBut hashes before and b except for the last 32 bytes, which it returns.
 func hashAllBut(h io.Writer, before, b []byte) []byte {
-	if len(b) < sumSize {
+	if len(b) < dbfile.SumSize {
 		b = append(before, b...)
-		n := max(0, len(b)-sumSize)
+		n := max(0, len(b)-dbfile.SumSize)
 		_, _ = h.Write(b[:n]) // a hash never fails
 		return b[n:]
 	}
 	_, _ = h.Write(before)
-	_, _ = h.Write(b[:len(b)-sumSize])
-	return append([]byte(nil), b[len(b)-sumSize:]...)
+	_, _ = h.Write(b[:len(b)-dbfile.SumSize])
+	return append([]byte(nil), b[len(b)-dbfile.SumSize:]...)
 }
 
 // errNoSpace is wrapped if a file does not fit.

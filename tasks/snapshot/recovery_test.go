@@ -17,11 +17,12 @@ import (
 	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/datadir"
 )
 
-func holdings(t *testing.T, dir string) Holdings {
+func observeData(t *testing.T, dir string) datadir.Observation {
 	t.Helper()
-	h, err := holdingsOf(t.Context(), onhost.Root(""), holdingsRequest{DataDir: dir})
+	h, err := readDataDir(t.Context(), onhost.Root(""), datadir.Request{DataDir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +33,7 @@ func holdings(t *testing.T, dir string) Holdings {
 // has ended, and when somebody has spoiled it.
 func TestHoldings(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "etcd")
-	if h := holdings(t, dir); h.Exists || h.Problem != "" {
+	if h := observeData(t, dir); h.Exists || h.Problem != "" {
 		t.Errorf("nothing there: %+v", h)
 	}
 	s := start(t, dir, nil)
@@ -41,7 +42,7 @@ func TestHoldings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	running := holdings(t, dir)
+	running := observeData(t, dir)
 	if !running.Exists || !running.Locked || !running.LogReadable || running.Problem != "" || running.Revision != 0 || running.Ahead != -1 {
 		t.Errorf("while it runs: %+v", running)
 	}
@@ -50,7 +51,7 @@ func TestHoldings(t *testing.T) {
 	}
 	s.stop()
 	before := enginetest.Tree(t, dir)
-	ended := holdings(t, dir)
+	ended := observeData(t, dir)
 	if enginetest.Tree(t, dir) != before {
 		t.Error("reading it has changed it")
 	}
@@ -64,7 +65,7 @@ func TestHoldings(t *testing.T) {
 	// The database loses what it got last: the log still has it.
 	db := filepath.Join(dir, "member", "snap", "db")
 	behind(t, db, ended.Applied-4)
-	if h := holdings(t, dir); h.Ahead < 3 || h.Ahead > 4 || h.Applied != ended.Applied-4 {
+	if h := observeData(t, dir); h.Ahead < 3 || h.Ahead > 4 || h.Applied != ended.Applied-4 {
 		t.Errorf("behind its log by four entries: %+v", h)
 	}
 
@@ -73,11 +74,11 @@ func TestHoldings(t *testing.T) {
 		t.Fatal(logs, err)
 	}
 	spoil(t, logs[0])
-	if h := holdings(t, dir); h.LogReadable || !strings.Contains(h.Problem, "cannot read the log") || h.Revision == 0 {
+	if h := observeData(t, dir); h.LogReadable || !strings.Contains(h.Problem, "cannot read the log") || h.Revision == 0 {
 		t.Errorf("with a spoiled log: %+v", h)
 	}
 	spoil(t, db)
-	if h := holdings(t, dir); !strings.Contains(h.Problem, "the database is damaged") || !strings.Contains(h.describe(), "damaged") {
+	if h := observeData(t, dir); !strings.Contains(h.Problem, "the database is damaged") || !strings.Contains(describeData(h), "damaged") {
 		t.Errorf("with a spoiled database: %+v", h)
 	}
 }
@@ -252,20 +253,20 @@ func TestSurvivorOf(t *testing.T) {
 		})
 	}
 	for name, c := range map[string]struct {
-		remains []cty.Value
-		host    string
-		behind  bool
-		want    string
-		fails   string
+		observation []cty.Value
+		host        string
+		behind      bool
+		want        string
+		fails       string
 	}{
-		"the furthest":           {remains: []cty.Value{one("a", 5, ""), one("b", 7, "")}, want: "b"},
-		"not what is damaged":    {remains: []cty.Value{one("a", 5, ""), one("b", 7, "torn")}, want: "a"},
-		"nothing whole":          {remains: []cty.Value{one("a", 5, "torn")}, fails: "a: torn"},
-		"another one":            {remains: []cty.Value{one("a", 5, ""), one("b", 7, "")}, host: "a", fails: "Q13"},
-		"another one, and meant": {remains: []cty.Value{one("a", 5, ""), one("b", 7, "")}, host: "a", behind: true, want: "a"},
+		"the furthest":           {observation: []cty.Value{one("a", 5, ""), one("b", 7, "")}, want: "b"},
+		"not what is damaged":    {observation: []cty.Value{one("a", 5, ""), one("b", 7, "torn")}, want: "a"},
+		"nothing whole":          {observation: []cty.Value{one("a", 5, "torn")}, fails: "a: torn"},
+		"another one":            {observation: []cty.Value{one("a", 5, ""), one("b", 7, "")}, host: "a", fails: "Q13"},
+		"another one, and meant": {observation: []cty.Value{one("a", 5, ""), one("b", 7, "")}, host: "a", behind: true, want: "a"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			args := map[string]cty.Value{"remains": cty.ListVal(c.remains), "even_if_behind": cty.BoolVal(c.behind)}
+			args := map[string]cty.Value{"remains": cty.ListVal(c.observation), "even_if_behind": cty.BoolVal(c.behind)}
 			if c.host != "" {
 				args["host"] = cty.StringVal(c.host)
 			}

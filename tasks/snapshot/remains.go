@@ -22,24 +22,24 @@ import (
 
 // Remains finds out what is left of a failed cluster.
 func Remains() *engine.Type {
-	return engine.Define(engine.Spec[remainsArgs, remains, remainsResults]{
+	return engine.Define(engine.Spec[clusterArgs, observation, clusterResults]{
 		Name: "etcd_remains",
 		Doc: "Finds out what is left of the cluster: which hosts are reachable, where etcd runs, whether there is a quorum, and the " +
 			"revision of the members that serve. A quorum counts as lost only if members and hosts prove it. A refused login, a " +
 			"wrong certificate or a member that hangs is an error, since the cluster may still serve.",
 		Effect: engine.Read, Where: engine.Controller, Retryable: true, Timeout: 2 * time.Minute, Usual: engine.Usual{Seconds: 0.2},
-		Observe: observeRemains, Report: reportRemains, Plan: planRemains,
+		Observe: observeCluster, Report: reportCluster, Plan: planCluster,
 	})
 }
 
-type remainsArgs struct {
+type clusterArgs struct {
 	Lost []string `play:"lost" doc:"Names of hosts that are permanently lost. etcdplay does not log in there, but checks whether a member answers at their peer URLs." default:"none"`
 
 	Survivor    string `play:"survivor" doc:"The name of a host whose data is that of the cluster. It counts only if the inventory has no id." default:"none"`
 	EvenIfOther bool   `play:"even_if_other" doc:"Count an etcd that runs on the data of another cluster as down. Without the inventory's id and a survivor, the cluster is that of most hosts' data." default:"false"`
 }
 
-type remainsResults struct {
+type clusterResults struct {
 	Reachable   []string `play:"reachable" doc:"The members' hosts that are reachable, in the inventory's order."`
 	Unreachable []string `play:"unreachable" doc:"The members' hosts that are unreachable and not in lost."`
 	Running     []string `play:"running" doc:"The hosts on which etcd is running or starting."`
@@ -58,17 +58,17 @@ type remainsResults struct {
 	Version     string   `play:"version" doc:"The lowest minor version that is running, such as 3.6.0; empty if no member answers."`
 }
 
-// remains is the state of the members and of their hosts.
-type remains struct {
+// observation is the state of the members and of their hosts.
+type observation struct {
 	Cluster world.Cluster
 	Hosts   []world.HostEvidence
-	Units   []unitFacts // of the same hosts
+	Units   []unitObservation // of the same hosts
 
 	Credentials bool // the inventory has a user or a client certificate
 }
 
-// unitFacts is what the settings of etcd on a host say.
-type unitFacts struct {
+// unitObservation is what the settings of etcd on a host say.
+type unitObservation struct {
 	LogElsewhere bool // the log is outside the data directory
 	Unconfigured bool // etcd runs, but not as a member that others can reach: a package has just been installed
 	Restarted    bool // systemd has had to start it again
@@ -78,13 +78,13 @@ type unitFacts struct {
 	Other   bool   // that is not the cluster's
 }
 
-func observeRemains(ctx context.Context, l engine.Look, a remainsArgs) (s remains, err error) {
+func observeCluster(ctx context.Context, l engine.Look, a clusterArgs) (s observation, err error) {
 	for _, name := range a.Lost {
 		if !slices.Contains(l.Cluster.Members, name) {
 			return s, fmt.Errorf("lost contains %s, which is not a member of the cluster in the inventory (%s)", name, strings.Join(l.Cluster.Members, ", "))
 		}
 	}
-	s, err = surveyRemains(ctx, l, a)
+	s, err = awaitQuorumState(ctx, l, a)
 	s.Credentials = l.Cluster.Auth.Username != "" || l.Cluster.TLS.HasCertificate()
 	return s, err
 }
@@ -106,8 +106,8 @@ func endpointsWithout(c engine.Cluster, lost []string) []string {
 	})
 }
 
-func reportRemains(_ remainsArgs, s remains) remainsResults {
-	r := remainsResults{
+func reportCluster(_ clusterArgs, s observation) clusterResults {
+	r := clusterResults{
 		Quorum: s.quorumState() == world.QuorumServes, ClusterID: s.Cluster.ID, Version: s.Cluster.Version, Revision: s.revision(),
 		Credentials: s.Credentials,
 	}
@@ -146,11 +146,11 @@ func reportRemains(_ remainsArgs, s remains) remainsResults {
 	return r
 }
 
-func planRemains(p engine.Planning, a remainsArgs, s remains) (engine.Planned, remainsResults) {
+func planCluster(p engine.Planning, a clusterArgs, s observation) (engine.Planned, clusterResults) {
 	if !p.Observed {
-		return engine.Planned{Summary: "the state of the members and their hosts"}, remainsResults{}
+		return engine.Planned{Summary: "the state of the members and their hosts"}, clusterResults{}
 	}
-	r := reportRemains(a, s)
+	r := reportCluster(a, s)
 	text := "no member serves"
 	if s.quorumState() == world.QuorumUnknown {
 		text = "unknown whether there is a quorum"
@@ -191,9 +191,9 @@ func describeHost(h world.HostEvidence) string {
 const dialTimeout = 3 * time.Second
 
 // inspectHosts inspects the hosts of all members in parallel. Without withSettings, units has only Unowned.
-func inspectHosts(ctx context.Context, l engine.Look, lost []string, withSettings bool) (hosts []world.HostEvidence, units []unitFacts, err error) {
+func inspectHosts(ctx context.Context, l engine.Look, lost []string, withSettings bool) (hosts []world.HostEvidence, units []unitObservation, err error) {
 	hosts = make([]world.HostEvidence, len(l.Cluster.Members))
-	units = make([]unitFacts, len(hosts))
+	units = make([]unitObservation, len(hosts))
 	errs := make([]error, len(hosts))
 	var wg sync.WaitGroup
 	for i, name := range l.Cluster.Members {
@@ -207,7 +207,7 @@ func inspectHosts(ctx context.Context, l engine.Look, lost []string, withSetting
 
 // inspectHost inspects one host. It returns an error only if the plan has changed the host,
 // so that its state is known only during the run.
-func inspectHost(ctx context.Context, l engine.Look, name string, dead, withSettings bool) (b world.HostEvidence, u unitFacts, err error) {
+func inspectHost(ctx context.Context, l engine.Look, name string, dead, withSettings bool) (b world.HostEvidence, u unitObservation, err error) {
 	b = world.HostEvidence{Host: name, Dead: dead}
 	l.Cluster = l.Cluster.On(name)
 	dial := l.Dial
@@ -233,32 +233,32 @@ func inspectHost(ctx context.Context, l engine.Look, name string, dead, withSett
 }
 
 // inspectUnit is the view of a host for the quorum and for Q12.
-func inspectUnit(ctx context.Context, b *world.HostEvidence, r conn.Reader, l engine.Look, withSettings bool) (facts unitFacts, err error) {
+func inspectUnit(ctx context.Context, b *world.HostEvidence, r conn.Reader, l engine.Look, withSettings bool) (observation unitObservation, err error) {
 	read := inspect.ReadRunning
 	if withSettings {
 		read = inspect.Read
 	}
 	h, err := read(ctx, r, l.Cluster)
 	if err != nil {
-		return facts, err
+		return observation, err
 	}
 	b.Running, b.Starting, b.Failing = !h.IsStopped(), h.Unit.ActiveState == "activating", h.Restarts()
 	b.Masked, b.Frozen = h.NoUnit || etcdunit.IsMasked(h.Unit), l.Cluster.API != 2 && h.IsFrozen()
 	m, ok, err := readMarker(ctx, r, l.Cluster.DataDir)
 	if err != nil {
-		return facts, err
+		return observation, err
 	}
 	if b.Ours, b.Looked = ok && m.Run == l.RunID, true; errors.Is(h.Unread, engine.ErrImagined) {
-		return facts, h.Unread
+		return observation, h.Unread
 	}
 	if !withSettings {
-		return unitFacts{Unowned: h.Unowned}, nil
+		return unitObservation{Unowned: h.Unowned}, nil
 	}
 	etcdunit.ElectionsOf(l).Note(h.Next)
 	log, _ := h.Next.LogOutside(l.Cluster.DataDir) // etcd_settings reports settings that cannot be determined
 	isMember, known := h.HasMember()
 	data, _ := systemd.OwnerOfData(ctx, r, l.Cluster.DataDir, h.Next) // data that cannot be read is nobody's
-	return unitFacts{
+	return unitObservation{
 		LogElsewhere: log.Name != "", Unconfigured: b.Running && known && !isMember, Restarted: h.Unit.NRestarts > 0, Unowned: h.Unowned, Cluster: data.Cluster,
 	}, nil
 }

@@ -147,19 +147,19 @@ func observeRestore(ctx context.Context, l engine.Look, a restoreArgs) (s restor
 		return s, err
 	}
 	want := a.expectedMarker(l.RunID, s)
-	for _, look := range []struct {
+	for _, at := range []struct {
 		in   pathState
 		path string
 		to   *bool
 	}{{s.Target, a.DataDir, &s.Done}, {s.Staging, a.stagingDir(l.RunID), &s.Staged}} {
-		if !look.in.Exists || !look.in.Mode.IsDir() {
+		if !at.in.Exists || !at.in.Mode.IsDir() {
 			continue
 		}
-		m, ok, err := readMarker(ctx, l.Host, look.path)
+		m, ok, err := readMarker(ctx, l.Host, at.path)
 		if err != nil {
 			return s, err
 		}
-		if *look.to = ok && m.sameRequest(want); *look.to {
+		if *at.to = ok && m.sameRequest(want); *at.to {
 			s.Revision = m.Revision
 		}
 	}

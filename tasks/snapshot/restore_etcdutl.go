@@ -31,8 +31,8 @@ func useHostEtcdutl(t *onhost.Tool, bump bool) bool {
 // they are copied, since both steps have to read the whole snapshot.
 func restoreWithEtcdutl(ctx context.Context, h engine.Hands, q restoreRequest) (Marker, error) {
 	m := q.Marker
-	looked := make(chan error, 1)
-	go func() { looked <- m.checkWithEtcdutl(ctx, h.Host, q) }()
+	observed := make(chan error, 1)
+	go func() { observed <- m.checkWithEtcdutl(ctx, h.Host, q) }()
 	argv := []string{
 		"etcdutl", "snapshot", "restore", q.Marker.Snapshot, "--data-dir", q.Staging, "--name", q.Marker.Name,
 		"--initial-advertise-peer-urls", strings.Join(q.Marker.PeerURLs, ","), "--initial-cluster", q.Marker.InitialCluster,
@@ -49,7 +49,7 @@ func restoreWithEtcdutl(ctx context.Context, h engine.Hands, q restoreRequest) (
 		argv = append(argv, "--wal-dir", q.log())
 	}
 	err := run(argv...)
-	if lerr := <-looked; lerr != nil && !errors.Is(err, conn.ErrOutcomeUnknown) {
+	if lerr := <-observed; lerr != nil && !errors.Is(err, conn.ErrOutcomeUnknown) {
 		err = lerr // it is more precise about the snapshot
 	}
 	if err != nil {

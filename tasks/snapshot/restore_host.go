@@ -21,6 +21,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
 )
 
 // restoreOnHost creates the data directory q.Staging and the log, which must not exist. When
@@ -37,7 +38,7 @@ func restoreOnHost(ctx context.Context, root onhost.Root, q restoreRequest) (m M
 	if err != nil {
 		return m, err
 	}
-	if !q.Checked && (m.Sum == "" || isPacked(file)) { // else the checksum is verified while the file is copied
+	if !q.Checked && (m.Sum == "" || dbfile.IsPacked(file)) { // else the checksum is verified while the file is copied
 		if err := q.inspect(ctx, root); err != nil {
 			return m, err
 		}
@@ -82,8 +83,8 @@ func restoreOnHost(ctx context.Context, root onhost.Root, q restoreRequest) (m M
 }
 
 // open opens the snapshot. One that is packed is unpacked on the disk of the new data.
-func (q restoreRequest) open(ctx context.Context, root onhost.Root) (plainFile, error) {
-	return openSnapshot(ctx, root, q.Marker.Snapshot, filepath.Dir(root.Path(q.Staging)))
+func (q restoreRequest) open(ctx context.Context, root onhost.Root) (dbfile.Snapshot, error) {
+	return dbfile.Open(ctx, root, q.Marker.Snapshot, filepath.Dir(root.Path(q.Staging)))
 }
 
 // inspect checks the whole snapshot.
@@ -92,8 +93,8 @@ func (q restoreRequest) inspect(ctx context.Context, root onhost.Root) error {
 	if err != nil {
 		return err
 	}
-	defer f.close()
-	_, err = f.inspect(ctx, q.Marker.Snapshot, q.Unhashed)
+	defer f.Close()
+	_, err = f.Inspect(ctx, q.Marker.Snapshot, q.Unhashed)
 	return err
 }
 
@@ -119,7 +120,7 @@ func unpackAndVerify(ctx context.Context, root onhost.Root, q restoreRequest) er
 // verifyChecksum refuses a snapshot whose content does not match the checksum at its end.
 func verifyChecksum(ctx context.Context, root onhost.Root, q restoreRequest) error {
 	m := q.Marker
-	if q.Checked || m.Sum == "" || isPacked(root.Path(m.Snapshot)) {
+	if q.Checked || m.Sum == "" || dbfile.IsPacked(root.Path(m.Snapshot)) {
 		return nil // it was inspected as a whole
 	}
 	f, err := os.Open(root.Path(m.Snapshot))
@@ -127,9 +128,9 @@ func verifyChecksum(ctx context.Context, root onhost.Root, q restoreRequest) err
 		return err
 	}
 	defer f.Close()
-	_, pages, said, err := computeSums(ctx, f, m.Size, true)
+	_, pages, said, err := dbfile.ComputeSums(ctx, f, m.Size, true)
 	if err == nil && !bytes.Equal(pages, said) {
-		err = refuse(codeHash, "%s is damaged: its content has sha256 %x, but the checksum at its end is %x", m.Snapshot, pages, said)
+		err = dbfile.Refuse(dbfile.CodeHash, "%s is damaged: its content has sha256 %x, but the checksum at its end is %x", m.Snapshot, pages, said)
 	}
 	return err
 }
@@ -141,18 +142,18 @@ func unpackSnapshot(ctx context.Context, root onhost.Root, q restoreRequest) (do
 	if err != nil {
 		return done, err
 	}
-	defer f.close()
-	return done, f.restore(etcdutl.RestoreConfig{
+	defer f.Close()
+	return done, restoreFile(f, etcdutl.RestoreConfig{
 		Name: m.Name, OutputDataDir: root.Path(q.Staging), OutputWALDir: root.Path(q.log()), PeerURLs: m.PeerURLs,
 		InitialCluster: m.InitialCluster, InitialClusterToken: m.Token, SkipHashCheck: true,
 		RevisionBump: uint64(m.RevisionBump), MarkCompacted: m.RevisionBump > 0,
 	})
 }
 
-// restore creates a data directory from the snapshot, as etcdutl does.
-func (f plainFile) restore(c etcdutl.RestoreConfig) error {
-	c.SnapshotPath = f.path
-	c.InitialMmapSize = uint64(f.size) + 64<<20 // the default of 10 GiB fails if the address space is limited
+// restoreFile creates a data directory from the snapshot, as etcdutl does.
+func restoreFile(f dbfile.Snapshot, c etcdutl.RestoreConfig) error {
+	c.SnapshotPath = f.Path
+	c.InitialMmapSize = uint64(f.Size) + 64<<20 // the default of 10 GiB fails if the address space is limited
 	stop := onhost.KeepSyncing(func() error {
 		if err := syncDir(filepath.Join(c.OutputDataDir, databaseIn)); !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -167,7 +168,7 @@ func (f plainFile) restore(c etcdutl.RestoreConfig) error {
 func checkUnchanged(file string, m Marker) (fs.FileInfo, error) {
 	f, err := os.Open(file)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, refuse(codeFormat, "%s does not exist", m.Snapshot)
+		return nil, dbfile.Refuse(dbfile.CodeFormat, "%s does not exist", m.Snapshot)
 	}
 	if err != nil {
 		return nil, err
@@ -178,9 +179,9 @@ func checkUnchanged(file string, m Marker) (fs.FileInfo, error) {
 		return nil, err
 	}
 	sum := ""
-	if info.Size()%sector == sumSize {
-		b := make([]byte, sumSize)
-		if _, err := f.ReadAt(b, info.Size()-sumSize); err != nil {
+	if info.Size()%dbfile.Sector == dbfile.SumSize {
+		b := make([]byte, dbfile.SumSize)
+		if _, err := f.ReadAt(b, info.Size()-dbfile.SumSize); err != nil {
 			return nil, err
 		}
 		sum = hex.EncodeToString(b)
@@ -203,9 +204,9 @@ func (m *Marker) checkDatabase(db string, q restoreRequest) error {
 	err = b.View(func(tx *bbolt.Tx) error {
 		keys := tx.Bucket([]byte("key"))
 		if keys == nil || tx.Bucket([]byte("meta")) == nil {
-			return refuse(codeFormat, "%s is a database, but not of etcd", m.Snapshot)
+			return dbfile.Refuse(dbfile.CodeFormat, "%s is a database, but not of etcd", m.Snapshot)
 		}
-		m.Revision = leastRevision(tx)
+		m.Revision = dbfile.LeastRevision(tx)
 		if k, _ := keys.Cursor().Last(); len(k) >= 8 {
 			m.Revision = max(m.Revision, mvcc.BytesToRev(k).Main)
 		}

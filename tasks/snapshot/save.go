@@ -88,11 +88,11 @@ func (c Record) results() saveResults {
 }
 
 func observeSave(ctx context.Context, l engine.Look, a saveArgs) (s saveState, err error) {
-	for _, look := range []struct {
+	for _, at := range []struct {
 		to   *pathState
 		path string
 	}{{&s.Target, a.Path}, {&s.Parent, path.Dir(a.Path)}, {&s.RecordFile, recordPath(a.Path)}} {
-		if *look.to, err = statTaskFile(ctx, l, look.path); err != nil {
+		if *at.to, err = statTaskFile(ctx, l, at.path); err != nil {
 			return s, err
 		}
 	}

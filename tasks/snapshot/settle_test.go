@@ -20,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
 )
 
 const run = "20261122T095500Z-7f3a"
@@ -183,10 +184,10 @@ func TestRestoreOfDamage(t *testing.T) {
 	flipped := bytes.Clone(good)
 	flipped[9000] ^= 1
 	spoilt := bytes.Clone(good)
-	copy(spoilt[8192:len(spoilt)-sumSize], bytes.Repeat([]byte{0xff}, len(spoilt)))
+	copy(spoilt[8192:len(spoilt)-dbfile.SumSize], bytes.Repeat([]byte{0xff}, len(spoilt)))
 	proved := bytes.Clone(spoilt)
-	sum := sha256.Sum256(proved[:len(proved)-sumSize])
-	copy(proved[len(proved)-sumSize:], sum[:])
+	sum := sha256.Sum256(proved[:len(proved)-dbfile.SumSize])
+	copy(proved[len(proved)-dbfile.SumSize:], sum[:])
 	for _, c := range []struct {
 		name, want string
 		content    []byte

@@ -1,7 +1,7 @@
 // Package snapshot has the task types that save, check, test and restore snapshots of
-// etcd, and those that find out what a failed cluster has left. It knows the format of
-// snapshots and data directories. Files are processed on their own host, by verbs (see
-// tasks/onhost). It must not know how a host is reached, nor when a restore is needed.
+// etcd, and those that find out what a failed cluster has left. It knows the steps of a restore.
+// Files are processed on their own host, by verbs (see tasks/onhost), and read by internal/dbfile and
+// internal/datadir. It must not know how a host is reached, nor when a restore is needed.
 // Begin reading at Save, and then Restore.
 package snapshot
 
@@ -21,6 +21,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
 )
 
 // Types lists the task types of this package.
@@ -50,7 +51,7 @@ func askVerb(ctx context.Context, l engine.Look, path, verb string, q, a any) er
 // asDamaged converts the error of a reader that has crashed: the file at path is damaged.
 func asDamaged(path string, err error) error {
 	if said, ok := errors.AsType[*onhost.Error](err); ok && said.Code == onhost.Crashed {
-		return refuse(codeCorrupt, "%s is damaged: the process that read its pages crashed (%s)", path, said.Text)
+		return dbfile.Refuse(dbfile.CodeCorrupt, "%s is damaged: the process that read its pages crashed (%s)", path, said.Text)
 	}
 	return err
 }
@@ -129,7 +130,7 @@ func parseRelease(version string) []int {
 func checkServerFits(snapshot, server string) error {
 	of, by := parseRelease(snapshot), parseRelease(server)
 	if of != nil && by != nil && slices.Compare(of[:2], by[:2]) > 0 {
-		return refuse(codeVersion, "the snapshot is from etcd %d.%d, which the server %s does not accept. "+
+		return dbfile.Refuse(dbfile.CodeVersion, "the snapshot is from etcd %d.%d, which the server %s does not accept. "+
 			"Restore it with etcd %d.%d or later, or take one from before the upgrade to that release", of[0], of[1], server, of[0], of[1])
 	}
 	return nil

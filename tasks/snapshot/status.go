@@ -124,15 +124,15 @@ func planStatus(p engine.Planning, a statusArgs, c statusState) (engine.Planned,
 	if !p.Observed {
 		return engine.Planned{Summary: showArg(p, "path", a.Path)}, statusResults{}
 	}
-	planned := engine.Planned{Summary: fmt.Sprintf("%q: %s", a.Path, c.describe()), Evidence: true}
-	for _, text := range c.warnings() {
+	planned := engine.Planned{Summary: fmt.Sprintf("%q: %s", a.Path, describeContents(c.Contents)), Evidence: true}
+	for _, text := range listWarnings(c.Contents) {
 		planned.Details = append(planned.Details, engine.Detail{Name: "note", Value: text})
 	}
 	return planned, reportStatus(a, c)
 }
 
-// describe returns the contents in one line.
-func (c Contents) describe() string {
+// describeContents returns the contents in one line.
+func describeContents(c Contents) string {
 	text := fmt.Sprintf("revision %d, %d keys, %d bytes", c.Revision, c.TotalKeys, c.Size)
 	if c.Version != "" {
 		text += ", etcd " + c.Version
@@ -140,8 +140,8 @@ func (c Contents) describe() string {
 	return text
 }
 
-// warnings returns what to consider before restoring the snapshot.
-func (c Contents) warnings() []string {
+// listWarnings returns what to consider before restoring the snapshot.
+func listWarnings(c Contents) []string {
 	var ws []string
 	if c.Sum == "" {
 		ws = append(ws, "it has no checksum: its pages are valid, but its content cannot be verified")

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"go.etcd.io/bbolt"
@@ -19,6 +18,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/datadir"
 )
 
 // storedData describes the files of member 2, which its database calls a learner at the URL "old".
@@ -113,7 +114,7 @@ func TestMembersComeFromRaft(t *testing.T) {
 		"with its name":    {storedData{"3.5.0", 8, 8, 8, 0, 0}, "2b[new]"},
 		"the log is cut":   {storedData{"3.5.0", 6, 1, 1, 0, 0}, "1[one] 2[old] learner"},
 	} {
-		h := holdings(t, c.data.write(t))
+		h := observeData(t, c.data.write(t))
 		var got []string
 		for _, m := range h.Outline.Members {
 			if got = append(got, fmt.Sprint(m.ID, m.Name, m.PeerURLs)); m.Learner {
@@ -135,7 +136,7 @@ func TestLogTrails(t *testing.T) {
 		{"3.6.0", 6, 1, 1, 0, 0}: false, // the log knows only one member
 		{"3.6.0", 6, 5, 4, 0, 0}: false, // raft refuses a commit beyond the log
 	} {
-		if h := holdings(t, data.write(t)); h.LogTrails != want {
+		if h := observeData(t, data.write(t)); h.LogTrails != want {
 			t.Errorf("%+v: got %+v, want %v", data, h, want)
 		}
 	}
@@ -158,7 +159,7 @@ func TestSnapBeyondDatabase(t *testing.T) {
 		if err := os.Rename(filepath.Join(leader, databaseIn), fmt.Sprintf("%s/member/snap/%016x.snap.db", dir, c.received)); err != nil {
 			t.Fatal(err)
 		}
-		if h := holdings(t, dir); (h.Problem != "") != c.damaged {
+		if h := observeData(t, dir); (h.Problem != "") != c.damaged {
 			t.Errorf("%s: got %+v", name, h)
 		}
 	}
@@ -178,7 +179,7 @@ func TestDatabaseOfFailedStart(t *testing.T) {
 		if err := errors.Join(err, db.Close(), os.Rename(file, filepath.Join(dir, databaseIn))); err != nil {
 			t.Fatal(err)
 		}
-		if h := holdings(t, dir); h.Whole || !strings.HasPrefix(h.Problem, want) {
+		if h := observeData(t, dir); h.Whole || !strings.HasPrefix(h.Problem, want) {
 			t.Errorf("bucket %q: got %+v, want %q", bucket, h, want)
 		}
 	}
@@ -191,13 +192,8 @@ func TestUnreadIsNotDamaged(t *testing.T) {
 		if err := errors.Join(os.Rename(file, file+".kept"), os.Symlink(file, file)); err != nil { // a loop stops root too
 			t.Fatal(err)
 		}
-		if h, err := holdingsOf(t.Context(), "", holdingsRequest{DataDir: dir}); err == nil {
+		if h, err := readDataDir(t.Context(), "", datadir.Request{DataDir: dir}); err == nil {
 			t.Errorf("%s: got %+v, want an error", name, h)
-		}
-	}
-	for number, want := range map[syscall.Errno]bool{syscall.EACCES: true, syscall.ENOMEM: true, syscall.EMFILE: true, syscall.ENOENT: false} {
-		if got := isUnread(&os.PathError{Err: number}); got != want {
-			t.Errorf("%v: got %v, want %v", number, got, want)
 		}
 	}
 }

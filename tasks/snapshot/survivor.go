@@ -26,13 +26,13 @@ func Survivor() *engine.Type {
 }
 
 type survivorArgs struct {
-	Remains      []hostRemains           `play:"remains,required" doc:"The data of each host, from the results of etcd_data_dir."`
+	Remains      []hostData              `play:"remains,required" doc:"The data of each host, from the results of etcd_data_dir."`
 	Databases    map[string]hostDatabase `play:"databases" doc:"The database of each host, by its name, from the results of etcd_data_dir." default:"only the logs are compared"`
 	Host         *string                 `play:"host" doc:"The name of the host to use." default:"the one with the most data"`
 	EvenIfBehind bool                    `play:"even_if_behind" doc:"Use that host even if another one has more data, or its member was a learner." default:"false"`
 }
 
-type hostRemains struct {
+type hostData struct {
 	Host     string `play:"host"`
 	Readable bool   `play:"readable"`
 	Problem  string `play:"problem"`

@@ -31,6 +31,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
 )
 
 const (
@@ -42,15 +43,15 @@ const (
 // tryOnHost restores the snapshot into the scratch directory, runs an etcd with it and reads
 // its state. It removes the directory before it returns.
 func tryOnHost(ctx context.Context, root onhost.Root, q trialRequest) (r TrialRecord, err error) {
-	f, err := openSnapshot(ctx, root, q.Snapshot, filepath.Dir(root.Path(q.Scratch)))
+	f, err := dbfile.Open(ctx, root, q.Snapshot, filepath.Dir(root.Path(q.Scratch)))
 	if err != nil {
 		return r, err
 	}
-	defer f.close()
+	defer f.Close()
 	var c Contents
 	if q.Checked != nil {
 		c = *q.Checked
-	} else if c, err = f.inspect(ctx, q.Snapshot, q.Unhashed); err != nil {
+	} else if c, err = f.Inspect(ctx, q.Snapshot, q.Unhashed); err != nil {
 		return r, err
 	}
 	if err := checkServerFits(c.Version, q.ServerVersion); err != nil {
@@ -65,7 +66,7 @@ func tryOnHost(ctx context.Context, root onhost.Root, q trialRequest) (r TrialRe
 	if err != nil {
 		return r, err
 	}
-	err = f.restore(etcdutl.RestoreConfig{
+	err = restoreFile(f, etcdutl.RestoreConfig{
 		Name: trialName, OutputDataDir: s.data, PeerURLs: []string{s.peer},
 		InitialCluster: trialName + "=" + s.peer, InitialClusterToken: s.token,
 		SkipHashCheck: true, // it was verified above, or before
@@ -84,9 +85,9 @@ func tryOnHost(ctx context.Context, root onhost.Root, q trialRequest) (r TrialRe
 	if r, err = s.run(ctx, root, q.Etcd, startTimeout(c.Size)); err != nil {
 		return r, err
 	}
-	r.Format, r.Run, r.Snapshot, r.Size, r.SHA256 = recordFormat, q.Run, q.Snapshot, f.given, c.SHA256
+	r.Format, r.Run, r.Snapshot, r.Size, r.SHA256 = recordFormat, q.Run, q.Snapshot, f.Given, c.SHA256
 	if r.Revision != c.Revision || r.TotalKeys != c.TotalKeys {
-		return r, refuse(codeCorrupt, "%s has revision %d and %d keys, but etcd %s found revision %d and %d keys",
+		return r, dbfile.Refuse(dbfile.CodeCorrupt, "%s has revision %d and %d keys, but etcd %s found revision %d and %d keys",
 			q.Snapshot, c.Revision, c.TotalKeys, r.Etcd, r.Revision, r.TotalKeys)
 	}
 	return r, writeTrialRecord(root.Path(trialPath(q.Snapshot)), r)
@@ -99,12 +100,12 @@ func seedPractice(ctx context.Context, _ onhost.Root, m PracticeMember) (done st
 	if err := checkSpace(m.DataDir, m.Contents.Size+walSpace); err != nil {
 		return done, err
 	}
-	f, err := openSnapshot(ctx, "", m.Snapshot, "")
+	f, err := dbfile.Open(ctx, "", m.Snapshot, "")
 	if err != nil {
 		return done, err
 	}
-	defer f.close()
-	err = f.restore(etcdutl.RestoreConfig{
+	defer f.Close()
+	err = restoreFile(f, etcdutl.RestoreConfig{
 		Name: m.Name, OutputDataDir: m.DataDir, PeerURLs: []string{m.PeerURL},
 		InitialCluster: m.InitialCluster, InitialClusterToken: m.Token,
 	})
@@ -235,7 +236,7 @@ func prolongLeases(b *bbolt.Bucket) error {
 	err := b.ForEach(func(id, v []byte) error {
 		var l leasepb.Lease
 		if err := proto.Unmarshal(v, &l); err != nil {
-			return refuse(codeCorrupt, "the snapshot has an invalid lease: %v", err)
+			return dbfile.Refuse(dbfile.CodeCorrupt, "the snapshot has an invalid lease: %v", err)
 		}
 		l.TTL, l.RemainingTTL = longTerm, 0
 		v, err := proto.Marshal(&l)

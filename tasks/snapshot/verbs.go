@@ -7,6 +7,8 @@ import (
 	"net"
 
 	"github.com/etcdplay/etcdplay/tasks/onhost"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/datadir"
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
 )
 
 // Verbs lists the operations of this package that run on a host.
@@ -17,12 +19,12 @@ func Verbs() []onhost.Verb {
 		onhost.Define("snapshot-status", statusOf),
 		onhost.Define("snapshot-restore", restoreOnHost),
 		onhost.Define("snapshot-unpack", unpackSnapshot),
-		onhost.Define("snapshot-keys", extractKeys),
+		onhost.Define("snapshot-keys", dbfile.ExtractKeys),
 		onhost.Define("snapshot-trial", tryOnHost),
 		onhost.Define("snapshot-practice", seedPractice),
-		onhost.Define("data-dir", answerHoldings),
-		onhost.Define("data-dir-database", databaseOf),
-		onhost.Define("data-dir-log", logOf),
+		onhost.Define("data-dir", datadir.Read),
+		onhost.Define("data-dir-database", datadir.ReadDatabase),
+		onhost.Define("data-dir-log", datadir.ReadLog),
 	}
 }
 
@@ -47,7 +49,7 @@ func saveOnHost(ctx context.Context, root onhost.Root, q saveRequest) (Record, e
 // readPages reads all pages of a database. A member whose own database is damaged sends a
 // snapshot with a correct checksum, and reading it may crash this process.
 func readPages(_ context.Context, q pagesRequest) (c Contents, err error) {
-	err = c.readDatabase(q.File, q.Path)
+	err = c.ReadDatabase(q.File, q.Path)
 	return c, err
 }
 
@@ -56,15 +58,15 @@ func readPagesOnHost(ctx context.Context, _ onhost.Root, q pagesRequest) (Conten
 }
 
 func statusOf(ctx context.Context, root onhost.Root, q statusRequest) (a statusAnswer, err error) {
-	f, err := openSnapshot(ctx, root, q.Path, "")
+	f, err := dbfile.Open(ctx, root, q.Path, "")
 	if err != nil {
 		return a, err
 	}
-	defer f.close()
-	f.checked = q.Checked
-	if a.Contents, err = f.inspect(ctx, q.Path, q.Unhashed); err != nil || !a.Auth || q.User == "" {
+	defer f.Close()
+	f.Checked = q.Checked
+	if a.Contents, err = f.Inspect(ctx, q.Path, q.Unhashed); err != nil || !a.Auth || q.User == "" {
 		return a, err
 	}
-	a.PasswordHash, a.HasUser, err = readPasswordHash(f.path, q.User)
+	a.PasswordHash, a.HasUser, err = dbfile.ReadPasswordHash(f.Path, q.User)
 	return a, err
 }

@@ -72,7 +72,7 @@ func (p Pod) in(name string) string { return path.Join(p.Dir, name) }
 // IsServerParked reports whether this program has parked the manifest of the API server.
 func (p Pod) IsServerParked() bool { return p.ServerFile == p.in(serverParkedAs) }
 
-// files are looks at files, by kind and path.
+// files are reads of files, by kind and path.
 type files []*conn.Glance
 
 func (all files) get(what conn.GlanceKind, file string) conn.Glance {
@@ -84,8 +84,8 @@ func (all files) get(what conn.GlanceKind, file string) conn.Glance {
 	return conn.Glance{Err: fs.ErrNotExist}
 }
 
-// look reads more files in one round trip.
-func (all *files) look(ctx context.Context, r conn.Reader, more ...*conn.Glance) {
+// read reads more files in one round trip.
+func (all *files) read(ctx context.Context, r conn.Reader, more ...*conn.Glance) {
 	if len(more) > 0 {
 		conn.LookAt(ctx, r, more...)
 		*all = append(*all, more...)
@@ -102,7 +102,7 @@ func (all files) firstError() error {
 	return nil
 }
 
-func listGlances(dir string) []*conn.Glance {
+func listReads(dir string) []*conn.Glance {
 	all := []*conn.Glance{{What: conn.ReadDir, Path: dir}}
 	for _, name := range []string{
 		etcdName, parkedName, stagedName, originName, maskName, serverName, serverParkedAs, "kube-controller-manager.yaml", "kube-scheduler.yaml",
@@ -117,9 +117,9 @@ func listGlances(dir string) []*conn.Glance {
 func Find(ctx context.Context, r conn.Reader) (p Pod, err error) {
 	config, cert := &conn.Glance{What: conn.ReadFile, Path: kubeletConfig}, &conn.Glance{What: conn.Stat, Path: peerCert}
 	var seen files
-	seen.look(ctx, r, append(listGlances(usualDir), config, cert)...)
+	seen.read(ctx, r, append(listReads(usualDir), config, cert)...)
 	if p.Dir = readPodDir(config.Data); p.Dir != usualDir {
-		seen.look(ctx, r, listGlances(p.Dir)...)
+		seen.read(ctx, r, listReads(p.Dir)...)
 	}
 	if err := seen.firstError(); err != nil {
 		return p, err
@@ -178,7 +178,7 @@ func (p *Pod) findRivals(ctx context.Context, r conn.Reader, seen *files) {
 			unread = append(unread, &conn.Glance{What: conn.ReadFile, Path: info.Path})
 		}
 	}
-	seen.look(ctx, r, unread...)
+	seen.read(ctx, r, unread...)
 	p.Rivals = slices.DeleteFunc(names, func(name string) bool {
 		m, _ := Parse(string(seen.get(conn.ReadFile, name).Data)) // kubelet ignores what cannot be parsed
 		return m.Pod != etcdPod && m.Pod != serverPod
@@ -191,7 +191,7 @@ const largestManifest = 1 << 20
 // finds are the same, and belong to root.
 func findParkedByHand(ctx context.Context, r conn.Reader, seen *files, dir string) (found string) {
 	above := &conn.Glance{What: conn.ReadDir, Path: path.Dir(dir)}
-	seen.look(ctx, r, above)
+	seen.read(ctx, r, above)
 	names := []string{path.Join(dir, "."+etcdName)}
 	folders := []string{above.Path, "/root", "/tmp"}
 	for _, info := range above.Infos {
@@ -206,14 +206,14 @@ func findParkedByHand(ctx context.Context, r conn.Reader, seen *files, dir strin
 	for _, name := range names {
 		all = append(all, &conn.Glance{What: conn.Stat, Path: name})
 	}
-	seen.look(ctx, r, all...)
+	seen.read(ctx, r, all...)
 	var contents []*conn.Glance
 	for _, g := range all {
 		if i := g.Info; g.Err == nil && i.Mode.IsRegular() && i.Owner == "root" && i.Mode&0o022 == 0 && i.Size <= largestManifest {
 			contents = append(contents, &conn.Glance{What: conn.ReadFile, Path: g.Path})
 		}
 	}
-	seen.look(ctx, r, contents...)
+	seen.read(ctx, r, contents...)
 	for _, g := range contents {
 		if m, _ := Parse(string(g.Data)); m.Pod != etcdPod {
 			continue

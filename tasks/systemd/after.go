@@ -9,8 +9,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 )
 
-// A change of a unit ends with a look at it, for the task's results. Its verification follows at once, and
-// begins with that look instead of a second one.
+// A change of a unit ends with an observation of it, for the task's results. Its verification follows at once, and
+// begins with that observation instead of a second one.
 
 // afterLasts is how long it does so. The process may have been suspended in between.
 const afterLasts = 50 * time.Millisecond

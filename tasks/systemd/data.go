@@ -17,17 +17,17 @@ import (
 
 // logHeadScript prints the beginning of the first segment of a member's log in $2, for the
 // data directory $1. Both are relative to the host's root. It exits with 3 if there is a member
-// without a log, 4 if there is no member, and 5 if it lacks the permission to look.
+// without a log, 4 if there is no member, and 5 if it lacks the permission to read it.
 const logHeadScript = `for f in ".$2"/*.wal; do [ -f "$f" ] && exec head -c 4096 "$f"; done
 [ -d ".$1/member" ] && exit 3
 [ -d ".$1" ] && ! [ -x ".$1" ] && exit 5
 exit 4`
 
-// DataOf reads which member and cluster the data directory on the look's host belongs
+// DataOf reads which member and cluster the data directory on the task's host belongs
 // to. If it cannot be read, the result is unknown, not an error: one check is skipped.
 func DataOf(ctx context.Context, l engine.Look) (world.Data, error) { return dataOf(ctx, l, true) }
 
-// dataOf is DataOf. With perhapsNew, it first looks whether there is any data, which takes a round trip.
+// dataOf is DataOf. With perhapsNew, it first checks whether there is any data, which takes a round trip.
 func dataOf(ctx context.Context, l engine.Look, perhapsNew bool) (world.Data, error) {
 	if l.Cluster.DataDir == "" {
 		return world.Data{}, nil

@@ -90,7 +90,7 @@ type dropinState struct {
 	SHA256     secret.Sum  `json:"sha256"` // of the file that is there; "" if none is
 	Mode       fs.FileMode `json:"mode"`
 	Dir        bool        `json:"dir"`  // the unit's folder of drop-ins is there
-	Load       string      `json:"load"` // LoadState; "" if not looked at
+	Load       string      `json:"load"` // LoadState; "" if not observed
 	Loaded     bool        `json:"loaded"`
 	NeedReload bool        `json:"need_reload"`
 	Masked     bool        `json:"masked,omitempty"` // so systemd reads the drop-in once the unit is unmasked

@@ -44,12 +44,12 @@ func TestMaskAsksTheGuardAgain(t *testing.T) {
 // lateHold is a host whose systemd has queued the job that holds a unit, and begins it after two looks.
 type lateHold struct {
 	conn.Reader
-	looks int
+	reads int
 }
 
 func (h *lateHold) Unit(_ context.Context, name string) (conn.Unit, error) {
-	h.looks++
-	return conn.Unit{Name: name, LoadState: "loaded", ActiveState: "inactive", Held: h.looks > 2}, nil
+	h.reads++
+	return conn.Unit{Name: name, LoadState: "loaded", ActiveState: "inactive", Held: h.reads > 2}, nil
 }
 
 func TestMaskWaitsForItsHold(t *testing.T) {

@@ -17,8 +17,8 @@ import (
 // trips counts how often a host is asked.
 type trips struct {
 	conn.Reader
-	mu                   sync.Mutex
-	units, glances, rest int
+	mu                 sync.Mutex
+	units, reads, rest int
 }
 
 func (r *trips) count(n *int) {
@@ -33,7 +33,7 @@ func (r *trips) Unit(ctx context.Context, name string) (conn.Unit, error) {
 }
 
 func (r *trips) Glance(ctx context.Context, all []*conn.Glance) {
-	r.count(&r.glances)
+	r.count(&r.reads)
 	conn.LookAt(ctx, r.Reader, all...)
 }
 
@@ -52,7 +52,7 @@ func (r *trips) ReadFile(ctx context.Context, path string) ([]byte, error) {
 	return r.Reader.ReadFile(ctx, path)
 }
 
-// TestDropinTrips holds what a look at a drop-in may cost: systemd is asked once,
+// TestDropinTrips holds what an observation of a drop-in may cost: systemd is asked once,
 // and the files in one trip, or in two where drop-ins come after ours.
 func TestDropinTrips(t *testing.T) {
 	b := up(t)
@@ -74,8 +74,8 @@ func TestDropinTrips(t *testing.T) {
 			if _, err := typ.Observe(t.Context(), l, args); err != nil {
 				t.Fatal(err)
 			}
-			if r.units != 1 || r.glances != c.trips || r.rest != 0 {
-				t.Errorf("systemd was asked %d times, the files in %d trips and %d single looks; want 1, %d, 0", r.units, r.glances, r.rest, c.trips)
+			if r.units != 1 || r.reads != c.trips || r.rest != 0 {
+				t.Errorf("systemd was asked %d times, the files in %d trips and %d single looks; want 1, %d, 0", r.units, r.reads, r.rest, c.trips)
 			}
 		})
 	}

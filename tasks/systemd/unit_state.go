@@ -11,7 +11,7 @@ import (
 )
 
 type unitState struct {
-	Active     string `json:"active"` // ActiveState; "" if not looked at
+	Active     string `json:"active"` // ActiveState; "" if not observed
 	Sub        string `json:"sub"`
 	Invocation string `json:"invocation"`
 	PID        int    `json:"pid"`
@@ -114,11 +114,11 @@ func stateOf(u conn.Unit) unitState {
 }
 
 func observeUnit(ctx context.Context, l engine.Look, a unitArgs) (unitState, error) {
-	_, s, err := lookAtUnit(ctx, l, a)
+	_, s, err := observeUnitState(ctx, l, a)
 	return s, err
 }
 
-func lookAtUnit(ctx context.Context, l engine.Look, a unitArgs) (conn.Unit, unitState, error) {
+func observeUnitState(ctx context.Context, l engine.Look, a unitArgs) (conn.Unit, unitState, error) {
 	u, err := readUnit(ctx, l.Host, a.Unit)
 	return u, a.stateIn(l.Cluster, u), err
 }
@@ -141,27 +141,27 @@ func observeStart(ctx context.Context, l engine.Look, a unitArgs) (unitState, er
 		return observeUnit(ctx, l, a)
 	}
 	if !a.starts() {
-		u, s, err := lookAtUnit(ctx, l, a)
+		u, s, err := observeUnitState(ctx, l, a)
 		if err == nil && !s.satisfies(a) {
 			err = s.readSettings(ctx, l, u)
 		}
 		return s, err
 	}
 	var data world.Data
-	looked := make(chan error, 1)
+	observed := make(chan error, 1)
 	go func() {
 		var err error
 		data, err = dataOf(ctx, l, a.State == "started")
-		looked <- err
+		observed <- err
 	}()
-	u, s, err := lookAtUnit(ctx, l, a)
+	u, s, err := observeUnitState(ctx, l, a)
 	if err == nil && !s.satisfies(a) {
 		err = s.readSettings(ctx, l, u)
 	}
 	if err == nil && a.State == "restarted" && len(s.start.Argv) > 0 { // while the data is read
 		s.Next, err = readNextStart(ctx, l.Host, a.Unit, u, s.start)
 	}
-	if dataErr := <-looked; err != nil || s.satisfies(a) {
+	if dataErr := <-observed; err != nil || s.satisfies(a) {
 		return s, err
 	} else if dataErr != nil {
 		return s, dataErr

@@ -40,9 +40,9 @@ type dataDir struct {
 func (d dataDir) snapshotDir() string { return path.Join(d.dir, "member/snap") }
 func (d dataDir) database() string    { return path.Join(d.snapshotDir(), "db") }
 
-// lookAtData lists the files of the member that start runs. known is its data directory if no
+// observeData lists the files of the member that start runs. known is its data directory if no
 // setting has it.
-func lookAtData(ctx context.Context, r conn.Reader, start etcdunit.Start, known string) (dataDir, error) {
+func observeData(ctx context.Context, r conn.Reader, start etcdunit.Start, known string) (dataDir, error) {
 	d := dataDir{dir: path.Clean(known)}
 	if set, _ := start.DataDir(); path.IsAbs(set.Value) {
 		d.dir = set.Value

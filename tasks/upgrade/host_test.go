@@ -16,7 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/local"
 )
 
-// TestLater looks at a member of 3.6: its data is later than what 3.5 can read, a downgrade is
+// TestLater reads a member of 3.6: its data is later than what 3.5 can read, a downgrade is
 // begun, and 3.7 does not have one of its settings.
 func TestLater(t *testing.T) {
 	t.Parallel()

@@ -36,7 +36,7 @@ func observeCheck(ctx context.Context, l engine.Look, a checkArgs) (f findings, 
 	if err != nil {
 		return f, err
 	}
-	data, err := lookAtData(ctx, l.Host, start, l.Cluster.DataDir)
+	data, err := observeData(ctx, l.Host, start, l.Cluster.DataDir)
 	if err != nil {
 		return f, err
 	}
@@ -72,7 +72,7 @@ func repairsMembers(v *version.Version) bool {
 // default.
 const commitInterval = 100 * time.Millisecond
 
-// findData looks at what the member has stored.
+// findData reads what the member has stored.
 func (f *findings) findData(ctx context.Context, l engine.Look, a checkArgs, start etcdunit.Start, data dataDir, way []*version.Version) error {
 	db, err := readDatabase(ctx, l.Host, data.database())
 	if err == nil && !db.hasAll(a.Members) {

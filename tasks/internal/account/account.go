@@ -17,7 +17,7 @@ const script = `case $1 in *[!0-9]*) id -u "$1" >/dev/null 2>&1 || echo user ;; 
 case $2 in *[!0-9]*) getent group "$2" >/dev/null 2>&1 || grep -q "^$2:" /etc/group || echo group ;; esac`
 
 // FindMissing returns a clause such as "the user etcd does not exist" for each of the two that the host lacks.
-// It finds none in a plan that has changed the host before: that can look at files only.
+// It finds none in a plan that has changed the host before: that can read files only.
 func FindMissing(ctx context.Context, r conn.Reader, user, group string) (missing []string, err error) {
 	result, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", script, "sh", user, group}, Brief: true})
 	if errors.Is(err, engine.ErrImagined) {

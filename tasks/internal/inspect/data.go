@@ -52,8 +52,8 @@ func (h *Host) FindDataDir(ctx context.Context) {
 	}
 }
 
-// openFile is a file of the process, with looks at where it is, where the process was told to have it, and where
-// the next start would look for it. A look has no Path if that place is not known.
+// openFile is a file of the process, with reads of where it is, where the process was told to have it, and where
+// the next start would look for it. A read has no Path if that place is not known.
 type openFile struct {
 	proc.File
 	what           string
@@ -77,12 +77,12 @@ func (h *Host) ReadData(ctx context.Context) {
 
 func (h *Host) compareFiles(ctx context.Context) {
 	member := conn.Glance{What: conn.Stat, Path: path.Join(h.DataDir, "member")}
-	files, looks := h.listOpenFiles(), []*conn.Glance{&member}
+	files, reads := h.listOpenFiles(), []*conn.Glance{&member}
 	for _, f := range files {
-		looks = append(looks, &f.own, &f.now, &f.next)
+		reads = append(reads, &f.own, &f.now, &f.next)
 	}
-	if looks = slices.DeleteFunc(looks, func(g *conn.Glance) bool { return !path.IsAbs(g.Path) }); len(looks) > 0 {
-		conn.LookAt(ctx, h.reader, looks...)
+	if reads = slices.DeleteFunc(reads, func(g *conn.Glance) bool { return !path.IsAbs(g.Path) }); len(reads) > 0 {
+		conn.LookAt(ctx, h.reader, reads...)
 	}
 	h.NoData = errors.Is(member.Err, fs.ErrNotExist)
 	for _, f := range files {
@@ -105,13 +105,13 @@ func (h *Host) listOpenFiles() (all []*openFile) {
 	}
 	now, _ := h.Now.DataDir()
 	add := func(what string, f proc.File, place func(s etcdunit.Start, dir string) string) {
-		look := func(file string) conn.Glance { return conn.Glance{What: conn.Stat, Path: file} }
-		o := &openFile{File: f, what: what, own: look(p.HostPath(f.Path))}
+		stat := func(file string) conn.Glance { return conn.Glance{What: conn.Stat, Path: file} }
+		o := &openFile{File: f, what: what, own: stat(p.HostPath(f.Path))}
 		if now.Value != "" {
-			o.now = look(place(h.Now, now.Value))
+			o.now = stat(place(h.Now, now.Value))
 		}
 		if next != "" {
-			o.next = look(place(h.Next, next))
+			o.next = stat(place(h.Next, next))
 		}
 		all = append(all, o)
 	}

@@ -25,13 +25,13 @@ type State struct {
 
 // Read reads the states of several paths in one round trip. of is Of, or a function around it.
 func Read(ctx context.Context, r conn.Reader, of func(conn.Info, error) (State, error), paths ...string) ([]State, error) {
-	var glances []*conn.Glance
+	var reads []*conn.Glance
 	for _, p := range paths {
-		glances = append(glances, &conn.Glance{What: conn.Stat, Path: p})
+		reads = append(reads, &conn.Glance{What: conn.Stat, Path: p})
 	}
-	conn.LookAt(ctx, r, glances...)
+	conn.LookAt(ctx, r, reads...)
 	var all []State
-	for _, g := range glances {
+	for _, g := range reads {
 		s, err := of(g.Info, g.Err)
 		if err != nil {
 			return nil, err

@@ -14,11 +14,11 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 )
 
-// facts is a part of the script's output: the rest of each line, by its first word.
-type facts map[string][]string
+// observation is a part of the script's output: the rest of each line, by its first word.
+type observation map[string][]string
 
-func parseFacts(text string) facts {
-	f := facts{}
+func parseObservation(text string) observation {
+	f := observation{}
 	for line := range strings.SplitSeq(text, "\n") {
 		key, rest, _ := strings.Cut(line, " ")
 		f[key] = append(f[key], rest)
@@ -26,17 +26,17 @@ func parseFacts(text string) facts {
 	return f
 }
 
-func (f facts) first(key string) string { return cmp.Or(f[key]...) }
+func (f observation) first(key string) string { return cmp.Or(f[key]...) }
 
 func parseHost(printed string) Host {
 	parts := strings.Split(printed, "\nprocess ")
-	host := parseFacts(parts[0])
+	host := parseObservation(parts[0])
 	h := Host{Complete: host["complete"] != nil}
 	for _, part := range parts[1:] {
 		for _, root := range host["root"] { // a sandbox puts it before paths, also within values
 			part = strings.NewReplacer(root+"/", "/", root, "/").Replace(part)
 		}
-		if p, ok := parseProcess(host, parseFacts("process "+part)); ok {
+		if p, ok := parseProcess(host, parseObservation("process "+part)); ok {
 			h.Processes = append(h.Processes, p)
 		}
 	}
@@ -48,7 +48,7 @@ func parseHost(printed string) Host {
 var etcdName = lazyregexp.New(`^etcd([._-]?v?[0-9].*)?$`)
 
 // parseProcess returns false for a process that is no server of etcd.
-func parseProcess(host, f facts) (p Process, ok bool) {
+func parseProcess(host, f observation) (p Process, ok bool) {
 	// The ID, and then the fields of proc_pid_stat(5) from the third on.
 	stat := strings.Fields(f.first("process"))
 	const state, start = 1, 20
@@ -117,7 +117,7 @@ func findUnit(tops, cgroups []string) string {
 	return ""
 }
 
-func (p *Process) setFiles(f facts) {
+func (p *Process) setFiles(f observation) {
 	files := map[string]File{} // by descriptor, or "exe" and "cwd"
 	for _, line := range f["link"] {
 		name, target, _ := strings.Cut(line, " ")
@@ -163,7 +163,7 @@ func (p *Process) setFiles(f facts) {
 	}
 }
 
-func (p *Process) setSockets(f facts, bigEndian bool) {
+func (p *Process) setSockets(f observation, bigEndian bool) {
 	for _, text := range f["listens"] {
 		p.Listeners = append(p.Listeners, ParseAddress(text, bigEndian))
 	}

@@ -90,7 +90,7 @@ func List(ctx context.Context, r conn.Reader) (Host, error) {
 	return parseHost(printed), nil
 }
 
-// String names the process as the place of a fact.
+// String names the process as the place of a value.
 func (p Process) String() string { return "process " + strconv.Itoa(p.PID) }
 
 // BelongsTo reports whether a unit has started the process, and ends it when it is stopped.

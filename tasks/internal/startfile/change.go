@@ -102,7 +102,7 @@ func (s *Set) pairs() []pair {
 	return lists.Filter(all, func(p pair) bool { return p.key != nil && p.public != nil })
 }
 
-// findHalves looks at the files that share a key with the new content. Those that the run has staged take the place
+// findHalves reads the files that share a key with the new content. Those that the run has staged take the place
 // of the old ones.
 func (c *Change) findHalves(ctx context.Context, l engine.Look) error {
 	all := c.after.pairs()

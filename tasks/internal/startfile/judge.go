@@ -53,7 +53,7 @@ func FindBroken(ctx context.Context, r conn.Reader, start etcdunit.Start, versio
 		return f == s.TokenKey || f == s.TokenPublicKey || f.Content == pki.Revocations
 	})
 	if s.load(ctx, engine.Look{}, r, files) != nil {
-		return nil // the other facts still count
+		return nil // the other observations still count
 	}
 	return s.findUnusable()
 }
@@ -102,7 +102,7 @@ func (s *Set) judgeTokenKey() []string {
 	return nil
 }
 
-// Compare returns what gets worse if the member on the look's host changes from one set to another: a file that it
+// Compare returns what gets worse if the member on the task's host changes from one set to another: a file that it
 // cannot use, or who is locked out. What is wrong already does not count, so that it can be mended step by step.
 func Compare(ctx context.Context, l engine.Look, before, after *Set) ([]string, error) {
 	if before.describe() == after.describe() && (before.Version == after.Version || after.revocations() == nil) {

@@ -1,0 +1,67 @@
+package etcd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+)
+
+// precheckAdd compares the data of the voters that stay, since the new member copies the leader's. Afterwards
+// the copy would outvote the others. Lost writes are left to the guard, which knows them from each survey.
+func precheckAdd(ctx context.Context, l engine.Look, a AddArgs, w *world.World) error {
+	if err := access.PrecheckRoot(ctx, l, a, w); err != nil {
+		return err
+	}
+	staying := w.Cluster
+	if staying.Members = access.ListLiveVoters(staying); len(staying.Members) < 2 {
+		return nil
+	}
+	name := "source"
+	for _, m := range staying.Members {
+		name += " " + m.ID
+	}
+	return access.CheckOnce(l, name, func() error {
+		acc, err := access.New(l, a.Reach)
+		if err != nil {
+			return err
+		}
+		h, err := acc.CompareHashes(ctx, staying)
+		if err != nil {
+			return nil // the proof at the end of a playbook compares again
+		}
+		return judgeSource(h, staying).Err()
+	})
+}
+
+// judgeSource is Q21 by the hashes of the voters in c: the leader has the data that most of them have.
+func judgeSource(h *access.Hashes, c world.Cluster) world.Verdict {
+	answered := access.Hashes{By: h.By}
+	if len(h.By) < 2 || answered.AllEqual() || !h.IsComparable() {
+		return world.Verdict{}
+	}
+	odd := answered.Outliers()
+	q := world.Check{
+		ID: "Q21",
+		Text: fmt.Sprintf("%s have different data (HashKV at revision %d), and the new member could get the wrong data",
+			strings.Join(access.MemberLabels(c, h.ListAnswered()), " and "), h.Revision),
+		Help: "stop the clients that write, and find out which member has the right data. Save that one " +
+			"(" + advice.Run("snapshot-v3", "node=HOST") + "), and restore its snapshot (restore-v3)",
+	}
+	if odd == nil {
+		return world.Verdict{Checks: []world.Check{q}}
+	}
+	right := slices.DeleteFunc(h.ListAnswered(), func(id string) bool { return slices.Contains(odd, id) })
+	if len(right) == 0 || slices.Contains(right, c.Leader) {
+		return world.Verdict{}
+	}
+	q.Text = fmt.Sprintf("the data of %s differs from that of the others (HashKV at revision %d), and the new member could get it",
+		strings.Join(access.MemberLabels(c, odd), " and "), h.Revision)
+	q.Help = "first let one of the others lead: " + c.AdviseLeader(*c.Member(right[0]))
+	return world.Verdict{Checks: []world.Check{q}}
+}

@@ -1,0 +1,142 @@
+package access
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/textfile"
+)
+
+// ReadCredential reads a file that the inventory names in a tls or an auth block. It
+// removes a byte order mark and converts UTF-16, which some editors write. Except in a
+// password, it also removes spaces around lines, which copies from YAML have. arg is the name
+// of the argument, for errors.
+func ReadCredential(arg, path string) ([]byte, error) {
+	return textfile.ReadCredential(arg, path)
+}
+
+// CheckCredentials is nil if the certificates and the password that the inventory names
+// can be read and used.
+func CheckCredentials(c engine.Cluster) error {
+	if _, err := ClientTLS(c.TLS); err != nil {
+		return err
+	}
+	_, err := Password(c.Auth)
+	return err
+}
+
+// ClientTLS reads the client's certificates. It is nil if the inventory has none.
+func ClientTLS(files engine.TLS) (*tls.Config, error) {
+	if files == (engine.TLS{}) {
+		return nil, nil
+	}
+	c := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: files.ServerName}
+	if files.CAFile != "" {
+		roots, err := pki.ReadChain("ca_file", files.CAFile)
+		if err != nil {
+			return nil, fmt.Errorf("client certificates: %w", err)
+		}
+		c.RootCAs = roots.Pool()
+	}
+	switch {
+	case files.CertFile == "" && files.KeyFile == "":
+		return c, nil
+	case files.CertFile == "" || files.KeyFile == "":
+		return nil, errors.New("client certificates: cert_file and key_file are required together, but only one of them is given")
+	}
+	pair, err := ReadPair(files.CertFile, files.KeyFile)
+	if err != nil {
+		return nil, fmt.Errorf("client certificates: %w", err)
+	}
+	// The certificate is sent whatever authorities the server accepts: its refusal says
+	// more than a missing certificate.
+	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return pair, nil }
+	return c, nil
+}
+
+// ReadPair reads the client's certificate and its key.
+func ReadPair(certFile, keyFile string) (*tls.Certificate, error) {
+	chain, err := pki.ReadChain("cert_file", certFile)
+	if err != nil {
+		return nil, err
+	}
+	key, err := pki.ReadKey("key_file", keyFile)
+	if err != nil {
+		return nil, err
+	}
+	if !pki.IsSameKey(key.Public(), chain[0].PublicKey) {
+		return nil, fmt.Errorf("the key in %s (key_file) does not match the certificate in %s (cert_file)", keyFile, certFile)
+	}
+	return chain.WithKey(key), nil
+}
+
+// Password reads the password of etcd's user. It is "" without a user.
+func Password(auth engine.Auth) (string, error) {
+	switch {
+	case auth.Username == "":
+		return "", nil
+	case auth.PasswordEnv != "":
+		p, ok := os.LookupEnv(auth.PasswordEnv)
+		if !ok || p == "" {
+			return "", fmt.Errorf("the password of etcd's user %s is read from the environment variable %s, which is not set", auth.Username, auth.PasswordEnv)
+		}
+		return p, nil
+	case auth.PasswordFile != "":
+		text, err := ReadCredential("password_file", auth.PasswordFile)
+		if err != nil {
+			return "", fmt.Errorf("the password of etcd's user %s: %w", auth.Username, err)
+		}
+		p := strings.TrimRight(string(text), "\r\n")
+		switch {
+		case p == "":
+			return "", fmt.Errorf("the password of etcd's user %s is read from %s, which is empty", auth.Username, auth.PasswordFile)
+		case strings.ContainsRune(p, 0):
+			return "", fmt.Errorf("the password of etcd's user %s: %s (password_file) contains NUL bytes, like UTF-16 without a byte order mark; save it as UTF-8", auth.Username, auth.PasswordFile)
+		}
+		return p, nil
+	}
+	return "", fmt.Errorf("the inventory has etcd's user %s, but neither password_env nor password_file", auth.Username)
+}
+
+// LoginRefused is the error of a login that etcd refused; said is etcd's text. It points
+// out unusual characters of the password, such as a space at the end. They are sent as
+// they are, because they can belong to the password.
+func LoginRefused(auth engine.Auth, password, said string, err error) error {
+	source := "password_file (" + auth.PasswordFile + ")"
+	if auth.PasswordEnv != "" {
+		source = "password_env (" + auth.PasswordEnv + ")"
+	}
+	text := "etcd refuses the login of its user " + auth.Username + " (" + said + "): check username and " + source
+	if odd := describeOddities(password); odd != "" {
+		text += "; the password in " + source + " " + odd
+	}
+	return &credentialError{text: text, err: err}
+}
+
+// describeOddities says what is unusual in a password, as a predicate. It is "" if
+// nothing is.
+func describeOddities(password string) string {
+	switch {
+	case strings.ContainsAny(password, "\r\n"):
+		return "has several lines"
+	case strings.TrimRight(password, " ") != password:
+		return "ends with a space"
+	case strings.TrimLeft(password, " ") != password:
+		return "begins with a space"
+	case strings.TrimSpace(password) != password:
+		return "begins or ends with a tab or another invisible character"
+	}
+	return ""
+}
+
+// CredentialsRefused reports whether err is a refused certificate, of either side, or a
+// refused user of etcd.
+func CredentialsRefused(err error) bool {
+	var refusal *credentialError
+	return errors.As(err, &refusal)
+}

@@ -1,0 +1,67 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+)
+
+// A plan asks the live cluster here for what a later task needs. What cannot be asked, because a member
+// does not answer, is left to the guards and to the task.
+
+// passed is remembered under the name of a check that has passed during this command.
+type passed struct{}
+
+// CheckOnce calls check unless one of this name has passed.
+func CheckOnce(l engine.Look, name string, check func() error) error {
+	if _, has := memo.Get[passed](l.Kept, name); has {
+		return nil
+	}
+	err := check()
+	if err == nil {
+		memo.Put(l.Kept, name, passed{})
+	}
+	return err
+}
+
+// ListLiveVoters returns the voters of a plan's model that served when the plan began.
+func ListLiveVoters(c world.Cluster) []world.Member {
+	return slices.DeleteFunc(c.Complete(), func(m world.Member) bool { return m.Endpoint == "" })
+}
+
+// RequireRoot returns an error that wraps conn.ErrRefused if authentication is on and this program's
+// user lacks the role root. c is the model of a plan.
+func RequireRoot(ctx context.Context, l engine.Look, r Reach, c world.Cluster) error {
+	voters := ListLiveVoters(c)
+	if len(voters) == 0 || l.Cluster.API == 2 || l.Cluster.Auth.Username == "" && !l.Cluster.TLS.HasCertificate() {
+		return nil // without credentials, members that serve this program have no authentication
+	}
+	return CheckOnce(l, "root", func() error {
+		a, err := New(l, r)
+		if err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
+		defer cancel()
+		// etcd checks the role first, and then refuses a future revision without any work.
+		err = a.ReadFrom(ctx, voters[0].Endpoint, func(c *Client) error {
+			_, err := c.Maintain().HashKV(c.RequestCtx, voters[0].Endpoint, math.MaxInt64)
+			return err
+		})
+		if errors.Is(err, conn.ErrRefused) {
+			return err
+		}
+		return nil
+	})
+}
+
+// PrecheckRoot is the Precheck of the types whose requests need the role root.
+func PrecheckRoot[A interface{ ReachArgs() Reach }](ctx context.Context, l engine.Look, a A, w *world.World) error {
+	return RequireRoot(ctx, l, a.ReachArgs(), w.Cluster)
+}

@@ -1,0 +1,259 @@
+package auth
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/clientcert"
+	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+)
+
+func UserType() *engine.Type {
+	return defineDeclared(engine.Spec[userArgs, userState, declaredResults]{
+		Name: "etcd_user",
+		Doc: "Declares a user of etcd with its password and its roles. The password is compared by a login. While authentication " +
+			"is off, etcd allows none, so a user that exists keeps its password. The user that etcdplay logs in as cannot be " +
+			"deleted, lose the role root, or get another password than the inventory's.",
+		Example: `variable "password" {
+  type      = string
+  sensitive = true
+}
+
+task "etcd_user" "patroni" {
+  name     = "patroni"
+  password = var.password
+  roles    = ["patroni"]
+}`,
+		Declares: []string{"name"}, Surveyed: true,
+		Check: checkUser, Plan: planUser, Guard: guardUser,
+		Precheck: func(ctx context.Context, l engine.Look, a userArgs, w *world.World) error {
+			if err := a.checkLogin(ctx, l); err != nil {
+				return err
+			}
+			return access.PrecheckRoot(ctx, l, a, w)
+		},
+	})
+}
+
+// maxPassword is how many bytes bcrypt takes.
+const maxPassword = 72
+
+type userArgs struct {
+	Name     string   `play:"name,required,nosecret" doc:"The name of the user."`
+	Password *string  `play:"password,secret" default:"none for a new user, which then logs in with a certificate; else left as it is" doc:"Its password. It must be sensitive."`
+	Roles    []string `play:"roles,nosecret" default:"left as they are" doc:"Its roles. All others are revoked."`
+	Presence
+	access.Reach
+}
+
+type userState struct {
+	jwtLogins
+	Exists  bool     `json:"exists"`
+	Roles   []string `json:"roles"`
+	Missing []string `json:"missing"` // the declared roles that do not exist
+	Login   login    `json:"login"`
+}
+
+// login is what came of a login with the declared password; "" if there was none.
+type login string
+
+const (
+	loginAccepted login = "accepted"
+	loginRefused  login = "refused"
+	loginOff      login = "off"         // authentication is off
+	loginNever    login = "certificate" // the user was created without a password
+)
+
+func (a userArgs) subject() (kind, name string) { return "user", a.Name }
+
+// losesRoot reports whether the user is declared not to have the role root.
+func (a userArgs) losesRoot() bool {
+	return a.isAbsent() || a.Roles != nil && !slices.Contains(a.Roles, root)
+}
+
+func checkUser(a userArgs) error {
+	switch {
+	case a.Name == "":
+		return &engine.ArgError{Arg: "name", Text: "The name of a user cannot be empty."}
+	case a.Name == root && a.losesRoot():
+		return &engine.ArgError{Arg: "name", Text: `Authentication needs the user root with the role root. Keep the user, with roles = ["root"].`}
+	case a.isAbsent() && (a.Password != nil || a.Roles != nil):
+		return &engine.ArgError{Arg: "state", Text: "A user that is absent has no password and no roles. Remove these, or state."}
+	case slices.Contains(a.Roles, ""):
+		return &engine.ArgError{Arg: "roles", Text: "The name of a role cannot be empty."}
+	case a.Password != nil && (*a.Password == "" || len(*a.Password) > maxPassword):
+		return &engine.ArgError{Arg: "password", Text: "A password has 1 to 72 bytes. For a user that logs in with a certificate, remove password."}
+	}
+	return a.CheckAPI()
+}
+
+func (a userArgs) read(c *access.Client) (s userState, err error) {
+	user, err := c.UserGet(c.RequestCtx, a.Name)
+	if s.Exists = err == nil; s.Exists {
+		s.Roles = user.Roles
+	} else if ignoreMissing(err) != nil {
+		return s, err
+	}
+	for _, role := range a.Roles {
+		if role == root || slices.Contains(s.Roles, role) { // root is granted also if nobody has created it
+			continue
+		}
+		if _, err := c.RoleGet(c.RequestCtx, role); ignoreMissing(err) != nil {
+			return s, err
+		} else if err != nil {
+			s.Missing = append(s.Missing, role)
+		}
+	}
+	if !s.Exists || a.Password == nil {
+		return s, nil
+	}
+	_, err = pb.NewAuthClient(c.ActiveConnection()).Authenticate(c.RequestCtx, &pb.AuthenticateRequest{Name: a.Name, Password: *a.Password})
+	switch known := rpctypes.Error(err); {
+	case err == nil:
+		s.Login = loginAccepted
+	case known == rpctypes.ErrAuthFailed:
+		s.Login = loginRefused
+	case known == rpctypes.ErrAuthNotEnabled:
+		s.Login = loginOff
+	case strings.Contains(rpctypes.ErrorDesc(err), "no password user"): // it has no code of its own
+		s.Login = loginNever
+	default:
+		return s, err
+	}
+	return s, nil
+}
+
+func (a userArgs) edits(s userState) (edits []edit) {
+	add := func(text string, send func(context.Context, *clientv3.Client) error) {
+		edits = append(edits, edit{text, send})
+	}
+	switch {
+	case a.isAbsent() && s.Exists:
+		add("delete", func(ctx context.Context, c *clientv3.Client) error {
+			return ignoreMissing(errorOf(c.UserDelete(ctx, a.Name)))
+		})
+	case !a.isAbsent() && !s.Exists:
+		text := map[bool]string{true: "create without a password", false: "create"}[a.Password == nil]
+		add(text, func(ctx context.Context, c *clientv3.Client) error {
+			return errorOf(c.UserAddWithOptions(ctx, a.Name, ptr.Or(a.Password, ""), &clientv3.UserAddOptions{NoPassword: a.Password == nil}))
+		})
+	case s.Login == loginRefused, s.Login == loginNever:
+		add("change the password", func(ctx context.Context, c *clientv3.Client) error {
+			return errorOf(c.UserChangePassword(ctx, a.Name, *a.Password))
+		})
+	}
+	for i, role := range a.Roles {
+		if !slices.Contains(s.Roles, role) && !slices.Contains(a.Roles[:i], role) {
+			add("grant role "+role, func(ctx context.Context, c *clientv3.Client) error {
+				return errorOf(c.UserGrantRole(ctx, a.Name, role))
+			})
+		}
+	}
+	for _, role := range s.Roles {
+		if a.Roles != nil && !slices.Contains(a.Roles, role) {
+			add("revoke role "+role, func(ctx context.Context, c *clientv3.Client) error {
+				return errorOf(c.UserRevokeRole(ctx, a.Name, role))
+			})
+		}
+	}
+	return edits
+}
+
+func planUser(p engine.Planning, a userArgs, s userState) (engine.Planned, declaredResults) {
+	s.Roles = slices.DeleteFunc(slices.Clone(s.Roles), func(role string) bool { // a role that is deleted is also revoked
+		exists, declared := p.World.Roles[role]
+		return declared && !exists
+	})
+	planned, r := planDeclared(p, a, s)
+	switch comparedLater := p.World.Authenticates && a.Password != nil; {
+	case comparedLater && a.Roles == nil && (s.Login == loginOff || !p.Observed), comparedLater && s.Login == loginOff && !planned.Needed:
+		planned = engine.Planned{
+			Needed: true, Summary: "user " + a.Name + ": set the password, unless it is accepted",
+			Action: engine.Action{Do: "set etcd's user", Whom: a.Name}, Unknown: []string{"changed"},
+		}
+	case s.Login == loginOff && !comparedLater:
+		planned.Summary += "; its password cannot be compared while authentication is off, and stays"
+	}
+	return planned, r
+}
+
+func guardUser(_ string, a userArgs, s userState, w *world.World) (v world.Verdict) {
+	refuse := func(id, text, help string) { v.Checks = append(v.Checks, world.Check{ID: id, Text: text, Help: help}) }
+	for _, role := range a.Roles {
+		exists, declared := w.Roles[role]
+		if !exists && (declared || slices.Contains(s.Missing, role) && !w.Roles[""] && !w.Cluster.Vague) {
+			refuse("role-exists", fmt.Sprintf("user %s would get the role %s, which does not exist", a.Name, role), "declare the role with a task of type etcd_role before this one")
+		}
+	}
+	if s.Login == loginNever {
+		refuse("has-password", fmt.Sprintf("user %s was created without a password, and etcd cannot give it one", a.Name), `delete the user first, with state = "absent"`)
+	}
+	if a.Password != nil && (!s.Exists || s.Login == loginRefused) && mixesPasswordFormats(w.Cluster) {
+		v.Checks = append(v.Checks, sameRelease)
+	}
+	return v
+}
+
+// sameRelease refuses to store a password if mixesPasswordFormats.
+var sameRelease = world.Check{
+	ID: "same-release", Text: "some members run etcd 3.4 and some a later release, so those of 3.4 would store an empty password", Help: "finish the upgrade first",
+}
+
+func mixesPasswordFormats(c world.Cluster) bool {
+	isNewer := func(m world.Member) bool { return m.Version != "" && world.Release(m.Version) != "3.4.0" }
+	return c.LowestRelease() == "3.4.0" && slices.ContainsFunc(c.Members, isNewer)
+}
+
+func (a userArgs) checkLogin(ctx context.Context, l engine.Look) error {
+	names, err := listLoginNames(ctx, l)
+	if err != nil || !slices.Contains(names, a.Name) {
+		return err
+	}
+	own := a.Name
+	password, err := access.Password(l.Cluster.Auth)
+	check := world.Check{ID: "keeps-login", Help: "to change this user, let the inventory name another one that has the role root"}
+	switch {
+	case err != nil:
+		return err
+	case a.losesRoot():
+		check.Text = "etcdplay logs in as " + own + ", and would be locked out without this user and its role root"
+	case password != "" && a.Password != nil && *a.Password != password:
+		check.Text = "etcdplay logs in as " + own + ", and would be locked out by another password than the inventory's"
+	default:
+		return nil
+	}
+	return world.Verdict{Checks: []world.Check{check}}.Err()
+}
+
+// listLoginNames returns the users that etcd takes this program for: each host may have a certificate with
+// another name.
+func listLoginNames(ctx context.Context, l engine.Look) (names []string, err error) {
+	c := l.Cluster
+	switch {
+	case c.Auth.Username != "":
+		return []string{c.Auth.Username}, nil
+	case c.TLS.OnHosts:
+		for _, found := range clientcert.Of(l).ReadAll(ctx) {
+			if found.Chain != nil {
+				names = append(names, found.Chain[0].Subject.CommonName)
+			}
+		}
+		return names, ctx.Err()
+	case c.TLS.CertFile == "":
+		return nil, nil
+	}
+	pair, err := access.ReadPair(c.TLS.CertFile, c.TLS.KeyFile)
+	if err != nil {
+		return nil, err
+	}
+	return []string{pair.Leaf.Subject.CommonName}, nil
+}

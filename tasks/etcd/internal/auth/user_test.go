@@ -1,0 +1,54 @@
+package auth
+
+import (
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/json"
+	"os"
+	"testing"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/signing"
+	"github.com/etcdplay/etcdplay/engine/world"
+)
+
+func TestOperatorKeepsLogin(t *testing.T) {
+	t.Setenv("OPS_PASSWORD", "of-ops")
+	byPassword := engine.Cluster{Auth: engine.Auth{Username: "etcd", PasswordEnv: "OPS_PASSWORD"}}
+	own, err := signing.Pair{}.Issue(&x509.Certificate{Subject: pkix.Name{CommonName: "etcd"}}, signing.KindLike(nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := t.TempDir() + "/client.pem"
+	if err := os.WriteFile(file, append(signing.Encode(own.Cert), signing.EncodeKey(own.Key)...), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	byCertificate := engine.Cluster{TLS: engine.TLS{CertFile: file, KeyFile: file}}
+	for _, test := range []struct {
+		login   engine.Cluster
+		args    userArgs
+		refused bool
+	}{
+		{byPassword, userArgs{Name: "etcd", Presence: Presence{new("absent")}}, true},
+		{byPassword, userArgs{Name: "etcd", Roles: []string{}}, true},
+		{byPassword, userArgs{Name: "etcd", Password: new("other")}, true},
+		{byPassword, userArgs{Name: "etcd", Password: new("of-ops"), Roles: []string{"app", "root"}}, false},
+		{byPassword, userArgs{Name: "root", Password: new("other")}, false},
+		{byCertificate, userArgs{Name: "etcd", Roles: []string{"app"}}, true},
+		{byCertificate, userArgs{Name: "etcd", Password: new("other")}, false},
+	} {
+		if err := test.args.checkLogin(t.Context(), engine.Look{Cluster: test.login}); (err != nil) != test.refused {
+			text, _ := json.Marshal(test.args)
+			t.Errorf("%s: got %v", text, err)
+		}
+	}
+}
+
+func TestNoPasswordDuringUpgrade(t *testing.T) {
+	for other, ok := range map[string]bool{"3.4.30": true, "3.5.35": false} {
+		w := &world.World{Cluster: world.Cluster{Members: []world.Member{{Version: "3.4.23"}, {Version: other}}}}
+		if v := guardUser("", userArgs{Name: "app", Password: new("first")}, userState{}, w); v.OK() != ok {
+			t.Errorf("3.4 beside %s: got %v", other, v.Err())
+		}
+	}
+}

@@ -1,0 +1,271 @@
+//go:build !companion
+
+package datadir
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/client/pkg/v3/fileutil"
+	"go.etcd.io/etcd/server/v3/storage/wal"
+	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
+	"go.etcd.io/raft/v3/raftpb"
+	"go.uber.org/zap"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
+)
+
+// raftLog is a write-ahead log from its newest committed snapshot on, without the data of its entries.
+// Package wal would read the files twice for that, and keep all data in memory.
+type raftLog struct {
+	metadata []byte
+	commit   uint64
+	from     *walpb.Snapshot   // nil if there is none
+	later    []*walpb.Snapshot // that are not known to be committed
+	entries  []logEntry
+	changes  map[logEntry][]byte // the data of the entries that change the members
+	names    map[string]string   // that members have published, by their ID
+}
+
+type logEntry struct {
+	term, index uint64
+	file        int32 // its position in the log
+	mayWrite    bool  // it may raise the revision
+}
+
+// logFile is a file of the log. It notes in current that it is being read.
+type logFile struct {
+	fileutil.FileReader
+	position int32
+	first    uint64 // the index in its name
+	current  *int32
+	ahead    *bufio.Reader // of all files: the decoder itself reads 4 KiB at a time
+}
+
+func (f logFile) Read(b []byte) (int, error) {
+	if *f.current != f.position {
+		*f.current = f.position
+		f.ahead.Reset(f.FileReader)
+	}
+	return f.ahead.Read(b)
+}
+
+// readRaftLog verifies the checksums of all files of a log. Its last record may be incomplete.
+func readRaftLog(dir string) (l raftLog, err error) {
+	names, err := os.ReadDir(dir)
+	if err != nil {
+		return l, err
+	}
+	var files []fileutil.FileReader
+	var opened []*os.File
+	current, ahead := int32(-1), bufio.NewReaderSize(nil, 64<<10)
+	for _, name := range names {
+		var sequence, first uint64
+		if _, err := fmt.Sscanf(name.Name(), "%016x-%016x.wal", &sequence, &first); err != nil || filepath.Ext(name.Name()) != ".wal" {
+			continue
+		}
+		f, err := os.Open(filepath.Join(dir, name.Name()))
+		if errors.Is(err, fs.ErrNotExist) && len(files) == 0 {
+			continue // a running etcd removes the oldest
+		}
+		if err != nil {
+			return l, err
+		}
+		defer f.Close() // nothing was written
+		opened = append(opened, f)
+		files = append(files, logFile{fileutil.NewFileReader(f), int32(len(files)), first, &current, ahead})
+	}
+	if len(files) == 0 {
+		return l, wal.ErrFileNotFound
+	}
+	if l.decode(&intactLog{files: files}, &current) != nil { // etcd's decoder tells a torn end from damage
+		for _, f := range opened {
+			if _, err := f.Seek(0, io.SeekStart); err != nil {
+				return l, err
+			}
+		}
+		l, current = raftLog{}, -1
+		if err := l.decode(wal.NewDecoder(files...), &current); err != nil {
+			return l, err
+		}
+	}
+	if l.from == nil {
+		l.from, err = &walpb.Snapshot{}, wal.ErrSnapshotNotFound
+	}
+	w, openErr := wal.OpenForRead(zap.NewNop(), dir, l.from) // it checks that no file is missing
+	if openErr != nil {
+		return l, openErr
+	}
+	_ = w.Close() // nothing was written
+	if err != nil {
+		return l, err
+	}
+	var begin int32 // etcd reads from this file on
+	for _, f := range files {
+		if f := f.(logFile); f.first <= l.from.GetIndex() {
+			begin = f.position
+		}
+	}
+	return l, l.dropReplaced(begin)
+}
+
+// recordDecoder is the part of wal.Decoder that is used here. The data of a record lasts until the next one is decoded.
+type recordDecoder interface {
+	Decode(*walpb.Record) error
+	LastCRC() uint32
+	UpdateCRC(uint32)
+}
+
+// intactLog decodes all records in one buffer. etcd's decoder makes two copies of each, which takes most of its time.
+type intactLog struct {
+	files []fileutil.FileReader
+	buf   []byte
+	crc   uint32
+}
+
+var errNotIntact = errors.New("a record is incomplete, damaged or very large")
+
+func (d *intactLog) LastCRC() uint32      { return d.crc }
+func (d *intactLog) UpdateCRC(crc uint32) { d.crc = crc }
+
+func (d *intactLog) Decode(r *walpb.Record) error {
+	const dataField, largest = 3, 64 << 20
+	for ; len(d.files) > 0; d.files = d.files[1:] {
+		var frame uint64 // the size in 56 bits; with the highest bit, the padding above them
+		if err := binary.Read(d.files[0], binary.LittleEndian, &frame); err != nil && err != io.EOF {
+			return errNotIntact
+		} else if frame == 0 {
+			continue
+		}
+		size, padding := frame<<8>>8, (frame>>56&7)*(frame>>63)
+		if size > largest {
+			return errNotIntact
+		}
+		d.buf = slices.Grow(d.buf[:0], int(size+padding))[:size+padding]
+		if _, err := io.ReadFull(d.files[0], d.buf); err != nil || unmarshalInPlace(d.buf[:size], r, dataField, &r.Data) != nil {
+			return errNotIntact
+		}
+		if r.GetType() == wal.CrcType {
+			return nil
+		}
+		d.crc = crc32.Update(d.crc, crc32.MakeTable(crc32.Castagnoli), r.Data)
+		return r.Validate(d.crc)
+	}
+	return io.EOF
+}
+
+// unmarshalInPlace is proto.Unmarshal. If the field of data comes last, that is not copied.
+func unmarshalInPlace(b []byte, m proto.Message, field protowire.Number, data *[]byte) error {
+	content := dbfile.FieldOf(b, field)
+	if len(content) == 0 || &content[len(content)-1] != &b[len(b)-1] {
+		return proto.Unmarshal(b, m)
+	}
+	err := proto.Unmarshal(b[:len(b)-protowire.SizeTag(field)-protowire.SizeBytes(len(content))], m)
+	*data = content
+	return err
+}
+
+// decode reads all records. file is the position of the file that the last one came from.
+func (l *raftLog) decode(d recordDecoder, file *int32) error {
+	l.changes, l.names = map[logEntry][]byte{}, map[string]string{}
+	for r := new(walpb.Record); ; {
+		switch err := d.Decode(r); {
+		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+			return nil
+		case err != nil:
+			return err
+		}
+		switch r.GetType() {
+		case wal.EntryType:
+			const dataField = 4
+			e := new(raftpb.Entry)
+			if err := unmarshalInPlace(r.Data, e, dataField, &e.Data); err != nil {
+				return err
+			}
+			l.entries = append(l.entries, logEntry{e.GetTerm(), e.GetIndex(), *file, e.GetType() == 0 && mayRaiseRevision(e.GetData())})
+			if e.GetType() == raftpb.EntryConfChange {
+				l.changes[l.entries[len(l.entries)-1]] = bytes.Clone(e.GetData())
+			}
+			l.noteName(e.GetData())
+		case wal.StateType:
+			l.commit = wal.MustUnmarshalState(r.Data).GetCommit()
+			l.advance()
+		case wal.SnapshotType:
+			s := new(walpb.Snapshot)
+			if err := proto.Unmarshal(r.Data, s); err != nil {
+				return err
+			}
+			l.later = append(l.later, s)
+			l.advance()
+		case wal.MetadataType:
+			if l.metadata != nil && !bytes.Equal(l.metadata, r.Data) {
+				return wal.ErrMetadataConflict
+			}
+			l.metadata = bytes.Clone(r.Data)
+		case wal.CrcType:
+			if last := d.LastCRC(); last != 0 && r.Validate(last) != nil {
+				return wal.ErrCRCMismatch
+			}
+			d.UpdateCRC(r.GetCrc())
+		default:
+			return fmt.Errorf("unexpected block type %d", r.GetType())
+		}
+	}
+}
+
+// advance makes the log begin at the newest snapshot that is committed.
+func (l *raftLog) advance() {
+	for i, s := range slices.Backward(l.later) {
+		if s.GetIndex() <= l.commit {
+			l.from, l.later = s, l.later[i+1:]
+			l.entries = slices.DeleteFunc(l.entries, func(e logEntry) bool { return e.index <= s.GetIndex() })
+			return
+		}
+	}
+}
+
+// dropReplaced leaves the entries that etcd would start with, if it reads from the file begin on. An
+// entry replaces those before it that have the same index or a higher one.
+func (l *raftLog) dropReplaced(begin int32) error {
+	kept, after := l.entries[:0], l.from.GetIndex()
+	for _, e := range l.entries {
+		if e.file < begin || e.index <= after {
+			continue
+		}
+		if e.index-after-1 > uint64(len(kept)) {
+			return fmt.Errorf("%w: entry %d follows entry %d", wal.ErrSliceOutOfRange, e.index, after+uint64(len(kept)))
+		}
+		kept = append(kept[:e.index-after-1], e)
+	}
+	l.entries = kept
+	return nil
+}
+
+// mayRaiseRevision reports whether an entry of the log may raise the revision.
+func mayRaiseRevision(data []byte) bool {
+	if len(data) == 0 {
+		return false // the first entry of a new leader
+	}
+	// A put or a transaction can be large, and need not be decoded.
+	const put, txn = 4, 6 // fields of InternalRaftRequest
+	if number, kind, _ := protowire.ConsumeTag(data); kind == protowire.BytesType && (number == put || number == txn) {
+		return true
+	}
+	var r etcdserverpb.InternalRaftRequest
+	if proto.Unmarshal(data, &r) != nil {
+		return true // a write of API 2 or of a later etcd
+	}
+	return r.Put != nil || r.DeleteRange != nil || r.Txn != nil || r.LeaseRevoke != nil
+}

@@ -1,0 +1,104 @@
+package datadir
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"reflect"
+	"syscall"
+	"testing"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/client/pkg/v3/fileutil"
+	"go.etcd.io/etcd/server/v3/embed"
+	"go.etcd.io/etcd/server/v3/storage/wal"
+	"go.uber.org/zap"
+)
+
+// TestLog reads the log of a genuine etcd, which has several files and snapshots.
+func TestLog(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts etcd, which takes longer than -short allows")
+	}
+	segment, dir := wal.SegmentSizeBytes, t.TempDir()
+	wal.SegmentSizeBytes = 200_000
+	t.Cleanup(func() { wal.SegmentSizeBytes = segment })
+	cfg := embed.NewConfig()
+	cfg.Dir, cfg.SnapshotCount, cfg.UnsafeNoFsync = dir, 40, true
+	cfg.ListenPeerUrls, cfg.ListenClientUrls = nil, nil
+	cfg.ZapLoggerBuilder = embed.NewZapLoggerBuilder(zap.NewNop())
+	e, err := embed.StartEtcd(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	<-e.Server.ReadyNotify()
+	for i := 0; i < 105 && err == nil; i++ {
+		_, err = e.Server.Put(t.Context(), &etcdserverpb.PutRequest{Key: []byte("key"), Value: make([]byte, 201*i)})
+	}
+	if e.Close(); err != nil {
+		t.Fatal(err)
+	}
+
+	t.Run("log as etcd reads it", func(t *testing.T) {
+		logDir := filepath.Join(dir, "member/wal")
+		got, err := readRaftLog(logDir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		snaps, err := wal.ValidSnapshotEntries(zap.NewNop(), logDir)
+		if err != nil || len(snaps) < 2 {
+			t.Fatalf("got %v, %v, want several snapshots", snaps, err)
+		}
+		w, err := wal.OpenForRead(zap.NewNop(), logDir, snaps[len(snaps)-1])
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer w.Close()
+		metadata, state, entries, err := w.ReadAll()
+		if err != nil || !bytes.Equal(got.metadata, metadata) || got.commit != state.GetCommit() ||
+			got.from.GetIndex() != snaps[len(snaps)-1].GetIndex() || len(got.entries) != len(entries) {
+			t.Fatalf("got %+v, want %d entries after %v, and %v; %v", got, len(entries), snaps, state, err)
+		}
+		for i, e := range entries {
+			if g := got.entries[i]; g.index != e.GetIndex() || g.term != e.GetTerm() {
+				t.Errorf("got %+v, want index %d, term %d", g, e.GetIndex(), e.GetTerm())
+			}
+		}
+	})
+
+	t.Run("an intact log is read once", func(t *testing.T) {
+		names, _ := filepath.Glob(filepath.Join(dir, "member/wal/*.wal")) // the pattern is valid
+		var d intactLog
+		for _, name := range names {
+			f, err := os.Open(name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer f.Close()
+			d.files = append(d.files, fileutil.NewFileReader(f))
+		}
+		var got raftLog
+		if err := got.decode(&d, new(int32)); err != nil || got.commit < 105 {
+			t.Errorf("got commit %d, %v; want all entries without etcd's decoder", got.commit, err)
+		}
+	})
+}
+
+func TestReplacedEntries(t *testing.T) {
+	l := raftLog{entries: []logEntry{{1, 1, 0, true}, {1, 1, 1, true}, {1, 2, 1, true}, {1, 3, 1, true}, {2, 2, 1, false}}}
+	if err := l.dropReplaced(1); err != nil || !reflect.DeepEqual(l.entries, []logEntry{{1, 1, 1, true}, {2, 2, 1, false}}) {
+		t.Errorf("got %v, %v", l.entries, err)
+	}
+	l.entries = append(l.entries, logEntry{2, 4, 1, true})
+	if err := l.dropReplaced(0); err == nil {
+		t.Error("a gap is accepted")
+	}
+}
+
+func TestErrorsOfTheSystem(t *testing.T) {
+	for number, want := range map[syscall.Errno]bool{syscall.EACCES: true, syscall.ENOMEM: true, syscall.EMFILE: true, syscall.ENOENT: false} {
+		if got := isUnread(&os.PathError{Err: number}); got != want {
+			t.Errorf("%v: got %v, want %v", number, got, want)
+		}
+	}
+}

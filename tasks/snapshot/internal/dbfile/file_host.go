@@ -1,0 +1,218 @@
+//go:build !companion
+
+package dbfile
+
+import (
+	"bytes"
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"hash/crc32"
+
+	"go.etcd.io/bbolt"
+	"go.etcd.io/etcd/api/v3/authpb"
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"go.etcd.io/etcd/server/v3/storage/schema"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdplay/etcdplay/tasks/onhost"
+)
+
+// Inspect checks and reads the snapshot. It compares the checksum before it opens the database, so that a
+// damaged database is never mapped to memory. With unhashed, a database without a checksum is accepted.
+// path is its name in errors.
+func (f Snapshot) Inspect(ctx context.Context, path string, unhashed bool) (Contents, error) {
+	hashed, err := detectFormat(f.File, path, f.Size)
+	if err != nil {
+		return Contents{}, err
+	}
+	if !hashed && !unhashed {
+		return Contents{}, Refuse(CodeNoHash, "%s does not end with a checksum: it was copied from a data directory, or is incomplete. "+
+			"So damage cannot be detected. Use a complete snapshot. If there is no other, give restore-v3 --var snapshot_from_data_dir=true, "+
+			"or a task of your own skip_hash_check = true", path)
+	}
+	whole, pages, said, err := ComputeSums(ctx, f.File, f.Size, hashed)
+	if err != nil {
+		return Contents{}, err
+	}
+	if hashed && !bytes.Equal(pages, said) {
+		return Contents{}, Refuse(CodeHash, "%s is damaged: its content has sha256 %x, but the checksum at its end is %x", path, pages, said)
+	}
+	c := Contents{Size: f.Size, Sum: hex.EncodeToString(said)}
+	if f.packed != nil {
+		if whole, _, _, err = ComputeSums(ctx, f.packed, f.Given, false); err != nil {
+			return Contents{}, err
+		}
+	}
+	if c.SHA256 = hex.EncodeToString(whole); f.Checked != nil && f.Checked.SHA256 == c.SHA256 {
+		return *f.Checked, nil
+	}
+	err = c.ReadDatabase(f.Path, path)
+	return c, err
+}
+
+// ReadDatabase sets the fields that come from the database in file, and checks all its
+// pages. path is the file's name in errors.
+func (c *Contents) ReadDatabase(file, path string) error {
+	c.Alarms = []string{}
+	db, err := bbolt.Open(file, 0o400, &bbolt.Options{ReadOnly: true, MmapFlags: onhost.MapAll})
+	if err != nil {
+		return Refuse(CodeCorrupt, "%s is damaged: %v", path, err)
+	}
+	defer db.Close()
+	err = db.View(func(tx *bbolt.Tx) error {
+		for _, name := range []string{"key", "meta"} {
+			if tx.Bucket([]byte(name)) == nil {
+				return Refuse(CodeFormat, "%s is a database, but not of etcd: it has no bucket %q", path, name)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return db.View(func(tx *bbolt.Tx) error {
+		if err := c.readKeys(tx); err != nil {
+			return Refuse(CodeCorrupt, "%s is damaged: %v", path, err)
+		}
+		if v := schema.ReadStorageVersionFromSnapshot(tx); v != nil {
+			c.Version = v.String()
+		}
+		return c.readDetails(tx)
+	})
+}
+
+// readKeys checks all pages and entries, and sets what they say about the keys.
+func (c *Contents) readKeys(tx *bbolt.Tx) error {
+	if err := CheckPages(tx); err != nil {
+		return err
+	}
+	present, sum := KeySet{}, crc32.New(crc32.MakeTable(crc32.Castagnoli))
+	revision, err := ReadEntries(tx, sum, func(entry []byte, deleted bool) {
+		if key := FieldOf(entry, KeyField); deleted {
+			present.remove(key)
+		} else if len(key) > 0 { // a raised revision has an entry without one
+			present.Add(key)
+			c.Kubernetes = c.Kubernetes || isOfKubernetes(key, FieldOf(entry, valueField))
+		}
+	})
+	c.Hash, c.Revision, c.TotalKeys = fmt.Sprintf("%x", sum.Sum32()), max(revision, LeastRevision(tx)), int64(len(present))
+	return err
+}
+
+// LeastRevision returns the lowest revision that etcd can start with: 1 if nothing was ever
+// written, else the revision of the last compaction, which may have removed the last keys.
+func LeastRevision(tx *bbolt.Tx) int64 {
+	least := int64(1)
+	meta := tx.Bucket(schema.Meta.Name())
+	for _, name := range [][]byte{schema.ScheduledCompactKeyName, schema.FinishedCompactKeyName} {
+		if v := meta.Get(name); len(v) >= 8 {
+			least = max(least, mvcc.BytesToRev(v).Main)
+		}
+	}
+	return least
+}
+
+// readDetails sets the other fields.
+func (c *Contents) readDetails(tx *bbolt.Tx) error {
+	if b := tx.Bucket([]byte("alarm")); b != nil {
+		err := b.ForEach(func(k, _ []byte) error {
+			var m etcdserverpb.AlarmMember
+			if err := proto.Unmarshal(k, &m); err != nil {
+				return Refuse(CodeCorrupt, "the snapshot has an invalid alarm: %v", err)
+			}
+			c.Alarms = append(c.Alarms, fmt.Sprintf("%s of member %x", m.GetAlarm(), m.GetMemberID()))
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	c.Auth, c.Members = HasAuth(tx), KeysIn(tx, "members")
+	for _, id := range c.Members {
+		var urls MemberURLs
+		if json.Unmarshal(tx.Bucket([]byte("members")).Get([]byte(id)), &urls) == nil { // a restore replaces the members anyway
+			c.URLs = append(c.URLs, urls)
+		}
+	}
+	if b := tx.Bucket([]byte("authUsers")); b != nil {
+		err := b.ForEach(func(_, v []byte) error {
+			c.Users++
+			return proto.Unmarshal(v, &authpb.User{})
+		})
+		if err != nil {
+			return Refuse(CodeCorrupt, "the snapshot has an invalid user: %v", err)
+		}
+	}
+	if b := tx.Bucket([]byte("lease")); b != nil {
+		c.Leases = int64(b.Stats().KeyN)
+	}
+	return nil
+}
+
+// HasAuth reports whether authentication is enabled in a database.
+func HasAuth(tx *bbolt.Tx) bool {
+	b := tx.Bucket([]byte("auth"))
+	return b != nil && bytes.Equal(b.Get([]byte("authEnabled")), []byte{1})
+}
+
+// ReadPasswordHash returns the hash of a user's password from a database whose pages were checked.
+func ReadPasswordHash(file, user string) (hash []byte, exists bool, err error) {
+	db, err := bbolt.Open(file, 0o400, &bbolt.Options{ReadOnly: true})
+	if err != nil {
+		return nil, false, err
+	}
+	defer db.Close() // nothing was written
+	var u authpb.User
+	err = db.View(func(tx *bbolt.Tx) error {
+		if b := tx.Bucket([]byte("authUsers")); b != nil {
+			return proto.Unmarshal(b.Get([]byte(user)), &u)
+		}
+		return nil
+	})
+	return u.GetPassword(), len(u.GetName()) > 0, err
+}
+
+// KeysIn returns the keys of a bucket, which need not exist.
+func KeysIn(tx *bbolt.Tx, bucket string) (keys []string) {
+	if b := tx.Bucket([]byte(bucket)); b != nil {
+		c := b.Cursor()
+		for k, _ := c.First(); k != nil; k, _ = c.Next() {
+			keys = append(keys, string(k))
+		}
+	}
+	return keys
+}
+
+// isOfKubernetes reports whether Kubernetes has written a key. Under another --etcd-prefix than /registry, the values
+// show it: API servers begin those of built-in resources with "k8s\x00", and encrypted ones with "k8s:enc:".
+func isOfKubernetes(key, value []byte) bool {
+	return bytes.HasPrefix(key, []byte("/registry/")) || bytes.HasPrefix(value, []byte("k8s\x00")) || bytes.HasPrefix(value, []byte("k8s:enc:"))
+}
+
+// The fields of an mvccpb.KeyValue.
+const KeyField, valueField = 1, 5
+
+// FieldOf returns a field of bytes in an mvccpb.KeyValue; nil if it has none. It copies nothing, since a
+// database may have several GiB of them.
+func FieldOf(entry []byte, field protowire.Number) []byte {
+	for len(entry) > 0 {
+		number, kind, n := protowire.ConsumeTag(entry)
+		if n < 0 {
+			return nil
+		}
+		if number == field && kind == protowire.BytesType {
+			content, _ := protowire.ConsumeBytes(entry[n:]) // nil if it is truncated
+			return content
+		}
+		size := protowire.ConsumeFieldValue(number, kind, entry[n:])
+		if size < 0 {
+			return nil
+		}
+		entry = entry[n+size:]
+	}
+	return nil
+}
