@@ -87,7 +87,7 @@ var layers = []layer{
 	{path: "tasks/internal/recovery", ours: []string{"engine/world", "tasks/internal"}},
 	{path: "tasks/internal/inspect", ours: []string{"engine", "engine/conn", "engine/world", "tasks/etcdunit", "tasks/internal"}},
 	{path: "tasks/internal/keys", ours: append([]string{"tasks/backup", "tasks/etcd", "tasks/onhost"}, tasksMay...), others: taskLibraries},
-	{path: "tasks/internal", ours: []string{"engine", "engine/conn"}},
+	{path: "tasks/internal", ours: []string{"engine", "engine/conn", "engine/world"}, others: []string{"google.golang.org/protobuf/encoding/protowire"}},
 	{path: "tasks/program", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/fetch", "tasks/upgrade"}, tasksMay...)},
 	{path: "tasks/file", ours: append([]string{"tasks/configure", "tasks/etcdunit", "tasks/fetch", "tasks/onhost"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/network", ours: append([]string{"tasks/etcd"}, tasksMay...), others: []string{"golang.org/x/net/http"}},

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Contents is what a place has of the backups of a cluster.
@@ -28,18 +28,12 @@ func OfCluster(all []Backup, id string) []Backup {
 
 // ReadPlaces reads all places of the task's cluster at once.
 func ReadPlaces(ctx context.Context, l engine.Look) []Contents {
-	all := make([]Contents, len(l.Cluster.Backups))
-	var reading sync.WaitGroup
-	for i, p := range l.Cluster.Backups {
-		reading.Go(func() {
-			start := time.Now()
-			found, err := List(ctx, l, []engine.BackupPlace{p}, l.Cluster.Name)
-			if errors.Is(err, context.DeadlineExceeded) {
-				err = engine.Tag(fmt.Errorf("backup place %q did not answer within %s", p.Name, time.Since(start).Round(time.Second)), conn.ErrUnreachable)
-			}
-			all[i] = Contents{Cluster: l.Cluster.Name, ClusterID: l.Cluster.ID, Place: p, Backups: found, Err: err}
-		})
-	}
-	reading.Wait()
-	return all
+	return lists.MapParallel(l.Cluster.Backups, func(p engine.BackupPlace) Contents {
+		start := time.Now()
+		found, err := List(ctx, l, []engine.BackupPlace{p}, l.Cluster.Name)
+		if errors.Is(err, context.DeadlineExceeded) {
+			err = engine.Tag(fmt.Errorf("backup place %q did not answer within %s", p.Name, time.Since(start).Round(time.Second)), conn.ErrUnreachable)
+		}
+		return Contents{Cluster: l.Cluster.Name, ClusterID: l.Cluster.ID, Place: p, Backups: found, Err: err}
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/size"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -161,12 +162,8 @@ func planFetch(p engine.Planning, a fetchArgs, f fetched) (engine.Planned, fetch
 		return engine.Planned{Summary: "a backup of this cluster"}, fetchResults{}
 	}
 	planned := engine.Planned{Evidence: true, Summary: f.describe() + ", from " + f.Place}
-	for _, d := range f.Doubts {
-		planned.Details = append(planned.Details, engine.Detail{Name: "warning", Value: d})
-	}
-	for _, n := range f.Notes {
-		planned.Details = append(planned.Details, engine.Detail{Name: "note", Value: n})
-	}
+	plans.AddDetails(&planned, "warning", f.Doubts)
+	plans.AddDetails(&planned, "note", f.Notes)
 	if a.ClusterID == "" && p.Cluster.ID == "" {
 		planned.Details = append(planned.Details, engine.Detail{Name: "note", Value: "the ID of this cluster is not known, so it was not compared with that of the backup"})
 	}

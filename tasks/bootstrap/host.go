@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -179,8 +180,6 @@ func planHost(p engine.Planning, a HostArgs, s hostState) (engine.Planned, HostR
 	if !s.Ready {
 		planned.Summary = strings.Join(s.Why, "; ")
 	}
-	for _, n := range s.Notes {
-		planned.Details = append(planned.Details, engine.Detail{Name: "note", Value: n})
-	}
+	plans.AddDetails(&planned, "note", s.Notes)
 	return planned, s.HostResults
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
@@ -170,12 +171,8 @@ func planAuthority(p engine.Planning, a authorityArgs, s authorityState) (engine
 				a.Path, p.Host, pki.DescribeAuthority(ca)),
 		})
 	}
-	for _, text := range s.Added {
-		planned.Details = append(planned.Details, engine.Detail{Name: "adds", Value: text})
-	}
-	for _, text := range s.Removed {
-		planned.Details = append(planned.Details, engine.Detail{Name: "removes", Value: text})
-	}
+	plans.AddDetails(&planned, "adds", s.Added)
+	plans.AddDetails(&planned, "removes", s.Removed)
 	return planned, authorityResults{Changed: s.isDue(), Trusted: s.Trusted}
 }
 

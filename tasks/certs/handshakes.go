@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
@@ -27,12 +28,8 @@ func handshakesType() *engine.Type {
 		Report:  func(_ handshakesArgs, r handshakesResults) handshakesResults { return r },
 		Plan: func(p engine.Planning, _ handshakesArgs, r handshakesResults) (engine.Planned, handshakesResults) {
 			planned := engine.Planned{Summary: "TLS handshakes with the members"}
-			for _, text := range r.Problems {
-				planned.Details = append(planned.Details, engine.Detail{Name: "problem", Value: text})
-			}
-			for _, text := range r.Unreached {
-				planned.Details = append(planned.Details, engine.Detail{Name: "no answer", Value: text})
-			}
+			plans.AddDetails(&planned, "problem", r.Problems)
+			plans.AddDetails(&planned, "no answer", r.Unreached)
 			return planned, r
 		},
 	})

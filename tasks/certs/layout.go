@@ -148,7 +148,7 @@ func (y *layout) addSide(file func(flag string) string, prefix string, names []s
 
 // addClientFiles adds the certificates with which etcdplay and Kubernetes log in from the host.
 func (y *layout) addClientFiles(ctx context.Context, l engine.Look) error {
-	if ca := y.authorities[pki.Client]; l.Cluster.Unit == engine.StaticPod && strings.HasSuffix(ca, "/etcd/ca.crt") {
+	if ca := y.authorities[pki.Client]; etcdunit.TraitsOf(l.Cluster.Unit).IsManaged && strings.HasSuffix(ca, "/etcd/ca.crt") {
 		for _, stem := range kubeadmCertificates[2:] {
 			stem = path.Join(path.Dir(path.Dir(ca)), stem)
 			if _, err := l.Host.Stat(ctx, stem+".crt"); err == nil { // a host without an API server lacks one

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/account"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
@@ -105,18 +106,12 @@ func checkStage(a stageArgs) error {
 		return &engine.ArgError{Arg: "certificates", Text: "Set only one of certificates, sign_command and ca_key_file."}
 	case ptr.Or(a.CAKeyFile, "") != "" && ptr.Or(a.CAFile, "") == "":
 		return &engine.ArgError{Arg: "ca_key_file", Text: "Also set ca_file, the certificate of this authority."}
-	case a.ValidFor != nil && parseDuration(a.ValidFor) < 2*leastLife:
+	case a.ValidFor != nil && ptr.Duration(a.ValidFor, 0) < 2*leastLife:
 		return &engine.ArgError{Arg: "valid_for", Text: "A certificate has to be valid for two hours or more. A year is 8760h."}
 	case a.ValidFor != nil && ptr.Or(a.Certificates, "") != "":
 		return &engine.ArgError{Arg: "valid_for", Text: "The files in certificates are signed already. Remove valid_for."}
 	}
 	return checkWanted(a.Wanted)
-}
-
-// parseDuration parses an argument that the engine has checked; zero if it is not set.
-func parseDuration(text *string) time.Duration {
-	d, _ := time.ParseDuration(ptr.Or(text, "0s"))
-	return d
 }
 
 // staging is the work on one host.
@@ -135,7 +130,7 @@ type staging struct {
 }
 
 func openStaging(ctx context.Context, l engine.Look, a stageArgs) (s *staging, err error) {
-	s = &staging{cluster: l.Cluster.Name, host: l.Host.Name(), validFor: parseDuration(a.ValidFor), allowChanges: a.AllowChanges}
+	s = &staging{cluster: l.Cluster.Name, host: l.Host.Name(), validFor: ptr.Duration(a.ValidFor, 0), allowChanges: a.AllowChanges}
 	if file := ptr.Or(a.CAFile, ""); file != "" {
 		if s.authorities, err = pki.ReadChain("ca_file", file); err != nil {
 			return nil, err
@@ -149,9 +144,9 @@ func openStaging(ctx context.Context, l engine.Look, a stageArgs) (s *staging, e
 		s.source = openCommand(*a.SignCommand)
 	case ptr.Or(a.CAKeyFile, "") != "":
 		s.source, err = openAuthority(s.authorities, *a.CAFile, *a.CAKeyFile)
-	case l.Cluster.Unit == engine.StaticPod && a.ValidFor != nil:
+	case etcdunit.TraitsOf(l.Cluster.Unit).IsManaged && a.ValidFor != nil:
 		err = errors.New("kubeadm takes the validity from certificateValidityPeriod in its ClusterConfiguration; remove valid_for")
-	case l.Cluster.Unit == engine.StaticPod:
+	case etcdunit.TraitsOf(l.Cluster.Unit).IsManaged:
 		s.source = kubeadm{}
 	}
 	if err != nil {
@@ -218,7 +213,7 @@ func observeStage(ctx context.Context, l engine.Look, a stageArgs) (state stageS
 	var problems []string
 	for _, g := range s.groups {
 		found := offer{why: "it is valid for long enough"}
-		switch good, err := s.isGoodFor(ctx, g, parseDuration(a.KeepFor)); {
+		switch good, err := s.isGoodFor(ctx, g, ptr.Duration(a.KeepFor, 0)); {
 		case err != nil:
 			return state, err
 		case good:

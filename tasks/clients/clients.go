@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 // Types lists the task types of this package.
@@ -178,8 +179,6 @@ func plan(p engine.Planning, _ args, r results) (engine.Planned, results) {
 		}
 		planned.Details = append(planned.Details, engine.Detail{Name: client, Value: strings.Join(urls, ", ")})
 	}
-	for _, problem := range r.Problems {
-		planned.Details = append(planned.Details, engine.Detail{Name: "problem", Value: problem})
-	}
+	plans.AddDetails(&planned, "problem", r.Problems)
 	return planned, r
 }

@@ -106,7 +106,7 @@ func findProblems(ctx context.Context, r conn.Reader, start etcdunit.Start, sinc
 
 // isDamaged reports whether the first bytes of a file show that Linux cannot run it.
 func isDamaged(ctx context.Context, r conn.Reader, file string) bool {
-	head, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", `head -c 4 "$SANDBOX_ROOT$1"`, "sh", file}})
+	head, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", `head -c 4 "./$1"`, "sh", file}})
 	return err == nil && head.ExitCode == 0 && path.IsAbs(file) && !bytes.HasPrefix(head.Stdout, []byte("#!")) && string(head.Stdout) != "\x7fELF"
 }
 

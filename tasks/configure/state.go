@@ -70,14 +70,14 @@ func observe(ctx context.Context, l engine.Look, a args) (s state, err error) {
 	if a.Member == nil {
 		return a.observeSettings(ctx, l, c)
 	}
-	if unit == engine.StaticPod && !c.Starts() {
-		return s.refuse(l, errors.New(etcdunit.NoPod)), nil
+	if help := etcdunit.TraitsOf(unit).Missing; help != "" && !c.Starts() {
+		return s.refuse(l, errors.New(help)), nil
 	}
 	attrs := map[string]conn.Attr{}
 	joins := len(a.Like) > 0 && !slices.Contains(l.Cluster.Members, l.Host.Name())
 	s.Enable = joins && !c.StartsAtBoot()
 	var m model
-	if own := c.Start().HasMember(); !own && unit != engine.StaticPod || joins {
+	if own := c.Start().HasMember(); !own && etcdunit.TraitsOf(unit).IsUnit || joins {
 		var why error
 		m, why = a.findModel(ctx, l)
 		switch {

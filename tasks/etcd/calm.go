@@ -2,13 +2,13 @@ package etcd
 
 import (
 	"context"
-	"io"
 	"sync/atomic"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 )
 
 // A change of the leader fails some requests, and clients send them again to another member. A member
@@ -19,16 +19,9 @@ const calmAfterMove = 1200 * time.Millisecond
 // lastMove is when this command has moved the leadership last.
 type lastMove struct{ atomic.Pointer[time.Time] }
 
-func (*lastMove) Close() error { return nil }
-
-func keptLastMove(l engine.Look) *lastMove {
-	thing, _ := l.Kept.Get("etcd leader moved", func() io.Closer { return &lastMove{} })
-	return thing.(*lastMove)
-}
-
 // awaitCalm waits before the removal of a member that still answers, if the leadership has just moved.
 func awaitCalm(ctx context.Context, a *access.Cluster, h engine.Hands, m world.Member) error {
-	moved := keptLastMove(h.Look).Load()
+	moved := memo.Shared[lastMove](h.Look.Kept).Load()
 	if moved == nil || time.Since(*moved) > calmAfterMove || a.FindEndpoint(ctx, m) == "" {
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 )
 
 func moveLeaderType(settle time.Duration) *engine.Type {
@@ -218,7 +219,7 @@ func applyMoveLeader(ctx context.Context, h engine.Hands, a MoveLeaderArgs, _ le
 			return false, fmt.Errorf("%s did not take over the leadership from %s: %w", next.Label(), leader.Label(), err)
 		}
 		moved := time.Now()
-		keptLastMove(h.Look).Store(&moved)
+		memo.Shared[lastMove](h.Look.Kept).Store(&moved)
 		r.Changed, r.To = true, c.UniqueLabel(*next)
 		return true, nil
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
 func dataType() *engine.Type {
@@ -73,7 +74,7 @@ func readDataDir(ctx context.Context, r conn.Reader, dataDir string) (s dataResu
 	}
 	s.Exists = true
 	s.MemberID, s.ClusterID, s.Term, s.Index, s.Commit = w.Member, w.Cluster, w.Term, w.Index, w.Commit
-	if errors.Is(err, errDamaged) {
+	if errors.Is(err, ondisk.ErrDamaged) {
 		s.Damage, err = err.Error(), nil
 	}
 	return s, err

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
 // numbered is a protobuf message of these numbers, by field, and one of bytes.
@@ -76,7 +77,7 @@ func TestParseWAL(t *testing.T) {
 		{"noise in a record", segment(crc, whose, bytes.Repeat([]byte{0xff}, 40)), walEnd{"a1", "c1", 0, 0, 0}, true},
 	} {
 		got, err := parseWAL(bytes.NewReader(c.log))
-		if got != c.want || errors.Is(err, errDamaged) != c.damaged || err != nil && !c.damaged {
+		if got != c.want || errors.Is(err, ondisk.ErrDamaged) != c.damaged || err != nil && !c.damaged {
 			t.Errorf("%s: got %+v, %v; want %+v, damaged %v", c.name, got, err, c.want, c.damaged)
 		}
 	}
@@ -90,7 +91,7 @@ func FuzzParseWAL(f *testing.F) {
 		if err == nil && w.Member == "" {
 			t.Errorf("a log of nobody is taken for one: %+v", w)
 		}
-		if err != nil && !errors.Is(err, errDamaged) {
+		if err != nil && !errors.Is(err, ondisk.ErrDamaged) {
 			t.Errorf("got %v, want it told as damage", err)
 		}
 	})

@@ -50,6 +50,20 @@ func RunnerOf(unit string) Runner {
 	return unitRunner(unit)
 }
 
+// Traits is how the runners differ for those who plan with them.
+type Traits struct {
+	Service   string // that a boot has to start
+	IsUnit    bool   // it has drop-ins, can be copied to a new host, and restarts within seconds
+	IsManaged bool   // another tool has made it, and owns its version
+	Missing   string // what to do on a host without it; "" if it can be installed
+
+	Usual map[string]engine.Usual // by the state that it is brought into
+	Notes map[string]string       // what else that does on the host
+}
+
+// TraitsOf returns those of RunnerOf(unit).
+func TraitsOf(unit string) Traits { return RunnerOf(unit).(interface{ traits() Traits }).traits() }
+
 // WithRunners returns h, whose methods Unit and Journal know all runners, and not only systemd.
 func WithRunners(h conn.Host) conn.Host { return runnersHost{h} }
 

@@ -134,3 +134,16 @@ func (n podRunner) Unmask(ctx context.Context, h conn.Host, before conn.Unit) (c
 }
 
 func (podRunner) DescribeUnmask(file string) string { return "rm -f " + file }
+
+func (podRunner) traits() Traits {
+	const (
+		stop    = "parks the manifests of etcd and of the node's API server, under names with a leading dot"
+		start   = "puts the manifests of etcd and of the node's API server in place; kubelet is restarted if it does not start etcd"
+		restart = "the node's API server is stopped and started with etcd; kubelet is restarted if it does not start etcd"
+	)
+	return Traits{
+		Service: "kubelet.service", IsManaged: true, Missing: NoPod,
+		Usual: map[string]engine.Usual{"masked": {Seconds: 6}, "stopped": {Seconds: 6}, "started": {Seconds: 8, PerGiB: 1}, "restarted": {Seconds: 22, PerGiB: 1}},
+		Notes: map[string]string{"masked": stop, "stopped": stop, "started": start, "restarted": restart},
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -115,4 +116,11 @@ func (n unitRunner) Unmask(ctx context.Context, h conn.Host, before conn.Unit) (
 
 func (n unitRunner) DescribeUnmask(string) string {
 	return fmt.Sprintf("rm -f %s && systemctl unmask %s && systemctl daemon-reload", MaskPath(string(n)), n)
+}
+
+func (n unitRunner) traits() Traits {
+	return Traits{Service: string(n), IsUnit: true, Usual: map[string]engine.Usual{
+		"masked": {Seconds: 0.7}, "unmasked": {Seconds: 0.9},
+		"started": {Seconds: 0.4, PerGiB: 1}, "restarted": {Seconds: 1.7, PerGiB: 1},
+	}}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -102,9 +103,9 @@ func planChown(p engine.Planning, a chownArgs, s chownState) (engine.Planned, ch
 		to += ":" + *a.Group
 	}
 	if p.Unknown["owner"] || p.Unknown["group"] {
-		to = knownLater
+		to = plans.KnownLater
 	}
-	summary := showArg(p, "path", a.Path) + " -> " + to
+	summary := plans.ShowArg(p, "path", a.Path) + " -> " + to
 	r := chownResults{Changed: true}
 	if !p.Observed || s.Imagined() {
 		return engine.Planned{Needed: true, Summary: summary, Unknown: []string{"changed"}}, r
@@ -120,7 +121,7 @@ func guardChown(_ string, a chownArgs, s chownState, _ *world.World) world.Verdi
 	if !s.Looked {
 		return world.Verdict{}
 	}
-	return world.Verdict{Checks: []world.Check{newCheck("path-exists", s.Exists,
+	return world.Verdict{Checks: []world.Check{plans.Check("path-exists", s.Exists,
 		"create it first, for example with a task of type directory", "%q %s", a.Path, s.Describe())}}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -89,7 +90,7 @@ func planDirectory(p engine.Planning, a directoryArgs, s directoryState) (engine
 		if leadsToData(p.Cluster, a.Path) { // it may be a link
 			unknown = []string{"changed", "path"}
 		}
-		return engine.Planned{Needed: true, Summary: showArg(p, "path", a.Path), Unknown: unknown}, r
+		return engine.Planned{Needed: true, Summary: plans.ShowArg(p, "path", a.Path), Unknown: unknown}, r
 	}
 	switch {
 	case s.Imagined():
@@ -105,13 +106,13 @@ func planDirectory(p engine.Planning, a directoryArgs, s directoryState) (engine
 
 func guardDirectory(_ string, a directoryArgs, s directoryState, _ *world.World) world.Verdict {
 	if s.Unmounted {
-		return world.Verdict{Checks: []world.Check{newCheck("link-leads-somewhere", false,
+		return world.Verdict{Checks: []world.Check{plans.Check("link-leads-somewhere", false,
 			"mount the disk, create that folder, or correct the link", "%q is a symbolic link to %q, but %q does not exist", a.Path, s.Target, path.Dir(s.Target))}}
 	}
 	if !s.Exists || s.Mode.IsDir() {
 		return world.Verdict{}
 	}
-	return world.Verdict{Checks: []world.Check{newCheck("is-directory", false,
+	return world.Verdict{Checks: []world.Check{plans.Check("is-directory", false,
 		"use another path, or move the existing file aside", "%q is %s, not a directory", a.Path, s.Kind())}}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/fetch"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 // Download downloads a file over HTTP and installs it on a host.
@@ -120,9 +121,9 @@ func observeTarget(ctx context.Context, l engine.Look, a downloadArgs) (s downlo
 
 func planDownload(p engine.Planning, a downloadArgs, s downloadState) (engine.Planned, downloadResults) {
 	r := downloadResults{Changed: true, Path: a.Path}
-	needed := engine.Planned{Needed: true, Summary: showArg(p, "path", a.Path) + " from " + a.URL}
+	needed := engine.Planned{Needed: true, Summary: plans.ShowArg(p, "path", a.Path) + " from " + a.URL}
 	if p.Unknown["url"] {
-		needed.Summary = showArg(p, "path", a.Path) + " from " + knownLater
+		needed.Summary = plans.ShowArg(p, "path", a.Path) + " from " + plans.KnownLater
 	}
 	if a.Member != nil {
 		needed.Details = append(needed.Details, engine.Detail{Name: "member", Value: *a.Member})

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -145,19 +146,14 @@ func sameID(list, have, want string) bool {
 	return false
 }
 
-// newCheck makes a condition that must be true before a change.
-func newCheck(id string, holds bool, help, text string, args ...any) world.Check {
-	return world.Check{ID: id, Holds: holds, Text: fmt.Sprintf(text, args...), Help: help}
-}
-
 // guardTarget checks that a file can be put at p, whose state is s.
 func guardTarget(p string, s, parent pathState) (v world.Verdict) {
 	if parent.Looked {
-		v.Checks = append(v.Checks, newCheck("directory-exists", parent.Exists && parent.Mode.IsDir(),
+		v.Checks = append(v.Checks, plans.Check("directory-exists", parent.Exists && parent.Mode.IsDir(),
 			"create it first with a task of type directory", "%q %s", path.Dir(p), parent.Describe()))
 	}
 	if s.Exists {
-		v.Checks = append(v.Checks, newCheck("is-file", s.Mode.IsRegular(), "use another path", "%q is %s", p, s.Kind()))
+		v.Checks = append(v.Checks, plans.Check("is-file", s.Mode.IsRegular(), "use another path", "%q is %s", p, s.Kind()))
 	}
 	return v
 }
@@ -171,15 +167,4 @@ func chmodBits(m fs.FileMode) uint32 {
 		}
 	}
 	return n
-}
-
-// knownLater is shown for an argument that is known only during the run.
-const knownLater = "(known during the run)"
-
-// showArg returns an argument as a plan shows it.
-func showArg(p engine.Planning, name, value string) string {
-	if p.Unknown[name] {
-		return knownLater
-	}
-	return strconv.Quote(value)
 }

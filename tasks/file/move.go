@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 // Move renames a file or a directory.
@@ -98,7 +99,7 @@ func planMove(p engine.Planning, a moveArgs, s moveState) (engine.Planned, moveR
 		if a.From == p.Cluster.DataDir { // it may be a mount point or a link
 			unknown = []string{"moved", "from", "to"}
 		}
-		return engine.Planned{Needed: true, Summary: showArg(p, "from", a.From) + " -> " + showArg(p, "to", a.To), Unknown: unknown}, r
+		return engine.Planned{Needed: true, Summary: plans.ShowArg(p, "from", a.From) + " -> " + plans.ShowArg(p, "to", a.To), Unknown: unknown}, r
 	}
 	r := a.results(s)
 	if !r.Moved {
@@ -117,21 +118,21 @@ func guardMove(_ string, a moveArgs, s moveState, _ *world.World) (v world.Verdi
 	}
 	from, to := a.paths(s.Inside)
 	if !s.From.Exists {
-		v.Checks = append(v.Checks, newCheck("source-exists", a.MissingOK,
+		v.Checks = append(v.Checks, plans.Check("source-exists", a.MissingOK,
 			"correct from, or set missing_ok = true", "%q does not exist", from))
 		return v
 	}
-	v.Checks = append(v.Checks, newCheck("source-is-no-mount", !s.From.Mount,
+	v.Checks = append(v.Checks, plans.Check("source-is-no-mount", !s.From.Mount,
 		"unmount it, or move its files one by one to a directory on the same file system",
 		"%q is %s", from, mountText(s.From)))
-	v.Checks = append(v.Checks, newCheck("target-is-free", !s.To.Exists,
+	v.Checks = append(v.Checks, plans.Check("target-is-free", !s.To.Exists,
 		"choose another name, for example one with ${run.id}; a move never overwrites",
 		"%q %s", to, s.To.Describe()))
-	v.Checks = append(v.Checks, newCheck("target-directory-exists", s.Parent.Exists && s.Parent.Mode.IsDir(),
+	v.Checks = append(v.Checks, plans.Check("target-directory-exists", s.Parent.Exists && s.Parent.Mode.IsDir(),
 		"create it first with a task of type directory", "%q %s", path.Dir(to), s.Parent.Describe()))
 	if s.Parent.Exists && !s.From.Mount && !s.From.Imagined() && !s.Parent.Imagined() {
 		same := s.Parent.Device == s.From.Device
-		v.Checks = append(v.Checks, newCheck("one-file-system", same,
+		v.Checks = append(v.Checks, plans.Check("one-file-system", same,
 			"choose a path on the same file system; a move renames and never copies",
 			"%q and %q are %s", from, to, sameText(same)))
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 // Remove permanently deletes a file or a directory.
@@ -139,7 +140,7 @@ func isWithin(p, root string) bool {
 func planRemove(p engine.Planning, a removeArgs, s removeState) (engine.Planned, removeResults) {
 	r := removeResults{Path: a.Path, Removed: true}
 	if !p.Observed {
-		return engine.Planned{Needed: true, Summary: showArg(p, "path", a.Path) + ": delete", Unknown: unknownResults(p, "removed", "path")}, r
+		return engine.Planned{Needed: true, Summary: plans.ShowArg(p, "path", a.Path) + ": delete", Unknown: unknownResults(p, "removed", "path")}, r
 	}
 	switch {
 	case !s.Allowed || s.Link != "": // so it was not observed, and the guard refuses it
@@ -158,28 +159,28 @@ func guardRemove(_ string, a removeArgs, s removeState, _ *world.World) (v world
 		return v // not observed
 	}
 	if len(s.Roots) == 0 && !s.Allowed {
-		v.Checks = append(v.Checks, newCheck("within-remove-roots", false,
+		v.Checks = append(v.Checks, plans.Check("within-remove-roots", false,
 			"set data_dir or remove_roots of the cluster in the inventory", "the inventory does not allow deleting any path"))
 		return v
 	}
-	v.Checks = append(v.Checks, newCheck("within-remove-roots", s.Allowed,
+	v.Checks = append(v.Checks, plans.Check("within-remove-roots", s.Allowed,
 		"move it aside instead, or add its directory to remove_roots of the cluster in the inventory",
 		"%q is %s of %s", a.Path, map[bool]string{true: "this run's, or within one", false: "outside"}[s.Allowed], strings.Join(s.Roots, ", ")))
 	if !s.Allowed {
 		return v
 	}
-	v.Checks = append(v.Checks, newCheck("no-symbolic-link", s.Link == "",
+	v.Checks = append(v.Checks, plans.Check("no-symbolic-link", s.Link == "",
 		"use the real path", "%s", linkText(a.Path, s.Link)))
 	if !s.Exists {
 		return v
 	}
-	v.Checks = append(v.Checks, newCheck("no-mount-point", !s.Mount,
+	v.Checks = append(v.Checks, plans.Check("no-mount-point", !s.Mount,
 		"unmount it first, or delete its files by name", "%q is %s", a.Path, mountText(s.pathState)))
 	if s.Use != "" {
-		v.Checks = append(v.Checks, newCheck("not-in-use", false, "leave it where it is", "%q is not old data any more: %s", a.Path, s.Use))
+		v.Checks = append(v.Checks, plans.Check("not-in-use", false, "leave it where it is", "%q is not old data any more: %s", a.Path, s.Use))
 	}
 	if s.Mode.IsDir() && !a.Recursive && s.Entries > 0 {
-		v.Checks = append(v.Checks, newCheck("empty", false,
+		v.Checks = append(v.Checks, plans.Check("empty", false,
 			"set recursive = true to delete everything in it", "%q is a directory with %d entries", a.Path, s.Entries))
 	}
 	return v

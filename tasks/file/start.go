@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/configure"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
@@ -100,7 +101,7 @@ func (s startFile) describe(file string, planned engine.Planned) engine.Planned 
 // guard adds to the verdict on a change.
 func (s startFile) guard(host, file string, v world.Verdict) world.Verdict {
 	if len(s.problems) > 0 {
-		v.Checks = append(v.Checks, newCheck("etcd-can-use", false, "correct the new content; the present file stays",
+		v.Checks = append(v.Checks, plans.Check("etcd-can-use", false, "correct the new content; the present file stays",
 			"etcd on %s reads %s, and with its new content, %s", host, file, strings.Join(s.problems, "; ")))
 	}
 	return v

@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 // Stat reads what exists at a path.
@@ -72,7 +73,7 @@ func reportStat(_ statArgs, s statState) statResults {
 func planStat(p engine.Planning, a statArgs, s statState) (engine.Planned, statResults) {
 	switch {
 	case !p.Observed:
-		return engine.Planned{Summary: "what is at " + showArg(p, "path", a.Path)}, statResults{}
+		return engine.Planned{Summary: "what is at " + plans.ShowArg(p, "path", a.Path)}, statResults{}
 	case !s.Exists:
 		return engine.Planned{Summary: fmt.Sprintf("%q: does not exist", a.Path)}, reportStat(a, s)
 	case s.Mode.IsRegular():

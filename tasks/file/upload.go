@@ -20,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -207,12 +208,12 @@ func (a uploadArgs) describeSource() string {
 
 func planUpload(p engine.Planning, a uploadArgs, s uploadState) (engine.Planned, uploadResults) {
 	r := uploadResults{Changed: true, Path: a.Path, SHA256: s.Want}
-	needed := engine.Planned{Needed: true, Summary: showArg(p, "path", a.Path) + " from " + a.describeSource()}
+	needed := engine.Planned{Needed: true, Summary: plans.ShowArg(p, "path", a.Path) + " from " + a.describeSource()}
 	if s.Secret {
 		needed.Secrets = []string{s.Want}
 	}
 	if p.Unknown["from"] || p.Unknown["from_host"] {
-		needed.Summary = showArg(p, "path", a.Path) + " from " + knownLater
+		needed.Summary = plans.ShowArg(p, "path", a.Path) + " from " + plans.KnownLater
 	}
 	switch {
 	case !p.Observed:
@@ -234,7 +235,7 @@ func planUpload(p engine.Planning, a uploadArgs, s uploadState) (engine.Planned,
 func guardUpload(host string, a uploadArgs, s uploadState, _ *world.World) world.Verdict {
 	v := guardTarget(a.Path, s.pathState, s.Parent)
 	if s.Looked && !s.matches(a) && s.Free > 0 && !s.Secret {
-		v.Checks = append(v.Checks, newCheck("enough-space", s.Free >= uint64(s.Bytes),
+		v.Checks = append(v.Checks, plans.Check("enough-space", s.Free >= uint64(s.Bytes),
 			"free some space, or use a path on another file system", "%d bytes are needed at %q, %d are free", s.Bytes, a.Path, s.Free))
 	}
 	return s.start.guard(host, a.Path, v)

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
@@ -138,7 +139,7 @@ func planContent(p engine.Planning, a writeArgs, st writeState) (engine.Planned,
 		return planned, a.unchanged(st)
 	}
 	if !p.Observed || p.Unknown["content"] {
-		planned := engine.Planned{Needed: true, Summary: "write " + showArg(p, "path", a.Path), Unknown: unknownResults(p, "changed", "path")}
+		planned := engine.Planned{Needed: true, Summary: "write " + plans.ShowArg(p, "path", a.Path), Unknown: unknownResults(p, "changed", "path")}
 		if p.Unknown["content"] {
 			planned.Unknown = append(planned.Unknown, "sha256")
 		}
@@ -168,13 +169,13 @@ func planContent(p engine.Planning, a writeArgs, st writeState) (engine.Planned,
 
 func guardWrite(host string, a writeArgs, st writeState, w *world.World) (v world.Verdict) {
 	if st.Exists && !st.Mode.IsRegular() {
-		v.Checks = append(v.Checks, newCheck("is-file", false, "use another path, or move the existing file aside", "%q is %s, not a file", a.Path, st.Kind()))
+		v.Checks = append(v.Checks, plans.Check("is-file", false, "use another path, or move the existing file aside", "%q is %s, not a file", a.Path, st.Kind()))
 	}
 	if st.Looked && !st.Dir {
-		v.Checks = append(v.Checks, newCheck("has-directory", false, "create it first with a task of type directory", "the directory %q does not exist", path.Dir(a.Path)))
+		v.Checks = append(v.Checks, plans.Check("has-directory", false, "create it first with a task of type directory", "the directory %q does not exist", path.Dir(a.Path)))
 	}
 	if st.Unread != "" {
-		v.Checks = append(v.Checks, newCheck("takes-effect", false, "add the file to EnvironmentFile= of the service, or correct layout and env_file in the inventory", "%s", st.Unread))
+		v.Checks = append(v.Checks, plans.Check("takes-effect", false, "add the file to EnvironmentFile= of the service, or correct layout and env_file in the inventory", "%s", st.Unread))
 	}
 	if v = st.start.guard(host, a.Path, v); !st.Configures {
 		return v

@@ -76,8 +76,8 @@ func observeSettings(ctx context.Context, l engine.Look, a settingsArgs) (st set
 		st.Manager = m.Name
 		st.addProblem("%s runs etcd (%s), and only it may change this member. %s", m.Name, m.At, m.Advice())
 		return st, nil
-	case h.NoUnit && c.Unit == engine.StaticPod:
-		st.addProblem("%s", etcdunit.NoPod)
+	case h.NoUnit && etcdunit.TraitsOf(c.Unit).Missing != "":
+		st.addProblem("%s", etcdunit.TraitsOf(c.Unit).Missing)
 	case h.WhyUncontrolled() != "":
 		st.addProblem("%s", h.WhyUncontrolled())
 	}

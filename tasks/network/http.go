@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -146,14 +147,14 @@ const longestBody = 500
 func planHTTP(p engine.Planning, a httpArgs, s httpState) (engine.Planned, httpResults) {
 	method, target := a.method(), secret.Mask(a.URL)
 	if p.Unknown["method"] {
-		method = knownLater
+		method = plans.KnownLater
 	} else if p.Unknown["body"] {
 		method = ptr.Or(a.Method, http.MethodPost)
 	}
 	if p.Sensitive["url"] {
 		target = secret.Masked
 	} else if p.Unknown["url"] {
-		target = knownLater
+		target = plans.KnownLater
 	}
 	planned := engine.Planned{Needed: !a.ReadOnly, Summary: method + " " + target}
 	if a.Body != nil {

@@ -86,7 +86,7 @@ func readToken(a httpArgs) (string, error) {
 // send sends the request once, from the host. The error is definite unless the answer was lost. It names
 // only the server, since the rest of a URL may be a secret.
 func (r *request) send(ctx context.Context, from conn.Reader) (httpResults, error) {
-	limit := durationOr(r.AnswerWithin, 30*time.Second)
+	limit := ptr.Duration(r.AnswerWithin, 30*time.Second)
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s (answer_within)", limit))
 	defer cancel()
 	var connected atomic.Bool

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // longestWait is the default timeout of the tasks of this package.
@@ -28,7 +30,7 @@ task "wait" "database" {
   timeout = "2m"
 }`,
 		Effect: engine.Read, Where: engine.Either, Timeout: longestWait,
-		UsualOf: func(a waitArgs) engine.Usual { return engine.Usual{Seconds: durationOr(a.Duration, 0).Seconds()} },
+		UsualOf: func(a waitArgs) engine.Usual { return engine.Usual{Seconds: ptr.Duration(a.Duration, 0).Seconds()} },
 		ReachOf: reachOfWait, Check: checkWait, Observe: observeWait, Plan: planWait,
 		Report: func(waitArgs, struct{}) struct{} { return struct{}{} },
 	})
@@ -61,7 +63,7 @@ func checkWait(a waitArgs) error {
 }
 
 func observeWait(ctx context.Context, l engine.Look, a waitArgs) (s struct{}, err error) {
-	d := durationOr(a.Duration, 0)
+	d := ptr.Duration(a.Duration, 0)
 	if end, ok := ctx.Deadline(); ok && d > 0 && d >= time.Until(end) {
 		return s, fmt.Errorf("the task would time out before its duration of %s is over; set a longer timeout", *a.Duration)
 	}
@@ -96,5 +98,5 @@ func (a waitArgs) describe() string {
 	case a.Address != nil:
 		return *a.Address
 	}
-	return knownLater
+	return plans.KnownLater
 }

@@ -147,7 +147,7 @@ func observeHost(ctx context.Context, l engine.Look, unit *string, version strin
 	if err != nil {
 		return s, err
 	}
-	if len(start.Argv) == 0 || name == engine.StaticPod && version != "" {
+	if len(start.Argv) == 0 || etcdunit.TraitsOf(name).IsManaged && version != "" {
 		m, err := etcdunit.FindManager(ctx, l.Host)
 		if m.Name != "" {
 			return s.refuse("upgrade "+m.Name+", which brings its own etcd", "%s runs etcd on %s (%s), and only it may change the version", m.Name, l.Host.Name(), m.At), err

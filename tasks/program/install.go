@@ -18,9 +18,8 @@ import (
 
 // copyScript makes the directory $2 as a copy of $1, unless it exists.
 const copyScript = `
-r=$SANDBOX_ROOT
-[ ! -e "$r$2" ] || exit 0
-rm -rf "$r$2.new" && cp -a "$r$1" "$r$2.new" && mv -T "$r$2.new" "$r$2"
+[ ! -e ".$2" ] || exit 0
+rm -rf ".$2.new" && cp -a ".$1" ".$2.new" && mv -T ".$2.new" ".$2"
 `
 
 // switchScript checks that the program $2 is etcd $1, and puts items in place. Each has seven

@@ -117,9 +117,8 @@ func guardUndo(host string, _ undoArgs, s undoState, w *world.World) (v world.Ve
 // restoreScript puts back programs. Each has two words, its path and the name under which it is
 // kept. Both may be names of one file, after an interruption.
 const restoreScript = `
-r=$SANDBOX_ROOT
 while [ $# -gt 0 ]; do
-  if [ "$r$2" -ef "$r$1" ]; then rm -f "$r$2"; else mv -fT "$r$2" "$r$1"; fi && sync "$r${1%/*}" || exit 3
+  if [ ".$2" -ef ".$1" ]; then rm -f ".$2"; else mv -fT ".$2" ".$1"; fi && sync ".${1%/*}" || exit 3
   shift 2
 done
 `

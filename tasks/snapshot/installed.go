@@ -11,7 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -60,23 +60,14 @@ func observeInstalled(ctx context.Context, l engine.Look, a installedArgs) ([]ho
 }
 
 func installedOn(ctx context.Context, l engine.Look, name string) (version, source string, err error) {
-	l.Cluster = l.Cluster.On(name)
-	r, err := l.At(ctx, name)
-	if err != nil {
-		return "", "", err
-	}
-	u, err := r.Unit(ctx, l.Cluster.Unit)
+	r, h, err := inspect.ReadStart(ctx, l, name)
 	if errors.Is(err, conn.ErrNoUnit) {
-		return "", l.Cluster.Unit + " does not exist", nil
+		return "", l.Cluster.On(name).Unit + " does not exist", nil
 	}
 	if err != nil {
 		return "", "", err
 	}
-	s, err := etcdunit.Read(ctx, r, u)
-	if err != nil {
-		return "", "", err
-	}
-	return s.Version(ctx, r, nil)
+	return h.Next.Version(ctx, r, nil)
 }
 
 func reportInstalled(a installedArgs, all []hostVersion) installedResults {

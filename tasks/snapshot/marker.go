@@ -119,7 +119,7 @@ func readTrailingSum(ctx context.Context, r conn.Reader, file string, size int64
 		return "", nil
 	}
 	res, err := r.Query(ctx, conn.Command{Argv: []string{
-		"/bin/sh", "-c", `tail -c 32 -- "$SANDBOX_ROOT$1" | od -An -v -tx1`, "sh", file,
+		"/bin/sh", "-c", `tail -c 32 -- ".$1" | od -An -v -tx1`, "sh", file,
 	}})
 	if err != nil {
 		return "", err

@@ -159,27 +159,22 @@ func renameAll(ctx context.Context, h conn.Host, all [][2]string) error {
 
 // settle compares the state before the renames with the one now.
 func (before placeState) settle(now placeState) engine.Settlement {
-	kept := !before.Data.Exists && isUnchanged(now.Aside, before.Aside) || before.Data.Exists && isSameDir(now.Aside, before.Data)
+	kept := !before.Data.Exists && isUnchanged(now.Aside, before.Aside) || before.Data.Exists && now.Aside.Same(before.Data)
 	switch {
 	case !before.Restored.Exists && isUnchanged(now.Data, before.Data) && !now.Restored.Exists:
 		return engine.Done
-	case isSameDir(now.Data, before.Restored) && !now.Restored.Exists && kept:
+	case now.Data.Same(before.Restored) && !now.Restored.Exists && kept:
 		return engine.Done
 	case isUnchanged(now.Data, before.Data) && isUnchanged(now.Restored, before.Restored) && isUnchanged(now.Aside, before.Aside):
 		return engine.NotDone
-	case !now.Data.Exists && isSameDir(now.Restored, before.Restored) && kept:
+	case !now.Data.Exists && now.Restored.Same(before.Restored) && kept:
 		return engine.Partial
 	}
 	return engine.Conflict
 }
 
-// isSameDir reports whether both are the same directory.
-func isSameDir(a, b pathState) bool {
-	return a.Exists && b.Exists && a.Device == b.Device && a.Inode == b.Inode
-}
-
 // isUnchanged reports whether both are the same directory, or both are missing.
-func isUnchanged(a, b pathState) bool { return !a.Exists && !b.Exists || isSameDir(a, b) }
+func isUnchanged(a, b pathState) bool { return !a.Exists && !b.Exists || a.Same(b) }
 
 // whyImmovable returns the reason why a member's data or its log cannot be moved aside, with
 // the remedy; "" if there is none. A data directory that is itself a mount point is none:

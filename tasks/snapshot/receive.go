@@ -232,10 +232,6 @@ func checkSpace(path string, size int64) error {
 // install writes the record, then gives the file its final name. It never overwrites a
 // file. So a file with the final name is always complete and has a record.
 func (r Record) install(part, final string) error {
-	text, err := json.MarshalIndent(r, "", "  ")
-	if err != nil {
-		return err
-	}
 	record := recordPath(final)
 	if old, err := os.ReadFile(record); err == nil {
 		var was Record
@@ -249,7 +245,7 @@ func (r Record) install(part, final string) error {
 			return err
 		}
 	}
-	if err := writeDurably(record, append(text, '\n')); err != nil {
+	if err := writeDurably(record, r); err != nil {
 		return err
 	}
 	if err := os.Link(part, final); err != nil {
@@ -275,13 +271,17 @@ func syncDir(p string) error {
 	return f.Sync()
 }
 
-// writeDurably writes a new file, and syncs it and its directory to disk.
-func writeDurably(p string, content []byte) (err error) {
+// writeDurably writes a new file of JSON, and syncs it and its directory to disk.
+func writeDurably(p string, v any) error {
+	text, err := json.MarshalIndent(v, "", "  ")
+	if err != nil {
+		return err
+	}
 	f, err := os.OpenFile(p, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(content)
+	_, err = f.Write(append(text, '\n'))
 	if err := cmp.Or(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}

@@ -123,6 +123,14 @@ type quiet struct {
 
 func (q quiet) Unit(context.Context, string) (conn.Unit, error) { return q.unit, nil }
 
+// Query finds no process: those of this machine belong to other tests, and take long to read.
+func (q quiet) Query(ctx context.Context, c conn.Command) (conn.Result, error) {
+	if strings.Contains(strings.Join(c.Argv, " "), "/proc/[0-9]*") {
+		return conn.Result{Stdout: []byte("complete\nend\n")}, nil
+	}
+	return q.Host.Query(ctx, c)
+}
+
 // swapping is a data directory to be swapped, below dir.
 func swapping(t *testing.T, dir, run string) map[string]cty.Value {
 	t.Helper()

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -170,7 +171,7 @@ func observeRestore(ctx context.Context, l engine.Look, a restoreArgs) (s restor
 func planRestore(p engine.Planning, a restoreArgs, s restoreState) (engine.Planned, restoreResults) {
 	log, apart := a.logDir(p.Cluster, p.RunID)
 	r := restoreResults{DataDir: a.DataDir, WALDir: log, Revision: s.Revision}
-	planned := engine.Planned{Needed: true, Summary: showArg(p, "snapshot", a.Snapshot) + " -> " + showArg(p, "data_dir", a.DataDir), Unknown: []string{"revision"}}
+	planned := engine.Planned{Needed: true, Summary: plans.ShowArg(p, "snapshot", a.Snapshot) + " -> " + plans.ShowArg(p, "data_dir", a.DataDir), Unknown: []string{"revision"}}
 	if p.Unknown["data_dir"] {
 		planned.Unknown = append(planned.Unknown, "data_dir")
 	}
@@ -187,7 +188,7 @@ func planRestore(p engine.Planning, a restoreArgs, s restoreState) (engine.Plann
 	}
 	plain := func(name, value string) string {
 		if p.Unknown[name] {
-			return knownLater
+			return plans.KnownLater
 		}
 		return value
 	}
@@ -214,20 +215,20 @@ func guardRestore(_ string, a restoreArgs, s restoreState, _ *world.World) (v wo
 		return v
 	}
 	v.Checks = append(v.Checks,
-		newCheck("snapshot-is-file", s.Snapshot.Exists && s.Snapshot.Mode.IsRegular(),
+		plans.Check("snapshot-is-file", s.Snapshot.Exists && s.Snapshot.Mode.IsRegular(),
 			"correct the path in snapshot", "%q %s", a.Snapshot, s.Snapshot.Describe()),
-		newCheck("target-is-free", !s.Target.Exists,
+		plans.Check("target-is-free", !s.Target.Exists,
 			"choose another name, for example one with ${run.id}; existing data is never overwritten",
 			"%q %s", a.DataDir, s.Target.Describe()),
-		newCheck("target-directory-exists", s.Parent.Exists && s.Parent.Mode.IsDir(),
+		plans.Check("target-directory-exists", s.Parent.Exists && s.Parent.Mode.IsDir(),
 			"create it first with a task of type directory", "%q %s", path.Dir(a.DataDir), s.Parent.Describe()),
-		newCheck("token-is-new", a.Token != s.Token && len(s.Used) == 0,
+		plans.Check("token-is-new", a.Token != s.Token && len(s.Used) == 0,
 			"set initial_cluster_token = \"${cluster.token}-${run.id}\": with an old token, members of the old cluster would connect to the new one",
 			"the token %q %s", a.Token, usedText(a.Token == s.Token, s.Used)),
 	)
 	need := uint64(s.Snapshot.Size) + walSpace
 	if s.Snapshot.Exists && !s.Staged {
-		v.Checks = append(v.Checks, newCheck("enough-space", s.Free >= need,
+		v.Checks = append(v.Checks, plans.Check("enough-space", s.Free >= need,
 			"free some space, or choose a data_dir on another file system", "%d bytes are needed next to %q, %d are free", need, a.DataDir, s.Free))
 	}
 	return world.Verdict{Checks: append(v.Checks, a.checkLog(s)...)}

@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -57,10 +56,6 @@ func restoreOnHost(ctx context.Context, root onhost.Root, q restoreRequest) (m M
 	if err := m.checkDatabase(filepath.Join(dir, "member", "snap", "db"), q); err != nil {
 		return m, err
 	}
-	text, err := json.MarshalIndent(m, "", "  ")
-	if err != nil {
-		return m, err
-	}
 	if err := errors.Join(syncTree(log), syncDir(filepath.Dir(log)), syncTree(dir)); err != nil {
 		return m, err
 	}
@@ -68,7 +63,7 @@ func restoreOnHost(ctx context.Context, root onhost.Root, q restoreRequest) (m M
 	if q.MemberTo != "" {
 		of = filepath.Join(dir, "member")
 	}
-	if err := writeDurably(filepath.Join(of, MarkerName), append(text, '\n')); err != nil {
+	if err := writeDurably(filepath.Join(of, MarkerName), m); err != nil {
 		return m, err
 	}
 	if q.MemberTo != "" {

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -81,11 +82,11 @@ func (a restoreArgs) checkLog(s restoreState) []world.Check {
 		return nil
 	}
 	return []world.Check{
-		newCheck("log-target-is-free", !s.Log.Target.Exists || s.Staged && !s.Log.Staging.Exists,
+		plans.Check("log-target-is-free", !s.Log.Target.Exists || s.Staged && !s.Log.Staging.Exists,
 			"move away what is there; an existing log is never overwritten", "the path of the new log for %q %s", *a.WALDir, s.Log.Target.Describe()),
-		newCheck("log-directory-exists", s.Log.Parent.Exists && s.Log.Parent.Mode.IsDir(),
+		plans.Check("log-directory-exists", s.Log.Parent.Exists && s.Log.Parent.Mode.IsDir(),
 			"correct wal_dir, or mount the file system that it is on", "%q %s", path.Dir(*a.WALDir), s.Log.Parent.Describe()),
-		newCheck("enough-space-for-log", s.Staged || s.Log.Free >= walSpace,
+		plans.Check("enough-space-for-log", s.Staged || s.Log.Free >= walSpace,
 			"free some space there", "%d bytes are needed next to %q, %d are free", walSpace, *a.WALDir, s.Log.Free),
 	}
 }

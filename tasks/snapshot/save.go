@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -146,7 +147,7 @@ func planSave(p engine.Planning, a saveArgs, s saveState) (engine.Planned, saveR
 	if p.Observed && s.isSaved(a) {
 		return engine.Planned{Summary: fmt.Sprintf("%q: already saved", a.Path)}, s.results(a)
 	}
-	from := knownLater
+	from := plans.KnownLater
 	switch members := a.membersFor(s, p.World); {
 	case p.Unknown["endpoint"] || p.Unknown["prefer"]:
 	case a.Endpoint != nil:
@@ -155,7 +156,7 @@ func planSave(p engine.Planning, a saveArgs, s saveState) (engine.Planned, saveR
 		from = members[0].String()
 	}
 	planned := engine.Planned{
-		Needed: true, Summary: showArg(p, "path", a.Path) + " from " + from,
+		Needed: true, Summary: plans.ShowArg(p, "path", a.Path) + " from " + from,
 		Action:  engine.Action{Do: "save a snapshot of", Whom: "cluster " + p.Cluster.Name},
 		Unknown: []string{"sha256", "size", "hash", "revision", "total_keys", "version", "cluster_id", "member_id", "auth_enabled", "kubernetes"},
 	}
@@ -188,7 +189,7 @@ func (a saveArgs) membersFor(s saveState, w *world.World) []memberToSave {
 
 func guardSave(_ string, a saveArgs, s saveState, w *world.World) (v world.Verdict) {
 	if a.Endpoint == nil && !s.isSaved(a) {
-		v.Checks = append(v.Checks, newCheck("member-is-healthy", len(a.membersFor(s, w)) > 0,
+		v.Checks = append(v.Checks, plans.Check("member-is-healthy", len(a.membersFor(s, w)) > 0,
 			"to save what one member has, run snapshot-v3 with --var stale_ok=true", "%s", noHealthyMember(w.Cluster)))
 	}
 	if !s.Parent.Looked || s.isSaved(a) {
@@ -196,10 +197,10 @@ func guardSave(_ string, a saveArgs, s saveState, w *world.World) (v world.Verdi
 	}
 	help := "choose another name, for example one with ${run.id}; existing files are never overwritten"
 	v.Checks = append(v.Checks,
-		newCheck("directory-exists", s.Parent.Exists && s.Parent.Mode.IsDir(),
+		plans.Check("directory-exists", s.Parent.Exists && s.Parent.Mode.IsDir(),
 			"create it first with a task of type directory", "%q %s", path.Dir(a.Path), s.Parent.Describe()),
-		newCheck("target-is-free", !s.Target.Exists, help, "%q %s", a.Path, s.Target.Describe()),
-		newCheck("record-is-free", !s.RecordFile.Exists || s.Record != nil, help, "%q %s", recordPath(a.Path), s.RecordFile.Describe()),
+		plans.Check("target-is-free", !s.Target.Exists, help, "%q %s", a.Path, s.Target.Describe()),
+		plans.Check("record-is-free", !s.RecordFile.Exists || s.Record != nil, help, "%q %s", recordPath(a.Path), s.RecordFile.Describe()),
 	)
 	return v
 }

@@ -18,7 +18,6 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
@@ -86,22 +85,6 @@ func pathStateOf(i conn.Info, err error) (pathState, error) {
 		err = fs.ErrNotExist
 	}
 	return pathstate.Of(i, err)
-}
-
-// newCheck makes a condition that must be true before a change.
-func newCheck(id string, holds bool, help, text string, args ...any) world.Check {
-	return world.Check{ID: id, Holds: holds, Text: fmt.Sprintf(text, args...), Help: help}
-}
-
-// knownLater is shown for an argument that is known only during the run.
-const knownLater = "(known during the run)"
-
-// showArg returns an argument as a plan shows it.
-func showArg(p engine.Planning, name, value string) string {
-	if p.Unknown[name] {
-		return knownLater
-	}
-	return strconv.Quote(value)
 }
 
 // parseRelease returns the three numbers of a version such as 3.5 or 3.5.21-rc.1, with 0

@@ -8,6 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -122,12 +123,10 @@ func reportStatus(a statusArgs, c statusState) statusResults {
 
 func planStatus(p engine.Planning, a statusArgs, c statusState) (engine.Planned, statusResults) {
 	if !p.Observed {
-		return engine.Planned{Summary: showArg(p, "path", a.Path)}, statusResults{}
+		return engine.Planned{Summary: plans.ShowArg(p, "path", a.Path)}, statusResults{}
 	}
 	planned := engine.Planned{Summary: fmt.Sprintf("%q: %s", a.Path, describeContents(c.Contents)), Evidence: true}
-	for _, text := range listWarnings(c.Contents) {
-		planned.Details = append(planned.Details, engine.Detail{Name: "note", Value: text})
-	}
+	plans.AddDetails(&planned, "note", listWarnings(c.Contents))
 	return planned, reportStatus(a, c)
 }
 

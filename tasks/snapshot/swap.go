@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -180,13 +181,13 @@ func planSwap(p engine.Planning, a swapArgs, s swapState) (engine.Planned, swapR
 	data := a.dataPlace(dir)
 	live, aside := fmt.Sprintf("%q", data.live), fmt.Sprintf("%q", data.aside)
 	if p.Unknown["data_dir"] {
-		live = knownLater
+		live = plans.KnownLater
 	}
 	if p.Unknown["aside"] || data.live != dir && (p.Unknown["restored"] || p.Unknown["data_dir"]) {
-		aside = knownLater
+		aside = plans.KnownLater
 	}
 	planned := engine.Planned{
-		Needed: true, Summary: showArg(p, "restored", a.Restored) + " -> " + live,
+		Needed: true, Summary: plans.ShowArg(p, "restored", a.Restored) + " -> " + live,
 		Details: []engine.Detail{{Name: "old data", Value: "-> " + aside}},
 		Action:  engine.Action{Do: "replace the data by the restored one on", Whom: p.Host},
 	}
@@ -208,13 +209,13 @@ func guardSwap(host string, a swapArgs, s swapState, w *world.World) (v world.Ve
 		Host: host, Data: s.Data.Exists && s.Restored.Exists, Mount: s.Data.Mount, Aside: s.Aside.Exists, OneFS: s.OneFS, Restored: s.Whole,
 	}).Checks...)
 	if s.Immovable != "" {
-		v.Checks = append(v.Checks, newCheck("can-be-renamed", false, "", "%s", s.Immovable))
+		v.Checks = append(v.Checks, plans.Check("can-be-renamed", false, "", "%s", s.Immovable))
 	}
 	if s.Log != nil {
 		v.Checks = append(v.Checks,
-			newCheck("log-is-restored", s.Log.Restored.Exists || s.Log.Data.Exists && s.Log.Aside.Exists,
+			plans.Check("log-is-restored", s.Log.Restored.Exists || s.Log.Data.Exists && s.Log.Aside.Exists,
 				"restore the snapshot there first (etcd_snapshot_restore), with the same wal_dir", "the restored log for %s %s", ptr.Or(a.WALDir, ""), s.Log.Restored.Describe()),
-			newCheck("old-log-is-kept", !s.Log.Restored.Exists || !s.Log.Data.Exists || !s.Log.Aside.Exists,
+			plans.Check("old-log-is-kept", !s.Log.Restored.Exists || !s.Log.Data.Exists || !s.Log.Aside.Exists,
 				"move away what is there; it is never overwritten", "the path to which the old log %s would be moved %s", ptr.Or(a.WALDir, ""), s.Log.Aside.Describe()))
 	}
 	return world.Verdict{Checks: append(v.Checks, world.SameRestore(s.Restorings, nil).Checks...)}

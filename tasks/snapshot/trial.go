@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -132,7 +133,7 @@ func planTrial(p engine.Planning, a trialArgs, s trialState) (engine.Planned, tr
 		return engine.Planned{Summary: fmt.Sprintf("%q: already tested", a.Path)}, s.results(a)
 	}
 	planned := engine.Planned{
-		Needed: true, Summary: showArg(p, "path", a.Path) + ": test-restore in a temporary directory",
+		Needed: true, Summary: plans.ShowArg(p, "path", a.Path) + ": test-restore in a temporary directory",
 		Unknown: []string{"revision", "total_keys", "hash_kv", "etcd_version"},
 	}
 	if p.Unknown["path"] {
@@ -145,10 +146,10 @@ func guardTrial(_ string, a trialArgs, s trialState, _ *world.World) (v world.Ve
 	if !s.Snapshot.Looked || s.Record != nil {
 		return v
 	}
-	v.Checks = append(v.Checks, newCheck("snapshot-is-file", s.Snapshot.Exists && s.Snapshot.Mode.IsRegular(),
+	v.Checks = append(v.Checks, plans.Check("snapshot-is-file", s.Snapshot.Exists && s.Snapshot.Mode.IsRegular(),
 		"correct the path", "%q %s", a.Path, s.Snapshot.Describe()))
 	if a.Scratch != nil {
-		v.Checks = append(v.Checks, newCheck("scratch-is-free", !s.Scratch.Exists,
+		v.Checks = append(v.Checks, plans.Check("scratch-is-free", !s.Scratch.Exists,
 			"choose another name, since scratch is removed afterwards", "%q %s", *a.Scratch, s.Scratch.Describe()))
 	}
 	return v

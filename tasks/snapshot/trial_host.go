@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -130,15 +129,11 @@ func makeScratch(dir string, size int64, own bool) error {
 
 // writeTrialRecord writes the result to path, and replaces an existing file.
 func writeTrialRecord(path string, r TrialRecord) error {
-	text, err := json.MarshalIndent(r, "", "  ")
-	if err != nil {
-		return err
-	}
 	temp := path + ".new"
 	if err := os.Remove(temp); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	if err := writeDurably(temp, append(text, '\n')); err != nil {
+	if err := writeDurably(temp, r); err != nil {
 		return err
 	}
 	if err := os.Rename(temp, path); err != nil {

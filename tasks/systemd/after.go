@@ -2,11 +2,11 @@ package systemd
 
 import (
 	"context"
-	"io"
 	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 )
 
 // A change of a unit ends with an observation of it, for the task's results. Its verification follows at once, and
@@ -23,23 +23,16 @@ type stateAfter struct {
 	read time.Time
 }
 
-func (*statesAfter) Close() error { return nil }
-
-func keptStatesAfter(l engine.Look) *statesAfter {
-	thing, _ := l.Kept.Get("states of units after a change", func() io.Closer { return &statesAfter{} })
-	return thing.(*statesAfter)
-}
-
 // keepStateAfter keeps the state that was read a moment ago, after the task's change.
 func keepStateAfter(l engine.Look, s unitState) {
 	if l.Task != "" {
-		keptStatesAfter(l).Store(l.Task, stateAfter{s, time.Now().Round(0)})
+		memo.Shared[statesAfter](l.Kept).Store(l.Task, stateAfter{s, time.Now().Round(0)})
 	}
 }
 
 // observeAfter is observeUnit, but takes the state that was kept, once.
 func observeAfter(ctx context.Context, l engine.Look, a unitArgs) (unitState, error) {
-	kept, _ := keptStatesAfter(l).LoadAndDelete(l.Task)
+	kept, _ := memo.Shared[statesAfter](l.Kept).LoadAndDelete(l.Task)
 	if s, ok := kept.(stateAfter); ok && time.Since(s.read).Abs() < afterLasts {
 		return s.unitState, nil
 	}

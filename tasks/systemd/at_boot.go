@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // atBoot is what makes the start of a unit by a boot differ from a restart.
@@ -34,7 +34,7 @@ func readAtBoot(ctx context.Context, r conn.Reader, u conn.Unit) (atBoot, error)
 		return b, nil
 	}
 	// A link that a package ships does not count as enabled.
-	_, err := r.Stat(ctx, path.Join("/usr/lib/systemd/system/multi-user.target.wants", serviceOf(u.Name)))
+	_, err := r.Stat(ctx, path.Join("/usr/lib/systemd/system/multi-user.target.wants", etcdunit.TraitsOf(u.Name).Service))
 	if errors.Is(err, fs.ErrNotExist) {
 		b.NotEnabled, err = u.UnitFileState, nil
 	}
@@ -47,7 +47,7 @@ func (b atBoot) check(host, unit string, w *world.World) (checks []world.Check) 
 		checks = append(checks, world.Check{ID: "starts-at-boot", Text: fmt.Sprintf("%s on %s %s", unit, host, text), Help: help})
 	}
 	if planned := w.Hosts[host]; b.NotEnabled != "" && (planned == nil || !planned.Enabled) {
-		refuse("would not start at boot: it is "+b.NotEnabled, "run there: systemctl enable "+serviceOf(unit))
+		refuse("would not start at boot: it is "+b.NotEnabled, "run there: systemctl enable "+etcdunit.TraitsOf(unit).Service)
 	}
 	if len(b.Lost) > 0 {
 		refuse("has settings that a boot removes: "+strings.Join(b.Lost, ", "), "move them to /etc/systemd/system, or remove them")
@@ -59,12 +59,4 @@ func (b atBoot) check(host, unit string, w *world.World) (checks []world.Check) 
 		refuse("has a staged or parked manifest, which a boot would not use", "restart it first: "+advice.Run("restart-member", "member="+host))
 	}
 	return checks
-}
-
-// serviceOf returns the service that a boot has to start for a unit.
-func serviceOf(unit string) string {
-	if unit == engine.StaticPod {
-		return "kubelet.service"
-	}
-	return unit
 }

@@ -1,18 +1,17 @@
 package systemd
 
 import (
+	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"io/fs"
 	"path"
 	"strconv"
 
-	"google.golang.org/protobuf/encoding/protowire"
-
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
 // logHeadScript prints the beginning of the first segment of a member's log in $2, for the
@@ -69,54 +68,20 @@ func readData(ctx context.Context, host conn.Reader, dir, log string) (world.Dat
 var errNoOwner = errors.New("the log does not begin with the IDs of its member and cluster")
 
 // parseLogOwner reads the IDs of member and cluster from the beginning of a segment of
-// etcd's write-ahead log. It consists of records, each after its length in 56 bits:
+// etcd's write-ahead log. It consists of records:
 // the first is a checksum, the second has the IDs
 // (go.etcd.io/etcd/server/v3/storage/wal, Metadata in etcdserverpb).
 func parseLogOwner(head []byte) (member, cluster string, err error) {
+	records := bytes.NewReader(head)
 	for range 2 {
-		if len(head) < 8 {
-			return "", "", errNoOwner
+		record, err := ondisk.ReadRecord(records, nil)
+		if err != nil {
+			break
 		}
-		field := binary.LittleEndian.Uint64(head)
-		n, padding := field&^(0xff<<56), uint64(0)
-		if field>>63 == 1 {
-			padding = field >> 56 & 7
+		fields := ondisk.ParseMessage(record)
+		if ids := ondisk.ParseMessage(fields[3].Bytes); fields[1].Number == 1 && ids[1].Number != 0 && ids[2].Number != 0 {
+			return strconv.FormatUint(ids[1].Number, 16), strconv.FormatUint(ids[2].Number, 16), nil
 		}
-		head = head[8:]
-		if n+padding > uint64(len(head)) {
-			return "", "", errNoOwner
-		}
-		if fields, data, ok := parseMessage(head[:n], 3); ok && fields[1] == 1 {
-			ids, _, ok := parseMessage(data, 0)
-			if !ok || ids[1] == 0 || ids[2] == 0 {
-				return "", "", errNoOwner
-			}
-			return strconv.FormatUint(ids[1], 16), strconv.FormatUint(ids[2], 16), nil
-		}
-		head = head[n+padding:]
 	}
 	return "", "", errNoOwner
-}
-
-// parseMessage returns the numbers of a protobuf message by field, and the bytes of field.
-func parseMessage(raw []byte, field protowire.Number) (numbers map[protowire.Number]uint64, content []byte, ok bool) {
-	numbers = map[protowire.Number]uint64{}
-	for len(raw) > 0 {
-		number, kind, n := protowire.ConsumeTag(raw)
-		if n < 0 {
-			return nil, nil, false
-		}
-		raw = raw[n:]
-		if n = protowire.ConsumeFieldValue(number, kind, raw); n < 0 {
-			return nil, nil, false
-		}
-		switch {
-		case kind == protowire.VarintType:
-			numbers[number], _ = protowire.ConsumeVarint(raw)
-		case kind == protowire.BytesType && number == field:
-			content, _ = protowire.ConsumeBytes(raw)
-		}
-		raw = raw[n:]
-	}
-	return numbers, content, true
 }

@@ -137,7 +137,7 @@ func observeDropin(ctx context.Context, l engine.Look, a dropinArgs) (s dropinSt
 		}
 		return dropinState{Exists: err == nil, SHA256: secret.Sum(conn.HashText(string(content)))}, err
 	}
-	if a.Unit == engine.StaticPod {
+	if !etcdunit.TraitsOf(a.Unit).IsUnit {
 		return s, fmt.Errorf("%s is a static pod, which has no drop-ins; change its settings with etcd_configure", a.Unit)
 	}
 	v, err := viewDropin(ctx, l.Host, a)

@@ -8,7 +8,7 @@ import (
 )
 
 func footprintOfUnit(_ context.Context, _ engine.Look, a unitArgs, _ unitState) engine.Footprint {
-	if a.State != "masked" && a.State != "unmasked" || a.Unit == engine.StaticPod {
+	if a.State != "masked" && a.State != "unmasked" || !etcdunit.TraitsOf(a.Unit).IsUnit {
 		return engine.Footprint{}
 	}
 	return engine.FootprintOf(etcdunit.MaskPath(a.Unit))

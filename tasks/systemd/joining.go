@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // A new member proposes its name to the cluster, and is ready when it has applied that entry. If the
@@ -36,7 +37,7 @@ var restartsFrom = map[string]string{"3.4": "3.4.23", "3.5": "3.5.16", "3.6": "3
 // joins reports whether the task starts a member without data that joins a cluster, and waits for it.
 // The restart of a static pod takes longer than etcd's wait.
 func (s unitState) joins(a unitArgs) bool {
-	return s.Member && a.waits() && a.Unit != engine.StaticPod && s.Initial == "existing" && s.Data.Known && !s.Data.Present
+	return s.Member && a.waits() && etcdunit.TraitsOf(a.Unit).IsUnit && s.Initial == "existing" && s.Data.Known && !s.Data.Present
 }
 
 // startJoining calls start, which waits until the unit is active. If the new member is a learner that

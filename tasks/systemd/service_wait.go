@@ -7,13 +7,13 @@ import (
 	"net"
 	"net/url"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // aloneFor is how long a member must run and answer its peers, while too few of them do, before the wait
@@ -120,14 +120,9 @@ func whyAlone(ctx context.Context, l engine.Look, c *world.Cluster) string {
 		}
 	}
 	asked := append([][]string{l.Cluster.PeerURLs[l.Host.Name()]}, voters...)
-	answers := make([]bool, len(asked))
-	var wg sync.WaitGroup
-	for i, urls := range asked {
-		wg.Go(func() {
-			answers[i] = slices.ContainsFunc(urls, func(u string) bool { return answersAt(ctx, l.Host, u) })
-		})
-	}
-	wg.Wait()
+	answers := lists.MapParallel(asked, func(urls []string) bool {
+		return slices.ContainsFunc(urls, func(u string) bool { return answersAt(ctx, l.Host, u) })
+	})
 	running := len(slices.DeleteFunc(answers[1:], func(answered bool) bool { return !answered }))
 	if quorum := world.Quorum(len(voters)); answers[0] && running < quorum {
 		return fmt.Sprintf("it waits for a quorum: it reaches %d of %d voters, itself included, and needs %d", running, len(voters), quorum)

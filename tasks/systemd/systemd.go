@@ -23,8 +23,8 @@ func Types() []*engine.Type {
 // readUnit reads the properties of a unit. The error for a missing unit says what to do.
 func readUnit(ctx context.Context, r conn.Reader, unit string) (conn.Unit, error) {
 	u, err := r.Unit(ctx, unit)
-	if errors.Is(err, conn.ErrNoUnit) && unit == engine.StaticPod {
-		return u, fmt.Errorf("%w on %s: %s", conn.ErrNoUnit, r.Name(), etcdunit.NoPod)
+	if help := etcdunit.TraitsOf(unit).Missing; errors.Is(err, conn.ErrNoUnit) && help != "" {
+		return u, fmt.Errorf("%w on %s: %s", conn.ErrNoUnit, r.Name(), help)
 	}
 	if errors.Is(err, conn.ErrNoUnit) || err == nil && u.LoadState == "not-found" {
 		return u, fmt.Errorf("%w on %s: %s; check the name, or install the unit there first", conn.ErrNoUnit, r.Name(), unit)

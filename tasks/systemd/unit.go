@@ -50,17 +50,7 @@ func (a unitArgs) runner() etcdunit.Runner { return etcdunit.RunnerOf(a.Unit) }
 
 func (a unitArgs) waits() bool { return a.Wait == nil || *a.Wait }
 
-func usualOfUnit(a unitArgs) engine.Usual {
-	if a.Unit == engine.StaticPod {
-		return map[string]engine.Usual{
-			"masked": {Seconds: 6}, "stopped": {Seconds: 6}, "started": {Seconds: 8, PerGiB: 1}, "restarted": {Seconds: 22, PerGiB: 1},
-		}[a.State]
-	}
-	return map[string]engine.Usual{
-		"masked": {Seconds: 0.7}, "unmasked": {Seconds: 0.9},
-		"started": {Seconds: 0.4, PerGiB: 1}, "restarted": {Seconds: 1.7, PerGiB: 1},
-	}[a.State]
-}
+func usualOfUnit(a unitArgs) engine.Usual { return etcdunit.TraitsOf(a.Unit).Usual[a.State] }
 
 type unitResults struct {
 	ActiveState  string `play:"active_state" doc:"The unit's ActiveState in systemd: active, inactive, failed, activating, and so on."`
@@ -112,8 +102,8 @@ func planUnit(p engine.Planning, a unitArgs, s unitState) (engine.Planned, unitR
 	if s.Member && a.starts() {
 		r = s.Next.describe(p, a, &planned)
 	}
-	if a.Unit == engine.StaticPod {
-		planned.Details = append(planned.Details, engine.Detail{Name: "note", Value: describePodStep(a)})
+	if note := etcdunit.TraitsOf(a.Unit).Notes[a.State]; note != "" {
+		planned.Details = append(planned.Details, engine.Detail{Name: "note", Value: note})
 	}
 	if s.NeedReload && !a.stops() {
 		planned.Details = append(planned.Details, engine.Detail{Name: "note", Value: "unit files have changed, but systemd has not reloaded them; the unit will start with the old ones"})
@@ -125,17 +115,6 @@ func planUnit(p engine.Planning, a unitArgs, s unitState) (engine.Planned, unitR
 	}
 	r.Changed = true
 	return planned, r
-}
-
-// describePodStep says what else a stop or start of a static pod does on its node.
-func describePodStep(a unitArgs) string {
-	switch {
-	case a.stops():
-		return "parks the manifests of etcd and of the node's API server, under names with a leading dot"
-	case a.State == "restarted":
-		return "the node's API server is stopped and started with etcd; kubelet is restarted if it does not start etcd"
-	}
-	return "puts the manifests of etcd and of the node's API server in place; kubelet is restarted if it does not start etcd"
 }
 
 func isUnmaskedByPlan(p engine.Planning, unit string) bool {

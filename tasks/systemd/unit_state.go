@@ -132,7 +132,7 @@ func (a unitArgs) stateIn(c engine.Cluster, u conn.Unit) unitState {
 // observeStart also reads the settings and the data that a member would start with.
 // An unmasked member may be started by the next boot.
 func observeStart(ctx context.Context, l engine.Look, a unitArgs) (unitState, error) {
-	if a.Unit == engine.StaticPod && (a.starts() || a.stops()) {
+	if !etcdunit.TraitsOf(a.Unit).IsUnit && (a.starts() || a.stops()) {
 		if err := checkRelease(ctx, l.Host, "stopping and starting a static pod"); err != nil {
 			return unitState{}, err
 		}

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -204,12 +205,12 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // openSnapshot returns the store of API 2 in the file of a raft snapshot, as JSON, and the index of
 // its last entry.
 func openSnapshot(raw []byte) (state []byte, index uint64, err error) {
-	file := parseMessage(raw) // snappb.snapshot
-	if uint32(file.number(1)) != crc32.Checksum(file.bytes(2), castagnoli) {
+	file := ondisk.ParseMessage(raw) // snappb.snapshot
+	if file == nil || uint32(file[1].Number) != crc32.Checksum(file[2].Bytes, castagnoli) {
 		return nil, 0, errors.New("the raft snapshot is damaged")
 	}
-	snapshot := parseMessage(file.bytes(2)) // raftpb.Snapshot
-	return snapshot.bytes(1), parseMessage(snapshot.bytes(2)).number(2), nil
+	snapshot := ondisk.ParseMessage(file[2].Bytes) // raftpb.Snapshot
+	return snapshot[1].Bytes, ondisk.ParseMessage(snapshot[2].Bytes)[2].Number, nil
 }
 
 // Directories of the store of API 2.
@@ -308,39 +309,4 @@ func (n *node) appendLeaves(keys []string) []string {
 		keys = below.appendLeaves(keys)
 	}
 	return keys
-}
-
-// message is the fields of a protobuf message.
-type message map[protowire.Number]field
-
-type field struct {
-	number uint64
-	bytes  []byte
-}
-
-func (m message) number(n protowire.Number) uint64 { return m[n].number }
-func (m message) bytes(n protowire.Number) []byte  { return m[n].bytes }
-
-// parseMessage returns the fields that a message begins with, up to one that cannot be read.
-func parseMessage(raw []byte) message {
-	m := message{}
-	for len(raw) > 0 {
-		number, kind, n := protowire.ConsumeTag(raw)
-		if n < 0 {
-			break
-		}
-		raw = raw[n:]
-		if n = protowire.ConsumeFieldValue(number, kind, raw); n < 0 {
-			break
-		}
-		var f field
-		switch kind {
-		case protowire.VarintType:
-			f.number, _ = protowire.ConsumeVarint(raw)
-		case protowire.BytesType:
-			f.bytes, _ = protowire.ConsumeBytes(raw)
-		}
-		m[number], raw = f, raw[n:]
-	}
-	return m
 }

@@ -20,6 +20,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -110,8 +111,8 @@ func newestStore(snapshots, log string) (v2store.Store, uint64, error) {
 func hasSnapshot(log string, f snapshotFile) (known bool, err error) {
 	err = readLog(log, f.index, func(kind int64, data []byte) {
 		if kind == wal.SnapshotType {
-			m := parseMessage(data) // walpb.Snapshot
-			known = known || m.number(1) == f.index && m.number(2) == f.term
+			m := ondisk.ParseMessage(data) // walpb.Snapshot
+			known = known || m[1].Number == f.index && m[2].Number == f.term
 		}
 	})
 	return known, err
@@ -152,8 +153,8 @@ func readLog(dir string, index uint64, visit func(kind int64, data []byte)) erro
 
 // request is a request of API 2 in the log.
 type request struct {
-	index uint64
-	message
+	index  uint64
+	fields ondisk.Message
 }
 
 // Fields of a request (etcdserverpb.Request of etcd 3.5).
@@ -177,12 +178,12 @@ func readRequests(ctx context.Context, log string, after uint64) (requests []req
 		if kind != wal.EntryType || ctx.Err() != nil {
 			return
 		}
-		entry := parseMessage(data) // raftpb.Entry
-		index := entry.number(3)
+		entry := ondisk.ParseMessage(data) // raftpb.Entry
+		index := entry[3].Number
 		for len(requests) > 0 && requests[len(requests)-1].index >= index {
 			requests = requests[:len(requests)-1] // a new leader has replaced it
 		}
-		if r := requestIn(entry.bytes(4)); entry.number(1) == 0 && index > after && r != nil {
+		if r := requestIn(entry[4].Bytes); entry[1].Number == 0 && index > after && r != nil {
 			requests = append(requests, request{index, r})
 		}
 	})
@@ -194,12 +195,12 @@ var methods = []string{"PUT", "POST", "DELETE", "QGET", "SYNC"}
 
 // requestIn returns the request of API 2 in an entry; nil if it has none. It is the entry itself,
 // or the second field of an etcdserverpb.InternalRaftRequest.
-func requestIn(data []byte) message {
-	entry := parseMessage(data)
-	if slices.Contains(methods, string(entry.bytes(method))) {
+func requestIn(data []byte) ondisk.Message {
+	entry := ondisk.ParseMessage(data)
+	if slices.Contains(methods, string(entry[method].Bytes)) {
 		return entry
 	}
-	if inner := parseMessage(entry.bytes(2)); slices.Contains(methods, string(inner.bytes(method))) {
+	if inner := ondisk.ParseMessage(entry[2].Bytes); slices.Contains(methods, string(inner[method].Bytes)) {
 		return inner
 	}
 	return nil
@@ -208,28 +209,28 @@ func requestIn(data []byte) message {
 // isAccepted reports whether 3.6 knows what to do with the request: a member writes its name, or
 // the version of the cluster, as 3.4 does.
 func (r request) isAccepted() bool {
-	key := string(r.bytes(keyPath))
+	key := string(r.fields[keyPath].Bytes)
 	member, _ := filepath.Match(clusterPrefix+"/members/*/attributes", key)
-	return string(r.bytes(method)) == "PUT" && (member || key == clusterPrefix+"/version")
+	return string(r.fields[method].Bytes) == "PUT" && (member || key == clusterPrefix+"/version")
 }
 
 // apply does what etcd 3.5 does with the request (etcdserver/apply_v2.go). Its errors are
 // answers to clients.
 func (r request) apply(store v2store.Store) {
-	key, value, before, index := string(r.bytes(keyPath)), string(r.bytes(val)), string(r.bytes(prevValue)), r.number(prevIndex)
-	isDir := r.number(dir) == 1
-	options := v2store.TTLOptionSet{Refresh: r.number(refresh) == 1}
-	if e := r.number(expiration); e != 0 {
+	key, value, before, index := string(r.fields[keyPath].Bytes), string(r.fields[val].Bytes), string(r.fields[prevValue].Bytes), r.fields[prevIndex].Number
+	isDir := r.fields[dir].Number == 1
+	options := v2store.TTLOptionSet{Refresh: r.fields[refresh].Number == 1}
+	if e := r.fields[expiration].Number; e != 0 {
 		options.ExpireTime = time.Unix(0, int64(e))
 	}
-	exists, conditional := r.message[prevExist]
+	exists, conditional := r.fields[prevExist]
 	compared := index > 0 || before != ""
-	switch string(r.bytes(method)) {
+	switch string(r.fields[method].Bytes) {
 	case "POST":
 		_, _ = store.Create(key, isDir, value, true, options)
 	case "PUT":
 		switch {
-		case conditional && exists.number == 0:
+		case conditional && exists.Number == 0:
 			_, _ = store.Create(key, isDir, value, false, options)
 		case compared:
 			_, _ = store.CompareAndSwap(key, before, index, value, options)
@@ -242,9 +243,9 @@ func (r request) apply(store v2store.Store) {
 		if compared {
 			_, _ = store.CompareAndDelete(key, before, index)
 		} else {
-			_, _ = store.Delete(key, isDir, r.number(recursive) == 1)
+			_, _ = store.Delete(key, isDir, r.fields[recursive].Number == 1)
 		}
 	case "SYNC":
-		store.DeleteExpiredKeys(time.Unix(0, int64(r.number(cutoff))))
+		store.DeleteExpiredKeys(time.Unix(0, int64(r.fields[cutoff].Number)))
 	}
 }

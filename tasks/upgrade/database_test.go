@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 )
 
 // slowFile is a file of a host that is far away: several commits come between two reads.
@@ -83,7 +85,7 @@ func TestReadWhileWritten(t *testing.T) {
 			}
 			for range reads {
 				read, err := readBuckets(f, "members", "members_removed", "meta/none")
-				if errors.Is(err, errMoved) {
+				if errors.Is(err, ondisk.ErrMoved) {
 					continue // it is written much faster than by etcd
 				}
 				if err != nil {

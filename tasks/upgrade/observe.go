@@ -27,7 +27,7 @@ func observeCheck(ctx context.Context, l engine.Look, a checkArgs) (f findings, 
 	if err != nil && !errors.Is(err, conn.ErrNoUnit) {
 		return f, err
 	}
-	if u.ActiveState != "active" || l.Cluster.Unit == engine.StaticPod {
+	if u.ActiveState != "active" || etcdunit.TraitsOf(l.Cluster.Unit).IsManaged {
 		if managed, err := f.findManager(ctx, l.Host); err != nil || managed {
 			return f, err
 		}

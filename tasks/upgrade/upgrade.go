@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 // Types lists the task types of this package.
@@ -65,15 +66,9 @@ func planCheck(p engine.Planning, a checkArgs, f findings) (engine.Planned, chec
 		return engine.Planned{Summary: "nothing to upgrade"}, f.checkResults
 	case len(f.Problems)+len(f.Notes)+len(f.Warnings) > 0:
 		planned := engine.Planned{Summary: fmt.Sprintf("problems: %d, cured by the upgrade: %d", len(f.Problems), len(f.Notes)), Evidence: true}
-		for _, p := range f.Problems {
-			planned.Details = append(planned.Details, engine.Detail{Name: "problem", Value: p})
-		}
-		for _, w := range f.Warnings {
-			planned.Details = append(planned.Details, engine.Detail{Name: "warning", Value: w})
-		}
-		for _, n := range f.Notes {
-			planned.Details = append(planned.Details, engine.Detail{Name: "cured", Value: n})
-		}
+		plans.AddDetails(&planned, "problem", f.Problems)
+		plans.AddDetails(&planned, "warning", f.Warnings)
+		plans.AddDetails(&planned, "cured", f.Notes)
 		return planned, f.checkResults
 	}
 	return engine.Planned{Summary: "nothing prevents the upgrade to " + way}, f.checkResults

@@ -61,6 +61,20 @@ func ReadRunning(ctx context.Context, r conn.Reader, c engine.Cluster) (*Host, e
 	return Read(ctx, r, c)
 }
 
+// ReadStart reads only the unit of a host, and what that would start. host may be "".
+func ReadStart(ctx context.Context, l engine.Look, host string) (r conn.Reader, h etcdunit.Host, err error) {
+	if l.At == nil || host == "" {
+		return nil, h, errors.New("its host is not in the inventory")
+	}
+	if r, err = l.At(ctx, host); err != nil {
+		return nil, h, err
+	}
+	if h.Unit, err = r.Unit(ctx, l.Cluster.On(host).Unit); err == nil {
+		h.Next, err = etcdunit.Read(ctx, r, h.Unit)
+	}
+	return r, h, err
+}
+
 // IsStopped reports whether the unit has no process, and is not about to get one.
 func (h *Host) IsStopped() bool {
 	return slices.Contains([]string{"", "inactive", "failed", "maintenance"}, h.Unit.ActiveState) && h.Unit.MainPID == 0
@@ -99,7 +113,7 @@ func (h *Host) WhyUncontrolled() string {
 	switch {
 	case h.Unit.UnitFileState == "transient":
 		return h.Unit.Name + " has no unit file, so it is gone after a stop"
-	case h.Unowned && h.cluster.Unit != engine.StaticPod && h.Process.Unit != "" && (h.NoUnit || !h.Next.InContainer()):
+	case h.Unowned && etcdunit.TraitsOf(h.cluster.Unit).IsUnit && h.Process.Unit != "" && (h.NoUnit || !h.Next.InContainer()):
 		return h.DescribeUnowned() + ", so playbooks cannot stop it"
 	}
 	return ""

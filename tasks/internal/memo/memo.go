@@ -59,6 +59,12 @@ func tableOf[T any](k *engine.Kept) *table {
 	return t.(*table)
 }
 
+// Shared returns the one value of this type that the tasks of a command share. It is zero at first.
+func Shared[T any](k *engine.Kept) *T {
+	v, _ := tableOf[*T](k).LoadOrStore("", new(T))
+	return v.(*T)
+}
+
 // Put remembers a value. Each type has keys of its own.
 func Put[T any](k *engine.Kept, key string, value T) {
 	if key != "" {

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 )
 
 // ClusterVersion returns the version that the members have agreed on, such as "3.6.0"; "" if it
@@ -49,7 +50,7 @@ func (v *clusterVersions) read(ctx context.Context, a Cluster, url string) (stri
 // ExpectVersion has surveys ask the last known leader for the version of the cluster in the same round trips, if
 // its status does not show that, as before etcd 3.6.
 func (a *Cluster) ExpectVersion() {
-	last := keptLastSurvey(a.Look).Load()
+	last := memo.Shared[lastSurvey](a.Look.Kept).Load()
 	if last == nil {
 		return
 	}

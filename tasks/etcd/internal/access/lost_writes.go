@@ -3,12 +3,12 @@ package access
 import (
 	"context"
 	"maps"
-	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // An entry of the log adds at most one revision. So a member that is further in its revisions than
@@ -85,30 +85,20 @@ func (a *Cluster) markLosses(ctx context.Context, c *world.Cluster, first map[st
 func (a *Cluster) readProgress(ctx context.Context, members []world.Member) map[string]progress {
 	ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
 	defer cancel()
-	var (
-		all  = map[string]progress{}
-		mu   sync.Mutex
-		asks sync.WaitGroup
-	)
-	for _, m := range members {
+	answers := lists.MapParallel(members, func(m world.Member) *memberAnswer {
 		if m.Endpoint == "" {
-			continue
+			return nil
 		}
-		asks.Go(func() {
-			// A member that does not answer is left out.
-			_ = a.ReadFrom(ctx, m.Endpoint, func(c *Client) error {
-				s, err := c.Maintain().Status(c.RequestCtx, m.Endpoint)
-				if err == nil && s.RaftAppliedIndex > 0 && memberlist.HexID(s.Header.MemberId) == m.ID {
-					mu.Lock()
-					defer mu.Unlock()
-					all[m.ID] = progress{s.RaftAppliedIndex, s.Header.Revision}
-				}
-				return err
-			})
-		})
+		if s, err := a.ReadStatus(ctx, m.Endpoint); err == nil && memberlist.HexID(s.Header.MemberId) == m.ID {
+			return &memberAnswer{status: s}
+		}
+		return nil // a member that does not answer is left out
+	})
+	states := map[string]*memberAnswer{}
+	for i, m := range members {
+		states[m.ID] = answers[i]
 	}
-	asks.Wait()
-	return all
+	return collectProgress(states)
 }
 
 // collectProgress returns the progress of the members that have answered a survey. Releases before 3.4

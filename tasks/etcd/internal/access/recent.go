@@ -1,7 +1,6 @@
 package access
 
 import (
-	"io"
 	"reflect"
 	"slices"
 	"sync/atomic"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 )
 
 // Playbooks ask for the members, then for their health, then who leads, and the guard asks again. Each of
@@ -47,13 +47,6 @@ type recentSurvey struct {
 // lastSurvey is the latest one of a command.
 type lastSurvey struct{ atomic.Pointer[recentSurvey] }
 
-func (*lastSurvey) Close() error { return nil }
-
-func keptLastSurvey(l engine.Look) *lastSurvey {
-	thing, _ := l.Kept.Get("etcd survey", func() io.Closer { return &lastSurvey{} })
-	return thing.(*lastSurvey)
-}
-
 // clone returns a copy whose cluster and members can be changed.
 func (s surveyed) clone() *surveyed {
 	s.cluster = (&world.World{Cluster: s.cluster}).Clone().Cluster
@@ -66,7 +59,7 @@ func (a *Cluster) keepSurvey(s surveyed) {
 	if a.Look.Quiet.IsZero() {
 		return
 	}
-	keptLastSurvey(a.Look).Store(&recentSurvey{*s.clone(), time.Now(), a.Look.Cluster, a.Endpoints, a.via})
+	memo.Shared[lastSurvey](a.Look.Kept).Store(&recentSurvey{*s.clone(), time.Now(), a.Look.Cluster, a.Endpoints, a.via})
 }
 
 // RecallSurvey lets the next survey of a task begin with the answers of a recent one, if there is one.
@@ -74,7 +67,7 @@ func (a *Cluster) RecallSurvey() { a.Recent = a.findRecent(a.Look.Task == "") }
 
 // findRecent returns a survey that is as good as a new one, or nil.
 func (a *Cluster) findRecent(inPlan bool) *surveyed {
-	r := keptLastSurvey(a.Look).Load()
+	r := memo.Shared[lastSurvey](a.Look.Kept).Load()
 	if r == nil || a.Look.Quiet.IsZero() || r.began.Before(a.Look.Quiet) {
 		return nil
 	}

@@ -2,7 +2,6 @@ package access
 
 import (
 	"context"
-	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 )
 
 // SharedToken is the login of a run: the token that one member gave for the password
@@ -43,13 +43,8 @@ type sharedToken struct {
 	ended  chan struct{}     // closed when one of them ends
 }
 
-func (*sharedToken) Close() error { return nil }
-
 // KeptToken is the login that the engine keeps: for the run, or for the task alone.
-func KeptToken(l engine.Look) *sharedToken {
-	thing, _ := l.Kept.Get("etcd login", func() io.Closer { return &sharedToken{} })
-	return thing.(*sharedToken)
-}
+func KeptToken(l engine.Look) *sharedToken { return memo.Shared[sharedToken](l.Kept) }
 
 // ForgetLogin drops the login of a run, and must be called when the cluster's data is replaced. A
 // simple token ends with an index of the log, and a member answers only when it has applied that

@@ -9,7 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 )
 
 // HasSimpleTokens reports whether authentication is on, with etcd's default tokens. A member keeps those
@@ -36,24 +36,16 @@ func IsJWT(token string) bool { return strings.Count(token, ".") == 2 }
 
 // setsSimpleTokens reports whether the settings on a host are known to leave etcd its default tokens.
 func setsSimpleTokens(ctx context.Context, l engine.Look, host string) bool {
-	if l.At == nil || host == "" || l.Cluster.Unit == "" {
+	if l.Cluster.Unit == "" {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, ReadTimeout)
 	defer cancel()
-	r, err := l.At(ctx, host)
-	if err != nil {
+	_, h, err := inspect.ReadStart(ctx, l, host)
+	if err != nil || len(h.Next.Argv) == 0 {
 		return false
 	}
-	u, err := r.Unit(ctx, l.Cluster.On(host).Unit)
-	if err != nil {
-		return false
-	}
-	start, err := etcdunit.Read(ctx, r, u)
-	if err != nil || len(start.Argv) == 0 {
-		return false
-	}
-	tokens, unclear := start.Setting("auth-token")
+	tokens, unclear := h.Next.Setting("auth-token")
 	return unclear == "" && !strings.HasPrefix(tokens.Value, "jwt")
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 )
 
 // etcd tries no login while authentication is off. So this program's own is judged before, and proved right afterwards.
@@ -74,26 +74,16 @@ func isSet(value string) bool {
 
 // readSetting returns the value of a flag for the next start on a host, and if it can be seen that of the running etcd.
 func readSetting(ctx context.Context, l engine.Look, host, flag string) (values []string, err error) {
-	if l.At == nil || host == "" {
-		return nil, errors.New("its host is not in the inventory")
-	}
-	r, err := l.At(ctx, host)
+	r, h, err := inspect.ReadStart(ctx, l, host)
 	if err != nil {
 		return nil, err
 	}
-	u, err := r.Unit(ctx, l.Cluster.On(host).Unit)
-	if err != nil {
-		return nil, err
-	}
-	start, err := etcdunit.Read(ctx, r, u)
-	if err != nil {
-		return nil, err
-	}
-	set, unclear := start.Setting(flag)
+
+	set, unclear := h.Next.Setting(flag)
 	if unclear != "" {
 		return nil, errors.New(unclear)
 	}
-	if running, known, _ := start.Running(ctx, r, u.MainPID); known { // else the next start has to do
+	if running, known, _ := h.Next.Running(ctx, r, h.Unit.MainPID); known { // else the next start has to do
 		return []string{set.Value, running[flag]}, nil
 	}
 	return []string{set.Value}, nil

@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -37,12 +38,8 @@ func Type() *engine.Type {
 				return engine.Planned{Summary: "the certificates of the member"}, CertificatesResults{}
 			}
 			planned := engine.Planned{Summary: s.summarize()}
-			for _, text := range s.Problems {
-				planned.Details = append(planned.Details, engine.Detail{Name: "problem", Value: text})
-			}
-			for _, text := range s.Warnings {
-				planned.Details = append(planned.Details, engine.Detail{Name: "warning", Value: text})
-			}
+			plans.AddDetails(&planned, "problem", s.Problems)
+			plans.AddDetails(&planned, "warning", s.Warnings)
 			return planned, s.results()
 		},
 	})
@@ -58,17 +55,8 @@ type CertificatesArgs struct {
 	MaxSkew  *string          `play:"max_skew,duration" default:"10s" doc:"The largest allowed difference between the clocks of the host and of this machine."`
 }
 
-func (a CertificatesArgs) validFor() time.Duration { return durationOr(a.ValidFor, 24*time.Hour) }
-func (a CertificatesArgs) maxSkew() time.Duration  { return durationOr(a.MaxSkew, 10*time.Second) }
-
-// durationOr parses an argument that the engine has already checked.
-func durationOr(text *string, otherwise time.Duration) time.Duration {
-	d, err := time.ParseDuration(ptr.Or(text, ""))
-	if err != nil {
-		return otherwise
-	}
-	return d
-}
+func (a CertificatesArgs) validFor() time.Duration { return ptr.Duration(a.ValidFor, 24*time.Hour) }
+func (a CertificatesArgs) maxSkew() time.Duration  { return ptr.Duration(a.MaxSkew, 10*time.Second) }
 
 // CertificatesResults is the results of etcd_certificates.
 type CertificatesResults struct {

@@ -5,7 +5,6 @@ package datadir
 import (
 	"bufio"
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -24,6 +23,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/dbfile"
 )
 
@@ -135,29 +135,18 @@ type intactLog struct {
 	crc   uint32
 }
 
-var errNotIntact = errors.New("a record is incomplete, damaged or very large")
-
 func (d *intactLog) LastCRC() uint32      { return d.crc }
 func (d *intactLog) UpdateCRC(crc uint32) { d.crc = crc }
 
-func (d *intactLog) Decode(r *walpb.Record) error {
-	const dataField, largest = 3, 64 << 20
+func (d *intactLog) Decode(r *walpb.Record) (err error) {
+	const dataField = 3
 	for ; len(d.files) > 0; d.files = d.files[1:] {
-		var frame uint64 // the size in 56 bits; with the highest bit, the padding above them
-		if err := binary.Read(d.files[0], binary.LittleEndian, &frame); err != nil && err != io.EOF {
-			return errNotIntact
-		} else if frame == 0 {
+		switch d.buf, err = ondisk.ReadRecord(d.files[0], d.buf); {
+		case err == io.EOF:
 			continue
-		}
-		size, padding := frame<<8>>8, (frame>>56&7)*(frame>>63)
-		if size > largest {
-			return errNotIntact
-		}
-		d.buf = slices.Grow(d.buf[:0], int(size+padding))[:size+padding]
-		if _, err := io.ReadFull(d.files[0], d.buf); err != nil || unmarshalInPlace(d.buf[:size], r, dataField, &r.Data) != nil {
-			return errNotIntact
-		}
-		if r.GetType() == wal.CrcType {
+		case err != nil || unmarshalInPlace(d.buf, r, dataField, &r.Data) != nil:
+			return ondisk.ErrDamaged
+		case r.GetType() == wal.CrcType:
 			return nil
 		}
 		d.crc = crc32.Update(d.crc, crc32.MakeTable(crc32.Castagnoli), r.Data)

@@ -13,6 +13,7 @@ import (
 	"os"
 	"sync"
 
+	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -20,9 +21,8 @@ import (
 // size of a page is a multiple of 512 bytes, so a file with the checksum is 32 bytes longer
 // than such a multiple.
 const (
-	Sector    = 512
-	SumSize   = sha256.Size
-	BoltMagic = 0xED0CDAED
+	Sector  = 512
+	SumSize = sha256.Size
 )
 
 // Codes of the reasons to refuse a file.
@@ -86,7 +86,7 @@ func detectFormat(f *os.File, name string, size int64) (hashed bool, err error) 
 
 // hasMagic reports whether one of the first pages is a meta page of bolt.
 func hasMagic(head []byte) bool {
-	return len(head) >= 20 && binary.NativeEndian.Uint32(head[16:]) == BoltMagic
+	return len(head) >= 20 && binary.NativeEndian.Uint32(head[16:]) == ondisk.Magic
 }
 
 // ComputeSums reads the file once. It returns the SHA-256 of the whole file and of its

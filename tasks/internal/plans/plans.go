@@ -1,0 +1,33 @@
+// Package plans has the pieces from which task types build their plans and guards. It must not know any of them.
+package plans
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/world"
+)
+
+// Check makes a condition that must be true before a change.
+func Check(id string, holds bool, help, text string, args ...any) world.Check {
+	return world.Check{ID: id, Holds: holds, Text: fmt.Sprintf(text, args...), Help: help}
+}
+
+// KnownLater is shown for an argument that is known only during the run.
+const KnownLater = "(known during the run)"
+
+// ShowArg returns an argument as a plan shows it.
+func ShowArg(p engine.Planning, name, value string) string {
+	if p.Unknown[name] {
+		return KnownLater
+	}
+	return strconv.Quote(value)
+}
+
+// AddDetails adds a detail of this name for each text.
+func AddDetails(p *engine.Planned, name string, texts []string) {
+	for _, text := range texts {
+		p.Details = append(p.Details, engine.Detail{Name: name, Value: text})
+	}
+}
