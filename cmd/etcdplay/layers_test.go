@@ -155,7 +155,7 @@ func andLibraries(names ...string) []string {
 }
 
 var (
-	libraries     = []string{"cmd", "engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "engine/pki", "playbooks"}
+	libraries     = []string{"cmd", "engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "playbooks"}
 	commandsMay   = andLibraries("console", "exit", "operation", "repair", "report", "retention", "server", "site", "timers")
 	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/runs", "engine/size", "engine/world", "engine/signing", "engine/pki", "tasks/internal", "tasks/internal/inspect", "tasks/internal/startfile", "tasks/etcd/memberlist"}
 	taskLibraries = []string{

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // Larger is the good backup before one that is empty or much smaller.
@@ -70,9 +72,4 @@ func (b Backup) SizeWarning() string {
 	return fmt.Sprintf("backup %s has %s, and %s before it has %d", b.Name, keyCount(b.TotalKeys), b.SmallerThan.Name, b.SmallerThan.TotalKeys)
 }
 
-func keyCount(n int64) string {
-	if n == 1 {
-		return "1 key"
-	}
-	return fmt.Sprintf("%d keys", n)
-}
+func keyCount(n int64) string { return prose.Count(int(n), "key") }

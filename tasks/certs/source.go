@@ -18,6 +18,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/pki"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/signing"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
@@ -164,11 +165,11 @@ func openCommand(command string) source {
 		cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = bytes.NewReader(request), &stdout, &stderr, time.Second
 		onhost.EndWithParent(cmd)
 		if err := cmd.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) { // which is for a daemon that it has started
-			return nil, errors.New(strings.TrimSuffix(fmt.Sprintf("sign_command: %v: %s", err, startfile.LastLine(stderr.Bytes())), ": "))
+			return nil, errors.New(strings.TrimSuffix(fmt.Sprintf("sign_command: %v: %s", err, prose.LastLine(stderr.Bytes())), ": "))
 		}
 		c, err := pki.ParseChain(stdout.Bytes())
 		if err != nil {
-			return nil, errors.New(strings.TrimSuffix(fmt.Sprintf("the output of sign_command %v: %s", err, startfile.LastLine(stderr.Bytes())), ": "))
+			return nil, errors.New(strings.TrimSuffix(fmt.Sprintf("the output of sign_command %v: %s", err, prose.LastLine(stderr.Bytes())), ": "))
 		}
 		return c, nil
 	}}

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/pki"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
@@ -58,7 +59,7 @@ func (k kubeadm) preview(ctx context.Context, s *staging, g *group) (offer, erro
 	case result.ExitCode != 0:
 		return offer{}, refusal{"kubeadm is not installed there; install it, or " + nameSource}
 	case oldKubeadm.MatchString(string(result.Stdout)):
-		return offer{}, refusal{fmt.Sprintf("kubeadm is %s there, and has the command certs only from 1.20 on; %s", startfile.LastLine(result.Stdout), nameSource)}
+		return offer{}, refusal{fmt.Sprintf("kubeadm is %s there, and has the command certs only from 1.20 on; %s", prose.LastLine(result.Stdout), nameSource)}
 	case ca == nil || !seen[keyFile].Exists:
 		return offer{}, refusal{fmt.Sprintf("kubeadm cannot sign without %s and %s; %s", caFile, keyFile, nameSource)}
 	}

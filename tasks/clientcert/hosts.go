@@ -14,12 +14,11 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/maxage"
 	"github.com/etcdplay/etcdplay/engine/pki"
 )
 
 const (
-	// freshFor is how long a reading of a host is used. A host may go down, or get a new certificate.
-	freshFor = 10 * time.Second
 	// grace is how long a better host is waited for.
 	grace = 400 * time.Millisecond
 	// readTimeout limits a reading, with the login. firstTimeout limits how long Wait waits for one.
@@ -190,7 +189,7 @@ func (r *reading) lifetime() time.Duration {
 	if r.err != nil {
 		return time.Second
 	}
-	return freshFor
+	return maxage.Remembered // a host may go down, or get a new certificate
 }
 
 func (r *reading) isBest() bool { return r.err == nil && isValid(r.Chain) && !r.needsLoan() }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
@@ -267,7 +268,7 @@ func (a execArgs) resultsOf(res conn.Result) (execResults, error) {
 	switch {
 	case !slices.Contains(codes, res.ExitCode):
 		text := fmt.Sprintf("the command %s ended with exit code %d", a.commandLine(), res.ExitCode)
-		if tail := lastLine(res.Stderr); tail != "" {
+		if tail := prose.LastLine(res.Stderr); tail != "" {
 			text += ": " + tail
 		}
 		return r, errors.New(text)
@@ -279,12 +280,6 @@ func (a execArgs) resultsOf(res conn.Result) (execResults, error) {
 		return r, fmt.Errorf("the output of %s on stderr is not UTF-8 text; encode it with base64", a.commandLine())
 	}
 	return r, nil
-}
-
-// lastLine returns the last line that is not empty.
-func lastLine(b []byte) string {
-	lines := strings.Split(strings.TrimSpace(strings.ToValidUTF8(string(b), "\uFFFD")), "\n")
-	return strings.TrimSpace(lines[len(lines)-1])
 }
 
 // settleExec uses creates and unless to determine whether the program took effect. Without them

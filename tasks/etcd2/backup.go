@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -225,8 +226,7 @@ func applyBackup(ctx context.Context, h engine.Hands, a backupArgs, s backupStat
 
 // lastLine is the last line that a program printed.
 func lastLine(r conn.Result) string {
-	text := strings.TrimSpace(string(r.Stdout) + "\n" + string(r.Stderr))
-	return text[strings.LastIndexByte(text, '\n')+1:]
+	return prose.LastLine(string(r.Stdout) + "\n" + string(r.Stderr))
 }
 
 func settleBackup(ctx context.Context, l engine.Look, a backupArgs, _ backupState) (engine.Settlement, backupResults, error) {

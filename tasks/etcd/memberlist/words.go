@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -33,12 +34,7 @@ func Labels(members []world.Member) []string {
 }
 
 // Count is "1 member" or "2 members".
-func Count(n int, singular string) string {
-	if n == 1 {
-		return "1 " + singular
-	}
-	return fmt.Sprintf("%d %ss", n, singular)
-}
+func Count(n int, singular string) string { return prose.Count(n, singular) }
 
 // clientOptions is what etcdctl needs to be let in. It asks for the password itself.
 func clientOptions(c engine.Cluster) string {

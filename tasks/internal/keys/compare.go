@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
@@ -191,9 +192,9 @@ func describeDeletions(s source) (lines []string) {
 	for _, d := range slices.SortedFunc(slices.Values(s.Deletions), func(a, b keyset.Deletion) int {
 		return cmp.Or((b.Keys-b.Back)-(a.Keys-a.Back), cmp.Compare(b.First, a.First))
 	}) {
-		line := fmt.Sprintf("%s at revision %d", countKeys(d.Keys), d.First)
+		line := fmt.Sprintf("%s at revision %d", prose.Count(d.Keys, "key"), d.First)
 		if d.Last > d.First {
-			line = fmt.Sprintf("%s one by one, at revisions %d to %d", countKeys(d.Keys), d.First, d.Last)
+			line = fmt.Sprintf("%s one by one, at revisions %d to %d", prose.Count(d.Keys, "key"), d.First, d.Last)
 		}
 		if d.Back > 0 {
 			line += fmt.Sprintf(", %d created again", d.Back)

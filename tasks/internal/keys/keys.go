@@ -5,7 +5,6 @@
 package keys
 
 import (
-	"fmt"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -37,11 +36,4 @@ func parseKey(text string) []byte {
 		return []byte(key)
 	}
 	return []byte(text)
-}
-
-func countKeys(n int) string {
-	if n == 1 {
-		return "1 key"
-	}
-	return fmt.Sprintf("%d keys", n)
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
 )
@@ -135,7 +136,7 @@ func planRestore(p engine.Planning, _ restoreArgs, s restoreState) (engine.Plann
 	if s.Missing+s.Differing == 0 {
 		return engine.Planned{Summary: "no key to write"}, s.Done
 	}
-	planned.Summary, planned.Action.Whom = describeWrites(s.Missing, s.Differing), countKeys(s.Missing+s.Differing)
+	planned.Summary, planned.Action.Whom = describeWrites(s.Missing, s.Differing), prose.Count(s.Missing+s.Differing, "key")
 	planned.Details = []engine.Detail{{Name: "space", Value: describeSpace(s)}}
 	return planned, progress{}
 }
@@ -143,10 +144,10 @@ func planRestore(p engine.Planning, _ restoreArgs, s restoreState) (engine.Plann
 func describeWrites(missing, differing int) string {
 	var parts []string
 	if missing > 0 {
-		parts = append(parts, "put back "+countKeys(missing))
+		parts = append(parts, "put back "+prose.Count(missing, "key"))
 	}
 	if differing > 0 {
-		parts = append(parts, "overwrite "+countKeys(differing))
+		parts = append(parts, "overwrite "+prose.Count(differing, "key"))
 	}
 	return strings.Join(parts, " and ")
 }
@@ -177,7 +178,7 @@ func applyRestore(ctx context.Context, h engine.Hands, a restoreArgs, s restoreS
 		return err
 	})
 	if err != nil {
-		return done, fmt.Errorf("after %d of %s: %w", done.Restored+done.Newer, countKeys(total), err)
+		return done, fmt.Errorf("after %d of %s: %w", done.Restored+done.Newer, prose.Count(total, "key"), err)
 	}
 	return done, nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/pki"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
@@ -55,15 +56,9 @@ func Resolve(ctx context.Context, r conn.Reader, file string) (string, error) {
 func RunScript(ctx context.Context, h conn.Host, stdin []byte, script string, args ...string) error {
 	result, err := h.Run(ctx, conn.Command{Argv: append([]string{"/bin/sh", "-ec", script, "sh"}, args...), Stdin: stdin})
 	if err == nil && result.ExitCode != 0 {
-		err = fmt.Errorf("on %s: %s", h.Name(), cmp.Or(LastLine(result.Stderr), fmt.Sprint("exit code ", result.ExitCode)))
+		err = fmt.Errorf("on %s: %s", h.Name(), cmp.Or(prose.LastLine(result.Stderr), fmt.Sprint("exit code ", result.ExitCode)))
 	}
 	return err
-}
-
-// LastLine returns the last line of what a program has printed.
-func LastLine(b []byte) string {
-	lines := strings.Split(strings.TrimSpace(strings.ToValidUTF8(string(b), "?")), "\n")
-	return strings.TrimSpace(lines[len(lines)-1])
 }
 
 // CreateScript writes the output of a command to the new file $1, which only its owner can read.

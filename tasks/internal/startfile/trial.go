@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/pki"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/signing"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
@@ -76,5 +77,5 @@ func (s *Set) start(ctx context.Context, h conn.Host, staged []string) (why stri
 		}
 	}
 	result, err := h.Run(ctx, conn.Command{Argv: argv})
-	return LastLine(result.Stdout), err
+	return prose.LastLine(result.Stdout), err
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/maxage"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 )
@@ -14,13 +15,6 @@ import (
 // Playbooks ask for the members, then for their health, then who leads, and the guard asks again. Each of
 // these takes two round trips, and all happen at nearly the same moment. So they share one survey, if
 // nothing was changed since it began (see engine.Look.Quiet) and it has only just ended.
-
-// A run uses a survey again for a third of the time that it took, which is less than a round trip, and for
-// at most recentInRun. A plan changes nothing and is checked by its run, so it may take longer.
-const (
-	recentInRun  = 250 * time.Millisecond
-	recentInPlan = 5 * time.Second
-)
 
 // surveyed is the result of one survey.
 type surveyed struct {
@@ -71,9 +65,9 @@ func (a *Cluster) findRecent(inPlan bool) *surveyed {
 	if r == nil || a.Look.Quiet.IsZero() || r.began.Before(a.Look.Quiet) {
 		return nil
 	}
-	limit := min(r.ended.Sub(r.began)/3, recentInRun)
+	limit := min(r.ended.Sub(r.began)/3, maxage.SurveyInRun) // a third is less than a round trip
 	if inPlan {
-		limit = recentInPlan
+		limit = maxage.SurveyInPlan
 	}
 	wall := time.Since(r.ended.Round(0)) // the monotonic clock may stop while this machine is suspended
 	if time.Since(r.ended) > limit || wall > limit || wall < 0 {

@@ -78,7 +78,6 @@ func readSetting(ctx context.Context, l engine.Look, host, flag string) (values 
 	if err != nil {
 		return nil, err
 	}
-
 	set, unclear := h.Next.Setting(flag)
 	if unclear != "" {
 		return nil, errors.New(unclear)
