@@ -227,7 +227,7 @@ func (a *Cluster) dialOptions(endpoint string, l *pooledClient) []grpc.DialOptio
 		return conn, err
 	}), grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window)}
 	if strings.HasPrefix(endpoint, "https:") {
-		options = append(options, grpc.WithTransportCredentials(&handshake{credentials.NewTLS(a.tls), l, *a}))
+		options = append(options, grpc.WithTransportCredentials(&handshake{credentials.NewTLS(a.tls), l, a}))
 	}
 	if a.Look.Cluster.Auth.Username != "" {
 		options = append(options, grpc.WithChainUnaryInterceptor(a.addToken))

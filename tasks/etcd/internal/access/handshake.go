@@ -26,7 +26,7 @@ import (
 type handshake struct {
 	credentials.TransportCredentials
 	client *pooledClient
-	access Cluster
+	access *Cluster
 }
 
 // ClientHandshake verifies the server's certificate for the name or address in the

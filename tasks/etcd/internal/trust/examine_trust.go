@@ -48,7 +48,7 @@ type Certificate struct {
 	AuthorityUntil time.Time
 	Automatic      bool // etcd has made it itself, and nobody verifies it
 
-	Accepts pki.Subjects
+	Accepts pki.Subjects `json:"-"` // the authorities that the member has loaded
 }
 
 // HostCertificates is what is known of the certificates of one member.
