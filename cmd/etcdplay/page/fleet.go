@@ -26,7 +26,7 @@ var fleetLayout string
 func WriteFleet(w io.Writer, f Fleet) error {
 	classes := map[fleet.State]string{fleet.OK: "good", fleet.Failed: "bad", fleet.Interrupted: "bad", fleet.Running: "busy", fleet.Paused: "busy"}
 	return writeLayout(w, fleetLayout, f, template.FuncMap{
-		"utc": utc, "prose": splitCode, "title": render.FleetTitle, "tally": fleet.Tally, "took": render.ClusterTime,
+		"title": render.FleetTitle, "tally": fleet.Tally, "took": render.ClusterTime,
 		"style": func() template.CSS { return template.CSS(style) },
 		"class": func(s fleet.State) string { return classes[s] },
 	})

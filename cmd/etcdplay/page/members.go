@@ -46,15 +46,17 @@ func (l level) From() time.Time { return l.from }
 
 func (l level) Text() string { return describeBudget(l.Budget) }
 
-// runLevels returns the budgets of a run. Before the first one, nothing had changed. Between two
-// processes, nobody observed it.
-func runLevels(r *runs.Record) []level {
+// runLevels returns the budgets of a run. The first one may be the effect of its first change, so the run begins
+// with that of its plan, if that is known. Between two processes, nothing was recorded.
+func runLevels(r *runs.Record, planned world.Budget) []level {
 	var levels []level
 	for i, p := range r.Processes {
 		from := p.At
 		var now *world.Budget
 		if i == 0 && len(r.Budgets) > 0 {
-			now = &r.Budgets[0].Budget
+			if now = &planned; !planned.Known {
+				now = &r.Budgets[0].Budget
+			}
 		}
 		for _, b := range r.Budgets {
 			if b.At.After(p.Ended) {
@@ -110,7 +112,11 @@ func (p *picture) addMembers(levels []level, a *axis) {
 	}
 	c := &chart{Height: int(unit*float64(most)) + 10, Levels: levels}
 	y := func(n int) int { return c.Height - int(unit*float64(n)) - 1 }
+	labelled := -1 // the number that is written, as long as it holds
 	for i, l := range levels {
+		if l.Healthy != labelled {
+			labelled = -1
+		}
 		x := a.at(l.from)
 		w := a.at(l.to) - x
 		if i+1 < len(levels) && levels[i+1].from.Equal(l.to) {
@@ -121,8 +127,9 @@ func (p *picture) addMembers(levels []level, a *axis) {
 			m.Y, m.Title = y(most), "not known"
 		}
 		switch {
+		case l.Known && l.Healthy == labelled:
 		case w >= roomToText/2 && l.Known:
-			m.Text = fmt.Sprint(l.Healthy)
+			m.Text, labelled = fmt.Sprint(l.Healthy), l.Healthy
 		case w >= 2*roomToText:
 			m.Text = "not known"
 		}

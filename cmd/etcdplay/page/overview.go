@@ -23,7 +23,7 @@ var overviewLayout string
 // WriteOverview writes a page with the table of the overview, and all problems of each row.
 func WriteOverview(w io.Writer, o Overview) error {
 	return writeLayout(w, overviewLayout, o, template.FuncMap{
-		"utc": utc, "prose": splitCode, "lower": strings.ToLower,
+		"lower": strings.ToLower,
 		"style": func() template.CSS { return template.CSS(style) },
 		"width": func() int { return 2 + len(o.Columns) },
 		"class": func(g render.Grade) string { return [...]string{"good", "busy", "bad", "bad"}[g] },

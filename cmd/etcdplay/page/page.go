@@ -41,11 +41,15 @@ func Write(w io.Writer, c Content) error {
 	if err != nil {
 		return err
 	}
-	return writeLayout(w, layout, v, template.FuncMap{"utc": utc, "span": span, "prose": splitCode, "pieces": pieces, "names": names})
+	return writeLayout(w, layout, v, template.FuncMap{"span": span, "pieces": pieces})
 }
 
+// textLayout is for all pages: "names" keeps words with a dash on one line, and "prose" also marks what is typed.
+const textLayout = `{{define "names"}}{{range names .}}{{if .Code}}<span class="name">{{.Text}}</span>{{else}}{{.Text}}{{end}}{{end}}{{end}}
+{{- define "prose"}}{{range prose .}}{{if .Code}}<code>{{template "names" .Text}}</code>{{else}}{{template "names" .Text}}{{end}}{{end}}{{end}}`
+
 func writeLayout(w io.Writer, layout string, v any, funcs template.FuncMap) error {
-	t, err := template.New("page").Funcs(funcs).Parse(layout)
+	t, err := template.New("page").Funcs(funcs).Funcs(template.FuncMap{"utc": utc, "prose": splitCode, "names": names}).Parse(textLayout + layout)
 	if err != nil {
 		return err
 	}

@@ -102,7 +102,7 @@ func lanesOf(bars []bar, a *axis) []lane {
 }
 
 // runPicture shows a run. It is nil if nothing was run.
-func runPicture(r *runs.Record, t *tree) *picture {
+func runPicture(r *runs.Record, t *tree, before world.Budget) *picture {
 	if len(r.Processes) == 0 {
 		return nil
 	}
@@ -146,7 +146,7 @@ func runPicture(r *runs.Record, t *tree) *picture {
 			p.Quiet = append(p.Quiet, mark{X: s.X, W: s.W, Text: span(s.to.Sub(s.from))})
 		}
 	}
-	p.addMembers(runLevels(r), a)
+	p.addMembers(runLevels(r, before), a)
 	return p
 }
 

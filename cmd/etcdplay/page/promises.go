@@ -34,7 +34,7 @@ func (p promise) Verdict() string {
 	case p.Time:
 		return "longer"
 	}
-	return "otherwise"
+	return "differs"
 }
 
 // Class is the class of its colour.
@@ -62,7 +62,7 @@ func stepPromises(s *step, r *runs.Record) []promise {
 	if done == nil {
 		done = &s.Task
 	}
-	if p.After != nil {
+	if p.After != nil && p.Parallel <= 1 { // parallel rounds end in any order
 		if now := budgetAt(r, done.At); now != nil {
 			out = append(out, promise{"Members afterwards", describeBudget(*p.After), describeBudget(*now), *now == *p.After, false})
 		}

@@ -304,7 +304,7 @@ func (b *rowBuilder) addRecord(r *row, s *step) {
 	r.Open = r.Outcome.Class == "fail"
 	if last.Status != "" && last.Status != runs.Skipped {
 		r.Took = span(s.took())
-		if p := s.Plan; p != nil && p.Expected != nil && (s.changes() || p.Expected.Runs > 0 || !tookAsExpected(p.Expected.Seconds, s.took())) {
+		if p := s.Plan; p != nil && p.Expected != nil && (s.changes() || p.Expected.Seconds >= 1 || !tookAsExpected(p.Expected.Seconds, s.took())) {
 			r.Expected = span(seconds(p.Expected.Seconds))
 		}
 	}

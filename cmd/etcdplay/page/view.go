@@ -47,7 +47,7 @@ func newView(c *Content) (*view, error) {
 	t := newTree(plan, c.Run)
 	switch {
 	case c.Run != nil:
-		v.Picture = runPicture(c.Run, t)
+		v.Picture = runPicture(c.Run, t, cmp.Or(plan, &planfile.Plan{}).Cluster.Budget)
 	case c.Rehearsal != nil:
 		v.Picture = rehearsalPicture(c.Rehearsal)
 	default:
