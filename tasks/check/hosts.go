@@ -130,7 +130,7 @@ func (h *HostFacts) describe() string {
 		case h.Masked != "":
 			text += ", and masked so that nothing can start it"
 		}
-		if h.Failure != "" {
+		if h.Failure != "" && !h.repeatsProblem() {
 			text += " (" + strings.TrimRight(h.Failure, ". ") + ")"
 		}
 	}
@@ -145,6 +145,14 @@ func (h *HostFacts) describe() string {
 	}
 	return strings.TrimPrefix(text, ", and ")
 }
+
+// repeatsProblem reports whether etcd has refused a flag that a known problem of its settings names too.
+func (h *HostFacts) repeatsProblem() bool {
+	flag := namedFlag.FindStringSubmatch(h.Failure)
+	return flag != nil && settingWords.MatchString(h.Failure) && strings.Contains(strings.Join(h.evidence().Settings, " "), flag[1])
+}
+
+var namedFlag = lazyregexp.New(` --?([a-z][a-z0-9-]+)`)
 
 // isStarting reports whether etcd runs and has not said yet that it is ready.
 func (h *HostFacts) isStarting() bool { return h.State == "activating" && !h.Loops }

@@ -41,7 +41,7 @@ func (j *judge) judgeBackups() {
 	}
 	cure := "Make a backup now, and find out why the last one is missing."
 	if len(causes) == 0 {
-		cure = "Make the first one."
+		cure = "Make a backup now."
 	}
 	if len(without) > 0 {
 		causes = append(causes, "There is no good backup of the cluster in "+list(without)+".")

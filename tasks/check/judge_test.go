@@ -184,6 +184,15 @@ func TestJudge(t *testing.T) {
 			},
 			want: "critical member-down b", cause: "on its host, etcd.service fails soon after each start (bind: address already in use).", command: "etcdplay run start-member --var hosts=b ; etcdplay run replace-member --var failed=b",
 		},
+		"a refused setting is said once": {
+			change: func(f *Facts) {
+				f.stop(1)
+				f.Hosts[1].Evidence = &Evidence{}
+				f.Hosts[1].State, f.Hosts[1].Failure = "failed", "failed to verify flags: --election-timeout[60000ms] is too long"
+				f.Hosts[1].Evidence.Settings = []string{"election-timeout must be less, in /etc/default/etcd:4"}
+			},
+			want: "critical member-down b", cause: "etcd.service has failed; election-timeout must be less, in /etc/default/etcd:4.",
+		},
 		"one of five is down, without an inventory": {
 			members: 5, change: func(f *Facts) { f.stop(1); f.hostless() },
 			want: "warning member-down b", cause: "Member b does not serve: connection refused.", command: initCommand + " ; etcdplay check",

@@ -5,14 +5,17 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // valueOf returns the value that etcd would start with for a flag; "" if it is not set.
 type valueOf func(flag string) string
 
-// findConflict returns why etcd would refuse settings together; "" if it would not. Only rules
-// about a changed flag count: what the host has had before is not this task's concern.
-func findConflict(get valueOf, changed []string) string {
+// findConflict returns why etcd would refuse settings together, and the flags of that rule; "" if it would
+// not. Only rules about a changed flag count: what the host has had before is not this task's concern.
+// A second sentence is advice for somebody who gives these settings to a task.
+func findConflict(get valueOf, changed []string) (why string, flags []string) {
 	for _, rule := range []struct {
 		flags  []string
 		broken func(valueOf) string
@@ -31,7 +34,7 @@ func findConflict(get valueOf, changed []string) string {
 	} {
 		if slices.ContainsFunc(rule.flags, func(f string) bool { return slices.Contains(changed, f) }) {
 			if why := rule.broken(get); why != "" {
-				return why
+				return why, rule.flags
 			}
 		}
 	}
@@ -41,10 +44,26 @@ func findConflict(get valueOf, changed []string) string {
 			other = "experimental-" + flag
 		}
 		if get(flag) != "" && get(other) != "" {
-			return fmt.Sprintf("%s and %s are the same setting. Remove one: give it an empty value", flag, other)
+			return fmt.Sprintf("%s and %s are the same setting. Remove one: give it an empty value", flag, other), []string{flag, other}
 		}
 	}
-	return ""
+	return "", nil
+}
+
+// locateConflict is findConflict for the settings that a host has: with their places, and without advice.
+func locateConflict(start etcdunit.Start, changed []string) string {
+	why, flags := findConflict(func(flag string) string { set, _ := start.Setting(flag); return set.Value }, changed)
+	why, _, _ = strings.Cut(why, ". ")
+	var places []string
+	for _, flag := range flags {
+		if set, _ := start.Setting(flag); set.At != "" && !slices.Contains(places, set.At) {
+			places = append(places, set.At)
+		}
+	}
+	if places == nil {
+		return why
+	}
+	return why + ", in " + strings.Join(places, " and ")
 }
 
 func findElectionConflict(get valueOf) string {
@@ -107,6 +126,6 @@ func halvesOf(certificate, key string) func(valueOf) string {
 		if (get(certificate) == "") == (get(key) == "") {
 			return ""
 		}
-		return fmt.Sprintf("%s and %s belong together. Set or remove both", certificate, key)
+		return fmt.Sprintf("%s and %s belong together, but only one is set. Set or remove both", certificate, key)
 	}
 }

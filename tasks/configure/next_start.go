@@ -141,7 +141,7 @@ func isRefusedLate(flag, value string) bool {
 // exact says that changed has no setting with which etcd runs.
 func findUnusable(ctx context.Context, r conn.Reader, start etcdunit.Start, version string, changed []string, exact bool) (problems []string, err error) {
 	get := func(flag string) string { set, _ := start.Setting(flag); return set.Value }
-	if why := findConflict(get, changed); why != "" {
+	if why := locateConflict(start, changed); why != "" {
 		problems = append(problems, why)
 	}
 	isMissing := func(file string) bool {

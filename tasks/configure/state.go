@@ -167,7 +167,7 @@ func (a args) observeSettings(ctx context.Context, l engine.Look, c *etcdunit.Co
 	s.Settings = append(s.Settings, translated.settings...)
 	slices.Sort(s.Settings)
 	s.Settings = slices.Compact(s.Settings)
-	if why := findConflict(get, s.Settings); why != "" {
+	if why, _ := findConflict(get, s.Settings); why != "" {
 		return s.refuse(l, errors.New(why)), nil
 	}
 	if problems, err := a.compareFiles(ctx, l, before, c.Start()); err != nil || problems != nil {

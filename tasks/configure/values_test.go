@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 func TestSpell(t *testing.T) {
@@ -88,9 +89,33 @@ func TestConflicts(t *testing.T) {
 			flag, value, _ := strings.Cut(set, "=")
 			values[flag] = value
 		}
-		got := findConflict(func(flag string) string { return values[flag] }, strings.Fields(c.changed))
+		got, _ := findConflict(func(flag string) string { return values[flag] }, strings.Fields(c.changed))
 		if !strings.Contains(got, c.want) || got != "" && c.want == "" {
 			t.Errorf("%s: got %q, want %q", c.set, got, c.want)
+		}
+	}
+}
+
+// A conflict on a host is named with its file and line. The advice is left to the caller.
+func TestConflictHasItsPlace(t *testing.T) {
+	for name, layout := range layouts {
+		if name == "script that reads variables" {
+			continue // its settings have no known place
+		}
+		host, a := install("n2", layout.member), args{Settings: map[string]string{"election-timeout": "4321"}}
+		l := look(host)
+		s, err := observe(t.Context(), l, a)
+		if err != nil || len(s.Edits) != 1 {
+			t.Fatalf("%s: got %+v, %v", name, s, err)
+		}
+		host.files[s.Edits[0].Path] = strings.ReplaceAll(s.Edits[0].after, "4321", "200")
+		c, err := etcdunit.ReadConfiguration(t.Context(), l.Host, a.unit(l.Cluster), dropinOf(l.Cluster))
+		if err != nil {
+			t.Fatal(err)
+		}
+		want := regexp.MustCompile(`^election-timeout \(200 ms\) [^.]* ms\), in .*` + regexp.QuoteMeta(s.Edits[0].Path) + `:\d+$`)
+		if got := locateConflict(c.Start(), s.Settings); !want.MatchString(got) {
+			t.Errorf("%s: got %q, want %s", name, got, want)
 		}
 	}
 }
