@@ -150,12 +150,13 @@ func (r *reader) readHeader() bool {
 		return true
 	}
 	if head == nil {
-		start := startOf(r.file)
-		place := diag.Place{}
+		start, place, hint := startOf(r.file), diag.Place{}, ""
 		if len(r.file.Body.Blocks) > 0 {
 			start, place = headerRangeOf(r.file.Body.Blocks[0]), placeOf(r.file.Body.Blocks[0])
+		} else if len(r.file.Body.Attributes) == 0 {
+			hint = " This file is empty. If the command init was to write it, that has failed: run it again."
 		}
-		r.add(diag.NotAnInventory, "Not an inventory", start, place, "An inventory must have the block inventory { language = %d }.", syntax.Language)
+		r.add(diag.NotAnInventory, "Not an inventory", start, place, "An inventory must have the block inventory { language = %d }.%s", syntax.Language, hint)
 		return false
 	}
 	place := placeOf(head)

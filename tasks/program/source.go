@@ -163,7 +163,7 @@ func unreadable(name string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return &badSource{name + " does not exist on this machine", "correct the source, or put the file there"}
 	}
-	return &badSource{fmt.Sprintf("%s on this machine cannot be read: %v", name, errors.Unwrap(err)), "correct the source"}
+	return &badSource{fmt.Sprintf("%s on this machine cannot be read: %v", name, errors.Unwrap(err)), "name a binary or a release archive as the source, such as /srv/etcd/{version}/etcd"}
 }
 
 // sumList is what is known about the SHA-256 of a source. It is zero if nothing is.

@@ -67,7 +67,7 @@ func (p Paint) Tasks(plan *runs.Plan, last string, o *planfile.Outlook) string {
 		outputs = slices.DeleteFunc(slices.Clone(outputs), isEmptyOutput)
 	}
 	if !p.Verbose {
-		outputs = slices.DeleteFunc(slices.Clone(outputs), func(o runs.PlannedOutput) bool { return !o.Sensitive && Value(o.Value, o.Waits) == "null" })
+		outputs = slices.DeleteFunc(slices.Clone(outputs), isNullOutput)
 	}
 	w.writeOutputs(outputs)
 	w.writeLine("", "")
@@ -296,6 +296,10 @@ func (w *planWriter) writeOutputs(outs []runs.PlannedOutput) {
 	for _, o := range outs {
 		w.writeLine("", Output(o))
 	}
+}
+
+func isNullOutput(o runs.PlannedOutput) bool {
+	return !o.Sensitive && Value(o.Value, o.Waits) == "null"
 }
 
 // isEmptyOutput reports whether an output is an empty list or map.

@@ -331,3 +331,18 @@ func TestCheckThatCouldNotBeRecorded(t *testing.T) {
 		}
 	}
 }
+
+// A skipped phase says so. Outputs that are null are only in a log, which scenarios read.
+func TestNothingToShow(t *testing.T) {
+	for _, fold := range []bool{false, true} {
+		var out bytes.Buffer
+		r := &Reporter{Screen: &Screen{Out: &out, Err: &out}, Fold: fold}
+		r.Event(runs.Event{Kind: runs.PhaseStart, Phase: "grow"})
+		r.Event(runs.Event{Kind: runs.PhaseEnd, Phase: "grow", Status: runs.Skipped})
+		r.Event(runs.Event{Kind: runs.OutputsKnown, Outputs: []runs.PlannedOutput{{Name: "a", Value: cty.NullVal(cty.String)}, {Name: "b", Value: cty.True}}})
+		r.Event(runs.Event{Kind: runs.Summary, Status: runs.OK})
+		if got := out.String(); !strings.Contains(got, "skipped") || !strings.Contains(got, "b = true") || strings.Contains(got, "a = null") == fold {
+			t.Errorf("with Fold %v: got\n%s", fold, got)
+		}
+	}
+}

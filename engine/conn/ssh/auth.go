@@ -33,7 +33,7 @@ func (c *Config) loginKeys(ctx context.Context, h hop) (*loginKeys, error) {
 	keys := c.findKeys(ctx, h)
 	if len(keys.signers) == 0 {
 		keys.close()
-		return nil, errors.New("no private key to log in with: set identity_files of the connection, or start an ssh agent" + keys.whyUnusable())
+		return nil, errors.New("no private key to log in with: start an ssh agent, or name a key (identity_files of the connection; without an inventory, --identity)" + keys.whyUnusable())
 	}
 	return keys, nil
 }

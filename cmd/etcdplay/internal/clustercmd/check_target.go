@@ -82,6 +82,7 @@ func findCheckTarget(ctx context.Context, ui *console.Console, f checkFlags, arg
 		members, err = parseAddresses([]string{ui.Site.Env["ETCDCTL_ENDPOINTS"]})
 		if err == nil && len(members) == 0 {
 			err = exit.Usagef("For example: "+advice.Command("check", "http://10.0.0.1:2379")+
+				"\nTo read the hosts too: "+advice.Command("check", "ssh://admin@node1")+
 				"\nWith an inventory, its cluster is checked: "+advice.Command("check", "--inventory", "FILE"), "Give the address of a member.")
 		}
 		if err != nil {
