@@ -151,7 +151,7 @@ func (s *service) afterProcessEnded(p *process, ws syscall.WaitStatus) {
 	}
 	if result != "success" {
 		s.logf(5, "%s: Control process exited, code=%s", s.name, describeExit(ws))
-		if s.machine.twin != nil { // who reads this cannot read the real host's journal
+		if s.machine.twin != nil { // who reads this has no access to the real host's journal
 			s.logf(5, "%s: %s%s", s.name, FailedCommand, strings.Join(p.command.Argv, " "))
 		}
 		if p.command.IgnoreFailure {

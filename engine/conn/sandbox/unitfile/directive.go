@@ -227,7 +227,7 @@ func (s *Service) applyExec(name, value string, sp Specifiers) error {
 	}
 	for begin := 0; begin < len(split); {
 		end := begin
-		for end < len(split) && split[end].bare != ";" {
+		for end < len(split) && split[end].written != ";" {
 			end++
 		}
 		if end > begin {
