@@ -169,7 +169,7 @@ var (
 	}
 )
 
-// TestLayers compares the imports of every package with what its layer may import.
+// TestLayers compares the imports of every package with what its layer may import, and holds its size and comment.
 func TestLayers(t *testing.T) {
 	type pkg struct {
 		ImportPath string
@@ -196,6 +196,7 @@ func TestLayers(t *testing.T) {
 			continue
 		}
 		seen++
+		checkPackage(t, path)
 		if path == "cmd/etcdplay" {
 			l = &layer{path: "main", ours: []string{"cmd/etcdplay/cli"}}
 		}
