@@ -151,7 +151,7 @@ func (b *bench) checkPairs(stopping ...string) {
 	var left []LeftHook
 	for host := range drained {
 		rule(down[host], host+" serves, and stays drained")
-		left = append(left, LeftHook{"balancer", host})
+		left = append(left, LeftHook{Hook: "balancer", Host: host})
 	}
 	got := b.record().LeftHooks
 	rule(slices.Equal(got, left), fmt.Sprintf("the record has %v as unfinished, want %v", got, left))
