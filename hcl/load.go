@@ -24,6 +24,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/hcl/check"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/eval"
@@ -246,12 +247,5 @@ func Summary(p *Playbook) Counts {
 // String returns the counts as the validate command prints them: "language 1, 5 variables,
 // 3 phases, 18 tasks".
 func (c Counts) String() string {
-	return fmt.Sprintf("language %d, %s, %s, %s", c.Language, plural(c.Variables, "variable"), plural(c.Phases, "phase"), plural(c.Tasks, "task"))
-}
-
-func plural(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
+	return fmt.Sprintf("language %d, %s, %s, %s", c.Language, prose.Count(c.Variables, "variable"), prose.Count(c.Phases, "phase"), prose.Count(c.Tasks, "task"))
 }

@@ -1,6 +1,6 @@
 // Package tasks lists all task types. Each is implemented in the package of its
 // subject. Several of those use package etcd for credentials, TLS and the survey; a test
-// of the layers holds what else each may import. Begin reading at Types.
+// of the layers holds what else each may import. Begin reading at Types. It must not know playbooks.
 //
 // These packages are libraries, and have no task types:
 //

@@ -1,5 +1,6 @@
 // Package clients holds the task type that finds out who has connections open to the members. It reads
-// the sockets and processes of their hosts, and does not speak to etcd. Begin reading at observe.
+// the sockets and processes of their hosts, and does not speak to etcd. Begin reading at observe. It must not know what clients
+// send.
 package clients
 
 import (

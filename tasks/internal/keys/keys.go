@@ -1,7 +1,7 @@
 // Package keys has the task types that bring deleted keys back while the cluster serves. One compares the keys
 // below a prefix with an earlier state, and the other writes what that comparison has found. Values pass
 // between them in a file of the state folder, and never through the engine, so no plan or journal has them.
-// Begin reading at compare.go, then source.go and restore.go.
+// Begin reading at compare.go, then source.go and restore.go. It must not know what a value means.
 package keys
 
 import (

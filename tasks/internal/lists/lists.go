@@ -1,4 +1,4 @@
-// Package lists has operations on slices that the package slices lacks.
+// Package lists has operations on slices that the package slices lacks. It must not know etcd.
 package lists
 
 import (

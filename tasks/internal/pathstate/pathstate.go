@@ -1,4 +1,4 @@
-// Package pathstate is what tasks record of a path on a host. Journals hold it as JSON.
+// Package pathstate is what tasks record of a path on a host. Journals hold it as JSON. It must not know task types.
 package pathstate
 
 import (

@@ -1,4 +1,4 @@
-// Package ptr reads optional arguments, which are pointers.
+// Package ptr reads optional arguments, which are pointers. It must not know task types.
 package ptr
 
 import "time"

@@ -1,4 +1,4 @@
-// Package textfile reads the files with credentials that arguments of tasks and inventories name.
+// Package textfile reads the files with credentials that arguments of tasks and inventories name. It must not know their formats.
 package textfile
 
 import (

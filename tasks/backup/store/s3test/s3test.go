@@ -1,5 +1,5 @@
 // Package s3test starts a genuine S3 server on this machine for a test, versitygw, behind a proxy that
-// makes faults on request. Begin reading at New.
+// makes faults on request. Begin reading at New. It must not know what is stored.
 package s3test
 
 import (
