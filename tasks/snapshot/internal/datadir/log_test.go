@@ -102,3 +102,29 @@ func TestErrorsOfTheSystem(t *testing.T) {
 		}
 	}
 }
+
+// TestDamageInLastFile has no later file, whose first record would show the damage too.
+func TestDamageInLastFile(t *testing.T) {
+	segment, dir := wal.SegmentSizeBytes, filepath.Join(t.TempDir(), "wal")
+	wal.SegmentSizeBytes = 4096
+	t.Cleanup(func() { wal.SegmentSizeBytes = segment })
+	w, err := wal.Create(zap.NewNop(), dir, []byte("intact"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.Close()
+	if l, err := readRaftLog(dir); err != nil || string(l.metadata) != "intact" {
+		t.Fatalf("got %q, %v", l.metadata, err)
+	}
+	file := filepath.Join(dir, "0000000000000000-0000000000000000.wal")
+	content, err := os.ReadFile(file)
+	if err == nil {
+		err = os.WriteFile(file, bytes.Replace(content, []byte("intact"), []byte("broken"), 1), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if l, err := readRaftLog(dir); err == nil {
+		t.Errorf("got %q, want an error", l.metadata)
+	}
+}
