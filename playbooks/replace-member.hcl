@@ -1,5 +1,5 @@
 # Replaces a failed member. The numbers are those of the CoreOS guide.
-#   2. Stop its etcd.
+#   2. Stop its etcd first, so that no client is served by a member that has left.
 #   1. Remove the member, and set its data aside.
 #   3. Add a new member.
 #   4. Write the answer into the drop-in, and start etcd.
