@@ -98,3 +98,19 @@ func TestJudgeUnownedDown(t *testing.T) {
 		t.Errorf("got %s: %s", oneLine(found), found.Cause)
 	}
 }
+
+// Until its next reload, systemd keeps a masked unit whose files were removed.
+func TestRemovedUnitIsNoRival(t *testing.T) {
+	for load, want := range map[string]Level{"masked": Note, "loaded": Warning} {
+		h := &HostFacts{Unit: "etcd.service"}
+		h.details().seen = &inspect.Host{Host: etcdunit.Host{
+			Unit: conn.Unit{LoadState: load, UnitFileState: "bad"}, Unowned: true, Process: &proc.Process{Unit: "kv.service"},
+		}}
+		if err := h.readUnit(t.Context(), behindFirewall{}, h.seen()); err != nil {
+			t.Fatal(err)
+		}
+		if got := compareWithUnit(h); len(got) != 1 || got[0].kind.level != want {
+			t.Errorf("%s: got %+v, want a %v", load, got, want)
+		}
+	}
+}

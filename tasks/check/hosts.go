@@ -307,7 +307,7 @@ func (h *HostFacts) readUnit(ctx context.Context, r conn.Reader, seen *inspect.H
 	if strings.HasPrefix(u.UnitFileState, "masked") {
 		h.Masked = u.UnitFileState
 	}
-	h.AtBoot = !seen.NoUnit && u.UnitFileState != "disabled" && h.Masked == ""
+	h.AtBoot = !seen.NoUnit && u.UnitFileState != "disabled" && h.Masked == "" && u.LoadState != "masked"
 	h.HeldBy, err = systemd.MaskedBy(ctx, r, u)
 	return err
 }
