@@ -120,6 +120,9 @@ func (e *explorer) explore(s State, path []string) {
 	e.seen[key] = true
 	defer func() { e.seen[key] = false }()
 	all := s.ListSteps()
+	e.forbid("a person is advised to replace the member with the newest data", slices.ContainsFunc(all, func(step Step) bool {
+		return step.Action == Replace && step.On[0].Copy.Revision > findRevision(s)
+	}), path)
 	steps := lists.Filter(all, Step.IsAutomatic)
 	for _, step := range steps {
 		further := append(slices.Clip(path), fmt.Sprintf("action %d on %s", step.Action, step.On[0].Member.Host))
