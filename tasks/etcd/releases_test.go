@@ -75,6 +75,7 @@ func (n *node) stopProcess() {
 func TestVersions(t *testing.T) {
 	t.Parallel()
 	c := bootReleases(t, "3.5", "3.5", "3.6")
+	c.awaitVersion("3.5.0")
 	r := c.health(true)
 	if !r.OK || r.Version != "3.5.0" || strings.Join(r.Versions, " ") != "3.5.35 3.6.16" || r.HashEqual == nil || !*r.HashEqual {
 		t.Errorf("two releases: got %+v", r)
@@ -121,7 +122,7 @@ func (c *cluster) awaitVersion(version string) {
 	err := engine.Poll(within(c.t, time.Minute), 100*time.Millisecond, func(context.Context) (bool, error) {
 		r := c.health(false)
 		for _, m := range r.Members {
-			if m.StorageVersion != version {
+			if m.StorageVersion != version && world.Release(m.Version) != "3.5.0" { // which has none
 				return false, fmt.Errorf("%+v", m)
 			}
 		}
