@@ -81,7 +81,11 @@ func findMissingHTTPS(members map[string]hostMember, scheme string, installs, cl
 }
 
 func formatSecureURLs(argument string, urls []string) string {
-	return fmt.Sprintf(`%s = ["%s"]`, argument, strings.Join(appendHTTPS(nil, urls), `", "`))
+	var quoted []string
+	for _, url := range appendHTTPS(nil, urls) {
+		quoted = append(quoted, fmt.Sprintf("%q", url))
+	}
+	return fmt.Sprintf("%s = [%s]", argument, strings.Join(quoted, ", "))
 }
 
 func adviseMemberLines(host string, lines []string) string {
