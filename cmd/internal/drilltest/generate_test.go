@@ -22,6 +22,7 @@ type change struct {
 	thing    string // a regular expression that a text matches if it names what was touched
 	file     string // in which that is, if it is no file itself
 	live     bool   // etcd is not stopped for it
+	lasting  bool   // etcd may make it a part of its data, so the cluster gets no further fault
 	labOnly  bool   // a sandbox cannot show it, or etcd might use an address that is not the sandbox's
 }
 
@@ -270,10 +271,15 @@ func (f surveyed) addStrays() (all []change) {
 		for _, name := range append(usual[base], base+".tmp", number.ReplaceAllStringFunc(base, raise)) {
 			for kind, script := range map[string]string{"garbage": "seq 999 >$f", "folder": "mkdir $f", "copy": "cp -r --sparse=always ." + e.path + " $f"} {
 				if stray := dir + name; name != base {
-					all = append(all, change{
+					c := change{
 						name: "stray:" + stray + ":" + kind, thing: word(stray) + "|" + word(name),
 						do: fmt.Sprintf("f=.%s; %s; chown -R %s $f", stray, script, e.owner), undo: fmt.Sprintf("rm -rf .%[1]s .%[1]s.broken", stray),
-					})
+					}
+					// etcd takes garbage at the end of its log for a torn write, and goes on in that file.
+					if c.lasting = kind == "garbage" && path.Ext(name) == ".wal"; c.lasting {
+						c.undo = fmt.Sprintf("if seq 999 | cmp -s - .%s; then %s; fi", stray, c.undo)
+					}
+					all = append(all, c)
 				}
 			}
 		}

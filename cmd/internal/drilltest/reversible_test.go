@@ -276,7 +276,7 @@ func (b bench) runControl(ctx context.Context, r *tried) (err error) {
 	return err
 }
 
-// series judges faults on one cluster, and takes a new one only after an irreversible fault.
+// series judges faults on one cluster, and takes a new one only after an irreversible or lasting fault.
 type series struct {
 	bench
 	t       *testing.T
@@ -308,6 +308,8 @@ func (s *series) try(t trial) (r tried, err error) {
 	}
 	if r.verdict == irreversible {
 		err = errors.Join(s.close(), s.runControl(interrupted, &r))
+	} else if s.target.changes[1][t.fault].lasting {
+		err = s.close()
 	}
 	r.report(s.t)
 	return r, err
@@ -459,7 +461,7 @@ func TestOneReversible(t *testing.T) {
 				if must(t, err); r.verdict != cured && r.verdict != named {
 					t.Errorf("%s: got the verdict %q, want cured or named", one, r.verdict)
 				}
-				if r.verdict == harmless {
+				if r.verdict == harmless && s.target != nil {
 					_, err = s.target.restartAll(interrupted)
 					must(t, err)
 				}

@@ -82,10 +82,13 @@ func (h Host) FindOtherLogs(ctx context.Context) []string {
 // straysScript prints what etcd takes for a part of the log in the folder $1, and has not written: what is no file,
 // and what follows a file that is still in use. etcd reserves 64 MB of zeros for each file, and cuts off what is
 // left of them before it begins the next.
+//
+// etcd may empty such a file, and go on with its log in it. It then begins with an entry, a state or a snapshot
+// (types 2, 3 and 5) instead of a checksum, and must stay.
 const straysScript = `cd "$SANDBOX_ROOT$1" || exit
 for f in ????????????????-????????????????.wal; do
 	if [ -d "$f" ] || [ -n "$open" ]; then
-		echo "$1/$f"
+		od -An -tx1 -j8 -N2 "$f" 2>/dev/null | grep -q '08 0[235]' || echo "$1/$f"
 	elif [ "$(stat -Lc %s "$f")" = 64000000 ] && [ "$(tail -c 65536 "$f" | tr -d '\0' | wc -c)" = 0 ]; then
 		open=$f
 	fi

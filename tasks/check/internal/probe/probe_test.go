@@ -90,6 +90,15 @@ func TestFindStrayLogs(t *testing.T) {
 			t.Errorf("after %d bytes: got %v, want %v", size, got, want)
 		}
 	}
+	for record, strays := range map[string]int{"\x08\x04": 1, "\x08\x03": 0} { // a copy; a file in which etcd has gone on
+		h := newHost(t, first[1:], "entry", next[1:], "\x18\x00\x00\x00\x00\x00\x00\x00"+record)
+		if err := os.Truncate(h.Reader.(folder).root+first, 64e6); err != nil {
+			t.Fatal(err)
+		}
+		if got := h.FindStrayLogs(t.Context()); len(got) != strays {
+			t.Errorf("with the record %x: got %v, want %d files", record, got, strays)
+		}
+	}
 	if got := newHost(t, next[1:]+"/file", "").FindStrayLogs(t.Context()); len(got) != 1 {
 		t.Errorf("got %v, want the folder", got)
 	}
