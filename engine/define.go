@@ -17,7 +17,7 @@ import (
 
 // reserved are the names that the language gives a meaning in every task block.
 var reserved = []string{
-	"description", "on", "on_each", "parallel", "become", "for_each", "keep_going", "when",
+	"description", "on", "on_each", "on_all", "parallel", "become", "for_each", "keep_going", "when",
 	"timeout", "locked", "before", "after", "retry", "precondition", "postcondition",
 }
 

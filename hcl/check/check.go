@@ -193,6 +193,9 @@ func (c *checker) declareTasks() {
 			in := []engine.Place{engine.InPhase, engine.InRescue, engine.InAlways}[i]
 			for _, t := range list {
 				task := &Task{Task: t, Type: c.Types.byName[t.Type], Index: len(c.out.Tasks), Phase: p, In: in, Callee: c.Callees[t]}
+				if task.Type == nil || task.Type.Where == engine.OnHost {
+					t.TakePhaseHosts()
+				}
 				c.out.Tasks = append(c.out.Tasks, task)
 				if c.out.tasks[t.Name] == nil {
 					c.out.tasks[t.Name] = task
@@ -210,6 +213,10 @@ func (c *checker) checkPhase(p *syntax.Phase) {
 			first = c.taskIndex(all[0])
 		}
 		c.checkExpression(p.When, nameScope{before: first, what: "the when of a phase"}, Condition)
+	}
+	if x := p.Hosts; x != nil && x.File == c.Playbook.File && !slices.ContainsFunc(all, func(t *syntax.Task) bool { return t.On == x || t.OnEach == x }) {
+		c.add(diag.Warn(diag.New(diag.UnusedDeclaration, "Unused hosts", x.NameRange, x.Place,
+			"%s of a phase is for its tasks that require a host and name none, and it has no such task. Write it into the tasks, or remove it.", x.Name)))
 	}
 	for _, t := range all {
 		c.checkTask(c.out.Tasks[c.taskIndex(t)])

@@ -102,7 +102,7 @@ func (c *checker) reportUnknownName(x *syntax.Expr, r scope.Reference) {
 		detail += fmt.Sprintf(" Did you mean task.%s?", r.Root)
 	case foreign != "" && !shell:
 		detail += " " + foreign
-	case x.Name == "on" || x.Name == "on_each" || x.Name == "via":
+	case x.Name == "on" || x.Name == "on_each" || x.Name == "on_all" || x.Name == "via":
 		detail += fmt.Sprintf(" If it is a host of the inventory, write host[%q].", text)
 	case !(shell && strings.ToLower(r.Root) != r.Root) && closestRoot(r.Root) != "":
 		detail += fmt.Sprintf(" Did you mean %s?", strings.Replace(text, r.Root, closestRoot(r.Root), 1))

@@ -52,6 +52,12 @@ func decisionFunctions() []Function {
 			Yields:  `17980704000000`, Impl: typedFunction(raiseRevision, "snapshot", "highest", "time"),
 		},
 		{
+			Name: "etcd::quota", Group: "etcd::", Signature: "etcd::quota(size number, hosts list(string), settings map of objects, inventory map of maps) object",
+			Doc:     "Whether a snapshot of this size fits the lowest quota of the hosts; if not, message says what to do. settings is the results of etcd_settings by host, and inventory is cluster.settings. The hosts in not_known count as having room.",
+			Example: `etcd::quota(50, ["a"], { a = { quota = 80, member = true } }, {}).quota`,
+			Yields:  `80`, Impl: typedFunction(compareQuota, "size", "hosts", "settings", "inventory"),
+		},
+		{
 			Name: "etcd::with_hosts", Group: "etcd::", Signature: "etcd::with_hosts(members list of objects, hosts map(host)) list of objects",
 			Doc:     "The result members of etcd_members, each with the name of its host as host. That is empty if no host has its peer URL.",
 			Example: `etcd::with_hosts(task.before.members, host)`,

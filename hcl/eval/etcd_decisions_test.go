@@ -48,6 +48,16 @@ func TestRecountLoss(t *testing.T) {
 	}
 }
 
+func TestCompareQuota(t *testing.T) {
+	inventory := map[string]map[string]string{"b": {"quota-backend-bytes": "8GiB"}}
+	for b, isFull := range map[hostQuota]bool{{50, true}: true, {51, true}: false, {0, true}: false, {50, false}: false} {
+		got := compareQuota(50, []string{"a", "b"}, map[string]hostQuota{"a": {99, true}, "b": b, "c": {1, true}}, inventory)
+		if (got.Message != "") != isFull {
+			t.Errorf("%+v: got %+v", b, got)
+		}
+	}
+}
+
 func TestRaiseRevision(t *testing.T) {
 	now := time.Date(2026, 12, 24, 0, 0, 0, 0, time.UTC)
 	for _, c := range []struct{ snapshot, highest, want int64 }{

@@ -35,6 +35,7 @@ func TaskArguments() []Argument {
 		{Name: "description", Type: "string", Doc: "What the task is for. Must be literal text."},
 		{Name: "on", Type: "host", Doc: "The host that the task runs on."},
 		{Name: "on_each", Type: "list(host)", Doc: "The hosts that the task runs on, one after the other in this order. The results are a map with the host names as keys."},
+		{Name: "on_all", Type: "list(host)", Doc: "Like on_each, but on all hosts at the same time, up to 100."},
 		{Name: "parallel", Type: "number", Default: "1", Doc: "With on_each, on how many hosts the task runs at the same time. After a failure it is not started on further hosts."},
 		{Name: "become", Type: "bool", Default: "that of the connection", Doc: "Whether the task runs as root."},
 		{Name: "for_each", Type: "list(string), list(object) or map", Doc: "Runs the task once for each element, in order. The elements are strings, objects with an attribute name, or the values of a map. The results are a map with the string, the name or the key of the map as keys."},
@@ -66,7 +67,7 @@ func playbookBlocks() []Block {
 			text("description", "What the playbook is for."),
 		}, Blocks: []string{"extends"}, Example: "playbook \"scale\" {\n  language = 1\n  version  = \"1.0.0\"\n}"},
 		{Name: `variable "NAME"`, Doc: "An input of the playbook. Its value comes from --var, --vars-file or the environment variable ETCDPLAY_VAR_NAME. If a task calls the playbook, the value comes from the argument with of that task.", Arguments: []Argument{
-			{Name: "type", Type: "TYPE", Required: true, Doc: "string, number, bool, host, list(...), set(...), map(...), tuple([...]) or object({ ... })."},
+			{Name: "type", Type: "TYPE", Default: "that of a default that is a literal string, number or bool", Doc: "string, number, bool, host, list(...), set(...), map(...), tuple([...]) or object({ ... })."},
 			{Name: "default", Type: "of the type", Doc: "The value if none is given. Without a default, a value is required."},
 			text("description", "What the variable is for."),
 			{Name: "sensitive", Type: "bool", Default: "false", Doc: "If true, the value is never shown or stored."},
@@ -78,6 +79,9 @@ func playbookBlocks() []Block {
 		{Name: `phase "NAME"`, Doc: "A named group of tasks, with rescue and always tasks of its own. The plan shows the tasks by phase. If a phase that has a rescue fails, resume starts it again from its first task.", Arguments: []Argument{
 			text("description", "What the phase is for."),
 			{Name: "when", Type: "bool", Default: "true", Doc: "Whether the phase runs. If false, its rescue and always tasks are skipped too."},
+			{Name: "on", Type: "host", Default: "none", Doc: "The host of each task in this block that requires one and names none."},
+			{Name: "on_each", Type: "list(host)", Default: "none", Doc: "Like on. A task ends on all hosts before the next task begins."},
+			{Name: "on_all", Type: "list(host)", Default: "none", Doc: "Like on_each, but on all hosts at the same time."},
 			{Name: "before", Type: "phase", Default: "none", Doc: "In a site playbook: the phase of the base that this new phase precedes, as phase.NAME. A block with the name of a phase of the base has neither before nor after, and adds its rescue and always tasks to that phase."},
 			{Name: "after", Type: "phase", Default: "none", Doc: "In a site playbook: the phase of the base that this new phase follows."},
 		}, Blocks: []string{"task", "rescue", "always"}, Example: "phase \"join\" {\n  task \"etcd_members\" \"before\" {}\n}"},

@@ -103,12 +103,12 @@ func misplacedAdvice(outer, what, name string) string {
 	case outer == "variable" && (name == "required" || name == "optional"):
 		return "There is no " + name + ": a variable with a default is optional, and any other is required."
 	case outer == "phase" && slices.Contains(taskOnlyArguments(), name):
-		return name + " belongs in each task; a phase has only description and when."
+		return name + " belongs in each task; a phase has only description, when, and the hosts of its tasks."
 	}
 	return ""
 }
 
 // taskOnlyArguments are the arguments that every task has and a phase has not.
 func taskOnlyArguments() []string {
-	return []string{"on", "on_each", "parallel", "become", "for_each", "keep_going", "timeout", "locked", "before", "after"}
+	return []string{"parallel", "become", "for_each", "keep_going", "timeout", "locked", "before", "after"}
 }

@@ -1,8 +1,10 @@
 package syntax
 
 import (
+	"cmp"
 	"slices"
 
+	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -84,8 +86,10 @@ func (d *decoder) decodeVariable(b *hclsyntax.Block, p *Playbook) {
 	}
 	v := &Variable{Name: labels[0], File: d.file, Block: b, Range: headerRange(b), NameRange: b.LabelRanges[0], Place: place}
 	o.checkName("variable", v.Name, v.NameRange)
-	v.Type = o.requireArgument("type")
 	v.Default = o.attrs["default"]
+	if v.Type = cmp.Or(o.attrs["type"], inferType(v.Default)); v.Type == nil {
+		o.requireArgument("type")
+	}
 	v.Description, _ = o.stringArgument("description")
 	v.Sensitive = o.boolArgument("sensitive")
 	v.Nullable = o.boolArgument("nullable") || o.attrs["nullable"] == nil && v.Default != nil && v.Default.Text() == "null"
@@ -96,6 +100,24 @@ func (d *decoder) decodeVariable(b *hclsyntax.Block, p *Playbook) {
 		}
 	}
 	p.Variables = append(p.Variables, v)
+}
+
+// inferType returns the type of a default that is a literal string, number or bool; else nil.
+func inferType(x *Expr) *Expr {
+	if x == nil {
+		return nil
+	}
+	inner := x.Expression
+	if text, ok := inner.(*hclsyntax.TemplateExpr); ok && text.IsStringLiteral() {
+		inner = text.Parts[0]
+	}
+	literal, ok := inner.(*hclsyntax.LiteralValueExpr)
+	if !ok || !literal.Val.Type().IsPrimitiveType() {
+		return nil
+	}
+	ty := *x
+	ty.Expression = &hclsyntax.ScopeTraversalExpr{Traversal: hcl.Traversal{hcl.TraverseRoot{Name: literal.Val.Type().FriendlyName()}}, SrcRange: x.Range()}
+	return &ty
 }
 
 func (d *decoder) decodeLocals(b *hclsyntax.Block, p *Playbook) {
@@ -120,14 +142,16 @@ func (d *decoder) decodeOutput(b *hclsyntax.Block, p *Playbook) {
 	out := &Output{Name: labels[0], File: d.file, Block: b, Range: headerRange(b), NameRange: b.LabelRanges[0], Place: place}
 	o.checkName("output", out.Name, out.NameRange)
 	out.Value = o.requireArgument("value")
-	out.Description, _ = o.stringArgument("description")
+	if out.Description, _ = o.stringArgument("description"); out.Name == "inventory_members" { // which means the same everywhere
+		out.Description = cmp.Or(out.Description, "The value that members of the cluster must have in the inventory from now on.")
+	}
 	out.Sensitive = o.boolArgument("sensitive")
 	p.Outputs = append(p.Outputs, out)
 }
 
 func (d *decoder) decodePhase(b *hclsyntax.Block, p *Playbook) {
 	place := diag.Place{In: blockTitle(b)}
-	allowed, list := []string{"description", "when"}, &p.Phases
+	allowed, list := append([]string{"description", "when"}, hostArguments...), &p.Phases
 	if p.Site != nil {
 		allowed, list = append(allowed, "before", "after"), &p.Site.Phases
 		d.isSite = false // the tasks of a phase run in their written order
@@ -140,7 +164,7 @@ func (d *decoder) decodePhase(b *hclsyntax.Block, p *Playbook) {
 		o.checkName("phase", ph.Name, ph.NameRange)
 	}
 	ph.Description, _ = o.stringArgument("description")
-	ph.When = o.attrs["when"]
+	ph.When, ph.Hosts = o.attrs["when"], d.findOneOf(o, hostArguments...)
 	seen := map[string]int{}
 	for inner := range d.spliceBlocks(b.Body) {
 		switch inner.Type {
@@ -170,6 +194,7 @@ func (d *decoder) decodePhase(b *hclsyntax.Block, p *Playbook) {
 			d.reportUnsupportedBlock(inner, place, b.Type, []string{"task", "rescue", "always"})
 		}
 	}
+	ph.offerHosts()
 	if len(ph.Tasks) == 0 && len(ph.Rescue) > 0 && len(ph.Always) == 0 && (p.Site == nil || ph.Anchor != nil) {
 		d.add(diag.Warn(diag.New(diag.EmptyPhase, "Rescue block never runs", ph.Range, place, "This phase has no tasks that could fail. Write them before the rescue block.")))
 	}

@@ -76,6 +76,7 @@ type Phase struct {
 	Block       *hclsyntax.Block // nil for those
 	Description string
 	When        *Expr
+	Hosts       *Expr // on, on_each or on_all, for its tasks; or nil
 	Tasks       []*Task
 	Rescue      []*Task
 	Always      []*Task
@@ -115,6 +116,8 @@ type Task struct {
 	TypeRange hcl.Range
 	NameRange hcl.Range
 	Place     diag.Place
+
+	phaseHosts *Expr // see TakePhaseHosts
 }
 
 // Arg returns the argument of that name, or nil if it is not written.

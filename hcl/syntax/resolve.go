@@ -137,6 +137,9 @@ func (r *resolver) variableEdits(v *Variable) []Edit {
 	x := v.Default
 	e := openOneLineBlock(v.Block)
 	if old := v.Block.Body.Attributes["default"]; old != nil {
+		if at := old.SrcRange.Start.Byte; v.Block.Body.Attributes["type"] == nil && v.Type != nil { // the preset may not show it
+			e = append(e, Edit{at, at, "type = " + hcl.ExprAsKeyword(v.Type.Expression) + "\n"})
+		}
 		e = append(e, r.replaceAttribute(v.File, old, "preset", x.NameRange, "default = "+r.expressionText(x)+trailingComment(x.File, x.Range().End.Byte)))
 	} else {
 		e = append(e, appendToBlock(v.Block, commentLine("preset at %s", fileAndLine(x.NameRange))+"default = "+r.expressionText(x)+"\n"))

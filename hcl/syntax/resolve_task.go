@@ -92,12 +92,13 @@ func (r *resolver) taskEdits(t *Task) []Edit {
 	retry := false
 	for _, o := range slices.Backward(t.Overrides) {
 		for _, a := range o.Attrs {
-			if seen[a.Name] {
+			name, old := t.findOverridden(a.Name)
+			if seen[name] {
 				continue
 			}
-			seen[a.Name] = true
-			text := a.Name + " = " + r.expressionText(a) + trailingComment(a.File, a.Range().End.Byte)
-			if old := t.Block.Body.Attributes[a.Name]; old != nil {
+			seen[name] = true
+			text := name + " = " + r.expressionText(a) + trailingComment(a.File, a.Range().End.Byte)
+			if old != nil {
 				edits = append(edits, r.replaceAttribute(t.File, old, "overridden", a.NameRange, text))
 			} else {
 				end.WriteString(commentLine("overridden at %s", fileAndLine(a.NameRange)) + text + "\n")

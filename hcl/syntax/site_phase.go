@@ -55,7 +55,7 @@ func (x *extension) placePhase(ph *Phase) {
 		}
 	}
 	switch i := x.findPhase(ph.Name); {
-	case i >= 0 && (ph.Anchor != nil || ph.When != nil || ph.Description != "" || len(ph.Tasks) > 0):
+	case i >= 0 && (ph.Anchor != nil || ph.When != nil || ph.Hosts != nil || ph.Description != "" || len(ph.Tasks) > 0):
 		x.add(diag.New(diag.SitePhase, "Phase of the base", ph.Range, ph.Place,
 			"%s has a phase %q, so this block can only add rescue and always to it. Place other tasks with before or after, outside of the block. A new phase needs another name.", x.base.File.Name, ph.Name))
 	case i >= 0:
@@ -136,8 +136,10 @@ func (r *resolver) addedPhase(ph *Phase) string {
 	if ph.Description != "" {
 		text += "description = " + quoteString(ph.Description) + "\n"
 	}
-	if ph.When != nil {
-		text += "when = " + r.expressionText(ph.When) + "\n"
+	for _, x := range []*Expr{ph.When, ph.Hosts} {
+		if x != nil {
+			text += x.Name + " = " + r.expressionText(x) + "\n"
+		}
 	}
 	return text + r.addedTasks(ph.Tasks) + r.addedPart("rescue", ph.Rescue) + r.addedPart("always", ph.Always) + "}"
 }

@@ -1,6 +1,8 @@
 package syntax
 
 import (
+	"cmp"
+
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
@@ -10,7 +12,7 @@ import (
 // Reserved returns the arguments that every task has. No task type can have one of
 // these names.
 func Reserved() []string {
-	return []string{"description", "on", "on_each", "parallel", "become", "for_each", "keep_going", "when", "timeout", "locked", "before", "after"}
+	return []string{"description", "on", "on_each", "on_all", "parallel", "become", "for_each", "keep_going", "when", "timeout", "locked", "before", "after"}
 }
 
 func (d *decoder) decodeTask(b *hclsyntax.Block) *Task {
@@ -40,6 +42,7 @@ func (d *decoder) decodeTaskBody(o *block, t *Task) {
 	t.Description, _ = o.stringArgument("description")
 	t.Locked = o.boolArgument("locked")
 	t.KeepGoing = o.boolArgument("keep_going")
+	d.findOneOf(o, hostArguments[1:]...)
 	for _, a := range sortedAttributes(b.Body) {
 		e := o.attrs[a.Name]
 		switch a.Name {
@@ -62,6 +65,8 @@ func (t *Task) setCommon(e *Expr) bool {
 		t.On = e
 	case "on_each":
 		t.OnEach = e
+	case "on_all":
+		t.OnEach, t.Parallel = e, cmp.Or(t.Parallel, e.withValue(cty.NumberIntVal(allAtOnce)))
 	case "parallel":
 		t.Parallel = e
 	case "become":
