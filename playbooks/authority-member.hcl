@@ -4,10 +4,7 @@ playbook "authority-member" {
   description = "Change the authorities that one member trusts, restart it, and prove by handshakes that it has read them. rotate-ca calls this playbook for each member."
 }
 
-variable "member" {
-  type        = host
-  description = "The host."
-}
+include "member" {}
 
 variable "files" {
   type        = list(string)
@@ -20,13 +17,11 @@ variable "ca_file" {
 }
 
 variable "only" {
-  type        = bool
   default     = false
   description = "Remove all other authorities."
 }
 
 variable "restart" {
-  type        = bool
   default     = true
   description = "Restart the member. Without that, only the files change."
 }
@@ -44,11 +39,7 @@ task "certificate_authority" "authorities" {
 task "playbook" "load_authorities" {
   when   = var.restart
   source = "restart-member.hcl"
-  with = {
-    member         = var.member
-    allow_downtime = var.allow_downtime
-    health_timeout = var.health_timeout
-  }
+  with   = { member = var.member, allow_downtime = var.allow_downtime, health_timeout = var.health_timeout }
 }
 
 task "certificate_handshakes" "authorities_proved" {

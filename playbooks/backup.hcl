@@ -4,9 +4,7 @@ playbook "backup" {
   description = "Take a snapshot of a healthy member, test-restore it with a real etcd, and store it in the places that the inventory names. Old backups are removed."
 }
 
-headline {
-  text = "store a tested snapshot in ${join(", ", local.places[*].name)}"
-}
+headline { text = "store a tested snapshot in ${join(", ", local.places[*].name)}" }
 
 variable "node" {
   type        = host
@@ -31,15 +29,10 @@ phase "snapshot" {
   description = "Save a snapshot to this machine, check every page of it, and run an etcd on it."
 
   # Fails if no member answers.
-  task "etcd_health" "health" {
-    require = "none"
-  }
+  task "etcd_health" "health" { require = "none" }
 
   include "backup-places" {}
-
-  task "etcd_backup_begin" "begin" {
-    dir = var.dir
-  }
+  task "etcd_backup_begin" "begin" { dir = var.dir }
 
   # If the member fails, the next one is saved.
   task "etcd_snapshot_save" "save" {
@@ -47,9 +40,7 @@ phase "snapshot" {
     prefer = var.node == null ? null : var.node.name
   }
 
-  task "etcd_snapshot_trial" "trial" {
-    path = task.begin.snapshot
-  }
+  task "etcd_snapshot_trial" "trial" { path = task.begin.snapshot }
 }
 
 phase "store" {
@@ -78,9 +69,7 @@ phase "store" {
 phase "finish" {
   description = "Remove the snapshot from this machine."
 
-  task "etcd_backup_done" "done" {
-    dir = var.dir
-  }
+  task "etcd_backup_done" "done" { dir = var.dir }
 
   task "assert" "has_files" {
     condition     = length(local.lack_files) == 0

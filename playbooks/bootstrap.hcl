@@ -4,12 +4,9 @@ playbook "bootstrap" {
   description = "Create a new cluster on the hosts that the inventory lists as members."
 }
 
-headline {
-  text = "create a new, empty cluster on ${join(", ", local.names)}"
-}
+headline { text = "create a new, empty cluster on ${join(", ", local.names)}" }
 
 variable "method" {
-  type        = string
   default     = "static"
   description = "How the members find each other at their first start: \"static\" (addresses from the inventory), \"srv\" (DNS records) or \"discovery\" (a registry kept by another etcd). Later starts do not need it."
 
@@ -104,7 +101,6 @@ variable "etcd" {
 }
 
 variable "form_timeout" {
-  type        = string
   default     = "3m"
   description = "How long the members may take to find each other and become healthy."
 }
@@ -126,6 +122,7 @@ locals {
   names           = cluster.members[*].name
   initial_cluster = etcd::initial_cluster(cluster.members)
   token           = coalesce(var.token, "${cluster.token}-${run.id}")
+  above           = dirname(cluster.data_dir)
   others          = [for h in values(host) : h if !contains(concat(local.names, ["localhost"]), h.name)]
 
   version = distinct([for name, r in task.hosts : r.version])[0]
@@ -145,31 +142,21 @@ locals {
   # If a launch is refused because something else changed the host first, rescue leaves everything as it is.
   left_alone = "Left alone: "
 
-  # The folder above the data directory.
-  above = dirname(cluster.data_dir)
-
   # For the messages of the survey.
-  cluster_exists = (
-    length(task.elsewhere.clusters) > 0
-    ? "A cluster already exists"
-    : "Cannot determine whether a cluster already exists"
-  )
-  clear_package = "It is the unused cluster of an etcd package. To move it away:"
+  cluster_exists = length(task.elsewhere.clusters) > 0 ? "A cluster already exists" : "Cannot determine whether a cluster already exists"
+  clear_package  = "It is the unused cluster of an etcd package. To move it away:"
   not_empty = [
     for name, r in task.hosts :
     "${name}: ${join("; ", r.why)}.${r.untouched ? " ${local.clear_package} `etcdplay run clear-package --var hosts=${name}`" : ""}" if !r.ready
   ]
 
   # What follows a discovery that failed.
-  next_token = (
-    var.discovery_token == null && var.discovery_url == null
-    ? "The next attempt creates a new one."
-    : "Start a new run with a new token."
-  )
+  next_token = var.discovery_token == null && var.discovery_url == null ? "The next attempt creates a new one." : "Start a new run with a new token."
 }
 
 phase "survey" {
   description = "Check that no host has a member or data of one."
+  on_all      = cluster.members
 
   include "most-members" {}
 
@@ -184,8 +171,6 @@ phase "survey" {
   }
 
   task "etcd_host" "hosts" {
-    on_each            = cluster.members
-    parallel           = local.size
     listen_peer_urls   = target.member.listen_peer_urls
     listen_client_urls = target.member.listen_client_urls
     etcd               = var.etcd
@@ -194,9 +179,7 @@ phase "survey" {
   }
 
   # A cluster that has lost these hosts may still run on others.
-  task "etcd_peers" "elsewhere" {
-    urls = flatten(local.others[*].member.peer_urls)
-  }
+  task "etcd_peers" "elsewhere" { urls = flatten(local.others[*].member.peer_urls) }
 
   # A member that hangs, or requires client certificates from its peers, accepts connections but does not
   # identify itself.
@@ -220,10 +203,9 @@ phase "survey" {
   # If the user etcd owns a directory, it could swap entries while root creates or moves them. Debian's package
   # installs it that way.
   task "stat" "above_data" {
-    on_each = cluster.members
-    when    = cluster.layout == "debian"
-    path    = local.above
-    follow  = true
+    when   = cluster.layout == "debian"
+    path   = local.above
+    follow = true
 
     postcondition {
       condition     = self.owner != "etcd"
@@ -251,11 +233,10 @@ phase "survey" {
 
   # With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the member.
   task "etcd_certificates" "certificates" {
-    on_each = cluster.members
-    when    = !local.installs
-    member  = target.member
-    peers   = flatten(cluster.members[*].member.peer_urls)
-    domain  = var.srv_domain
+    when   = !local.installs
+    member = target.member
+    peers  = flatten(cluster.members[*].member.peer_urls)
+    domain = var.srv_domain
 
     postcondition {
       condition     = self.ok
@@ -264,7 +245,6 @@ phase "survey" {
   }
 
   task "etcd_srv" "records" {
-    on_each   = cluster.members
     when      = var.method == "srv"
     domain    = var.srv_domain
     service   = var.srv_name
@@ -307,16 +287,12 @@ phase "certificates" {
   }
 
   task "etcd_certificates" "new_certificates" {
-    on_each  = cluster.members
-    parallel = local.size
-    member   = local.members[target.name]
-    domain   = var.srv_domain
+    on_all = cluster.members
+    member = local.members[target.name]
+    domain = var.srv_domain
 
     # With on_hosts, that the hosts had no certificate is remembered for a second.
-    retry {
-      attempts = 3
-      interval = "1s"
-    }
+    retry { until = self.ok }
 
     postcondition {
       condition     = self.ok
@@ -327,11 +303,10 @@ phase "certificates" {
 
 phase "form" {
   description = "Configure all members, start them in parallel, and wait until they have found each other."
+  on_all      = cluster.members
 
   # Checked again just before the first change, and again when an interrupted run resumes.
   task "etcd_host" "clean" {
-    on_each            = cluster.members
-    parallel           = local.size
     listen_peer_urls   = target.member.listen_peer_urls
     listen_client_urls = target.member.listen_client_urls
     etcd               = var.etcd
@@ -359,19 +334,12 @@ phase "form" {
     key_file  = var.discovery_key_file
   }
 
-  task "directory" "data_dir" {
-    on_each = cluster.members
-    path    = cluster.data_dir
-    mode    = "0700"
-    owner   = cluster.user
-    group   = cluster.group
-  }
+  include "join/data-dir" {}
 
   # Flags in a drop-in, or in Debian's layout variables in a file; never both.
   task "systemd_dropin" "begin_new" {
-    on_each = cluster.members
-    when    = cluster.layout != "debian"
-    name    = cluster.dropin
+    when = cluster.layout != "debian"
+    name = cluster.dropin
     content = templatefile("templates/etcd-member-new.conf.tmpl", {
       name     = target.member.name
       member   = local.members[target.name]
@@ -381,9 +349,8 @@ phase "form" {
   }
 
   task "file" "begin_new_variables" {
-    on_each = cluster.members
-    when    = cluster.layout == "debian"
-    path    = cluster.env_file
+    when = cluster.layout == "debian"
+    path = cluster.env_file
     content = templatefile("templates/etcd-new.default.tmpl", {
       name     = target.member.name
       member   = local.members[target.name]
@@ -394,16 +361,12 @@ phase "form" {
   }
 
   # Otherwise a flag that this release of etcd does not support would show up only as a failed start.
-  task "etcd_flags" "flags" {
-    on_each = cluster.members
-  }
+  task "etcd_flags" "flags" {}
 
   # A member reports that it is ready only once there is a quorum, so this does not wait for any of them.
   task "systemd_unit" "launch" {
-    on_each  = cluster.members
-    parallel = local.size
-    state    = "started"
-    wait     = false
+    state = "started"
+    wait  = false
 
     precondition {
       condition     = task.clean[target.name].ready
@@ -412,10 +375,8 @@ phase "form" {
   }
 
   task "systemd_unit" "up" {
-    on_each  = cluster.members
-    parallel = local.size
-    state    = "started"
-    timeout  = var.form_timeout
+    state   = "started"
+    timeout = var.form_timeout
   }
 
   task "etcd_health" "formed" {
@@ -433,9 +394,8 @@ phase "form" {
 
   rescue {
     task "systemd_journal" "why" {
-      on_each = cluster.members
-      when    = contains(keys(task.launch), target.name)
-      lines   = 50
+      when  = contains(keys(task.launch), target.name)
+      lines = 50
     }
 
     task "assert" "token_is_spent" {
@@ -445,20 +405,14 @@ phase "form" {
     }
 
     # A cluster that has a quorum and was written to is in use, and is not stopped.
-    task "etcd_health" "in_use" {
-      when = length(task.launch) > 0
-    }
+    task "etcd_health" "in_use" { when = length(task.launch) > 0 }
 
     task "systemd_unit" "in_use_at_boot" {
-      on_each  = cluster.members
-      parallel = local.size
-      when     = coalesce(task.in_use.revision, 0) > 1
-      state    = "enabled"
+      when  = coalesce(task.in_use.revision, 0) > 1
+      state = "enabled"
     }
 
     task "systemd_unit" "stop_all" {
-      on_each  = cluster.members
-      parallel = local.size
       when = (
         contains(keys(task.launch), target.name)
         && task.launch[target.name].status != "skipped"
@@ -471,7 +425,6 @@ phase "form" {
 
     # Data of a failed attempt would make the next one refuse to start. Each start has its own ID.
     task "move" "half_made" {
-      on_each    = cluster.members
       when       = task.stop_all[target.name].status == "ok" && task.stop_all[target.name].invocation_id != ""
       from       = cluster.data_dir
       to         = "${cluster.data_dir}.half-made-${run.id}-${substr(task.stop_all[target.name].invocation_id, 0, 8)}"
@@ -482,11 +435,11 @@ phase "form" {
 
 phase "settle" {
   description = "Set every configuration to \"existing\", so that a member that loses its data cannot start a second cluster."
+  on_all      = cluster.members
 
   task "systemd_dropin" "existing" {
-    on_each = cluster.members
-    when    = cluster.layout != "debian"
-    name    = cluster.dropin
+    when = cluster.layout != "debian"
+    name = cluster.dropin
     content = templatefile("templates/etcd-member.conf.tmpl", {
       name                  = target.member.name
       member                = local.members[target.name]
@@ -497,9 +450,8 @@ phase "settle" {
   }
 
   task "file" "existing_variables" {
-    on_each = cluster.members
-    when    = cluster.layout == "debian"
-    path    = cluster.env_file
+    when = cluster.layout == "debian"
+    path = cluster.env_file
     content = templatefile("templates/etcd.default.tmpl", {
       name                  = target.member.name
       member                = local.members[target.name]
@@ -511,19 +463,11 @@ phase "settle" {
   }
 
   # Otherwise the cluster would stay down after a loss of power.
-  task "systemd_unit" "at_boot" {
-    on_each  = cluster.members
-    parallel = local.size
-    state    = "enabled"
-  }
+  task "systemd_unit" "at_boot" { state = "enabled" }
 
   # The cluster serves, whatever has failed here.
   rescue {
-    task "systemd_unit" "formed_at_boot" {
-      on_each  = cluster.members
-      parallel = local.size
-      state    = "enabled"
-    }
+    task "systemd_unit" "formed_at_boot" { state = "enabled" }
   }
 }
 
@@ -560,10 +504,7 @@ output "cluster_id" {
   description = "The ID of the new cluster, hex."
 }
 
-output "inventory_members" {
-  value       = cluster.members[*].name
-  description = "The value that members of the cluster must have in the inventory from now on."
-}
+output "inventory_members" { value = cluster.members[*].name }
 
 # It depends on no task, so that the run reaches its members with it.
 output "inventory_tls" {

@@ -4,10 +4,7 @@ playbook "certificates-member" {
   description = "Put the staged certificates of one host in use, and prove them by handshakes. If that fails, the old ones are put back. renew-certificates and rotate-ca call this playbook for each member."
 }
 
-variable "member" {
-  type        = host
-  description = "The host."
-}
+include "member" {}
 
 variable "wanted" {
   type = list(object({
@@ -22,7 +19,6 @@ variable "files" {
 }
 
 variable "restart" {
-  type        = bool
   default     = false
   description = "Restart the member, because it reads a copy of the files."
 }
@@ -34,7 +30,6 @@ variable "may_be_down" {
 }
 
 variable "outage" {
-  type        = bool
   default     = false
   description = "Certificates have expired: wait for no quorum, and put nothing back. The caller proves the new ones."
 }
@@ -43,9 +38,9 @@ include "restart/options" {}
 
 phase "switch" {
   description = "Replace the files, and make a handshake with every peer."
+  on          = var.member
 
   task "certificate_switch" "switch" {
-    on     = var.member
     wanted = var.wanted
     files  = var.files
 
@@ -58,16 +53,11 @@ phase "switch" {
   task "playbook" "load_certificates" {
     when   = var.restart && !var.outage
     source = "restart-member.hcl"
-    with = {
-      member         = var.member
-      allow_downtime = var.allow_downtime
-      health_timeout = var.health_timeout
-    }
+    with   = { member = var.member, allow_downtime = var.allow_downtime, health_timeout = var.health_timeout }
   }
 
   # A member becomes active only with a quorum.
   task "systemd_unit" "restart_at_once" {
-    on             = var.member
     when           = var.restart && var.outage
     state          = "restarted"
     wait           = false
@@ -76,7 +66,6 @@ phase "switch" {
   }
 
   task "certificate_handshakes" "certificates_proved" {
-    on   = var.member
     when = !var.outage
 
     retry { until = self.ok && alltrue([for u in self.unreached : contains(var.may_be_down, u)]) }
@@ -89,7 +78,6 @@ phase "switch" {
 
   rescue {
     task "certificate_switch" "put_back" {
-      on     = var.member
       when   = !var.outage
       wanted = var.wanted
       files  = var.files
@@ -97,13 +85,11 @@ phase "switch" {
     }
 
     task "certificate_handshakes" "after_failure" {
-      on   = var.member
       when = task.load_certificates.status == "failed"
     }
 
     # After its restart, the member is down, or has a copy of the new files.
     task "systemd_unit" "load_old_files" {
-      on = var.member
       when = task.load_certificates.status != "failed" ? false : task.after_failure.stale || anytrue([
         for u in var.member.member.peer_urls : contains(task.after_failure.unreached, u)
       ])

@@ -4,10 +4,7 @@ playbook "change-address-member" {
   description = "Give one member of a cluster with a quorum the URLs of its host. change-address calls this playbook for each member."
 }
 
-variable "member" {
-  type        = host
-  description = "The host of the member."
-}
+include "member" {}
 
 variable "id" {
   type        = string
@@ -15,19 +12,16 @@ variable "id" {
 }
 
 variable "restart" {
-  type        = bool
   default     = true
   description = "Restart etcd even if its settings have the URLs already. With false, it is restarted only if they change."
 }
 
 variable "served" {
-  type        = bool
   default     = false
   description = "The member serves at its old address, so it goes back there if it cannot start at the new one."
 }
 
 variable "allow_downtime" {
-  type        = bool
   default     = false
   description = "Restart the member even if the cluster may accept no writes without it."
 }
@@ -36,23 +30,19 @@ include "short-timeout" {}
 
 phase "move" {
   description = "Start the member at its new address, tell the others, and wait until it serves."
+  on          = var.member
 
   task "etcd_configure" "new_urls" {
-    on     = var.member
     member = var.member.member
     moves  = true
     keep   = var.served
   }
 
-  task "systemd_unit" "unmask" {
-    on    = var.member
-    state = "unmasked"
-  }
+  task "systemd_unit" "unmask" { state = "unmasked" }
 
   # It may not become active before the others know its address, so this does not wait.
   task "systemd_unit" "restart_moved" {
     when           = var.restart || task.new_urls.restart
-    on             = var.member
     state          = "restarted"
     wait           = false
     keep_release   = true
@@ -67,10 +57,7 @@ phase "move" {
     timeout  = var.health_timeout
   }
 
-  task "etcd_configure_done" "started" {
-    when = var.served && task.new_urls.changed
-    on   = var.member
-  }
+  task "etcd_configure_done" "started" { when = var.served && task.new_urls.changed }
 
   task "etcd_health" "quorum" {
     require = "quorum"
@@ -91,20 +78,15 @@ phase "move" {
   }
 
   task "etcd_service" "serving" {
-    on      = var.member
     wait    = true
     timeout = var.health_timeout
   }
 
   rescue {
-    task "etcd_configure_undo" "old_urls" {
-      when = var.served
-      on   = var.member
-    }
+    task "etcd_configure_undo" "old_urls" { when = var.served }
 
     task "systemd_unit" "start_as_before" {
       when           = task.old_urls.changed == true && task.restart_moved.status != "skipped"
-      on             = var.member
       state          = "restarted"
       allow_downtime = var.allow_downtime
     }

@@ -26,7 +26,6 @@ variable "lost" {
 }
 
 variable "allow_downtime" {
-  type        = bool
   default     = false
   description = "Restart a member even if the cluster accepts no writes without it. A single member is always restarted."
 }
@@ -62,16 +61,14 @@ locals {
 
 phase "survey" {
   description = "Find the members by their data, and check that their certificates fit the new addresses."
+  on_all      = var.hosts
 
   task "assert" "in_cluster" {
     condition     = length(local.strangers) == 0
     error_message = "Not a member of cluster ${cluster.name} in the inventory: ${join(", ", local.strangers)}."
   }
 
-  task "etcd_service" "found" {
-    on_each  = var.hosts
-    parallel = length(var.hosts)
-  }
+  task "etcd_service" "found" {}
 
   task "assert" "may_start" {
     locked        = true
@@ -92,10 +89,8 @@ phase "survey" {
   }
 
   task "etcd_certificates" "certificates" {
-    on_each  = var.hosts
-    parallel = length(var.hosts)
-    member   = target.member
-    alone    = length(cluster.members) == 1
+    member = target.member
+    alone  = length(cluster.members) == 1
   }
 
   task "assert" "certificates_fit" {
@@ -109,32 +104,23 @@ phase "survey" {
 phase "start" {
   description = "Without a quorum: start the members at their new addresses, and see whether they find each other."
   when        = !local.quorum
+  on_all      = var.hosts
 
   task "etcd_configure" "new_urls" {
-    on_each  = var.hosts
-    parallel = length(var.hosts)
-    member   = target.member
-    moves    = true
+    member = target.member
+    moves  = true
   }
 
-  task "systemd_unit" "unmask" {
-    on_each  = var.hosts
-    parallel = length(var.hosts)
-    state    = "unmasked"
-  }
+  task "systemd_unit" "unmask" { state = "unmasked" }
 
   task "systemd_unit" "restart_all" {
-    on_each        = var.hosts
-    parallel       = length(var.hosts)
     state          = "restarted"
     wait           = false
     keep_release   = true
     allow_downtime = true
   }
 
-  task "etcd_remains" "after_start" {
-    lost = var.lost[*].name
-  }
+  task "etcd_remains" "after_start" { lost = var.lost[*].name }
 }
 
 phase "move" {

@@ -32,8 +32,7 @@ phase "survey" {
   description = "Check that the cluster was never used."
 
   task "etcd_host" "found" {
-    on_each            = var.hosts
-    parallel           = length(var.hosts)
+    on_all             = var.hosts
     listen_peer_urls   = target.member.listen_peer_urls
     listen_client_urls = target.member.listen_client_urls
   }
@@ -47,15 +46,14 @@ phase "survey" {
 
 phase "clear" {
   description = "Stop the cluster, and keep its data."
+  on_each     = var.hosts
 
   task "systemd_unit" "stop" {
-    on_each        = var.hosts
     state          = "stopped"
     allow_downtime = true
   }
 
   task "move" "data" {
-    on_each    = var.hosts
     from       = cluster.data_dir
     to         = "${cluster.data_dir}.package-${run.id}"
     missing_ok = true

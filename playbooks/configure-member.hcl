@@ -37,9 +37,9 @@ phase "survey" {
 
 phase "change" {
   description = "Change the settings where the host has them, and restart the member if it does not use them yet."
+  on          = var.member
 
   task "etcd_configure" "configure" {
-    on            = var.member
     settings      = var.set
     client_scheme = var.client_scheme
     peer_scheme   = var.peer_scheme
@@ -60,7 +60,6 @@ phase "change" {
 
   task "systemd_unit" "restart" {
     when           = task.configure.restart
-    on             = var.member
     state          = "restarted"
     keep_release   = true
     allow_downtime = var.allow_downtime
@@ -75,26 +74,17 @@ phase "change" {
     timeout  = var.health_timeout
   }
 
-  task "etcd_configure_done" "done" {
-    when = task.configure.changed
-    on   = var.member
-  }
+  task "etcd_configure_done" "done" { when = task.configure.changed }
 
   rescue {
-    task "systemd_journal" "why" {
-      on    = var.member
-      lines = 50
-    }
+    task "systemd_journal" "why" { lines = 50 }
 
-    task "etcd_configure_undo" "undo" {
-      on = var.member
-    }
+    task "etcd_configure_undo" "undo" {}
 
     # After a restart, the member has stopped serving, so another one costs the cluster nothing more. Without one, it
     # runs with its old settings, unless somebody has restarted it meanwhile.
     task "systemd_unit" "start_again" {
       when           = local.restarted || coalesce(task.undo.changed, false)
-      on             = var.member
       state          = local.restarted ? "restarted" : "started"
       allow_downtime = var.allow_downtime
       timeout        = var.health_timeout

@@ -40,8 +40,7 @@ phase "mend" {
   description = "Start the members that are down because of these settings. This needs no quorum."
 
   task "etcd_configure" "mend" {
-    on_each      = local.named
-    parallel     = 10
+    on_all       = local.named
     settings     = merge(cluster.settings[target.name], local.given)
     only_to_mend = true
   }
@@ -55,6 +54,7 @@ phase "mend" {
 
 phase "survey" {
   description = "Check that every member is healthy."
+  on_all      = local.hosts
 
   include "restart/all-members" {}
 
@@ -71,10 +71,7 @@ phase "survey" {
   }
 
   # Also proves that every host is reachable.
-  task "etcd_settings" "installed" {
-    on_each  = local.hosts
-    parallel = 10
-  }
+  task "etcd_settings" "installed" {}
 
   task "assert" "no_manager" {
     condition     = alltrue([for name, s in task.installed : s.manager == ""])
@@ -82,10 +79,7 @@ phase "survey" {
   }
 
   # A member that could not start with its present files would not come back with them either.
-  task "etcd_flags" "flags" {
-    on_each  = local.hosts
-    parallel = 10
-  }
+  task "etcd_flags" "flags" {}
 
   include "restart/certificates" {}
 }

@@ -10,12 +10,11 @@ variable "id" {
 }
 
 variable "min_free" {
-  type        = string
   default     = "0"
   description = "Do nothing if less of the file is unused than this, such as 100MiB."
 }
 
-include "defrag-options" {}
+include "restart/options" {}
 
 locals {
   # With 0, the size does not matter, so the plan need not know it.

@@ -17,7 +17,6 @@ variable "members" {
 }
 
 variable "min_free" {
-  type        = string
   default     = "100MiB"
   description = "Skip members whose database file has less unused space than this. With 0, all are defragmented."
 }
@@ -102,8 +101,6 @@ output "stall" {
 }
 
 output "skipped" {
-  value = {
-    for m in local.chosen : m.name => "${format_size(m.free)} unused" if !contains(local.order[*].name, m.name)
-  }
+  value       = { for m in local.chosen : m.name => "${format_size(m.free)} unused" if !contains(local.order[*].name, m.name) }
   description = "The members that were skipped, because they have less unused space than min_free."
 }

@@ -13,7 +13,5 @@ headline {
 phase "disable" {
   description = "Turn authentication off."
 
-  task "etcd_auth" "off" {
-    enabled = false
-  }
+  task "etcd_auth" "off" { enabled = false }
 }

@@ -49,9 +49,7 @@ phase "disarm" {
   description = "Disarm the alarm, and prove that a write is accepted."
 
   # Checks the cause again.
-  task "etcd_disarm" "end_alarm" {
-    kind = var.alarm
-  }
+  task "etcd_disarm" "end_alarm" { kind = var.alarm }
 }
 
 output "disarmed" {

@@ -67,9 +67,7 @@ phase "downgrade" {
   # Members that still run the newer release can then go on with it. Those that have changed keep the older one, and the
   # cluster works as that.
   rescue {
-    task "etcd_downgrade" "cancel" {
-      timeout = var.health_timeout
-    }
+    task "etcd_downgrade" "cancel" { timeout = var.health_timeout }
   }
 }
 
@@ -80,12 +78,11 @@ phase "prove" {
   task "etcd_members" "after" {}
 
   task "etcd_upgrade_check" "ended" {
-    on_each  = local.hosts
-    parallel = 10
-    path     = [local.to]
-    member   = etcd::member_for(task.after.members, target).id
-    members  = task.after.members
-    timeout  = var.health_timeout
+    on_all  = local.hosts
+    path    = [local.to]
+    member  = etcd::member_for(task.after.members, target).id
+    members = task.after.members
+    timeout = var.health_timeout
 
     retry {
       attempts = 1000

@@ -52,7 +52,6 @@ variable "by_certificate" {
 }
 
 variable "allow_api2" {
-  type        = bool
   default     = false
   description = "Go on although members serve API 2, which stays open."
 }
@@ -111,9 +110,7 @@ phase "survey" {
     error_message = "These members serve API 2, which would stay open to everybody: ${join(", ", task.before.api2)}. If no client uses it, close it first: `etcdplay run configure --var set=enable-v2=false`. Else add --var allow_api2=true."
   }
 
-  task "etcd_clients" "at_risk" {
-    when = !task.before.enabled
-  }
+  task "etcd_clients" "at_risk" { when = !task.before.enabled }
 
   task "confirm" "clients_log_in" {
     when    = task.before.enabled ? false : length(task.at_risk.clients) > 0 || !task.at_risk.known
@@ -142,9 +139,7 @@ phase "users" {
 phase "enable" {
   description = "Turn authentication on, and prove each login."
 
-  task "etcd_auth" "on" {
-    enabled = true
-  }
+  task "etcd_auth" "on" { enabled = true }
 
   # A user that was there before may have another password, which etcd could not compare until now.
   task "etcd_user" "passwords" {

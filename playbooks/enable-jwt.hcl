@@ -35,7 +35,6 @@ variable "spares" {
 }
 
 variable "directory" {
-  type        = string
   default     = "/etc/etcd-jwt"
   description = "The directory for the key on the hosts. A container has to see it at the same path."
 }
@@ -47,23 +46,19 @@ locals {
   key_file = "${var.directory}/jwt.key"
 
   # etcd reads the key only when it starts.
-  with_old_key = [
-    for h in cluster.members : h
-    if task.key[h.name].changed && !contains(task.set_tokens.changed, h.name)
-  ]
+  with_old_key = [for h in cluster.members : h if task.key[h.name].changed && !contains(task.set_tokens.changed, h.name)]
 }
 
 phase "key" {
   description = "Copy the key to the hosts. Only etcd's user can read it there."
+  on_each     = local.with_key
 
   task "directory" "folder" {
-    on_each = local.with_key
-    path    = var.directory
-    mode    = "0755"
+    path = var.directory
+    mode = "0755"
   }
 
   task "upload" "key" {
-    on_each   = local.with_key
     from      = var.key
     path      = local.key_file
     mode      = "0600"
@@ -71,9 +66,8 @@ phase "key" {
   }
 
   task "chown" "owner" {
-    on_each = local.with_key
-    path    = local.key_file
-    owner   = cluster.user
+    path  = local.key_file
+    owner = cluster.user
   }
 }
 
@@ -92,10 +86,6 @@ phase "configure" {
   task "playbook" "load_key" {
     when   = length(local.with_old_key) > 0
     source = "rolling-restart.hcl"
-    with = {
-      members        = local.with_old_key
-      allow_downtime = var.allow_downtime
-      health_timeout = var.health_timeout
-    }
+    with   = { members = local.with_old_key, allow_downtime = var.allow_downtime, health_timeout = var.health_timeout }
   }
 }

@@ -4,11 +4,7 @@ playbook "enable-tls-member" {
   description = "Give one member https for its peers. All members must have their certificates for peers. enable-tls calls this playbook for each member."
 }
 
-variable "member" {
-  type        = host
-  description = "The host of the member."
-}
-
+include "member" {}
 include "restart/options" {}
 
 locals {
@@ -47,9 +43,8 @@ phase "peers" {
 
   # A member also serves if only its own connections work. Two such members would not reach each other.
   task "certificate_handshakes" "accepted" {
-    on_each  = cluster.members
-    parallel = length(cluster.members)
-    peers    = local.secure
+    on_all = cluster.members
+    peers  = local.secure
 
     postcondition {
       condition     = self.ok && length(setsubtract(local.secure, self.unreached)) == length(local.secure)

@@ -19,13 +19,11 @@ variable "spares" {
 }
 
 variable "close_http" {
-  type        = bool
   default     = false
   description = "End http for clients. This is for a second run, when all clients and the inventory use https."
 }
 
 variable "even_if_old" {
-  type        = bool
   default     = false
   description = "Go on with etcd before 3.4.25 or 3.5.8, which at some starts serves only https on a port that has both."
 }
@@ -53,9 +51,7 @@ locals {
     ])
   ]
 
-  too_old = [
-    for v in task.before.versions : v if version_matches(v, version_minor(v) == "3.5" ? "< 3.5.8" : "< 3.4.25")
-  ]
+  too_old = [for v in task.before.versions : v if version_matches(v, version_minor(v) == "3.5" ? "< 3.5.8" : "< 3.4.25")]
 
   # The files that each host gets. Once the members have TLS, the inventory knows those of a spare.
   is_secure    = length(local.has_server) + length(local.has_peer) == 2 * length(cluster.members)
@@ -75,9 +71,9 @@ locals {
 
 phase "survey" {
   description = "Check that every member is healthy, and see what it has and who is connected."
+  on_all      = cluster.members
 
   task "etcd_members" "listed" {}
-
   task "etcd_health" "before" {}
 
   task "assert" "members_serve" {
@@ -110,21 +106,11 @@ phase "survey" {
     error_message = "close_http would lock etcdplay out: it still uses ${join(", ", cluster.endpoints)}. First run enable-tls without close_http, and write what it says into the inventory."
   }
 
-  task "etcd_settings" "installed" {
-    on_each  = cluster.members
-    parallel = length(cluster.members)
-  }
-
-  task "certificate_files" "found" {
-    on_each  = cluster.members
-    parallel = length(cluster.members)
-  }
+  task "etcd_settings" "installed" {}
+  task "certificate_files" "found" {}
 
   # A member that could not start with its present files would not come back with them either.
-  task "etcd_flags" "flags" {
-    on_each  = cluster.members
-    parallel = length(cluster.members)
-  }
+  task "etcd_flags" "flags" {}
 
   # https://github.com/etcd-io/etcd/issues/15495
   task "assert" "serves_both" {
@@ -173,8 +159,7 @@ phase "certificates" {
   }
 
   task "etcd_certificates" "fit" {
-    on_each  = local.tls.lacking
-    parallel = length(local.tls.lacking)
+    on_all = local.tls.lacking
     member = merge(target.member, {
       client_urls        = target.member.server_tls.cert_file == null ? [] : local.https[target.name].client_urls
       peer_urls          = target.member.server_tls.peer_cert_file == null ? [] : local.https[target.name].peer_urls
@@ -182,10 +167,7 @@ phase "certificates" {
     })
 
     # With on_hosts, that the hosts had no certificate is remembered for a second.
-    retry {
-      attempts = 3
-      interval = "1s"
-    }
+    retry { until = self.ok }
 
     postcondition {
       condition     = self.ok
@@ -224,11 +206,7 @@ phase "peers" {
   task "playbook" "secure_peers" {
     for_each = local.plain_peers
     source   = "enable-tls-member.hcl"
-    with = {
-      member         = each.value
-      allow_downtime = var.allow_downtime
-      health_timeout = var.health_timeout
-    }
+    with     = { member = each.value, allow_downtime = var.allow_downtime, health_timeout = var.health_timeout }
   }
 }
 

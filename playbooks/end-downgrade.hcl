@@ -9,27 +9,18 @@ headline {
   nothing_to_do = "no downgrade is enabled"
 }
 
-variable "health_timeout" {
-  type        = string
-  default     = "1m"
-  description = "How long the cluster and its data may take to have their former version again."
-}
+include "short-timeout" {}
 
 locals {
   # The members that run the release to which the cluster goes back.
-  lowered = [
-    for m in task.releases.members : m
-    if m.version != "" && startswith(m.version, "${task.releases.downgrade}.")
-  ]
-  done = length(local.lowered) == length(task.releases.members)
+  lowered = [for m in task.releases.members : m if m.version != "" && startswith(m.version, "${task.releases.downgrade}.")]
+  done    = length(local.lowered) == length(task.releases.members)
 }
 
 phase "survey" {
   description = "Check that no member runs the lower release yet."
 
-  task "etcd_health" "releases" {
-    require = "quorum"
-  }
+  task "etcd_health" "releases" { require = "quorum" }
 
   # etcd ends a downgrade by itself once all members run the lower release.
   task "assert" "not_begun" {
@@ -42,7 +33,5 @@ phase "survey" {
 phase "cancel" {
   description = "Cancel the downgrade, and wait until the cluster has its former version again. With a member down, that follows once it is back."
 
-  task "etcd_downgrade" "cancel" {
-    timeout = var.health_timeout
-  }
+  task "etcd_downgrade" "cancel" { timeout = var.health_timeout }
 }

@@ -42,15 +42,14 @@ locals {
 
 phase "install" {
   description = "Make or send the certificates of all hosts, and then put them in their places."
+  on_each     = var.hosts
 
   task "assert" "files_known" {
     condition     = length(local.unknown) == 0
     error_message = "No certificate files are known for ${join(", ", local.unknown)}: no member that could be read has any. Add a server_tls block to the inventory. To turn TLS on, use enable-tls."
   }
 
-  task "certificate_trust" "asked" {
-    hosts = var.hosts[*].name
-  }
+  task "certificate_trust" "asked" { hosts = var.hosts[*].name }
 
   task "assert" "none_in_use" {
     locked        = true
@@ -69,7 +68,6 @@ phase "install" {
   }
 
   task "certificate_stage" "staged" {
-    on_each           = var.hosts
     wanted            = local.wanted[target.name]
     trusted_by        = concat(task.asked.trusted_by, var.trusted_by)
     peer_common_names = task.asked.peer_common_names
@@ -84,25 +82,22 @@ phase "install" {
   }
 
   task "certificate_switch" "placed" {
-    on_each = var.hosts
-    wanted  = local.wanted[target.name]
-    files   = task.staged[target.name].files
+    wanted = local.wanted[target.name]
+    files  = task.staged[target.name].files
   }
 
   task "certificate_authority" "trusted" {
-    on_each = var.hosts
-    when    = local.trusts_peers && local.files[target.name].peer_ca_file != null
-    path    = local.files[target.name].peer_ca_file
-    pem     = task.asked.for_peers
-    from    = var.ca_file
+    when = local.trusts_peers && local.files[target.name].peer_ca_file != null
+    path = local.files[target.name].peer_ca_file
+    pem  = task.asked.for_peers
+    from = var.ca_file
   }
 
   task "certificate_authority" "trusted_for_clients" {
-    on_each = var.hosts
-    when    = local.trusts_clients && local.files[target.name].ca_file != null && !contains(local.one_file, target.name)
-    path    = local.files[target.name].ca_file
-    pem     = task.asked.for_clients
-    from    = var.ca_file
+    when = local.trusts_clients && local.files[target.name].ca_file != null && !contains(local.one_file, target.name)
+    path = local.files[target.name].ca_file
+    pem  = task.asked.for_clients
+    from = var.ca_file
   }
 }
 

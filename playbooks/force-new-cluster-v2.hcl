@@ -45,12 +45,8 @@ locals {
 phase "survey" {
   description = "Find out which members are left, and which has the latest data."
 
-  task "etcd2_members" "before" {
-    endpoints = local.endpoints
-  }
-
+  task "etcd2_members" "before" { endpoints = local.endpoints }
   task "etcd2_health" "before_health" {}
-
   include "force-new-cluster-v2/checks" {}
 
   task "confirm" "sure" {
@@ -65,9 +61,8 @@ phase "hold" {
 
   # 1. systemctl stop. Masked until the host joins again: after a reboot, there would be two clusters otherwise.
   task "systemd_unit" "hold" {
-    on_each  = local.others
-    parallel = length(local.others)
-    state    = "masked"
+    on_all = local.others
+    state  = "masked"
 
     # The survey has checked that the quorum is lost, or that the operator accepts to lose it.
     allow_downtime      = true
@@ -77,16 +72,15 @@ phase "hold" {
 
 phase "stop" {
   description = "Stop the survivor, and back up its data."
+  on          = var.survivor
 
   task "systemd_unit" "stop" {
-    on             = var.survivor
     state          = "stopped"
     allow_downtime = true
   }
 
   # 2. etcdctl backup
   task "etcd2_backup" "backup" {
-    on         = var.survivor
     backup_dir = "${var.backup_dir}/${run.id}"
     etcdctl    = var.etcdctl
   }
@@ -94,17 +88,16 @@ phase "stop" {
 
 phase "force" {
   description = "Force a cluster with one member, then remove the setting that forces it at once."
+  on          = var.survivor
 
   # It is already stopped, unless its host was rebooted since.
   task "systemd_unit" "down" {
-    on             = var.survivor
     state          = "stopped"
     allow_downtime = true
   }
 
   # 3., 4. The drop-in, and systemctl daemon-reload
   task "systemd_dropin" "force_on" {
-    on      = var.survivor
     name    = local.force
     runtime = true
     content = <<-EOT
@@ -114,14 +107,10 @@ phase "force" {
   }
 
   # What systemd said of an earlier drop-in does not count, and a plan may be days old.
-  task "stat" "force_file" {
-    on   = var.survivor
-    path = task.force_on.path
-  }
+  task "stat" "force_file" { path = task.force_on.path }
 
   # 5. journalctl _PID=1
   task "systemd_journal" "reload_log" {
-    on    = var.survivor
     pid1  = true
     since = task.force_file.modified
 
@@ -133,7 +122,6 @@ phase "force" {
 
   # 6. systemctl start
   task "etcd2_force_new_cluster" "alone" {
-    on        = var.survivor
     lost      = var.lost[*].name
     endpoints = local.endpoints
     timeout   = var.health_timeout
@@ -172,7 +160,6 @@ phase "force" {
   # 8., 9. If this drop-in stayed, the next start would remove every member that was added since.
   always {
     task "systemd_dropin" "force_off" {
-      on      = var.survivor
       name    = local.force
       runtime = true
       state   = "absent"

@@ -10,18 +10,16 @@ headline {
 }
 
 variable "keep_revisions" {
-  type        = number
   default     = 0
   description = "How many revisions before the present one can still be read and watched afterwards. Older ones are removed for good; the present value of each key stays."
 }
 
 variable "min_free" {
-  type        = string
   default     = "100MiB"
   description = "After the cluster accepts writes again, also defragment the members that have at least this much unused space. Those whose database was nearly full are always defragmented."
 }
 
-include "defrag-options" {}
+include "restart/options" {}
 
 locals {
   voters  = [for m in task.before_health.members : m if !m.learner]
@@ -81,19 +79,13 @@ phase "survey" {
 phase "free" {
   description = "Remove the history, defragment the members that are full, the leader last, and disarm the alarm."
 
-  task "etcd_compact" "compact" {
-    keep = var.keep_revisions
-  }
+  task "etcd_compact" "compact" { keep = var.keep_revisions }
 
   task "playbook" "defragment_full" {
     for_each = local.order
     when     = contains(local.full, each.value.id)
     source   = "defrag-member.hcl"
-    with = {
-      id             = each.value.id
-      allow_downtime = var.allow_downtime
-      health_timeout = var.health_timeout
-    }
+    with     = { id = each.value.id, allow_downtime = var.allow_downtime, health_timeout = var.health_timeout }
   }
 
   task "etcd_space" "room" {}

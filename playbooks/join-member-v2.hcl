@@ -14,20 +14,10 @@ variable "new" {
   }
 }
 
-variable "endpoints" {
-  type        = list(string)
-  default     = null
-  description = "Client URLs to reach the cluster at. Default: those of the inventory's members."
-}
-
-variable "set_old_data_aside" {
-  type        = bool
-  default     = false
-  description = "Move existing etcd data on the host aside. Otherwise such data is an error."
-}
+include "endpoints" {}
+include "join/old-data" {}
 
 variable "enable_v2" {
-  type        = bool
   default     = true
   description = "Write a drop-in that makes the new member serve API 2 (ETCD_ENABLE_V2=true), which etcd 3.4 and 3.5 do not do by default. With false, the unit must already set it."
 }
@@ -41,9 +31,9 @@ locals {
 }
 
 phase "survey" {
-  task "etcd2_members" "before" {
-    endpoints = local.endpoints
-  }
+  on = var.new
+
+  task "etcd2_members" "before" { endpoints = local.endpoints }
 
   # A member that has just joined may not have published its name and client URLs yet.
   task "etcd2_health" "before_health" {
@@ -64,9 +54,7 @@ phase "survey" {
     error_message = "${var.new.name} is already a member (it has the same peer URL)."
   }
 
-  task "etcd2_data" "old_data" {
-    on = var.new
-  }
+  task "etcd2_data" "old_data" {}
 
   task "assert" "no_old_data" {
     condition     = !task.old_data.exists || var.set_old_data_aside
@@ -76,13 +64,9 @@ phase "survey" {
   include "join/certificates" {}
 
   # A reboot of the host must not start etcd with its old configuration.
-  task "systemd_unit" "stop" {
-    on    = var.new
-    state = "masked"
-  }
+  task "systemd_unit" "stop" { state = "masked" }
 
   task "move" "set_aside" {
-    on         = var.new
     when       = var.set_old_data_aside
     from       = cluster.data_dir
     to         = "${cluster.data_dir}.before-${run.id}"
@@ -94,10 +78,11 @@ phase "survey" {
 # single member, nothing can be written until the new one runs, not even its own removal. Correct the cause of
 # the failure, then resume the run.
 phase "join" {
+  on = var.new
+
   include "join/data-dir" {}
 
   task "systemd_dropin" "v2" {
-    on      = var.new
     when    = var.enable_v2
     name    = "21-etcdplay-v2.conf"
     content = <<-EOT
@@ -116,7 +101,6 @@ phase "join" {
   # Only what belongs to the membership is changed, each setting in the file where the host has it. A new host gets
   # the other settings from a member.
   task "etcd_configure" "configure" {
-    on                    = var.new
     member                = var.new.member
     initial_cluster       = task.add.initial_cluster
     initial_cluster_state = task.add.initial_cluster_state
@@ -126,18 +110,12 @@ phase "join" {
   include "join/own-file" {}
 
   # Only now, with the old data moved aside and the new configuration written, may etcd start on this host again.
-  task "systemd_unit" "release" {
-    on    = var.new
-    state = "unmasked"
-  }
+  task "systemd_unit" "release" { state = "unmasked" }
 
   # Otherwise a flag that this release of etcd does not support would show up only as a failed start.
-  task "etcd_flags" "flags" {
-    on = var.new
-  }
+  task "etcd_flags" "flags" {}
 
   task "systemd_unit" "start" {
-    on      = var.new
     state   = "started"
     timeout = var.health_timeout
   }

@@ -27,6 +27,7 @@ locals {
 
 phase "survey" {
   description = "Check that the cluster can accept a new member, and that the host is ready."
+  on          = var.new
 
   include "join/healthy" {}
   include "join-member/checks" {}
@@ -35,14 +36,12 @@ phase "survey" {
   # data is set aside, so that nothing starts etcd with the old configuration once the data is gone.
   task "systemd_unit" "stop" {
     when  = task.settings.program != ""
-    on    = var.new
     state = var.set_old_data_aside ? "masked" : "stopped"
   }
 
   include "join/own-parent" {}
 
   task "move" "set_aside" {
-    on         = var.new
     when       = var.set_old_data_aside
     from       = cluster.data_dir
     to         = "${cluster.data_dir}.before-${run.id}"
@@ -51,7 +50,6 @@ phase "survey" {
 
   # A log inside the data directory has been moved with it.
   task "move" "set_log_aside" {
-    on         = var.new
     when       = var.set_old_data_aside && task.settings.wal_dir != ""
     from       = task.settings.wal_dir
     to         = "${task.settings.wal_dir}.before-${run.id}"
@@ -61,6 +59,7 @@ phase "survey" {
 
 phase "join" {
   description = "Add the member, configure it from the response, start it, and promote it to a voter."
+  on          = var.new
 
   include "join/data-dir" {}
 
@@ -74,7 +73,6 @@ phase "join" {
 
   # 3. The answer goes into the settings of the host. One that has none gets the drop-in of the template.
   task "etcd_configure" "configure" {
-    on                    = var.new
     member                = local.member
     initial_cluster       = task.add.initial_cluster
     initial_cluster_state = task.add.initial_cluster_state
@@ -87,7 +85,6 @@ phase "join" {
   include "join/before-start" {}
 
   task "systemd_unit" "start" {
-    on      = var.new
     state   = "started"
     timeout = var.health_timeout
   }

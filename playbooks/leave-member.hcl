@@ -16,17 +16,11 @@ variable "host" {
 }
 
 variable "wal_dir" {
-  type        = string
   default     = ""
   description = "The directory of the member's log, if it is outside the data directory. It is kept, too."
 }
 
-variable "endpoints" {
-  type        = list(string)
-  default     = null
-  description = "Client URLs of members that stay. Default: those of the inventory's members."
-}
-
+include "endpoints" {}
 include "health-timeout" {}
 
 variable "keep_tolerance" {
@@ -38,6 +32,7 @@ variable "keep_tolerance" {
 locals {
   endpoints = coalesce(var.endpoints, cluster.endpoints)
   id        = etcd::member_id(var.id)
+  above     = dirname(cluster.data_dir)
   known     = var.host != null
   serves    = anytrue([for m in task.before_health.members : m.serves if m.id == local.id])
   rest      = etcd::without(task.before_health.members, [local.id])
@@ -51,9 +46,6 @@ locals {
   # Whether the member was stopped, and is still one.
   needed = coalesce(task.stop.changed, false) && task.remove.id == null && local.listed
   listed = contains(task.left.status == "ok" ? task.left.members[*].id : [local.id], local.id)
-
-  # The parent of the data directory.
-  above = dirname(cluster.data_dir)
 }
 
 phase "survey" {
@@ -90,6 +82,7 @@ phase "survey" {
 
 phase "leave" {
   description = "Move the leadership away if necessary, stop the member, and remove it."
+  on          = var.host
 
   # So that clients wait for no election. Does nothing if another member leads.
   task "etcd_move_leader" "hand_over" {
@@ -97,22 +90,12 @@ phase "leave" {
     from      = local.id
   }
 
-  # If etcd's user owns a directory, it could swap entries while root creates or moves them. Packages install the
-  # parent of the data directory that way.
-  task "directory" "own_above_data" {
-    when  = local.known && task.above_data.owner == "etcd"
-    on    = var.host
-    path  = local.above
-    mode  = "0755"
-    owner = "root"
-    group = "root"
-  }
+  include "join/own-parent" {}
 
   # Before the removal, so that no client is served by a member that has left. Otherwise etcd ends by itself when
   # it is removed.
   task "systemd_unit" "stop" {
     when  = var.keep_tolerance != null ? false : local.known && local.serves && local.rest.stop_first
-    on    = var.host
     state = "masked"
   }
 
@@ -132,13 +115,11 @@ phase "leave" {
 
     task "systemd_unit" "unmask_again" {
       when  = local.known && local.needed
-      on    = var.host
       state = "unmasked"
     }
 
     task "systemd_unit" "start_again" {
       when    = local.known && local.needed
-      on      = var.host
       state   = "started"
       timeout = var.health_timeout
     }
@@ -148,16 +129,13 @@ phase "leave" {
 phase "keep" {
   description = "Keep the data, and keep etcd from starting again."
   when        = local.known
+  on          = var.host
 
   # Masked, so that a reboot does not start it again.
-  task "systemd_unit" "mask" {
-    on    = var.host
-    state = "masked"
-  }
+  task "systemd_unit" "mask" { state = "masked" }
 
   # The data is kept, never deleted.
   task "move" "data" {
-    on         = var.host
     from       = cluster.data_dir
     to         = "${cluster.data_dir}.removed-${run.id}"
     missing_ok = true
@@ -166,7 +144,6 @@ phase "keep" {
   # A log inside the data directory has been moved with it.
   task "move" "log" {
     when       = var.wal_dir != ""
-    on         = var.host
     from       = var.wal_dir
     to         = "${var.wal_dir}.removed-${run.id}"
     missing_ok = true

@@ -54,12 +54,7 @@ variable "ignore_clients" {
   description = "Addresses or programs of clients that are not waited for, since they learn the new members by themselves."
 }
 
-variable "set_old_data_aside" {
-  type        = bool
-  default     = false
-  description = "Move existing etcd data on the new hosts aside. Otherwise such data is an error."
-}
-
+include "join/old-data" {}
 include "health-timeout" {}
 
 # A resumed run reads the health again. So who joins and who leaves follows from the member list alone.
@@ -127,16 +122,10 @@ include "client-endpoints" {}
 
 phase "survey" {
   description = "Check the cluster, and all new and old hosts."
+  on_all      = var.to
 
-  task "stat" "new_data" {
-    on_each  = var.to
-    parallel = length(var.to)
-    path     = "${cluster.data_dir}/member"
-  }
-
-  task "etcd_members" "before" {
-    endpoints = local.first_endpoints
-  }
+  task "stat" "new_data" { path = "${cluster.data_dir}/member" }
+  task "etcd_members" "before" { endpoints = local.first_endpoints }
 
   # With all new hosts, since a resumed run may find the cluster only there.
   task "etcd_health" "state" {
@@ -177,9 +166,8 @@ phase "survey" {
   task "stat" "old_data" {
     description = "etcd is ended there for good. If the machine is lost, use --var lost=HOST."
 
-    on_each  = local.move.reached
-    parallel = 10
-    path     = "${cluster.data_dir}/member"
+    on_all = local.move.reached
+    path   = "${cluster.data_dir}/member"
   }
 
   task "etcd_data_dir" "left_data" {
@@ -207,8 +195,7 @@ phase "survey" {
 
   # join-member checks its host too, but only after the one before it has joined.
   task "etcd_settings" "host_settings" {
-    on_each   = concat(var.to, local.move.reached)
-    parallel  = 10
+    on_all    = concat(var.to, local.move.reached)
     moves_log = true
     joins     = contains(local.move.joining[*].name, target.name)
   }
@@ -219,17 +206,12 @@ phase "survey" {
     error_message = "${join(". ", local.unfit)}. Correct this, or the inventory, before you move the members."
   }
 
-  task "assert" "no_less_secure" {
-    condition     = local.less_secure == ""
-    error_message = local.less_secure
-  }
+  include "join/no-less-secure" {}
 
   task "etcd_certificates" "new_certificates" {
-    on_each  = var.to
-    when     = contains(local.move.joining[*].name, target.name)
-    parallel = length(var.to)
-    member   = target.member
-    peers    = flatten([for m in local.members : m.peer_urls if contains(local.serving, m.id)])
+    when   = contains(local.move.joining[*].name, target.name)
+    member = target.member
+    peers  = flatten([for m in local.members : m.peer_urls if contains(local.serving, m.id)])
   }
 
   task "assert" "certificates_join" {
@@ -247,23 +229,21 @@ phase "survey" {
 phase "tidy" {
   description = "Keep the data of members that were removed earlier, and keep their etcd from starting again."
   when        = length(local.untidy) > 0
+  on_each     = local.untidy
 
   # The guard cannot see a cluster that has no member on the hosts that the inventory lists.
   task "systemd_unit" "mask_vacated" {
-    on_each        = local.untidy
     state          = "masked"
     allow_downtime = !anytrue([for h in cluster.members : contains(local.members[*].host, h.name)])
   }
 
   task "move" "vacated_data" {
-    on_each    = local.untidy
     from       = cluster.data_dir
     to         = "${cluster.data_dir}.removed-${run.id}"
     missing_ok = true
   }
 
   task "move" "vacated_log" {
-    on_each    = local.untidy
     when       = task.host_settings[target.name].wal_dir != ""
     from       = task.host_settings[target.name].wal_dir
     to         = "${task.host_settings[target.name].wal_dir}.removed-${run.id}"
@@ -303,9 +283,7 @@ phase "grow" {
       like               = local.models
       set_old_data_aside = var.set_old_data_aside
       health_timeout     = var.health_timeout
-      linked_log = (
-        task.host_settings[each.value.name].log_linked ? task.host_settings[each.value.name].wal_dir : ""
-      )
+      linked_log         = task.host_settings[each.value.name].log_linked ? task.host_settings[each.value.name].wal_dir : ""
     }
   }
 
@@ -406,8 +384,7 @@ output "tolerates" {
 }
 
 output "inventory_members" {
-  value       = concat([for m in local.move.staying : m.host if m.host != ""], local.move.joining[*].name)
-  description = "The value that members of the cluster must have in the inventory from now on."
+  value = concat([for m in local.move.staying : m.host if m.host != ""], local.move.joining[*].name)
 }
 
 # For extensions.

@@ -20,12 +20,8 @@ include "health-timeout" {}
 
 locals {
   learners = [for m in task.before_health.members : m if m.learner]
-  chosen = (
-    var.member == null
-    ? local.learners
-    : [for m in task.before_health.members : m if m.host == var.member.name]
-  )
-  down = [for m in local.chosen : m if !m.serves]
+  chosen   = var.member == null ? local.learners : [for m in task.before_health.members : m if m.host == var.member.name]
+  down     = [for m in local.chosen : m if !m.serves]
 
   # For the message if there is not exactly one member to promote.
   why_not_clear = (
@@ -33,9 +29,7 @@ locals {
     ? "The cluster has several learners. Name one of them: --var member=HOST"
     : "No member of the running cluster has the peer URL of ${var.member.name}"
   )
-  member_names = [
-    for m in task.before_health.members : "${m.name == "" ? m.id : m.name}${m.learner ? " (learner)" : ""}"
-  ]
+  member_names = [for m in task.before_health.members : "${m.name == "" ? m.id : m.name}${m.learner ? " (learner)" : ""}"]
 }
 
 phase "survey" {

@@ -36,13 +36,11 @@ variable "etcd_version" {
 }
 
 variable "allow_two" {
-  type        = bool
   default     = false
   description = "Allow a cluster of two members, which stops if either of them fails."
 }
 
 variable "arrival_timeout" {
-  type        = string
   default     = "1h"
   description = "How long to wait until the machine is created, has booted and has joined. After that the learner is removed again."
 }
@@ -55,13 +53,8 @@ locals {
   member    = var.new.member
   tls       = local.member.server_tls
 
-  wrong_release = (
-    var.etcd_version == null
-    ? ""
-    : etcd::why_not_join(coalesce(var.etcd_version, "unknown"), task.before_health.members[*].version)
-  )
-
-  less_secure = etcd::why_less_secure([var.new], task.before.members, host)
+  wrong_release = var.etcd_version == null ? "" : etcd::why_not_join(var.etcd_version, task.before_health.members[*].version)
+  less_secure   = etcd::why_less_secure([var.new], task.before.members, host)
 
   # The keys of the etcd section of a Container Linux Config. Keys that are null are omitted.
   settings = {
@@ -104,10 +97,7 @@ phase "survey" {
     error_message = "With this etcd_version, ${var.new.name} would have ${local.wrong_release}."
   }
 
-  task "assert" "no_less_secure" {
-    condition     = local.less_secure == ""
-    error_message = local.less_secure
-  }
+  include "join/no-less-secure" {}
 
   task "stat" "directory" {
     on   = localhost
@@ -127,6 +117,7 @@ phase "survey" {
 
 phase "provision" {
   description = "Add the member as a learner, write its configuration from the response, and wait until it joins."
+  on          = localhost
 
   # Always a learner: a voter would count towards the quorum at once, even if the machine never starts.
   task "etcd_member_add" "add" {
@@ -136,19 +127,16 @@ phase "provision" {
   }
 
   task "file" "container_linux" {
-    on      = localhost
     path    = "${var.directory}/${var.new.name}.clc.yaml"
     content = clct::config(local.settings)
   }
 
   task "file" "butane" {
-    on      = localhost
     path    = "${var.directory}/${var.new.name}.bu"
     content = butane::config(local.settings)
   }
 
   task "file" "dropin" {
-    on      = localhost
     path    = "${var.directory}/${var.new.name}.${cluster.dropin}"
     content = clct::dropin(local.settings)
   }

@@ -25,10 +25,7 @@ variable "earlier" {
 phase "survey" {
   description = "Check that the cluster serves: without a quorum, any backup may be needed."
 
-  task "etcd_health" "serving" {
-    require = "quorum"
-  }
-
+  task "etcd_health" "serving" { require = "quorum" }
   include "backup-places" {}
 }
 

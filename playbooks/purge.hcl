@@ -16,9 +16,7 @@ variable "old" {
   }
 }
 
-locals {
-  problems = concat(task.health.problems, [for name in task.health.learners : "${name} is a learner"])
-}
+locals { problems = concat(task.health.problems, [for name in task.health.learners : "${name} is a learner"]) }
 
 phase "survey" {
   description = "Check that the old data is no longer needed."

@@ -16,9 +16,7 @@ phase "reboot" {
   description = "Run the command, reboot the host, and wait until its member has caught up."
 
   # Before the command, since an update of packages may restart etcd.
-  task "etcd_move_leader" "hand_over" {
-    from = local.own.id
-  }
+  task "etcd_move_leader" "hand_over" { from = local.own.id }
 
   task "exec" "command" {
     when    = var.command != ""

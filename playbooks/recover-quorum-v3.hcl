@@ -18,7 +18,6 @@ variable "survivor" {
 }
 
 variable "even_if_behind" {
-  type        = bool
   default     = false
   description = "Keep the data of the given survivor even if another member has more."
 }
@@ -28,24 +27,16 @@ locals {
   raising   = var.keep_revision || var.revision_bump > 0 ? "" : "; with Kubernetes keys, the revision is raised"
   hosts     = [for h in local.reachable : h if contains(coalesce(var.hosts, local.reachable)[*].name, h.name)]
 
-  # The parent of the data directory.
-  above = dirname(cluster.data_dir)
-
   # The database of a running member does not show whether authentication is enabled.
-  logins = anytrue([for d in task.data : d.auth_enabled || d.locked && task.before.credentials])
-  clients = (
-    local.logins && !alltrue([for s in task.settings : s.jwt])
-    ? " All clients that log in with a password must be restarted afterwards."
-    : ""
-  )
+  logins  = anytrue([for d in task.data : d.auth_enabled || d.locked && task.before.credentials])
+  clients = local.logins && !alltrue([for s in task.settings : s.jwt]) ? " All clients that log in with a password must be restarted afterwards." : ""
 
-  cluster_problems = (
-    length(task.before.problems) == 0 ? "It has no problems" : "Its problems: ${join("; ", task.before.problems)}"
-  )
+  cluster_problems = length(task.before.problems) == 0 ? "It has no problems" : "Its problems: ${join("; ", task.before.problems)}"
 }
 
 phase "evidence" {
   description = "Find out what is left of the cluster. Nothing is changed."
+  on_all      = local.reachable
 
   task "etcd_remains" "before" {
     lost          = local.lost
@@ -61,31 +52,18 @@ phase "evidence" {
     error_message = "The cluster has a quorum (Q12): ${join(", ", task.before.serving)} serve. ${local.cluster_problems}."
   }
 
-  task "stat" "above_data" {
-    on_each  = local.reachable
-    parallel = length(local.reachable)
-    path     = local.above
-    follow   = true
-  }
-
-  task "etcd_settings" "settings" {
-    on_each   = local.reachable
-    parallel  = length(local.reachable)
-    moves_log = true
-  }
-
+  include "data-parent" {}
+  task "etcd_settings" "settings" { moves_log = true }
   include "recovery/settings-fit" {}
   include "recovery/certificates" {}
 
   # The database of a running member is locked, but its log can be read.
-  task "etcd_data_dir" "data" {
-    on_each  = local.reachable
-    parallel = length(local.reachable)
-  }
+  task "etcd_data_dir" "data" {}
 }
 
 phase "choose" {
   description = "Stop the surviving members, which cannot serve without a quorum, and compare their data."
+  on_all      = local.reachable
 
   include "recovery/questions" {}
 
@@ -94,17 +72,13 @@ phase "choose" {
   }
 
   task "systemd_unit" "halt" {
-    on_each             = local.reachable
-    parallel            = length(local.reachable)
     state               = "masked"
     allow_downtime      = true
     only_without_quorum = length(task.before.other_ids) == 0
   }
 
   task "etcd_data_dir" "left" {
-    on_each  = local.reachable
-    parallel = length(local.reachable)
-    wal_dir  = task.settings[target.name].wal_dir == "" ? null : task.settings[target.name].wal_dir
+    wal_dir = task.settings[target.name].wal_dir == "" ? null : task.settings[target.name].wal_dir
   }
 
   task "etcd_survivor" "best" {
@@ -131,16 +105,12 @@ phase "choose" {
   rescue {
     # No data was changed, so members that were running may start again.
     task "systemd_unit" "release" {
-      on_each  = local.reachable
-      parallel = length(local.reachable)
-      when     = contains(keys(task.halt), target.name)
-      state    = "unmasked"
+      when  = contains(keys(task.halt), target.name)
+      state = "unmasked"
     }
 
     # A member with damaged data was only being restarted by systemd, and would fail again.
     task "systemd_unit" "go_on" {
-      on_each  = local.reachable
-      parallel = length(local.reachable)
       when = (
         contains(keys(task.halt), target.name)
         && contains(task.before.running, target.name)

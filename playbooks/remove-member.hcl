@@ -37,13 +37,11 @@ variable "id" {
 }
 
 variable "lost" {
-  type        = bool
   default     = false
   description = "The machines are lost: they are never contacted, and nothing is cleaned up on them."
 }
 
 variable "allow_no_tolerance" {
-  type        = bool
   default     = false
   description = "Allow a cluster that stops if one more member fails, such as one of two members."
 }
@@ -59,10 +57,7 @@ locals {
     [for h in var.member : h.name if etcd::member_for(task.before.members, h) == null],
     [for id in var.id : id if !contains(task.before.members[*].id, etcd::member_id(id))],
   )
-  ids = concat(
-    [for h in var.member : etcd::member_for(task.before.members, h).id],
-    [for id in var.id : etcd::member_id(id)],
-  )
+  ids = concat([for h in var.member : etcd::member_for(task.before.members, h).id], [for id in var.id : etcd::member_id(id)])
 
   # Each member that leaves, under the name of its host, or under its ID if that is not in the inventory.
   placed  = etcd::with_hosts(task.before.members, host)
@@ -88,13 +83,9 @@ locals {
   rest      = etcd::without(task.before_health.members, local.ids)
 
   # For the messages of the checks.
-  member_names = [for m in task.before.members : "${m.name == "" ? "a member that never started" : m.name} (${m.id})"]
-  voters_left  = length(local.staying) == 1 ? "1 voter" : "${length(local.staying)} voters"
-  why_no_quorum = (
-    local.rest.voters == 0
-    ? "No voter would be left"
-    : "Too few of the remaining members serve: ${join("; ", task.before_health.problems)}"
-  )
+  member_names  = [for m in task.before.members : "${m.name == "" ? "a member that never started" : m.name} (${m.id})"]
+  voters_left   = length(local.staying) == 1 ? "1 voter" : "${length(local.staying)} voters"
+  why_no_quorum = local.rest.voters == 0 ? "No voter would be left" : "Too few of the remaining members serve: ${join("; ", task.before_health.problems)}"
   tolerance_advice = (
     length(local.rest.silent) == 0
     ? "Add another member first: `etcdplay run scale --var new=HOST`"
@@ -109,18 +100,14 @@ locals {
 phase "survey" {
   description = "Check the cluster, and whether it stays safe without the members."
 
-  task "etcd_members" "before" {
-    endpoints = local.endpoints
-  }
+  task "etcd_members" "before" { endpoints = local.endpoints }
 
   task "assert" "are_members" {
     condition     = length(local.unknown) == 0
     error_message = "The running cluster has no such members: ${join(", ", local.unknown)}. It has: ${join(", ", local.member_names)}."
   }
 
-  task "etcd_health" "before_health" {
-    endpoints = local.endpoints
-  }
+  task "etcd_health" "before_health" { endpoints = local.endpoints }
 
   task "assert" "lost_are_silent" {
     condition     = !var.lost || !anytrue([for id in local.ids : contains(local.serving, id)])
@@ -152,8 +139,7 @@ phase "hosts" {
   task "etcd_settings" "settings" {
     description = "etcd is stopped there first. If the machine is lost, or switched off for good, use --var lost=true."
 
-    on_each   = local.hosts
-    parallel  = 10
+    on_all    = local.hosts
     moves_log = true
   }
 

@@ -26,7 +26,6 @@ variable "hosts" {
 }
 
 variable "own" {
-  type        = bool
   default     = true
   description = "Also renew the client certificate of this machine, in the files that the inventory's tls block names."
 }
@@ -57,15 +56,18 @@ locals {
 
   # A member whose own certificates are valid is restarted only when the cluster can do without it.
   postponed = [for h in local.hosts : h if local.expired && local.restarts[h.name] && !task.present[h.name].expired]
+
+  expiries = sort([for s in task.renewed : s.expires if s.expires != ""])
+  silent   = local.expired ? [] : distinct(flatten([for b in task.before : b.unreached]))
+  left     = flatten([for s in task.renewed : s.left])
 }
 
 phase "survey" {
   description = "Read the certificates of the hosts, and what the members show."
 
   task "certificate_files" "present" {
-    on_each  = local.seen
-    parallel = 10
-    side     = var.side
+    on_all = local.seen
+    side   = var.side
   }
 
   task "assert" "are_replaceable" {
@@ -85,9 +87,8 @@ phase "survey" {
   }
 
   task "certificate_handshakes" "before" {
-    on_each  = local.hosts
-    parallel = 10
-    when     = !local.expired
+    on_all = local.hosts
+    when   = !local.expired
   }
 }
 
@@ -105,17 +106,14 @@ phase "stage" {
     valid_for     = var.valid_for
     keep_for      = var.if_expires_within
     allow_changes = var.allow_changes
-
-    # For a file that is missing.
-    owner = target.name == "localhost" ? null : cluster.user
-    group = target.name == "localhost" ? null : cluster.group
+    owner         = target.name == "localhost" ? null : cluster.user # of a file that is missing
+    group         = target.name == "localhost" ? null : cluster.group
   }
 
   # The members may run with other authorities than their files have. A clock may be some seconds behind.
   task "certificate_handshakes" "trial" {
-    on_each  = local.holders
-    parallel = 10
-    staged   = task.renewed[target.name].files
+    on_all = local.holders
+    staged = task.renewed[target.name].files
 
     retry {
       attempts = 6
@@ -163,10 +161,7 @@ phase "revive" {
 
   task "playbook" "start_down" {
     source = "start-member.hcl"
-    with = {
-      hosts          = local.hosts
-      health_timeout = var.health_timeout
-    }
+    with   = { hosts = local.hosts, health_timeout = var.health_timeout }
   }
 
   # Unlike with wait_for, a host need not be in the member list.
@@ -183,16 +178,11 @@ phase "revive" {
   task "playbook" "restart_rest" {
     when   = length(local.postponed) > 0
     source = "rolling-restart.hcl"
-    with = {
-      members        = local.postponed
-      allow_downtime = var.allow_downtime
-      health_timeout = var.health_timeout
-    }
+    with   = { members = local.postponed, allow_downtime = var.allow_downtime, health_timeout = var.health_timeout }
   }
 
   task "certificate_handshakes" "final_proof" {
-    on_each  = local.hosts
-    parallel = 10
+    on_all = local.hosts
 
     retry { until = self.ok }
 
@@ -201,12 +191,6 @@ phase "revive" {
       error_message = "The new certificates are installed, but ${join("; ", self.problems)}."
     }
   }
-}
-
-locals {
-  expiries = sort([for s in task.renewed : s.expires if s.expires != ""])
-  silent   = local.expired ? [] : distinct(flatten([for b in task.before : b.unreached]))
-  left     = flatten([for s in task.renewed : s.left])
 }
 
 output "expires" {

@@ -50,20 +50,16 @@ locals {
 
 phase "survey" {
   description = "Check the cluster, and whether it keeps its quorum without the member."
+  on          = local.target
 
-  task "etcd_members" "before" {
-    endpoints = local.endpoints
-  }
-
-  task "etcd_health" "before_health" {
-    endpoints = local.endpoints
-  }
-
+  task "etcd_members" "before" { endpoints = local.endpoints }
+  task "etcd_health" "before_health" { endpoints = local.endpoints }
   include "replace-member/checks" {}
 }
 
 phase "remove" {
   description = "Stop the old member, remove it from the cluster, and keep its data. A healthy one may stay until the new one votes."
+  on          = local.target
 
   # The new member copies the data of the leader, and that of the old member may be the reason for its replacement.
   task "etcd_move_leader" "step_down" {
@@ -77,7 +73,6 @@ phase "remove" {
   # 2. systemctl stop. Masked, so that a reboot does not start it with the old settings.
   task "systemd_unit" "stop" {
     when  = local.reused || task.settings.program != ""
-    on    = local.target
     state = "masked"
   }
 
@@ -90,7 +85,6 @@ phase "remove" {
   }
 
   task "move" "old_data" {
-    on         = local.target
     from       = cluster.data_dir
     to         = "${cluster.data_dir}.replaced-${run.id}"
     missing_ok = true
@@ -98,7 +92,6 @@ phase "remove" {
 
   task "move" "old_log" {
     when       = task.settings.wal_dir != ""
-    on         = local.target
     from       = task.settings.wal_dir
     to         = "${task.settings.wal_dir}.replaced-${run.id}"
     missing_ok = true
@@ -107,6 +100,7 @@ phase "remove" {
 
 phase "join" {
   description = "Add the new member, configure it from the response, start it, and promote it to a voter."
+  on          = local.target
 
   include "join/data-dir" {}
 
@@ -120,7 +114,6 @@ phase "join" {
 
   # 4. The answer goes into the settings of the host. One that has none gets the drop-in of the template.
   task "etcd_configure" "configure" {
-    on                    = local.target
     member                = local.target.member
     initial_cluster       = task.add.initial_cluster
     initial_cluster_state = task.add.initial_cluster_state
@@ -132,7 +125,6 @@ phase "join" {
   include "join/before-start" {}
 
   task "systemd_unit" "start" {
-    on      = local.target
     state   = "started"
     timeout = var.health_timeout
   }

@@ -14,14 +14,12 @@ phase "survey" {
 
 phase "restart" {
   description = "Restart the member, and wait until it has caught up."
+  on          = var.member
 
   # So that clients wait for no election. Does nothing if another member leads.
-  task "etcd_move_leader" "hand_over" {
-    from = local.own.id
-  }
+  task "etcd_move_leader" "hand_over" { from = local.own.id }
 
   task "systemd_unit" "restart" {
-    on             = var.member
     state          = "restarted"
     keep_release   = true
     allow_downtime = var.allow_downtime
@@ -34,9 +32,6 @@ phase "restart" {
   }
 
   rescue {
-    task "systemd_journal" "why" {
-      on    = var.member
-      lines = 50
-    }
+    task "systemd_journal" "why" { lines = 50 }
   }
 }

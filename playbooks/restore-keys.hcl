@@ -26,7 +26,6 @@ variable "from" {
 }
 
 variable "overwrite" {
-  type        = bool
   default     = false
   description = "Also restore the keys that have another value now. That has to be confirmed by typing."
 }

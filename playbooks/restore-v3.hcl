@@ -41,6 +41,7 @@ locals {
 
 phase "evidence" {
   description = "Find out what is left of the cluster, and what the snapshot contains. Nothing is changed."
+  on_all      = local.reachable
 
   task "etcd_remains" "before" {
     lost          = local.lost
@@ -54,6 +55,7 @@ phase "evidence" {
 
 phase "prepare" {
   description = "Restore the snapshot next to the data directories, while the old cluster is unchanged."
+  on_all      = local.restored
 
   # 3. etcdctl snapshot save
   task "etcd_snapshot_save" "save" {
@@ -66,8 +68,6 @@ phase "prepare" {
   include "restore-v3/folders" {}
 
   task "upload" "send" {
-    on_each   = local.restored
-    parallel  = length(local.restored)
     when      = target.name != local.source || var.snapshot != null
     from      = coalesce(local.snapshot, local.saved_file)
     from_host = local.source
@@ -86,8 +86,6 @@ phase "prepare" {
 
   # 4. etcdctl snapshot restore
   task "etcd_snapshot_restore" "restore" {
-    on_each               = local.restored
-    parallel              = length(local.restored)
     snapshot              = local.file
     data_dir              = local.inside[target.name] ? local.new_data_inside : local.new_data
     wal_dir               = local.wal_dirs[target.name]
@@ -105,10 +103,8 @@ phase "prepare" {
 
   # The copies are no longer needed after the restore. The original snapshot stays where it is.
   task "remove" "sent" {
-    on_each  = local.restored
-    parallel = length(local.restored)
-    when     = target.name != local.source || var.snapshot != null
-    path     = local.file
+    when = target.name != local.source || var.snapshot != null
+    path = local.file
   }
 
   task "remove" "tried" {
@@ -129,10 +125,9 @@ phase "agree" {
 
 phase "replace" {
   description = "Stop and mask every member, then replace the old data with the restored data."
+  on_all      = local.reachable
 
   task "systemd_unit" "halt" {
-    on_each             = local.reachable
-    parallel            = length(local.reachable)
     state               = "masked"
     allow_downtime      = true
     only_without_quorum = !task.before.quorum && length(task.before.other_ids) == 0
@@ -153,7 +148,6 @@ phase "replace" {
 
   # Move the old data aside also on hosts that join later, and on hosts that no longer run a member.
   task "move" "others" {
-    on_each    = local.reachable
     when       = !contains(local.restored[*].name, target.name)
     from       = cluster.data_dir
     to         = local.old_data
@@ -162,7 +156,6 @@ phase "replace" {
 
   # A log in the data directory has moved with it.
   task "move" "other_logs" {
-    on_each    = local.reachable
     when       = !contains(local.restored[*].name, target.name) && task.settings[target.name].wal_dir != ""
     from       = task.settings[target.name].wal_dir
     to         = "${task.settings[target.name].wal_dir}.before-${run.id}"
@@ -174,12 +167,11 @@ phase "replace" {
 
 phase "start" {
   description = "Configure and start all restored members in parallel."
+  on_all      = local.restored
 
   # Only what belongs to the membership is changed, where it is set. During a quarantine no other URL may remain,
   # since clients on the same host often use a local one.
   task "etcd_configure" "configure" {
-    on_each               = local.restored
-    parallel              = length(local.restored)
     member                = local.members[target.name]
     initial_cluster       = local.initial_cluster
     initial_cluster_state = "existing"
@@ -196,17 +188,13 @@ phase "start" {
 
   # 8. systemctl start. A member is ready only once there is a quorum, so this does not wait for any of them.
   task "systemd_unit" "launch" {
-    on_each  = local.restored
-    parallel = length(local.restored)
-    state    = "started"
-    wait     = false
+    state = "started"
+    wait  = false
   }
 
   task "systemd_unit" "up" {
-    on_each  = local.restored
-    parallel = length(local.restored)
-    state    = "started"
-    timeout  = var.form_timeout
+    state   = "started"
+    timeout = var.form_timeout
   }
 
   # 9. etcdctl cluster-health

@@ -10,12 +10,11 @@ headline {
 
 include "restart/reboot-options" {}
 
-locals {
-  stopping = [for name, m in local.members : name if !m.learner]
-}
+locals { stopping = [for name, m in local.members : name if !m.learner] }
 
 phase "survey" {
   description = "Check that every member is healthy, and that each can start again."
+  on_all      = local.hosts
 
   include "restart/all-members" {}
 

@@ -4,9 +4,7 @@ playbook "rolling-restart" {
   description = "Restart the members of a healthy cluster one at a time, the leader last."
 }
 
-headline {
-  text = "restart ${length(local.hosts)} of ${task.before.count} members, one at a time"
-}
+headline { text = "restart ${length(local.hosts)} of ${task.before.count} members, one at a time" }
 
 include "restart/options" {}
 
@@ -27,6 +25,7 @@ locals {
 
 phase "survey" {
   description = "Check that every member is healthy, and that each can start again."
+  on_all      = local.hosts
 
   include "restart/all-members" {}
 
@@ -43,10 +42,7 @@ phase "survey" {
   }
 
   # Also proves that every host is reachable.
-  task "etcd_settings" "settings" {
-    on_each  = local.hosts
-    parallel = 10
-  }
+  task "etcd_settings" "settings" {}
 
   task "assert" "no_manager" {
     condition     = length(local.managed) == 0
@@ -54,10 +50,7 @@ phase "survey" {
   }
 
   # Otherwise a flag that an updated etcd no longer supports would show up only as a failed start.
-  task "etcd_flags" "flags" {
-    on_each  = local.hosts
-    parallel = 10
-  }
+  task "etcd_flags" "flags" {}
 
   include "restart/certificates" {}
 }
@@ -68,10 +61,6 @@ phase "restart" {
   task "playbook" "restart" {
     for_each = local.order
     source   = "restart-member.hcl"
-    with = {
-      member         = each.value
-      allow_downtime = var.allow_downtime
-      health_timeout = var.health_timeout
-    }
+    with     = { member = each.value, allow_downtime = var.allow_downtime, health_timeout = var.health_timeout }
   }
 }

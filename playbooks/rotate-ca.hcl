@@ -18,7 +18,6 @@ variable "ca_file" {
 include "certificates/renewal" {}
 
 variable "merge_sides" {
-  type        = bool
   default     = false
   description = "Give peers and clients the same authority, although they have different ones now. A client's certificate can then act as a peer's."
 }
@@ -37,13 +36,11 @@ variable "stop_after" {
 }
 
 variable "at_once" {
-  type        = bool
   default     = false
   description = "Replace authority and certificates on all hosts, and restart all members together. For an authority that has expired; the cluster serves nobody meanwhile."
 }
 
 variable "own" {
-  type        = bool
   default     = true
   description = "Also change the files of this machine that the inventory's tls block names: add the authority, and renew the client certificate."
 }
@@ -81,16 +78,26 @@ locals {
   ]
   has_clients = var.side != "peers" && (length(task.present_clients.clients) > 0 || !task.present_clients.known)
   connected   = "Connected now: ${join(", ", concat(task.present_clients.clients, task.present_clients.problems))}."
+
+  for_clients = [
+    "Before pass 2, ${local.needs[0]} So must timers: schedule them again.",
+    "Before pass 3, ${local.needs[1]} So must timers: schedule them again.",
+    "Clients and this machine may drop the old one.",
+  ]
+  to_go_on = [
+    "For pass 2, run rotate-ca again, with a source of certificates.",
+    "For pass 3, run rotate-ca again.",
+    "Spare hosts still have the old certificates: give them new ones with first-certificates.",
+  ]
 }
 
 phase "survey" {
   description = "Find the pass that is next, and check that the cluster is healthy."
 
   task "certificate_files" "state" {
-    on_each  = local.seen
-    parallel = 10
-    side     = var.side
-    ca_file  = var.ca_file
+    on_all  = local.seen
+    side    = var.side
+    ca_file = var.ca_file
   }
 
   task "assert" "files_can_change" {
@@ -109,9 +116,7 @@ phase "survey" {
     error_message = "Certificates or their authority have expired on ${join(", ", local.expired)}, so members cannot be restarted one at a time. If the old authority can still sign, first run `etcdplay run renew-certificates`. Else add --var at_once=true."
   }
 
-  task "certificate_trust" "present_trust" {
-    when = local.may_merge
-  }
+  task "certificate_trust" "present_trust" { when = local.may_merge }
 
   task "assert" "sides_share_authority" {
     when          = local.may_merge
@@ -126,9 +131,7 @@ phase "survey" {
     error_message = "Nothing was changed, because this machine could not connect afterwards. ${local.own.pass == 1 ? "Add ${var.ca_file} to ${join("", local.own.authorities)}" : "Put a certificate of ${var.ca_file} into ${join("", local.own.wanted[*].cert_file)}"}, or leave out --var own=false."
   }
 
-  task "etcd_health" "cluster_health" {
-    when = !var.at_once
-  }
+  task "etcd_health" "cluster_health" { when = !var.at_once }
 
   task "assert" "every_member_serves" {
     locked        = true
@@ -162,10 +165,8 @@ phase "stage" {
     valid_for     = var.valid_for
     keep_for      = "1h"
     allow_changes = var.allow_changes
-
-    # For a file that is missing.
-    owner = target.name == "localhost" ? null : cluster.user
-    group = target.name == "localhost" ? null : cluster.group
+    owner         = target.name == "localhost" ? null : cluster.user # of a file that is missing
+    group         = target.name == "localhost" ? null : cluster.group
   }
 }
 
@@ -201,10 +202,9 @@ phase "new_certificates" {
   when        = local.stages
 
   task "certificate_handshakes" "tried" {
-    on_each  = local.holders
-    parallel = 10
-    when     = !var.at_once
-    staged   = task.issued[target.name].files
+    on_all = local.holders
+    when   = !var.at_once
+    staged = task.issued[target.name].files
 
     retry {
       attempts = 6
@@ -253,10 +253,9 @@ phase "trust_new" {
 
   # From the files as they are now, not from what this run has meant to do.
   task "certificate_files" "ready" {
-    on_each  = local.seen
-    parallel = 10
-    side     = var.side
-    ca_file  = var.ca_file
+    on_all  = local.seen
+    side    = var.side
+    ca_file = var.ca_file
   }
 
   task "assert" "all_are_ready" {
@@ -292,8 +291,7 @@ phase "restart_all" {
 
   # A member becomes active only with a quorum, so no start waits.
   task "systemd_unit" "restart_together" {
-    on_each        = cluster.members
-    parallel       = 10
+    on_all         = cluster.members
     state          = "restarted"
     wait           = false
     keep_release   = true
@@ -309,19 +307,6 @@ phase "restart_all" {
 output "passes_done" {
   value       = local.turn.done
   description = "How many of the three passes are done."
-}
-
-locals {
-  for_clients = [
-    "Before pass 2, ${local.needs[0]} So must timers: schedule them again.",
-    "Before pass 3, ${local.needs[1]} So must timers: schedule them again.",
-    "Clients and this machine may drop the old one.",
-  ]
-  to_go_on = [
-    "For pass 2, run rotate-ca again, with a source of certificates.",
-    "For pass 3, run rotate-ca again.",
-    "Spare hosts still have the old certificates: give them new ones with first-certificates.",
-  ]
 }
 
 output "next" {

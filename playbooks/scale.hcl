@@ -31,17 +31,14 @@ variable "new" {
 
 include "join/options" {}
 
-locals {
-  size = task.before.count + length(var.new)
-}
+locals { size = task.before.count + length(var.new) }
 
 phase "survey" {
   description = "Check the cluster and the new hosts."
+  on_each     = var.new
 
   task "etcd_members" "before" {}
-
   task "etcd_health" "before_health" {}
-
   include "scale/checks" {}
 }
 
@@ -82,6 +79,5 @@ output "member_ids" {
 }
 
 output "inventory_members" {
-  value       = etcd::inventory_members(cluster.members[*].name, concat(task.before_health.members[*].host, var.new[*].name))
-  description = "The value that members of the cluster must have in the inventory from now on."
+  value = etcd::inventory_members(cluster.members[*].name, concat(task.before_health.members[*].host, var.new[*].name))
 }

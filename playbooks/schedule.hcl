@@ -21,13 +21,11 @@ variable "host" {
 }
 
 variable "remove" {
-  type        = bool
   default     = false
   description = "Remove the timer, with everything that belongs to it. Backups stay."
 }
 
 variable "program" {
-  type        = string
   default     = ""
   description = "The path on this machine of an etcdplay for the host."
 }
@@ -82,13 +80,11 @@ variable "backups" {
 }
 
 variable "service" {
-  type        = string
   default     = ""
   description = "The content of the service's file."
 }
 
 variable "timer" {
-  type        = string
   default     = ""
   description = "The content of the timer's file."
 }
@@ -100,25 +96,21 @@ variable "trial" {
 }
 
 variable "trial_script" {
-  type        = string
   default     = ""
   description = "The content of trial.sh beside the program."
 }
 
 variable "trial_runs" {
-  type        = bool
   default     = false
   description = "Let the trial run the playbook. Otherwise it only plans it."
 }
 
 variable "origin" {
-  type        = string
   default     = ""
   description = "The content of origin.json beside the program: the command and the inventory that the timer comes from."
 }
 
 variable "user" {
-  type        = string
   default     = "etcdplay"
   description = "The user of the service. It is created if it does not exist."
 }
@@ -130,7 +122,6 @@ variable "closed" {
 }
 
 variable "metrics" {
-  type        = string
   default     = ""
   description = "With remove, the file that the service wrote for Prometheus' node exporter."
 }
@@ -147,15 +138,14 @@ locals {
 phase "install" {
   description = "Install etcdplay, and the user of the service."
   when        = !var.remove
+  on          = local.host
 
   task "directory" "program_dir" {
-    on   = local.host
     path = local.program
     mode = "0755"
   }
 
   task "upload" "program" {
-    on   = local.host
     from = var.program
     path = "${local.program}/etcdplay"
     mode = "0755"
@@ -176,17 +166,16 @@ phase "install" {
 phase "settings" {
   description = "Write the settings, readable by the user of the service only."
   when        = !var.remove
+  on          = local.host
 
   task "directory" "settings_dir" {
     for_each = concat([local.settings], [for name in var.folders : "${local.settings}/${name}"])
-    on       = local.host
     path     = each.value
     mode     = "0700"
   }
 
   task "file" "settings" {
     for_each = var.files
-    on       = local.host
     path     = "${local.settings}/${each.key}"
     content  = each.value
     mode     = "0600"
@@ -211,12 +200,11 @@ phase "secrets" {
   when        = length(var.secrets) > 0
 
   task "upload" "secret" {
-    for_each = var.secrets
-    on       = local.host
-    from     = each.value
-    path     = "${local.settings}/${each.key}"
-    mode     = "0600"
-
+    for_each  = var.secrets
+    on        = local.host
+    from      = each.value
+    path      = "${local.settings}/${each.key}"
+    mode      = "0600"
     sensitive = true
   }
 }
@@ -237,23 +225,21 @@ phase "keys" {
 phase "backups" {
   description = "Let the service write to the directories of backups on this host."
   when        = length(var.backups) > 0
+  on          = local.host
 
   task "directory" "closed" {
     for_each = var.closed
-    on       = local.host
     path     = each.key
     mode     = each.value
   }
 
   task "directory" "backups" {
     for_each = var.backups
-    on       = local.host
     path     = each.value
   }
 
   task "chown" "backups_owner" {
     for_each  = var.backups
-    on        = local.host
     path      = each.value
     owner     = local.user
     group     = local.group
@@ -264,9 +250,9 @@ phase "backups" {
 phase "try" {
   description = "Try the playbook on the host, with the user and the limits of the service."
   when        = !var.remove
+  on          = local.host
 
   task "chown" "settings_owner" {
-    on        = local.host
     path      = local.settings
     owner     = local.user
     group     = local.group
@@ -274,7 +260,6 @@ phase "try" {
   }
 
   task "file" "trial_script" {
-    on      = local.host
     path    = "${local.program}/trial.sh"
     content = var.trial_script
     mode    = "0644"
@@ -298,16 +283,15 @@ phase "try" {
 phase "start" {
   description = "Install the timer."
   when        = !var.remove
+  on          = local.host
 
   task "file" "origin" {
-    on      = local.host
     path    = "${local.program}/origin.json"
     content = var.origin
     mode    = "0644"
   }
 
   task "systemd_timer" "timer" {
-    on      = local.host
     name    = var.name
     service = var.service
     timer   = var.timer
@@ -329,16 +313,15 @@ phase "obsolete" {
 phase "remove" {
   description = "Remove the timer, and everything that belongs to it."
   when        = var.remove
+  on          = local.host
 
   task "systemd_timer" "old_timer" {
-    on    = local.host
     name  = var.name
     state = "absent"
   }
 
   task "remove" "leftovers" {
     for_each  = [for path in [local.settings, local.program, local.state, var.metrics] : path if path != ""]
-    on        = local.host
     path      = each.value
     recursive = true
   }

@@ -4,9 +4,7 @@ playbook "snapshot-v3" {
   description = "Take a snapshot of the cluster, check all of it, and test-restore it with a real etcd."
 }
 
-headline {
-  text = "save a snapshot in ${var.backup_dir} on ${var.to_controller ? "this machine" : local.node.name}"
-}
+headline { text = "save a snapshot in ${var.backup_dir} on ${var.to_controller ? "this machine" : local.node.name}" }
 
 variable "node" {
   type        = host
@@ -15,19 +13,16 @@ variable "node" {
 }
 
 variable "to_controller" {
-  type        = bool
   default     = false
   description = "Save the snapshot to the machine that etcdplay runs on; backup_dir is then a directory there. Otherwise it stays on the member's host."
 }
 
 variable "backup_dir" {
-  type        = string
   default     = "/var/lib/etcd_backup"
   description = "The directory to save snapshots in. If it is missing, it is created with access only for the user that writes the snapshot."
 }
 
 variable "try" {
-  type        = bool
   default     = true
   description = "Restore the snapshot into a temporary directory next to it, and run an etcd on that for a moment. This needs as much disk space again."
 }
@@ -39,7 +34,6 @@ variable "etcd" {
 }
 
 variable "stale_ok" {
-  type        = bool
   default     = false
   description = "Take the snapshot even if the member's data may be stale, because it has no quorum or has fallen behind. If authentication is enabled, logins fail without a quorum; use recover-quorum-v3 then."
 }
@@ -54,9 +48,7 @@ locals {
 phase "survey" {
   description = "Choose the member to take a snapshot of, and check that its data is complete."
 
-  task "etcd_health" "health" {
-    require = "none"
-  }
+  task "etcd_health" "health" { require = "none" }
 
   # Chosen only once: a resumed run uses the same member.
   task "etcd_snapshot_member" "member" {

@@ -20,13 +20,11 @@ variable "hosts" {
 }
 
 variable "restart" {
-  type        = bool
   default     = false
   description = "Restart an etcd that runs and does not serve, such as one that is frozen."
 }
 
 variable "own_data" {
-  type        = bool
   default     = false
   description = "First give the data directory and the log back to the cluster's user."
 }
@@ -43,10 +41,7 @@ locals {
 phase "survey" {
   description = "Check that each host has the data of its member."
 
-  task "etcd_service" "found" {
-    on_each  = var.hosts
-    parallel = length(var.hosts)
-  }
+  task "etcd_service" "found" { on_all = var.hosts }
 
   task "assert" "may_start" {
     locked        = true
@@ -63,10 +58,9 @@ phase "survey" {
 
 phase "start" {
   description = "Let etcd start, start it, and wait until the members serve."
+  on_all      = var.hosts
 
   task "chown" "own_data" {
-    on_each   = var.hosts
-    parallel  = length(var.hosts)
     when      = var.own_data && task.found[target.name].data_path != ""
     path      = task.found[target.name].data_path
     owner     = cluster.user
@@ -76,8 +70,6 @@ phase "start" {
 
   # A log inside the data directory has its owner by now.
   task "chown" "own_log" {
-    on_each  = var.hosts
-    parallel = length(var.hosts)
     when = (
       var.own_data && task.found[target.name].log_path != ""
       && task.found[target.name].log_path != "${task.found[target.name].data_path}/member/wal"
@@ -89,23 +81,17 @@ phase "start" {
   }
 
   task "systemd_unit" "lift_mask" {
-    on_each  = var.hosts
-    parallel = length(var.hosts)
-    when     = task.found[target.name].masked
-    state    = "unmasked"
+    when  = task.found[target.name].masked
+    state = "unmasked"
   }
 
   task "systemd_unit" "at_boot" {
-    on_each  = var.hosts
-    parallel = length(var.hosts)
-    when     = task.found[target.name].masked || task.found[target.name].disabled
-    state    = "enabled"
+    when  = task.found[target.name].masked || task.found[target.name].disabled
+    state = "enabled"
   }
 
   # A member becomes active only with a quorum, so no start waits. Without a quorum, a restart interrupts nothing.
   task "systemd_unit" "start_all" {
-    on_each        = var.hosts
-    parallel       = length(var.hosts)
     when           = !task.found[target.name].serves
     state          = var.restart ? "restarted" : "started"
     wait           = false
@@ -114,10 +100,8 @@ phase "start" {
   }
 
   task "etcd_service" "serving" {
-    on_each  = var.hosts
-    parallel = length(var.hosts)
-    wait     = true
-    timeout  = var.health_timeout
+    wait    = true
+    timeout = var.health_timeout
   }
 }
 

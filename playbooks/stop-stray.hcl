@@ -29,18 +29,13 @@ locals {
     for name, s in task.found : name
     if !s.quorum && (contains(cluster.members[*].name, name) || !s.answers && !s.foreign)
   ]
-
-  # The parent of the data directory.
-  above = dirname(cluster.data_dir)
 }
 
 phase "survey" {
   description = "Check that the hosts are not members."
+  on_all      = var.hosts
 
-  task "etcd_service" "found" {
-    on_each  = var.hosts
-    parallel = length(var.hosts)
-  }
+  task "etcd_service" "found" {}
 
   task "assert" "not_members" {
     locked        = true
@@ -54,45 +49,32 @@ phase "survey" {
     error_message = "Cannot determine whether the cluster has a member on ${join(", ", local.doubtful)}, because it has no quorum. Nothing was stopped. Bring the quorum back first: `etcdplay check` shows how."
   }
 
-  task "stat" "above_data" {
-    on_each  = var.hosts
-    parallel = length(var.hosts)
-    path     = local.above
-    follow   = true
-  }
-
-  task "etcd_settings" "settings" {
-    on_each   = var.hosts
-    parallel  = length(var.hosts)
-    moves_log = true
-  }
+  include "data-parent" {}
+  task "etcd_settings" "settings" { moves_log = true }
 }
 
 phase "keep" {
   description = "Stop etcd, keep it from starting again, and keep its data."
+  on_all      = var.hosts
 
   # If etcd's user owns a directory, it could swap entries while root creates or moves them. Packages install the
   # parent of the data directory that way.
   task "directory" "own_above_data" {
-    on_each = var.hosts
-    when    = task.above_data[target.name].owner == "etcd"
-    path    = local.above
-    mode    = "0755"
-    owner   = "root"
-    group   = "root"
+    when  = task.above_data[target.name].owner == "etcd"
+    path  = local.above
+    mode  = "0755"
+    owner = "root"
+    group = "root"
   }
 
   # Masked, so that a reboot does not start it again.
   task "systemd_unit" "stop_stray" {
-    on_each        = var.hosts
-    parallel       = length(var.hosts)
     state          = "masked"
     allow_downtime = !task.found[target.name].quorum
   }
 
   # The data is kept, never deleted.
   task "move" "stray_data" {
-    on_each    = var.hosts
     from       = cluster.data_dir
     to         = "${cluster.data_dir}.stray-${run.id}"
     missing_ok = true
@@ -100,7 +82,6 @@ phase "keep" {
 
   # A log inside the data directory has been moved with it.
   task "move" "stray_log" {
-    on_each    = var.hosts
     when       = task.settings[target.name].wal_dir != ""
     from       = task.settings[target.name].wal_dir
     to         = "${task.settings[target.name].wal_dir}.stray-${run.id}"

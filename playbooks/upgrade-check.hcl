@@ -16,7 +16,6 @@ locals {
   path   = length(local.way) == 0 && length(local.strays) > 0 ? [local.versions[0]] : local.way
 
   traps = flatten([for name, r in task.check : [for p in r.problems : "${name}: ${p}"]])
-  unfit = flatten([for name, r in task.certificates : [for p in r.problems : "${name}: ${p}"]])
 
   # A member reads its log from the last raft snapshot on. The first 3.5 takes members that were added there for removed
   # ones, which 3.6 then ends. The first 3.6 refuses some old requests there, and the first 3.7 all that 3.5 and older
@@ -32,23 +31,17 @@ locals {
 
 phase "survey" {
   description = "Find the way to the version, and everything on the hosts that would stop the cluster on it."
+  on_all      = local.upgrade ? local.hosts : []
 
   task "etcd_members" "before" {}
-
   include "upgrade/same-data" {}
   include "upgrade/all-members" {}
-
-  task "etcd_settings" "installed" {
-    on_each  = local.hosts
-    parallel = 10
-  }
+  task "etcd_settings" "installed" { on_all = local.hosts }
 
   task "etcd_upgrade_check" "check" {
-    on_each  = local.upgrade ? local.hosts : []
-    parallel = 10
-    path     = local.path
-    member   = local.members[target.name].id
-    members  = task.before.members
+    path    = local.path
+    member  = local.members[target.name].id
+    members = task.before.members
   }
 
   task "assert" "no_traps" {
@@ -57,18 +50,7 @@ phase "survey" {
     error_message = "Nothing was changed, because the upgrade would fail: ${join("; ", local.traps)}"
   }
 
-  task "etcd_certificates" "certificates" {
-    on_each   = local.upgrade ? local.hosts : []
-    parallel  = 10
-    member    = target.member
-    peers     = flatten([for m in task.before.members : m.peer_urls if m.id != local.members[target.name].id])
-    valid_for = "1h"
-  }
-
-  task "assert" "certificates_fit" {
-    condition     = length(local.unfit) == 0
-    error_message = "Nothing was changed, because these members could not rejoin after their restart: ${join("; ", local.unfit)}."
-  }
+  include "restart/certificates" {}
 }
 
 output "path" {
@@ -77,8 +59,6 @@ output "path" {
 }
 
 output "clear_log" {
-  value = {
-    for v in local.path : v => flatten([for release, names in local.clear : names if release == version_minor(v)])
-  }
+  value       = { for v in local.path : v => flatten([for release, names in local.clear : names if release == version_minor(v)]) }
   description = "For each of these versions, the hosts whose members have to begin their log anew before they run it."
 }

@@ -16,7 +16,6 @@ variable "heir" {
 }
 
 variable "clear_log" {
-  type        = bool
   default     = false
   description = "First restart the member in a way that makes it begin its log anew. Needed if the log has requests that the new version refuses."
 }
@@ -38,12 +37,8 @@ locals {
   runs_new  = length(local.old) > 0 && anytrue([for m in local.seen : m.version == var.to if m.id == local.own.id])
 
   # A member goes back only if it can be stopped first: while it runs, the cluster can move on.
-  serving = [for m in local.seen : m.id if m.serves && !m.learner]
-  may_stop = (
-    var.allow_downtime
-    || !contains(local.serving, local.own.id)
-    || length(local.serving) > etcd::quorum(local.voters)
-  )
+  serving  = [for m in local.seen : m.id if m.serves && !m.learner]
+  may_stop = var.allow_downtime || !contains(local.serving, local.own.id) || length(local.serving) > etcd::quorum(local.voters)
 
   # There is no way back once the change is final, nor to a program of another release than the one that ran.
   ran     = [for v in [task.program.running] : "${version_minor(v)}." if v != null && v != ""]
@@ -69,10 +64,10 @@ phase "survey" {
 phase "clear" {
   description = "Let the member save its whole state, so that its new program needs no older part of the log."
   when        = var.clear_log && local.present != var.to
+  on          = var.member
 
   # With this setting, etcd takes a raft snapshot as soon as it has started.
   task "etcd_configure" "snapshot_soon" {
-    on       = var.member
     settings = { snapshot-count = "1" }
     keep     = true
   }
@@ -89,7 +84,6 @@ phase "clear" {
   }
 
   task "systemd_unit" "save" {
-    on             = var.member
     state          = "restarted"
     keep_release   = true
     allow_downtime = var.allow_downtime
@@ -101,18 +95,13 @@ phase "clear" {
     timeout  = var.health_timeout
   }
 
-  task "etcd_configure_undo" "as_before" {
-    on = var.member
-  }
+  task "etcd_configure_undo" "as_before" {}
 
   rescue {
-    task "etcd_configure_undo" "own_settings" {
-      on = var.member
-    }
+    task "etcd_configure_undo" "own_settings" {}
 
     # A member that was restarted would go on with a raft snapshot for each change.
     task "systemd_unit" "go_on" {
-      on             = var.member
       state          = local.cleared ? "restarted" : "started"
       allow_downtime = var.allow_downtime
       timeout        = var.health_timeout
@@ -122,10 +111,10 @@ phase "clear" {
 
 phase "change" {
   description = "Change settings and program, and restart the member if it does not run this version yet."
+  on          = var.member
 
   # Neighbouring releases understand these settings alike, so the old program could still start with them.
   task "etcd_configure" "configure" {
-    on      = var.member
     version = var.to
     keep    = true
   }
@@ -144,7 +133,6 @@ phase "change" {
   }
 
   task "etcd_program" "program" {
-    on      = var.member
     version = var.to
     source  = var.source
     sha256  = var.sha256
@@ -152,7 +140,6 @@ phase "change" {
 
   task "systemd_unit" "restart" {
     when           = task.program.restart || local.restart
-    on             = var.member
     state          = "restarted"
     allow_downtime = var.allow_downtime
     timeout        = var.health_timeout
@@ -167,27 +154,16 @@ phase "change" {
     timeout  = var.health_timeout
   }
 
-  task "etcd_configure_done" "configured" {
-    when = task.configure.changed
-    on   = var.member
-  }
-
-  task "etcd_program_done" "done" {
-    when = task.program.changed
-    on   = var.member
-  }
+  task "etcd_configure_done" "configured" { when = task.configure.changed }
+  task "etcd_program_done" "done" { when = task.program.changed }
 
   rescue {
-    task "systemd_journal" "why" {
-      on    = var.member
-      lines = 50
-    }
+    task "systemd_journal" "why" { lines = 50 }
 
     task "etcd_health" "seen" {}
 
     task "systemd_unit" "stop" {
       when           = local.restarted && local.has_old && local.may_stop && !local.moved
-      on             = var.member
       state          = "stopped"
       allow_downtime = var.allow_downtime
       timeout        = "5m" # systemd waits 90 s for a process that hangs
@@ -199,23 +175,11 @@ phase "change" {
 
     task "etcd_program_undo" "old_program" {
       when = !local.final && (task.stop.status == "ok" || task.stop.status == "skipped" && !local.restarted)
-      on   = var.member
     }
 
-    task "etcd_configure_undo" "old_settings" {
-      when = task.old_program.status == "ok"
-      on   = var.member
-    }
-
-    task "etcd_program_done" "new_program" {
-      when = local.keeps
-      on   = var.member
-    }
-
-    task "etcd_configure_done" "new_settings" {
-      when = local.keeps
-      on   = var.member
-    }
+    task "etcd_configure_undo" "old_settings" { when = task.old_program.status == "ok" }
+    task "etcd_program_done" "new_program" { when = local.keeps }
+    task "etcd_configure_done" "new_settings" { when = local.keeps }
 
     # A member that was not stopped runs as before, unless it has failed, or still takes raft snapshots to clear
     # its log.
@@ -226,11 +190,8 @@ phase "change" {
         || coalesce(task.old_program.changed, false)
         || coalesce(task.old_settings.changed, false)
       )
-      on = var.member
       state = (
-        local.cleared && task.stop.status == "skipped" && !local.restarted && !local.final
-        ? "restarted"
-        : "started"
+        local.cleared && task.stop.status == "skipped" && !local.restarted && !local.final ? "restarted" : "started"
       )
       allow_downtime = var.allow_downtime
       timeout        = var.health_timeout

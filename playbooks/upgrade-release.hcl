@@ -49,17 +49,14 @@ phase "upgrade" {
 
   # So that no restart waits for the network, and a line that fails leaves no cluster of two versions.
   task "etcd_program_send" "send" {
-    on_each  = local.hosts
-    parallel = length(local.hosts)
-    version  = var.to
-    source   = var.source
-    sha256   = var.sha256
+    on_all  = local.hosts
+    version = var.to
+    source  = var.source
+    sha256  = var.sha256
   }
 
   # So that the leadership does not move from member to member as they restart.
-  task "etcd_move_leader" "lead_first" {
-    to = local.leader
-  }
+  task "etcd_move_leader" "lead_first" { to = local.leader }
 
   # Learners first, since the quorum does not depend on them.
   task "playbook" "upgrade" {
@@ -83,9 +80,7 @@ phase "prove" {
 
   # A new leader changes the cluster's version at once, and not some seconds later. And the members take every release
   # in the same order: the data of 3.5 knows members that were added before 3.5.20 only once these have started again.
-  task "etcd_move_leader" "lead_again" {
-    to = local.leader
-  }
+  task "etcd_move_leader" "lead_again" { to = local.leader }
 
   task "etcd_health" "after" {
     wait_for = "serving"

@@ -26,10 +26,7 @@ phase "survey" {
   # has begun, whatever the members run by then.
   task "playbook" "check" {
     source = "upgrade-check.hcl"
-    with = {
-      to  = var.to
-      via = var.via
-    }
+    with   = { to = var.to, via = var.via }
   }
 }
 

@@ -1,5 +1,4 @@
 variable "health_timeout" {
-  type        = string
   default     = "3m"
   description = "How long a member may take to catch up, and the cluster to be healthy."
 }

@@ -1,6 +1,5 @@
 # Uses local.size, the number of members afterwards.
 variable "most_members" {
-  type        = number
   default     = 7
   description = "The largest allowed number of members. Each additional member slows down every write."
 }

@@ -4,7 +4,4 @@ output "tolerates" {
   description = "How many members may fail now before the cluster stops."
 }
 
-output "inventory_members" {
-  value       = etcd::inventory_members(cluster.members[*].name, task.proof.members[*].host)
-  description = "The value that members of the cluster must have in the inventory from now on."
-}
+output "inventory_members" { value = etcd::inventory_members(cluster.members[*].name, task.proof.members[*].host) }

@@ -1,6 +1,5 @@
 # The files of a cluster that gets TLS, unless the inventory has server_tls.
 variable "client_cert_auth" {
-  type        = bool
   default     = false
   description = "Require a certificate of that authority from each client. Members always require one from each other."
 }

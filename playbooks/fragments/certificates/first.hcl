@@ -13,9 +13,7 @@ variable "certificates" {
   description = "A folder on this machine with server.pem, server-key.pem, peer.pem and peer-key.pem, or the files that server_tls names, in a folder HOST or for all hosts."
 
   validation {
-    condition = (
-      var.ca_file != null || (var.certificates == null && var.sign_command == null && var.ca_key_file == null)
-    )
+    condition     = var.ca_file != null || (var.certificates == null && var.sign_command == null && var.ca_key_file == null)
     error_message = "The members need the certificate of the authority too: --var ca_file=FILE."
   }
 }

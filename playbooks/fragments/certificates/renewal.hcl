@@ -15,13 +15,11 @@ variable "valid_for" {
 }
 
 variable "allow_changes" {
-  type        = bool
   default     = false
   description = "Accept certificates with another common name, or without names and uses of the old ones that the members do not need."
 }
 
 variable "restart" {
-  type        = bool
   default     = false
   description = "Restart each member that gets new certificates, also if its settings do not show that etcd reads a copy of them."
 }

@@ -1,5 +1,4 @@
 variable "side" {
-  type        = string
   default     = "both"
   description = "Only the certificates for clients, or for peers, if these have different authorities."
 

@@ -6,13 +6,11 @@ variable "proxy_hosts" {
 }
 
 variable "even_if_healthy" {
-  type        = bool
   default     = false
   description = "Continue even if the cluster has a quorum, and drop its healthy members."
 }
 
 variable "even_if_behind" {
-  type        = bool
   default     = false
   description = "Continue even if another readable member has a longer log than the survivor."
 }
@@ -42,11 +40,7 @@ task "assert" "quorum_is_lost" {
   error_message = "The cluster has a quorum (Q12): ${join(", ", task.before_health.healthy)} serve. Replace single members instead: data that is not on ${var.survivor.name} would be lost. To continue anyway, use --var even_if_healthy=true."
 }
 
-task "etcd_settings" "settings" {
-  on_each  = local.reachable
-  parallel = length(local.reachable)
-}
-
+task "etcd_settings" "settings" { on_all = local.reachable }
 include "recovery/settings-fit" {}
 
 # An environment variable forces the new cluster, and a configuration file overrides it.
@@ -57,9 +51,7 @@ task "assert" "settings_count" {
 }
 
 # This also proves, before the first change, that every host not listed as lost is reachable.
-task "etcd2_data" "logs" {
-  on_each = local.reachable
-}
+task "etcd2_data" "logs" { on_each = local.reachable }
 
 task "assert" "has_data" {
   locked        = true
@@ -92,6 +84,4 @@ task "assert" "nobody_serves" {
   error_message = "The cluster has a quorum (Q12): ${join(", ", task.left.serving)} serve."
 }
 
-task "etcd2_proxies" "proxies" {
-  on_each = concat(local.reachable, var.proxy_hosts)
-}
+task "etcd2_proxies" "proxies" { on_each = concat(local.reachable, var.proxy_hosts) }

@@ -34,7 +34,6 @@ variable "rejoin" {
 }
 
 variable "backup_dir" {
-  type        = string
   default     = "/var/lib/etcd_backup"
   description = "Where the backup of the survivor is saved, in a directory named after the run."
 }

@@ -23,13 +23,8 @@ output "proxies" {
   description = "The proxies that were found, and what each needs now that the members have changed."
 }
 
-output "inventory_members" {
-  value       = concat([var.survivor.name], var.rejoin[*].name)
-  description = "The value that members of the cluster must have in the inventory from now on."
-}
+output "inventory_members" { value = concat([var.survivor.name], var.rejoin[*].name) }
 
 locals {
-  proxies = flatten([
-    for name, r in task.proxies : [for p in r.proxies : "${name}: ${p.unit} (${p.kind}): ${p.needs}"]
-  ])
+  proxies = flatten([for name, r in task.proxies : [for p in r.proxies : "${name}: ${p.unit} (${p.kind}): ${p.needs}"]])
 }

@@ -5,17 +5,8 @@ locals {
   less_secure   = etcd::why_less_secure([var.new], task.before.members, host)
 }
 
-task "stat" "above_data" {
-  on     = var.new
-  path   = local.above
-  follow = true
-}
-
-task "etcd_settings" "settings" {
-  on        = var.new
-  moves_log = true
-  joins     = true
-}
+include "data-parent" {}
+include "join/settings" {}
 
 task "assert" "settings_fit" {
   locked        = true
@@ -23,20 +14,14 @@ task "assert" "settings_fit" {
   error_message = "On ${var.new.name}, ${join("; ", task.settings.problems)}. Correct this, or the inventory, before you add the member."
 }
 
-task "stat" "old_data" {
-  on   = var.new
-  path = "${cluster.data_dir}/member"
-}
+task "stat" "old_data" { path = "${cluster.data_dir}/member" }
 
 task "assert" "no_old_data" {
   condition     = !task.old_data.exists || var.set_old_data_aside
   error_message = "${var.new.name} has data of etcd in ${cluster.on[var.new.name].data_dir}. If it is that of an earlier member, move it aside with --var set_old_data_aside=true."
 }
 
-task "assert" "release_joins" {
-  condition     = local.wrong_release == ""
-  error_message = "${var.new.name} has ${local.wrong_release}."
-}
+include "join/release" {}
 
 # A restore brings back the members of the inventory as they were, under a new token.
 task "assert" "no_less_secure" {

@@ -1,9 +1,5 @@
 # What the playbooks that call join-member pass to it.
-variable "endpoints" {
-  type        = list(string)
-  default     = null
-  description = "Client URLs to reach the cluster at. Default: those of the inventory's members."
-}
+include "endpoints" {}
 
 variable "token" {
   type        = string

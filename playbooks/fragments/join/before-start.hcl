@@ -1,12 +1,7 @@
-# Lets etcd start on local.target.
+# Lets etcd start on the host of the phase.
 include "join/own-file" {}
 
-task "systemd_unit" "unmask" {
-  on    = local.target
-  state = "unmasked"
-}
+task "systemd_unit" "unmask" { state = "unmasked" }
 
 # Otherwise a flag that this release of etcd does not support would show up only as a failed start.
-task "etcd_flags" "flags" {
-  on = local.target
-}
+task "etcd_flags" "flags" {}

@@ -1,7 +1,6 @@
 # With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the new member.
 # Uses local.target, and the URLs in local.peers.
 task "etcd_certificates" "certificates" {
-  on     = local.target
   member = local.target.member
   peers  = local.peers
 

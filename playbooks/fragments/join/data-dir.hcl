@@ -1,5 +1,4 @@
 task "directory" "data_dir" {
-  on    = local.target
   path  = cluster.data_dir
   mode  = "0700"
   owner = cluster.user

@@ -3,9 +3,7 @@ locals {
   quorum_advice = task.before_health.quorum ? "" : ". Wait a moment, or start members again; only if too many are gone for good, restore the cluster from a snapshot"
 }
 
-task "etcd_members" "before" {
-  endpoints = local.endpoints
-}
+task "etcd_members" "before" { endpoints = local.endpoints }
 
 # A member that has just joined may not have published its name and client URLs yet.
 task "etcd_health" "before_health" {
@@ -27,6 +25,5 @@ task "assert" "not_a_member" {
 }
 
 output "inventory_members" {
-  value       = etcd::inventory_members(cluster.members[*].name, concat(task.before_health.members[*].host, [var.new.name]))
-  description = "The value that members of the cluster must have in the inventory from now on."
+  value = etcd::inventory_members(cluster.members[*].name, concat(task.before_health.members[*].host, [var.new.name]))
 }

@@ -1,7 +1,6 @@
 # For a site that writes the whole file on each host: override content of one of these.
 task "systemd_dropin" "config" {
   when    = cluster.layout != "debian"
-  on      = local.target
   name    = cluster.dropin
   state   = "present"
   content = null
@@ -9,7 +8,6 @@ task "systemd_dropin" "config" {
 
 task "file" "variables" {
   when    = cluster.layout == "debian"
-  on      = local.target
   path    = cluster.env_file
   content = null
 }

@@ -1,12 +1,7 @@
-locals {
-  above = dirname(cluster.data_dir)
-}
-
 # If etcd's user owns a directory, it could swap entries while root creates or moves them. Packages install the
 # parent of the data directory that way.
 task "directory" "own_above_data" {
   when  = task.above_data.owner == "etcd"
-  on    = local.target
   path  = local.above
   mode  = "0755"
   owner = "root"

@@ -1,11 +1,8 @@
-locals {
-  bad_certificates = flatten([for name, r in task.certificates : [for p in r.problems : "${name}: ${p}"]])
-}
+locals { bad_certificates = flatten([for name, r in task.certificates : [for p in r.problems : "${name}: ${p}"]]) }
 
 # With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the member.
 task "etcd_certificates" "certificates" {
-  on_each   = local.hosts
-  parallel  = length(local.hosts)
+  on_all    = local.hosts
   member    = target.member
   alone     = length(local.hosts) == 1
   valid_for = "1h"

@@ -27,37 +27,31 @@ variable "hosts" {
 }
 
 variable "grow" {
-  type        = bool
   default     = false
   description = "Restore only the first host, then add the others one at a time. Otherwise all are restored in parallel from the same snapshot, which is faster."
 }
 
 variable "even_if_other" {
-  type        = bool
   default     = false
   description = "Go on even if etcd of another cluster runs on hosts of members. It is stopped with the others, and its data is set aside."
 }
 
 variable "even_if_alarm" {
-  type        = bool
   default     = false
   description = "End well even if the data has an alarm, so that the new cluster refuses writes. The output alarms then says so."
 }
 
 variable "quarantine" {
-  type        = bool
   default     = false
   description = "Keep clients out until the cluster is verified: etcd listens on another port until then. Afterwards the members are restarted on their normal port, one at a time."
 }
 
 variable "revision_bump" {
-  type        = number
   default     = 0
   description = "Raise the revision by this number and mark all earlier revisions as compacted, so that clients never see the revision go back. 1000000000 covers a week at 1,500 writes per second. Required if clients that watch continue to run. With 0, it is raised only if the snapshot has Kubernetes keys, by an amount that follows from the time."
 }
 
 variable "keep_revision" {
-  type        = bool
   default     = false
   description = "Do not raise the revision, even if the snapshot has Kubernetes keys. API servers then give wrong answers until they are restarted."
 
@@ -68,7 +62,6 @@ variable "keep_revision" {
 }
 
 variable "form_timeout" {
-  type        = string
   default     = "5m"
   description = "How long the restored members may take to find each other and become healthy."
 }

@@ -54,7 +54,4 @@ output "old_data" {
   description = "The directory that has the old data, on each host."
 }
 
-output "inventory_members" {
-  value       = local.recovered.inventory_members
-  description = "The value that members of the cluster must have in the inventory from now on."
-}
+output "inventory_members" { value = local.recovered.inventory_members }

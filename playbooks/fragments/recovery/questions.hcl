@@ -1,10 +1,8 @@
 # Asks before the data of another cluster is replaced, and before TLS ends.
 locals {
   # The members get the inventory's URLs.
-  old_urls = [for s in task.settings : { peer_urls = s.peer_urls, client_urls = s.client_urls } if s.member]
-  with_http = {
-    for h in local.reachable : h.name => h if strcontains(task.settings[h.name].listen_client_urls, "http://")
-  }
+  old_urls    = [for s in task.settings : { peer_urls = s.peer_urls, client_urls = s.client_urls } if s.member]
+  with_http   = { for h in local.reachable : h.name => h if strcontains(task.settings[h.name].listen_client_urls, "http://") }
   less_secure = etcd::why_less_secure(local.hosts, local.old_urls, local.with_http)
 }
 

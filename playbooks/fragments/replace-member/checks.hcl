@@ -1,6 +1,5 @@
 # Whether the member has to be replaced, and whether local.target can run the new one.
 variable "even_if_healthy" {
-  type        = bool
   default     = false
   description = "Replace the member even if it is healthy."
 }
@@ -15,12 +14,8 @@ locals {
   less_secure    = etcd::why_less_secure([local.target], task.before.members, host)
 
   # For the messages of the survey.
-  health_of_failed = (
-    length(task.before_health.problems) == 0
-    ? "is healthy"
-    : "serves. Problems of the cluster: ${join("; ", task.before_health.problems)}"
-  )
-  quorum_advice = task.before_health.quorum ? " yet. Start the other members first" : ": no quorum serves at the moment. Wait a moment, or start members again. Only if too many are gone for good, use restore-v3, or recover-quorum-v3 if there is no snapshot"
+  health_of_failed = length(task.before_health.problems) == 0 ? "is healthy" : "serves. Problems of the cluster: ${join("; ", task.before_health.problems)}"
+  quorum_advice    = task.before_health.quorum ? " yet. Start the other members first" : ": no quorum serves at the moment. Wait a moment, or start members again. Only if too many are gone for good, use restore-v3, or recover-quorum-v3 if there is no snapshot"
 }
 
 task "assert" "is_member" {
@@ -53,26 +48,17 @@ task "assert" "quorum_without_it" {
 task "stat" "data" {
   description = "The host of the new member must be reachable before anything is changed. If its machine is lost, use another host with --var replacement=HOST."
 
-  on   = local.target
   path = "${cluster.data_dir}/member"
 }
 
-task "stat" "above_data" {
-  on     = local.target
-  path   = local.above
-  follow = true
-}
+include "data-parent" {}
 
 task "assert" "no_foreign_data" {
   condition     = local.reused || !task.data.exists || var.set_old_data_aside
   error_message = "${local.target.name} has data of another member in ${cluster.on[local.target.name].data_dir}. To move it aside, use --var set_old_data_aside=true."
 }
 
-task "etcd_settings" "settings" {
-  on        = local.target
-  moves_log = true
-  joins     = true
-}
+include "join/settings" {}
 
 task "assert" "settings_count" {
   locked        = true
@@ -86,14 +72,6 @@ task "assert" "settings_fit" {
   error_message = "On ${local.target.name}, ${join("; ", task.settings.problems)}. Correct this, or the inventory, before you replace the member."
 }
 
-task "assert" "release_joins" {
-  condition     = local.wrong_release == ""
-  error_message = "${local.target.name} has ${local.wrong_release}."
-}
-
-task "assert" "no_less_secure" {
-  condition     = local.less_secure == ""
-  error_message = local.less_secure
-}
-
+include "join/release" {}
+include "join/no-less-secure" {}
 include "join/certificates" {}

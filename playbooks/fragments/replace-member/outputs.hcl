@@ -23,10 +23,7 @@ output "other_problems" {
   description = "What is still wrong with the cluster, besides the member that was replaced; null if nothing is."
 }
 
-output "inventory_members" {
-  value       = distinct(concat(local.listed_hosts, local.staying_hosts))
-  description = "The value that members of the cluster must have in the inventory from now on."
-}
+output "inventory_members" { value = distinct(concat(local.listed_hosts, local.staying_hosts)) }
 
 locals {
   # The hosts of the members afterwards: those that the inventory lists, in its order, and those that stay.

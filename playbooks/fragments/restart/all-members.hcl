@@ -21,7 +21,6 @@ locals {
 }
 
 task "etcd_members" "before" {}
-
 task "etcd_health" "before_health" {}
 
 task "assert" "are_members" {

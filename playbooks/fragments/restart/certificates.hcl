@@ -1,12 +1,8 @@
-# Checks that the members of local.hosts could rejoin after a restart.
-locals {
-  unfit = flatten([for name, r in task.certificates : [for p in r.problems : "${name}: ${p}"]])
-}
+# Checks that the members on the hosts of the phase could rejoin after a restart.
+locals { unfit = flatten([for name, r in task.certificates : [for p in r.problems : "${name}: ${p}"]]) }
 
 # etcd reads authorities only when it starts, so files that were replaced meanwhile may not fit any more.
 task "etcd_certificates" "certificates" {
-  on_each   = local.hosts
-  parallel  = 10
   member    = target.member
   peers     = flatten([for m in task.before.members : m.peer_urls if m.id != local.members[target.name].id])
   valid_for = "1h"

@@ -4,9 +4,7 @@ variable "member" {
   description = "The host to work on. Its member may be unhealthy; all others must be healthy."
 }
 
-locals {
-  own = etcd::member_for(task.before.members, var.member)
-}
+locals { own = etcd::member_for(task.before.members, var.member) }
 
 task "etcd_members" "before" {}
 

@@ -1,5 +1,4 @@
 variable "allow_downtime" {
-  type        = bool
   default     = false
   description = "Go on even if the cluster serves nobody while a member is away, as in a cluster of one or two members."
 }

@@ -1,5 +1,7 @@
 # For extensions.
 locals {
+  quota            = etcd::quota(local.size, local.restored[*].name, task.settings, cluster.settings).quota
+  quota_not_known  = etcd::quota(0, local.restored[*].name, task.settings, cluster.settings).not_known
   data_ids         = distinct([for name, d in local.own_data : d.cluster_id if d.cluster_id != ""])
   id_of_data       = local.left.cluster_id
   known            = local.left.highest

@@ -1,6 +1,5 @@
 # Whether the old cluster may be replaced, and whether its hosts can run the new one.
 variable "even_if_healthy" {
-  type        = bool
   default     = false
   description = "Restore even if the cluster has a quorum. Its current data is lost."
 }
@@ -28,12 +27,7 @@ task "assert" "quorum_is_lost" {
   error_message = "The cluster has a quorum (Q12): ${join(", ", task.before.serving)} serve. ${local.cluster_problems}. To restore the snapshot anyway, use --var even_if_healthy=true."
 }
 
-task "stat" "above_data" {
-  on_each  = local.reachable
-  parallel = length(local.reachable)
-  path     = local.above
-  follow   = true
-}
+include "data-parent" {}
 
 task "assert" "hosts_of_members" {
   condition = (
@@ -44,12 +38,7 @@ task "assert" "hosts_of_members" {
   error_message = "hosts must list hosts of the inventory's members that are not lost, each once. It lists: ${join(", ", local.hosts[*].name)}."
 }
 
-task "etcd_settings" "settings" {
-  on_each   = local.reachable
-  parallel  = length(local.reachable)
-  moves_log = true
-}
-
+task "etcd_settings" "settings" { moves_log = true }
 include "recovery/settings-fit" {}
 
 task "assert" "can_run_etcd" {
@@ -63,16 +52,11 @@ task "assert" "log_in_data_dir" {
 }
 
 task "stat" "data_root" {
-  on_each  = local.reachable
-  parallel = length(local.reachable)
-  path     = cluster.data_dir
-  follow   = true
+  path   = cluster.data_dir
+  follow = true
 }
 
-task "etcd_data_dir" "data" {
-  on_each  = local.reachable
-  parallel = length(local.reachable)
-}
+task "etcd_data_dir" "data" {}
 
 task "assert" "can_be_renamed" {
   condition     = alltrue([for name, d in task.data : d.immovable == ""])

@@ -1,6 +1,5 @@
 # Where the data is on each host.
 locals {
-  above    = dirname(cluster.data_dir)
   wal_dirs = { for name, s in task.settings : name => s.wal_dir == "" ? null : s.wal_dir }
 
   # A data directory that is a mount point cannot be renamed, and a symbolic link has to stay. There, the new data is
@@ -18,22 +17,19 @@ locals {
 # If etcd's user owns a directory, it could swap entries while root creates or moves them. Packages install the
 # parent of the data directory that way; a new host may not have it yet.
 task "directory" "own_above_data" {
-  on_each  = local.reachable
-  parallel = length(local.reachable)
-  when     = !task.above_data[target.name].exists || task.above_data[target.name].owner == "etcd"
-  path     = local.above
-  mode     = "0755"
-  owner    = "root"
-  group    = "root"
+  on_all = local.reachable
+  when   = !task.above_data[target.name].exists || task.above_data[target.name].owner == "etcd"
+  path   = local.above
+  mode   = "0755"
+  owner  = "root"
+  group  = "root"
 }
 
 # After the loss of a disk, the link to the data directory may be all that is left.
 task "directory" "linked_data" {
-  on_each  = local.restored
-  parallel = length(local.restored)
-  when     = task.data_root[target.name].link && !task.data_root[target.name].exists
-  path     = cluster.data_dir
-  mode     = "0700"
-  owner    = cluster.user
-  group    = cluster.group
+  when  = task.data_root[target.name].link && !task.data_root[target.name].exists
+  path  = cluster.data_dir
+  mode  = "0700"
+  owner = cluster.user
+  group = cluster.group
 }

@@ -1,6 +1,4 @@
-task "etcd_remains" "after" {
-  lost = local.lost
-}
+task "etcd_remains" "after" { lost = local.lost }
 
 task "assert" "none_came_back" {
   condition     = length(task.after.answering) == 0
@@ -10,8 +8,7 @@ task "assert" "none_came_back" {
 # These checks show only the current state: a resumed run repeats them.
 rescue {
   task "systemd_journal" "why" {
-    on_each  = local.hosts
-    parallel = length(local.hosts)
-    lines    = 20
+    on_all = local.hosts
+    lines  = 20
   }
 }

@@ -53,10 +53,7 @@ output "old_data" {
   description = "The directory that has the old data, on each host. A log that was outside the data directory is kept beside its old place, with the same ending."
 }
 
-output "inventory_members" {
-  value       = local.hosts[*].name
-  description = "The value that members of the cluster must have in the inventory from now on."
-}
+output "inventory_members" { value = local.hosts[*].name }
 
 locals {
   # A cluster whose members stay down after a reboot would be lost again.

@@ -1,6 +1,5 @@
 # With var.quarantine, the members first serve on a port that no client uses.
 variable "quarantine_port" {
-  type        = number
   default     = 23790
   description = "The port to use during quarantine. No client may use it."
 }
@@ -20,10 +19,9 @@ locals {
 phase "open" {
   description = "End the quarantine, one member at a time."
   when        = var.quarantine
+  on_all      = local.hosts
 
   task "etcd_configure" "reconfigure" {
-    on_each               = local.hosts
-    parallel              = length(local.hosts)
     member                = target.member
     initial_cluster       = etcd::initial_cluster(local.hosts)
     initial_cluster_state = "existing"
@@ -36,7 +34,6 @@ phase "open" {
   }
 
   task "systemd_dropin" "open" {
-    on_each = local.hosts
     when    = cluster.layout != "debian"
     name    = cluster.dropin
     state   = "present"
@@ -44,11 +41,9 @@ phase "open" {
   }
 
   task "file" "open_variables" {
-    on_each  = local.hosts
-    parallel = length(local.hosts)
-    when     = cluster.layout == "debian"
-    path     = cluster.env_file
-    content  = null
+    when    = cluster.layout == "debian"
+    path    = cluster.env_file
+    content = null
   }
 
   # Until it is restarted, a member listens on its quarantine port only. The check of the quorum cannot see all

@@ -5,6 +5,7 @@ locals {
   sure     = task.before.quorum || local.left.highest == 0 ? local.left.answer : local.loss.answer
   old_id   = task.before.cluster_id != "" ? task.before.cluster_id : local.left.cluster_id
   own_data = { for name, d in task.data : name => d if !contains(task.before.other, name) }
+  space    = etcd::quota(local.size, local.restored[*].name, task.settings, cluster.settings).message
   doubts   = local.backup ? task.fetch.doubts : []
 
   # A member answers a request with a simple token only when it has applied the index at the token's end, and the
@@ -17,19 +18,6 @@ locals {
   login         = local.login_problem == "" ? "" : " The restored cluster will refuse the inventory's login: ${local.login_problem}. The run then stops after the start of etcd, until the inventory has a login from the time of the snapshot and the run is resumed."
   had_auth      = coalesce(local.offered.login_unused, false) || anytrue([for d in local.own_data : d.auth_enabled])
   open          = local.auth || !local.had_auth ? "" : "Authentication is off in the snapshot, so each client can read and write without a login. After the restore, `etcdplay run enable-auth` turns it on; applications need their users again."
-
-  # A database that is larger than etcd's quota is read-only from the first write on.
-  quota = min([
-    for h in local.restored : contains(local.quota_not_known, h.name) ? local.size + 1 : task.settings[h.name].quota
-  ]...)
-  space = local.size < local.quota ? "" : "The snapshot has ${local.size} bytes, but etcd refuses writes from ${local.quota} bytes on (--quota-backend-bytes). Raise this quota, or make room once the cluster runs: `etcdplay run free-space`."
-
-  # A new host does not show the quota that it will get from the inventory.
-  quota_not_known = [
-    for h in local.restored : h.name
-    if task.settings[h.name].quota == 0
-    || !task.settings[h.name].member && contains(keys(cluster.settings[h.name]), "quota-backend-bytes")
-  ]
 
   # If most hosts are new or lost, only the snapshot shows what they had. It may be meant as a copy without TLS.
   snapshot_urls = coalesce(local.offered.members, [])

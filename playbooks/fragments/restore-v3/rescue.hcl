@@ -1,16 +1,12 @@
 rescue {
   # As long as no data was changed, the old cluster may continue.
   task "systemd_unit" "release" {
-    on_each  = local.reachable
-    parallel = length(local.reachable)
-    when     = length(task.swap) == 0
-    state    = "unmasked"
+    when  = length(task.swap) == 0
+    state = "unmasked"
   }
 
   # A member with damaged data was only being restarted by systemd, and would fail again.
   task "systemd_unit" "go_on" {
-    on_each  = local.reachable
-    parallel = length(local.reachable)
     when = (
       length(task.swap) == 0
       && contains(task.before.running, target.name)

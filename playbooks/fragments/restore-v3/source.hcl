@@ -6,7 +6,6 @@ variable "snapshot_on" {
 }
 
 variable "snapshot_from_data_dir" {
-  type        = bool
   default     = false
   description = "The snapshot is a copied member/snap/db file, which has no checksum. Its database pages are checked, but its content cannot be verified."
 }

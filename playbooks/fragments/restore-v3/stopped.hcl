@@ -4,9 +4,7 @@ locals {
   final_loss    = etcd::final_loss(local.own_last_data, local.loss)
 }
 
-task "etcd_remains" "still" {
-  lost = local.lost
-}
+task "etcd_remains" "still" { lost = local.lost }
 
 task "assert" "nothing_runs" {
   locked        = true
@@ -16,8 +14,6 @@ task "assert" "nothing_runs" {
 
 # The old cluster may have taken writes since its data was read.
 task "etcd_data_dir" "last_data" {
-  on_each    = local.reachable
-  parallel   = length(local.reachable)
   wal_dir    = local.wal_dirs[target.name]
   skip_pages = task.data[target.name].problem == ""
 }

@@ -1,6 +1,5 @@
 # Whether the cluster can grow, and whether all of var.new can run a member.
 variable "allow_two" {
-  type        = bool
   default     = false
   description = "Allow a cluster of two members, which stops if either of them fails."
 }
@@ -50,10 +49,7 @@ task "assert" "no_less_safe" {
 include "most-members" {}
 
 # This also proves, before the first change, that every new host is reachable.
-task "stat" "old_data" {
-  on_each = var.new
-  path    = "${cluster.data_dir}/member"
-}
+task "stat" "old_data" { path = "${cluster.data_dir}/member" }
 
 task "assert" "no_old_data" {
   condition     = var.set_old_data_aside || !anytrue([for name, r in task.old_data : r.exists])
@@ -61,11 +57,7 @@ task "assert" "no_old_data" {
 }
 
 # join-member checks this too, but for each host only after the one before it has joined.
-task "etcd_settings" "settings" {
-  on_each   = var.new
-  moves_log = true
-  joins     = true
-}
+include "join/settings" {}
 
 task "assert" "settings_fit" {
   locked        = true
@@ -78,16 +70,12 @@ task "assert" "release_joins" {
   error_message = join(" ", [for name, why in local.wrong_releases : "${name} has ${why}." if why != ""])
 }
 
-task "assert" "no_less_secure" {
-  condition     = local.less_secure == ""
-  error_message = local.less_secure
-}
+include "join/no-less-secure" {}
 
 # With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the new member.
 task "etcd_certificates" "certificates" {
-  on_each = var.new
-  member  = target.member
-  peers   = flatten(task.before.members[*].peer_urls)
+  member = target.member
+  peers  = flatten(task.before.members[*].peer_urls)
 }
 
 task "assert" "certificates_fit" {

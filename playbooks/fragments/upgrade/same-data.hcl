@@ -1,6 +1,4 @@
-task "etcd_health" "before_health" {
-  hash = true
-}
+task "etcd_health" "before_health" { hash = true }
 
 task "assert" "all_healthy" {
   locked        = true

@@ -1,18 +1,14 @@
 variable "snapshot" {
-  type        = bool
   default     = true
   description = "First take a snapshot on the host of a member, and test it by running an etcd on it. It is the only way back from a finished upgrade to 3.5."
 }
 
 variable "backup_dir" {
-  type        = string
   default     = "/var/lib/etcd_backup"
   description = "The directory for the snapshot, on the host."
 }
 
 task "playbook" "snapshot" {
   source = "snapshot-v3.hcl"
-  with = {
-    backup_dir = var.backup_dir
-  }
+  with   = { backup_dir = var.backup_dir }
 }

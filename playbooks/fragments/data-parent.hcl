@@ -1,0 +1,6 @@
+locals { above = dirname(cluster.data_dir) }
+
+task "stat" "above_data" {
+  path   = local.above
+  follow = true
+}

@@ -1,0 +1,4 @@
+task "assert" "no_less_secure" {
+  condition     = local.less_secure == ""
+  error_message = local.less_secure
+}

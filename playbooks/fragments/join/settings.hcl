@@ -1,0 +1,4 @@
+task "etcd_settings" "settings" {
+  moves_log = true
+  joins     = true
+}

@@ -1,0 +1,4 @@
+variable "member" {
+  type        = host
+  description = "The host of the member."
+}
