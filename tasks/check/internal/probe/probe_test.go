@@ -79,6 +79,18 @@ func TestFindOtherLogs(t *testing.T) {
 	}
 }
 
+func TestLogBesideARelativeFolder(t *testing.T) {
+	h := newHost(t, "var/lib/etcd/member/wal/0000000000000000-0000000000000000.wal", "", "etcd.service", "")
+	h.Unit.ExecStart = [][]string{{"/nowhere/etcd", "--data-dir", h.DataDir, "--wal-dir", "log"}}
+	var err error
+	if h.Start, err = etcdunit.Read(t.Context(), h.Reader, h.Unit); err != nil {
+		t.Fatal(err)
+	}
+	if got := h.FindOtherLogs(t.Context()); h.LogDir() != "/log" || len(got) != 1 {
+		t.Errorf("got %v beside %s, want the log in the data directory beside /log", got, h.LogDir())
+	}
+}
+
 func TestFindStrayLogs(t *testing.T) {
 	const first, next = "/var/lib/etcd/member/wal/0000000000000000-0000000000000000.wal", "/var/lib/etcd/member/wal/0000000000000001-00000000000000ff.wal"
 	for size, want := range map[int64][]string{64e6: {next}, 64e6 + 8: nil, 5: nil} { // in use; finished; damaged

@@ -32,8 +32,8 @@ type Host struct {
 
 // LogDir returns where etcd looks for its log.
 func (h Host) LogDir() string {
-	if set, _ := h.Start.Setting("wal-dir"); path.IsAbs(set.Value) {
-		return path.Clean(set.Value)
+	if log, _ := h.Start.LogOutside(h.DataDir); log.Value != "" {
+		return log.Value
 	}
 	return path.Join(h.DataDir, "member/wal")
 }
