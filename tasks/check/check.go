@@ -177,6 +177,10 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	early.members = examined.Cluster.Members
 	served := early.classify()
 	doubted := early.hasOtherBackup() || slices.ContainsFunc(served.Machines, served.IsAhead)
+	for i := range hosts {
+		m := examined.Cluster.OnHost(hosts[i].Host)
+		hosts[i].details().isApart = m != nil && len(early.apartFrom(*m)) > 0
+	}
 	gatherEvidence(ctx, look, examined.Cluster, hosts, doubted, o)
 	breakTie(examined, hosts, func(m world.Member, revision int64) (uint32, error) {
 		return etcd.SumKeys(ctx, look, m.Endpoint, revision)

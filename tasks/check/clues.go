@@ -21,7 +21,8 @@ import (
 type probed struct {
 	logDir    string
 	unmounted probe.Mount
-	setup     probe.Setup // read if any host has no member that serves
+	isApart   bool        // its member has no connection to another one
+	setup     probe.Setup // read if any host is so, or has no member that serves
 
 	// The rest is read only on those hosts, and if the backups do not fit the cluster.
 	history                probe.History
@@ -49,12 +50,12 @@ func (h *HostFacts) readClues(ctx context.Context, r conn.Reader, spec engine.Ho
 	}
 	var reading sync.WaitGroup
 	defer reading.Wait()
-	if reading.Go(func() { d.setup = p.ReadSetup(ctx) }); !suspect {
+	if reading.Go(func() { d.setup = p.ReadSetup(ctx) }); !suspect && !d.isApart {
 		return
 	}
 	reading.Go(func() { d.history, d.brokenCommand = p.ReadHistory(ctx), p.FindBrokenCommand(ctx) })
 	reading.Go(func() { d.mayDial = mayDial(ctx, r, spec.Member.PeerURLs) })
-	if h.DataDir == "" {
+	if h.DataDir == "" || !suspect {
 		return
 	}
 	reading.Go(func() { d.failedTrial = p.TryUnit(ctx) })

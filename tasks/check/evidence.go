@@ -49,7 +49,7 @@ func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, host
 		m := c.OnHost(h.Host)
 		return !c.Known || m == nil || m.Health != world.Healthy
 	}
-	compares := slices.ContainsFunc(hosts, isDown)
+	compares := slices.ContainsFunc(hosts, func(h HostFacts) bool { return isDown(h) || h.details().isApart })
 	for i := range hosts {
 		h := &hosts[i]
 		m, serves := c.OnHost(h.Host), !isDown(*h)

@@ -97,7 +97,8 @@ func (j *judge) judgePeers() {
 	} else if tried {
 		need, cure = NeedSettings, "Their hosts do reach %s. Look at the unit, the environment and the log of etcd."
 	}
-	j.add(level, "peers-apart", j.names(about), cause, fmt.Sprintf(cure, list(urls))).require(need, hosts...)
+	f := j.add(level, "peers-apart", j.names(about), cause, fmt.Sprintf(cure, list(urls))).require(need, hosts...)
+	f.Clues = j.listClues(lists.Filter(suspects, func(m world.Member) bool { return m.Health == world.Healthy })...) // the others have a finding
 }
 
 // hasCertificateFault reports whether a finding on certificates says why the member refuses others, or is refused.

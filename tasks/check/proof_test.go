@@ -133,6 +133,17 @@ func TestClues(t *testing.T) {
 	}
 }
 
+func TestCluesOfMembersApart(t *testing.T) {
+	f := healthy(3)
+	f.connect("23", "1", "1")
+	f.Hosts[0].details().setup = probe.Setup{}
+	f.Hosts[1].details().setup = probe.Setup{"$HTTP_PROXY": {Value: "x", Text: "the variable HTTP_PROXY"}}
+	const want = "On b, unlike on the hosts that serve, etcd has the variable HTTP_PROXY."
+	if got := Judge(f).Findings[0].Clues; !slices.Contains(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestCluesWithoutQuorum(t *testing.T) {
 	f := withData(3)
 	f.fail(1)
