@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
@@ -100,7 +101,8 @@ func (j *judge) listClues(members ...world.Member) (clues []string) {
 		if h == nil || h.HeldBy != "" || h.Masked != "" || j.isExplained(m, h) {
 			continue
 		}
-		for _, clue := range h.describeClues(j.listGoodSetups(h)) {
+		good, where := j.listGoodSetups(h)
+		for _, clue := range h.describeClues(good, where, j.describeDown(m)) {
 			clues, hosts[clue] = lists.AppendNew(clues, clue), append(hosts[clue], h.Host)
 		}
 	}
@@ -116,7 +118,17 @@ func (j *judge) isExplained(m world.Member, h *HostFacts) bool {
 	return j.whyUnusable(m) != "" && j.doubts[h.Host] == nil
 }
 
-func (h *HostFacts) describeClues(good []probe.Setup, where string) (clues []string) {
+// namesSetting reports whether a cause has both the name and the place of a setting, which is NAME=VALUE in FILE:LINE.
+// One line may have several.
+func namesSetting(cause, setting string) bool {
+	name, _, _ := strings.Cut(setting, "=")
+	place := setting[strings.LastIndexByte(setting, ' ')+1:]
+	words := strings.FieldsFunc(strings.ReplaceAll(cause, ": ", " "), func(r rune) bool { return strings.ContainsRune(" =,;()", r) })
+	return slices.Contains(words, place) && slices.Contains(lists.Map(words, etcdflags.Name), etcdflags.Name(name))
+}
+
+// describeClues leaves out the settings that the cause names, and their files.
+func (h *HostFacts) describeClues(good []probe.Setup, where, cause string) (clues []string) {
 	const most = 8 // parts of one clue
 	add := func(intro string, parts ...string) {
 		if len(parts) > most {
@@ -136,9 +148,11 @@ func (h *HostFacts) describeClues(good []probe.Setup, where string) (clues []str
 	add("even the owner lacks rights to ", d.closedFiles...)
 	add("the unit names an environment file that does not exist: ", d.history.Missing...)
 	has, lacks := d.setup.Compare(good)
+	has = slices.DeleteFunc(has, func(setting string) bool { return namesSetting(cause, setting) })
 	add("unlike on the hosts "+where+", etcd has ", has...)
 	add("unlike on the hosts "+where+", etcd has no ", lacks...)
-	changed := lists.Map(d.history.Changed, func(file string) string {
+	unnamed := lists.Filter(d.history.Changed, func(file string) bool { return !strings.Contains(cause, " in "+file+":") })
+	changed := lists.Map(unnamed, func(file string) string {
 		if names := d.setup.ListFrom(file); len(names) > 0 && len(names) <= most/2 && len(good) == 0 {
 			return file + ", which sets " + strings.Join(names, ", ")
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // command writes a command of another program, so that a shell reads exactly these words.
@@ -105,6 +106,13 @@ func (j *judge) hostSpec(name string) *engine.HostSpec {
 	return nil
 }
 
+// connectionOf returns how a host is reached; zero if the inventory has none of that name.
+func (j *judge) connectionOf(host string) engine.Connection {
+	return ptr.Or(j.hostSpec(host), engine.HostSpec{}).Connection
+}
+
+func (j *judge) isSandbox(host string) bool { return j.connectionOf(host).Kind == "sandbox" }
+
 // onHost returns a command that runs a program on a host, as root if the inventory says
 // how to become that.
 func (j *judge) onHost(name string, words ...string) string {
@@ -113,7 +121,7 @@ func (j *judge) onHost(name string, words ...string) string {
 		return command(words...)
 	}
 	c := spec.Connection
-	if c.Kind == "sandbox" {
+	if j.isSandbox(name) {
 		for i := range words {
 			words[i] = strings.TrimPrefix(words[i], "/") // programs begin in the folder that is its root
 		}
@@ -141,7 +149,7 @@ func (j *judge) onHost(name string, words ...string) string {
 
 // inShellOn is onHost for a script, whose patterns only root may be able to expand.
 func (j *judge) inShellOn(name, script string) string {
-	if spec := j.hostSpec(name); spec != nil && spec.Connection.Kind == "ssh" {
+	if j.connectionOf(name).Kind == "ssh" {
 		script = `"` + script + `"` // the shell of the login reads it too
 	}
 	return j.onHost(name, "sh", "-c", script)
@@ -149,10 +157,10 @@ func (j *judge) inShellOn(name, script string) string {
 
 // logOn returns the command that shows the log of etcd on a host.
 func (j *judge) logOn(h *HostFacts) []string {
-	if spec := j.hostSpec(h.Host); spec != nil && spec.Connection.Kind == "sandbox" {
+	if j.isSandbox(h.Host) {
 		return nil
 	}
-	if h.Unit == engine.StaticPod {
+	if h.isPod() {
 		return []string{j.inShellOn(h.Host, "tail -n 50 /var/log/pods/kube-system_etcd-*/etcd/*.log"), j.onHost(h.Host, "journalctl", "-u", "kubelet", "-n", "50", "--no-pager")}
 	}
 	unit := cmp.Or(map[string]string{"kubeadm": "kubelet", "k3s": "k3s", "rke2": "rke2-server"}[h.Manager], h.Unit)
@@ -165,5 +173,5 @@ func (j *judge) logOn(h *HostFacts) []string {
 
 // sandbox returns a command for a host of a sandbox.
 func (j *judge) sandbox(do, host string) string {
-	return advice.Command("sandbox", do, host, "--dir", filepath.Clean(j.hostSpec(host).Connection.Dir))
+	return advice.Command("sandbox", do, host, "--dir", filepath.Clean(j.connectionOf(host).Dir))
 }

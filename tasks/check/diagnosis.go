@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
@@ -37,15 +36,17 @@ func (j *judge) findObstacle(h *HostFacts) *obstacle {
 	}
 	e := h.evidence()
 	switch {
+	case h.Why != "" && j.connectionOf(h.Host).Kind == "none":
+		return &obstacle{need: NeedHost, cure: "Look whether its host and etcd run. With a connection in the inventory, the check looks for the cause there."}
 	case h.Why != "":
 		o := &obstacle{need: NeedHost, cure: "Start its host again, or correct its connection in the inventory."}
-		if spec := j.hostSpec(h.Host); spec != nil && spec.Connection.Kind == "sandbox" {
+		if j.isSandbox(h.Host) {
 			o.commands = []string{j.sandbox("start", h.Host)}
 		}
 		return o
 	case h.seen().Unowned && (h.State == "" || j.Cluster.OnHost(h.Host) == nil || j.Cluster.OnHost(h.Host).Version == ""):
 		return &obstacle{need: NeedSettings, why: h.seen().DescribeUnowned(), cure: "No playbook can stop or start that process. End it, or correct the unit in the inventory."}
-	case h.State == "" && h.Unit == engine.StaticPod:
+	case h.State == "" && h.isPod():
 		return &obstacle{need: NeedProgram, cure: "If the cluster still lists its member, remove that first. " + j.manager().OwnWay(etcdunit.AddNode)}
 	case len(h.pod().Rivals) > 0:
 		return &obstacle{need: NeedSettings, why: "its pod has a second manifest", cure: "Move that away first.", elsewhere: true}

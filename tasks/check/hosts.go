@@ -121,7 +121,7 @@ func (h *HostFacts) describe() string {
 			state = "fails soon after each start"
 		}
 		text = h.Unit + " " + cmp.Or(state, "is "+h.State)
-		if h.Unit == engine.StaticPod && h.State == "inactive" {
+		if h.isPod() && h.State == "inactive" {
 			text += ": " + cmp.Or(h.describeParked(), "kubelet does not run")
 		}
 		switch {
@@ -307,7 +307,7 @@ func (h *HostFacts) readUnit(ctx context.Context, r conn.Reader, seen *inspect.H
 	if strings.HasPrefix(u.UnitFileState, "masked") {
 		h.Masked = u.UnitFileState
 	}
-	h.AtBoot = !seen.NoUnit && u.UnitFileState != "disabled" && h.Masked == "" && u.LoadState != "masked"
+	h.AtBoot = seen.StartsAtBoot()
 	h.HeldBy, err = systemd.MaskedBy(ctx, r, u)
 	return err
 }
@@ -321,7 +321,7 @@ func (h *HostFacts) setStart(start etcdunit.Start) {
 	state, unclear := start.Setting("initial-cluster-state")
 	if unclear == "" && state.Value == "new" {
 		h.NewCluster = state.String()
-	} else if unclear == "" && state.Value == "" && h.Unit == engine.StaticPod {
+	} else if unclear == "" && state.Value == "" && h.isPod() {
 		h.NewCluster = "no --initial-cluster-state in " + h.pod().File
 	}
 	initial, _ := start.Setting("initial-cluster")

@@ -3,11 +3,10 @@ package check
 import (
 	"fmt"
 	"slices"
-	"strings"
 
-	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // minFree is the space that a host with a member should have: room for a few files of
@@ -56,10 +55,10 @@ func (j *judge) judgeHosts() {
 		j.judgeUnread(unread[why], why)
 	}
 	if len(disabled) > 0 {
-		unit := strings.Replace(j.Client.Unit, engine.StaticPod, "kubelet.service", 1)
+		unit := etcdunit.TraitsOf(j.Client.Unit).Service
 		j.add(Warning, "not-at-boot", j.names(disabled), fmt.Sprintf("After a boot, etcd does not start on %s: %s is not enabled.", j.names(disabled), unit), "Enable it.").offer(j.startMembers(disabled...))
 	}
-	if j.Client.Unit == engine.StaticPod {
+	if etcdunit.TraitsOf(j.Client.Unit).IsManaged {
 		j.judgeFoundingPods()
 	} else {
 		j.judgeInitialState()
@@ -111,7 +110,7 @@ func (h *HostFacts) describeLoss() string {
 	if p := h.seen().Process; p != nil && p.Database.Inode != 0 {
 		return h.seen().Lost
 	}
-	if h.NoData && h.State == "active" && h.start != nil && (!h.start.InContainer() || h.Unit == engine.StaticPod) && h.otherDataDir == "" {
+	if h.NoData && h.State == "active" && h.start != nil && (!h.start.InContainer() || h.isPod()) && h.otherDataDir == "" {
 		return h.DataDir + " has no data any more"
 	}
 	return ""

@@ -4,13 +4,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // manager returns the tool that runs the cluster; its name is "" if there is none.
 func (j *judge) manager() etcdunit.Manager {
-	if j.Client.Unit == engine.StaticPod {
+	if etcdunit.TraitsOf(j.Client.Unit).IsManaged {
 		return etcdunit.Manager{Name: "kubeadm"}
 	}
 	if i := slices.IndexFunc(j.Hosts, func(h HostFacts) bool { return h.Manager != "" }); i >= 0 {

@@ -205,7 +205,7 @@ func (j *judge) adviseBlocked(f *Finding, v recovery.Voters, obstacles []*HostFa
 func (j *judge) adviseRecovery(f *Finding, steps []recovery.Step) {
 	restore := j.etcdplay("plan", "restore-v3", "--var", "snapshot=/PATH")
 	switch {
-	case j.manager().OwnWay(etcdunit.Recover) != "" && j.Client.Unit != engine.StaticPod:
+	case j.manager().OwnWay(etcdunit.Recover) != "" && etcdunit.TraitsOf(j.Client.Unit).IsUnit:
 		f.Cure = "Too few members have their data for a quorum." + j.adviseManagedRecovery()
 	case j.Client.API == 2:
 		f.Cure, f.Commands = "Too few members have their data for a quorum. Continue with the data of one of them.", j.etcdplay("plan", "force-new-cluster-v2", "--var", "survivor=HOST")

@@ -7,8 +7,12 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/staticpod"
 )
+
+// isPod reports whether the inventory names a static pod for the host, and not a unit.
+func (h *HostFacts) isPod() bool { return !etcdunit.TraitsOf(h.Unit).IsUnit }
 
 // pod returns the files of the host's static pod; zero if it has none.
 func (h *HostFacts) pod() staticpod.Pod {

@@ -58,9 +58,9 @@ func (j *judge) judgeLockedOut() {
 		f.Clues = j.listClues(m)
 		if o := j.findObstacle(h); o != nil {
 			f.require(o.need, h.Host).Cure, f.Commands = o.cure, o.commands
-		} else if len(j.listSteps(machine, recovery.Start)) > 0 && h.Masked+h.HeldBy == "" && h.Unit != engine.StaticPod {
+		} else if len(j.listSteps(machine, recovery.Start)) > 0 && h.Masked+h.HeldBy == "" && !h.isPod() {
 			f.Cure, f.Commands = "Start it by hand, since playbooks need the login.", []string{j.onHost(h.Host, "systemctl", "restart", h.Unit)}
-			if j.hostSpec(h.Host).Connection.Kind == "sandbox" { // which has no systemctl
+			if j.isSandbox(h.Host) { // which has no systemctl
 				f.Commands = []string{j.sandbox("stop", h.Host), j.sandbox("start", h.Host)}
 			}
 		}

@@ -230,3 +230,26 @@ func TestUntriedUnit(t *testing.T) {
 		}
 	}
 }
+
+func TestCluesRepeatNoCause(t *testing.T) {
+	f := withData(3)
+	f.fail(1)
+	const named, other = "ETCD_LOG_LEVEL=loud in /etc/default/etcd:3", "ETCD_METRICS=basic in /etc/default/etcd:3"
+	f.Hosts[1].Evidence.Settings = []string{"etcd refuses " + named + ": write one of debug, info"}
+	f.Hosts[0].details().setup = probe.Setup{}
+	f.Hosts[1].details().setup = probe.Setup{"--log-level": {Value: "loud", Text: named}, "--metrics": {Value: "basic", Text: other}}
+	f.Hosts[1].details().history = probe.History{Served: now, Changed: []string{"/etc/default/etcd", "/x.conf"}}
+	want := []string{"On b, unlike on the hosts that serve, etcd has " + other + ".", "On b, this has changed since etcd last began to serve: /x.conf."}
+	if got := Judge(f).Findings[0]; !slices.Equal(got.Clues, want) || !strings.Contains(got.Cause, named) {
+		t.Errorf("got %q after %q, want %q", got.Clues, got.Cause, want)
+	}
+}
+
+func TestDownWithoutConnection(t *testing.T) {
+	f := withData(3)
+	f.fail(1)
+	f.InventoryHosts[1].Connection.Kind, f.Hosts[1] = "none", HostFacts{Host: "b", Why: "etcdplay does not log in there"}
+	if got, want := Judge(f).Findings[0].Cure, "Look whether its host and etcd run."; !strings.HasPrefix(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

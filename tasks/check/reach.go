@@ -161,7 +161,7 @@ func findDetours(look engine.Look, c world.Cluster, hosts []HostFacts) (_ engine
 		_, urls := seen.Now.AdvertisedURLs()
 		set, _ := seen.Now.Setting("listen-client-urls")
 		listeners := inspect.ParseListeners(cmp.Or(set.Value, "http://localhost:2379"))
-		if seen.Process == nil || seen.Process.Contained && hosts[i].Unit != engine.StaticPod || m != nil && (m.Version != "" || m.Refused) || m == nil && c.Known ||
+		if seen.Process == nil || seen.Process.Contained && !hosts[i].isPod() || m != nil && (m.Version != "" || m.Refused) || m == nil && c.Known ||
 			len(listeners) == 0 || !slices.Contains(seen.Process.Listeners, listeners[0]) && !listeners[0].Addr().IsUnspecified() {
 			continue
 		}

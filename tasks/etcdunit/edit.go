@@ -150,10 +150,11 @@ func (c *Configuration) IsMasked() bool { return IsMasked(c.systemd) }
 // IsPlanned reports whether a plan changes the unit file or a drop-in.
 func (c *Configuration) IsPlanned() bool { return c.systemd.Planned }
 
-// StartsAtBoot reports whether the host starts the unit at each boot. A unit without section
-// [Install] is left to whatever starts it.
+// StartsAtBoot is that of Host. A mask of systemctl hides whether the unit is enabled, and nobody can enable it
+// meanwhile, so such a unit counts as starting once it is unmasked.
 func (c *Configuration) StartsAtBoot() bool {
-	return c.systemd.UnitFileState != "disabled" && c.systemd.FragmentPath != ""
+	h := Host{Unit: c.systemd, NoUnit: c.systemd.FragmentPath == ""}
+	return h.StartsAtBoot() || !h.NoUnit && strings.HasPrefix(h.Unit.UnitFileState, "masked")
 }
 
 // Start returns what etcd would start with after the edits.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"time"
 
@@ -112,4 +113,10 @@ func (h Host) value(flag string) string {
 func (h Host) isOwnUnit() bool {
 	return h.Process != nil && h.Unit.Name != "rc-local.service" && h.Unit.UnitFileState != "transient" &&
 		(h.Process.PID == h.Unit.MainPID || h.Next.etcdProgram() != "")
+}
+
+// StartsAtBoot reports whether the host starts the unit at each boot. A unit without section [Install] is left to
+// whatever starts it. The mask of a run does not count, since that run removes it.
+func (h Host) StartsAtBoot() bool {
+	return !h.NoUnit && h.Unit.UnitFileState != "disabled" && !strings.HasPrefix(h.Unit.UnitFileState, "masked") && h.Unit.LoadState != "masked"
 }

@@ -81,7 +81,7 @@ func observeSettings(ctx context.Context, l engine.Look, a settingsArgs) (st set
 	case h.WhyUncontrolled() != "":
 		st.addProblem("%s", h.WhyUncontrolled())
 	}
-	if st.AtBoot = !h.NoUnit && h.Unit.UnitFileState != "disabled"; h.Unread != nil || len(h.Next.Argv) == 0 {
+	if st.AtBoot = h.StartsAtBoot(); h.Unread != nil || len(h.Next.Argv) == 0 {
 		return st, h.Unread
 	}
 	etcdunit.ElectionsOf(l).Note(h.Next)
