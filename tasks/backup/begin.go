@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/size"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 // Begin makes room for the snapshot of a backup.
@@ -84,15 +85,7 @@ func applyBegin(_ context.Context, _ engine.Hands, _ beginArgs, s beginState) (b
 
 func settleBegin(ctx context.Context, l engine.Look, a beginArgs, _ beginState) (engine.Settlement, beginResults, error) {
 	s, err := observeBegin(ctx, l, a)
-	switch {
-	case err != nil:
-		return "", beginResults{}, err
-	case s.Exists && len(s.Removes) == 0:
-		return engine.Done, s.results(), nil
-	case s.Exists:
-		return engine.Partial, beginResults{}, nil
-	}
-	return engine.NotDone, beginResults{}, nil
+	return plans.Settlement(s.Exists && len(s.Removes) == 0, s.Exists), s.results(), err
 }
 
 func verifyBegin(_ context.Context, _ engine.Look, _ beginArgs, r beginResults) error {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/size"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 // Done removes the snapshots of backups that are stored.
@@ -61,13 +62,7 @@ func applyDone(_ context.Context, _ engine.Hands, _ doneArgs, s doneState) (done
 
 func settleDone(ctx context.Context, l engine.Look, a doneArgs, _ doneState) (engine.Settlement, doneResults, error) {
 	s, err := observeDone(ctx, l, a)
-	switch {
-	case err != nil:
-		return "", doneResults{}, err
-	case len(s.Left) > 0:
-		return engine.Partial, doneResults{}, nil
-	}
-	return engine.Done, doneResults{Changed: true}, nil
+	return plans.Settlement(len(s.Left) == 0, true), doneResults{Changed: true}, err
 }
 
 func verifyDone(ctx context.Context, l engine.Look, a doneArgs, _ doneResults) error {

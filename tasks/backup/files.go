@@ -15,7 +15,6 @@ import (
 	"filippo.io/age"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/tasks/backup/store"
 )
 
 // Files of hosts are a tar archive in a skippable frame of zstd, before the snapshot and inside the
@@ -60,20 +59,17 @@ func ExtractFiles(ctx context.Context, l engine.Look, p engine.BackupPlace, b Ba
 	if err != nil {
 		return err
 	}
-	r, err := store.Open(ctx, l, p)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	object, err := r.Read(ctx, b.Cluster+"/"+b.File)
-	if err != nil {
-		return err
-	}
-	defer object.Close()
-	in, err := age.Decrypt(object, keys...)
-	if err != nil {
-		return explainKeys(err, b, unread)
-	}
+	return readObject(ctx, l, p, b, func(object io.Reader) error {
+		in, err := age.Decrypt(object, keys...)
+		if err != nil {
+			return explainKeys(err, b, unread)
+		}
+		return extractFrame(in, b, dir)
+	})
+}
+
+// extractFrame is ExtractFiles for the decrypted object.
+func extractFrame(in io.Reader, b Backup, dir string) error {
 	var header struct{ Magic, Size uint32 }
 	if err := binary.Read(in, binary.LittleEndian, &header); err != nil {
 		return fmt.Errorf("%s cannot be read: %w", b.File, err)

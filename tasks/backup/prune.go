@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/backup/store"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 // Prune removes old backups from a place.
@@ -64,11 +65,7 @@ func (x expired) detail() engine.Detail {
 }
 
 func (s pruneState) results() pruneResults {
-	r := pruneResults{Removed: []string{}, Kept: s.Kept}
-	for _, x := range s.Expired {
-		r.Removed = append(r.Removed, x.Name)
-	}
-	return r
+	return pruneResults{Removed: lists.Map(s.Expired, func(x expired) string { return x.Name }), Kept: s.Kept}
 }
 
 func observePrune(ctx context.Context, l engine.Look, a pruneArgs) (s pruneState, err error) {
@@ -93,7 +90,7 @@ func observePrune(ctx context.Context, l engine.Look, a pruneArgs) (s pruneState
 	if p.Keep == (engine.BackupKeep{}) {
 		return s, nil
 	}
-	files, err := listFiles(ctx, l, p)
+	files, err := listFiles(ctx, l, a.Place)
 	s.Leftovers = lists.Map(findLeftovers(files, files, l.Cluster.Name, stored), func(f store.File) string { return f.Name })
 	return s, err
 }
@@ -110,7 +107,11 @@ func imagineBackup(name string, all []Backup) Backup {
 }
 
 // listFiles lists the folder of the cluster in a place.
-func listFiles(ctx context.Context, l engine.Look, p engine.BackupPlace) ([]store.File, error) {
+func listFiles(ctx context.Context, l engine.Look, place string) ([]store.File, error) {
+	p, err := findPlace(l.Cluster, place)
+	if err != nil {
+		return nil, err
+	}
 	r, err := store.Open(ctx, l, p)
 	if err != nil {
 		return nil, err
@@ -166,9 +167,7 @@ func planPrune(p engine.Planning, a pruneArgs, s pruneState) (engine.Planned, pr
 		planned.Summary = fmt.Sprintf("%s: delete %s", a.Place, strings.Join(what, " and "))
 		planned.Action = engine.Action{Do: "delete old backups in", Whom: a.Place}
 	}
-	for _, x := range s.Expired {
-		planned.Details = append(planned.Details, x.detail())
-	}
+	planned.Details = lists.Map(s.Expired, expired.detail)
 	for _, name := range s.Leftovers {
 		planned.Details = append(planned.Details, engine.Detail{Name: path.Base(name), Value: "has no record"})
 	}
@@ -246,15 +245,7 @@ func removeLeftovers(ctx context.Context, w store.Writer, folder, stored string)
 func settlePrune(ctx context.Context, l engine.Look, a pruneArgs, before pruneState) (engine.Settlement, pruneResults, error) {
 	r := before.results()
 	left, err := findRecords(ctx, l, a, r.Removed)
-	switch {
-	case err != nil:
-		return "", pruneResults{}, err
-	case len(left) == 0:
-		return engine.Done, r, nil
-	case len(left) < len(r.Removed):
-		return engine.Partial, pruneResults{}, nil
-	}
-	return engine.NotDone, pruneResults{}, nil
+	return plans.Settlement(len(left) == 0, len(left) < len(r.Removed)), r, err
 }
 
 func verifyPrune(ctx context.Context, l engine.Look, a pruneArgs, r pruneResults) error {
@@ -272,11 +263,7 @@ func verifyPrune(ctx context.Context, l engine.Look, a pruneArgs, r pruneResults
 
 // findRecords returns those of the names that are backups of the place.
 func findRecords(ctx context.Context, l engine.Look, a pruneArgs, names []string) ([]string, error) {
-	p, err := findPlace(l.Cluster, a.Place)
-	if err != nil {
-		return nil, err
-	}
-	files, err := listFiles(ctx, l, p)
+	files, err := listFiles(ctx, l, a.Place)
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		return !slices.ContainsFunc(files, func(f store.File) bool { return f.Name == recordName(l.Cluster.Name, name) })
 	}), err

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup/store"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 // Remove removes backups from a place, without a new one.
@@ -121,21 +122,14 @@ func (a removeArgs) findLast(all []Backup, now time.Time) *Backup {
 
 // isIntact reports whether the object of a backup can be read, and has the checksum in its record.
 func isIntact(ctx context.Context, l engine.Look, p engine.BackupPlace, b Backup) (bool, error) {
-	r, err := store.Open(ctx, l, p)
-	if err != nil {
-		return false, err
-	}
-	defer r.Close()
-	object, err := r.Read(ctx, b.Cluster+"/"+b.File)
+	read := newCounter()
+	err := readObject(ctx, l, p, b, func(object io.Reader) error {
+		_, err := io.Copy(read, object)
+		return err
+	})
 	if errors.Is(err, store.ErrArchived) {
 		return false, nil
 	}
-	if err != nil {
-		return false, err
-	}
-	defer object.Close()
-	read := newCounter()
-	_, err = io.Copy(read, object)
 	return read.sum() == b.Object, err
 }
 
@@ -216,15 +210,7 @@ func applyRemove(ctx context.Context, h engine.Hands, a removeArgs, s removeStat
 func settleRemove(ctx context.Context, l engine.Look, a removeArgs, before removeState) (engine.Settlement, removeResults, error) {
 	r := before.results()
 	left, err := findUnremoved(ctx, l, a.Place, r.Removed)
-	switch {
-	case err != nil:
-		return "", removeResults{}, err
-	case len(left) == 0:
-		return engine.Done, r, nil
-	case len(left) < len(r.Removed):
-		return engine.Partial, removeResults{}, nil
-	}
-	return engine.NotDone, removeResults{}, nil
+	return plans.Settlement(len(left) == 0, len(left) < len(r.Removed)), r, err
 }
 
 func verifyRemove(ctx context.Context, l engine.Look, a removeArgs, r removeResults) error {
@@ -237,11 +223,7 @@ func verifyRemove(ctx context.Context, l engine.Look, a removeArgs, r removeResu
 
 // findUnremoved returns those of the names of which a place has a record or an object.
 func findUnremoved(ctx context.Context, l engine.Look, place string, names []string) ([]string, error) {
-	p, err := findPlace(l.Cluster, place)
-	if err != nil {
-		return nil, err
-	}
-	files, err := listFiles(ctx, l, p)
+	files, err := listFiles(ctx, l, place)
 	has := map[string]bool{}
 	for _, f := range files {
 		if m := filePattern.FindStringSubmatch(strings.TrimPrefix(f.Name, l.Cluster.Name+"/")); m != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
@@ -189,14 +190,10 @@ func planStore(p engine.Planning, a storeArgs, s storeState) (engine.Planned, st
 	default:
 		planned.Summary = fmt.Sprintf("%s: %s/%s, %s", a.Place, p.Cluster.Name, p.RunID, describeEncryption(place.Recipients))
 		planned.Action = engine.Action{Do: "store a backup in", Whom: a.Place}
-		warning := ""
 		if len(place.Recipients) == 0 {
-			warning = "whoever can read this place can read all data of etcd, including secrets; add recipients to the inventory's backup block to encrypt backups"
+			planned.Details = []engine.Detail{{Name: "warning", Value: "whoever can read this place can read all data of etcd, including secrets; add recipients to the inventory's backup block to encrypt backups"}}
 		} else if s.Unreadable {
-			warning = "no key in identity_files can decrypt this backup; make sure that you have the private key for one of the recipients, and add its file"
-		}
-		if warning != "" {
-			planned.Details = []engine.Detail{{Name: "warning", Value: warning}}
+			planned.Details = []engine.Detail{{Name: "warning", Value: "no key in identity_files can decrypt this backup; make sure that you have the private key for one of the recipients, and add its file"}}
 		}
 	}
 	if place.KubernetesFiles || p.Unknown["place"] {
@@ -217,7 +214,7 @@ func describeEncryption(recipients []string) string {
 
 func guardStore(_ string, a storeArgs, s storeState, _ *world.World) (v world.Verdict) {
 	check := func(id string, holds bool, help, format string, args ...any) {
-		v.Checks = append(v.Checks, world.Check{ID: id, Holds: holds, Text: fmt.Sprintf(format, args...), Help: help})
+		v.Checks = append(v.Checks, plans.Check(id, holds, help, format, args...))
 	}
 	if s.Unusable != "" {
 		check("place-is-usable", false, "", "no backup can be stored in %s: %s", a.Place, s.Unusable)

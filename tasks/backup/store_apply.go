@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/backup/store"
 )
 
@@ -47,10 +48,8 @@ func applyStore(ctx context.Context, h engine.Hands, a storeArgs, s storeState) 
 		return storeResults{}, engine.Definite(err)
 	}
 	text = append(text, '\n')
-	sum := newCounter()
-	_, _ = sum.Write(text) // it never fails
 	err = w.Write(ctx, recordName(r.Cluster, r.Name), store.Content{
-		From: bytes.NewReader(text), Size: int64(len(text)), SHA256: sum.sum().SHA256, Progress: func(int64) {},
+		From: bytes.NewReader(text), Size: int64(len(text)), SHA256: conn.HashText(string(text)), Progress: func(int64) {},
 	})
 	if err != nil {
 		return storeResults{}, err

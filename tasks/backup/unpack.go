@@ -30,6 +30,16 @@ func Unpack(ctx context.Context, l engine.Look, p engine.BackupPlace, b Backup, 
 	if err != nil {
 		return err
 	}
+	return readObject(ctx, l, p, b, func(object io.Reader) error {
+		return writeAtomically(path, func(to io.Writer) error {
+			in := newSource(ctx, object, func(read int64) { l.Progress(read, b.Object.Size) })
+			return explainKeys(unpackTo(to, in, keys, b.Record), b, unread)
+		})
+	})
+}
+
+// readObject calls read with the stored object of a backup.
+func readObject(ctx context.Context, l engine.Look, p engine.BackupPlace, b Backup, read func(io.Reader) error) error {
 	r, err := store.Open(ctx, l, p)
 	if err != nil {
 		return err
@@ -40,10 +50,7 @@ func Unpack(ctx context.Context, l engine.Look, p engine.BackupPlace, b Backup, 
 		return err
 	}
 	defer object.Close()
-	return writeAtomically(path, func(to io.Writer) error {
-		in := newSource(ctx, object, func(read int64) { l.Progress(read, b.Object.Size) })
-		return explainKeys(unpackTo(to, in, keys, b.Record), b, unread)
-	})
+	return read(object)
 }
 
 // explainKeys returns err, or what to do if it says that no key decrypts the backup. unread is that of

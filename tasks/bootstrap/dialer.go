@@ -16,15 +16,18 @@ import (
 // dialer connects to an address, from a host or from this machine.
 type dialer func(ctx context.Context, addr string) (net.Conn, error)
 
-// checkListening is nil if something accepts connections at the address.
-func (dial dialer) checkListening(ctx context.Context, addr string) error {
+// checkListening returns the address of a URL, and an error unless something accepts connections there.
+func (dial dialer) checkListening(ctx context.Context, u string) (addr string, err error) {
+	if addr, err = dialAddr(u); err != nil {
+		return "", err
+	}
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	c, err := dial(ctx, addr)
 	if err != nil {
-		return err
+		return "", err
 	}
-	return c.Close()
+	return addr, c.Close()
 }
 
 // httpClient is an HTTP client that connects through dial. It accepts any certificate,
@@ -41,10 +44,7 @@ func (dial dialer) httpClient() *http.Client {
 // "is a member of cluster …" if etcd reports that at its peer port. The words are "" if
 // nothing listens; the error then says why.
 func (dial dialer) describeListener(ctx context.Context, u string) (words, clusterID string, err error) {
-	addr, err := dialAddr(u)
-	if err == nil {
-		err = dial.checkListening(ctx, addr)
-	}
+	addr, err := dial.checkListening(ctx, u)
 	if err != nil {
 		return "", "", err
 	}

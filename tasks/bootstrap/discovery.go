@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -54,12 +55,7 @@ type discoveryState struct {
 }
 
 func checkDiscovery(a DiscoveryArgs) error {
-	ways := 0
-	for _, given := range []bool{len(a.Endpoints) > 0, a.Service != nil, a.URL != nil} {
-		if given {
-			ways++
-		}
-	}
+	ways := len(lists.Without([]bool{len(a.Endpoints) > 0, a.Service != nil, a.URL != nil}, false))
 	switch {
 	case a.API != 2 && a.API != 3:
 		return &engine.ArgError{Arg: "api", Text: fmt.Sprintf("There is no discovery with API %d. Write 2 for etcd up to 3.5, 3 for 3.6 and later.", a.API)}
@@ -86,10 +82,7 @@ func checkDiscovery(a DiscoveryArgs) error {
 func observeDiscovery(ctx context.Context, l engine.Look, a DiscoveryArgs) (s discoveryState, err error) {
 	switch s.Token = a.givenToken(); {
 	case s.Token == "" && a.Service != nil:
-		addr, err := dialAddr(*a.Service)
-		if err == nil {
-			err = dialer(l.Host.Dial).checkListening(ctx, addr)
-		}
+		_, err := dialer(l.Host.Dial).checkListening(ctx, *a.Service)
 		return s, err // the service makes the token
 	case s.Token == "":
 		var b [8]byte

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
@@ -122,16 +123,8 @@ func listDataDir(ctx context.Context, h conn.Reader, dir string) ([]string, erro
 		return []string{"it is not a directory"}, nil
 	}
 	infos, err := h.ReadDir(ctx, dir)
-	if err != nil {
-		return nil, err
-	}
-	var names []string
-	for _, i := range infos {
-		if n := path.Base(i.Path); n != "lost+found" {
-			names = append(names, n)
-		}
-	}
-	return names, nil
+	names := lists.Map(infos, func(i conn.Info) string { return path.Base(i.Path) })
+	return lists.Without(names, "lost+found"), err
 }
 
 // checkAddresses tries the addresses at which the member will listen, and those that the
@@ -147,11 +140,7 @@ func (s *hostState) checkAddresses(ctx context.Context, h conn.Reader, a HostArg
 		}
 	}
 	for _, u := range a.Reaches {
-		addr, err := dialAddr(u)
-		if err == nil {
-			err = dialer(h.Dial).checkListening(ctx, addr)
-		}
-		if err != nil {
+		if _, err := dialer(h.Dial).checkListening(ctx, u); err != nil {
 			s.Unreached = append(s.Unreached, u)
 			s.addObstacle("the host cannot connect to %s: %v", u, err)
 		}

@@ -13,23 +13,23 @@ import (
 )
 
 func peersType() *engine.Type {
-	return engine.Define(engine.Spec[PeersArgs, peersState, PeersResults]{
+	return engine.Define(engine.Spec[PeersArgs, PeersResults, PeersResults]{
 		Name: "etcd_peers",
 		Doc: "Reports what answers at peer URLs, and the cluster of each member there. No answer is a result too, " +
 			"also from an unreachable host. If a host refuses the login, the task fails, because a member may run there.",
 		Effect: engine.Read, Where: engine.Controller, Retryable: true, Volatile: true, Usual: engine.Usual{Seconds: 0.2},
 		Observe: observePeers,
-		Report:  func(_ PeersArgs, s peersState) PeersResults { return PeersResults(s) },
-		Plan: func(p engine.Planning, a PeersArgs, s peersState) (engine.Planned, PeersResults) {
+		Report:  func(_ PeersArgs, s PeersResults) PeersResults { return s },
+		Plan: func(p engine.Planning, a PeersArgs, s PeersResults) (engine.Planned, PeersResults) {
 			switch {
 			case !p.Observed:
 				return engine.Planned{Summary: "what answers at the peer URLs"}, PeersResults{}
 			case len(a.URLs) == 0:
-				return engine.Planned{Summary: "no other host to check"}, PeersResults(s)
+				return engine.Planned{Summary: "no other host to check"}, s
 			case len(s.Answering) == 0:
-				return engine.Planned{Summary: fmt.Sprintf("no answer at %d peer URLs", len(a.URLs))}, PeersResults(s)
+				return engine.Planned{Summary: fmt.Sprintf("no answer at %d peer URLs", len(a.URLs))}, s
 			}
-			return engine.Planned{Summary: strings.Join(s.Answering, ", ")}, PeersResults(s)
+			return engine.Planned{Summary: strings.Join(s.Answering, ", ")}, s
 		},
 	})
 }
@@ -45,13 +45,8 @@ type PeersResults struct {
 	Clusters  []string `play:"clusters" doc:"The IDs of the clusters whose members answer there, hex."`
 }
 
-type peersState struct {
-	Answering []string `json:"answering"`
-	Clusters  []string `json:"clusters"`
-}
-
-func observePeers(ctx context.Context, l engine.Look, a PeersArgs) (peersState, error) {
-	s := peersState{}
+func observePeers(ctx context.Context, l engine.Look, a PeersArgs) (PeersResults, error) {
+	s := PeersResults{}
 	words, ids, errs := make([]string, len(a.URLs)), make([]string, len(a.URLs)), make([]error, len(a.URLs))
 	var wg sync.WaitGroup
 	for i, u := range a.URLs {

@@ -93,10 +93,8 @@ func observeSRV(ctx context.Context, l engine.Look, a SRVArgs) (s SRVResults, er
 	if len(s.URLs) == 0 {
 		against("there are no records _etcd-server%s._tcp.%s or _etcd-server-ssl%s._tcp.%s", suffix, a.Domain, suffix, a.Domain)
 	}
-	for _, u := range s.URLs {
-		if !slices.Contains(a.PeerURLs, u) {
-			against("the records contain %s, which is not a member's peer URL in the inventory", u)
-		}
+	for _, u := range lists.Without(s.URLs, a.PeerURLs...) {
+		against("the records contain %s, which is not a member's peer URL in the inventory", u)
 	}
 	for _, u := range a.PeerURLs {
 		if len(s.URLs) > 0 && !slices.Contains(s.URLs, u) {

@@ -19,9 +19,9 @@ const packageClientURL = "http://localhost:2379"
 // without any data. It is false if that cannot be determined.
 func servesUntouchedCluster(ctx context.Context, dial dialer, urls []string) bool {
 	return slices.ContainsFunc(urls, func(u string) bool {
-		addr, err := dialAddr(u)
+		addr, err := dial.checkListening(ctx, u)
 		// Where nothing listens, the client would try again until its timeout.
-		return err == nil && dial.checkListening(ctx, addr) == nil && isUntouchedCluster(ctx, dial, addr)
+		return err == nil && isUntouchedCluster(ctx, dial, addr)
 	})
 }
 

@@ -41,10 +41,7 @@ func authorityType() *engine.Type {
 		Apply: applyAuthority,
 		Settle: func(ctx context.Context, l engine.Look, a authorityArgs, _ authorityState) (engine.Settlement, authorityResults, error) {
 			s, err := observeAuthority(ctx, l, a)
-			if s.isDue() {
-				return engine.Partial, authorityResults{}, err
-			}
-			return engine.Done, authorityResults{Changed: true, Trusted: s.Trusted}, err
+			return plans.Settlement(!s.isDue(), true), authorityResults{Changed: true, Trusted: s.Trusted}, err
 		},
 		Verify: func(ctx context.Context, l engine.Look, a authorityArgs, _ authorityResults) error {
 			s, err := observeAuthority(ctx, l, a)

@@ -57,11 +57,9 @@ func observeHandshakes(ctx context.Context, l engine.Look, a handshakesArgs) (r 
 		r = y.compareRunning(ctx, l)
 	}
 	if a.Peers == nil {
-		for _, host := range l.Cluster.Members {
-			a.Peers = append(a.Peers, l.Cluster.PeerURLs[host]...)
-		}
+		a.Peers = lists.FlatMap(l.Cluster.Members, func(host string) []string { return l.Cluster.PeerURLs[host] })
 	}
-	peers := lists.Filter(pki.SecureURLs(a.Peers), func(u string) bool { return !slices.Contains(y.peerURLs, u) })
+	peers := lists.Without(pki.SecureURLs(a.Peers), y.peerURLs...)
 	keys := newKeyStore(l.Host, y.machine)
 	for _, w := range y.wanted {
 		var urls []string
@@ -69,7 +67,7 @@ func observeHandshakes(ctx context.Context, l engine.Look, a handshakesArgs) (r 
 			urls = peers
 		}
 		if w.has(pki.Client) || w.has(pki.Gateway) {
-			urls = slices.Concat(urls, lists.Filter(y.clientURLs, func(u string) bool { return !slices.Contains(r.Unreached, u) }))
+			urls = slices.Concat(urls, lists.Without(y.clientURLs, r.Unreached...))
 		}
 		own, file, err := loadPair(ctx, keys, y, w, a.Staged)
 		if errors.Is(err, pki.ErrNoKey) {

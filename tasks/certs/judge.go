@@ -61,7 +61,7 @@ func (s *staging) addSharedNames(ctx context.Context, l engine.Look, o *order) {
 	if o.CommonName == "" && o.old != nil || l.Dial == nil { // a renewal keeps the names
 		return
 	}
-	peers := slices.Concat(lists.Map(l.Cluster.Members, func(host string) []string { return l.Cluster.PeerURLs[host] })...)
+	peers := lists.FlatMap(l.Cluster.Members, func(host string) []string { return l.Cluster.PeerURLs[host] })
 	for i, urls := range [][]string{l.Cluster.Endpoints, peers} {
 		if o.has([]string{pki.Server, pki.Peer}[i]) {
 			o.shared = append(o.shared, pki.Caller{Dial: l.Dial}.FindSharedNames(ctx, urls)...)

@@ -3,6 +3,7 @@ package certs
 import (
 	"context"
 	"fmt"
+	"maps"
 	"path"
 	"path/filepath"
 	"slices"
@@ -44,11 +45,7 @@ func readLayout(ctx context.Context, l engine.Look) (y *layout, err error) {
 		return nil, err
 	}
 	files := lists.Map(y.wanted, func(w wanted) string { return w.CertFile })
-	for _, file := range y.authorities {
-		if file != "" {
-			files = append(files, file)
-		}
-	}
+	files = append(files, lists.Without(slices.Collect(maps.Values(y.authorities)), "")...)
 	if y.seen, y.machine, err = startfile.ReadFiles(ctx, l.Host, files...); err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
@@ -40,10 +41,7 @@ task "certificate_switch" "switched" {
 		Observe: observeSwitch, Plan: planSwitchTask, Apply: applySwitch,
 		Settle: func(ctx context.Context, l engine.Look, a switchArgs, _ switchState) (engine.Settlement, switchResults, error) {
 			s, err := observeSwitch(ctx, l, a)
-			if s.IsDue {
-				return engine.Partial, switchResults{}, err
-			}
-			return engine.Done, switchResults{Changed: true}, err
+			return plans.Settlement(!s.IsDue, true), switchResults{Changed: true}, err
 		},
 		Verify: func(ctx context.Context, l engine.Look, a switchArgs, _ switchResults) error {
 			s, err := observeSwitch(ctx, l, a)

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -21,27 +22,35 @@ func (n Naming) Command(words ...string) string {
 	return advice.Selection(n.Select).Command(words...)
 }
 
-// etcdplay returns a command of etcdplay that needs an inventory, after the one that
-// writes an inventory if none is in use.
+// etcdplay returns a command of etcdplay that needs an inventory; see afterInit.
 func (j *judge) etcdplay(words ...string) []string {
-	run := j.Command(words...)
+	return j.afterInit(j.Command(words...))
+}
+
+// afterInit returns the commands, after the one that writes an inventory if none is in use.
+func (j *judge) afterInit(commands ...string) []string {
 	if j.inventory() {
-		return []string{run}
+		return commands
 	}
-	return []string{j.initCommand(), run}
+	return append([]string{j.initCommand()}, commands...)
 }
 
 // upkeep returns a remedy that takes one member at a time out of service. A person chooses its time. If
 // the cluster needs all its voters, a variable says that the cluster may stop meanwhile.
 func (j *judge) upkeep(playbook string, vars ...string) Remedy {
-	if j.needsAll() {
-		vars = append(vars, "allow_downtime=true")
-	}
 	cost := costsNothing
 	if playbook == "free-space" {
 		cost = "Older revisions are dropped. Present keys stay."
 	}
-	return j.newRemedy(cost, playbook, vars...).leaveToPerson()
+	return j.newRemedy(cost, playbook, j.withDowntime(vars...)...).leaveToPerson()
+}
+
+// withDowntime adds that variable.
+func (j *judge) withDowntime(vars ...string) []string {
+	if j.needsAll() {
+		return append(vars, "allow_downtime=true")
+	}
+	return vars
 }
 
 // pause is a sentence for cures with such a command; "" if the cluster serves throughout.
@@ -98,12 +107,7 @@ func (j *judge) spare() string {
 
 // hostSpec returns the host of the inventory; nil if there is none of that name.
 func (j *judge) hostSpec(name string) *engine.HostSpec {
-	for i := range j.InventoryHosts {
-		if j.InventoryHosts[i].Name == name {
-			return &j.InventoryHosts[i]
-		}
-	}
-	return nil
+	return lists.Find(j.InventoryHosts, func(h engine.HostSpec) bool { return h.Name == name })
 }
 
 // connectionOf returns how a host is reached; zero if the inventory has none of that name.

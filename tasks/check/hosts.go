@@ -202,21 +202,15 @@ func describeUnread(host string, err error) string {
 func findLostSpares(ctx context.Context, look engine.Look, spares []engine.HostSpec) []string {
 	ctx, cancel := context.WithTimeout(ctx, hostTimeout/2)
 	defer cancel()
-	lost := make([]string, len(spares))
-	var all sync.WaitGroup
-	for i, spec := range spares {
-		all.Go(func() {
-			r, err := openHost(ctx, look, spec.Name)
-			if err == nil {
-				_, err = r.Stat(ctx, "/")
+	lost := lists.MapParallel(namesOf(spares), func(host string) string {
+		if r, err := openHost(ctx, look, host); err == nil {
+			if _, err := r.Stat(ctx, "/"); err == nil {
+				return ""
 			}
-			if err != nil {
-				lost[i] = spec.Name
-			}
-		})
-	}
-	all.Wait()
-	return lists.Filter(lost, func(name string) bool { return name != "" })
+		}
+		return host
+	})
+	return lists.Without(lost, "")
 }
 
 func openHost(ctx context.Context, look engine.Look, host string) (conn.Reader, error) {
@@ -324,6 +318,5 @@ func (h *HostFacts) setStart(start etcdunit.Start) {
 	} else if unclear == "" && state.Value == "" && h.isPod() {
 		h.NewCluster = "no --initial-cluster-state in " + h.pod().File
 	}
-	initial, _ := start.Setting("initial-cluster")
-	h.Alone = !strings.Contains(initial.Value, ",")
+	h.Alone = !strings.Contains(start.Value("initial-cluster"), ",")
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
@@ -118,10 +119,7 @@ func (j *judge) listStoredMembers() (members []world.Member) {
 	}
 	const silent = "it does not answer"
 	if best == nil {
-		for _, h := range j.Hosts {
-			members = append(members, world.Member{Name: h.Host, Host: h.Host, Why: silent})
-		}
-		return members
+		return lists.Map(j.Hosts, func(h HostFacts) world.Member { return world.Member{Name: h.Host, Host: h.Host, Why: silent} })
 	}
 	for _, stored := range best.Members {
 		m := world.Member{ID: stored.ID, Name: stored.Name, PeerURLs: stored.PeerURLs, Learner: !votes[stored.ID], Why: silent}

@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 )
 
@@ -151,7 +153,7 @@ func (j *judge) verdict(worst Level) string {
 	}
 	serving := len(lists.Filter(c.Members, func(m world.Member) bool { return m.Health == world.Healthy }))
 	const lastFailure = "; the next failure stops all writes"
-	state := fmt.Sprintf("%d of %s", serving, plural(len(c.Members), "member serves", "members serve"))
+	state := fmt.Sprintf("%d of %s", serving, countDoing(len(c.Members), "member", "serve"))
 	switch {
 	case !j.hasQuorum():
 		return fmt.Sprintf("%s is down: %s, and writes need %d.", name, state, b.Quorum)
@@ -179,29 +181,20 @@ func (j *judge) hasQuorum() bool { return j.Cluster.Budget().Healthy > 0 }
 
 // facts returns the facts of the member with this ID; zero if there are none.
 func (j *judge) facts(id string) etcd.MemberFacts {
-	for _, f := range j.Members {
-		if f.ID == id {
-			return f
-		}
-	}
-	return etcd.MemberFacts{}
+	return ptr.Or(lists.Find(j.Members, func(f MemberFacts) bool { return f.ID == id }), MemberFacts{})
 }
 
 // hostFacts returns what is known of a host; nil if nobody looked.
 func (j *judge) hostFacts(host string) *HostFacts {
-	for i := range j.Hosts {
-		if host != "" && j.Hosts[i].Host == host {
-			return &j.Hosts[i]
-		}
-	}
-	return nil
+	return lists.Find(j.Hosts, func(h HostFacts) bool { return host != "" && h.Host == host })
 }
 
-func plural(n int, one, many string) string {
+// countDoing returns "1 voter runs" or "2 voters run".
+func countDoing(n int, noun, verb string) string {
 	if n == 1 {
-		return fmt.Sprint(n, " ", one)
+		verb += "s"
 	}
-	return fmt.Sprint(n, " ", many)
+	return prose.Count(n, noun) + " " + verb
 }
 
 // list is "a", "a and b", or "a, b and c".

@@ -49,15 +49,11 @@ func (j *judge) judgeNoSpace(from string) {
 			return
 		}
 	}
-	var downtime []string
-	if j.needsAll() {
-		downtime = []string{"allow_downtime=true"}
-	}
 	f := j.add(Critical, "alarm-nospace", wholeCluster, cause+".", "Free space: this compacts the history, defragments the members and disarms the alarm.").
-		offer(j.newRemedy("All keys stay, and their old revisions are dropped."+j.pause(), "free-space", downtime...))
+		offer(j.newRemedy("All keys stay, and their old revisions are dropped."+j.pause(), "free-space", j.withDowntime()...))
 	if full.Quota < 8<<30 {
 		f.offer(j.newRemedy("If present keys fill the database: each member is restarted with a higher quota.",
-			"configure", append([]string{"set=quota-backend-bytes=8GiB"}, downtime...)...).leaveToPerson())
+			"configure", j.withDowntime("set=quota-backend-bytes=8GiB")...).leaveToPerson())
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 )
 
@@ -23,7 +24,7 @@ func (j *judge) judgeBackups() {
 		}
 		switch {
 		case b.Err != nil:
-			j.add(Warning, "backups-unread", wholeCluster, "Backups could not be read: "+strings.Join(strings.Fields(b.Err.Error()), " ")+".",
+			j.add(Warning, "backups-unread", wholeCluster, "Backups could not be read: "+prose.OneLine(b.Err.Error())+".",
 				"Make the place available, or correct its backup block in the inventory. Then list the backups.", j.etcdplay("backups")...)
 		case b.Place.MaxAge == 0:
 		case newest == nil && backup.NewestGood(b.Backups, j.Now) != nil:

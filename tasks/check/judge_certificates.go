@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
@@ -213,6 +214,6 @@ func (j *judge) expiry(until time.Time) string {
 	case left == 0:
 		return "expires within a day"
 	default:
-		return fmt.Sprintf("expires in %s, on %s", plural(left, "day", "days"), day)
+		return fmt.Sprintf("expires in %s, on %s", prose.Count(left, "day"), day)
 	}
 }

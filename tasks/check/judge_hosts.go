@@ -7,6 +7,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // minFree is the space that a host with a member should have: room for a few files of
@@ -30,9 +31,7 @@ func (j *judge) judgeHosts() {
 		}
 		if h.Why != "" {
 			if m.Health == world.Healthy {
-				if unread[h.Why] == nil {
-					reasons = append(reasons, h.Why)
-				}
+				reasons = lists.AppendNew(reasons, h.Why)
 				unread[h.Why] = append(unread[h.Why], h.Host)
 			}
 			continue

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -29,11 +30,7 @@ func (j *judge) findOwnWay(command string) string {
 		name, value, _ := strings.Cut(word, "=")
 		vars[name] = value
 	}
-	var members []string
-	for _, h := range j.InventoryHosts {
-		members = append(members, h.Name)
-	}
-	return j.manager().OwnWay(etcdunit.FindJob(words[2], vars, members))
+	return j.manager().OwnWay(etcdunit.FindJob(words[2], vars, namesOf(j.InventoryHosts)))
 }
 
 // leaveToManager replaces the runs that would be refused by the way of the tool that runs the cluster. Every
@@ -42,9 +39,7 @@ func (j *judge) leaveToManager(f *Finding) {
 	wasFault, way := f.IsFault(), ""
 	f.Commands = slices.DeleteFunc(f.Commands, func(command string) bool {
 		own := j.findOwnWay(command)
-		if way == "" {
-			way = own
-		}
+		way = cmp.Or(way, own)
 		return own != ""
 	})
 	f.Remedies = slices.DeleteFunc(f.Remedies, func(r Remedy) bool {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
@@ -62,23 +63,18 @@ func (j *judge) judgeName(m world.Member) {
 		if m.Host == "" || other.Name == m.Host || other.Member.Name != m.Name || !sharesURL(other.Member.ClientURLs, m.ClientURLs) {
 			continue
 		}
-		vars := []string{"member=" + m.Host}
-		if j.needsAll() {
-			vars = append(vars, "allow_downtime=true")
-		}
 		j.add(Warning, "address-changed", m.Host, fmt.Sprintf("The member on %s is listed with the name and the client URL of %s, which has run on a copy of its data.", m.Host, other.Name),
-			"Restart it, once etcd on "+other.Name+" is stopped.").offer(j.newRemedy(costsNothing+j.pause(), "restart-member", vars...))
+			"Restart it, once etcd on "+other.Name+" is stopped.").offer(j.newRemedy(costsNothing+j.pause(), "restart-member", j.withDowntime("member="+m.Host)...))
 	}
 }
 
 // listStrangers returns the hosts that the inventory lists as members, and that are none.
-func (j *judge) listStrangers() (strangers []string) {
-	for _, h := range j.InventoryHosts {
-		if j.memberOn(h.Name) == nil {
-			strangers = append(strangers, h.Name)
-		}
-	}
-	return strangers
+func (j *judge) listStrangers() []string {
+	return lists.Filter(namesOf(j.InventoryHosts), func(host string) bool { return j.memberOn(host) == nil })
+}
+
+func namesOf(hosts []engine.HostSpec) []string {
+	return lists.Map(hosts, func(h engine.HostSpec) string { return h.Name })
 }
 
 // judgeInventory is for hosts that the inventory lists as members, and that are none.

@@ -62,12 +62,9 @@ func membersOf(machines []*recovery.Machine) []world.Member {
 // findLeader returns the member that a quorum names as its leader, and that does so itself; nil if there is none.
 func findLeader(v recovery.Voters) *world.Member {
 	running := membersOf(v.Running)
-	for _, m := range running {
-		if m.Leader == m.ID && len(lists.Filter(running, func(r world.Member) bool { return r.Leader == m.ID })) >= v.Quorum {
-			return &m
-		}
-	}
-	return nil
+	return lists.Find(running, func(m world.Member) bool {
+		return m.Leader == m.ID && len(lists.Filter(running, func(r world.Member) bool { return r.Leader == m.ID })) >= v.Quorum
+	})
 }
 
 func hostsOf(members []world.Member) []string {
@@ -95,13 +92,13 @@ func (j *judge) describeOutage(v recovery.Voters) (code, cause string) {
 	case !j.Cluster.Known:
 		return "unreachable", engine.Capitalize(j.Cluster.Why) + ". On the hosts: " + down + "."
 	case len(v.Running) < v.Quorum:
-		return "no-quorum", fmt.Sprintf("%d of %s, and %d are needed. Down: %s.", len(v.Running), plural(v.Count, "voter runs", "voters run"), v.Quorum, down)
+		return "no-quorum", fmt.Sprintf("%d of %s, and %d are needed. Down: %s.", len(v.Running), countDoing(v.Count, "voter", "run"), v.Quorum, down)
 	}
 	state := "have no leader"
 	if leader := findLeader(v); leader != nil {
 		state = "serve no read in time, although they name " + j.labelOf(*leader) + " as their leader"
 	}
-	cause = fmt.Sprintf("%s, which is enough for a quorum of %d, but %s.", plural(len(v.Running), "voter runs", "voters run"), v.Quorum, state)
+	cause = fmt.Sprintf("%s, which is enough for a quorum of %d, but %s.", countDoing(len(v.Running), "voter", "run"), v.Quorum, state)
 	if down != "" {
 		cause += " Down: " + down + "."
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 )
 
@@ -65,10 +66,7 @@ func readRuns(look engine.Look, hosts []HostFacts, working *runs.Holder, recent 
 	for _, h := range hosts {
 		ids = append(ids, h.HeldBy, h.evidence().RestoredBy)
 	}
-	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
-		if id == "" {
-			continue
-		}
+	for _, id := range lists.Without(lists.Union(ids), "") {
 		r, err := runs.OpenRun(look.StateDir, id)
 		if err != nil || r.Apart || r.Cluster != look.Cluster.Name || working != nil && id == working.RunID {
 			continue
@@ -83,10 +81,7 @@ func readRuns(look engine.Look, hosts []HostFacts, working *runs.Holder, recent 
 
 // findRun returns nil for a run that this machine does not have.
 func (j *judge) findRun(id string) *RunFacts {
-	if i := slices.IndexFunc(j.Runs, func(r RunFacts) bool { return r.ID == id }); i >= 0 {
-		return &j.Runs[i]
-	}
-	return nil
+	return lists.Find(j.Runs, func(r RunFacts) bool { return r.ID == id })
 }
 
 // findHolder returns the run that keeps etcd on the host from starting, unless it is known to have ended.

@@ -21,10 +21,7 @@ func (j *judge) judgeTokens() {
 	}
 	// The playbook needs an absolute path, which the shell has to make.
 	enable := strings.Replace(j.upkeep("enable-jwt", "key=jwt.key", "ttl=87600h").Command, "key=jwt.key", `key="$PWD"/jwt.key`, 1)
-	commands := []string{command("openssl", "genrsa", "-out", "jwt.key", "2048"), enable}
-	if !j.inventory() {
-		commands = slices.Insert(commands, 0, j.initCommand())
-	}
+	commands := j.afterInit(command("openssl", "genrsa", "-out", "jwt.key", "2048"), enable)
 	j.add(Note, "simple-tokens", wholeCluster, cause, "Change to JWTs, which stay valid. That restarts each member once."+j.pause()+
 		" From then on, a change of users or roles logs clients out, and Patroni before 3.2 needs a restart after it.", commands...)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-version"
 
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
@@ -86,7 +87,7 @@ func (j *judge) judgeRelease(release string, members []string, cure string, reme
 	}
 	cause := fmt.Sprintf("etcd %s, which runs on %s, %s.", release, j.names(members), strings.Join(faults, ". It "))
 	if more := len(found) - len(faults); more > 0 {
-		cause += " It has " + plural(more, "more known fault", "more known faults") + "."
+		cause += " It has " + prose.Count(more, "more known fault") + "."
 	}
 	j.add(worst.level, worst.code, j.names(members), cause, cure).offer(remedies...)
 }

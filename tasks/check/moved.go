@@ -28,7 +28,7 @@ func findMove(c engine.Cluster, spares []engine.HostSpec, strays []StrayFacts, f
 	for _, run := range slices.Backward(found) {
 		left := world.Cluster{Members: []world.Member{{PeerURLs: run.PeerURLs}}}
 		has := func(host string) bool { return left.AtURLs(c.PeerURLs[host]) != nil }
-		hosts := lists.Filter(lists.Map(spares, func(h engine.HostSpec) string { return h.Name }), has)
+		hosts := lists.Filter(namesOf(spares), has)
 		if stayed := len(lists.Filter(c.Members, has)); len(hosts) > 0 && len(hosts) >= stayed && (pinned == "" || pinned == run.ClusterID) {
 			return Move{ClusterID: run.ClusterID, Hosts: hosts, IsWhole: stayed == 0}
 		}

@@ -93,12 +93,7 @@ func (w *ways) try(ctx context.Context, i int) (found reach) {
 		defer cancel()
 		return from.Dial(ctx, address)
 	}
-	accepts := make([]bool, len(urls))
-	var all sync.WaitGroup
-	for k, u := range urls {
-		all.Go(func() { accepts[k] = etcd.Accepts(ctx, look, u) })
-	}
-	all.Wait()
+	accepts := lists.MapParallel(urls, func(u string) bool { return etcd.Accepts(ctx, look, u) })
 	mayDial := sync.OnceValue(func() bool { // at its own URLs
 		own := w.specs[next].Member
 		return slices.ContainsFunc(slices.Concat(own.PeerURLs, own.ClientURLs), func(u string) bool { return etcd.Accepts(ctx, look, u) })
@@ -131,16 +126,14 @@ func hasVisitor(p *proc.Process, url string) bool {
 func dialMembers(ctx context.Context, r conn.Reader, hosts []engine.HostSpec, timeout time.Duration) (listening string, unreached []string) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	accepting := make([]string, len(hosts))
-	var all sync.WaitGroup
-	for i, h := range hosts {
+	accepting := lists.MapParallel(hosts, func(h engine.HostSpec) string {
 		urls := h.Member.PeerURLs
 		if h.Name == r.Name() {
 			urls = slices.Concat(urls, h.Member.ClientURLs)
 		}
-		all.Go(func() { accepting[i], _, _ = inspect.FindListener(ctx, r.Dial, urls, timeout) }) // only a plan gets an error
-	}
-	all.Wait()
+		address, _, _ := inspect.FindListener(ctx, r.Dial, urls, timeout) // only a plan gets an error
+		return address
+	})
 	for i, h := range hosts {
 		if h.Name == r.Name() {
 			listening = accepting[i]
@@ -159,8 +152,7 @@ func findDetours(look engine.Look, c world.Cluster, hosts []HostFacts) (_ engine
 	for i := range hosts {
 		seen, m := hosts[i].seen(), c.OnHost(hosts[i].Host)
 		_, urls := seen.Now.AdvertisedURLs()
-		set, _ := seen.Now.Setting("listen-client-urls")
-		listeners := inspect.ParseListeners(cmp.Or(set.Value, "http://localhost:2379"))
+		listeners := inspect.ParseListeners(cmp.Or(seen.Now.Value("listen-client-urls"), "http://localhost:2379"))
 		if seen.Process == nil || seen.Process.Contained && !hosts[i].isPod() || m != nil && (m.Version != "" || m.Refused) || m == nil && c.Known ||
 			len(listeners) == 0 || !slices.Contains(seen.Process.Listeners, listeners[0]) && !listeners[0].Addr().IsUnspecified() {
 			continue

@@ -98,10 +98,7 @@ func (j *judge) completeCommands(f *Finding) {
 	if len(f.Commands) > 0 || len(f.Remedies) == 0 || f.Need != "" && f.Remedies[0].Manual {
 		return
 	}
-	if !j.inventory() {
-		f.Commands = append(f.Commands, j.initCommand())
-	}
-	f.Commands = append(f.Commands, f.Remedies[0].Command)
+	f.Commands = j.afterInit(f.Remedies[0].Command)
 }
 
 // listHosts is the value of a variable that is a list of hosts.

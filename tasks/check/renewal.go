@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
@@ -62,22 +63,12 @@ func (j *judge) offerResume(f *Finding) {
 
 // offerInPrint is offer, and prints the first remedy also if a person has to complete it.
 func (j *judge) offerInPrint(f *Finding, r Remedy) {
-	if f.offer(r); len(f.Commands) > 0 {
-		return
+	if f.offer(r); len(f.Commands) == 0 {
+		f.Commands = j.afterInit(r.Command)
 	}
-	if !j.inventory() {
-		f.Commands = []string{j.initCommand()}
-	}
-	f.Commands = append(f.Commands, r.Command)
 }
 
 func (j *judge) hasExpiredAuthority() bool {
-	for _, by := range j.shown() {
-		for _, c := range by.certificates {
-			if !c.AuthorityUntil.IsZero() && c.AuthorityUntil.Before(j.Now) {
-				return true
-			}
-		}
-	}
-	return false
+	all := lists.FlatMap(j.shown(), func(by shownBy) []etcd.Certificate { return by.certificates })
+	return slices.ContainsFunc(all, func(c etcd.Certificate) bool { return !c.AuthorityUntil.IsZero() && c.AuthorityUntil.Before(j.Now) })
 }

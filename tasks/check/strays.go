@@ -54,11 +54,7 @@ func seekStrays(ctx context.Context, look engine.Look, spares []engine.HostSpec)
 func (s *StrayFacts) readUnit(ctx context.Context, look engine.Look) {
 	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
 	defer cancel()
-	if look.At == nil {
-		s.Why = "connections to hosts are not available here"
-		return
-	}
-	r, err := look.At(ctx, s.Host)
+	r, err := openHost(ctx, look, s.Host)
 	if err != nil {
 		s.Why = err.Error()
 		return
@@ -129,6 +125,6 @@ func (j *judge) judgeStray(id string, strays []StrayFacts) {
 // isFormer reports whether the etcd was a member of this cluster: it has its ID, or knows one of its members.
 func (j *judge) isFormer(s StrayFacts) bool {
 	return s.ClusterID != "" && s.ClusterID == j.Cluster.ID || slices.ContainsFunc(j.InventoryHosts, func(h engine.HostSpec) bool {
-		return slices.ContainsFunc(h.Member.PeerURLs, func(u string) bool { return slices.Contains(s.PeerURLs, u) })
+		return sharesURL(h.Member.PeerURLs, s.PeerURLs)
 	})
 }

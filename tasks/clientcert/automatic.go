@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // With auto-tls, a member signs a certificate for itself, and keeps it with its data. No authority vouches for it,
@@ -33,7 +34,7 @@ func (h *Hosts) trustAutomatic(ctx context.Context, own string) *tls.Config {
 		if own != "" && h.hasCertificate(ctx, own, shown) {
 			return nil
 		}
-		hosts := slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(slices.Clone(c.Members), maps.Keys(c.PeerURLs)))))
+		hosts := lists.Union(c.Members, slices.Collect(maps.Keys(c.PeerURLs)))
 		answers := make(chan bool, len(hosts))
 		for _, host := range hosts {
 			go func() { answers <- h.hasCertificate(ctx, host, shown) }()

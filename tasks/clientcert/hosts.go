@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/maxage"
 	"github.com/etcdplay/etcdplay/engine/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 const (
@@ -106,10 +107,7 @@ func (h *Hosts) On(ctx context.Context, host string) (Found, error) {
 func (h *Hosts) ReadAll(ctx context.Context) map[string]Found {
 	ctx, cancel := context.WithTimeout(ctx, firstTimeout)
 	defer cancel()
-	var readings []*reading
-	for _, host := range h.look.Cluster.Members {
-		readings = append(readings, h.begin(host))
-	}
+	readings := lists.Map(h.look.Cluster.Members, h.begin)
 	all := map[string]Found{}
 	for _, r := range readings {
 		select {

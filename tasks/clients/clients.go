@@ -148,8 +148,8 @@ func identify(h *host, s socket, all []*host) (c connection, isClient bool) {
 		if from.sockets == nil || from != h && s.remote.Addr().IsLoopback() {
 			continue
 		}
-		end, found := from.sockets.findOtherEnd(s)
-		if owners := from.sockets.owners[end.inode]; found && len(owners) > 0 {
+		if end := from.sockets.findOtherEnd(s); end != nil && len(from.sockets.owners[end.inode]) > 0 {
+			owners := from.sockets.owners[end.inode]
 			c.Process, c.Client = owners[0].name, owners[0].name+" on "+from.name
 			return c, !slices.ContainsFunc(owners, func(p process) bool {
 				return strings.HasPrefix(p.name, "etcdplay") || from.isMember(p) || from.sockets.isOwnLogin(p)

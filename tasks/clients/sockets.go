@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -80,19 +81,14 @@ func replaceUnprintable(r rune) rune {
 	return r
 }
 
-// findOtherEnd returns the client's socket of a connection, if it is on this host.
-func (s *sockets) findOtherEnd(server socket) (socket, bool) {
+// findOtherEnd returns the client's socket of a connection; nil unless it is on this host.
+func (s *sockets) findOtherEnd(server socket) *socket {
 	// A container's port may be published at another address.
-	at := slices.IndexFunc(s.all, func(c socket) bool { return c.local == server.remote && c.remote == server.local })
-	if at < 0 {
-		at = slices.IndexFunc(s.all, func(c socket) bool {
-			return !c.besideEtcd && !c.listens && c.local == server.remote && c.remote.Port() == server.local.Port()
-		})
-	}
-	if at < 0 {
-		return socket{}, false
-	}
-	return s.all[at], true
+	direct := lists.Find(s.all, func(c socket) bool { return c.local == server.remote && c.remote == server.local })
+	published := lists.Find(s.all, func(c socket) bool {
+		return !c.besideEtcd && !c.listens && c.local == server.remote && c.remote.Port() == server.local.Port()
+	})
+	return cmp.Or(direct, published)
 }
 
 // isOwnLogin reports whether a process has started the script, or serves an SSH login from the same address as one that has.

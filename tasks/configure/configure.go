@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -66,12 +67,8 @@ type results struct {
 }
 
 func (s state) results() results {
-	r := results{Changed: s.needed(), Files: []string{}, Settings: append([]string{}, s.Settings...), Restart: s.Restart, Like: s.Like, ExtraArgs: map[string]string{}}
-	maps.Copy(r.ExtraArgs, s.ExtraArgs)
-	for _, e := range s.Edits {
-		r.Files = append(r.Files, e.Path)
-	}
-	return r
+	files := lists.Map(s.Edits, func(e edit) string { return e.Path })
+	return results{Changed: s.needed(), Files: files, Settings: s.Settings, Restart: s.Restart, Like: s.Like, ExtraArgs: s.ExtraArgs}
 }
 
 // check refuses settings of the membership where no member is given: each has its own way.

@@ -52,7 +52,7 @@ func findConflict(get valueOf, changed []string) (why string, flags []string) {
 
 // locateConflict is findConflict for the settings that a host has: with their places, and without advice.
 func locateConflict(start etcdunit.Start, changed []string) string {
-	why, flags := findConflict(func(flag string) string { set, _ := start.Setting(flag); return set.Value }, changed)
+	why, flags := findConflict(start.Value, changed)
 	why, _, _ = strings.Cut(why, ". ")
 	var places []string
 	for _, flag := range flags {

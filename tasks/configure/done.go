@@ -2,12 +2,13 @@ package configure
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 // Done removes what etcd_configure has kept.
@@ -40,17 +41,13 @@ func planDone(p engine.Planning, _ undoArgs, s undoState) (engine.Planned, undoR
 }
 
 func applyDone(ctx context.Context, h engine.Hands, _ undoArgs, s undoState) (undoResults, error) {
-	for _, k := range s.Kept {
-		if err := h.Host.Remove(ctx, keptName(k.Path, h.RunID), false); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return undoResults{}, err
-		}
-	}
-	return s.results(), nil
+	files := lists.Map(s.Kept, func(k kept) string { return keptName(k.Path, h.RunID) })
+	return s.results(), pathstate.Remove(ctx, h.Host, files...)
 }
 
 func settleDone(ctx context.Context, l engine.Look, a undoArgs, before undoState) (engine.Settlement, undoResults, error) {
 	now, err := observeDone(ctx, l, a)
-	return settleKept(before, now, err)
+	return plans.Settlement(len(now.Kept) == 0, len(now.Kept) < len(before.Kept)), before.results(), err
 }
 
 func verifyDone(ctx context.Context, l engine.Look, a undoArgs, _ undoResults) error {

@@ -51,9 +51,8 @@ func isBlamed(ctx context.Context, r conn.Reader, unit string, start etcdunit.St
 // files returns the host's files that the given settings name, and the start too.
 func (a args) files(start etcdunit.Start) (all []string) {
 	for flag, value := range a.settings() {
-		present, _ := start.Setting(flag)
 		for _, file := range filesIn(flag, value) {
-			if origin, _ := start.Origin(file); file != "" && origin != "" && slices.Contains(filesIn(flag, present.Value), file) {
+			if origin, _ := start.Origin(file); file != "" && origin != "" && slices.Contains(filesIn(flag, start.Value(flag)), file) {
 				all = append(all, origin)
 			}
 		}

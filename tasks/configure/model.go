@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // model is another member, whose files and settings a new one takes.
@@ -141,10 +142,8 @@ func (a args) renamer(l engine.Look, m model) func(string) string {
 			to[theirs] = ours
 		}
 	}
-	var names []string
-	for _, name := range slices.Backward(slices.Sorted(maps.Keys(to))) { // the longer one of two that begin alike
-		names = append(names, regexp.QuoteMeta(name))
-	}
+	names := lists.Map(slices.Sorted(maps.Keys(to)), regexp.QuoteMeta)
+	slices.Reverse(names) // the longer one of two that begin alike
 	pattern := regexp.MustCompile(strings.Join(names, "|"))
 	return func(text string) string {
 		var b strings.Builder
@@ -182,9 +181,7 @@ func firstHost(urls []string) string {
 // the files: with a smaller quota, for example, the new member would stop the cluster. If the
 // host has a member's settings of its own, those with paths or URLs stay as they are.
 func (a args) takeSettings(ctx context.Context, m model, c *etcdunit.Configuration, own bool, rename func(string) string) error {
-	flags := slices.Concat(m.conf.Flags(), c.Flags())
-	slices.Sort(flags)
-	for _, flag := range slices.Compact(flags) {
+	for _, flag := range lists.Union(m.conf.Flags(), c.Flags()) {
 		value, _ := m.conf.Value(flag)
 		want := rename(value)
 		have, _ := c.Value(flag)

@@ -140,7 +140,6 @@ func isRefusedLate(flag, value string) bool {
 // findUnusable returns the settings among changed with which a member that has data cannot start.
 // exact says that changed has no setting with which etcd runs.
 func findUnusable(ctx context.Context, r conn.Reader, start etcdunit.Start, version string, changed []string, exact bool) (problems []string, err error) {
-	get := func(flag string) string { set, _ := start.Setting(flag); return set.Value }
 	if why := locateConflict(start, changed); why != "" {
 		problems = append(problems, why)
 	}
@@ -160,7 +159,7 @@ func findUnusable(ctx context.Context, r conn.Reader, start etcdunit.Start, vers
 		if err := checkText(flag, set.Value); err != nil && exact && isRefusedLate(flag, set.Value) {
 			refused = append(refused, fmt.Sprintf("etcd refuses %s: %v", set, err))
 		}
-		if get("config-file") == "" { // whose values have other forms than those of flags
+		if start.Value("config-file") == "" { // whose values have other forms than those of flags
 			given = append(given, "--"+flag+"="+set.Value)
 		}
 	}

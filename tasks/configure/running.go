@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/flags"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
@@ -23,7 +24,7 @@ func (a args) findUnsupported(ctx context.Context, host conn.Reader, start etcdu
 	installed, _, err := start.Version(ctx, host, nil)
 	imagined := errors.Is(err, engine.ErrImagined) // a plan can read files only; the run checks the rest
 	if err != nil && !imagined || imagined && a.Version == nil {
-		return "", ignoreImagined(err)
+		return "", plans.IgnoreImagined(err)
 	}
 	version := cmp.Or(a.version(), installed)
 	var given []string
@@ -64,7 +65,7 @@ func (a args) findUnsupported(ctx context.Context, host conn.Reader, start etcdu
 	if why != "" {
 		why = "etcd " + installed + " refuses the settings: " + why
 	}
-	return why, ignoreImagined(err)
+	return why, plans.IgnoreImagined(err)
 }
 
 // compareFiles returns why etcd cannot use the files that its new settings name, or whom it would lock out.
@@ -75,13 +76,6 @@ func (a args) compareFiles(ctx context.Context, l engine.Look, before, after etc
 		next.Version = cmp.Or(a.version(), was.Version)
 	}
 	return startfile.Compare(ctx, l, was, next)
-}
-
-func ignoreImagined(err error) error {
-	if errors.Is(err, engine.ErrImagined) {
-		return nil
-	}
-	return err
 }
 
 // runsOtherwise reports whether etcd does not run with the wanted settings, although its files

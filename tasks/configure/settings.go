@@ -106,34 +106,18 @@ func (a args) membership(cluster engine.Cluster, c *etcdunit.Configuration) (all
 	if !a.Moves {
 		add("initial-cluster-token", ptr.Or(a.Token, cluster.Token))
 	}
-	return append(all, certificates(m.ServerTLS)...)
-}
-
-// certificates returns the certificate files that the inventory states.
-func certificates(t *etcd.ViaTLS) (all []setting) {
-	if t == nil {
-		return nil
-	}
-	for _, s := range []struct {
-		flag string
-		file *string
-	}{
-		{"cert-file", t.CertFile},
-		{"key-file", t.KeyFile},
-		{"trusted-ca-file", t.CAFile},
-		{"peer-cert-file", t.PeerCertFile},
-		{"peer-key-file", t.PeerKeyFile},
-		{"peer-trusted-ca-file", t.PeerCAFile},
-	} {
-		if s.file != nil && *s.file != "" {
-			all = append(all, setting{s.flag, *s.file})
-		}
-	}
+	t := ptr.Or(m.ServerTLS, etcd.ViaTLS{}) // the certificate files that the inventory states
+	add("cert-file", ptr.Or(t.CertFile, ""))
+	add("key-file", ptr.Or(t.KeyFile, ""))
+	add("trusted-ca-file", ptr.Or(t.CAFile, ""))
+	add("peer-cert-file", ptr.Or(t.PeerCertFile, ""))
+	add("peer-key-file", ptr.Or(t.PeerKeyFile, ""))
+	add("peer-trusted-ca-file", ptr.Or(t.PeerCAFile, ""))
 	if t.ClientCertAuth {
-		all = append(all, setting{"client-cert-auth", "true"})
+		add("client-cert-auth", "true")
 	}
 	if t.PeerClientCertAuth {
-		all = append(all, setting{"peer-client-cert-auth", "true"})
+		add("peer-client-cert-auth", "true")
 	}
 	return all
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/flags"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
 
@@ -152,7 +154,7 @@ func (a args) observeSettings(ctx context.Context, l engine.Look, c *etcdunit.Co
 	if problem, err := a.findUnsupported(ctx, l.Host, c.Start()); err != nil || problem != "" {
 		return state{Problem: "on " + l.Host.Name() + ", " + problem, Help: "no file was changed"}, err
 	}
-	if _, others, err := findKept(ctx, l, c); len(others) > 0 || ignoreImagined(err) != nil { // in a plan, an earlier task has read it
+	if _, others, err := findKept(ctx, l, c); len(others) > 0 || plans.IgnoreImagined(err) != nil { // in a plan, an earlier task has read it
 		return refuseLeft(l.Host.Name(), others), err
 	}
 	before := c.Start()
@@ -164,9 +166,7 @@ func (a args) observeSettings(ctx context.Context, l engine.Look, c *etcdunit.Co
 		return s.refuse(l, err), ctx.Err()
 	}
 	s.steps = append(translated.steps, a.describe(s.Settings)...)
-	s.Settings = append(s.Settings, translated.settings...)
-	slices.Sort(s.Settings)
-	s.Settings = slices.Compact(s.Settings)
+	s.Settings = lists.Union(s.Settings, translated.settings)
 	if why, _ := findConflict(get, s.Settings); why != "" {
 		return s.refuse(l, errors.New(why)), nil
 	}
@@ -205,11 +205,7 @@ func findObstacles(ctx context.Context, l engine.Look, m model, copied bool, sta
 	if err != nil || len(reasons) > 0 || !copied {
 		return reasons, err
 	}
-	for _, conflict := range []string{start.DataDirConflict(l.Cluster), start.UserConflict(ctx, l.Host, l.Cluster)} {
-		if conflict != "" {
-			reasons = append(reasons, conflict)
-		}
-	}
+	reasons = lists.Without([]string{start.DataDirConflict(l.Cluster), start.UserConflict(ctx, l.Host, l.Cluster)}, "")
 	rejected, err := flags.FindRejected(ctx, l.Host, start)
 	if errors.Is(err, engine.ErrImagined) {
 		return reasons, nil // a plan can read files only
@@ -218,12 +214,7 @@ func findObstacles(ctx context.Context, l engine.Look, m model, copied bool, sta
 		return reasons, err
 	}
 	there, err := flags.FindRejected(ctx, m.reader, m.conf.Start())
-	for _, r := range rejected {
-		if !slices.Contains(there, r) { // else a wrapper sees to it: the model runs
-			reasons = append(reasons, r)
-		}
-	}
-	return reasons, err
+	return append(reasons, lists.Without(rejected, there...)...), err // else a wrapper sees to it: the model runs
 }
 
 // refuse returns the state of a host with a setting that cannot be changed.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/signing"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // checkText returns why etcd would refuse the value of a flag that takes any text on its command line.
@@ -86,12 +87,7 @@ func checkOneSetting(value string) error {
 }
 
 func checkEach(list string, check func(string) error) error {
-	for item := range strings.SplitSeq(list, ",") {
-		if err := check(item); err != nil {
-			return err
-		}
-	}
-	return nil
+	return cmp.Or(lists.Map(strings.Split(list, ","), check)...)
 }
 
 func checkGate(gate string) error {

@@ -2,9 +2,7 @@ package configure
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -14,6 +12,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 type undoArgs struct {
@@ -35,11 +35,8 @@ type undoState struct {
 }
 
 func (s undoState) results() undoResults {
-	r := undoResults{Changed: len(s.Kept) > 0 || s.Reload, Files: []string{}, Settings: append([]string{}, s.Settings...)}
-	for _, k := range s.Kept {
-		r.Files = append(r.Files, k.Path)
-	}
-	return r
+	files := lists.Map(s.Kept, func(k kept) string { return k.Path })
+	return undoResults{Changed: len(s.Kept) > 0 || s.Reload, Files: files, Settings: s.Settings}
 }
 
 // Undo puts back the files that etcd_configure has kept.
@@ -86,9 +83,7 @@ func compareKept(ctx context.Context, l engine.Look, c *etcdunit.Configuration, 
 			return nil, err
 		}
 	}
-	flags := slices.Concat(slices.Collect(maps.Keys(now)), c.Flags())
-	slices.Sort(flags)
-	return lists.Filter(slices.Compact(flags), func(flag string) bool {
+	return lists.Filter(lists.Union(slices.Collect(maps.Keys(now)), c.Flags()), func(flag string) bool {
 		before, _ := c.Value(flag)
 		return before != now[flag]
 	}), nil
@@ -131,7 +126,7 @@ func applyUndo(ctx context.Context, h engine.Hands, a undoArgs, s undoState) (un
 func (k kept) putBack(ctx context.Context, h engine.Hands, runner etcdunit.Runner) error {
 	name := keptName(k.Path, h.RunID)
 	if k.Created {
-		if err := h.Host.Remove(ctx, k.Path, false); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := pathstate.Remove(ctx, h.Host, k.Path); err != nil {
 			return err
 		}
 		return h.Host.Remove(ctx, name, false)
@@ -153,19 +148,7 @@ func (k kept) putBack(ctx context.Context, h engine.Hands, runner etcdunit.Runne
 
 func settleUndo(ctx context.Context, l engine.Look, a undoArgs, before undoState) (engine.Settlement, undoResults, error) {
 	now, err := observeUndo(ctx, l, a)
-	return settleKept(before, now, err)
-}
-
-func settleKept(before, now undoState, err error) (engine.Settlement, undoResults, error) {
-	switch {
-	case err != nil:
-		return "", undoResults{}, err
-	case len(now.Kept) == 0 && !now.Reload:
-		return engine.Done, before.results(), nil
-	case len(now.Kept) < len(before.Kept):
-		return engine.Partial, undoResults{}, nil
-	}
-	return engine.NotDone, undoResults{}, nil
+	return plans.Settlement(len(now.Kept) == 0 && !now.Reload, len(now.Kept) < len(before.Kept)), before.results(), err
 }
 
 func verifyUndo(ctx context.Context, l engine.Look, a undoArgs, _ undoResults) error {

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -154,10 +155,7 @@ func observeExec(ctx context.Context, l engine.Look, a execArgs) (s execState, e
 	case a.Creates != nil:
 		_, err := l.Host.Stat(ctx, *a.Creates)
 		s.Created = err == nil || errors.Is(err, engine.ErrPresent)
-		if s.Created || errors.Is(err, fs.ErrNotExist) {
-			err = nil
-		}
-		if err != nil {
+		if !s.Created && !errors.Is(err, fs.ErrNotExist) {
 			return s, err
 		}
 	}
@@ -292,13 +290,7 @@ func settleExec(ctx context.Context, l engine.Look, a execArgs, before execState
 		a.Unless = nil
 	}
 	s, err := observeExec(ctx, l, a)
-	switch {
-	case err != nil:
-		return "", execResults{}, err
-	case s.Created:
-		return engine.Done, execResults{}, nil
-	}
-	return engine.Partial, execResults{}, nil
+	return plans.Settlement(s.Created, true), execResults{}, err
 }
 
 func verifyExec(ctx context.Context, l engine.Look, a execArgs, _ execResults) error {

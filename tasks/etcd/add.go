@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
 
 func memberAddType(settle time.Duration) *engine.Type {
@@ -28,20 +29,18 @@ func memberAddType(settle time.Duration) *engine.Type {
 		Timeout:  access.ChangeTimeout,
 		Surveyed: true,
 		Check:    checkAdd,
-		Observe: func(ctx context.Context, l engine.Look, a AddArgs) (access.Listing, error) {
-			return access.ObserveList(ctx, l, a.Reach)
-		},
+		Observe:  connect.Observe(access.For, observeList[AddArgs]),
 		Plan:     planAdd,
 		Precheck: precheckAdd,
 		Guard: func(_ string, a AddArgs, _ access.Listing, w *world.World) world.Verdict {
 			return w.Cluster.MayAdd(a.addition())
 		},
-		Apply:  applyAdd,
+		Apply:  connect.Apply(access.For, applyAdd),
 		Longer: etcdunit.Longer,
-		Settle: func(ctx context.Context, l engine.Look, a AddArgs, s access.Listing) (engine.Settlement, memberlist.AddResults, error) {
-			return settleAdd(ctx, l, a, s, settle)
-		},
-		Verify: verifyAdd,
+		Settle: connect.Settle(access.For, func(ctx context.Context, acc *access.Cluster, a AddArgs, s access.Listing) (engine.Settlement, memberlist.AddResults, error) {
+			return settleAdd(ctx, acc, a, s, settle)
+		}),
+		Verify: connect.Verify(access.For, verifyAdd),
 		Advance: func(_, address string, a AddArgs, r memberlist.AddResults, w *world.World) {
 			memberlist.AdvanceAdd(address, a.addition(), r, w)
 		},
@@ -81,11 +80,7 @@ func planAdd(p engine.Planning, a AddArgs, _ access.Listing) (engine.Planned, me
 	return planned, r
 }
 
-func applyAdd(ctx context.Context, h engine.Hands, a AddArgs, s access.Listing) (memberlist.AddResults, error) {
-	acc, err := access.New(h.Look, a.Reach)
-	if err != nil {
-		return memberlist.AddResults{}, engine.Definite(err)
-	}
+func applyAdd(ctx context.Context, h engine.Hands, acc *access.Cluster, a AddArgs, s access.Listing) (memberlist.AddResults, error) {
 	if err := s.CheckFree(a.PeerURLs, removeType); err != nil {
 		return memberlist.AddResults{}, engine.Definite(err)
 	}
@@ -101,7 +96,7 @@ func applyAdd(ctx context.Context, h engine.Hands, a AddArgs, s access.Listing) 
 		}
 		return err
 	}
-	err = acc.SendUntilTaken(ctx, s, send, func(ctx context.Context, o access.Outcome, err error) (bool, error) {
+	err := acc.SendUntilTaken(ctx, s, send, func(ctx context.Context, o access.Outcome, err error) (bool, error) {
 		if o == access.OutcomeUnknown {
 			return false, access.StopPolling("the answer to the addition was lost: %w", err)
 		}
@@ -142,11 +137,7 @@ func describeRefusal(err error, l access.Listing, a AddArgs) string {
 	return text
 }
 
-func settleAdd(ctx context.Context, l engine.Look, a AddArgs, s access.Listing, settle time.Duration) (engine.Settlement, memberlist.AddResults, error) {
-	acc, err := access.New(l, a.Reach)
-	if err != nil {
-		return "", memberlist.AddResults{}, err
-	}
+func settleAdd(ctx context.Context, acc *access.Cluster, a AddArgs, s access.Listing, settle time.Duration) (engine.Settlement, memberlist.AddResults, error) {
 	if s.CheckFree(a.PeerURLs, removeType) != nil {
 		return engine.Conflict, memberlist.AddResults{}, nil // there was no reason to send anything
 	}
@@ -160,7 +151,7 @@ func settleAdd(ctx context.Context, l engine.Look, a AddArgs, s access.Listing, 
 	// A playbook starts the new member only after this task. So a member that has
 	// already started was added by somebody else.
 	if m := last.FindAdded(s, a.addition()); m != nil && m.Name == "" {
-		r, err := last.ResultsOfAdd(l.Cluster, s, a.addition())
+		r, err := last.ResultsOfAdd(acc.Look.Cluster, s, a.addition())
 		return engine.Done, r, err
 	}
 	if last.CheckFree(a.PeerURLs, removeType) != nil {
@@ -171,15 +162,13 @@ func settleAdd(ctx context.Context, l engine.Look, a AddArgs, s access.Listing, 
 
 // verifyAdd waits until the list that a quorum agrees on has the member, and checks
 // that the configuration in the results lets it join.
-func verifyAdd(ctx context.Context, l engine.Look, a AddArgs, r memberlist.AddResults) error {
-	return access.Poll(ctx, l, a.Reach, func(ctx context.Context, acc *access.Cluster) (bool, error) {
-		list, err := acc.ReadAgreedList(ctx)
-		if err != nil {
-			return false, err
-		}
-		if list.Find(r.ID) == nil {
-			return false, fmt.Errorf("member %s is not in the list", r.ID)
-		}
-		return true, list.CheckJoin(l.Cluster, r)
-	})
+func verifyAdd(ctx context.Context, acc *access.Cluster, a AddArgs, r memberlist.AddResults) (bool, error) {
+	list, err := acc.ReadAgreedList(ctx)
+	if err != nil {
+		return false, err
+	}
+	if list.Find(r.ID) == nil {
+		return false, fmt.Errorf("member %s is not in the list", r.ID)
+	}
+	return true, list.CheckJoin(acc.Look.Cluster, r)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -14,6 +13,9 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 func compactType(settle time.Duration) *engine.Type {
@@ -33,21 +35,11 @@ func compactType(settle time.Duration) *engine.Type {
 			}
 			return a.CheckAPI()
 		},
-		Observe: func(ctx context.Context, l engine.Look, a CompactArgs) (history, error) {
-			acc, err := access.New(l, a.Reach)
-			if err != nil {
-				return history{}, err
-			}
-			return readHistory(ctx, acc)
-		},
-		Plan:   planCompact,
-		Apply:  applyCompact,
-		Longer: etcdunit.Longer,
-		Settle: func(ctx context.Context, l engine.Look, a CompactArgs, s history) (engine.Settlement, CompactResults, error) {
-			acc, err := access.New(l, a.Reach)
-			if err != nil {
-				return "", CompactResults{}, err
-			}
+		Observe: connect.Observe(access.For, readHistory),
+		Plan:    planCompact,
+		Apply:   connect.Apply(access.For, applyCompact),
+		Longer:  etcdunit.Longer,
+		Settle: connect.Settle(access.For, func(ctx context.Context, acc *access.Cluster, a CompactArgs, s history) (engine.Settlement, CompactResults, error) {
 			revision := s.target(a)
 			done, err := acc.Watch(ctx, settle, func(ctx context.Context) (bool, error) {
 				done, err := isCompacted(ctx, acc, revision)
@@ -60,7 +52,7 @@ func compactType(settle time.Duration) *engine.Type {
 				return engine.NotDone, CompactResults{}, err
 			}
 			return engine.Done, CompactResults{Changed: true, Revision: revision, Previous: s.Compacted}, nil
-		},
+		}),
 		Verify: func(ctx context.Context, l engine.Look, a CompactArgs, r CompactResults) error {
 			if !a.physical() || r.Revision <= 1 {
 				return nil
@@ -112,12 +104,7 @@ type history struct {
 
 // target is the revision to compact to: never a later one than was the present one at the
 // look.
-func (s history) target(a CompactArgs) int64 {
-	if a.Keep != nil {
-		return max(s.Revision-*a.Keep, 0)
-	}
-	return s.Revision
-}
+func (s history) target(a CompactArgs) int64 { return max(s.Revision-ptr.Or(a.Keep, 0), 0) }
 
 // isDone reports whether there is nothing to compact.
 func (s history) isDone(a CompactArgs) bool { return s.target(a) <= max(s.Compacted, 1) }
@@ -141,11 +128,7 @@ func planCompact(p engine.Planning, a CompactArgs, s history) (engine.Planned, C
 	}, CompactResults{Changed: true, Revision: to, Previous: s.Compacted}
 }
 
-func applyCompact(ctx context.Context, h engine.Hands, a CompactArgs, s history) (CompactResults, error) {
-	acc, err := access.New(h.Look, a.Reach)
-	if err != nil {
-		return CompactResults{}, engine.Definite(err)
-	}
+func applyCompact(ctx context.Context, h engine.Hands, acc *access.Cluster, a CompactArgs, s history) (CompactResults, error) {
 	if s.isDone(a) {
 		return s.unchanged(), nil
 	}
@@ -178,14 +161,19 @@ func refreshSizes(ctx context.Context, a *access.Cluster, revision int64) {
 	}
 }
 
-// readHistory reads the present revision that a quorum agrees on, and the one that was
-// compacted to.
-func readHistory(ctx context.Context, a *access.Cluster) (h history, err error) {
+// readAgreed sends a read to a member that has just given the list of a quorum.
+func readAgreed(ctx context.Context, a *access.Cluster, ask func(*access.Client) error) error {
 	l, err := a.ReadAgreedList(ctx)
 	if err != nil {
-		return history{}, err
+		return err
 	}
-	err = a.ReadFrom(ctx, l.Endpoint, func(c *access.Client) error {
+	return a.ReadFrom(ctx, l.Endpoint, ask)
+}
+
+// readHistory reads the present revision that a quorum agrees on, and the one that was
+// compacted to.
+func readHistory(ctx context.Context, a *access.Cluster, _ CompactArgs) (h history, err error) {
+	err = readAgreed(ctx, a, func(c *access.Client) error {
 		if h.Revision, err = readRevision(c); err != nil {
 			return err
 		}
@@ -197,11 +185,7 @@ func readHistory(ctx context.Context, a *access.Cluster) (h history, err error) 
 
 // isCompacted reports whether revisions before this one can no longer be read. It is above 1.
 func isCompacted(ctx context.Context, a *access.Cluster, revision int64) (bool, error) {
-	l, err := a.ReadAgreedList(ctx)
-	if err != nil {
-		return false, err
-	}
-	err = a.ReadFrom(ctx, l.Endpoint, func(c *access.Client) error {
+	err := readAgreed(ctx, a, func(c *access.Client) error {
 		_, err := c.Get(c.RequestCtx, "health", clientv3.WithKeysOnly(), clientv3.WithRev(revision-1))
 		return err
 	})
@@ -266,23 +250,15 @@ func awaitCompactions(ctx context.Context, a *access.Cluster, revision int64) er
 	if !c.Known {
 		return access.UnheardError(c)
 	}
-	var wg sync.WaitGroup
-	errs := make([]error, len(c.Members))
-	for i, m := range c.Members {
-		if m.Learner || m.Health != world.Healthy {
-			continue
-		}
-		wg.Go(func() {
-			errs[i] = engine.Poll(ctx, access.MaxPollInterval, func(ctx context.Context) (bool, error) {
-				err := awaitCompaction(ctx, a, m, revision)
-				if err != nil {
-					err = fmt.Errorf("%s has not removed the old revisions yet: %w", m.Label(), err)
-				}
-				return err == nil, err
-			})
+	errs := lists.MapParallel(otherVoters(c, ""), func(m world.Member) error {
+		return engine.Poll(ctx, connect.MaxPollInterval, func(ctx context.Context) (bool, error) {
+			err := awaitCompaction(ctx, a, m, revision)
+			if err != nil {
+				err = fmt.Errorf("%s has not removed the old revisions yet: %w", m.Label(), err)
+			}
+			return err == nil, err
 		})
-	}
-	wg.Wait()
+	})
 	return errors.Join(errs...)
 }
 

@@ -226,7 +226,7 @@ func (c *cluster) foreign() {
 
 func (c *cluster) eventually(what string, holds func() bool) {
 	c.t.Helper()
-	err := engine.Poll(within(c.t, restartFor), access.MaxPollInterval, func(context.Context) (bool, error) { return holds(), nil })
+	err := engine.Poll(within(c.t, restartFor), connect.MaxPollInterval, func(context.Context) (bool, error) { return holds(), nil })
 	if err != nil {
 		c.t.Fatalf("%s: %v; got %+v", what, err, c.health(true))
 	}

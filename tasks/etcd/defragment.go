@@ -14,6 +14,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // defragmentTimeout is the default timeout. etcd copies the whole database in use, which
@@ -35,13 +37,13 @@ func defragmentType() *engine.Type {
 		Thorough:     true,
 		Adapts:       true,
 		Check:        checkDefragment,
-		Observe:      observeSpace,
+		Observe:      connect.Observe(access.For, observeSpace),
 		Plan:         planDefragment,
 		Precheck:     access.PrecheckRoot[DefragmentArgs],
 		Guard: func(_ string, a DefragmentArgs, _ spaceState, w *world.World) world.Verdict {
 			return w.Cluster.MayDefragment(memberlist.CanonicalID(a.ID), a.AllowDowntime != nil && *a.AllowDowntime)
 		},
-		Apply:  applyDefragment,
+		Apply:  connect.Apply(access.For, applyDefragment),
 		Settle: settleDefragment,
 		Verify: func(ctx context.Context, l engine.Look, a DefragmentArgs, _ DefragmentResults) error {
 			_, err := awaitService(ctx, l, a)
@@ -64,12 +66,7 @@ type DefragmentArgs struct {
 }
 
 // minFree is min_free in bytes.
-func (a DefragmentArgs) minFree() (int64, error) {
-	if a.MinFree == nil {
-		return 0, nil
-	}
-	return size.Parse(*a.MinFree)
-}
+func (a DefragmentArgs) minFree() (int64, error) { return size.Parse(ptr.Or(a.MinFree, "0")) }
 
 // DefragmentResults is the results of etcd_defragment.
 type DefragmentResults struct {
@@ -109,11 +106,7 @@ func checkDefragment(a DefragmentArgs) error {
 	return a.CheckAPI()
 }
 
-func observeSpace(ctx context.Context, l engine.Look, a DefragmentArgs) (spaceState, error) {
-	acc, err := access.New(l, a.Reach)
-	if err != nil {
-		return spaceState{}, err
-	}
+func observeSpace(ctx context.Context, acc *access.Cluster, a DefragmentArgs) (spaceState, error) {
 	c := acc.Survey(ctx)
 	if m := c.Member(memberlist.CanonicalID(a.ID)); m != nil {
 		return spaceState{m.Size, m.InUse}, nil
@@ -161,13 +154,9 @@ func planDefragment(p engine.Planning, a DefragmentArgs, s spaceState) (engine.P
 	return planned, DefragmentResults{Changed: true}
 }
 
-func applyDefragment(ctx context.Context, h engine.Hands, a DefragmentArgs, s spaceState) (DefragmentResults, error) {
+func applyDefragment(ctx context.Context, h engine.Hands, acc *access.Cluster, a DefragmentArgs, s spaceState) (DefragmentResults, error) {
 	if a.isSpared(s) {
 		return s.unchanged(), nil
-	}
-	acc, err := access.New(h.Look, a.Reach)
-	if err != nil {
-		return DefragmentResults{}, engine.Definite(err)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -278,7 +267,7 @@ func awaitService(ctx context.Context, l engine.Look, a DefragmentArgs) (now spa
 	}
 	id := memberlist.CanonicalID(a.ID)
 	alive := time.Now()
-	err = engine.Poll(ctx, access.MaxPollInterval, func(ctx context.Context) (bool, error) {
+	err = engine.Poll(ctx, connect.MaxPollInterval, func(ctx context.Context) (bool, error) {
 		c := acc.Survey(ctx)
 		m := c.Member(id)
 		switch {

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
@@ -33,25 +34,14 @@ func disarmType(settle time.Duration) *engine.Type {
 		Adapts:       true,
 		Timeout:      access.ChangeTimeout,
 		Check:        func(a DisarmArgs) error { return a.CheckAPI() },
-		Observe: func(ctx context.Context, l engine.Look, a DisarmArgs) (alarmed, error) {
-			acc, err := access.New(l, a.Reach)
-			if err != nil {
-				return alarmed{}, err
-			}
-			c := acc.Survey(ctx)
-			if !c.Known {
-				return alarmed{}, access.UnheardError(c)
-			}
-			return alarmed{Alarms: alarmsOfKind(c, a.kind())}, nil
-		},
+		Observe: connect.Observe(access.For, func(ctx context.Context, acc *access.Cluster, a DisarmArgs) (alarmed, error) {
+			c, err := surveyKnown(ctx, acc)
+			return alarmed{Alarms: alarmsOfKind(c, a.kind())}, err
+		}),
 		Plan:   planDisarm,
-		Apply:  applyDisarm,
+		Apply:  connect.Apply(access.For, applyDisarm),
 		Longer: etcdunit.Longer,
-		Settle: func(ctx context.Context, l engine.Look, a DisarmArgs, s alarmed) (engine.Settlement, DisarmResults, error) {
-			acc, err := access.New(l, a.Reach)
-			if err != nil {
-				return "", DisarmResults{}, err
-			}
+		Settle: connect.Settle(access.For, func(ctx context.Context, acc *access.Cluster, a DisarmArgs, s alarmed) (engine.Settlement, DisarmResults, error) {
 			done, err := acc.Watch(ctx, settle, func(ctx context.Context) (bool, error) {
 				left, err := listAlarms(ctx, acc, a.kind())
 				return len(left) == 0, err
@@ -60,16 +50,14 @@ func disarmType(settle time.Duration) *engine.Type {
 				return engine.NotDone, DisarmResults{}, err
 			}
 			return engine.Done, s.results(), nil
-		},
-		Verify: func(ctx context.Context, l engine.Look, a DisarmArgs, _ DisarmResults) error {
-			return access.Poll(ctx, l, a.Reach, func(ctx context.Context, acc *access.Cluster) (bool, error) {
-				left, err := listAlarms(ctx, acc, a.kind())
-				if err == nil && len(left) > 0 {
-					err = access.StopPolling("etcd has raised the alarm %s again: its cause is still there", a.kind())
-				}
-				return err == nil, err
-			})
-		},
+		}),
+		Verify: connect.Verify(access.For, func(ctx context.Context, acc *access.Cluster, a DisarmArgs, _ DisarmResults) (bool, error) {
+			left, err := listAlarms(ctx, acc, a.kind())
+			if err == nil && len(left) > 0 {
+				err = access.StopPolling("etcd has raised the alarm %s again: its cause is still there", a.kind())
+			}
+			return err == nil, err
+		}),
 		Advance: func(_, _ string, a DisarmArgs, _ DisarmResults, w *world.World) { w.Disarm(a.kind()) },
 	})
 }
@@ -119,13 +107,9 @@ func planDisarm(p engine.Planning, a DisarmArgs, s alarmed) (engine.Planned, Dis
 	}, s.results()
 }
 
-func applyDisarm(ctx context.Context, h engine.Hands, a DisarmArgs, s alarmed) (DisarmResults, error) {
+func applyDisarm(ctx context.Context, h engine.Hands, acc *access.Cluster, a DisarmArgs, s alarmed) (DisarmResults, error) {
 	if len(s.Alarms) == 0 {
 		return s.results(), nil
-	}
-	acc, err := access.New(h.Look, a.Reach)
-	if err != nil {
-		return DisarmResults{}, engine.Definite(err)
 	}
 	c := acc.Survey(ctx)
 	if !c.Known {
@@ -138,7 +122,7 @@ func applyDisarm(ctx context.Context, h engine.Hands, a DisarmArgs, s alarmed) (
 	if err := check(ctx, acc, c); err != nil {
 		return DisarmResults{}, engine.Definite(err)
 	}
-	err = acc.SendRepeatable(ctx, "disarming the alarm", func(ctx context.Context, cl *clientv3.Client) error {
+	err := acc.SendRepeatable(ctx, "disarming the alarm", func(ctx context.Context, cl *clientv3.Client) error {
 		left, err := askForAlarms(ctx, cl, a.kind())
 		if err != nil {
 			return err
@@ -194,11 +178,7 @@ func checkRoom(ctx context.Context, a *access.Cluster, c world.Cluster) error {
 
 // listAlarms reads the alarms of one kind that a quorum agrees on.
 func listAlarms(ctx context.Context, a *access.Cluster, kind string) (all []*clientv3.AlarmMember, err error) {
-	l, err := a.ReadAgreedList(ctx)
-	if err != nil {
-		return nil, err
-	}
-	err = a.ReadFrom(ctx, l.Endpoint, func(c *access.Client) error {
+	err = readAgreed(ctx, a, func(c *access.Client) error {
 		all, err = askForAlarms(c.RequestCtx, c.Client, kind)
 		return err
 	})

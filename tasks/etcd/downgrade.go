@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
 
 func downgradeType(settle time.Duration) *engine.Type {
@@ -28,47 +29,37 @@ func downgradeType(settle time.Duration) *engine.Type {
 		Surveyed:  true,
 		Timeout:   access.ChangeTimeout,
 		Check:     checkDowngrade,
-		Observe: func(ctx context.Context, l engine.Look, a DowngradeArgs) (versionState, error) {
-			acc, err := access.New(l, a.Reach)
-			if err != nil {
-				return versionState{}, err
-			}
-			c, err := surveyVersions(ctx, acc)
+		Observe: connect.Observe(access.For, func(ctx context.Context, acc *access.Cluster, a DowngradeArgs) (versionState, error) {
+			c, err := surveyKnown(ctx, acc)
 			return newVersionState(a, c), err
-		},
+		}),
 		Plan:     planDowngrade,
 		Precheck: access.PrecheckRoot[DowngradeArgs],
 		Guard: func(_ string, a DowngradeArgs, _ versionState, w *world.World) world.Verdict {
 			return w.Cluster.MayDowngrade(a.target())
 		},
-		Apply:  applyDowngrade,
+		Apply:  connect.Apply(access.For, applyDowngrade),
 		Longer: etcdunit.Longer,
-		Settle: func(ctx context.Context, l engine.Look, a DowngradeArgs, s versionState) (engine.Settlement, DowngradeResults, error) {
-			acc, err := access.New(l, a.Reach)
-			if err != nil {
-				return "", DowngradeResults{}, err
-			}
+		Settle: connect.Settle(access.For, func(ctx context.Context, acc *access.Cluster, a DowngradeArgs, s versionState) (engine.Settlement, DowngradeResults, error) {
 			done, err := acc.Watch(ctx, settle, func(ctx context.Context) (bool, error) {
-				c, err := surveyVersions(ctx, acc)
+				c, err := surveyKnown(ctx, acc)
 				return a.isAccepted(c), err
 			})
 			if err != nil || !done {
 				return engine.NotDone, DowngradeResults{}, err
 			}
 			return engine.Done, s.results(), nil
-		},
-		Verify: func(ctx context.Context, l engine.Look, a DowngradeArgs, _ DowngradeResults) error {
-			return access.Poll(ctx, l, a.Reach, func(ctx context.Context, acc *access.Cluster) (bool, error) {
-				c, err := surveyVersions(ctx, acc)
-				if err != nil {
-					return false, err
-				}
-				if missing := a.whyNotDone(c); missing != "" {
-					return false, errors.New(missing)
-				}
-				return true, nil
-			})
-		},
+		}),
+		Verify: connect.Verify(access.For, func(ctx context.Context, acc *access.Cluster, a DowngradeArgs, _ DowngradeResults) (bool, error) {
+			c, err := surveyKnown(ctx, acc)
+			if err != nil {
+				return false, err
+			}
+			if missing := a.whyNotDone(c); missing != "" {
+				return false, errors.New(missing)
+			}
+			return true, nil
+		}),
 		Advance: func(_, _ string, a DowngradeArgs, _ DowngradeResults, w *world.World) {
 			w.Cluster.SetDowngrade(a.target())
 		},
@@ -129,8 +120,8 @@ func (a DowngradeArgs) isAccepted(c world.Cluster) bool {
 	return c.Downgrade == a.target() || a.target() != "" && c.LowestRelease() == a.target()
 }
 
-// surveyVersions surveys the cluster.
-func surveyVersions(ctx context.Context, a *access.Cluster) (world.Cluster, error) {
+// surveyKnown surveys the cluster. It is an error if that is not Known.
+func surveyKnown(ctx context.Context, a *access.Cluster) (world.Cluster, error) {
 	c := a.Survey(ctx)
 	if !c.Known {
 		return c, access.UnheardError(c)
@@ -164,14 +155,10 @@ func planDowngrade(p engine.Planning, a DowngradeArgs, s versionState) (engine.P
 }
 
 // applyDowngrade sends the request. Verify waits for its effect, which takes some seconds.
-func applyDowngrade(ctx context.Context, h engine.Hands, a DowngradeArgs, s versionState) (DowngradeResults, error) {
-	acc, err := access.New(h.Look, a.Reach)
-	if err != nil {
-		return DowngradeResults{}, engine.Definite(err)
-	}
+func applyDowngrade(ctx context.Context, h engine.Hands, acc *access.Cluster, a DowngradeArgs, s versionState) (DowngradeResults, error) {
 	var c world.Cluster
-	err = engine.Poll(ctx, access.MaxPollInterval, func(ctx context.Context) (bool, error) {
-		if c, err = surveyVersions(ctx, acc); err != nil || a.isAccepted(c) || a.To == nil {
+	err := engine.Poll(ctx, connect.MaxPollInterval, func(ctx context.Context) (_ bool, err error) {
+		if c, err = surveyKnown(ctx, acc); err != nil || a.isAccepted(c) || a.To == nil {
 			return err == nil, err
 		}
 		if c.Downgrade != "" {

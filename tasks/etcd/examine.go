@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Examination is the state of a cluster, with what each member says of itself.
@@ -90,10 +91,7 @@ func Examine(ctx context.Context, l engine.Look, endpoints []string, compare boo
 	a.Hosts.Wait(ctx)
 	e := Examination{Cluster: a.SurveyWithRetries(ctx, 1, 2)}
 	if !e.Cluster.Known {
-		var peerURLs []string
-		for _, host := range l.Cluster.Members {
-			peerURLs = append(peerURLs, l.Cluster.PeerURLs[host]...)
-		}
+		peerURLs := lists.FlatMap(l.Cluster.Members, func(host string) []string { return l.Cluster.PeerURLs[host] })
 		e.Certificates = readCertificates(ctx, a, certificateTimeout, a.Endpoints, peerURLs)
 		return e, nil
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 )
@@ -41,10 +42,7 @@ func confirmApart(ctx context.Context, a *access.Cluster, c world.Cluster, all [
 		if len(apart) == 0 {
 			return
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(apartPause):
-		}
+		engine.Sleep(ctx, apartPause)
 		var asking sync.WaitGroup
 		for _, i := range apart {
 			asking.Go(func() { askForConnected(ctx, a, c.Members[i], &all[i]) })

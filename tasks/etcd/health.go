@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
@@ -24,7 +25,7 @@ func healthType() *engine.Type {
 		Retryable: true,
 		Volatile:  true,
 		Check:     func(a HealthArgs) error { return cmp.Or(a.checkWait(), a.CheckAPI()) },
-		Observe:   observeHealth,
+		Observe:   connect.Observe(access.For, observeHealth),
 		Report:    func(_ HealthArgs, s healthState) HealthResults { return newHealthResults(s) },
 		Await:     awaitHealth,
 		Plan: func(p engine.Planning, _ HealthArgs, s healthState) (engine.Planned, HealthResults) {
@@ -144,11 +145,7 @@ func predictedHealth(w *world.World) healthState {
 	return healthState{Cluster: c}
 }
 
-func observeHealth(ctx context.Context, l engine.Look, a HealthArgs) (healthState, error) {
-	acc, err := access.New(l, a.Reach)
-	if err != nil {
-		return healthState{}, err
-	}
+func observeHealth(ctx context.Context, acc *access.Cluster, a HealthArgs) (_ healthState, err error) {
 	acc.RecallSurvey()
 	acc.ExpectVersion()
 	s := healthState{Cluster: acc.SurveyWithRetries(ctx, 2, access.MaxSurveys)}
@@ -170,7 +167,7 @@ func checkRequired(a HealthArgs, s healthState) error {
 	why := strings.Join(r.Problems, "; ")
 	b := s.Cluster.Budget()
 	switch {
-	case a.Require == nil || *a.Require == "none":
+	case a.Require == nil:
 	case *a.Require == "all" && !r.OK:
 		return fmt.Errorf("%s, but all are required: %s", healthSummary(s), why)
 	case *a.Require == "quorum" && !r.Quorum:
@@ -209,10 +206,8 @@ func newHealthResults(s healthState) HealthResults {
 		if m.Learner {
 			r.Learners = append(r.Learners, m.Label())
 		}
-		if m.Version != "" && !slices.Contains(r.Versions, m.Version) {
-			r.Versions = append(r.Versions, m.Version)
-		}
 		if m.Version != "" {
+			r.Versions = lists.AppendNew(r.Versions, m.Version)
 			r.Lag = max(r.Lag, m.Lag)
 		}
 		r.Revision = max(r.Revision, m.Revision)

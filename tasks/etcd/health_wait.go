@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -79,10 +80,7 @@ func (a HealthArgs) awaitServing(r HealthResults) error {
 	waits := (all || a.AsBefore != nil) && r.Lag > world.MaxLag
 	var copies, witnesses []string // IDs: of the new members, and of those that can vouch for their data
 	for _, m := range r.Members {
-		var before MemberHealth
-		if i := slices.IndexFunc(a.AsBefore, func(b MemberHealth) bool { return b.ID == m.ID }); i >= 0 {
-			before = a.AsBefore[i]
-		}
+		before := ptr.Or(lists.Find(a.AsBefore, func(b MemberHealth) bool { return b.ID == m.ID }), MemberHealth{})
 		named, lacks := slices.ContainsFunc(a.Members, m.isCalled), slices.Contains(r.Lacking, m.Name)
 		switch {
 		case compares && lacks && (named || before.Healthy):

@@ -8,6 +8,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 func membersType() *engine.Type {
@@ -18,18 +20,14 @@ func membersType() *engine.Type {
 		Where:     engine.Controller,
 		Usual:     engine.Usual{Seconds: 0.02},
 		Retryable: true,
-		Check:     func(a MembersArgs) error { return a.CheckAPI() },
-		Observe: func(ctx context.Context, l engine.Look, a MembersArgs) (membersState, error) {
-			acc, err := access.New(l, a.Reach)
-			if err != nil {
-				return membersState{}, err
-			}
+		Check:     MembersArgs.CheckAPI,
+		Observe: connect.Observe(access.For, func(ctx context.Context, acc *access.Cluster, a MembersArgs) (membersState, error) {
 			if acc.RecallSurvey(); acc.Recent != nil {
-				return membersState{acc.Recent.List.Cluster(l.Cluster), true}, nil
+				return membersState{acc.Recent.List.Cluster(acc.Look.Cluster), true}, nil
 			}
 			list, err := acc.ReadList(ctx)
-			return membersState{list.Cluster(l.Cluster), list.Linear}, err
-		},
+			return membersState{list.Cluster(acc.Look.Cluster), list.Linear}, err
+		}),
 		Report: func(_ MembersArgs, s membersState) MembersResults { return newMembersResults(s.Cluster) },
 		Plan: func(p engine.Planning, _ MembersArgs, s membersState) (engine.Planned, MembersResults) {
 			c, note := p.World.Cluster, ""
@@ -87,12 +85,15 @@ func newMembersResults(c world.Cluster) MembersResults {
 
 // MembersForPlaybooks is the members in the form that results have.
 func MembersForPlaybooks(members []world.Member) []Member {
-	var all []Member
-	for _, m := range members {
-		all = append(all, Member{
+	return lists.Map(members, func(m world.Member) Member {
+		return Member{
 			ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs,
 			Started: m.Name != "", Learner: m.Learner,
-		})
-	}
-	return all
+		}
+	})
+}
+
+// observeList reads the member list before a change.
+func observeList[A any](ctx context.Context, acc *access.Cluster, _ A) (access.Listing, error) {
+	return acc.ReadList(ctx)
 }

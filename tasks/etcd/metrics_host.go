@@ -22,8 +22,7 @@ func findMetrics(ctx context.Context, a *access.Cluster, clientURL, host string)
 		return got, err
 	}
 	for _, flag := range []string{"listen-metrics-urls", "listen-client-http-urls"} {
-		set, _ := h.Next.Setting(flag)
-		for listen := range strings.SplitSeq(set.Value, ",") {
+		for listen := range strings.SplitSeq(h.Next.Value(flag), ",") {
 			if u := urlToReach(listen, clientURL); u != "" {
 				if there, err := readMetrics(ctx, a, r.Dial, u); err == nil { // from the host, since it may be localhost
 					return there, nil

@@ -14,7 +14,9 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 func moveLeaderType(settle time.Duration) *engine.Type {
@@ -31,29 +33,25 @@ func moveLeaderType(settle time.Duration) *engine.Type {
 		Surveyed:     true,
 		Adapts:       true,
 		Check:        checkMoveLeader,
-		Observe: func(ctx context.Context, l engine.Look, a MoveLeaderArgs) (leaderState, error) {
-			acc, err := access.New(l, a.Reach)
-			if err != nil {
-				return leaderState{}, err
-			}
+		Observe: connect.Observe(access.For, func(ctx context.Context, acc *access.Cluster, a MoveLeaderArgs) (leaderState, error) {
 			acc.RecallSurvey()
 			c, err := surveyLeader(ctx, acc)
 			if err != nil {
 				return leaderState{}, nil // the task waits until there is one
 			}
 			return leaderState{Leader: c.Leader}, nil
-		},
+		}),
 		Plan:     planMoveLeader,
 		Precheck: access.PrecheckRoot[MoveLeaderArgs],
 		Guard: func(_ string, a MoveLeaderArgs, _ leaderState, w *world.World) world.Verdict {
 			return w.Cluster.MayMoveLeader(a.target())
 		},
-		Apply:  applyMoveLeader,
+		Apply:  connect.Apply(access.For, applyMoveLeader),
 		Longer: etcdunit.Longer,
-		Settle: func(ctx context.Context, l engine.Look, a MoveLeaderArgs, s leaderState) (engine.Settlement, MoveLeaderResults, error) {
-			return settleMoveLeader(ctx, l, a, s, settle)
-		},
-		Verify: verifyMoveLeader,
+		Settle: connect.Settle(access.For, func(ctx context.Context, acc *access.Cluster, a MoveLeaderArgs, s leaderState) (engine.Settlement, MoveLeaderResults, error) {
+			return settleMoveLeader(ctx, acc, a, s, settle)
+		}),
+		Verify: connect.Verify(access.For, verifyMoveLeader),
 		Advance: func(_, _ string, a MoveLeaderArgs, r MoveLeaderResults, w *world.World) {
 			w.Cluster.Leader = a.target()
 			for _, m := range w.Cluster.Members {
@@ -73,17 +71,10 @@ type MoveLeaderArgs struct {
 }
 
 // source is the ID of the member that must not lead; "" means the present leader.
-func (a MoveLeaderArgs) source() string { return canonicalOrNone(a.From) }
+func (a MoveLeaderArgs) source() string { return memberlist.CanonicalID(ptr.Or(a.From, "")) }
 
 // target is the ID of the member that has to lead; "" means any other one.
-func (a MoveLeaderArgs) target() string { return canonicalOrNone(a.To) }
-
-func canonicalOrNone(id *string) string {
-	if id == nil || *id == "" {
-		return ""
-	}
-	return memberlist.CanonicalID(*id)
-}
+func (a MoveLeaderArgs) target() string { return memberlist.CanonicalID(ptr.Or(a.To, "")) }
 
 // MoveLeaderResults is the results of etcd_move_leader.
 type MoveLeaderResults struct {
@@ -177,18 +168,14 @@ func surveyLeader(ctx context.Context, a *access.Cluster) (world.Cluster, error)
 
 // applyMoveLeader sends the request to the present leader, until the leadership is where it
 // should be. To send it again does no harm.
-func applyMoveLeader(ctx context.Context, h engine.Hands, a MoveLeaderArgs, _ leaderState) (MoveLeaderResults, error) {
-	acc, err := access.New(h.Look, a.Reach)
-	if err != nil {
-		return MoveLeaderResults{}, engine.Definite(err)
-	}
+func applyMoveLeader(ctx context.Context, h engine.Hands, acc *access.Cluster, a MoveLeaderArgs, _ leaderState) (MoveLeaderResults, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r := MoveLeaderResults{Stall: formatElapsed(0)}
 	first := "" // ID of the first leader
 	var watch *writeWatch
 	acc.RecallSurvey() // the guard's
-	err = engine.Poll(ctx, access.MaxPollInterval, func(ctx context.Context) (bool, error) {
+	err := engine.Poll(ctx, connect.MaxPollInterval, func(ctx context.Context) (bool, error) {
 		c, err := surveyLeader(ctx, acc)
 		if err != nil {
 			return false, err
@@ -218,8 +205,7 @@ func applyMoveLeader(ctx context.Context, h engine.Hands, a MoveLeaderArgs, _ le
 			h.Say("%s has not taken over the leadership yet (%s); trying again", next.Label(), rpctypes.ErrorDesc(err))
 			return false, fmt.Errorf("%s did not take over the leadership from %s: %w", next.Label(), leader.Label(), err)
 		}
-		moved := time.Now()
-		memo.Shared[lastMove](h.Look.Kept).Store(&moved)
+		memo.Shared[lastMove](h.Look.Kept).Store(new(time.Now()))
 		r.Changed, r.To = true, c.UniqueLabel(*next)
 		return true, nil
 	})
@@ -283,14 +269,10 @@ func awaitLeadership(ctx context.Context, a *access.Cluster, m world.Member) boo
 
 // settleMoveLeader waits until leadership has moved, or until the request that was sent can
 // no longer cause it.
-func settleMoveLeader(ctx context.Context, l engine.Look, a MoveLeaderArgs, s leaderState, settle time.Duration) (engine.Settlement, MoveLeaderResults, error) {
-	acc, err := access.New(l, a.Reach)
-	if err != nil {
-		return "", MoveLeaderResults{}, err
-	}
+func settleMoveLeader(ctx context.Context, acc *access.Cluster, a MoveLeaderArgs, s leaderState, settle time.Duration) (engine.Settlement, MoveLeaderResults, error) {
 	deadline := time.Now().Add(settle)
 	found, r := engine.NotDone, MoveLeaderResults{}
-	err = engine.Poll(ctx, access.MaxPollInterval, func(ctx context.Context) (bool, error) {
+	err := engine.Poll(ctx, connect.MaxPollInterval, func(ctx context.Context) (bool, error) {
 		late := time.Now().After(deadline.Add(acc.Elections.Longer()))
 		c, err := surveyLeader(ctx, acc)
 		if err != nil {
@@ -307,19 +289,17 @@ func settleMoveLeader(ctx context.Context, l engine.Look, a MoveLeaderArgs, s le
 
 // verifyMoveLeader waits until all members that serve know the same leader, and it is the
 // right one. If nothing had to move, the survey that showed it was enough.
-func verifyMoveLeader(ctx context.Context, l engine.Look, a MoveLeaderArgs, r MoveLeaderResults) error {
+func verifyMoveLeader(ctx context.Context, acc *access.Cluster, a MoveLeaderArgs, r MoveLeaderResults) (bool, error) {
 	if !r.Changed {
-		return nil
-	}
-	return access.Poll(ctx, l, a.Reach, func(ctx context.Context, acc *access.Cluster) (bool, error) {
-		c, err := surveyLeader(ctx, acc)
-		if err != nil {
-			return false, err
-		}
-		leader := labelOf(&c, c.Leader)
-		if a.target() != "" && a.target() != c.Leader || a.target() == "" && leader == r.From {
-			return false, fmt.Errorf("%s leads", leader)
-		}
 		return true, nil
-	})
+	}
+	c, err := surveyLeader(ctx, acc)
+	if err != nil {
+		return false, err
+	}
+	leader := labelOf(&c, c.Leader)
+	if a.target() != "" && a.target() != c.Leader || a.target() == "" && leader == r.From {
+		return false, fmt.Errorf("%s leads", leader)
+	}
+	return true, nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
 
 func memberPromoteType(settle time.Duration) *engine.Type {
@@ -31,30 +32,26 @@ func memberPromoteType(settle time.Duration) *engine.Type {
 			_, err := memberlist.ParseID(a.ID)
 			return cmp.Or(err, a.CheckAPI())
 		},
-		Observe: func(ctx context.Context, l engine.Look, a PromoteArgs) (access.Listing, error) {
-			return access.ObserveList(ctx, l, a.Reach)
-		},
+		Observe:  connect.Observe(access.For, observeList[PromoteArgs]),
 		Plan:     planPromote,
 		Precheck: access.PrecheckRoot[PromoteArgs],
 		Guard: func(_ string, a PromoteArgs, _ access.Listing, w *world.World) world.Verdict {
 			return w.Cluster.MayPromote(memberlist.CanonicalID(a.ID))
 		},
-		Apply: func(ctx context.Context, h engine.Hands, a PromoteArgs, _ access.Listing) (PromoteResults, error) {
-			return applyPromote(ctx, h, a, settle)
-		},
+		Apply: connect.Apply(access.For, func(ctx context.Context, h engine.Hands, acc *access.Cluster, a PromoteArgs, _ access.Listing) (PromoteResults, error) {
+			return applyPromote(ctx, h, acc, a, settle)
+		}),
 		Longer: etcdunit.Longer,
-		Settle: func(ctx context.Context, l engine.Look, a PromoteArgs, _ access.Listing) (engine.Settlement, PromoteResults, error) {
-			return settlePromote(ctx, l, a, settle)
-		},
-		Verify: func(ctx context.Context, l engine.Look, a PromoteArgs, r PromoteResults) error {
-			return access.Poll(ctx, l, a.Reach, func(ctx context.Context, acc *access.Cluster) (bool, error) {
-				list, err := acc.ReadAgreedList(ctx)
-				if err != nil {
-					return false, err
-				}
-				return hasVote(list, r.ID)
-			})
-		},
+		Settle: connect.Settle(access.For, func(ctx context.Context, acc *access.Cluster, a PromoteArgs, _ access.Listing) (engine.Settlement, PromoteResults, error) {
+			return settlePromote(ctx, acc, a, settle)
+		}),
+		Verify: connect.Verify(access.For, func(ctx context.Context, acc *access.Cluster, a PromoteArgs, r PromoteResults) (bool, error) {
+			list, err := acc.ReadAgreedList(ctx)
+			if err != nil {
+				return false, err
+			}
+			return hasVote(list, r.ID)
+		}),
 		Advance: func(_, _ string, a PromoteArgs, _ PromoteResults, w *world.World) {
 			w.PromoteMember(memberlist.CanonicalID(a.ID))
 		},
@@ -96,11 +93,7 @@ func planPromote(p engine.Planning, a PromoteArgs, s access.Listing) (engine.Pla
 	return planned, r
 }
 
-func applyPromote(ctx context.Context, h engine.Hands, a PromoteArgs, settle time.Duration) (PromoteResults, error) {
-	acc, err := access.New(h.Look, a.Reach)
-	if err != nil {
-		return PromoteResults{}, engine.Definite(err)
-	}
+func applyPromote(ctx context.Context, h engine.Hands, acc *access.Cluster, a PromoteArgs, settle time.Duration) (PromoteResults, error) {
 	id, err := memberlist.ParseID(a.ID)
 	if err != nil {
 		return PromoteResults{}, engine.Definite(err)
@@ -136,11 +129,7 @@ func applyPromote(ctx context.Context, h engine.Hands, a PromoteArgs, settle tim
 	return r, err
 }
 
-func settlePromote(ctx context.Context, l engine.Look, a PromoteArgs, settle time.Duration) (engine.Settlement, PromoteResults, error) {
-	acc, err := access.New(l, a.Reach)
-	if err != nil {
-		return "", PromoteResults{}, err
-	}
+func settlePromote(ctx context.Context, acc *access.Cluster, a PromoteArgs, settle time.Duration) (engine.Settlement, PromoteResults, error) {
 	id := memberlist.CanonicalID(a.ID)
 	_, last, err := acc.WatchList(ctx, settle, func(now access.Listing) bool {
 		m := now.Find(id)
@@ -192,7 +181,7 @@ func awaitPromotion(ctx context.Context, a *access.Cluster, id string, settle ti
 // follower has to forward it, and one older than 3.5.28 or 3.6.6 cannot do that while
 // authentication is on.
 func awaitLearner(ctx context.Context, a *access.Cluster, id string) (votes bool, err error) {
-	err = engine.Poll(ctx, access.MaxPollInterval, func(ctx context.Context) (bool, error) {
+	err = engine.Poll(ctx, connect.MaxPollInterval, func(ctx context.Context) (bool, error) {
 		c := a.Survey(ctx)
 		if !c.Known {
 			return false, fmt.Errorf("%s", c.Why)

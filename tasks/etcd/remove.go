@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
 
 func memberRemoveType(settle time.Duration) *engine.Type {
@@ -29,23 +30,13 @@ func memberRemoveType(settle time.Duration) *engine.Type {
 			_, err := memberlist.ParseID(a.ID)
 			return cmp.Or(err, a.CheckAPI())
 		},
-		Observe: func(ctx context.Context, l engine.Look, a RemoveArgs) (access.Listing, error) {
-			acc, err := newRemovalAccess(l, a)
-			if err != nil {
-				return access.Listing{}, err
-			}
-			return acc.ReadList(ctx)
-		},
+		Observe:  connect.Observe(newRemovalAccess, observeList[RemoveArgs]),
 		Plan:     planRemove,
 		Precheck: access.PrecheckRoot[RemoveArgs],
 		Guard:    guardRemove,
-		Apply:    applyRemove,
+		Apply:    connect.Apply(newRemovalAccess, applyRemove),
 		Longer:   etcdunit.Longer,
-		Settle: func(ctx context.Context, l engine.Look, a RemoveArgs, _ access.Listing) (engine.Settlement, RemoveResults, error) {
-			acc, err := access.New(l, a.Reach)
-			if err != nil {
-				return "", RemoveResults{}, err
-			}
+		Settle: connect.Settle(access.For, func(ctx context.Context, acc *access.Cluster, a RemoveArgs, _ access.Listing) (engine.Settlement, RemoveResults, error) {
 			id := memberlist.CanonicalID(a.ID)
 			gone, last, err := acc.WatchList(ctx, settle, func(now access.Listing) bool { return now.Find(id) == nil })
 			switch {
@@ -55,8 +46,8 @@ func memberRemoveType(settle time.Duration) *engine.Type {
 				return engine.Done, RemoveResults{ID: id, Count: len(last.Members)}, persistRemoval(ctx, acc, last.CountVoters())
 			}
 			return engine.NotDone, RemoveResults{}, nil
-		},
-		Verify: verifyRemove,
+		}),
+		Verify: connect.Verify(access.For, verifyRemove),
 		Advance: func(_, _ string, a RemoveArgs, _ RemoveResults, w *world.World) {
 			w.RemoveMember(memberlist.CanonicalID(a.ID))
 		},
@@ -97,11 +88,7 @@ func guardRemove(_ string, a RemoveArgs, _ access.Listing, w *world.World) world
 	return v
 }
 
-func applyRemove(ctx context.Context, h engine.Hands, a RemoveArgs, s access.Listing) (RemoveResults, error) {
-	acc, err := newRemovalAccess(h.Look, a)
-	if err != nil {
-		return RemoveResults{}, engine.Definite(err)
-	}
+func applyRemove(ctx context.Context, h engine.Hands, acc *access.Cluster, a RemoveArgs, s access.Listing) (RemoveResults, error) {
 	id, err := memberlist.ParseID(a.ID)
 	if err != nil {
 		return RemoveResults{}, engine.Definite(err)
@@ -148,7 +135,7 @@ func persistRemoval(ctx context.Context, a *access.Cluster, voters int) error {
 		return nil
 	}
 	a.Leader = nil // it may be the removed member
-	return engine.Poll(ctx, access.MaxPollInterval, func(ctx context.Context) (bool, error) {
+	return engine.Poll(ctx, connect.MaxPollInterval, func(ctx context.Context) (bool, error) {
 		err := a.SendChange(ctx, "", func(ctx context.Context, c *clientv3.Client) error {
 			_, err := c.AlarmList(ctx)
 			return err
@@ -162,17 +149,15 @@ func persistRemoval(ctx context.Context, a *access.Cluster, voters int) error {
 
 // verifyRemove waits until a quorum agrees that the member is removed. If it was the
 // leader, that takes an election.
-func verifyRemove(ctx context.Context, l engine.Look, a RemoveArgs, r RemoveResults) error {
-	return access.Poll(ctx, l, a.Reach, func(ctx context.Context, acc *access.Cluster) (bool, error) {
-		list, err := acc.ReadAgreedList(ctx)
-		if err != nil {
-			return false, err
-		}
-		if list.Find(r.ID) != nil {
-			return false, fmt.Errorf("member %s is still in the list", r.ID)
-		}
-		return true, nil
-	})
+func verifyRemove(ctx context.Context, acc *access.Cluster, a RemoveArgs, r RemoveResults) (bool, error) {
+	list, err := acc.ReadAgreedList(ctx)
+	if err != nil {
+		return false, err
+	}
+	if list.Find(r.ID) != nil {
+		return false, fmt.Errorf("member %s is still in the list", r.ID)
+	}
+	return true, nil
 }
 
 // newRemovalAccess is New for a task that removes a member, which is then asked

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
@@ -23,7 +23,7 @@ func spaceType() *engine.Type {
 		Usual:     engine.Usual{Seconds: 0.04},
 		Retryable: true,
 		Check:     func(a SpaceArgs) error { return a.CheckAPI() },
-		Observe:   observeDatabases,
+		Observe:   connect.Observe(access.For, observeDatabases),
 		Report:    func(_ SpaceArgs, s SpaceResults) SpaceResults { return s },
 		Plan: func(p engine.Planning, _ SpaceArgs, s SpaceResults) (engine.Planned, SpaceResults) {
 			if !p.Observed {
@@ -70,14 +70,10 @@ type PrefixSpace struct {
 	Written int64  `play:"written"`
 }
 
-func observeDatabases(ctx context.Context, l engine.Look, a SpaceArgs) (SpaceResults, error) {
-	acc, err := access.New(l, a.Reach)
+func observeDatabases(ctx context.Context, acc *access.Cluster, a SpaceArgs) (SpaceResults, error) {
+	c, err := surveyKnown(ctx, acc)
 	if err != nil {
 		return SpaceResults{}, err
-	}
-	c := acc.Survey(ctx)
-	if !c.Known {
-		return SpaceResults{}, access.UnheardError(c)
 	}
 	r := SpaceResults{Members: readSpace(ctx, acc, c)}
 	for _, m := range c.Members {
@@ -95,23 +91,16 @@ func observeDatabases(ctx context.Context, l engine.Look, a SpaceArgs) (SpaceRes
 // readSpace returns the space of the members that answered the survey. It asks for the quota
 // where the survey does not have it.
 func readSpace(ctx context.Context, a *access.Cluster, c world.Cluster) []MemberSpace {
-	var all []MemberSpace
-	for _, m := range c.Members {
-		if m.Size > 0 {
-			all = append(all, MemberSpace{
-				ID: m.ID, Name: m.Label(), Host: m.Host, Leader: m.ID == c.Leader, Learner: m.Learner,
-				Size: m.Size, InUse: m.InUse, Free: max(m.Size-m.InUse, 0), Quota: m.Quota,
-			})
+	answered := lists.Filter(c.Members, func(m world.Member) bool { return m.Size > 0 })
+	return lists.MapParallel(answered, func(m world.Member) MemberSpace {
+		if m.Quota == 0 {
+			m.Quota = readQuota(ctx, a, m)
 		}
-	}
-	var wg sync.WaitGroup
-	for i := range all {
-		if all[i].Quota == 0 {
-			wg.Go(func() { all[i].Quota = readQuota(ctx, a, *c.Member(all[i].ID)) })
+		return MemberSpace{
+			ID: m.ID, Name: m.Label(), Host: m.Host, Leader: m.ID == c.Leader, Learner: m.Learner,
+			Size: m.Size, InUse: m.InUse, Free: max(m.Size-m.InUse, 0), Quota: m.Quota,
 		}
-	}
-	wg.Wait()
-	return all
+	})
 }
 
 // readQuota reads the quota from the metrics or the settings of a member; 0 if it is not known, or

@@ -48,7 +48,7 @@ func TestFullDatabase(t *testing.T) {
 			t.Fatal(refusal)
 		}
 		// The write is refused a moment before the alarm is there.
-		err := engine.Poll(ctx, access.MaxPollInterval, func(ctx context.Context) (bool, error) {
+		err := engine.Poll(ctx, connect.MaxPollInterval, func(ctx context.Context) (bool, error) {
 			raised, err := cl.AlarmList(ctx)
 			return err == nil && len(raised.Alarms) > 0, err
 		})

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
 
 func memberUpdateType(settle time.Duration) *engine.Type {
@@ -30,9 +31,7 @@ func memberUpdateType(settle time.Duration) *engine.Type {
 			_, err := memberlist.ParseID(a.ID)
 			return cmp.Or(err, memberlist.CheckPeerURLs(a.PeerURLs), a.CheckAPI())
 		},
-		Observe: func(ctx context.Context, l engine.Look, a updateArgs) (access.Listing, error) {
-			return access.ObserveList(ctx, l, a.Reach)
-		},
+		Observe: connect.Observe(access.For, observeList[updateArgs]),
 		Plan: func(p engine.Planning, a updateArgs, s access.Listing) (engine.Planned, memberlist.UpdateResults) {
 			return s.PlanUpdate(p, a.update())
 		},
@@ -42,24 +41,20 @@ func memberUpdateType(settle time.Duration) *engine.Type {
 			}
 			return access.PrecheckRoot(ctx, l, a, w)
 		},
-		Guard: guardUpdate, Apply: applyUpdate, Longer: etcdunit.Longer,
-		Settle: func(ctx context.Context, l engine.Look, a updateArgs, s access.Listing) (engine.Settlement, memberlist.UpdateResults, error) {
-			acc, err := access.New(l, a.Reach)
-			if err != nil {
-				return "", memberlist.UpdateResults{}, err
-			}
+		Guard:  guardUpdate,
+		Apply:  connect.Apply(access.For, applyUpdate),
+		Longer: etcdunit.Longer,
+		Settle: connect.Settle(access.For, func(ctx context.Context, acc *access.Cluster, a updateArgs, s access.Listing) (engine.Settlement, memberlist.UpdateResults, error) {
 			_, last, err := acc.WatchList(ctx, settle, func(now access.Listing) bool { return now.Has(a.update()) })
 			return s.SettleUpdate(a.update(), last), s.Updated(a.update(), true), err
-		},
-		Verify: func(ctx context.Context, l engine.Look, a updateArgs, _ memberlist.UpdateResults) error {
-			return access.Poll(ctx, l, a.Reach, func(ctx context.Context, acc *access.Cluster) (bool, error) {
-				list, err := acc.ReadAgreedList(ctx)
-				if err == nil {
-					err = list.Require(a.update())
-				}
-				return err == nil, err
-			})
-		},
+		}),
+		Verify: connect.Verify(access.For, func(ctx context.Context, acc *access.Cluster, a updateArgs, _ memberlist.UpdateResults) (bool, error) {
+			list, err := acc.ReadAgreedList(ctx)
+			if err == nil {
+				err = list.Require(a.update())
+			}
+			return err == nil, err
+		}),
 		Advance: func(_, _ string, a updateArgs, _ memberlist.UpdateResults, w *world.World) {
 			w.Cluster.SetPeerURLs(memberlist.CanonicalID(a.ID), a.PeerURLs)
 		},
@@ -92,13 +87,9 @@ func guardUpdate(_ string, a updateArgs, s access.Listing, w *world.World) world
 	return v
 }
 
-func applyUpdate(ctx context.Context, h engine.Hands, a updateArgs, s access.Listing) (memberlist.UpdateResults, error) {
+func applyUpdate(ctx context.Context, h engine.Hands, acc *access.Cluster, a updateArgs, s access.Listing) (memberlist.UpdateResults, error) {
 	if s.Has(a.update()) && s.Linear {
 		return s.Updated(a.update(), false), nil
-	}
-	acc, err := access.New(h.Look, a.Reach)
-	if err != nil {
-		return memberlist.UpdateResults{}, engine.Definite(err)
 	}
 	id, err := memberlist.ParseID(a.ID)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
 
 func memberAddType(settle time.Duration) *engine.Type {
@@ -25,27 +26,27 @@ func memberAddType(settle time.Duration) *engine.Type {
 		Timeout:  changeTimeout,
 		Surveyed: true,
 		Check:    checkAdd,
-		Observe: func(ctx context.Context, l engine.Look, a addArgs) (addState, error) {
-			list, err := observeList(ctx, l, a.Reach)
+		Observe: connect.Observe(accessFor, func(ctx context.Context, acc *access, a addArgs) (addState, error) {
+			list, err := acc.readList(ctx)
 			if err != nil {
 				return addState{}, err
 			}
-			return addState{list, readForceSettings(ctx, l, list, a.PeerURLs)}, nil
-		},
+			return addState{list, readForceSettings(ctx, acc.look, list, a.PeerURLs)}, nil
+		}),
 		Plan: planAdd,
 		Guard: func(_ string, a addArgs, s addState, w *world.World) world.Verdict {
 			v := w.Cluster.MayAdd(a.addition())
 			v.Checks = append(v.Checks, checkUnforced(s.Force, &w.Cluster, a.PeerURLs))
 			return v
 		},
-		Apply: func(ctx context.Context, h engine.Hands, a addArgs, s addState) (memberlist.AddResults, error) {
-			return applyAdd(ctx, h, a, s.listing, settle)
-		},
+		Apply: connect.Apply(accessFor, func(ctx context.Context, h engine.Hands, acc *access, a addArgs, s addState) (memberlist.AddResults, error) {
+			return applyAdd(ctx, h, acc, a, s.listing, settle)
+		}),
 		Longer: etcdunit.Longer,
-		Settle: func(ctx context.Context, l engine.Look, a addArgs, s addState) (engine.Settlement, memberlist.AddResults, error) {
-			return settleAdd(ctx, l, a, s.listing, settle)
-		},
-		Verify: verifyAdd,
+		Settle: connect.Settle(accessFor, func(ctx context.Context, acc *access, a addArgs, s addState) (engine.Settlement, memberlist.AddResults, error) {
+			return settleAdd(ctx, acc, a, s.listing, settle)
+		}),
+		Verify: connect.Verify(accessFor, verifyAdd),
 		Advance: func(_, address string, a addArgs, r memberlist.AddResults, w *world.World) {
 			memberlist.AdvanceAdd(address, a.addition(), r, w)
 		},
@@ -90,11 +91,7 @@ func planAdd(p engine.Planning, a addArgs, _ addState) (engine.Planned, memberli
 	return planned, r
 }
 
-func applyAdd(ctx context.Context, h engine.Hands, a addArgs, s listing, settle time.Duration) (memberlist.AddResults, error) {
-	acc, err := newAccess(h.Look, a.Reach)
-	if err != nil {
-		return memberlist.AddResults{}, engine.Definite(err)
-	}
+func applyAdd(ctx context.Context, h engine.Hands, acc *access, a addArgs, s listing, settle time.Duration) (memberlist.AddResults, error) {
 	if err := s.CheckFree(a.PeerURLs, removeType); err != nil {
 		return memberlist.AddResults{}, engine.Definite(err)
 	}
@@ -106,11 +103,7 @@ func applyAdd(ctx context.Context, h engine.Hands, a addArgs, s listing, settle 
 	return l.ResultsOfAdd(h.Cluster, s.List, a.addition())
 }
 
-func settleAdd(ctx context.Context, l engine.Look, a addArgs, s listing, settle time.Duration) (engine.Settlement, memberlist.AddResults, error) {
-	acc, err := newAccess(l, a.Reach)
-	if err != nil {
-		return "", memberlist.AddResults{}, err
-	}
+func settleAdd(ctx context.Context, acc *access, a addArgs, s listing, settle time.Duration) (engine.Settlement, memberlist.AddResults, error) {
 	if s.CheckFree(a.PeerURLs, removeType) != nil {
 		return engine.Conflict, memberlist.AddResults{}, nil // there was no reason to send anything
 	}
@@ -124,7 +117,7 @@ func settleAdd(ctx context.Context, l engine.Look, a addArgs, s listing, settle 
 	// A playbook starts the new member only after this task. So a member that has
 	// already started was added by somebody else.
 	if m := last.FindAdded(s.List, a.addition()); m != nil && m.Name == "" {
-		r, err := last.ResultsOfAdd(l.Cluster, s.List, a.addition())
+		r, err := last.ResultsOfAdd(acc.look.Cluster, s.List, a.addition())
 		return engine.Done, r, err
 	}
 	exact, overlapping := last.FindByPeerURLs(a.PeerURLs)
@@ -137,22 +130,16 @@ func settleAdd(ctx context.Context, l engine.Look, a addArgs, s listing, settle 
 // verifyAdd waits until the member is in the list, and checks that the configuration
 // in the results lets it join. After the addition of a second member there is no
 // quorum until that member runs, so the list that the first one remembers is enough.
-func verifyAdd(ctx context.Context, l engine.Look, a addArgs, r memberlist.AddResults) error {
-	acc, err := newAccess(l, a.Reach)
+func verifyAdd(ctx context.Context, acc *access, a addArgs, r memberlist.AddResults) (bool, error) {
+	list, err := acc.readList(ctx)
 	if err != nil {
-		return err
+		return false, err
 	}
-	return engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
-		list, err := acc.readList(ctx)
-		if err != nil {
-			return false, err
-		}
-		if list.Find(r.ID) == nil {
-			return false, fmt.Errorf("member %s is not in the list", r.ID)
-		}
-		if !list.Linear && len(list.Members) != 2 {
-			return false, fmt.Errorf("no quorum agrees on the member list; %s only remembers it", list.Endpoint)
-		}
-		return true, list.CheckJoin(l.Cluster, r)
-	})
+	if list.Find(r.ID) == nil {
+		return false, fmt.Errorf("member %s is not in the list", r.ID)
+	}
+	if !list.Linear && len(list.Members) != 2 {
+		return false, fmt.Errorf("no quorum agrees on the member list; %s only remembers it", list.Endpoint)
+	}
+	return true, list.CheckJoin(acc.look.Cluster, r)
 }

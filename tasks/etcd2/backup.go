@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 )
 
 func backupType() *engine.Type {
@@ -78,9 +79,7 @@ func observeBackup(ctx context.Context, l engine.Look, a backupArgs) (s backupSt
 	if s.Done, s.Taken, err = readMarker(ctx, l.Host, a.BackupDir); err != nil || s.Done != nil {
 		return s, err
 	}
-	if _, err := l.Host.Stat(ctx, a.stagingDir()); err == nil {
-		s.Partial = true
-	} else if !errors.Is(err, fs.ErrNotExist) {
+	if s.Partial, err = pathstate.Exists(ctx, l.Host, a.stagingDir()); err != nil {
 		return s, err
 	}
 	if u, err := l.Host.Unit(ctx, l.Cluster.Unit); err == nil {
@@ -205,7 +204,7 @@ func applyBackup(ctx context.Context, h engine.Hands, a backupArgs, s backupStat
 		return backupResults{}, err
 	}
 	if r.ExitCode != 0 {
-		return backupResults{}, fmt.Errorf("%s backup exits with %d: %s", s.Etcdctl, r.ExitCode, lastLine(r))
+		return backupResults{}, fmt.Errorf("%s backup exits with %d: %s", s.Etcdctl, r.ExitCode, prose.LastLine(string(r.Stdout)+"\n"+string(r.Stderr)))
 	}
 	if r, err = h.Host.Run(ctx, conn.Command{Argv: []string{"sync"}}); err != nil {
 		return backupResults{}, err
@@ -224,11 +223,6 @@ func applyBackup(ctx context.Context, h engine.Hands, a backupArgs, s backupStat
 	return a.results(m), h.Host.Rename(ctx, a.stagingDir(), a.BackupDir)
 }
 
-// lastLine is the last line that a program printed.
-func lastLine(r conn.Result) string {
-	return prose.LastLine(string(r.Stdout) + "\n" + string(r.Stderr))
-}
-
 func settleBackup(ctx context.Context, l engine.Look, a backupArgs, _ backupState) (engine.Settlement, backupResults, error) {
 	m, taken, err := readMarker(ctx, l.Host, a.BackupDir)
 	switch {
@@ -239,10 +233,8 @@ func settleBackup(ctx context.Context, l engine.Look, a backupArgs, _ backupStat
 	case taken:
 		return engine.Conflict, backupResults{}, nil
 	}
-	if _, err := l.Host.Stat(ctx, a.stagingDir()); errors.Is(err, fs.ErrNotExist) {
-		return engine.NotDone, backupResults{}, nil
-	} else if err != nil {
-		return "", backupResults{}, err
+	if begun, err := pathstate.Exists(ctx, l.Host, a.stagingDir()); !begun {
+		return engine.NotDone, backupResults{}, err
 	}
 	return engine.Partial, backupResults{}, nil
 }

@@ -8,6 +8,7 @@ import (
 	"path"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 )
 
 // backupMarker is the file that a complete backup has. It is written last, before the
@@ -27,11 +28,8 @@ const markerName = "BACKUP.json"
 func readMarker(ctx context.Context, r conn.Reader, dir string) (m *backupMarker, taken bool, err error) {
 	raw, err := r.ReadFile(ctx, path.Join(dir, markerName))
 	if errors.Is(err, fs.ErrNotExist) {
-		_, err := r.Stat(ctx, dir)
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil, false, nil
-		}
-		return nil, err == nil, err
+		taken, err = pathstate.Exists(ctx, r, dir)
+		return nil, taken, err
 	}
 	if err != nil {
 		return nil, false, err

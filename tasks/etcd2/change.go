@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
 
 // What an answer to a change proves: API 2 answers with HTTP 500 to every failure in the
@@ -16,9 +17,6 @@ import (
 // connected for 5 s, as well as one whose outcome it does not know. So a 500 proves
 // nothing. The member list shows what happened, after the time in which the change can
 // still take effect.
-
-// maxPollInterval is the longest pause between two reads while a task waits.
-const maxPollInterval = 500 * time.Millisecond
 
 // changeTimeout is the default timeout of a task that changes the membership. It covers
 // one temporary refusal and an election.
@@ -30,12 +28,8 @@ const changeTimeout = 2 * time.Minute
 const minUptime = 7 * time.Second
 
 // observeList reads the member list before a change.
-func observeList(ctx context.Context, l engine.Look, r Reach) (listing, error) {
-	a, err := newAccess(l, r)
-	if err != nil {
-		return listing{}, err
-	}
-	return a.readList(ctx)
+func observeList[A any](ctx context.Context, acc *access, _ A) (listing, error) {
+	return acc.readList(ctx)
 }
 
 // changeRequest is the HTTP request of a membership change.
@@ -60,11 +54,10 @@ func (a *access) sendUntilTaken(ctx context.Context, before listing, r changeReq
 		sent := time.Now()
 		err := a.sendChange(ctx, before, r)
 		var refused *refusalError
-		var unsent *unsentError
 		switch {
-		case errors.As(err, &unsent):
+		case errors.As(err, new(*unsentError)):
 			a.look.Say("the change could not be sent (%s); trying again", describeConnectError(err))
-			if !engine.Sleep(ctx, maxPollInterval) {
+			if !engine.Sleep(ctx, connect.MaxPollInterval) {
 				return listing{}, engine.Definite(fmt.Errorf("the change could not be sent: %w", err))
 			}
 			continue
@@ -132,7 +125,7 @@ func (a *access) watchList(ctx context.Context, before listing, settle time.Dura
 	begun := time.Now()
 	deadline := begun.Add(settle)
 	done, last := false, listing{}
-	err := engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
+	err := engine.Poll(ctx, connect.MaxPollInterval, func(ctx context.Context) (bool, error) {
 		late := time.Now().After(deadline.Add(a.elections.Longer()))
 		l, err := a.readAgreedList(ctx, before)
 		if err != nil {

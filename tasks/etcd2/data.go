@@ -9,8 +9,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/ondisk"
+	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 )
 
 func dataType() *engine.Type {
@@ -40,7 +40,6 @@ func dataType() *engine.Type {
 			}
 			return engine.Planned{Summary: fmt.Sprintf("%s: member %s of cluster %s, term %d, index %d", a.DataDir, s.MemberID, s.ClusterID, s.Term, s.Index), Evidence: true}, s
 		},
-		Model: func(string, dataArgs, *world.World) (dataResults, []string, bool) { return dataResults{}, nil, false },
 	})
 }
 
@@ -63,9 +62,7 @@ type dataResults struct {
 
 // readDataDir reads the log in a data directory.
 func readDataDir(ctx context.Context, r conn.Reader, dataDir string) (s dataResults, err error) {
-	if _, err := r.Stat(ctx, path.Join(dataDir, "proxy")); err == nil {
-		s.Proxy = true
-	} else if !errors.Is(err, fs.ErrNotExist) {
+	if s.Proxy, err = pathstate.Exists(ctx, r, path.Join(dataDir, "proxy")); err != nil {
 		return s, err
 	}
 	w, err := readWAL(ctx, r, dataDir)

@@ -42,3 +42,10 @@ func (r Reach) check() error {
 	}
 	return nil
 }
+
+func (r Reach) reach() Reach { return r }
+
+// accessFor is newAccess for the arguments of a task.
+func accessFor[A interface{ reach() Reach }](l engine.Look, a A) (*access, error) {
+	return newAccess(l, a.reach())
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
@@ -67,11 +68,8 @@ func observeForce(ctx context.Context, l engine.Look, a forceArgs) (s forceState
 	s.Force, u = readForceSetting(ctx, l.Host, a.Unit)
 	s.Looked, s.Active, s.Invocation = true, u.ActiveState, u.InvocationID
 	if s.Active == "active" {
-		if err := s.readMembers(ctx, l, a); err != nil {
+		if err := s.readMembers(ctx, l, a); err != nil || s.Alone {
 			return s, err
-		}
-		if s.Alone {
-			return s, nil
 		}
 	}
 	s.Held, s.Answering = checkOtherHosts(ctx, l, a)
@@ -254,7 +252,7 @@ func verifyForce(ctx context.Context, l engine.Look, a forceArgs, r forceResults
 	if err != nil {
 		return err
 	}
-	return engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
+	return engine.Poll(ctx, connect.MaxPollInterval, func(ctx context.Context) (bool, error) {
 		u, err := l.Host.Unit(ctx, a.Unit)
 		if err != nil {
 			return false, err

@@ -4,15 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // forceSetting is whether the next start of etcd on a host would force a new cluster.
@@ -57,31 +55,28 @@ func readForceSettings(ctx context.Context, l engine.Look, list listing, urls []
 		return nil
 	}
 	c := list.Cluster(l.Cluster)
-	hosts := map[string]bool{c.HostOf(urls): true}
-	for _, m := range c.Members {
-		hosts[m.Host] = true
-	}
-	delete(hosts, "")
+	hosts := listHosts(&c, urls)
 	ctx, cancel := context.WithTimeout(ctx, forceSettingsTimeout)
 	defer cancel()
-	var mu sync.Mutex
-	var wg sync.WaitGroup
+	settings := lists.MapParallel(hosts, func(host string) forceSetting {
+		r, err := l.At(ctx, host)
+		if err != nil {
+			return forceSetting{Why: err.Error()}
+		}
+		f, _ := readForceSetting(ctx, r, l.Cluster.On(host).Unit)
+		return f
+	})
 	found := map[string]forceSetting{}
-	for host := range hosts {
-		wg.Go(func() {
-			var f forceSetting
-			if r, err := l.At(ctx, host); err != nil {
-				f.Why = err.Error()
-			} else {
-				f, _ = readForceSetting(ctx, r, l.Cluster.On(host).Unit)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			found[host] = f
-		})
+	for i, host := range hosts {
+		found[host] = settings[i]
 	}
-	wg.Wait()
 	return found
+}
+
+// listHosts returns the hosts of the members, and the one with these peer URLs, sorted.
+func listHosts(c *world.Cluster, urls []string) []string {
+	hosts := lists.Map(c.Members, func(m world.Member) string { return m.Host })
+	return lists.Without(lists.Union(hosts, []string{c.HostOf(urls)}), "")
 }
 
 // checkUnforced is Q11 for an addition: the next start must not force a new cluster on any
@@ -89,13 +84,9 @@ func readForceSettings(ctx context.Context, l engine.Look, list listing, urls []
 // do not count.
 func checkUnforced(found map[string]forceSetting, c *world.Cluster, urls []string) world.Check {
 	q := world.Check{ID: "Q11", Holds: true, Text: "force-new-cluster is not set on any host of the cluster"}
-	hosts := map[string]bool{c.HostOf(urls): true}
-	for _, m := range c.Members {
-		hosts[m.Host] = true
-	}
-	for _, host := range slices.Sorted(maps.Keys(found)) {
+	for _, host := range listHosts(c, urls) {
 		f := found[host]
-		if !hosts[host] || f == (forceSetting{}) {
+		if f == (forceSetting{}) {
 			continue
 		}
 		q.Holds = false

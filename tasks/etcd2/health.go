@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
@@ -24,7 +25,7 @@ func healthType() *engine.Type {
 		Retryable: true,
 		Volatile:  true,
 		Check:     func(a healthArgs) error { return a.check() },
-		Observe:   observeHealth,
+		Observe:   connect.Observe(accessFor, observeHealth),
 		Report:    func(_ healthArgs, s healthState) healthResults { return s.results() },
 		Await:     awaitHealth,
 		Plan: func(p engine.Planning, _ healthArgs, s healthState) (engine.Planned, healthResults) {
@@ -96,11 +97,7 @@ type healthState struct {
 	Strangers []string
 }
 
-func observeHealth(ctx context.Context, l engine.Look, a healthArgs) (healthState, error) {
-	acc, err := newAccess(l, a.Reach)
-	if err != nil {
-		return healthState{}, err
-	}
+func observeHealth(ctx context.Context, acc *access, a healthArgs) (healthState, error) {
 	var s healthState
 	s.Cluster, _ = acc.survey(ctx)
 	if !s.Cluster.Known {

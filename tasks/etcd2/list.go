@@ -166,11 +166,10 @@ func (a *access) askForStatus(ctx context.Context, endpoint string, s *endpointS
 	}
 	var own struct{ Health, Reason string }
 	_, err := a.request(ctx, http.MethodGet, endpoint, "/health", nil, &own)
-	var r *refusalError
-	if errors.As(err, &r) && r.status == http.StatusServiceUnavailable {
+	if r, _ := errors.AsType[*refusalError](err); isUnavailable(err) {
 		_ = json.Unmarshal([]byte(r.text), &own) // older servers give no reason
 	}
-	if err == nil && own.Health != "true" || r != nil && r.status == http.StatusServiceUnavailable {
+	if err == nil && own.Health != "true" || isUnavailable(err) {
 		s.Complaint = cmp.Or(own.Reason, noReason)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
 
 func membersType() *engine.Type {
@@ -20,18 +21,14 @@ func membersType() *engine.Type {
 		Usual:     engine.Usual{Seconds: 0.02},
 		Retryable: true,
 		Check:     func(a membersArgs) error { return a.check() },
-		Observe: func(ctx context.Context, l engine.Look, a membersArgs) (listing, error) {
-			acc, err := newAccess(l, a.Reach)
-			if err != nil {
-				return listing{}, err
-			}
+		Observe: connect.Observe(accessFor, func(ctx context.Context, acc *access, a membersArgs) (listing, error) {
 			list, err := acc.readList(ctx)
 			if err != nil {
 				return acc.readListFromPeers(ctx, err)
 			}
 			acc.markLearners(ctx, &list)
 			return list, nil
-		},
+		}),
 		Report: func(_ membersArgs, s listing) membersResults { return s.results() },
 		Plan: func(p engine.Planning, _ membersArgs, s listing) (engine.Planned, membersResults) {
 			c, note, r := p.World.Cluster, "", newMembersResults(p.World.Cluster, s.Linear)

@@ -12,8 +12,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 func proxiesType() *engine.Type {
@@ -31,17 +32,11 @@ func proxiesType() *engine.Type {
 			if !p.Observed {
 				return engine.Planned{Summary: "proxies of etcd"}, s
 			}
-			planned := engine.Planned{Summary: fmt.Sprintf("%d proxies of etcd", len(s.Proxies))}
-			if len(s.Proxies) == 1 {
-				planned.Summary = "1 proxy of etcd"
-			}
+			planned := engine.Planned{Summary: prose.Count(len(s.Proxies), "proxy") + " of etcd"}
 			for _, x := range s.Proxies {
 				planned.Details = append(planned.Details, engine.Detail{Name: x.Unit, Value: x.Kind + ": " + x.Needs})
 			}
 			return planned, s
-		},
-		Model: func(string, proxiesArgs, *world.World) (proxiesResults, []string, bool) {
-			return proxiesResults{}, nil, false
 		},
 	})
 }
@@ -70,10 +65,7 @@ var unitDirs = []string{"/etc/systemd/system", "/run/systemd/system", "/usr/loca
 
 func observeProxies(ctx context.Context, l engine.Look, a proxiesArgs) (proxiesResults, error) {
 	var s proxiesResults
-	names := map[string]bool{l.Cluster.Unit: true}
-	for _, u := range a.Units {
-		names[u] = true
-	}
+	names := append([]string{l.Cluster.Unit}, a.Units...)
 	for _, dir := range unitDirs {
 		infos, err := l.Host.ReadDir(ctx, dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -82,12 +74,11 @@ func observeProxies(ctx context.Context, l engine.Look, a proxiesArgs) (proxiesR
 		for _, i := range infos {
 			name := path.Base(i.Path)
 			if strings.HasSuffix(name, ".service") && !strings.Contains(name, "@") && (strings.Contains(name, "etcd") || strings.Contains(name, "proxy")) {
-				names[name] = true
+				names = append(names, name)
 			}
 		}
 	}
-	delete(names, "")
-	for name := range names {
+	for _, name := range lists.Without(lists.Union(names), "") {
 		u, err := l.Host.Unit(ctx, name)
 		switch {
 		case errors.Is(err, conn.ErrNoUnit):

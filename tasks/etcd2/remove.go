@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
 
 func memberRemoveType(settle time.Duration) *engine.Type {
@@ -27,18 +28,12 @@ func memberRemoveType(settle time.Duration) *engine.Type {
 			_, err := memberlist.ParseID(a.ID)
 			return cmp.Or(err, a.check())
 		},
-		Observe: func(ctx context.Context, l engine.Look, a removeArgs) (listing, error) {
-			return observeList(ctx, l, a.Reach)
-		},
-		Plan: planRemove,
+		Observe: connect.Observe(accessFor, observeList[removeArgs]),
+		Plan:    planRemove,
 		Guard: func(_ string, a removeArgs, _ listing, w *world.World) world.Verdict {
 			return w.Cluster.MayRemove(memberlist.CanonicalID(a.ID), a.EvenIfHealthy)
 		},
-		Apply: func(ctx context.Context, h engine.Hands, a removeArgs, s listing) (removeResults, error) {
-			acc, err := newAccess(h.Look, a.Reach)
-			if err != nil {
-				return removeResults{}, engine.Definite(err)
-			}
+		Apply: connect.Apply(accessFor, func(ctx context.Context, h engine.Hands, acc *access, a removeArgs, s listing) (removeResults, error) {
 			id := memberlist.CanonicalID(a.ID)
 			if s.Find(id) == nil && s.Linear {
 				return removeResults{ID: id, Count: len(s.Members)}, nil
@@ -46,13 +41,9 @@ func memberRemoveType(settle time.Duration) *engine.Type {
 			gone := func(now listing) bool { return now.Find(id) == nil }
 			l, err := acc.sendUntilTaken(ctx, s, changeRequest{http.MethodDelete, "/v2/members/" + id, nil}, settle, gone)
 			return removeResults{ID: id, Count: len(l.Members)}, err
-		},
+		}),
 		Longer: etcdunit.Longer,
-		Settle: func(ctx context.Context, l engine.Look, a removeArgs, s listing) (engine.Settlement, removeResults, error) {
-			acc, err := newAccess(l, a.Reach)
-			if err != nil {
-				return "", removeResults{}, err
-			}
+		Settle: connect.Settle(accessFor, func(ctx context.Context, acc *access, a removeArgs, s listing) (engine.Settlement, removeResults, error) {
 			id := memberlist.CanonicalID(a.ID)
 			gone, last, err := acc.watchList(ctx, s, settle, func(now listing) bool { return now.Find(id) == nil })
 			switch {
@@ -62,8 +53,8 @@ func memberRemoveType(settle time.Duration) *engine.Type {
 				return engine.Done, removeResults{ID: id, Count: len(last.Members)}, nil
 			}
 			return engine.NotDone, removeResults{}, nil
-		},
-		Verify: verifyRemove,
+		}),
+		Verify: connect.Verify(accessFor, verifyRemove),
 		Advance: func(_, _ string, a removeArgs, _ removeResults, w *world.World) {
 			w.RemoveMember(memberlist.CanonicalID(a.ID))
 		},
@@ -94,21 +85,15 @@ func planRemove(p engine.Planning, a removeArgs, s listing) (engine.Planned, rem
 
 // verifyRemove waits until a quorum agrees that the member is removed. If it was the
 // leader, that takes an election.
-func verifyRemove(ctx context.Context, l engine.Look, a removeArgs, r removeResults) error {
-	acc, err := newAccess(l, a.Reach)
-	if err != nil {
-		return err
+func verifyRemove(ctx context.Context, acc *access, a removeArgs, r removeResults) (bool, error) {
+	list, err := acc.readList(ctx)
+	switch {
+	case err != nil:
+		return false, err
+	case !list.Linear:
+		return false, errors.New("no quorum agrees on the member list")
+	case list.Find(r.ID) != nil:
+		return false, fmt.Errorf("member %s is still in the list", r.ID)
 	}
-	return engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
-		list, err := acc.readList(ctx)
-		switch {
-		case err != nil:
-			return false, err
-		case !list.Linear:
-			return false, errors.New("no quorum agrees on the member list")
-		case list.Find(r.ID) != nil:
-			return false, fmt.Errorf("member %s is still in the list", r.ID)
-		}
-		return true, nil
-	})
+	return true, nil
 }

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Survey reads the state of a cluster over API 2: its members, and of each whether it
@@ -167,16 +167,12 @@ func (a *access) readListFromPeers(ctx context.Context, silent error) (listing, 
 		meant[hostName(e)] = true
 	}
 	urls := slices.Concat(slices.Collect(maps.Values(a.look.Cluster.PeerURLs))...)
-	lists := make(chan *listing, len(urls))
-	for _, u := range urls {
-		go func() {
-			l, _ := a.readListFromPeer(ctx, u) // nil if it does not answer
-			lists <- l
-		}()
-	}
+	answers := lists.MapParallel(urls, func(u string) *listing {
+		l, _ := a.readListFromPeer(ctx, u) // nil if it does not answer
+		return l
+	})
 	var best *listing
-	for range urls {
-		l := <-lists
+	for _, l := range answers {
 		if l == nil {
 			continue
 		}
@@ -268,23 +264,21 @@ func (a *access) checkCluster(all []endpointState) string {
 
 // fillMembers adds the answers to the members, and the leader, alarms and version to the
 // cluster.
-func fillMembers(c *world.Cluster, sights map[string]endpointState, errs map[string]error) {
+func fillMembers(c *world.Cluster, states map[string]endpointState, errs map[string]error) {
 	var index uint64
-	for _, s := range sights {
+	for _, s := range states {
 		index = max(index, s.RaftIndex)
 	}
 	for i := range c.Members {
 		m := &c.Members[i]
 		m.Health = world.Unhealthy
-		s, ok := sights[m.ID]
+		s, ok := states[m.ID]
 		if !ok {
 			m.Why = whyUnanswered(*m, errs)
 			continue
 		}
 		m.Version, m.Applied, m.Revision = s.Version, s.RaftIndex, int64(s.Index)
-		if index > m.Applied {
-			m.Lag = index - m.Applied
-		}
+		m.Lag = index - m.Applied
 		c.Version = lowerVersion(c.Version, s.ClusterVersion)
 		// Each member reports the alarms of the whole cluster. They only concern API 3;
 		// members still serve API 2.
@@ -338,14 +332,9 @@ func lowerVersion(a, b string) string {
 // minorNumber is a version's major and minor number as one number, for comparison; -1 if
 // the version is invalid.
 func minorNumber(version string) int {
-	parts := strings.SplitN(version, ".", 3)
-	if len(parts) < 2 {
+	var major, minor int
+	if _, err := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil {
 		return -1
 	}
-	x, err1 := strconv.Atoi(parts[0])
-	y, err2 := strconv.Atoi(parts[1])
-	if err1 != nil || err2 != nil {
-		return -1
-	}
-	return x*1000 + y
+	return major*1000 + minor
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
 
 func memberUpdateType(settle time.Duration) *engine.Type {
@@ -26,49 +27,33 @@ func memberUpdateType(settle time.Duration) *engine.Type {
 			_, err := memberlist.ParseID(a.ID)
 			return cmp.Or(err, memberlist.CheckPeerURLs(a.PeerURLs), a.check())
 		},
-		Observe: func(ctx context.Context, l engine.Look, a updateArgs) (listing, error) {
-			return observeList(ctx, l, a.Reach)
-		},
+		Observe: connect.Observe(accessFor, observeList[updateArgs]),
 		Plan: func(p engine.Planning, a updateArgs, s listing) (engine.Planned, updateResults) {
 			return s.PlanUpdate(p, a.update())
 		},
 		Guard: func(_ string, a updateArgs, _ listing, w *world.World) world.Verdict {
 			return w.Cluster.MayUpdate(memberlist.CanonicalID(a.ID), a.PeerURLs)
 		},
-		Apply: func(ctx context.Context, h engine.Hands, a updateArgs, s listing) (updateResults, error) {
-			acc, err := newAccess(h.Look, a.Reach)
-			if err != nil {
-				return updateResults{}, engine.Definite(err)
-			}
+		Apply: connect.Apply(accessFor, func(ctx context.Context, h engine.Hands, acc *access, a updateArgs, s listing) (updateResults, error) {
 			if s.Has(a.update()) && s.Linear {
 				return s.Updated(a.update(), false), nil
 			}
 			put := changeRequest{http.MethodPut, "/v2/members/" + memberlist.CanonicalID(a.ID), urlsBody{a.PeerURLs}}
-			_, err = acc.sendUntilTaken(ctx, s, put, settle, func(now listing) bool { return now.Has(a.update()) })
+			_, err := acc.sendUntilTaken(ctx, s, put, settle, func(now listing) bool { return now.Has(a.update()) })
 			return s.Updated(a.update(), true), err
-		},
+		}),
 		Longer: etcdunit.Longer,
-		Settle: func(ctx context.Context, l engine.Look, a updateArgs, s listing) (engine.Settlement, updateResults, error) {
-			acc, err := newAccess(l, a.Reach)
-			if err != nil {
-				return "", updateResults{}, err
-			}
+		Settle: connect.Settle(accessFor, func(ctx context.Context, acc *access, a updateArgs, s listing) (engine.Settlement, updateResults, error) {
 			_, last, err := acc.watchList(ctx, s, settle, func(now listing) bool { return now.Has(a.update()) })
 			return s.SettleUpdate(a.update(), last.List), s.Updated(a.update(), true), err
-		},
-		Verify: func(ctx context.Context, l engine.Look, a updateArgs, _ updateResults) error {
-			acc, err := newAccess(l, a.Reach)
-			if err != nil {
-				return err
+		}),
+		Verify: connect.Verify(accessFor, func(ctx context.Context, acc *access, a updateArgs, _ updateResults) (bool, error) {
+			list, err := acc.readList(ctx)
+			if err == nil {
+				err = list.Require(a.update())
 			}
-			return engine.Poll(ctx, maxPollInterval, func(ctx context.Context) (bool, error) {
-				list, err := acc.readList(ctx)
-				if err == nil {
-					err = list.Require(a.update())
-				}
-				return err == nil && list.Linear, err
-			})
-		},
+			return err == nil && list.Linear, err
+		}),
 		Advance: func(_, _ string, a updateArgs, _ updateResults, w *world.World) {
 			w.Cluster.SetPeerURLs(memberlist.CanonicalID(a.ID), a.PeerURLs)
 		},

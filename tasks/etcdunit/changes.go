@@ -9,6 +9,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 )
 
 // Changes is how the next start of a unit differs from the etcd that runs.
@@ -39,9 +41,7 @@ func (s Start) Changes(ctx context.Context, r conn.Reader, pid int) (c Changes, 
 
 // differFrom returns the flags whose values are not those that run.
 func (s Start) differFrom(running map[string]string) (flags []string) {
-	all := slices.Concat(slices.Collect(maps.Keys(running)), s.Flags())
-	slices.Sort(all)
-	for _, flag := range slices.Compact(all) {
+	for _, flag := range lists.Union(slices.Collect(maps.Keys(running)), s.Flags()) {
 		if !etcdflags.IsKnown(flag) && !strings.HasPrefix(s.settings[flag].Name, "-") {
 			continue // etcd ignores a variable that it does not know, but refuses such a flag
 		}
@@ -61,20 +61,13 @@ func (s Start) Flags() []string { return slices.Sorted(maps.Keys(s.settings)) }
 // writtenAfter returns the files with settings that were written after a process began. One that
 // is written within a second is taken for the work of the unit's own scripts.
 func (s Start) writtenAfter(ctx context.Context, r conn.Reader, began time.Time) (files []string) {
-	var all []*conn.Glance
-	for _, text := range s.sources {
-		if text.path != "" {
-			all = append(all, &conn.Glance{What: conn.Stat, Path: text.path})
-		}
-	}
-	conn.LookAt(ctx, r, all...)
-	for _, g := range all {
+	paths := lists.Map(s.sources, func(text source) string { return text.path })
+	for _, g := range pathstate.StatAll(ctx, r, lists.Without(paths, "")...) {
 		if g.Err == nil && g.Info.MTime.After(began.Add(time.Second)) {
 			files = append(files, g.Path)
 		}
 	}
-	slices.Sort(files)
-	return slices.Compact(files)
+	return lists.Union(files)
 }
 
 // archVariable lets etcd run on a processor that its release does not support. Without it, 3.4 on

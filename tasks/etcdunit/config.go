@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // readConfig reads a configuration file. A script may create it at each start from the
@@ -129,11 +131,7 @@ func configValue(value any) string {
 	case nil:
 		return ""
 	case []any:
-		items := make([]string, len(value))
-		for i, item := range value {
-			items[i] = configValue(item)
-		}
-		return strings.Join(items, ",")
+		return strings.Join(lists.Map(value, configValue), ",")
 	case map[string]any:
 		text, err := json.Marshal(value)
 		if err != nil {

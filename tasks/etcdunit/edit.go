@@ -1,6 +1,7 @@
 package etcdunit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/staticpod"
 )
 
@@ -85,9 +87,7 @@ func (n unitRunner) Edit(ctx context.Context, r conn.Reader, dropin string) (*Co
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	if c.hostname = strings.TrimSpace(string(name)); c.hostname == "" {
-		c.hostname = r.Name()
-	}
+	c.hostname = cmp.Or(strings.TrimSpace(string(name)), r.Name())
 	c.now, err = c.read(ctx, nil)
 	return c, err
 }
@@ -175,12 +175,7 @@ func (c *Configuration) Flags() []string { return slices.Sorted(maps.Keys(c.now.
 // Files returns the files that have settings of etcd or may have some, and those that the
 // edits create.
 func (c *Configuration) Files(ctx context.Context) (files []File, err error) {
-	paths := slices.Clone(c.now.files)
-	for _, p := range slices.Sorted(maps.Keys(c.edits)) {
-		if !slices.Contains(paths, p) {
-			paths = append(paths, p)
-		}
-	}
+	paths := lists.AppendNew(slices.Clone(c.now.files), slices.Sorted(maps.Keys(c.edits))...)
 	for _, p := range paths {
 		f := File{Path: p, Kind: c.kindOf(p), After: c.text(ctx, p), Packaged: c.isPackaged(ctx, p)}
 		f.HasSettings = slices.ContainsFunc(c.Flags(), func(flag string) bool {

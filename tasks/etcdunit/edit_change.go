@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn/unittext"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // reference is a value that consists of a variable alone.
@@ -64,6 +65,15 @@ func (c *Configuration) text(ctx context.Context, file string) string {
 	}
 	content, _ := c.host.ReadFile(ctx, file) // it has been read before, so this comes from the cache
 	return string(content)
+}
+
+// wholeLines is text with an end of its last line, so that more can follow.
+func (c *Configuration) wholeLines(ctx context.Context, file string) string {
+	text := c.text(ctx, file)
+	if text != "" && !strings.HasSuffix(text, "\n") {
+		text += "\n"
+	}
+	return text
 }
 
 // isPackaged reports whether an edit of the file would not last: a package or the next
@@ -127,7 +137,7 @@ func (c *Configuration) add(ctx context.Context, flag, value string) (bool, erro
 	if strings.Contains(flag, "cert") || strings.HasSuffix(flag, "-file") {
 		order = slices.Concat([]string{"trusted-ca-file", "key-file", "cert-file", "peer-trusted-ca-file", "peer-key-file", "peer-cert-file"}, siblings)
 	}
-	for _, beside := range withoutRepeats(slices.Concat(order, c.Flags())) {
+	for _, beside := range lists.AppendNew(nil, slices.Concat(order, c.Flags())...) {
 		if _, ok := c.now.values[beside]; !ok || beside == "config-file" {
 			continue
 		}
@@ -169,10 +179,7 @@ func (c *Configuration) appendVariable(ctx context.Context, flag, value string) 
 		if c.kindOf(file) != EnvironmentFile || c.isPackaged(ctx, file) {
 			continue
 		}
-		text := c.text(ctx, file)
-		if text != "" && !strings.HasSuffix(text, "\n") {
-			text += "\n"
-		}
+		text := c.wholeLines(ctx, file)
 		p := place{form: asVariable}
 		if strings.Contains(text, `="`) {
 			p.quote = `"`
@@ -242,10 +249,7 @@ func (c *Configuration) packagedCommand(ctx context.Context) (command string) {
 // and no settings but these have changed.
 func (c *Configuration) inDropin(ctx context.Context, lines string, flags []string, then func() (bool, error)) (bool, error) {
 	before := *c
-	text := c.text(ctx, c.dropin)
-	if text != "" && !strings.HasSuffix(text, "\n") {
-		text += "\n"
-	}
+	text := c.wholeLines(ctx, c.dropin)
 	settings, _ := unittext.Parse(text) // systemd skips lines that cannot be parsed
 	if len(settings) == 0 || settings[len(settings)-1].Section != "Service" {
 		text += "[Service]\n"

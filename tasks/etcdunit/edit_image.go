@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // SetVersion gives the container in which the unit runs etcd an image of another version, if it
@@ -91,14 +92,8 @@ func (c *Configuration) changeTag(ctx context.Context, tag, want string) (bool, 
 // foreignVariables returns the settings that are not etcd's, but of its unit or a script, such
 // as ETCD_VERSION.
 func foreignVariables(readings ...reading) (names []string) {
-	for _, r := range readings {
-		for name := range r.values {
-			if !etcdflags.IsKnown(name) {
-				names = append(names, name)
-			}
-		}
-	}
-	return names
+	all := lists.FlatMap(readings, reading.Flags)
+	return slices.DeleteFunc(all, etcdflags.IsKnown)
 }
 
 // overrideTag sets the variable with the version in the drop-in, which takes precedence over a

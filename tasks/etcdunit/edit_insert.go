@@ -5,6 +5,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // insert returns the text with a new setting after this place, in the same form: on a line
@@ -27,10 +28,7 @@ func (p place) insert(flag, value string) (texts []string) {
 // rename returns the text with another setting in this place. same means that it has the same
 // value, which may then stay as it is written, such as a reference to a variable.
 func (p place) rename(flag, value string, same bool) (texts []string) {
-	for _, written := range p.writeOther(flag, value, p.text[p.value[1]:], same) {
-		texts = append(texts, p.text[:p.name[0]]+written)
-	}
-	return texts
+	return lists.Map(p.writeOther(flag, value, p.text[p.value[1]:], same), func(written string) string { return p.text[:p.name[0]] + written })
 }
 
 // writeOther returns another setting in the form of this one, from its name on, in each way in
@@ -56,10 +54,7 @@ func (p place) writeOther(flag, value, after string, same bool) (texts []string)
 	if same {
 		values = append([]string{p.text[p.value[0]:p.value[1]]}, values...)
 	}
-	for _, written := range values {
-		texts = append(texts, name+glue+written+after)
-	}
-	return texts
+	return lists.Map(values, func(written string) string { return name + glue + written + after })
 }
 
 // remove returns the text without this setting.

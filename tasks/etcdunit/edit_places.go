@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // form is how a text sets something.
@@ -121,9 +123,7 @@ func findValues(text string, from int, f form) (all []valueAt) {
 			n = len(rest)
 		}
 		v := valueAt{[2]int{from, from + len(strings.TrimRight(rest[:n], " \t"))}, ""}
-		if !slices.Contains(all, v) {
-			all = append(all, v)
-		}
+		all = lists.AppendNew(all, v)
 	}
 	return all
 }
@@ -144,10 +144,7 @@ func closingQuote(text, quote string) int {
 // write returns the text with another value at this place, in each way in which it could
 // be written there: with as few quotes and escapes as possible first.
 func (p place) write(value string) (texts []string) {
-	for _, written := range p.spell(value) {
-		texts = append(texts, p.text[:p.value[0]]+p.glue+written+p.text[p.value[1]:])
-	}
-	return texts
+	return lists.Map(p.spell(value), func(written string) string { return p.text[:p.value[0]] + p.glue + written + p.text[p.value[1]:] })
 }
 
 var (
@@ -169,14 +166,5 @@ func (p place) spell(value string) []string {
 			forms = append(forms, `"`+escapedInQuotes.Replace(plain)+`"`, `"`+escapedForShell.Replace(plain)+`"`, `'`+plain+`'`)
 		}
 	}
-	return withoutRepeats(forms)
-}
-
-func withoutRepeats(texts []string) (all []string) {
-	for _, t := range texts {
-		if !slices.Contains(all, t) {
-			all = append(all, t)
-		}
-	}
-	return all
+	return lists.AppendNew(nil, forms...)
 }

@@ -59,10 +59,7 @@ func (c *Configuration) addSection(ctx context.Context, flag, value string) (boo
 	if file == "" || section == "" || c.isPackaged(ctx, file) {
 		return false, nil
 	}
-	text := c.text(ctx, file)
-	if text != "" && !strings.HasSuffix(text, "\n") {
-		text += "\n"
-	}
+	text := c.wholeLines(ctx, file)
 	done, _, err := c.try(ctx, file, text+section+":\n  "+key+": "+place{form: asKey, text: key, name: [2]int{0, len(key)}, section: section}.spell(value)[0]+"\n", flag, value)
 	return done, err
 }
@@ -89,16 +86,10 @@ func blockLength(text string, from int) int {
 // spellYAML writes a value for YAML. Where etcd wants text, a number needs quotes; a list has
 // its items in brackets.
 func (p place) spellYAML(value string) []string {
-	quoted, err := json.Marshal(value)
-	if err != nil {
-		return nil
-	}
+	quoted, _ := json.Marshal(value) // every text can be encoded
 	kind := etcdflags.KindOf(flagOf(p.section, strings.ToLower(strings.Trim(p.text[p.name[0]:p.name[1]], `"'`))))
 	if kind == etcdflags.List && p.quote == "" {
-		items, err := json.Marshal(strings.Split(value, ","))
-		if err != nil {
-			return nil
-		}
+		items, _ := json.Marshal(strings.Split(value, ",")) // likewise
 		return []string{string(items)}
 	}
 	switch p.quote {
@@ -108,7 +99,7 @@ func (p place) spellYAML(value string) []string {
 		return []string{strings.ReplaceAll(value, "'", "''")}
 	}
 	var plain any
-	err = yaml.Unmarshal([]byte(value), &plain)
+	err := yaml.Unmarshal([]byte(value), &plain)
 	text, isText := plain.(string)
 	if err == nil && (isText && text == value || !isText && kind != etcdflags.Text) {
 		return []string{value, string(quoted)}

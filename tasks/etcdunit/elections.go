@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Elections has the election timeout of a cluster's members, as far as it is known. etcd
@@ -90,15 +91,12 @@ func hostsAt(c engine.Cluster, endpoints []string) (hosts []string) {
 			at[u.Hostname()] = true
 		}
 	}
-	for _, host := range c.Members {
-		if slices.ContainsFunc(c.PeerURLs[host], func(text string) bool {
+	return lists.Filter(c.Members, func(host string) bool {
+		return slices.ContainsFunc(c.PeerURLs[host], func(text string) bool {
 			u, err := url.Parse(text)
 			return err == nil && at[u.Hostname()]
-		}) {
-			hosts = append(hosts, host)
-		}
-	}
-	return hosts
+		})
+	})
 }
 
 // Overdue is how long an answer may take before the election timeout is read from the hosts.

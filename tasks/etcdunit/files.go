@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/unittext"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Environment returns the variables that a unit gives to its process: its own, overridden
@@ -63,22 +64,16 @@ func readUnitFiles(ctx context.Context, r conn.Reader, u conn.Unit, more ...*con
 		name, value, _ := strings.Cut(e, "=")
 		env[name] = value
 	}
-	var files []*conn.Glance
-	for _, f := range append([]string{u.FragmentPath}, u.DropInPaths...) {
-		if f != "" {
-			files = append(files, &conn.Glance{What: conn.ReadFile, Path: f})
-		}
-	}
-	units := len(files)
+	paths := lists.Without(append([]string{u.FragmentPath}, u.DropInPaths...), "")
+	units := len(paths)
 	for _, f := range u.EnvironmentFiles {
 		fitting, err := matchingFiles(ctx, r, strings.TrimPrefix(f, "-"))
 		if err != nil {
 			return read, err
 		}
-		for _, f := range fitting {
-			files = append(files, &conn.Glance{What: conn.ReadFile, Path: f})
-		}
+		paths = append(paths, fitting...)
 	}
+	files := lists.Map(paths, func(p string) *conn.Glance { return &conn.Glance{What: conn.ReadFile, Path: p} })
 	conn.LookAt(ctx, r, append(slices.Clone(files), more...)...)
 	var taken []string
 	for i, f := range files {

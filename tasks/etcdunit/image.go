@@ -1,6 +1,11 @@
 package etcdunit
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+)
 
 // Image is the container image in which a unit runs etcd.
 type Image struct {
@@ -27,12 +32,7 @@ func (s Start) Image() (i Image, ok bool) {
 }
 
 func imageIn(words []string) string {
-	for _, w := range words {
-		if taggedImage.MatchString(w) {
-			return strings.TrimPrefix(w, "docker://")
-		}
-	}
-	return ""
+	return strings.TrimPrefix(ptr.Or(lists.Find(words, taggedImage.MatchString), ""), "docker://")
 }
 
 // ImageVersion returns the version in the tag of etcd's image in a command line; "" if it has none.

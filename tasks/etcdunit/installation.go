@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 )
 
@@ -186,10 +187,7 @@ func readUnits(ctx context.Context, r conn.Reader, names []string) ([]conn.Unit,
 		return nil, err
 	}
 	units = preferred(units)
-	names = make([]string, len(units))
-	for i, u := range units {
-		names[i] = u.Name
-	}
+	names = lists.Map(units, func(u conn.Unit) string { return u.Name })
 	err = together(names, func(i int, name string) (err error) {
 		units[i], err = Unmasked(ctx, r, units[i], name)
 		return err
@@ -223,7 +221,7 @@ func isEnabled(u conn.Unit) bool { return strings.HasPrefix(u.UnitFileState, "en
 // starts anything.
 func preferred(units []conn.Unit) []conn.Unit {
 	for _, fits := range []func(conn.Unit) bool{isRunning, isEnabled} {
-		fitting := slices.DeleteFunc(slices.Clone(units), func(u conn.Unit) bool { return !fits(u) })
+		fitting := lists.Filter(units, fits)
 		if len(fitting) == 0 {
 			continue
 		}
@@ -331,22 +329,14 @@ func readMember(get func(flag string) string) engine.MemberSpec {
 	return m
 }
 
-func splitURLs(list string) (urls []string) {
-	for u := range strings.SplitSeq(list, ",") {
-		if u = strings.TrimSpace(u); u != "" {
-			urls = append(urls, u)
-		}
-	}
-	return urls
+func splitURLs(list string) []string {
+	return lists.Without(lists.Map(strings.Split(list, ","), strings.TrimSpace), "")
 }
 
 // layout returns where the settings of the member are, or where a playbook can write them if
 // there are none yet; "" if the unit does not show that.
 func (s Start) layout(u conn.Unit, configured bool) (layout, dropin, envFile string) {
-	var variables []string
-	for _, f := range u.EnvironmentFiles {
-		variables = append(variables, path.Clean(strings.TrimPrefix(f, "-")))
-	}
+	variables := lists.Map(u.EnvironmentFiles, func(f string) string { return path.Clean(strings.TrimPrefix(f, "-")) })
 	if !configured {
 		switch n := len(variables); {
 		case path.Base(s.Argv[0]) == "etcd-wrapper":

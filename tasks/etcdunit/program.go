@@ -1,6 +1,7 @@
 package etcdunit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // lastStep returns the last process that is known: etcd, or a program that starts it.
@@ -41,10 +43,7 @@ func (s Start) Program() string {
 	if len(s.Argv) == 0 {
 		return ""
 	}
-	if etcd := s.etcdProgram(); etcd != "" {
-		return etcd
-	}
-	return s.trail.steps[0].launched().argv[0]
+	return cmp.Or(s.etcdProgram(), s.trail.steps[0].launched().argv[0])
 }
 
 // User returns the user that etcd runs as; "" if this cannot be determined, as for a container.
@@ -123,8 +122,8 @@ func (s Start) FindObstacles(ctx context.Context, r conn.Reader) (obstacles []st
 		}
 		return []string{fmt.Sprintf("the unit does not run etcd, but %s (%s)", s.Argv[0], s.whereStarted(s.Argv[0]))}, nil
 	}
-	oneshot, observation := s.unit.last("Type"), s.unit.last("RemainAfterExit")
-	if oneshot.Value == "oneshot" && !slices.Contains([]string{"yes", "true", "on", "1"}, observation.Value) {
+	oneshot, staysActive := s.unit.last("Type"), s.unit.last("RemainAfterExit")
+	if oneshot.Value == "oneshot" && !slices.Contains([]string{"yes", "true", "on", "1"}, staysActive.Value) {
 		obstacles = append(obstacles, fmt.Sprintf("the unit runs a command that ends, and not etcd (%s)", oneshot))
 	}
 	if s.unit.last("RootDirectory").Value != "" || s.unit.last("RootImage").Value != "" {
@@ -135,10 +134,7 @@ func (s Start) FindObstacles(ctx context.Context, r conn.Reader) (obstacles []st
 	if s.hasDynamicUser() || strings.Contains(name, "%") || strings.Trim(name, "0123456789") == "" {
 		name = "" // systemd makes the user, or needs none of that name
 	}
-	search := SystemdPath
-	if own := s.trail.steps[0].env["PATH"]; own != "" {
-		search = own
-	}
+	search := cmp.Or(s.trail.steps[0].env["PATH"], SystemdPath)
 	result, err := r.Query(ctx, conn.Command{Argv: append([]string{"sh", "-c", missingScript, "sh", name, search}, s.programs()...), Brief: true})
 	if errors.Is(err, engine.ErrImagined) {
 		// A plan can read files only.
@@ -176,11 +172,7 @@ func (s Start) programs() (all []string) {
 	for _, p := range s.trail.steps {
 		all = append(all, p.argv[0], p.launched().argv[0])
 	}
-	if etcd := s.etcdProgram(); etcd != "" {
-		all = append(all, etcd)
-	}
-	slices.Sort(all)
-	return slices.DeleteFunc(slices.Compact(all), func(p string) bool {
+	return slices.DeleteFunc(lists.Union(all, []string{s.etcdProgram()}), func(p string) bool {
 		return p == "" || strings.Contains(p, unknown) || strings.Contains(p, "/") && !path.IsAbs(p) // relative to where a script is by then
 	})
 }

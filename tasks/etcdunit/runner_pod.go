@@ -98,8 +98,7 @@ func startPod(ctx context.Context, h conn.Host, start func(staticpod.Pod, contex
 		if err != nil {
 			return err
 		}
-		state, _ := s.Setting("initial-cluster-state")
-		if dir, _ := s.DataDir(); dir.Value != "" && state.Value != "existing" {
+		if dir, _ := s.DataDir(); dir.Value != "" && s.Value("initial-cluster-state") != "existing" {
 			if _, err := h.Stat(ctx, path.Join(dir.Value, "member")); errors.Is(err, fs.ErrNotExist) {
 				return engine.Definite(fmt.Errorf("%s has no data, and with %s etcd would found a new, empty cluster; replace the member", dir.Value, p.File))
 			}

@@ -167,6 +167,12 @@ func (s Start) Setting(flag string) (set Setting, why string) {
 	return set, ""
 }
 
+// Value returns that of Setting; "" if the flag is not set, or if that cannot be determined.
+func (s Start) Value(flag string) string {
+	set, _ := s.Setting(flag)
+	return set.Value
+}
+
 // Unclear returns why the settings cannot be determined; "" if they can.
 func (s Start) Unclear() string {
 	if s.whyUnread == "" && s.trail.broken != "" {
@@ -202,8 +208,7 @@ func (s Start) ShowsAll() bool {
 
 // GuessesDataDir reports whether DataDir is a default or a relative path, which a script may have changed.
 func (s Start) GuessesDataDir() bool {
-	dir, _ := s.Setting("data-dir")
-	return !path.IsAbs(dir.Value) && (len(s.trail.scripts) > 0 || !s.ShowsAll())
+	return !path.IsAbs(s.Value("data-dir")) && (len(s.trail.scripts) > 0 || !s.ShowsAll())
 }
 
 // lastScript returns the last script that runs before etcd.
@@ -257,8 +262,7 @@ func (s Start) DataDir() (dir Setting, why string) {
 	case s.InContainer() || s.trail.broken != "" || path.Base(s.lastStep().argv[0]) != "etcd":
 		return Setting{Flag: "data-dir"}, ""
 	}
-	name, _ := s.Setting("name")
-	return Setting{Flag: "data-dir", Value: s.absolutePath(cmp.Or(name.Value, "default") + ".etcd")}, ""
+	return Setting{Flag: "data-dir", Value: s.absolutePath(cmp.Or(s.Value("name"), "default") + ".etcd")}, ""
 }
 
 // LogOutside returns the setting that places the log of etcd outside its data directory;
@@ -280,9 +284,8 @@ func (s Start) LogOutside(dataDir string) (log Setting, why string) {
 
 // ElectionTimeout returns the member's election timeout; 0 for etcd's default.
 func (s Start) ElectionTimeout() time.Duration {
-	set, why := s.Setting("election-timeout")
-	n, err := strconv.ParseInt(set.Value, 10, 32)
-	if why != "" || err != nil || n < 0 {
+	n, err := strconv.ParseInt(s.Value("election-timeout"), 10, 32)
+	if err != nil || n < 0 {
 		return 0
 	}
 	return time.Duration(n) * time.Millisecond

@@ -18,6 +18,7 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Many units start etcd with a script. To determine the final arguments and variables,
@@ -185,10 +186,7 @@ func (t *trail) interpretScript(ctx context.Context, file *syntax.File, args []s
 	h := hostFiles{Reader: t.host}
 	start := func(ctx context.Context, argv []string) error {
 		shell := interp.HandlerCtx(ctx)
-		p := process{env: map[string]string{}}
-		for _, w := range argv {
-			p.argv = append(p.argv, hostPaths(w))
-		}
+		p := process{argv: lists.Map(argv, hostPaths), env: map[string]string{}}
 		shell.Env.Each(func(name string, v expand.Variable) bool {
 			if delete(p.env, name); v.Exported && v.Kind == expand.String { // the last value counts
 				p.env[name] = hostPaths(v.Str)

@@ -117,6 +117,14 @@ func planChown(p engine.Planning, a chownArgs, s chownState) (engine.Planned, ch
 	return engine.Planned{Summary: fmt.Sprintf("%q: already owned by %s", a.Path, to)}, r
 }
 
+func footprintOfChown(_ context.Context, _ engine.Look, a chownArgs, _ chownState) engine.Footprint {
+	f := engine.FootprintOf(a.Path)
+	if a.Path != "" {
+		f.Attrs = map[string]conn.Attr{a.Path: {Owner: a.Owner, Group: ptr.Or(a.Group, "")}}
+	}
+	return f
+}
+
 func guardChown(_ string, a chownArgs, s chownState, _ *world.World) world.Verdict {
 	if !s.Looked {
 		return world.Verdict{}
@@ -141,12 +149,8 @@ func settleChown(ctx context.Context, l engine.Look, a chownArgs, before chownSt
 		return "", r, err
 	case !now.Same(before.pathState):
 		return engine.Conflict, r, nil
-	case now.Wrong == "":
-		return engine.Done, r, nil
-	case now.Wrong != before.Wrong:
-		return engine.Partial, r, nil
 	}
-	return engine.NotDone, r, nil
+	return plans.Settlement(now.Wrong == "", now.Wrong != before.Wrong), r, nil
 }
 
 func verifyChown(ctx context.Context, l engine.Look, a chownArgs, _ chownResults) error {

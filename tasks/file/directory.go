@@ -63,23 +63,15 @@ func (s *directoryState) follow(ctx context.Context, r conn.Reader, p string) er
 	return err
 }
 
-func observeDirectory(ctx context.Context, l engine.Look, a directoryArgs) (directoryState, error) {
-	s, err := statPath(ctx, l.Host, a.Path)
-	if err != nil {
-		return directoryState{}, err
+func observeDirectory(ctx context.Context, l engine.Look, a directoryArgs) (s directoryState, err error) {
+	s.pathState, err = statPath(ctx, l.Host, a.Path)
+	if err == nil && s.IsLink() && leadsToData(l.Cluster, a.Path) {
+		err = s.follow(ctx, l.Host, a.Path)
 	}
-	st := directoryState{pathState: s}
-	if s.IsLink() && leadsToData(l.Cluster, a.Path) {
-		if err := st.follow(ctx, l.Host, a.Path); err != nil {
-			return st, err
-		}
-		s = st.pathState
+	if err == nil && s.Exists {
+		s.Mismatch = compareAttrs(ctx, l.Host, s.pathState, a.Mode, a.Owner, a.Group)
 	}
-	if !s.Exists {
-		return st, nil
-	}
-	st.Mismatch = compareAttrs(ctx, l.Host, s, a.Mode, a.Owner, a.Group)
-	return st, nil
+	return s, err
 }
 
 func planDirectory(p engine.Planning, a directoryArgs, s directoryState) (engine.Planned, directoryResults) {
@@ -102,6 +94,19 @@ func planDirectory(p engine.Planning, a directoryArgs, s directoryState) (engine
 	}
 	r.Changed = false
 	return engine.Planned{Summary: fmt.Sprintf("%q: already exists", a.Path)}, r
+}
+
+// footprintOfDirectory has no folder for a directory that exists: its attributes are set from inside.
+func footprintOfDirectory(_ context.Context, _ engine.Look, a directoryArgs, s directoryState) (f engine.Footprint) {
+	dir := s.path(a)
+	if dir == "" {
+		return f
+	}
+	if s.Looked && !s.Exists {
+		f.Folders = []string{dir}
+	}
+	f.Attrs = map[string]conn.Attr{dir: {Mode: parseMode(a.Mode), Owner: ptr.Or(a.Owner, ""), Group: ptr.Or(a.Group, "")}}
+	return f
 }
 
 func guardDirectory(_ string, a directoryArgs, s directoryState, _ *world.World) world.Verdict {
@@ -132,12 +137,8 @@ func settleDirectory(ctx context.Context, l engine.Look, a directoryArgs, before
 		return "", r, err
 	case s.Exists && !s.Mode.IsDir(), before.Exists && !before.Same(s.pathState):
 		return engine.Conflict, r, nil
-	case s.Exists && len(s.Mismatch) == 0:
-		return engine.Done, r, nil
-	case s.Exists && !before.Exists:
-		return engine.Partial, r, nil
 	}
-	return engine.NotDone, r, nil
+	return plans.Settlement(s.Exists && len(s.Mismatch) == 0, s.Exists && !before.Exists), r, nil
 }
 
 func verifyDirectory(ctx context.Context, l engine.Look, a directoryArgs, _ directoryResults) error {

@@ -30,11 +30,8 @@ type pathState = pathstate.State
 
 // statPath reads the state of a path. A missing path is a state, not an error.
 func statPath(ctx context.Context, r conn.Reader, path string) (pathState, error) {
-	all, err := statPaths(ctx, r, path)
-	if err != nil {
-		return pathState{}, err
-	}
-	return all[0], nil
+	g := pathstate.StatAll(ctx, r, path)[0]
+	return pathStateOf(g.Info, g.Err)
 }
 
 // statPaths reads the states of several paths in one round trip.
@@ -55,12 +52,11 @@ func pathStateOf(i conn.Info, err error) (pathState, error) {
 // can replace the link could redirect the path. Links that lead to the member's data do not count.
 func symlinkAbove(ctx context.Context, r conn.Reader, c engine.Cluster, p string) (string, error) {
 	parts := strings.Split(strings.Trim(p, "/"), "/")
-	var above []*conn.Glance
+	var above []string
 	for i := 1; i < len(parts); i++ {
-		above = append(above, &conn.Glance{What: conn.Stat, Path: "/" + path.Join(parts[:i]...)})
+		above = append(above, "/"+path.Join(parts[:i]...))
 	}
-	conn.LookAt(ctx, r, above...)
-	for _, g := range above {
+	for _, g := range pathstate.StatAll(ctx, r, above...) {
 		switch s, err := pathStateOf(g.Info, g.Err); {
 		case err != nil:
 			return "", err
@@ -79,10 +75,7 @@ func symlinkAbove(ctx context.Context, r conn.Reader, c engine.Cluster, p string
 
 // parseMode parses four octal digits. It returns 0 for nil, which leaves the mode unchanged.
 func parseMode(mode *string) fs.FileMode {
-	if mode == nil {
-		return 0
-	}
-	n, err := strconv.ParseUint(*mode, 8, 12)
+	n, err := strconv.ParseUint(ptr.Or(mode, "0"), 8, 12)
 	if err != nil {
 		return 0 // the argument's kind was checked before
 	}
@@ -144,6 +137,11 @@ func sameID(list, have, want string) bool {
 		}
 	}
 	return false
+}
+
+// atPath returns the Footprint of a type that changes the one file that its arguments name.
+func atPath[A, S any](path func(A) string) func(context.Context, engine.Look, A, S) engine.Footprint {
+	return func(_ context.Context, _ engine.Look, a A, _ S) engine.Footprint { return engine.FootprintOf(path(a)) }
 }
 
 // guardTarget checks that a file can be put at p, whose state is s.

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // FindUse says why data that was moved aside to p is in use again; "" if it is not. To go back to it, people
@@ -56,12 +57,7 @@ func listMemberDirs(ctx context.Context, r conn.Reader, c engine.Cluster) (dirs 
 			named = append(named, data.Value, log.Value)
 		}
 	}
-	for _, dir := range named {
-		if path.IsAbs(dir) {
-			dirs = append(dirs, path.Clean(dir))
-		}
-	}
-	return dirs, nil
+	return lists.Map(lists.Filter(named, path.IsAbs), path.Clean), nil
 }
 
 // findLock looks for a lock on a database or a log in dir, which every etcd holds while it runs. It compares

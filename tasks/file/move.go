@@ -112,6 +112,10 @@ func planMove(p engine.Planning, a moveArgs, s moveState) (engine.Planned, moveR
 	return planned, r
 }
 
+func footprintOfMove(_ context.Context, _ engine.Look, a moveArgs, s moveState) engine.Footprint {
+	return engine.FootprintOf(a.paths(s.Inside))
+}
+
 func guardMove(_ string, a moveArgs, s moveState, _ *world.World) (v world.Verdict) {
 	if !s.From.Looked {
 		return v

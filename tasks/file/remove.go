@@ -70,9 +70,7 @@ func observeRemove(ctx context.Context, l engine.Look, a removeArgs) (removeStat
 	if len(s.Roots) == 0 && l.Cluster.DataDir != "" {
 		s.Roots = append(s.Roots, l.Cluster.DataDir, l.Cluster.DataDir+".*")
 	}
-	for _, root := range s.Roots {
-		s.Allowed = s.Allowed || isWithin(a.Path, root)
-	}
+	s.Allowed = s.Allowed || slices.ContainsFunc(s.Roots, func(root string) bool { return isWithin(a.Path, root) })
 	if s.Allowed = s.Allowed || isLeftByRun(l, a.Path); !s.Allowed {
 		return s, nil // the path is not even read
 	}
@@ -207,14 +205,10 @@ func settleRemove(ctx context.Context, l engine.Look, a removeArgs, before remov
 	switch {
 	case err != nil:
 		return "", r, err
-	case !now.Exists:
-		return engine.Done, r, nil
-	case !now.Same(before.pathState):
+	case now.Exists && !now.Same(before.pathState):
 		return engine.Conflict, r, nil
-	case a.Recursive && now.Entries < before.Entries:
-		return engine.Partial, r, nil
 	}
-	return engine.NotDone, r, nil
+	return plans.Settlement(!now.Exists, a.Recursive && now.Entries < before.Entries), r, nil
 }
 
 func verifyRemove(ctx context.Context, l engine.Look, a removeArgs, _ removeResults) error {

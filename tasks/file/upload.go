@@ -218,18 +218,15 @@ func planUpload(p engine.Planning, a uploadArgs, s uploadState) (engine.Planned,
 	switch {
 	case !p.Observed:
 		needed.Unknown = append(unknownResults(p, "changed", "path"), "sha256")
-		return s.start.describe(a.Path, needed), r
 	case s.Imagined():
 		needed.Unknown = []string{"changed"}
-		return s.start.describe(a.Path, needed), r
-	case !s.matches(a) && s.Secret:
-		return s.start.describe(a.Path, needed), r
-	case !s.matches(a):
+	case s.matches(a):
+		r.Changed = false
+		return engine.Planned{Summary: fmt.Sprintf("%q: already up to date", a.Path), Secrets: needed.Secrets}, r
+	case !s.Secret:
 		needed.Details = []engine.Detail{{Name: "size", Value: fmt.Sprintf("%d bytes", s.Bytes)}, {Name: "sha256", Value: s.Want}}
-		return s.start.describe(a.Path, needed), r
 	}
-	r.Changed = false
-	return engine.Planned{Summary: fmt.Sprintf("%q: already up to date", a.Path), Secrets: needed.Secrets}, r
+	return s.start.describe(a.Path, needed), r
 }
 
 func guardUpload(host string, a uploadArgs, s uploadState, _ *world.World) world.Verdict {

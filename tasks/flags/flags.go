@@ -14,7 +14,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
-	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -29,7 +28,7 @@ func Flags() *engine.Type {
 			"environment files are included. It fails if the installed release of etcd does not support a flag, or if a flag and the " +
 			"variable of the same name are both set: etcd would not start. Unsupported variables are only listed, since etcd ignores them.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Usual: engine.Usual{Seconds: 0.14},
-		Observe: observeFlags, Report: reportFlags, Plan: planFlags, Model: modelFlags,
+		Observe: observeFlags, Report: reportFlags, Plan: planFlags,
 	})
 }
 
@@ -184,9 +183,4 @@ func planFlags(p engine.Planning, a flagsArgs, st flagsState) (engine.Planned, f
 		return engine.Planned{Summary: fmt.Sprintf("%d flags; version of etcd unknown (%s)", len(st.Flags), st.Source)}, reportFlags(a, st)
 	}
 	return engine.Planned{Summary: fmt.Sprintf("%d flags, all supported by etcd %s (%s)", len(st.Flags), st.Version, st.Source)}, reportFlags(a, st)
-}
-
-// modelFlags has no result: the model cannot run programs.
-func modelFlags(string, flagsArgs, *world.World) (flagsResults, []string, bool) {
-	return flagsResults{}, nil, false
 }

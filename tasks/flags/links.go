@@ -9,13 +9,13 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 )
 
 // followLinks reads the symbolic links that lead to the data in dir and to the log.
 func (st *settingsState) followLinks(ctx context.Context, r conn.Reader, a settingsArgs, start etcdunit.Start, dir string) error {
-	data, member := conn.Glance{What: conn.Stat, Path: dir}, conn.Glance{What: conn.Stat, Path: path.Join(dir, "member")}
-	log := conn.Glance{What: conn.Stat, Path: cmp.Or(st.WALDir, path.Join(dir, "member/wal"))}
-	conn.LookAt(ctx, r, &data, &member, &log)
+	all := pathstate.StatAll(ctx, r, dir, path.Join(dir, "member"), cmp.Or(st.WALDir, path.Join(dir, "member/wal")))
+	data, member, log := all[0], all[1], all[2]
 	if data.Err != nil && !errors.Is(data.Err, fs.ErrNotExist) {
 		return data.Err
 	}

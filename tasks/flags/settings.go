@@ -3,9 +3,7 @@ package flags
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -13,9 +11,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -28,7 +26,7 @@ func Settings() *engine.Type {
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true,
 		Usual:   engine.Usual{Seconds: 0.2},
 		Remedy:  "Install there what is missing, or correct the file.",
-		Observe: observeHost, Report: reportSettings, Plan: planSettings, Model: modelSettings,
+		Observe: observeHost, Report: reportSettings, Plan: planSettings,
 	})
 }
 
@@ -151,10 +149,8 @@ func (st *settingsState) compareWithInventory(ctx context.Context, l engine.Look
 			st.DataDir = path.Clean(l.Cluster.DataDir) // which it gets from a member
 		}
 	}
-	tokens, _ := start.Setting("auth-token")
-	st.JWT = strings.HasPrefix(tokens.Value, "jwt")
-	listen, _ := start.Setting("listen-client-urls")
-	st.Listen, st.Quota = listen.Value, start.Quota()
+	st.JWT = strings.HasPrefix(start.Value("auth-token"), "jwt")
+	st.Listen, st.Quota = start.Value("listen-client-urls"), start.Quota()
 	st.PeerURLs, st.ClientURLs = start.AdvertisedURLs()
 	dir := cmp.Or(st.DataDir, l.Cluster.DataDir)
 	if dir == "" {
@@ -181,11 +177,7 @@ func dataDirCounts(ctx context.Context, l engine.Look, start etcdunit.Start, dat
 	if data.Name != "" && start.HasMember() && !overridden {
 		return true, nil
 	}
-	_, err := l.Host.Stat(ctx, path.Join(data.Value, "member"))
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	return err == nil, err
+	return pathstate.Exists(ctx, l.Host, path.Join(data.Value, "member"))
 }
 
 func reportSettings(_ settingsArgs, st settingsState) settingsResults { return st.settingsResults }
@@ -200,9 +192,4 @@ func planSettings(p engine.Planning, a settingsArgs, st settingsState) (engine.P
 		return engine.Planned{Summary: a.unit(p.Cluster) + " sets no data directory"}, reportSettings(a, st)
 	}
 	return engine.Planned{Summary: "data and log in " + st.DataDir}, reportSettings(a, st)
-}
-
-// modelSettings has no result: the model does not know the files of units.
-func modelSettings(string, settingsArgs, *world.World) (settingsResults, []string, bool) {
-	return settingsResults{}, nil, false
 }

@@ -26,7 +26,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
-	"github.com/etcdplay/etcdplay/tasks/internal/textfile"
 )
 
 // request is the arguments of http, with what their files and variables contain.
@@ -69,7 +68,7 @@ func readToken(a httpArgs) (string, error) {
 	case a.TokenEnv != "":
 		token, source = os.Getenv(a.TokenEnv), "the environment variable "+a.TokenEnv+" (token_env)"
 	case a.TokenFile != "":
-		text, err := textfile.ReadCredential("token_file", a.TokenFile)
+		text, err := etcd.ReadCredential("token_file", a.TokenFile)
 		if err != nil {
 			return "", fmt.Errorf("the token cannot be read: %w", err)
 		}

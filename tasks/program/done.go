@@ -2,12 +2,11 @@ package program
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 )
 
 // Done makes the new program final.
@@ -63,10 +62,8 @@ func applyDone(ctx context.Context, h engine.Hands, _ undoArgs, s undoState) (do
 	for _, k := range s.Kept {
 		remove = append(remove, keptName(k.Path, k.Version, ""))
 	}
-	for _, file := range remove {
-		if err := h.Host.Remove(ctx, file, false); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return doneResults{}, err
-		}
+	if err := pathstate.Remove(ctx, h.Host, remove...); err != nil {
+		return doneResults{}, err
 	}
 	for _, k := range s.Kept {
 		if err := h.Host.Rename(ctx, k.name(), keptName(k.Path, k.Version, "")); err != nil {
@@ -78,8 +75,7 @@ func applyDone(ctx context.Context, h engine.Hands, _ undoArgs, s undoState) (do
 
 func settleDone(ctx context.Context, l engine.Look, a undoArgs, before undoState) (engine.Settlement, doneResults, error) {
 	now, err := observeDone(ctx, l, a)
-	found, err := settleKept(before, now, err)
-	return found, before.doneResults(), err
+	return settleKept(before, now), before.doneResults(), err
 }
 
 func verifyDone(ctx context.Context, l engine.Look, a undoArgs, _ doneResults) error {

@@ -78,7 +78,7 @@ func apply(ctx context.Context, h engine.Hands, a args, s state) (results, error
 	if err := s.send(ctx, h, a); err != nil {
 		return r, err
 	}
-	words := []string{"/bin/sh", "-c", switchScript, "sh", a.Version, s.Items[0].File}
+	words := []string{a.Version, s.Items[0].File}
 	for _, i := range slices.Backward(s.Items) { // etcd is the first item
 		sent := ""
 		if i.SHA256 != "" {
@@ -86,11 +86,16 @@ func apply(ctx context.Context, h engine.Hands, a args, s state) (results, error
 		}
 		words = append(words, i.Old, i.Path, i.Link, i.File, i.Kept, s.keepAs(i.Path, h.RunID), sent)
 	}
-	result, err := h.Host.Run(ctx, conn.Command{Argv: words})
+	return r, runScript(ctx, h.Host, "installing etcd "+a.Version, switchScript, words...)
+}
+
+// runScript runs a script that changes the host. doing is for the error.
+func runScript(ctx context.Context, h conn.Host, doing, script string, args ...string) error {
+	result, err := h.Run(ctx, conn.Command{Argv: append([]string{"/bin/sh", "-c", script, "sh"}, args...)})
 	if err == nil && result.ExitCode != 0 {
-		err = fmt.Errorf("installing etcd %s on %s: %s", a.Version, h.Host.Name(), lastLines(result))
+		err = fmt.Errorf("%s on %s: %s", doing, h.Name(), lastLines(result))
 	}
-	return r, err
+	return err
 }
 
 // send writes the new programs to the host, under names that nothing starts.
@@ -108,11 +113,7 @@ func (s state) send(ctx context.Context, h engine.Hands, a args) error {
 			continue
 		}
 		if i.Dir != "" {
-			result, err := h.Host.Run(ctx, conn.Command{Argv: []string{"/bin/sh", "-c", copyScript, "sh", i.DirLike, i.Dir}})
-			if err == nil && result.ExitCode != 0 {
-				err = fmt.Errorf("copying %s to %s on %s: %s", i.DirLike, i.Dir, h.Host.Name(), lastLines(result))
-			}
-			if err != nil {
+			if err := runScript(ctx, h.Host, "copying "+i.DirLike+" to "+i.Dir, copyScript, i.DirLike, i.Dir); err != nil {
 				return err
 			}
 		}

@@ -60,9 +60,7 @@ func observe(ctx context.Context, l engine.Look, a args) (state, error) {
 				s.Items = append(s.Items, i)
 			}
 		}
-		if s, err = s.pinOwn(ctx, l, a, etcd.File); err != nil {
-			return s, err
-		}
+		s, err = s.pinOwn(ctx, l, a, etcd.File)
 	case a.Source == nil && spots[own].version == a.Version:
 		s.Source = own + ", which the host has kept"
 		for _, i := range all {
@@ -70,18 +68,14 @@ func observe(ctx context.Context, l engine.Look, a args) (state, error) {
 				s.Items = append(s.Items, i)
 			}
 		}
-		if s, err = s.pinOwn(ctx, l, a, own); err != nil {
-			return s, err
-		}
+		s, err = s.pinOwn(ctx, l, a, own)
 	case a.Source == nil && s.Owner.Name != "":
 		s = s.choosePackage(l.Host.Name(), a.Version)
 	default:
-		if s, err = s.chooseRelease(ctx, l, a); err != nil {
-			return s, err
-		}
+		s, err = s.chooseRelease(ctx, l, a)
 	}
-	if s.Problem != "" {
-		return s, nil
+	if err != nil || s.Problem != "" {
+		return s, err
 	}
 	if s.How == binary {
 		if err := s.findSent(ctx, l, spots); err != nil {

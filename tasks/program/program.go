@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Types lists the task types of this package.
@@ -145,6 +146,11 @@ func (s state) results(a args) results {
 	}
 	r.Restart = s.How != image && r.Changed || !s.Active || s.Running != "" && s.Running != a.Version
 	return r
+}
+
+// footprint has the folders to which programs are sent. A package installs its files itself.
+func footprint(_ context.Context, _ engine.Look, _ args, s state) engine.Footprint {
+	return engine.FootprintOf(lists.Map(s.Items, func(i item) string { return i.File })...)
 }
 
 func guard(_ string, a args, s state, w *world.World) (v world.Verdict) {

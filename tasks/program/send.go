@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 // Send copies the programs of a version to a host, and installs nothing.
@@ -75,15 +76,7 @@ func applySend(ctx context.Context, h engine.Hands, a args, s state) (sendResult
 
 func settleSend(ctx context.Context, l engine.Look, a args, before state) (engine.Settlement, sendResults, error) {
 	now, err := observeSend(ctx, l, a)
-	switch {
-	case err != nil:
-		return "", sendResults{}, err
-	case len(now.Items) == 0:
-		return engine.Done, sendResults{len(before.Items) > 0}, nil
-	case len(now.Items) < len(before.Items):
-		return engine.Partial, sendResults{}, nil
-	}
-	return engine.NotDone, sendResults{}, nil
+	return plans.Settlement(len(now.Items) == 0, len(now.Items) < len(before.Items)), sendResults{len(before.Items) > 0}, err
 }
 
 func verifySend(ctx context.Context, l engine.Look, a args, r sendResults) error {

@@ -5,13 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/upgrade"
 )
 
@@ -124,41 +125,20 @@ done
 `
 
 func applyUndo(ctx context.Context, h engine.Hands, _ undoArgs, s undoState) (undoResults, error) {
-	for _, file := range s.Unfinished {
-		if err := h.Host.Remove(ctx, file, false); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return undoResults{}, err
-		}
+	if err := pathstate.Remove(ctx, h.Host, s.Unfinished...); err != nil || len(s.Kept) == 0 {
+		return s.results(), err
 	}
-	if len(s.Kept) == 0 {
-		return s.results(), nil
-	}
-	words := []string{"/bin/sh", "-c", restoreScript, "sh"}
-	for _, k := range s.Kept {
-		words = append(words, k.Path, k.name())
-	}
-	result, err := h.Host.Run(ctx, conn.Command{Argv: words})
-	if err == nil && result.ExitCode != 0 {
-		err = fmt.Errorf("putting back etcd on %s: %s", h.Host.Name(), lastLines(result))
-	}
-	return s.results(), err
+	words := lists.FlatMap(s.Kept, func(k kept) []string { return []string{k.Path, k.name()} })
+	return s.results(), runScript(ctx, h.Host, "putting back etcd", restoreScript, words...)
 }
 
 func settleUndo(ctx context.Context, l engine.Look, a undoArgs, before undoState) (engine.Settlement, undoResults, error) {
 	now, err := observeKept(ctx, l, a)
-	found, err := settleKept(before, now, err)
-	return found, before.results(), err
+	return settleKept(before, now), before.results(), err
 }
 
-func settleKept(before, now undoState, err error) (engine.Settlement, error) {
-	switch {
-	case err != nil:
-		return "", err
-	case len(now.Kept)+len(now.Unfinished) == 0:
-		return engine.Done, nil
-	case len(now.Kept) < len(before.Kept):
-		return engine.Partial, nil
-	}
-	return engine.NotDone, nil
+func settleKept(before, now undoState) engine.Settlement {
+	return plans.Settlement(len(now.Kept)+len(now.Unfinished) == 0, len(now.Kept) < len(before.Kept))
 }
 
 func verifyUndo(ctx context.Context, l engine.Look, a undoArgs, r undoResults) error {

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 )
 
 // Dropin writes or removes a drop-in of a unit.
@@ -261,6 +262,10 @@ func planContent(p engine.Planning, a dropinArgs, s dropinState) (engine.Planned
 	return planned, r
 }
 
+func footprintOfDropin(_ context.Context, _ engine.Look, a dropinArgs, _ dropinState) engine.Footprint {
+	return engine.FootprintOf(a.path())
+}
+
 // guardDropin compares a member's configuration with the member list: Q16 for a member
 // that joins, Q17 for any.
 func guardDropin(_ string, a dropinArgs, s dropinState, w *world.World) (v world.Verdict) {
@@ -362,8 +367,7 @@ func goneDropin(ctx context.Context, l engine.Look, a dropinArgs) (string, error
 	if a.absent() || a.keeps() {
 		return "", nil
 	}
-	seen := conn.Glance{What: conn.Stat, Path: a.path()}
-	conn.LookAt(ctx, l.Host, &seen)
+	seen := pathstate.StatAll(ctx, l.Host, a.path())[0]
 	if errors.Is(seen.Err, fs.ErrNotExist) {
 		return a.path() + " no longer exists", nil
 	}

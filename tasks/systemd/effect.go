@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -39,14 +40,12 @@ func (v *dropinView) checkInEffect(a dropinArgs) error {
 		return nil
 	case a.absent():
 		return fmt.Errorf("systemd still reads %s", a.path())
-	case !reads:
-		if err := v.checkEffective(a); err != nil {
-			return err
-		}
-		return fmt.Errorf("systemd does not read %s; it reads %s", a.path(), strings.Join(u.DropInPaths, ", "))
 	}
 	if err := v.checkEffective(a); err != nil {
 		return err
+	}
+	if !reads {
+		return fmt.Errorf("systemd does not read %s; it reads %s", a.path(), strings.Join(u.DropInPaths, ", "))
 	}
 	ours, err := parseDropin(a.content())
 	if err != nil {
@@ -86,14 +85,11 @@ func viewDropin(ctx context.Context, r conn.Reader, a dropinArgs) (*dropinView, 
 	v.file = conn.Glance{What: conn.Stat, Path: a.path()}
 	v.content = conn.Glance{What: conn.ReadFile, Path: a.path()}
 	all = append(all, &v.folder, &v.file, &v.content)
-	asked := make(chan error, 1)
-	go func() {
-		var err error
-		v.unit, err = r.Unit(ctx, a.Unit)
-		asked <- err
-	}()
+	var err error
+	var asking sync.WaitGroup
+	asking.Go(func() { v.unit, err = r.Unit(ctx, a.Unit) })
 	conn.LookAt(ctx, r, all...)
-	if err := <-asked; errors.Is(err, conn.ErrNoUnit) {
+	if asking.Wait(); errors.Is(err, conn.ErrNoUnit) {
 		v.noUnit = true
 	} else if err != nil {
 		return nil, err

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 // A new member starts last, when the old one is removed or the old data is replaced. So the plan tries that
@@ -40,7 +41,7 @@ func precheckStart(ctx context.Context, l engine.Look, a unitArgs, w *world.Worl
 	f := firstStart{Look: l, planned: planned, cluster: &w.Cluster}
 	problems, err := f.findProblems(ctx, joins && !w.Cluster.Replaced)
 	if err != nil || len(problems) == 0 {
-		return ignoreImagined(err)
+		return plans.IgnoreImagined(err)
 	}
 	return engine.Definite(fmt.Errorf("the new member on %s would not start: %s. Correct this first; %s shows the state of the cluster",
 		l.Host.Name(), strings.Join(problems, "; "), advice.Inline("check")))
@@ -110,7 +111,6 @@ func (f *firstStart) isWritten(file string) bool {
 
 func (f *firstStart) writesCertificates() bool {
 	return slices.ContainsFunc(f.start.Flags(), func(flag string) bool {
-		file, _ := f.start.Setting(flag)
-		return strings.HasSuffix(flag, "-file") && flag != "config-file" && f.isWritten(f.start.HostPath(file.Value))
+		return strings.HasSuffix(flag, "-file") && flag != "config-file" && f.isWritten(f.start.HostPath(f.start.Value(flag)))
 	})
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -18,7 +17,7 @@ func Journal() *engine.Type {
 		Doc: "Reads the newest lines of a unit's journal, and lists the errors among them: lines of priority error or " +
 			"worse, or logged by etcd at level error or worse.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Volatile: true, Usual: engine.Usual{Seconds: 0.1},
-		Check: checkJournal, Observe: observeJournal, Report: reportJournal, Plan: planJournal, Model: modelJournal,
+		Check: checkJournal, Observe: observeJournal, Report: reportJournal, Plan: planJournal,
 	})
 }
 
@@ -91,9 +90,4 @@ func planJournal(p engine.Planning, a journalArgs, s journalState) (engine.Plann
 	}
 	r := reportJournal(a, s)
 	return engine.Planned{Summary: fmt.Sprintf("%s: %d lines, %d errors", a.Unit, len(r.Lines), len(r.Errors))}, r
-}
-
-// modelJournal reports that the journal is known only during the run.
-func modelJournal(string, journalArgs, *world.World) (journalResults, []string, bool) {
-	return journalResults{}, nil, false
 }

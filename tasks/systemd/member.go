@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 // membership is the settings with which a member starts that decide which cluster it joins;
@@ -20,11 +21,7 @@ type membership struct {
 }
 
 func membershipOf(start etcdunit.Start) membership {
-	value := func(flag string) string {
-		set, _ := start.Setting(flag)
-		return set.Value
-	}
-	return membership{value("name"), value("initial-cluster"), value("initial-cluster-state")}
+	return membership{start.Value("name"), start.Value("initial-cluster"), start.Value("initial-cluster-state")}
 }
 
 // readMember determines what a member would start with after the drop-in is written, with all
@@ -35,11 +32,10 @@ func (s *dropinState) readMember(ctx context.Context, l engine.Look, a dropinArg
 		err = c.Put(ctx, a.path(), a.content(), etcdunit.Dropin)
 	}
 	if err == nil {
-		m := membershipOf(c.Start())
-		s.Member = &m
+		s.Member = new(membershipOf(c.Start()))
 		s.Obstacles, err = c.Start().FindObstacles(ctx, l.Host)
 	}
-	return ignoreImagined(err)
+	return plans.IgnoreImagined(err)
 }
 
 // memberWith returns the membership that a drop-in sets; an empty one if it sets none.

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/configure"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 // What a member runs and what its unit would start are two things: a package or a person may have
@@ -50,7 +51,7 @@ func readNextStart(ctx context.Context, r conn.Reader, unit string, u conn.Unit,
 	if u.Planned { // start has what systemd knows
 		c, err := etcdunit.ReadConfiguration(ctx, r, unit, "")
 		if err != nil {
-			return n, ignoreImagined(err)
+			return n, plans.IgnoreImagined(err)
 		}
 		start = c.Start()
 	}
@@ -65,16 +66,9 @@ func readNextStart(ctx context.Context, r conn.Reader, unit string, u conn.Unit,
 		}
 	}
 	if err != nil {
-		return nextStart{}, ignoreImagined(err)
+		return nextStart{}, plans.IgnoreImagined(err)
 	}
 	return n, nil
-}
-
-func ignoreImagined(err error) error {
-	if errors.Is(err, engine.ErrImagined) {
-		return nil
-	}
-	return err
 }
 
 // after returns n with the changes that a plan makes on the host before.

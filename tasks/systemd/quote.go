@@ -53,12 +53,6 @@ func entriesAfterStart(entries []conn.JournalEntry, before, now string) []conn.J
 	return entries
 }
 
-// entriesFrom returns the entries from the invocation's first one on, or all entries if
-// it has none.
-func entriesFrom(entries []conn.JournalEntry, invocation string) []conn.JournalEntry {
-	return entries[max(0, firstEntry(entries, invocation)):]
-}
-
 // firstEntry returns the index of the invocation's first entry; -1 if it has none.
 func firstEntry(entries []conn.JournalEntry, invocation string) int {
 	return slices.IndexFunc(entries, func(e conn.JournalEntry) bool { return e.Invocation == invocation && invocation != "" })

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/url"
 	"slices"
 	"time"
@@ -114,10 +113,7 @@ func whyAlone(ctx context.Context, l engine.Look, c *world.Cluster) string {
 		}
 	}
 	if !c.Known {
-		voters = nil
-		for _, name := range l.Cluster.Members {
-			voters = append(voters, l.Cluster.PeerURLs[name])
-		}
+		voters = lists.Map(l.Cluster.Members, func(name string) []string { return l.Cluster.PeerURLs[name] })
 	}
 	asked := append([][]string{l.Cluster.PeerURLs[l.Host.Name()]}, voters...)
 	answers := lists.MapParallel(asked, func(urls []string) bool {
@@ -139,8 +135,8 @@ func answersAt(ctx context.Context, from conn.Reader, peerURL string) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	var c net.Conn
-	if c, err = from.Dial(ctx, u.Host); err != nil {
+	c, err := from.Dial(ctx, u.Host)
+	if err != nil {
 		return false
 	}
 	defer c.Close()

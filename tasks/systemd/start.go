@@ -52,7 +52,7 @@ func waitUntilActive(ctx context.Context, l engine.Look, a unitArgs, invocation 
 	}
 	// It may have been started again by now: the log before that has the cause.
 	said := func(entries []conn.JournalEntry, _ string) []conn.JournalEntry {
-		return entriesFrom(entries, invocation)
+		return entries[max(0, firstEntry(entries, invocation)):] // all, if it has none
 	}
 	return withJournal(ctx, l, a.Unit, notActive, begun, said, engine.Definite(err))
 }

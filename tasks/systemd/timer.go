@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 )
 
 // Timer installs or removes a timer and the service that it starts.
@@ -198,6 +199,10 @@ func planTimer(p engine.Planning, a timerArgs, s timerState) (engine.Planned, ti
 	return planned, r
 }
 
+func footprintOfTimer(_ context.Context, _ engine.Look, a timerArgs, _ timerState) engine.Footprint {
+	return engine.FootprintOf(a.paths()[0])
+}
+
 func guardTimer(_ string, a timerArgs, s timerState, _ *world.World) (v world.Verdict) {
 	if a.absent() && s.Running {
 		v.Checks = append(v.Checks, world.Check{
@@ -243,10 +248,7 @@ func forgetLastRun(ctx context.Context, h conn.Host, a timerArgs, s timerState) 
 			return err
 		}
 	}
-	if err := h.Remove(ctx, a.stamp(), false); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
+	return pathstate.Remove(ctx, h, a.stamp())
 }
 
 func removeTimer(ctx context.Context, h conn.Host, a timerArgs, s timerState) error {
@@ -254,10 +256,8 @@ func removeTimer(ctx context.Context, h conn.Host, a timerArgs, s timerState) er
 		return err
 	}
 	files := a.paths()
-	for _, file := range []string{a.link(), files[1], files[0]} {
-		if err := h.Remove(ctx, file, false); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
+	if err := pathstate.Remove(ctx, h, a.link(), files[1], files[0]); err != nil {
+		return err
 	}
 	return h.Units().Reload(ctx)
 }

@@ -1,12 +1,14 @@
 package systemd
 
 import (
+	"context"
 	"fmt"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 // Unit brings a unit into a state.
@@ -62,13 +64,12 @@ type unitResults struct {
 }
 
 func planUnit(p engine.Planning, a unitArgs, s unitState) (engine.Planned, unitResults) {
-	const later = "(known during the run)"
 	name, target := a.Unit, a.State
 	if p.Unknown["unit"] {
-		name = later
+		name = plans.KnownLater
 	}
 	if p.Unknown["state"] {
-		target = later
+		target = plans.KnownLater
 	}
 	unknown := []string{"active_state", "invocation_id", "sub_state"}
 	if !p.Observed || p.Unknown["unit"] || p.Unknown["state"] {
@@ -136,6 +137,13 @@ func memberAction(a unitArgs, s unitState, host string) engine.Action {
 		return engine.Action{Do: "stop etcd on", Whom: host}
 	}
 	return engine.Action{} // it does not serve, so nothing is lost with it
+}
+
+func footprintOfUnit(_ context.Context, _ engine.Look, a unitArgs, _ unitState) engine.Footprint {
+	if a.State != "masked" && a.State != "unmasked" || !etcdunit.TraitsOf(a.Unit).IsUnit {
+		return engine.Footprint{}
+	}
+	return engine.FootprintOf(etcdunit.MaskPath(a.Unit))
 }
 
 func guardUnit(host string, a unitArgs, s unitState, w *world.World) world.Verdict {

@@ -3,6 +3,7 @@ package systemd
 import (
 	"context"
 	"errors"
+	"sync"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -140,20 +141,12 @@ func observeStart(ctx context.Context, l engine.Look, a unitArgs) (unitState, er
 	if a.Unit != l.Cluster.Unit || a.stops() {
 		return observeUnit(ctx, l, a)
 	}
-	if !a.starts() {
-		u, s, err := observeUnitState(ctx, l, a)
-		if err == nil && !s.satisfies(a) {
-			err = s.readSettings(ctx, l, u)
-		}
-		return s, err
-	}
 	var data world.Data
-	observed := make(chan error, 1)
-	go func() {
-		var err error
-		data, err = dataOf(ctx, l, a.State == "started")
-		observed <- err
-	}()
+	var dataErr error
+	var reading sync.WaitGroup
+	if a.starts() {
+		reading.Go(func() { data, dataErr = dataOf(ctx, l, a.State == "started") })
+	}
 	u, s, err := observeUnitState(ctx, l, a)
 	if err == nil && !s.satisfies(a) {
 		err = s.readSettings(ctx, l, u)
@@ -161,7 +154,7 @@ func observeStart(ctx context.Context, l engine.Look, a unitArgs) (unitState, er
 	if err == nil && a.State == "restarted" && len(s.start.Argv) > 0 { // while the data is read
 		s.Next, err = readNextStart(ctx, l.Host, a.Unit, u, s.start)
 	}
-	if dataErr := <-observed; err != nil || s.satisfies(a) {
+	if reading.Wait(); err != nil || s.satisfies(a) {
 		return s, err
 	} else if dataErr != nil {
 		return s, dataErr

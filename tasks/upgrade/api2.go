@@ -25,14 +25,7 @@ import (
 // api2 is what a member has of API 2. Until 3.5, its store also has the member list that counts.
 type api2 struct {
 	voters map[string]bool // the IDs of the voters in the newest raft snapshot
-	// keys are those that would still be there with the next raft snapshot, such as /a/b; at
-	// most maxKeys of them.
-	keys  []string
-	count int
-	users int // the users and roles of API 2
-	// refused reports that the newest raft snapshot, or the log after it, has something of API 2
-	// that makes 3.6 end at its start.
-	refused bool
+	userDataAnswer
 }
 
 // readAPI2 reads the newest raft snapshot, and the log after it, of a running member. Only if
@@ -46,7 +39,7 @@ func readAPI2(ctx context.Context, r conn.Reader, d dataDir, say func(format str
 	log.Go(func() { inLog, logErr = findRequests(ctx, r, segmentsFrom(d.segments, newest.index), newest.index) })
 	large, err := found.readSnapshot(ctx, r, newest.path)
 	log.Wait()
-	if err = cmp.Or(err, logErr); err != nil || !inLog.users && !large && !found.refused {
+	if err = cmp.Or(err, logErr); err != nil || !inLog.users && !large && !found.Refused {
 		return found, err
 	}
 	t, err := onhost.Find(ctx, r)
@@ -54,12 +47,8 @@ func readAPI2(ctx context.Context, r conn.Reader, d dataDir, say func(format str
 		return found, err
 	}
 	say("reading the data of API 2 in %s", d.dir)
-	var a userDataAnswer
-	if err := t.Ask(ctx, r, userDataVerb, userDataRequest{Snapshots: d.snapshotDir(), Log: d.log}, &a); err != nil {
-		return found, err
-	}
-	found.keys, found.count, found.users, found.refused = a.Keys, a.Count, a.Users, a.Refused
-	return found, nil
+	err = t.Ask(ctx, r, userDataVerb, userDataRequest{Snapshots: d.snapshotDir(), Log: d.log}, &found.userDataAnswer)
+	return found, err
 }
 
 const userDataVerb = "api2-data"
@@ -70,10 +59,14 @@ type userDataRequest struct {
 }
 
 type userDataAnswer struct {
-	Keys    []string `json:"keys"` // the first of them, by name
-	Count   int      `json:"count"`
-	Users   int      `json:"users"`
-	Refused bool     `json:"refused"`
+	// Keys are those that would still be there with the next raft snapshot, such as /a/b; the
+	// first maxKeys of them, by name.
+	Keys  []string `json:"keys"`
+	Count int      `json:"count"`
+	Users int      `json:"users"` // the users and roles of API 2
+	// Refused reports that the newest raft snapshot, or the log after it, has something of API 2
+	// that makes 3.6 end at its start.
+	Refused bool `json:"refused"`
 }
 
 const maxKeys = 5
@@ -97,7 +90,7 @@ func (found *api2) readSnapshot(ctx context.Context, r conn.Reader, file string)
 		tree, err = parseStore(state)
 	}
 	if err == nil {
-		found.refused = tree.hasUserData()
+		found.Refused = tree.hasUserData()
 		found.voters, err = tree.voters()
 	}
 	if err != nil {

@@ -139,22 +139,22 @@ func (f *findings) findOldRequests(ctx context.Context, r conn.Reader, data data
 
 // judgeAPI2 says what has to be done about data of API 2, which 3.6 refuses.
 func (f *findings) judgeAPI2(store api2, data dataDir) {
-	if store.count > 0 {
-		names := strings.Join(store.keys, ", ")
-		if more := store.count - len(store.keys); more > 0 {
+	if store.Count > 0 {
+		names := strings.Join(store.Keys, ", ")
+		if more := store.Count - len(store.Keys); more > 0 {
 			names += fmt.Sprintf(" and %d more", more)
 		}
 		f.addProblem("etcd 3.6 would not start, since %s has keys of API 2: %s. If clients still need them, move them to API 3 first. "+
 			"Then delete them with ETCDCTL_API=2 etcdctl rm --recursive, for which etcd has to run with --enable-v2", data.dir, names)
 	}
-	if store.users > 0 {
+	if store.Users > 0 {
 		f.addProblem("etcd 3.6 would not start, since %s has users or roles of API 2. "+
 			"Remove them with ETCDCTL_API=2 etcdctl, for which etcd has to run with --enable-v2", data.dir)
 	}
-	if store.refused && store.count == 0 && store.users == 0 {
+	if store.Refused && store.Count == 0 && store.Users == 0 {
 		f.addNote("etcd 3.6 would not start, since %s still has requests of API 2 in its log. A new raft snapshot cures it", data.dir)
 	}
-	f.ClearLog = f.ClearLog || store.refused
+	f.ClearLog = f.ClearLog || store.Refused
 }
 
 // way is the path as versions.

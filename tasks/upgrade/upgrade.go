@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
@@ -26,7 +25,7 @@ func Check() *engine.Type {
 			"What it finds is a result, not an error.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Volatile: true, Usual: engine.Usual{Seconds: 0.7, PerGiB: 2},
 		Check:   func(a checkArgs) error { _, err := a.way(); return err },
-		Observe: observeCheck, Report: reportCheck, Plan: planCheck, Model: modelCheck,
+		Observe: observeCheck, Report: reportCheck, Plan: planCheck,
 	})
 }
 
@@ -72,9 +71,4 @@ func planCheck(p engine.Planning, a checkArgs, f findings) (engine.Planned, chec
 		return planned, f.checkResults
 	}
 	return engine.Planned{Summary: "nothing prevents the upgrade to " + way}, f.checkResults
-}
-
-// modelCheck has no result: the model does not have the data of the members.
-func modelCheck(string, checkArgs, *world.World) (checkResults, []string, bool) {
-	return checkResults{}, nil, false
 }

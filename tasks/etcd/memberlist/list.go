@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // List is the member list that a task works with, and that the journal keeps of it.
@@ -49,12 +50,7 @@ func Sort(members []Member) {
 
 // Find returns the member with this ID, or nil.
 func (l List[M]) Find(id string) *Member {
-	for i := range l.Members {
-		if l.Members[i].ID == id {
-			return &l.Members[i]
-		}
-	}
-	return nil
+	return lists.Find(l.Members, func(m Member) bool { return m.ID == id })
 }
 
 // FindByPeerURLs returns the member with exactly these peer URLs, and the first one
@@ -75,13 +71,7 @@ func (l List[M]) FindByPeerURLs(urls []string) (exact, overlapping *Member) {
 
 // CountVoters is the number of members that are not learners.
 func (l List[M]) CountVoters() int {
-	n := 0
-	for _, m := range l.Members {
-		if !m.Learner {
-			n++
-		}
-	}
-	return n
+	return len(lists.Filter(l.Members, func(m Member) bool { return !m.Learner }))
 }
 
 // Cluster is the list as a cluster of the engine's model. The health of its members

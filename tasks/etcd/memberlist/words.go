@@ -7,6 +7,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // DescribeQuorum is "members 3 -> 4, quorum 2 -> 3", for a change in the number of
@@ -22,15 +23,12 @@ func DescribeMembers(members []world.Member) string {
 
 // Labels is the members as texts name them, learners marked.
 func Labels(members []world.Member) []string {
-	var labels []string
-	for _, m := range members {
-		label := m.Label()
+	return lists.Map(members, func(m world.Member) string {
 		if m.Learner {
-			label += " (learner)"
+			return m.Label() + " (learner)"
 		}
-		labels = append(labels, label)
-	}
-	return labels
+		return m.Label()
+	})
 }
 
 // Count is "1 member" or "2 members".

@@ -2,6 +2,7 @@
 package lists
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 )
@@ -12,6 +13,27 @@ func Map[E, R any](all []E, f func(E) R) (results []R) {
 		results = append(results, f(e))
 	}
 	return results
+}
+
+// FlatMap is Map for a function with several results for each element.
+func FlatMap[E, R any](all []E, f func(E) []R) []R { return slices.Concat(Map(all, f)...) }
+
+// Find returns the first element that fits, not a copy; nil if none does.
+func Find[E any](all []E, fits func(E) bool) *E {
+	if i := slices.IndexFunc(all, fits); i >= 0 {
+		return &all[i]
+	}
+	return nil
+}
+
+// Union returns the elements of all slices, sorted and each once; nil if there is none.
+func Union[E cmp.Ordered](all ...[]E) []E {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(all...))))
+}
+
+// Without is Filter for the elements that are not among some.
+func Without[E comparable](all []E, some ...E) []E {
+	return Filter(all, func(e E) bool { return !slices.Contains(some, e) })
 }
 
 // Filter returns a new slice with the elements that fit; nil if none does.

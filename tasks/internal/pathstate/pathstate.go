@@ -1,4 +1,5 @@
-// Package pathstate is what tasks record of a path on a host. Journals hold it as JSON. It must not know task types.
+// Package pathstate is what tasks record of a path on a host. Journals hold it as JSON. Here a missing path is never
+// an error. It must not know task types.
 package pathstate
 
 import (
@@ -7,6 +8,7 @@ import (
 	"io/fs"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // State is what exists at a path, or would exist after the changes of a plan. The
@@ -25,13 +27,8 @@ type State struct {
 
 // Read reads the states of several paths in one round trip. of is Of, or a function around it.
 func Read(ctx context.Context, r conn.Reader, of func(conn.Info, error) (State, error), paths ...string) ([]State, error) {
-	var reads []*conn.Glance
-	for _, p := range paths {
-		reads = append(reads, &conn.Glance{What: conn.Stat, Path: p})
-	}
-	conn.LookAt(ctx, r, reads...)
 	var all []State
-	for _, g := range reads {
+	for _, g := range StatAll(ctx, r, paths...) {
 		s, err := of(g.Info, g.Err)
 		if err != nil {
 			return nil, err
@@ -39,6 +36,29 @@ func Read(ctx context.Context, r conn.Reader, of func(conn.Info, error) (State, 
 		all = append(all, s)
 	}
 	return all, nil
+}
+
+// StatAll calls Stat for several paths in one round trip.
+func StatAll(ctx context.Context, r conn.Reader, paths ...string) []*conn.Glance {
+	reads := lists.Map(paths, func(p string) *conn.Glance { return &conn.Glance{What: conn.Stat, Path: p} })
+	conn.LookAt(ctx, r, reads...)
+	return reads
+}
+
+// Exists reports whether something is at a path; false with an error.
+func Exists(ctx context.Context, r conn.Reader, path string) (bool, error) {
+	s, err := Of(r.Stat(ctx, path))
+	return s.Exists, err
+}
+
+// Remove removes those of the files or empty folders that exist, in their order.
+func Remove(ctx context.Context, h conn.Host, paths ...string) error {
+	for _, p := range paths {
+		if err := h.Remove(ctx, p, false); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
 }
 
 // Of returns the state for what Stat has returned. A missing path is a state, not an error.

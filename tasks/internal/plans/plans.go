@@ -2,6 +2,7 @@
 package plans
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -30,4 +31,23 @@ func AddDetails(p *engine.Planned, name string, texts []string) {
 	for _, text := range texts {
 		p.Details = append(p.Details, engine.Detail{Name: name, Value: text})
 	}
+}
+
+// IgnoreImagined drops the error that only the run can know something.
+func IgnoreImagined(err error) error {
+	if errors.Is(err, engine.ErrImagined) {
+		return nil
+	}
+	return err
+}
+
+// Settlement is that of a change that nobody else can have disturbed.
+func Settlement(isDone, hasBegun bool) engine.Settlement {
+	switch {
+	case isDone:
+		return engine.Done
+	case hasBegun:
+		return engine.Partial
+	}
+	return engine.NotDone
 }

@@ -66,13 +66,13 @@ func FindChange(ctx context.Context, l engine.Look, start etcdunit.Start, runs b
 			}
 		}
 	}
-	if c.Problems = subtract(c.Problems, []string{""}); c.Problems != nil {
+	if c.Problems = lists.Without(c.Problems, ""); c.Problems != nil {
 		return c, nil
 	}
 	if err := c.findHalves(ctx, l); err != nil {
 		return nil, err
 	}
-	if c.Problems = lists.AppendNew(c.Problems, subtract(c.after.findUnusable(), c.before.findUnusable())...); runs {
+	if c.Problems = lists.AppendNew(c.Problems, lists.Without(c.after.findUnusable(), c.before.findUnusable()...)...); runs {
 		c.Problems = append(c.Problems, findLockedOut(ctx, l, c.before, c.after)...)
 	}
 	return c, nil

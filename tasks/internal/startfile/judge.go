@@ -111,7 +111,7 @@ func Compare(ctx context.Context, l engine.Look, before, after *Set) ([]string, 
 	if err := cmp.Or(before.load(ctx, l, l.Host, before.files()), after.load(ctx, l, l.Host, after.files())); err != nil {
 		return nil, err
 	}
-	return append(subtract(after.findUnusable(), before.findUnusable()), findLockedOut(ctx, l, before, after)...), nil
+	return append(lists.Without(after.findUnusable(), before.findUnusable()...), findLockedOut(ctx, l, before, after)...), nil
 }
 
 // describe returns the settings that this package judges.
@@ -123,8 +123,4 @@ func (s *Set) describe() string {
 		}
 	}
 	return text
-}
-
-func subtract(all, known []string) []string {
-	return lists.Filter(all, func(text string) bool { return !slices.Contains(known, text) })
 }

@@ -19,14 +19,14 @@ import (
 func findLockedOut(ctx context.Context, l engine.Look, before, after *Set) (problems []string) {
 	if before.Clients.IsSecure && after.Clients.IsSecure && pki.SecureURLs(l.Cluster.Endpoints) != nil {
 		own := readOwn(ctx, l)
-		problems = subtract(after.judgeClients(l, own), before.judgeClients(l, own))
+		problems = lists.Without(after.judgeClients(l, own), before.judgeClients(l, own)...)
 	}
 	if !before.Peers.IsSecure || !after.Peers.IsSecure || reflect.DeepEqual(before.Peers, after.Peers) {
 		return problems
 	}
 	hosts := lists.Filter(l.Cluster.Members, func(host string) bool { return host != l.Host.Name() })
 	others := readEach(ctx, l, hosts, func(ctx context.Context, r conn.Reader, s *Set) error { return s.load(ctx, l, r, s.files()) })
-	return append(problems, subtract(after.Peers.judgePeers(ctx, l, hosts, others), before.Peers.judgePeers(ctx, l, hosts, others))...)
+	return append(problems, lists.Without(after.Peers.judgePeers(ctx, l, hosts, others), before.Peers.judgePeers(ctx, l, hosts, others)...)...)
 }
 
 // readOwn returns the certificate and the authorities of this program, as far as they can be read.

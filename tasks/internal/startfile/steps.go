@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/pki"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // A key and its certificates are several files, and a rename replaces only one. etcd does not start with a
@@ -121,12 +122,7 @@ func PlanSwitch(files []string, seen map[string]pki.File, run string) (s Steps) 
 // again, so that the run can go on.
 func PlanWayBack(files []string, seen map[string]pki.File, run string) (s Steps) {
 	s.Settle(files, seen)
-	var kept []string
-	for _, file := range files {
-		if seen[KeptName(file, run)].Exists {
-			kept = append(kept, file)
-		}
-	}
+	kept := lists.Filter(files, func(file string) bool { return seen[KeptName(file, run)].Exists })
 	if len(kept) == 0 {
 		return s
 	}
@@ -157,10 +153,7 @@ func Switch(ctx context.Context, h engine.Hands, files ...string) error {
 
 // ReadForSwitch reads files with their staged and kept ones.
 func ReadForSwitch(ctx context.Context, r conn.Reader, files []string, run string) (map[string]pki.File, error) {
-	var all []string
-	for _, file := range files {
-		all = append(all, file, file+NewEnding, KeptName(file, run))
-	}
+	all := lists.FlatMap(files, func(file string) []string { return []string{file, file + NewEnding, KeptName(file, run)} })
 	seen, _, err := ReadFiles(ctx, r, all...)
 	return seen, err
 }

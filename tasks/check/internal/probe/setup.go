@@ -19,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Host is one whose unit starts something.
@@ -166,11 +167,6 @@ func (s Setup) HasOtherPlace(others []Setup) bool {
 }
 
 // ListFrom returns what a file of the unit sets.
-func (s Setup) ListFrom(file string) (names []string) {
-	for _, name := range slices.Sorted(maps.Keys(s)) {
-		if s[name].File == file {
-			names = append(names, name)
-		}
-	}
-	return names
+func (s Setup) ListFrom(file string) []string {
+	return lists.Filter(slices.Sorted(maps.Keys(s)), func(name string) bool { return s[name].File == file })
 }

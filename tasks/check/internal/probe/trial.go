@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // confining matches the directives that limit a process. None of them makes or changes a file that outlasts it.
@@ -55,7 +56,7 @@ func (h Host) TryUnit(ctx context.Context) string {
 		return ""
 	}
 	for _, why := range h.query(ctx, trialScript, append([]string{h.DataDir, program, strconv.Itoa(h.Unit.ExecMainStatus)}, options...)...) {
-		return "under the settings of " + h.Unit.Name + " (" + strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", ") + "), " + why
+		return "under the settings of " + h.Unit.Name + " (" + strings.Join(lists.Union(names), ", ") + "), " + why
 	}
 	return ""
 }

@@ -56,3 +56,8 @@ func (r Reach) CheckAPI() error {
 }
 
 func (r Reach) ReachArgs() Reach { return r }
+
+// For is New for the arguments of a task.
+func For[A interface{ ReachArgs() Reach }](l engine.Look, a A) (*Cluster, error) {
+	return New(l, a.ReachArgs())
+}

@@ -10,32 +10,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
-
-// MaxPollInterval is the longest pause between two reads while a task waits.
-const MaxPollInterval = 500 * time.Millisecond
 
 // ChangeTimeout is the default timeout of a task that changes the membership. It covers
 // one wait for etcd's health interval of 5 s, and an election.
 const ChangeTimeout = 2 * time.Minute
-
-// ObserveList reads the member list before a change.
-func ObserveList(ctx context.Context, l engine.Look, r Reach) (Listing, error) {
-	a, err := New(l, r)
-	if err != nil {
-		return Listing{}, err
-	}
-	return a.ReadList(ctx)
-}
-
-// Poll is engine.Poll for an observation of the cluster.
-func Poll(ctx context.Context, l engine.Look, r Reach, observe func(context.Context, *Cluster) (bool, error)) error {
-	a, err := New(l, r)
-	if err != nil {
-		return err
-	}
-	return engine.Poll(ctx, MaxPollInterval, func(ctx context.Context) (bool, error) { return observe(ctx, a) })
-}
 
 // SendChange sends a membership change once: to a.leader if that is set, else to the
 // endpoint or, if that is "", to one that gives a list on which a quorum agrees.
@@ -70,7 +50,7 @@ func (a *Cluster) SendUntilTaken(ctx context.Context, before Listing, send func(
 	if before.Linear {
 		endpoint = before.Endpoint
 	}
-	err := engine.Poll(ctx, MaxPollInterval, func(ctx context.Context) (bool, error) {
+	err := engine.Poll(ctx, connect.MaxPollInterval, func(ctx context.Context) (bool, error) {
 		err := a.SendChange(ctx, endpoint, send)
 		endpoint = ""
 		if err == nil {

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/pki"
-	"github.com/etcdplay/etcdplay/tasks/internal/textfile"
 )
 
 // ReadCredential reads a file that the inventory names in a tls or an auth block. It
@@ -17,7 +17,15 @@ import (
 // password, it also removes spaces around lines, which copies from YAML have. arg is the name
 // of the argument, for errors.
 func ReadCredential(arg, path string) ([]byte, error) {
-	return textfile.ReadCredential(arg, path)
+	kind := input.Key
+	if arg == "password_file" {
+		kind = input.Password
+	}
+	text, err := input.Read(kind, path)
+	if err != nil {
+		return nil, fmt.Errorf("%w (%s)", err, arg)
+	}
+	return text, nil
 }
 
 // CheckCredentials is nil if the certificates and the password that the inventory names
@@ -137,6 +145,5 @@ func describeOddities(password string) string {
 // CredentialsRefused reports whether err is a refused certificate, of either side, or a
 // refused user of etcd.
 func CredentialsRefused(err error) bool {
-	var refusal *credentialError
-	return errors.As(err, &refusal)
+	return errors.As(err, new(*credentialError))
 }

@@ -33,15 +33,7 @@ type memberHash struct {
 }
 
 func (h *Hashes) AllEqual() bool {
-	first := true
-	var want memberHash
-	for _, got := range h.By {
-		if !first && got != want {
-			return false
-		}
-		want, first = got, false
-	}
-	return len(h.Missing) == 0 && len(h.By) > 0
+	return len(h.Missing) == 0 && len(slices.Compact(slices.Collect(maps.Values(h.By)))) == 1
 }
 
 // ListAnswered returns the IDs of the voters that gave a hash, sorted.
@@ -135,22 +127,14 @@ func (a *Cluster) CompareHashes(ctx context.Context, c world.Cluster) (*Hashes, 
 			latest int64 // revision of the member
 			err    error
 		}
-		answers := make(chan answer)
-		asked := 0
-		for _, m := range c.Members {
-			if m.Learner {
-				continue
-			}
-			asked++
-			go func() {
-				got, latest, err := a.hashMember(ctx, m, h.Revision, try > 1)
-				answers <- answer{m.ID, got, latest, err}
-			}()
-		}
+		voters := lists.Filter(c.Members, func(m world.Member) bool { return !m.Learner })
+		answers := lists.MapParallel(voters, func(m world.Member) answer {
+			got, latest, err := a.hashMember(ctx, m, h.Revision, try > 1)
+			return answer{m.ID, got, latest, err}
+		})
 		compacted, latest := false, h.Revision
 		var denied error
-		for range asked {
-			got := <-answers
+		for _, got := range answers {
 			latest = max(latest, got.latest)
 			if got.err != nil {
 				compacted = compacted || errors.Is(got.err, rpctypes.ErrCompacted)

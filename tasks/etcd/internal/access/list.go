@@ -254,13 +254,10 @@ func noAnswerError(endpoints []string, errs map[string]error) error {
 			continue
 		}
 		why := DescribeConnectError(err)
-		if by[why] == nil {
-			reasons = append(reasons, why)
-		}
+		reasons = lists.AppendNew(reasons, why)
 		by[why] = append(by[why], e)
 		refused = refused || CredentialsRefused(err)
-		var withheld *withheldError
-		runs = runs || errors.As(err, &withheld)
+		runs = runs || errors.As(err, new(*withheldError))
 		unreached = unreached && isHostUnreachable(err)
 	}
 	if len(reasons) == 0 {

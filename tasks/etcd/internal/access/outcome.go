@@ -29,11 +29,10 @@ const (
 // ClassifyError says what the error of a membership change proves. An unknown error
 // proves nothing.
 func ClassifyError(err error) Outcome {
-	var d *DialError
 	switch {
 	case CredentialsRefused(err):
 		return OutcomeRefused
-	case errors.As(err, &d):
+	case errors.As(err, new(*DialError)):
 		return OutcomeNotSent
 	}
 	// These are the servers' texts. Their gRPC codes are ambiguous: "unhealthy cluster"

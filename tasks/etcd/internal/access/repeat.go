@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
 
 // SendRepeatable sends a request that may take effect twice without harm, until etcd
@@ -20,7 +21,7 @@ import (
 // unless an answer was lost.
 func (a *Cluster) SendRepeatable(ctx context.Context, what string, send func(ctx context.Context, c *clientv3.Client) error) error {
 	lost := false
-	err := engine.Poll(ctx, MaxPollInterval, func(ctx context.Context) (bool, error) {
+	err := engine.Poll(ctx, connect.MaxPollInterval, func(ctx context.Context) (bool, error) {
 		err := a.SendChange(ctx, "", send)
 		switch o := ClassifyError(err); {
 		case err == nil:
@@ -52,7 +53,7 @@ func IsRefusal(err error) bool {
 func (a *Cluster) Watch(ctx context.Context, settle time.Duration, arrived func(ctx context.Context) (bool, error)) (done bool, err error) {
 	begun := time.Now()
 	deadline := begun.Add(settle)
-	err = engine.Poll(ctx, MaxPollInterval, func(ctx context.Context) (bool, error) {
+	err = engine.Poll(ctx, connect.MaxPollInterval, func(ctx context.Context) (bool, error) {
 		late := time.Now().After(deadline.Add(a.Elections.Longer()))
 		if done, err = arrived(ctx); err != nil {
 			return false, err

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
@@ -40,7 +41,7 @@ func SwitchType() *engine.Type {
 		},
 		Check:   func(a authArgs) error { return a.CheckAPI() },
 		Observe: observeAuth, Report: func(_ authArgs, s authState) authResults { return s.Results },
-		Plan: planAuth, Precheck: precheckAuth, Apply: applyAuth, Settle: settleAuth, Verify: verifyAuth,
+		Plan: planAuth, Precheck: precheckAuth, Apply: applyAuth, Settle: settleAuth, Verify: connect.Verify(access.For, verifyAuth),
 		Advance: func(_, _ string, _ authArgs, r authResults, w *world.World) { w.Authenticates = r.Enabled },
 	})
 }
@@ -90,7 +91,7 @@ func observeAuth(ctx context.Context, l engine.Look, a authArgs) (s authState, e
 	if err != nil {
 		return s, err
 	}
-	r.Users = slices.Compact(slices.Sorted(slices.Values(names)))
+	r.Users = lists.Union(names)
 	r.API2 = listServingAPI2(ctx, acc, access.Survey(ctx, l, acc.Endpoints))
 	ctx, cancel := acc.Elections.Within(ctx, access.ChangeRequestTimeout, l, acc.Endpoints) // etcd reads users and roles through its log
 	defer cancel()
@@ -132,7 +133,7 @@ func (s *authState) readAdmins(c *access.Client) error {
 	}
 	all, err := c.UserList(c.RequestCtx)
 	if err == nil {
-		s.Others = lists.Filter(all.Users, func(name string) bool { return !slices.Contains(s.Results.Users, name) })
+		s.Others = lists.Without(all.Users, s.Results.Users...)
 	}
 	return err
 }
@@ -255,32 +256,30 @@ func settleAuth(ctx context.Context, l engine.Look, a authArgs, _ authState) (en
 }
 
 // verifyAuth asks each voter that serves.
-func verifyAuth(ctx context.Context, l engine.Look, a authArgs, r authResults) error {
-	return access.Poll(ctx, l, a.Reach, func(ctx context.Context, acc *access.Cluster) (bool, error) {
-		c := access.Survey(ctx, l, acc.Endpoints)
-		if c.Refused {
-			return false, access.StopPolling("%s", c.Why)
-		}
-		voters := access.ListLiveVoters(c)
-		if len(voters) == 0 {
-			return false, errors.New("no member serves")
-		}
-		for _, m := range voters {
-			limited, cancel := context.WithTimeout(ctx, acc.ReadTimeout)
-			err := acc.ReadFrom(limited, m.Endpoint, func(c *access.Client) error {
-				enabled, err := asksForLogin(c)
-				if err == nil && enabled != r.Enabled {
-					err = errors.New("it has not taken the change")
-				}
-				return err
-			})
-			if cancel(); err != nil {
-				return false, fmt.Errorf("member %s: %w", m.Name, err)
+func verifyAuth(ctx context.Context, acc *access.Cluster, _ authArgs, r authResults) (bool, error) {
+	c := access.Survey(ctx, acc.Look, acc.Endpoints)
+	if c.Refused {
+		return false, access.StopPolling("%s", c.Why)
+	}
+	voters := access.ListLiveVoters(c)
+	if len(voters) == 0 {
+		return false, errors.New("no member serves")
+	}
+	for _, m := range voters {
+		limited, cancel := context.WithTimeout(ctx, acc.ReadTimeout)
+		err := acc.ReadFrom(limited, m.Endpoint, func(c *access.Client) error {
+			enabled, err := asksForLogin(c)
+			if err == nil && enabled != r.Enabled {
+				err = errors.New("it has not taken the change")
 			}
+			return err
+		})
+		if cancel(); err != nil {
+			return false, fmt.Errorf("member %s: %w", m.Name, err)
 		}
-		if err := proveLogin(ctx, acc, c); err != nil {
-			return false, access.StopPolling("%w", err)
-		}
-		return true, nil
-	})
+	}
+	if err := proveLogin(ctx, acc, c); err != nil {
+		return false, access.StopPolling("%w", err)
+	}
+	return true, nil
 }

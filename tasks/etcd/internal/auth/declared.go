@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
@@ -61,17 +62,17 @@ func defineDeclared[A declaration[S], S any](spec engine.Spec[A, S, declaredResu
 		return engine.Change
 	}
 	spec.Report = func(A, S) declaredResults { return declaredResults{} } // it is never a read
-	spec.Observe, spec.Apply = observeDeclared[A, S], applyDeclared[A, S]
+	spec.Observe, spec.Apply = connect.Observe(access.For, observeDeclared[A, S]), connect.Apply(access.For, applyDeclared[A, S])
 	spec.Settle = func(ctx context.Context, l engine.Look, a A, _ S) (engine.Settlement, declaredResults, error) {
-		s, err := observeDeclared(ctx, l, a)
+		s, err := spec.Observe(ctx, l, a)
 		if err != nil || len(a.edits(s)) > 0 {
 			return engine.Partial, declaredResults{}, err
 		}
 		return engine.Done, declaredResults{true}, nil
 	}
 	spec.Verify = func(ctx context.Context, l engine.Look, a A, _ declaredResults) error {
-		return engine.Poll(ctx, access.MaxPollInterval, func(ctx context.Context) (bool, error) {
-			s, err := observeDeclared(ctx, l, a)
+		return engine.Poll(ctx, connect.MaxPollInterval, func(ctx context.Context) (bool, error) {
+			s, err := spec.Observe(ctx, l, a)
 			if edits := a.edits(s); err == nil && len(edits) > 0 {
 				kind, name := a.subject()
 				err = access.StopPolling("%s %q is not as declared; still to do: %s", kind, name, describeEdits(edits))
@@ -82,16 +83,12 @@ func defineDeclared[A declaration[S], S any](spec engine.Spec[A, S, declaredResu
 	return engine.Define(spec)
 }
 
-func observeDeclared[A declaration[S], S any](ctx context.Context, l engine.Look, a A) (s S, err error) {
-	acc, err := access.New(l, a.ReachArgs())
-	if err != nil {
-		return s, err
-	}
+func observeDeclared[A declaration[S], S any](ctx context.Context, acc *access.Cluster, a A) (s S, err error) {
 	list, err := acc.ReadAgreedList(ctx)
 	if err != nil {
 		return s, err
 	}
-	ctx, cancel := acc.Elections.Within(ctx, access.ChangeRequestTimeout, l, acc.Endpoints) // etcd reads users and roles through its log
+	ctx, cancel := acc.Elections.Within(ctx, access.ChangeRequestTimeout, acc.Look, acc.Endpoints) // etcd reads users and roles through its log
 	defer cancel()
 	err = acc.ReadFrom(ctx, list.Endpoint, func(c *access.Client) (err error) {
 		s, err = a.read(c)
@@ -134,19 +131,15 @@ func describeEdits(edits []edit) string {
 	return strings.Join(lists.Map(edits, func(e edit) string { return e.text }), ", ")
 }
 
-func applyDeclared[A declaration[S], S any](ctx context.Context, h engine.Hands, a A, s S) (declaredResults, error) {
+func applyDeclared[A declaration[S], S any](ctx context.Context, h engine.Hands, acc *access.Cluster, a A, s S) (declaredResults, error) {
 	edits := a.edits(s)
 	if len(edits) == 0 {
 		return declaredResults{}, nil
 	}
-	acc, err := access.New(h.Look, a.ReachArgs())
-	if err == nil {
-		err = a.checkLogin(ctx, h.Look)
-	}
-	if err != nil {
+	if err := a.checkLogin(ctx, h.Look); err != nil {
 		return declaredResults{}, engine.Definite(err)
 	}
-	err = sendEdits(ctx, acc, edits)
+	err := sendEdits(ctx, acc, edits)
 	return declaredResults{err == nil}, err
 }
 

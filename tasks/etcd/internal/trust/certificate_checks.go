@@ -217,7 +217,7 @@ func (x *certificateChecker) checkPeerSide(ctx context.Context, side startfile.S
 		own.Name, own.Authorities, own.AnyIssuer = ca.Path+" (which members use for each other)", ca.Chain, ca.Chain == nil
 		d.Roles, d.Verifiers = append(d.Roles, pki.PeerClient), []pki.Verifier{own}
 	}
-	urls := lists.Filter(pki.SecureURLs(x.args.Peers), func(u string) bool { return !slices.Contains(x.args.Member.PeerURLs, u) })
+	urls := lists.Without(pki.SecureURLs(x.args.Peers), x.args.Member.PeerURLs...)
 	slices.Sort(urls)
 	var reached []string // hosts
 	for i, a := range (pki.Caller{Dial: x.Host.Dial}).Shake(ctx, urls...) {
