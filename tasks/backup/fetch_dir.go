@@ -69,14 +69,11 @@ func (d fetchDir) has(b Backup) bool {
 // checkSpace returns an error if a snapshot of this size does not fit.
 func (d fetchDir) checkSpace(bytes int64) error {
 	free, err := freeSpace(string(d))
-	if err != nil {
-		return err
-	}
-	if free < bytes {
+	if err == nil && free < bytes {
 		return fmt.Errorf("the snapshot has %s, but %s has only %s free. Make room there, or set XDG_STATE_HOME to a folder on another disk",
 			size.Format(bytes), d, size.Format(free))
 	}
-	return nil
+	return err
 }
 
 // recall returns the choice that was remembered in the file.

@@ -137,17 +137,14 @@ func findLeftovers(some, all []store.File, folder string, stored Backup) []store
 	if f, ok := has[recordName(folder, stored.Name)]; ok {
 		now = f.Changed
 	}
-	var old []store.File
-	for _, f := range some {
+	return lists.Filter(some, func(f store.File) bool {
 		m := filePattern.FindStringSubmatch(path.Base(f.Name))
 		if m == nil || has[f.Name].Size > 0 || now.Sub(f.Changed) < leftoverAge {
-			continue
+			return false
 		}
-		if _, ok := has[recordName(folder, m[1])]; !ok {
-			old = append(old, f)
-		}
-	}
-	return old
+		_, hasRecord := has[recordName(folder, m[1])]
+		return !hasRecord
+	})
 }
 
 func planPrune(p engine.Planning, a pruneArgs, s pruneState) (engine.Planned, pruneResults) {
@@ -233,11 +230,8 @@ func removeLeftovers(ctx context.Context, w store.Writer, folder, stored string)
 	if err != nil {
 		return err
 	}
-	var errs []error
-	for _, f := range findLeftovers(append(unfinished, all...), all, folder, Backup{Record: Record{Name: stored}}) {
-		errs = append(errs, w.Remove(ctx, f.Name))
-	}
-	return errors.Join(errs...)
+	old := findLeftovers(append(unfinished, all...), all, folder, Backup{Record: Record{Name: stored}})
+	return errors.Join(lists.Map(old, func(f store.File) error { return w.Remove(ctx, f.Name) })...)
 }
 
 // settlePrune finds out what is left to delete. A place that has lost the connection may still delete

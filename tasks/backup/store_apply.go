@@ -112,13 +112,10 @@ func writeObject(ctx context.Context, l engine.Look, w store.Writer, file string
 // settleStore relies on the record being written last, and only for an object that was checked.
 func settleStore(ctx context.Context, l engine.Look, a storeArgs, _ storeState) (engine.Settlement, storeResults, error) {
 	s, err := observeStore(ctx, l, a)
-	switch {
-	case err != nil:
-		return "", storeResults{}, err
-	case s.isStored():
-		return engine.Done, s.results(s.Stored.Record, true), nil
+	if err != nil || !s.isStored() {
+		return engine.Partial, storeResults{}, err
 	}
-	return engine.Partial, storeResults{}, nil
+	return engine.Done, s.results(s.Stored.Record, true), nil
 }
 
 func verifyStore(ctx context.Context, l engine.Look, a storeArgs, r storeResults) error {

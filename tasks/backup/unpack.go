@@ -88,12 +88,10 @@ func (r Record) encrypted() bool { return strings.HasSuffix(r.File, ".age") }
 // record says.
 func unpackTo(to io.Writer, in *source, keys []age.Identity, r Record) error {
 	sum, unpackErr := decode(to, in, keys, r)
-	var other *age.NoIdentityMatchError
-	var written *fs.PathError
 	switch {
 	case in.err != nil:
 		return in.err // it says why the storage was not read
-	case errors.As(unpackErr, &other), errors.As(unpackErr, &written):
+	case errors.As(unpackErr, new(*age.NoIdentityMatchError)), errors.As(unpackErr, new(*fs.PathError)):
 		return unpackErr
 	}
 	if _, err := io.Copy(io.Discard, in); err != nil { // the rest, for its checksum

@@ -30,14 +30,13 @@ func (dial dialer) checkListening(ctx context.Context, u string) (addr string, e
 	return addr, c.Close()
 }
 
-// httpClient is an HTTP client that connects through dial. It accepts any certificate,
-// because it only finds out what answers at an address that should be free.
-func (dial dialer) httpClient() *http.Client {
-	return &http.Client{Timeout: connectTimeout, Transport: &http.Transport{
+// httpTransport connects through dial, once for each request.
+func (dial dialer) httpTransport(config *tls.Config) *http.Transport {
+	return &http.Transport{
 		DisableKeepAlives: true,
-		TLSClientConfig:   &tls.Config{InsecureSkipVerify: true},
+		TLSClientConfig:   config,
 		DialContext:       func(ctx context.Context, _, addr string) (net.Conn, error) { return dial(ctx, addr) },
-	}}
+	}
 }
 
 // describeListener says what listens at a URL, as a predicate: "accepts connections", or
@@ -58,13 +57,13 @@ func (dial dialer) askForCluster(ctx context.Context, u, addr string) (words, cl
 	defer cancel()
 	words = "accepts connections"
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u+"/members", http.NoBody)
-	if err != nil {
+	if err != nil || req.URL.Scheme == "" {
 		return words, ""
 	}
-	if req.URL.Host = addr; req.URL.Scheme == "" {
-		return words, ""
-	}
-	resp, err := dial.httpClient().Do(req)
+	req.URL.Host = addr
+	// It accepts any certificate, because it only finds out what answers at an address that should be free.
+	client := http.Client{Timeout: connectTimeout, Transport: dial.httpTransport(&tls.Config{InsecureSkipVerify: true})}
+	resp, err := client.Do(req)
 	if err != nil {
 		return words, ""
 	}

@@ -42,10 +42,6 @@ type HostArgs struct {
 	Etcd    *string  `play:"etcd,abspath,nosecret" default:"the one that the unit runs" doc:"The etcd program on the host, which is run for its version. By default, the version is the unit's ETCD_IMAGE_TAG, or that of the program etcd that the unit starts, directly or with a wrapper."`
 }
 
-func (a HostArgs) unit(c engine.Cluster) string { return ptr.Or(a.Unit, c.Unit) }
-
-func (a HostArgs) dataDir(c engine.Cluster) string { return ptr.Or(a.DataDir, c.DataDir) }
-
 // HostResults is the results of etcd_host.
 type HostResults struct {
 	Ready     bool     `play:"ready" doc:"Whether a member can be created on the host: the unit exists and is stopped, there is no data, and the addresses are free."`
@@ -63,7 +59,7 @@ type hostState struct {
 
 func observeHost(ctx context.Context, l engine.Look, a HostArgs) (s hostState, err error) {
 	c := l.Cluster
-	c.Unit, c.DataDir = a.unit(c), a.dataDir(c)
+	c.Unit, c.DataDir = ptr.Or(a.Unit, c.Unit), ptr.Or(a.DataDir, c.DataDir)
 	h, err := inspect.Read(ctx, l.Host, c)
 	if err != nil {
 		return s, err

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 func peersType() *engine.Type {
@@ -65,9 +65,7 @@ func observePeers(ctx context.Context, l engine.Look, a PeersArgs) (PeersResults
 		if words[i] != "" {
 			s.Answering = append(s.Answering, u+" "+words[i])
 		}
-		if ids[i] != "" && !slices.Contains(s.Clusters, ids[i]) {
-			s.Clusters = append(s.Clusters, ids[i])
-		}
 	}
+	s.Clusters = lists.AppendNew(nil, lists.Without(ids, "")...)
 	return s, ctx.Err()
 }

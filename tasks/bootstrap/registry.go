@@ -48,7 +48,7 @@ func (t registryV2) keysAPI() (clientv2.KeysAPI, string, error) {
 		return nil, "", err
 	}
 	c, err := clientv2.New(clientv2.Config{
-		Endpoints: []string{(&url.URL{Scheme: u.Scheme, Host: u.Host}).String()}, Transport: t.httpTransport(), HeaderTimeoutPerRequest: connectTimeout,
+		Endpoints: []string{(&url.URL{Scheme: u.Scheme, Host: u.Host}).String()}, Transport: t.dial.httpTransport(t.tls), HeaderTimeoutPerRequest: connectTimeout,
 	})
 	if err != nil {
 		return nil, "", err
@@ -145,7 +145,7 @@ func (t registryV3) withClient(ctx context.Context, do func(context.Context, *cl
 func (t registryV3) checkConnect(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	client := http.Client{Transport: t.httpTransport()}
+	client := http.Client{Transport: t.dial.httpTransport(t.tls)}
 	var all []error
 	for _, u := range t.endpoints {
 		if !strings.HasPrefix(u, "https:") {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -99,14 +98,6 @@ func (l registryAccess) explainTLS(err error) error {
 	return err
 }
 
-// httpTransport is the transport of HTTP clients for the registry.
-func (l registryAccess) httpTransport() *http.Transport {
-	return &http.Transport{
-		DisableKeepAlives: true, TLSClientConfig: l.tls,
-		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) { return l.dial(ctx, addr) },
-	}
-}
-
 // requestToken asks a discovery service for a new token, which is the URL of a registry.
 func (l registryAccess) requestToken(ctx context.Context, service string, size int) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*connectTimeout)
@@ -116,7 +107,7 @@ func (l registryAccess) requestToken(ctx context.Context, service string, size i
 	if err != nil {
 		return "", err
 	}
-	resp, err := (&http.Client{Transport: l.httpTransport()}).Do(req)
+	resp, err := (&http.Client{Transport: l.dial.httpTransport(l.tls)}).Do(req)
 	if err != nil {
 		return "", l.explainTLS(err)
 	}

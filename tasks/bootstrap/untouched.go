@@ -19,8 +19,8 @@ const packageClientURL = "http://localhost:2379"
 // without any data. It is false if that cannot be determined.
 func servesUntouchedCluster(ctx context.Context, dial dialer, urls []string) bool {
 	return slices.ContainsFunc(urls, func(u string) bool {
-		addr, err := dial.checkListening(ctx, u)
 		// Where nothing listens, the client would try again until its timeout.
+		addr, err := dial.checkListening(ctx, u)
 		return err == nil && isUntouchedCluster(ctx, dial, addr)
 	})
 }

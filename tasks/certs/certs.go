@@ -45,17 +45,13 @@ type trust struct {
 
 func checkWanted(all []wanted) error {
 	for _, w := range all {
-		text := ""
 		unknown := slices.IndexFunc(w.Roles, func(role string) bool { _, ok := pki.Roles[role]; return !ok })
 		switch {
 		case !isClean(w.CertFile) || !isClean(w.KeyFile):
-			text = fmt.Sprintf("Write cert_file and key_file as absolute paths, not %q and %q.", w.CertFile, w.KeyFile)
+			return &engine.ArgError{Arg: "wanted", Text: fmt.Sprintf("Write cert_file and key_file as absolute paths, not %q and %q.", w.CertFile, w.KeyFile)}
 		case len(w.Roles) == 0 || unknown >= 0:
-			text = fmt.Sprintf("The roles of %s are %q. Name some of server, gateway, client, peer and peer-client.", w.CertFile, w.Roles)
-		default:
-			continue
+			return &engine.ArgError{Arg: "wanted", Text: fmt.Sprintf("The roles of %s are %q. Name some of server, gateway, client, peer and peer-client.", w.CertFile, w.Roles)}
 		}
-		return &engine.ArgError{Arg: "wanted", Text: text}
 	}
 	return nil
 }

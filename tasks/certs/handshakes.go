@@ -148,8 +148,8 @@ func (y *layout) compareRunning(ctx context.Context, l engine.Look) (r handshake
 		urls           []string
 		shows, trusted string
 	}{{y.peerURLs, pki.Peer, pki.Peer}, {y.clientURLs, pki.Server, pki.Client}} {
-		w, ok := y.find(side.shows)
-		if !ok {
+		w := y.find(side.shows)
+		if w == nil {
 			continue
 		}
 		c, file := y.seen[w.CertFile].Chain, y.authorities[side.trusted]

@@ -175,11 +175,7 @@ func (y *layout) dropUnusedGateway() {
 	}
 }
 
-// find returns the certificate with a role.
-func (y *layout) find(role string) (w wanted, ok bool) {
-	i := slices.IndexFunc(y.wanted, func(w wanted) bool { return w.has(role) })
-	if i < 0 {
-		return w, false
-	}
-	return y.wanted[i], true
+// find returns the certificate with a role; nil if there is none.
+func (y *layout) find(role string) *wanted {
+	return lists.Find(y.wanted, func(w wanted) bool { return w.has(role) })
 }

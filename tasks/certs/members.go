@@ -134,7 +134,7 @@ func (s *membersState) add(members []member) {
 			}
 			trusted[role] = slices.Concat(trusted[role], all).Without(nil)
 			// The authorities for clients need not know the server's certificate.
-			if w, _ := m.find(pki.Server); role != pki.Client || w.has(pki.Gateway) || w.has(pki.Client) {
+			if w := m.find(pki.Server); role != pki.Client || w != nil && (w.has(pki.Gateway) || w.has(pki.Client)) {
 				loaded, _ := m.accepts[role].FindLoaded(all)
 				s.TrustedBy = append(s.TrustedBy, trust{role, file + " on " + m.host, string(loaded.Encode())})
 			}

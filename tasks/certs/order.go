@@ -125,11 +125,9 @@ func (o *order) template() *x509.Certificate {
 			t.DNSNames = append(t.DNSNames, name)
 		}
 	}
-	for _, usage := range usages {
-		if o.needs(usage) || o.old != nil && pki.Allows(o.old[0], usage) {
-			t.ExtKeyUsage = append(t.ExtKeyUsage, usage)
-		}
-	}
+	t.ExtKeyUsage = lists.Filter(usages, func(usage x509.ExtKeyUsage) bool {
+		return o.needs(usage) || o.old != nil && pki.Allows(o.old[0], usage)
+	})
 	return t
 }
 

@@ -40,13 +40,9 @@ func compareCertificates(hosts []HostFacts, specs []engine.HostSpec, e etcd.Exam
 }
 
 // shownOn is the certificates that the member on a host shows.
-func shownOn(all []shownBy, host string) (found []etcd.Certificate) {
-	for _, by := range all {
-		if by.host == host {
-			found = append(found, by.certificates...)
-		}
-	}
-	return found
+func shownOn(all []shownBy, host string) []etcd.Certificate {
+	own := lists.Filter(all, func(by shownBy) bool { return by.host == host })
+	return lists.FlatMap(own, func(by shownBy) []etcd.Certificate { return by.certificates })
 }
 
 // judgeCertificateFiles has one finding for all hosts whose files for TLS do not work. It leaves out

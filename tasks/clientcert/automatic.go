@@ -35,14 +35,8 @@ func (h *Hosts) trustAutomatic(ctx context.Context, own string) *tls.Config {
 			return nil
 		}
 		hosts := lists.Union(c.Members, slices.Collect(maps.Keys(c.PeerURLs)))
-		answers := make(chan bool, len(hosts))
-		for _, host := range hosts {
-			go func() { answers <- h.hasCertificate(ctx, host, shown) }()
-		}
-		for range hosts {
-			if <-answers {
-				return nil
-			}
+		if lists.AnyParallel(hosts, func(host string) bool { return h.hasCertificate(ctx, host, shown) }) {
+			return nil
 		}
 		return &Error{"it has signed its certificate itself (auto-tls), and no host that can be read has that certificate in its data directory"}
 	}

@@ -1,7 +1,6 @@
 package clients
 
 import (
-	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -83,12 +82,13 @@ func replaceUnprintable(r rune) rune {
 
 // findOtherEnd returns the client's socket of a connection; nil unless it is on this host.
 func (s *sockets) findOtherEnd(server socket) *socket {
+	if end := lists.Find(s.all, func(c socket) bool { return c.local == server.remote && c.remote == server.local }); end != nil {
+		return end
+	}
 	// A container's port may be published at another address.
-	direct := lists.Find(s.all, func(c socket) bool { return c.local == server.remote && c.remote == server.local })
-	published := lists.Find(s.all, func(c socket) bool {
+	return lists.Find(s.all, func(c socket) bool {
 		return !c.besideEtcd && !c.listens && c.local == server.remote && c.remote.Port() == server.local.Port()
 	})
-	return cmp.Or(direct, published)
 }
 
 // isOwnLogin reports whether a process has started the script, or serves an SSH login from the same address as one that has.

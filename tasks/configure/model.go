@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"net/url"
 	"path"
@@ -19,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 )
 
 // model is another member, whose files and settings a new one takes.
@@ -26,14 +26,6 @@ type model struct {
 	host   string
 	reader conn.Reader
 	conf   *etcdunit.Configuration
-}
-
-// unitFile returns the unit file of the model; "" without a model.
-func (m model) unitFile() string {
-	if m.conf == nil {
-		return ""
-	}
-	return m.conf.UnitFile()
 }
 
 // findModel returns the first host of like that can be read and has a member. Without one,
@@ -88,11 +80,11 @@ func (a args) copyFiles(ctx context.Context, l engine.Look, m model, c *etcdunit
 		if unit := a.unit(l.Cluster); strings.Contains(f.Path, l.Cluster.UnitOn(m.host, unit)) {
 			to = strings.Replace(f.Path, l.Cluster.UnitOn(m.host, unit), unit, 1)
 		}
-		_, err := l.Host.Stat(ctx, to)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		exists, err := pathstate.Exists(ctx, l.Host, to)
+		if err != nil {
 			return nil, err
 		}
-		if err == nil && !starts {
+		if exists && !starts {
 			continue
 		}
 		if err := c.Put(ctx, to, rename(f.Before), f.Kind); err != nil {

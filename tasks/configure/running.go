@@ -41,10 +41,8 @@ func (a args) findUnsupported(ctx context.Context, host conn.Reader, start etcdu
 		if err != nil {
 			return err.Error(), nil
 		}
-		if config, _ := start.Setting("config-file"); config.Value != "" {
-			if why := etcdflags.WhyNoKey(version, flag); why != "" {
-				return why, nil
-			}
+		if why := etcdflags.WhyNoKey(version, flag); why != "" && start.Value("config-file") != "" {
+			return why, nil
 		}
 		for _, file := range filesIn(flag, value) {
 			if start.HostPath(file) == "" && a.ClientScheme != nil {
@@ -97,7 +95,7 @@ func (a args) runsOtherwise(ctx context.Context, l engine.Look, start etcdunit.S
 		}
 	}
 	running, known, err := start.Running(ctx, l.Host, u.MainPID)
-	if errors.Is(err, engine.ErrImagined) || err != nil || !known {
+	if err != nil || !known {
 		return false, err
 	}
 	for flag, value := range a.settings() {

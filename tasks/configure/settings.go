@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -136,13 +137,9 @@ func isSame(flag, a, b string) bool {
 	return slices.Equal(sorted(a), sorted(b))
 }
 
-func splitList(text string) (all []string) {
-	for part := range strings.SplitSeq(text, ",") {
-		if part = strings.TrimSuffix(strings.TrimSpace(part), "/"); part != "" {
-			all = append(all, part)
-		}
-	}
-	return all
+func splitList(text string) []string {
+	trim := func(part string) string { return strings.TrimSuffix(strings.TrimSpace(part), "/") }
+	return lists.Without(lists.Map(strings.Split(text, ","), trim), "")
 }
 
 // listenOn returns the URLs to listen on: those that are set, if they include the wanted

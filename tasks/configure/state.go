@@ -113,8 +113,8 @@ func observe(ctx context.Context, l engine.Look, a args) (s state, err error) {
 			return s, nil
 		}
 	}
-	if packaged := m.unitFile(); s.Like != "" && c.UnitFile() == "" && packaged != "" {
-		s.Problem = fmt.Sprintf("%s does not exist on %s. On %s, it comes from a package (%s)", unit, l.Host.Name(), m.host, packaged)
+	if s.Like != "" && c.UnitFile() == "" && m.conf.UnitFile() != "" {
+		s.Problem = fmt.Sprintf("%s does not exist on %s. On %s, it comes from a package (%s)", unit, l.Host.Name(), m.host, m.conf.UnitFile())
 		s.Help = "install that package there first"
 		return s, nil
 	}
@@ -214,7 +214,7 @@ func findObstacles(ctx context.Context, l engine.Look, m model, copied bool, sta
 		return reasons, err
 	}
 	there, err := flags.FindRejected(ctx, m.reader, m.conf.Start())
-	return append(reasons, lists.Without(rejected, there...)...), err // else a wrapper sees to it: the model runs
+	return append(reasons, lists.Without(rejected, there...)...), err // a wrapper sees to those of the model, which runs
 }
 
 // refuse returns the state of a host with a setting that cannot be changed.
@@ -292,9 +292,7 @@ func apply(ctx context.Context, h engine.Hands, a args, s state) (results, error
 		}
 	}
 	if s.Enable {
-		if err := runner.Enable(ctx, h.Host); err != nil {
-			return results{}, err
-		}
+		return s.results(), runner.Enable(ctx, h.Host)
 	}
 	return s.results(), nil
 }

@@ -38,7 +38,10 @@ func memberAddType(settle time.Duration) *engine.Type {
 		Apply:  connect.Apply(access.For, applyAdd),
 		Longer: etcdunit.Longer,
 		Settle: connect.Settle(access.For, func(ctx context.Context, acc *access.Cluster, a AddArgs, s access.Listing) (engine.Settlement, memberlist.AddResults, error) {
-			return settleAdd(ctx, acc, a, s, settle)
+			return s.SettleAdd(acc.Look.Cluster, a.addition(), func(arrived func(access.Listing) bool) (access.Listing, error) {
+				_, last, err := acc.WatchList(ctx, settle, arrived)
+				return last, err
+			})
 		}),
 		Verify: connect.Verify(access.For, verifyAdd),
 		Advance: func(_, address string, a AddArgs, r memberlist.AddResults, w *world.World) {
@@ -135,29 +138,6 @@ func describeRefusal(err error, l access.Listing, a AddArgs) string {
 		}
 	}
 	return text
-}
-
-func settleAdd(ctx context.Context, acc *access.Cluster, a AddArgs, s access.Listing, settle time.Duration) (engine.Settlement, memberlist.AddResults, error) {
-	if s.CheckFree(a.PeerURLs, removeType) != nil {
-		return engine.Conflict, memberlist.AddResults{}, nil // there was no reason to send anything
-	}
-	_, last, err := acc.WatchList(ctx, settle, func(now access.Listing) bool {
-		exact, overlapping := now.FindByPeerURLs(a.PeerURLs)
-		return exact != nil || overlapping != nil
-	})
-	if err != nil {
-		return "", memberlist.AddResults{}, err
-	}
-	// A playbook starts the new member only after this task. So a member that has
-	// already started was added by somebody else.
-	if m := last.FindAdded(s, a.addition()); m != nil && m.Name == "" {
-		r, err := last.ResultsOfAdd(acc.Look.Cluster, s, a.addition())
-		return engine.Done, r, err
-	}
-	if last.CheckFree(a.PeerURLs, removeType) != nil {
-		return engine.Conflict, memberlist.AddResults{}, nil
-	}
-	return engine.NotDone, memberlist.AddResults{}, nil
 }
 
 // verifyAdd waits until the list that a quorum agrees on has the member, and checks

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -48,10 +49,7 @@ func compactType(settle time.Duration) *engine.Type {
 				}
 				return done, err
 			})
-			if err != nil || !done {
-				return engine.NotDone, CompactResults{}, err
-			}
-			return engine.Done, CompactResults{Changed: true, Revision: revision, Previous: s.Compacted}, nil
+			return plans.Settlement(done, false), CompactResults{Changed: true, Revision: revision, Previous: s.Compacted}, err
 		}),
 		Verify: func(ctx context.Context, l engine.Look, a CompactArgs, r CompactResults) error {
 			if !a.physical() || r.Revision <= 1 {
@@ -103,7 +101,7 @@ type history struct {
 }
 
 // target is the revision to compact to: never a later one than was the present one at the
-// look.
+// observation.
 func (s history) target(a CompactArgs) int64 { return max(s.Revision-ptr.Or(a.Keep, 0), 0) }
 
 // isDone reports whether there is nothing to compact.

@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
 
 // TestConditions takes one genuine cluster through what a member can have while it
@@ -44,7 +45,7 @@ const restartFor = time.Minute
 func (c *cluster) health(hash bool) HealthResults {
 	c.t.Helper()
 	h := hash
-	s, err := observeHealth(within(c.t, restartFor), c.look(), HealthArgs{Hash: &h})
+	s, err := connect.Observe(access.For, observeHealth)(within(c.t, restartFor), c.look(), HealthArgs{Hash: &h})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -97,7 +98,7 @@ func (c *cluster) alarms() {
 			}
 		}
 		all := "all"
-		if _, err := observeHealth(within(c.t, restartFor), c.look(), HealthArgs{Require: &all}); err == nil || !strings.Contains(err.Error(), x.cure) {
+		if _, err := connect.Observe(access.For, observeHealth)(within(c.t, restartFor), c.look(), HealthArgs{Require: &all}); err == nil || !strings.Contains(err.Error(), x.cure) {
 			c.t.Errorf("%s: all required: got %v", x.name, err)
 		}
 		w := &world.World{Cluster: access.Survey(within(c.t, restartFor), c.look(), nil)}

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -245,13 +246,7 @@ func explainDefragment(err error, m world.Member) error {
 // there was one.
 func settleDefragment(ctx context.Context, l engine.Look, a DefragmentArgs, s spaceState) (engine.Settlement, DefragmentResults, error) {
 	now, err := awaitService(ctx, l, a)
-	switch {
-	case err != nil:
-		return "", DefragmentResults{}, err
-	case now.Size < s.Size:
-		return engine.Done, s.shrunkTo(now), nil
-	}
-	return engine.NotDone, DefragmentResults{}, nil
+	return plans.Settlement(now.Size < s.Size, false), s.shrunkTo(now), err
 }
 
 // downPatience is how long a member may refuse connections before nobody waits for it any

@@ -19,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -46,10 +47,7 @@ func disarmType(settle time.Duration) *engine.Type {
 				left, err := listAlarms(ctx, acc, a.kind())
 				return len(left) == 0, err
 			})
-			if err != nil || !done {
-				return engine.NotDone, DisarmResults{}, err
-			}
-			return engine.Done, s.results(), nil
+			return plans.Settlement(done, false), s.results(), err
 		}),
 		Verify: connect.Verify(access.For, func(ctx context.Context, acc *access.Cluster, a DisarmArgs, _ DisarmResults) (bool, error) {
 			left, err := listAlarms(ctx, acc, a.kind())

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 func downgradeType(settle time.Duration) *engine.Type {
@@ -45,10 +46,7 @@ func downgradeType(settle time.Duration) *engine.Type {
 				c, err := surveyKnown(ctx, acc)
 				return a.isAccepted(c), err
 			})
-			if err != nil || !done {
-				return engine.NotDone, DowngradeResults{}, err
-			}
-			return engine.Done, s.results(), nil
+			return plans.Settlement(done, false), s.results(), err
 		}),
 		Verify: connect.Verify(access.For, func(ctx context.Context, acc *access.Cluster, a DowngradeArgs, _ DowngradeResults) (bool, error) {
 			c, err := surveyKnown(ctx, acc)

@@ -95,12 +95,8 @@ func Examine(ctx context.Context, l engine.Look, endpoints []string, compare boo
 		e.Certificates = readCertificates(ctx, a, certificateTimeout, a.Endpoints, peerURLs)
 		return e, nil
 	}
-	e.Members = make([]MemberFacts, len(e.Cluster.Members))
 	corrupt := slices.ContainsFunc(e.Cluster.Alarms, func(a world.Alarm) bool { return a.Kind == world.Corrupt })
 	var all sync.WaitGroup
-	for i, m := range e.Cluster.Members {
-		all.Go(func() { e.Members[i] = examineMember(ctx, a, m) })
-	}
 	all.Go(func() { e.SimpleTokens = access.HasSimpleTokens(ctx, l, e.Cluster) })
 	token, loggedIn := access.KeptToken(l).Read()
 	e.LoginUnused = loggedIn && token == "" && l.Cluster.Auth.Username != ""
@@ -109,6 +105,7 @@ func Examine(ctx context.Context, l engine.Look, endpoints []string, compare boo
 	} else {
 		all.Go(func() { e.Data = compareLittleData(ctx, a, e.Cluster) })
 	}
+	e.Members = lists.MapParallel(e.Cluster.Members, func(m world.Member) MemberFacts { return examineMember(ctx, a, m) })
 	all.Wait()
 	confirmApart(ctx, a, e.Cluster, e.Members)
 	return e, nil

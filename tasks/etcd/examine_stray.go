@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Stray is what an etcd says of itself that runs at the URLs of a host without a member.
@@ -31,36 +33,27 @@ type Stray struct {
 func IsListening(ctx context.Context, l engine.Look, m engine.MemberSpec) bool {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	urls := slices.Concat(m.PeerURLs, m.ClientURLs)
-	answers := make(chan bool, len(urls))
-	for _, u := range urls {
-		go func() {
-			_, addr, err := access.HostAndAddress(u)
-			if err == nil {
-				var c io.Closer
-				if c, err = l.Dial(ctx, addr); err == nil {
-					_ = c.Close() // nothing was written
-				}
-			}
-			answers <- err == nil
-		}()
-	}
-	for range urls {
-		if <-answers {
-			return true
+	return lists.AnyParallel(slices.Concat(m.PeerURLs, m.ClientURLs), func(u string) bool {
+		c, err := dialURL(ctx, l, u)
+		if err == nil {
+			_ = c.Close() // nothing was written
 		}
+		return err == nil
+	})
+}
+
+func dialURL(ctx context.Context, l engine.Look, url string) (net.Conn, error) {
+	_, addr, err := access.HostAndAddress(url)
+	if err != nil {
+		return nil, err
 	}
-	return false
+	return l.Dial(ctx, addr)
 }
 
 // Accepts reports whether l.Dial gets a connection to a URL. With https it completes the handshake, since etcd logs
 // a warning otherwise.
 func Accepts(ctx context.Context, l engine.Look, url string) bool {
-	_, addr, err := access.HostAndAddress(url)
-	if err != nil {
-		return false
-	}
-	c, err := l.Dial(ctx, addr)
+	c, err := dialURL(ctx, l, url)
 	if err != nil {
 		return false
 	}
@@ -102,9 +95,8 @@ func ExamineStray(ctx context.Context, l engine.Look, m engine.MemberSpec) (s St
 		})
 	}
 	all.Wait()
-	if s.PeerURLs = asPeer.PeerURLs; s.ClusterID == "" {
-		s.ClusterID = asPeer.ClusterID
-	}
+	s.PeerURLs = asPeer.PeerURLs
+	s.ClusterID = cmp.Or(s.ClusterID, asPeer.ClusterID)
 	return s
 }
 

@@ -167,7 +167,7 @@ func checkRequired(a HealthArgs, s healthState) error {
 	why := strings.Join(r.Problems, "; ")
 	b := s.Cluster.Budget()
 	switch {
-	case a.Require == nil:
+	case a.Require == nil || *a.Require == "none":
 	case *a.Require == "all" && !r.OK:
 		return fmt.Errorf("%s, but all are required: %s", healthSummary(s), why)
 	case *a.Require == "quorum" && !r.Quorum:
@@ -223,8 +223,7 @@ func newHealthResults(s healthState) HealthResults {
 		r.Leader, r.LeaderID = m.Label(), m.ID
 	}
 	if s.Hashes != nil {
-		equal := s.Hashes.AllEqual()
-		r.HashEqual, r.Revision, r.Agreeing = &equal, s.Hashes.Revision, s.Hashes.Agreeing()
+		r.HashEqual, r.Revision, r.Agreeing = new(s.Hashes.AllEqual()), s.Hashes.Revision, s.Hashes.Agreeing()
 	}
 	return r
 }

@@ -55,9 +55,7 @@ func readMetrics(ctx context.Context, a *access.Cluster, dial access.Dialer, url
 	}
 	defer response.Body.Close()
 	got.clock.after = time.Now()
-	if date, err := http.ParseTime(response.Header.Get("Date")); err == nil {
-		got.clock.host = date
-	}
+	got.clock.host, _ = http.ParseTime(response.Header.Get("Date")) // else zero
 	if response.StatusCode != http.StatusOK {
 		return got, fmt.Errorf("%s answers %s", response.Request.URL, response.Status)
 	}

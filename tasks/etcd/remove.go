@@ -39,13 +39,10 @@ func memberRemoveType(settle time.Duration) *engine.Type {
 		Settle: connect.Settle(access.For, func(ctx context.Context, acc *access.Cluster, a RemoveArgs, _ access.Listing) (engine.Settlement, RemoveResults, error) {
 			id := memberlist.CanonicalID(a.ID)
 			gone, last, err := acc.WatchList(ctx, settle, func(now access.Listing) bool { return now.Find(id) == nil })
-			switch {
-			case err != nil:
-				return "", RemoveResults{}, err
-			case gone:
-				return engine.Done, RemoveResults{ID: id, Count: len(last.Members)}, persistRemoval(ctx, acc, last.CountVoters())
+			if err != nil || !gone {
+				return engine.NotDone, RemoveResults{}, err
 			}
-			return engine.NotDone, RemoveResults{}, nil
+			return engine.Done, RemoveResults{ID: id, Count: len(last.Members)}, persistRemoval(ctx, acc, last.CountVoters())
 		}),
 		Verify: connect.Verify(access.For, verifyRemove),
 		Advance: func(_, _ string, a RemoveArgs, _ RemoveResults, w *world.World) {

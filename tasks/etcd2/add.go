@@ -44,7 +44,10 @@ func memberAddType(settle time.Duration) *engine.Type {
 		}),
 		Longer: etcdunit.Longer,
 		Settle: connect.Settle(accessFor, func(ctx context.Context, acc *access, a addArgs, s addState) (engine.Settlement, memberlist.AddResults, error) {
-			return settleAdd(ctx, acc, a, s.listing, settle)
+			return s.SettleAdd(acc.look.Cluster, a.addition(), func(arrived func(memberlist.List[listed]) bool) (memberlist.List[listed], error) {
+				_, last, err := acc.watchList(ctx, s.listing, settle, func(now listing) bool { return arrived(now.List) })
+				return last.List, err
+			})
 		}),
 		Verify: connect.Verify(accessFor, verifyAdd),
 		Advance: func(_, address string, a addArgs, r memberlist.AddResults, w *world.World) {
@@ -101,30 +104,6 @@ func applyAdd(ctx context.Context, h engine.Hands, acc *access, a addArgs, s lis
 		return memberlist.AddResults{}, err
 	}
 	return l.ResultsOfAdd(h.Cluster, s.List, a.addition())
-}
-
-func settleAdd(ctx context.Context, acc *access, a addArgs, s listing, settle time.Duration) (engine.Settlement, memberlist.AddResults, error) {
-	if s.CheckFree(a.PeerURLs, removeType) != nil {
-		return engine.Conflict, memberlist.AddResults{}, nil // there was no reason to send anything
-	}
-	_, last, err := acc.watchList(ctx, s, settle, func(now listing) bool {
-		exact, overlapping := now.FindByPeerURLs(a.PeerURLs)
-		return exact != nil || overlapping != nil
-	})
-	if err != nil {
-		return "", memberlist.AddResults{}, err
-	}
-	// A playbook starts the new member only after this task. So a member that has
-	// already started was added by somebody else.
-	if m := last.FindAdded(s.List, a.addition()); m != nil && m.Name == "" {
-		r, err := last.ResultsOfAdd(acc.look.Cluster, s.List, a.addition())
-		return engine.Done, r, err
-	}
-	exact, overlapping := last.FindByPeerURLs(a.PeerURLs)
-	if exact != nil || overlapping != nil {
-		return engine.Conflict, memberlist.AddResults{}, nil
-	}
-	return engine.NotDone, memberlist.AddResults{}, nil
 }
 
 // verifyAdd waits until the member is in the list, and checks that the configuration

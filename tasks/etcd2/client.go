@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
 
 // Limits of single requests. Reads have a short timeout, because a dead member must not
@@ -183,13 +183,13 @@ func refusalText(raw []byte) string {
 
 // describeConnectError is the cause of a missing answer, in a few words.
 func describeConnectError(err error) string {
-	if isHostUnreachable(err) {
+	if connect.IsHostUnreachable(err) {
 		return err.Error() // with the address of the host's SSH server
 	}
 	var sys syscall.Errno
 	var op *net.OpError
 	switch {
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+	case isTimeout(err):
 		return "does not answer"
 	case errors.As(err, &sys):
 		return sys.Error()
@@ -203,9 +203,4 @@ func describeConnectError(err error) string {
 // than a refused connection.
 func isTimeout(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
-}
-
-// isHostUnreachable reports whether the connection to the host in between failed.
-func isHostUnreachable(err error) bool {
-	return errors.Is(err, conn.ErrUnreachable) || errors.Is(err, conn.ErrRefused)
 }

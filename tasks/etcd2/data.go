@@ -26,16 +26,14 @@ func dataType() *engine.Type {
 		},
 		Report: func(_ dataArgs, s dataResults) dataResults { return s },
 		Plan: func(p engine.Planning, a dataArgs, s dataResults) (engine.Planned, dataResults) {
-			if p.Unknown["data_dir"] {
+			switch {
+			case p.Unknown["data_dir"]:
 				return engine.Planned{Summary: "the member's log"}, s
-			}
-			if !p.Observed {
+			case !p.Observed:
 				return engine.Planned{Summary: "the log in " + a.DataDir}, s
-			}
-			if !s.Exists {
+			case !s.Exists:
 				return engine.Planned{Summary: a.DataDir + ": no member's log"}, s
-			}
-			if s.Damage != "" {
+			case s.Damage != "":
 				return engine.Planned{Summary: s.Damage, Evidence: true}, s
 			}
 			return engine.Planned{Summary: fmt.Sprintf("%s: member %s of cluster %s, term %d, index %d", a.DataDir, s.MemberID, s.ClusterID, s.Term, s.Index), Evidence: true}, s

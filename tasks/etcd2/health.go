@@ -3,9 +3,9 @@ package etcd2
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -113,30 +113,21 @@ func observeHealth(ctx context.Context, acc *access, a healthArgs) (healthState,
 func (a *access) findStrangers(ctx context.Context, c *world.Cluster) []string {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	var found []string
-	for host, urls := range a.look.Cluster.PeerURLs {
-		if c.OnHost(host) != nil {
-			continue
-		}
-		for _, u := range urls {
-			wg.Go(func() {
-				l, err := a.readListFromPeer(ctx, u)
-				if err != nil {
-					return
-				}
-				text := host + " (cluster " + l.ClusterID + ")"
-				if l.ClusterID == c.ID {
-					text = fmt.Sprintf("%s (this cluster, with %s as it remembers)", host, memberlist.Count(len(l.Members), "member"))
-				}
-				mu.Lock()
-				defer mu.Unlock()
-				found = append(found, text)
-			})
-		}
-	}
-	wg.Wait()
+	urls := a.look.Cluster.PeerURLs
+	hosts := lists.Filter(slices.Collect(maps.Keys(urls)), func(host string) bool { return c.OnHost(host) == nil })
+	texts := lists.MapParallel(hosts, func(host string) []string {
+		return lists.MapParallel(urls[host], func(u string) string {
+			l, err := a.readListFromPeer(ctx, u)
+			switch {
+			case err != nil:
+				return ""
+			case l.ClusterID == c.ID:
+				return fmt.Sprintf("%s (this cluster, with %s as it remembers)", host, memberlist.Count(len(l.Members), "member"))
+			}
+			return host + " (cluster " + l.ClusterID + ")"
+		})
+	})
+	found := lists.Without(slices.Concat(texts...), "")
 	slices.Sort(found)
 	return found
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
 
 // TestLife takes one cluster through all that the types of this package do to
@@ -266,7 +267,7 @@ func (c *cluster) force() {
 	}
 	seen := false
 	c.eventually("the old member is reported or gone", func() bool {
-		s, err := observeHealth(c.t.Context(), c.look(), healthArgs{})
+		s, err := connect.Observe(accessFor, observeHealth)(c.t.Context(), c.look(), healthArgs{})
 		seen = seen || err == nil && len(s.Strangers) == 1 && strings.HasPrefix(s.Strangers[0], hosts[2].Name)
 		u, err := c.host(2).Unit(c.t.Context(), sandbox.Unit)
 		return seen || err == nil && u.ActiveState == "inactive" && u.InvocationID != ""

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
@@ -197,10 +198,8 @@ func (a *access) readList(ctx context.Context) (listing, error) {
 	errs := map[string]error{}
 	for range a.endpoints {
 		switch s := <-seen; {
-		case s.err != nil:
-			errs[s.Endpoint] = s.err
-		case s.Refusal != nil:
-			errs[s.Endpoint] = s.Refusal
+		case s.err != nil || s.Refusal != nil:
+			errs[s.Endpoint] = cmp.Or(s.err, s.Refusal)
 		case s.Linear:
 			return s.listing, nil
 		case best.Endpoint == "" || s.RaftIndex > best.RaftIndex:
@@ -250,7 +249,7 @@ func noAnswerError(endpoints []string, errs map[string]error) error {
 	for _, e := range endpoints {
 		if err := errs[e]; err != nil {
 			parts = append(parts, e+": "+describeConnectError(err))
-			unreached = unreached && isHostUnreachable(err)
+			unreached = unreached && connect.IsHostUnreachable(err)
 			if isRefusal(err) {
 				refusal = err
 			}

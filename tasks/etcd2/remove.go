@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 func memberRemoveType(settle time.Duration) *engine.Type {
@@ -46,13 +47,7 @@ func memberRemoveType(settle time.Duration) *engine.Type {
 		Settle: connect.Settle(accessFor, func(ctx context.Context, acc *access, a removeArgs, s listing) (engine.Settlement, removeResults, error) {
 			id := memberlist.CanonicalID(a.ID)
 			gone, last, err := acc.watchList(ctx, s, settle, func(now listing) bool { return now.Find(id) == nil })
-			switch {
-			case err != nil:
-				return "", removeResults{}, err
-			case gone:
-				return engine.Done, removeResults{ID: id, Count: len(last.Members)}, nil
-			}
-			return engine.NotDone, removeResults{}, nil
+			return plans.Settlement(gone, false), removeResults{ID: id, Count: len(last.Members)}, err
 		}),
 		Verify: connect.Verify(accessFor, verifyRemove),
 		Advance: func(_, _ string, a removeArgs, _ removeResults, w *world.World) {

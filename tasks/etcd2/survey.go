@@ -77,26 +77,19 @@ func (a *access) surveyOnce(outer context.Context) (world.Cluster, map[string]en
 		wg    sync.WaitGroup
 		all   []endpointState
 		errs  = map[string]error{}
-		asked = map[string]bool{}
+		asked sync.Map
 		ask   func(endpoint string)
 	)
 	ask = func(endpoint string) {
-		mu.Lock()
-		begun := asked[endpoint]
-		asked[endpoint] = true
-		mu.Unlock()
-		if begun {
+		if _, begun := asked.LoadOrStore(endpoint, true); begun {
 			return
 		}
 		wg.Go(func() {
 			s := a.askEndpoint(ctx, endpoint)
 			mu.Lock()
-			switch {
-			case s.err != nil:
-				errs[endpoint] = s.err
-			case s.Refusal != nil:
-				errs[endpoint] = s.Refusal
-			default:
+			if err := cmp.Or(s.err, s.Refusal); err != nil {
+				errs[endpoint] = err
+			} else {
 				all = append(all, s)
 			}
 			mu.Unlock()
@@ -162,25 +155,15 @@ func (a *access) surveyPeerPorts(ctx context.Context, silent error) world.Cluste
 func (a *access) readListFromPeers(ctx context.Context, silent error) (listing, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	meant := map[string]bool{}
-	for _, e := range a.endpoints {
-		meant[hostName(e)] = true
-	}
+	meant := lists.Map(a.endpoints, hostName)
 	urls := slices.Concat(slices.Collect(maps.Values(a.look.Cluster.PeerURLs))...)
+	slices.Sort(urls)
 	answers := lists.MapParallel(urls, func(u string) *listing {
 		l, _ := a.readListFromPeer(ctx, u) // nil if it does not answer
 		return l
 	})
-	var best *listing
-	for _, l := range answers {
-		if l == nil {
-			continue
-		}
-		if best == nil || meant[hostName(l.Endpoint)] && !meant[hostName(best.Endpoint)] ||
-			meant[hostName(l.Endpoint)] == meant[hostName(best.Endpoint)] && l.Endpoint < best.Endpoint {
-			best = l
-		}
-	}
+	preferred := lists.Filter(answers, func(l *listing) bool { return l != nil && slices.Contains(meant, hostName(l.Endpoint)) })
+	best := cmp.Or(append(preferred, answers...)...)
 	if best == nil {
 		return listing{}, silent
 	}

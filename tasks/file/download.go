@@ -128,19 +128,17 @@ func planDownload(p engine.Planning, a downloadArgs, s downloadState) (engine.Pl
 	if a.Member != nil {
 		needed.Details = append(needed.Details, engine.Detail{Name: "member", Value: *a.Member})
 	}
-	if !p.Observed {
+	switch {
+	case !p.Observed:
 		needed.Unknown = unknownResults(p, "changed", "path")
-		return needed, r
-	}
-	if s.Imagined() {
+	case s.Imagined():
 		needed.Unknown = []string{"changed"}
-		return needed, r
+	case s.matches(a):
+		return engine.Planned{Summary: fmt.Sprintf("%q: already up to date", a.Path)}, downloadResults{Path: a.Path}
+	default:
+		needed = s.start.describe(a.Path, needed)
 	}
-	if !s.matches(a) {
-		return s.start.describe(a.Path, needed), r
-	}
-	r.Changed = false
-	return engine.Planned{Summary: fmt.Sprintf("%q: already up to date", a.Path)}, r
+	return needed, r
 }
 
 func guardDownload(host string, a downloadArgs, s downloadState, _ *world.World) world.Verdict {

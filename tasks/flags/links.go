@@ -13,7 +13,7 @@ import (
 )
 
 // followLinks reads the symbolic links that lead to the data in dir and to the log.
-func (st *settingsState) followLinks(ctx context.Context, r conn.Reader, a settingsArgs, start etcdunit.Start, dir string) error {
+func (st *settingsResults) followLinks(ctx context.Context, r conn.Reader, a settingsArgs, start etcdunit.Start, dir string) error {
 	all := pathstate.StatAll(ctx, r, dir, path.Join(dir, "member"), cmp.Or(st.WALDir, path.Join(dir, "member/wal")))
 	data, member, log := all[0], all[1], all[2]
 	if data.Err != nil && !errors.Is(data.Err, fs.ErrNotExist) {
@@ -43,7 +43,7 @@ func (st *settingsState) followLinks(ctx context.Context, r conn.Reader, a setti
 
 // checkAboveLog adds a problem if etcd could not create a log. It creates that beside the log
 // directory, and then renames it.
-func (st *settingsState) checkAboveLog(ctx context.Context, r conn.Reader, start etcdunit.Start) error {
+func (st *settingsResults) checkAboveLog(ctx context.Context, r conn.Reader, start etcdunit.Start) error {
 	above, err := conn.Follow(ctx, r, path.Dir(st.WALDir))
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, conn.ErrForeignLink):

@@ -11,22 +11,18 @@ import (
 
 // observeHost reads the settings of the host, and whether it has the user and the group that
 // get the data.
-func observeHost(ctx context.Context, l engine.Look, a settingsArgs) (settingsState, error) {
+func observeHost(ctx context.Context, l engine.Look, a settingsArgs) (settingsResults, error) {
 	st, err := observeSettings(ctx, l, a)
 	if err != nil || st.Manager != "" {
 		return st, err
 	}
-	return st, st.findOwner(ctx, l)
-}
-
-// findOwner adds a problem if a playbook could not give the data directory to its owner. It
-// would notice that only after it has removed the old member.
-func (st *settingsState) findOwner(ctx context.Context, l engine.Look) error {
+	// A playbook that cannot give the data directory to its owner would notice that only
+	// after it has removed the old member.
 	all, err := account.FindMissing(ctx, l.Host, l.Cluster.User, l.Cluster.Group)
 	for _, missing := range all {
 		if !slices.ContainsFunc(st.Problems, func(p string) bool { return strings.HasPrefix(p, missing) }) { // else the unit names it as well
 			st.addProblem("%s, but the inventory gives it the data directory", missing)
 		}
 	}
-	return err
+	return st, err
 }

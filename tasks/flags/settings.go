@@ -19,14 +19,15 @@ import (
 
 // Settings compares the settings that etcd would start with on a host with the inventory.
 func Settings() *engine.Type {
-	return engine.Define(engine.Spec[settingsArgs, settingsState, settingsResults]{
+	return engine.Define(engine.Spec[settingsArgs, settingsResults, settingsResults]{
 		Name: "etcd_settings",
 		Doc: "Reads the settings that etcd would start with on a host, from flags, variables, environment files, start scripts and its " +
 			"configuration file, and compares its data directory with the inventory. Differences are a result, not an error.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true,
 		Usual:   engine.Usual{Seconds: 0.2},
 		Remedy:  "Install there what is missing, or correct the file.",
-		Observe: observeHost, Report: reportSettings, Plan: planSettings,
+		Observe: observeHost, Plan: planSettings,
+		Report: func(_ settingsArgs, r settingsResults) settingsResults { return r },
 	})
 }
 
@@ -58,11 +59,9 @@ type settingsResults struct {
 	LogLinked bool `play:"log_linked" doc:"Whether etcd reaches its log through a symbolic link. With moves_log, wal_dir is then where the link points. A new log does not keep the link, so a playbook that makes one sets wal-dir."`
 }
 
-type settingsState struct{ settingsResults }
-
 func (a settingsArgs) unit(c engine.Cluster) string { return ptr.Or(a.Unit, c.Unit) }
 
-func observeSettings(ctx context.Context, l engine.Look, a settingsArgs) (st settingsState, err error) {
+func observeSettings(ctx context.Context, l engine.Look, a settingsArgs) (st settingsResults, err error) {
 	l.Host = conn.Remember(l.Host) // several checks read the same files
 	c := l.Cluster
 	c.Unit = a.unit(c)
@@ -93,12 +92,12 @@ func observeSettings(ctx context.Context, l engine.Look, a settingsArgs) (st set
 	return st, st.compareWithInventory(ctx, l, a, h.Next)
 }
 
-func (st *settingsState) addProblem(format string, args ...any) {
+func (st *settingsResults) addProblem(format string, args ...any) {
 	st.Problems = append(st.Problems, fmt.Sprintf(format, args...))
 }
 
 // describeProgram finds out whether the host can run the unit's etcd at all, and which one.
-func (st *settingsState) describeProgram(ctx context.Context, l engine.Look, start etcdunit.Start) error {
+func (st *settingsResults) describeProgram(ctx context.Context, l engine.Look, start etcdunit.Start) error {
 	st.Program, st.User = start.Program(), start.User()
 	var version string
 	var versionErr error
@@ -114,7 +113,7 @@ func (st *settingsState) describeProgram(ctx context.Context, l engine.Look, sta
 	return versionErr
 }
 
-func (st *settingsState) compareWithInventory(ctx context.Context, l engine.Look, a settingsArgs, start etcdunit.Start) error {
+func (st *settingsResults) compareWithInventory(ctx context.Context, l engine.Look, a settingsArgs, start etcdunit.Start) error {
 	by, unclear := start.ForcesNewCluster()
 	data, noData := start.DataDir()
 	log, noLog := start.LogOutside(l.Cluster.DataDir)
@@ -180,16 +179,14 @@ func dataDirCounts(ctx context.Context, l engine.Look, start etcdunit.Start, dat
 	return pathstate.Exists(ctx, l.Host, path.Join(data.Value, "member"))
 }
 
-func reportSettings(_ settingsArgs, st settingsState) settingsResults { return st.settingsResults }
-
-func planSettings(p engine.Planning, a settingsArgs, st settingsState) (engine.Planned, settingsResults) {
+func planSettings(p engine.Planning, a settingsArgs, st settingsResults) (engine.Planned, settingsResults) {
 	switch {
 	case !p.Observed:
 		return engine.Planned{Summary: "the settings that etcd would start with"}, settingsResults{}
 	case len(st.Problems) > 0:
-		return engine.Planned{Summary: strings.Join(st.Problems, "; ")}, reportSettings(a, st)
+		return engine.Planned{Summary: strings.Join(st.Problems, "; ")}, st
 	case st.DataDir == "":
-		return engine.Planned{Summary: a.unit(p.Cluster) + " sets no data directory"}, reportSettings(a, st)
+		return engine.Planned{Summary: a.unit(p.Cluster) + " sets no data directory"}, st
 	}
-	return engine.Planned{Summary: "data and log in " + st.DataDir}, reportSettings(a, st)
+	return engine.Planned{Summary: "data and log in " + st.DataDir}, st
 }

@@ -1,6 +1,7 @@
 package network
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -92,11 +93,5 @@ func planWait(_ engine.Planning, a waitArgs, _ struct{}) (engine.Planned, struct
 }
 
 func (a waitArgs) describe() string {
-	switch {
-	case a.Duration != nil:
-		return *a.Duration
-	case a.Address != nil:
-		return *a.Address
-	}
-	return plans.KnownLater
+	return ptr.Or(cmp.Or(a.Duration, a.Address), plans.KnownLater)
 }

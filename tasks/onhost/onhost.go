@@ -20,6 +20,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"syscall"
 )
 
@@ -133,32 +134,28 @@ func Serve(ctx context.Context, verbs []Verb, args []string, stdin io.Reader, st
 	if in.V != protocol {
 		return misuse("the request has protocol version %d, but this program supports %d", in.V, protocol)
 	}
-	for _, v := range verbs {
-		if v.Name != args[0] {
-			continue
-		}
-		out, code := envelope{V: protocol}, 0
-		answer, err := v.run(ctx, Root(os.Getenv("SANDBOX_ROOT")), in.Body)
-		if err == nil {
-			out.Body, err = json.Marshal(answer)
-		}
-		if err != nil {
-			out.Error, code = toWireError(err), 1
-		}
-		if err := json.NewEncoder(stdout).Encode(out); err != nil {
-			return misuse("answer: %v", err)
-		}
-		return code
+	i := slices.IndexFunc(verbs, func(v Verb) bool { return v.Name == args[0] })
+	if i < 0 {
+		return misuse("unknown verb %q", args[0])
 	}
-	return misuse("unknown verb %q", args[0])
+	out, code := envelope{V: protocol}, 0
+	answer, err := verbs[i].run(ctx, Root(os.Getenv("SANDBOX_ROOT")), in.Body)
+	if err == nil {
+		out.Body, err = json.Marshal(answer)
+	}
+	if err != nil {
+		out.Error, code = toWireError(err), 1
+	}
+	if err := json.NewEncoder(stdout).Encode(out); err != nil {
+		return misuse("answer: %v", err)
+	}
+	return code
 }
 
 // toWireError converts err to the form that is sent.
 func toWireError(err error) *Error {
 	e := &Error{}
-	if !errors.As(err, &e) {
-		e = &Error{}
-	}
+	errors.As(err, &e) // else it stays empty
 	return &Error{Text: err.Error(), Code: e.Code, Missing: e.Missing || errors.Is(err, fs.ErrNotExist)}
 }
 

@@ -78,7 +78,7 @@ etcdutl version 2>/dev/null | sed -n 's/^etcdutl version: *//p'
 // machine is what findScript prints about a host.
 type machine struct {
 	system, arch     string // as uname prints them
-	state, parent    string // etcdplay's own directory, and an existing one above it
+	parent           string // an existing directory above etcdplay's own
 	sandbox          string
 	unpackers        string // the paths of gzip and zstd
 	boot, inode      string // of the running file, if the host has it
@@ -105,7 +105,7 @@ func observeMachine(ctx context.Context, r conn.Reader, self, sum string) (machi
 		return machine{}, fmt.Errorf("cannot determine the machine's type: %s", firstLine(res.Stderr))
 	}
 	m := machine{
-		system: said[0], arch: said[1], unpackers: said[2], state: said[3], parent: said[4], sandbox: said[5], boot: said[6], inode: said[7],
+		system: said[0], arch: said[1], unpackers: said[2], parent: said[4], sandbox: said[5], boot: said[6], inode: said[7],
 		installed: said[8], stamp: said[9], etcdutl: strings.TrimSpace(said[10]), installedProgram: path.Join(said[3], "bin", sum, "etcdplay"),
 	}
 	if strings.HasPrefix(m.installed, sum) {
@@ -307,11 +307,10 @@ func Here(ctx context.Context, verb string, q, a any) error {
 	EndWithParent(cmd)
 	debug.FreeOSMemory() // this process only waits, and the other one may need much
 	err = cmd.Run()
-	var exit *exec.ExitError
 	switch {
 	case ctx.Err() != nil:
 		return fmt.Errorf("%w: %s was stopped: %w", conn.ErrOutcomeUnknown, verb, context.Cause(ctx))
-	case err != nil && !errors.As(err, &exit):
+	case err != nil && !errors.As(err, new(*exec.ExitError)):
 		return err
 	}
 	return decodeAnswer(verb, cmd.ProcessState.ExitCode(), []byte(stdout.String()), []byte(stderr.String()), a)

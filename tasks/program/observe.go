@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
 )
 
@@ -39,8 +40,8 @@ func observe(ctx context.Context, l engine.Look, a args) (state, error) {
 		}
 		s.From = own[0].Version // the program is there, but its package is not installed completely
 	}
-	if left, refused := s.refuseLeft(l.Host.Name(), l.RunID); refused {
-		return left, nil
+	if left := lists.Find(s.kept, func(k kept) bool { return k.Run != "" && k.Run != l.RunID }); left != nil {
+		return s.refuseLeft(l.Host.Name(), *left), nil
 	}
 	var all []item
 	var files []string

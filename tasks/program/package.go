@@ -74,13 +74,10 @@ case $(SYSTEMD_OFFLINE=1 systemctl is-active etcd.service 2>&1) in *ignoring*) s
 // findOwner returns the package that a program belongs to.
 func findOwner(ctx context.Context, r conn.Reader, program string) (pkg, error) {
 	said, err := ask(ctx, r, true, ownerScript, program)
-	if err != nil {
-		return pkg{}, err
-	}
 	return pkg{
 		Tool: said.get("tool"), Name: said.get("name"), Installed: said.get("installed"), Files: said["file"],
 		available: said["available"], whole: said.get("status") == "installed", held: said.get("held") != "", quiet: said.get("quiet") != "",
-	}, nil
+	}, err
 }
 
 var packageVersion = lazyregexp.New(`^(?:\d+:)?(\d+\.\d+\.\d+(?:~[^-+]*)?)`)

@@ -3,11 +3,11 @@ package program
 import (
 	"net/url"
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // The lines of sha256sum, with or without --binary; and of its --tag, of BSD and of openssl.
@@ -40,6 +40,5 @@ func sumsIn(list []byte, location string) (own, elsewhere []string) {
 			elsewhere = append(elsewhere, sum)
 		}
 	}
-	slices.Sort(own)
-	return slices.Compact(own), elsewhere
+	return lists.Union(own), elsewhere
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // atBoot is what makes the start of a unit by a boot differ from a restart.
@@ -25,11 +26,9 @@ type atBoot struct {
 
 func readAtBoot(ctx context.Context, r conn.Reader, u conn.Unit) (atBoot, error) {
 	b := atBoot{Unread: u.NeedDaemonReload}
-	for _, file := range append([]string{u.FragmentPath}, u.DropInPaths...) {
-		if strings.HasPrefix(file, "/run/systemd/system/") || strings.HasPrefix(file, "/run/systemd/transient/") {
-			b.Lost = append(b.Lost, file)
-		}
-	}
+	b.Lost = lists.Filter(append([]string{u.FragmentPath}, u.DropInPaths...), func(file string) bool {
+		return strings.HasPrefix(file, "/run/systemd/system/") || strings.HasPrefix(file, "/run/systemd/transient/")
+	})
 	if slices.Contains([]string{"enabled", "generated"}, u.UnitFileState) {
 		return b, nil
 	}

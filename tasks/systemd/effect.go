@@ -170,10 +170,8 @@ func (v *dropinView) checkLater(ours []unittext.Setting, path, later string) err
 	if err != nil {
 		return err
 	}
-	for _, o := range theirs {
-		if o.Section == "Service" && o.Name == "ExecStart" && len(mine) > 0 {
-			return engine.Tag(fmt.Errorf("%s comes after %s and changes its ExecStart=", later, path), errNoEffect)
-		}
+	if len(mine) > 0 && slices.ContainsFunc(theirs, func(o unittext.Setting) bool { return o.Section == "Service" && o.Name == "ExecStart" }) {
+		return engine.Tag(fmt.Errorf("%s comes after %s and changes its ExecStart=", later, path), errNoEffect)
 	}
 	env, err := environmentOf(ours)
 	if err != nil {

@@ -1,6 +1,7 @@
 package systemd
 
 import (
+	"cmp"
 	"context"
 	"io/fs"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // membership is the settings with which a member starts that decide which cluster it joins;
@@ -41,16 +43,10 @@ func (s *dropinState) readMember(ctx context.Context, l engine.Look, a dropinArg
 // memberWith returns the membership that a drop-in sets; an empty one if it sets none.
 func (s dropinState) memberWith(a dropinArgs) membership {
 	settings, err := parseDropin(a.content())
-	if err != nil {
+	argvs, _, commandErr := execStarts(settings)
+	env, envErr := environmentOf(settings)
+	if cmp.Or(err, commandErr, envErr) != nil {
 		return membership{} // checkDropin reports it
-	}
-	argvs, _, err := execStarts(settings)
-	if err != nil {
-		return membership{}
-	}
-	env, err := environmentOf(settings)
-	if err != nil {
-		return membership{}
 	}
 	if len(argvs) == 0 {
 		argvs = [][]string{{"etcd"}} // it only adds variables
@@ -68,14 +64,11 @@ func (s dropinState) memberWith(a dropinArgs) membership {
 	if err != nil {
 		return membership{}
 	}
-	switch m := membershipOf(start); {
-	case m.InitialCluster == "" && m.State == "":
+	m := membershipOf(start)
+	if m.InitialCluster == "" && m.State == "" {
 		return membership{}
-	case s.Member != nil:
-		return *s.Member // also with what other files say
-	default:
-		return m
 	}
+	return ptr.Or(s.Member, m) // also with what other files say
 }
 
 // noFiles is a host without files: what a drop-in says by itself.

@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/configure"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // What a member runs and what its unit would start are two things: a package or a person may have
@@ -92,10 +93,7 @@ func (n nextStart) after(w *world.World, host string) nextStart {
 
 // runningOn returns the version that the member on a host runs; "" if it is not known.
 func runningOn(w *world.World, host string) string {
-	if m := w.Cluster.OnHost(host); m != nil {
-		return m.Version
-	}
-	return ""
+	return ptr.Or(w.Cluster.OnHost(host), world.Member{}).Version
 }
 
 // releaseOf returns the minor release of a version: "3.6" for "3.6.16".

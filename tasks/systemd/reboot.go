@@ -14,6 +14,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 // Why a host is rebooted once. The intent has the boot ID, and the command acts only in that boot. It
@@ -166,19 +168,16 @@ func awaitBoot(ctx context.Context, l engine.Look, before rebootState) (rebootRe
 }
 
 func settleReboot(ctx context.Context, l engine.Look, _ rebootArgs, before rebootState) (engine.Settlement, rebootResults, error) {
-	_, err := l.Host.Stat(ctx, conn.RebootMark) // before the ID, since a boot in between removes it
-	if err == nil {
+	isUnderWay, err := pathstate.Exists(ctx, l.Host, conn.RebootMark) // before the ID, since a boot in between removes it
+	if isUnderWay {
 		r, err := awaitBoot(ctx, l, before)
 		return engine.Done, r, err
 	}
-	if !errors.Is(err, fs.ErrNotExist) {
+	if err != nil {
 		return "", rebootResults{}, err
 	}
 	boot, err := readBootID(ctx, l.Host)
-	if err != nil || boot == before.Boot {
-		return engine.NotDone, rebootResults{}, err
-	}
-	return engine.Done, before.results(boot), nil
+	return plans.Settlement(boot != before.Boot, false), before.results(boot), err
 }
 
 // verifyReboot waits for etcd. Early in a boot its unit is inactive, and it may fail until the network is up.

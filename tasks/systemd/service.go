@@ -128,8 +128,8 @@ func (r *serviceResults) readData(ctx context.Context, host conn.Reader, dir str
 // surveyAtOldAddress surveys the cluster at the client URLs in the settings of a host that runs etcd, if the
 // inventory has other ones. The cluster is not Known unless it is that of the host's data.
 func surveyAtOldAddress(ctx context.Context, l engine.Look, start etcdunit.Start, data world.Data) world.Cluster {
-	set, _ := start.Setting("advertise-client-urls") // without it there is nothing to ask
-	urls := lists.Filter(strings.Split(set.Value, ","), func(text string) bool {
+	advertised := start.Value("advertise-client-urls") // without it there is nothing to ask
+	urls := lists.Filter(strings.Split(advertised, ","), func(text string) bool {
 		u, err := url.Parse(text)
 		return err == nil && !slices.Contains(l.Cluster.Endpoints, text) &&
 			!slices.Contains([]string{"", "localhost", "127.0.0.1", "::1", "0.0.0.0", "::"}, u.Hostname())

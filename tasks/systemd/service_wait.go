@@ -106,12 +106,8 @@ func whyAlone(ctx context.Context, l engine.Look, c *world.Cluster) string {
 	if c.Known && !c.Budget().LacksQuorum() {
 		return ""
 	}
-	var voters [][]string
-	for _, m := range c.Members {
-		if !m.Learner {
-			voters = append(voters, m.PeerURLs)
-		}
-	}
+	members := lists.Filter(c.Members, func(m world.Member) bool { return !m.Learner })
+	voters := lists.Map(members, func(m world.Member) []string { return m.PeerURLs })
 	if !c.Known {
 		voters = lists.Map(l.Cluster.Members, func(name string) []string { return l.Cluster.PeerURLs[name] })
 	}
@@ -119,7 +115,7 @@ func whyAlone(ctx context.Context, l engine.Look, c *world.Cluster) string {
 	answers := lists.MapParallel(asked, func(urls []string) bool {
 		return slices.ContainsFunc(urls, func(u string) bool { return answersAt(ctx, l.Host, u) })
 	})
-	running := len(slices.DeleteFunc(answers[1:], func(answered bool) bool { return !answered }))
+	running := len(lists.Without(answers[1:], false))
 	if quorum := world.Quorum(len(voters)); answers[0] && running < quorum {
 		return fmt.Sprintf("it waits for a quorum: it reaches %d of %d voters, itself included, and needs %d", running, len(voters), quorum)
 	}

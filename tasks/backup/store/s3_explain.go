@@ -19,17 +19,13 @@ import (
 
 // isNetwork reports whether a connection was not made, or was lost.
 func isNetwork(err error) bool {
-	var network net.Error
-	var local *fs.PathError // of the file to send
-	return (errors.As(err, &network) || errors.Is(err, io.ErrUnexpectedEOF)) && !errors.As(err, &local)
+	isLocal := errors.As(err, new(*fs.PathError)) // of the file to send
+	return (errors.As(err, new(net.Error)) || errors.Is(err, io.ErrUnexpectedEOF)) && !isLocal
 }
 
 // isUntrusted reports whether the certificate of the storage was not accepted.
 func isUntrusted(err error) bool {
-	var unknown x509.UnknownAuthorityError
-	var invalid x509.CertificateInvalidError
-	var host x509.HostnameError
-	return errors.As(err, &unknown) || errors.As(err, &invalid) || errors.As(err, &host)
+	return errors.As(err, new(x509.UnknownAuthorityError)) || errors.As(err, new(x509.CertificateInvalidError)) || errors.As(err, new(x509.HostnameError))
 }
 
 // explain adds the place, what kind of error it is, and what to do.
@@ -58,7 +54,6 @@ func (e *explained) Is(target error) bool {
 
 // adviseOn returns what to do, and the error of package conn or fs that err is, or nil.
 func (b *bucket) adviseOn(err error) (remedy string, kind error) {
-	var login *loginError
 	r := answerOf(err)
 	switch r.Code {
 	case minio.NoSuchKey, minio.NoSuchUpload:
@@ -93,7 +88,7 @@ func (b *bucket) adviseOn(err error) (remedy string, kind error) {
 		return "check the network and the disks of the storage", nil
 	case isTemporary(err) && r.StatusCode != 0:
 		return "the storage has a fault or too much to do; try again later", nil
-	case errors.As(err, &login):
+	case errors.As(err, new(*loginError)):
 		return "", conn.ErrRefused
 	case isUntrusted(err):
 		return "if the storage has a CA of its own, name its certificate in ca_file", conn.ErrRefused

@@ -98,11 +98,8 @@ func answerOf(err error) (r minio.ErrorResponse) {
 }
 
 func isDamaged(err error) bool {
-	switch answerOf(err).Code {
-	case minio.BadDigest, minio.XAmzContentSHA256Mismatch:
-		return true
-	}
-	return errors.Is(err, errDamaged)
+	code := answerOf(err).Code
+	return code == minio.BadDigest || code == minio.XAmzContentSHA256Mismatch || errors.Is(err, errDamaged)
 }
 
 // isTemporary reports whether the same request may succeed later.

@@ -1,6 +1,7 @@
 package memberlist
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -82,6 +83,25 @@ func (l List[M]) ResultsOfAdd(inventory engine.Cluster, before List[M], add worl
 		return AddResults{}, fmt.Errorf("the member list has no new member with the peer URLs %s", strings.Join(add.PeerURLs, ", "))
 	}
 	return newAddResults(m.ID, l.Cluster(inventory), add), nil
+}
+
+// SettleAdd says what has become of an addition that began with this list. watch returns the first list for which
+// arrived holds, or the last one once the addition can no longer arrive.
+func (l List[M]) SettleAdd(inventory engine.Cluster, add world.Addition, watch func(arrived func(List[M]) bool) (List[M], error)) (engine.Settlement, AddResults, error) {
+	isTaken := func(now List[M]) bool { return cmp.Or(now.FindByPeerURLs(add.PeerURLs)) != nil }
+	if !l.Linear || isTaken(l) {
+		return engine.Conflict, AddResults{}, nil // there was no reason to send anything
+	}
+	last, err := watch(isTaken)
+	if err != nil || !isTaken(last) {
+		return engine.NotDone, AddResults{}, err
+	}
+	// A playbook starts the new member only after this task. So a member that has
+	// already started was added by somebody else.
+	if m := last.FindAdded(l, add); m != nil && m.Name == "" {
+		return engine.Done, newAddResults(m.ID, last.Cluster(inventory), add), nil
+	}
+	return engine.Conflict, AddResults{}, nil
 }
 
 // CheckJoin is nil if the configuration in r lets the new member join.

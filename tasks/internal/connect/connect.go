@@ -4,9 +4,11 @@ package connect
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
 )
 
 // MaxPollInterval is the longest pause between two reads while a task waits.
@@ -54,4 +56,9 @@ func Verify[C, A, R any](open func(engine.Look, A) (C, error), holds func(contex
 		}
 		return engine.Poll(ctx, MaxPollInterval, func(ctx context.Context) (bool, error) { return holds(ctx, c, a, r) })
 	}
+}
+
+// IsHostUnreachable reports whether the connection to the host in between failed.
+func IsHostUnreachable(err error) bool {
+	return errors.Is(err, conn.ErrUnreachable) || errors.Is(err, conn.ErrRefused)
 }

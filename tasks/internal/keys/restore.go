@@ -13,8 +13,11 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/keyset"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 // Resuming is safe because each write holds only while its key is as the comparison saw it. A file counts the keys
@@ -122,9 +125,7 @@ func observeRestore(ctx context.Context, l engine.Look, a restoreArgs) (restoreS
 		return s, err
 	}
 	s.Members = session.ReadSpace(ctx)
-	for _, alarm := range session.Cluster.Alarms {
-		s.Alarms = append(s.Alarms, alarm.Kind)
-	}
+	s.Alarms = lists.Map(session.Cluster.Alarms, func(a world.Alarm) string { return a.Kind })
 	return s, nil
 }
 
@@ -185,10 +186,8 @@ func applyRestore(ctx context.Context, h engine.Hands, a restoreArgs, s restoreS
 
 func settleRestore(_ context.Context, l engine.Look, a restoreArgs, s restoreState) (engine.Settlement, progress, error) {
 	done, _ := a.readLeft(l)
-	if done.Restored+done.Newer < s.Done.Restored+s.Done.Newer+s.Missing+s.Differing {
-		return engine.Partial, done, nil
-	}
-	return engine.Done, done, nil
+	total := s.Done.Restored + s.Done.Newer + s.Missing + s.Differing
+	return plans.Settlement(done.Restored+done.Newer >= total, true), done, nil
 }
 
 // verifyRestore checks that etcd has answered for each key. It does not read them: clients may have changed them again.

@@ -66,3 +66,12 @@ func MapParallel[E, R any](all []E, f func(E) R) []R {
 	calls.Wait()
 	return results
 }
+
+// AnyParallel asks for all elements at once, and returns as soon as one fits. It does not wait for the others.
+func AnyParallel[E any](all []E, fits func(E) bool) bool {
+	answers := make(chan bool, len(all))
+	for _, e := range all {
+		go func() { answers <- fits(e) }()
+	}
+	return slices.ContainsFunc(all, func(E) bool { return <-answers }) // in the order of their arrival
+}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // observation is a part of the script's output: the rest of each line, by its first word.
@@ -60,9 +61,7 @@ func parseProcess(host, f observation) (p Process, ok bool) {
 		Argv: strings.Split(strings.TrimSuffix(f.first("argv"), "\x01"), "\x01"),
 		Unit: findUnit(host["top"], f["cgroup"]), Contained: f["contained"] != nil, Stalled: f["stalled"] != nil,
 	}
-	for _, id := range f["ancestor"] {
-		p.Ancestors = append(p.Ancestors, int(parseNumber(id)))
-	}
+	p.Ancestors = lists.Map(f["ancestor"], func(id string) int { return int(parseNumber(id)) })
 	if f["environ"] != nil {
 		p.Env = map[string]string{}
 	}
@@ -164,9 +163,7 @@ func (p *Process) setFiles(f observation) {
 }
 
 func (p *Process) setSockets(f observation, bigEndian bool) {
-	for _, text := range f["listens"] {
-		p.Listeners = append(p.Listeners, ParseAddress(text, bigEndian))
-	}
+	p.Listeners = lists.Map(f["listens"], func(text string) netip.AddrPort { return ParseAddress(text, bigEndian) })
 	slices.SortFunc(p.Listeners, netip.AddrPort.Compare)
 	for _, line := range f["accepted"] {
 		at, from, _ := strings.Cut(line, " ")

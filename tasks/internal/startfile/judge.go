@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/memo"
+	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 )
 
 // planned is the content that a task is going to give a file. The model of a plan lacks that of an upload.
@@ -30,8 +31,7 @@ func (s *Set) load(ctx context.Context, l engine.Look, r conn.Reader, files []*p
 	if err := s.read(ctx, r, files); err != nil || !l.Began.IsZero() || files == nil {
 		return err
 	}
-	stats := lists.Map(files, func(f *pki.File) *conn.Glance { return &conn.Glance{What: conn.Stat, Path: f.Path} })
-	conn.LookAt(ctx, r, stats...)
+	stats := pathstate.StatAll(ctx, r, lists.Map(files, func(f *pki.File) string { return f.Path })...)
 	for i, f := range files {
 		if g := stats[i]; !errors.Is(g.Err, engine.ErrImagined) && (g.Err != nil || !g.Info.MTime.IsZero()) {
 			continue
@@ -87,7 +87,7 @@ func placeOf(set etcdunit.Setting) string {
 
 // judgeTokenKey compares the key with the method. With the wrong size, etcd starts, and fails at each login.
 func (s *Set) judgeTokenKey() []string {
-	options, _ := signing.ParseTokenOptions(s.get("auth-token")) // judged as a setting
+	options, _ := signing.ParseTokenOptions(s.Start.Value("auth-token")) // judged as a setting
 	want, known := signing.TokenKeys[options["sign-method"]]
 	f := cmp.Or(s.TokenKey, s.TokenPublicKey)
 	if !known || f == nil || f.Public == nil {
@@ -119,7 +119,7 @@ func (s *Set) describe() string {
 	text := fmt.Sprint(s.Clients.IsSecure, s.Peers.IsSecure)
 	for _, flag := range s.Start.Flags() {
 		if strings.HasSuffix(flag, "-file") || strings.Contains(flag, "-cert-") || flag == "auth-token" || flag == "cipher-suites" {
-			text += " " + flag + "=" + s.get(flag)
+			text += " " + flag + "=" + s.Start.Value(flag)
 		}
 	}
 	return text

@@ -41,7 +41,7 @@ func readOwn(ctx context.Context, l engine.Look) (own clientcert.Found) {
 func (s *Set) judgeClients(l engine.Look, own clientcert.Found) (problems []string) {
 	d := s.Clients
 	if c := d.Cert.Certificates(); c != nil {
-		names := pki.SecureURLs(strings.Split(s.get("advertise-client-urls"), ","))
+		names := pki.SecureURLs(strings.Split(s.Start.Value("advertise-client-urls"), ","))
 		if l.Cluster.TLS.ServerName != "" {
 			names = []string{l.Cluster.TLS.ServerName}
 		}
@@ -49,18 +49,18 @@ func (s *Set) judgeClients(l engine.Look, own clientcert.Found) (problems []stri
 			{Role: pki.Server, Name: "this program", Authorities: own.Authorities, AnyIssuer: own.Authorities == nil},
 		}}.Explain(d.Cert.Path, c)
 		needs := map[bool]string{true: "_RSA_", false: "_ECDSA_"}[c[0].PublicKeyAlgorithm == x509.RSA]
-		if suites := s.get("cipher-suites"); strings.Contains(suites, "_WITH_") && !strings.Contains(suites, needs) {
+		if suites := s.Start.Value("cipher-suites"); strings.Contains(suites, "_WITH_") && !strings.Contains(suites, needs) {
 			problems = append(problems, fmt.Sprintf("%s needs one of cipher-suites with %s, or all clients with TLS 1.2 are locked out", d.Cert.Path, needs))
 		}
 	}
-	if s.get("trusted-ca-file") == "" && s.get("client-cert-auth") != "true" {
+	if s.Start.Value("trusted-ca-file") == "" && s.Start.Value("client-cert-auth") != "true" {
 		return problems
 	}
 	if l.Cluster.TLS.CertFile == "" && !l.Cluster.TLS.OnHosts {
 		return append(problems, "the member would demand certificates of its clients, and this program has none; first add cert_file and key_file to the inventory's tls block")
 	}
 	v := d.Verifier("the member")
-	v.AnyIssuer = v.AnyIssuer && s.get("trusted-ca-file") != "" // else it trusts the roots of its system
+	v.AnyIssuer = v.AnyIssuer && s.Start.Value("trusted-ca-file") != "" // else it trusts the roots of its system
 	return append(problems, pki.Demand{Roles: []string{pki.Client}, Verifiers: []pki.Verifier{v}}.Explain("the certificate of this program", own.Chain)...)
 }
 

@@ -46,7 +46,7 @@ func Find(start etcdunit.Start) *Set {
 	s := &Set{Start: start}
 	s.user, s.group = start.PlainUser()
 	s.Clients, s.Peers = s.findSide(pki.Client, ""), s.findSide(pki.Peer, "peer-")
-	options, _ := signing.ParseTokenOptions(s.get("auth-token")) // the files count all the same
+	options, _ := signing.ParseTokenOptions(s.Start.Value("auth-token")) // the files count all the same
 	if strings.HasPrefix(options["sign-method"], "HS") {
 		s.TokenKey = s.locate(options["priv-key"], pki.Secret)
 	} else {
@@ -64,25 +64,17 @@ func FindOn(ctx context.Context, r conn.Reader, cluster engine.Cluster) (*Set, e
 	return Find(c.Start()), nil
 }
 
-// get returns "" also for a setting that is not known.
-func (s *Set) get(flag string) string {
-	if set, why := s.Start.Setting(flag); why == "" {
-		return set.Value
-	}
-	return ""
-}
-
 func (s *Set) findSide(role, prefix string) Side {
-	file := func(flag string, content pki.Content) *pki.File { return s.locate(s.get(flag), content) }
+	file := func(flag string, content pki.Content) *pki.File { return s.locate(s.Start.Value(flag), content) }
 	list := func(flag string) []string {
-		return strings.FieldsFunc(s.get(flag), func(r rune) bool { return r == ',' })
+		return strings.FieldsFunc(s.Start.Value(flag), func(r rune) bool { return r == ',' })
 	}
 	isSecure := pki.SecureURLs(list("listen-"+role+"-urls")) != nil
 	return Side{
 		Cert: file(prefix+"cert-file", pki.Certificates), Key: file(prefix+"key-file", pki.Key),
 		DialCert: file(prefix+"client-cert-file", pki.Certificates), DialKey: file(prefix+"client-key-file", pki.Key),
 		Authorities: file(prefix+"trusted-ca-file", pki.Authorities), Revocations: file(role+"-crl-file", pki.Revocations),
-		IsSecure: isSecure, IsAutomatic: isSecure && s.get(prefix+"auto-tls") == "true" && s.get(prefix+"cert-file") == "",
+		IsSecure: isSecure, IsAutomatic: isSecure && s.Start.Value(prefix+"auto-tls") == "true" && s.Start.Value(prefix+"cert-file") == "",
 		verifier: pki.Verifier{Role: role, CommonNames: list(role + "-cert-allowed-cn"), Hostnames: list(role + "-cert-allowed-hostname")},
 	}
 }

@@ -70,7 +70,7 @@ func (s *Set) start(ctx context.Context, h conn.Host, staged []string) (why stri
 			argv = append(argv, "--"+flag+"="+url)
 		}
 	}
-	if options, _ := signing.ParseTokenOptions(s.get("auth-token")); s.TokenKey != nil {
+	if options, _ := signing.ParseTokenOptions(s.Start.Value("auth-token")); s.TokenKey != nil {
 		argv = append(argv, "--auth-token=jwt,sign-method="+options["sign-method"]+",priv-key="+name(s.TokenKey))
 		if s.TokenPublicKey != nil {
 			argv[len(argv)-1] += ",pub-key=" + name(s.TokenPublicKey)

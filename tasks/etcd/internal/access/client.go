@@ -23,6 +23,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 )
 
 // Timeouts of single requests with etcd's default election timeout; with a longer one
@@ -180,9 +181,8 @@ func (a *Cluster) ReadStatus(ctx context.Context, endpoint string) (s *clientv3.
 
 // IsConnectionLost reports whether err is a lost connection, not a server's answer.
 func IsConnectionLost(err error) bool {
-	var answer rpctypes.EtcdError
 	code := status.Code(err)
-	return err != nil && !errors.As(err, &answer) && (code == codes.Unavailable || code == codes.Canceled)
+	return err != nil && !errors.As(err, new(rpctypes.EtcdError)) && (code == codes.Unavailable || code == codes.Canceled)
 }
 
 // Maintain is the maintenance API over the client's connection. clientv3's own would
@@ -258,7 +258,7 @@ func DescribeConnectError(err error) string {
 	switch {
 	case isTimeout(err):
 		return "does not answer"
-	case isHostUnreachable(err):
+	case connect.IsHostUnreachable(err):
 		return err.Error() // with the address of the host's SSH server
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok {

@@ -28,8 +28,7 @@ type clusterVersions struct {
 	byURL sync.Map // the function that returns the answer
 }
 
-// read returns the answer of the member at a client URL. A failure is not shared: it may be that of another
-// request's context.
+// read returns the answer of the member at a client URL.
 func (v *clusterVersions) read(ctx context.Context, a Cluster, url string) (string, error) {
 	ask := func() (string, error) {
 		ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
@@ -39,12 +38,7 @@ func (v *clusterVersions) read(ctx context.Context, a Cluster, url string) (stri
 	if v == nil {
 		return ask()
 	}
-	first, isShared := v.byURL.LoadOrStore(url, sync.OnceValues(ask))
-	version, err := first.(func() (string, error))()
-	if err != nil && isShared {
-		return ask()
-	}
-	return version, err
+	return share(&v.byURL, url, ask)
 }
 
 // ExpectVersion has surveys ask the last known leader for the version of the cluster in the same round trips, if

@@ -143,7 +143,6 @@ func ExplainTLS(err error, files engine.TLS) error {
 		unknown  x509.UnknownAuthorityError
 		hostname x509.HostnameError
 		invalid  x509.CertificateInvalidError
-		plain    tls.RecordHeaderError
 		alert    *net.OpError
 	)
 	text := ""
@@ -162,7 +161,7 @@ func ExplainTLS(err error, files engine.TLS) error {
 		}
 	case errors.As(err, &invalid):
 		text = "its certificate: " + strings.TrimPrefix(err.Error(), "tls: failed to verify certificate: ")
-	case errors.As(err, &plain):
+	case errors.As(err, new(tls.RecordHeaderError)):
 		text = "it does not use TLS; its URL may have to begin with http instead of https"
 	case errors.As(err, &alert) && alert.Op == "remote error" && strings.HasSuffix(alert.Err.Error(), "internal error"):
 		text = "it cannot use its own certificate: check that its files can be read, and that the key belongs to the certificate"

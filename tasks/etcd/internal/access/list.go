@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,9 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
+	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 // listAnswer is the answer of one endpoint to a request for the member list.
@@ -192,18 +195,15 @@ func (a *Cluster) readListOnce(ctx context.Context, wait time.Duration) (l Listi
 		}
 	}
 	id, why := a.chooseCluster(endpoints, func(id uint64) bool { return clusters[id].fromStaying != nil || clusters[id].fromLeaving != nil })
-	c := clusters[id]
-	switch {
-	case len(clusters) > 1 && why != "":
+	if len(clusters) > 1 && why != "" {
 		return Listing{}, 0, errors.New(why)
-	case c != nil && c.fromStaying != nil:
-		return listingFrom(*c.fromStaying), c.answered, nil
-	case c != nil && c.fromLeaving != nil:
-		return listingFrom(*c.fromLeaving), c.answered, nil
-	case c == nil || c.remembered == nil || c.remembered.isFromRefused(errs):
+	}
+	c := ptr.Or(clusters[id], clusterAnswers{})
+	best := cmp.Or(c.fromStaying, c.fromLeaving, c.remembered)
+	if best == nil || best.isFromRefused(errs) {
 		return Listing{}, 0, noAnswerError(a.Endpoints, errs)
 	}
-	return listingFrom(*c.remembered), c.answered, nil
+	return listingFrom(*best), c.answered, nil
 }
 
 // isFromRefused reports whether the list is one that a member remembers, and the member
@@ -258,7 +258,7 @@ func noAnswerError(endpoints []string, errs map[string]error) error {
 		by[why] = append(by[why], e)
 		refused = refused || CredentialsRefused(err)
 		runs = runs || errors.As(err, new(*withheldError))
-		unreached = unreached && isHostUnreachable(err)
+		unreached = unreached && connect.IsHostUnreachable(err)
 	}
 	if len(reasons) == 0 {
 		return errors.New("no endpoint of the cluster answers")
@@ -276,11 +276,6 @@ func noAnswerError(endpoints []string, errs map[string]error) error {
 		return engine.Tag(errors.New("no endpoint of the cluster answers ("+text+")"), conn.ErrUnreachable)
 	}
 	return errors.New("no endpoint of the cluster answers (" + text + ")")
-}
-
-// isHostUnreachable reports whether the connection to the host in between failed.
-func isHostUnreachable(err error) bool {
-	return errors.Is(err, conn.ErrUnreachable) || errors.Is(err, conn.ErrRefused)
 }
 
 // agreementTime is how long ListMembers waits for the list of a quorum, once it has one that a member remembers.

@@ -13,17 +13,22 @@ type quorumReads struct {
 	byClient sync.Map // *pooledClient to the function that returns its read
 }
 
-// Read returns a linearizable read that c's connection has served since the survey began. A failure
-// is not shared: it may be that of another request's context.
+// Read returns a linearizable read that c's connection has served since the survey began.
 func (q *quorumReads) Read(c *Client) (*clientv3.GetResponse, error) {
 	get := func() (*clientv3.GetResponse, error) { return c.Get(c.RequestCtx, "health", clientv3.WithKeysOnly()) }
 	if q == nil {
 		return get()
 	}
-	first, isShared := q.byClient.LoadOrStore(c.pooled, sync.OnceValues(get))
-	answer, err := first.(func() (*clientv3.GetResponse, error))()
+	return share(&q.byClient, c.pooled, get)
+}
+
+// share returns the answer of the first call with this key, which calls keeps. A failure is not shared: it may be
+// that of another request's context.
+func share[T any](calls *sync.Map, key any, ask func() (T, error)) (T, error) {
+	first, isShared := calls.LoadOrStore(key, sync.OnceValues(ask))
+	answer, err := first.(func() (T, error))()
 	if err != nil && isShared {
-		return get()
+		return ask()
 	}
 	return answer, err
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -164,7 +165,6 @@ func (a *Cluster) surveyOnce(outer context.Context) surveyed {
 		ids     = map[uint64][]string{}    // endpoints by cluster ID
 		errs    = map[string]error{}
 		sighted = map[memberKey]string{} // the endpoint at which the member answered
-		mu      sync.Mutex
 		wg      sync.WaitGroup
 		states  = map[memberKey]*memberAnswer{}
 	)
@@ -183,21 +183,11 @@ func (a *Cluster) surveyOnce(outer context.Context) surveyed {
 		}
 		for _, m := range ListedFrom(s.response.Members) {
 			at := memberKey{id, m.ID}
-			mu.Lock()
-			begun := states[at] != nil
-			if !begun {
-				states[at] = &memberAnswer{}
-			}
-			mu.Unlock()
-			if begun {
-				continue
-			}
-			wg.Go(func() {
-				f := a.askMember(ctx, m, id)
-				mu.Lock()
-				defer mu.Unlock()
+			if states[at] == nil {
+				f := &memberAnswer{} // read only after the wait
 				states[at] = f
-			})
+				wg.Go(func() { *f = *a.askMember(ctx, m, id) })
+			}
 		}
 	}
 	wg.Wait()
@@ -352,10 +342,7 @@ var alarmPattern = lazyregexp.New(`^(?:memberID:\s*(\d+)\s+)?alarm:\s*(\w+)`)
 // so it counts only if no member serves.
 func collectAlarms(states map[string]*memberAnswer) []world.Alarm {
 	serves := func(f *memberAnswer) bool { return f != nil && f.status != nil && f.why == "" }
-	anyServes := false
-	for _, f := range states {
-		anyServes = anyServes || serves(f)
-	}
+	anyServes := slices.ContainsFunc(slices.Collect(maps.Values(states)), serves)
 	var alarms []world.Alarm
 	for _, f := range states {
 		if f == nil || f.status == nil || anyServes && !serves(f) {
@@ -410,9 +397,7 @@ func fillMembers(c *world.Cluster, states map[string]*memberAnswer) {
 		if f.status.Leader != 0 {
 			m.Leader = memberlist.HexID(f.status.Leader)
 		}
-		if m.Applied == 0 { // etcd before 3.4 gives the applied index as the only one
-			m.Applied = f.status.RaftIndex
-		}
+		m.Applied = cmp.Or(m.Applied, f.status.RaftIndex) // etcd before 3.4 gives the applied index as the only one
 		if index > m.Applied {
 			m.Lag = index - m.Applied
 		}

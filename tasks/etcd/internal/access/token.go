@@ -200,11 +200,7 @@ func asksMemberItself(method string, req any) bool {
 
 // isServerAnswer reports whether err is a server's answer, not a missing one.
 func isServerAnswer(err error) bool {
-	switch status.Code(err) {
-	case codes.OK, codes.Unavailable, codes.DeadlineExceeded, codes.Canceled:
-		return false
-	}
-	return true
+	return !slices.Contains([]codes.Code{codes.OK, codes.Unavailable, codes.DeadlineExceeded, codes.Canceled}, status.Code(err))
 }
 
 func WithToken(ctx context.Context, token string) context.Context {
@@ -216,11 +212,7 @@ func WithToken(ctx context.Context, token string) context.Context {
 
 // isTokenRejected reports whether etcd refused an invalid or missing token.
 func isTokenRejected(err error) bool {
-	switch rpctypes.Error(err) {
-	case rpctypes.ErrInvalidAuthToken, rpctypes.ErrAuthOldRevision, rpctypes.ErrUserEmpty:
-		return true
-	}
-	return false
+	return slices.Contains([]error{rpctypes.ErrInvalidAuthToken, rpctypes.ErrAuthOldRevision, rpctypes.ErrUserEmpty}, rpctypes.Error(err))
 }
 
 // obtainToken returns a token other than not: the shared one or, after a login, a new
@@ -259,13 +251,10 @@ func (a *Cluster) logIn(ctx context.Context, cc *grpc.ClientConn) (token string,
 
 func (a *Cluster) authenticate(ctx context.Context, cc *grpc.ClientConn) (string, error) {
 	resp, err := pb.NewAuthClient(cc).Authenticate(ctx, &pb.AuthenticateRequest{Name: a.Look.Cluster.Auth.Username, Password: a.Password})
-	switch {
-	case rpctypes.Error(err) == rpctypes.ErrAuthNotEnabled:
+	if rpctypes.Error(err) == rpctypes.ErrAuthNotEnabled {
 		return "", nil
-	case err != nil:
-		return "", err
 	}
-	return resp.Token, nil
+	return resp.GetToken(), err
 }
 
 // tokenFromVoter logs in at an endpoint other than the learner's. It returns err, the
@@ -276,17 +265,16 @@ func (a *Cluster) tokenFromVoter(ctx context.Context, learner *grpc.ClientConn, 
 		if openErr != nil {
 			continue
 		}
-		var token string
-		var loginErr error
-		other := c.ActiveConnection() != learner
-		if other {
-			token, loginErr = a.authenticate(c.RequestCtx, c.ActiveConnection())
+		if c.ActiveConnection() == learner {
+			c.Release()
+			continue
 		}
+		token, loginErr := a.authenticate(c.RequestCtx, c.ActiveConnection())
 		c.Release()
-		if other && loginErr == nil {
+		if loginErr == nil {
 			return token, nil
 		}
-		if other && rpctypes.ErrorDesc(loginErr) != learnerRefusal {
+		if rpctypes.ErrorDesc(loginErr) != learnerRefusal {
 			err = loginErr
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 func SwitchType() *engine.Type {
@@ -41,7 +42,7 @@ func SwitchType() *engine.Type {
 		},
 		Check:   func(a authArgs) error { return a.CheckAPI() },
 		Observe: observeAuth, Report: func(_ authArgs, s authState) authResults { return s.Results },
-		Plan: planAuth, Precheck: precheckAuth, Apply: applyAuth, Settle: settleAuth, Verify: connect.Verify(access.For, verifyAuth),
+		Plan: planAuth, Precheck: precheckAuth, Apply: connect.Apply(access.For, applyAuth), Settle: settleAuth, Verify: connect.Verify(access.For, verifyAuth),
 		Advance: func(_, _ string, _ authArgs, r authResults, w *world.World) { w.Authenticates = r.Enabled },
 	})
 }
@@ -203,14 +204,10 @@ func precheckAuth(ctx context.Context, l engine.Look, a authArgs, w *world.World
 	return judgeLogin(ctx, l, w.Cluster).Err()
 }
 
-func applyAuth(ctx context.Context, h engine.Hands, a authArgs, s authState) (authResults, error) {
+func applyAuth(ctx context.Context, h engine.Hands, acc *access.Cluster, a authArgs, s authState) (authResults, error) {
 	r := s.Results
 	if a.Enabled == nil || *a.Enabled == r.Enabled {
 		return r, nil
-	}
-	acc, err := access.New(h.Look, a.Reach)
-	if err != nil {
-		return r, engine.Definite(err)
 	}
 	r.Enabled, r.Changed = *a.Enabled, true
 	defer access.ForgetLogin(h.Look)
@@ -248,11 +245,8 @@ func applyAuth(ctx context.Context, h engine.Hands, a authArgs, s authState) (au
 // settleAuth does not wait for a late request to turn authentication on or off: Apply sends the same one.
 func settleAuth(ctx context.Context, l engine.Look, a authArgs, _ authState) (engine.Settlement, authResults, error) {
 	s, err := observeAuth(ctx, l, a)
-	if err != nil || a.Enabled != nil && *a.Enabled != s.Results.Enabled {
-		return engine.Partial, authResults{}, err
-	}
 	s.Results.Changed = true
-	return engine.Done, s.Results, nil
+	return plans.Settlement(a.Enabled == nil || *a.Enabled == s.Results.Enabled, true), s.Results, err
 }
 
 // verifyAuth asks each voter that serves.

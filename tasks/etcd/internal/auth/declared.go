@@ -3,6 +3,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
@@ -65,10 +67,7 @@ func defineDeclared[A declaration[S], S any](spec engine.Spec[A, S, declaredResu
 	spec.Observe, spec.Apply = connect.Observe(access.For, observeDeclared[A, S]), connect.Apply(access.For, applyDeclared[A, S])
 	spec.Settle = func(ctx context.Context, l engine.Look, a A, _ S) (engine.Settlement, declaredResults, error) {
 		s, err := spec.Observe(ctx, l, a)
-		if err != nil || len(a.edits(s)) > 0 {
-			return engine.Partial, declaredResults{}, err
-		}
-		return engine.Done, declaredResults{true}, nil
+		return plans.Settlement(len(a.edits(s)) == 0, true), declaredResults{true}, err
 	}
 	spec.Verify = func(ctx context.Context, l engine.Look, a A, _ declaredResults) error {
 		return engine.Poll(ctx, connect.MaxPollInterval, func(ctx context.Context) (bool, error) {
@@ -103,9 +102,7 @@ func observeDeclared[A declaration[S], S any](ctx context.Context, acc *access.C
 
 func planDeclared[A declaration[S], S any](p engine.Planning, a A, s S) (engine.Planned, declaredResults) {
 	kind, name := a.subject()
-	if name == "" {
-		name = "(known during the run)"
-	}
+	name = cmp.Or(name, plans.KnownLater)
 	planned := engine.Planned{Needed: true, Action: engine.Action{Do: "set etcd's " + kind, Whom: name}}
 	if a.isAbsent() {
 		planned.Action.Do = "delete etcd's " + kind

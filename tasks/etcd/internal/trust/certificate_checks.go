@@ -8,14 +8,15 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 	"github.com/etcdplay/etcdplay/tasks/internal/startfile"
 )
@@ -118,14 +119,13 @@ func (x *certificateChecker) readFiles(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if x.clock, x.found.Skew = host.Clock, host.Clock.Skew; x.found.Skew.Abs() > x.args.maxSkew() {
+	if x.clock, x.found.Skew = host.Clock, host.Clock.Skew; x.found.Skew.Abs() > ptr.Duration(x.args.MaxSkew, 10*time.Second) {
 		x.found.addProblem("%s; correct the wrong one", x.clock)
 	}
 	if !host.TriedUser && user != "" && user != "root" {
 		x.found.addWarning("not checked whether user %s can read the files, because that needs root", user)
 	}
-	rights := lists.Map(x.files, func(f *pki.File) *conn.Glance { return &conn.Glance{What: conn.Stat, Path: f.Path} })
-	conn.LookAt(ctx, x.Host, rights...)
+	rights := pathstate.StatAll(ctx, x.Host, lists.Map(x.files, func(f *pki.File) string { return f.Path })...)
 	for i, f := range x.files {
 		switch info := rights[i].Info; {
 		case f.Unreadable:
@@ -161,7 +161,7 @@ func (x *certificateChecker) checkPair(side startfile.Side) bool {
 
 // judge adds the clocks and valid_for to the demand.
 func (x *certificateChecker) judge(f *pki.File, d pki.Demand) {
-	d.Clock, d.Life = x.clock, x.args.validFor()
+	d.Clock, d.Life = x.clock, ptr.Duration(x.args.ValidFor, 24*time.Hour)
 	problems := d.Explain(f.Path, f.Chain)
 	if x.found.Problems = lists.AppendNew(x.found.Problems, problems...); problems == nil {
 		x.found.Warnings = lists.AppendNew(x.found.Warnings, pki.Demand{Life: expiryWarning}.Explain(f.Path, f.Chain)...)

@@ -10,7 +10,6 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
-	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 
 func Type() *engine.Type {
@@ -54,9 +53,6 @@ type CertificatesArgs struct {
 	Alone    bool             `play:"alone" default:"false" doc:"The member has no peers, so etcd only has to load its files for them."`
 	MaxSkew  *string          `play:"max_skew,duration" default:"10s" doc:"The largest allowed difference between the clocks of the host and of this machine."`
 }
-
-func (a CertificatesArgs) validFor() time.Duration { return ptr.Duration(a.ValidFor, 24*time.Hour) }
-func (a CertificatesArgs) maxSkew() time.Duration  { return ptr.Duration(a.MaxSkew, 10*time.Second) }
 
 // CertificatesResults is the results of etcd_certificates.
 type CertificatesResults struct {
