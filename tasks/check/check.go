@@ -1,7 +1,7 @@
-// Package check says whether a cluster is well, and what to do if it is not. It reads
-// the facts of all members at once, and judges them. It changes nothing, and does not
-// know how a report is shown. Begin reading at Run for the facts, and at Judge for the
-// findings. For a broken cluster, classify puts the facts into the model of package recovery,
+// Package check says whether a cluster is well, and what to do if it is not. It observes
+// all members at once, and judges them. It changes nothing, and does not
+// know how a report is shown. Begin reading at Run for the observations, and at Judge for the
+// findings. For a broken cluster, classify puts the observations into the model of package recovery,
 // which chooses the steps. judgeDown words them for one member, and judgeOutage for all.
 package check
 
@@ -71,7 +71,7 @@ type Report struct {
 // MemberFacts is what a member says of itself, beside its state in the survey.
 type MemberFacts = etcd.MemberFacts
 
-// Options says what else to look at.
+// Options says what else to observe.
 type Options struct {
 	Hash bool // compare the data of all voters; this reads the whole key space of each
 	// Hosts is the hosts of the inventory, which are read too. Without any, only etcd is
@@ -94,7 +94,7 @@ type Options struct {
 	HasHooks bool
 	// ReadTimers returns the timers that run playbooks on the cluster. It may be nil.
 	ReadTimers func(context.Context) []TimerFacts
-	// Remembered is for the first look at Hosts instead of Look.At. Its hosts may answer with what the
+	// Remembered is for the first observation of Hosts instead of Look.At. Its hosts may answer with what the
 	// command has read a moment ago. It may be nil.
 	Remembered func(ctx context.Context, host string) (conn.Reader, error)
 	// Recent lets the checks of many clusters share one reading of the state folder. It may be nil.
@@ -125,43 +125,43 @@ func (n Naming) InitCommand() string {
 // Run reads the state of the cluster at these endpoints and judges it. The error is only
 // for credentials of this machine that cannot be read; a cluster that does not answer has
 // a report, whose Cluster is not Known.
-func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (Report, error) {
+func Run(ctx context.Context, l engine.Look, endpoints []string, o Options) (Report, error) {
 	start := time.Now()
 	var hosts []HostFacts
 	var backups []backup.Contents
 	var reading sync.WaitGroup
-	first := look
+	first := l
 	if o.Remembered != nil {
 		first.At = o.Remembered
 	}
 	reading.Go(func() { hosts = readHosts(ctx, first, o.Hosts) })
 	if o.Backups != nil {
-		reading.Go(func() { backups = o.Backups.read(ctx, look) })
+		reading.Go(func() { backups = o.Backups.read(ctx, l) })
 	}
 	var timers []TimerFacts
 	if o.ReadTimers != nil {
 		reading.Go(func() { timers = o.ReadTimers(ctx) })
 	}
 	var onHosts map[string]clientcert.Found
-	if from := clientcert.Of(look); from != nil {
+	if from := clientcert.Of(l); from != nil {
 		reading.Go(func() { onHosts = from.ReadAll(ctx) })
 	}
-	findStrays := seekStrays(ctx, look, o.SpareHosts)
-	examined, err := etcd.Examine(ctx, look, endpoints, o.Hash)
+	findStrays := seekStrays(ctx, l, o.SpareHosts)
+	examined, err := etcd.Examine(ctx, l, endpoints, o.Hash)
 	reading.Wait()
 	strays := findStrays(examined.Cluster)
 	if err != nil {
 		return Report{}, err
 	}
-	if near, ok := findDetours(look, examined.Cluster, hosts); ok {
+	if near, ok := findDetours(l, examined.Cluster, hosts); ok {
 		if examined, err = etcd.Examine(ctx, near, endpoints, o.Hash); err != nil {
 			return Report{}, err
 		}
 	}
 	var move Move
 	if c := examined.Cluster; !c.Known && !c.Refused && c.ID == "" {
-		move = findMove(look.Cluster, o.SpareHosts, strays, readRuns(look, hosts, nil, o.Recent))
-		if there, ok := move.examine(ctx, look, o); ok {
+		move = findMove(l.Cluster, o.SpareHosts, strays, readRuns(l, hosts, nil, o.Recent))
+		if there, ok := move.examine(ctx, l, o); ok {
 			examined = there
 		}
 	}
@@ -171,9 +171,9 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 	}
 	var lostSpares []string
 	if len(examined.Cluster.Members) == 2 || slices.ContainsFunc(hosts, func(h HostFacts) bool { return h.Why != "" }) {
-		reading.Go(func() { lostSpares = findLostSpares(ctx, look, o.SpareHosts) })
+		reading.Go(func() { lostSpares = findLostSpares(ctx, l, o.SpareHosts) })
 	}
-	early := &judge{id: examined.Cluster.ID, Facts: Facts{Examination: examined, Client: look.Cluster, Backups: backups, Now: start}}
+	early := &judge{id: examined.Cluster.ID, Facts: Facts{Examination: examined, Client: l.Cluster, Backups: backups, Now: start}}
 	early.members = examined.Cluster.Members
 	served := early.classify()
 	doubted := early.hasOtherBackup() || slices.ContainsFunc(served.Machines, served.IsAhead)
@@ -181,27 +181,27 @@ func Run(ctx context.Context, look engine.Look, endpoints []string, o Options) (
 		m := examined.Cluster.OnHost(hosts[i].Host)
 		hosts[i].details().isApart = m != nil && len(early.apartFrom(*m)) > 0
 	}
-	gatherEvidence(ctx, look, examined.Cluster, hosts, doubted, o)
+	observeSuspects(ctx, l, examined.Cluster, hosts, doubted, o)
 	breakTie(examined, hosts, func(m world.Member, revision int64) (uint32, error) {
-		return etcd.SumKeys(ctx, look, m.Endpoint, revision)
+		return etcd.SumKeys(ctx, l, m.Endpoint, revision)
 	})
 	reading.Wait()
-	until, err := etcd.ClientCertificateUntil(look.Cluster.TLS)
+	until, err := etcd.ClientCertificateUntil(l.Cluster.TLS)
 	if err != nil {
 		return Report{}, err
 	}
 	if onHosts != nil {
 		until = noteClientCertificates(hosts, onHosts)
 	}
-	compareCertificates(hosts, o.Hosts, examined, look.Cluster.TLS, start)
+	compareCertificates(hosts, o.Hosts, examined, l.Cluster.TLS, start)
 	var left []runs.LeftHooks
-	if o.HasHooks && look.StateDir != "" && o.Recent.mayHave(look.Cluster.Name) {
-		left = runs.ListLeftHooks(look.StateDir, look.Cluster.Name)
+	if o.HasHooks && l.StateDir != "" && o.Recent.mayHave(l.Cluster.Name) {
+		left = runs.ListLeftHooks(l.StateDir, l.Cluster.Name)
 	}
 	r := Judge(Facts{
-		Examination: examined, Endpoints: endpoints, Client: look.Cluster, ClientUntil: until,
+		Examination: examined, Endpoints: endpoints, Client: l.Cluster, ClientUntil: until,
 		InventoryHosts: o.Hosts, Hosts: hosts, Strays: strays, Move: move, Backups: backups, Naming: o.Naming, Now: start,
-		Runs: readRuns(look, hosts, working, o.Recent), LeftHooks: left, Rejoining: o.Rejoining, LostSpares: lostSpares, Timers: timers,
+		Runs: readRuns(l, hosts, working, o.Recent), LeftHooks: left, Rejoining: o.Rejoining, LostSpares: lostSpares, Timers: timers,
 		RenewalVars: o.RenewalVars,
 	})
 	r.Took = time.Since(start)

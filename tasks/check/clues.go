@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
@@ -79,7 +80,7 @@ func mayDial(ctx context.Context, r conn.Reader, own []string) (may bool) {
 func (j *judge) listGoodSetups(of *HostFacts) (good []probe.Setup, where string) {
 	var active []probe.Setup
 	for _, m := range j.members {
-		switch h := j.hostFacts(m.Host); {
+		switch h := j.observedHost(m.Host); {
 		case h == nil || h.Host == of.Host || h.details().setup == nil:
 		case m.Health == world.Healthy:
 			good = append(good, h.details().setup)
@@ -97,7 +98,7 @@ func (j *judge) listGoodSetups(of *HostFacts) (good []probe.Setup, where string)
 func (j *judge) listClues(members ...world.Member) (clues []string) {
 	hosts := map[string][]string{} // by clue
 	for _, m := range members {
-		h := j.hostFacts(m.Host)
+		h := j.observedHost(m.Host)
 		if h == nil || h.HeldBy != "" || h.Masked != "" || j.isExplained(m, h) {
 			continue
 		}
@@ -106,7 +107,7 @@ func (j *judge) listClues(members ...world.Member) (clues []string) {
 			clues, hosts[clue] = lists.AppendNew(clues, clue), append(hosts[clue], h.Host)
 		}
 	}
-	return lists.Map(clues, func(clue string) string { return "On " + list(hosts[clue]) + ", " + clue + "." })
+	return lists.Map(clues, func(clue string) string { return "On " + prose.List(hosts[clue]) + ", " + clue + "." })
 }
 
 // isExplained reports whether the cause is known. What is wrong with the settings or the program may be the effect

@@ -34,7 +34,7 @@ func (j *judge) findObstacle(h *HostFacts) *obstacle {
 	if h == nil || h.Manager != "" {
 		return nil
 	}
-	e := h.evidence()
+	e := h.observation()
 	switch {
 	case h.Why != "" && j.connectionOf(h.Host).Kind == "none":
 		return &obstacle{need: NeedHost, cure: "Look whether its host and etcd run. With a connection in the inventory, the check looks for the cause there."}
@@ -88,7 +88,7 @@ func (j *judge) findObstacle(h *HostFacts) *obstacle {
 
 // whyWrongRelease says why the etcd that the host would start does not fit the cluster; "" if it does.
 func (j *judge) whyWrongRelease(h *HostFacts) string {
-	version, c := h.evidence().Version, j.Cluster
+	version, c := h.observation().Version, j.Cluster
 	if version == "" || h.runs() && c.OnHost(h.Host) != nil && c.OnHost(h.Host).Version != "" {
 		return ""
 	}
@@ -133,8 +133,8 @@ func (h *HostFacts) suspectNeed() Need {
 
 // whyUnusable says why the data on its host cannot be that of the member; "" if nothing speaks against it.
 func (j *judge) whyUnusable(m world.Member) string {
-	h := j.hostFacts(m.Host)
-	d := h.evidence().Data
+	h := j.observedHost(m.Host)
+	d := h.observation().Data
 	switch {
 	case m.Foreign != "":
 		return "it runs on the data of another cluster, " + m.Foreign
@@ -170,16 +170,16 @@ const refusedData = "its data is damaged or out of date"
 // mayBeMended reports whether that end may have been on other data, as before a disk was mounted. Only the leader
 // knows that a log has lost entries. etcd then says where its log ends, which shows whether it is still the same.
 func (j *judge) mayBeMended(m world.Member) bool {
-	h := j.hostFacts(m.Host)
-	d := h.evidence().Data
+	h := j.observedHost(m.Host)
+	d := h.observation().Data
 	return d != nil && j.whyUnusable(m) == refusedData && !strings.Contains(h.Failure, fmt.Sprintf("lastIndex(%d)", d.Index))
 }
 
 // findCutHosts returns the hosts on which etcd runs, and to which the host gets no connection.
 func (j *judge) findCutHosts(h *HostFacts) (cut []string) {
-	for _, name := range h.evidence().Unreached {
-		other, m := j.hostFacts(name), j.memberOn(name)
-		if other != nil && m != nil && !j.hasMoved(*m) && (m.Health == world.Healthy || other.runs() && other.evidence().Listening != "") {
+	for _, name := range h.observation().Unreached {
+		other, m := j.observedHost(name), j.memberOn(name)
+		if other != nil && m != nil && !j.hasMoved(*m) && (m.Health == world.Healthy || other.runs() && other.observation().Listening != "") {
 			cut = append(cut, name)
 		}
 	}
@@ -188,7 +188,7 @@ func (j *judge) findCutHosts(h *HostFacts) (cut []string) {
 
 // describeDown says why a member does not serve, as far as it and its host show.
 func (j *judge) describeDown(m world.Member) string {
-	h := j.hostFacts(m.Host)
+	h := j.observedHost(m.Host)
 	why := m.Why
 	switch {
 	case h == nil || m.Version != "" || h.describe() == "":
@@ -207,7 +207,7 @@ func (j *judge) describeDown(m world.Member) string {
 	if o := j.findObstacle(h); o != nil {
 		found = o.why
 	} else if found == "" {
-		found = h.evidence().Unowned
+		found = h.observation().Unowned
 	}
 	if found != "" && !strings.Contains(why, found) {
 		why += "; " + found
@@ -218,7 +218,7 @@ func (j *judge) describeDown(m world.Member) string {
 // canFillLog reports whether the data lacks nothing but the end of its log, and a voter can send that.
 func (j *judge) canFillLog(d *snapshot.Holdings) bool {
 	return d.LogTrails && (d.Whole || d.Locked) && slices.ContainsFunc(j.members, func(m world.Member) bool {
-		other := j.hostFacts(m.Host).evidence().Data
+		other := j.observedHost(m.Host).observation().Data
 		switch {
 		case m.Learner:
 			return false

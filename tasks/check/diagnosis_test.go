@@ -26,7 +26,7 @@ func withData(n int) Facts {
 	return f
 }
 
-// examine gives the host the evidence of whole data, and returns that data.
+// examine gives the host the observation of whole data, and returns that data.
 func (f *Facts) examine(i int) *snapshot.Holdings {
 	d := &snapshot.Holdings{
 		Exists: true, LogReadable: true, Whole: true, Member: fmt.Sprint(i + 1), Cluster: "c1", Index: 100, Commit: 100, Applied: 100, Revision: 50,

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/go-version"
 
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
@@ -26,7 +27,7 @@ func (j *judge) addDoubts(s recovery.State) {
 		j.doubts[h.Host] = cmp.Or(j.findDoubt(&j.Hosts[i], wentBack || slices.Contains(empty, h.Host) && isOdd), j.findOldProgram(s, &h))
 	}
 	for _, m := range s.Machines {
-		h := j.hostFacts(m.Member.Host)
+		h := j.observedHost(m.Member.Host)
 		m.Doubted = j.doubts[m.Member.Host] != nil || h != nil && h.leftData
 		if host := j.findSuccessor(m.Member); host != "" {
 			next := findMachine(s, world.Member{Host: host})
@@ -56,12 +57,12 @@ func (j *judge) findDoubt(h *HostFacts, isOdd bool) *obstacle {
 		}
 	case len(logs) > 0:
 		return &obstacle{
-			need: NeedSettings, why: fmt.Sprintf("etcd looks for its log in %s, but there is one in %s", d.logDir, list(logs)),
+			need: NeedSettings, why: fmt.Sprintf("etcd looks for its log in %s, but there is one in %s", d.logDir, prose.List(logs)),
 			cure: "If that is the member's data, stop etcd there. Then correct data-dir, wal-dir and the mounts, or move it back.",
 		}
 	case len(d.strayLogs) > 0:
 		return &obstacle{
-			need: NeedDisk, why: "etcd takes " + list(d.strayLogs) + " for a part of its log, but has not written that",
+			need: NeedDisk, why: "etcd takes " + prose.List(d.strayLogs) + " for a part of its log, but has not written that",
 			cure: "Move it out of that folder.",
 		}
 	case isOdd && len(d.idleDisks) > 0:
@@ -70,7 +71,7 @@ func (j *judge) findDoubt(h *HostFacts, isOdd bool) *obstacle {
 		return &obstacle{need: NeedSettings, why: "no new member would start: " + d.failedTrial, cure: "Correct the unit first."}
 	case d.mayDial && slices.ContainsFunc(j.findCutHosts(h), func(host string) bool { return j.hasQuorum() && j.memberOn(host).ID == j.Cluster.Leader }):
 		return &obstacle{
-			need: NeedNetwork, why: "a new member would get no connection to the peer URLs of " + list(j.findCutHosts(h)),
+			need: NeedNetwork, why: "a new member would get no connection to the peer URLs of " + prose.List(j.findCutHosts(h)),
 			cure: "Look at the network and the firewalls between them.",
 		}
 	case d.brokenCommand != "":
@@ -107,12 +108,12 @@ func (j *judge) listUntried(h *HostFacts) []string {
 // findOldProgram is findDoubt for a host whose etcd would refuse the data that a new cluster has to be made of. Data
 // has a storage version from etcd 3.6 on.
 func (j *judge) findOldProgram(s recovery.State, h *HostFacts) *obstacle {
-	program, stored, revision := h.evidence().Version, "", int64(-1)
+	program, stored, revision := h.observation().Version, "", int64(-1)
 	if h.Next != nil {
 		program = cmp.Or(program, h.Next.Version)
 	}
 	for _, m := range s.Machines {
-		switch o := j.hostFacts(m.Member.Host).outline(); {
+		switch o := j.observedHost(m.Member.Host).outline(); {
 		case !m.Copy.Readable || m.Copy.Revision <= revision || j.hasQuorum() && !s.IsAhead(m):
 		case m.Role == recovery.Backup:
 			stored, revision = j.findBackup().Version, m.Copy.Revision
@@ -139,7 +140,7 @@ func describeUnmounted(h *HostFacts) *obstacle {
 // listWithoutLog returns the hosts that have no log of a member, or the empty one of a first start.
 func (j *judge) listWithoutLog() (hosts []string) {
 	for _, h := range j.Hosts {
-		if d := h.evidence().Data; h.NoData || d != nil && (d.Member == "" || d.Index == 0) {
+		if d := h.observation().Data; h.NoData || d != nil && (d.Member == "" || d.Index == 0) {
 			hosts = append(hosts, h.Host)
 		}
 	}

@@ -62,7 +62,7 @@ type HostFacts struct {
 	logLacksWrites bool            // see snapshot.Holdings; read only of the leader, and only if there is a reason
 }
 
-// hostDetails are the facts that are lists. They are apart so that HostFacts can be compared.
+// hostDetails are the observations that are lists. They are apart so that HostFacts can be compared.
 type hostDetails struct {
 	probed
 	reach
@@ -134,7 +134,7 @@ func (h *HostFacts) describe() string {
 			text += " (" + strings.TrimRight(h.Failure, ". ") + ")"
 		}
 	}
-	if h.evidence().Frozen {
+	if h.observation().Frozen {
 		text += ", and its process is frozen"
 	}
 	if h.isFull() {
@@ -149,7 +149,7 @@ func (h *HostFacts) describe() string {
 // repeatsProblem reports whether etcd has refused a flag that a known problem of its settings names too.
 func (h *HostFacts) repeatsProblem() bool {
 	flag := namedFlag.FindStringSubmatch(h.Failure)
-	return flag != nil && settingWords.MatchString(h.Failure) && strings.Contains(strings.Join(h.evidence().Settings, " "), flag[1])
+	return flag != nil && settingWords.MatchString(h.Failure) && strings.Contains(strings.Join(h.observation().Settings, " "), flag[1])
 }
 
 var namedFlag = lazyregexp.New(` --?([a-z][a-z0-9-]+)`)
@@ -160,20 +160,20 @@ func (h *HostFacts) isStarting() bool { return h.State == "activating" && !h.Loo
 // noAnswer is why a host could not be read that is switched off, or cut off from the network.
 const noAnswer = "it does not answer"
 
-// hostTimeout limits the look at a host, with the time to log in there.
+// hostTimeout limits the observation of a host, with the time to log in there.
 const hostTimeout = 5 * time.Second
 
 // readHosts reads all hosts at once.
-func readHosts(ctx context.Context, look engine.Look, specs []engine.HostSpec) []HostFacts {
+func readHosts(ctx context.Context, l engine.Look, specs []engine.HostSpec) []HostFacts {
 	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
 	defer cancel()
-	found, ways := make([]HostFacts, len(specs)), newWays(look, specs)
+	found, ways := make([]HostFacts, len(specs)), newWays(l, specs)
 	var all sync.WaitGroup
 	for i, spec := range specs {
 		all.Go(func() {
-			c := look.Cluster.On(spec.Name)
+			c := l.Cluster.On(spec.Name)
 			h := HostFacts{Host: spec.Name, Unit: c.Unit, DataDir: c.DataDir, more: &hostDetails{}}
-			r, seen, err := inspectHost(ctx, look, spec.Name, c)
+			r, seen, err := inspectHost(ctx, l, spec.Name, c)
 			if ways.arrive(i, r, seen); err == nil {
 				var trying sync.WaitGroup
 				trying.Go(func() { h.more.reach = ways.try(ctx, i) })
@@ -199,11 +199,11 @@ func describeUnread(host string, err error) string {
 }
 
 // findLostSpares returns the spares that cannot be read. A machine that was replaced stays in the inventory as one.
-func findLostSpares(ctx context.Context, look engine.Look, spares []engine.HostSpec) []string {
+func findLostSpares(ctx context.Context, l engine.Look, spares []engine.HostSpec) []string {
 	ctx, cancel := context.WithTimeout(ctx, hostTimeout/2)
 	defer cancel()
 	lost := lists.MapParallel(namesOf(spares), func(host string) string {
-		if r, err := openHost(ctx, look, host); err == nil {
+		if r, err := openHost(ctx, l, host); err == nil {
 			if _, err := r.Stat(ctx, "/"); err == nil {
 				return ""
 			}
@@ -213,16 +213,16 @@ func findLostSpares(ctx context.Context, look engine.Look, spares []engine.HostS
 	return lists.Without(lost, "")
 }
 
-func openHost(ctx context.Context, look engine.Look, host string) (conn.Reader, error) {
-	if look.At == nil {
+func openHost(ctx context.Context, l engine.Look, host string) (conn.Reader, error) {
+	if l.At == nil {
 		return nil, errors.New("connections to hosts are not available here")
 	}
-	return look.At(ctx, host)
+	return l.At(ctx, host)
 }
 
 // inspectHost returns what runs on a host and what would start, and a reader that remembers its answers.
-func inspectHost(ctx context.Context, look engine.Look, host string, c engine.Cluster) (conn.Reader, *inspect.Host, error) {
-	r, err := openHost(ctx, look, host)
+func inspectHost(ctx context.Context, l engine.Look, host string, c engine.Cluster) (conn.Reader, *inspect.Host, error) {
+	r, err := openHost(ctx, l, host)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -243,7 +243,7 @@ func inspectHost(ctx context.Context, look engine.Look, host string, c engine.Cl
 	return r, seen, nil
 }
 
-// read makes the facts of what was seen on a host, and reads what else they need in the same round trips.
+// read takes what was seen on a host, and reads the rest of its observation in the same round trips.
 func (h *HostFacts) read(ctx context.Context, r conn.Reader, seen *inspect.Host, c engine.Cluster) error {
 	d, data := h.details(), *seen
 	h.Manager, h.DataDir, h.otherDataDir, d.seen, d.unit = seen.Manager.Name, seen.DataDir, seen.Conflict, &data, seen.Loaded

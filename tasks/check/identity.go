@@ -16,7 +16,7 @@ import (
 func (j *judge) hostsByCluster() map[string][]string {
 	by := map[string][]string{}
 	for _, h := range j.Hosts {
-		if d := h.evidence().Data; d != nil && d.Cluster != "" {
+		if d := h.observation().Data; d != nil && d.Cluster != "" {
 			by[d.Cluster] = append(by[d.Cluster], h.Host)
 		}
 	}
@@ -52,7 +52,7 @@ func (j *judge) findClusterID() string {
 }
 
 // isRestored reports whether this program has restored the data on the host.
-func (h HostFacts) isRestored() bool { return h.evidence().RestoredBy != "" }
+func (h HostFacts) isRestored() bool { return h.observation().RestoredBy != "" }
 
 // findMostHeldID returns the ID of the cluster whose data a majority of the hosts has; "" if there is none.
 func (j *judge) findMostHeldID() string {
@@ -88,7 +88,7 @@ func (j *judge) listMembers() []world.Member {
 		if m := c.OnHost(h.Host); m != nil && h.isIdle() {
 			m.Refused = false // by another program at its address
 		}
-		if d := h.evidence().Data; d != nil && d.Cluster == j.id && c.OnHost(h.Host) == nil {
+		if d := h.observation().Data; d != nil && d.Cluster == j.id && c.OnHost(h.Host) == nil {
 			if m := c.Member(d.Member); m != nil && m.Host == "" {
 				m.Host = h.Host
 			}
@@ -102,7 +102,7 @@ func (j *judge) listStoredMembers() (members []world.Member) {
 	var furthest uint64
 	votes := map[string]bool{} // a database beside a cut log may lack a promotion
 	for _, h := range j.Hosts {
-		o, d := h.outline(), h.evidence().Data
+		o, d := h.outline(), h.observation().Data
 		if o == nil || len(o.Members) == 0 || d.Cluster != j.id {
 			continue
 		}
@@ -133,7 +133,7 @@ func (j *judge) listStoredMembers() (members []world.Member) {
 	// A host with a new address and a damaged log shows its member only by the name.
 	for i, m := range members {
 		for _, h := range j.InventoryHosts {
-			d := j.hostFacts(h.Name).evidence().Data
+			d := j.observedHost(h.Name).observation().Data
 			if m.Host == "" && m.Name == cmp.Or(h.Member.Name, h.Name) && d != nil && d.Member == "" && (&world.Cluster{Members: members}).OnHost(h.Name) == nil {
 				members[i].Host = h.Name
 			}
@@ -163,7 +163,7 @@ func (j *judge) isUnborn(m world.Member) bool {
 		return len(m.ClientURLs) == 0
 	}
 	// Before etcd 3.5, a database has no name of a member that was added later.
-	d := j.hostFacts(m.Host).evidence().Data
+	d := j.observedHost(m.Host).observation().Data
 	return m.Name == "" && (d == nil || d.Member != m.ID)
 }
 

@@ -44,7 +44,7 @@ type Facts struct {
 // inventory reports whether an inventory is in use.
 func (f Facts) inventory() bool { return len(f.InventoryHosts) > 0 }
 
-// Judge finds what is wrong. The same facts always have the same findings, worst first.
+// Judge finds what is wrong. The same observations always have the same findings, worst first.
 func Judge(f Facts) Report {
 	j := &judge{Facts: f}
 	j.id = j.findClusterID()
@@ -93,7 +93,7 @@ func Judge(f Facts) Report {
 	return r
 }
 
-// judge collects the findings on some facts.
+// judge collects the findings on some observations.
 type judge struct {
 	Facts
 	id       string               // see findClusterID
@@ -129,7 +129,7 @@ func (j *judge) names(of []string) string {
 	if len(of) > 1 && len(of) == len(j.Cluster.Members) {
 		return allMembers
 	}
-	return list(of)
+	return prose.List(of)
 }
 
 // verdict is the state of the cluster in one line.
@@ -179,13 +179,13 @@ func (j *judge) verdict(worst Level) string {
 // it, since that takes a quorum: the others may only refuse this program.
 func (j *judge) hasQuorum() bool { return j.Cluster.Budget().Healthy > 0 }
 
-// facts returns the facts of the member with this ID; zero if there are none.
-func (j *judge) facts(id string) etcd.MemberFacts {
+// observedMember returns what the member with this ID says of itself; zero if nothing.
+func (j *judge) observedMember(id string) etcd.MemberFacts {
 	return ptr.Or(lists.Find(j.Members, func(f MemberFacts) bool { return f.ID == id }), MemberFacts{})
 }
 
-// hostFacts returns what is known of a host; nil if nobody looked.
-func (j *judge) hostFacts(host string) *HostFacts {
+// observedHost returns what is known of a host; nil if it was not observed.
+func (j *judge) observedHost(host string) *HostFacts {
 	return lists.Find(j.Hosts, func(h HostFacts) bool { return host != "" && h.Host == host })
 }
 
@@ -195,12 +195,4 @@ func countDoing(n int, noun, verb string) string {
 		verb += "s"
 	}
 	return prose.Count(n, noun) + " " + verb
-}
-
-// list is "a", "a and b", or "a, b and c".
-func list(words []string) string {
-	if n := len(words); n > 1 {
-		return strings.Join(words[:n-1], ", ") + " and " + words[n-1]
-	}
-	return strings.Join(words, "")
 }

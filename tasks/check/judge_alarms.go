@@ -3,6 +3,7 @@ package check
 import (
 	"fmt"
 
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
@@ -23,7 +24,7 @@ func (j *judge) judgeAlarms() {
 	for kind, raised := range by {
 		from := ""
 		if len(raised) > 0 {
-			from = " of " + list(raised)
+			from = " of " + prose.List(raised)
 		}
 		switch kind {
 		case world.NoSpace:

@@ -45,10 +45,10 @@ func (j *judge) judgeBackups() {
 		cure = "Make a backup now."
 	}
 	if len(without) > 0 {
-		causes = append(causes, "There is no good backup of the cluster in "+list(without)+".")
+		causes = append(causes, "There is no good backup of the cluster in "+prose.List(without)+".")
 	}
 	if len(foreign) > 0 {
-		causes = append(causes, fmt.Sprintf("The backups in %s have another cluster ID than %s: they are of another cluster, or from before a restore.", list(foreign), id))
+		causes = append(causes, fmt.Sprintf("The backups in %s have another cluster ID than %s: they are of another cluster, or from before a restore.", prose.List(foreign), id))
 	}
 	if len(causes) > 0 {
 		j.add(Warning, "backup-old", wholeCluster, strings.Join(causes, " "), cure, j.etcdplay("run", "backup")...)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
@@ -93,7 +94,7 @@ func (j *judge) judgeLoadedAuthorities(h HostFacts) {
 	serves := m != nil && m.Health == world.Healthy
 	if len(refused) == 0 && len(unloaded) > 0 && serves && len(h.details().certificateProblems) == 0 {
 		j.add(Warning, "authority-not-loaded", h.Host,
-			fmt.Sprintf("etcd on %s has started before %s changed. It still trusts the former authorities, and only until these expire.", h.Host, list(unloaded)), "Restart it.",
+			fmt.Sprintf("etcd on %s has started before %s changed. It still trusts the former authorities, and only until these expire.", h.Host, prose.List(unloaded)), "Restart it.",
 		).offer(j.upkeep("restart-member", "member="+h.Host))
 	}
 	if len(refused) == 0 || len(h.details().certificateProblems) > 0 {
@@ -104,7 +105,7 @@ func (j *judge) judgeLoadedAuthorities(h HostFacts) {
 		restart = j.startMembers(h.Host)
 	}
 	j.add(Warning, "authority-not-loaded", h.Host,
-		fmt.Sprintf("etcd on %s refuses the certificate of %s. Its file of authorities has the issuer, but etcd reads that only at its start.", h.Host, list(refused)), "Restart it.",
+		fmt.Sprintf("etcd on %s refuses the certificate of %s. Its file of authorities has the issuer, but etcd reads that only at its start.", h.Host, prose.List(refused)), "Restart it.",
 	).offer(restart)
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
@@ -89,7 +90,7 @@ func compareNextStart(h *HostFacts, m world.Member) (found []difference) {
 	set, unclear := seen.Next.Setting("listen-peer-urls")
 	next := inspect.ParseListeners(cmp.Or(set.Value, "http://localhost:2380"))
 	if unclear == "" && seen.Next.ShowsAll() && (!seen.Next.InContainer() || h.pod().File != "") && coversOne(seen.Process.Listeners, m.PeerURLs) && !coversOne(next, m.PeerURLs) {
-		found = append(found, difference{fmt.Sprintf("the member list has the peer URL %s, but after a restart listen-peer-urls would be %s", list(m.PeerURLs), describeSetting(set)), kind})
+		found = append(found, difference{fmt.Sprintf("the member list has the peer URL %s, but after a restart listen-peer-urls would be %s", prose.List(m.PeerURLs), describeSetting(set)), kind})
 	}
 	return found
 }
@@ -124,7 +125,7 @@ func (j *judge) compareURLs(h *HostFacts, m world.Member) (found []difference) {
 	d, seen := h.details(), h.seen()
 	// Some sites let all clients connect on the members' own hosts.
 	isRule := !slices.ContainsFunc(j.Cluster.Members, func(other world.Member) bool {
-		o := j.hostFacts(other.Host)
+		o := j.observedHost(other.Host)
 		return o.seen().Process != nil && !slices.ContainsFunc(other.ClientURLs, o.isDeaf)
 	})
 	for _, url := range slices.Concat(m.ClientURLs, m.PeerURLs) {
@@ -156,13 +157,13 @@ func (j *judge) compareURLs(h *HostFacts, m world.Member) (found []difference) {
 	case spec == nil || len(m.ClientURLs) == 0 || seen.Process == nil:
 	case !slices.ContainsFunc(m.ClientURLs, isRemote) && slices.ContainsFunc(m.PeerURLs, isRemote):
 		found = append(found, difference{
-			fmt.Sprintf("the member list has the client URL %s, which other machines cannot use, and the host has the address %s", list(m.ClientURLs), spec.Address),
+			fmt.Sprintf("the member list has the client URL %s, which other machines cannot use, and the host has the address %s", prose.List(m.ClientURLs), spec.Address),
 			differenceKind{Note, "member-differs", "For clients that ask for the member list, set advertise-client-urls to the address of the host.", ""},
 		})
 	case len(spec.Member.ClientURLs) > 0 && !world.SharesAddress(spec.Member.ClientURLs, m.ClientURLs) && len(seen.Process.Listeners) > 0 &&
 		!seen.Process.Contained && !coversOne(seen.Process.Listeners, spec.Member.ClientURLs) && !j.hasMoved(m):
 		found = append(found, difference{
-			fmt.Sprintf("etcd does not listen at the inventory's client URL %s; the member list has %s", list(spec.Member.ClientURLs), list(m.ClientURLs)),
+			fmt.Sprintf("etcd does not listen at the inventory's client URL %s; the member list has %s", prose.List(spec.Member.ClientURLs), prose.List(m.ClientURLs)),
 			differenceKind{Note, "member-differs", "Correct the inventory, or the settings.", ""},
 		})
 	}

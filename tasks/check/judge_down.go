@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 )
@@ -35,7 +36,7 @@ func (j *judge) judgeDown(m world.Member) {
 		cause += " If one more voter fails, the cluster accepts no writes."
 	}
 	f := j.add(level, code, about, cause, "")
-	if f.Clues = j.listClues(m); j.hostFacts(m.Host) == nil {
+	if f.Clues = j.listClues(m); j.observedHost(m.Host) == nil {
 		j.adviseWithoutHost(f, findMachine(j.state, m))
 	} else {
 		j.adviseOn(f, findMachine(j.state, m))
@@ -45,7 +46,7 @@ func (j *judge) judgeDown(m world.Member) {
 // adviseOn gives a finding the steps for a host in a cluster with a quorum. The cure is the first of them if the
 // program could take it, and else what a person has to do.
 func (j *judge) adviseOn(f *Finding, m *recovery.Machine) {
-	h := j.hostFacts(m.Member.Host)
+	h := j.observedHost(m.Member.Host)
 	steps := j.listSteps(m, recovery.Resume, recovery.Start, recovery.Restart, recovery.Retire, recovery.Replace, recovery.Vacate, recovery.Join, recovery.Rebuild)
 	mayVacate := slices.ContainsFunc(j.listSteps(m, recovery.Vacate), func(s recovery.Step) bool { return s.Refusal.ID == "" })
 	steps = slices.DeleteFunc(steps, func(s recovery.Step) bool { // of the two ways to a new member, one that is refused is named only if both are
@@ -59,7 +60,7 @@ func (j *judge) adviseOn(f *Finding, m *recovery.Machine) {
 		f.require(o.need, h.Host)
 		steps = slices.DeleteFunc(steps, func(s recovery.Step) bool { return s.Doubt != recovery.IsLost })
 	case m.Diverged && m.Host != recovery.Held:
-		f.Cause, f.Cure = f.Cause+" "+j.whyPrecious(h), "Find out which data the clients should have, and copy what is needed of the other."
+		f.Cause, f.Cure = f.Cause+" "+j.whyIrreplaceable(h), "Find out which data the clients should have, and copy what is needed of the other."
 		f.require(NeedData, h.Host)
 		steps = append(steps, j.listSteps(m, recovery.Recover)...)
 	case len(steps) > 0:
@@ -71,7 +72,7 @@ func (j *judge) adviseOn(f *Finding, m *recovery.Machine) {
 	case len(j.apartFrom(m.Member)) > 0: // a restart does not help, and may end its answers
 		f.Cure = "Let it reach the other members first."
 	default:
-		f.Cure = fmt.Sprintf("Its host gets no connection to the peer URLs of %s: look at the network and the firewalls between them.", list(j.findCutHosts(h)))
+		f.Cure = fmt.Sprintf("Its host gets no connection to the peer URLs of %s: look at the network and the firewalls between them.", prose.List(j.findCutHosts(h)))
 		f.require(NeedNetwork, h.Host)
 	}
 	j.offerSteps(f, steps)
@@ -86,9 +87,9 @@ func (j *judge) describeCure(f *Finding, s recovery.Step, h *HostFacts) {
 		switch f.Cure = "Start it again."; {
 		case h.Masked != "":
 			f.Cure = "Somebody has masked it. If the reason for that is gone, start it."
-		case h.evidence().Frozen:
+		case h.observation().Frozen:
 			f.Cure = "Restart it."
-		case h.Failure != "" && h.evidence().Unowned == "":
+		case h.Failure != "" && h.observation().Unowned == "":
 			f.Cure = "Correct what its log names, if that still holds. Then start it again."
 		}
 		f.requireSuspected(h)

@@ -75,7 +75,7 @@ func (j *judge) judgeNearQuota(f etcd.MemberFacts, share int64) {
 	}
 }
 
-// fullest returns the facts of the member whose database is nearest to its quota; zero if
+// fullest returns the observation of the member whose database is nearest to its quota; zero if
 // no quota is known.
 func (j *judge) fullest() (full etcd.MemberFacts) {
 	for _, f := range j.Members {

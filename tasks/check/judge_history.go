@@ -20,9 +20,9 @@ func (j *judge) findProgress() (revision int64, applied uint64) {
 	return revision, applied
 }
 
-// whyPrecious says why the data on a host may have writes that are nowhere else, although the cluster is not
+// whyIrreplaceable says why the data on a host may have writes that are nowhere else, although the cluster is not
 // behind it; "" if nothing suggests that. Only a person can say whether they count.
-func (j *judge) whyPrecious(h *HostFacts) string {
+func (j *judge) whyIrreplaceable(h *HostFacts) string {
 	o := h.outline()
 	revision, _ := j.findProgress()
 	switch {
@@ -40,7 +40,7 @@ func (j *judge) whyPrecious(h *HostFacts) string {
 // isOwnData reports whether the data on a host is of this cluster. Its log has the ID; without a log,
 // the members in its database show it.
 func (j *judge) isOwnData(h *HostFacts) bool {
-	d := h.evidence().Data
+	d := h.observation().Data
 	if d == nil || d.Cluster != "" || d.Outline == nil {
 		return d != nil && (j.id == "" || d.Cluster == j.id)
 	}
@@ -76,7 +76,7 @@ func (j *judge) judgeHistory() {
 // judgeLeaderLog is for a leader that was started on a log that had lost entries, beside a whole database.
 func (j *judge) judgeLeaderLog() {
 	for _, m := range j.members {
-		if h := j.hostFacts(m.Host); h != nil && h.logLacksWrites {
+		if h := j.observedHost(m.Host); h != nil && h.logLacksWrites {
 			j.offerSteps(j.add(Critical, "log-incomplete", h.Host, "The log of the leader, on "+h.Host+", lacks writes that its database has. A member that joins would not get them.",
 				"Make a new cluster of the present data."), j.listSteps(findMachine(j.state, m), recovery.Rebuild))
 		}

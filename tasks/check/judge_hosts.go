@@ -84,7 +84,7 @@ func (j *judge) judgeDisk(h *HostFacts, m *world.Member) {
 	if !h.FreeKnown || m.Health != world.Healthy {
 		return
 	}
-	needs := max(minFree, j.facts(m.ID).InUse)
+	needs := max(minFree, j.observedMember(m.ID).InUse)
 	level := Warning
 	if h.Free < 256<<20 {
 		level = Critical

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
@@ -19,7 +20,7 @@ func (j *judge) judgeMembers() {
 		case j.isUnasked(m): // has a finding of its own
 		case m.Refused:
 			j.judgeRefused(m)
-		case m.Health != world.Healthy && quorum && j.explainsSilence(j.facts(m.ID).Certificates):
+		case m.Health != world.Healthy && quorum && j.explainsSilence(j.observedMember(m.ID).Certificates):
 			// The finding on the certificate says why.
 		case m.Health != world.Healthy && quorum:
 			j.judgeDown(m)
@@ -47,9 +48,9 @@ func (j *judge) judgeMembers() {
 func (j *judge) judgeMoved() {
 	for _, s := range j.listSteps(nil, recovery.Readdress) {
 		causes := lists.Map(membersOf(s.On), func(m world.Member) string {
-			return fmt.Sprintf("The inventory has the peer URL %s for %s, but the member list has %s.", list(j.hostSpec(m.Host).Member.PeerURLs), m.Host, list(m.PeerURLs))
+			return fmt.Sprintf("The inventory has the peer URL %s for %s, but the member list has %s.", prose.List(j.hostSpec(m.Host).Member.PeerURLs), m.Host, prose.List(m.PeerURLs))
 		})
-		f := j.add(Warning, "address-changed", list(hostsOn(s.On)), strings.Join(causes, " "), "If the inventory is right, update the member list (member update) and the settings.")
+		f := j.add(Warning, "address-changed", prose.List(hostsOn(s.On)), strings.Join(causes, " "), "If the inventory is right, update the member list (member update) and the settings.")
 		if j.offerSteps(f, []recovery.Step{s}); s.Doubt == recovery.Mistyped {
 			f.require(NeedSettings, hostsOn(s.On)...).Cure = "The settings on the host do not have that URL either. If it is a typing error, correct the inventory."
 		}
@@ -85,7 +86,7 @@ func (j *judge) judgeInventory() {
 	const noMember = "The inventory lists %s as a member, but the cluster has no member there."
 	var retired []string
 	for _, name := range j.listStrangers() {
-		m, h := findMachine(j.state, world.Member{Host: name}), j.hostFacts(name)
+		m, h := findMachine(j.state, world.Member{Host: name}), j.observedHost(name)
 		if m.Role == recovery.Retired {
 			retired = append(retired, name)
 			continue
@@ -97,15 +98,15 @@ func (j *judge) judgeInventory() {
 			f.Cause, f.Cure = cause+" Its host cannot be read: "+h.Why+".", f.Cure+" If it was removed on purpose, remove it from members in the inventory instead."
 		case m.Host == recovery.Blocked && m.Role == recovery.Missing:
 			f.Cause += " It cannot join: " + j.describeDown(world.Member{Host: name, Why: "etcd does not serve"}) + "."
-		case f.Need == NeedData && j.whyPrecious(h) == "" && j.mayBeRightCluster(h):
+		case f.Need == NeedData && j.whyIrreplaceable(h) == "" && j.mayBeRightCluster(h):
 			f.Cause = cause + fmt.Sprintf(" Its data is that of cluster %s, and the members that answer are of cluster %s.", h.Evidence.Data.Cluster, j.id)
 			f.Cure = "Write the ID of the right cluster into the inventory (id)."
 		}
 	}
-	if cause := fmt.Sprintf(noMember, list(retired)); len(retired) > 0 && j.hasSuccessors() {
-		j.add(Note, "not-a-member", list(retired), cause, "Remove it from members in the inventory: another host has taken its place.")
+	if cause := fmt.Sprintf(noMember, prose.List(retired)); len(retired) > 0 && j.hasSuccessors() {
+		j.add(Note, "not-a-member", prose.List(retired), cause, "Remove it from members in the inventory: another host has taken its place.")
 	} else if len(retired) > 0 {
-		j.add(Note, "not-a-member", list(retired), cause,
+		j.add(Note, "not-a-member", prose.List(retired), cause,
 			"Remove it from members in the inventory, or add it to the cluster.", j.etcdplay("run", "join-member", "--var", "new="+retired[0])...)
 	}
 }
@@ -113,7 +114,7 @@ func (j *judge) judgeInventory() {
 // mayBeRightCluster reports whether the host has data of another cluster, and neither the inventory nor a backup says
 // that the one which serves is meant.
 func (j *judge) mayBeRightCluster(h *HostFacts) bool {
-	d, backup := h.evidence().Data, j.findNewestBackup("")
+	d, backup := h.observation().Data, j.findNewestBackup("")
 	return d != nil && d.Cluster != "" && d.Cluster != j.id && j.pinnedID() == "" && (backup == nil || backup.ClusterID != j.id)
 }
 
@@ -133,13 +134,13 @@ func (j *judge) isRetired(h *HostFacts) bool {
 // judgeRefused is for a member that answers but does not accept this program, or the
 // other way round. If its certificate explains that, the finding on the certificate does.
 func (j *judge) judgeRefused(m world.Member) {
-	if h := j.hostFacts(m.Host); j.explainsRefusal(j.facts(m.ID).Certificates) || h != nil && len(h.details().certificateProblems) > 0 {
+	if h := j.observedHost(m.Host); j.explainsRefusal(j.observedMember(m.ID).Certificates) || h != nil && len(h.details().certificateProblems) > 0 {
 		return
 	}
 	about := j.labelOf(m)
 	f := j.add(Warning, "credentials-refused", about, fmt.Sprintf("It cannot be told whether member %s serves: %s.", about, m.Why),
 		"Correct the certificates or the login, then check again.")
-	if j.hostFacts(m.Host) != nil && j.whyUnusable(m) != "" && j.hasQuorum() { // its users are those of that data
+	if j.observedHost(m.Host) != nil && j.whyUnusable(m) != "" && j.hasQuorum() { // its users are those of that data
 		f.Cause = fmt.Sprintf("Member %s refuses this program, and %s.", about, j.whyUnusable(m))
 		j.adviseOn(f, findMachine(j.state, m))
 	}

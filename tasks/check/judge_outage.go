@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
@@ -38,12 +39,12 @@ func (j *judge) judgeOutage() {
 	case begins(recovery.Resume):
 		j.adviseResume(f, steps[0], obstacles)
 	case begins(recovery.Readdress):
-		f.Cause += fmt.Sprintf(" The inventory has other peer URLs for %s than the member list.", list(moved))
+		f.Cause += fmt.Sprintf(" The inventory has other peer URLs for %s than the member list.", prose.List(moved))
 		f.Cure = "If the inventory is right, give the members their new addresses."
 	case begins(recovery.Start):
 		f.Cure = "Start the members that are down. If they do not come back, their logs say why."
 		for _, host := range hostsOn(v.Starts) {
-			f.requireSuspected(j.hostFacts(host))
+			f.requireSuspected(j.observedHost(host))
 		}
 	case v.Suffice() && len(moved) == 0:
 		j.adviseElection(f, v)
@@ -85,7 +86,7 @@ func (j *judge) describeOutage(v recovery.Voters) (code, cause string) {
 		}
 		states, by[state] = lists.AppendNew(states, state), append(by[state], j.labelOf(m))
 	}
-	down := strings.Join(lists.Map(states, func(state string) string { return list(by[state]) + " (" + state + ")" }), ", ")
+	down := strings.Join(lists.Map(states, func(state string) string { return prose.List(by[state]) + " (" + state + ")" }), ", ")
 	switch {
 	case !j.Cluster.Known && down == "":
 		return "unreachable", engine.Capitalize(j.Cluster.Why) + "."
@@ -141,7 +142,7 @@ func (j *judge) adviseOutageWithoutHosts(f *Finding, v recovery.Voters) {
 
 // adviseResume is for a cluster that a run has stopped, and not started again.
 func (j *judge) adviseResume(f *Finding, s recovery.Step, unread []*HostFacts) {
-	f.Cure = "Continue run " + j.findHolder(j.hostFacts(s.On[0].Member.Host)).ID + ", which has stopped them: it starts the members when their data is right."
+	f.Cure = "Continue run " + j.findHolder(j.observedHost(s.On[0].Member.Host)).ID + ", which has stopped them: it starts the members when their data is right."
 	for _, h := range j.Hosts {
 		f.requireSuspected(&h)
 	}
@@ -154,9 +155,9 @@ func (j *judge) adviseResume(f *Finding, s recovery.Step, unread []*HostFacts) {
 func (j *judge) adviseElection(f *Finding, v recovery.Voters) {
 	var cut, pairs, logs []string
 	for _, m := range v.Running {
-		h := j.hostFacts(m.Member.Host)
+		h := j.observedHost(m.Member.Host)
 		if others := j.findCutHosts(h); len(others) > 0 {
-			cut, pairs = lists.AppendNew(cut, append(others, h.Host)...), append(pairs, "from "+h.Host+" to "+list(others))
+			cut, pairs = lists.AppendNew(cut, append(others, h.Host)...), append(pairs, "from "+h.Host+" to "+prose.List(others))
 		}
 		if h != nil && m.Process != recovery.Waiting {
 			logs = append(logs, j.logOn(h)...)
@@ -189,12 +190,12 @@ func (j *judge) adviseBlocked(f *Finding, v recovery.Voters, obstacles []*HostFa
 			f.Cure += " If none will ever come back, write other hosts into members in the inventory. The next check then says how to restore a backup there."
 		}
 	case len(obstacles) > 0:
-		f.Cure = "Correct first what keeps etcd from serving on " + list(lists.Map(obstacles, func(h *HostFacts) string { return h.Host })) + "."
+		f.Cure = "Correct first what keeps etcd from serving on " + prose.List(lists.Map(obstacles, func(h *HostFacts) string { return h.Host })) + "."
 	case managed >= 0:
 		f.Cure = j.Hosts[managed].Manager + " runs etcd on the hosts. Correct what these logs name; it then starts etcd by itself." + j.adviseManagedRecovery()
 		f.Commands = j.logOn(&j.Hosts[managed])
 	default:
-		f.require(NeedHost).Cure = "Start " + list(lists.Map(membersOf(v.Blocked), j.labelOf)) + " again. Add the hosts to the inventory, so that the check reads them too."
+		f.require(NeedHost).Cure = "Start " + prose.List(lists.Map(membersOf(v.Blocked), j.labelOf)) + " again. Add the hosts to the inventory, so that the check reads them too."
 	}
 }
 

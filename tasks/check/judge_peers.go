@@ -7,13 +7,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // areApart reports whether two members answer, and have no connection to each other.
 func (j *judge) areApart(a, b world.Member) bool {
-	return j.facts(a.ID).IsApart(j.facts(b.ID)) || j.areCutApart(a, b)
+	return j.observedMember(a.ID).IsApart(j.observedMember(b.ID)) || j.areCutApart(a, b)
 }
 
 // apartFrom returns the members to which m has no connection, although they answer.
@@ -59,14 +60,14 @@ func (j *judge) judgePeers() {
 			if j.areApart(a, b) && !j.hasCertificateFault(a) && !j.hasCertificateFault(b) {
 				others, ends = append(others, j.label(b.ID)), append(ends, a, b)
 				for _, way := range [][2]string{{a.Host, b.Host}, {b.Host, a.Host}} {
-					h := j.hostFacts(way[0])
-					cut = cut || h != nil && slices.Contains(slices.Concat(h.evidence().Unreached, h.details().cutOff), way[1])
-					tried = tried && h.evidence().Listening != ""
+					h := j.observedHost(way[0])
+					cut = cut || h != nil && slices.Contains(slices.Concat(h.observation().Unreached, h.details().cutOff), way[1])
+					tried = tried && h.observation().Listening != ""
 				}
 			}
 		}
 		if len(others) > 0 {
-			pairs = append(pairs, j.label(a.ID)+" has no connection to "+list(others))
+			pairs = append(pairs, j.label(a.ID)+" has no connection to "+prose.List(others))
 		}
 	}
 	if len(pairs) == 0 {
@@ -97,16 +98,16 @@ func (j *judge) judgePeers() {
 	} else if tried {
 		need, cure = NeedSettings, "Their hosts do reach %s. Look at the unit, the environment and the log of etcd."
 	}
-	f := j.add(level, "peers-apart", j.names(about), cause, fmt.Sprintf(cure, list(urls))).require(need, hosts...)
+	f := j.add(level, "peers-apart", j.names(about), cause, fmt.Sprintf(cure, prose.List(urls))).require(need, hosts...)
 	f.Clues = j.listClues(lists.Filter(suspects, func(m world.Member) bool { return m.Health == world.Healthy })...) // the others have a finding
 }
 
 // hasCertificateFault reports whether a finding on certificates says why the member refuses others, or is refused.
 func (j *judge) hasCertificateFault(m world.Member) bool {
-	if h := j.hostFacts(m.Host); h != nil && len(h.details().certificateProblems)+len(h.details().certificates.Refuses) > 0 {
+	if h := j.observedHost(m.Host); h != nil && len(h.details().certificateProblems)+len(h.details().certificates.Refuses) > 0 {
 		return true
 	}
-	return j.explainsSilence(j.facts(m.ID).Certificates)
+	return j.explainsSilence(j.observedMember(m.ID).Certificates)
 }
 
 // isUnasked reports whether the member was not reached only because it advertises an address that means
@@ -132,7 +133,7 @@ func (j *judge) judgeUnasked() {
 	if len(members) == 0 {
 		return
 	}
-	about := list(lists.Map(members, func(m world.Member) string { return j.label(m.ID) }))
+	about := prose.List(lists.Map(members, func(m world.Member) string { return j.label(m.ID) }))
 	j.add(Warning, "advertises-localhost", about,
 		fmt.Sprintf("It cannot be told whether %s can serve: the advertised client URL is %s, which other machines cannot use.", about, members[0].ClientURLs[0]),
 		"Give the check the addresses of all members. For clients that ask for the member list, set advertise-client-urls to the address of each host, and restart the members one at a time.",

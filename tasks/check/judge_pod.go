@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/staticpod"
@@ -44,7 +45,7 @@ func (j *judge) judgePods() {
 		h := &j.Hosts[i]
 		if p := h.pod(); len(p.Rivals) > 0 {
 			j.add(Warning, "second-manifest", h.Host,
-				fmt.Sprintf("On %s, kubelet takes %s for a manifest too, of a pod that has one already. It may start the pod from there, also after an edit or a stop.", h.Host, list(p.Rivals)),
+				fmt.Sprintf("On %s, kubelet takes %s for a manifest too, of a pod that has one already. It may start the pod from there, also after an edit or a stop.", h.Host, prose.List(p.Rivals)),
 				"Move it out of the folder. If kubelet uses it now, that restarts the pod, so do it on one node at a time.",
 				j.onHost(h.Host, slices.Concat([]string{"mv", "--backup=numbered"}, p.Rivals, []string{path.Dir(p.Dir) + "/"})...)).require(NeedSettings, h.Host)
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
@@ -50,7 +51,7 @@ func (j *judge) judgeLockedOut() {
 		f.Cure += " If the password is lost, a client certificate with the common name root can set a new one: see docs/how-to/authentication.md."
 	}
 	for _, m := range j.members {
-		h, machine := j.hostFacts(m.Host), findMachine(j.state, m)
+		h, machine := j.observedHost(m.Host), findMachine(j.state, m)
 		if machine.Process != recovery.Stopped {
 			continue
 		}
@@ -91,11 +92,11 @@ func (j *judge) judgeOtherClusters() {
 	cause, by := engine.Capitalize(j.Cluster.Why)+".", j.hostsByCluster()
 	if len(by) > 0 {
 		cause += " " + engine.Capitalize(strings.Join(lists.Map(slices.Sorted(maps.Keys(by)), func(id string) string {
-			return "the data on " + list(by[id]) + " is that of cluster " + id
+			return "the data on " + prose.List(by[id]) + " is that of cluster " + id
 		}), "; ")) + "."
 	}
 	for _, h := range j.Hosts {
-		if run := j.findRun(h.evidence().RestoredBy); run != nil && run.Succeeded && j.pinnedID() != "" && h.outline() != nil && !j.isOwnData(&h) {
+		if run := j.findRun(h.observation().RestoredBy); run != nil && run.Succeeded && j.pinnedID() != "" && h.outline() != nil && !j.isOwnData(&h) {
 			j.add(Critical, "wrong-cluster", wholeCluster, fmt.Sprintf("Run %s has restored the cluster, and the inventory still has the ID from before, %s.", run.ID, j.id),
 				fmt.Sprintf("Write id = %q into the cluster's block, and remove lost hosts from its members.", h.Evidence.Data.Cluster)).require(NeedSettings)
 			return

@@ -49,26 +49,26 @@ func (r *RecentRuns) mayHave(cluster string) bool {
 
 // readRuns returns the runs that are at work on the cluster, the last one if it was interrupted, and those
 // that have masked a unit or restored data.
-func readRuns(look engine.Look, hosts []HostFacts, working *runs.Holder, recent *RecentRuns) (found []RunFacts) {
+func readRuns(l engine.Look, hosts []HostFacts, working *runs.Holder, recent *RecentRuns) (found []RunFacts) {
 	if working != nil {
 		found = append(found, RunFacts{ID: working.RunID, Going: true, By: working.String()})
 	}
-	if look.StateDir == "" {
+	if l.StateDir == "" {
 		return found
 	}
 	if recent == nil {
-		recent = ReadRecentRuns(look.StateDir)
+		recent = ReadRecentRuns(l.StateDir)
 	}
 	ids := slices.Clone(recent.going)
-	if r := recent.interrupted[look.Cluster.Name]; r != nil {
+	if r := recent.interrupted[l.Cluster.Name]; r != nil {
 		ids = append(ids, r.Identity.ID)
 	}
 	for _, h := range hosts {
-		ids = append(ids, h.HeldBy, h.evidence().RestoredBy)
+		ids = append(ids, h.HeldBy, h.observation().RestoredBy)
 	}
 	for _, id := range lists.Without(lists.Union(ids), "") {
-		r, err := runs.OpenRun(look.StateDir, id)
-		if err != nil || r.Apart || r.Cluster != look.Cluster.Name || working != nil && id == working.RunID {
+		r, err := runs.OpenRun(l.StateDir, id)
+		if err != nil || r.Apart || r.Cluster != l.Cluster.Name || working != nil && id == working.RunID {
 			continue
 		}
 		found = append(found, RunFacts{
@@ -88,7 +88,7 @@ func (j *judge) findRun(id string) *RunFacts {
 // To start etcd with data that the run has not finished could split the cluster. A restore that has
 // stopped later, before the inventory got the new ID, counts too.
 func (j *judge) findHolder(h *HostFacts) *RunFacts {
-	if run := j.findRun(h.evidence().RestoredBy); run != nil && (run.Open || run.Going) && !j.Cluster.Known && !j.isOwnData(h) {
+	if run := j.findRun(h.observation().RestoredBy); run != nil && (run.Open || run.Going) && !j.Cluster.Known && !j.isOwnData(h) {
 		return run
 	}
 	if h == nil || h.HeldBy == "" {
@@ -127,7 +127,7 @@ func (j *judge) continueRun(run RunFacts) []Remedy {
 func (j *judge) isOvertaken(run *RunFacts, s recovery.State) bool {
 	return run.Open && j.Client.API != 2 && !j.hasQuorum() && s.SortVoters().AreTooFew() &&
 		slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.Evidence != nil && h.HeldBy == "" }) &&
-		!slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.evidence().RestoredBy == run.ID })
+		!slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.observation().RestoredBy == run.ID })
 }
 
 // judgeRuns names the runs that may explain the other findings, so it comes after them.

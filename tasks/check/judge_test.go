@@ -17,7 +17,7 @@ import (
 
 var now = time.Date(2026, 12, 1, 12, 0, 0, 0, time.UTC)
 
-// healthy is the facts of a healthy cluster of n members, named a, b, c, …, with an
+// healthy is what is observed of a healthy cluster of n members, named a, b, c, …, with an
 // inventory.
 func healthy(n int) Facts {
 	f := Facts{

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
@@ -23,7 +24,7 @@ func isHTTP(url string) bool { return strings.HasPrefix(url, "http:") }
 
 func (j *judge) readTLSProgress() (p tlsProgress) {
 	for _, m := range j.members {
-		name, h := j.labelOf(m), j.hostFacts(m.Host)
+		name, h := j.labelOf(m), j.observedHost(m.Host)
 		if slices.ContainsFunc(m.PeerURLs, isHTTP) {
 			p.plainPeers = append(p.plainPeers, name)
 		}
@@ -68,7 +69,7 @@ func hasEnded(stated, live []string) bool {
 
 // lacksHTTPS reports whether the inventory has http in a peer URL that the member list and the host have with https.
 func (j *judge) lacksHTTPS(m world.Member) bool {
-	spec, h := j.hostSpec(m.Host), j.hostFacts(m.Host)
+	spec, h := j.hostSpec(m.Host), j.observedHost(m.Host)
 	if spec == nil || sharesURL(spec.Member.PeerURLs, m.PeerURLs) {
 		return false
 	}
@@ -95,7 +96,7 @@ func (j *judge) judgeTLS() {
 		j.add(Warning, "tls-unfinished", wholeCluster, "TLS is only partly on. "+strings.Join(causes, " "),
 			"Finish it, and write what the run says into the inventory. What is done already stays."+j.pause()).offer(j.upkeep("enable-tls", p.vars...))
 	case len(p.both) > 0 && len(p.secure) > 0:
-		j.add(Warning, "tls-unfinished", wholeCluster, "Clients with http are served only by "+list(p.both)+".", "End http there too."+j.pause()).offer(closing)
+		j.add(Warning, "tls-unfinished", wholeCluster, "Clients with http are served only by "+prose.List(p.both)+".", "End http there too."+j.pause()).offer(closing)
 	case len(p.reopening) > 0:
 		j.add(Warning, "tls-unfinished", wholeCluster, fmt.Sprintf("The inventory has client URLs with http for %s, which the members have closed. Playbooks would use them.", j.names(p.reopening)),
 			"Write into the inventory what this run says. It restarts no member that has only https.").offer(closing)

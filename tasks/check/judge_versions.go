@@ -45,7 +45,7 @@ func (j *judge) judgeVersions() {
 	if len(running) < 2 {
 		return
 	}
-	which := lists.Map(running, func(release string) string { return release + " on " + list(by[release]) })
+	which := lists.Map(running, func(release string) string { return release + " on " + prose.List(by[release]) })
 	level := Note // patch releases work together
 	if len(minors) > 1 {
 		level = Warning
@@ -66,7 +66,7 @@ func (j *judge) judgeDowngrade(running []string, by map[string][]string) {
 			offer(j.newRemedy(costsNothing, "end-downgrade"))
 	default:
 		to := lowered[len(lowered)-1]
-		j.add(Warning, "downgrade-enabled", wholeCluster, fmt.Sprintf("%s etcd %s already runs on %s.", cause, to, list(by[to])), "Finish it."+j.pause()).
+		j.add(Warning, "downgrade-enabled", wholeCluster, fmt.Sprintf("%s etcd %s already runs on %s.", cause, to, prose.List(by[to])), "Finish it."+j.pause()).
 			offer(j.upkeep("downgrade", "to="+to))
 	}
 }

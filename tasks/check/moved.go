@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
@@ -37,8 +38,8 @@ func findMove(c engine.Cluster, spares []engine.HostSpec, strays []StrayFacts, f
 	return Move{ClusterID: pinned, Hosts: lists.Map(serving, func(s StrayFacts) string { return s.Host })}
 }
 
-// examine looks at the cluster on its new hosts. ok is false if it does not answer there.
-func (m Move) examine(ctx context.Context, look engine.Look, o Options) (e etcd.Examination, ok bool) {
+// examine observes the cluster on its new hosts. ok is false if it does not answer there.
+func (m Move) examine(ctx context.Context, l engine.Look, o Options) (e etcd.Examination, ok bool) {
 	var endpoints []string
 	for _, h := range o.SpareHosts {
 		if slices.Contains(m.Hosts, h.Name) {
@@ -48,8 +49,8 @@ func (m Move) examine(ctx context.Context, look engine.Look, o Options) (e etcd.
 	if len(endpoints) == 0 {
 		return e, false
 	}
-	look.Cluster.ID = m.ClusterID
-	e, err := etcd.Examine(ctx, look, endpoints, o.Hash)
+	l.Cluster.ID = m.ClusterID
+	e, err := etcd.Examine(ctx, l, endpoints, o.Hash)
 	return e, err == nil && e.Cluster.Known
 }
 
@@ -57,7 +58,7 @@ func (m Move) examine(ctx context.Context, look engine.Look, o Options) (e etcd.
 // old ones are empty, and a restore there would make a second cluster.
 func (j *judge) judgeMovedAway() {
 	j.add(Critical, "not-a-member", wholeCluster,
-		fmt.Sprintf("A run has moved the members to %s, and the inventory still lists the old hosts. No member answers on the new ones.", list(j.Move.Hosts)),
+		fmt.Sprintf("A run has moved the members to %s, and the inventory still lists the old hosts. No member answers on the new ones.", prose.List(j.Move.Hosts)),
 		adviseMembers(j.Move.Hosts)+" Then check again.").require(NeedSettings)
 }
 
@@ -85,13 +86,13 @@ func (j *judge) judgeUnlisted() {
 		return
 	}
 	voters := hostsOf(lists.Filter(j.members, func(m world.Member) bool { return m.Host != "" && !m.Learner }))
-	cause := fmt.Sprintf("The cluster has members on %s, which the inventory does not list as members.", list(unlisted))
+	cause := fmt.Sprintf("The cluster has members on %s, which the inventory does not list as members.", prose.List(unlisted))
 	cure := adviseMembers(voters) + " If a move was given up half way, run move-cluster again to finish it."
 	if len(j.Move.Hosts) == 0 {
-		j.add(Note, "not-in-inventory", list(unlisted), cause, cure)
+		j.add(Note, "not-in-inventory", prose.List(unlisted), cause, cure)
 		return
 	}
-	f := j.add(Warning, "not-in-inventory", list(unlisted), cause+" No endpoint of the inventory answers, so playbooks do not find the cluster.", cure)
+	f := j.add(Warning, "not-in-inventory", prose.List(unlisted), cause+" No endpoint of the inventory answers, so playbooks do not find the cluster.", cure)
 	if i := slices.IndexFunc(j.Runs, func(r RunFacts) bool { return r.Open && r.ClusterID == j.Cluster.ID }); i >= 0 {
 		f.Cure = "Continue run " + j.Runs[i].ID + ", which has moved them."
 		f.offer(j.continueRun(j.Runs[i])...)

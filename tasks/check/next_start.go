@@ -27,7 +27,7 @@ func (h *HostFacts) readStart(ctx context.Context, r conn.Reader, start etcdunit
 	// r remembers these answers, and whoever needs them gets their errors.
 	reading.Go(func() { _, _ = start.FindObstacles(ctx, r) })
 	reading.Go(func() { _, _, _ = start.Version(ctx, r, nil) })
-	if next, err := configure.ReadNextStart(ctx, r, start, u.MainPID); err == nil { // else the other facts still count
+	if next, err := configure.ReadNextStart(ctx, r, start, u.MainPID); err == nil { // else the other observations still count
 		h.Next = &next
 	}
 }

@@ -50,9 +50,9 @@ type ways struct {
 	seen    []*inspect.Host
 }
 
-func newWays(look engine.Look, specs []engine.HostSpec) *ways {
+func newWays(l engine.Look, specs []engine.HostSpec) *ways {
 	return &ways{
-		look: look, specs: specs, began: time.Now(), readers: make([]conn.Reader, len(specs)), seen: make([]*inspect.Host, len(specs)),
+		look: l, specs: specs, began: time.Now(), readers: make([]conn.Reader, len(specs)), seen: make([]*inspect.Host, len(specs)),
 		arrived: lists.Map(specs, func(engine.HostSpec) chan struct{} { return make(chan struct{}) }),
 	}
 }
@@ -87,16 +87,16 @@ func (w *ways) try(ctx context.Context, i int) (found reach) {
 	if <-w.arrived[next]; w.readers[next] == nil {
 		return found
 	}
-	from, look, timeout := w.readers[next], w.look, max(reachTimeout, time.Since(w.began))
-	look.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+	from, l, timeout := w.readers[next], w.look, max(reachTimeout, time.Since(w.began))
+	l.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		return from.Dial(ctx, address)
 	}
-	accepts := lists.MapParallel(urls, func(u string) bool { return etcd.Accepts(ctx, look, u) })
+	accepts := lists.MapParallel(urls, func(u string) bool { return etcd.Accepts(ctx, l, u) })
 	mayDial := sync.OnceValue(func() bool { // at its own URLs
 		own := w.specs[next].Member
-		return slices.ContainsFunc(slices.Concat(own.PeerURLs, own.ClientURLs), func(u string) bool { return etcd.Accepts(ctx, look, u) })
+		return slices.ContainsFunc(slices.Concat(own.PeerURLs, own.ClientURLs), func(u string) bool { return etcd.Accepts(ctx, l, u) })
 	})
 	for k, u := range urls {
 		if accepts[k] {
@@ -144,9 +144,9 @@ func dialMembers(ctx context.Context, r conn.Reader, hosts []engine.HostSpec, ti
 	return listening, unreached
 }
 
-// findDetours returns a look that asks members where their etcd listens, if they have not answered and it does not
+// findDetours returns an engine.Look that asks members where their etcd listens, if they have not answered and it does not
 // listen at their client URLs. Such a member votes, and is not down. ok is false if there is none.
-func findDetours(look engine.Look, c world.Cluster, hosts []HostFacts) (_ engine.Look, ok bool) {
+func findDetours(l engine.Look, c world.Cluster, hosts []HostFacts) (_ engine.Look, ok bool) {
 	type detour struct{ host, address string }
 	detours := map[string]detour{}
 	for i := range hosts {
@@ -163,20 +163,20 @@ func findDetours(look engine.Look, c world.Cluster, hosts []HostFacts) (_ engine
 			}
 		}
 	}
-	dial := look.Dial
-	look.Kept, look.Dial = nil, func(ctx context.Context, address string) (net.Conn, error) {
+	dial := l.Dial
+	l.Kept, l.Dial = nil, func(ctx context.Context, address string) (net.Conn, error) {
 		if to, ok := detours[address]; ok {
-			return look.DialFrom(ctx, to.host, to.address)
+			return l.DialFrom(ctx, to.host, to.address)
 		}
 		return dial(ctx, address)
 	}
-	return look, len(detours) > 0 && look.DialFrom != nil
+	return l, len(detours) > 0 && l.DialFrom != nil
 }
 
 // areCutApart reports whether two members answer, and neither host gets a connection to the other.
 func (j *judge) areCutApart(a, b world.Member) bool {
 	misses := func(from, to world.Member) bool {
-		h := j.hostFacts(from.Host)
+		h := j.observedHost(from.Host)
 		return from.Version != "" && h != nil && slices.Contains(h.details().cutOff, to.Host)
 	}
 	return misses(a, b) && misses(b, a)

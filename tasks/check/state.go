@@ -9,7 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 )
 
-// classify puts the facts into the terms of package recovery. The hosts come in the order of the inventory.
+// classify puts the observations into the terms of package recovery. The hosts come in the order of the inventory.
 func (j *judge) classify() recovery.State {
 	s := recovery.State{Cluster: j.Cluster}
 	for _, h := range j.InventoryHosts {
@@ -31,7 +31,7 @@ func (j *judge) classify() recovery.State {
 		}
 	}
 	for _, m := range s.Machines {
-		if m.Host == recovery.Held && j.isOvertaken(j.findHolder(j.hostFacts(m.Member.Host)), s) {
+		if m.Host == recovery.Held && j.isOvertaken(j.findHolder(j.observedHost(m.Member.Host)), s) {
 			m.Host = recovery.Usable
 		}
 	}
@@ -59,7 +59,7 @@ func (j *judge) findBackup() *backup.Backup {
 
 // classifyHost sets what does not depend on membership.
 func (j *judge) classifyHost(member world.Member) *recovery.Machine {
-	m, h := &recovery.Machine{Member: member, Host: recovery.Usable}, j.hostFacts(member.Host)
+	m, h := &recovery.Machine{Member: member, Host: recovery.Usable}, j.observedHost(member.Host)
 	switch {
 	case h == nil:
 		m.Host = recovery.Absent
@@ -72,15 +72,15 @@ func (j *judge) classifyHost(member world.Member) *recovery.Machine {
 	case j.findHolder(h) != nil:
 		m.Host = recovery.Held
 	}
-	if h.runs() && !h.evidence().Frozen {
+	if h.runs() && !h.observation().Frozen {
 		m.Process = recovery.Silent
 	} else if h.Manager == "" {
 		m.Process = recovery.Stopped
 	}
 	m.Fails = h.Failure != "" || h.Loops || h.details().history.Result != ""
-	m.Diverged = j.hasQuorum() && member.Health != world.Healthy && j.whyPrecious(h) != ""
+	m.Diverged = j.hasQuorum() && member.Health != world.Healthy && j.whyIrreplaceable(h) != ""
 	m.Copy, m.Stored.Known = world.Remains{Host: h.Host, KeysHash: h.Host}, h.NoData // keys that were not read agree with no others
-	d := h.evidence().Data
+	d := h.observation().Data
 	if d == nil || h.NoData {
 		return m
 	}
@@ -99,14 +99,14 @@ func (j *judge) classifyHost(member world.Member) *recovery.Machine {
 }
 
 func (j *judge) classifyMember(member world.Member) *recovery.Machine {
-	m, h, quorum := j.classifyHost(member), j.hostFacts(member.Host), j.hasQuorum()
+	m, h, quorum := j.classifyHost(member), j.observedHost(member.Host), j.hasQuorum()
 	m.Unborn, m.Accused = j.isUnborn(member), j.mayBeMended(member)
 	switch {
 	case member.Health == world.Healthy:
 		m.Process = recovery.Serving
 	case member.Version != "" && !quorum:
 		m.Process = recovery.Waiting
-	case member.Refused, quorum && (j.isUnasked(member) || j.Cluster.Budget().Tolerance() < 0 || j.explainsSilence(j.facts(member.ID).Certificates)):
+	case member.Refused, quorum && (j.isUnasked(member) || j.Cluster.Budget().Tolerance() < 0 || j.explainsSilence(j.observedMember(member.ID).Certificates)):
 		m.Process = recovery.Hidden
 	case member.Version != "":
 		m.Process = recovery.Waiting
@@ -128,7 +128,7 @@ func (j *judge) classifyMember(member world.Member) *recovery.Machine {
 }
 
 func (j *judge) classifyData(m world.Member) recovery.Data {
-	h := j.hostFacts(m.Host)
+	h := j.observedHost(m.Host)
 	if m.Health == world.Healthy {
 		switch b := j.Cluster.Budget(); {
 		case h != nil && h.logLacksWrites, j.servesDeleted(h) && b.Tolerance() <= 0:
@@ -140,7 +140,7 @@ func (j *judge) classifyData(m world.Member) recovery.Data {
 		}
 		return recovery.Own
 	}
-	switch d := h.evidence().Data; {
+	switch d := h.observation().Data; {
 	case d != nil && d.Cluster == j.id && d.Member != m.ID && j.Cluster.Member(d.Member) != nil && h.runs() && d.Problem == "" && j.hasQuorum():
 		return recovery.Unsafe // the leader counts what this etcd has stored as stored by that other member
 	case j.whyUnusable(m) != "", j.findSuccessor(m) != "":
@@ -161,7 +161,7 @@ func (j *judge) differs(m world.Member) bool {
 // classifyStranger is for a host that the inventory lists as a member, and that is none. That is a fault unless
 // somebody has ended etcd there for good, as remove-member does.
 func (j *judge) classifyStranger(name string) *recovery.Machine {
-	m, h := j.classifyHost(world.Member{Host: name}), j.hostFacts(name)
+	m, h := j.classifyHost(world.Member{Host: name}), j.observedHost(name)
 	if m.Role = recovery.Missing; m.Stored.Known {
 		m.Data = recovery.Useless
 	}
@@ -185,7 +185,7 @@ func (j *judge) classifyStranger(name string) *recovery.Machine {
 // Its address has changed, and it has no data that shows the member.
 func (j *judge) findSuccessor(m world.Member) string {
 	for _, host := range j.listStrangers() {
-		if h := j.hostFacts(host); m.Host == "" && j.hasQuorum() && h != nil && h.Why == "" && cmp.Or(j.hostSpec(host).Member.Name, host) == m.Name {
+		if h := j.observedHost(host); m.Host == "" && j.hasQuorum() && h != nil && h.Why == "" && cmp.Or(j.hostSpec(host).Member.Name, host) == m.Name {
 			return host
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
@@ -28,7 +29,7 @@ func hostsOn(machines []*recovery.Machine) []string { return hostsOf(membersOf(m
 func (j *judge) offerSteps(f *Finding, steps []recovery.Step) *Finding {
 	for _, s := range steps {
 		if s.Action == recovery.Resume {
-			return f.offer(j.continueRun(*j.findHolder(j.hostFacts(s.On[0].Member.Host)))...)
+			return f.offer(j.continueRun(*j.findHolder(j.observedHost(s.On[0].Member.Host)))...)
 		}
 		r := j.describeStep(s)
 		if r.Playbook == "" {
@@ -39,7 +40,7 @@ func (j *judge) offerSteps(f *Finding, steps []recovery.Step) *Finding {
 			r.Cost = fmt.Sprintf("Not yet, by rule %s: %s. %s", s.Refusal.ID, s.Refusal.Text, r.Cost)
 		}
 		if empty := j.listWithoutLog(); s.Action.MakesCluster() && len(f.Remedies) == 0 && len(empty) > 1 {
-			r.Cost += " Find out first why " + list(empty) + " have lost their data at once."
+			r.Cost += " Find out first why " + prose.List(empty) + " have lost their data at once."
 		}
 		if f.offer(r); s.Doubt != recovery.Elsewhere {
 			continue
@@ -67,7 +68,7 @@ func (j *judge) addCondition(s recovery.Step, cost string) string {
 		return "Only if the writes do not count that a host has, and the cluster lacks. " + cost
 	case recovery.IsLost:
 		if isCluster {
-			return "Only if " + list(j.listLost()) + " will never come back: " + strings.ToLower(cost[:1]) + cost[1:]
+			return "Only if " + prose.List(j.listLost()) + " will never come back: " + strings.ToLower(cost[:1]) + cost[1:]
 		}
 		return "Only if the machine is lost for good: " + strings.TrimPrefix(cost, "Nothing is lost: ")
 	case recovery.HostFirst:
@@ -129,7 +130,7 @@ func (j *judge) describeStep(s recovery.Step) (r Remedy) {
 		switch {
 		case lost && j.spare() != "HOST":
 			return j.newRemedy("the spare becomes a member.", "scale", "new="+j.spare())
-		case !lost && j.hostFacts(host).NoData:
+		case !lost && j.observedHost(host).NoData:
 			r = j.newRemedy(costsACopy, "join-member", "new="+host)
 		case !lost:
 			r = j.newRemedy(costsACopy, "join-member", "new="+host, "set_old_data_aside=true")
@@ -155,7 +156,7 @@ func (j *judge) describeNewCluster(s recovery.Step) Remedy {
 	host, b := s.On[0].Member.Host, j.findBackup()
 	switch {
 	case s.Action == recovery.Rebuild:
-		right := slices.IndexFunc(j.Cluster.Complete(), func(m world.Member) bool { return j.hostFacts(m.Host) != nil && !j.differs(m) })
+		right := slices.IndexFunc(j.Cluster.Complete(), func(m world.Member) bool { return j.observedHost(m.Host) != nil && !j.differs(m) })
 		if right >= 0 && slices.ContainsFunc(j.members, j.differs) {
 			vars = append(vars, "snapshot_on="+j.Cluster.Complete()[right].Host)
 		}
@@ -164,7 +165,7 @@ func (j *judge) describeNewCluster(s recovery.Step) Remedy {
 		return j.newRestore(later, b, b.Name, append(vars, "even_if_healthy=true")...)
 	case j.hasQuorum():
 		return j.newRecovery(later, "restore-v3", append(vars,
-			"snapshot="+path.Join(j.hostFacts(host).DataDir, "member/snap/db"), "snapshot_on="+host, "snapshot_from_data_dir=true", "even_if_healthy=true")...)
+			"snapshot="+path.Join(j.observedHost(host).DataDir, "member/snap/db"), "snapshot_on="+host, "snapshot_from_data_dir=true", "even_if_healthy=true")...)
 	}
 	foreign := lists.Filter(j.Hosts, func(h HostFacts) bool { return h.outline() != nil && !j.isOwnData(&h) })
 	if slices.ContainsFunc(foreign, func(h HostFacts) bool { return h.runs() }) {
@@ -193,7 +194,7 @@ func (j *judge) listLost() []string {
 func (j *judge) startMembers(hosts ...string) Remedy {
 	vars := []string{"hosts=" + listHosts(hosts)}
 	has := func(is func(h *HostFacts) bool) bool {
-		return slices.ContainsFunc(hosts, func(name string) bool { return is(j.hostFacts(name)) })
+		return slices.ContainsFunc(hosts, func(name string) bool { return is(j.observedHost(name)) })
 	}
 	if has(func(h *HostFacts) bool {
 		m := j.memberOn(h.Host)
@@ -201,7 +202,7 @@ func (j *judge) startMembers(hosts ...string) Remedy {
 	}) {
 		vars = append(vars, "restart=true")
 	}
-	if has(func(h *HostFacts) bool { return h.evidence().Unowned != "" }) {
+	if has(func(h *HostFacts) bool { return h.observation().Unowned != "" }) {
 		vars = append(vars, "own_data=true")
 	}
 	return j.newRemedy(costsNothing, "start-member", vars...)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/internal/lists"
@@ -25,14 +26,14 @@ type StrayFacts struct {
 // delays a check by that.
 const spareGrace = 250 * time.Millisecond
 
-// seekStrays begins to connect to the spares, beside the look at the members. The function that it returns
+// seekStrays begins to connect to the spares, while the members are observed. The function that it returns
 // examines those at which something listens, and on which the cluster has no member.
-func seekStrays(ctx context.Context, look engine.Look, spares []engine.HostSpec) func(world.Cluster) []StrayFacts {
+func seekStrays(ctx context.Context, l engine.Look, spares []engine.HostSpec) func(world.Cluster) []StrayFacts {
 	dialing, stop := context.WithCancel(ctx)
 	listens := make([]bool, len(spares))
 	var all sync.WaitGroup
 	for i, spec := range spares {
-		all.Go(func() { listens[i] = etcd.IsListening(dialing, look, spec.Member) })
+		all.Go(func() { listens[i] = etcd.IsListening(dialing, l, spec.Member) })
 	}
 	return func(c world.Cluster) []StrayFacts {
 		defer stop()
@@ -42,8 +43,8 @@ func seekStrays(ctx context.Context, look engine.Look, spares []engine.HostSpec)
 		for i, spec := range spares {
 			if s := &found[i]; listens[i] && c.OnHost(spec.Name) == nil {
 				s.Host = spec.Name
-				all.Go(func() { s.Stray = etcd.ExamineStray(ctx, look, spec.Member) })
-				all.Go(func() { s.readUnit(ctx, look) })
+				all.Go(func() { s.Stray = etcd.ExamineStray(ctx, l, spec.Member) })
+				all.Go(func() { s.readUnit(ctx, l) })
 			}
 		}
 		all.Wait()
@@ -51,15 +52,15 @@ func seekStrays(ctx context.Context, look engine.Look, spares []engine.HostSpec)
 	}
 }
 
-func (s *StrayFacts) readUnit(ctx context.Context, look engine.Look) {
+func (s *StrayFacts) readUnit(ctx context.Context, l engine.Look) {
 	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
 	defer cancel()
-	r, err := openHost(ctx, look, s.Host)
+	r, err := openHost(ctx, l, s.Host)
 	if err != nil {
 		s.Why = err.Error()
 		return
 	}
-	u, _ := r.Unit(ctx, look.Cluster.On(s.Host).Unit) // one that cannot be read is not known to run
+	u, _ := r.Unit(ctx, l.Cluster.On(s.Host).Unit) // one that cannot be read is not known to run
 	s.UnitRuns = u.ActiveState == "active" || u.ActiveState == "activating"
 }
 
@@ -91,7 +92,7 @@ func (j *judge) judgeStray(id string, strays []StrayFacts) {
 	hosts := hostsThat(func(StrayFacts) bool { return true })
 	unread := hostsThat(func(s StrayFacts) bool { return s.Why != "" })
 	byHand := hostsThat(func(s StrayFacts) bool { return !s.UnitRuns })
-	level, cause := Warning, fmt.Sprintf("etcd runs on %s, where the cluster has no member.", list(hosts))
+	level, cause := Warning, fmt.Sprintf("etcd runs on %s, where the cluster has no member.", prose.List(hosts))
 	switch {
 	case slices.ContainsFunc(strays, j.isFormer):
 		level, cause = Critical, cause+" It has old data of this cluster, which clients with its address may read or change."
@@ -100,7 +101,7 @@ func (j *judge) judgeStray(id string, strays []StrayFacts) {
 	}
 	stop := j.newRemedy(costsAStray, "stop-stray", "hosts="+listHosts(hosts))
 	add := func(level Level, more, cure string) *Finding {
-		return j.add(level, "stray-etcd", list(hosts), cause+more, cure)
+		return j.add(level, "stray-etcd", prose.List(hosts), cause+more, cure)
 	}
 	const ifUnused = "Find out whether clients use it, and keep what they wrote. Then stop it, or take its hosts out of the inventory."
 	switch inUse := "Its clients lose their service. Its data is set aside."; {
@@ -111,9 +112,9 @@ func (j *judge) judgeStray(id string, strays []StrayFacts) {
 		stop.Cost = inUse
 		add(level, " It refuses this program, so it may serve others.", ifUnused).require(NeedData, hosts...).offer(stop.leaveToPerson())
 	case len(unread) > 0:
-		add(level, "", "Correct the login on "+list(unread)+", so that it can be stopped.").require(NeedHost, unread...).offer(stop.leaveToPerson())
+		add(level, "", "Correct the login on "+prose.List(unread)+", so that it can be stopped.").require(NeedHost, unread...).offer(stop.leaveToPerson())
 	case len(byHand) > 0:
-		add(level, " It was not started by "+j.Client.Unit+".", "Stop it on "+list(byHand)+", and keep it from starting again.").require(NeedHost, byHand...)
+		add(level, " It was not started by "+j.Client.Unit+".", "Stop it on "+prose.List(byHand)+", and keep it from starting again.").require(NeedHost, byHand...)
 	case id != "" && !slices.ContainsFunc(strays, j.isFormer):
 		stop.Cost = "Only if nobody needs that cluster: its data is set aside."
 		add(level, " It has no quorum, but may have the only copy of its data.", ifUnused).require(NeedData, hosts...).offer(stop.leaveToPerson())

@@ -9,7 +9,7 @@ import (
 // of a voter that cannot start makes one. sumKeys is etcd.SumKeys.
 func breakTie(e etcd.Examination, hosts []HostFacts, sumKeys func(m world.Member, revision int64) (uint32, error)) {
 	for _, h := range hosts {
-		d, voter := h.evidence().Data, e.Cluster.OnHost(h.Host)
+		d, voter := h.observation().Data, e.Cluster.OnHost(h.Host)
 		if e.Data == nil || e.Data.Equal || e.Data.Different != nil || voter == nil || voter.Learner || d == nil || d.KeysSum == 0 || d.Problem == "" {
 			continue
 		}

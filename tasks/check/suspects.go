@@ -32,16 +32,16 @@ type Evidence struct {
 }
 
 const (
-	// evidenceTimeout limits the look at the hosts on which no member serves.
-	evidenceTimeout = 18 * time.Second
+	// suspectTimeout limits the observation of the hosts on which no member serves.
+	suspectTimeout = 18 * time.Second
 	// mostPageBytes is the size of the largest database whose pages can be read in that time.
 	mostPageBytes = 3 << 30
 )
 
-// gatherEvidence sets the Evidence of the hosts on which no member serves, so a healthy cluster has
+// observeSuspects sets the Evidence of the hosts on which no member serves, so a healthy cluster has
 // none. With doubted, the others say whether their data was restored.
-func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, hosts []HostFacts, doubted bool, o Options) {
-	ctx, cancel := context.WithTimeout(ctx, evidenceTimeout)
+func observeSuspects(ctx context.Context, l engine.Look, c world.Cluster, hosts []HostFacts, doubted bool, o Options) {
+	ctx, cancel := context.WithTimeout(ctx, suspectTimeout)
 	defer cancel()
 	var all sync.WaitGroup
 	defer all.Wait()
@@ -60,7 +60,7 @@ func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, host
 		if h.Why != "" || h.Manager != "" || h.start == nil || !suspect && !sendsLog && !compares {
 			continue
 		}
-		r, err := look.At(ctx, h.Host)
+		r, err := l.At(ctx, h.Host)
 		if err != nil {
 			continue // it was read a moment ago, and the next check says why
 		}
@@ -96,7 +96,7 @@ func gatherEvidence(ctx context.Context, look engine.Look, c world.Cluster, host
 			all.Go(func() {
 				e.Data = readData(ctx, r, h)
 				if complete, o := c.Complete(), h.outline(); c.Known && len(complete) > 0 && o != nil && o.LastPut != nil {
-					e.Forked = !slices.ContainsFunc(complete, func(m world.Member) bool { return !etcd.LacksWrite(ctx, look, m.Endpoint, *o.LastPut) })
+					e.Forked = !slices.ContainsFunc(complete, func(m world.Member) bool { return !etcd.LacksWrite(ctx, l, m.Endpoint, *o.LastPut) })
 				}
 			})
 		}
@@ -159,8 +159,8 @@ func (e *Evidence) readHost(ctx context.Context, r conn.Reader, h *HostFacts) {
 	}
 }
 
-// evidence returns the Evidence of the host; zero if there is none.
-func (h *HostFacts) evidence() Evidence {
+// observation returns the Evidence of the host; zero if there is none.
+func (h *HostFacts) observation() Evidence {
 	if h == nil || h.Evidence == nil {
 		return Evidence{}
 	}
@@ -169,7 +169,7 @@ func (h *HostFacts) evidence() Evidence {
 
 // outline returns what the database on the host says; nil if that is not known.
 func (h *HostFacts) outline() *snapshot.Outline {
-	if d := h.evidence().Data; d != nil {
+	if d := h.observation().Data; d != nil {
 		return d.Outline
 	}
 	return nil
