@@ -81,7 +81,7 @@ func (j job) play(t *testing.T, lines string, changes map[string][]string) {
 			ts.Fatalf("the run has changed nothing")
 		}
 	}
-	testscript.Run(t, p)
+	runScripts(t, p)
 }
 
 // lastRun returns the run whose journal was written last; nil if there is none.

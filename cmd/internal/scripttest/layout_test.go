@@ -56,7 +56,7 @@ func runLayouts(t *testing.T, script string) {
 				env.Setenv("DATA", l.DataDir)
 				return setUp(env)
 			}
-			testscript.Run(t, p)
+			runScripts(t, p)
 		})
 	}
 }

@@ -51,7 +51,7 @@ func TestMatrix(t *testing.T) {
 					t.Parallel()
 					skipShort(t)
 					programtest.Etcd(t, etcd)
-					testscript.Run(t, matrixParams(t, name, v))
+					runScripts(t, matrixParams(t, name, v))
 				})
 			}
 		}

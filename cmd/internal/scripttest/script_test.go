@@ -72,7 +72,7 @@ func TestScripts(t *testing.T) {
 	t.Parallel()
 	p := scriptParams(t)
 	p.Dir = filepath.Join("testdata", "scripts")
-	testscript.Run(t, p)
+	runScripts(t, p)
 }
 
 // scriptParams is what all scripts have in common.
