@@ -1,12 +1,15 @@
 package engine
 
 import (
-	"slices"
 	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // Actions are what tasks do to members, in the order in which each is done first.
-type Actions []struct {
+type Actions []actionGroup
+
+type actionGroup = struct {
 	Do   string
 	Whom []string
 }
@@ -16,34 +19,19 @@ func (as *Actions) Add(a Action) {
 	if a.Do == "" {
 		return
 	}
-	for i := range *as {
-		if of := &(*as)[i]; of.Do == a.Do {
-			if !slices.Contains(of.Whom, a.Whom) {
-				of.Whom = append(of.Whom, a.Whom)
-			}
-			return
-		}
+	if of := lists.Find(*as, func(of actionGroup) bool { return of.Do == a.Do }); of != nil {
+		of.Whom = lists.AppendNew(of.Whom, a.Whom)
+		return
 	}
-	*as = append(*as, struct {
-		Do   string
-		Whom []string
-	}{a.Do, []string{a.Whom}})
+	*as = append(*as, actionGroup{a.Do, []string{a.Whom}})
 }
 
 // Describe returns one text for each kind of action: "start etcd on a, b, c".
 func (as Actions) Describe() []string {
-	var texts []string
-	for _, a := range as {
-		texts = append(texts, a.Do+" "+strings.Join(a.Whom, ", "))
-	}
-	return texts
+	return lists.Map(as, func(a actionGroup) string { return a.Do + " " + strings.Join(a.Whom, ", ") })
 }
 
 // Kinds returns what is done, without to whom.
 func (as Actions) Kinds() string {
-	var texts []string
-	for _, a := range as {
-		texts = append(texts, a.Do)
-	}
-	return strings.Join(texts, ", ")
+	return strings.Join(lists.Map(as, func(a actionGroup) string { return a.Do }), ", ")
 }

@@ -19,10 +19,6 @@ func decodeInto(obj cty.Value, into reflect.Value) map[string]bool {
 		if obj == cty.NilVal || !obj.Type().IsObjectType() || !obj.Type().HasAttribute(tag.name) {
 			return nil
 		}
-		if !obj.IsKnown() {
-			unknown[tag.name] = true
-			return nil
-		}
 		if obj.IsNull() {
 			return nil
 		}

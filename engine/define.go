@@ -12,6 +12,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -252,10 +253,7 @@ func (d defined[A, S, R]) await(args, results cty.Value) error {
 }
 
 func (d defined[A, S, R]) plan(p Planning, args cty.Value, s State) (Planned, cty.Value) {
-	var all []string
-	for _, r := range d.results {
-		all = append(all, r.Name)
-	}
+	all := lists.Map(d.results, func(r Result) string { return r.Name })
 	a, unknown := d.in(args)
 	if d.spec.Plan == nil {
 		var r R

@@ -3,9 +3,9 @@ package engine
 import (
 	"crypto/rand"
 	"fmt"
-	"regexp"
-	"sync"
 	"time"
+
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 )
 
 // Identity is the identity of a run: kept in the journal, so that a resumed run
@@ -25,14 +25,12 @@ const IDTime = "20060102T150405Z"
 // UTC to the second and four random hex digits, "20261122T095500Z-7f3a".
 func NewIdentity(now time.Time, user string) (Identity, error) {
 	var b [2]byte
-	if _, err := rand.Read(b[:]); err != nil {
-		return Identity{}, err
-	}
+	rand.Read(b[:])
 	now = now.UTC().Truncate(time.Second)
 	return Identity{ID: fmt.Sprintf("%s-%x", now.Format(IDTime), b), StartedAt: now, User: user}, nil
 }
 
-var runID = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}$`) })
+var runID = lazyregexp.New(`^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}$`)
 
 // IsRunID reports whether a text has the form of a run's ID.
-func IsRunID(text string) bool { return runID().MatchString(text) }
+func IsRunID(text string) bool { return runID.MatchString(text) }

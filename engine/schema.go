@@ -3,6 +3,7 @@ package engine
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
@@ -62,7 +63,7 @@ func argsOf(t reflect.Type) ([]Arg, error) {
 		}
 		a := Arg{
 			Name: tag.name, Type: ct, Whole: takesWholeNumbers(sf.Type), Doc: sf.Tag.Get("doc"), Default: sf.Tag.Get("default"),
-			Deprecated: sf.Tag.Get("deprecated"), Enum: strings.Fields(sf.Tag.Get("enum")),
+			Deprecated: sf.Tag.Get("deprecated"), Enum: slices.Collect(strings.FieldsSeq(sf.Tag.Get("enum"))),
 		}
 		for _, flag := range tag.flags {
 			switch flag {
@@ -85,9 +86,6 @@ func argsOf(t reflect.Type) ([]Arg, error) {
 			default:
 				return fmt.Errorf("unknown flag %q in its play tag", flag)
 			}
-		}
-		if len(a.Enum) == 0 {
-			a.Enum = nil
 		}
 		stringly := ct == cty.String || ct == cty.List(cty.String)
 		if (a.Kind != AnyString || a.Enum != nil) && !stringly {
@@ -146,19 +144,13 @@ func typeOf(t reflect.Type) (cty.Type, error) {
 		return cty.Number, nil
 	case reflect.Slice:
 		elem, err := typeOf(t.Elem())
-		if err != nil {
-			return cty.NilType, err
-		}
-		return cty.List(elem), nil
+		return cty.List(elem), err
 	case reflect.Map:
 		if t.Key().Kind() != reflect.String {
 			return cty.NilType, fmt.Errorf("map keys of type %s", t.Key())
 		}
 		elem, err := typeOf(t.Elem())
-		if err != nil {
-			return cty.NilType, err
-		}
-		return cty.Map(elem), nil
+		return cty.Map(elem), err
 	case reflect.Struct:
 		attrs := map[string]cty.Type{}
 		err := fields(t, func(sf reflect.StructField, tag fieldTag) error {

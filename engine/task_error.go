@@ -33,14 +33,16 @@ var (
 
 // Definite wraps err so that it is ErrDefinite, with the text of err alone.
 func Definite(err error) error {
-	if err == nil {
-		return nil
-	}
 	return Tag(err, ErrDefinite)
 }
 
-// Tag returns an error with the text of err that is also tag.
-func Tag(err, tag error) error { return taggedError{err, tag} }
+// Tag returns an error with the text of err that is also tag, or nil if err is nil.
+func Tag(err, tag error) error {
+	if err == nil {
+		return nil
+	}
+	return taggedError{err, tag}
+}
 
 type taggedError struct {
 	error

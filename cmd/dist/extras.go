@@ -2,9 +2,8 @@ package main
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -86,11 +85,9 @@ func collectLicences() ([]file, error) {
 		Main               bool
 	}
 	modules := map[string]mod{}
-	for dec := json.NewDecoder(strings.NewReader(out)); ; {
+	for dec := json.NewDecoder(strings.NewReader(out)); dec.More(); {
 		var p struct{ Module *mod }
-		if err := dec.Decode(&p); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
+		if err := dec.Decode(&p); err != nil {
 			return nil, err
 		}
 		if p.Module != nil {
@@ -102,13 +99,8 @@ func collectLicences() ([]file, error) {
 		return nil, err
 	}
 	modules["go"] = mod{Path: "go", Version: runtime.Version(), Dir: strings.TrimSpace(goroot)}
-	var paths []string
-	for path := range modules {
-		paths = append(paths, path)
-	}
-	slices.Sort(paths)
 	var files []file
-	for _, path := range paths {
+	for _, path := range slices.Sorted(maps.Keys(modules)) {
 		m, found := modules[path], false
 		entries, err := os.ReadDir(m.Dir)
 		if err != nil {

@@ -10,11 +10,9 @@ import (
 	"crypto/sha256"
 	"flag"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -31,14 +29,13 @@ func main() {
 	flag.StringVar(&r.nfpm, "nfpm", "", "program nfpm, which makes the packages")
 	only := flag.String("program", "", "build only the programs for this machine, and write them to `FILE` and FILE-fleet")
 	flag.Parse()
+	var err error
 	if *only != "" {
-		if err := buildBoth(*only, program.Target{LDFlags: "-s -w -X " + versionVariable + "=" + r.version, Flags: []string{"-trimpath"}, Small: true}); err != nil {
-			fmt.Fprintln(os.Stderr, "dist:", err)
-			os.Exit(1)
-		}
-		return
+		err = buildBoth(*only, program.Target{LDFlags: "-s -w -X " + versionVariable + "=" + r.version, Flags: []string{"-trimpath"}, Small: true})
+	} else {
+		err = r.build(strings.Split(*archs, ","), strings.Split(*macArchs, ","))
 	}
-	if err := r.build(strings.Split(*archs, ","), strings.Split(*macArchs, ",")); err != nil {
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "dist:", err)
 		os.Exit(1)
 	}
@@ -188,24 +185,13 @@ func writeChecksums(dir string) error {
 	if err != nil {
 		return err
 	}
-	var names []string
-	for _, e := range entries {
-		names = append(names, e.Name())
-	}
-	slices.Sort(names)
 	var sums strings.Builder
-	for _, name := range names {
-		f, err := os.Open(filepath.Join(dir, name))
+	for _, e := range entries { // sorted by name
+		data, err := os.ReadFile(filepath.Join(dir, e.Name()))
 		if err != nil {
 			return err
 		}
-		h := sha256.New()
-		_, err = io.Copy(h, f)
-		f.Close()
-		if err != nil {
-			return err
-		}
-		fmt.Fprintf(&sums, "%x  %s\n", h.Sum(nil), name)
+		fmt.Fprintf(&sums, "%x  %s\n", sha256.Sum256(data), e.Name())
 	}
 	return os.WriteFile(filepath.Join(dir, "SHA256SUMS"), []byte(sums.String()), 0o644)
 }

@@ -15,6 +15,7 @@ const (
 	modulePath = "github.com/etcdplay/etcdplay/"
 	lazyRegexp = "engine/lazyregexp" // every package may import it
 	wording    = "engine/prose"      // and this one
+	slicing    = "engine/lists"      // and this one
 	ages       = "engine/maxage"     // and this one
 	secrets    = "engine/secret"     // and this one
 	commands   = "engine/advice"     // and this one
@@ -34,6 +35,7 @@ type layer struct {
 // tasks do not import each other.
 var layers = []layer{
 	{path: wording},
+	{path: slicing},
 	{path: ages},
 	{path: secrets},
 	{path: commands},
@@ -223,7 +225,7 @@ func layerOf(path string) *layer {
 func (l *layer) allows(imp string) bool {
 	if path, ours := strings.CutPrefix(imp, modulePath); ours {
 		to := layerOf(path)
-		return to != nil && (to.path == l.path || to.path == lazyRegexp || to.path == wording || to.path == ages || to.path == secrets || to.path == commands || to.path == reader || slices.ContainsFunc(l.ours, func(o string) bool {
+		return to != nil && (to.path == l.path || to.path == lazyRegexp || to.path == wording || to.path == slicing || to.path == ages || to.path == secrets || to.path == commands || to.path == reader || slices.ContainsFunc(l.ours, func(o string) bool {
 			return to.path == o || strings.HasSuffix(o, "/") && strings.HasPrefix(to.path, o)
 		}))
 	}

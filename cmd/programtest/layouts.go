@@ -2,6 +2,7 @@ package programtest
 
 import (
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -78,11 +79,7 @@ func (l Layout) Files(root string, h Host) (map[string]string, error) {
 	if err := read("host"); err != nil || !h.Spare {
 		return files, err
 	}
-	for path := range files {
-		if !strings.HasPrefix(path, "/usr/") {
-			delete(files, path)
-		}
-	}
+	maps.DeleteFunc(files, func(path, _ string) bool { return !strings.HasPrefix(path, "/usr/") })
 	if _, err := os.Stat(filepath.Join(root, "testdata", "layouts", l.Name, "spare")); err != nil {
 		return files, nil
 	}

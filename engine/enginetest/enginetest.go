@@ -92,9 +92,7 @@ type suite struct {
 func Run(t testing.TB, typ *engine.Type, c Case) {
 	t.Helper()
 	CheckSpec(t, typ)
-	if c.World == nil {
-		c.World = &world.World{}
-	}
+	c.World = cmp.Or(c.World, &world.World{})
 	c.Timeout = cmp.Or(c.Timeout, 20*time.Second)
 	b := &suite{Case: c, typ: typ, args: Args(typ, c.Args)}
 	if err := typ.Check(b.args); err != nil {
@@ -145,14 +143,10 @@ func Args(typ *engine.Type, given map[string]cty.Value) cty.Value {
 }
 
 func (b *suite) look() engine.Look {
-	l := engine.Look{
-		Cluster: b.Cluster, RunID: "20261122T095500Z-7f3a", Dial: b.Dial, Began: b.Began, StateDir: b.StateDir,
+	return engine.Look{
+		Host: b.Host, Cluster: b.Cluster, RunID: "20261122T095500Z-7f3a", Dial: b.Dial, Began: b.Began, StateDir: b.StateDir,
 		Say: func(string, ...any) {}, Progress: func(int64, int64) {},
 	}
-	if b.Host != nil {
-		l.Host = b.Host
-	}
-	return l
 }
 
 func (b *suite) hands() engine.Hands { return engine.Hands{Look: b.look(), Host: b.Host} }

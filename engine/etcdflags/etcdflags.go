@@ -4,11 +4,14 @@ package etcdflags
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/agext/levenshtein"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // releases are the releases in flagTable, which was made from 3.4.23, 3.5.35, 3.6.16
@@ -21,9 +24,6 @@ func Releases() []string { return slices.Clone(releases) }
 // Of lists the flags of a minor release, sorted; nil if the release is not
 // known.
 func Of(release string) []string {
-	if !slices.Contains(releases, release) {
-		return nil
-	}
 	var list []string
 	for in, names := range flagTable() {
 		if slices.Contains(strings.Fields(in), release) {
@@ -36,12 +36,7 @@ func Of(release string) []string {
 
 // All lists the flags that any known release has, sorted.
 func All() []string {
-	var all []string
-	for _, names := range flagTable() {
-		all = append(all, strings.Fields(names)...)
-	}
-	slices.Sort(all)
-	return all
+	return lists.Union(lists.FlatMap(slices.Collect(maps.Values(flagTable())), strings.Fields))
 }
 
 // Name returns the flag that people mean by a name as on a command line or in an environment
@@ -77,10 +72,7 @@ func IsKnown(flag string) bool {
 // Since returns the patch release that added a flag to the release of a version, such as
 // "3.5.8"; "" if this version has the flag, or if nothing is known of it.
 func Since(version, flag string) string {
-	release, ok := Release(version)
-	if !ok {
-		return ""
-	}
+	release, _ := Release(version)
 	patch, ok := patchOf(version)
 	if first := laterFlags()[release][flag]; ok && patch < first {
 		return fmt.Sprintf("%s.%d", release, first)
@@ -137,12 +129,7 @@ func Advice(release, flag string) string {
 	case flag == "max-learners":
 		return release + " allows only one learner; promote or remove the others, then remove it."
 	}
-	var known []string
-	for _, r := range releases {
-		if Has(r, flag) {
-			known = append(known, r)
-		}
-	}
+	known := lists.Filter(releases, func(r string) bool { return Has(r, flag) })
 	switch {
 	case len(known) == 0 && closest(flag) != "":
 		return "Did you mean --" + closest(flag) + "?"
@@ -158,11 +145,9 @@ func Advice(release, flag string) string {
 // similar.
 func closest(flag string) string {
 	best, distance := "", 2+len(flag)/8
-	for _, names := range flagTable() {
-		for _, name := range strings.Fields(names) {
-			if d := levenshtein.Distance(flag, name, nil); d < distance || d == distance && name < best {
-				best, distance = name, d
-			}
+	for _, name := range All() {
+		if d := levenshtein.Distance(flag, name, nil); d < distance {
+			best, distance = name, d
 		}
 	}
 	return best

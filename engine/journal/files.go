@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -38,10 +39,7 @@ func SyncDir(dir string) error {
 	if err != nil {
 		return err
 	}
-	if err := d.Sync(); err != nil {
-		return closeAfter(d, err)
-	}
-	return d.Close()
+	return cmp.Or(d.Sync(), d.Close())
 }
 
 // checkDir refuses a folder that other users can write to.

@@ -17,6 +17,7 @@ package journal
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -302,13 +303,8 @@ func keepCopy(dir string, data []byte) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		if _, err := io.Copy(f, bytes.NewReader(data)); err != nil {
-			return "", closeAfter(f, err)
-		}
-		if err := f.Sync(); err != nil {
-			return "", closeAfter(f, err)
-		}
-		if err := f.Close(); err != nil {
+		_, err = f.Write(data)
+		if err := cmp.Or(err, f.Sync(), f.Close()); err != nil {
 			return "", err
 		}
 		return name, SyncDir(dir)

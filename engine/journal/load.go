@@ -35,12 +35,7 @@ func (e *CorruptError) Error() string {
 func Load(data []byte) (Loaded, error) {
 	var l Loaded
 	for n := uint64(1); l.Good < len(data); n++ {
-		rest := data[l.Good:]
-		end := bytes.IndexByte(rest, '\n')
-		line, ended := rest, end >= 0
-		if ended {
-			line = rest[:end]
-		}
+		line, _, ended := bytes.Cut(data[l.Good:], []byte("\n"))
 		payload, crc, why := l.parse(n, line)
 		switch {
 		case why == "":

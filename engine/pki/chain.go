@@ -13,10 +13,13 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"net"
+	"net/url"
 	"slices"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/input"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/signing"
 )
 
@@ -83,11 +86,8 @@ func readLocal[T any](arg, file string, parse func([]byte) (T, error)) (parsed T
 }
 
 // Encode returns the certificates in PEM.
-func (all Chain) Encode() (text []byte) {
-	for _, c := range all {
-		text = append(text, signing.Encode(c)...)
-	}
-	return text
+func (all Chain) Encode() []byte {
+	return lists.FlatMap(all, signing.Encode)
 }
 
 // Pool returns nil for no certificates, which stands for the roots of the system.
@@ -139,13 +139,10 @@ func (all Chain) Completed(candidates Chain) Chain {
 }
 
 // Issuers returns the authorities that have signed a certificate of the chain, or are one, whatever the dates are.
-func (all Chain) Issuers(authorities Chain) (found Chain) {
-	for _, ca := range authorities {
-		if slices.ContainsFunc(all, func(c *x509.Certificate) bool { return c.Equal(ca) || signing.HasSigned(ca, c) }) {
-			found = append(found, ca)
-		}
-	}
-	return found
+func (all Chain) Issuers(authorities Chain) Chain {
+	return lists.Filter(authorities, func(ca *x509.Certificate) bool {
+		return slices.ContainsFunc(all, func(c *x509.Certificate) bool { return c.Equal(ca) || signing.HasSigned(ca, c) })
+	})
 }
 
 // IsIssued reports whether the chain has one of its Issuers among the authorities.
@@ -171,14 +168,7 @@ func isRoot(c *x509.Certificate) bool { return bytes.Equal(c.RawSubject, c.RawIs
 
 // Names returns all subject alternative names.
 func Names(c *x509.Certificate) []string {
-	names := slices.Clone(c.DNSNames)
-	for _, ip := range c.IPAddresses {
-		names = append(names, ip.String())
-	}
-	for _, u := range c.URIs {
-		names = append(names, u.String())
-	}
-	return append(names, c.EmailAddresses...)
+	return slices.Concat(c.DNSNames, lists.Map(c.IPAddresses, net.IP.String), lists.Map(c.URIs, (*url.URL).String), c.EmailAddresses)
 }
 
 // DescribeAuthority tells authorities apart that have the same subject.

@@ -10,8 +10,9 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 	"time"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // Caller makes handshakes with members. It accepts any certificate, so that it can be judged, and sends nothing secret.
@@ -39,13 +40,7 @@ const handshakeTimeout = 5 * time.Second
 func (c Caller) Shake(ctx context.Context, urls ...string) []Answer {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	answers := make([]Answer, len(urls))
-	var wg sync.WaitGroup
-	for i, u := range urls {
-		wg.Go(func() { answers[i] = c.shake(ctx, u) })
-	}
-	wg.Wait()
-	return answers
+	return lists.MapParallel(urls, func(u string) Answer { return c.shake(ctx, u) })
 }
 
 func (c Caller) shake(ctx context.Context, address string) (a Answer) {
@@ -105,13 +100,8 @@ func (s Subjects) FindLoaded(file Chain) (loaded Chain, differs bool) {
 }
 
 // SecureURLs returns the URLs with https.
-func SecureURLs(urls []string) (secure []string) {
-	for _, u := range urls {
-		if u = strings.TrimSpace(u); strings.HasPrefix(u, "https://") {
-			secure = append(secure, u)
-		}
-	}
-	return secure
+func SecureURLs(urls []string) []string {
+	return lists.Filter(lists.Map(urls, strings.TrimSpace), func(u string) bool { return strings.HasPrefix(u, "https://") })
 }
 
 // IsAutomatic reports whether etcd has made the certificate itself, for auto-tls or peer-auto-tls.

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // The roles of a certificate.
@@ -93,11 +95,8 @@ func (d Demand) Judge(c Chain) (problems []Problem) {
 }
 
 // Explain returns the problems as sentences about a subject, such as a file; without one, as predicates.
-func (d Demand) Explain(subject string, c Chain) (texts []string) {
-	for _, p := range d.Judge(c) {
-		texts = append(texts, strings.TrimSpace(subject+" "+p.Text))
-	}
-	return texts
+func (d Demand) Explain(subject string, c Chain) []string {
+	return lists.Map(d.Judge(c), func(p Problem) string { return strings.TrimSpace(subject + " " + p.Text) })
 }
 
 // maxSkew is how far a clock may be behind the start of a certificate that was just signed.

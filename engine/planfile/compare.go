@@ -13,6 +13,8 @@ import (
 	ctyjson "github.com/zclconf/go-cty/cty/json"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -34,10 +36,10 @@ func (p *Plan) inState(dir string) *Plan {
 		return p
 	}
 	quoted := func(path string) string {
-		text, _ := encode(path) // a string always has a JSON form
+		text, _ := prose.JSON(path) // a string always has a JSON form
 		return strings.Trim(string(text), `"`)
 	}
-	text, err := encode(p)
+	text, err := prose.JSON(p)
 	if err != nil {
 		return p
 	}
@@ -162,29 +164,20 @@ func formatValue(v cty.Value) string {
 
 func (ds *differences) compareClusters(then, now *Cluster) {
 	ds.note("ID of the cluster", cmp.Or(then.ID, "none"), cmp.Or(now.ID, "none"))
-	before, after := membersByID(then), membersByID(now)
+	before, after := byKey(then.Members, now.Members, func(m Member) string { return m.ID })
 	for _, id := range unionOf(before, after) {
-		a, b := before[id], after[id]
-		if a != nil && b != nil && (a.Version == "" || b.Version == "") {
-			c := *b
-			c.Version = a.Version
-			b = &c
+		a, was := before[id]
+		b, is := after[id]
+		if was && is && (a.Version == "" || b.Version == "") {
+			b.Version = a.Version
 		}
-		ds.note("member "+id, a.describe(), b.describe())
+		ds.note("member "+id, a.describe(was), b.describe(is))
 	}
 	ds.note("members and quorum", describeBudget(then.Budget), describeBudget(now.Budget))
 }
 
-func membersByID(c *Cluster) map[string]*Member {
-	members := map[string]*Member{}
-	for i := range c.Members {
-		members[c.Members[i].ID] = &c.Members[i]
-	}
-	return members
-}
-
-func (m *Member) describe() string {
-	if m == nil {
+func (m Member) describe(isListed bool) string {
+	if !isListed {
 		return "not a member"
 	}
 	words := []string{cmp.Or(m.Name, "without a name")}
@@ -321,10 +314,7 @@ func (s *Step) describe() string {
 	if s.Kind == runs.PhaseEntry {
 		return "phase" + s.when()
 	}
-	words := []string{string(s.Effect), s.Type}
-	if s.Host != "" {
-		words = append(words, "on "+s.Host)
-	}
+	words := []string{string(s.Effect), s.Type + prose.OnHost(s.Host)}
 	if !s.Needed && !s.Adapts && !s.Skipped && (s.Effect == engine.Change || s.Effect == engine.Destroy) {
 		words = append(words, "(nothing to change)")
 	}
@@ -374,7 +364,5 @@ func byKey[V any](then, now []V, key func(V) string) (before, after map[string]V
 
 // unionOf returns the keys of both maps in order.
 func unionOf[V any](a, b map[string]V) []string {
-	names := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
-	slices.Sort(names)
-	return slices.Compact(names)
+	return lists.Union(slices.Collect(maps.Keys(a)), slices.Collect(maps.Keys(b)))
 }

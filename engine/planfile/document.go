@@ -3,7 +3,6 @@ package planfile
 import (
 	"bytes"
 	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -46,12 +46,7 @@ func Read(data []byte) (*File, error) {
 }
 
 func read(data []byte) (*File, error) {
-	var doc struct {
-		Version   *int            `json:"etcdplay_plan"`
-		Hash      string          `json:"hash"`
-		Plan      json.RawMessage `json:"plan"`
-		Approvals []Signature     `json:"approvals"`
-	}
+	var doc document
 	// The version comes first: a newer document may have fields of other types.
 	var head struct {
 		Version *int `json:"etcdplay_plan"`
@@ -70,7 +65,7 @@ func read(data []byte) (*File, error) {
 	if err := decodeStrictly(data, &doc); err != nil {
 		return nil, err
 	}
-	f := &File{Version: *doc.Version, Hash: doc.Hash, Approvals: doc.Approvals}
+	f := &File{Version: doc.Version, Hash: doc.Hash, Approvals: doc.Approvals}
 	if len(doc.Plan) == 0 {
 		return nil, errors.New(`the plan is damaged: it has no field "plan"`)
 	}
@@ -112,12 +107,15 @@ func (f *File) Compact() ([]byte, error) {
 	if f.written == nil {
 		return nil, errors.New("a plan is written only as New or Read returned it")
 	}
-	return encode(struct {
-		Version   int             `json:"etcdplay_plan"`
-		Hash      string          `json:"hash"`
-		Plan      json.RawMessage `json:"plan"`
-		Approvals []Signature     `json:"approvals,omitempty"`
-	}{f.Version, f.Hash, f.written, f.Approvals})
+	return prose.JSON(document{f.Version, f.Hash, f.written, f.Approvals})
+}
+
+// document is File with the plan as it is written.
+type document struct {
+	Version   int             `json:"etcdplay_plan"`
+	Hash      string          `json:"hash"`
+	Plan      json.RawMessage `json:"plan"`
+	Approvals []Signature     `json:"approvals,omitempty"`
 }
 
 // Write is Compact with a line for each value, for people.
@@ -134,21 +132,7 @@ func (f *File) Write() ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// encode returns v as JSON without white space, and without escapes that only HTML needs.
-func encode(v any) ([]byte, error) {
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(v); err != nil {
-		return nil, err
-	}
-	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
-}
-
-func hashOf(plan []byte) string {
-	sum := sha256.Sum256(plan)
-	return "sha256:" + hex.EncodeToString(sum[:])
-}
+func hashOf(plan []byte) string { return fmt.Sprintf("sha256:%x", sha256.Sum256(plan)) }
 
 // ShortHash returns the beginning of a plan's hash, which people compare by eye.
 func ShortHash(hash string) string {

@@ -3,12 +3,14 @@ package planfile
 import (
 	"bytes"
 	"encoding/json"
+
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // Edited returns a plan whose text change has changed, such as without names. It has a hash of its own, and
 // no approvals.
 func (f *File) Edited(change func(plan []byte) ([]byte, error)) (*File, error) {
-	text, err := encode(f.Plan) // not as it was written, which may be with whole files
+	text, err := prose.JSON(f.Plan) // not as it was written, which may be with whole files
 	if err == nil {
 		text, err = change(text)
 	}

@@ -2,6 +2,7 @@ package planfile
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/zclconf/go-cty/cty"
@@ -19,17 +20,13 @@ import (
 // The journals are read in the background. The function waits for them when it is first called, so
 // ReadDurations belongs before the plan is made, and the function after it.
 func ReadDurations(stateDir, cluster string) func(e *runs.Entry) *Expected {
-	ready := make(chan pastTimes, 1)
-	go func() { ready <- sortTimes(runs.TaskTimes(stateDir), cluster) }()
-	var past pastTimes
+	past := sync.OnceValue(func() pastTimes { return sortTimes(runs.TaskTimes(stateDir), cluster) })
+	go past()
 	return func(e *runs.Entry) *Expected {
 		if e.Kind != runs.TaskEntry || e.Skipped || e.Recorded || e.Role == engine.Confirm {
 			return nil
 		}
-		if past == nil {
-			past = <-ready
-		}
-		x := past.expect(e)
+		x := past().expect(e)
 		x.Most = e.Timeout.Seconds()
 		return x
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -96,9 +97,7 @@ func (s stop) describeMembers() []string {
 		if text == "" {
 			continue
 		}
-		if members[text] = append(members[text], name); len(members[text]) == 1 {
-			texts = append(texts, text)
-		}
+		members[text], texts = append(members[text], name), lists.AppendNew(texts, text)
 	}
 	for i, text := range texts {
 		texts[i] = prose.List(members[text]) + ": " + text + "."
@@ -108,9 +107,8 @@ func (s stop) describeMembers() []string {
 
 // isMixed reports whether members run different releases of etcd.
 func (s stop) isMixed() bool {
-	versions := slices.Concat(slices.Collect(maps.Values(s.before.Versions)), slices.Collect(maps.Values(s.after.Versions)))
-	slices.Sort(versions)
-	return len(slices.Compact(versions)) > 1
+	versions := lists.Union(slices.Collect(maps.Values(s.before.Versions)), slices.Collect(maps.Values(s.after.Versions)))
+	return len(versions) > 1
 }
 
 // memberState is what a plan has made of one member. The zero value is a member as it was.

@@ -10,6 +10,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -24,7 +26,7 @@ func New(p *runs.Plan, o Origin) (*File, error) {
 	}
 	plan.shortenDiffs()
 	f := &File{Version: Version, Plan: plan}
-	if f.written, err = encode(plan); err != nil {
+	if f.written, err = prose.JSON(plan); err != nil {
 		return nil, err
 	}
 	f.Hash = hashOf(f.written)
@@ -52,10 +54,7 @@ func (w writer) plan(p *runs.Plan, o Origin) (Plan, error) {
 		Cluster: newCluster(pr.Cluster.Name, &p.Cluster, p.Before), Counts: p.Counts,
 	}
 	plan.Headline = runs.Headline{Text: w.scrub.String(p.Headline.Text), WayBack: w.scrub.String(p.Headline.WayBack)}
-	plan.Invocation.Vars = nil
-	for _, v := range o.Invocation.Vars { // they are used again, so only what is certainly a secret is removed
-		plan.Invocation.Vars = append(plan.Invocation.Vars, w.scrub.Known(v))
-	}
+	plan.Invocation.Vars = lists.Map(o.Invocation.Vars, w.scrub.Known) // they are used again, so only what is certainly a secret is removed
 	for _, in := range pr.Inputs {
 		sensitive := in.Sensitive || in.Value.ContainsMarked()
 		v, err := w.value(markIf(sensitive, in.Value))
@@ -131,7 +130,7 @@ func (w writer) step(e *runs.Entry) (Step, error) {
 		Kind: e.Kind, Depth: e.Depth, Number: e.Number, Address: e.Address, Name: e.Name, Place: e.Place, Type: e.Type,
 		Effect: e.Effect, Role: e.Role, Host: e.Host, Perhaps: e.Perhaps, Parallel: e.Parallel, Skipped: e.Skipped, Needed: e.Needed, ByModel: e.ByModel,
 		Later: e.Later, Adapts: e.Adapts, Summary: w.scrub.String(e.Summary), Evidence: e.Evidence, Own: e.Own, Unjudged: e.Unjudged,
-		Waits: e.Waits, Checks: w.texts(e.Checks), Before: e.Before, After: e.After, During: e.During,
+		Waits: e.Waits, Checks: lists.Map(e.Checks, w.scrub.String), Before: e.Before, After: e.After, During: e.During,
 	}
 	if e.Action != (engine.Action{}) {
 		s.Action = &Action{Do: w.scrub.String(e.Action.Do), Whom: w.scrub.String(e.Action.Whom)}
@@ -171,14 +170,6 @@ func withoutNulls(v cty.Value) cty.Value {
 	attrs := plain.AsValueMap()
 	maps.DeleteFunc(attrs, func(_ string, a cty.Value) bool { return a.IsNull() })
 	return cty.ObjectVal(attrs).WithMarks(marks)
-}
-
-func (w writer) texts(texts []string) []string {
-	var out []string
-	for _, t := range texts {
-		out = append(out, w.scrub.String(t))
-	}
-	return out
 }
 
 // value encodes v, nil if there is none, without what is sensitive or not known.

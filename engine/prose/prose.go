@@ -3,6 +3,8 @@
 package prose
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"strings"
 )
@@ -33,4 +35,21 @@ func OneLine(text string) string { return strings.Join(strings.Fields(text), " "
 func LastLine[T string | []byte](output T) string {
 	text := strings.TrimSpace(strings.ToValidUTF8(string(output), "\uFFFD"))
 	return strings.TrimSpace(text[strings.LastIndexByte(text, '\n')+1:])
+}
+
+// OnHost returns " on HOST", to follow the name of a task, or "" if there is no host.
+func OnHost(host string) string {
+	if host == "" {
+		return ""
+	}
+	return " on " + host
+}
+
+// JSON is json.Marshal that leaves <, > and & as they are.
+func JSON(v any) ([]byte, error) {
+	var b bytes.Buffer
+	enc := json.NewEncoder(&b)
+	enc.SetEscapeHTML(false)
+	err := enc.Encode(v)
+	return bytes.TrimSpace(b.Bytes()), err
 }

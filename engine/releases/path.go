@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // Error says why there is no way to a release, and what to do instead.
@@ -211,12 +212,10 @@ func atArrival(r release) []Trap {
 }
 
 func trapsOf(r release, cured func(Trap) string) []Trap {
-	var found []Trap
-	for _, t := range traps {
-		if first := cured(t); first != "" && mustParse(first).minor == r.minor && r.olderThan(first) {
-			found = append(found, t)
-		}
-	}
+	found := lists.Filter(traps, func(t Trap) bool {
+		first := cured(t)
+		return first != "" && mustParse(first).minor == r.minor && r.olderThan(first)
+	})
 	slices.SortFunc(found, func(a, b Trap) int { return mustParse(cured(a)).compare(mustParse(cured(b))) })
 	return found
 }

@@ -3,7 +3,6 @@ package runs
 import (
 	"context"
 	"path"
-	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -58,12 +57,11 @@ func (r *runner) refuseSecondUse(ctx context.Context) error {
 
 // noteUse lets the hosts know that the plan is carried out.
 func (r *runner) noteUse(ctx context.Context) {
-	const sumOfNothing = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 	r.onLeasedHosts(ctx, func(ctx context.Context, h conn.Host) error {
 		if err := h.Mkdir(ctx, begunPlans, conn.Attr{Mode: 0o755}); err != nil {
 			return err
 		}
-		return h.WriteFile(ctx, path.Join(begunPlans, r.env.Identity.ID), conn.File{Content: strings.NewReader(""), SHA256: sumOfNothing, Attr: conn.Attr{Mode: 0o644}})
+		return h.WriteFile(ctx, path.Join(begunPlans, r.env.Identity.ID), conn.TextFile("", conn.Attr{Mode: 0o644}))
 	})
 }
 

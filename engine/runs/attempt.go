@@ -352,10 +352,7 @@ func (x *taskRun) applyAndVerify(ctx context.Context, h engine.Hands, state engi
 			return cty.NilVal, err // stopped at once; resume checks it
 		}
 		err = fmt.Errorf("the change was made, but its result could not be verified: %w", err)
-		if ferr := x.recordFailure(history.EffectThere, err, x.membersAfter(x.address, x.advanceBy(results))); ferr != nil {
-			return cty.NilVal, ferr
-		}
-		return cty.NilVal, err
+		return cty.NilVal, cmp.Or(x.recordFailure(history.EffectThere, err, x.membersAfter(x.address, x.advanceBy(results))), err)
 	}
 	killPoint("P5 " + x.address)
 	return results, nil
@@ -439,8 +436,5 @@ func (x *taskRun) settleError(ctx context.Context, look engine.Look, state engin
 
 // recordOutcome records the failure and returns it, or the journal's own error.
 func (x *taskRun) recordOutcome(effect history.FailEffect, err error) error {
-	if ferr := x.recordFailure(effect, err, nil); ferr != nil {
-		return ferr
-	}
-	return err
+	return cmp.Or(x.recordFailure(effect, err, nil), err)
 }

@@ -236,7 +236,7 @@ func (r *runner) dropPair(l history.HookLine, why string) error {
 
 // hookPhase returns the walk through the tasks of a pair.
 func (r *runner) hookPhase(p *engine.Program, l history.HookLine) *runPhase {
-	return &runPhase{runWalk: &runWalk{runner: r, program: p, prefix: l.Pair + "/"}, ph: &engine.Phase{}}
+	return &runPhase{runWalk: &runWalk{runner: r, program: p, prefix: l.Pair + "/"}, ph: &engine.Phase{}, effects: newPhaseEffects()}
 }
 
 // runHookTasks runs those of the tasks that are not done.

@@ -52,9 +52,6 @@ func (x *taskRun) checkEffects(ctx context.Context, look engine.Look) error {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.effects.checked == nil {
-		x.effects.checked = map[string]bool{}
-	}
 	x.effects.checked[x.host] = true
 	x.effects.gone = append(x.effects.gone, gone...)
 	if len(gone) > 0 {
@@ -124,9 +121,6 @@ func (x *taskRun) earlierRounds(t *engine.Task) ([]evaluate.Round, bool) {
 	if t.Looping() {
 		x.mu.Lock()
 		defer x.mu.Unlock()
-		if x.effects.loops == nil {
-			x.effects.loops = map[*engine.Task][]evaluate.Round{}
-		}
 		x.effects.loops[t] = rs
 	}
 	return rs, true
@@ -167,24 +161,18 @@ func (x *taskRun) firstReport() bool {
 	if x.effects.told[x.address] {
 		return false
 	}
-	x.effects.markReported(x.address)
+	x.effects.told[x.address] = true
 	return true
 }
 
-func (s *phaseEffects) markReported(address string) {
-	if s.told == nil {
-		s.told = map[string]bool{}
-	}
-	s.told[address] = true
+func newPhaseEffects() phaseEffects {
+	return phaseEffects{checked: map[string]bool{}, ended: map[string]history.DoneLine{}, told: map[string]bool{}, loops: map[*engine.Task][]evaluate.Round{}}
 }
 
 // addEnded remembers how a task ended, for a walk that goes back.
 func (s *phaseEffects) addEnded(l history.DoneLine) {
-	if s.ended == nil {
-		s.ended = map[string]history.DoneLine{}
-	}
 	s.ended[l.Task] = l
-	s.markReported(l.Task)
+	s.told[l.Task] = true
 }
 
 // rewind records the lost effects, and returns the index of the first task of the phase
@@ -198,7 +186,9 @@ func (p *runPhase) rewind() (int, error) {
 		return 0, err
 	}
 	p.past.MarkLost(line)
-	p.effects.gone, p.effects.ended, p.effects.loops = nil, nil, nil
+	p.effects.gone = nil
+	clear(p.effects.ended)
+	clear(p.effects.loops)
 	return slices.IndexFunc(p.ph.Tasks, func(t *engine.Task) bool {
 		return slices.ContainsFunc(line.Tasks, func(a string) bool { return evaluate.BelongsTo(a, []string{p.prefix + "task." + t.Name}) })
 	}), nil

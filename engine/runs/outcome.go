@@ -51,22 +51,17 @@ type taskError struct {
 }
 
 func (e *taskError) Error() string {
-	if e.host != "" {
-		return fmt.Sprintf("%s on %s: %v", e.address, e.host, e.err)
-	}
-	return fmt.Sprintf("%s: %v", e.address, e.err)
+	return fmt.Sprintf("%s%s: %v", e.address, prose.OnHost(e.host), e.err)
 }
 
 func (e *taskError) Unwrap() error { return e.err }
 
 // cause returns why the task failed, in one line.
 func (e *taskError) cause() string {
-	var ds engine.Diagnostics
-	if errors.As(e.err, &ds) {
-		for _, d := range ds {
-			if d.Severity == engine.Error {
-				return prose.OneLine(d.Detail)
-			}
+	ds, _ := errors.AsType[engine.Diagnostics](e.err)
+	for _, d := range ds {
+		if d.Severity == engine.Error {
+			return prose.OneLine(d.Detail)
 		}
 	}
 	return prose.OneLine(e.err.Error())
@@ -85,8 +80,7 @@ func (r *runner) preferLostLease(err error) error {
 	if err == nil || lost == nil || ExitCode(err) == ExitLocked || errors.Is(err, ErrState) {
 		return err
 	}
-	var te *taskError
-	if errors.As(err, &te) {
+	if te, ok := errors.AsType[*taskError](err); ok {
 		return &taskError{task: te.task, address: te.address, host: te.host, err: lost}
 	}
 	return lost

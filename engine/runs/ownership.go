@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/maxage"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -95,10 +96,7 @@ func (x *taskRun) mustCheckData() bool {
 
 // skipForeignMember returns the error of a change that concerns somebody else's member.
 func (x *taskRun) skipForeignMember(member, host string) error {
-	on := ""
-	if host != "" {
-		on = " on " + host
-	}
+	on := prose.OnHost(host)
 	if x.place != engine.InPhase {
 		return x.spare(member + on + " was not added by this run, so it is not changed")
 	}

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -18,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
@@ -34,12 +34,7 @@ func (r *runner) awaitServers(ctx context.Context, listHosts func() []string) {
 		return
 	}
 	hosts := listHosts()
-	errs := make([]error, len(hosts))
-	var all sync.WaitGroup
-	for i, host := range hosts {
-		all.Go(func() { errs[i] = r.awaitServer(ctx, host) })
-	}
-	all.Wait()
+	errs := lists.MapParallel(hosts, func(host string) error { return r.awaitServer(ctx, host) })
 	d := engine.Diagnostic{
 		Severity: engine.Warning, Code: outcome.CodeServer, Summary: "API servers are not ready",
 		Detail: "Their logs say why, on each node: `tail /var/log/pods/kube-system_kube-apiserver-*/*/*.log`.",

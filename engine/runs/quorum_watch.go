@@ -33,12 +33,8 @@ func (r *runner) budgetOf(c *world.Cluster) world.Budget {
 // markMemberStopping notes that the task is about to stop the member on its host, and
 // returns the budget without it. The caller holds mu.
 func (x *taskRun) markMemberStopping() *world.Budget {
-	if x.down == nil {
-		x.down = map[string]bool{}
-	}
 	x.down[x.host], x.moved = false, time.Now()
-	b := x.noteModel()
-	return &b
+	return new(x.noteModel())
 }
 
 // unmarkMemberStopping notes that the task has ended. If it succeeded, its Advance has the

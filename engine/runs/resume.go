@@ -37,10 +37,7 @@ func Resume(ctx context.Context, p *engine.Program, env Env, r *Record, opts Res
 func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts ResumeOptions, operation string) (m *runner, release func(), o *Outcome) {
 	m = newRunner(p, env, opts.Stop, opts.Scrub)
 	m.env.Identity, m.acceptDrift = r.Identity, opts.AcceptDrift
-	over := func(err error) *Outcome {
-		o := m.notBegun(err)
-		return &o
-	}
+	over := func(err error) *Outcome { return new(m.notBegun(err)) }
 	if err := r.RefuseCopy(); err != nil && env.Fleet.Mirror == nil {
 		return nil, func() {}, over(err)
 	}
@@ -133,7 +130,7 @@ func (r *runner) findChanges(accept bool) ([]string, error) {
 	if h.Playbook.Digest != p.Digest {
 		other = append(other, "the playbook")
 	}
-	if !maps.Equal(h.Templates, p.Templates) && len(h.Templates)+len(p.Templates) > 0 {
+	if !maps.Equal(h.Templates, p.Templates) {
 		other = append(other, "a template")
 	}
 	if len(other) == 0 {

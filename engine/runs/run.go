@@ -23,6 +23,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
 	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -79,10 +80,7 @@ func (r *runner) createRun(ctx context.Context, opts RunOptions) (release func()
 		lock.Release()
 	}
 	inv := opts.Invocation
-	inv.Vars = nil
-	for _, v := range opts.Invocation.Vars {
-		inv.Vars = append(inv.Vars, r.scrub.String(v))
-	}
+	inv.Vars = lists.Map(inv.Vars, r.scrub.String)
 	head, err := history.NewRunLine(p, id, inv)
 	if err != nil {
 		return release, err
@@ -149,7 +147,7 @@ func newRunner(p *engine.Program, env Env, stop <-chan struct{}, scrub *Scrubber
 	}
 	return &runner{
 		env: env, program: p, by: cmp.Or(env.Operator, env.Identity.User), stop: stop, scrub: scrub, past: history.NewState(), began: env.now(),
-		world: &world.World{Hosts: map[string]*world.Host{}}, served: map[string]bool{}, missed: map[string]bool{},
+		world: &world.World{Hosts: map[string]*world.Host{}}, down: map[string]bool{}, served: map[string]bool{}, missed: map[string]bool{},
 		hooks: hookRuns{progress: map[string]*pairProgress{}, held: map[string]int{}},
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
@@ -26,7 +27,7 @@ type runWalk struct {
 
 func (w *runWalk) runPhases(ctx context.Context, s *engine.Scope) error {
 	for i, ph := range w.program.Phases {
-		p := &runPhase{runWalk: w, ph: ph, key: fmt.Sprintf("%sphase[%d]", w.prefix, i)}
+		p := &runPhase{runWalk: w, ph: ph, key: fmt.Sprintf("%sphase[%d]", w.prefix, i), effects: newPhaseEffects()}
 		if err := p.run(ctx, s); err != nil {
 			return err
 		}
@@ -327,10 +328,7 @@ func (p *runPhase) rescueBlocker(stuck error) error {
 	if stuck == nil || p.closes() {
 		return nil
 	}
-	var tasks []string
-	for _, t := range p.ph.Tasks {
-		tasks = append(tasks, p.prefix+"task."+t.Name)
-	}
+	tasks := lists.Map(p.ph.Tasks, func(t *engine.Task) string { return p.prefix + "task." + t.Name })
 	if len(p.past.MembersAddedBy(tasks)) == 0 {
 		return nil
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/observe"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
@@ -37,10 +38,7 @@ func (p *runPhase) runTask(ctx context.Context, t *engine.Task, place engine.Pla
 	if begun {
 		rs = evaluate.KeepOrder(rs, before)
 	}
-	var keys []string
-	for _, r := range rs {
-		keys = append(keys, r.Key)
-	}
+	keys := lists.Map(rs, func(r evaluate.Round) string { return r.Key })
 	if !begun {
 		if err := p.record(history.LoopLine{T: "loop", Task: address, Keys: keys}); err != nil {
 			return err
@@ -67,17 +65,12 @@ func (p *runPhase) runTask(ctx context.Context, t *engine.Task, place engine.Pla
 func (p *runPhase) runRounds(ctx context.Context, t *engine.Task, rs []evaluate.Round, place engine.Place, width int) (map[string]cty.Value, error) {
 	values, errs := make([]cty.Value, len(rs)), make([]error, len(rs))
 	var wg sync.WaitGroup
-	others := make(chan struct{})
-	failed := sync.OnceFunc(func() { close(others) })
+	others, failed := context.WithCancel(context.Background())
+	defer failed()
 	slots := make(chan struct{}, width)
 	for i, r := range rs {
 		slots <- struct{}{}
-		quit := false
-		select {
-		case <-others:
-			quit = true
-		default:
-		}
+		quit := others.Err() != nil
 		if !quit && place == engine.InPhase && !p.past.IsDone(r.Address) {
 			switch {
 			case p.closes() && !p.hasBegun(r.Address):
@@ -92,7 +85,7 @@ func (p *runPhase) runRounds(ctx context.Context, t *engine.Task, rs []evaluate.
 		}
 		wg.Go(func() {
 			defer func() { <-slots }()
-			values[i], errs[i] = p.runOrRestore(ctx, t, r, place, others)
+			values[i], errs[i] = p.runOrRestore(ctx, t, r, place, others.Done())
 			if errs[i] != nil && !(t.KeepGoing && concernsRoundAlone(errs[i])) {
 				failed()
 			}

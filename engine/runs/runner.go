@@ -20,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/lease"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -117,11 +118,7 @@ func scrubDiagnostics(s *Scrubber, ds engine.Diagnostics) engine.Diagnostics {
 	var out engine.Diagnostics
 	for _, d := range ds {
 		d.Summary, d.Detail = s.String(d.Summary), s.String(d.Detail)
-		var notes []string
-		for _, n := range d.Notes {
-			notes = append(notes, s.String(n))
-		}
-		d.Notes = notes
+		d.Notes = lists.Map(d.Notes, s.String)
 		out = append(out, d)
 	}
 	return out
@@ -163,16 +160,13 @@ func (r *runner) surveySince(ctx context.Context, quiet time.Time) {
 func (r *runner) isReplaced() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.past != nil && r.past.Replaced
+	return r.past.Replaced
 }
 
 // newEndpoints returns the endpoints of the new cluster, beside the inventory's.
 func (r *runner) newEndpoints() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.past == nil {
-		return nil
-	}
 	return r.past.Elsewhere
 }
 
@@ -245,14 +239,9 @@ func (r *runner) run(ctx context.Context) Outcome {
 	if err == nil {
 		// Nothing is changed from now on, so others may work on the cluster while this run is recorded
 		// as ended.
-		released := make(chan struct{})
-		go func() {
-			defer close(released)
-			lease.Release(r.env.Lease)
-		}()
-		defer func() { <-released }()
-	}
-	if err == nil {
+		var releasing sync.WaitGroup
+		releasing.Go(func() { lease.Release(r.env.Lease) })
+		defer releasing.Wait()
 		outs, err = w.evalOutputs(s)
 	}
 	if ctx.Err() == nil && err == nil {
@@ -277,9 +266,7 @@ func (r *runner) finish(outs []PlannedOutput, err error) Outcome {
 		}
 		err = r.recordEnd(RunOK, o.Outputs, exposed, now)
 	} else if !errors.Is(err, ErrState) {
-		if serr := r.recordStop(err, exposed, now); serr != nil {
-			err = serr
-		}
+		err = cmp.Or(r.recordStop(err, exposed, now), err)
 	}
 	o.Status, o.Err, o.LeftHooks = outcome.StatusOf(err), err, r.reportHooks(err, err == nil)
 	if err == nil {

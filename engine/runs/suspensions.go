@@ -1,8 +1,11 @@
 package runs
 
 import (
+	"context"
 	"sync"
 	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
 )
 
 // A process does not notice that it was stopped, or that its machine was suspended, and
@@ -35,18 +38,11 @@ func (a *suspensions) countNow() int {
 // startWatching reads the clock every beat until stop is called.
 func (a *suspensions) startWatching() (stop func()) {
 	a.countNow()
-	done := make(chan struct{})
-	ticker := time.NewTicker(beat)
+	ctx, stop := context.WithCancel(context.Background())
 	go func() {
-		defer ticker.Stop()
-		for {
-			select {
-			case <-ticker.C:
-				a.countNow()
-			case <-done:
-				return
-			}
+		for engine.Sleep(ctx, beat) {
+			a.countNow()
 		}
 	}()
-	return func() { close(done) }
+	return stop
 }

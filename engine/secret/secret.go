@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // Masked takes the place of a secret.
@@ -160,11 +161,8 @@ var jsonString = lazyregexp.New(`"(?:[^"\\]|\\.)*"`)
 func MaskFile(text string) string { return mask(text, findInFile(text)) }
 
 // Find returns what Mask would replace.
-func Find(text string) (secrets []string) {
-	for _, s := range find(text) {
-		secrets = append(secrets, text[s.from:s.to])
-	}
-	return secrets
+func Find(text string) []string {
+	return lists.Map(find(text), func(s span) string { return text[s.from:s.to] })
 }
 
 // InFile reports whether the lines of a file have a secret.

@@ -60,10 +60,8 @@ func (c *Cluster) WhyUnhealthy(m Member) string {
 // UniqueLabel is the member's label, with its ID where another member has the same
 // label.
 func (c *Cluster) UniqueLabel(m Member) string {
-	for _, other := range c.Members {
-		if other.ID != m.ID && other.Label() == m.Label() {
-			return m.Label() + " (" + m.ID + ")"
-		}
+	if slices.ContainsFunc(c.Members, func(other Member) bool { return other.ID != m.ID && other.Label() == m.Label() }) {
+		return m.Label() + " (" + m.ID + ")"
 	}
 	return m.Label()
 }

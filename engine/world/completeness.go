@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
@@ -14,13 +15,7 @@ import (
 
 // Lacking returns the members that have lost writes which another member has.
 func (c *Cluster) Lacking() []Member {
-	var lacking []Member
-	for _, m := range c.Members {
-		if m.Lacks > 0 {
-			lacking = append(lacking, m)
-		}
-	}
-	return lacking
+	return lists.Filter(c.Members, func(m Member) bool { return m.Lacks > 0 })
 }
 
 // Complete returns the voters that serve and have lost no writes, the leader first.
@@ -108,9 +103,6 @@ func (c *Cluster) checkLastComplete(m Member) []Check {
 }
 
 func describeLosses(lacking []Member) string {
-	var all []string
-	for _, m := range lacking {
-		all = append(all, fmt.Sprintf("%s %s", m.Label(), m.DescribeLoss()))
-	}
+	all := lists.Map(lacking, func(m Member) string { return fmt.Sprintf("%s %s", m.Label(), m.DescribeLoss()) })
 	return strings.Join(all, "; ")
 }

@@ -49,17 +49,12 @@ func (c *Cluster) checkServes(id string) Check {
 	if m == nil {
 		return missingMember("member-serves", id)
 	}
-	q := Check{ID: "member-serves"}
-	switch {
-	case m.Health != Healthy:
-		q.Text = m.Label() + " does not serve"
-		if m.Why != "" {
-			q.Text += ": " + m.Why
-		}
-		q.Help = "start etcd there, or wait until it serves again"
-	default:
-		q.Holds = true
-		q.Text = m.Label() + " serves"
+	if m.Health == Healthy {
+		return Check{ID: "member-serves", Holds: true, Text: m.Label() + " serves"}
+	}
+	q := Check{ID: "member-serves", Text: m.Label() + " does not serve", Help: "start etcd there, or wait until it serves again"}
+	if m.Why != "" {
+		q.Text += ": " + m.Why
 	}
 	return q
 }

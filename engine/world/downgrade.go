@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // A downgrade begins with a request that names the minor release to which the cluster has to
@@ -68,11 +69,7 @@ func (c *Cluster) SetDowngrade(to string) {
 // MayDowngrade is the verdict on preparing the members for the release to, "3.6.0", as etcd
 // would give it: Q0, Q1 and can-downgrade. An empty to cancels a downgrade.
 func (c *Cluster) MayDowngrade(to string) Verdict {
-	v := Verdict{Checks: []Check{c.checkIdentity()}}
-	if !v.OK() {
-		return v
-	}
-	v.Checks = append(v.Checks, c.checkQuorum())
+	v := c.checkIdentityAndQuorum()
 	if !v.OK() || to == "" {
 		return v
 	}
@@ -124,16 +121,10 @@ func (c *Cluster) checkDowngrade(to string) Check {
 
 // mixedReleases lists the members with their releases, if they run several minor releases.
 func (c *Cluster) mixedReleases() string {
-	var all []string
-	several := false
-	for _, m := range c.Members {
-		several = several || Release(m.Version) != Release(c.Members[0].Version)
-		all = append(all, c.UniqueLabel(m)+" "+m.Version)
-	}
-	if !several {
+	if !slices.ContainsFunc(c.Members, func(m Member) bool { return Release(m.Version) != Release(c.Members[0].Version) }) {
 		return ""
 	}
-	return strings.Join(all, ", ")
+	return strings.Join(lists.Map(c.Members, func(m Member) string { return c.UniqueLabel(m) + " " + m.Version }), ", ")
 }
 
 // minor is a cluster version as people say it: "3.6" for "3.6.0".

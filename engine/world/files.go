@@ -169,9 +169,7 @@ func (f *Files) clone() *Files {
 	if f == nil {
 		return nil
 	}
-	c := &Files{entries: map[string]entry{}, rewritten: maps.Clone(f.rewritten)}
-	maps.Copy(c.entries, f.entries)
-	return c
+	return &Files{entries: maps.Clone(f.entries), rewritten: maps.Clone(f.rewritten)}
 }
 
 // isWithin reports whether p is dir or is below it.

@@ -26,11 +26,7 @@ func (c *Cluster) NextLeader() *Member {
 // MayMoveLeader is the verdict on moving the leadership to the member with this ID, or to
 // the one that NextLeader returns if it is "": Q0, Q1, and that this member can lead.
 func (c *Cluster) MayMoveLeader(to string) Verdict {
-	v := Verdict{Checks: []Check{c.checkIdentity()}}
-	if !v.OK() {
-		return v
-	}
-	v.Checks = append(v.Checks, c.checkQuorum())
+	v := c.checkIdentityAndQuorum()
 	if !v.OK() {
 		return v
 	}

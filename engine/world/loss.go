@@ -33,11 +33,8 @@ func FindReach(all []Remains) (r Reach) {
 // LostRevisions is how many revisions are lost when a cluster continues at the revision kept,
 // and its last known revision was known. It is -1 if that is not known.
 func LostRevisions(known, kept int64) int64 {
-	switch {
-	case known <= 0:
+	if known <= 0 {
 		return -1
-	case kept >= known:
-		return 0
 	}
-	return known - kept
+	return max(known-kept, 0)
 }

@@ -22,16 +22,20 @@ const MaxLag = 1000
 // cluster is unknown or has lost its quorum: then no other rule can be evaluated,
 // and further advice would only mislead.
 func (c *Cluster) checkPreconditions(own *Member) (v Verdict, final bool) {
-	v.Checks = append(v.Checks, c.checkIdentity())
-	if !v.OK() {
-		return v, true
-	}
-	v.Checks = append(v.Checks, c.checkQuorum())
+	v = c.checkIdentityAndQuorum()
 	if !v.OK() {
 		return v, true
 	}
 	v.Checks = append(v.Checks, c.checkUnfinishedChanges(own))
 	return v, false
+}
+
+func (c *Cluster) checkIdentityAndQuorum() Verdict {
+	v := Verdict{Checks: []Check{c.checkIdentity()}}
+	if v.OK() {
+		v.Checks = append(v.Checks, c.checkQuorum())
+	}
+	return v
 }
 
 // checkIdentity is Q0: the state of the cluster is known, and it is the cluster of
@@ -286,9 +290,7 @@ func (c *Cluster) MayRemove(id string, consent bool) Verdict {
 		v.Checks = append(v.Checks, checkHealthyRemoval(*m, left, serving, consent)...)
 		v.Checks = append(v.Checks, c.checkLastComplete(*m)...)
 	}
-	if l := c.checkLeader(*m); l != nil {
-		v.Checks = append(v.Checks, *l)
-	}
+	v.Checks = append(v.Checks, c.checkLeader(*m)...)
 	return v
 }
 
@@ -359,19 +361,17 @@ func (c *Cluster) MayStop(host, unit string, downtime bool) Verdict {
 	if !downtime {
 		v.Checks = append(v.Checks, c.checkLastComplete(*m)...)
 	}
-	if l := c.checkLeader(*m); l != nil {
-		v.Checks = append(v.Checks, *l)
-	}
+	v.Checks = append(v.Checks, c.checkLeader(*m)...)
 	return v
 }
 
 // checkLeader is Q18: stopping or removing the leader interrupts writes for a
 // moment but is safe, so the check always holds. Nil if m is not the leader.
-func (c *Cluster) checkLeader(m Member) *Check {
+func (c *Cluster) checkLeader(m Member) []Check {
 	if m.ID == "" || m.ID != c.Leader {
 		return nil
 	}
-	return &Check{ID: "Q18", Holds: true, Text: m.Label() + " is the leader: writes pause until a new leader is elected"}
+	return []Check{{ID: "Q18", Holds: true, Text: m.Label() + " is the leader: writes pause until a new leader is elected"}}
 }
 
 // labelsNotServing lists the voters that do not serve, each with the reason if it

@@ -1,6 +1,10 @@
 package world
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
+)
 
 // A cluster that has lost its quorum may go through disaster recovery, which cannot
 // be undone. So the loss has to be proved: a voter of which nothing is known may
@@ -64,13 +68,10 @@ func JudgeQuorum(voters []Voter) QuorumState {
 // answer, or else from the state of its host. If no member answered, the voters are
 // those of the inventory, one on each host.
 func (c *Cluster) Voters(hosts []HostEvidence) []Voter {
-	var voters []Voter
 	if !c.Known {
-		for _, h := range hosts {
-			voters = append(voters, h.judgeVoter())
-		}
-		return voters
+		return lists.Map(hosts, HostEvidence.judgeVoter)
 	}
+	var voters []Voter
 	for _, m := range c.Members {
 		if m.Learner {
 			continue

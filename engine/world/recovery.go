@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
@@ -56,11 +57,7 @@ func (c *Cluster) MayReplace(hosts []HostEvidence, consent bool) Verdict {
 		q.Holds, q.Text = false, "the inventory names no members"
 		q.Help = "name the hosts of all members in the inventory"
 	}
-	v := Verdict{Checks: []Check{q}}
-	for _, h := range hosts {
-		v.Checks = append(v.Checks, h.checkAtRest())
-	}
-	return v
+	return Verdict{Checks: append([]Check{q}, lists.Map(hosts, HostEvidence.checkAtRest)...)}
 }
 
 // checkAtRest is Q12 for one host: no member of the old cluster runs there or could
@@ -187,13 +184,8 @@ func (r Remains) Rival(all []Remains) (host, why string) {
 }
 
 // agreeing counts the members with the same data as r.
-func agreeing(r Remains, all []Remains) (n int) {
-	for _, o := range all {
-		if o.Readable && o.Revision == r.Revision && o.KeysHash == r.KeysHash {
-			n++
-		}
-	}
-	return n
+func agreeing(r Remains, all []Remains) int {
+	return lists.Count(all, func(o Remains) bool { return o.Readable && o.Revision == r.Revision && o.KeysHash == r.KeysHash })
 }
 
 // BestRemains returns the index of the copy of the data with which the least is lost, -1 if none can

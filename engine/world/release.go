@@ -5,17 +5,11 @@ import "fmt"
 // Release is the minor release of a version such as "3.6.16", as a cluster version: "3.6.0".
 // It is "" if the version cannot be parsed.
 func Release(version string) string {
-	n, ok := parseRelease(version)
+	n, ok := parseVersion(version)
 	if !ok {
 		return ""
 	}
 	return fmt.Sprintf("%d.%d.0", n[0], n[1])
-}
-
-// parseRelease returns major and minor of a version such as "3.6.16".
-func parseRelease(version string) (release [2]int, ok bool) {
-	n, ok := parseVersion(version)
-	return [2]int{n[0], n[1]}, ok
 }
 
 // LowestRelease is the lowest minor release of the members whose version is known, as a
@@ -24,7 +18,7 @@ func parseRelease(version string) (release [2]int, ok bool) {
 func (c *Cluster) LowestRelease() string {
 	lowest := ""
 	for _, m := range c.Members {
-		n, ok := parseRelease(m.Version)
+		n, ok := parseVersion(m.Version)
 		if ok && (lowest == "" || !isBefore(lowest, n[0], n[1]+1)) {
 			lowest = Release(m.Version)
 		}

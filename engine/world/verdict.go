@@ -3,6 +3,8 @@ package world
 import (
 	"slices"
 	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // Verdict is the result of checking one intended change against the safety rules.
@@ -35,16 +37,10 @@ func (v Verdict) CountsVoters() bool {
 
 // Err returns nil for an OK verdict, else a *Refusal with the checks that failed.
 func (v Verdict) Err() error {
-	r := &Refusal{}
-	for _, c := range v.Checks {
-		if !c.Holds {
-			r.Failed = append(r.Failed, c)
-		}
-	}
-	if len(r.Failed) == 0 {
+	if v.OK() {
 		return nil
 	}
-	return r
+	return &Refusal{Failed: lists.Filter(v.Checks, func(c Check) bool { return !c.Holds })}
 }
 
 // Refusal is the error of a change that a check refused. Nothing was changed.
@@ -53,9 +49,6 @@ type Refusal struct {
 }
 
 func (r *Refusal) Error() string {
-	var parts []string
-	for _, c := range r.Failed {
-		parts = append(parts, c.ID+": "+c.Text)
-	}
+	parts := lists.Map(r.Failed, func(c Check) string { return c.ID + ": " + c.Text })
 	return "refused: " + strings.Join(parts, "; ")
 }

@@ -9,9 +9,12 @@
 package world
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // World is what is known of one cluster and its hosts at one moment.
@@ -137,49 +140,26 @@ type Host struct {
 // Label is how texts name the member: by its name, or else by the name that it was
 // added for, its host, its ID or its first peer URL, whichever is known first.
 func (m Member) Label() string {
-	switch {
-	case m.Name != "":
-		return m.Name
-	case m.Given != "":
-		return m.Given
-	case m.Host != "":
-		return m.Host
-	case m.ID != "":
-		return m.ID
-	case len(m.PeerURLs) > 0:
-		return m.PeerURLs[0]
+	fallback := "a member without a name"
+	if len(m.PeerURLs) > 0 {
+		fallback = m.PeerURLs[0]
 	}
-	return "a member without a name"
+	return cmp.Or(m.Name, m.Given, m.Host, m.ID, fallback)
 }
 
 // Member returns the member with this ID, or nil.
 func (c *Cluster) Member(id string) *Member {
-	for i := range c.Members {
-		if id != "" && c.Members[i].ID == id {
-			return &c.Members[i]
-		}
-	}
-	return nil
+	return lists.Find(c.Members, func(m Member) bool { return id != "" && m.ID == id })
 }
 
 // AtURLs returns the member that has any of these peer URLs, with http or https, or nil.
 func (c *Cluster) AtURLs(urls []string) *Member {
-	for i := range c.Members {
-		if SharesAddress(c.Members[i].PeerURLs, urls) {
-			return &c.Members[i]
-		}
-	}
-	return nil
+	return lists.Find(c.Members, func(m Member) bool { return SharesAddress(m.PeerURLs, urls) })
 }
 
 // OnHost returns the member that runs on the inventory host, or nil.
 func (c *Cluster) OnHost(host string) *Member {
-	for i := range c.Members {
-		if host != "" && c.Members[i].Host == host {
-			return &c.Members[i]
-		}
-	}
-	return nil
+	return lists.Find(c.Members, func(m Member) bool { return host != "" && m.Host == host })
 }
 
 // Budget is the count of members from which the rules compute whether a quorum is

@@ -5,10 +5,12 @@ import (
 	"net/netip"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
@@ -57,6 +59,9 @@ func (c *Config) checkUnusualSpaces() engine.Diagnostics {
 // the machine, such as {HOSTNAME} or $HOME.
 func hasTemplate(s string) bool { return strings.ContainsAny(s, "{}$%") }
 
+// splitURLs splits a list as etcd does, which ignores spaces around each URL.
+func splitURLs(list string) []string { return lists.Map(strings.Split(list, ","), strings.TrimSpace) }
+
 // checkInitialCluster compares initial_cluster with the name and the URLs of
 // the member.
 func (k *checker) checkInitialCluster() {
@@ -82,9 +87,7 @@ func (k *checker) checkInitialCluster() {
 		case owner[u] != "" && owner[u] != name:
 			k.addWarning(diag.ConfigCluster, at, "Duplicate peer URL", "initial_cluster has %s for %s and for %s. Each member needs its own URL.", u, owner[u], name)
 		}
-		if byName[name] == nil {
-			names = append(names, name)
-		}
+		names = lists.AppendNew(names, name)
 		owner[u], byName[name] = name, append(byName[name], u)
 	}
 	name := k.stringValue("name")
@@ -129,15 +132,6 @@ func (k *checker) checkExpansions() {
 	}
 }
 
-// etcdRelease returns the release of etcd that will run, if the config has a
-// version.
-func (k *checker) etcdRelease() (release string, known bool) {
-	if k.Version == "" {
-		return "", false
-	}
-	return etcdflags.Release(k.Version)
-}
-
 // checkShadowedVariables reports environment variables of the unit for which
 // the config also sets the flag. Since 3.4, etcd does not start with both.
 func (k *checker) checkShadowedVariables() {
@@ -179,7 +173,7 @@ func (c *Config) keyRange(name string) *engine.Range {
 // checkFlags reports keys whose flags the configured version of etcd does not
 // have any more.
 func (k *checker) checkFlags() {
-	release, known := k.etcdRelease()
+	release, known := etcdflags.Release(k.Version)
 	if !known {
 		return
 	}
@@ -205,15 +199,6 @@ func (k *checker) checkURLs() {
 			}
 		}
 	}
-}
-
-// splitURLs returns the URLs of a list. Like etcd, it ignores spaces around them.
-func splitURLs(list string) []string {
-	urls := strings.Split(list, ",")
-	for i, u := range urls {
-		urls[i] = strings.TrimSpace(u)
-	}
-	return urls
 }
 
 func urlProblem(s string, listen bool) string {
@@ -273,16 +258,8 @@ func (k *checker) checkAllowedValues() {
 		if value == "" || hasTemplate(value) || slices.Contains(w.words, value) {
 			continue
 		}
-		k.addWarning(diag.ConfigWord, k.valueRange(w.key), "Unknown value", "%s must be one of %s.%s", w.key, quotedList(w.words), diag.DidYouMean(value, w.words))
+		k.addWarning(diag.ConfigWord, k.valueRange(w.key), "Unknown value", "%s must be one of %s.%s", w.key, strings.Join(lists.Map(w.words, strconv.Quote), ", "), diag.DidYouMean(value, w.words))
 	}
-}
-
-func quotedList(words []string) string {
-	var quoted []string
-	for _, w := range words {
-		quoted = append(quoted, fmt.Sprintf("%q", w))
-	}
-	return strings.Join(quoted, ", ")
 }
 
 // Escaped reports whether the warning d no longer applies if Rendering.Escape

@@ -68,7 +68,6 @@ type Config struct {
 	keyRanges     map[string]engine.Range // of the keys of options; empty if not read from a file
 	valueRanges   map[string]engine.Range // of the values of options
 	sectionRange  *engine.Range
-	versionRange  engine.Range // of the value of version
 	unitVariables []unitVariable
 	otherSections []string // the other sections of the file
 }

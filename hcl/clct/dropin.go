@@ -112,12 +112,7 @@ func (c *Config) flagWords(options []Option, platform string, templated bool) (w
 }
 
 func fieldsOf(platform string) string {
-	var names []string
-	for name := range platformFields()[platform] {
-		names = append(names, "{"+name+"}")
-	}
-	slices.Sort(names)
-	return strings.Join(names, ", ")
+	return "{" + strings.Join(slices.Sorted(maps.Keys(platformFields()[platform])), "}, {") + "}"
 }
 
 // fillTemplate replaces placeholders by variables. It finds them like the

@@ -139,7 +139,7 @@ func (r *reader) readVersion(c *Config, p pair) {
 		r.add(diag.Bare(diag.ConfigVersion, err.Error(), "Write three numbers separated by dots, as in version: 3.3.1."), at)
 		return
 	}
-	c.Version, c.versionRange = v.String(), at
+	c.Version = v.String()
 	release, said := r.flavour.releaseFor(v)
 	c.release = release
 	for _, d := range said {

@@ -80,10 +80,7 @@ func (s *source) span(from, to int) engine.Range {
 
 func (s *source) pos(offset int) engine.Pos {
 	offset = min(max(offset, 0), len(s.text))
-	line := 0
-	for line+1 < len(s.lines) && s.lines[line+1] <= offset {
-		line++
-	}
+	line := strings.Count(s.text[:offset], "\n")
 	column := uniseg.GraphemeClusterCount(s.text[s.lines[line]:offset]) + 1
 	at := offset + s.markSize
 	return engine.Pos{Line: line + 1, Column: column, Byte: at}

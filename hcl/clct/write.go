@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
@@ -99,13 +100,8 @@ var escaper = strings.NewReplacer("%", "%%", "$", "$$")
 // quoteYAML returns s in double quotes, in a form that is valid in YAML and
 // JSON.
 func quoteYAML(s string) string {
-	var b strings.Builder
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(s); err != nil {
-		panic(err) // a string can always be encoded
-	}
-	return strings.ReplaceAll(strings.TrimSuffix(b.String(), "\n"), "\x7f", `\x7f`)
+	quoted, _ := prose.JSON(s) // a string can always be encoded
+	return strings.ReplaceAll(string(quoted), "\x7f", `\x7f`)
 }
 
 // Butane returns a Butane config for Flatcar with this drop-in, since Butane

@@ -1,6 +1,7 @@
 package clct
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/goccy/go-yaml/ast"
@@ -108,10 +109,8 @@ func (r *reader) expandMergeKeys(pairs []pair, depth int) (list []pair) {
 		n, _ := r.unwrapNode(p.value)
 		from := []ast.Node{n}
 		if s, ok := n.(*ast.SequenceNode); ok {
-			from = nil
-			for i := range s.Values { // the first one takes precedence, so it comes last
-				from = append(from, s.Values[len(s.Values)-1-i])
-			}
+			from = slices.Clone(s.Values)
+			slices.Reverse(from) // the first one takes precedence, so it comes last
 		}
 		for _, m := range from {
 			if inner, ok := r.mappingPairs(m, depth+1); ok {

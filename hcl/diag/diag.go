@@ -85,10 +85,8 @@ func FromHCL(code Code, p Place, found hcl.Diagnostics) engine.Diagnostics {
 func Sort(ds engine.Diagnostics) engine.Diagnostics {
 	files := map[string]int{}
 	for _, d := range ds {
-		if d.Subject != nil {
-			if _, ok := files[d.Subject.File]; !ok {
-				files[d.Subject.File] = len(files) + 1
-			}
+		if d.Subject != nil && files[d.Subject.File] == 0 {
+			files[d.Subject.File] = len(files) + 1
 		}
 	}
 	place := func(d engine.Diagnostic) (file, start int) {

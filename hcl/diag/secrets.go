@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/secret"
 )
 
@@ -34,10 +35,7 @@ func withoutSecrets(d engine.Diagnostic, sources map[string][]byte) engine.Diagn
 			d = Hide(d)
 		}
 	}
-	d.Detail, d.Notes = secret.Mask(d.Detail), slices.Clone(d.Notes)
-	for i, n := range d.Notes {
-		d.Notes[i] = secret.Mask(n)
-	}
+	d.Detail, d.Notes = secret.Mask(d.Detail), lists.Map(d.Notes, secret.Mask)
 	return d
 }
 

@@ -95,11 +95,8 @@ func wrapLine(line string, width int) []string {
 	for i := 1; i < len(parts)-1; i += 2 {
 		parts[i] = strings.ReplaceAll(parts[i], " ", space)
 	}
-	lines := strings.Split(wordwrap.WrapString(strings.Join(parts, "`"), uint(width)), "\n")
-	for i, l := range lines {
-		lines[i] = strings.ReplaceAll(l, space, " ")
-	}
-	return lines
+	wrapped := wordwrap.WrapString(strings.Join(parts, "`"), uint(width))
+	return strings.Split(strings.ReplaceAll(wrapped, space, " "), "\n")
 }
 
 // sourceLine is one line of a file, ready to print on a terminal.
@@ -119,11 +116,7 @@ func snippet(r engine.Range, src []byte) (sourceLine, bool) {
 		return sourceLine{}, false
 	}
 	first := bytes.LastIndexByte(src[:r.Start.Byte], '\n') + 1
-	last := len(src)
-	if i := bytes.IndexByte(src[r.Start.Byte:], '\n'); i >= 0 {
-		last = r.Start.Byte + i
-	}
-	line := string(src[first:last])
+	line, _, _ := strings.Cut(string(src[first:]), "\n")
 	start := min(max(r.Start.Byte-first, 0), len(line))
 	end := min(max(r.End.Byte-first, start), len(line))
 	s := sourceLine{line: line, start: start, end: end}

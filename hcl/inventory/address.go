@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 var dnsForm = lazyregexp.New(`^([A-Za-z0-9]([\w-]{0,61}[A-Za-z0-9])?\.)*[A-Za-z0-9]([\w-]{0,61}[A-Za-z0-9])?\.?$`)
@@ -56,10 +57,7 @@ const urlExample = ` Write for example "https://10.240.0.1:2380".`
 func memberURLProblem(s string, listen bool) string {
 	switch {
 	case strings.Count(s, "://") > 1:
-		var each []string
-		for _, one := range strings.FieldsFunc(s, func(r rune) bool { return strings.ContainsRune(", ;", r) }) {
-			each = append(each, quoted(one))
-		}
+		each := lists.Map(strings.FieldsFunc(s, func(r rune) bool { return strings.ContainsRune(", ;", r) }), quoted)
 		return quoted(s) + " has several URLs. Put each into quotes of its own: " + strings.Join(each, ", ") + "."
 	case strings.TrimSpace(s) != s:
 		return quoted(s) + " begins or ends with a space. Remove it."

@@ -60,15 +60,9 @@ func s3Fields() []field {
 // readBackup reads a backup block. checkBackups checks it against the rest of the inventory.
 func (r *reader) readBackup(b *hclsyntax.Block) {
 	place := placeOf(b)
-	name, ok := r.readName(b, "backup")
+	name, ok := r.readName(b)
 	if !ok {
 		return
-	}
-	for _, other := range r.backups {
-		if other.Name == name {
-			r.add(diag.DuplicateName, "Duplicate backup name", headerRangeOf(b), place, "There is already a backup %q at %s.", name, r.describeLine(other.Range))
-			return
-		}
 	}
 	o := r.readBlock(b, place, backupFields(), "s3")
 	p := engine.BackupPlace{
@@ -82,10 +76,8 @@ func (r *reader) readBackup(b *hclsyntax.Block) {
 		p.MaxAge = 0
 		o.setDuration("max_age", &p.MaxAge)
 	}
-	for _, in := range b.Body.Blocks {
-		if in.Type == "s3" && p.S3 == nil { // readBlock reports a second one
-			p.S3 = r.readS3(in, place)
-		}
+	if in := findBlock(o.Body, "s3"); in != nil { // readBlock reports a second one
+		p.S3 = r.readS3(in, place)
 	}
 	p.Directory = r.readDirectory(o, p.Host)
 	r.checkRecipients(o)

@@ -13,6 +13,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/eval"
 )
@@ -117,10 +118,7 @@ type field struct {
 // fields, and nested blocks whose types are not in inner.
 func (r *reader) readBlock(b *hclsyntax.Block, place diag.Place, fields []field, inner ...string) *block {
 	o := &block{Block: b, place: place, values: map[string]cty.Value{}, ranges: map[string]hcl.Range{}}
-	var names []string
-	for _, f := range fields {
-		names = append(names, f.name)
-	}
+	names := lists.Map(fields, func(f field) string { return f.name })
 	for _, a := range sortedAttributes(b.Body) {
 		i := slices.Index(names, a.Name)
 		if i < 0 {
@@ -288,11 +286,7 @@ func (r *reader) localPath(b *block, name string) string {
 
 // localPaths is localPath for a list of paths.
 func (r *reader) localPaths(b *block, name string) []string {
-	var paths []string
-	for _, p := range b.stringList(name) {
-		paths = append(paths, resolvePath(r.dir, p))
-	}
-	return paths
+	return lists.Map(b.stringList(name), func(p string) string { return resolvePath(r.dir, p) })
 }
 
 // checkLocalPath checks a path on the machine that runs etcdplay.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -53,12 +52,8 @@ func clusterFields() []field {
 // readCluster reads a cluster block.
 func (r *reader) readCluster(b *hclsyntax.Block) {
 	place := placeOf(b)
-	name, ok := r.readName(b, "cluster")
+	name, ok := r.readName(b)
 	if !ok {
-		return
-	}
-	if c := r.clusterNamed[name]; c != nil {
-		r.add(diag.DuplicateName, "Duplicate cluster name", headerRangeOf(b), place, "There is already a cluster %q at %s.", name, r.describeLine(*diag.Range(c.block.headerRange())))
 		return
 	}
 	o := r.readBlock(b, place, clusterFields(), "tls", "auth", "server_tls")
@@ -79,7 +74,7 @@ func (r *reader) readCluster(b *hclsyntax.Block) {
 		Endpoints:   o.stringList("endpoints"),
 		RemoveRoots: o.stringList("remove_roots"),
 	}}
-	if c.stated.Scheme == "" && slices.ContainsFunc(b.Body.Blocks, func(in *hclsyntax.Block) bool { return in.Type == "tls" || in.Type == "server_tls" }) {
+	if c.stated.Scheme == "" && (findBlock(o.Body, "tls") != nil || findBlock(o.Body, "server_tls") != nil) {
 		c.stated.Scheme = "https"
 	}
 	r.clusters = append(r.clusters, c)

@@ -2,13 +2,14 @@ package inventory
 
 import (
 	"cmp"
-	"fmt"
 	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // NeedsHosts reports whether the inventory leaves something about the members of
@@ -129,12 +130,8 @@ func (inv *Inventory) describeRead(old, now *cluster) string {
 			members++
 		}
 	}
-	switch members {
-	case 0:
-	case 1:
-		parts = append(parts, "settings of 1 member")
-	default:
-		parts = append(parts, fmt.Sprintf("settings of %d members", members))
+	if members > 0 {
+		parts = append(parts, "settings of "+prose.Count(members, "member"))
 	}
 	return strings.Join(parts, ", ")
 }
@@ -155,9 +152,7 @@ func readMember(h engine.HostSpec, m engine.MemberSpec) engine.MemberSpec {
 		if u, err := url.Parse(text); err == nil && isOwnAddress(u.Hostname()) {
 			text = memberURL(u.Scheme, h.Address, cmp.Or(u.Port(), clientPort))
 		}
-		if !slices.Contains(clients, text) {
-			clients = append(clients, text)
-		}
+		clients = lists.AppendNew(clients, text)
 	}
 	m.ClientURLs = clients
 	for _, urls := range []*[]string{&m.ClientURLs, &m.ListenClientURLs, &m.ListenPeerURLs} { // Unix sockets stay in the host's settings

@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -102,12 +103,8 @@ func (r *reader) applyArguments(c *engine.Connection, o *block) {
 	c.Become = o.stringOr("become", c.Become)
 	c.Transport = o.stringOr("transport", c.Transport)
 	c.BecomePasswordEnv = o.stringOr("become_password_env", c.BecomePasswordEnv)
-	if _, ok := o.values["known_hosts"]; ok {
-		c.KnownHosts = r.localPath(o, "known_hosts")
-	}
-	if _, ok := o.values["dir"]; ok {
-		c.Dir = r.localPath(o, "dir")
-	}
+	c.KnownHosts = cmp.Or(r.localPath(o, "known_hosts"), c.KnownHosts)
+	c.Dir = cmp.Or(r.localPath(o, "dir"), c.Dir)
 	if _, ok := o.values["identity_files"]; ok {
 		c.IdentityFiles = r.localPaths(o, "identity_files")
 	}
@@ -127,19 +124,10 @@ func (r *reader) applyArguments(c *engine.Connection, o *block) {
 
 // connectionOf returns the connection of a host: that of its own connection
 // block, or else that for all hosts.
-func (r *reader) connectionOf(b *hclsyntax.Block, place diag.Place) engine.Connection {
-	c := &connection{spec: defaultConnection("ssh")}
-	if r.sharedConnection != nil {
-		c = new(*r.sharedConnection)
-	}
-	for _, in := range b.Body.Blocks {
-		if in.Type != "connection" {
-			continue
-		}
-		if own := r.readConnection(in, place, c); own != nil {
-			c = own
-		}
-		break // readBlock reports a second one
+func (r *reader) connectionOf(b *block) engine.Connection {
+	c := cmp.Or(r.sharedConnection, &connection{spec: defaultConnection("ssh")})
+	if in := findBlock(b.Body, "connection"); in != nil { // readBlock reports a second one
+		c = cmp.Or(r.readConnection(in, b.place, c), c)
 	}
 	return c.spec
 }

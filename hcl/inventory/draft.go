@@ -11,6 +11,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // Draft contains what is known about a running cluster, to write a first
@@ -311,11 +312,7 @@ func (d Draft) memberHosts() []engine.HostSpec {
 }
 
 func (d Draft) hostNames() []string {
-	var names []string
-	for _, h := range d.memberHosts() {
-		names = append(names, h.Name)
-	}
-	return names
+	return lists.Map(d.memberHosts(), func(h engine.HostSpec) string { return h.Name })
 }
 
 func writeAttribute(b *strings.Builder, name, value string) {
@@ -330,9 +327,5 @@ func quoteHCL(s string) string {
 }
 
 func quoteList(of []string) string {
-	quoted := make([]string, 0, len(of))
-	for _, s := range of {
-		quoted = append(quoted, quoteHCL(s))
-	}
-	return "[" + strings.Join(quoted, ", ") + "]"
+	return "[" + strings.Join(lists.Map(of, quoteHCL), ", ") + "]"
 }

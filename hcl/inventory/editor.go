@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // editor changes values in the text of a file that was loaded. It works on the bytes as they are on
@@ -60,7 +61,7 @@ func (e *editor) correct(c Correction) error {
 			return errUnusualForm
 		}
 		gone := slices.IndexFunc(now, func(v string) bool { return !slices.Contains(c.Values, v) })
-		switch added := without(c.Values, now); {
+		switch added := lists.Without(c.Values, now...); {
 		case gone >= 0 && len(added) > 0:
 			if err := e.replaceString(list.Exprs[gone], added[0]); err != nil {
 				return err

@@ -19,15 +19,9 @@ func groupFields() []field {
 
 func (r *reader) readGroup(b *hclsyntax.Block) {
 	place := placeOf(b)
-	name, ok := r.readName(b, "group")
+	name, ok := r.readName(b)
 	if !ok {
 		return
-	}
-	for _, g := range r.groups {
-		if g.Name == name {
-			r.add(diag.DuplicateName, "Duplicate group name", headerRangeOf(b), place, "There is already a group %q at %s.", name, r.describeLine(g.Range))
-			return
-		}
 	}
 	o := r.readBlock(b, place, groupFields())
 	r.groups = append(r.groups, &group{block: o, Group: Group{Name: name, Hosts: o.stringList("hosts"), Range: *diag.Range(headerRangeOf(b))}})

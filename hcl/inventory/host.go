@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
@@ -15,8 +16,9 @@ import (
 var nameForm = lazyregexp.New(`^[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?$`)
 
 // readName returns the label of a block. It reports labels that cannot be used
-// in texts, paths and references.
-func (r *reader) readName(b *hclsyntax.Block, what string) (string, bool) {
+// in texts, paths and references, and those that another block of the type has.
+func (r *reader) readName(b *hclsyntax.Block) (string, bool) {
+	what := b.Type
 	if len(b.Labels) != 1 {
 		r.add(diag.BlockLabels, "Wrong labels", headerRangeOf(b), placeOf(b), "Write %s \"NAME\" { ... }.", what)
 		return "", false
@@ -27,6 +29,11 @@ func (r *reader) readName(b *hclsyntax.Block, what string) (string, bool) {
 			"%s is not a valid name for a %s. Use letters, digits, dots and dashes, begin and end with a letter or a digit, and use at most 253 characters. A name with other letters must be in its xn-- form.", quoted(name), what)
 		return "", false
 	}
+	if other, taken := r.namedAt[what+" "+name]; taken {
+		r.add(diag.DuplicateName, "Duplicate "+what+" name", headerRangeOf(b), placeOf(b), "There is already a %s %q at %s.", what, name, r.describeLine(other))
+		return "", false
+	}
+	r.namedAt[what+" "+name] = *diag.Range(headerRangeOf(b))
 	return name, true
 }
 
@@ -46,17 +53,13 @@ func checkLabel(s string) string {
 
 func (r *reader) readHost(b *hclsyntax.Block) {
 	place := placeOf(b)
-	name, ok := r.readName(b, "host")
-	if !ok {
-		return
-	}
-	if name == Localhost {
+	if slices.Equal(b.Labels, []string{Localhost}) {
 		r.add(diag.DuplicateName, "Reserved name", b.LabelRanges[0], place,
 			"localhost is always the machine that runs etcdplay. Give this host another name.")
 		return
 	}
-	if h := r.hostNamed[name]; h != nil {
-		r.add(diag.DuplicateName, "Duplicate host name", headerRangeOf(b), place, "There is already a host %q at %s.", name, r.describeLine(h.spec.Range))
+	name, ok := r.readName(b)
+	if !ok {
 		return
 	}
 	o := r.readBlock(b, place, hostFields(), "connection", "member")
@@ -65,7 +68,7 @@ func (r *reader) readHost(b *hclsyntax.Block) {
 		Name:       name,
 		Address:    o.stringOr("address", ""),
 		Labels:     map[string]string{},
-		Connection: r.connectionOf(b, place),
+		Connection: r.connectionOf(o),
 		Range:      *diag.Range(headerRangeOf(b)),
 	}
 	if _, ok := o.values["address"]; ok {
@@ -79,11 +82,8 @@ func (r *reader) readHost(b *hclsyntax.Block) {
 			h.spec.Labels[k] = v.AsString()
 		}
 	}
-	for _, in := range b.Body.Blocks {
-		if in.Type == "member" {
-			r.readMember(in, h)
-			break
-		}
+	if in := findBlock(o.Body, "member"); in != nil {
+		r.readMember(in, h)
 	}
 	r.hosts = append(r.hosts, h)
 	r.hostNamed[name] = h

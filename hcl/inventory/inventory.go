@@ -23,6 +23,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/syntax"
 )
@@ -154,10 +155,7 @@ func (inv *Inventory) replaceCluster(c *cluster) {
 // HostNames lists the names of all hosts, Localhost included, for checks and
 // suggestions.
 func (inv *Inventory) HostNames() []string {
-	var names []string
-	for _, h := range inv.hosts {
-		names = append(names, h.spec.Name)
-	}
+	names := lists.Map(inv.hosts, func(h *host) string { return h.spec.Name })
 	return append(names, Localhost)
 }
 

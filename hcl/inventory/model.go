@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // model is a member whose settings are the pattern for a host that has none, or
@@ -109,9 +110,7 @@ func (m *model) urlsFor(h engine.HostSpec, urls []string, listen bool) []string 
 		if u.Hostname() == m.host.Address || !isOwnAddress(u.Hostname()) {
 			u.Host = net.JoinHostPort(m.hostFor(h, u.Hostname(), listen), u.Port())
 		}
-		if text = u.String(); !slices.Contains(out, text) {
-			out = append(out, text)
-		}
+		out = lists.AppendNew(out, u.String())
 	}
 	if listen {
 		return withoutCovered(out)

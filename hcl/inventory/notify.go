@@ -23,15 +23,9 @@ func notifyFields() []field {
 
 func (r *reader) readNotify(b *hclsyntax.Block) {
 	place := placeOf(b)
-	name, ok := r.readName(b, "notify")
+	name, ok := r.readName(b)
 	if !ok {
 		return
-	}
-	for _, other := range r.notices {
-		if other.Name == name {
-			r.add(diag.DuplicateName, "Duplicate notify name", headerRangeOf(b), place, "There is already a notify %q at %s.", name, r.describeLine(other.Range))
-			return
-		}
 	}
 	o := r.readBlock(b, place, notifyFields())
 	n := engine.Notice{

@@ -38,9 +38,6 @@ func (r *reader) readPlaybooks(b *hclsyntax.Block) {
 		} else {
 			path = filepath.Join(r.dir, path)
 		}
-		if r.playbooks == nil {
-			r.playbooks = map[string]OwnPlaybook{}
-		}
 		r.playbooks[a.Name] = OwnPlaybook{Path: path, Range: *diag.Range(a.SrcRange)}
 	}
 }

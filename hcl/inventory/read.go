@@ -12,6 +12,7 @@ import (
 	"github.com/zclconf/go-cty/cty/function"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/eval"
@@ -40,6 +41,7 @@ type reader struct {
 	hooks            []*syntax.Hook
 	playbooks        map[string]OwnPlaybook
 
+	namedAt       map[string]engine.Range // of each block with a name, by type and name
 	clusterNamed  map[string]*cluster
 	hostNamed     map[string]*host
 	declaredHosts map[string]bool // also those whose block is invalid
@@ -63,6 +65,7 @@ func blockTypes() []string {
 // read reads all blocks of the files, then checks what concerns several of them.
 func (r *reader) read() *Inventory {
 	r.locals = &locals{byName: map[string]*local{}, values: map[string]cty.Value{}}
+	r.namedAt, r.playbooks = map[string]engine.Range{}, map[string]OwnPlaybook{}
 	r.clusterNamed, r.hostNamed, r.declaredHosts = map[string]*cluster{}, map[string]*host{}, map[string]bool{}
 	r.functions = eval.Table(nil, "")
 	for _, file := range []*syntax.File{r.main, r.own} {
@@ -197,9 +200,7 @@ func (r *reader) buildInventory() *Inventory {
 	if r.main != nil && !r.found.HasErrors() {
 		inv.indexBlocks(r.backups)
 	}
-	for _, g := range r.groups {
-		inv.Groups = append(inv.Groups, g.Group)
-	}
+	inv.Groups = lists.Map(r.groups, func(g *group) Group { return g.Group })
 	inv.statesSetups = !r.found.HasErrors() && slices.ContainsFunc(r.hosts, func(h *host) bool {
 		return h.member != nil && slices.ContainsFunc(setupArguments(), func(a setupArgument) bool { return h.stated(a.name) != "" })
 	})

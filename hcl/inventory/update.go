@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -103,7 +104,7 @@ func (inv *Inventory) Corrections(cluster string, f Facts) (file string, found [
 // inOrderOf returns the values of now in the places that they have in old. New ones take the places
 // that have become free, and then follow at the end.
 func inOrderOf(old, now []string) (list []string) {
-	added := without(now, old)
+	added := lists.Without(now, old...)
 	for _, v := range old {
 		switch {
 		case slices.Contains(now, v):
@@ -113,10 +114,6 @@ func inOrderOf(old, now []string) (list []string) {
 		}
 	}
 	return append(list, added...)
-}
-
-func without(list, others []string) []string {
-	return slices.DeleteFunc(slices.Clone(list), func(v string) bool { return slices.Contains(others, v) })
 }
 
 // endpoints returns what becomes of the stated endpoints. Those of no member stay, such as that of a

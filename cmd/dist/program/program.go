@@ -3,6 +3,8 @@
 package program
 
 import (
+	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -99,28 +101,19 @@ func (t Target) pack(from, to string) error {
 	if err != nil {
 		return err
 	}
-	f, err := os.Create(to)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
 	sum := sha256.Sum256(data)
-	if _, err := f.Write(sum[:]); err != nil {
-		return err
-	}
+	packed := bytes.NewBuffer(sum[:])
 	level := zstd.SpeedDefault
 	if t.Small {
 		level = zstd.SpeedBestCompression
 	}
-	w, err := zstd.NewWriter(f, zstd.WithEncoderLevel(level), zstd.WithEncoderConcurrency(1)) // the same bytes on every machine
+	w, err := zstd.NewWriter(packed, zstd.WithEncoderLevel(level), zstd.WithEncoderConcurrency(1)) // the same bytes on every machine
 	if err != nil {
 		return err
 	}
-	if _, err := w.Write(data); err != nil {
+	_, err = w.Write(data)
+	if err := cmp.Or(err, w.Close()); err != nil {
 		return err
 	}
-	if err := w.Close(); err != nil {
-		return err
-	}
-	return f.Close()
+	return os.WriteFile(to, packed.Bytes(), 0o600)
 }

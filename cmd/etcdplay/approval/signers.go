@@ -11,6 +11,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
@@ -201,8 +202,7 @@ func (s *Signers) withAllNames(p person, key ssh.PublicKey) person {
 			p.names = append(p.names, l.acceptedOf(key.(*ssh.Certificate))...)
 		}
 	}
-	slices.Sort(p.names)
-	p.names = slices.Compact(p.names)
+	p.names = lists.Union(p.names)
 	return p
 }
 

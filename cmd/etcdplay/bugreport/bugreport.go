@@ -10,7 +10,6 @@ import (
 	"bytes"
 	"compress/gzip"
 	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,7 +21,9 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/planfile"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/secret"
 )
@@ -94,8 +95,8 @@ func (c *Content) Write(w io.Writer) ([]Entry, error) {
 	zip := gzip.NewWriter(w)
 	archive := tar.NewWriter(zip)
 	var listed []Entry
-	for _, name := range slices.Concat([]string{manifestName}, namesOf(entries)) {
-		data := files[name]
+	for _, e := range slices.Concat([]manifestEntry{{Name: manifestName}}, entries) {
+		name, data := e.Name, files[e.Name]
 		// The time of the report would say where in the world its author is, and the run has one.
 		h := &tar.Header{Name: name, Mode: 0o600, Size: int64(len(data)), ModTime: time.Unix(0, 0), Format: tar.FormatPAX}
 		if err := archive.WriteHeader(h); err != nil {
@@ -111,13 +112,6 @@ func (c *Content) Write(w io.Writer) ([]Entry, error) {
 		listed = append(listed, Entry{name, len(data), what})
 	}
 	return listed, errors.Join(archive.Close(), zip.Close())
-}
-
-func namesOf(entries []manifestEntry) (names []string) {
-	for _, e := range entries {
-		names = append(names, e.Name)
-	}
-	return names
 }
 
 func describe(name string) string {
@@ -203,8 +197,7 @@ func (c *Content) files() (map[string][]byte, []manifestEntry, error) {
 		entries = append(entries, e)
 	}
 	for i, e := range entries {
-		sum := sha256.Sum256(files[e.Name])
-		entries[i].SHA256 = hex.EncodeToString(sum[:])
+		entries[i].SHA256 = fmt.Sprintf("%x", sha256.Sum256(files[e.Name]))
 	}
 	return files, entries, nil
 }
@@ -219,13 +212,7 @@ func (c *Content) document(src []byte) ([]byte, error) {
 	}
 	dropKeys(doc)
 	dropSums(doc, false)
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(clean(doc, c.text)); err != nil {
-		return nil, err
-	}
-	return bytes.TrimSpace(b.Bytes()), nil
+	return prose.JSON(clean(doc, c.text))
 }
 
 // dropKeys removes keys from a line of a journal: with them, secrets could be guessed and hosts
@@ -249,7 +236,7 @@ func dropKeys(line map[string]any) {
 }
 
 // sum matches a checksum of a file, bare or salted.
-var sum = pattern(`^(?:(?:sha256:)?[0-9a-f]{64}|` + secret.SaltedPrefix + `.*)$`)
+var sum = lazyregexp.New(`^(?:(?:sha256:)?[0-9a-f]{64}|` + secret.SaltedPrefix + `.*)$`)
 
 // dropSums removes the checksums of files from a document. The report has these files without their secrets,
 // or they are the same at every site but for these, so a secret could be guessed. The checksums that a user has
@@ -257,7 +244,7 @@ var sum = pattern(`^(?:(?:sha256:)?[0-9a-f]{64}|` + secret.SaltedPrefix + `.*)$`
 func dropSums(v any, within bool) any {
 	switch v := v.(type) {
 	case string:
-		if within && sum().MatchString(v) {
+		if within && sum.MatchString(v) {
 			return leftOut
 		}
 	case []any:

@@ -4,7 +4,6 @@ import (
 	"archive/tar"
 	"compress/gzip"
 	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -46,7 +45,7 @@ func Extract(file, stateDir string) error {
 		if !ok {
 			return fmt.Errorf("the bug report is not complete: it has no %s", e.Name)
 		}
-		if sum := sha256.Sum256(data); hex.EncodeToString(sum[:]) != e.SHA256 {
+		if fmt.Sprintf("%x", sha256.Sum256(data)) != e.SHA256 {
 			return fmt.Errorf("the bug report is damaged: %s was changed", e.Name)
 		}
 		if e.Path != "" {

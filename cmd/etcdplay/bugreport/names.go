@@ -6,11 +6,11 @@ import (
 	"io/fs"
 	"net/netip"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/playbooks"
 )
 
@@ -53,10 +53,10 @@ func NewNames() *Names {
 		}
 		n.ordinary[strings.TrimSuffix(path.Base(name), path.Ext(name))] = true
 		src, err := fs.ReadFile(playbooks.FS, name)
-		for _, w := range plainWords().FindAllString(string(src), -1) {
+		for _, w := range plainWords.FindAllString(string(src), -1) {
 			n.ordinary[w] = true
 		}
-		for _, d := range domains().FindAllString(string(src), -1) {
+		for _, d := range domains.FindAllString(string(src), -1) {
 			n.ordinary[d] = true
 		}
 		return err
@@ -75,25 +75,19 @@ sensitive set settings skipped sources spare spares spec srv ssh state status st
 there s3 ssh api auth tls notify backup keep url tmp tool true tuple type unchanged unit unknown usr value values var vars verdict version warning work etc opt lib
 ca cert client server peer password env left_out example.com example.org github.com etcd.io removed.invalid`
 
-// pattern returns a regular expression that is compiled when it is first used, and not when the program
-// starts.
-func pattern(text string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(text) })
-}
-
 var (
-	plainWords = pattern(`\b[a-z]{2,}\b`)
+	plainWords = lazyregexp.New(`\b[a-z]{2,}\b`)
 	// domains are names of the public DNS, and of the usual private ones.
-	domains  = pattern(`(?i)\b(?:[a-z0-9](?:[a-z0-9-]*[a-z0-9])?\.)+(?:com|net|org|info|biz|io|dev|app|cloud|ai|co|eu|de|at|ch|fr|it|es|nl|be|uk|ie|dk|se|no|fi|pl|cz|pt|ru|ua|us|ca|mx|br|ar|au|nz|jp|cn|hk|tw|kr|in|sg|za|edu|gov|mil|int|arpa|internal|intern|intra|intranet|local|lan|corp|home|private|invalid|example)\b`)
-	urlHosts = pattern(`://(?:[^/@\s"'\\]*@)?([A-Za-z0-9][A-Za-z0-9.-]*)`)
-	mails    = pattern(`([A-Za-z0-9._+-]+)@[A-Za-z0-9][A-Za-z0-9.-]*\.[A-Za-z]{2,}`)
-	homes    = pattern(`/(?:home|Users)/([A-Za-z0-9._-]+)`)
-	numbers  = pattern(`(?:^|[^0-9A-Za-z_:.])([0-9A-Fa-f:.]*[:.][0-9A-Fa-f:.]*)(?:$|[^0-9A-Za-z_])`)
+	domains  = lazyregexp.New(`(?i)\b(?:[a-z0-9](?:[a-z0-9-]*[a-z0-9])?\.)+(?:com|net|org|info|biz|io|dev|app|cloud|ai|co|eu|de|at|ch|fr|it|es|nl|be|uk|ie|dk|se|no|fi|pl|cz|pt|ru|ua|us|ca|mx|br|ar|au|nz|jp|cn|hk|tw|kr|in|sg|za|edu|gov|mil|int|arpa|internal|intern|intra|intranet|local|lan|corp|home|private|invalid|example)\b`)
+	urlHosts = lazyregexp.New(`://(?:[^/@\s"'\\]*@)?([A-Za-z0-9][A-Za-z0-9.-]*)`)
+	mails    = lazyregexp.New(`([A-Za-z0-9._+-]+)@[A-Za-z0-9][A-Za-z0-9.-]*\.[A-Za-z]{2,}`)
+	homes    = lazyregexp.New(`/(?:home|Users)/([A-Za-z0-9._-]+)`)
+	numbers  = lazyregexp.New(`(?:^|[^0-9A-Za-z_:.])([0-9A-Fa-f:.]*[:.][0-9A-Fa-f:.]*)(?:$|[^0-9A-Za-z_])`)
 	// settings of an inventory name files, folders and places.
-	settings = pattern(`(?:_files?|known_hosts|dir|directory|template|signers|bucket|prefix|region|profile|roots)\s*=\s*(?:"[^"]*"|\[[^\]]*\])`)
-	quoted   = pattern(`"([^"]*)"`)
+	settings = lazyregexp.New(`(?:_files?|known_hosts|dir|directory|template|signers|bucket|prefix|region|profile|roots)\s*=\s*(?:"[^"]*"|\[[^\]]*\])`)
+	quoted   = lazyregexp.New(`"([^"]*)"`)
 	// references of a playbook look like domains: local.dev.
-	references = pattern(`^(?:task|local|var|host|group|cluster|run|each|target|self|error|member)\.[^.]+$`)
+	references = lazyregexp.New(`^(?:task|local|var|host|group|cluster|run|each|target|self|error|member)\.[^.]+$`)
 )
 
 // Add adds a name. What is too short, a path or a text with spaces is no name.
@@ -105,9 +99,7 @@ func (n *Names) Add(k Kind, name string) {
 	case n.kinds[low] != "":
 		return
 	case n.ordinary[low]:
-		if !slices.Contains(n.kept, low) {
-			n.kept = append(n.kept, low)
-		}
+		n.kept = lists.AppendNew(n.kept, low)
 		return
 	}
 	if a, err := netip.ParseAddr(low); err == nil {
@@ -146,8 +138,8 @@ func (n *Names) AddPath(file string) {
 
 // ScanInventory adds the names of files and of other places in an inventory.
 func (n *Names) ScanInventory(src string) {
-	for _, setting := range settings().FindAllString(src, -1) {
-		for _, m := range quoted().FindAllStringSubmatch(setting, -1) {
+	for _, setting := range settings.FindAllString(src, -1) {
+		for _, m := range quoted.FindAllStringSubmatch(setting, -1) {
 			n.AddPath(m[1])
 		}
 	}
@@ -155,18 +147,18 @@ func (n *Names) ScanInventory(src string) {
 
 // Scan adds the addresses, the domains and the users that a text shows to be such.
 func (n *Names) Scan(text string) {
-	for _, m := range urlHosts().FindAllStringSubmatch(text, -1) {
+	for _, m := range urlHosts.FindAllStringSubmatch(text, -1) {
 		n.Add(Host, m[1])
 	}
-	for _, d := range domains().FindAllString(text, -1) {
-		if !references().MatchString(d) {
+	for _, d := range domains.FindAllString(text, -1) {
+		if !references.MatchString(d) {
 			n.Add(Domain, d)
 		}
 	}
-	for _, m := range mails().FindAllStringSubmatch(text, -1) {
+	for _, m := range mails.FindAllStringSubmatch(text, -1) {
 		n.Add(User, m[1])
 	}
-	for _, m := range homes().FindAllStringSubmatch(text, -1) {
+	for _, m := range homes.FindAllStringSubmatch(text, -1) {
 		n.Add(User, m[1])
 	}
 	for _, a := range addressesIn(text) {
@@ -177,7 +169,7 @@ func (n *Names) Scan(text string) {
 // addressesIn returns the addresses in a text. What else looks like one is none: versions and times.
 func addressesIn(text string) (all []netip.Addr) {
 	for from := 0; ; {
-		at := numbers().FindStringSubmatchIndex(text[from:])
+		at := numbers.FindStringSubmatchIndex(text[from:])
 		if at == nil {
 			return all
 		}
@@ -253,21 +245,16 @@ func (n *Names) choose() {
 func (n *Names) Replace(text string) string {
 	n.choose()
 	var b strings.Builder
-	from := 0
 	for i := 0; i < len(text); {
-		name := n.at(text, i)
-		if name == "" {
+		if name := n.at(text, i); name != "" {
+			b.WriteString(n.aliases[name])
+			i += len(name)
+		} else {
+			b.WriteByte(text[i])
 			i++
-			continue
 		}
-		b.WriteString(text[from:i] + n.aliases[name])
-		i += len(name)
-		from = i
 	}
-	if from == 0 {
-		return text
-	}
-	return b.String() + text[from:]
+	return b.String()
 }
 
 // at returns the name that begins at text[i]; "" if none does.
@@ -319,8 +306,7 @@ func (n *Names) Left(text string) []string {
 			left = append(left, a.String())
 		}
 	}
-	slices.Sort(left)
-	return slices.Compact(left)
+	return lists.Union(left)
 }
 
 // Describe says what was replaced, and what was not.

@@ -2,10 +2,11 @@ package bugreport
 
 import (
 	"bytes"
-	"regexp"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 )
 
 // leftOut takes the place of what a bug report does not have. It is valid where an inventory has the name of
@@ -16,43 +17,43 @@ const leftOut = "left_out"
 const secretWords = `(?:passw(?:or)?d|passphrase|secret|token|api[-_]?key|access[-_]?key|private[-_]?key|credentials?|_env)`
 
 var secretPatterns = []struct {
-	pattern func() *regexp.Regexp
+	pattern *lazyregexp.Regexp
 	with    string
 }{
-	{pattern(`(?s)-----BEGIN [A-Z0-9 ]+-----.*?(?:-----END [A-Z0-9 ]+-----|\z)`), leftOut},
-	{pattern(`AGE-SECRET-KEY-[0-9A-Za-z]+`), leftOut},
-	{pattern(`\b(?:AKIA|ASIA)[0-9A-Z]{16}\b`), leftOut},
-	{pattern(`\beyJ[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_-]+\.[A-Za-z0-9_-]*`), leftOut}, // a JSON web token
-	{pattern(`(?i)\b(bearer|basic) +[A-Za-z0-9+/=._-]{6,}`), "${1} " + leftOut},
-	{pattern(`(://)[^/@\s"']+@`), "${1}"},                            // user and password
-	{pattern(`(://[^\s"'?]+)\?[^\s"']*`), "${1}"},                    // signatures
-	{pattern(`(://[^\s"'?]*/)[A-Za-z0-9_-]{20,}`), "${1}" + leftOut}, // of notices and of discovery
+	{lazyregexp.New(`(?s)-----BEGIN [A-Z0-9 ]+-----.*?(?:-----END [A-Z0-9 ]+-----|\z)`), leftOut},
+	{lazyregexp.New(`AGE-SECRET-KEY-[0-9A-Za-z]+`), leftOut},
+	{lazyregexp.New(`\b(?:AKIA|ASIA)[0-9A-Z]{16}\b`), leftOut},
+	{lazyregexp.New(`\beyJ[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_-]+\.[A-Za-z0-9_-]*`), leftOut}, // a JSON web token
+	{lazyregexp.New(`(?i)\b(bearer|basic) +[A-Za-z0-9+/=._-]{6,}`), "${1} " + leftOut},
+	{lazyregexp.New(`(://)[^/@\s"']+@`), "${1}"},                            // user and password
+	{lazyregexp.New(`(://[^\s"'?]+)\?[^\s"']*`), "${1}"},                    // signatures
+	{lazyregexp.New(`(://[^\s"'?]*/)[A-Za-z0-9_-]{20,}`), "${1}" + leftOut}, // of notices and of discovery
 	// NAME = "VALUE", --NAME VALUE, and NAME: VALUE on a line of its own
-	{pattern(`(?i)(` + secretName + `\\?"?\s*[=:]\s*\\?["'])([^"'\\$]+)`), "${1}" + leftOut},
-	{pattern(`(credentials_command\s*=\s*)\[[^\]]*\]`), `${1}["` + leftOut + `"]`},
-	{pattern(`(?m)(^\s*description\s*=\s*)"(?:[^"\\]|\\.)*"`), `${1}"` + leftOut + `"`}, // of whatever, for whomever
-	{pattern(`(?i)(--?` + secretName + ` +)([^\s"'\\$=({-][^\s"'\\]*)`), "${1}" + leftOut},
-	{pattern(`(?im)(^\s*` + secretName + `: +)([^\s"'\\$({]+)`), "${1}" + leftOut},
+	{lazyregexp.New(`(?i)(` + secretName + `\\?"?\s*[=:]\s*\\?["'])([^"'\\$]+)`), "${1}" + leftOut},
+	{lazyregexp.New(`(credentials_command\s*=\s*)\[[^\]]*\]`), `${1}["` + leftOut + `"]`},
+	{lazyregexp.New(`(?m)(^\s*description\s*=\s*)"(?:[^"\\]|\\.)*"`), `${1}"` + leftOut + `"`}, // of whatever, for whomever
+	{lazyregexp.New(`(?i)(--?` + secretName + ` +)([^\s"'\\$=({-][^\s"'\\]*)`), "${1}" + leftOut},
+	{lazyregexp.New(`(?im)(^\s*` + secretName + `: +)([^\s"'\\$({]+)`), "${1}" + leftOut},
 }
 
 // secretName is the name of a setting that holds a secret.
 const secretName = `[A-Za-z0-9_-]*` + secretWords + `[A-Za-z0-9_-]*`
 
 // assigned is NAME=VALUE, as variables and flags are given.
-var assigned = pattern(`(?i)(` + secretName + `=)([^\s"'\\$=({]+)`)
+var assigned = lazyregexp.New(`(?i)(` + secretName + `=)([^\s"'\\$=({]+)`)
 
 // reference begins an expression of a playbook.
-var reference = pattern(`^(?:(?:cluster|var|local|task|host|group|run|each|target|self|error)[.\[]|(?:null|true|false)$)`)
+var reference = lazyregexp.New(`^(?:(?:cluster|var|local|task|host|group|run|each|target|self|error)[.\[]|(?:null|true|false)$)`)
 
 // withoutSecrets returns a text without what looks like a secret, whether or not it was marked
 // as one.
 func withoutSecrets(text string) string {
 	for _, p := range secretPatterns {
-		text = p.pattern().ReplaceAllString(text, p.with)
+		text = p.pattern.ReplaceAllString(text, p.with)
 	}
-	return assigned().ReplaceAllStringFunc(text, func(found string) string {
-		m := assigned().FindStringSubmatch(found)
-		if reference().MatchString(m[2]) {
+	return assigned.ReplaceAllStringFunc(text, func(found string) string {
+		m := assigned.FindStringSubmatch(found)
+		if reference.MatchString(m[2]) {
 			return found
 		}
 		return m[1] + leftOut

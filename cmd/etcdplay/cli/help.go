@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -73,9 +74,7 @@ func setHelpLayout(ui *console.Console, root *cobra.Command) {
 // fillLongHelp turns the short description of a command into a sentence for its own
 // help, if it has no longer one.
 func fillLongHelp(cmd *cobra.Command) {
-	if cmd.Long == "" {
-		cmd.Long = eval.Sentence(cmd.Short)
-	}
+	cmd.Long = cmp.Or(cmd.Long, eval.Sentence(cmd.Short))
 	for _, c := range cmd.Commands() {
 		fillLongHelp(c)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // manCommand writes the manual pages that packages install. Their date is that of
@@ -77,9 +78,7 @@ func manPage(cmd *cobra.Command, date time.Time) []byte {
 			others = append(others, manName(c))
 		}
 	}
-	for i, name := range others {
-		others[i] = `\fB` + roff(name) + `\fP(1)`
-	}
+	others = lists.Map(others, func(name string) string { return `\fB` + roff(name) + `\fP(1)` })
 	fmt.Fprintf(&b, ".SH SEE ALSO\n%s\n", strings.Join(others, ",\n"))
 	return b.Bytes()
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // Job is the work on one cluster. It is done by a process of its own, etcdplay fleet job, so that a
@@ -136,10 +137,8 @@ func DescribeProgress(payloads ...json.RawMessage) string {
 		var line struct{ T, Task, Host string }
 		switch err := json.Unmarshal(payloads[i], &line); {
 		case err != nil:
-		case line.T == "intent" && line.Host != "":
-			return line.Task + " on " + line.Host
 		case line.T == "intent":
-			return line.Task
+			return line.Task + prose.OnHost(line.Host)
 		case line.T == "done":
 			return "after " + line.Task
 		}

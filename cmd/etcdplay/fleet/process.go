@@ -32,7 +32,8 @@ func (r *Runner) runProcess(ctx context.Context, job Job, mirror func([]byte) er
 	if err != nil {
 		return last, err
 	}
-	defer r.trackProcess(cmd.Process)()
+	r.processes.Store(cmd.Process, nil)
+	defer r.processes.Delete(cmd.Process)
 
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -68,25 +69,9 @@ func sendMessages(ctx context.Context, stdin io.WriteCloser, job Job, stored <-c
 	}
 }
 
-func (r *Runner) trackProcess(p *os.Process) (forget func()) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.processes == nil {
-		r.processes = map[*os.Process]bool{}
-	}
-	r.processes[p] = true
-	return func() {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		delete(r.processes, p)
-	}
-}
-
 // Interrupt sends SIGINT to the processes of all jobs.
 func (r *Runner) Interrupt() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for p := range r.processes {
-		_ = p.Signal(os.Interrupt) // it may just have ended
+	for p := range r.processes.Range {
+		_ = p.(*os.Process).Signal(os.Interrupt) // it may just have ended
 	}
 }

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,8 +34,8 @@ type Runner struct {
 	Env []string
 
 	mu        sync.Mutex
-	suffix    uint16 // of the last run's ID
-	processes map[*os.Process]bool
+	suffix    uint16   // of the last run's ID
+	processes sync.Map // has each *os.Process that runs, for Interrupt
 }
 
 // Keeper records a job, so that another process can continue it. Its functions may be nil.
@@ -69,9 +70,7 @@ func (r *Runner) Run(ctx context.Context, job Job, k Keeper) Outcome {
 			return Outcome{State: Skipped}
 		}
 		last, err := r.runProcess(ctx, job, k.Mirror, log)
-		if job.Run == "" {
-			job.Run = job.Identity.ID
-		}
+		job.Run = cmp.Or(job.Run, job.Identity.ID)
 		if !r.hasJournal(job.Run) {
 			job.Run = ""
 		}

@@ -50,8 +50,7 @@ func (p *Pool) ExpectKeys(contacts []runs.Contact) {
 // not allowed yet, it also ends the command: no host is contacted any more. With KeysApart,
 // only that host is refused.
 func (p *Pool) noteRefusedKey(err error) error {
-	var key *ssh.HostKeyError
-	if p.KeysApart || !errors.As(err, &key) {
+	if _, isKey := errors.AsType[*ssh.HostKeyError](err); p.KeysApart || !isKey {
 		return err
 	}
 	p.mu.Lock()

@@ -117,29 +117,24 @@ func post(client *http.Client, url string, body []byte) (again bool, err error) 
 func reasonOf(err error, limit time.Duration) string {
 	var (
 		timeout  net.Error
-		dns      *net.DNSError
-		op       *net.OpError
 		errno    syscall.Errno
-		name     x509.HostnameError
-		unknown  x509.UnknownAuthorityError
-		invalid  x509.CertificateInvalidError
 		ofServer = "the server"
 	)
-	if errors.As(err, &op) && op.Op == "proxyconnect" {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "proxyconnect" {
 		ofServer = "the proxy"
 	}
 	switch {
 	case errors.As(err, &timeout) && timeout.Timeout(), errors.Is(err, context.DeadlineExceeded):
 		return fmt.Sprintf("no answer within %s", limit)
-	case errors.As(err, &dns):
+	case errors.As(err, new(*net.DNSError)):
 		return "the name of " + ofServer + " was not found"
 	case errors.As(err, &errno):
 		return "cannot connect to " + ofServer + ": " + errno.Error()
-	case errors.As(err, &name):
+	case errors.As(err, new(x509.HostnameError)):
 		return "the certificate of " + ofServer + " is for another name"
-	case errors.As(err, &unknown):
+	case errors.As(err, new(x509.UnknownAuthorityError)):
 		return "the certificate of " + ofServer + " is from an unknown authority"
-	case errors.As(err, &invalid):
+	case errors.As(err, new(x509.CertificateInvalidError)):
 		return "the certificate of " + ofServer + " is not valid"
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return ofServer + " does not speak TLS"

@@ -9,6 +9,7 @@ import (
 	"text/template"
 
 	"github.com/etcdplay/etcdplay/engine/input"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // Message is a notice. Templates see its fields with the names that they have in JSON.
@@ -61,11 +62,7 @@ func (m Message) text() string {
 	if m.Error != "" {
 		text += "\n"
 		if m.Task != "" {
-			text += m.Task
-			if m.Host != "" {
-				text += " on " + m.Host
-			}
-			text += ": "
+			text += m.Task + prose.OnHost(m.Host) + ": "
 		}
 		text += m.Error
 	}
@@ -91,19 +88,11 @@ func (t target) write(fields map[string]any) ([]byte, error) {
 		text, _ := fields["text"].(string)
 		fields = map[string]any{"text": slackText.Replace(text)}
 	}
-	return encodeJSON(fields)
+	return prose.JSON(fields)
 }
 
 // slackText escapes the characters with which Slack begins links and mentions.
 var slackText = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
-
-func encodeJSON(v any) ([]byte, error) {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	err := e.Encode(v)
-	return bytes.TrimSpace(b.Bytes()), err
-}
 
 // readTemplate reads a template, and tries it, so that its mistakes are found before a run.
 func readTemplate(path string) (*template.Template, error) {
@@ -113,7 +102,7 @@ func readTemplate(path string) (*template.Template, error) {
 	}
 	t, err := template.New(path).Option("missingkey=error").Funcs(template.FuncMap{
 		"json": func(v any) (string, error) {
-			b, err := encodeJSON(v)
+			b, err := prose.JSON(v)
 			return string(b), err
 		},
 	}).Parse(string(text))

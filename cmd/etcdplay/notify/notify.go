@@ -18,6 +18,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/input"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // Sender sends notices.
@@ -81,11 +82,7 @@ func newTarget(n engine.Notice, getenv func(string) string) (t target, err error
 
 // URLs returns the URLs that notices are sent to, to remove them from other texts.
 func (s *Sender) URLs() []string {
-	var urls []string
-	for _, t := range s.targets {
-		urls = append(urls, t.url)
-	}
-	return urls
+	return lists.Map(s.targets, func(t target) string { return t.url })
 }
 
 // Send begins to send a notice to every URL that gets those of its event, and returns at once.

@@ -173,11 +173,8 @@ func (a *axis) ticks() []tick {
 		}
 		scale := float64(s.to.Sub(s.from)) / s.W // nanoseconds for each percent
 		step := tickSteps[len(tickSteps)-1]
-		for _, d := range tickSteps {
-			if float64(d) >= scale*tickGap {
-				step = d
-				break
-			}
+		if i := slices.IndexFunc(tickSteps, func(d time.Duration) bool { return float64(d) >= scale*tickGap }); i >= 0 {
+			step = tickSteps[i]
 		}
 		today := s.from.UTC().Format(time.DateOnly)
 		add(s.from, step, today != day)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/rehearsal"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/diag"
@@ -64,9 +65,5 @@ func writeLayout(w io.Writer, layout string, v any, funcs template.FuncMap) erro
 // clean makes characters visible that would control the reader's program or change the direction
 // of text. It is applied to the whole page, so that no text can escape it.
 func clean(page string) string {
-	parts := strings.Split(page, "\t")
-	for i := range parts {
-		parts[i] = diag.Clean(parts[i])
-	}
-	return strings.Join(parts, "\t")
+	return strings.Join(lists.Map(strings.Split(page, "\t"), diag.Clean), "\t")
 }

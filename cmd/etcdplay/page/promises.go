@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
@@ -163,11 +164,7 @@ func promisesOf(r *runs.Record, plan *planfile.Plan, restored *runs.Plan, t *tre
 		if s.Task.Status != runs.OK || s.Plan == nil {
 			continue
 		}
-		for _, p := range stepPromises(s, r) {
-			if !p.Kept && !p.Time {
-				otherwise++
-			}
-		}
+		otherwise += lists.Count(stepPromises(s, r), func(p promise) bool { return !p.Kept && !p.Time })
 	}
 	if total := plan.Outlook(restored).Total; total.Takes > 0 {
 		promised, _, _ := strings.Cut(render.Duration(total), ";")
@@ -209,10 +206,7 @@ func orMore(text string, perhaps int) string {
 // lowestMeasured says how few failures the cluster tolerated, and for how long; "" if that is not
 // recorded. kept reports whether the plan had said so.
 func lowestMeasured(r *runs.Record, plan *planfile.Plan) (text string, kept bool) {
-	var budgets []world.Budget
-	for _, b := range r.Budgets {
-		budgets = append(budgets, b.Budget)
-	}
+	budgets := lists.Map(r.Budgets, func(b runs.BudgetAt) world.Budget { return b.Budget })
 	lowest, known := lowestTolerance(budgets)
 	if !known {
 		return "", false

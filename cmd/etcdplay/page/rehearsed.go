@@ -3,11 +3,11 @@ package page
 import (
 	"fmt"
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/rehearsal"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
@@ -38,17 +38,9 @@ type stopView struct {
 }
 
 func newRehearsalView(r *rehearsal.Result) *rehearsalView {
-	v := &rehearsalView{}
-	v.Findings = slices.Clone(r.Findings)
-	slices.SortStableFunc(v.Findings, func(a, b rehearsal.Finding) int { // notes last
-		switch {
-		case a.Note == b.Note:
-			return 0
-		case b.Note:
-			return -1
-		}
-		return 1
-	})
+	faults := lists.Filter(r.Findings, func(f rehearsal.Finding) bool { return !f.Note })
+	notes := lists.Filter(r.Findings, func(f rehearsal.Finding) bool { return f.Note })
+	v := &rehearsalView{Findings: append(faults, notes...)} // notes last
 	numbers := map[string]int{}
 	for _, s := range r.Steps {
 		numbers[s.Address] = s.Number
@@ -99,12 +91,7 @@ func rehearsalTop(r *rehearsal.Result) top {
 		x.Class = "bad"
 		x.Lead += fmt.Sprintf(" Correct %s before the real run.", prose.Count(n, "finding"))
 	}
-	enough := 0
-	for _, s := range r.Stops {
-		if s.Status == runs.OK {
-			enough++
-		}
-	}
+	enough := lists.Count(r.Stops, func(s rehearsal.Stop) bool { return s.Status == runs.OK })
 	switch n := len(r.Stops); {
 	case n == 0:
 	case enough == n:
@@ -129,12 +116,8 @@ func rehearsalTop(r *rehearsal.Result) top {
 
 // addOutside adds a list of tasks that the sandbox could not contain, unless it is empty.
 func (x *top) addOutside(label string, tasks []rehearsal.Outside) {
-	f := render.Fact{Label: label}
-	for _, t := range tasks {
-		f.Texts = append(f.Texts, t.String())
-	}
 	if len(tasks) > 0 {
-		x.Lists = append(x.Lists, f)
+		x.Lists = append(x.Lists, render.Fact{Label: label, Texts: lists.Map(tasks, rehearsal.Outside.String)})
 	}
 }
 

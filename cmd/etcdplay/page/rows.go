@@ -195,20 +195,10 @@ func (b *rowBuilder) describe(v *groupView, g *group) {
 		parts = append(parts, span(took))
 	}
 	v.Note = strings.Join(parts, ", ")
-	failed := 0
-	for _, state := range g.state {
-		if state == "failed" {
-			failed++
-		}
-	}
-	last := ""
-	if len(g.state) > 0 {
-		last = g.state[len(g.state)-1]
-	}
-	switch {
+	switch last := g.state; {
 	case b.run == nil:
-	case last == "ok" && failed > 0:
-		v.Note += fmt.Sprintf("; failed %s before it ended well", times(failed))
+	case last == "ok" && g.failures > 0:
+		v.Note += fmt.Sprintf("; failed %s before it ended well", times(g.failures))
 	case last == "failed":
 		v.Class, v.Note = "fail", v.Note+"; failed, and was cleaned up"
 	case last == "rescuing":
@@ -338,14 +328,9 @@ func resultsOf(s *step) []planfile.Detail {
 	}
 	var out []planfile.Detail
 	for _, name := range slices.Sorted(maps.Keys(v.Type().AttributeTypes())) {
-		if name == "status" {
-			continue
+		if name != "status" {
+			out = append(out, planfile.Detail{Name: name, Value: formatValue(v.GetAttr(name), slices.Contains(sensitive, "."+name), nil)})
 		}
-		text := "(sensitive)"
-		if !slices.Contains(sensitive, "."+name) {
-			text = shorten(render.Value(v.GetAttr(name), nil))
-		}
-		out = append(out, planfile.Detail{Name: name, Value: text})
 	}
 	return out
 }

@@ -1,21 +1,24 @@
 package page
 
 import (
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
 // group is a phase, or a playbook that is called, with its steps in their order.
 type group struct {
-	Heading string
-	About   string
-	Call    bool
-	Items   []item
-	state   []string // of a phase: every state that was recorded
+	Heading  string
+	About    string
+	Call     bool
+	Items    []item
+	state    string // of a phase: the last one that was recorded
+	failures int    // how often that was "failed"
 }
 
 // item is one of its fields.
@@ -73,7 +76,9 @@ func newTree(plan *planfile.Plan, run *runs.Record) *tree {
 	}
 	for _, st := range run.Stages {
 		if g := t.phases[runs.CallPath(st.Key)+st.Name]; g != nil {
-			g.state = append(g.state, st.State)
+			if g.state = st.State; st.State == "failed" {
+				g.failures++
+			}
 		}
 	}
 	return t
@@ -91,18 +96,16 @@ func (t *tree) addPlan(steps []planfile.Step) {
 		case s.Kind == runs.PhaseEntry:
 			phases[path] = t.addPhase(path, s.Name, s.Summary)
 			t.last = phases[path]
-		case s.Kind == runs.CallEntry:
-			into := phases[path]
-			if into == nil {
-				into = t.callOf(path)
-			}
-			t.addCall(into, s.Address, s.Name, s.Summary)
 		default:
 			into := phases[path]
 			if into == nil {
 				into = t.callOf(path)
 			}
-			t.addStep(into, s.Address).Plan, t.last = s, into
+			if s.Kind == runs.CallEntry {
+				t.addCall(into, s.Address, s.Name, s.Summary)
+			} else {
+				t.addStep(into, s.Address).Plan, t.last = s, into
+			}
 		}
 	}
 }
@@ -161,11 +164,8 @@ func (t *tree) callOf(path string) *group {
 	address := strings.TrimSuffix(path, "/")
 	above := runs.CallPath(address)
 	first := time.Time{}
-	for _, st := range t.stages {
-		if strings.HasPrefix(st.Key, path) {
-			first = st.At
-			break
-		}
+	if i := slices.IndexFunc(t.stages, func(st runs.Stage) bool { return strings.HasPrefix(st.Key, path) }); i >= 0 {
+		first = t.stages[i].At
 	}
 	return t.addCall(t.phaseOf(above, t.phaseAt(above, first)), address, address[len(above):], "")
 }
@@ -227,12 +227,7 @@ func (s *step) took() time.Duration {
 // change returns the first attempt that ended well and changed something. After a failure of its
 // phase a task runs again, and may find its change still there. Nil if there is none.
 func (s *step) change() *runs.RecordedTask {
-	for i := range s.Tries {
-		if t := &s.Tries[i]; t.Changed && t.Status == runs.OK {
-			return t
-		}
-	}
-	return nil
+	return lists.Find(s.Tries, func(t runs.RecordedTask) bool { return t.Changed && t.Status == runs.OK })
 }
 
 // changes reports whether the step is there to change something.

@@ -80,11 +80,7 @@ func outputRows(r *runs.Record, plan *planfile.Plan) [][]string {
 	}
 	var rows [][]string
 	for _, name := range slices.Sorted(maps.Keys(r.Outputs)) {
-		value := "(sensitive)"
-		if !sensitive[name] {
-			value = shorten(render.Value(r.Outputs[name], nil))
-		}
-		rows = append(rows, []string{name, value})
+		rows = append(rows, []string{name, formatValue(r.Outputs[name], sensitive[name], nil)})
 	}
 	return rows
 }
@@ -92,11 +88,8 @@ func outputRows(r *runs.Record, plan *planfile.Plan) [][]string {
 func plannedOutputRows(plan *planfile.Plan) [][]string {
 	var rows [][]string
 	for _, o := range plan.Outputs {
-		value := "(sensitive)"
-		if v, err := o.Value.Decode(); err == nil && !o.Sensitive {
-			value = shorten(render.Value(v, o.Waits))
-		}
-		rows = append(rows, []string{o.Name, value})
+		v, err := o.Value.Decode()
+		rows = append(rows, []string{o.Name, formatValue(v, err != nil || o.Sensitive, o.Waits)})
 	}
 	return rows
 }
@@ -105,11 +98,7 @@ func inputRows(r *runs.Record, plan *planfile.Plan) [][]string {
 	var rows [][]string
 	if r != nil {
 		for _, in := range r.Inputs {
-			value := "(sensitive)"
-			if !in.Sensitive {
-				value = shorten(render.Value(in.Value, nil))
-			}
-			rows = append(rows, []string{in.Name, value, in.Source})
+			rows = append(rows, []string{in.Name, formatValue(in.Value, in.Sensitive, nil), in.Source})
 		}
 		return rows
 	}
@@ -117,11 +106,8 @@ func inputRows(r *runs.Record, plan *planfile.Plan) [][]string {
 		return nil
 	}
 	for _, in := range plan.Inputs {
-		value := "(sensitive)"
-		if v, err := in.Value.Decode(); err == nil && !in.Sensitive {
-			value = shorten(render.Value(v, nil))
-		}
-		rows = append(rows, []string{in.Name, value, in.Source})
+		v, err := in.Value.Decode()
+		rows = append(rows, []string{in.Name, formatValue(v, err != nil || in.Sensitive, nil), in.Source})
 	}
 	return rows
 }

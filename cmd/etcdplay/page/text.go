@@ -6,6 +6,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/zclconf/go-cty/cty"
+
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 )
 
@@ -67,4 +69,11 @@ func names(s string) (parts []part) {
 		parts = append(parts, part{strings.Contains(name, "-") && len(name) <= 32, name}, part{Text: word[len(name):]})
 	}
 	return parts
+}
+
+func formatValue(v cty.Value, isHidden bool, waits []string) string {
+	if isHidden {
+		return "(sensitive)"
+	}
+	return shorten(render.Value(v, waits))
 }

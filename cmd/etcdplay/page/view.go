@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"html/template"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -12,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/approval"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
@@ -141,7 +143,7 @@ func planTop(f *planfile.File, t *tree, plan *runs.Plan) top {
 	}
 	x.add("Cluster", p.Cluster.Name)
 	x.add("Members", describeBudget(p.Cluster.Budget))
-	x.add("Playbook", title(p.Playbook.Name, p.Playbook.Version))
+	x.add("Playbook", strings.TrimSpace(p.Playbook.Name+" "+p.Playbook.Version))
 	x.add("Planned by", p.Run.User)
 	x.add("Planned at", utc(p.Made))
 	if total := p.Outlook(plan).Total; total.Takes > 0 {
@@ -175,10 +177,7 @@ func runTop(r *runs.Record, t *tree) top {
 			did.Add(engine.Action{Do: s.Plan.Action.Do, Whom: s.Plan.Action.Whom}, s.Plan.Own)
 		}
 	}
-	var hooks []string
-	for _, h := range r.LeftHooks {
-		hooks = append(hooks, "the after tasks of "+h.String())
-	}
+	hooks := lists.Map(r.LeftHooks, func(h runs.LeftHook) string { return "the after tasks of " + h.String() })
 	x.Lists = slices.DeleteFunc([]render.Fact{
 		{Label: "It did", Texts: did.Describe()},
 		{Label: "Changes that remain", Texts: r.Remains},
@@ -196,9 +195,7 @@ func runTop(r *runs.Record, t *tree) top {
 		if at = f.Address; at != "" {
 			at = " at " + at
 		}
-		if f.Host != "" {
-			at += " on " + f.Host
-		}
+		at += prose.OnHost(f.Host)
 	}
 	on := " on cluster " + r.Cluster
 	switch r.State {
@@ -238,7 +235,7 @@ func runTop(r *runs.Record, t *tree) top {
 	case len(r.Budgets) > 0:
 		x.add("Tolerated no failure", "never")
 	}
-	x.add("Playbook", title(r.Playbook.Name, r.Playbook.Version))
+	x.add("Playbook", strings.TrimSpace(r.Playbook.Name+" "+r.Playbook.Version))
 	x.add("Run by", prose.List(usersOf(r)))
 	x.add("Began", utc(r.Started))
 	x.add("Last record", utc(r.Ended))
@@ -297,19 +294,10 @@ func nameOf(playbook, cluster string) string {
 	return playbook + " on cluster " + cluster
 }
 
-func title(name, version string) string {
-	if version == "" {
-		return name
-	}
-	return name + " " + version
-}
-
 func usersOf(r *runs.Record) []string {
 	var users []string
 	for _, p := range r.Processes {
-		if !slices.Contains(users, p.User) {
-			users = append(users, p.User)
-		}
+		users = lists.AppendNew(users, p.User)
 	}
 	return users
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
 // view turns findings and errors into texts without secrets.
@@ -39,7 +40,7 @@ func (v *view) Notice(_, _, text string) {
 
 func (v *view) Findings(ds engine.Diagnostics, sources map[string][]byte) {
 	if len(ds) > 0 {
-		v.Notice("", "", strings.TrimSpace(report.FindingsText(ds, sources, false)))
+		v.Notice("", "", strings.TrimSpace(report.FindingsText(ds, sources, diag.Options{})))
 	}
 }
 
@@ -50,7 +51,7 @@ func (v *view) explain(err error) error {
 	}
 	d, text := exit.Diagnose(err), err.Error()
 	if _, ok := errors.AsType[*exit.FindingsError](err); ok {
-		text = report.FindingsText(d.Findings, d.Sources, false)
+		text = report.FindingsText(d.Findings, d.Sources, diag.Options{})
 	} else if refused, ok := errors.AsType[*exit.RefusedError](err); ok && len(refused.Differences) > 0 {
 		text += "\n" + render.Paint{}.Differences(refused.Differences)
 	} else if _, ok := errors.AsType[*exit.UsageError](err); ok {

@@ -1,6 +1,7 @@
 package reenact
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -63,14 +64,8 @@ func (u faultyUnits) failOnce(ctx context.Context, unit string, start func() err
 	}
 	defer func() {
 		ctx := context.WithoutCancel(ctx)
-		for _, undo := range []func() error{
-			func() error { return u.h.Host.Remove(ctx, dir, true) },
-			func() error { return u.Units.Reload(ctx) },
-		} {
-			if uerr := undo(); uerr != nil {
-				err = uerr
-			}
-		}
+		removeErr := u.h.Host.Remove(ctx, dir, true)
+		err = cmp.Or(u.Units.Reload(ctx), removeErr, err)
 	}()
 	if err := start(); err != nil {
 		return err

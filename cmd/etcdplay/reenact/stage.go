@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -23,8 +24,8 @@ type Stage struct {
 	Interrupt, Kill func()
 
 	mu      sync.Mutex
-	started map[string]bool // addresses
-	arrived map[string]bool // addresses of Stop.Begun
+	started []string // addresses
+	arrived []string // addresses of Stop.Begun
 }
 
 // patience is how long a change may take that the process dies in.
@@ -47,11 +48,7 @@ func (s *Stage) program(p *engine.Program, prefix string) *engine.Program {
 }
 
 func (s *Stage) tasks(list []*engine.Task, prefix string) []*engine.Task {
-	var out []*engine.Task
-	for _, t := range list {
-		out = append(out, s.task(t, prefix+"task."+t.Name))
-	}
-	return out
+	return lists.Map(list, func(t *engine.Task) *engine.Task { return s.task(t, prefix+"task."+t.Name) })
 }
 
 func (s *Stage) task(t *engine.Task, base string) *engine.Task {
@@ -135,10 +132,7 @@ func (s *Stage) Event(e runs.Event) {
 	case runs.TaskStart:
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.started == nil {
-			s.started = map[string]bool{}
-		}
-		s.started[e.Address] = true
+		s.started = append(s.started, e.Address)
 	case runs.TaskEnd:
 		if slices.ContainsFunc(s.Stop.Begun, func(b Step) bool { return b.Task == e.Address }) {
 			s.arrive(e.Address) // there was nothing to change
@@ -160,17 +154,14 @@ func (s *Stage) between(task string) {
 func (s *Stage) hasStarted(task string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.started[task]
+	return slices.Contains(s.started, task)
 }
 
 // arrive notes that a change has come as far as in the other run. With the last one the process dies.
 func (s *Stage) arrive(task string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.arrived == nil {
-		s.arrived = map[string]bool{}
-	}
-	s.arrived[task] = true
+	s.arrived = lists.AppendNew(s.arrived, task)
 	if len(s.arrived) == len(s.Stop.Begun) {
 		s.Kill()
 	}

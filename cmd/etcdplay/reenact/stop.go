@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -101,10 +102,7 @@ func (s Stop) String() string {
 }
 
 func (s Step) String() string {
-	if s.Host == "" {
-		return s.Task
-	}
-	return s.Task + " on " + s.Host
+	return s.Task + prose.OnHost(s.Host)
 }
 
 func (a After) String() string {

@@ -1,8 +1,6 @@
 package rehearsal
 
 import (
-	"bufio"
-	"bytes"
 	"fmt"
 	"io/fs"
 	"os"
@@ -70,8 +68,8 @@ func kilobytes(file, name string) int64 {
 	if err != nil {
 		return 0
 	}
-	for lines := bufio.NewScanner(bytes.NewReader(text)); lines.Scan(); {
-		if value, ok := strings.CutPrefix(lines.Text(), name+":"); ok {
+	for line := range strings.Lines(string(text)) {
+		if value, ok := strings.CutPrefix(line, name+":"); ok {
 			var kb int64
 			// Another form counts as none.
 			_, _ = fmt.Sscan(value, &kb)

@@ -2,8 +2,9 @@ package rehearsal
 
 import (
 	"fmt"
-	"slices"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -17,11 +18,7 @@ type Outside struct {
 
 // String returns the task as a line of a list.
 func (o Outside) String() string {
-	on := ""
-	if o.Host != "" {
-		on = " on " + o.Host
-	}
-	return fmt.Sprintf("%s (%s%s): %s", o.Address, o.Type, on, o.Does)
+	return fmt.Sprintf("%s (%s%s): %s", o.Address, o.Type, prose.OnHost(o.Host), o.Does)
 }
 
 // OutsideOf returns the tasks that a run in a sandbox has left out, and those that it has run because
@@ -32,9 +29,7 @@ func OutsideOf(run *runs.Record) (leftOut, ran []Outside) {
 		if t.Ran {
 			list = &ran
 		}
-		if o := (Outside{Address: t.Task, Type: t.Type, Host: t.Host, Does: t.Does}); !slices.Contains(*list, o) {
-			*list = append(*list, o)
-		}
+		*list = lists.AppendNew(*list, Outside{Address: t.Task, Type: t.Type, Host: t.Host, Does: t.Does})
 	}
 	return leftOut, ran
 }

@@ -64,15 +64,14 @@ func (l *Load) write(ctx context.Context, c *clientv3.Client, interval time.Dura
 	defer cancel()
 	answers := make(chan struct{}, 1)
 	last := time.Now()
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
+	tick := time.Tick(interval)
 	for time.Since(last) < redialAfter {
 		select {
 		case <-ctx.Done():
 			return
 		case <-answers:
 			last = time.Now()
-		case <-tick.C:
+		case <-tick:
 			writes.Go(func() {
 				if !tryWrite(ctx, c) {
 					return

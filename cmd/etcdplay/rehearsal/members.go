@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -81,12 +82,7 @@ func (dial Dial) ask(ctx context.Context, s *sandbox.Sandbox, h sandbox.Host) (m
 // lose none. That is the leader, then the one on the host of the task, then any. One that has no
 // vote can always be lost. stopping is set if the interrupted task stops the member on host.
 func chooseVictim(up []member, voters int, host string, stopping bool) *member {
-	healthy := 0
-	for _, m := range up {
-		if !m.learner && !(stopping && m.host == host) {
-			healthy++
-		}
-	}
+	healthy := lists.Count(up, func(m member) bool { return !m.learner && !(stopping && m.host == host) })
 	var best *member
 	rank := 0
 	for i, m := range up {

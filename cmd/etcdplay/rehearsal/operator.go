@@ -78,8 +78,6 @@ func (o *Operator) Record(run string) (*runs.Record, error) {
 	return runs.OpenRun(filepath.Join(o.State, "etcdplay"), run)
 }
 
-func (o *Operator) runDir(run string) string { return filepath.Join(o.State, "etcdplay", "runs", run) }
-
 // command is a process of the operator.
 type command struct {
 	cmd  *exec.Cmd

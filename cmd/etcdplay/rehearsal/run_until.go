@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"path/filepath"
 	"sync"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
@@ -31,8 +33,7 @@ func (o *Operator) RunUntil(ctx context.Context, m Moment, follow func(Event), a
 	if err != nil {
 		return Ending{}, nil, err
 	}
-	ended := make(chan struct{}) // the task, or the whole process
-	endTask := sync.OnceFunc(func() { close(ended) })
+	running, endTask := context.WithCancel(context.Background()) // the task, or the whole process
 	var watching sync.WaitGroup
 	var begun bool
 	ending, err := c.wait(func(e Event) {
@@ -42,10 +43,10 @@ func (o *Operator) RunUntil(ctx context.Context, m Moment, follow func(Event), a
 			c.kill()
 		case e.Type == "task_start" && !begun: // a further attempt starts as well
 			begun = true
-			dir := o.runDir(e.Run)
+			dir := runs.Folder(filepath.Join(o.State, "etcdplay"), e.Run)
 			watching.Go(func() {
-				if waitForIntent(dir, m.Task, ended) {
-					waitFor(m.After, ended)
+				if waitForIntent(running, dir, m.Task) {
+					engine.Sleep(running, m.After)
 					c.kill()
 				}
 			})
@@ -67,26 +68,13 @@ func (o *Operator) RunUntil(ctx context.Context, m Moment, follow func(Event), a
 
 // waitForIntent waits until the journal says that the change of a task was begun. It returns false
 // if the task has ended and there is no such line.
-func waitForIntent(dir, task string, ended <-chan struct{}) bool {
-	for over := false; ; {
-		if hasIntent(dir, task) {
-			return true
+func waitForIntent(running context.Context, dir, task string) bool {
+	for !hasIntent(dir, task) {
+		if !engine.Sleep(running, time.Millisecond) {
+			return hasIntent(dir, task)
 		}
-		if over {
-			return false
-		}
-		over = waitFor(time.Millisecond, ended)
 	}
-}
-
-// waitFor waits for d, and reports whether ended was closed before.
-func waitFor(d time.Duration, ended <-chan struct{}) bool {
-	select {
-	case <-ended:
-		return true
-	case <-time.After(d):
-		return false
-	}
+	return true
 }
 
 func hasIntent(dir, task string) bool {

@@ -31,10 +31,6 @@ func (c writtenCall) key() string {
 	return ""
 }
 
-func (w *planWriter) beginCall(e *runs.Entry) {
-	w.call = writtenCall{entry: e, from: w.text.Len(), at: w.position}
-}
-
 // foldCall ends the call that is being written. If its tasks do the same as those of the last
 // one that is shown, one line replaces them.
 func (w *planWriter) foldCall() {

@@ -49,11 +49,8 @@ func (p Paint) Check(r check.Report, width int) string {
 // finding returns one finding: what and why, what to do, and the commands for it, which are
 // never wrapped.
 func (p Paint) finding(f check.Finding, width int) string {
-	if width <= 0 {
-		width = 80
-	}
 	wrap := func(text string) string {
-		lines := wordwrap.WrapString(prose.OneLine(text), uint(max(min(width, 100)-len(checkMargin)-1, 20)))
+		lines := wrapToScreen(prose.OneLine(text), width, len(checkMargin))
 		return strings.ReplaceAll(lines, "\n", "\n"+checkMargin)
 	}
 	label := f.Level.String()

@@ -3,6 +3,7 @@ package render
 import (
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check"
 )
@@ -70,14 +71,10 @@ func remedyRecord(r check.Remedy) RemedyRecord {
 }
 
 func findingRecord(f check.Finding) FindingRecord {
-	one := FindingRecord{
+	return FindingRecord{
 		Code: f.Code, Level: f.Level.String(), About: f.About, Cause: f.Cause, Cure: f.Cure, Commands: f.Commands, Alert: f.Alert,
-		Need: string(f.Need), Hosts: f.Hosts, Clues: f.Clues,
+		Need: string(f.Need), Hosts: f.Hosts, Clues: f.Clues, Remedies: lists.Map(f.Remedies, remedyRecord),
 	}
-	for _, r := range f.Remedies {
-		one.Remedies = append(one.Remedies, remedyRecord(r))
-	}
-	return one
 }
 
 // CheckRecords returns the report as records: the verdict, and each finding.
@@ -87,8 +84,7 @@ func CheckRecords(r check.Report) []Record {
 		Members: []MemberRecord{}, Findings: len(r.Findings),
 	}
 	if r.Cluster.Known {
-		b := r.Cluster.Budget()
-		v.Quorum = budgetRecord(&b)
+		v.Quorum = budgetRecord(new(r.Cluster.Budget()))
 	}
 	for _, m := range r.Cluster.Members {
 		f := factsOf(r, m.ID)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/check"
 )
@@ -31,12 +32,7 @@ func NagiosLine(r check.Report) string {
 	text := r.Verdict
 	if len(r.Findings) > 0 && r.Level > check.Note {
 		text += " " + findingText(r.Findings[0])
-		others := 0
-		for _, f := range r.Findings[1:] {
-			if f.Level > check.Note {
-				others++
-			}
-		}
+		others := lists.Count(r.Findings[1:], func(f check.Finding) bool { return f.Level > check.Note })
 		if others > 0 {
 			text += fmt.Sprintf(" (and %d more)", others)
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
@@ -31,13 +32,9 @@ func cleanPlan(plan *runs.Plan) *runs.Plan {
 			e.Details[n] = engine.Detail{Name: cleanLine(d.Name), Value: cleanLine(d.Value)}
 		}
 		if e.Diff != nil {
-			d := cleanDiff(*e.Diff)
-			e.Diff = &d
+			e.Diff = new(cleanDiff(*e.Diff))
 		}
-		e.Diffs = slices.Clone(e.Diffs)
-		for n, d := range e.Diffs {
-			e.Diffs[n] = cleanDiff(d)
-		}
+		e.Diffs = lists.Map(e.Diffs, cleanDiff)
 	}
 	return &c
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -132,10 +134,7 @@ func (r *Reporter) failureText(ev runs.Event) string {
 	findings := b.String()
 	b.Reset()
 	if len(f.Undone) > 0 {
-		var undone []string // a resumed run may have rescued the phase before
-		for _, address := range f.Undone {
-			undone = appendOnce(undone, address)
-		}
+		undone := lists.AppendNew(nil, f.Undone...) // a resumed run may have rescued the phase before
 		fmt.Fprintf(&b, "\n  Phase %q is not done. Its cleanup ran: %s.\n", r.phase, strings.Join(undone, ", "))
 		for _, address := range undone {
 			if did := r.undid[address]; did != "" {
@@ -174,10 +173,7 @@ func (r *Reporter) failureText(ev runs.Event) string {
 // those of phases that were rescued.
 func (r *Reporter) describeRest() string {
 	const mostNamed = 4
-	var names []string
-	for _, c := range r.changes {
-		names = append(names, c.task)
-	}
+	names := lists.Map(r.changes, func(c change) string { return c.task })
 	switch n := len(names); {
 	case n == 0:
 		return "Nothing else was changed."
@@ -192,10 +188,7 @@ func (r *Reporter) describeRest() string {
 // Failure describes a failed task: its findings, and below their first line the task, its
 // host, the attempt and the time that it took.
 func (r *Reporter) Failure(ev runs.Event) string {
-	where := ev.Address + "  " + ev.Type
-	if ev.Host != "" {
-		where += " on " + ev.Host
-	}
+	where := ev.Address + "  " + ev.Type + prose.OnHost(ev.Host)
 	if ev.Attempt > 0 {
 		where += fmt.Sprintf(", attempt %d", ev.Attempt)
 	}

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,6 +10,8 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -68,8 +71,6 @@ func effectWord(e *runs.Entry) string {
 		return "check"
 	case e.Effect == engine.Destroy && !hasNothingToChange(e):
 		return "DESTROY"
-	case e.Effect == engine.Control:
-		return "control"
 	}
 	return string(e.Effect)
 }
@@ -85,14 +86,10 @@ func subjectOf(e *runs.Entry) string {
 			return "held"
 		case e.Doubt != "":
 			return "does not hold now"
-		case e.Summary != "":
-			return e.Summary
 		}
-		return "holds"
-	case e.Host != "":
-		return e.Type + " on " + e.Host
+		return cmp.Or(e.Summary, "holds")
 	}
-	return e.Type
+	return e.Type + prose.OnHost(e.Host)
 }
 
 // taskLine returns the line of a task. last is its end.
@@ -194,11 +191,7 @@ func formatDetails(ds []engine.Detail) []string {
 	for _, d := range ds {
 		width = max(width, len(d.Name))
 	}
-	var lines []string
-	for _, d := range ds {
-		lines = append(lines, fmt.Sprintf("  %-*s = %s", width, d.Name, d.Value))
-	}
-	return lines
+	return lists.Map(ds, func(d engine.Detail) string { return fmt.Sprintf("  %-*s = %s", width, d.Name, d.Value) })
 }
 
 // ChangedLines returns the lines in which two texts differ, whatever their line ends are.
@@ -214,11 +207,7 @@ func (p Paint) diffLines(d *engine.Diff) []string {
 	text := string(diff.Diff("before", []byte(shown.Before), "after", []byte(shown.After)))
 	_, text, _ = strings.Cut(text, "\n+++ after\n")
 	for line := range strings.Lines(text) {
-		cells := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
-		for i, cell := range cells {
-			cells[i] = cleanLine(cell)
-		}
-		line = strings.Join(cells, "\t")
+		line = cleanCells(strings.TrimSuffix(line, "\n"))
 		switch {
 		case strings.HasPrefix(line, "-"):
 			lines = append(lines, "  "+p.red("- "+line[1:]))
@@ -233,11 +222,7 @@ func (p Paint) diffLines(d *engine.Diff) []string {
 // own playbook.
 func waitsInPlaybook(e *runs.Entry) []string {
 	to := runs.CallPath(e.Address)
-	waits := make([]string, len(e.Waits))
-	for i, w := range e.Waits {
-		waits[i] = strings.TrimPrefix(w, to)
-	}
-	return waits
+	return lists.Map(e.Waits, func(w string) string { return strings.TrimPrefix(w, to) })
 }
 
 // indentOf returns the margin for an address: one step for each call.

@@ -9,6 +9,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
@@ -63,11 +64,8 @@ func (p Paint) Waves(f *fleet.Fleet) string {
 	return text
 }
 
-func clusterNames(clusters []fleet.Cluster) (names []string) {
-	for _, c := range clusters {
-		names = append(names, c.Name)
-	}
-	return names
+func clusterNames(clusters []fleet.Cluster) []string {
+	return lists.Map(clusters, func(c fleet.Cluster) string { return c.Name })
 }
 
 // Fleet returns the table of a fleet run, why clusters have failed, and the commands to type next.
@@ -188,10 +186,7 @@ func (p Paint) colourByState(s fleet.State, text string) string {
 
 // ClusterChange returns the line of a log about a cluster's new state.
 func (p Paint) ClusterChange(c fleet.Cluster) string {
-	line := "  " + c.WaveName() + "  " + c.Name + ": " + p.colourByState(c.State, string(c.State))
-	if c.Worker != "" {
-		line += " on " + cleanLine(c.Worker)
-	}
+	line := "  " + c.WaveName() + "  " + c.Name + ": " + p.colourByState(c.State, string(c.State)) + prose.OnHost(cleanLine(c.Worker))
 	if c.Note != "" {
 		line += ", " + cleanLine(c.Note)
 	}

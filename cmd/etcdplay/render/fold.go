@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
@@ -93,6 +92,3 @@ func (r *Reporter) foldPhase(ev runs.Event) bool {
 	r.Screen.Print(p.bold(line) + "  " + what + "\n")
 	return true
 }
-
-// needsOperator reports whether the task needs the operator, who then has to see all of its phase.
-func needsOperator(e *runs.Entry) bool { return e.Role == engine.Confirm }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -47,7 +48,7 @@ func describePlan(plan *runs.Plan, isBrief bool) []Fact {
 		does.Add(e.Action, false)
 		unnamed, builtIn = unnamed+1, builtIn || e.Action != engine.Action{}
 		if e.Host != "" {
-			hosts = appendOnce(hosts, e.Host)
+			hosts = lists.AppendNew(hosts, e.Host)
 		}
 	}
 	will := does.Describe()
@@ -227,7 +228,7 @@ func whatRemains(entries []runs.Entry) []string {
 		if at < 0 {
 			answers, at = append(answers, &answer{text: text}), len(answers)
 		}
-		answers[at].phases = appendOnce(answers[at].phases, name)
+		answers[at].phases = lists.AppendNew(answers[at].phases, name)
 		answers[at].rounds++
 		for _, u := range undo {
 			for _, whom := range u.Whom {
@@ -273,11 +274,4 @@ func describeOnOneHost(actions engine.Actions) string {
 		}
 	}
 	return strings.Join(texts, ", ")
-}
-
-func appendOnce(texts []string, text string) []string {
-	if slices.Contains(texts, text) {
-		return texts
-	}
-	return append(texts, text)
 }

@@ -1,7 +1,6 @@
 package render
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -12,6 +11,8 @@ import (
 	ctyjson "github.com/zclconf/go-cty/cty/json"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -127,14 +128,12 @@ type OutputRecord struct {
 
 // Line is the record as its line, with the line break.
 func (r Record) Line() string {
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(r); err != nil {
+	text, err := prose.JSON(r)
+	if err != nil {
 		// Every field is a plain value of ours, but Data is a command's.
 		panic(fmt.Sprintf("render: record of type %s: %v", r.Type, err))
 	}
-	return b.String()
+	return string(text) + "\n"
 }
 
 // EventRecord is an event as a record. findings encodes diagnostics.
@@ -260,10 +259,7 @@ func countsRecord(c runs.Counts) map[string]int {
 }
 
 func plannedMessage(e *runs.Entry) string {
-	s := effectWord(e) + " " + e.Address
-	if e.Host != "" {
-		s += " on " + e.Host
-	}
+	s := effectWord(e) + " " + e.Address + prose.OnHost(e.Host)
 	if e.Summary != "" {
 		s += ": " + sourceOf(e) + e.Summary
 	}
@@ -285,9 +281,7 @@ func entryRecord(e *runs.Entry) *EntryRecord {
 	if e.Diff != nil {
 		r.Diff = diffRecord(*e.Diff)
 	}
-	for _, d := range e.Diffs {
-		r.Diffs = append(r.Diffs, diffRecord(d))
-	}
+	r.Diffs = lists.Map(e.Diffs, diffRecord)
 	return r
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/check"
 )
@@ -93,10 +94,7 @@ func (p Paint) Overview(o Overview) string {
 		if len(r.Problems) > 1 {
 			problem += fmt.Sprintf(" (and %d more)", len(r.Problems)-1)
 		}
-		cells := slices.Concat([]string{r.Cluster, ""}, r.Cells, []string{problem})
-		for i := range cells {
-			cells[i] = cleanLine(cells[i])
-		}
+		cells := lists.Map(slices.Concat([]string{r.Cluster, ""}, r.Cells, []string{problem}), cleanLine)
 		cells[1] = p.colourByLevel(r.Grade.level(), r.Grade.String())
 		rows = append(rows, cells)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/check"
 )
 
@@ -18,11 +19,7 @@ type Checked struct {
 
 // CheckOverview returns the table of the checks. There has to be at least one.
 func CheckOverview(all []Checked) Overview {
-	rows := make([]OverviewRow, len(all))
-	for i, c := range all {
-		rows[i] = c.row()
-	}
-	return newOverview("Check", []string{"SERVING", "MAY FAIL", "ETCD"}, rows)
+	return newOverview("Check", []string{"SERVING", "MAY FAIL", "ETCD"}, lists.Map(all, Checked.row))
 }
 
 func (c Checked) row() OverviewRow {

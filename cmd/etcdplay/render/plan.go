@@ -42,7 +42,7 @@ func (p Paint) Tasks(plan *runs.Plan, last string, o *planfile.Outlook) string {
 		if e.Depth == 0 && !p.Verbose && len(plan.Failed) == 0 {
 			w.foldCall()
 			if listed[i] && e.Kind == runs.CallEntry {
-				w.beginCall(e)
+				w.call = writtenCall{entry: e, from: w.text.Len(), at: w.position}
 			}
 		}
 		switch n := countFinished(plan.Entries[i:]); {

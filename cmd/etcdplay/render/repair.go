@@ -19,7 +19,7 @@ func (p Paint) RepairOffer(command string) string {
 
 // RepairStep returns the heading of a step of repair.
 func (p Paint) RepairStep(number int, r check.Remedy, width int) string {
-	return "\n" + p.bold(fmt.Sprintf("Step %d: ", number)) + p.cyan(r.Command) + "\n" + wrapToScreen(r.Cost, width) + "\n\n"
+	return "\n" + p.bold(fmt.Sprintf("Step %d: ", number)) + p.cyan(r.Command) + "\n" + wrapToScreen(r.Cost, width, 0) + "\n\n"
 }
 
 // RepairStepRecord returns the record of type repair_step.
@@ -85,7 +85,7 @@ func (e RepairEnd) describe() string {
 // RepairEnd returns the last sentence of a repair.
 func (p Paint) RepairEnd(e RepairEnd, width int) string {
 	text := "\n"
-	for line := range strings.SplitSeq(wrapToScreen(e.describe(), width), "\n") {
+	for line := range strings.SplitSeq(wrapToScreen(e.describe(), width, 0), "\n") {
 		text += p.bold(line) + "\n"
 	}
 	return text
@@ -104,9 +104,9 @@ func (e RepairEnd) Record() Record {
 }
 
 // wrapToScreen wraps text to the width of the terminal, which is 0 if there is none.
-func wrapToScreen(text string, width int) string {
+func wrapToScreen(text string, width, margin int) string {
 	if width <= 0 {
 		width = 80
 	}
-	return wordwrap.WrapString(text, uint(max(min(width, 100)-1, 20)))
+	return wordwrap.WrapString(text, uint(max(min(width, 100)-margin-1, 20)))
 }

@@ -142,11 +142,8 @@ func (r *Reporter) findingText(ev runs.Event) string {
 
 func (r *Reporter) phaseStatus(ev runs.Event) string {
 	word := map[runs.Status]string{
-		runs.Failed:      "failed",
-		runs.Rescued:     "failed; its cleanup has run",
-		runs.UnknownEnd:  "left open: the effect of its last task is not known",
-		runs.Interrupted: "interrupted",
-		runs.Refused:     "refused",
+		runs.Rescued:    "failed; its cleanup has run",
+		runs.UnknownEnd: "left open: the effect of its last task is not known",
 	}[ev.Status]
 	if ev.Status == runs.Rescued && !slices.ContainsFunc(r.failed, func(end runs.Event) bool { return end.Status != runs.Interrupted }) {
 		word = "stopped; its cleanup has run"
@@ -173,7 +170,7 @@ func (r *Reporter) startTask(ev runs.Event) {
 		}
 	}
 	r.entries[ev.Address] = e
-	if needsOperator(e) {
+	if e.Role == engine.Confirm { // the operator has to see what came before
 		r.printFolded()
 	}
 	if e.Kind != runs.CallEntry {

@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
@@ -36,11 +37,12 @@ func (p Paint) makeSafe(text string) string {
 }
 
 func showControls(text string) string {
-	cells := strings.Split(strings.ReplaceAll(strings.ToValidUTF8(text, "\uFFFD"), "\r\n", "\n"), "\t")
-	for i, cell := range cells {
-		cells[i] = diag.Clean(cell)
-	}
-	return strings.Join(cells, "\t")
+	return cleanCells(strings.ReplaceAll(strings.ToValidUTF8(text, "\uFFFD"), "\r\n", "\n"))
+}
+
+// cleanCells is diag.Clean for a text whose tabs stay.
+func cleanCells(text string) string {
+	return strings.Join(lists.Map(strings.Split(text, "\t"), diag.Clean), "\t")
 }
 
 // escapeControls returns the same JSON, with escapes for the control characters that JSON allows in strings.

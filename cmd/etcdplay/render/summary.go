@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
@@ -90,7 +91,7 @@ func summaryFacts(plan *runs.Plan, o *planfile.Outlook, isBrief bool) []Fact {
 	var warnings []string
 	for _, d := range plan.Notes {
 		summary, _, _ := strings.Cut(d.Summary, ": ") // in a saved plan, the detail follows
-		warnings = appendOnce(warnings, cleanLine(summary)+" (see above the tasks)")
+		warnings = lists.AppendNew(warnings, cleanLine(summary)+" (see above the tasks)")
 	}
 	if len(warnings) > 0 {
 		facts = append(facts, Fact{"Warning", warnings})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // Prefix begins the names of all units and directories.
@@ -236,11 +237,7 @@ func MetricsOf(service string) string {
 
 // commandLine returns the arguments in the syntax of ExecStart=.
 func commandLine(argv []string) string {
-	words := make([]string, len(argv))
-	for i, w := range argv {
-		words[i] = word(w)
-	}
-	return strings.Join(words, " ")
+	return strings.Join(lists.Map(argv, word), " ")
 }
 
 var plainWord = lazyregexp.New(`^[A-Za-z0-9@_./:,=+-]+$`)

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/conn/unittext"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -180,12 +181,8 @@ func (h *Host) readFileSystems(ctx context.Context, r conn.Reader, c engine.Clus
 			dirs = append(dirs, path.Clean(b.Directory))
 		}
 	}
-	slices.Sort(dirs)
-	dirs = slices.Compact(dirs)
-	reads := make([]*conn.Glance, len(dirs))
-	for i, dir := range dirs {
-		reads[i] = &conn.Glance{What: conn.Stat, Path: dir}
-	}
+	dirs = lists.Union(dirs)
+	reads := lists.Map(dirs, func(dir string) *conn.Glance { return &conn.Glance{What: conn.Stat, Path: dir} })
 	conn.LookAt(ctx, r, reads...)
 	known := map[uint64]int{}
 	for i, l := range reads {

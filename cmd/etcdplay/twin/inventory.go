@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // latest returns a time that is not over for a while.
@@ -109,11 +110,7 @@ func setText(b *hclwrite.Body, name, value string) {
 
 func setList(b *hclwrite.Body, name string, words []string) {
 	if len(words) > 0 {
-		var all []cty.Value
-		for _, w := range words {
-			all = append(all, cty.StringVal(w))
-		}
-		b.SetAttributeValue(name, cty.ListVal(all))
+		b.SetAttributeValue(name, cty.ListVal(lists.Map(words, cty.StringVal)))
 	}
 }
 

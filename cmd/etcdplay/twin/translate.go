@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // translation has the addresses of real hosts, and those that the hosts of the sandbox have
@@ -44,9 +45,7 @@ func (c *Cluster) translate(hosts []sandbox.Host) *translation {
 		n.add(h.Spec.Member.PeerURLs, n.peerPort, &n.peerNames)
 		n.add(h.Spec.Member.ListenClientURLs, n.clientPort, nil)
 		n.add(h.Spec.Member.ListenPeerURLs, n.peerPort, nil)
-		if !slices.Contains(n.all, h.Spec.Address) {
-			n.all = append(n.all, h.Spec.Address)
-		}
+		n.all = lists.AppendNew(n.all, h.Spec.Address)
 		t.hosts = append(t.hosts, n)
 	}
 	return t
@@ -66,9 +65,7 @@ func (n *hostNames) add(urls []string, port string, names *[]string) {
 		if isEverywhere(host) {
 			continue
 		}
-		if !slices.Contains(n.all, host) {
-			n.all = append(n.all, host)
-		}
+		n.all = lists.AppendNew(n.all, host)
 		if names != nil && !slices.Contains(*names, host) {
 			*names = append(*names, host)
 		}
@@ -94,14 +91,13 @@ var (
 
 // text returns the text of a file of the named host with the addresses of the sandbox.
 func (t *translation) text(host, text string) string {
-	text = inURL.ReplaceAllStringFunc(text, func(found string) string {
-		m := inURL.FindStringSubmatch(found)
-		return m[1] + t.address(host, m[2], m[3])
-	})
-	return inText.ReplaceAllStringFunc(text, func(found string) string {
-		m := inText.FindStringSubmatch(found)
-		return m[1] + t.address(host, m[2], m[3])
-	})
+	for _, place := range []*lazyregexp.Regexp{inURL, inText} {
+		text = place.ReplaceAllStringFunc(text, func(found string) string {
+			m := place.FindStringSubmatch(found)
+			return m[1] + t.address(host, m[2], m[3])
+		})
+	}
+	return text
 }
 
 // address returns the address in the sandbox for one that a file of the named host has. port
@@ -137,9 +133,7 @@ func isSameIP(a, b string) bool {
 // list translates URLs of a host. etcd refuses to listen twice on the same address.
 func (t *translation) list(host string, urls []string) (all []string) {
 	for _, u := range urls {
-		if u = t.text(host, u); !slices.Contains(all, u) {
-			all = append(all, u)
-		}
+		all = lists.AppendNew(all, t.text(host, u))
 	}
 	return all
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // testCase is what one process runs.
@@ -45,11 +46,8 @@ func drawSample(seed string, take int, cases []testCase) []testCase {
 			best[c.scenario()] = c
 		}
 	}
-	var taken []testCase
-	for _, scenario := range sample.Shuffle(slices.Collect(maps.Keys(best)), seed)[:min(take, len(best))] {
-		taken = append(taken, best[scenario])
-	}
-	return taken
+	taken := sample.Shuffle(slices.Collect(maps.Keys(best)), seed)[:min(take, len(best))]
+	return lists.Map(taken, func(scenario string) testCase { return best[scenario] })
 }
 
 // selection is what ONLY says.

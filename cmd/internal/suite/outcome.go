@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // outcome is how a case has ended; "" if it has not.
@@ -28,13 +30,8 @@ type result struct {
 	isKept   bool // from an earlier run
 }
 
-func count(results []result, outcomes ...outcome) (n int) {
-	for _, r := range results {
-		if slices.Contains(outcomes, r.Outcome) {
-			n++
-		}
-	}
-	return n
+func count(results []result, outcomes ...outcome) int {
+	return lists.Count(results, func(r result) bool { return slices.Contains(outcomes, r.Outcome) })
 }
 
 // judgeOutput returns the outcome of a process whose exit code is 0. If the test did not run, it has failed.

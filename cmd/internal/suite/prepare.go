@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/etcdplay/etcdplay/cmd/dist/program"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // command returns one that runs in the project's folder, and ends with its children at an interruption.
@@ -68,11 +69,9 @@ func (s *suite) prepare(ctx context.Context, cases []testCase) error {
 		}
 		kills = kills || slices.Contains([]string{"killtest", "fleettest"}, path.Base(c.dir)) || c.subject == "kubeadm"
 	}
-	slices.Sort(tools)
-	slices.Sort(dirs)
 	var work errgroup.Group
 	work.SetLimit(runtime.NumCPU())
-	for _, tool := range slices.Compact(tools) {
+	for _, tool := range lists.Union(tools) {
 		work.Go(func() error {
 			if err := s.runCommand(ctx, "testdata/tools.sh", tool); err != nil {
 				s.missing.Store(tool, true)
@@ -84,7 +83,7 @@ func (s *suite) prepare(ctx context.Context, cases []testCase) error {
 	if kills {
 		work.Go(func() error { return s.buildProgram("faultinject") })
 	}
-	for _, dir := range slices.Compact(dirs) {
+	for _, dir := range lists.Union(dirs) {
 		work.Go(func() error {
 			return s.runCommand(ctx, "go", slices.Concat([]string{"test", "-c", "-ldflags=-s -w", "-o", s.findBinary(dir)}, testFlags, []string{"./" + dir})...)
 		})

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"time"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // group is a part of a subject: the cases from which one sample is drawn.
@@ -92,9 +94,5 @@ func findGroup(pkg, test string) *group {
 }
 
 func listSubjects() []string {
-	var names []string
-	for _, g := range groups {
-		names = append(names, g.subject)
-	}
-	return slices.Compact(names)
+	return slices.Compact(lists.Map(groups, func(g group) string { return g.subject }))
 }

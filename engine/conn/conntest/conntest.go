@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // Fixture is a host for one test, and what the test may do with it. The host must have
@@ -192,11 +193,7 @@ func (f Fixture) listNames(t *testing.T, dir string) []string {
 	if err != nil {
 		t.Fatalf("read directory %s: %v", dir, err)
 	}
-	var names []string
-	for _, i := range infos {
-		names = append(names, path.Base(i.Path))
-	}
-	return names
+	return lists.Map(infos, func(i conn.Info) string { return path.Base(i.Path) })
 }
 
 // must ends the test if a step has failed.

@@ -1,6 +1,7 @@
 package conntest
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"io/fs"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -64,7 +66,7 @@ func testWriteFileRefused(t *testing.T, f Fixture) {
 	short, long, wrong, broken := conn.TextFile("new", conn.Attr{}), conn.TextFile("new", conn.Attr{}), conn.TextFile("new", conn.Attr{}), conn.TextFile("new", conn.Attr{})
 	short.Size, long.Size = 4, 2
 	wrong.SHA256 = strings.Repeat("0", 64)
-	broken.Content = io.MultiReader(strings.NewReader("n"), failingReader{})
+	broken.Content = io.MultiReader(strings.NewReader("n"), iotest.ErrReader(errors.New("cannot be read")))
 	for what, c := range map[string]conn.File{
 		"content shorter than its size": short, "content longer than its size": long,
 		"another SHA-256": wrong, "content that fails": broken,
@@ -88,10 +90,6 @@ func testWriteFileRefused(t *testing.T, f Fixture) {
 		t.Errorf("after refused writes the directory has %q, want %q", got, want)
 	}
 }
-
-type failingReader struct{}
-
-func (failingReader) Read([]byte) (int, error) { return 0, errors.New("cannot be read") }
 
 // testWriteFileAttr reads the attributes of a path all the time while the file is written
 // repeatedly. They must always be the final ones.
@@ -189,9 +187,7 @@ func testReadDir(t *testing.T, f Fixture) {
 		t.Errorf("names: got %q, want %q", got, want)
 	}
 	infos, err := f.Host.ReadDir(t.Context(), f.Dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for _, i := range infos {
 		if one := f.stat(t, i.Path); one != i {
 			t.Errorf("%s: ReadDir says %+v, Stat %+v", i.Path, i, one)
@@ -240,10 +236,7 @@ func testSetAttr(t *testing.T, f Fixture) {
 	inside := f.write(t, "tree/sub/file", "", conn.Attr{Mode: 0o600})
 	outside := f.write(t, "outside", "", conn.Attr{Mode: 0o600})
 	f.runScript(t, "ln -s ../outside tree/link; ln -s tree toTree")
-	a := conn.Attr{Mode: 0o750, Owner: f.User, Group: f.Group}
-	if f.OtherUser != "" {
-		a.Owner = f.OtherUser
-	}
+	a := conn.Attr{Mode: 0o750, Owner: cmp.Or(f.OtherUser, f.User), Group: f.Group}
 	must(t, f.Host.SetAttr(ctx, tree, a, true))
 	if got := f.stat(t, tree); got.Mode != fs.ModeDir|0o750 || got.Owner != a.Owner {
 		t.Errorf("tree: got %+v", got)

@@ -1,6 +1,7 @@
 package conntest
 
 import (
+	"fmt"
 	"io/fs"
 	"path"
 	"reflect"
@@ -30,13 +31,7 @@ func testGlance(t *testing.T, f Fixture) {
 	for _, g := range all {
 		alone := conn.Glance{What: g.What, Path: g.Path}
 		alone.Take(t.Context(), f.Host)
-		text := func(err error) string {
-			if err == nil {
-				return ""
-			}
-			return err.Error()
-		}
-		if text(g.Err) != text(alone.Err) {
+		if fmt.Sprint(g.Err) != fmt.Sprint(alone.Err) {
 			t.Errorf("%d of %s: got the error %v, alone %v", g.What, g.Path, g.Err, alone.Err)
 		}
 		if string(g.Data) != string(alone.Data) || !reflect.DeepEqual(g.Info, alone.Info) || len(g.Infos) != len(alone.Infos) ||

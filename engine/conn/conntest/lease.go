@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/lockedfile"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // LockLease waits until no other test uses the lease of this machine. It has only one, and packages run side by side.
@@ -25,16 +25,12 @@ func testLease(t *testing.T, f Fixture) {
 		t.Fatalf("%T keeps no lease", f.Host)
 	}
 	unlock, err := LockLease()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer unlock()
 	swap := func(old, claim string) conn.Lease {
 		t.Helper()
 		l, err := host.SwapLease(t.Context(), old, claim)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		return l
 	}
 	first := `{"user": "a'b \\n $HOME %s"}  `
@@ -64,18 +60,13 @@ func testLease(t *testing.T, f Fixture) {
 		t.Errorf("removed: got %+v, want no line", l)
 	}
 
-	var won [8]bool
-	var all sync.WaitGroup
-	for i := range won {
-		all.Go(func() {
-			l, err := host.SwapLease(t.Context(), "", fmt.Sprint("engine ", i))
-			if err != nil {
-				t.Error(err)
-			}
-			won[i] = l.Swapped
-		})
-	}
-	all.Wait()
+	won := lists.MapParallel([]int{0, 1, 2, 3, 4, 5, 6, 7}, func(i int) bool {
+		l, err := host.SwapLease(t.Context(), "", fmt.Sprint("engine ", i))
+		if err != nil {
+			t.Error(err)
+		}
+		return l.Swapped
+	})
 	last := swap("x", "")
 	for i, w := range won {
 		if w != strings.HasSuffix(last.Line, fmt.Sprint("engine ", i)) {

@@ -53,9 +53,7 @@ func testEnvironment(t *testing.T, f Fixture) {
 		Dir:   sub,
 		Stdin: []byte("from\x00stdin\n"),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	want := "a  b\n$HOME 'c'|none|path|here\nfrom\x00stdin\n"
 	if got := string(r.Stdout); got != want || r.ExitCode != 0 {
 		t.Errorf("got %d, %q, %q, want %q", r.ExitCode, got, r.Stderr, want)
@@ -140,9 +138,7 @@ func testCancel(t *testing.T, f Fixture) {
 
 func testDial(t *testing.T, f Fixture) {
 	l, err := net.Listen("tcp", net.JoinHostPort(cmp.Or(f.Reached, "127.0.0.1"), "0"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	addr := l.Addr().String()
 	accepted := make(chan struct{})
 	go func() {
@@ -158,9 +154,7 @@ func testDial(t *testing.T, f Fixture) {
 		}
 	}()
 	c, err := f.Host.Dial(t.Context(), addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer c.Close()
 	if _, err := c.Write([]byte("ping")); err != nil {
 		t.Fatal(err)

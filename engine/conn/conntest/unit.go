@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 func testNoUnits(t *testing.T, f Fixture) {
@@ -72,9 +73,7 @@ func (f Fixture) reloadUnits(t *testing.T) {
 func (f Fixture) unitState(t *testing.T, name string) conn.Unit {
 	t.Helper()
 	u, err := f.Host.Unit(t.Context(), name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return u
 }
 
@@ -128,10 +127,7 @@ func testUnitLife(t *testing.T, f Fixture) {
 func testUnitNotify(t *testing.T, f Fixture) {
 	ctx := t.Context()
 	gate := path.Join(f.Dir, "gate")
-	var notify []string
-	for _, a := range f.Notify {
-		notify = append(notify, "'"+strings.ReplaceAll(a, "'", `'\''`)+"'")
-	}
+	notify := lists.Map(f.Notify, func(a string) string { return "'" + strings.ReplaceAll(a, "'", `'\''`) + "'" })
 	name := f.installUnit(t, "Type=notify\nNotifyAccess=all\nTimeoutStartSec=0\n"+
 		execStart("until [ -e '"+relativePath(gate)+"' ]; do sleep 0.05; done; "+strings.Join(notify, " ")+"; exec sleep 1000"))
 	units := f.Host.Units()
@@ -303,9 +299,7 @@ func testUnitJournal(t *testing.T, f Fixture) {
 		t.Helper()
 		q.Unit = name
 		entries, err := f.Host.Journal(ctx, q)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		return entries
 	}
 	var all []conn.JournalEntry

@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -89,8 +88,7 @@ func findProgram(name string) (string, error) {
 		return name, nil
 	}
 	for _, dir := range filepath.SplitList(program.Path) {
-		p := filepath.Join(dir, name)
-		if info, err := os.Stat(p); err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o111 != 0 {
+		if p := filepath.Join(dir, name); program.IsExecutable(p) {
 			return p, nil
 		}
 	}

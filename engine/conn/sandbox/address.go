@@ -49,10 +49,7 @@ func claimAddresses(dir string, n int, ports []int) (addressBlock, error) {
 				return addressBlock{}, err
 			}
 			taken, err := createClaim(b.claim, dir)
-			if errors.Is(err, fs.ErrNotExist) {
-				continue
-			}
-			if err != nil {
+			if err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return addressBlock{}, err
 			}
 			if !taken {

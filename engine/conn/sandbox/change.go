@@ -76,7 +76,7 @@ func (s *Sandbox) InstallEtcd(ctx context.Context, name, path string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.RemoveAll(filepath.Join(s.HostRoot(name), s.programPath())); err != nil {
+	if err := os.RemoveAll(filepath.Join(s.HostRoot(name), s.layout().Program)); err != nil {
 		return err
 	}
 	return s.installEtcd(s.HostRoot(name), etcd)

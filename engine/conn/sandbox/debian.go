@@ -46,36 +46,20 @@ func (s *Sandbox) layoutName() string {
 }
 
 // Unit is the unit that runs a member.
-func (s *Sandbox) Unit() string {
-	if s.meta.Layout != nil {
-		return s.meta.Layout.Unit
-	}
-	if s.meta.Debian {
-		return debianUnitName
-	}
-	return Unit
-}
+func (s *Sandbox) Unit() string { return s.layout().Unit }
 
 // DataDir is the data directory of a member, as seen on its host.
-func (s *Sandbox) DataDir() string {
-	if s.meta.Layout != nil {
-		return s.meta.Layout.DataDir
-	}
-	if s.meta.Debian {
-		return DataDir + "/default"
-	}
-	return DataDir
-}
+func (s *Sandbox) DataDir() string { return s.layout().DataDir }
 
-// programPath is the path of the program that the unit starts.
-func (s *Sandbox) programPath() string {
-	if s.meta.Layout != nil {
-		return s.meta.Layout.Program
+// layout returns how etcd is installed on the hosts.
+func (s *Sandbox) layout() Layout {
+	switch {
+	case s.meta.Layout != nil:
+		return *s.meta.Layout
+	case s.meta.Debian:
+		return Layout{Unit: debianUnitName, Program: debianProgram, DataDir: DataDir + "/default"}
 	}
-	if s.meta.Debian {
-		return debianProgram
-	}
-	return wrapperPath
+	return Layout{Unit: Unit, Program: wrapperPath, DataDir: DataDir, Image: true}
 }
 
 // renderVariables returns the environment file of a member of the first cluster.

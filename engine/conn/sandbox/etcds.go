@@ -1,7 +1,6 @@
 package sandbox
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -12,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcdplay/etcdplay/engine/lazyregexp"
-
 	"golang.org/x/mod/semver"
+
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 )
 
 // versionMark stands for the version in the path of an etcd binary, archMark for the processor.
@@ -32,13 +31,6 @@ type etcdBinary struct {
 	others string
 }
 
-// describe sets the fields of a host that tell what it runs.
-func (b etcdBinary) describe(h *Host) {
-	if !b.builtIn {
-		h.Etcd, h.Version = cmp.Or(b.others, b.command[0]), b.version
-	}
-}
-
 // findEtcds returns the etcd of each host, by name.
 func (s *Sandbox) findEtcds(ctx context.Context, o Options) (map[string]etcdBinary, error) {
 	found, byPath := map[string]etcdBinary{}, map[string]etcdBinary{}
@@ -52,7 +44,7 @@ func (s *Sandbox) findEtcds(ctx context.Context, o Options) (map[string]etcdBina
 			var err error
 			if path == "" {
 				etcd = etcdBinary{builtIn: true, command: []string{s.Program(), "sandbox", "etcd", "--"}}
-				if s.meta.runsImages() {
+				if s.layout().Image {
 					etcd.version = printedVersion(ctx, []string{o.Exe, "sandbox", "etcd", "--"})
 				}
 			} else if etcd, err = findEtcd(ctx, path, o.Since); err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/internal/files"
 	"github.com/etcdplay/etcdplay/engine/conn/internal/lease"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/supervisor"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // host is the connection to one host of a sandbox. It keeps nothing open: each
@@ -143,9 +144,7 @@ func (h *host) Run(ctx context.Context, c conn.Command) (conn.Result, error) {
 		return conn.Result{}, h.do(ctx, supervisor.Request{Op: supervisor.Reboot, Boot: boot})
 	}
 	wire := supervisor.Command{Env: map[string][]byte{}, Dir: c.Dir, Stdin: c.Stdin}
-	for _, a := range c.Argv {
-		wire.Argv = append(wire.Argv, []byte(a))
-	}
+	wire.Argv = lists.Map(c.Argv, func(a string) []byte { return []byte(a) })
 	for k, v := range c.Env {
 		wire.Env[k] = []byte(v)
 	}

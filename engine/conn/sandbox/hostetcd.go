@@ -12,21 +12,22 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/supervisor"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // installEtcd puts etcd where the unit of a host starts it. Where that is in a container, the
 // host gets a script that runs the version of ETCD_IMAGE_TAG, else the program itself.
 func (s *Sandbox) installEtcd(root string, etcd etcdBinary) error {
-	p := filepath.Join(root, s.programPath())
-	if s.meta.runsImages() {
-		return writeHostFile(root, s.programPath(), renderImage(etcd))
+	p := filepath.Join(root, s.layout().Program)
+	if s.layout().Image {
+		return writeHostFile(root, s.layout().Program, renderImage(etcd))
 	}
 	script, err := isScript(etcd.command[0])
 	switch {
 	case err != nil:
 		return err
 	case etcd.builtIn || script:
-		return writeHostFile(root, s.programPath(), "#!/bin/sh\nexec "+quoteCommand(etcd.command)+" \"$@\"\n")
+		return writeHostFile(root, s.layout().Program, "#!/bin/sh\nexec "+quoteCommand(etcd.command)+" \"$@\"\n")
 	}
 	if err := os.MkdirAll(filepath.Dir(p), 0o755); err != nil {
 		return err
@@ -45,7 +46,7 @@ func checkOldSandbox(dir, host string) error {
 	if err != nil {
 		return err
 	}
-	script, err := isScript(filepath.Join(dir, supervisor.HostsDir, host, s.programPath()))
+	script, err := isScript(filepath.Join(dir, supervisor.HostsDir, host, s.layout().Program))
 	if err != nil || script {
 		return nil // without a program, the start itself fails
 	}
@@ -71,11 +72,7 @@ func isScript(path string) (bool, error) {
 func ShellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
 func quoteCommand(command []string) string {
-	quoted := make([]string, len(command))
-	for i, c := range command {
-		quoted[i] = ShellQuote(c)
-	}
-	return strings.Join(quoted, " ")
+	return strings.Join(lists.Map(command, ShellQuote), " ")
 }
 
 // renderImage returns the program that runs the etcd of an image. It asks the program test

@@ -76,10 +76,7 @@ func writeHostFile(root, path, text string) error {
 
 // copyCertificates puts the certificates of a host where its Layout has them.
 func (s *Sandbox) copyCertificates(h Host, root string) error {
-	if s.meta.Layout == nil {
-		return nil
-	}
-	for name, path := range s.meta.Layout.Certificates {
+	for name, path := range s.layout().Certificates {
 		from := filepath.Join(root, CertDir, name)
 		info, err := os.Stat(from)
 		if err != nil {

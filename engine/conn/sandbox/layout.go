@@ -1,8 +1,6 @@
 package sandbox
 
 import (
-	"crypto/rand"
-	"encoding/hex"
 	"fmt"
 	"maps"
 	"os"
@@ -12,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/supervisor"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // The names of etcd's unit, drop-in and data directory on Container Linux, which every
@@ -72,14 +71,11 @@ func (s *Sandbox) installEtcdctl(h Host, etcd string) error {
 	if _, err := os.Stat(program); err != nil {
 		return nil // a playbook that needs it reports that it is missing
 	}
-	p := filepath.Join(s.Dir, supervisor.HostsDir, h.Name, "opt/bin/etcdctl")
-	if err := os.MkdirAll(filepath.Dir(p), 0o755); err != nil {
+	const file = "opt/bin/etcdctl"
+	if err := writeHostFile(s.HostRoot(h.Name), file, "#!/bin/sh\nexec "+ShellQuote(program)+" \"$@\"\n"); err != nil {
 		return err
 	}
-	if err := os.WriteFile(p, []byte("#!/bin/sh\nexec "+ShellQuote(program)+" \"$@\"\n"), 0o755); err != nil {
-		return err
-	}
-	return os.Chmod(p, 0o755)
+	return os.Chmod(filepath.Join(s.HostRoot(h.Name), file), 0o755)
 }
 
 // refusal takes the place of programs that speak to this machine's systemd.
@@ -90,17 +86,15 @@ exit 1
 
 // createHost creates the root directory of one host.
 func (s *Sandbox) createHost(h Host, etcd etcdBinary) error {
-	root := filepath.Join(s.Dir, supervisor.HostsDir, h.Name)
+	root := s.HostRoot(h.Name)
 	for _, d := range []string{"etc/systemd/system/multi-user.target.wants", "run", "tmp", "var/lib", "var/log"} {
 		if err := os.MkdirAll(filepath.Join(root, d), 0o755); err != nil {
 			return err
 		}
 	}
-	var id [16]byte
-	rand.Read(id[:])
 	files := map[string]string{
 		"etc/hostname":   h.Name + "\n",
-		"etc/machine-id": hex.EncodeToString(id[:]) + "\n",
+		"etc/machine-id": supervisor.NewID() + "\n",
 	}
 	for _, name := range supervisor.Refused {
 		files[filepath.Join(supervisor.RefusedDir, name)] = refusal
@@ -152,10 +146,7 @@ func (s *Sandbox) renderDropIn(h Host) string {
 
 // initialCluster returns the first members as etcd's --initial-cluster has them.
 func (s *Sandbox) initialCluster() string {
-	var initial []string
-	for _, m := range s.members() {
-		initial = append(initial, m.MemberName()+"="+m.PeerURL())
-	}
+	initial := lists.Map(s.members(), func(m Host) string { return m.MemberName() + "=" + m.PeerURL() })
 	return strings.Join(initial, ",")
 }
 
@@ -220,10 +211,7 @@ cluster %s {
 `, hclString(s.Dir), hclString(s.meta.Cluster), hclString(s.meta.Token), s.API(), hclString(s.meta.Hosts[0].scheme()), hclString(s.layoutName()), hclString(s.Unit()), hclString(DropIn),
 		hclString(s.DataDir()), hclString(owner), hclString(group), strings.Join(members, ", "), s.securityBlocks())
 	for _, h := range s.meta.Hosts {
-		listen := h.listenClientURLs()
-		for i, u := range listen {
-			listen[i] = hclString(u)
-		}
+		listen := lists.Map(h.listenClientURLs(), hclString)
 		// By default a member listens on all addresses, which here are those of every host.
 		fmt.Fprintf(&b, `
 host %[1]s {

@@ -2,10 +2,8 @@ package sandbox
 
 import (
 	"cmp"
-	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"os"
@@ -117,13 +115,6 @@ func issue(ca signing.Pair, c *x509.Certificate, certPath, keyPath string) (sign
 		return p, err
 	}
 	return p, errors.Join(os.WriteFile(certPath, signing.Encode(p.Cert), 0o644), os.WriteFile(keyPath, signing.EncodeKey(p.Key), 0o600))
-}
-
-// writePassword generates the password of etcd's user root.
-func (s *Sandbox) writePassword() error {
-	var raw [16]byte
-	rand.Read(raw[:])
-	return os.WriteFile(s.PasswordFile(), []byte(hex.EncodeToString(raw[:])+"\n"), 0o600)
 }
 
 // certificateFlags returns the flags with which a member uses its certificates and

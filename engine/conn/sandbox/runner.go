@@ -18,7 +18,7 @@ func (s *Sandbox) writeEtcdRunner() error {
 		return err
 	}
 	// Start scripts need the link before the supervisor creates one.
-	link := filepath.Join(programs, s.programPath())
+	link := filepath.Join(programs, s.layout().Program)
 	if err := os.MkdirAll(filepath.Dir(link), 0o700); err != nil {
 		return err
 	}

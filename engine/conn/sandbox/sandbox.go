@@ -121,14 +121,6 @@ type meta struct {
 	Settings map[string]map[string]string `json:",omitempty"`
 }
 
-// runsImages reports whether the hosts start etcd in a container.
-func (m meta) runsImages() bool {
-	if m.Layout != nil {
-		return m.Layout.Image
-	}
-	return !m.Debian
-}
-
 func (m meta) write(dir string) error {
 	text, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
@@ -194,10 +186,7 @@ func Find() ([]*Sandbox, error) {
 		return nil, err
 	}
 	entries, err := os.ReadDir(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	var found []*Sandbox

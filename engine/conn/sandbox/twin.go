@@ -58,12 +58,6 @@ func (t *Twin) moveLog(root, host, data string) error {
 // FailedCommand is before the command of a unit that has failed, in what systemd says of the unit.
 const FailedCommand = supervisor.FailedCommand
 
-func (t *Twin) describe(h *Host) {
-	if t != nil {
-		h.Member, h.PlainPeers = t.Hosts[h.Name].Member, t.Hosts[h.Name].PlainPeers
-	}
-}
-
 // firstStartDir is the subfolder with a file for each member whose first start is not over. It
 // has the cluster that the members form: see EtcdRunner.
 const firstStartDir = "first-start"

@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/supervisor"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // Options describes the sandbox that Up creates.
@@ -209,7 +210,7 @@ func (s *Sandbox) create(ctx context.Context, o Options, etcds map[string]etcdBi
 	}
 	s.meta.Claim = a.claim
 	for i, name := range o.hostNames() {
-		s.meta.Hosts = append(s.meta.Hosts, Host{
+		h := Host{
 			Name:       name,
 			Address:    a.address(i),
 			ClientPort: a.clientPort,
@@ -217,9 +218,14 @@ func (s *Sandbox) create(ctx context.Context, o Options, etcds map[string]etcdBi
 			Spare:      i >= o.Members,
 			Secure:     o.TLS,
 			OpenHTTP:   o.TLS && o.OpenHTTP,
-		})
-		etcds[name].describe(&s.meta.Hosts[i])
-		o.Twin.describe(&s.meta.Hosts[i])
+		}
+		if etcd := etcds[name]; !etcd.builtIn {
+			h.Etcd, h.Version = cmp.Or(etcd.others, etcd.command[0]), etcd.version
+		}
+		if t := o.Twin; t != nil {
+			h.Member, h.PlainPeers = t.Hosts[name].Member, t.Hosts[name].PlainPeers
+		}
+		s.meta.Hosts = append(s.meta.Hosts, h)
 	}
 	// Written first, so that Down knows what this folder is.
 	if err := s.meta.write(s.Dir); err != nil {
@@ -249,7 +255,7 @@ func (s *Sandbox) create(ctx context.Context, o Options, etcds map[string]etcdBi
 		}
 	}
 	if o.Auth {
-		if err := s.writePassword(); err != nil {
+		if err := os.WriteFile(s.PasswordFile(), []byte(supervisor.NewID()+"\n"), 0o600); err != nil {
 			return err
 		}
 	}
@@ -321,10 +327,7 @@ func lastJournalLines(ctx context.Context, c conn.Host, unit string) error {
 	if err != nil {
 		return err
 	}
-	var lines []string
-	for _, e := range entries {
-		lines = append(lines, e.Message)
-	}
+	lines := lists.Map(entries, func(e conn.JournalEntry) string { return e.Message })
 	return fmt.Errorf("the last lines of its journal:\n%s", strings.Join(lines, "\n"))
 }
 

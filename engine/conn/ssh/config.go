@@ -93,14 +93,9 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Port < 0 || c.Port > 65535 {
 		return c, fmt.Errorf("port %d is out of range", c.Port)
 	}
-	for _, d := range []struct {
-		value *time.Duration
-		usual time.Duration
-	}{{&c.ConnectTimeout, 10 * time.Second}, {&c.Keepalive, 15 * time.Second}, {&c.Reconnect, time.Minute}} {
-		if *d.value == 0 {
-			*d.value = d.usual
-		}
-	}
+	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, 10*time.Second)
+	c.Keepalive = cmp.Or(c.Keepalive, 15*time.Second)
+	c.Reconnect = cmp.Or(c.Reconnect, time.Minute)
 	if c.Shared == nil {
 		c.Shared = new(Shared)
 	}

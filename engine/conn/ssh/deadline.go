@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"cmp"
 	"io"
 	"net"
 	"os"
@@ -93,9 +94,7 @@ func (d *deadlineConn) SetDeadline(t time.Time) error { return d.SetReadDeadline
 func (d *deadlineConn) Close() error {
 	err := d.Conn.Close()
 	d.mu.Lock()
-	if d.err == nil {
-		d.err = net.ErrClosed
-	}
+	d.err = cmp.Or(d.err, net.ErrClosed)
 	d.changed.Broadcast()
 	d.mu.Unlock()
 	if err == io.EOF { // the other end closed first

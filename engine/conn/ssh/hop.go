@@ -10,9 +10,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/etcdplay/etcdplay/engine/lazyregexp"
-
 	"golang.org/x/crypto/ssh/knownhosts"
+
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // hop is one machine to log in to on the way to the host: a jump host, or as the
@@ -139,13 +140,9 @@ func (h *hop) applySettings(s settings, name string) {
 		h.proxyCommand = expand(command)
 	}
 	if files := s["identityfile"]; !isDefaultIdentities(files) {
-		for _, f := range files {
-			h.identities = append(h.identities, file(f))
-		}
+		h.identities = lists.Map(files, file)
 	}
-	for _, f := range s["certificatefile"] {
-		h.certificates = append(h.certificates, file(f))
-	}
+	h.certificates = lists.Map(s["certificatefile"], file)
 	h.identitiesOnly = strings.EqualFold(s.first("identitiesonly"), "yes")
 	switch agent := s.first("identityagent"); {
 	case agent == "" || agent == "SSH_AUTH_SOCK":

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/input"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // hostBlocks is what client configurations tell hosts apart by: the patterns of their Host lines.
@@ -108,9 +109,6 @@ func (b *hostBlocks) group(host string) string {
 	if b.apart || host != strings.ToLower(host) {
 		return "host " + host
 	}
-	matched := make([]bool, len(b.patterns))
-	for i, p := range b.patterns {
-		matched[i] = matchWildcard(strings.TrimPrefix(p, "!"), host)
-	}
+	matched := lists.Map(b.patterns, func(p string) bool { return matchWildcard(strings.TrimPrefix(p, "!"), host) })
 	return fmt.Sprint(matched)
 }

@@ -53,27 +53,23 @@ type hostKeyChecker struct {
 	known  *knownHosts
 }
 
-func newHostKeyChecker(c *Config, h hop) *hostKeyChecker { return &hostKeyChecker{config: c, hop: h} }
-
 // requestedAlgorithms returns the host key algorithms to request from the hop. It
 // reads the known_hosts files and must be called before checkAndPin.
-func (c *hostKeyChecker) requestedAlgorithms() ([]string, error) {
+func (c *hostKeyChecker) requestedAlgorithms() []string {
 	files := c.hop.knownHosts
 	if c.config.AcceptedKeys != "" {
 		files = append(append([]string{}, files...), c.config.AcceptedKeys)
 	}
 	c.known = c.config.Shared.loadKnownHosts(files)
-	if pin, err := c.config.Shared.pinnedKey(c.hop.addr()); err != nil {
-		return nil, err
-	} else if pin != nil && c.config.HostKeyPolicy == "accept-new" {
+	if pin := c.config.Shared.pinnedKey(c.hop.addr()); pin != nil && c.config.HostKeyPolicy == "accept-new" {
 		// The key may have been accepted after the files were read.
-		return signatureAlgorithms(pin.Type()), nil
+		return signatureAlgorithms(pin.Type())
 	}
 	known := c.known.algorithmsFor(c.hop.knownNames())
 	if len(known) == 0 {
 		known = plainAlgorithms
 	}
-	return c.config.Shared.limitToExpected(known, c.hop.addr()), nil
+	return c.config.Shared.limitToExpected(known, c.hop.addr())
 }
 
 // checkAndPin accepts or refuses the key that the hop at addr presents. An accepted
@@ -84,11 +80,7 @@ func (c *hostKeyChecker) checkAndPin(addr string, key ssh.PublicKey) error {
 	if cert, ok := key.(*ssh.Certificate); ok {
 		plain = cert.Key
 	}
-	pin, err := s.pinnedKey(addr)
-	if err != nil {
-		return err
-	}
-	if pin != nil {
+	if pin := s.pinnedKey(addr); pin != nil {
 		if bytes.Equal(pin.Marshal(), plain.Marshal()) {
 			return nil
 		}
@@ -100,7 +92,7 @@ func (c *hostKeyChecker) checkAndPin(addr string, key ssh.PublicKey) error {
 	if err := s.checkExpected(addr, plain.Type(), ssh.FingerprintSHA256(plain)); err != nil {
 		return err
 	}
-	err = c.known.checkKey(addr, c.hop.knownNames(), key)
+	err := c.known.checkKey(addr, c.hop.knownNames(), key)
 	if refusal, ok := errors.AsType[*HostKeyError](err); ok && refusal.Reason == "unknown" && c.config.HostKeyPolicy == "accept-new" {
 		err = s.accepted.appendKey(c.config.AcceptedKeys, c.hop.knownNames()[0], plain)
 	}

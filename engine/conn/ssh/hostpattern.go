@@ -44,23 +44,13 @@ func matchHashedName(pattern, name string) bool {
 
 // matchWildcard matches as OpenSSH does: * and ? also match dots and colons.
 func matchWildcard(pattern, s string) bool {
-	for {
-		if pattern == "" {
-			return s == ""
-		}
-		switch {
-		case pattern[0] == '*':
-			for i := 0; i <= len(s); i++ {
-				if matchWildcard(pattern[1:], s[i:]) {
-					return true
-				}
-			}
-			return false
-		case s == "" || pattern[0] != '?' && pattern[0] != s[0]:
-			return false
-		}
-		pattern, s = pattern[1:], s[1:]
+	switch {
+	case pattern == "":
+		return s == ""
+	case pattern[0] == '*':
+		return matchWildcard(pattern[1:], s) || s != "" && matchWildcard(pattern, s[1:])
 	}
+	return s != "" && (pattern[0] == '?' || pattern[0] == s[0]) && matchWildcard(pattern[1:], s[1:])
 }
 
 func checkPattern(p string) error {

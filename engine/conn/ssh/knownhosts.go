@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"golang.org/x/crypto/ssh/knownhosts"
 
 	"github.com/etcdplay/etcdplay/engine/input"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // knownHostsEntry is one line of a known_hosts file.
@@ -136,13 +138,7 @@ func (k *knownHosts) algorithmsFor(names []string) []string {
 		// So that a host without a certificate is reported as unknown.
 		plain = plainAlgorithms
 	}
-	var all []string
-	for _, a := range append(certs, plain...) {
-		if !slices.Contains(all, a) {
-			all = append(all, a)
-		}
-	}
-	return all
+	return lists.AppendNew(nil, slices.Concat(certs, plain)...)
 }
 
 // signatureAlgorithms returns the signature algorithms of a key type, without those
@@ -247,19 +243,14 @@ func fileToAddTo(files []string) (file string) {
 // findRevoked returns the line that revokes the key for this name, or nil. A certificate
 // is also revoked by its authority.
 func (k *knownHosts) findRevoked(name string, key ssh.PublicKey) *knownHostsEntry {
-	blobs := [][]byte{key.Marshal()}
+	blobs := []string{string(key.Marshal())}
 	if cert, ok := key.(*ssh.Certificate); ok {
-		blobs = append(blobs, cert.Key.Marshal(), cert.SignatureKey.Marshal())
+		blobs = append(blobs, string(cert.Key.Marshal()), string(cert.SignatureKey.Marshal()))
 	}
 	for i := range k.entries {
 		e := &k.entries[i]
-		if e.marker != "revoked" || !e.matches(name) {
-			continue
-		}
-		for _, b := range blobs {
-			if bytes.Equal(e.key.Marshal(), b) {
-				return e
-			}
+		if e.marker == "revoked" && e.matches(name) && slices.Contains(blobs, string(e.key.Marshal())) {
+			return e
 		}
 	}
 	return nil
@@ -316,8 +307,5 @@ func (a *acceptedKeys) appendKey(file, name string, key ssh.PublicKey) error {
 	if err == nil {
 		err = f.Sync()
 	}
-	if closeErr := f.Close(); err == nil {
-		err = closeErr
-	}
-	return err
+	return cmp.Or(err, f.Close())
 }

@@ -218,11 +218,8 @@ func (n *native) dialHop(ctx context.Context, before []*ssh.Client, h hop) (net.
 
 // handshake checks the host key of h and logs in.
 func (n *native) handshake(ctx context.Context, c *monitoredConn, h hop) (*ssh.Client, error) {
-	checker := newHostKeyChecker(&n.config, h)
-	algorithms, err := checker.requestedAlgorithms()
-	if err != nil {
-		return nil, err
-	}
+	checker := &hostKeyChecker{config: &n.config, hop: h}
+	algorithms := checker.requestedAlgorithms()
 	keys, err := n.config.loginKeys(ctx, h)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", conn.ErrRefused, err)

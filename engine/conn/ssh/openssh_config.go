@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // clientConfig returns the client configuration of the master, and of the ssh processes
@@ -40,10 +42,7 @@ func (o *openSSH) clientConfig() string {
 
 // quoteFiles returns file names as an option of a client configuration has them.
 func quoteFiles(files ...string) string {
-	quoted := make([]string, len(files))
-	for i, file := range files {
-		quoted[i] = `"` + strings.ReplaceAll(file, "%", "%%") + `"`
-	}
+	quoted := lists.Map(files, func(file string) string { return `"` + strings.ReplaceAll(file, "%", "%%") + `"` })
 	return strings.Join(quoted, " ")
 }
 

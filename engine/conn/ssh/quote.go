@@ -4,16 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // quote returns words as text for a POSIX shell, which reads each of them back
 // unchanged. They must not contain NUL. All text that goes into a script passes
 // through here.
 func quote(words ...string) string {
-	quoted := make([]string, len(words))
-	for i, w := range words {
-		quoted[i] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
-	}
+	quoted := lists.Map(words, func(w string) string { return "'" + strings.ReplaceAll(w, "'", `'\''`) + "'" })
 	return strings.Join(quoted, " ")
 }
 
@@ -35,10 +34,8 @@ func shellReading(first string, size int) string {
 
 // checkWords refuses words that cannot be arguments of a program.
 func checkWords(words []string) error {
-	for _, w := range words {
-		if strings.IndexByte(w, 0) >= 0 {
-			return errors.New("an argument contains a NUL byte")
-		}
+	if strings.Contains(strings.Join(words, ""), "\x00") {
+		return errors.New("an argument contains a NUL byte")
 	}
 	return nil
 }

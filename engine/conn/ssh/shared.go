@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"golang.org/x/crypto/ssh"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // Shared is the state that the connections of one run have in common: the host
@@ -14,9 +16,9 @@ import (
 // value is ready to use, by many goroutines.
 type Shared struct {
 	mu           sync.Mutex
-	pinnedKeys   map[string][]byte // marshalled host key by host:port
-	hostKeys     []HostKey         // in the order in which they were accepted
-	expectedKeys map[string]string // HostKey.Key by host:port, recorded by an earlier process of the run
+	pinnedKeys   map[string]ssh.PublicKey // by host:port
+	hostKeys     []HostKey                // in the order in which they were accepted
+	expectedKeys map[string]string        // HostKey.Key by host:port, recorded by an earlier process of the run
 	knownHosts   map[string]*knownHosts
 	privateKeys  map[string]ssh.Signer // decrypted, by file
 	accepted     acceptedKeys
@@ -71,12 +73,9 @@ func (s *Shared) limitToExpected(algorithms []string, addr string) []string {
 	s.mu.Lock()
 	want, _, _ := strings.Cut(s.expectedKeys[addr], " ")
 	s.mu.Unlock()
-	var fit []string
-	for _, a := range algorithms {
-		if plain := strings.TrimSuffix(a, "-cert-v01@openssh.com"); slices.Contains(signatureAlgorithms(want), plain) {
-			fit = append(fit, a)
-		}
-	}
+	fit := lists.Filter(algorithms, func(a string) bool {
+		return slices.Contains(signatureAlgorithms(want), strings.TrimSuffix(a, "-cert-v01@openssh.com"))
+	})
 	if want == "" || len(fit) == 0 {
 		return algorithms
 	}
@@ -84,26 +83,22 @@ func (s *Shared) limitToExpected(algorithms []string, addr string) []string {
 }
 
 // pinnedKey returns the key that was accepted for addr, or nil.
-func (s *Shared) pinnedKey(addr string) (ssh.PublicKey, error) {
+func (s *Shared) pinnedKey(addr string) ssh.PublicKey {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	blob := s.pinnedKeys[addr]
-	if blob == nil {
-		return nil, nil
-	}
-	return ssh.ParsePublicKey(blob)
+	return s.pinnedKeys[addr]
 }
 
 func (s *Shared) pinKey(addr string, key ssh.PublicKey) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.pinnedKeys == nil {
-		s.pinnedKeys = make(map[string][]byte)
+		s.pinnedKeys = make(map[string]ssh.PublicKey)
 	}
 	if s.pinnedKeys[addr] == nil {
 		s.hostKeys = append(s.hostKeys, HostKey{addr, key.Type() + " " + ssh.FingerprintSHA256(key)})
 	}
-	s.pinnedKeys[addr] = key.Marshal()
+	s.pinnedKeys[addr] = key
 }
 
 // noteHostKey records a key that the system's ssh has accepted, unless there is

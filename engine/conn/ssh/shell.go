@@ -93,8 +93,8 @@ func (h *Host) openShellWith(ctx context.Context, script string) (*shell, error)
 		return h.startShell(ctx, loginCommand(shellReading("", len(script))), script, mark, "")
 	case !h.sudoPassword.Load():
 		s, err := h.startShell(ctx, loginCommand("sudo -n -- "+shellReading("", len(script))), script, mark, "")
-		var refused *sudoError
-		if !errors.As(err, &refused) {
+		refused, ok := errors.AsType[*sudoError](err)
+		if !ok {
 			return s, err
 		}
 		if h.config.BecomePassword == nil {

@@ -67,10 +67,8 @@ func (h *Host) systemctlJob(ctx context.Context, what, unit string, wait bool) e
 		default:
 			return fmt.Errorf("%s: the %s failed with result %q; see the journal of the unit", unit, what, p["Result"])
 		}
-		select {
-		case <-ctx.Done():
+		if pause(ctx, 50*time.Millisecond, nil) != nil {
 			return fmt.Errorf("%w: %s of %s: %w", conn.ErrOutcomeUnknown, what, unit, context.Cause(ctx))
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }

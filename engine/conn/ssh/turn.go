@@ -89,12 +89,11 @@ func (h *Host) reclaimShell(s *shell, mark string) {
 	s.stdout.expectAnswer(mark, 256)
 	s.stderr.expectAnswer(mark, 4096)
 	err := s.sendRequest("x", nil)
-	late := time.NewTimer(settleGrace)
-	defer late.Stop()
+	late := time.After(settleGrace)
 	for _, done := range []chan struct{}{s.stdout.done, s.stderr.done} {
 		select {
 		case <-done:
-		case <-late.C:
+		case <-late:
 			s.close()
 			return
 		}

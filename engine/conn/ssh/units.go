@@ -118,13 +118,8 @@ func (u units) settleJob(ctx context.Context, what string, before conn.Unit, nam
 			release()
 			break
 		}
-		if !errors.Is(err, conn.ErrUnreachable) || limited.Err() != nil {
+		if !errors.Is(err, conn.ErrUnreachable) || pause(limited, 200*time.Millisecond, nil) != nil {
 			return fmt.Errorf("%w; %w", lost, err)
-		}
-		select {
-		case <-limited.Done():
-			return fmt.Errorf("%w; %w", lost, err)
-		case <-time.After(200 * time.Millisecond):
 		}
 	}
 	for {
@@ -140,10 +135,8 @@ func (u units) settleJob(ctx context.Context, what string, before conn.Unit, nam
 		default:
 			return jobError(what, before, now, lost)
 		}
-		select {
-		case <-ctx.Done():
+		if pause(ctx, 50*time.Millisecond, nil) != nil {
 			return fmt.Errorf("%w: %s of %s: %w", conn.ErrOutcomeUnknown, what, name, context.Cause(ctx))
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }

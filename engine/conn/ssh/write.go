@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -49,10 +50,7 @@ func checkAttr(a conn.Attr) error {
 }
 
 func checkPathAttr(p string, a conn.Attr) error {
-	if err := files.CheckPath(p); err != nil {
-		return err
-	}
-	return checkAttr(a)
+	return cmp.Or(files.CheckPath(p), checkAttr(a))
 }
 
 // WriteFile replaces a file, whole or not at all.

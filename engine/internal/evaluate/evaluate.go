@@ -113,10 +113,7 @@ func KeepOrder(rs []Round, begun []string) []Round {
 // elementName is elem's name if it is an object that has one, else elem.
 func elementName(elem cty.Value) cty.Value {
 	plain, marks := elem.Unmark()
-	if !plain.Type().IsObjectType() || !plain.Type().HasAttribute("name") {
-		return elem
-	}
-	if !plain.IsKnown() || plain.IsNull() {
+	if !hasAttribute(plain, "name") {
 		return elem
 	}
 	return plain.GetAttr("name").WithMarks(marks)

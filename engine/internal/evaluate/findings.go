@@ -3,7 +3,6 @@ package evaluate
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
@@ -11,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -82,23 +82,13 @@ func AssertFinding(t *engine.Task, args cty.Value, address string, s *engine.Sco
 
 // RefusalFinding is the finding about a change that a safety rule refuses.
 func RefusalFinding(t *engine.Task, v world.Verdict, address string) engine.Diagnostic {
-	text := ""
-	var help []string
+	var failed, help []string
 	for _, c := range v.Checks {
-		if c.Holds {
-			continue
-		}
-		if text != "" {
-			text += "\n\n"
-		}
-		text += c.ID + ": " + c.Text
-		if c.Help != "" && !slices.Contains(help, c.Help) {
-			help = append(help, c.Help)
+		if !c.Holds {
+			failed, help = append(failed, c.ID+": "+c.Text), lists.AppendNew(help, c.Help)
 		}
 	}
-	for _, h := range help {
-		text += "\n\n" + h
-	}
+	text := strings.Join(append(failed, lists.Without(help, "")...), "\n\n")
 	return TaskFinding(t, outcome.CodeRefused, "Refused", text, address, nil)
 }
 
@@ -120,12 +110,8 @@ func RefusalSummary(err error) string {
 // Sentence turns an error's text into a sentence: with a capital letter at the start, unless
 // it begins with a name such as that of a unit, and a full stop at the end.
 func Sentence(text string) string {
-	text = prose.OneLine(text)
-	if text == "" {
-		return text
-	}
-	text = engine.Capitalize(text)
-	if strings.HasSuffix(text, ".") || strings.HasSuffix(text, ":") {
+	text = engine.Capitalize(prose.OneLine(text))
+	if text == "" || strings.HasSuffix(text, ".") || strings.HasSuffix(text, ":") {
 		return text
 	}
 	return text + "."

@@ -8,14 +8,12 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // WithStatus adds the status that every task has to its type's results.
 func WithStatus(results cty.Value, status outcome.Status) cty.Value {
-	attrs := map[string]cty.Value{}
-	for name := range results.Type().AttributeTypes() {
-		attrs[name] = results.GetAttr(name)
-	}
+	attrs := Attributes(results)
 	attrs["status"] = cty.StringVal(string(status))
 	return cty.ObjectVal(attrs)
 }
@@ -72,7 +70,7 @@ func ResultTypes(t *engine.Task) map[string]cty.Type {
 // CallValues returns the values that a call passes to the called playbook.
 func CallValues(args cty.Value) cty.Value {
 	args, _ = args.Unmark()
-	if args.IsKnown() && !args.IsNull() && args.Type().IsObjectType() && args.Type().HasAttribute("with") {
+	if hasAttribute(args, "with") {
 		if with := args.GetAttr("with"); !with.IsNull() {
 			return with
 		}
@@ -151,11 +149,20 @@ func DifferingAttributes(planned, now cty.Value) []string {
 	}
 	planned, _ = planned.Unmark()
 	now, _ = now.Unmark()
-	var names []string
-	for _, name := range slices.Sorted(maps.Keys(planned.Type().AttributeTypes())) {
-		if name != "status" && now.Type().HasAttribute(name) && !MatchesPlan(planned.GetAttr(name), now.GetAttr(name)) {
-			names = append(names, name)
-		}
+	return lists.Filter(slices.Sorted(maps.Keys(planned.Type().AttributeTypes())), func(name string) bool {
+		return name != "status" && now.Type().HasAttribute(name) && !MatchesPlan(planned.GetAttr(name), now.GetAttr(name))
+	})
+}
+
+func hasAttribute(v cty.Value, name string) bool {
+	return v.IsKnown() && !v.IsNull() && v.Type().IsObjectType() && v.Type().HasAttribute(name)
+}
+
+// Attributes returns those of an object, which may be marked. The map is never nil.
+func Attributes(object cty.Value) map[string]cty.Value {
+	attrs := map[string]cty.Value{}
+	for name := range object.Type().AttributeTypes() {
+		attrs[name] = object.GetAttr(name)
 	}
-	return names
+	return attrs
 }

@@ -250,9 +250,7 @@ func (f *Follower) complete(ev Event) Event {
 	ev.Effect = cmp.Or(ev.Effect, e.Effect)
 	ev.Host = cmp.Or(ev.Host, e.Host)
 	ev.Place = cmp.Or(ev.Place, e.Place)
-	if ev.Phase == "" {
-		ev.Phase = f.phaseOf(ev.Address)
-	}
+	ev.Phase = cmp.Or(ev.Phase, f.phaseOf(ev.Address))
 	return ev
 }
 
@@ -311,10 +309,7 @@ func (f *Follower) fail(task string, status outcome.Status) []Event {
 		if last < 0 {
 			continue
 		}
-		t, err := f.state.Attempts[last].Task()
-		if err != nil {
-			continue // a failed attempt has no results to decode
-		}
+		t, _ := f.state.Attempts[last].Task() // a failed attempt has no results to decode
 		ev := f.complete(Event{
 			Time: t.At, Phase: t.Phase, Place: t.Place, Address: address, Type: t.Type, Effect: t.Effect, Host: t.Host, Attempt: t.Attempt,
 		})
@@ -344,10 +339,8 @@ func (f *Follower) takeStop(l history.StopLine) []Event {
 
 // exitCode returns the exit code of the process. Older releases have not recorded it.
 func exitCode(l history.StopLine) int {
-	if l.Exit != 0 {
-		return l.Exit
-	}
-	return map[outcome.Status]int{outcome.Refused: outcome.ExitRefused, outcome.UnknownEnd: outcome.ExitUnknown, outcome.Interrupted: outcome.ExitInterrupted, outcome.Failed: outcome.ExitFailed}[l.Status]
+	byStatus := map[outcome.Status]int{outcome.Refused: outcome.ExitRefused, outcome.UnknownEnd: outcome.ExitUnknown, outcome.Interrupted: outcome.ExitInterrupted, outcome.Failed: outcome.ExitFailed}
+	return cmp.Or(l.Exit, byStatus[l.Status])
 }
 
 func (f *Follower) takeEnd(l history.EndLine) []Event {

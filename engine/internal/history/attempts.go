@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // Attempt is the end of an attempt, according to the journal.
@@ -24,10 +26,7 @@ type Attempt struct {
 
 // addFailure adds a failed attempt.
 func (f *State) addFailure(l FailLine, status outcome.Status) {
-	a := Attempt{Fail: l, status: status, began: f.paused, intent: f.Open[l.Task]}
-	if !a.intent.At.IsZero() {
-		a.began = a.intent.At
-	}
+	a := Attempt{Fail: l, status: status, began: cmp.Or(f.Open[l.Task].At, f.paused), intent: f.Open[l.Task]}
 	if a.began.Before(f.processBegan()) {
 		a.began = l.At // this process has only found how it ended
 	}
@@ -127,9 +126,5 @@ func (f *State) DescribeChanges(except []string) (notes []string) {
 }
 
 func (l DoneLine) describe() string {
-	text := fmt.Sprintf("%s (%s)", l.Task, l.Type)
-	if l.Host != "" {
-		text += " on " + l.Host
-	}
-	return text
+	return fmt.Sprintf("%s (%s)%s", l.Task, l.Type, prose.OnHost(l.Host))
 }

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // Contact is what is learnt about a machine by connecting to it. Unknown fields are zero.
@@ -33,15 +35,7 @@ func (f *State) AddContacts(l ContactsLine) {
 	}
 }
 
-// allContacts is the machines of the run in the order of their names.
-func (f *State) allContacts() []Contact {
-	return sortedValues(f.Contacts)
-}
-
 // sortedValues returns the values of m in the order of their keys.
-func sortedValues[V any](m map[string]V) (values []V) {
-	for _, name := range slices.Sorted(maps.Keys(m)) {
-		values = append(values, m[name])
-	}
-	return values
+func sortedValues[V any](m map[string]V) []V {
+	return lists.Map(slices.Sorted(maps.Keys(m)), func(name string) V { return m[name] })
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
@@ -136,10 +137,7 @@ type LeftHooks struct {
 
 // Describe says in a sentence what is left.
 func (l LeftHooks) Describe() string {
-	var names []string
-	for _, h := range l.Hooks {
-		names = append(names, h.String())
-	}
+	names := lists.Map(l.Hooks, LeftHook.String)
 	return fmt.Sprintf("Run %s has not finished the after tasks of %s.", l.RunID, prose.List(names))
 }
 

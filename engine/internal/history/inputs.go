@@ -17,9 +17,7 @@ import (
 // NewRunLine returns the first line of the journal.
 func NewRunLine(p *engine.Program, id engine.Identity, inv Invocation) (runLine, error) {
 	key := make([]byte, 32)
-	if _, err := rand.Read(key); err != nil {
-		return runLine{}, err
-	}
+	rand.Read(key)
 	head := runLine{
 		V: journal.Version, T: "run", ID: id.ID, StartedAt: id.StartedAt, User: id.User, Rehearsal: id.Rehearsal, Invocation: inv,
 		Playbook: playbookLine{Name: p.Name, Version: p.Version, Language: p.Language, File: p.File, Digest: p.Digest},

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -115,11 +116,7 @@ func (f *State) JoinedEndpoints(p *engine.Program) (urls []string) {
 		if m := c.AtURLs(h.Member.PeerURLs); m == nil || m.Learner || slices.Contains(p.Cluster.Members, h.Name) {
 			continue
 		}
-		for _, u := range h.Member.ClientURLs {
-			if !slices.Contains(p.Cluster.Endpoints, u) {
-				urls = append(urls, u)
-			}
-		}
+		urls = append(urls, lists.Without(h.Member.ClientURLs, p.Cluster.Endpoints...)...)
 	}
 	return urls
 }

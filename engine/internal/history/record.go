@@ -8,6 +8,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/prose"
@@ -175,7 +176,7 @@ func (f *State) newRecord(dir string) (*Record, error) {
 			Digest: h.Playbook.Digest, Language: h.Playbook.Language,
 		},
 		Cluster: h.Cluster, Inventory: h.Inventory, Templates: h.Templates, Changes: h.Changes, Apart: h.Apart, Phase: f.phase,
-		Started: h.StartedAt, Ended: f.Last, Exposed: f.Exposed, NoQuorum: f.Outage, Overrides: f.overrides, Contacts: f.allContacts(),
+		Started: h.StartedAt, Ended: f.Last, Exposed: f.Exposed, NoQuorum: f.Outage, Overrides: f.overrides, Contacts: sortedValues(f.Contacts),
 		Fleet: h.Fleet, Mirrored: h.Mirrored, Outside: f.outside, LeftHooks: f.Pairs.ListLeft(), pairs: f.Pairs,
 		PlanHash: h.PlanHash, Approvals: h.Approvals, Processes: f.Processes, Budgets: f.Budgets, Answers: f.asked, Stages: f.stages,
 	}
@@ -239,10 +240,7 @@ func (f *State) addOutputs(r *Record) error {
 	if err != nil {
 		return outcome.Errorf(outcome.ErrState, "outputs: %w", err)
 	}
-	r.Outputs = map[string]cty.Value{}
-	for name := range v.Type().AttributeTypes() {
-		r.Outputs[name] = v.GetAttr(name)
-	}
+	r.Outputs = evaluate.Attributes(v)
 	return nil
 }
 

@@ -5,7 +5,6 @@ package history
 import (
 	"bytes"
 	"encoding/json"
-	"maps"
 	"slices"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // State is the state of a run after all lines of its journal.
@@ -83,14 +83,9 @@ func readLinesOfEnded(payloads []json.RawMessage) (*State, error) {
 	if len(payloads) == 0 || KindOf(payloads[len(payloads)-1]) != "end" {
 		return ReadLines(payloads)
 	}
-	var few []json.RawMessage
-	for _, p := range payloads {
-		switch KindOf(p) {
-		case "intent", "done", "fail", "loop", "answer", "cluster", "gone", "spare":
-		default:
-			few = append(few, p)
-		}
-	}
+	few := lists.Filter(payloads, func(p json.RawMessage) bool {
+		return !slices.Contains([]string{"intent", "done", "fail", "loop", "answer", "cluster", "gone", "spare"}, KindOf(p))
+	})
 	f, err := ReadLines(few)
 	if err == nil {
 		f.Head.Inputs, f.End.Outputs = nil, nil
@@ -255,9 +250,16 @@ func (f *State) AddPhase(l PhaseLine) {
 	f.changeState(l, before)
 }
 
-// DeleteTasks deletes the addresses that belong to these tasks.
-func DeleteTasks[V any](m map[string]V, tasks []string) {
-	maps.DeleteFunc(m, func(address string, _ V) bool { return evaluate.BelongsTo(address, tasks) })
+// DeleteTasks deletes the addresses that belong to these tasks, and returns them.
+func DeleteTasks[V any](m map[string]V, tasks []string) (deleted map[string]V) {
+	deleted = map[string]V{}
+	for address, v := range m {
+		if evaluate.BelongsTo(address, tasks) {
+			deleted[address] = v
+			delete(m, address)
+		}
+	}
+	return deleted
 }
 
 // hasTask reports whether a key of m belongs to the task.

@@ -2,6 +2,7 @@ package history
 
 import (
 	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
@@ -65,9 +66,7 @@ func taskTimesOf(head runLine, payloads []json.RawMessage) []TaskTime {
 		switch KindOf(p) {
 		case "contacts":
 			_ = DecodeLine(p, func(l ContactsLine) { // a damaged line says nothing
-				for _, c := range l.Contacts {
-					remote = remote || c.Key != ""
-				}
+				remote = remote || slices.ContainsFunc(l.Contacts, func(c Contact) bool { return c.Key != "" })
 			})
 		case "intent":
 			var l struct {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // If a task of rescue or always fails, the others still run. Then something that it should
@@ -36,30 +37,13 @@ func (f *State) changeState(l PhaseLine, before PhaseState) {
 // forgetPhase makes the tasks of a failed phase count as not run, because the phase begins
 // again. A task that has added a member stays done if rescue did not remove that member.
 func (f *State) forgetPhase(l PhaseLine) {
-	past := failedPhase{done: map[string]DoneLine{}, loops: map[string][]string{}}
 	still := f.MembersAddedBy(l.Tasks)
-	for address, d := range f.Done {
-		if evaluate.BelongsTo(address, l.Tasks) {
-			past.done[address] = d
-		}
-	}
-	for address, keys := range f.Loops {
-		if evaluate.BelongsTo(address, l.Tasks) {
-			past.loops[address] = keys
-		}
-	}
-	var order []string
-	for _, address := range f.Order {
+	past := failedPhase{done: DeleteTasks(f.Done, l.Tasks), loops: DeleteTasks(f.Loops, l.Tasks)}
+	past.order = lists.Filter(f.Order, func(address string) bool { return evaluate.BelongsTo(address, l.Tasks) })
+	f.Order = lists.Filter(f.Order, func(address string) bool {
 		_, stays := still[address]
-		if evaluate.BelongsTo(address, l.Tasks) {
-			past.order = append(past.order, address)
-		}
-		if stays || !evaluate.BelongsTo(address, l.Tasks) {
-			order = append(order, address)
-		}
-	}
-	DeleteTasks(f.Done, l.Tasks)
-	DeleteTasks(f.Loops, l.Tasks)
+		return stays || !evaluate.BelongsTo(address, l.Tasks)
+	})
 	DeleteTasks(f.Answers, l.Tasks)
 	DeleteTasks(f.Phases, l.Tasks)
 	for address := range still {
@@ -67,7 +51,6 @@ func (f *State) forgetPhase(l PhaseLine) {
 			f.Done[address] = d
 		}
 	}
-	f.Order = order
 	f.Failed[l.Key] = past
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
@@ -230,8 +231,6 @@ func (l *Lease) claimHost(ctx context.Context, h *leasedHost, onlyRead bool) (*r
 		case h.line != "" && now.Boot == h.boot:
 			h.line = ""
 			return &other, nil
-		case now.Line == "" && onlyRead:
-			return nil, nil
 		case now.Line == "", now.Rebooted, now.Age >= other.staleAfter(), other.Origin != "" && other.Origin == ours.Origin:
 			if onlyRead {
 				return nil, nil
@@ -245,13 +244,8 @@ func (l *Lease) claimHost(ctx context.Context, h *leasedHost, onlyRead bool) (*r
 
 // removeClaims removes our line from all hosts. A line that cannot be removed expires.
 func (l *Lease) removeClaims(ctx context.Context) {
-	var hosts []*leasedHost
 	l.mu.Lock()
-	for _, h := range l.hosts {
-		if h.line != "" {
-			hosts = append(hosts, h)
-		}
-	}
+	hosts := lists.Filter(slices.Collect(maps.Values(l.hosts)), func(h *leasedHost) bool { return h.line != "" })
 	l.mu.Unlock()
 	askHosts(context.WithoutCancel(ctx), lateAnswer, hosts, func(ctx context.Context, i int) error {
 		return l.removeClaim(ctx, hosts[i])

@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -19,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
 	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // Lock excludes other engines with the same state folder from a cluster. There is
@@ -66,7 +66,7 @@ func lockNames(c engine.Cluster) []string {
 	if len(c.Endpoints) == 0 {
 		return []string{"cluster-" + c.Name}
 	}
-	return slices.Clone(c.Endpoints)
+	return c.Endpoints
 }
 
 func lockPath(stateDir, name string) string {
@@ -89,9 +89,8 @@ func takeLocks(stateDir, cluster string, names []string, h outcome.Holder) (*Loc
 	if err := journal.MakeDir(dir); err != nil {
 		return nil, engine.Tag(err, outcome.ErrState)
 	}
-	slices.Sort(names)
 	l := &Lock{}
-	for _, name := range slices.Compact(names) {
+	for _, name := range lists.Union(names) {
 		if err := l.lockFile(lockPath(stateDir, name), cluster, h); err != nil {
 			l.Release()
 			return nil, err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -80,9 +81,7 @@ func (e *LockedError) Error() string {
 // shown without control characters.
 func (h Holder) String() string {
 	text := fmt.Sprintf("run %s (%s), process %d of %s", h.RunID, h.Operation, h.PID, h.User)
-	if h.Machine != "" {
-		text += " on " + h.Machine
-	}
+	text += prose.OnHost(h.Machine)
 	return strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {
 			return r
@@ -93,20 +92,18 @@ func (h Holder) String() string {
 
 // ExitCode is the exit code of the program for an error of a plan or a run.
 func ExitCode(err error) int {
-	var locked *LockedError
-	var refusal *world.Refusal
 	switch {
 	case err == nil:
 		return ExitOK
 	case errors.Is(err, ErrState):
 		return ExitState
-	case errors.As(err, &locked), errors.Is(err, conn.ErrFenced):
+	case errors.As(err, new(*LockedError)), errors.Is(err, conn.ErrFenced):
 		return ExitLocked
 	case errors.Is(err, ErrUnknownEffect):
 		return ExitUnknown
 	case errors.Is(err, ErrInterrupted):
 		return ExitInterrupted
-	case errors.As(err, &refusal), errors.Is(err, ErrDrift), errors.Is(err, ErrLeftBehind):
+	case errors.As(err, new(*world.Refusal)), errors.Is(err, ErrDrift), errors.Is(err, ErrLeftBehind):
 		return ExitRefused
 	case errors.Is(err, ErrInput):
 		return ExitInput

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/prose"
 )
 
 // planClosingPhase plans a phase of a run that is to be closed. It returns errClosed for
@@ -19,10 +21,7 @@ import (
 func (w *planWalk) planClosingPhase(ctx context.Context, ph *engine.Phase, key string, s *engine.Scope) error {
 	f := w.resumed.past
 	if f.HasUnfinishedRescue(ph, w.prefix, key) {
-		if err := w.planUnfinishedRescue(ctx, ph, key, s); err != nil {
-			return err
-		}
-		return errClosed
+		return cmp.Or(w.planUnfinishedRescue(ctx, ph, key, s), errClosed)
 	}
 	if f.Phases[key].State != history.PhaseBegun {
 		return errClosed
@@ -34,10 +33,7 @@ func (w *planWalk) planClosingPhase(ctx context.Context, ph *engine.Phase, key s
 	if len(ph.Rescue)+len(ph.Always) == 0 {
 		return errClosed
 	}
-	if err := w.planCleanup(ctx, ph, s); err != nil {
-		return err
-	}
-	return errClosed
+	return cmp.Or(w.planCleanup(ctx, ph, s), errClosed)
 }
 
 // addPhaseHeading adds the entry of a phase whose rescue is run.
@@ -77,8 +73,7 @@ func (w *planWalk) planClosingRound(t *engine.Task, r evaluate.Round, place engi
 // planCleanup plans rescue and always of a phase, with the recorded results of its tasks.
 func (w *planWalk) planCleanup(ctx context.Context, ph *engine.Phase, s *engine.Scope) error {
 	inner := afterFailure(ph, s.With(func(c *engine.Scope) {
-		c.Tasks = map[string]cty.Value{}
-		maps.Copy(c.Tasks, s.Tasks)
+		c.Tasks = maps.Clone(s.Tasks)
 		for _, t := range ph.Tasks {
 			c.Tasks[t.Name] = evaluate.SkippedResults(t)
 		}
@@ -113,16 +108,10 @@ func (w *planWalk) foreignMemberReason(e *Entry, t *engine.Task, args cty.Value)
 	if m := f.KeptVoter(c, e.Host, evaluate.MemberIDArguments(t, args)); m != nil && w.resumed.closes && e.Place == engine.InRescue {
 		return history.DescribeKept(m)
 	}
-	m := f.ForeignMemberOn(c, e.Host)
-	if m == nil {
-		m = f.ForeignMemberNamed(c, evaluate.MemberIDArguments(t, args))
-	}
+	m := cmp.Or(f.ForeignMemberOn(c, e.Host), f.ForeignMemberNamed(c, evaluate.MemberIDArguments(t, args)))
 	if m == nil || e.Place == engine.InPhase && m.Name == "" {
 		return ""
 	}
-	on := ""
-	if m.Host != "" {
-		on = " on " + m.Host
-	}
+	on := prose.OnHost(m.Host)
 	return fmt.Sprintf("%s%s was not added by this run", history.DescribeMember(m), on)
 }

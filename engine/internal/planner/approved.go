@@ -97,11 +97,7 @@ func attributesOf(v cty.Value) map[string]cty.Value {
 	if v == cty.NilVal || v.IsMarked() || !v.IsKnown() || v.IsNull() || !v.Type().IsObjectType() {
 		return nil
 	}
-	attrs := map[string]cty.Value{}
-	for name := range v.Type().AttributeTypes() {
-		attrs[name] = v.GetAttr(name)
-	}
-	return attrs
+	return evaluate.Attributes(v)
 }
 
 // contradicts reports whether a value is certainly another one than was approved. A saved plan has no

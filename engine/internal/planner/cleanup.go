@@ -19,8 +19,7 @@ func (w *planWalk) cleanupAt(ph *engine.Phase, s *engine.Scope) []Cleanup {
 		return nil
 	}
 	inner := s.With(func(c *engine.Scope) {
-		c.Tasks = map[string]cty.Value{}
-		maps.Copy(c.Tasks, s.Tasks)
+		c.Tasks = maps.Clone(s.Tasks)
 		for _, t := range ph.Tasks {
 			if _, planned := s.Tasks[t.Name]; !planned {
 				c.Tasks[t.Name] = evaluate.SkippedResults(t)

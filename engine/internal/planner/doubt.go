@@ -1,6 +1,8 @@
 package planner
 
 import (
+	"cmp"
+
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -14,11 +16,7 @@ import (
 
 // beginDoubt begins a part that perhaps runs. The function that it returns ends the part.
 func (m *planner) beginDoubt() (end func()) {
-	without := m.world
-	if m.without != nil {
-		without = m.without
-	}
-	without = without.Clone()
+	without := cmp.Or(m.without, m.world).Clone()
 	return func() { m.without = without }
 }
 

@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -9,7 +8,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // Headline is what a playbook says about one plan. A text that is not known before the run is empty.
@@ -31,9 +32,7 @@ func (m *planner) planHeadline(s *engine.Scope) {
 			return ""
 		}
 		v, ds := x.Eval(s)
-		for _, d := range ds {
-			m.plan.Notes = append(m.plan.Notes, asWarning(d))
-		}
+		m.plan.Notes = append(m.plan.Notes, lists.Map(ds, asWarning)...)
 		if ds.HasErrors() || !v.IsKnown() {
 			return ""
 		}
@@ -69,11 +68,8 @@ func (p *Plan) describeRestarts() (parts []string) {
 				}
 			}
 		}
-		if n > 1 {
-			what += "s"
-		}
 		if n > 0 {
-			parts = append(parts, fmt.Sprintf("%s%d %s", limit, n, what))
+			parts = append(parts, limit+prose.Count(n, what))
 		}
 	}
 	return parts
@@ -128,10 +124,8 @@ func hasUnknownRounds(e Entry) bool {
 
 // value returns what a headline sees as plan.
 func (p *Plan) value() cty.Value {
-	var versions, hosts []string
-	for _, m := range p.Cluster.Members {
-		versions = append(versions, m.Version)
-	}
+	versions := lists.Map(p.Cluster.Members, func(m world.Member) string { return m.Version })
+	var hosts []string
 	for e := range p.usualEntries() {
 		if e.mayChange() && e.Needed && !evaluate.IsHook(e.Address) {
 			hosts = append(hosts, e.Host)
@@ -142,12 +136,7 @@ func (p *Plan) value() cty.Value {
 
 // distinctStrings returns a sorted list of the texts that are not empty, each once.
 func distinctStrings(texts []string) cty.Value {
-	var list []cty.Value
-	for _, text := range slices.Compact(slices.Sorted(slices.Values(texts))) {
-		if text != "" {
-			list = append(list, cty.StringVal(text))
-		}
-	}
+	list := lists.Map(lists.Without(lists.Union(texts), ""), cty.StringVal)
 	if len(list) == 0 {
 		return cty.ListValEmpty(cty.String)
 	}

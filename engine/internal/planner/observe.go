@@ -96,14 +96,11 @@ func (w *planWalk) observeWithin(ctx context.Context, t *engine.Task, e *Entry, 
 // will. The rounds are then planned one after the other. It leaves out what cannot be read now;
 // planRound finds the reason.
 func (w *planWalk) observeTogether(ctx context.Context, t *engine.Task, rs []evaluate.Round, s *engine.Scope, place engine.Place) {
-	if t.OnEach == nil || t.Parallel == nil || len(rs) < 2 || t.Type.Effect != engine.Read || w.changed || w.resumed != nil {
+	width := parallelRounds(t, s)
+	if width < 2 || len(rs) < 2 || t.Type.Effect != engine.Read || w.changed || w.resumed != nil {
 		return
 	}
-	width, ds := evaluate.Number(t.Parallel, s, 1)
-	if ds.HasErrors() || width < 2 {
-		return
-	}
-	slots := make(chan struct{}, int(width))
+	slots := make(chan struct{}, width)
 	var all sync.WaitGroup
 	number := w.number
 	for _, r := range rs {

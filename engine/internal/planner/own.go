@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/secret"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // longestOwn is how many characters of a command the top of a plan has.
@@ -90,12 +91,8 @@ func (w *planWalk) mayHaveMember(host string) bool {
 		spec, _ := evaluate.FindHost(w.program, name)
 		return name == host || host == evaluate.Localhost && spec.Connection.Kind == "local"
 	}
-	if c := &w.world.Cluster; c.Known {
-		for _, m := range c.Members {
-			if m.Host != "" && isHere(m.Host) {
-				return true
-			}
-		}
+	if c := &w.world.Cluster; c.Known && slices.ContainsFunc(c.Members, func(m world.Member) bool { return m.Host != "" && isHere(m.Host) }) {
+		return true
 	}
 	return host == "" || slices.ContainsFunc(w.program.Cluster.Members, isHere)
 }

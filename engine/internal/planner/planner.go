@@ -3,6 +3,7 @@
 package planner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/internal/history"
 	"github.com/etcdplay/etcdplay/engine/internal/observe"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -163,19 +165,14 @@ func (m *planner) countEntries() {
 // stopPlan records what would stop the run, and ends the walk.
 func (m *planner) stopPlan(cause error, ds ...engine.Diagnostic) error {
 	m.plan.Failed = append(m.plan.Failed, ds...)
-	if cause == nil {
-		cause = errPlanned
-	}
-	m.plan.cause = cause
+	m.plan.cause = cmp.Or(cause, errPlanned)
 	return errPlanned
 }
 
 // warnInstead turns what was found since Plan.Failed was failed into warnings, so that the plan
 // goes on.
 func (m *planner) warnInstead(failed engine.Diagnostics, cause error) {
-	for _, d := range m.plan.Failed[len(failed):] {
-		m.plan.Notes = append(m.plan.Notes, asWarning(d))
-	}
+	m.plan.Notes = append(m.plan.Notes, lists.Map(m.plan.Failed[len(failed):], asWarning)...)
 	m.plan.Failed, m.plan.cause = failed, cause
 }
 
@@ -337,8 +334,7 @@ func (w *planWalk) planRescue(ctx context.Context, ph *engine.Phase, s *engine.S
 // afterFailure returns a scope in which the results of the phase's tasks are not certain.
 func afterFailure(ph *engine.Phase, s *engine.Scope) *engine.Scope {
 	inner := s.With(func(c *engine.Scope) {
-		c.Tasks = map[string]cty.Value{}
-		maps.Copy(c.Tasks, s.Tasks)
+		c.Tasks = maps.Clone(s.Tasks)
 		c.Error = cty.UnknownVal(cty.Object(map[string]cty.Type{"task": cty.String, "message": cty.String}))
 	})
 	for _, t := range ph.Tasks {

@@ -82,10 +82,8 @@ type fetched struct {
 }
 
 func (f fetched) find(what conn.GlanceKind, path string) *conn.Glance {
-	for _, g := range f.reads {
-		if g.What == what && g.Path == path {
-			return g
-		}
+	if i := slices.IndexFunc(f.reads, func(g *conn.Glance) bool { return g.What == what && g.Path == path }); i >= 0 {
+		return f.reads[i]
 	}
 	return nil
 }

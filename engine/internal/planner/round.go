@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
 	"github.com/etcdplay/etcdplay/engine/internal/outcome"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
@@ -27,8 +28,7 @@ func (w *planWalk) planLoop(ctx context.Context, t *engine.Task, s *engine.Scope
 	}
 	if len(rs) == 0 {
 		d := evaluate.TaskFinding(t, outcome.CodeLoop, "Nothing to do", "The list is empty, so the task does not run.", address, loopOf(t))
-		d.Severity = engine.Warning
-		w.plan.Notes = append(w.plan.Notes, d)
+		w.plan.Notes = append(w.plan.Notes, asWarning(d))
 	}
 	if w.resumed != nil {
 		rs = evaluate.KeepOrder(rs, w.resumed.past.Loops[address])
@@ -212,11 +212,7 @@ func (w *planWalk) noteWaits(t *engine.Task, e *Entry, s *engine.Scope) {
 		return
 	}
 	for _, a := range t.Type.Args {
-		for _, address := range w.waitsFor(t.Args.Expr(a.Name), s) {
-			if !slices.Contains(e.Waits, address) {
-				e.Waits = append(e.Waits, address)
-			}
-		}
+		e.Waits = lists.AppendNew(e.Waits, w.waitsFor(t.Args.Expr(a.Name), s)...)
 	}
 }
 

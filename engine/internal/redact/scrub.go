@@ -3,6 +3,7 @@
 package redact
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"io"
@@ -17,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/internal/planner"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/secret"
 )
 
@@ -53,10 +55,7 @@ func (s *Scrubber) Add(text string) {
 	}
 	// The replacer takes the first match, so longer forms come first.
 	forms := slices.SortedFunc(maps.Keys(s.known), func(a, b string) int {
-		if len(a) != len(b) {
-			return len(b) - len(a)
-		}
-		return strings.Compare(a, b)
+		return cmp.Or(len(b)-len(a), strings.Compare(a, b))
 	})
 	var pairs, lines []string
 	for _, f := range forms {
@@ -95,13 +94,8 @@ func (s *Scrubber) add(text string) {
 
 // plainJSON returns text in JSON without the escapes that only HTML needs.
 func plainJSON(text string) string {
-	var b strings.Builder
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(text); err != nil {
-		return text
-	}
-	return strings.TrimSuffix(strings.TrimPrefix(strings.TrimSuffix(b.String(), "\n"), `"`), `"`)
+	quoted, _ := prose.JSON(text) // a string can always be encoded
+	return string(quoted[1 : len(quoted)-1])
 }
 
 // AddValue adds every string in v that is marked or inside a marked value.

@@ -237,8 +237,7 @@ func checkExitCode(ui *console.Console, r check.Report) int {
 // endCheck reports a check that has no report: monitoring must not take wrong input for a
 // state of the cluster, nor old metrics for present ones.
 func endCheck(ui *console.Console, f checkFlags, err error) error {
-	var code *exit.ShownError
-	if err == nil || errors.As(err, &code) {
+	if _, isShown := errors.AsType[*exit.ShownError](err); err == nil || isShown {
 		return err
 	}
 	if strings.HasSuffix(f.textfile, ".prom") {

@@ -20,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // memberAddress is where a member serves clients, as an operator wrote it.
@@ -46,9 +47,7 @@ func parseAddresses(written []string) ([]memberAddress, error) {
 			if err != nil {
 				return nil, err
 			}
-			if !slices.Contains(all, m) {
-				all = append(all, m)
-			}
+			all = lists.AppendNew(all, m)
 		}
 	}
 	return all, nil

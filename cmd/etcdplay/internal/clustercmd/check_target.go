@@ -18,6 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/tasks/check"
@@ -117,10 +118,7 @@ func targetOfAddresses(ctx context.Context, ui *console.Console, client clientFl
 		return nil, err
 	}
 	findSchemes(ctx, members)
-	c := engine.Cluster{API: 3, TLS: client.tls, Auth: client.auth}
-	for _, m := range members {
-		c.Endpoints = append(c.Endpoints, m.url())
-	}
+	c := engine.Cluster{API: 3, TLS: client.tls, Auth: client.auth, Endpoints: lists.Map(members, memberAddress.url)}
 	kept := &engine.Kept{}
 	return &checkTarget{
 		look:      runs.ReadOnlyLook(&engine.Program{Cluster: c}, runs.Env{Dial: hosts.DialDirectly, Kept: kept}),
@@ -186,15 +184,10 @@ func targetOfCluster(ctx context.Context, ui *console.Console, f checkFlags, pat
 	}
 	pool := ui.Site.NewPool(inv.Hosts(c), scrub)
 	pool.KeysApart = true
-	if inv.NeedsHosts(c.Name) {
-		inv = inv.Complete(c.Name, site.ReadMembers(ctx, pool, inv, c))
-		if c, err = inv.Choose(c.Name); err != nil {
-			pool.Close()
-			return nil, err
-		}
-		pool.SetHosts(inv.Hosts(c))
+	if inv, c, err = site.CompleteCluster(ctx, pool, inv, c); err == nil {
+		err = f.client.replaceLogin(&c)
 	}
-	if err := f.client.replaceLogin(&c); err != nil {
+	if err != nil {
 		pool.Close()
 		return nil, err
 	}
@@ -247,12 +240,7 @@ func (c *clientFlags) replaceLogin(cluster *engine.Cluster) error {
 	if err := errors.Join(c.checkCombination(), site.MakeAbsolute(c.files()...)); err != nil {
 		return err
 	}
-	if c.tls != (engine.TLS{}) {
-		cluster.TLS = c.tls
-	}
-	if c.auth != (engine.Auth{}) {
-		cluster.Auth = c.auth
-	}
+	cluster.TLS, cluster.Auth = cmp.Or(c.tls, cluster.TLS), cmp.Or(c.auth, cluster.Auth)
 	return nil
 }
 

@@ -3,13 +3,13 @@ package clustercmd
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/timers"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/tasks/check"
 )
@@ -36,31 +36,27 @@ func readTimers(ctx context.Context, pool *hosts.Pool, state string, s timers.Su
 	}
 	ctx, cancel := context.WithTimeout(ctx, timersTimeout)
 	defer cancel()
-	found := make([][]check.TimerFacts, len(specs))
-	var reading sync.WaitGroup
-	for i, spec := range specs {
-		reading.Go(func() {
-			host, err := pool.Host(ctx, spec)
-			if err != nil {
-				return
+	found := lists.MapParallel(specs, func(spec engine.HostSpec) (all []check.TimerFacts) {
+		host, err := pool.Host(ctx, spec)
+		if err != nil {
+			return nil
+		}
+		on := spec.Name
+		if on == inventory.Localhost {
+			on = timers.Here
+		}
+		list, _ := timers.List(ctx, host, s.Cluster.Name, nil) // like a host that does not answer
+		for _, t := range list {
+			if t.Origin != nil && !t.Origin.IsFor(s) {
+				continue
 			}
-			on := spec.Name
-			if on == inventory.Localhost {
-				on = timers.Here
+			observed := check.TimerFacts{Playbook: t.Playbook, Host: timers.HostTitle(on), Unit: t.Unit, Failed: t.Result == "failed", Off: !t.Active}
+			if t.Compare(on, s); len(t.Outdated) > 0 {
+				observed.Outdated, observed.Update = t.Origin.DescribeOutdated(t.Outdated), t.Origin.Update(selection)
 			}
-			list, _ := timers.List(ctx, host, s.Cluster.Name, nil) // like a host that does not answer
-			for _, t := range list {
-				if t.Origin != nil && !t.Origin.IsFor(s) {
-					continue
-				}
-				observed := check.TimerFacts{Playbook: t.Playbook, Host: timers.HostTitle(on), Unit: t.Unit, Failed: t.Result == "failed", Off: !t.Active}
-				if t.Compare(on, s); len(t.Outdated) > 0 {
-					observed.Outdated, observed.Update = t.Origin.DescribeOutdated(t.Outdated), t.Origin.Update(selection)
-				}
-				found[i] = append(found[i], observed)
-			}
-		})
-	}
-	reading.Wait()
+			all = append(all, observed)
+		}
+		return all
+	})
 	return slices.Concat(found...)
 }

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
+	"github.com/etcdplay/etcdplay/engine"
 )
 
 // watchCluster checks the cluster again and again until the operator ends it, which is no
@@ -43,10 +44,7 @@ func watchCluster(ctx context.Context, ui *console.Console, f checkFlags, t *che
 				ui.Screen.Print(time.Now().Format(time.DateTime) + "  " + text + "\n")
 			}
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(f.interval):
-		}
+		engine.Sleep(ctx, f.interval)
 	}
 	ui.Screen.Show()
 	ui.Screen.Print(view) // the last state stays on the terminal

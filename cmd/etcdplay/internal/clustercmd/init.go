@@ -24,6 +24,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
@@ -156,10 +157,7 @@ func draftFromMembers(outer context.Context, members []memberAddress, d *invento
 	ctx, cancel := context.WithTimeout(outer, initTimeout)
 	defer cancel()
 	findSchemes(ctx, members)
-	var urls []string
-	for _, m := range members {
-		urls = append(urls, m.url())
-	}
+	urls := lists.Map(members, memberAddress.url)
 	c := etcd.Survey(ctx, engine.Look{
 		Cluster: engine.Cluster{API: 3, TLS: d.TLS, Auth: d.Auth}, Dial: hosts.DialDirectly,
 		Say: func(string, ...any) {}, Progress: func(int64, int64) {},
@@ -269,12 +267,9 @@ func sandboxOf(members []engine.MemberSpec) *sandbox.Sandbox {
 		return nil // then there are none that could be used
 	}
 	for _, s := range all {
-		ours := map[string]bool{}
-		for _, h := range s.Hosts() {
-			ours[h.PeerURL()] = true
-		}
+		ours := lists.Map(s.Hosts(), sandbox.Host.PeerURL)
 		if !slices.ContainsFunc(members, func(m engine.MemberSpec) bool {
-			return !slices.ContainsFunc(m.PeerURLs, func(u string) bool { return ours[u] })
+			return !slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(ours, u) })
 		}) {
 			return s
 		}

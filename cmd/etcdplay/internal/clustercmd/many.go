@@ -1,8 +1,8 @@
 package clustercmd
 
 import (
-	"bytes"
 	"context"
+	"io"
 	"slices"
 	"sync"
 	"time"
@@ -115,12 +115,9 @@ func (m *manyClusters) writePage(o render.Overview) error {
 			row.Problems[i] = m.scrub.String(problem)
 		}
 	}
-	var b bytes.Buffer
-	if err := page.WriteOverview(&b, page.Overview{Overview: o, Made: time.Now(), Version: site.Version()}); err != nil {
+	content := page.Overview{Overview: o, Made: time.Now(), Version: site.Version()}
+	if err := site.SaveFile(m.html, func(w io.Writer) error { return page.WriteOverview(w, content) }); err != nil {
 		return err
-	}
-	if err := site.ReplaceFile(m.html, b.Bytes()); err != nil {
-		return engine.Tag(err, runs.ErrInput)
 	}
 	if !m.ui.Nagios {
 		m.ui.Notice("page", "", "The page is in "+m.html+".")

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // Select sets the flags that advised commands get from now on.
@@ -72,10 +73,7 @@ func (o *advisingOutput) completeEntry(e *runs.Entry) {
 	}
 	o.complete(&e.Summary)
 	e.Details = changeEach(e.Details, func(d *engine.Detail) { o.complete(&d.Value) })
-	e.Verdict.Checks = slices.Clone(e.Verdict.Checks)
-	for i := range e.Verdict.Checks {
-		o.complete(&e.Verdict.Checks[i].Text, &e.Verdict.Checks[i].Help)
-	}
+	e.Verdict.Checks = changeEach(e.Verdict.Checks, func(c *world.Check) { o.complete(&c.Text, &c.Help) })
 }
 
 func (o *advisingOutput) completeOutput(out *runs.PlannedOutput) {

@@ -2,7 +2,6 @@ package console
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -23,11 +22,7 @@ func (ui *Console) completeVariables(_ *cobra.Command, args []string, _ string) 
 }
 
 func CompletePlaybooks(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-	var names []string
-	for _, name := range site.ShippedPlaybooks() {
-		names = append(names, strings.TrimSuffix(name, ".hcl"))
-	}
-	return names, cobra.ShellCompDirectiveDefault
+	return site.ListShippedNames(), cobra.ShellCompDirectiveDefault
 }
 
 // mostDescribed is how many runs a shell's completion describes. Of thousands, nobody reads that.

@@ -2,7 +2,6 @@ package console
 
 import (
 	"cmp"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -64,9 +63,7 @@ func (o *textOutput) Findings(ds engine.Diagnostics, sources map[string][]byte) 
 }
 
 func (o *textOutput) formatFindings(ds engine.Diagnostics, sources map[string][]byte) string {
-	var b strings.Builder
-	_ = diag.Write(&b, ds, sources, diag.Options{Color: o.screen.Warn.On, Width: o.width}) // to memory
-	return b.String()
+	return report.FindingsText(ds, sources, diag.Options{Color: o.screen.Warn.On, Width: o.width})
 }
 
 func (o *textOutput) printPlan(plan *runs.Plan, title, origin string, outlook *planfile.Outlook) {

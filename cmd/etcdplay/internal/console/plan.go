@@ -1,9 +1,9 @@
 package console
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
+	"io"
 	"slices"
 	"time"
 
@@ -139,12 +139,8 @@ func (ui *Console) WritePage(file string, c page.Content) error {
 			return fmt.Errorf("the plan of run %s: %w", c.Run.Identity.ID, err)
 		}
 	}
-	var b bytes.Buffer
-	if err := page.Write(&b, c); err != nil {
+	if err := site.SaveFile(file, func(w io.Writer) error { return page.Write(w, c) }); err != nil {
 		return err
-	}
-	if err := site.ReplaceFile(file, b.Bytes()); err != nil {
-		return engine.Tag(err, runs.ErrInput)
 	}
 	ui.Notice("page", "", "The page is in "+file+".")
 	return nil

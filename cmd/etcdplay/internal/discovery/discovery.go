@@ -20,6 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
@@ -143,9 +144,7 @@ func (d *Cluster) listEndpoints() (all []string) {
 		if ip, err := netip.ParseAddr(u.Hostname()); err == nil && ip.IsUnspecified() {
 			u.Host = net.JoinHostPort("127.0.0.1", u.Port())
 		}
-		if !slices.Contains(all, u.String()) {
-			all = append(all, u.String())
-		}
+		all = lists.AppendNew(all, u.String())
 	}
 	return all
 }
@@ -215,8 +214,7 @@ func (d *Cluster) readOthers(ctx context.Context) error {
 	for _, found := range d.Found {
 		endpoints = append(endpoints, found.Member.ClientURLs...)
 	}
-	slices.Sort(endpoints)
-	c, err := etcd.ListMembers(ctx, d.newLook(specs), slices.Compact(endpoints))
+	c, err := etcd.ListMembers(ctx, d.newLook(specs), lists.Union(endpoints))
 	if err != nil || d.ID != "" && c.ID != d.ID {
 		return nil
 	}
@@ -232,10 +230,7 @@ func nameCluster(d inventory.Draft, first engine.Installation) string {
 	if stem == "kubeadm" || strings.HasSuffix(first.Unit, ".static-pod") {
 		stem = "kubernetes"
 	}
-	if stem == "" {
-		stem = findStem(d.Members)
-	}
-	return strings.TrimSuffix(cmp.Or(stem, "etcd")+"-"+d.ID[:min(len(d.ID), 6)], "-")
+	return strings.TrimSuffix(cmp.Or(stem, findStem(d.Members), "etcd")+"-"+d.ID[:min(len(d.ID), 6)], "-")
 }
 
 // findStem returns the words with which the names of all members begin, such as pg-fra of pg-fra-1 and

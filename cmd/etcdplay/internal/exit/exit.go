@@ -5,12 +5,12 @@ package exit
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/ssh"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/eval"
@@ -118,10 +118,7 @@ func FindRefusal(err error) *engine.Diagnostic {
 	} else if found, ok := errors.AsType[*FindingsError](err); ok && found.Code == runs.ExitRefused {
 		all = found.Findings
 	}
-	if at := slices.IndexFunc(all, func(d engine.Diagnostic) bool { return d.Severity == engine.Error }); at >= 0 {
-		return &all[at]
-	}
-	return nil
+	return lists.Find(all, func(d engine.Diagnostic) bool { return d.Severity == engine.Error })
 }
 
 // summaryOf names the kind of an error that has no diagnostics.
@@ -138,9 +135,8 @@ func summaryOf(err error) string {
 	case runs.ExitLocked:
 		return "Locked"
 	case runs.ExitUnreachable:
-		var key *ssh.HostKeyError
-		switch {
-		case errors.As(err, &key):
+		switch _, isKey := errors.AsType[*ssh.HostKeyError](err); {
+		case isKey:
 			return "Host key refused"
 		case errors.Is(err, conn.ErrNotPermitted):
 			return "Permission denied"

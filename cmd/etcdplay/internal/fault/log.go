@@ -5,7 +5,6 @@ import (
 	"context"
 	"io"
 	"os"
-	"path/filepath"
 )
 
 const logDir = "member/wal"
@@ -48,14 +47,11 @@ func recordEnds(file string) (ends []int64) {
 }
 
 // lastLogFile returns the file that etcd appends to; "" if there is none.
-func (h *host) lastLogFile() (last string) {
-	entries, _ := os.ReadDir(h.data(logDir)) // without the folder there is no file
-	for _, e := range entries {
-		if filepath.Ext(e.Name()) == ".wal" {
-			last = filepath.Join(h.data(logDir), e.Name())
-		}
+func (h *host) lastLogFile() string {
+	if files := listFiles(h.data(logDir), ".wal"); len(files) > 0 {
+		return files[len(files)-1]
 	}
-	return last
+	return ""
 }
 
 func hasLog(_ context.Context, h *host) error {

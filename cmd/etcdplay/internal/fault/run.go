@@ -13,39 +13,13 @@ import (
 func runFaults() []Fault {
 	member := []step{isOnlyHost, runs, isMember}
 	return []Fault{
-		{Kind: "replace-killed", Summary: "replace-member was killed after the removal of the member", MinMembers: 3, requires: member, apply: killReplace},
-		{Kind: "replace-aborted", Summary: "replace-member was killed after the removal, and then aborted", MinMembers: 3, requires: member, apply: abortReplace},
-		{Kind: "move-killed", Summary: "move-cluster was killed after a spare host has got its vote", MinMembers: 3, requires: member, apply: killMove},
-		{Kind: "move-aborted", Summary: "move-cluster was killed after the removal of the member, and then aborted", MinMembers: 3, requires: member, apply: abortMove},
+		{Kind: "replace-killed", Summary: "replace-member was killed after the removal of the member", MinMembers: 3, requires: member, apply: killAfter("etcd_member_remove", (*scene).killReplace)},
+		{Kind: "replace-aborted", Summary: "replace-member was killed after the removal, and then aborted", MinMembers: 3, requires: member, apply: abortAfter("etcd_member_remove", (*scene).killReplace)},
+		{Kind: "move-killed", Summary: "move-cluster was killed after a spare host has got its vote", MinMembers: 3, requires: member, apply: killAfter("etcd_member_promote", (*scene).killMove)},
+		{Kind: "move-aborted", Summary: "move-cluster was killed after the removal of the member, and then aborted", MinMembers: 3, requires: member, apply: abortAfter("etcd_member_remove", (*scene).killMove)},
 		{Kind: "restart-killed", Summary: "rolling-restart was killed after the first member", MinMembers: 3, Cluster: true, apply: killRestart},
 		{Kind: "rotation-killed", Summary: "rotate-ca was killed after the first host got certificates of the new authority", MinMembers: 3, Cluster: true, TLS: true, apply: killRotation},
 	}
-}
-
-func killReplace(ctx context.Context, s *scene) error {
-	_, err := s.killReplace(ctx)
-	return err
-}
-
-func abortReplace(ctx context.Context, s *scene) error {
-	run, err := s.killReplace(ctx)
-	if err != nil {
-		return err
-	}
-	return s.abortRun(ctx, run)
-}
-
-func killMove(ctx context.Context, s *scene) error {
-	_, err := s.killMove(ctx, "etcd_member_promote")
-	return err
-}
-
-func abortMove(ctx context.Context, s *scene) error {
-	run, err := s.killMove(ctx, "etcd_member_remove")
-	if err != nil {
-		return err
-	}
-	return s.abortRun(ctx, run)
 }
 
 // killMove moves the member to a spare host, until a task of this type has ended.
@@ -58,11 +32,29 @@ func (s *scene) killMove(ctx context.Context, taskType string) (run string, err 
 	return s.killRun(ctx, taskType, "move-cluster", "--var", "from="+old[0].Name, "--var", "to="+s.hosts[0].Name)
 }
 
-func (s *scene) abortRun(ctx context.Context, run string) error {
-	if out, err := exec.CommandContext(ctx, s.Sandbox.Program(), "abort", run, "--yes").CombinedOutput(); err != nil {
-		return fmt.Errorf("closing run %s: %w\n%s", run, err, out)
+// killer begins a run, kills it after its first task of a type, and returns its ID.
+type killer func(s *scene, ctx context.Context, taskType string) (run string, err error)
+
+// killAfter makes a fault that leaves the killed run open.
+func killAfter(taskType string, kill killer) func(context.Context, *scene) error {
+	return func(ctx context.Context, s *scene) error {
+		_, err := kill(s, ctx, taskType)
+		return err
 	}
-	return nil
+}
+
+// abortAfter makes a fault that closes the killed run.
+func abortAfter(taskType string, kill killer) func(context.Context, *scene) error {
+	return func(ctx context.Context, s *scene) error {
+		run, err := kill(s, ctx, taskType)
+		if err != nil {
+			return err
+		}
+		if out, err := exec.CommandContext(ctx, s.Sandbox.Program(), "abort", run, "--yes").CombinedOutput(); err != nil {
+			return fmt.Errorf("closing run %s: %w\n%s", run, err, out)
+		}
+		return nil
+	}
 }
 
 func killRestart(ctx context.Context, s *scene) error {
@@ -90,8 +82,8 @@ func killRotation(ctx context.Context, s *scene) error {
 	return err
 }
 
-func (s *scene) killReplace(ctx context.Context) (run string, err error) {
-	return s.killRun(ctx, "etcd_member_remove", "replace-member", "--var", "failed="+s.hosts[0].Name, "--var", "even_if_healthy=true")
+func (s *scene) killReplace(ctx context.Context, taskType string) (run string, err error) {
+	return s.killRun(ctx, taskType, "replace-member", "--var", "failed="+s.hosts[0].Name, "--var", "even_if_healthy=true")
 }
 
 // killRun runs a playbook, and kills it when the first task of a type has ended, except one for this machine. The run is in the state

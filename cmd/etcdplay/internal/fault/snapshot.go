@@ -23,11 +23,10 @@ func snapshotFaults() []Fault {
 	}
 }
 
-func (h *host) snapshotFiles() (files []string) {
-	dir := filepath.Dir(h.data(databaseFile))
+func listFiles(dir, extension string) (files []string) {
 	entries, _ := os.ReadDir(dir) // without the folder there are no files
 	for _, e := range entries {
-		if filepath.Ext(e.Name()) == ".snap" {
+		if filepath.Ext(e.Name()) == extension {
 			files = append(files, filepath.Join(dir, e.Name()))
 		}
 	}
@@ -62,7 +61,7 @@ func takeSnapshot(ctx context.Context, h *host) error {
 
 func eachSnapshot(do func(file string) error) step {
 	return func(_ context.Context, h *host) (err error) {
-		for _, file := range h.snapshotFiles() {
+		for _, file := range listFiles(filepath.Dir(h.data(databaseFile)), ".snap") {
 			err = errors.Join(err, do(file))
 		}
 		return err

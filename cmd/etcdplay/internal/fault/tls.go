@@ -9,22 +9,9 @@ import (
 
 func tlsFaults() []Fault {
 	return []Fault{
-		{Kind: "tls-killed", Summary: "enable-tls was killed when the first member had its certificates", MinMembers: 3, MinRelease: "3.5", Cluster: true, Plain: true, apply: killTLS},
-		{Kind: "tls-aborted", Summary: "enable-tls was killed when one member had https for its peers, and then aborted", MinMembers: 3, MinRelease: "3.5", Cluster: true, Plain: true, apply: abortTLS},
+		{Kind: "tls-killed", Summary: "enable-tls was killed when the first member had its certificates", MinMembers: 3, MinRelease: "3.5", Cluster: true, Plain: true, apply: killAfter("systemd_unit", (*scene).killTLS)},
+		{Kind: "tls-aborted", Summary: "enable-tls was killed when one member had https for its peers, and then aborted", MinMembers: 3, MinRelease: "3.5", Cluster: true, Plain: true, apply: abortAfter("certificate_handshakes", (*scene).killTLS)},
 	}
-}
-
-func killTLS(ctx context.Context, s *scene) error {
-	_, err := s.killTLS(ctx, "systemd_unit")
-	return err
-}
-
-func abortTLS(ctx context.Context, s *scene) error {
-	run, err := s.killTLS(ctx, "certificate_handshakes")
-	if err != nil {
-		return err
-	}
-	return s.abortRun(ctx, run)
 }
 
 func (s *scene) killTLS(ctx context.Context, taskType string) (run string, err error) {

@@ -25,6 +25,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -120,10 +121,7 @@ func (p *fleets) findFleet(args []string) (*fleet.Fleet, error) {
 	if err != nil {
 		return nil, err
 	}
-	var ids []string
-	for _, s := range list {
-		ids = append(ids, s.ID)
-	}
+	ids := lists.Map(list, func(s fleet.Summary) string { return s.ID })
 	fits := runs.MatchIDs(ids, given)
 	switch {
 	case len(fits) == 0:

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/hcl"
@@ -219,9 +220,7 @@ func (s *fleetSite) readCluster(name string, files fleet.Files) error {
 	}
 	for _, path := range values.Files {
 		if s.usesTemporal() && s.hasSecret(inv, name, path) {
-			if !slices.Contains(s.withheld, path) {
-				s.withheld = append(s.withheld, path)
-			}
+			s.withheld = lists.AppendNew(s.withheld, path)
 		} else if files[path], err = site.ReadFile(path); err != nil {
 			return err
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -47,7 +46,7 @@ func (p *fleets) notifyOrWarn(spec fleet.Spec, shared fleet.Files, n fleet.Notic
 func (p *fleets) sendNotice(spec fleet.Spec, shared fleet.Files, n fleet.Notice) error {
 	var blocks []engine.Notice
 	for path, text := range shared {
-		inv, ds := inventory.LoadMain(inventory.Source{Path: locate(spec.Dir, path), Text: text})
+		inv, ds := inventory.LoadMain(inventory.Source{Path: site.Locate(spec.Dir, path), Text: text})
 		if err := exit.CheckFindings(ds, shared); err != nil {
 			return err
 		}
@@ -63,14 +62,6 @@ func (p *fleets) sendNotice(spec fleet.Spec, shared fleet.Files, n fleet.Notice)
 	}
 	sender.Send(composeNotice(spec, n))
 	return errors.Join(append(problems, sender.Wait()...)...)
-}
-
-// locate returns the path of a file of a fleet run, which begins at dir. "" stands for the working folder.
-func locate(dir, path string) string {
-	if filepath.IsAbs(path) {
-		return path
-	}
-	return filepath.Join(dir, path)
 }
 
 // composeNotice returns the message about a fleet run. Its event is that of a run in the same situation.

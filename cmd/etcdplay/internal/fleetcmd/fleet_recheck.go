@@ -66,12 +66,8 @@ func (p *fleets) recheckCluster(name string, done fleet.Done) (problem string, e
 	}
 	pool := p.ui.Site.NewPool(inv.Hosts(c), &p.job.Scrub)
 	defer pool.Close()
-	if inv.NeedsHosts(name) {
-		inv = inv.Complete(name, site.ReadMembers(ctx, pool, inv, c))
-		if c, err = inv.Choose(name); err != nil {
-			return "", err
-		}
-		pool.SetHosts(inv.Hosts(c))
+	if inv, c, err = site.CompleteCluster(ctx, pool, inv, c); err != nil {
+		return "", err
 	}
 	look := runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: inv.Hosts(c)}, runs.Env{Host: pool.Host, Dial: pool.Dial, Kept: &pool.Kept})
 	for n := 1; ; n++ {

@@ -170,7 +170,7 @@ func (p *fleets) readAgain(f *fleet.Fleet, d *fleet.Decision, vars []string) (*f
 	if err := p.takeSecretsAgain(f, vars); err != nil {
 		return nil, err
 	}
-	main := locate(f.Dir, f.Inventory)
+	main := site.Locate(f.Dir, f.Inventory)
 	_, noFolder := os.Stat(f.Dir)
 	_, noFile := os.Stat(main)
 	switch missing := cmp.Or(noFolder, noFile); {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // defaultParallel is how many clusters are worked on at once. Each has a process.
@@ -209,14 +211,8 @@ func (s *fleetSite) chooseClusters(f *fleet.Fleet, flags fleetFlags) (in fleet.I
 	if in, err = s.readInputs(names); err != nil {
 		return in, err
 	}
-	var good, broken []string
-	for _, name := range names {
-		if _, isBroken := s.broken[name]; isBroken {
-			broken = append(broken, name)
-		} else {
-			good = append(good, name)
-		}
-	}
+	isBroken := func(name string) bool { return s.broken[name] != "" }
+	good, broken := slices.DeleteFunc(slices.Clone(names), isBroken), lists.Filter(names, isBroken)
 	f.Clusters, err = fleet.CutWaves(append(good, broken...), min(flags.canary, len(good)), flags.waves)
 	for i := range f.Clusters {
 		c := &f.Clusters[i]

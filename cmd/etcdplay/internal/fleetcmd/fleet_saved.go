@@ -70,10 +70,7 @@ func writeFleetPlan(file string, saved *operation.FleetPlan) error {
 	if err != nil {
 		return err
 	}
-	if err := site.ReplaceFile(file, text); err != nil {
-		return engine.Tag(err, runs.ErrInput)
-	}
-	return nil
+	return engine.Tag(site.ReplaceFile(file, text), runs.ErrInput)
 }
 
 // runSaved begins the fleet run of a saved plan. It refuses at once what the job of a cluster would refuse

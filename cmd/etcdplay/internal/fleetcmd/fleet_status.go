@@ -1,8 +1,8 @@
 package fleetcmd
 
 import (
-	"bytes"
 	"errors"
+	"io"
 	"path/filepath"
 	"slices"
 	"time"
@@ -179,12 +179,6 @@ func (p *fleets) writeFleetPage(file string, f *fleet.Fleet, reloads bool) error
 	if file == "" {
 		return nil
 	}
-	var b bytes.Buffer
-	if err := page.WriteFleet(&b, page.Fleet{Fleet: f, Commands: p.nextCommands(f), Made: time.Now(), Version: site.Version(), Reloads: reloads}); err != nil {
-		return err
-	}
-	if err := site.ReplaceFile(file, b.Bytes()); err != nil {
-		return engine.Tag(err, runs.ErrInput)
-	}
-	return nil
+	content := page.Fleet{Fleet: f, Commands: p.nextCommands(f), Made: time.Now(), Version: site.Version(), Reloads: reloads}
+	return site.SaveFile(file, func(w io.Writer) error { return page.WriteFleet(w, content) })
 }

@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -16,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/input"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
@@ -163,17 +165,6 @@ func ValidApprovals(signers *approval.Signers, f *planfile.File) (valid []runs.A
 }
 
 func approverNames(valid []runs.Approval) string {
-	names := make([]string, len(valid))
-	for i, v := range valid {
-		names[i] = approverName(v)
-	}
+	names := lists.Map(valid, func(v runs.Approval) string { return cmp.Or(v.By, "the key "+v.Key) })
 	return strings.Join(names, ", ")
-}
-
-// approverName returns the name of a person, or of the key if the person is not known.
-func approverName(v runs.Approval) string {
-	if v.By != "" {
-		return v.By
-	}
-	return "the key " + v.Key
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 )
@@ -63,10 +63,7 @@ func (op *Operation) reviewInventory(end *Result) {
 
 // outputsOf returns the outputs of a run. An aborted one has none, but may have moved members.
 func outputsOf(o runs.Outcome) map[string]cty.Value {
-	var hosts []cty.Value
-	for _, name := range o.Voters {
-		hosts = append(hosts, cty.StringVal(name))
-	}
+	hosts := lists.Map(o.Voters, cty.StringVal)
 	if hosts == nil {
 		return o.Outputs
 	}
@@ -128,9 +125,7 @@ func stringsOf(list cty.Value) (all []string) {
 	if !isPlain(list) || !list.CanIterateElements() {
 		return nil
 	}
-	for _, v := range list.AsValueSlice() {
-		all = append(all, stringOf(v))
-	}
+	all = lists.Map(list.AsValueSlice(), stringOf)
 	if slices.Contains(all, "") {
 		return nil
 	}
@@ -157,9 +152,7 @@ func (op *Operation) prepareEdit(observed inventory.Facts) *InventoryEdit {
 		e.Obstacle = op.correctText(e, inv, sources)
 	}
 	if op.Past != nil || op.Saved != nil { // the operator may be in another folder than this process
-		if abs, err := filepath.Abs(e.File); err == nil {
-			e.File = abs
-		}
+		e.File = absolute(e.File)
 	}
 	return e
 }

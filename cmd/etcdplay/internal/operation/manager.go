@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/playbooks"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
@@ -78,11 +79,7 @@ func formatInput(v cty.Value) string {
 	case t.IsObjectType() && t.HasAttribute("name"):
 		return formatInput(v.GetAttr("name"))
 	case t.IsListType() || t.IsTupleType():
-		var all []string
-		for _, element := range v.AsValueSlice() {
-			all = append(all, formatInput(element))
-		}
-		return strings.Join(all, ",")
+		return strings.Join(lists.Map(v.AsValueSlice(), formatInput), ",")
 	}
 	return ""
 }

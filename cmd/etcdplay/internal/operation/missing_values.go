@@ -57,11 +57,7 @@ func (m *Missing) FindDown(ctx context.Context) (hosts []string) {
 	b, inv := *m.binding, m.binding.Bound
 	b.Hosts = b.site.NewPool(inv.Hosts(m.cluster), b.Scrub)
 	defer b.Hosts.Close()
-	if inv.NeedsHosts(m.cluster.Name) {
-		inv = inv.Complete(m.cluster.Name, site.ReadMembers(ctx, b.Hosts, inv, m.cluster))
-	}
-	c, _ := inv.Choose(m.cluster.Name) // findMissing has chosen it
-	b.Hosts.SetHosts(inv.Hosts(c))
+	inv, c, _ := site.CompleteCluster(ctx, b.Hosts, inv, m.cluster) // findMissing has chosen it
 	look := runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: inv.Hosts(c)}, b.Env())
 	for _, member := range tasks.Survey(ctx, look, c.Endpoints).Members {
 		if member.Health != world.Healthy && !member.Refused && member.Host != "" {

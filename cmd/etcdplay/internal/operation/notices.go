@@ -3,7 +3,6 @@ package operation
 import (
 	"cmp"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -118,19 +117,13 @@ func (n *notices) sendNotBegun(err error) {
 
 // planCommand returns the command that plans a run again, from any folder.
 func planCommand(inv runs.Invocation) string {
-	file := func(path string) string {
-		if filepath.IsAbs(path) {
-			return path
-		}
-		return filepath.Join(inv.Dir, path)
-	}
 	playbook := inv.Playbook
 	if _, err := os.Stat(playbook); err == nil { // else it comes with the program
-		playbook = file(playbook)
+		playbook = site.Locate(inv.Dir, playbook)
 	}
 	words := append([]string{"plan", playbook}, site.SelectionOf(inv)...)
 	for _, path := range inv.VarsFiles {
-		words = append(words, "--vars-file", file(path))
+		words = append(words, "--vars-file", site.Locate(inv.Dir, path))
 	}
 	for _, v := range inv.Vars {
 		words = append(words, "--var", v)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -90,10 +89,7 @@ func enterFolder(s *site.Site, inv runs.Invocation, t *site.Target) error {
 	}
 	missing := func(dir string) int {
 		return slices.IndexFunc(files, func(path string) bool {
-			if !filepath.IsAbs(path) {
-				path = filepath.Join(dir, path)
-			}
-			_, err := os.Stat(path)
+			_, err := os.Stat(site.Locate(dir, path))
 			return err != nil
 		})
 	}
@@ -109,10 +105,7 @@ func enterFolder(s *site.Site, inv runs.Invocation, t *site.Target) error {
 	for i := range t.VarsFiles {
 		given = append(given, &t.VarsFiles[i])
 	}
-	if err := cmp.Or(site.MakeAbsolute(given...), s.Enter(inv.Dir)); err != nil {
-		return engine.Tag(err, runs.ErrInput)
-	}
-	return nil
+	return engine.Tag(cmp.Or(site.MakeAbsolute(given...), s.Enter(inv.Dir)), runs.ErrInput)
 }
 
 // RefuseSecondRun returns an error if the plan was carried out, as far as this machine knows.

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
@@ -99,10 +100,7 @@ func (op *Operation) findOutdatedTimers(observed inventory.Facts) (sentences []s
 		s.Cluster.Auth = *observed.Auth
 	}
 	if observed.TLS != nil {
-		s.Cluster.Endpoints = slices.Clone(s.Cluster.Endpoints)
-		for i, url := range s.Cluster.Endpoints {
-			s.Cluster.Endpoints[i] = world.WithTLS(url)
-		}
+		s.Cluster.Endpoints = lists.Map(s.Cluster.Endpoints, world.WithTLS)
 	}
 	if s.Cluster.ID != "" && observed.ID != "" {
 		s.Cluster.ID = observed.ID

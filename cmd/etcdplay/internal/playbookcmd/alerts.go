@@ -1,9 +1,11 @@
 package playbookcmd
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
@@ -134,12 +136,6 @@ func findAlert(name string) string {
 // suggestAlert returns a sentence with the alert, the finding or the trap that was probably
 // meant; "" if none is near.
 func suggestAlert(topic string) string {
-	var names []string
-	for _, a := range alerts() {
-		names = append(names, a.name)
-	}
-	for _, c := range append(findingCodes(), trapCodes()...) {
-		names = append(names, c.id)
-	}
+	names := lists.Map(slices.Concat(alertCodes(), findingCodes(), trapCodes()), func(c listedCode) string { return c.id })
 	return diag.DidYouMean(topic, names)
 }

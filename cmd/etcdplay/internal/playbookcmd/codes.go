@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/eval"
@@ -25,11 +26,7 @@ type listedCode struct {
 }
 
 func safetyRules() []listedCode {
-	var all []listedCode
-	for _, r := range world.Rules() {
-		all = append(all, listedCode{id: r.ID, meaning: r.Meaning})
-	}
-	return all
+	return lists.Map(world.Rules(), func(r world.Rule) listedCode { return listedCode{id: r.ID, meaning: r.Meaning} })
 }
 
 func diagnosticCodes() []listedCode {

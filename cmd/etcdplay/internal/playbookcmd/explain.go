@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/reference"
 )
@@ -33,8 +34,7 @@ etcdplay check (member-down), or one of etcd's alerts for Prometheus
 					topics = append(topics, c.id)
 				}
 			}
-			slices.Sort(topics)
-			return slices.Compact(topics), cobra.ShellCompDirectiveNoFileComp
+			return lists.Union(topics), cobra.ShellCompDirectiveNoFileComp
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
 			topic := strings.Join(args, "")

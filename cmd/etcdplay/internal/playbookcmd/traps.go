@@ -1,6 +1,7 @@
 package playbookcmd
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -38,10 +39,7 @@ func explainUpgrade() string {
 	b.WriteString("  step         safe from  newest\n")
 	for i, r := range newest[1:] {
 		from := newest[i]
-		floor := releases.Floor(minorOf(r))
-		if floor == "" {
-			floor = "any " + minorOf(from)
-		}
+		floor := cmp.Or(releases.Floor(minorOf(r)), "any "+minorOf(from))
 		fmt.Fprintf(&b, "  %-11s  %-9s  %s\n", minorOf(from)+" to "+minorOf(r), floor, r)
 	}
 	for i, r := range newest[1:] {

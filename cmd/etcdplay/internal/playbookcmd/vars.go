@@ -126,9 +126,6 @@ func variableText(v hcl.Variable, in engine.Input) string {
 	}
 	b.WriteString("\n")
 	for _, text := range []string{v.Description, v.Deprecated} {
-		if text == "" {
-			continue
-		}
 		for line := range strings.Lines(wordwrap.WrapString(strings.TrimSpace(text), 74)) {
 			b.WriteString("    " + strings.TrimRight(line, "\n") + "\n")
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/twin"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -107,22 +108,16 @@ const hostReadTimeout = 30 * time.Second
 
 // readTwins reads all hosts of the inventory at once.
 func readTwins(ctx context.Context, p *engine.Program, look engine.Look) *twin.Cluster {
-	c := &twin.Cluster{Spec: p.Cluster, Hosts: make([]*twin.Host, len(p.Hosts))}
-	var all sync.WaitGroup
-	for i, spec := range p.Hosts {
-		all.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, hostReadTimeout)
-			defer cancel()
-			host, err := look.At(ctx, spec.Name)
-			if err != nil {
-				c.Hosts[i] = &twin.Host{Spec: spec, Unread: err}
-				return
-			}
-			c.Hosts[i] = twin.Read(ctx, host, spec, p.Cluster)
-		})
-	}
-	all.Wait()
-	return c
+	hosts := lists.MapParallel(p.Hosts, func(spec engine.HostSpec) *twin.Host {
+		ctx, cancel := context.WithTimeout(ctx, hostReadTimeout)
+		defer cancel()
+		host, err := look.At(ctx, spec.Name)
+		if err != nil {
+			return &twin.Host{Spec: spec, Unread: err}
+		}
+		return twin.Read(ctx, host, spec, p.Cluster)
+	})
+	return &twin.Cluster{Spec: p.Cluster, Hosts: hosts}
 }
 
 // unread returns a finding for each host that could not be read. It is a note if the run leaves that

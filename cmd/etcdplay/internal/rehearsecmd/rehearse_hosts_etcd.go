@@ -1,6 +1,7 @@
 package rehearsecmd
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -34,18 +35,11 @@ func (r *realHosts) chooseTwinEtcds(ctx context.Context, state string, look engi
 		if _, given := o.Etcds[name]; given || h == nil || o.Etcd != "" && !strings.Contains(o.Etcd, "{version}") {
 			continue
 		}
-		wanted := r.versionOn(h)
-		if wanted == "" {
-			wanted = common
-		}
-		program, err := r.findOwnEtcd(ctx, state, look, h, wanted, o.Etcd)
+		program, err := r.findOwnEtcd(ctx, state, look, h, cmp.Or(r.versionOn(h), common), o.Etcd)
 		if err != nil {
 			return err
 		}
 		if program != "" {
-			if o.Etcds == nil {
-				o.Etcds = map[string]string{}
-			}
 			o.Etcds[name] = program
 		}
 	}

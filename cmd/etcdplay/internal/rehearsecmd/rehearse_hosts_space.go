@@ -1,11 +1,14 @@
 package rehearsecmd
 
 import (
+	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/rehearsal"
+	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/size"
 )
@@ -31,24 +34,17 @@ func (r *realHosts) measureSpace(s *sandbox.Sandbox) func() []rehearsal.Finding 
 			}
 		}
 	}
-	end, ended := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(ended)
-		tick := time.NewTicker(spaceInterval)
-		defer tick.Stop()
-		for {
-			select {
-			case <-tick.C:
-				measure()
-			case <-end:
-				measure()
-				return
-			}
+	ctx, stop := context.WithCancel(context.Background())
+	var measuring sync.WaitGroup
+	measuring.Go(func() {
+		for engine.Sleep(ctx, spaceInterval) {
+			measure()
 		}
-	}()
+	})
 	return func() (findings []rehearsal.Finding) {
-		close(end)
-		<-ended
+		stop()
+		measuring.Wait()
+		measure()
 		for _, h := range r.cluster.Hosts {
 			for i, f := range h.FileSystems() {
 				if needs := highest[h.Spec.Name]; i < len(needs) && needs[i] > f.Free {

@@ -158,9 +158,7 @@ func (r *realHosts) describeStart(ctx context.Context, s *sandbox.Sandbox, h *tw
 	if command := failedCommand(ctx, host, h, unit); command != "" {
 		cause, isNew = command, true
 	}
-	if cause == "" {
-		cause = why.Error()
-	}
+	cause = cmp.Or(cause, why.Error())
 	state := "runs, but would not start again"
 	if r.isDown(name) {
 		state = "does not start"
@@ -198,24 +196,20 @@ func (r *realHosts) stopMembers(ctx context.Context, s *sandbox.Sandbox) error {
 		if h.Spare || !r.isDown(h.Name) {
 			continue
 		}
-		real := r.cluster.Host(h.Name)
-		switch {
+		var err error
+		switch real := r.cluster.Host(h.Name); {
 		case real.Unread != nil:
-			if err := s.StopHost(ctx, h.Name); err != nil {
-				return err
-			}
+			err = s.StopHost(ctx, h.Name)
 		case real.Unit.ActiveState == "inactive":
-			host, err := s.Host(ctx, h.Name)
-			if err != nil {
-				return err
-			}
-			if err := host.Units().Stop(ctx, s.Unit()); err != nil {
-				return err
+			var host conn.Host
+			if host, err = s.Host(ctx, h.Name); err == nil {
+				err = host.Units().Stop(ctx, s.Unit())
 			}
 		default:
-			if err := s.Wreck(ctx, h.Name); err != nil {
-				return err
-			}
+			err = s.Wreck(ctx, h.Name)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return s.Settle()

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
@@ -41,9 +42,7 @@ func printVersions(ui *console.Console, s *sandbox.Sandbox) {
 		if h.Version == "" {
 			continue
 		}
-		if hosts[h.Version] == nil {
-			versions = append(versions, h.Version)
-		}
+		versions = lists.AppendNew(versions, h.Version)
 		hosts[h.Version] = append(hosts[h.Version], h.Name)
 	}
 	for _, v := range versions {

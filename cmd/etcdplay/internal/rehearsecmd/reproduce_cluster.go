@@ -7,6 +7,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/reenact"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/planfile"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl"
@@ -63,11 +64,7 @@ func readClusterAtStart(ui *console.Console, r *recording, pb *hcl.Playbook, lik
 	case pb.Serves(engine.FormsCluster):
 		o.Members, o.Spares = 0, len(o.Names)
 	default: // the cluster had no quorum, or was not asked
-		for _, name := range cluster.Members {
-			if !r.answered(name) && len(r.History) > 0 {
-				down = append(down, name)
-			}
-		}
+		down = lists.Filter(cluster.Members, func(name string) bool { return !r.answered(name) && len(r.History) > 0 })
 	}
 	for _, host := range down {
 		if r.answered(host) {

@@ -43,9 +43,6 @@ func chooseRecordedEtcd(ui *console.Console, o *sandbox.Options, binaries []stri
 			if runs = nearestVersion(at, had); runs == "" {
 				return exit.Usagef("", "There is no etcd of any version at %s.", at)
 			}
-			if o.Etcds == nil {
-				o.Etcds = map[string]string{}
-			}
 			o.Etcds[host] = strings.NewReplacer("{version}", runs, "{arch}", runtime.GOARCH).Replace(at)
 		}
 		if runs != had {

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl"
 )
@@ -63,10 +64,7 @@ func writeRecordedFiles(dir string, pb *hcl.Playbook, r *runs.Record) error {
 // below returns a path of the run in dir: absolute, or relative to the folder in which the run was
 // started. It never leads out of dir.
 func below(dir, started, path string) string {
-	if !filepath.IsAbs(path) {
-		path = filepath.Join(started, path)
-	}
-	return filepath.Join(dir, filepath.Join("/", path))
+	return filepath.Join(dir, filepath.Join("/", site.Locate(started, path)))
 }
 
 // recordedValues returns the values of a run's variables as a file for --vars-file. The journal has no
@@ -134,11 +132,7 @@ func namesOfHosts(v cty.Value) cty.Value {
 	case t.IsObjectType() && t.HasAttribute("name") && t.HasAttribute("address") && t.HasAttribute("member"):
 		return v.GetAttr("name")
 	case t.IsListType() && v.LengthInt() > 0:
-		var names []cty.Value
-		for _, e := range v.AsValueSlice() {
-			names = append(names, namesOfHosts(e))
-		}
-		return cty.TupleVal(names)
+		return cty.TupleVal(lists.Map(v.AsValueSlice(), namesOfHosts))
 	}
 	return v
 }

@@ -16,13 +16,14 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/sandboxcmd"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/reenact"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/rehearsal"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/journal"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl"
 )
@@ -81,10 +82,7 @@ func (p *repetition) findSnapshot(ui *console.Console) {
 	if i < 0 || p.Inputs[i].Value.IsNull() {
 		return
 	}
-	file := p.Inputs[i].Value.AsString()
-	if !filepath.IsAbs(file) {
-		file = filepath.Join(p.Invocation.Dir, file)
-	}
+	file := site.Locate(p.Invocation.Dir, p.Inputs[i].Value.AsString())
 	if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && !p.foreign {
 		p.like.Vars = append(p.like.Vars, "snapshot="+file)
 		return
@@ -235,7 +233,7 @@ func reasonOf(end rehearsal.Ending) string {
 	for _, e := range slices.Backward(end.Events) {
 		switch {
 		case e.Failure != nil:
-			return strings.TrimPrefix(e.Failure.Task+report.OnHost(e.Failure.Host)+": "+e.Failure.Cause, ": ")
+			return strings.TrimPrefix(e.Failure.Task+prose.OnHost(e.Failure.Host)+": "+e.Failure.Cause, ": ")
 		case e.Diagnostic.Detail != "" && e.Level == "error":
 			return e.Diagnostic.Detail
 		}

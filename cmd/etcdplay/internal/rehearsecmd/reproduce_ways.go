@@ -19,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/rehearsal"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -81,7 +82,8 @@ func tryWaysOut(ctx context.Context, ui *console.Console, p *repetition, f repro
 		return err
 	}
 	for _, w := range ways {
-		printWayOut(ui, p.recording, w)
+		text := w.String(p.recording)
+		ui.Result("\n"+text+"\n", render.Record{Message: text, Type: "way_out", Data: w})
 		if !w.Works {
 			tried = slices.DeleteFunc(tried, func(command string) bool { return command == w.Command })
 		}
@@ -140,24 +142,11 @@ func tryWayOut(ctx context.Context, ui *console.Console, p *repetition, w *wayOu
 func printOutside(ui *console.Console, ways []*wayOut) {
 	var leftOut, ran []rehearsal.Outside
 	for _, w := range ways {
-		leftOut, ran = appendNew(leftOut, w.LeftOut), appendNew(ran, w.RanOutside)
+		leftOut, ran = lists.AppendNew(leftOut, w.LeftOut...), lists.AppendNew(ran, w.RanOutside...)
 	}
 	if text := render.Outside(leftOut, ran); text != "" {
 		ui.Result("\n" + text)
 	}
-}
-
-func appendNew(all, more []rehearsal.Outside) []rehearsal.Outside {
-	for _, o := range more {
-		if !slices.Contains(all, o) {
-			all = append(all, o)
-		}
-	}
-	return all
-}
-
-func printWayOut(ui *console.Console, r *recording, w *wayOut) {
-	ui.Result("\n"+w.String(r)+"\n", render.Record{Message: w.String(r), Type: "way_out", Data: w})
 }
 
 // String says what has happened in a few lines.

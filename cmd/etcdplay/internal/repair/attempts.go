@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/check"
 )
 
@@ -60,11 +61,8 @@ func (a *attempts) followsRefusedStart(report check.Report, remedy check.Remedy)
 }
 
 // listRejoining returns the hosts whose members were removed so that they can join again.
-func (a *attempts) listRejoining() (hosts []string) {
-	for _, remedy := range a.ran {
-		hosts = append(hosts, remedy.Rejoins...)
-	}
-	return hosts
+func (a *attempts) listRejoining() []string {
+	return lists.FlatMap(a.ran, func(remedy check.Remedy) []string { return remedy.Rejoins })
 }
 
 // wasTried reports whether the remedy was run, or cannot be run as the cluster is now. To resume a step

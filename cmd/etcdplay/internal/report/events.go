@@ -19,9 +19,9 @@ import (
 )
 
 // FindingsText returns diagnostics as people read them. sources has the files that they refer to.
-func FindingsText(ds engine.Diagnostics, sources map[string][]byte, colour bool) string {
+func FindingsText(ds engine.Diagnostics, sources map[string][]byte, o diag.Options) string {
 	var b strings.Builder
-	_ = diag.Write(&b, ds, sources, diag.Options{Color: colour}) // to memory
+	_ = diag.Write(&b, ds, sources, o) // to memory
 	return b.String()
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -56,7 +57,7 @@ func taskTable(r *runs.Record) string {
 			how += ", changed"
 		}
 		fmt.Fprintf(&b, "  %s\t%s\t%s\t%s%s\t%s\t%s\t%s\n", t.At.UTC().Format(time.RFC3339), place, t.Address,
-			t.Type, OnHost(t.Host), t.Status, how, render.Span(t.Elapsed))
+			t.Type, prose.OnHost(t.Host), t.Status, how, render.Span(t.Elapsed))
 	}
 	return Table(b.String())
 }
@@ -65,11 +66,10 @@ func taskTable(r *runs.Record) string {
 func Records(r *runs.Record) []render.Record {
 	all := []render.Record{Record(r)}
 	for _, t := range r.History {
-		changed := t.Changed
 		rec := render.Record{
 			Message: t.Address + ": " + string(t.Status), Type: "task_end", Run: r.Identity.ID, Phase: t.Phase, Place: string(t.Place),
 			Task: t.Address, TaskType: t.Type, Effect: string(t.Effect), Host: t.Host, Status: string(t.Status), How: string(t.How),
-			Changed: &changed, Seconds: t.Elapsed.Seconds(),
+			Changed: &t.Changed, Seconds: t.Elapsed.Seconds(),
 		}
 		rec.Data = map[string]any{"at": t.At.UTC(), "results": render.Outputs([]runs.PlannedOutput{{Name: t.Address, Value: t.Results}})[t.Address].Value}
 		all = append(all, rec)

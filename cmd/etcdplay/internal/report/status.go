@@ -7,7 +7,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/planfile"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -32,12 +34,10 @@ func Status(r *runs.Record) string {
 	if r.PlanHash != "" {
 		fmt.Fprintf(&b, "  plan      %s\n", planText(r))
 	}
-	for i, v := range r.Approvals {
-		label := ""
-		if i == 0 {
-			label = "approved"
-		}
+	label := "approved"
+	for _, v := range r.Approvals {
 		fmt.Fprintf(&b, "  %-9s %s\n", label, approvalText(v))
+		label = ""
 	}
 	last := "last seen"
 	if r.State == runs.RunOK || r.State == runs.RunAborted {
@@ -50,10 +50,10 @@ func Status(r *runs.Record) string {
 	}
 	b.WriteString("\n")
 	if o := r.Open; o != nil {
-		fmt.Fprintf(&b, "  open      %s%s: started, its result is not recorded\n", o.Address, OnHost(o.Host))
+		fmt.Fprintf(&b, "  open      %s%s: started, its result is not recorded\n", o.Address, prose.OnHost(o.Host))
 	}
 	if f := r.Failure; f != nil {
-		fmt.Fprintf(&b, "  stopped   %s\n", strings.TrimPrefix(f.Address+OnHost(f.Host)+": "+f.Message, ": "))
+		fmt.Fprintf(&b, "  stopped   %s\n", strings.TrimPrefix(f.Address+prose.OnHost(f.Host)+": "+f.Message, ": "))
 	}
 	if r.Exposed > 0 {
 		fmt.Fprintf(&b, "  exposed   for %s the cluster could not tolerate a failure\n", render.Span(r.Exposed))
@@ -129,14 +129,6 @@ func contactText(c runs.Contact) string {
 	return text
 }
 
-// OnHost returns " on HOST", or "" for no host.
-func OnHost(host string) string {
-	if host == "" {
-		return ""
-	}
-	return " on " + host
-}
-
 // whatNext returns the commands that continue or close the run, or why there are none.
 func whatNext(r *runs.Record) string {
 	switch r.State {
@@ -150,9 +142,6 @@ func whatNext(r *runs.Record) string {
 	if err := r.RefuseCopy(); err != nil {
 		return exit.Sentence(err)
 	}
-	var lines []string
-	for _, c := range render.Commands(r) {
-		lines = append(lines, c.For+": "+c.Text)
-	}
+	lines := lists.Map(render.Commands(r), func(c render.Command) string { return c.For + ": " + c.Text })
 	return strings.Join(lines, "\n")
 }

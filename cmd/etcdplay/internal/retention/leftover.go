@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -52,10 +53,7 @@ func Look(ctx context.Context, cluster []*Run, connect Connect) {
 	}
 	newest, newestOK := map[kind]*Run{}, map[kind]*Run{}
 	down := map[string]error{}
-	var inUse []string
-	for _, r := range cluster {
-		inUse = append(inUse, r.inputs...)
-	}
+	inUse := lists.FlatMap(cluster, func(r *Run) []string { return r.inputs })
 	for _, r := range cluster {
 		if !r.isOver {
 			continue

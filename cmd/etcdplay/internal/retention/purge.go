@@ -146,10 +146,7 @@ func (p *Purge) removeNoted(id string, remove func() error) error {
 	if noted != nil {
 		noted = notePurged(p.state, id)
 	}
-	if err := cmp.Or(err, noted); err != nil {
-		return engine.Tag(err, runs.ErrState)
-	}
-	return nil
+	return engine.Tag(cmp.Or(err, noted), runs.ErrState)
 }
 
 // startOf returns the time in an ID; zero if it is no date.

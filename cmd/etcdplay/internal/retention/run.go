@@ -8,6 +8,7 @@ package retention
 import (
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -74,9 +75,7 @@ func readRun(state, id string, types []*engine.Type) (*Run, error) {
 			run.addLeftovers(t, types[i])
 		}
 	}
-	for _, is := range stopped {
-		run.leftStopped = run.leftStopped || is
-	}
+	run.leftStopped = slices.Contains(slices.Collect(maps.Values(stopped)), true)
 	return run, nil
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/page"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -38,11 +38,7 @@ func printRuns(ui *console.Console, records []*runs.Record) {
 		ui.Remark("There are no runs yet.\n")
 		return
 	}
-	var listed []render.Record
-	for _, r := range records {
-		listed = append(listed, report.Record(r))
-	}
-	ui.Result(report.List(records, ui.Screen.Paint.Width), listed...)
+	ui.Result(report.List(records, ui.Screen.Paint.Width), lists.Map(records, report.Record)...)
 }
 
 func statusCommand(ui *console.Console) *cobra.Command {

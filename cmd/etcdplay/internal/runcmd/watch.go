@@ -13,10 +13,10 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
-	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/report"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/planfile"
+	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/runs"
 )
 
@@ -153,7 +153,7 @@ func (w *watched) describeRest(at time.Time) []string {
 			add(now, render.About(x))
 		case now == "" && question == nil: // a task that changes nothing has no line before its end
 			now = "Now"
-			add(now, fmt.Sprintf("%s%s, for %s", e.Name, report.OnHost(e.Host), render.WholeSeconds(at.Sub(w.Last()))))
+			add(now, fmt.Sprintf("%s%s, for %s", e.Name, prose.OnHost(e.Host), render.WholeSeconds(at.Sub(w.Last()))))
 		case len(next) < mostNext && e.Needed:
 			next = append(next, e.Name+", "+render.About(x))
 		}

@@ -107,7 +107,7 @@ func (d *demonstration) startSandbox(o sandbox.Options) (err error) {
 	if d.sandbox, err = Make(d.ctx, d.ui, o); err != nil {
 		return err
 	}
-	d.client, err = newDemoClient(d.endpoints())
+	d.client, err = NewClient(d.sandbox, d.endpoints(), "")
 	return err
 }
 

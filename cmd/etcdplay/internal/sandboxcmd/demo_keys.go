@@ -6,7 +6,6 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -16,11 +15,6 @@ import (
 type demoKeys struct {
 	client *clientv3.Client
 	count  int
-}
-
-func newDemoClient(endpoints []string) (*clientv3.Client, error) {
-	// A member is stopped on purpose, so the client's warnings about it are not shown.
-	return clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second, Logger: zap.NewNop()})
 }
 
 func (k demoKeys) name(i int) string  { return fmt.Sprintf("/demo/%04d", i) }

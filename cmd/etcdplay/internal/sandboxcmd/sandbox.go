@@ -57,6 +57,19 @@ func (p *sandboxFlags) openSandbox() (*sandbox.Sandbox, error) {
 	return s, err
 }
 
+// onSandbox makes the RunE of a command that works on the chosen sandbox, and ends with Ctrl-C.
+func (p *sandboxFlags) onSandbox(ui *console.Console, do func(context.Context, *sandbox.Sandbox, []string) error) func(*cobra.Command, []string) error {
+	return func(_ *cobra.Command, args []string) error {
+		s, err := p.openSandbox()
+		if err != nil {
+			return err
+		}
+		in := ui.CatchSignals()
+		defer in.Stop()
+		return do(in.Ctx, s, args)
+	}
+}
+
 func Sandbox(ui *console.Console, replay *cobra.Command) *cobra.Command {
 	var p sandboxFlags
 	cmd := &cobra.Command{
@@ -213,18 +226,12 @@ func sandboxStartCommand(ui *console.Console, p *sandboxFlags) *cobra.Command {
 		Use:   "start [HOST]",
 		Short: "start a stopped host; without HOST, the sandbox and all its stopped hosts",
 		Args:  console.Takes(0, 1, "one host"),
-		RunE: func(_ *cobra.Command, args []string) error {
-			s, err := p.openSandbox()
-			if err != nil {
-				return err
-			}
-			in := ui.CatchSignals()
-			defer in.Stop()
+		RunE: p.onSandbox(ui, func(ctx context.Context, s *sandbox.Sandbox, args []string) error {
 			if len(args) == 0 {
-				return startSandbox(in.Ctx, ui, s)
+				return startSandbox(ctx, ui, s)
 			}
-			return changeSandboxHost(in.Ctx, ui, s, args[0], "started", (*sandbox.Sandbox).StartHost)
-		},
+			return changeSandboxHost(ctx, ui, s, args[0], "started", (*sandbox.Sandbox).StartHost)
+		}),
 	}
 }
 

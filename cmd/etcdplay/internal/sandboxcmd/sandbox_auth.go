@@ -26,6 +26,7 @@ const etcdRoot = "root"
 // NewClient returns a client of a sandbox's members, with the client certificates if
 // the sandbox has TLS. It logs in as root if password is not "".
 func NewClient(s *sandbox.Sandbox, endpoints []string, password string) (*clientv3.Client, error) {
+	// Members are stopped on purpose, so the client's warnings are not shown.
 	c := clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second, Logger: zap.NewNop()}
 	var err error
 	if c.TLS, err = sandboxTLS(s); err != nil {

@@ -19,13 +19,11 @@ func AddEtcdFlag(cmd *cobra.Command, binaries *[]string) {
 
 // ChooseEtcd sets the etcd of the hosts to what --etcd gives.
 func ChooseEtcd(o *sandbox.Options, binaries []string) error {
+	o.Etcds = map[string]string{}
 	for _, b := range binaries {
 		host, path, ok := strings.Cut(b, "=")
 		switch {
 		case ok && !strings.Contains(host, "/"):
-			if o.Etcds == nil {
-				o.Etcds = map[string]string{}
-			}
 			o.Etcds[host] = path
 		case o.Etcd != "" && o.Etcd != b:
 			return exit.Usagef("Write HOST=BINARY for a host that runs another one.", "--etcd is given twice for all hosts: %s and %s.", o.Etcd, b)

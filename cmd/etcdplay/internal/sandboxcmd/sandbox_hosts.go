@@ -24,15 +24,9 @@ func sandboxHostCommand(ui *console.Console, p *sandboxFlags, use, short, done s
 		Use:   use,
 		Short: short,
 		Args:  console.Takes(1, 1, "one host"),
-		RunE: func(_ *cobra.Command, args []string) error {
-			s, err := p.openSandbox()
-			if err != nil {
-				return err
-			}
-			in := ui.CatchSignals()
-			defer in.Stop()
-			return changeSandboxHost(in.Ctx, ui, s, args[0], done, do)
-		},
+		RunE: p.onSandbox(ui, func(ctx context.Context, s *sandbox.Sandbox, args []string) error {
+			return changeSandboxHost(ctx, ui, s, args[0], done, do)
+		}),
 	}
 }
 
@@ -142,21 +136,15 @@ func sandboxExecCommand(ui *console.Console, p *sandboxFlags) *cobra.Command {
 		Use:   "exec HOST -- PROGRAM [ARGUMENT…]",
 		Short: "run a program on a host of a sandbox",
 		Args:  console.Takes(2, -1, "a host and a program"),
-		RunE: func(_ *cobra.Command, args []string) error {
-			s, err := p.openSandbox()
-			if err != nil {
-				return err
-			}
+		RunE: p.onSandbox(ui, func(ctx context.Context, s *sandbox.Sandbox, args []string) error {
 			if err := checkSandboxHost(s, args[0]); err != nil {
 				return err
 			}
-			in := ui.CatchSignals()
-			defer in.Stop()
-			host, err := s.Host(in.Ctx, args[0])
+			host, err := s.Host(ctx, args[0])
 			if err != nil {
 				return err
 			}
-			r, err := host.Run(in.Ctx, conn.Command{Argv: args[1:]})
+			r, err := host.Run(ctx, conn.Command{Argv: args[1:]})
 			if err != nil {
 				return err
 			}
@@ -165,6 +153,6 @@ func sandboxExecCommand(ui *console.Console, p *sandboxFlags) *cobra.Command {
 			}})
 			ui.Remark(string(r.Stderr))
 			return exit.With(r.ExitCode)
-		},
+		}),
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
@@ -309,11 +310,7 @@ func runSchedule(ui *console.Console, job schedule.Job, f scheduleFlags, vars ma
 }
 
 func stringList(list []string) cty.Value {
-	values := make([]cty.Value, len(list))
-	for i, s := range list {
-		values[i] = cty.StringVal(s)
-	}
-	return cty.TupleVal(values)
+	return cty.TupleVal(lists.Map(list, cty.StringVal))
 }
 
 func stringMap(m map[string]string) cty.Value {

@@ -6,10 +6,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zclconf/go-cty/cty"
+
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
@@ -64,11 +67,7 @@ func usedPlaces(pb *hcl.Playbook, inputs []engine.Input) []string {
 		if in.Name != "places" || in.Value.IsNull() || !in.Value.CanIterateElements() {
 			continue
 		}
-		var names []string
-		for _, v := range in.Value.AsValueSlice() {
-			names = append(names, v.AsString())
-		}
-		return names
+		return lists.Map(in.Value.AsValueSlice(), cty.Value.AsString)
 	}
 	return nil
 }

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/operation"
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/timers"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/schedule"
 	"github.com/etcdplay/etcdplay/engine"
@@ -20,14 +20,8 @@ import (
 // newOrigin returns the origin of a job, without its user and its notices. clusterID is the one that the members
 // have answered with. ref is the playbook as it was typed, and isFile says that it is a path.
 func newOrigin(op *operation.Binding, job schedule.Job, f scheduleFlags, ref string, isFile, keepsBackups bool, clusterID string) *timers.Origin {
-	absolute := func(path string) string {
-		if filepath.IsAbs(path) {
-			return path
-		}
-		return filepath.Join(op.Invocation.Dir, path)
-	}
 	if isFile {
-		ref = absolute(ref)
+		ref = site.Locate(op.Invocation.Dir, ref)
 	}
 	s := operation.SubjectOf(op.Bound, op.Invocation.Inventory, op.Program.Cluster)
 	o := &timers.Origin{
@@ -43,7 +37,7 @@ func newOrigin(op *operation.Binding, job schedule.Job, f scheduleFlags, ref str
 	add("--at", f.at)
 	add("--textfile", f.textfile)
 	for _, file := range f.VarsFiles {
-		add("--vars-file", absolute(file))
+		add("--vars-file", site.Locate(op.Invocation.Dir, file))
 	}
 	for _, v := range f.Vars {
 		add("--var", v)

@@ -1,6 +1,7 @@
 package site
 
 import (
+	"bytes"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -124,4 +125,21 @@ func replaceFile(path string, content []byte, prepare func(*os.File) error) erro
 		}
 	}
 	return err
+}
+
+// Locate returns where a file is that was named in the folder dir.
+func Locate(dir, path string) string {
+	if filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(dir, path)
+}
+
+// SaveFile replaces a file that the operator has named, once write has made all of its content.
+func SaveFile(path string, write func(io.Writer) error) error {
+	var b bytes.Buffer
+	if err := write(&b); err != nil {
+		return err
+	}
+	return engine.Tag(ReplaceFile(path, b.Bytes()), runs.ErrInput)
 }

@@ -95,3 +95,14 @@ func ReadMembers(ctx context.Context, pool *hosts.Pool, inv *inventory.Inventory
 	})
 	return found
 }
+
+// CompleteCluster reads from the hosts of c what the inventory leaves to them, and tells the pool.
+func CompleteCluster(ctx context.Context, pool *hosts.Pool, inv *inventory.Inventory, c engine.Cluster) (*inventory.Inventory, engine.Cluster, error) {
+	if !inv.NeedsHosts(c.Name) {
+		return inv, c, nil
+	}
+	inv = inv.Complete(c.Name, ReadMembers(ctx, pool, inv, c))
+	c, err := inv.Choose(c.Name)
+	pool.SetHosts(inv.Hosts(c))
+	return inv, c, err
+}

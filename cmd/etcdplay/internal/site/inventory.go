@@ -63,17 +63,13 @@ func (read Reader) LoadInventory(path, cluster string, sources map[string][]byte
 	if main.Path == "" && own.Path == "" {
 		return nil, nil, &missingFileError{inventory.ClusterPath(path, cmp.Or(cluster, "CLUSTER"))}
 	}
-	addSources(sources, main, own)
-	inv, ds := inventory.LoadFiles(main, own)
-	return inv, ds, exit.CheckFindings(ds, sources)
-}
-
-func addSources(to map[string][]byte, files ...inventory.Source) {
-	for _, f := range files {
+	for _, f := range []inventory.Source{main, own} {
 		if f.Path != "" {
-			to[f.Path] = f.Text
+			sources[f.Path] = f.Text
 		}
 	}
+	inv, ds := inventory.LoadFiles(main, own)
+	return inv, ds, exit.CheckFindings(ds, sources)
 }
 
 // ReadInventory is LoadInventory for files on disk. Without a name, it takes the only cluster.

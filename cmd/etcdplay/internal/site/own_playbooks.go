@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/exit"
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
@@ -46,11 +47,8 @@ func (s *Site) ChoosePlaybook(ref string, inv *inventory.Inventory) (string, err
 }
 
 // ListShippedNames returns the names of ShippedPlaybooks, without .hcl.
-func ListShippedNames() (names []string) {
-	for _, file := range ShippedPlaybooks() {
-		names = append(names, strings.TrimSuffix(file, ".hcl"))
-	}
-	return names
+func ListShippedNames() []string {
+	return lists.Map(ShippedPlaybooks(), func(file string) string { return strings.TrimSuffix(file, ".hcl") })
 }
 
 func (s *Site) warnOfUnknownNames(inv *inventory.Inventory) {

@@ -3,6 +3,7 @@ package site
 import (
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -66,12 +67,8 @@ func (s *Site) FindPlaybook(ref string) (path string, read func(string) ([]byte,
 	if _, err := ReadFile(ref); !errors.Is(err, fs.ErrNotExist) {
 		return "", nil, err
 	}
-	var names []string
-	for _, n := range ShippedPlaybooks() {
-		names = append(names, strings.TrimSuffix(n, ".hcl"))
-	}
 	hint := "For those that come with the program: " + advice.Inline("explain", "playbooks")
-	return "", nil, exit.Usagef(hint, "There is no file %s, and no playbook of that name comes with the program.%s", ref, suggestPlaybook(strings.TrimSuffix(name, ".hcl"), names))
+	return "", nil, exit.Usagef(hint, "There is no file %s, and no playbook of that name comes with the program.%s", ref, suggestPlaybook(strings.TrimSuffix(name, ".hcl"), ListShippedNames()))
 }
 
 // suggestPlaybook names the playbook that is spelled like name, or those whose names have it, or are a part of it.
@@ -115,11 +112,9 @@ func ShippedPlaybooks() []string {
 // and without values of variables.
 func OwnSources(pb *hcl.Playbook, varsFiles []string) map[string][]byte {
 	sources := pb.Sources()
-	for name := range sources {
-		if strings.HasPrefix(name, hcl.Shipped+"/") || slices.Contains(varsFiles, name) {
-			delete(sources, name)
-		}
-	}
+	maps.DeleteFunc(sources, func(name string, _ []byte) bool {
+		return strings.HasPrefix(name, hcl.Shipped+"/") || slices.Contains(varsFiles, name)
+	})
 	return sources
 }
 

@@ -93,10 +93,8 @@ func (s *Site) NewIdentity() (engine.Identity, error) {
 
 // User returns the name of the operator.
 func (s *Site) User() string {
-	for _, name := range []string{"SUDO_USER", "USER", "LOGNAME"} {
-		if u := s.Env[name]; u != "" {
-			return u
-		}
+	if u := cmp.Or(s.Env["SUDO_USER"], s.Env["USER"], s.Env["LOGNAME"]); u != "" {
+		return u
 	}
 	if u, err := user.Current(); err == nil && u.Username != "" {
 		return u.Username

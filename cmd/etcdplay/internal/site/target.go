@@ -13,6 +13,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
 )
@@ -131,9 +132,6 @@ func ReadCluster(path, name string) (*inventory.Inventory, engine.Cluster, error
 }
 
 // ExpandVarsFiles puts the name of the cluster in the place of {cluster}.
-func ExpandVarsFiles(paths []string, cluster string) (expanded []string) {
-	for _, path := range paths {
-		expanded = append(expanded, strings.ReplaceAll(path, "{cluster}", cluster))
-	}
-	return expanded
+func ExpandVarsFiles(paths []string, cluster string) []string {
+	return lists.Map(paths, func(path string) string { return strings.ReplaceAll(path, "{cluster}", cluster) })
 }

@@ -45,15 +45,12 @@ func findVersion(info *debug.BuildInfo) string {
 // release is the next release with the commit after a plus sign, which no comparison of
 // versions reads.
 func moduleVersion(v string) string {
-	switch {
-	case !module.IsPseudoVersion(v) && semver.IsValid(v):
+	if !module.IsPseudoVersion(v) && semver.IsValid(v) {
 		return strings.TrimPrefix(v, "v")
-	case !module.IsPseudoVersion(v):
-		return release // "(devel)"
 	}
 	rev, err := module.PseudoVersionRev(v)
 	if err != nil {
-		return release
+		return release // "(devel)"
 	}
 	return release + "+" + rev
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/render"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 type status string
@@ -26,13 +27,8 @@ type result struct {
 	Seconds float64 `json:"-"`
 }
 
-func count(results []result, s status) (n int) {
-	for _, r := range results {
-		if r.Status == s {
-			n++
-		}
-	}
-	return n
+func count(results []result, s status) int {
+	return lists.Count(results, func(r result) bool { return r.Status == s })
 }
 
 func printResult(ui *console.Console, r result, verbose bool) {

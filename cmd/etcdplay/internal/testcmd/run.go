@@ -19,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario"
 	"github.com/etcdplay/etcdplay/engine/input"
+	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
 // rootPrefix begins the name of the folder of a scenario. A CI may have $TMPDIR within the site.
@@ -42,7 +43,7 @@ func (t test) run(ctx context.Context, ui *console.Console, f flags) (result, er
 	}
 	if err != nil {
 		d := exit.Diagnose(err)
-		r.Log += report.FindingsText(d.Findings, d.Sources, false)
+		r.Log += report.FindingsText(d.Findings, d.Sources, diag.Options{})
 	}
 	r.Log = strings.TrimSpace(strings.NewReplacer(job.Work, "$WORK", job.File, t.file).Replace(r.Log))
 	r.Seconds = time.Since(began).Seconds()

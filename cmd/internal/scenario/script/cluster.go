@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -49,9 +50,7 @@ func ClientURLs(ts *testscript.TestScript, names []string) []string {
 
 // alarm raises an alarm for the member of a host, without its cause.
 func alarm(ts *testscript.TestScript, neg bool, args []string) {
-	if len(args) != 2 || neg {
-		ts.Fatalf("usage: alarm HOST NOSPACE|CORRUPT")
-	}
+	checkUsage(ts, neg, args, "alarm HOST NOSPACE|CORRUPT")
 	ctx, cancel := context.WithTimeout(context.Background(), answerTimeout)
 	defer cancel()
 	urls := ClientURLs(ts, args[:1])
@@ -106,10 +105,7 @@ func MembersOf(s *sandbox.Sandbox, url string) (members, revision string) {
 	}
 	var lines []string
 	for _, m := range list.Members {
-		name, vote := m.Name, "voter"
-		if name == "" {
-			name = "(unstarted)"
-		}
+		name, vote := cmp.Or(m.Name, "(unstarted)"), "voter"
 		if m.IsLearner {
 			vote = "learner"
 		}
@@ -123,9 +119,7 @@ func MembersOf(s *sandbox.Sandbox, url string) (members, revision string) {
 // is: each file of the hosts, what etcd and its journal write by themselves
 // aside, and for each host that answers its members and its revision.
 func fingerprint(ts *testscript.TestScript, neg bool, args []string) {
-	if len(args) != 1 || neg {
-		ts.Fatalf("usage: fingerprint FILE")
-	}
+	checkUsage(ts, neg, args, "fingerprint FILE")
 	s := Sandbox(ts)
 	var b strings.Builder
 	root := filepath.Join(s.Dir, "hosts")
@@ -133,10 +127,7 @@ func fingerprint(ts *testscript.TestScript, neg bool, args []string) {
 		if err != nil {
 			return err
 		}
-		rel, err := filepath.Rel(root, path)
-		if err != nil {
-			return err
-		}
+		rel, _ := filepath.Rel(root, path) // it is below root
 		info, err := e.Info()
 		if err != nil {
 			return err
@@ -166,9 +157,7 @@ func fingerprint(ts *testscript.TestScript, neg bool, args []string) {
 // invocations writes which start of etcd runs on each host: it differs as soon as
 // a member was stopped or restarted.
 func invocations(ts *testscript.TestScript, neg bool, args []string) {
-	if len(args) != 1 || neg {
-		ts.Fatalf("usage: invocations FILE")
-	}
+	checkUsage(ts, neg, args, "invocations FILE")
 	text, err := InvocationsOf(Sandbox(ts))
 	ts.Check(err)
 	ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(text), 0o600))

@@ -11,6 +11,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/etcdplay/etcdplay/engine"
 )
 
 // keysCommand writes and reads keys: single ones, or a number of generated ones.
@@ -129,10 +131,8 @@ func compareHashes(ctx context.Context, c *clientv3.Client, urls []string) error
 	for _, url := range urls {
 		h, err := c.HashKV(ctx, url, now.Header.Revision)
 		for ; err != nil; h, err = c.HashKV(ctx, url, now.Header.Revision) {
-			select {
-			case <-ctx.Done():
+			if !engine.Sleep(ctx, 100*time.Millisecond) {
 				return fmt.Errorf("HashKV of %s: %w", url, errors.Join(ctx.Err(), err))
-			case <-time.After(100 * time.Millisecond):
 			}
 		}
 		hashes = append(hashes, h.Hash)

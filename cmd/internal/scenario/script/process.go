@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -17,6 +17,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // background is a command of a script that runs beside it.
@@ -89,15 +90,11 @@ func begin(ts *testscript.TestScript, neg bool, args []string) {
 
 // await waits until a background command has said something.
 func await(ts *testscript.TestScript, neg bool, args []string) {
-	if len(args) != 2 || neg {
-		ts.Fatalf("usage: await NAME REGEXP")
-	}
+	checkUsage(ts, neg, args, "await NAME REGEXP")
 	b := ts.Value(processesKey{}).(processes).named(ts, args[0])
 	pattern, err := regexp.Compile("(?m)" + args[1])
 	ts.Check(err)
 	deadline := time.After(answerTimeout)
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		over := false
 		select {
@@ -105,7 +102,7 @@ func await(ts *testscript.TestScript, neg bool, args []string) {
 			over = true
 		case <-deadline:
 			over = true
-		case <-tick.C:
+		case <-time.After(10 * time.Millisecond):
 		}
 		stdout, stderr := b.text()
 		switch {
@@ -119,9 +116,7 @@ func await(ts *testscript.TestScript, neg bool, args []string) {
 
 // interrupt is Ctrl-C for a background command.
 func interrupt(ts *testscript.TestScript, neg bool, args []string) {
-	if len(args) != 1 || neg {
-		ts.Fatalf("usage: interrupt NAME")
-	}
+	checkUsage(ts, neg, args, "interrupt NAME")
 	ts.Check(ts.Value(processesKey{}).(processes).named(ts, args[0]).cmd.Process.Signal(os.Interrupt))
 }
 
@@ -138,9 +133,7 @@ func sendSignal(ts *testscript.TestScript, neg bool, args []string) {
 // ends waits for the end of a background command; its output is then read
 // like that of any command.
 func ends(ts *testscript.TestScript, neg bool, args []string) {
-	if len(args) != 2 || neg {
-		ts.Fatalf("usage: ends CODE NAME")
-	}
+	checkUsage(ts, neg, args, "ends CODE NAME")
 	b := ts.Value(processesKey{}).(processes).named(ts, args[1])
 	b.judged = true
 	select {
@@ -150,10 +143,8 @@ func ends(ts *testscript.TestScript, neg bool, args []string) {
 		<-b.ended
 	}
 	stdout, stderr := b.text()
-	_, err := ts.Stdout().Write([]byte(stdout))
-	ts.Check(err)
-	_, err = ts.Stderr().Write([]byte(stderr))
-	ts.Check(err)
+	fmt.Fprint(ts.Stdout(), stdout)
+	fmt.Fprint(ts.Stderr(), stderr)
 	ts.Logf("[stdout of %s]\n%s[stderr of %s]\n%s", args[1], stdout, args[1], stderr)
 	if got := codeOf(ts, b.err); got != args[0] {
 		ts.Fatalf("exit code %s, want %s", got, args[0])
@@ -175,9 +166,7 @@ func codeOf(ts *testscript.TestScript, err error) string {
 // records holds that each line of a file is one JSON object with what every
 // record has, and prints the types, sorted, each once.
 func records(ts *testscript.TestScript, neg bool, args []string) {
-	if len(args) != 1 || neg {
-		ts.Fatalf("usage: records FILE")
-	}
+	checkUsage(ts, neg, args, "records FILE")
 	var types []string
 	for i, line := range strings.Split(strings.TrimSuffix(ts.ReadFile(args[0]), "\n"), "\n") {
 		var r struct {
@@ -194,7 +183,5 @@ func records(ts *testscript.TestScript, neg bool, args []string) {
 		}
 		types = append(types, r.Type)
 	}
-	slices.Sort(types)
-	_, err := ts.Stdout().Write([]byte(strings.Join(slices.Compact(types), "\n") + "\n"))
-	ts.Check(err)
+	fmt.Fprintln(ts.Stdout(), strings.Join(lists.Union(types), "\n"))
 }

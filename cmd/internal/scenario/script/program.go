@@ -32,9 +32,7 @@ func steady(ts *testscript.TestScript, text string) string {
 }
 
 func compare(ts *testscript.TestScript, neg bool, args []string, which string) {
-	if len(args) != 1 || neg {
-		ts.Fatalf("usage: cmpout FILE")
-	}
+	checkUsage(ts, neg, args, "cmpout FILE")
 	got, want := steady(ts, ts.ReadFile(which)), steady(ts, ts.ReadFile(args[0]))
 	if got == want {
 		return
@@ -64,24 +62,14 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	want, err := strconv.Atoi(args[0])
 	ts.Check(err)
-	got := 0
-	if err := ts.Exec(args[1], args[2:]...); err != nil {
-		var ended *exec.ExitError
-		if !errors.As(err, &ended) {
-			ts.Fatalf("%v", err)
-		}
-		got = ended.ExitCode()
-	}
-	if got != want {
-		ts.Fatalf("exit code %d, want %d", got, want)
+	if got := codeOf(ts, ts.Exec(args[1], args[2:]...)); got != strconv.Itoa(want) {
+		ts.Fatalf("exit code %s, want %d", got, want)
 	}
 }
 
 // capture keeps a piece of the last stdout for later commands.
 func capture(ts *testscript.TestScript, neg bool, args []string) {
-	if len(args) != 2 || neg {
-		ts.Fatalf("usage: capture NAME REGEXP")
-	}
+	checkUsage(ts, neg, args, "capture NAME REGEXP")
 	pattern, err := regexp.Compile("(?m)" + args[1])
 	ts.Check(err)
 	found := pattern.FindStringSubmatch(ts.ReadFile("stdout"))

@@ -8,6 +8,7 @@ package script
 import (
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
@@ -51,4 +52,11 @@ func SetUp(env *testscript.Env, root string) error {
 	})
 	env.Defer(func() { checkRulesUsed(env.T(), scenario.SandboxIn(state)) })
 	return nil
+}
+
+// checkUsage ends the script unless a command has one argument for each one in usage, and no "!".
+func checkUsage(ts *testscript.TestScript, neg bool, args []string, usage string) {
+	if neg || len(args) != strings.Count(usage, " ") {
+		ts.Fatalf("usage: %s", usage)
+	}
 }

@@ -12,7 +12,7 @@ import (
 
 // Readlink returns the target of the symbolic link p.
 func (r *Root) Readlink(p string) (string, error) {
-	fd, err := r.open("readlink", p, unix.O_PATH|unix.O_NOFOLLOW, 0)
+	fd, err := r.open("readlink", p, unix.O_PATH|unix.O_NOFOLLOW)
 	if err != nil {
 		return "", err
 	}
@@ -31,7 +31,7 @@ func (r *Root) Symlink(ctx context.Context, target, p string) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	dirfd, err := r.open("symlink", path.Dir(p), unix.O_RDONLY|unix.O_DIRECTORY, 0)
+	dirfd, err := r.open("symlink", path.Dir(p), unix.O_RDONLY|unix.O_DIRECTORY)
 	if err != nil {
 		return err
 	}

@@ -57,15 +57,14 @@ func (r *Root) Close() error {
 
 // open opens p, an absolute clean path. A final symbolic link is followed
 // unless flags has O_NOFOLLOW.
-func (r *Root) open(op, p string, flags int, mode uint32) (int, error) {
-	if err := CheckPath(p); err != nil {
-		return -1, &fs.PathError{Op: op, Path: p, Err: err}
+func (r *Root) open(op, p string, flags int) (int, error) {
+	if err := checkPathFor(op, p); err != nil {
+		return -1, err
 	}
 	rel := cmp.Or(strings.TrimPrefix(p, "/"), ".")
 	defer runtime.KeepAlive(r)
 	how := unix.OpenHow{
 		Flags:   uint64(flags | unix.O_CLOEXEC),
-		Mode:    uint64(mode),
 		Resolve: unix.RESOLVE_IN_ROOT | unix.RESOLVE_NO_MAGICLINKS,
 	}
 	for {
@@ -84,7 +83,7 @@ func (r *Root) open(op, p string, flags int, mode uint32) (int, error) {
 // Resolve returns the path on this machine of the file p, with all symbolic links
 // resolved.
 func (r *Root) Resolve(p string) (string, error) {
-	fd, err := r.open("resolve", p, unix.O_PATH, 0)
+	fd, err := r.open("resolve", p, unix.O_PATH)
 	if err != nil {
 		return "", err
 	}
@@ -99,7 +98,7 @@ func (r *Root) ReadFile(ctx context.Context, p string, limit int64) ([]byte, err
 		return nil, err
 	}
 	// O_NONBLOCK, since opening a FIFO would wait for a writer.
-	fd, err := r.open("read", p, unix.O_RDONLY|unix.O_NONBLOCK, 0)
+	fd, err := r.open("read", p, unix.O_RDONLY|unix.O_NONBLOCK)
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +110,7 @@ func (r *Root) Stat(ctx context.Context, p string) (conn.Info, error) {
 	if err := ctx.Err(); err != nil {
 		return conn.Info{}, err
 	}
-	fd, err := r.open("stat", p, unix.O_PATH|unix.O_NOFOLLOW, 0)
+	fd, err := r.open("stat", p, unix.O_PATH|unix.O_NOFOLLOW)
 	if err != nil {
 		return conn.Info{}, err
 	}
@@ -129,7 +128,7 @@ func (r *Root) ReadDir(ctx context.Context, p string) ([]conn.Info, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	fd, err := r.open("readdir", p, unix.O_RDONLY|unix.O_DIRECTORY, 0)
+	fd, err := r.open("readdir", p, unix.O_RDONLY|unix.O_DIRECTORY)
 	if err != nil {
 		return nil, err
 	}
@@ -165,7 +164,7 @@ func (r *Root) FreeBytes(ctx context.Context, p string) (uint64, error) {
 		return 0, err
 	}
 	for {
-		fd, err := r.open("statfs", p, unix.O_PATH, 0)
+		fd, err := r.open("statfs", p, unix.O_PATH)
 		if errors.Is(err, fs.ErrNotExist) && p != "/" {
 			p = path.Dir(p)
 			continue

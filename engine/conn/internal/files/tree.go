@@ -44,7 +44,7 @@ func (r *Root) SetAttr(ctx context.Context, p string, a conn.Attr, recursive boo
 	if err != nil {
 		return &fs.PathError{Op: "chown", Path: p, Err: err}
 	}
-	fd, err := r.open("chown", p, unix.O_PATH|unix.O_NOFOLLOW, 0)
+	fd, err := r.open("chown", p, unix.O_PATH|unix.O_NOFOLLOW)
 	if err != nil {
 		return err
 	}
@@ -143,7 +143,7 @@ func (r *Root) Remove(ctx context.Context, p string, recursive bool) error {
 	if err := CheckPath(p); err != nil {
 		return &fs.PathError{Op: "remove", Path: p, Err: err}
 	}
-	dirfd, err := r.open("remove", path.Dir(p), unix.O_RDONLY|unix.O_DIRECTORY, 0)
+	dirfd, err := r.open("remove", path.Dir(p), unix.O_RDONLY|unix.O_DIRECTORY)
 	if err != nil {
 		return err
 	}
@@ -159,18 +159,14 @@ func (r *Root) Remove(ctx context.Context, p string, recursive bool) error {
 			return err
 		}
 		err := walkEntry(ctx, dirfd, base, p, st.Dev, func(dirfd int, name, p string, st *unix.Stat_t) error {
-			if err := unlink(dirfd, name, p, st); err != nil {
-				return err
-			}
-			changed = true
-			return nil
+			err := unlink(dirfd, name, p, st)
+			changed = changed || err == nil
+			return err
 		}, refuseOtherFileSystem)
 		if err != nil {
 			return markPartlyDone(changed, err)
 		}
-		return syncDir("remove", p, dirfd)
-	}
-	if err := unlink(dirfd, base, p, &st); err != nil {
+	} else if err := unlink(dirfd, base, p, &st); err != nil {
 		return err
 	}
 	return syncDir("remove", p, dirfd)

@@ -26,16 +26,21 @@ func (r *Root) WriteFile(ctx context.Context, p string, f conn.File) error {
 	if p == "/" {
 		return &fs.PathError{Op: "write", Path: p, Err: unix.EISDIR}
 	}
-	dirfd, err := r.open("write", path.Dir(p), unix.O_RDONLY|unix.O_DIRECTORY, 0)
+	dirfd, err := r.open("write", path.Dir(p), unix.O_RDONLY|unix.O_DIRECTORY)
 	if err != nil {
 		return err
 	}
 	defer unix.Close(dirfd)
 	base := path.Base(p)
 	perm := uint32(f.Mode.Perm())
-	if old, err := statReplaced(dirfd, base); err != nil {
+	var old unix.Stat_t
+	switch err := unix.Fstatat(dirfd, base, &old, unix.AT_SYMLINK_NOFOLLOW); {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
 		return &fs.PathError{Op: "write", Path: p, Err: err}
-	} else if old != nil {
+	case old.Mode&unix.S_IFMT == unix.S_IFDIR:
+		return &fs.PathError{Op: "write", Path: p, Err: unix.EISDIR}
+	case old.Mode&unix.S_IFMT == unix.S_IFREG: // nothing is inherited from a link
 		perm, own = inheritAttr(old.Mode&0o777, old.Uid, old.Gid, perm, own)
 	}
 
@@ -58,24 +63,6 @@ func (r *Root) WriteFile(ctx context.Context, p string, f conn.File) error {
 	return syncDir("write", p, dirfd)
 }
 
-// statReplaced returns the regular file that WriteFile replaces, whose mode and owner are
-// the defaults for the new one. It returns nil if there is none.
-func statReplaced(dirfd int, base string) (*unix.Stat_t, error) {
-	var st unix.Stat_t
-	err := unix.Fstatat(dirfd, base, &st, unix.AT_SYMLINK_NOFOLLOW)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return nil, nil
-	case err != nil:
-		return nil, err
-	case st.Mode&unix.S_IFMT == unix.S_IFDIR:
-		return nil, unix.EISDIR
-	case st.Mode&unix.S_IFMT != unix.S_IFREG:
-		return nil, nil
-	}
-	return &st, nil
-}
-
 // Mkdir creates the directory p and its missing parents, and sets a on p.
 func (r *Root) Mkdir(ctx context.Context, p string, a conn.Attr) error {
 	own, err := lookUpOwner(a, r.OwnOnly)
@@ -86,7 +73,7 @@ func (r *Root) Mkdir(ctx context.Context, p string, a conn.Attr) error {
 	if err != nil {
 		return err
 	}
-	fd, err := r.open("mkdir", p, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
+	fd, err := r.open("mkdir", p, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW)
 	if err == nil {
 		defer unix.Close(fd)
 		err = setAttr(fd, p, uint32(a.Mode.Perm()), own)
@@ -103,7 +90,7 @@ func (r *Root) mkdir(ctx context.Context, p string, perm uint32) (made bool, err
 	if err := ctx.Err(); err != nil {
 		return false, err
 	}
-	fd, err := r.open("mkdir", p, unix.O_PATH|unix.O_DIRECTORY, 0)
+	fd, err := r.open("mkdir", p, unix.O_PATH|unix.O_DIRECTORY)
 	if err == nil {
 		unix.Close(fd)
 		return false, nil
@@ -114,7 +101,7 @@ func (r *Root) mkdir(ctx context.Context, p string, perm uint32) (made bool, err
 	if made, err = r.mkdir(ctx, path.Dir(p), 0o755); err != nil {
 		return made, err
 	}
-	dirfd, err := r.open("mkdir", path.Dir(p), unix.O_RDONLY|unix.O_DIRECTORY, 0)
+	dirfd, err := r.open("mkdir", path.Dir(p), unix.O_RDONLY|unix.O_DIRECTORY)
 	if err != nil {
 		return made, err
 	}
@@ -141,12 +128,12 @@ func (r *Root) Rename(ctx context.Context, from, to string) error {
 	if err := cmp.Or(checkPathFor("rename", from), checkPathFor("rename", to)); err != nil {
 		return err
 	}
-	src, err := r.open("rename", path.Dir(from), unix.O_RDONLY|unix.O_DIRECTORY, 0)
+	src, err := r.open("rename", path.Dir(from), unix.O_RDONLY|unix.O_DIRECTORY)
 	if err != nil {
 		return err
 	}
 	defer unix.Close(src)
-	dst, err := r.open("rename", path.Dir(to), unix.O_RDONLY|unix.O_DIRECTORY, 0)
+	dst, err := r.open("rename", path.Dir(to), unix.O_RDONLY|unix.O_DIRECTORY)
 	if err != nil {
 		return err
 	}

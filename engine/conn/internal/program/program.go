@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"slices"
 	"syscall"
@@ -78,8 +79,7 @@ func Run(ctx context.Context, s Start) (conn.Result, error) {
 		<-killed
 		return conn.Result{}, fmt.Errorf("%w: %s was killed: %w", conn.ErrOutcomeUnknown, s.Argv[0], context.Cause(ctx))
 	}
-	var exit *exec.ExitError
-	if err != nil && !errors.As(err, &exit) && !errors.Is(err, exec.ErrWaitDelay) {
+	if _, hasExited := errors.AsType[*exec.ExitError](err); err != nil && !hasExited && !errors.Is(err, exec.ErrWaitDelay) {
 		return conn.Result{}, fmt.Errorf("%w: %s: %w", conn.ErrOutcomeUnknown, s.Argv[0], err)
 	}
 	return conn.Result{
@@ -113,4 +113,10 @@ func Env(own map[string]string, extra ...string) []string {
 func assignedName(assignment string) []byte {
 	n, _, _ := bytes.Cut([]byte(assignment), []byte("="))
 	return n
+}
+
+// IsExecutable reports whether path is a regular file that somebody may execute.
+func IsExecutable(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o111 != 0
 }

@@ -75,15 +75,11 @@ func ParseJournal(q conn.JournalQuery, r conn.Result) ([]conn.JournalEntry, erro
 func parseMessage(raw json.RawMessage) string {
 	var text string
 	if json.Unmarshal(raw, &text) != nil {
-		var octets []int
+		var octets []byte // a list of numbers
 		if json.Unmarshal(raw, &octets) != nil {
 			return ""
 		}
-		b := make([]byte, len(octets))
-		for i, o := range octets {
-			b[i] = byte(o)
-		}
-		text = string(b)
+		text = string(octets)
 	}
 	text = strings.ToValidUTF8(text, "\uFFFD")
 	return strings.ReplaceAll(strings.TrimRight(text, "\n"), "\n", " ")

@@ -3,7 +3,6 @@
 package supervisor
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"errors"
@@ -88,11 +87,8 @@ func (j *unitJournals) open(unit string) (*journalFile, error) {
 		return nil, err
 	}
 	file := &journalFile{}
-	for _, p := range []string{j.path(unit) + ".old", j.path(unit)} {
-		err := scanRecords(p, func(r journalRecord) { file.seq = r.Seq })
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return nil, err
-		}
+	if err := j.scanRecords(unit, func(r journalRecord) { file.seq = r.Seq }); err != nil {
+		return nil, err
 	}
 	f, err := os.OpenFile(j.path(unit), os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o644)
 	if err != nil {
@@ -112,22 +108,21 @@ func (j *unitJournals) open(unit string) (*journalFile, error) {
 	return file, nil
 }
 
-// scanRecords calls each for every record of a file. It skips an incomplete line.
-func scanRecords(p string, each func(journalRecord)) error {
-	f, err := os.Open(p)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	lines := bufio.NewScanner(f)
-	lines.Buffer(nil, 1<<20)
-	for lines.Scan() {
-		var r journalRecord
-		if json.Unmarshal(bytes.TrimSpace(lines.Bytes()), &r) == nil && r.Seq > 0 {
-			each(r)
+// scanRecords calls each for every record of a unit. It skips an incomplete line.
+func (j *unitJournals) scanRecords(unit string, each func(journalRecord)) error {
+	for _, p := range []string{j.path(unit) + ".old", j.path(unit)} {
+		text, err := os.ReadFile(p) // about maxJournal bytes at most
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		for line := range bytes.Lines(text) {
+			var r journalRecord
+			if json.Unmarshal(line, &r) == nil && r.Seq > 0 {
+				each(r)
+			}
 		}
 	}
-	return lines.Err()
+	return nil
 }
 
 // query returns the entries that match q, oldest first.
@@ -139,22 +134,17 @@ func (j *unitJournals) query(q conn.JournalQuery) ([]conn.JournalEntry, error) {
 		limit = 1000
 	}
 	var entries []conn.JournalEntry
-	for _, p := range []string{j.path(q.Unit) + ".old", j.path(q.Unit)} {
-		err := scanRecords(p, func(r journalRecord) {
-			if r.PID1 != q.PID1 || r.Time.Before(q.Since) {
-				return
-			}
-			entries = append(entries, conn.JournalEntry{
-				Time: r.Time, Priority: r.Priority, PID: r.PID, Message: r.Message,
-				Cursor: "s=" + strconv.FormatUint(r.Seq, 10), Invocation: r.Start,
-			})
-			if len(entries) > 2*limit {
-				entries = append(entries[:0], entries[len(entries)-limit:]...)
-			}
-		})
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return nil, err
+	err := j.scanRecords(q.Unit, func(r journalRecord) {
+		if r.PID1 != q.PID1 || r.Time.Before(q.Since) {
+			return
 		}
-	}
-	return entries[max(0, len(entries)-limit):], nil
+		entries = append(entries, conn.JournalEntry{
+			Time: r.Time, Priority: r.Priority, PID: r.PID, Message: r.Message,
+			Cursor: "s=" + strconv.FormatUint(r.Seq, 10), Invocation: r.Start,
+		})
+		if len(entries) > 2*limit {
+			entries = append(entries[:0], entries[len(entries)-limit:]...)
+		}
+	})
+	return entries[max(0, len(entries)-limit):], err
 }

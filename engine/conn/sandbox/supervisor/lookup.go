@@ -4,7 +4,6 @@ package supervisor
 
 import (
 	"io/fs"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -33,7 +32,7 @@ func (m *machine) findProgram(name string) (string, error) {
 		if isEtcd(c) && slices.Contains(filepath.SplitList(program.Path), path.Dir(c)) {
 			continue
 		}
-		if executable(c) {
+		if program.IsExecutable(c) {
 			return c, nil
 		}
 	}
@@ -47,7 +46,7 @@ func (m *machine) findOwn(name string) string {
 		name = path.Join("/", RefusedDir, path.Base(name))
 	}
 	p, err := m.root.Resolve(path.Clean(name))
-	if err != nil || !executable(p) {
+	if err != nil || !program.IsExecutable(p) {
 		return ""
 	}
 	if isEtcd(name) || isEtcd(p) {
@@ -75,9 +74,4 @@ func (m *machine) mapScript(argv []string) []string {
 		return found
 	})
 	return argv
-}
-
-func executable(p string) bool {
-	info, err := os.Stat(p)
-	return err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o111 != 0
 }

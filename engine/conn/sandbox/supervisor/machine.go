@@ -5,8 +5,6 @@ package supervisor
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -21,6 +19,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/internal/files"
 	"github.com/etcdplay/etcdplay/engine/conn/internal/program"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox/unitfile"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // machine is one host: its root directory and, while it is switched on, its services and
@@ -67,9 +66,7 @@ func (m *machine) powerOn() error {
 	if err := os.MkdirAll(filepath.Join(run, "systemd/system"), 0o755); err != nil {
 		return err
 	}
-	var id [16]byte
-	rand.Read(id[:])
-	m.bootID = hex.EncodeToString(id[:])
+	m.bootID = NewID()
 	m.on, m.cutPower = context.WithCancel(context.Background())
 	m.services = map[string]*service{}
 	for _, name := range m.enabledServices() {
@@ -128,9 +125,6 @@ func (m *machine) describeHost() HostState {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	st := HostState{Name: m.name, On: m.on != nil}
-	if m.on == nil {
-		return st
-	}
 	for _, name := range slices.Sorted(maps.Keys(m.services)) {
 		if u, err := m.services[name].describe(); err == nil {
 			st.Units = append(st.Units, u)
@@ -247,9 +241,7 @@ func (m *machine) runProgram(ctx, on context.Context, c *Command) (Reply, error)
 	stop := context.AfterFunc(on, func() { cancel(errOff) })
 	defer stop()
 	start := program.Start{Stdin: c.Stdin}
-	for _, a := range c.Argv {
-		start.Argv = append(start.Argv, string(a))
-	}
+	start.Argv = lists.Map(c.Argv, func(a []byte) string { return string(a) })
 	env := map[string]string{}
 	for k, v := range c.Env {
 		env[k] = string(v)
@@ -291,10 +283,9 @@ func (m *machine) setMask(ctx context.Context, req Request) error {
 		if err := m.root.Mkdir(ctx, dir, conn.Attr{}); err != nil {
 			return err
 		}
-		if err := m.root.Symlink(ctx, "/dev/null", link); err != nil {
-			if errors.Is(err, fs.ErrExist) {
-				return fmt.Errorf("the unit cannot be masked, because its unit file is at %s: %w", link, err)
-			}
+		if err := m.root.Symlink(ctx, "/dev/null", link); errors.Is(err, fs.ErrExist) {
+			return fmt.Errorf("the unit cannot be masked, because its unit file is at %s: %w", link, err)
+		} else if err != nil {
 			return err
 		}
 	default:
@@ -339,9 +330,5 @@ func (t tree) Readlink(p string) (string, error) { return t.root.Readlink(p) }
 
 func (t tree) ReadDir(p string) ([]string, error) {
 	infos, err := t.root.ReadDir(context.Background(), p)
-	names := make([]string, 0, len(infos))
-	for _, i := range infos {
-		names = append(names, path.Base(i.Path))
-	}
-	return names, err
+	return lists.Map(infos, func(i conn.Info) string { return path.Base(i.Path) }), err
 }

@@ -3,9 +3,11 @@
 package supervisor
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"os"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -15,7 +17,6 @@ import (
 // is random, and abstract so that its length does not depend on the path of the sandbox.
 type notifier struct {
 	name string
-	fd   int
 	file *os.File
 }
 
@@ -24,12 +25,8 @@ func newNotifier(s *service) (*notifier, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &notifier{name: "@etcdplay/notify/" + rand.Text(), fd: fd, file: os.NewFile(uintptr(fd), "notify")}
-	if err := unix.Bind(fd, &unix.SockaddrUnix{Name: n.name}); err != nil {
-		n.close()
-		return nil, err
-	}
-	if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_PASSCRED, 1); err != nil {
+	n := &notifier{name: "@etcdplay/notify/" + rand.Text(), file: os.NewFile(uintptr(fd), "notify")}
+	if err := cmp.Or(unix.Bind(fd, &unix.SockaddrUnix{Name: n.name}), unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_PASSCRED, 1)); err != nil {
 		n.close()
 		return nil, err
 	}
@@ -91,9 +88,7 @@ func (s *service) handleNotification(pid int, message string) {
 			return
 		}
 	}
-	for _, line := range strings.Split(message, "\n") {
-		if line == "READY=1" && s.state == starting && s.unit.svc.Type == "notify" {
-			s.afterMainStarted()
-		}
+	if slices.Contains(strings.Split(message, "\n"), "READY=1") && s.state == starting && s.unit.svc.Type == "notify" {
+		s.afterMainStarted()
 	}
 }

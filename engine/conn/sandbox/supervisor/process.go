@@ -74,7 +74,7 @@ func (s *service) runNextCommand(result string) {
 // is called when it has ended.
 func (s *service) launch(c unitfile.Command, main bool) (*process, error) {
 	u := s.unit.svc
-	env, err := s.buildEnvironment(main)
+	env, err := s.buildEnvironment()
 	if err != nil {
 		return nil, err
 	}
@@ -173,7 +173,7 @@ func setLimit(pid int, n uint64) {
 
 // buildEnvironment returns the environment of a process of the unit: systemd's own variables,
 // then Environment=, then the files of EnvironmentFile=.
-func (s *service) buildEnvironment(main bool) ([]string, error) {
+func (s *service) buildEnvironment() ([]string, error) {
 	u := s.unit.svc
 	env := []string{"PATH=" + program.Path, "LANG=C.UTF-8", "INVOCATION_ID=" + s.invocation}
 	if u.User != "" {

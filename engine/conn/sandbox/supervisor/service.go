@@ -4,8 +4,6 @@ package supervisor
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -189,19 +187,18 @@ func (s *service) acceptJob(j job, t ticket) {
 }
 
 func (s *service) runStartJob(t ticket) {
-	switch s.state {
-	case running, exited:
+	if s.state.active() == "active" {
 		t.finished <- nil
+		return
+	}
+	s.startTickets = append(s.startTickets, t)
+	switch s.state {
 	case dead, failed, autoRestart:
 		s.stopTimer()
 		s.nRestarts = 0
-		s.startTickets = append(s.startTickets, t)
 		s.beginStart()
-	case startPre, starting, startPost:
-		s.startTickets = append(s.startTickets, t)
-	default:
+	case stopping, stopSigterm, stopSigkill, stopPost:
 		s.startAfterStop = true
-		s.startTickets = append(s.startTickets, t)
 	}
 }
 
@@ -253,9 +250,7 @@ func (s *service) beginStart() {
 		s.enterDead()
 		return
 	}
-	var id [16]byte
-	rand.Read(id[:])
-	s.invocation = hex.EncodeToString(id[:])
+	s.invocation = NewID()
 	s.result, s.exitStatus = "success", 0
 	s.logf(6, "Starting %s...", s.displayName())
 	dirs := slices.Clone(u.Directories)

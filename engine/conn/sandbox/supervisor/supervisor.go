@@ -21,7 +21,6 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -39,7 +38,7 @@ const offDir = "off"
 type supervisor struct {
 	dir      string
 	machines map[string]*machine
-	names    []string
+	names    []string // sorted, as os.ReadDir returns them
 	quit     context.CancelFunc
 }
 
@@ -119,7 +118,6 @@ func (s *supervisor) findHosts() error {
 		s.machines[e.Name()] = m
 		s.names = append(s.names, e.Name())
 	}
-	slices.Sort(s.names)
 	return nil
 }
 

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 )
@@ -126,11 +125,9 @@ func SetSpace(dir string) error {
 		if err != nil {
 			return err
 		}
-		h.FileSystems = slices.Clone(h.FileSystems)
 		for i := range sizes {
 			h.FileSystems[i].Used = sizes[i]
 		}
-		hosts[name] = h
 	}
 	text, err := json.Marshal(hosts)
 	if err != nil {

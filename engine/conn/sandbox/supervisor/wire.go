@@ -3,6 +3,7 @@ package supervisor
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -220,4 +221,11 @@ func Wait(ctx context.Context, dir string) (func(), error) {
 			return nil, fmt.Errorf("the supervisor of the sandbox in %s is still running: %w", dir, context.Cause(ctx))
 		}
 	}
+}
+
+// NewID returns 128 random bits in hex, the form of systemd's IDs.
+func NewID() string {
+	var id [16]byte
+	rand.Read(id[:])
+	return fmt.Sprintf("%x", id)
 }

@@ -106,8 +106,7 @@ func (s *Service) addCondition(value string, sp Specifiers) error {
 }
 
 func (s *Service) applyInstall(name, value string, sp Specifiers) error {
-	switch name {
-	case "WantedBy", "RequiredBy":
+	if name == "WantedBy" || name == "RequiredBy" {
 		return appendWords(&s.WantedBy, value, sp, func(string) error { return nil })
 	}
 	return errUnsupported
@@ -245,29 +244,17 @@ func (s *Service) applyExec(name, value string, sp Specifiers) error {
 // parseCommand parses one command line with its prefixes and specifiers.
 func parseCommand(split []word, sp Specifiers) (Command, error) {
 	var c Command
-	first := split[0].text
-	separate := false
-	for first != "" {
-		switch first[0] {
-		case '-':
-			c.IgnoreFailure = true
-		case ':':
-			c.Literal = true
-		case '@':
-			separate = true
-		case '+', '!':
-			if sp.Foreign {
-				break
-			}
-			return c, fmt.Errorf("the prefix %q changes privileges, which is not possible in a sandbox", first[:1])
-		case '|':
+	first := strings.TrimLeft(split[0].text, "-:@+!|")
+	prefixes := strings.TrimSuffix(split[0].text, first)
+	for _, prefix := range prefixes {
+		switch {
+		case prefix == '|':
 			return c, errors.New(`the prefix "|" is not supported`)
-		default:
-			goto prefixed
+		case (prefix == '+' || prefix == '!') && !sp.Foreign:
+			return c, fmt.Errorf("the prefix %q changes privileges, which is not possible in a sandbox", string(prefix))
 		}
-		first = first[1:]
 	}
-prefixed:
+	c.IgnoreFailure, c.Literal = strings.Contains(prefixes, "-"), strings.Contains(prefixes, ":")
 	argv := make([]string, 0, len(split))
 	for i, w := range split {
 		text := w.text
@@ -281,7 +268,7 @@ prefixed:
 		argv = append(argv, expanded)
 	}
 	c.Path, c.Argv = argv[0], argv
-	if separate {
+	if strings.Contains(prefixes, "@") {
 		if c.Argv = argv[1:]; len(c.Argv) == 0 {
 			return c, errors.New(`the prefix "@" needs a second word`)
 		}

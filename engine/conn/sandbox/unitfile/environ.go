@@ -3,6 +3,8 @@ package unitfile
 import (
 	"fmt"
 	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 )
 
 // ReadEnvironment parses the content of an EnvironmentFile= as systemd does: one
@@ -203,24 +205,12 @@ func (c Command) Expand(env []string) ([]string, error) {
 
 // expandBraced replaces ${NAME} and $$ in s.
 func expandBraced(s string, values map[string]string) string {
-	var b strings.Builder
-	for {
-		before, after, found := strings.Cut(s, "$")
-		b.WriteString(before)
-		if !found {
-			return b.String()
+	return braced.ReplaceAllStringFunc(s, func(found string) string {
+		if found == "$$" {
+			return "$"
 		}
-		switch {
-		case strings.HasPrefix(after, "$"):
-			b.WriteByte('$')
-			after = after[1:]
-		case strings.HasPrefix(after, "{") && strings.Contains(after, "}"):
-			name, rest, _ := strings.Cut(after[1:], "}")
-			b.WriteString(values[name])
-			after = rest
-		default:
-			b.WriteByte('$')
-		}
-		s = after
-	}
+		return values[found[2:len(found)-1]]
+	})
 }
+
+var braced = lazyregexp.New(`\$\$|\$\{[^}]*\}`)

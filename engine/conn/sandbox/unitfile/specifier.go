@@ -25,9 +25,6 @@ type Specifiers struct {
 // expand replaces the specifiers in s. An unknown one is an error; systemd would leave it
 // unchanged.
 func (sp Specifiers) expand(s string) (string, error) {
-	if !strings.Contains(s, "%") {
-		return s, nil
-	}
 	var b strings.Builder
 	for i := 0; i < len(s); i++ {
 		if s[i] != '%' {
@@ -48,6 +45,7 @@ func (sp Specifiers) expand(s string) (string, error) {
 }
 
 func (sp Specifiers) value(c byte) (string, error) {
+	prefix, instance, _ := strings.Cut(strings.TrimSuffix(sp.Unit, ".service"), "@")
 	switch c {
 	case '%':
 		return "%", nil
@@ -55,8 +53,14 @@ func (sp Specifiers) value(c byte) (string, error) {
 		return sp.Unit, nil
 	case 'N':
 		return strings.TrimSuffix(sp.Unit, ".service"), nil
-	case 'p', 'P', 'i', 'I':
-		return sp.namePart(c), nil
+	case 'p':
+		return prefix, nil
+	case 'i':
+		return instance, nil
+	case 'P':
+		return unescapeName(prefix), nil
+	case 'I':
+		return unescapeName(instance), nil
 	case 'H':
 		return sp.Hostname, nil
 	case 'l':
@@ -90,21 +94,6 @@ func (sp Specifiers) value(c byte) (string, error) {
 
 var directories = map[byte]string{
 	't': "/run", 'S': "/var/lib", 'C': "/var/cache", 'L': "/var/log", 'E': "/etc", 'T': "/tmp", 'V': "/var/tmp",
-}
-
-// namePart returns the prefix or the instance of the unit's name.
-func (sp Specifiers) namePart(c byte) string {
-	prefix, instance, _ := strings.Cut(strings.TrimSuffix(sp.Unit, ".service"), "@")
-	switch c {
-	case 'p':
-		return prefix
-	case 'i':
-		return instance
-	case 'P':
-		return unescapeName(prefix)
-	default:
-		return unescapeName(instance)
-	}
 }
 
 // unescapeName undoes what systemd-escape does to a name.
