@@ -121,6 +121,10 @@ func rehearseOnce(ctx context.Context, ui *console.Console, ref string, pb *hcl.
 		for _, d := range refused.Failed {
 			r.addFinding(findingOf(d))
 		}
+		if len(r.wreck) == 0 {
+			const help = "If the playbook is for failed members, add --wreck HOST for each. That kills the member in the sandbox, and corrupts its data."
+			r.result.Findings = append(r.result.Findings, rehearsal.Finding{Note: true, Text: "The rehearsal was given no --wreck.", Help: help})
+		}
 		return nil, err
 	}
 	if recordErr != nil {
