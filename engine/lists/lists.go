@@ -76,3 +76,12 @@ func Count[E any](all []E, fits func(E) bool) (n int) {
 	}
 	return n
 }
+
+// AnyParallel asks for all elements at once, and returns as soon as one fits. It does not wait for the others.
+func AnyParallel[E any](all []E, fits func(E) bool) bool {
+	answers := make(chan bool, len(all))
+	for _, e := range all {
+		go func() { answers <- fits(e) }()
+	}
+	return slices.ContainsFunc(all, func(E) bool { return <-answers }) // in the order of their arrival
+}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // listExpired returns the backups that a place does not have to keep once it has stored, newest

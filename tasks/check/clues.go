@@ -12,11 +12,11 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // probed is what package probe has found on a host.

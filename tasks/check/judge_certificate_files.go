@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // hostCertificates is the files for TLS of a host, and what is wrong with them.

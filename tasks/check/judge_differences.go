@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/secret"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Three things are compared for a member that serves: what runs, what would start, and what the member list and

@@ -9,10 +9,10 @@ import (
 
 	"github.com/hashicorp/go-version"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // judgeVersions has one finding for each release with known faults, since one update

@@ -10,8 +10,8 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/pki"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // With auto-tls, a member signs a certificate for itself, and keeps it with its data. No authority vouches for it,

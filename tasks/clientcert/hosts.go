@@ -14,9 +14,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/maxage"
 	"github.com/etcdplay/etcdplay/engine/pki"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 const (

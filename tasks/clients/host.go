@@ -14,8 +14,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // hostTimeout is how long one host may take.

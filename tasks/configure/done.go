@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )

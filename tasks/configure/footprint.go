@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // footprint is for a new member, whose edits are known only once it is added: they are in the files

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/signing"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // checkText returns why etcd would refuse the value of a flag that takes any text on its command line.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Examination is the state of a cluster, with what each member says of itself.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // readCertificates reads what members show at these URLs, as far as they are https.

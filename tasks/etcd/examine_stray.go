@@ -14,9 +14,9 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Stray is what an etcd says of itself that runs at the URLs of a host without a member.

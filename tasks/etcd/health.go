@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 func healthType() *engine.Type {

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // problem is one thing that is wrong with a cluster.

@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 func spaceType() *engine.Type {

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/internal/access"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // writeWatch measures how long the cluster accepts no write while a task works on it. It

@@ -14,10 +14,10 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // listing is the member list as API 2 gives it. The journal keeps it.

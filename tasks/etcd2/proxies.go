@@ -12,9 +12,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 func proxiesType() *engine.Type {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn/unittext"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // reference is a value that consists of a variable alone.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // insert returns the text with a new setting after this place, in the same form: on a line

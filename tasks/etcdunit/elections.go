@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // Elections has the election timeout of a cluster's members, as far as it is known. etcd

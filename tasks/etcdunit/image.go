@@ -3,7 +3,7 @@ package etcdunit
 import (
 	"strings"
 
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // lastStep returns the last process that is known: etcd, or a program that starts it.

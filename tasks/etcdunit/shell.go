@@ -18,7 +18,7 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // Many units start etcd with a script. To determine the final arguments and variables,

@@ -7,7 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // The old program is kept beside the new one, as a second name of its file: etcd-3.5.35.old. Until

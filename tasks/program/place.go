@@ -11,8 +11,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/size"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // item is one program of the new version on the host.

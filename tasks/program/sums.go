@@ -7,7 +7,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/input"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // The lines of sha256sum, with or without --binary; and of its --tag, of BSD and of openssl.

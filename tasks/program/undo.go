@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/upgrade"

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // A member's host can have the data of another cluster: it was used before, or got a copy of the wrong

@@ -10,9 +10,9 @@ import (
 	"sync"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/size"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // findManager looks for a tool that runs etcd on the host. Only that tool can upgrade it, so

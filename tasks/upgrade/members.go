@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // findMembers compares the member list that counts until 3.5, which is in the store of API 2 and

@@ -13,9 +13,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 func observeCheck(ctx context.Context, l engine.Look, a checkArgs) (f findings, err error) {

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // List is the member list that a task works with, and that the journal keeps of it.

@@ -8,7 +8,7 @@ import (
 	"io/fs"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // State is what exists at a path, or would exist after the changes of a plan. The

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // observation is a part of the script's output: the rest of each line, by its first word.

@@ -3,8 +3,8 @@ package recovery
 import (
 	"slices"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // measure returns the harm in a state, the worst kind first. It is all zero for a healthy cluster. Since each

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // The tests of this file follow every automatic step from every combination of the states below, in any order. Where

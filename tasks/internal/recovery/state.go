@@ -8,8 +8,8 @@ package recovery
 import (
 	"slices"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // State is what is known of a cluster.

@@ -3,8 +3,8 @@ package recovery
 import (
 	"slices"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // view is a State with what follows from all its machines together.

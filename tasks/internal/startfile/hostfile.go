@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/pki"
 	"github.com/etcdplay/etcdplay/engine/prose"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // The endings of the files that are made beside one in use.

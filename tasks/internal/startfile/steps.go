@@ -9,8 +9,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/pki"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // A key and its certificates are several files, and a rename replaces only one. etcd does not start with a

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // confining matches the directives that limit a process. None of them makes or changes a file that outlasts it.

@@ -14,9 +14,9 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/clientcert"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Dialer connects to an address, in the form host:port.

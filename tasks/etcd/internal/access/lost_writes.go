@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // An entry of the log adds at most one revision. So a member that is further in its revisions than

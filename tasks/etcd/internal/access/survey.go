@@ -17,9 +17,9 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
-	"github.com/etcdplay/etcdplay/tasks/internal/lists"
 )
 
 // Survey reads the state of the cluster: its members, and of each whether it serves a
