@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // measured is the result of one part.
@@ -98,12 +100,12 @@ many hosts, large inventories, backups to S3, and what clients notice of each jo
 func document(all map[string]measured) string {
 	var jobs []job
 	var when []string
+	names := map[string][]string{} // of the parts, by when
 	for _, p := range parts {
 		if m, ok := all[p.name]; ok {
 			jobs = append(jobs, m.Jobs...)
-			if text := m.Date.Format("2 January 2006") + " on " + m.Machine; !slices.Contains(when, text) {
-				when = append(when, text)
-			}
+			text := m.Date.Format("2 January 2006") + " on " + m.Machine
+			when, names[text] = lists.AppendNew(when, text), append(names[text], p.name)
 		}
 	}
 	var b strings.Builder
@@ -111,7 +113,9 @@ func document(all map[string]measured) string {
 	for _, j := range jobs {
 		writeTimes(&b, j)
 	}
-	fmt.Fprintf(&b, "\nMeasured on %s.\n", strings.Join(when, "; and on "))
+	for _, text := range when {
+		fmt.Fprintf(&b, "\nMeasured on %s: %s.\n", text, strings.Join(names[text], ", "))
+	}
 	writeNoSpare(&b, jobs)
 	writeMemory(&b, jobs)
 	return b.String() + again
