@@ -3,7 +3,6 @@ package files
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -260,7 +259,7 @@ func (r *Plain) WriteFile(ctx context.Context, p string, f conn.File) error {
 		st := old.Sys().(*syscall.Stat_t)
 		perm, own = inheritAttr(uint32(old.Mode().Perm()), st.Uid, st.Gid, perm, own)
 	}
-	temp := path.Join(path.Dir(p), ".etcdplay-"+rand.Text()+".tmp")
+	temp := path.Join(path.Dir(p), nameTemporary(unix.AT_FDCWD, path.Dir(p), path.Base(p)))
 	out, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err

@@ -5,7 +5,6 @@ package files
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -44,7 +43,7 @@ func (r *Root) WriteFile(ctx context.Context, p string, f conn.File) error {
 		perm, own = inheritAttr(old.Mode&0o777, old.Uid, old.Gid, perm, own)
 	}
 
-	temp := ".etcdplay-" + rand.Text() + ".tmp"
+	temp := nameTemporary(dirfd, ".", base)
 	fd, err := unix.Openat(dirfd, temp, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0o600)
 	if err != nil {
 		return &fs.PathError{Op: "write", Path: p, Err: err}
