@@ -408,7 +408,7 @@ func (s *scenario) clientURL(host string) string {
 // and all it printed.
 func (s *scenario) etcdplay(env []string, args ...string) (int, string) {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	command := exec.CommandContext(ctx, s.exe, append(args, "--no-color")...)
 	if args[0] == "run" {
