@@ -147,13 +147,13 @@ func (h *Host) Look(path string) (FileState, string, []byte) {
 	}
 }
 
-// Written returns the files that the plan writes into a directory, sorted.
+// Written returns the files that the plan writes or may write into a directory, sorted.
 func (h *Host) Written(dir string) (paths []string) {
 	if h == nil || h.Files == nil {
 		return nil
 	}
 	for p, e := range h.Files.entries {
-		if e.state == File && path.Dir(p) == dir {
+		if (e.state == File || e.state == Opaque) && path.Dir(p) == dir {
 			paths = append(paths, p)
 		}
 	}

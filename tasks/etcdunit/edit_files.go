@@ -168,7 +168,7 @@ func findUnitFiles(ctx context.Context, r conn.Reader, u conn.Unit, unit string)
 		}
 	}
 	for _, p := range u.DropInPaths { // also those for a group of units
-		if _, err := r.Stat(ctx, p); dropins[path.Base(p)] == "" && err == nil {
+		if _, err := r.Stat(ctx, p); dropins[path.Base(p)] == "" && (err == nil || errors.Is(err, engine.ErrImagined)) {
 			dropins[path.Base(p)] = p
 		}
 	}

@@ -174,11 +174,19 @@ func (r planReader) ReadDir(ctx context.Context, path string) ([]conn.Info, erro
 		// The model does not list files that the plan writes into such a directory.
 		return nil, engine.ErrImagined
 	}
+	written := r.host.Written(path)
 	infos, err := r.Reader.ReadDir(ctx, path)
-	if err != nil {
+	if err != nil && (len(written) == 0 || !errors.Is(err, fs.ErrNotExist)) {
 		return nil, err
 	}
 	var kept []conn.Info
+	for _, file := range written {
+		info, err := r.Stat(ctx, file)
+		if err != nil {
+			return nil, engine.ErrImagined
+		}
+		kept = append(kept, info)
+	}
 	for _, info := range infos {
 		switch state, _, _ := r.lookUp(info.Path); state {
 		case world.Absent:
@@ -188,6 +196,7 @@ func (r planReader) ReadDir(ctx context.Context, path string) ([]conn.Info, erro
 			return nil, engine.ErrImagined
 		}
 	}
+	slices.SortFunc(kept, func(a, b conn.Info) int { return strings.Compare(a.Path, b.Path) })
 	return kept, nil
 }
 

@@ -21,6 +21,9 @@ func (diskHost) Stat(_ context.Context, path string) (conn.Info, error) {
 }
 
 func (diskHost) ReadDir(_ context.Context, path string) ([]conn.Info, error) {
+	if path == "/none" {
+		return nil, fs.ErrNotExist
+	}
 	return []conn.Info{{Path: path + "/a"}, {Path: path + "/b"}}, nil
 }
 
@@ -65,9 +68,17 @@ func TestOverlay(t *testing.T) {
 	if info, err := r.Stat(ctx, "/data.old"); err != nil || info.Path != "/data.old" || info.Size != 7 {
 		t.Errorf("stat of what was moved: got %+v, %v", info, err)
 	}
+	if infos, err := r.ReadDir(ctx, "/etc"); !errors.Is(err, engine.ErrImagined) {
+		t.Errorf("directory with a file whose size is not known: got %+v, %v", infos, err)
+	}
+	h.Remove("/etc/blind")
+	h.Write("/none/file", []byte("text"))
+	if infos, err := r.ReadDir(ctx, "/none"); err != nil || len(infos) != 1 {
+		t.Errorf("directory that is made for a file: got %+v, %v", infos, err)
+	}
 	infos, err := r.ReadDir(ctx, "/etc")
-	if err != nil || len(infos) != 1 || infos[0].Path != "/etc/b" {
-		t.Errorf("directory with a removed file: got %+v, %v", infos, err)
+	if err != nil || len(infos) != 2 || infos[0].Path != "/etc/b" || infos[1].Path != "/etc/unit" {
+		t.Errorf("directory with a removed and a new file: got %+v, %v", infos, err)
 	}
 	if infos, err = r.ReadDir(ctx, "/data.old"); err != nil || infos[0].Path != "/data.old/a" {
 		t.Errorf("directory that was moved: got %+v, %v", infos, err)
