@@ -155,6 +155,16 @@ func (l *lab) repairAtTerminal() {
 // atTerminal runs the program on a terminal, and types what its questions ask for. It has to succeed.
 func (l *lab) atTerminal(args ...string) (screen string, asked int) {
 	l.t.Helper()
+	screen, asked, err := l.tryAtTerminal(args...)
+	if err != nil {
+		l.t.Fatalf("etcdplay %s: %v\n%s", strings.Join(args, " "), err, screen)
+	}
+	return screen, asked
+}
+
+// tryAtTerminal is atTerminal for a command that may fail.
+func (l *lab) tryAtTerminal(args ...string) (screen string, asked int, err error) {
+	l.t.Helper()
 	keyboard, terminal, err := drill.OpenTerminal()
 	if err != nil {
 		l.t.Fatal(err)
@@ -181,11 +191,9 @@ func (l *lab) atTerminal(args ...string) (screen string, asked int) {
 			fmt.Fprintln(keyboard, all[asked][1]+all[asked][2])
 		}
 	}
-	if err := cmd.Wait(); err != nil {
-		l.t.Fatalf("etcdplay %s: %v\n%s", strings.Join(args, " "), err, screen)
-	}
+	err = cmd.Wait()
 	l.t.Logf("%.1f s: etcdplay %s", time.Since(begun).Seconds(), strings.Join(args, " "))
-	return screen, asked
+	return screen, asked, err
 }
 
 // labSite is a lab as a drill.Site.

@@ -106,7 +106,12 @@ func (k kube) finish(command string) {
 		}
 	}
 	begun := time.Now()
-	k.atTerminal("repair")
+	if screen, _, err := k.tryAtTerminal("repair"); err != nil {
+		// A restore that is aborted after its start leaves a new cluster. Only a person may accept it.
+		k.expect(strings.Join(strings.Fields(screen), " "), "write the new ID into the inventory")
+		k.recordClusterID()
+		k.atTerminal("repair")
+	}
 	k.awaitServers(1, 2, 3)
 	k.t.Logf("%.1f s: from the abort until all is ready", time.Since(begun).Seconds())
 }
