@@ -27,15 +27,17 @@ func TestLabDebian(t *testing.T) {
 	l.wreck(2)
 	l.addDropin(2, "flags", "Environment=DAEMON_ARGS=--feature-gates=X=true")
 	inventory := l.inventory("ops", 4, nil)
-	out := l.etcdplay(1, "run", "replace-member", "--yes", "-i", inventory, "--var", "failed="+hostName(2))
-	if !strings.Contains(out, "does not support --feature-gates") {
+	replace := []string{"run", "replace-member", "--yes", "-i", inventory, "--var", "failed=" + hostName(2)}
+	old := l.members(1)[hostName(2)].ID
+	out := l.etcdplay(1, replace...)
+	if !strings.Contains(strings.Join(strings.Fields(out), " "), "does not support --feature-gates") {
 		t.Errorf("a flag of another release:\n%s", out)
 	}
-	if got := l.members(1); len(got) != 3 {
-		t.Errorf("members after the rescue: %v", got)
+	if got := l.members(1); got[hostName(2)].ID != old {
+		t.Errorf("a refused run has removed the member %x: %v", old, got)
 	}
 	l.shell(2, "rm /etc/systemd/system/etcd.service.d/10-flags.conf && systemctl daemon-reload")
-	l.etcdplay(0, "resume", "--yes")
+	l.etcdplay(0, replace...)
 	l.whole(1, 2, 3, 4)
 
 	for _, host := range []int{2, 4} {
