@@ -74,6 +74,7 @@ func TestMayStartNew(t *testing.T) {
 func FuzzParseInitialCluster(f *testing.F) {
 	f.Add("a=u,b=u2,a=u3")
 	f.Add("=,")
+	f.Add("a=u,,b=u2,") // etcd skips empty entries
 	f.Fuzz(func(t *testing.T, text string) {
 		given, err := ParseInitialCluster(text)
 		if err != nil {
@@ -86,7 +87,7 @@ func FuzzParseInitialCluster(f *testing.F) {
 			}
 			n += len(urls)
 		}
-		if n != strings.Count(text, ",")+1 {
+		if n != len(strings.FieldsFunc(text, func(r rune) bool { return r == ',' })) {
 			t.Errorf("%q: got %d URLs", text, n)
 		}
 	})
