@@ -39,6 +39,8 @@ func (l *lab) passNight(host int, unit string) (state string) {
 	show := func(property string) string {
 		return strings.TrimSpace(l.shell(host, "systemctl show --value -p "+property+" "+unit))
 	}
+	// A night also ends systemd's limit of five starts in ten seconds. A unit that is not loaded has no count.
+	l.shell(host, "systemctl reset-failed "+unit+" "+unit+".timer || true")
 	before := show("InactiveExitTimestampMonotonic")
 	l.ageTimer(host, unit)
 	l.eventually("the timer starts the service", func() bool { return show("InactiveExitTimestampMonotonic") != before })
