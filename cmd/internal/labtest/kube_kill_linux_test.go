@@ -108,7 +108,7 @@ func (k kube) finish(command string) {
 	begun := time.Now()
 	if screen, _, err := k.tryAtTerminal("repair"); err != nil {
 		// A restore that is aborted after its start leaves a new cluster. Only a person may accept it.
-		k.expect(screen, "write the new ID into the inventory")
+		k.expect(screen, "the ID of the cluster in the inventory")
 		k.recordClusterID()
 		k.atTerminal("repair")
 	}
