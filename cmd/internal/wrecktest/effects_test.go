@@ -9,7 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strconv"
+	"regexp"
 	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -127,17 +127,14 @@ func value(ctx context.Context, c *clientv3.Client) (any, error) {
 	return r.Kvs, nil
 }
 
-// sameID says that the first member has started with the ID of the second.
+// sameID says that the first member has started with the ID of the second. The second is not asked: the
+// first may take its messages, and then it accepts no login.
 func sameID(ctx context.Context, b *box) error {
-	var id string
-	err := answers(2, "^found", func(ctx context.Context, c *clientv3.Client) (any, error) {
-		r, err := c.Status(ctx, c.Endpoints()[0])
-		if err == nil {
-			id = strconv.FormatUint(r.Header.MemberId, 16)
-		}
-		return "found", err
-	})(ctx, b)
-	return errors.Join(err, logs(`newRaft `+id)(ctx, b))
+	start := regexp.MustCompile(`newRaft [0-9a-f]+ `).FindString(b.journal(ctx, "demo-etcd-2"))
+	if start == "" {
+		return errors.New("the second member has not logged its ID")
+	}
+	return logs(start)(ctx, b)
 }
 
 func (b *box) dataFiles(pattern string) []string {

@@ -148,16 +148,16 @@ func (b *box) expect(facts ...fact) {
 				break
 			}
 			if time.Now().After(end) {
-				text := b.journal(b.Context())
+				text := b.journal(b.Context(), first)
 				b.Fatalf("fact %d: %v\n%s", i+1, err, text[max(0, len(text)-3000):])
 			}
 		}
 	}
 }
 
-func (b *box) journal(ctx context.Context) string {
+func (b *box) journal(ctx context.Context, host string) string {
 	s := b.open()
-	h, err := s.Host(ctx, first)
+	h, err := s.Host(ctx, host)
 	if err != nil {
 		return err.Error()
 	}
@@ -189,7 +189,7 @@ func matches(pattern string, text func(context.Context, *box) (string, error)) f
 }
 
 func logs(pattern string) fact {
-	return matches(pattern, func(ctx context.Context, b *box) (string, error) { return b.journal(ctx), nil })
+	return matches(pattern, func(ctx context.Context, b *box) (string, error) { return b.journal(ctx, first), nil })
 }
 
 // unitIs looks at the first host: "on active enabled".
