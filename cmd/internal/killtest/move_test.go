@@ -158,7 +158,7 @@ func (m *move) killAt(point int, aborts bool) {
 	m.rebootAll()
 	begun := slices.DeleteFunc(m.runs(), func(journal string) bool { return slices.Contains(before, journal) })
 	next := run
-	if _, status := m.etcdplay(nil, "status"); len(begun) == 1 && code != 0 && !strings.Contains(status, "never begun") {
+	if _, status := m.etcdplay(nil, "status"); len(begun) == 1 && code != 0 && !strings.Contains(status, ": not begun\n") {
 		id := filepath.Base(filepath.Dir(begun[0]))
 		if next = []string{"resume", "--yes", id}; aborts {
 			// Half of the operators write into the inventory what abort says.
