@@ -69,8 +69,9 @@ const hiddenScript = `[ -z "$SANDBOX_ROOT" ] || exit
 [ "$mount" = / ] || unshare --mount --propagation private sh -c \
 	'umount -cnl "$1" && ls "$0"/*.wal >/dev/null && echo "$0, hidden by the mount $1"' "$1" "$mount"`
 
-// setAside matches the ID of a run, which is in the name of all that a run has set aside.
-var setAside = lazyregexp.New(`\d{8}T\d{6}Z-[0-9a-f]{4}`)
+// setAside matches the names of what a run has set aside. They have the ID of the run, or of a member that has failed
+// to join. A rare ID with fewer digits does not match, since it may be a date that a person has written.
+var setAside = lazyregexp.New(`\d{8}T\d{6}Z-[0-9a-f]{4}|\.failed-[0-9a-f]{15,16}\b`)
 
 // FindOtherLogs returns the folders with a log at which etcd does not look, and which no run has put there.
 func (h Host) FindOtherLogs(ctx context.Context) []string {

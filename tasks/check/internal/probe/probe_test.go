@@ -73,9 +73,10 @@ func TestFindMissingMount(t *testing.T) {
 
 func TestFindOtherLogs(t *testing.T) {
 	const log = "/member/wal/0000000000000000-0000000000000000.wal"
-	h := newHost(t, "var/lib/etcd", "->../../srv/etcd", "srv/etcd"+log, "", "var/lib/etcd.replaced-20260101T000000Z-00ff"+log, "", "data/old"+log, "")
-	if got := h.FindOtherLogs(t.Context()); !slices.Equal(got, []string{"/data/old/member/wal"}) {
-		t.Errorf("got %v, want only that in /data/old", got)
+	h := newHost(t, "var/lib/etcd", "->../../srv/etcd", "srv/etcd"+log, "", "var/lib/etcd.replaced-20260101T000000Z-00ff"+log, "",
+		"var/lib/etcd.failed-54b40a57d371161"+log, "", "data/old.failed-2026"+log, "")
+	if got := h.FindOtherLogs(t.Context()); !slices.Equal(got, []string{"/data/old.failed-2026/member/wal"}) {
+		t.Errorf("got %v, want only that in /data", got)
 	}
 }
 
