@@ -208,6 +208,20 @@ func TestJudge(t *testing.T) {
 			},
 			want: "warning member-down b", command: "etcdplay run replace-member --var failed=b --var replacement=s",
 		},
+		"two are down with their hosts, and the release adds no member beside one of them": {
+			members: 5, change: func(f *Facts) {
+				f.Spares, f.Cluster.Version = []string{"s"}, "3.5.0"
+				for i := range f.Cluster.Members {
+					f.Cluster.Members[i].Version = "3.5.29"
+				}
+				for _, i := range []int{1, 2} {
+					f.stop(i)
+					f.Hosts[i] = HostFacts{Host: f.Hosts[i].Host, Why: "host is unreachable"}
+				}
+			},
+			want:    "critical member-down b\ncritical member-down c\nwarning version-insecure a, d and e",
+			command: "etcdplay run remove-member --var member=b --var lost=true --var allow_no_tolerance=true",
+		},
 		"down with its host, and the spare is a machine that was lost before": {
 			members: 5, change: func(f *Facts) {
 				f.stop(1)

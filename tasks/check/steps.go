@@ -121,7 +121,7 @@ func (j *judge) describeStep(s recovery.Step) (r Remedy) {
 		switch {
 		case !lost:
 			r = j.replaceMember(m.Member)
-		case len(j.Spares) > 0 && j.spare() == "HOST":
+		case len(j.Spares) > 0 && j.spare() == "HOST", s.Refusal.ID == "Q9": // no member can be added now
 			return j.newRemedy("the cluster goes on without it.", "remove-member", "member="+host, "lost=true", "allow_no_tolerance=true")
 		default:
 			return j.newRemedy("a new member on another host gets the data of the others.", "replace-member", "failed="+host, "replacement="+j.spare())
