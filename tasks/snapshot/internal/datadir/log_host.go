@@ -252,6 +252,11 @@ func mayRaiseRevision(data []byte) bool {
 	if number, kind, _ := protowire.ConsumeTag(data); kind == protowire.BytesType && (number == put || number == txn) {
 		return true
 	}
+	// Up to 3.5, etcd uses API 2 for its own state, below /0, and for its checks of health.
+	const methodField, pathField = 2, 3
+	if method := string(dbfile.FieldOf(data, methodField)); method == "QGET" || method == "SYNC" || bytes.HasPrefix(dbfile.FieldOf(data, pathField), []byte("/0/")) {
+		return false
+	}
 	var r etcdserverpb.InternalRaftRequest
 	if proto.Unmarshal(data, &r) != nil {
 		return true // a write of API 2 or of a later etcd

@@ -128,3 +128,18 @@ func TestDamageInLastFile(t *testing.T) {
 		t.Errorf("got %q, want an error", l.metadata)
 	}
 }
+
+// Each entry that is wrongly counted hides one write that the log has lost.
+func TestRequestsOfAPI2(t *testing.T) {
+	for request, want := range map[string]bool{
+		"\x12\x03PUT\x1a\x17/0/members/2/attributes\x22\x02{}": false,
+		"\x12\x03PUT\x1a\x0a/0/version\x22\x053.5.0":           false,
+		"\x12\x04QGET\x1a\x00\x22\x00":                         false,
+		"\x12\x04SYNC\x1a\x00\x22\x00":                         false,
+		"\x12\x03PUT\x1a\x06/1/0/k\x22\x01v":                   true,
+	} {
+		if got := mayRaiseRevision([]byte("\x08\x01" + request)); got != want {
+			t.Errorf("%q: got %v, want %v", request, got, want)
+		}
+	}
+}
