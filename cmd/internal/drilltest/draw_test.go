@@ -106,7 +106,9 @@ func (d draw) candidates(i int, catalogue []kind) []hit {
 	var all []hit
 	for _, k := range kinds {
 		for _, hosts := range sets {
-			all = append(all, hit{k.Kind, hosts})
+			if !k.Lost || wanted.hosts != nil || hosts[0] <= d.members { // the spare may be the last machine
+				all = append(all, hit{k.Kind, hosts})
+			}
 		}
 	}
 	return all

@@ -16,8 +16,9 @@ import (
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
-// deadline is how long one drill may take. Most take less than half a minute.
-const deadline = 6 * time.Minute
+// deadline is how long one drill may take. Most take less than a minute. With two faults, a step can wait three minutes
+// for a quorum that only the next step brings.
+const deadline = 12 * time.Minute
 
 // bench is what the drills of a test share.
 type bench struct {
