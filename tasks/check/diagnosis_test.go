@@ -207,6 +207,13 @@ func TestDiagnosis(t *testing.T) {
 				f.examine(2).Cluster, f.Client.ID, f.Cluster.Members = "c2", "c1", f.Cluster.Members[:2]
 			}, want: "data c",
 		},
+		"two hosts serve alone under the same ID, and the third is no member of either": {
+			change: func(f *Facts) {
+				o := f.examine(1).Outline
+				f.fail(2)
+				o.Members, f.Cluster.Members = o.Members[1:2], f.Cluster.Members[:1]
+			}, want: "data b",
+		},
 		"the survivor has an alarm": {
 			change: func(f *Facts) { d := f.cutPower(); damage(d[0]); damage(d[1]); d[2].Outline.HasAlarm = true }, want: "recover-quorum-v3 even_if_alarm=true",
 		},

@@ -60,7 +60,8 @@ func (j *judge) adviseOn(f *Finding, m *recovery.Machine) {
 		f.require(o.need, h.Host)
 		steps = slices.DeleteFunc(steps, func(s recovery.Step) bool { return s.Doubt != recovery.IsLost })
 	case m.Diverged && m.Host != recovery.Held:
-		f.Cause, f.Cure = f.Cause+" "+j.whyIrreplaceable(h), "Find out which data the clients should have, and copy what is needed of the other."
+		f.Cause += " " + j.whyIrreplaceable(h)
+		f.Cure = "Find out which data the clients should have, and copy what is needed of the other. If both serve, then stop the wrong one."
 		f.require(NeedData, h.Host)
 		steps = append(steps, j.listSteps(m, recovery.Recover)...)
 	case len(steps) > 0:

@@ -87,7 +87,7 @@ func (d *Drill) meetNeeds(ctx context.Context, findings []finding) error {
 				return err
 			}
 			// Only a person knows whether clients use a second cluster that serves.
-			choice = choice || f.Code == "stray-etcd" && slices.ContainsFunc(d.faults, func(o Fault) bool { return o.Kind == "second-cluster" })
+			choice = choice || d.isSplitOff(f) || f.Code == "stray-etcd" && slices.ContainsFunc(d.faults, func(o Fault) bool { return o.Kind == "second-cluster" })
 		}
 		switch {
 		case slices.ContainsFunc(d.open, func(o Fault) bool { return !o.Lost && len(f.meets(o)) > 0 }):
@@ -108,6 +108,11 @@ func (d *Drill) meetNeeds(ctx context.Context, findings []finding) error {
 		return d.mend(ctx, mendable)
 	}
 	for _, f := range choices {
+		if d.isSplitOff(f) && !slices.Contains(d.commands, "stop "+f.Hosts[0]) {
+			d.Logf("a person stops etcd on %s", f.Hosts[0])
+			d.commands, d.result.Needs = append(d.commands, "stop "+f.Hosts[0]), append(d.result.Needs, f.Need)
+			return d.site.Stop(ctx, f.Hosts[0])
+		}
 		if i := slices.IndexFunc(f.Remedies, func(r remedy) bool { return r.Manual }); i >= 0 {
 			d.result.Needs = append(d.result.Needs, f.Need)
 			return d.typeRemedy(ctx, f.Remedies[i])
@@ -118,6 +123,13 @@ func (d *Drill) meetNeeds(ctx context.Context, findings []finding) error {
 	}
 	d.breach(End, "repair asks for a person, but names nothing that one can do: %s", codes(findings))
 	return nil
+}
+
+// isSplitOff reports whether the finding is about one of several hosts that were each forced to be a cluster.
+func (d *Drill) isSplitOff(f finding) bool {
+	return f.Code == "not-a-member" && f.Need == "data" && len(f.Hosts) == 1 && slices.ContainsFunc(d.faults, func(o Fault) bool {
+		return o.Kind == "force-new-cluster" && len(o.Hosts) > 1 && slices.Contains(o.Hosts, f.Hosts[0])
+	})
 }
 
 func (f finding) asksForSource() bool {

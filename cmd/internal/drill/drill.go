@@ -31,6 +31,8 @@ type Site interface {
 	Kill(ctx context.Context, host string) error
 	// Start starts it again. It need not wait until the member serves.
 	Start(ctx context.Context, host string) error
+	// Stop ends etcd on a host, and leaves the host on.
+	Stop(ctx context.Context, host string) error
 	// Mend does what the fault needs a person to do on its hosts, and no more.
 	Mend(ctx context.Context, f Fault) error
 	// ListMembers makes these hosts the members in the inventory.

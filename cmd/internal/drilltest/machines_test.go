@@ -111,6 +111,8 @@ func (l *lab) Kill(ctx context.Context, host string) error {
 	return l.systemctl(ctx, host, "systemctl kill -s KILL $unit; systemctl stop $unit; :")
 }
 
+func (l *lab) Stop(ctx context.Context, host string) error { return l.Kill(ctx, host) }
+
 func (l *lab) Start(ctx context.Context, host string) error {
 	return l.systemctl(ctx, host, "systemctl daemon-reload; systemctl reset-failed; systemctl start --no-block $unit; :")
 }

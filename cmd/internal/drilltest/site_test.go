@@ -229,6 +229,10 @@ func (s *site) Kill(ctx context.Context, host string) error { return s.sandbox(c
 
 func (s *site) Start(ctx context.Context, host string) error { return s.sandbox(ctx, "start", host) }
 
+func (s *site) Stop(ctx context.Context, host string) error {
+	return s.sandbox(ctx, "wreck", host, "--how", "stopped")
+}
+
 func (s *site) Mend(ctx context.Context, f drill.Fault) error {
 	return s.sandbox(ctx, "wreck", strings.Join(f.Hosts, ","), "--how", f.Kind, "--undo")
 }

@@ -229,6 +229,8 @@ func (s labSite) Kill(_ context.Context, host string) error {
 	return s.shell(host, "systemctl kill -s KILL etcd-member; systemctl stop etcd-member")
 }
 
+func (s labSite) Stop(ctx context.Context, host string) error { return s.Kill(ctx, host) }
+
 func (s labSite) Start(_ context.Context, host string) error {
 	return s.shell(host, "systemctl reset-failed etcd-member; systemctl start --no-block etcd-member")
 }

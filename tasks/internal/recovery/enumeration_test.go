@@ -62,6 +62,7 @@ func listConditions() []condition {
 		{"never started", with(at(Stopped, Own, 0), func(m *Machine) { m.Unborn, m.Member.Name = true, "" })},
 		{"never started, on other data", with(damaged, func(m *Machine) { m.Unborn, m.Member.Name = true, "" })},
 		{"no member", with(at(Stopped, Useless, 10), func(m *Machine) { m.Role = Missing })},
+		{"a second cluster", with(at(Silent, Useless, 40), func(m *Machine) { m.Role, m.Diverged = Missing, true })},
 	}
 }
 
@@ -172,6 +173,7 @@ func (e *explorer) checkStep(s State, step Step, next State, path []string) {
 		return
 	}
 	for _, m := range s.Machines {
+		e.forbid("one of two clusters is chosen", m.Role == Missing && m.Diverged, path)
 		if m.Role == Backup || m != on && !step.Action.MakesCluster() {
 			continue
 		}

@@ -25,7 +25,7 @@ type view struct {
 	useless      []*Machine // the members that are down, and have to be replaced
 	betterLeader *Machine   // see world.Cluster.BetterLeader
 	furthest     *Machine   // it has the most writes that the cluster lacks, and no start brings them back
-	mayBeWrong   bool       // the cluster has lost writes, or all that serve may have their true data elsewhere
+	mayBeWrong   bool       // the cluster has lost writes, a second one runs, or all that serve may have their true data elsewhere
 }
 
 func isOn(host Host) func(*Machine) bool { return func(m *Machine) bool { return m.Host == host } }
@@ -35,6 +35,8 @@ func isWanted(m *Machine) bool { return m.Role == Listed || m.Role == Missing }
 func isServingLearner(m *Machine) bool {
 	return m.Role == Listed && m.Member.Learner && m.Process == Serving
 }
+
+func runsOtherCluster(m *Machine) bool { return m.Role == Missing && m.Diverged && m.Process > Stopped }
 
 func isReachable(m *Machine) bool { return m.Role != Backup && m.Host != Unread && m.Host != Absent }
 
@@ -46,7 +48,7 @@ func (s State) view() view {
 			v.betterLeader = s.Machines[slices.IndexFunc(s.Machines, func(m *Machine) bool { return m.Member.ID == better.ID })]
 		}
 		v.furthest = s.findFurthest()
-		v.mayBeWrong = v.furthest != nil || !s.has(func(m *Machine) bool { return m.Process == Serving && !m.Doubted })
+		v.mayBeWrong = v.furthest != nil || s.has(runsOtherCluster) || !s.has(func(m *Machine) bool { return m.Process == Serving && !m.Doubted })
 		return v
 	}
 	v.voters = s.SortVoters()
