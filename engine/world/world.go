@@ -33,6 +33,7 @@ type Cluster struct {
 	Known     bool   // false: no member answered, or they do not belong to one cluster; the other fields mean nothing
 	Why       string // when not Known: the reason, in one line
 	Refused   bool   // when not Known: the credentials were refused or are unusable, so the members may well serve
+	Split     bool   // when not Known: several clusters serve with one ID, and only a person can choose
 	ID        string // lower-case hex without leading zeros
 	Leader    string // member ID; empty when there is none
 	Version   string // cluster version, for example "3.6.0"

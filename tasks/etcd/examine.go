@@ -89,6 +89,7 @@ func Examine(ctx context.Context, l engine.Look, endpoints []string, compare boo
 		return Examination{}, err
 	}
 	a.Hosts.Wait(ctx)
+	a.AcceptsSplit = true
 	e := Examination{Cluster: a.SurveyWithRetries(ctx, 1, 2)}
 	if !e.Cluster.Known {
 		peerURLs := lists.FlatMap(l.Cluster.Members, func(host string) []string { return l.Cluster.PeerURLs[host] })

@@ -48,6 +48,8 @@ func awaitQuorumState(ctx context.Context, l engine.Look, a clusterArgs) (s obse
 		switch {
 		case s.packageError() != nil:
 			return s, s.packageError()
+		case s.Cluster.Split:
+			return s, etcd.UnheardError(s.Cluster)
 		case s.Cluster.ID != "" && !s.Cluster.Known:
 			return s, errors.New(s.Cluster.Why + ". To stop the other cluster and set its data aside, use --var even_if_other=true")
 		case !s.mayBecomeClear() || time.Since(begun) >= electionTime(l):

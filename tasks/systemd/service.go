@@ -85,7 +85,7 @@ func observeService(ctx context.Context, l engine.Look, a serviceArgs) (r servic
 		return r, r.awaitService(ctx, l, data)
 	}
 	c := etcd.Survey(ctx, l, l.Cluster.Endpoints)
-	if c.Refused {
+	if c.Refused || c.Split {
 		return r, etcd.UnheardError(c)
 	}
 	if c.ID == "" && u.ActiveState == "active" {
@@ -97,6 +97,8 @@ func observeService(ctx context.Context, l engine.Look, a serviceArgs) (r servic
 		r.Needed = !m.Learner && c.Budget().Tolerance() == 0
 		r.ClientURLs = m.ClientURLs
 		r.Listens = slices.ContainsFunc(l.Cluster.PeerURLs[l.Host.Name()], func(u string) bool { return answersAt(ctx, l.Host, u) })
+	} else if a.Wait {
+		r.Waits = "it does not serve now"
 	}
 	r.Foreign = isForeign(l, &c, data)
 	if r.Obstacle, err = whyHeld(ctx, l, u); r.Obstacle == "" && !r.Serves {

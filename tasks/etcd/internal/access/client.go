@@ -59,6 +59,9 @@ type Cluster struct {
 	versions    *clusterVersions // of the last survey; nil before one
 	versionAt   string           // the client URL that each survey asks for the cluster's version; "" for none
 	Recent      *surveyed        // stands for the first try of the next survey; may be nil
+
+	// AcceptsSplit lets a survey describe any one of several clusters with the same ID. It is for a diagnosis.
+	AcceptsSplit bool
 }
 
 // New reads the certificates and the password that the inventory names.

@@ -72,14 +72,16 @@ func (a *Cluster) askForLists(ctx context.Context) <-chan listAnswer {
 func untilAgreed(answers <-chan listAnswer, endpoints int) iter.Seq[listAnswer] {
 	return func(yield func(listAnswer) bool) {
 		clusters, agreed := map[uint64]bool{}, false
+		var heard []listAnswer
 		for s := range answers {
 			if !s.linear {
 				endpoints--
 			}
 			if s.err == nil {
 				clusters[s.response.Header.ClusterId], agreed = true, agreed || s.linear
+				heard = append(heard, s)
 			}
-			if !yield(s) || agreed && endpoints == 0 && len(clusters) == 1 {
+			if !yield(s) || agreed && endpoints == 0 && len(clusters) == 1 && len(findApart(heard)) == 0 {
 				return
 			}
 		}
@@ -166,6 +168,7 @@ func (a *Cluster) readListOnce(ctx context.Context, wait time.Duration) (l Listi
 	clusters := map[uint64]*clusterAnswers{}
 	endpoints := map[uint64][]string{}
 	errs := map[string]error{}
+	var heard []listAnswer
 	for s := range a.askForLists(ctx) {
 		if s.err != nil {
 			if errs[s.endpoint] == nil || !s.linear {
@@ -177,7 +180,7 @@ func (a *Cluster) readListOnce(ctx context.Context, wait time.Duration) (l Listi
 		if clusters[id] == nil {
 			clusters[id] = &clusterAnswers{}
 		}
-		endpoints[id] = lists.AppendNew(endpoints[id], s.endpoint)
+		endpoints[id], heard = lists.AppendNew(endpoints[id], s.endpoint), append(heard, s)
 		c := clusters[id]
 		switch {
 		case s.linear && memberlist.HexID(s.response.Header.MemberId) == a.Leaving:
@@ -190,13 +193,16 @@ func (a *Cluster) readListOnce(ctx context.Context, wait time.Duration) (l Listi
 				c.remembered = &s
 			}
 		}
-		if c.fromStaying != nil && a.isMajority(len(endpoints[id])) {
+		if c.fromStaying != nil && a.isMajority(len(endpoints[id])) && len(findApart(heard)) == 0 {
 			return listingFrom(*c.fromStaying), c.answered, nil
 		}
 	}
 	id, why := a.chooseCluster(endpoints, func(id uint64) bool { return clusters[id].fromStaying != nil || clusters[id].fromLeaving != nil })
 	if len(clusters) > 1 && why != "" {
 		return Listing{}, 0, errors.New(why)
+	}
+	if split := describeSplit(heard, id); split != "" {
+		return Listing{}, 0, errors.New(split)
 	}
 	c := ptr.Or(clusters[id], clusterAnswers{})
 	best := cmp.Or(c.fromStaying, c.fromLeaving, c.remembered)

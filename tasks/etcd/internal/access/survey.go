@@ -165,6 +165,7 @@ func (a *Cluster) surveyOnce(outer context.Context) surveyed {
 		ids     = map[uint64][]string{}    // endpoints by cluster ID
 		errs    = map[string]error{}
 		sighted = map[memberKey]string{} // the endpoint at which the member answered
+		heard   []listAnswer
 		wg      sync.WaitGroup
 		states  = map[memberKey]*memberAnswer{}
 	)
@@ -176,7 +177,7 @@ func (a *Cluster) surveyOnce(outer context.Context) surveyed {
 			continue
 		}
 		id := s.response.Header.ClusterId
-		ids[id] = lists.AppendNew(ids[id], s.endpoint)
+		ids[id], heard = lists.AppendNew(ids[id], s.endpoint), append(heard, s)
 		sighted[memberKey{id, memberlist.HexID(s.response.Header.MemberId)}] = s.endpoint
 		if best := listed[id]; best == nil || s.linear && !best.linear || s.linear == best.linear && s.response.Header.RaftTerm > best.response.Header.RaftTerm {
 			listed[id] = &s
@@ -203,6 +204,11 @@ func (a *Cluster) surveyOnce(outer context.Context) surveyed {
 		c.Known = false
 		return surveyed{cluster: c}
 	}
+	split := describeSplit(heard, id)
+	if split != "" && !a.AcceptsSplit {
+		c.Known, c.Split, c.Why = false, true, split
+		return surveyed{cluster: c, hopeful: true} // a removal between two answers looks the same
+	}
 	seen := map[string]*memberAnswer{}
 	s, perhaps := surveyed{List: list}, 0
 	for i, m := range list.Members {
@@ -220,7 +226,7 @@ func (a *Cluster) surveyOnce(outer context.Context) surveyed {
 			perhaps++
 			s.late = s.late || f.timedOut || f.why != ""
 		}
-		if !m.Learner && f.quorumPart() == world.Serves && best.linear && len(ids) == 1 {
+		if !m.Learner && f.quorumPart() == world.Serves && best.linear && len(ids) == 1 && split == "" {
 			s.serving = append(s.serving, sighted[at])
 		}
 	}
