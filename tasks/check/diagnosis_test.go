@@ -153,7 +153,7 @@ func TestDiagnosis(t *testing.T) {
 			want: "data",
 		},
 		"two voters differ, and the third database decides": {
-			change: func(f *Facts) { f.tie(2) }, want: "restore-v3 snapshot_on=b even_if_healthy=true; replace-member failed=c",
+			change: func(f *Facts) { f.tie(2) }, want: "restore-v3 snapshot_on=b even_if_healthy=true",
 		},
 		"two voters differ, and the third database is like neither": {change: func(f *Facts) { f.tie(9) }, want: "replace-member failed=c; data"},
 		"its log needs a raft snapshot that is gone": {
@@ -245,7 +245,7 @@ func TestDiagnosis(t *testing.T) {
 			want: "recover-quorum-v3",
 		},
 		"a member is damaged, and the log of the leader was cut": {
-			change: func(f *Facts) { damage(f.fail(1)); f.Hosts[0].logLacksWrites = true }, want: "restore-v3 even_if_healthy=true; replace-member failed=b",
+			change: func(f *Facts) { damage(f.fail(1)); f.Hosts[0].logLacksWrites = true }, want: "restore-v3 even_if_healthy=true",
 		},
 		"a listed host is off, and has no member": {
 			change: func(f *Facts) { f.Cluster.Members, f.Hosts[2].Why = f.Cluster.Members[:2], noAnswer }, want: "host c",
@@ -450,5 +450,20 @@ func TestDiagnosis(t *testing.T) {
 				t.Errorf("got  %s\nwant %s\nfindings: %+v", text, c.want, r.Findings)
 			}
 		})
+	}
+}
+
+// The addresses of a cluster that is down cannot be changed without all hosts, so a person needs another way.
+func TestMovedBesideLostHost(t *testing.T) {
+	f := withData(3)
+	f.cutPower()
+	for i := range 2 {
+		f.wait(i)
+		f.InventoryHosts[i].Member.PeerURLs = []string{fmt.Sprintf("https://10.0.1.%d:2380", i)}
+	}
+	f.Hosts[2] = HostFacts{Host: "c", Why: noAnswer}
+	got := Judge(f).Faults()[0].Remedies
+	if len(got) != 1 || !got[0].Manual || got[0].Command != "etcdplay run recover-quorum-v3 --var lost=c" {
+		t.Errorf("got %+v", got)
 	}
 }

@@ -29,7 +29,7 @@ func (j *judge) judgeOutage() {
 	fails := len(moved) > 0 || slices.ContainsFunc(v.Starts, func(m *recovery.Machine) bool { return m.Fails })
 	// While a start may do, a new cluster is named only once something speaks against that.
 	steps := lists.Filter(j.steps, func(s recovery.Step) bool {
-		return s.Doubt != recovery.HostFirst && (s.Doubt != recovery.IsLost || !v.Suffice()) && (s.Doubt != recovery.Unproven || v.Suffice() && fails)
+		return s.Doubt != recovery.HostFirst && (s.Doubt != recovery.IsLost || !v.Suffice() || fails) && (s.Doubt != recovery.Unproven || v.Suffice() && fails)
 	})
 	begins := func(a recovery.Action) bool { return len(steps) > 0 && steps[0].Action == a }
 	switch {

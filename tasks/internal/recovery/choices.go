@@ -52,8 +52,8 @@ func (v view) helps(a Action, m *Machine) bool {
 		return mayRun && m.Process == Stopped
 	case Restart:
 		return mayRun && (m.Process == Silent || m.Process == Waiting) && !m.Apart
-	case Readdress:
-		return m.Address != Same && m.isSound()
+	case Readdress: // one that serves with too few writes can be replaced only at its address
+		return m.Address != Same && (m.isSound() || m.Process == Serving && m.Member.Lacks > 0)
 	case MoveLeader:
 		return m == v.betterLeader
 	case Promote:

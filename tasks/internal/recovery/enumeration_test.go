@@ -37,6 +37,7 @@ func listConditions() []condition {
 	return []condition{
 		{"serves", serves},
 		{"lacks writes", with(at(Serving, Useless, 0), func(m *Machine) { m.Member.Lacks = 5 })},
+		{"lacks writes, and moved", with(at(Serving, Useless, 0), func(m *Machine) { m.Member.Lacks, m.Address = 5, Moved })},
 		{"serves, and is unsafe", at(Serving, Unsafe, 0)},
 		{"a learner", with(serves, func(m *Machine) { m.Member.Learner = true })},
 		{"an unlisted learner", with(serves, func(m *Machine) { m.Member.Learner, m.Role = true, Unlisted })},
@@ -169,9 +170,11 @@ func (e *explorer) checkStep(s State, step Step, next State, path []string) {
 		e.forbid("a quorum that is behind is started", len(behind) >= quorum && slices.ContainsFunc(step.On, func(m *Machine) bool { return m.Data == Behind }), path)
 	}
 	if step.Action < Retire {
-		e.forbid("a start on useless data", step.Action != Resume && step.Action != MoveLeader && on.Data == Useless, path)
+		e.forbid("a start on useless data", step.Action != Resume && on.Process != Serving && on.Data == Useless, path)
 		return
 	}
+	e.forbid("a new member copies an unsafe leader", (step.Action == Join || step.Action == Replace) &&
+		s.has(func(m *Machine) bool { return m.Data == Unsafe && m.Member.ID == s.Cluster.Leader }), path)
 	for _, m := range s.Machines {
 		e.forbid("one of two clusters is chosen", m.Role == Missing && m.Diverged, path)
 		if m.Role == Backup || m != on && !step.Action.MakesCluster() {

@@ -130,6 +130,9 @@ func (v view) judge(a Action, m *Machine) world.Verdict {
 	}
 	c, id, host := v.listCluster(), m.Member.ID, m.Member.Host
 	add := func(name string, without ...*Machine) []world.Check {
+		if v.has(func(o *Machine) bool { return o.Data == Unsafe && o.Member.ID == c.Leader }) {
+			return []world.Check{{ID: "Q21", Text: "a new member would copy the leader, whose data cannot be kept"}}
+		}
 		return v.listCluster(without...).MayAdd(world.Addition{Name: name, Learner: true}).Checks
 	}
 	switch a {
