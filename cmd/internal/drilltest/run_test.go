@@ -35,8 +35,12 @@ func newBench(t *testing.T) bench {
 		programtest.Etcd(t, release)
 	}
 	b := bench{program: programtest.Program(t)}
-	var err error
-	folder := t.TempDir()
+	// The test's own folder may have a version in its name, which a sandbox would replace too.
+	folder, err := os.MkdirTemp("", "etcds")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(folder) })
 	if b.etcds, err = programtest.LinkReleases(folder); err != nil {
 		t.Fatal(err)
 	}

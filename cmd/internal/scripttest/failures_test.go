@@ -108,7 +108,7 @@ func survives(ts *testscript.TestScript, _ bool, args []string) {
 	}
 	members := listActive(ts, box)
 	failure := ts.Exec("etcdplay", append([]string{"run", "--yes"}, args[1:]...)...)
-	said := ts.ReadFile("stderr")
+	said, shown := ts.ReadFile("stderr"), ts.ReadFile("stdout")
 	ts.Check(rules.Update(func(s *scenario.State) { s.Rules = nil }))
 	if exit, ok := errors.AsType[*exec.ExitError](failure); ok && exit.ExitCode() == 2 || failure == nil && args[0] == "" {
 		ts.Fatalf("got %v, want a run that is refused or fails", failure)
@@ -116,6 +116,13 @@ func survives(ts *testscript.TestScript, _ bool, args []string) {
 		ts.Logf("the run has done without %s", args[0])
 	}
 	members = slices.Compact(slices.Sorted(slices.Values(append(members, listActive(ts, box)...))))
+	if failure == nil { // so a member that its plan removes needs no way back
+		_, will, _ := strings.Cut(shown, "\n  Will ")
+		will, _, _ = strings.Cut(will, "\n  Tolerates ")
+		members = slices.DeleteFunc(members, func(name string) bool {
+			return strings.Contains(will, "remove member "+name) && !strings.Contains(will, "add member "+name)
+		})
+	}
 	rebootAndAwait(ts, box, members, said)
 	if r := lastRun(ts); r != nil && r.State != runs.RunOK {
 		_ = ts.Exec("etcdplay", "abort", "--yes", r.Identity.ID) // it may refuse, and name another way
