@@ -175,7 +175,7 @@ func (a *Cluster) ReadFrom(ctx context.Context, endpoint string, ask func(c *Cli
 func (a *Cluster) ReadStatus(ctx context.Context, endpoint string) (s *clientv3.StatusResponse, err error) {
 	err = a.ReadFrom(ctx, endpoint, func(c *Client) (err error) {
 		if s, err = c.Maintain().Status(c.RequestCtx, endpoint); err == nil {
-			c.pooled.agreesOnLists.Store(agreesOnLists(s.Version))
+			c.pooled.agreesOnLists.Store(isFrom35(s.Version))
 		}
 		return err
 	})

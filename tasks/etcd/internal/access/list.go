@@ -109,8 +109,8 @@ func (c *Client) readAgreedList(reads *quorumReads) (*clientv3.MemberListRespons
 	return early()
 }
 
-// agreesOnLists reports whether this version of etcd can read the member list linearizably.
-func agreesOnLists(v string) bool {
+// isFrom35 reports whether a version of etcd is known to be 3.5 or later.
+func isFrom35(v string) bool {
 	var major, minor int
 	_, err := fmt.Sscanf(v, "%d.%d", &major, &minor)
 	return err == nil && (major > 3 || major == 3 && minor >= 5)

@@ -28,7 +28,7 @@ func HasSimpleTokens(ctx context.Context, l engine.Look, c world.Cluster) bool {
 	}
 	// A login by certificate gets no token, but other clients may have passwords.
 	m := c.Members[serving]
-	return setsSimpleTokens(ctx, l, m.Host) && isAuthEnabled(ctx, l, m.Endpoint)
+	return setsSimpleTokens(ctx, l, m.Host) && isAuthEnabled(ctx, l, c, m.Endpoint)
 }
 
 // IsJWT reports whether a token has three parts. A simple one has two.
@@ -49,10 +49,24 @@ func setsSimpleTokens(ctx context.Context, l engine.Look, host string) bool {
 	return unclear == "" && !strings.HasPrefix(tokens.Value, "jwt")
 }
 
-// isAuthEnabled asks a member. etcd 3.4 does not know the question.
-func isAuthEnabled(ctx context.Context, l engine.Look, endpoint string) (enabled bool) {
+// mayAskAuthStatus reports whether no member runs etcd 3.4, also none that is down. The request becomes an entry of
+// the raft log, at which such a member panics, at each start again. agreed reads the version of the cluster.
+func mayAskAuthStatus(c world.Cluster, agreed func() string) bool {
+	lowest := c.LowestRelease()
+	if lowest == "3.5.0" {
+		lowest = agreed()
+	}
+	return isFrom35(lowest)
+}
+
+// isAuthEnabled asks a member, if that is safe.
+func isAuthEnabled(ctx context.Context, l engine.Look, cluster world.Cluster, endpoint string) (enabled bool) {
 	a, err := New(l, Reach{Endpoints: []string{endpoint}})
-	if err != nil {
+	agreed := func() string {
+		version, _ := a.versions.read(ctx, *a, endpoint) // without an answer, ReadClusterVersion would guess
+		return version
+	}
+	if err != nil || !mayAskAuthStatus(cluster, agreed) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
