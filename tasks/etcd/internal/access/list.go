@@ -1,7 +1,6 @@
 package access
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,16 +20,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd/memberlist"
 	"github.com/etcdplay/etcdplay/tasks/internal/connect"
-	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
 )
-
-// listAnswer is the answer of one endpoint to a request for the member list.
-type listAnswer struct {
-	endpoint string
-	linear   bool // the request was for the list that a quorum agrees on, not for what the member remembers
-	response *clientv3.MemberListResponse
-	err      error
-}
 
 // errProxy is for etcd's gRPC proxy, which makes up a member list that names no cluster.
 var errProxy = errors.New("a gRPC proxy answers there, not a member")
@@ -67,21 +57,17 @@ func (a *Cluster) askForLists(ctx context.Context) <-chan listAnswer {
 	return seen
 }
 
-// untilAgreed yields the answers of askForLists until further ones cannot matter: a quorum agrees on a
-// list, and each of the endpoints has failed or has named the same cluster.
-func untilAgreed(answers <-chan listAnswer, endpoints int) iter.Seq[listAnswer] {
+// untilAgreed adds the answers of askForLists, and yields those with a list, until further ones cannot matter:
+// a quorum agrees on a list, and each of the endpoints has failed or has named the same cluster.
+func (all *listAnswers) untilAgreed(answers <-chan listAnswer, endpoints int) iter.Seq[listAnswer] {
 	return func(yield func(listAnswer) bool) {
-		clusters, agreed := map[uint64]bool{}, false
-		var heard []listAnswer
+		agreed := false
 		for s := range answers {
-			if !s.linear {
+			if all.add(s); !s.linear {
 				endpoints--
 			}
-			if s.err == nil {
-				clusters[s.response.Header.ClusterId], agreed = true, agreed || s.linear
-				heard = append(heard, s)
-			}
-			if !yield(s) || agreed && endpoints == 0 && len(clusters) == 1 && len(findApart(heard)) == 0 {
+			agreed = agreed || s.err == nil && s.linear
+			if s.err == nil && !yield(s) || agreed && endpoints == 0 && len(all.groupEndpoints()) == 1 && len(findApart(all.lists)) == 0 {
 				return
 			}
 		}
@@ -148,15 +134,7 @@ func (a *Cluster) ReadList(ctx context.Context) (Listing, error) {
 	}
 }
 
-// clusterAnswers is the answers of the endpoints of one cluster.
-type clusterAnswers struct {
-	fromStaying *listAnswer // a list that a quorum agrees on
-	fromLeaving *listAnswer // the same, from the member that the task removes
-	remembered  *listAnswer // the list that the member with the latest term remembers
-	answered    int         // number of members that answered
-}
-
-// readListOnce asks all endpoints once. alive is the number of members that answered.
+// readListOnce asks all endpoints once. Without an agreed list, alive is the number of members that answered.
 // It uses the list of the member that the task removes only if no other member gives one,
 // because the change is sent to the same endpoint, and that member stops when it is
 // removed, perhaps before it answers. An agreed list is returned at once if most endpoints
@@ -165,57 +143,30 @@ type clusterAnswers struct {
 func (a *Cluster) readListOnce(ctx context.Context, wait time.Duration) (l Listing, alive int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	clusters := map[uint64]*clusterAnswers{}
-	endpoints := map[uint64][]string{}
-	errs := map[string]error{}
-	var heard []listAnswer
+	var heard listAnswers
 	for s := range a.askForLists(ctx) {
-		if s.err != nil {
-			if errs[s.endpoint] == nil || !s.linear {
-				errs[s.endpoint] = s.err
-			}
+		if heard.add(s); s.err != nil {
 			continue
 		}
 		id := s.response.Header.ClusterId
-		if clusters[id] == nil {
-			clusters[id] = &clusterAnswers{}
-		}
-		endpoints[id], heard = lists.AppendNew(endpoints[id], s.endpoint), append(heard, s)
-		c := clusters[id]
-		switch {
-		case s.linear && memberlist.HexID(s.response.Header.MemberId) == a.Leaving:
-			c.fromLeaving = &s
-		case s.linear:
-			c.fromStaying = &s
-		default:
-			c.answered++
-			if c.remembered == nil || s.response.Header.RaftTerm > c.remembered.response.Header.RaftTerm {
-				c.remembered = &s
-			}
-		}
-		if c.fromStaying != nil && a.isMajority(len(endpoints[id])) && len(findApart(heard)) == 0 {
-			return listingFrom(*c.fromStaying), c.answered, nil
+		best := heard.findBest(id, a.Leaving)
+		if best != nil && best.linear && best.memberID() != a.Leaving && a.isMajority(len(heard.groupEndpoints()[id])) && len(findApart(heard.lists)) == 0 {
+			return listingFrom(*best), 0, nil
 		}
 	}
-	id, why := a.chooseCluster(endpoints, func(id uint64) bool { return clusters[id].fromStaying != nil || clusters[id].fromLeaving != nil })
-	if len(clusters) > 1 && why != "" {
+	endpoints := heard.groupEndpoints()
+	id, why := a.chooseCluster(endpoints, heard.hasQuorum)
+	if len(endpoints) > 1 && why != "" {
 		return Listing{}, 0, errors.New(why)
 	}
-	if split := describeSplit(heard, id); split != "" {
+	if split := heard.describeSplit(id); split != "" {
 		return Listing{}, 0, errors.New(split)
 	}
-	c := ptr.Or(clusters[id], clusterAnswers{})
-	best := cmp.Or(c.fromStaying, c.fromLeaving, c.remembered)
-	if best == nil || best.isFromRefused(errs) {
-		return Listing{}, 0, noAnswerError(a.Endpoints, errs)
+	best := heard.findBest(id, a.Leaving)
+	if best == nil {
+		return Listing{}, 0, noAnswerError(a.Endpoints, heard.errs)
 	}
-	return listingFrom(*best), c.answered, nil
-}
-
-// isFromRefused reports whether the list is one that a member remembers, and the member
-// refused this program's request for the agreed one. etcd gives the former to everybody.
-func (s listAnswer) isFromRefused(errs map[string]error) bool {
-	return !s.linear && CredentialsRefused(errs[s.endpoint])
+	return listingFrom(*best), len(endpoints[id]), nil
 }
 
 // ReadAgreedList reads the member list that a quorum agrees on.
@@ -242,7 +193,7 @@ func (a *Cluster) FindEndpoint(ctx context.Context, m world.Member) (endpoint st
 	wide := *a
 	wide.Endpoints = slices.Concat(a.Endpoints, m.ClientURLs)
 	for s := range wide.askForLists(ctx) {
-		if s.err == nil && memberlist.HexID(s.response.Header.MemberId) == m.ID {
+		if s.err == nil && s.memberID() == m.ID {
 			return s.endpoint
 		}
 	}
@@ -297,21 +248,19 @@ func ListMembers(ctx context.Context, l engine.Look, endpoints []string) (world.
 	a.Hosts.Wait(ctx)
 	ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
 	defer cancel()
-	var best *listAnswer
-	errs := map[string]error{}
+	var heard listAnswers
 	for s := range a.askForLists(ctx) {
-		switch {
+		switch heard.add(s); {
 		case s.err == nil && s.linear:
 			return listingFrom(s).Cluster(l.Cluster), nil
-		case s.err == nil && best == nil:
-			best = &s
+		case s.err == nil && len(heard.lists) == 1:
 			defer time.AfterFunc(agreementTime, cancel).Stop()
-		case s.err != nil && errs[s.endpoint] == nil:
-			errs[s.endpoint] = s.err
 		}
 	}
-	if best == nil || best.isFromRefused(errs) {
-		return world.Cluster{}, noAnswerError(a.Endpoints, errs)
+	if len(heard.lists) > 0 {
+		if best := heard.findBest(heard.lists[0].response.Header.ClusterId, ""); best != nil {
+			return listingFrom(*best).Cluster(l.Cluster), nil
+		}
 	}
-	return listingFrom(*best).Cluster(l.Cluster), nil
+	return world.Cluster{}, noAnswerError(a.Endpoints, heard.errs)
 }

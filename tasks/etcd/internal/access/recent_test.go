@@ -72,15 +72,14 @@ func TestUntilAgreed(t *testing.T) {
 		{"one has no quorum", []listAnswer{of(1, false), of(1, false), failed(true), of(1, true)}, 4},
 		{"two clusters", []listAnswer{of(1, false), of(2, false), of(1, true), of(2, true)}, 4},
 	} {
-		answers, got := make(chan listAnswer, len(c.answers)), 0
+		answers := make(chan listAnswer, len(c.answers))
 		for _, a := range c.answers {
 			answers <- a
 		}
 		close(answers)
-		for range untilAgreed(answers, 2) {
-			got++
+		for range new(listAnswers).untilAgreed(answers, 2) {
 		}
-		if got != c.want {
+		if got := len(c.answers) - len(answers); got != c.want {
 			t.Errorf("%s: got %d answers, want %d", c.name, got, c.want)
 		}
 	}

@@ -161,27 +161,12 @@ func (a *Cluster) surveyOnce(outer context.Context) surveyed {
 		}
 	}()
 	var (
-		listed  = map[uint64]*listAnswer{} // by cluster ID: the most reliable list
-		ids     = map[uint64][]string{}    // endpoints by cluster ID
-		errs    = map[string]error{}
-		sighted = map[memberKey]string{} // the endpoint at which the member answered
-		heard   []listAnswer
-		wg      sync.WaitGroup
-		states  = map[memberKey]*memberAnswer{}
+		heard  listAnswers
+		wg     sync.WaitGroup
+		states = map[memberKey]*memberAnswer{}
 	)
-	for s := range untilAgreed(answers, len(a.Endpoints)) {
-		if s.err != nil {
-			if errs[s.endpoint] == nil || !s.linear {
-				errs[s.endpoint] = s.err
-			}
-			continue
-		}
+	for s := range heard.untilAgreed(answers, len(a.Endpoints)) {
 		id := s.response.Header.ClusterId
-		ids[id], heard = lists.AppendNew(ids[id], s.endpoint), append(heard, s)
-		sighted[memberKey{id, memberlist.HexID(s.response.Header.MemberId)}] = s.endpoint
-		if best := listed[id]; best == nil || s.linear && !best.linear || s.linear == best.linear && s.response.Header.RaftTerm > best.response.Header.RaftTerm {
-			listed[id] = &s
-		}
 		for _, m := range ListedFrom(s.response.Members) {
 			at := memberKey{id, m.ID}
 			if states[at] == nil {
@@ -192,10 +177,11 @@ func (a *Cluster) surveyOnce(outer context.Context) surveyed {
 		}
 	}
 	wg.Wait()
-	id, why := a.chooseCluster(ids, func(id uint64) bool { return listed[id].linear })
-	best := listed[id]
-	if best == nil || best.isFromRefused(errs) {
-		err := noAnswerError(a.Endpoints, errs)
+	ids := heard.groupEndpoints()
+	id, why := a.chooseCluster(ids, heard.hasQuorum)
+	best := heard.findBest(id, "")
+	if best == nil {
+		err := noAnswerError(a.Endpoints, heard.errs)
 		return surveyed{cluster: Unheard(a.Look.Cluster, err, CredentialsRefused(err))}
 	}
 	list := listingFrom(*best)
@@ -204,7 +190,7 @@ func (a *Cluster) surveyOnce(outer context.Context) surveyed {
 		c.Known = false
 		return surveyed{cluster: c}
 	}
-	split := describeSplit(heard, id)
+	split := heard.describeSplit(id)
 	if split != "" && !a.AcceptsSplit {
 		c.Known, c.Split, c.Why = false, true, split
 		return surveyed{cluster: c, hopeful: true} // a removal between two answers looks the same
@@ -212,9 +198,8 @@ func (a *Cluster) surveyOnce(outer context.Context) surveyed {
 	seen := map[string]*memberAnswer{}
 	s, perhaps := surveyed{List: list}, 0
 	for i, m := range list.Members {
-		at := memberKey{id, m.ID}
-		f := states[at]
-		if endpoint, ok := sighted[at]; ok && f != nil && f.status == nil {
+		f, endpoint := states[memberKey{id, m.ID}], heard.findEndpoint(id, m.ID)
+		if endpoint != "" && f != nil && f.status == nil {
 			// The advertised client URLs may be wrong from here, such as localhost.
 			f = a.askEndpoint(ctx, endpoint, m, id)
 		}
@@ -227,7 +212,7 @@ func (a *Cluster) surveyOnce(outer context.Context) surveyed {
 			s.late = s.late || f.timedOut || f.why != ""
 		}
 		if !m.Learner && f.quorumPart() == world.Serves && best.linear && len(ids) == 1 && split == "" {
-			s.serving = append(s.serving, sighted[at])
+			s.serving = append(s.serving, endpoint)
 		}
 	}
 	fillMembers(&c, seen)

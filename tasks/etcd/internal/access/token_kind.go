@@ -62,11 +62,14 @@ func mayAskAuthStatus(c world.Cluster, agreed func() string) bool {
 // isAuthEnabled asks a member, if that is safe.
 func isAuthEnabled(ctx context.Context, l engine.Look, cluster world.Cluster, endpoint string) (enabled bool) {
 	a, err := New(l, Reach{Endpoints: []string{endpoint}})
+	if err != nil {
+		return false
+	}
 	agreed := func() string {
 		version, _ := a.versions.read(ctx, *a, endpoint) // without an answer, ReadClusterVersion would guess
 		return version
 	}
-	if err != nil || !mayAskAuthStatus(cluster, agreed) {
+	if !mayAskAuthStatus(cluster, agreed) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
