@@ -244,6 +244,9 @@ func (h *Observation) readLog(dir, snapDir string) error {
 			}
 		}
 	}
+	if h.Outline != nil {
+		ahead += countMissedPuts(entries, h.Outline)
+	}
 	if h.Whole {
 		h.Ahead = ahead
 	}

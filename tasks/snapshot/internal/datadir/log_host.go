@@ -14,7 +14,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/client/pkg/v3/fileutil"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
@@ -41,8 +40,9 @@ type raftLog struct {
 
 type logEntry struct {
 	term, index uint64
-	file        int32 // its position in the log
-	mayWrite    bool  // it may raise the revision
+	file        int32  // its position in the log
+	mayWrite    bool   // it may raise the revision
+	putKey      uint32 // the checksum of its key, if it is a put outside a transaction; else 0
 }
 
 // logFile is a file of the log. It notes in current that it is being read.
@@ -183,9 +183,13 @@ func (l *raftLog) decode(d recordDecoder, file *int32) error {
 			if err := unmarshalInPlace(r.Data, e, dataField, &e.Data); err != nil {
 				return err
 			}
-			l.entries = append(l.entries, logEntry{e.GetTerm(), e.GetIndex(), *file, e.GetType() == 0 && mayRaiseRevision(e.GetData())})
+			entry := logEntry{term: e.GetTerm(), index: e.GetIndex(), file: *file}
+			if e.GetType() == raftpb.EntryNormal {
+				entry.mayWrite, entry.putKey = mayRaiseRevision(e.GetData()), sumPutKey(e.GetData())
+			}
+			l.entries = append(l.entries, entry)
 			if e.GetType() == raftpb.EntryConfChange {
-				l.changes[l.entries[len(l.entries)-1]] = bytes.Clone(e.GetData())
+				l.changes[entry] = bytes.Clone(e.GetData())
 			}
 			l.noteName(e.GetData())
 		case wal.StateType:
@@ -240,26 +244,4 @@ func (l *raftLog) dropReplaced(begin int32) error {
 	}
 	l.entries = kept
 	return nil
-}
-
-// mayRaiseRevision reports whether an entry of the log may raise the revision.
-func mayRaiseRevision(data []byte) bool {
-	if len(data) == 0 {
-		return false // the first entry of a new leader
-	}
-	// A put or a transaction can be large, and need not be decoded.
-	const put, txn = 4, 6 // fields of InternalRaftRequest
-	if number, kind, _ := protowire.ConsumeTag(data); kind == protowire.BytesType && (number == put || number == txn) {
-		return true
-	}
-	// Up to 3.5, etcd uses API 2 for its own state, below /0, and for its checks of health.
-	const methodField, pathField = 2, 3
-	if method := string(dbfile.FieldOf(data, methodField)); method == "QGET" || method == "SYNC" || bytes.HasPrefix(dbfile.FieldOf(data, pathField), []byte("/0/")) {
-		return false
-	}
-	var r etcdserverpb.InternalRaftRequest
-	if proto.Unmarshal(data, &r) != nil {
-		return true // a write of API 2 or of a later etcd
-	}
-	return r.Put != nil || r.DeleteRange != nil || r.Txn != nil || r.LeaseRevoke != nil
 }

@@ -13,6 +13,9 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.uber.org/zap"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdplay/etcdplay/tasks/etcd"
 )
 
 // TestLog reads the log of a genuine etcd, which has several files and snapshots.
@@ -85,11 +88,11 @@ func TestLog(t *testing.T) {
 }
 
 func TestReplacedEntries(t *testing.T) {
-	l := raftLog{entries: []logEntry{{1, 1, 0, true}, {1, 1, 1, true}, {1, 2, 1, true}, {1, 3, 1, true}, {2, 2, 1, false}}}
-	if err := l.dropReplaced(1); err != nil || !reflect.DeepEqual(l.entries, []logEntry{{1, 1, 1, true}, {2, 2, 1, false}}) {
+	l := raftLog{entries: []logEntry{{1, 1, 0, true, 0}, {1, 1, 1, true, 0}, {1, 2, 1, true, 0}, {1, 3, 1, true, 0}, {2, 2, 1, false, 0}}}
+	if err := l.dropReplaced(1); err != nil || !reflect.DeepEqual(l.entries, []logEntry{{1, 1, 1, true, 0}, {2, 2, 1, false, 0}}) {
 		t.Errorf("got %v, %v", l.entries, err)
 	}
-	l.entries = append(l.entries, logEntry{2, 4, 1, true})
+	l.entries = append(l.entries, logEntry{2, 4, 1, true, 0})
 	if err := l.dropReplaced(0); err == nil {
 		t.Error("a gap is accepted")
 	}
@@ -140,6 +143,50 @@ func TestRequestsOfAPI2(t *testing.T) {
 	} {
 		if got := mayRaiseRevision([]byte("\x08\x01" + request)); got != want {
 			t.Errorf("%q: got %v, want %v", request, got, want)
+		}
+	}
+}
+
+// A database that has lost its last writes may be the only one that is left. Then only its log shows the loss.
+func TestMissedPuts(t *testing.T) {
+	for _, c := range []struct {
+		log     string // a letter is a put of that key, - a deletion, and . a compaction
+		applied uint64
+		last    string // the key of the last put in the database
+		want    int64
+	}{
+		{"abc", 3, "c", 0},
+		{"abc", 1, "a", 0},
+		{"abc", 1, "c", 0},
+		{"abc", 3, "a", 2},
+		{"ab.c.d", 5, "a", 2},
+		{"abc", 3, "", 3},
+		{"ab-", 3, "a", 0},
+		{"ab-c", 4, "a", 1},
+	} {
+		var entries []logEntry
+		for i, key := range []byte(c.log) {
+			r := &etcdserverpb.InternalRaftRequest{Header: &etcdserverpb.RequestHeader{ID: 1}}
+			switch key {
+			case '-':
+				r.DeleteRange = &etcdserverpb.DeleteRangeRequest{Key: []byte("b")}
+			case '.':
+				r.Compaction = &etcdserverpb.CompactionRequest{Revision: 2}
+			default:
+				r.Put = &etcdserverpb.PutRequest{Key: []byte{key}, Value: []byte("v")}
+			}
+			data, err := proto.Marshal(r)
+			if err != nil {
+				t.Fatal(err)
+			}
+			entries = append(entries, logEntry{index: uint64(i + 1), mayWrite: mayRaiseRevision(data), putKey: sumPutKey(data)})
+		}
+		db := &Outline{Applied: c.applied}
+		if c.last != "" {
+			db.LastPut = &etcd.Write{Key: []byte(c.last)}
+		}
+		if got := countMissedPuts(entries, db); got != c.want {
+			t.Errorf("%+v: got %d", c, got)
 		}
 	}
 }
