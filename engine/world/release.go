@@ -1,6 +1,9 @@
 package world
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Release is the minor release of a version such as "3.6.16", as a cluster version: "3.6.0".
 // It is "" if the version cannot be parsed.
@@ -24,6 +27,16 @@ func (c *Cluster) LowestRelease() string {
 		}
 	}
 	return lowest
+}
+
+// OldestUsableRelease is the oldest one that works in the cluster. etcd raises the cluster version only once all members
+// answer, so one that is down may have an older release than the rest.
+func (c *Cluster) OldestUsableRelease() string {
+	isDown := func(m Member) bool { return m.Version == "" }
+	if distance, ok := minorsBetween(c.Version, c.LowestRelease()); ok && distance > 0 && slices.ContainsFunc(c.Members, isDown) {
+		return c.Version
+	}
+	return c.LowestRelease()
 }
 
 // SettledVersion is the cluster version that etcd comes to by itself with the present

@@ -25,10 +25,10 @@ func (c *Cluster) MayInstall(version string) (v Verdict) {
 				"%s runs etcd %s, which does not work together with %s", m.Label(), m.Version, version)
 		}
 	}
-	distance, ok := minorsBetween(c.LowestRelease(), version)
+	distance, ok := minorsBetween(c.OldestUsableRelease(), version)
 	if permitted, known := minorsBetween(c.Downgrade, version); ok && distance < 0 && (!known || permitted < 0) {
 		return refuse("the playbook downgrade takes the whole cluster back",
-			"all members run etcd %s or later, and etcd %s cannot read their data", c.LowestRelease(), version)
+			"all members run etcd %s or later, and etcd %s cannot read their data", c.OldestUsableRelease(), version)
 	}
 	return v
 }

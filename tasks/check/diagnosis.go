@@ -105,7 +105,7 @@ func (j *judge) whyWrongRelease(h *HostFacts) string {
 	if c.MayInstall(version).OK() {
 		return ""
 	}
-	return fmt.Sprintf("its program is etcd %s, which does not work in a cluster of release %s", version, strings.TrimSuffix(c.LowestRelease(), ".0"))
+	return fmt.Sprintf("its program is etcd %s, which does not work in a cluster of release %s", version, strings.TrimSuffix(c.OldestUsableRelease(), ".0"))
 }
 
 // damageWords match what etcd says at its end if its data is damaged or not its own.

@@ -372,6 +372,10 @@ func TestDiagnosis(t *testing.T) {
 			},
 			want: "change-address hosts=a,b,c",
 		},
+		"the last member with the old release is down": {
+			change: func(f *Facts) { f.fail(1); f.Hosts[1].Evidence.Version, f.Cluster.Version = "3.6.16", "3.6.0" }, want: "start-member hosts=b",
+		},
+		"its program is older than the cluster": {change: func(f *Facts) { f.fail(1); f.Hosts[1].Evidence.Version = "3.6.16" }, want: "program b"},
 		"all wait, and are cut apart": {
 			members: 2, change: func(f *Facts) { f.cutPower(); f.wait(0); f.wait(1); f.Hosts[0].Evidence.Unreached = []string{"b"} }, want: "network b a",
 		},

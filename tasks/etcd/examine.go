@@ -98,6 +98,10 @@ func Examine(ctx context.Context, l engine.Look, endpoints []string, compare boo
 	}
 	corrupt := slices.ContainsFunc(e.Cluster.Alarms, func(a world.Alarm) bool { return a.Kind == world.Corrupt })
 	var all sync.WaitGroup
+	version := e.Cluster.Version // of those that answer
+	if slices.ContainsFunc(e.Cluster.Members, func(m world.Member) bool { return m.Version == "" }) {
+		all.Go(func() { version = a.ReadClusterVersion(ctx, e.Cluster) })
+	}
 	all.Go(func() { e.SimpleTokens = access.HasSimpleTokens(ctx, l, e.Cluster) })
 	token, loggedIn := access.KeptToken(l).Read()
 	e.LoginUnused = loggedIn && token == "" && l.Cluster.Auth.Username != ""
@@ -108,6 +112,7 @@ func Examine(ctx context.Context, l engine.Look, endpoints []string, compare boo
 	}
 	e.Members = lists.MapParallel(e.Cluster.Members, func(m world.Member) MemberFacts { return examineMember(ctx, a, m) })
 	all.Wait()
+	e.Cluster.Version = version
 	confirmApart(ctx, a, e.Cluster, e.Members)
 	return e, nil
 }
