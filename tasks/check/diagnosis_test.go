@@ -471,3 +471,16 @@ func TestMovedBesideLostHost(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+// Most members find each other, and change-address refuses to act before that.
+func TestOneHasMoved(t *testing.T) {
+	f := withData(3)
+	for i := range f.cutPower() {
+		f.wait(i)
+	}
+	f.InventoryHosts[0].Member.PeerURLs = []string{"https://10.0.1.1:2380"}
+	r := Judge(f)
+	if _, step, ok := r.ChooseRemedy(func(Remedy) bool { return false }); ok || !r.Faults()[0].Passing {
+		t.Errorf("got %q for %+v, want to wait for an election", step.Command, r.Faults())
+	}
+}

@@ -114,3 +114,20 @@ func TestRemovedUnitIsNoRival(t *testing.T) {
 		}
 	}
 }
+
+type withoutJournal struct{ conn.Reader }
+
+func (withoutJournal) Journal(context.Context, conn.JournalQuery) ([]conn.JournalEntry, error) {
+	return nil, nil
+}
+
+// A unit whose program cannot be run has no error in etcd's log. One that was killed once may well come back.
+func TestUnitBetweenStarts(t *testing.T) {
+	for result, want := range map[string]bool{"exit-code": false, "signal": true} {
+		h := &HostFacts{Unit: "etcd.service"}
+		h.details().seen = &inspect.Host{Host: etcdunit.Host{Unit: conn.Unit{ActiveState: "activating", SubState: "auto-restart", Result: result}}}
+		if err := h.readUnit(t.Context(), withoutJournal{}, h.seen()); err != nil || h.runs() != want {
+			t.Errorf("%s: got runs %t, %v, want %t", result, h.runs(), err, want)
+		}
+	}
+}

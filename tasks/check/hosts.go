@@ -292,7 +292,8 @@ func (h *HostFacts) readUnit(ctx context.Context, r conn.Reader, seen *inspect.H
 			return err
 		}
 	}
-	h.Loops = u.ActiveState == "activating" && (h.Failure != "" || u.NRestarts >= manyRestarts)
+	hasExited := u.SubState == "auto-restart" && u.Result == "exit-code" // a program that cannot be run says nothing
+	h.Loops = u.ActiveState == "activating" && (h.Failure != "" || hasExited || u.NRestarts >= manyRestarts)
 	if refused := refusedFlag.FindStringSubmatch(h.Failure); refused != nil {
 		if set, _ := seen.Next.Setting(refused[1]); set.At != "" {
 			h.Failure += ", in " + set.At

@@ -25,8 +25,8 @@ func (j *judge) judgeOutage() {
 		suspects = membersOf(slices.Concat(v.Stopped, v.Blocked))
 	}
 	f.Clues = j.listClues(suspects...)
-	moved := hostsOn(lists.Filter(v.Able(), func(m *recovery.Machine) bool { return m.Address != recovery.Same }))
-	fails := len(moved) > 0 || slices.ContainsFunc(v.Starts, func(m *recovery.Machine) bool { return m.Fails })
+	moved := hostsOn(v.Scattered())
+	fails := slices.ContainsFunc(v.Able(), (*recovery.Machine).HasMoved) || slices.ContainsFunc(v.Starts, func(m *recovery.Machine) bool { return m.Fails })
 	// While a start may do, a new cluster is named only once something speaks against that.
 	steps := lists.Filter(j.steps, func(s recovery.Step) bool {
 		return s.Doubt != recovery.HostFirst && (s.Doubt != recovery.IsLost || !v.Suffice() || fails) && (s.Doubt != recovery.Unproven || v.Suffice() && fails)

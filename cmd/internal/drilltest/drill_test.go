@@ -61,6 +61,8 @@ var fixed = []string{
 	"seed=581695320 members=3 release=3.7 debian=false tls=true auth=false id=true cut=false faults=value-changed@2+log-garbage@3",
 	"seed=323264825 members=3 release=3.7 debian=false tls=true auth=false id=true cut=true faults=data-dir-wrong@1+host-off@1,2",
 	"seed=882834 members=5 release=3.5.16 debian=false tls=false auth=false id=true cut=false faults=host-lost@3,4",
+	"seed=11818138 members=3 release=3.5 debian=false tls=false auth=false id=false cut=false faults=writes-lost@1,3+database-garbage@1,2",
+	"seed=259677303 members=3 release=3.5 debian=false tls=false auth=false id=true cut=false faults=program-not-executable@1,2,3+address-changed@1",
 }
 
 // TestSample: all rules hold in the fixed drills, or in the one drill that $ETCDPLAY_DRILL describes.

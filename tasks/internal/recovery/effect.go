@@ -15,7 +15,7 @@ func (s State) measure() []int {
 		min(1, count(func(*Machine) bool { return !serves })),
 		count(isOn(Held)),
 		count(func(m *Machine) bool { return m.Diverged || s.IsAhead(m) }),
-		count(func(m *Machine) bool { return m.Address != Same }),
+		count((*Machine).HasMoved),
 		count(func(m *Machine) bool { return m.hasMember() && !m.isSound() }),
 		count(func(m *Machine) bool { return m.Member.Lacks > 0 && s.listCluster().BetterLeader() != nil }),
 		count(func(m *Machine) bool { return m.hasMember() && m.Process != Serving }),
@@ -80,8 +80,9 @@ func (m *Machine) renew(revision int64, applied uint64) {
 // elect lets the members that wait serve, if a quorum finds each other. They get the writes of all that serve then,
 // but those that a member has lost.
 func (s *State) elect() {
+	scattered := s.SortVoters().Scattered()
 	ready := lists.Filter(s.Machines, func(m *Machine) bool {
-		return m.hasMember() && (m.Process == Serving || m.Process == Waiting && m.isSound() && !m.Apart && m.Address == Same && !m.Diverged)
+		return m.hasMember() && (m.Process == Serving || m.Process == Waiting && m.isSound() && !m.Apart && !slices.Contains(scattered, m) && !m.Diverged)
 	})
 	served := s.hasQuorum()
 	if !served && len(lists.Filter(ready, (*Machine).isVoter)) < world.Quorum(s.count((*Machine).isVoter)) {

@@ -170,7 +170,8 @@ func (e *explorer) checkStep(s State, step Step, next State, path []string) {
 		e.forbid("a quorum that is behind is started", len(behind) >= quorum && slices.ContainsFunc(step.On, func(m *Machine) bool { return m.Data == Behind }), path)
 	}
 	if step.Action < Retire {
-		e.forbid("a start on useless data", step.Action != Resume && on.Process != Serving && on.Data == Useless, path)
+		movesToBeReplaced := step.Action == Readdress && on.Member.Lacks > 0
+		e.forbid("a start on useless data", step.Action != Resume && step.Action != MoveLeader && !movesToBeReplaced && on.Data == Useless, path)
 		return
 	}
 	e.forbid("a new member copies an unsafe leader", (step.Action == Join || step.Action == Replace) &&

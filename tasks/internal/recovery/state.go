@@ -108,6 +108,9 @@ func (m *Machine) isStartable() bool {
 	return m.hasMember() && m.Host == Usable && m.Process == Stopped && m.isSound()
 }
 
+// HasMoved reports whether the member list has other peer URLs for the machine than the inventory.
+func (m *Machine) HasMoved() bool { return m.Address != Same }
+
 // MayBeLost reports whether neither the host nor an etcd on it answers.
 func (m *Machine) MayBeLost() bool { return m.Host == Unread && m.Process == Unseen }
 
@@ -173,6 +176,15 @@ type Voters struct {
 
 // Able returns the voters that would run after a start.
 func (v Voters) Able() []*Machine { return slices.Concat(v.Running, v.Starts) }
+
+// Scattered returns those of Able that have a new address, if the voters that have kept theirs are fewer than a quorum.
+// Otherwise the members find each other, and addresses are changed after the election.
+func (v Voters) Scattered() []*Machine {
+	if moved := lists.Filter(v.Able(), (*Machine).HasMoved); v.Count-len(moved) < v.Quorum {
+		return moved
+	}
+	return nil
+}
 
 // Suffice reports whether a start can give a quorum.
 func (v Voters) Suffice() bool { return len(v.Running)+len(v.Starts) >= v.Quorum }

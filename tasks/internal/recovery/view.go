@@ -52,9 +52,8 @@ func (s State) view() view {
 		return v
 	}
 	v.voters = s.SortVoters()
-	able := v.voters.Able()
-	moved := len(lists.Filter(able, func(m *Machine) bool { return m.Address != Same }))
-	v.needsRun = s.has(isOn(Held)) && (!v.voters.Suffice() || moved > 0)
+	able, moved := v.voters.Able(), len(v.voters.Scattered())
+	v.needsRun = s.has(isOn(Held)) && (!v.voters.Suffice() || slices.ContainsFunc(able, (*Machine).HasMoved))
 	v.mayElect = v.voters.Suffice() && !v.needsRun
 	v.needsAddresses = moved > 0 && (len(v.voters.Starts) == 0 || moved == len(able))
 	v.onlyWaits = v.mayElect && moved == 0 && len(v.voters.Starts) == 0 && !slices.ContainsFunc(able, func(m *Machine) bool { return m.Apart })
