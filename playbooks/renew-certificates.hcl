@@ -164,8 +164,9 @@ phase "revive" {
     with   = { hosts = local.hosts, health_timeout = var.health_timeout }
   }
 
-  # Unlike with wait_for, a host need not be in the member list.
+  # Unlike with wait_for, a host need not be in the member list. Waiting is of no use while other voters are missing.
   task "etcd_health" "revived" {
+    when    = task.start_down.waiting == null
     timeout = var.health_timeout
 
     retry {
@@ -206,6 +207,11 @@ output "not_renewed" {
 output "not_proved" {
   value       = length(local.silent) == 0 ? null : "No answer from ${join(", ", local.silent)}, already before the run. See `etcdplay check`."
   description = "The URLs with which no handshake was made; null if there are none."
+}
+
+output "waiting" {
+  value       = local.expired ? task.start_down.waiting : null
+  description = "Which members have new certificates and do not serve yet, and why; null if there are none."
 }
 
 output "own_certificate" {
