@@ -13,13 +13,24 @@ import (
 )
 
 func clusterFaults() []Fault {
-	member := []step{isMember}
+	member := []step{isMember, appliesEntries}
 	return []Fault{
 		{Kind: "alarm-nospace", Summary: "the alarm NOSPACE is raised, although there is room", requires: member, apply: each(raise(pb.AlarmType_NOSPACE))},
 		{Kind: "alarm-corrupt", Summary: "the alarm CORRUPT is raised, although the data is the same", requires: member, apply: each(raise(pb.AlarmType_CORRUPT))},
 		{Kind: "database-full", Summary: "the history of one key fills a small quota", Cluster: true, apply: fillDatabase},
 		{Kind: "downgrade-enabled", Summary: "a downgrade was enabled, and neither finished nor cancelled", Cluster: true, MinRelease: "3.6", apply: enableDowngrade},
 	}
+}
+
+// appliesEntries requires that the cluster answers a request for its alarms, which goes through the log. One on a log
+// that ends before its database answers reads, and skips such entries.
+func appliesEntries(ctx context.Context, h *host) error {
+	ctx, cancel := context.WithTimeout(ctx, electionTime)
+	defer cancel()
+	if _, err := h.scene.client.AlarmList(ctx); err != nil {
+		return unfit("the cluster does not list its alarms: %v", err)
+	}
+	return nil
 }
 
 func raise(alarm pb.AlarmType) step {
