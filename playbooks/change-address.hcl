@@ -30,6 +30,8 @@ variable "allow_downtime" {
   description = "Restart a member even if the cluster accepts no writes without it. A single member is always restarted."
 }
 
+include "recovery/other-cluster" {}
+include "recovery/survivor" {}
 include "short-timeout" {}
 
 locals {
@@ -120,7 +122,11 @@ phase "start" {
     allow_downtime = true
   }
 
-  task "etcd_remains" "after_start" { lost = var.lost[*].name }
+  task "etcd_remains" "after_start" {
+    lost          = var.lost[*].name
+    survivor      = var.survivor == null ? null : var.survivor.name
+    even_if_other = var.even_if_other
+  }
 }
 
 phase "move" {
@@ -153,8 +159,11 @@ phase "recover" {
   task "playbook" "recover" {
     source = "recover-quorum-v3.hcl"
     with = {
-      lost          = var.lost
-      even_if_alarm = true # an alarm that the data had is no failure of the move
+      lost           = var.lost
+      survivor       = var.survivor
+      even_if_behind = var.even_if_behind
+      even_if_other  = var.even_if_other
+      even_if_alarm  = true # an alarm that the data had is no failure of the move
     }
   }
 }

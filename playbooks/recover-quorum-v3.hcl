@@ -10,17 +10,7 @@ headline {
 }
 
 include "recovery/options" {}
-
-variable "survivor" {
-  type        = host
-  default     = null
-  description = "The host whose data to keep. Default: the whole database with the highest revision."
-}
-
-variable "even_if_behind" {
-  default     = false
-  description = "Keep the data of the given survivor even if another member has more."
-}
+include "recovery/survivor" {}
 
 locals {
   recovered = task.restore

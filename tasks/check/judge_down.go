@@ -70,6 +70,7 @@ func (j *judge) adviseOn(f *Finding, m *recovery.Machine) {
 		f.Cure = "Do not replace its data: it has writes that the cluster lacks."
 	case m.Address != recovery.Same:
 		f.Cure = "Correct its address first."
+		f.requireSuspected(h)
 	case len(j.apartFrom(m.Member)) > 0: // a restart does not help, and may end its answers
 		f.Cure = "Let it reach the other members first."
 	default:

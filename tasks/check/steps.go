@@ -103,7 +103,11 @@ func (j *judge) describeStep(s recovery.Step) (r Remedy) {
 	case recovery.Start, recovery.Restart:
 		return j.startMembers(hostsOn(s.On)...)
 	case recovery.Readdress:
-		return j.newRemedy("Nothing is lost. Each of these members is restarted.", "change-address", "hosts="+listHosts(hostsOn(s.On)))
+		vars := []string{"hosts=" + listHosts(hostsOn(s.On))}
+		if recoveries := j.listSteps(nil, recovery.Recover); !j.hasQuorum() && len(recoveries) == 1 { // the playbook may go on with that
+			vars = append(vars, j.listChoicesOfData(recoveries[0])...)
+		}
+		return j.newRemedy("Nothing is lost. Each of these members is restarted.", "change-address", vars...)
 	case recovery.MoveLeader:
 		if host != "" {
 			return j.newRemedy(costsNothing, "move-leader", "to="+host)
@@ -167,22 +171,29 @@ func (j *judge) describeNewCluster(s recovery.Step) Remedy {
 		return j.newRecovery(later, "restore-v3", append(vars,
 			"snapshot="+path.Join(j.observedHost(host).DataDir, "member/snap/db"), "snapshot_on="+host, "snapshot_from_data_dir=true", "even_if_healthy=true")...)
 	}
-	foreign := lists.Filter(j.Hosts, func(h HostFacts) bool { return h.outline() != nil && !j.isOwnData(&h) })
-	if slices.ContainsFunc(foreign, func(h HostFacts) bool { return h.runs() }) {
-		vars = append(vars, "even_if_other=true")
-	}
+	vars = append(vars, j.listChoicesOfData(s)...)
 	if s.Action == recovery.Restore {
 		cost := fmt.Sprintf("Writes are lost that are not in the backup of %s, which has revision %d.", b.Taken.UTC().Format(time.DateTime), b.Revision)
 		return j.newRestore(cost+typed, b, "latest", vars...)
-	}
-	if len(foreign) > 0 || s.Doubt == recovery.Rival {
-		vars = append(vars, "survivor="+host)
 	}
 	cost := "Writes are lost that are not in the database on " + host
 	if revision := s.On[0].Copy.Revision; revision > 0 {
 		cost += fmt.Sprint(", which has revision ", revision)
 	}
 	return j.newRecovery(cost+"."+typed, "recover-quorum-v3", vars...)
+}
+
+// listChoicesOfData returns the variables that a new cluster needs in place of one without a quorum, if the hosts have
+// data of several clusters or histories.
+func (j *judge) listChoicesOfData(s recovery.Step) (vars []string) {
+	foreign := lists.Filter(j.Hosts, func(h HostFacts) bool { return h.outline() != nil && !j.isOwnData(&h) })
+	if slices.ContainsFunc(foreign, func(h HostFacts) bool { return h.runs() }) {
+		vars = append(vars, "even_if_other=true")
+	}
+	if s.Action == recovery.Recover && (len(foreign) > 0 || s.Doubt == recovery.Rival) {
+		vars = append(vars, "survivor="+s.On[0].Member.Host)
+	}
+	return vars
 }
 
 // listLost returns the hosts that a new cluster would have to do without.

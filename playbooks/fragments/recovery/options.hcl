@@ -31,10 +31,7 @@ variable "grow" {
   description = "Restore only the first host, then add the others one at a time. Otherwise all are restored in parallel from the same snapshot, which is faster."
 }
 
-variable "even_if_other" {
-  default     = false
-  description = "Go on even if etcd of another cluster runs on hosts of members. It is stopped with the others, and its data is set aside."
-}
+include "recovery/other-cluster" {}
 
 variable "even_if_alarm" {
   default     = false

@@ -1,0 +1,11 @@
+# Whose data a recovery keeps.
+variable "survivor" {
+  type        = host
+  default     = null
+  description = "The host whose data to keep. Default: the whole database with the highest revision."
+}
+
+variable "even_if_behind" {
+  default     = false
+  description = "Keep the data of the given survivor even if another member has more."
+}
