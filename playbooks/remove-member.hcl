@@ -46,6 +46,11 @@ variable "allow_no_tolerance" {
   description = "Allow a cluster that stops if one more member fails, such as one of two members."
 }
 
+variable "rejoin" {
+  default     = false
+  description = "The hosts are to join again. They stay among the members in the inventory, and repair goes on with them."
+}
+
 include "health-timeout" {}
 
 locals {
@@ -194,7 +199,11 @@ output "old_data" {
   description = "Where the data directories were moved to. etcdplay purge removes them."
 }
 
-include "proved-members" {}
+include "proved-tolerance" {}
+
+output "inventory_members" {
+  value = var.rejoin ? null : etcd::inventory_members(cluster.members[*].name, task.proof.members[*].host)
+}
 
 # For extensions.
 locals {

@@ -1,7 +1,4 @@
 # Uses task.proof, of type etcd_health.
-output "tolerates" {
-  value       = etcd::without(task.proof.members, []).spare
-  description = "How many members may fail now before the cluster stops."
-}
+include "proved-tolerance" {}
 
 output "inventory_members" { value = etcd::inventory_members(cluster.members[*].name, task.proof.members[*].host) }

@@ -83,7 +83,8 @@ type Options struct {
 	Backups *Backups
 	// SkipData leaves the data of members that are down unread, for which this program is sent to their hosts.
 	SkipData bool
-	// Rejoining is the hosts whose members were removed only so that they can join again.
+	// Rejoining is the hosts whose members were removed only so that they can join again. Those that a
+	// run on this machine has removed for that are known without it.
 	Rejoining []string
 	// RenewalVars are variables for renew-certificates that say where certificates come from, each NAME=VALUE.
 	RenewalVars []string

@@ -119,7 +119,7 @@ func (j *judge) mayBeRightCluster(h *HostFacts) bool {
 }
 
 // isRetired reports whether etcd on the host was ended on purpose: it does not run, and does not start at
-// a boot, and no run has left it like that before its end.
+// a boot, and no run has left it like that before its end, or for a later join.
 func (j *judge) isRetired(h *HostFacts) bool {
 	if slices.Contains(j.Rejoining, h.Host) || h.runs() || h.Loops {
 		return false
@@ -128,7 +128,7 @@ func (j *judge) isRetired(h *HostFacts) bool {
 		return !h.AtBoot
 	}
 	run := j.findRun(h.HeldBy)
-	return run == nil || run.Succeeded
+	return run == nil || run.Succeeded && !run.Rejoins
 }
 
 // judgeRefused is for a member that answers but does not accept this program, or the

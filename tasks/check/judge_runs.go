@@ -18,6 +18,7 @@ type RunFacts struct {
 	Going        bool // a process works on it
 	Open         bool // it has stopped, and can be resumed
 	Succeeded    bool
+	Rejoins      bool   // it has removed members only so that their hosts can join again
 	By           string // run, process and user, if it was found at work by its lock or lease
 	ClusterID    string
 	PeerURLs     []string // of the voters after its last task
@@ -73,7 +74,8 @@ func readRuns(l engine.Look, hosts []HostFacts, working *runs.Holder, recent *Re
 		}
 		found = append(found, RunFacts{
 			ID: id, Playbook: r.Playbook.Name, Going: r.State == runs.RunGoing, Succeeded: r.State == runs.RunOK, ClusterID: r.ClusterID, PeerURLs: r.PeerURLs,
-			Open: slices.Contains([]runs.RunState{runs.RunFailed, runs.RunStopped, runs.RunUnknown, runs.RunRefused}, r.State),
+			Open:    slices.Contains([]runs.RunState{runs.RunFailed, runs.RunStopped, runs.RunUnknown, runs.RunRefused}, r.State),
+			Rejoins: r.HasTrueVariable("rejoin"),
 		})
 	}
 	return found

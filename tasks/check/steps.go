@@ -119,7 +119,7 @@ func (j *judge) describeStep(s recovery.Step) (r Remedy) {
 	case recovery.Remove:
 		return j.removeMember(m.Member)
 	case recovery.Vacate:
-		r = j.removeMember(m.Member)
+		r = j.removeMember(m.Member, "rejoin=true")
 		r.Cost, r.Rejoins = "Nothing is lost. The host joins again in a later step.", []string{host}
 	case recovery.Replace:
 		switch {
@@ -232,8 +232,8 @@ func (j *judge) replaceMember(m world.Member) Remedy {
 }
 
 // removeMember returns the remedy that takes a member without a vote, or one that is down, off the member list.
-func (j *judge) removeMember(m world.Member) Remedy {
-	vars := []string{"id=" + m.ID}
+func (j *judge) removeMember(m world.Member, more ...string) Remedy {
+	vars := append([]string{"id=" + m.ID}, more...)
 	if b := j.Cluster.Budget(); b.Healthy-world.Quorum(b.Voters-1) <= 0 {
 		vars = append(vars, "allow_no_tolerance=true")
 	}

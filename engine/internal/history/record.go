@@ -105,6 +105,11 @@ type RecordedInput struct {
 	Sensitive bool
 }
 
+// HasTrueVariable reports whether the run has a variable of this name with the value true.
+func (r *Record) HasTrueVariable(name string) bool {
+	return slices.ContainsFunc(r.Inputs, func(in RecordedInput) bool { return in.Name == name && in.Value.RawEquals(cty.True) })
+}
+
 // RecordedTask is one finished task.
 type RecordedTask struct {
 	Address string

@@ -151,7 +151,7 @@ func checkOnce(ctx context.Context, ui *console.Console, f checkFlags, t *checkT
 	defer cancel()
 	r, err := check.Run(limited, t.look, t.endpoints, check.Options{
 		Hash: f.hash, Hosts: t.hosts, SpareHosts: t.spares, Backups: &t.backups, Naming: t.naming, Remembered: t.remembered,
-		SkipData: f.watch, Rejoining: t.rejoining, FindWorking: t.findWorking, HasHooks: t.hasHooks, ReadTimers: t.readTimers, Recent: t.recent,
+		SkipData: f.watch, FindWorking: t.findWorking, HasHooks: t.hasHooks, ReadTimers: t.readTimers, Recent: t.recent,
 		RenewalVars: t.renewalVars,
 	})
 	t.remembered = nil

@@ -31,12 +31,10 @@ type checkTarget struct {
 	// endpoints are asked for the members.
 	endpoints []string
 	// hosts are those of the members in the inventory; none without an inventory.
-	hosts   []engine.HostSpec
-	spares  []engine.HostSpec // belong to no cluster
-	backups check.Backups
-	naming  check.Naming
-	// rejoining is the hosts whose members repair has removed, so that they join again.
-	rejoining   []string
+	hosts       []engine.HostSpec
+	spares      []engine.HostSpec // belong to no cluster
+	backups     check.Backups
+	naming      check.Naming
 	renewalVars []string // see check.Options
 	findWorking func(context.Context) *runs.Holder
 	remembered  func(context.Context, string) (conn.Reader, error) // nil after the first check

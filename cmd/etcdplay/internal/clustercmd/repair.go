@@ -80,7 +80,7 @@ func (r *repairCommand) run() (err error) {
 }
 
 // Check reads the inventory again, which the last step may have changed.
-func (r *repairCommand) Check(rejoining []string) (check.Report, error) {
+func (r *repairCommand) Check() (check.Report, error) {
 	in := r.ui.CatchSignals()
 	defer in.Stop()
 	f := checkFlags{Target: r.request.Target, hash: true}
@@ -90,7 +90,7 @@ func (r *repairCommand) Check(rejoining []string) (check.Report, error) {
 	}
 	defer t.close()
 	defer r.ui.Screen.Show()
-	t.rejoining, t.renewalVars, r.cluster = rejoining, r.vars, t.label
+	t.renewalVars, r.cluster = r.vars, t.label
 	r.ui.Screen.Show("  checking the cluster and its hosts")
 	return repair.Settle(in.Ctx,
 		func() (check.Report, error) { return checkOnce(in.Ctx, r.ui, f, t) },

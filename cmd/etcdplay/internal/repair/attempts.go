@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/check"
 )
 
@@ -58,11 +57,6 @@ func (a *attempts) followsRefusedStart(report check.Report, remedy check.Remedy)
 		return slices.ContainsFunc(f.Remedies, func(r check.Remedy) bool { return r.Command == remedy.Command }) &&
 			f.Remedies[0].Playbook == "start-member" && slices.Contains(a.refused, f.Remedies[0].Command)
 	})
-}
-
-// listRejoining returns the hosts whose members were removed so that they can join again.
-func (a *attempts) listRejoining() []string {
-	return lists.FlatMap(a.ran, func(remedy check.Remedy) []string { return remedy.Rejoins })
 }
 
 // wasTried reports whether the remedy was run, or cannot be run as the cluster is now. To resume a step

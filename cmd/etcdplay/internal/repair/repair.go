@@ -19,8 +19,8 @@ import (
 
 // Cluster is what a repair works on.
 type Cluster interface {
-	// Check returns the present state. For rejoining, see check.Options. An error ends the repair.
-	Check(rejoining []string) (check.Report, error)
+	// Check returns the present state. An error ends the repair.
+	Check() (check.Report, error)
 	// Play plans the step, asks, and runs it. Its errors are those of package operation.
 	Play(Step) error
 }
@@ -62,7 +62,7 @@ func Run(cluster Cluster, view View, ask Ask, common operation.Request) (render.
 	l := &loop{cluster: cluster, view: view, common: common}
 	l.ask = l.noteAnswers(ask)
 	for {
-		report, err := cluster.Check(l.listRejoining())
+		report, err := cluster.Check()
 		if err != nil {
 			return render.RepairEnd{}, err
 		}

@@ -57,16 +57,16 @@ type script struct {
 	fails    map[string]error // by command
 	question *runs.Question   // of each step
 
-	rejoining [][]string // of each check
-	played    []Step
-	shown     []string
+	checked int
+	played  []Step
+	shown   []string
 }
 
-func (s *script) Check(rejoining []string) (check.Report, error) {
-	if s.rejoining = append(s.rejoining, rejoining); len(s.rejoining) > 1000 {
+func (s *script) Check() (check.Report, error) {
+	if s.checked++; s.checked > 1000 {
 		return check.Report{}, errors.New("the repair does not end")
 	}
-	return check.Report{Findings: s.checks[min(len(s.rejoining), len(s.checks))-1]}, s.checkErr
+	return check.Report{Findings: s.checks[min(s.checked, len(s.checks))-1]}, s.checkErr
 }
 
 func (s *script) Play(step Step) error {
@@ -290,17 +290,6 @@ func TestDryRun(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 	s.wantPlayed(t, revive, restore)
-}
-
-// TestRejoining holds that later checks do not take a removed member for one that was retired.
-func TestRejoining(t *testing.T) {
-	damaged := fault(remove)
-	damaged.Remedies[0].Rejoins = []string{"b"}
-	s := &script{checks: checks{{damaged}, {fault("replace-member failed=c")}, nil}}
-	s.repair(t, unattended)
-	if got, want := fmt.Sprint(s.rejoining), "[[] [b] [b]]"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
 }
 
 func TestView(t *testing.T) {
