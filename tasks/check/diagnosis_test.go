@@ -101,7 +101,7 @@ func TestDiagnosis(t *testing.T) {
 		"stopped":                       {change: func(f *Facts) { f.fail(1) }, want: "start-member hosts=b"},
 		"damaged, whatever it says":     {change: func(f *Facts) { damage(f.fail(1)) }, want: "replace-member failed=b"},
 		"data of another member":        {change: func(f *Facts) { f.fail(1).Member = "3" }, want: "replace-member failed=b"},
-		"it acts as another member":     {change: func(f *Facts) { f.fail(1).Member = "3"; f.wait(1) }, want: "restore-v3 even_if_healthy=true"},
+		"it acts as another member":     {change: func(f *Facts) { f.fail(1).Member = "1"; f.wait(1) }, want: "restore-v3 snapshot_on=c even_if_healthy=true"},
 		"its program cannot be run":     {change: func(f *Facts) { f.fail(1); f.Hosts[1].exitCode = 203 }, want: "start-member hosts=b; program b"},
 		"it waits on a log that is cut": {members: 1, change: func(f *Facts) { f.cutPower()[0].Index = 60; f.wait(0) }, want: "recover-quorum-v3"},
 		"it serves as another cluster": {
@@ -266,14 +266,14 @@ func TestDiagnosis(t *testing.T) {
 		},
 		"two are damaged with that release": {
 			members: 5, change: func(f *Facts) { damage(f.fail(1)); damage(f.fail(3)); f.Cluster.Members[0].Version = "3.5.16" },
-			want: "remove-member id=2 allow_no_tolerance=true; remove-member id=4 allow_no_tolerance=true",
+			want: "remove-member id=2 rejoin=true allow_no_tolerance=true; remove-member id=4 rejoin=true allow_no_tolerance=true",
 		},
 		"damaged, at a new address": {
 			change: func(f *Facts) {
 				damage(f.fail(1))
 				f.Cluster.Members[1].Host, f.InventoryHosts[1].Member.PeerURLs = "", []string{"https://10.0.0.2:2381"}
 			},
-			want: "remove-member id=2 allow_no_tolerance=true",
+			want: "remove-member id=2 rejoin=true allow_no_tolerance=true",
 		},
 		"one of two lacks writes": {
 			members: 2, change: func(f *Facts) { f.Cluster.Members[1].Lacks = 5 }, want: "restore-v3 even_if_healthy=true",
@@ -297,6 +297,31 @@ func TestDiagnosis(t *testing.T) {
 				f.fail(2)
 				f.Cluster.Members, f.Hosts[2].HeldBy, f.Runs = f.Cluster.Members[:2], "r1", []RunFacts{{ID: "r1", Succeeded: true}}
 			},
+		},
+		"removed by an earlier repair, which then needed a person": {
+			change: func(f *Facts) {
+				f.stop(2)
+				f.Hosts[2].NoData = true
+				f.Cluster.Members, f.Hosts[2].HeldBy, f.Runs = f.Cluster.Members[:2], "r1", []RunFacts{{ID: "r1", Succeeded: true, Rejoins: true}}
+			},
+			want: "join-member new=c",
+		},
+		"its program cannot be run, at a new address": {
+			change: func(f *Facts) {
+				f.fail(1)
+				f.Hosts[1].exitCode, f.Cluster.Members[1].Host, f.InventoryHosts[1].Member.PeerURLs = 203, "", []string{"https://10.0.0.12:2380"}
+			},
+			want: "change-address hosts=b; program b",
+		},
+		"two have moved, and the third has begun a cluster of its own": {
+			change: func(f *Facts) {
+				f.cutPower()[2].Cluster = "c2"
+				for i := range f.Hosts {
+					f.wait(i)
+					f.InventoryHosts[i].Member.PeerURLs = []string{fmt.Sprintf("https://10.0.1.%d:2380", i)}
+				}
+			},
+			want: "change-address hosts=a,b even_if_other=true survivor=a",
 		},
 		"two voters and a spare": {members: 2, change: func(f *Facts) { f.Spares = []string{"s"} }, want: "host"},
 		"only a stranger answers": {

@@ -158,6 +158,15 @@ func (j *judge) differs(m world.Member) bool {
 	return j.Data != nil && slices.Contains(j.Data.Different, m.ID) && m.Lacks == 0
 }
 
+// isDoubled reports whether another host runs on a copy of the member's data. The member then ends whenever the leader
+// counts on entries that only the other has stored.
+func (j *judge) isDoubled(m world.Member) bool {
+	return slices.ContainsFunc(j.Hosts, func(h HostFacts) bool {
+		d := h.observation().Data
+		return h.Host != m.Host && h.runs() && d != nil && d.Cluster == j.id && d.Member == m.ID
+	})
+}
+
 // classifyStranger is for a host that the inventory lists as a member, and that is none. That is a fault unless
 // somebody has ended etcd there for good, as remove-member does.
 func (j *judge) classifyStranger(name string) *recovery.Machine {

@@ -160,8 +160,9 @@ func (j *judge) describeNewCluster(s recovery.Step) Remedy {
 	host, b := s.On[0].Member.Host, j.findBackup()
 	switch {
 	case s.Action == recovery.Rebuild:
-		right := slices.IndexFunc(j.Cluster.Complete(), func(m world.Member) bool { return j.observedHost(m.Host) != nil && !j.differs(m) })
-		if right >= 0 && slices.ContainsFunc(j.members, j.differs) {
+		isUnfit := func(m world.Member) bool { return j.differs(m) || j.isDoubled(m) }
+		right := slices.IndexFunc(j.Cluster.Complete(), func(m world.Member) bool { return j.observedHost(m.Host) != nil && !isUnfit(m) })
+		if right >= 0 && slices.ContainsFunc(j.members, isUnfit) {
 			vars = append(vars, "snapshot_on="+j.Cluster.Complete()[right].Host)
 		}
 		return j.restorePresent(vars...)
