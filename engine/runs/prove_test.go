@@ -156,7 +156,7 @@ func TestOneClusterByTwoNames(t *testing.T) {
 	b.site.before = func(key string) error {
 		if key == "one" {
 			env := b.env
-			env.Identity.ID = "20261122T095500Z-0002"
+			env.Identity.ID = "20261122T095501Z-0002"
 			second = Run(context.Background(), q, env, nil, RunOptions{StateDir: b.state})
 		}
 		return nil

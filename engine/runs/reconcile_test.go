@@ -159,7 +159,7 @@ func TestResumeIsKeptOff(t *testing.T) {
 		return nil
 	}
 	env := b.env
-	env.Identity.ID = "20261122T095500Z-0002"
+	env.Identity.ID = "20261122T095501Z-0002"
 	q := b.program(&engine.Phase{Tasks: []*engine.Task{b.add("other", "other")}})
 	wantCode(t, Run(context.Background(), q, env, nil, RunOptions{StateDir: b.state}), ExitOK)
 	wantCode(t, resumed, ExitLocked)

@@ -263,7 +263,7 @@ func TestSecondEngineIsKeptOff(t *testing.T) {
 	var second Outcome
 	b.site.before = func(string) error {
 		env := b.env
-		env.Identity.ID = "20261122T095500Z-0002"
+		env.Identity.ID = "20261122T095501Z-0002"
 		second = Run(context.Background(), p, env, nil, RunOptions{StateDir: b.state})
 		return nil
 	}

@@ -376,7 +376,7 @@ func TestPlanAndRunAgree(t *testing.T) {
 	wantCode(t, o, ExitRefused)
 	want(t, "cause", o.Failure.Cause, "the plan had result count = 1, and now it is 2; nothing was changed")
 	want(t, "effects", b.effects("one"), "one=1")
-	b.env.Identity.ID = "20261122T095500Z-0002"
+	b.env.Identity.ID = "20261122T095501Z-0002"
 	o = Run(context.Background(), p, b.env, plan, RunOptions{StateDir: b.state, AcceptDrift: true})
 	wantCode(t, o, ExitOK)
 	if got := b.record().Overrides; len(got) != 1 {
