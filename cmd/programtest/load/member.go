@@ -53,7 +53,7 @@ func (m *member) do(prefix string, o *operation) error {
 	write := []clientv3.Op{clientv3.OpPut(key, o.value), clientv3.OpPut(prefix+"kept/"+o.value, "")}
 	ctx, cancel := context.WithTimeout(context.Background(), answerTimeout)
 	defer cancel()
-	return m.loggedIn(ctx, func(ctx context.Context) error {
+	send := func(ctx context.Context) error {
 		txn := m.client.Txn(ctx)
 		switch o.kind {
 		case get:
@@ -79,7 +79,13 @@ func (m *member) do(prefix string, o *operation) error {
 			}
 		}
 		return nil
-	})
+	}
+	for {
+		// A new leader ends the reads that wait. etcd's client sends a Get again then, but no Txn.
+		if err := m.loggedIn(ctx, send); o.kind != get || !errors.Is(err, rpctypes.ErrLeaderChanged) {
+			return err
+		}
+	}
 }
 
 // kept is the values of all writes that this member has, each with its revision.
