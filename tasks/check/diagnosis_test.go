@@ -497,6 +497,21 @@ func TestMovedBesideLostHost(t *testing.T) {
 	}
 }
 
+func TestCostOfMoveBesideOtherCluster(t *testing.T) {
+	for cluster, want := range map[string]string{"c1": "Nothing is lost.", "c2": "a recovery sets the other data aside"} {
+		f := withData(3)
+		f.cutPower()[2].Cluster = cluster
+		for i := range f.Hosts {
+			f.wait(i)
+			f.InventoryHosts[i].Member.PeerURLs = []string{fmt.Sprintf("https://10.0.1.%d:2380", i)}
+		}
+		_, got, _ := Judge(f).ChooseRemedy(func(Remedy) bool { return false })
+		if got.Playbook != "change-address" || !strings.Contains(got.Cost, want) {
+			t.Errorf("with data of %s on c: got %+v, want the cost %q", cluster, got, want)
+		}
+	}
+}
+
 // Most members find each other, and change-address refuses to act before that.
 func TestOneHasMoved(t *testing.T) {
 	f := withData(3)

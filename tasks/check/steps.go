@@ -103,11 +103,7 @@ func (j *judge) describeStep(s recovery.Step) (r Remedy) {
 	case recovery.Start, recovery.Restart:
 		return j.startMembers(hostsOn(s.On)...)
 	case recovery.Readdress:
-		vars := []string{"hosts=" + listHosts(hostsOn(s.On))}
-		if recoveries := j.listSteps(nil, recovery.Recover); !j.hasQuorum() && len(recoveries) == 1 { // the playbook may go on with that
-			vars = append(vars, j.listChoicesOfData(recoveries[0])...)
-		}
-		return j.newRemedy("Nothing is lost. Each of these members is restarted.", "change-address", vars...)
+		return j.changeAddresses(hostsOn(s.On))
 	case recovery.MoveLeader:
 		if host != "" {
 			return j.newRemedy(costsNothing, "move-leader", "to="+host)
@@ -147,6 +143,19 @@ func (j *judge) describeStep(s recovery.Step) (r Remedy) {
 		r.Cost = "The cluster keeps its data. What only " + host + " has is set aside."
 	}
 	return r
+}
+
+// changeAddresses returns the remedy for members that have moved. Without a quorum, it may end in a recovery.
+func (j *judge) changeAddresses(hosts []string) Remedy {
+	var choices []string
+	if recoveries := j.listSteps(nil, recovery.Recover); !j.hasQuorum() && len(recoveries) == 1 {
+		choices = j.listChoicesOfData(recoveries[0])
+	}
+	cost := "Nothing is lost. Each of these members is restarted."
+	if len(choices) > 0 {
+		cost = "Each of these members is restarted. If they find no quorum, a recovery sets the other data aside. That has to be confirmed by typing."
+	}
+	return j.newRemedy(cost, "change-address", append([]string{"hosts=" + listHosts(hosts)}, choices...)...)
 }
 
 // describeNewCluster is describeStep for the actions that make one.
