@@ -45,6 +45,7 @@ func awaitQuorumState(ctx context.Context, l engine.Look, a clusterArgs) (s obse
 			}
 		}
 		s.markUnstarted(ctx, l)
+		s.markCutLogs(ctx, l)
 		switch {
 		case s.packageError() != nil:
 			return s, s.packageError()
@@ -80,6 +81,37 @@ func (s observation) markUnstarted(ctx context.Context, l engine.Look) {
 			}
 		}
 	}
+}
+
+// markCutLogs counts an etcd as still starting while its log ends before its database. It skips all new entries until
+// then, so it accepts no write and no login. The data is read only if nothing else decides.
+func (s observation) markCutLogs(ctx context.Context, l engine.Look) {
+	if l.Cluster.API == 2 || s.Cluster.Refused || s.quorumState() != world.QuorumUnknown {
+		return
+	}
+	for i, h := range s.Hosts {
+		if h.Running && !h.Starting {
+			s.Hosts[i].Starting = runsOnCutLog(ctx, l, h.Host)
+		}
+	}
+}
+
+// runsOnCutLog returns false if it is not known which log etcd has open, or if that cannot be read.
+func runsOnCutLog(ctx context.Context, l engine.Look, host string) bool {
+	r, err := l.At(ctx, host)
+	if err != nil {
+		return false
+	}
+	c := l.Cluster.On(host)
+	h, err := inspect.Read(ctx, r, c)
+	if err != nil || !h.Now.ShowsAll() {
+		return false
+	}
+	if log, why := h.Now.LogOutside(c.DataDir); log.Name != "" || why != "" {
+		return false
+	}
+	d, err := ReadHoldings(ctx, r, c.DataDir, "", true)
+	return err == nil && d.Locked && d.LogReadable && d.Outline != nil && d.Index < d.Outline.Applied
 }
 
 // surveyCluster reads the state of the cluster, over the API that the inventory names.
