@@ -153,6 +153,8 @@ func (j *judge) whyUnusable(m world.Member) string {
 		return fmt.Sprintf("the log is cut: it ends at index %d, but the database at %d", d.Index, d.Outline.Applied)
 	case d.Snap == 0 && missingSnapWords.MatchString(h.Failure):
 		return "the raft snapshot is missing at which its log begins"
+	case j.hasLedBehind(d):
+		return "its log lacks entries that were committed, and goes on in a later term"
 	case d.Removed:
 		return "its data is that of a member that was removed"
 	case d.Member != "" && m.ID != "" && d.Member != m.ID:
@@ -162,6 +164,21 @@ func (j *judge) whyUnusable(m world.Member) string {
 		return refusedData
 	}
 	return ""
+}
+
+// hasLedBehind reports whether the log is an old copy on which a leader was elected, and which has no writes since. Its
+// member votes for none that has the committed entries. Without a raft snapshot, etcd ends whenever it leads such a one.
+func (j *judge) hasLedBehind(d *snapshot.Holdings) bool {
+	if j.hasQuorum() || !d.LogReadable || d.Snap > 0 {
+		return false
+	}
+	committed, term := j.findCommitted(), uint64(0)
+	for i := range j.Hosts {
+		if h := &j.Hosts[i]; j.isOwnData(h) && h.Evidence.Data.Problem == "" && h.Evidence.Data.Index >= committed {
+			term = max(term, h.Evidence.Data.Term)
+		}
+	}
+	return d.Index < committed && term > 0 && d.WriteTerm <= term && term < d.Term
 }
 
 // refusedData is whyUnusable if nothing but the last end of etcd speaks against the data.

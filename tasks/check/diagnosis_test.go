@@ -82,6 +82,16 @@ func (f *Facts) tie(sum uint32) {
 	breakTie(f.Examination, f.Hosts, func(m world.Member, _ int64) (uint32, error) { return uint32(m.ID[0] - '0'), nil })
 }
 
+// electOnOldData stops all members. a has the log of term 2. b and c have older copies, which go on in term 3.
+func (f *Facts) electOnOldData(writeTerm uint64) {
+	data := f.cutPower()
+	data[0].Term, data[0].WriteTerm = 2, 2
+	for _, d := range data[1:] {
+		setProgress(d, 80, 30)
+		d.Term, d.WriteTerm = 3, writeTerm
+	}
+}
+
 func damage(d *snapshot.Holdings) {
 	d.Problem, d.Whole, d.Outline = "the database is damaged", false, nil
 }
@@ -243,6 +253,23 @@ func TestDiagnosis(t *testing.T) {
 				f.InventoryHosts[2].Member.PeerURLs = []string{"https://10.0.0.13:2380"}
 			},
 			want: "recover-quorum-v3",
+		},
+		"two have elected a leader on old data": {change: func(f *Facts) { f.electOnOldData(2) }, want: "recover-quorum-v3"},
+		"two have accepted writes on old data":  {change: func(f *Facts) { f.electOnOldData(3) }, want: "start-member hosts=a,b"},
+		"of two voters, one has lost writes, and the third was removed": {
+			change: func(f *Facts) {
+				f.fail(2)
+				f.Cluster.Members, f.Hosts[2].AtBoot = f.Cluster.Members[:2], true
+				f.Cluster.Members[1].Lacks, f.Cluster.Members[1].Revision = 20, 30
+			},
+			want: "restore-v3 even_if_healthy=true; join-member new=c set_old_data_aside=true",
+		},
+		"all have moved, and their program cannot be run": {
+			members: 1, change: func(f *Facts) {
+				f.cutPower()
+				f.Hosts[0].exitCode, f.InventoryHosts[0].Member.PeerURLs = 126, []string{"https://10.0.0.12:2380"}
+			},
+			want: "change-address hosts=a; program a",
 		},
 		"a member is damaged, and the log of the leader was cut": {
 			change: func(f *Facts) { damage(f.fail(1)); f.Hosts[0].logLacksWrites = true }, want: "restore-v3 even_if_healthy=true",

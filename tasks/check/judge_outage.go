@@ -43,15 +43,17 @@ func (j *judge) judgeOutage() {
 		f.Cure = "If the inventory is right, give the members their new addresses."
 	case begins(recovery.Start):
 		f.Cure = "Start the members that are down. If they do not come back, their logs say why."
-		for _, host := range hostsOn(v.Starts) {
-			f.requireSuspected(j.observedHost(host))
-		}
 	case v.Suffice() && len(moved) == 0:
 		j.adviseElection(f, v)
 	case len(obstacles) > 0 || !v.AreTooFew():
 		j.adviseBlocked(f, v, obstacles)
 	default:
 		j.adviseRecovery(f, steps)
+	}
+	if begins(recovery.Start) || begins(recovery.Readdress) { // both start etcd
+		for _, host := range hostsOn(v.Starts) {
+			f.requireSuspected(j.observedHost(host))
+		}
 	}
 	j.offerSteps(f, steps)
 }

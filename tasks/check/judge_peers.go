@@ -10,6 +10,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 )
 
 // areApart reports whether two members answer, and have no connection to each other.
@@ -48,8 +49,12 @@ func (j *judge) tolerance() int {
 }
 
 // judgePeers has one finding for all members that answer and do not reach each other. If the certificates of
-// one of two explain that, the finding on those does.
+// one of two explain that, or its new address in an outage, the finding on those does.
 func (j *judge) judgePeers() {
+	moved := membersOf(lists.Filter(j.state.Machines, (*recovery.Machine).HasMoved))
+	isExplained := func(m world.Member) bool {
+		return j.hasCertificateFault(m) || !j.hasQuorum() && slices.ContainsFunc(moved, func(o world.Member) bool { return o.ID == m.ID })
+	}
 	members := j.Cluster.Members
 	var pairs, about, hosts []string
 	var ends []world.Member
@@ -57,7 +62,7 @@ func (j *judge) judgePeers() {
 	for i, a := range members {
 		var others []string
 		for _, b := range members[i+1:] {
-			if j.areApart(a, b) && !j.hasCertificateFault(a) && !j.hasCertificateFault(b) {
+			if j.areApart(a, b) && !isExplained(a) && !isExplained(b) {
 				others, ends = append(others, j.label(b.ID)), append(ends, a, b)
 				for _, way := range [][2]string{{a.Host, b.Host}, {b.Host, a.Host}} {
 					h := j.observedHost(way[0])

@@ -169,6 +169,18 @@ func TestJudgeEvidence(t *testing.T) {
 			change: func(f *Facts) { f.connect("", "", ""); f.leaderless(0); f.leaderless(1); f.leaderless(2) },
 			only:   "peers-apart", want: "critical peers-apart cluster, needs network [a b c]",
 		},
+		"all are apart, and two of them have moved": {
+			change: func(f *Facts) {
+				f.connect("", "", "")
+				for i := range f.Hosts {
+					f.leaderless(i)
+					f.examine(i)
+				}
+				f.Cluster.Members[0].Host, f.Cluster.Members[1].Host = "", ""
+				f.InventoryHosts[0].Member.PeerURLs, f.InventoryHosts[1].Member.PeerURLs = []string{"https://10.0.1.1:2380"}, []string{"https://10.0.1.2:2380"}
+			},
+			only: "peers-apart",
+		},
 		"apart because of a certificate": {
 			change: func(f *Facts) { f.connect("23", "1", "1"); f.Hosts[2].details().certificateProblems = []string{usage} },
 			want:   "warning certificate-unusable c, needs certificate [c]", verdict: "etcd prod needs attention: 3 of 3 members serve; the next failure stops all writes.",

@@ -24,6 +24,9 @@ func TestDamagedDataIsAResult(t *testing.T) {
 	}
 	const db = "member/snap/db"
 	log, page, whole := "member/wal/"+filepath.Base(logs[0]), os.Getpagesize(), observeData(t, good)
+	if whole.WriteTerm == 0 || whole.WriteTerm != whole.Term {
+		t.Errorf("got %+v, want the last write in the term of its only leader", whole)
+	}
 	fillPagesWith := func(text string, with byte) func([]byte) []byte {
 		return func(b []byte) []byte {
 			for i := bytes.Index(b, []byte(text)); i >= 0; i = bytes.Index(b, []byte(text)) {

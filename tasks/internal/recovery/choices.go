@@ -70,7 +70,7 @@ func (v view) helps(a Action, m *Machine) bool {
 	case Join:
 		return m.Role == Missing && mayGo
 	case Rebuild: // of two voters, none can be replaced
-		return m.Data == Unsafe || m.Data == Useless && m.Process == Serving && m.isVoter() && v.count(isWanted) <= 2
+		return m.Data == Unsafe || m.Data == Useless && m.Process == Serving && m.isVoter() && v.count(isListed) <= 2
 	case Recover:
 		return m.Role != Backup && (m == v.furthest || m.Diverged && m.Copy.Readable)
 	case Restore:

@@ -30,7 +30,7 @@ type view struct {
 
 func isOn(host Host) func(*Machine) bool { return func(m *Machine) bool { return m.Host == host } }
 
-func isWanted(m *Machine) bool { return m.Role == Listed || m.Role == Missing }
+func isListed(m *Machine) bool { return m.Role == Listed }
 
 func isServingLearner(m *Machine) bool {
 	return m.Role == Listed && m.Member.Learner && m.Process == Serving

@@ -233,12 +233,12 @@ func (h *Observation) readLog(dir, snapDir string) error {
 	}
 	h.Learner, h.Removed = slices.Contains(h.Learners, h.Member), slices.Contains(h.Gone, h.Member)
 	// Each entry between the database and the beginning of the log may have been a write.
-	h.LastWrite = from.GetIndex()
+	h.LastWrite, h.WriteTerm = from.GetIndex(), from.GetTerm()
 	ahead := max(int64(from.GetIndex())-int64(h.Applied), 0)
 	highest := int64(1) // revision that the entries can lead to
 	for _, e := range entries {
 		if e.mayWrite {
-			h.LastWrite, highest = e.index, highest+1
+			h.LastWrite, h.WriteTerm, highest = e.index, e.term, highest+1
 			if e.index > h.Applied {
 				ahead++
 			}

@@ -41,6 +41,7 @@ type Observation struct {
 	KeysSum      uint32   `json:"keys_sum,omitempty"`      // the same for a comparison with etcd.SumKeys
 	Auth         bool     `json:"auth,omitempty"`          // clients have to log in
 	LastWrite    uint64   `json:"last_write,omitempty"`    // the last index of the log that may have raised the revision
+	WriteTerm    uint64   `json:"write_term,omitempty"`    // the term of that entry
 	Members      []string `json:"members,omitempty"`       // the IDs in the database
 	Learners     []string `json:"learners,omitempty"`      // those without a vote
 	Gone         []string `json:"gone,omitempty"`          // the IDs of removed members
