@@ -106,7 +106,7 @@ func (h HostEvidence) judgeVoter() Voter {
 		}
 	case h.Failing && h.Answers == "", h.Frozen, h.Other:
 		v.Standing = Down
-	case h.Starting:
+	case h.Starting, h.Stalled:
 		v.Standing = Leaderless
 	case h.Running:
 		v.Why = "its etcd runs"

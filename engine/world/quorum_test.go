@@ -53,6 +53,7 @@ func TestVoters(t *testing.T) {
 		"stopped, and the port is mute":  {HostEvidence{Looked: true, Mute: true}, MayServe, "timed out"},
 		"running":                        {HostEvidence{Looked: true, Running: true}, MayServe, "its etcd runs"},
 		"starting":                       {HostEvidence{Looked: true, Running: true, Starting: true}, Leaderless, ""},
+		"stalled":                        {HostEvidence{Looked: true, Running: true, Stalled: true}, Leaderless, ""},
 		"ends again and again":           {HostEvidence{Looked: true, Running: true, Starting: true, Failing: true}, Down, ""},
 		"waits for a quorum again":       {HostEvidence{Looked: true, Running: true, Starting: true, Failing: true, Answers: "h:2380"}, Leaderless, ""},
 	} {

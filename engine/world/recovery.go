@@ -30,7 +30,8 @@ type HostEvidence struct {
 	Ours    bool   `json:"ours"`              // this run has already replaced its data
 	Dead    bool   `json:"dead"`              // the user has named the host as lost, that is, gone for good
 
-	Starting bool `json:"starting,omitempty"` // its etcd was started but is not ready yet
+	Starting bool `json:"starting,omitempty"` // its unit was started but is not ready yet
+	Stalled  bool `json:"stalled,omitempty"`  // its etcd runs, but its data shows that it accepts no write
 	Failing  bool `json:"failing,omitempty"`  // its etcd exits by itself, and systemd restarts it each time
 	Mute     bool `json:"mute,omitempty"`     // connections to its peer URLs timed out instead of being refused
 	Frozen   bool `json:"frozen,omitempty"`   // its etcd was stopped by a signal, such as SIGSTOP

@@ -149,7 +149,7 @@ func (j *judge) whyUnusable(m world.Member) string {
 		return "its data is that of another cluster, " + d.Cluster
 	case d.Problem != "" && !j.canFillLog(d):
 		return d.Problem
-	case d.LogReadable && d.Outline != nil && d.Index < d.Outline.Applied && !j.canFillLog(d): // while etcd has the database locked
+	case d.IsLogCut() && !j.canFillLog(d):
 		return fmt.Sprintf("the log is cut: it ends at index %d, but the database at %d", d.Index, d.Outline.Applied)
 	case d.Snap == 0 && missingSnapWords.MatchString(h.Failure):
 		return "the raft snapshot is missing at which its log begins"

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -44,8 +45,8 @@ func awaitQuorumState(ctx context.Context, l engine.Look, a clusterArgs) (s obse
 				s.Cluster = surveyCluster(ctx, l, own)
 			}
 		}
-		s.markUnstarted(ctx, l)
-		s.markCutLogs(ctx, l)
+		markUnstarted(ctx, l, s.Cluster.Members)
+		s.markStalled(ctx, l)
 		switch {
 		case s.packageError() != nil:
 			return s, s.packageError()
@@ -73,45 +74,62 @@ func (s observation) mayBecomeClear() bool {
 
 // markUnstarted counts a member as down that has never started, is on none of the hosts that are read,
 // and accepts no connection at its peer URLs.
-func (s observation) markUnstarted(ctx context.Context, l engine.Look) {
-	for i, m := range s.Cluster.Members {
+func markUnstarted(ctx context.Context, l engine.Look, members []world.Member) {
+	for i, m := range members {
 		if m.Name == "" && !slices.Contains(l.Cluster.Members, m.Host) && l.Dial != nil {
 			if at, _, err := inspect.FindListener(ctx, l.Dial, m.PeerURLs, dialTimeout); at == "" && err == nil {
-				s.Cluster.Members[i].Standing = world.Down
+				members[i].Standing = world.Down
 			}
 		}
 	}
 }
 
-// markCutLogs counts an etcd as still starting while its log ends before its database. It skips all new entries until
-// then, so it accepts no write and no login. The data is read only if nothing else decides.
-func (s observation) markCutLogs(ctx context.Context, l engine.Look) {
+// markStalled judges each etcd that runs by its data, if nothing else decides. With authentication, etcd reports its
+// state only after a login, which is a write. It accepts none if too many of the voters in its data are down, or while
+// its log ends before its database. That may pass, so a stalled member counts like one without a leader.
+func (s observation) markStalled(ctx context.Context, l engine.Look) {
 	if l.Cluster.API == 2 || s.Cluster.Refused || s.quorumState() != world.QuorumUnknown {
 		return
 	}
-	for i, h := range s.Hosts {
-		if h.Running && !h.Starting {
-			s.Hosts[i].Starting = runsOnCutLog(ctx, l, h.Host)
+	data := s.readOpenData(ctx, l)
+	for i, d := range data {
+		if d.Locked && d.LogReadable && d.Outline != nil {
+			stored := s.describeStored(l.Cluster, d.Outline, data)
+			markUnstarted(ctx, l, stored.Members)
+			s.Hosts[i].Stalled = d.IsLogCut() || world.JudgeQuorum(stored.Voters(s.Hosts)) == world.QuorumLost
 		}
 	}
 }
 
-// runsOnCutLog returns false if it is not known which log etcd has open, or if that cannot be read.
-func runsOnCutLog(ctx context.Context, l engine.Look, host string) bool {
-	r, err := l.At(ctx, host)
-	if err != nil {
-		return false
+// readOpenData reads, in parallel, the data of each host on which etcd runs. It is zero where that is not possible.
+func (s observation) readOpenData(ctx context.Context, l engine.Look) []Holdings {
+	data := make([]Holdings, len(s.Hosts))
+	var wg sync.WaitGroup
+	for i, h := range s.Hosts {
+		if log := s.Units[i].OpenLog; log != "" {
+			wg.Go(func() {
+				if r, err := l.At(ctx, h.Host); err == nil {
+					data[i], _ = ReadHoldings(ctx, r, l.Cluster.On(h.Host).DataDir, log, true)
+				}
+			})
+		}
 	}
-	c := l.Cluster.On(host)
-	h, err := inspect.Read(ctx, r, c)
-	if err != nil || !h.Now.ShowsAll() {
-		return false
+	wg.Wait()
+	return data
+}
+
+// describeStored returns the cluster that a database lists. A member is on the host that runs with its data, since it
+// may have moved, or else on the one with its peer URLs.
+func (s observation) describeStored(inventory engine.Cluster, o *Outline, data []Holdings) *world.Cluster {
+	c := &world.Cluster{Known: true, Inventory: inventory.PeerURLs}
+	for _, m := range o.Members {
+		host := c.HostOf(m.PeerURLs)
+		if at := slices.IndexFunc(data, func(d Holdings) bool { return d.Member == m.ID }); at >= 0 {
+			host = s.Hosts[at].Host
+		}
+		c.Members = append(c.Members, world.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, Learner: m.Learner, Host: host})
 	}
-	if log, why := h.Now.LogOutside(c.DataDir); log.Name != "" || why != "" {
-		return false
-	}
-	d, err := ReadHoldings(ctx, r, c.DataDir, "", true)
-	return err == nil && d.Locked && d.LogReadable && d.Outline != nil && d.Index < d.Outline.Applied
+	return c
 }
 
 // surveyCluster reads the state of the cluster, over the API that the inventory names.

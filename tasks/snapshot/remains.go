@@ -1,10 +1,12 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -74,6 +76,7 @@ type unitObservation struct {
 	Restarted    bool // systemd has had to start it again
 	Unowned      bool // it runs outside the unit
 
+	OpenLog string // the directory of the log of the etcd that runs; "" if that is not known
 	Cluster string // the ID in its data; "" if there is none
 	Other   bool   // that is not the cluster's
 }
@@ -258,7 +261,11 @@ func inspectUnit(ctx context.Context, b *world.HostEvidence, r conn.Reader, l en
 	log, _ := h.Next.LogOutside(l.Cluster.DataDir) // etcd_settings reports settings that cannot be determined
 	isMember, known := h.HasMember()
 	data, _ := systemd.OwnerOfData(ctx, r, l.Cluster.DataDir, h.Next) // data that cannot be read is nobody's
-	return unitObservation{
+	observation = unitObservation{
 		LogElsewhere: log.Name != "", Unconfigured: b.Running && known && !isMember, Restarted: h.Unit.NRestarts > 0, Unowned: h.Unowned, Cluster: data.Cluster,
-	}, nil
+	}
+	if open, why := h.Now.LogOutside(l.Cluster.DataDir); b.Running && h.Now.ShowsAll() && why == "" {
+		observation.OpenLog = cmp.Or(open.Value, path.Join(l.Cluster.DataDir, "member/wal"))
+	}
+	return observation, nil
 }

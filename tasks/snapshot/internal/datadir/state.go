@@ -59,6 +59,11 @@ type Observation struct {
 	Outline *Outline `json:"outline,omitempty"` // nil if the database is missing or damaged
 }
 
+// IsLogCut reports whether the log ends before a database that etcd has locked. Of any other, Problem says so.
+func (o *Observation) IsLogCut() bool {
+	return o.LogReadable && o.Outline != nil && o.Index < o.Outline.Applied
+}
+
 // Outline is what can be read of a database even while etcd has it locked. Its members are corrected
 // by raft's snapshot and log, where these can be read.
 type Outline struct {
