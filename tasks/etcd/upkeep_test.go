@@ -191,10 +191,17 @@ func TestUpkeepOfOldest(t *testing.T) {
 		}
 	}
 	c.act(compactType(time.Second), nil)
-	for _, m := range c.survey().Members {
-		if m.Size-m.InUse < 1<<20 {
-			t.Errorf("after the compaction, %s reports %d of %d bytes in use", m.Name, m.InUse, m.Size)
+	// etcd counts free pages when it commits the task's write to the database, which it does after answering.
+	err := engine.Poll(within(t, 20*time.Second), 100*time.Millisecond, func(context.Context) (bool, error) {
+		for _, m := range c.survey().Members {
+			if m.Size-m.InUse < 1<<20 {
+				return false, fmt.Errorf("after the compaction, %s reports %d of %d bytes in use", m.Name, m.InUse, m.Size)
+			}
 		}
+		return true, nil
+	})
+	if err != nil {
+		t.Error(err)
 	}
 	led := c.survey().Leader
 	if r := c.act(moveLeaderType(time.Second), nil); c.survey().Leader == led || !isShort(texts(r, "stall")) {
