@@ -275,9 +275,10 @@ func (f surveyed) addStrays() (all []change) {
 						name: "stray:" + stray + ":" + kind, thing: word(stray) + "|" + word(name),
 						do: fmt.Sprintf("f=.%s; %s; chown -R %s $f", stray, script, e.owner), undo: fmt.Sprintf("rm -rf .%[1]s .%[1]s.broken", stray),
 					}
-					// etcd takes garbage at the end of its log for a torn write, and goes on in that file.
+					// etcd takes garbage at the end of its log for a torn write, empties that file, and goes on in it.
+					// If it has a snapshot, it fails instead, and the file stays empty.
 					if c.lasting = kind == "garbage" && path.Ext(name) == ".wal"; c.lasting {
-						c.undo = fmt.Sprintf("if seq 999 | cmp -s - .%s; then %s; fi", stray, c.undo)
+						c.undo = fmt.Sprintf("if [ ! -s .%[1]s ] || seq 999 | cmp -s - .%[1]s; then %[2]s; fi", stray, c.undo)
 					}
 					all = append(all, c)
 				}
