@@ -48,19 +48,34 @@ func (c *cluster) anyClient() *clientv3.Client {
 	return cl
 }
 
-// litter leaves more than 1 MiB in the database of each member that is not in use.
-func (c *cluster) litter(cl *clientv3.Client) {
+// overwrite writes one key four times, with 2 MiB in all, and returns the last revision.
+func (c *cluster) overwrite(cl *clientv3.Client) (revision int64) {
 	c.t.Helper()
-	ctx := within(c.t, time.Minute)
-	revision := int64(0)
 	for range 4 {
-		r, err := cl.Put(ctx, "litter", strings.Repeat("x", 1<<19))
+		r, err := cl.Put(within(c.t, time.Minute), "litter", strings.Repeat("x", 1<<19))
 		if err != nil {
 			c.t.Fatal(err)
 		}
 		revision = r.Header.Revision
 	}
-	if _, err := cl.Compact(ctx, revision, clientv3.WithCompactPhysical()); err != nil {
+	return revision
+}
+
+// checkFreeSpace fails unless each member reports 1 MiB or more that is not in use.
+func (c *cluster) checkFreeSpace() error {
+	for _, m := range c.survey().Members {
+		if m.Size-m.InUse < 1<<20 {
+			return fmt.Errorf("%s has %d of %d bytes in use", m.Name, m.InUse, m.Size)
+		}
+	}
+	return nil
+}
+
+// litter leaves more than 1 MiB in the database of each member that is not in use.
+func (c *cluster) litter(cl *clientv3.Client) {
+	c.t.Helper()
+	ctx := within(c.t, time.Minute)
+	if _, err := cl.Compact(ctx, c.overwrite(cl), clientv3.WithCompactPhysical()); err != nil {
 		c.t.Fatal(err)
 	}
 	err := engine.Poll(ctx, 50*time.Millisecond, func(context.Context) (bool, error) {
@@ -68,12 +83,8 @@ func (c *cluster) litter(cl *clientv3.Client) {
 		if _, err := cl.Put(ctx, "litter", ""); err != nil {
 			return false, err
 		}
-		for _, m := range c.survey().Members {
-			if m.Size-m.InUse < 1<<20 {
-				return false, fmt.Errorf("%s has %d of %d bytes in use", m.Name, m.InUse, m.Size)
-			}
-		}
-		return true, nil
+		err := c.checkFreeSpace()
+		return err == nil, err
 	})
 	if err != nil {
 		c.t.Fatal(err)
@@ -185,23 +196,15 @@ func isShort(text string) bool {
 func TestUpkeepOfOldest(t *testing.T) {
 	t.Parallel()
 	c := bootReleases(t, "3.4", "3.4", "3.4")
-	for range 4 {
-		if _, err := c.anyClient().Put(within(t, time.Minute), "litter", strings.Repeat("x", 1<<19)); err != nil {
-			t.Fatal(err)
-		}
-	}
+	c.overwrite(c.anyClient())
 	c.act(compactType(time.Second), nil)
 	// etcd counts free pages when it commits the task's write to the database, which it does after answering.
 	err := engine.Poll(within(t, 20*time.Second), 100*time.Millisecond, func(context.Context) (bool, error) {
-		for _, m := range c.survey().Members {
-			if m.Size-m.InUse < 1<<20 {
-				return false, fmt.Errorf("after the compaction, %s reports %d of %d bytes in use", m.Name, m.InUse, m.Size)
-			}
-		}
-		return true, nil
+		err := c.checkFreeSpace()
+		return err == nil, err
 	})
 	if err != nil {
-		t.Error(err)
+		t.Errorf("after the compaction: %v", err)
 	}
 	led := c.survey().Leader
 	if r := c.act(moveLeaderType(time.Second), nil); c.survey().Leader == led || !isShort(texts(r, "stall")) {
