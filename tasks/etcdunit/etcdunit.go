@@ -85,6 +85,7 @@ func startOf(ctx context.Context, t trail, program conn.Glance, files unitFiles)
 	if err := t.followScripts(ctx, program); err != nil {
 		return Start{}, err
 	}
+	t.dropUnsureSteps()
 	unread, err := t.findContainerEnv(ctx)
 	if err != nil {
 		return Start{}, err

@@ -5,6 +5,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/etcdflags"
 )
 
 // launchers are programs that run another one, which is among their arguments.
@@ -84,4 +86,24 @@ func (p process) startsEtcd() bool {
 	end := p.launched().argv
 	hasFlag := len(end) > 1 && strings.HasPrefix(end[1], "-")
 	return path.Base(end[0]) == "etcd" && (hasFlag || len(p.argv)-len(end) <= 1)
+}
+
+// preparations are the commands of container programs that start no container.
+var preparations = []string{"fetch", "gc", "images", "info", "inspect", "kill", "ps", "pull", "rm", "stop"}
+
+// mayRunEtcd reports whether anything suggests that the process is etcd under another name, or runs it.
+func (p process) mayRunEtcd() bool {
+	end, container := p.launched().argv, containerCommand(p.argv)
+	switch name := path.Base(end[0]); {
+	case name == "etcdctl", name == "etcdutl", slices.Contains(end, "--version"):
+		return false
+	case strings.HasPrefix(name, "etcd"), strings.Contains(name, unknown):
+		return true
+	case len(container) > 0:
+		return !slices.ContainsFunc(container[:min(3, len(container))], func(w string) bool { return slices.Contains(preparations, w) })
+	}
+	return slices.ContainsFunc(end, func(w string) bool {
+		flag, _, _ := strings.Cut(w, "=")
+		return strings.HasPrefix(flag, "--") && etcdflags.IsKnown(flag[2:])
+	})
 }

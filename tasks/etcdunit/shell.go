@@ -2,6 +2,7 @@ package etcdunit
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -55,6 +56,7 @@ type trail struct {
 	host    conn.Reader
 	failing bool              // programs are assumed to fail instead of to succeed
 	steps   []process         // the first is the unit's, the last runs etcd
+	unsure  int               // how many of the last steps are only the last program that a script has run
 	scripts []source          // the scripts that were read
 	code    string            // of the scripts, without comments
 	dir     string            // to which a script has changed before it starts etcd; "" if to none
@@ -91,15 +93,19 @@ func (t *trail) followScripts(ctx context.Context, info conn.Glance) error {
 		}
 		t.code += code.String()
 		syntax.Walk(file, runInForeground)
-		next, err := t.interpretScript(ctx, file, args, p.env)
+		markGuards(file)
+		next, replaces, err := t.interpretScript(ctx, file, args, p.env)
 		if err != nil {
 			return err
 		}
 		if next == nil {
-			t.broken = name + " starts no program that could be determined"
+			t.broken = name + startsNothing
 			return nil
 		}
 		t.steps = append(t.steps, *next)
+		if t.unsure++; next.mayRunEtcd() || replaces && t.unsure == 1 {
+			t.unsure = 0
+		}
 		info = conn.Glance{What: conn.Stat, Path: path.Clean(next.launched().argv[0])}
 		if path.IsAbs(info.Path) {
 			conn.LookAt(ctx, t.host, &info)
@@ -107,6 +113,19 @@ func (t *trail) followScripts(ctx context.Context, info conn.Glance) error {
 	}
 	t.broken = "its scripts start each other in a loop"
 	return nil
+}
+
+const startsNothing = " starts no program that could be determined"
+
+// dropUnsureSteps ends the trail at a script that has not reached etcd, with the variables that it
+// has exported so far. The options of its last program, such as id or mkdir, are not etcd's.
+func (t *trail) dropUnsureSteps() {
+	if t.unsure == 0 {
+		return
+	}
+	script := len(t.steps) - t.unsure - 1
+	t.steps = append(t.steps[:script+1], process{t.steps[script].launched().argv, t.steps[len(t.steps)-1].env})
+	t.broken = cmp.Or(t.broken, t.scripts[script].path+startsNothing)
 }
 
 // runInForeground makes the interpreter wait for what a script starts in the background, which may be etcd.
@@ -176,13 +195,14 @@ func (t *trail) readScript(ctx context.Context, p process, info conn.Glance) (na
 var errStarted = errors.New("etcd is started")
 
 // interpretScript runs a script in the interpreter. It returns the first program called
-// etcd that the script starts, else the last program, or nil if there is none.
-func (t *trail) interpretScript(ctx context.Context, file *syntax.File, args []string, env map[string]string) (*process, error) {
+// etcd that the script starts, else the last program, or nil if there is none. It also
+// reports whether the script runs that with exec.
+func (t *trail) interpretScript(ctx context.Context, file *syntax.File, args []string, env map[string]string) (*process, bool, error) {
 	run, cancel := context.WithTimeout(ctx, scriptTimeout)
 	defer cancel()
 	var mu sync.Mutex // a pipe runs several programs at once
 	var last *process
-	etcd := false
+	etcd, replaces := false, false
 	h := hostFiles{Reader: t.host}
 	start := func(ctx context.Context, argv []string) error {
 		shell := interp.HandlerCtx(ctx)
@@ -221,6 +241,19 @@ func (t *trail) interpretScript(ctx context.Context, file *syntax.File, args []s
 		}
 		return nil
 	}
+	call := func(_ context.Context, argv []string) ([]string, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		switch {
+		case argv[0] == "exec" && len(argv) > 1:
+			replaces = true
+		case argv[0] == guardMark && (last == nil || last.mayRunEtcd()):
+			return argv[1:], nil // no unknown output has led here, or the script has done its work
+		case slices.Contains([]string{guardMark, "ulimit", "umask", "disown"}, argv[0]): // the interpreter lacks these builtins
+			return []string{"true"}, nil
+		}
+		return argv, nil
+	}
 	var list []string
 	for name, value := range env {
 		list = append(list, name+"="+value)
@@ -228,23 +261,23 @@ func (t *trail) interpretScript(ctx context.Context, file *syntax.File, args []s
 	list = append(list, "SANDBOX_ROOT="+sandboxRoot) // the last value counts; a script before has passed on ""
 	shell, err := interp.New(
 		interp.Dir("/"), interp.Env(expand.ListEnviron(list...)), interp.Params(append([]string{"--"}, args...)...),
-		interp.StdIO(nil, io.Discard, io.Discard), interp.CallHandler(h.replaceBuiltin), interp.OpenHandler(h.open),
+		interp.StdIO(nil, io.Discard, io.Discard), interp.CallHandler(call), interp.OpenHandler(h.open),
 		interp.StatHandler(h.stat), interp.ReadDirHandler2(h.readDir), interp.AccessHandler(h.access),
 		interp.ExecHandlers(func(interp.ExecHandlerFunc) interp.ExecHandlerFunc { return start }),
 	)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	_ = shell.Run(run, file) // the script's exit code does not matter, only what it starts
 	mu.Lock()
 	defer mu.Unlock()
 	if err := errors.Join(h.hostError(), ctx.Err()); err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	if run.Err() != nil && !etcd {
-		return nil, nil // the script waits for something
+		return nil, false, nil // the script waits for something
 	}
-	return last, nil
+	return last, replaces, nil
 }
 
 // hostFiles gives a script read-only access to the files of a host.
@@ -268,14 +301,6 @@ func (h *hostFiles) noteHostError(err error) error {
 		h.err = err
 	}
 	return err
-}
-
-// replaceBuiltin replaces builtins that the interpreter does not have.
-func (h *hostFiles) replaceBuiltin(_ context.Context, argv []string) ([]string, error) {
-	if slices.Contains([]string{"ulimit", "umask", "disown"}, argv[0]) {
-		return []string{"true"}, nil
-	}
-	return argv, nil
 }
 
 func (h *hostFiles) open(ctx context.Context, name string, flag int, _ os.FileMode) (io.ReadWriteCloser, error) {
