@@ -33,9 +33,7 @@ type Start struct {
 	settings  map[string]Setting
 	whyUnread string // why the settings cannot be determined; "" if they can
 
-	// ifProgramsFail is the start if all programs fail that a script runs before etcd. It
-	// is set only if the script mentions forcing a new cluster.
-	ifProgramsFail *Start
+	whyMayForce string // why a script may force a new cluster, although the settings do not; "" if none may
 }
 
 // Read determines what a unit would start with. The unit must be loaded. The result is
@@ -58,11 +56,12 @@ func (unitRunner) Next(ctx context.Context, r conn.Reader, u conn.Unit, more ...
 	}
 	unit := process{expandVariables(argv, files.env), files.env}
 	s, err = startOf(ctx, trail{host: r, steps: []process{unit}}, program, files)
-	if s.mainPID = u.MainPID; err != nil || !mentionsForcing.MatchString(s.trail.code) {
+	if s.mainPID = u.MainPID; err != nil {
 		return s, err
 	}
-	otherwise, err := startOf(ctx, trail{host: r, steps: []process{unit}, failing: true}, program, files)
-	s.ifProgramsFail = &otherwise
+	s.whyMayForce, err = s.findForcing(ctx, func() (Start, error) {
+		return startOf(ctx, trail{host: r, steps: []process{unit}, failing: true}, program, files)
+	})
 	return s, err
 }
 

@@ -219,31 +219,6 @@ func (s Start) lastScript() string {
 	return "ExecStart= of the unit"
 }
 
-var mentionsForcing = lazyregexp.New(`(?i)force[-_]new[-_]cluster`)
-
-// ForcesNewCluster returns the setting by which this start would force a new cluster,
-// which removes all other members; "" if none does. If this cannot be determined, why is
-// the reason, else "".
-func (s Start) ForcesNewCluster() (by, why string) {
-	set, why := s.Setting("force-new-cluster")
-	// A value that is neither true nor false keeps etcd from starting at all.
-	on, err := strconv.ParseBool(set.Value)
-	switch {
-	case why != "":
-		return "", why
-	case set.Name != "" && set.Value != "" && (on || err != nil):
-		return set.String(), ""
-	case s.ifProgramsFail == nil:
-		return "", ""
-	case s.trail.broken != "":
-		return "", s.lastScript() + " mentions force-new-cluster, but cannot be evaluated: " + s.trail.broken
-	}
-	if by, why = s.ifProgramsFail.ForcesNewCluster(); by != "" || why != "" {
-		return "", s.lastScript() + " forces a new cluster if a program that it runs fails"
-	}
-	return "", ""
-}
-
 // DataDir returns the data directory as an absolute path. If no setting has it, it is etcd's
 // default, and the Setting has no Name; in a container, that has no Value either. If this
 // cannot be determined, why is the reason, else "".

@@ -28,6 +28,9 @@ func (f files) ReadFile(_ context.Context, path string) ([]byte, error) {
 }
 
 func (f files) Stat(_ context.Context, path string) (conn.Info, error) {
+	if _, ok := f[path+"/"]; ok {
+		return conn.Info{Path: path, Mode: fs.ModeDir | 0o755}, nil
+	}
 	text, ok := f[path]
 	if !ok {
 		return conn.Info{}, fs.ErrNotExist

@@ -1,13 +1,11 @@
 package etcdunit
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"io"
 	"io/fs"
-	"os"
 	"path"
 	"slices"
 	"strings"
@@ -39,7 +37,8 @@ const (
 	maxScriptSize = 64 << 10
 	// maxScripts is how many scripts may start each other in turn.
 	maxScripts = 5
-	// scriptTimeout limits one script, which may wait for something in a loop.
+	// scriptTimeout and maxPrograms limit one script, which may wait for something in a loop.
+	maxPrograms   = 500
 	scriptTimeout = 5 * time.Second
 	// unknown is the placeholder for the output of a program in arguments and variables.
 	unknown = "\uFFFC"
@@ -58,6 +57,7 @@ type trail struct {
 	steps   []process         // the first is the unit's, the last runs etcd
 	unsure  int               // how many of the last steps are only the last program that a script has run
 	scripts []source          // the scripts that were read
+	opened  []source          // the files that they have read
 	code    string            // of the scripts, without comments
 	dir     string            // to which a script has changed before it starts etcd; "" if to none
 	broken  string            // why a script could not be evaluated; "" if all were
@@ -202,7 +202,7 @@ func (t *trail) interpretScript(ctx context.Context, file *syntax.File, args []s
 	defer cancel()
 	var mu sync.Mutex // a pipe runs several programs at once
 	var last *process
-	etcd, replaces := false, false
+	etcd, replaces, programs := false, false, 0
 	h := hostFiles{Reader: t.host}
 	start := func(ctx context.Context, argv []string) error {
 		shell := interp.HandlerCtx(ctx)
@@ -215,7 +215,8 @@ func (t *trail) interpretScript(ctx context.Context, file *syntax.File, args []s
 		})
 		mu.Lock()
 		defer mu.Unlock()
-		if etcd {
+		if programs++; etcd || programs > maxPrograms {
+			cancel()
 			return errStarted
 		}
 		last = &p
@@ -225,9 +226,11 @@ func (t *trail) interpretScript(ctx context.Context, file *syntax.File, args []s
 				t.dir = hostPaths(shell.Dir)
 			}
 			return errStarted
+		case name == "dirname" && len(argv) == 2 && !strings.Contains(argv[1], unknown):
+			_, _ = io.WriteString(shell.Stdout, path.Dir(argv[1])+"\n")
 		case name == "cat" && len(argv) > 1:
 			for _, f := range argv[1:] {
-				content, err := h.ReadFile(ctx, path.Join("/", hostPaths(f)))
+				content, err := h.readFile(ctx, resolvePath(ctx, f))
 				if err != nil {
 					return interp.ExitStatus(1)
 				}
@@ -271,6 +274,7 @@ func (t *trail) interpretScript(ctx context.Context, file *syntax.File, args []s
 	_ = shell.Run(run, file) // the script's exit code does not matter, only what it starts
 	mu.Lock()
 	defer mu.Unlock()
+	t.opened = append(t.opened, h.opened...)
 	if err := errors.Join(h.hostError(), ctx.Err()); err != nil {
 		return nil, false, err
 	}
@@ -279,69 +283,3 @@ func (t *trail) interpretScript(ctx context.Context, file *syntax.File, args []s
 	}
 	return last, replaces, nil
 }
-
-// hostFiles gives a script read-only access to the files of a host.
-type hostFiles struct {
-	conn.Reader
-	mu  sync.Mutex
-	err error // of the host, not of a file
-}
-
-func (h *hostFiles) hostError() error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.err
-}
-
-// noteHostError keeps an error that is not about the file but about the host.
-func (h *hostFiles) noteHostError(err error) error {
-	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, context.DeadlineExceeded) {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		h.err = err
-	}
-	return err
-}
-
-func (h *hostFiles) open(ctx context.Context, name string, flag int, _ os.FileMode) (io.ReadWriteCloser, error) {
-	name = path.Join("/", hostPaths(name))
-	if flag&(os.O_WRONLY|os.O_RDWR) != 0 || name == "/dev/null" {
-		return discardedWrites{strings.NewReader("")}, nil
-	}
-	content, err := h.ReadFile(ctx, name)
-	return discardedWrites{bytes.NewReader(content)}, h.noteHostError(err)
-}
-
-// discardedWrites is a file that discards what is written to it.
-type discardedWrites struct{ io.Reader }
-
-func (discardedWrites) Write(p []byte) (int, error) { return len(p), nil }
-func (discardedWrites) Close() error                { return nil }
-
-func (h *hostFiles) stat(ctx context.Context, name string, _ bool) (fs.FileInfo, error) {
-	i, err := h.Stat(ctx, path.Join("/", hostPaths(name)))
-	return fileInfo{i}, h.noteHostError(err)
-}
-
-func (h *hostFiles) access(ctx context.Context, name string, _ interp.AccessMode) error {
-	_, err := h.stat(ctx, name, true)
-	return err
-}
-
-func (h *hostFiles) readDir(ctx context.Context, name string) (entries []fs.DirEntry, err error) {
-	infos, err := h.ReadDir(ctx, path.Join("/", hostPaths(name)))
-	for _, i := range infos {
-		entries = append(entries, fs.FileInfoToDirEntry(fileInfo{i}))
-	}
-	return entries, h.noteHostError(err)
-}
-
-// fileInfo converts a conn.Info to an fs.FileInfo.
-type fileInfo struct{ i conn.Info }
-
-func (f fileInfo) Name() string       { return path.Base(f.i.Path) }
-func (f fileInfo) Size() int64        { return f.i.Size }
-func (f fileInfo) Mode() fs.FileMode  { return f.i.Mode }
-func (f fileInfo) ModTime() time.Time { return f.i.MTime }
-func (f fileInfo) IsDir() bool        { return f.i.Mode.IsDir() }
-func (f fileInfo) Sys() any           { return nil }

@@ -1,0 +1,104 @@
+package etcdunit
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"strings"
+	"sync"
+	"time"
+
+	"mvdan.cc/sh/v3/interp"
+
+	"github.com/etcdplay/etcdplay/engine/conn"
+)
+
+// hostFiles gives a script read-only access to the files of a host.
+type hostFiles struct {
+	conn.Reader
+	mu     sync.Mutex
+	err    error // of the host, not of a file
+	opened []source
+}
+
+// readFile reads a file, and keeps its text.
+func (h *hostFiles) readFile(ctx context.Context, name string) ([]byte, error) {
+	content, err := h.ReadFile(ctx, name)
+	if err == nil {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.opened = append(h.opened, source{name, string(content)})
+	}
+	return content, err
+}
+
+// resolvePath returns the path on the host that a script means in its working directory.
+func resolvePath(ctx context.Context, name string) string {
+	if !path.IsAbs(name) {
+		name = path.Join(interp.HandlerCtx(ctx).Dir, name)
+	}
+	return path.Join("/", hostPaths(name))
+}
+
+func (h *hostFiles) hostError() error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.err
+}
+
+// noteHostError keeps an error that is not about the file but about the host.
+func (h *hostFiles) noteHostError(err error) error {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled) {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.err = err
+	}
+	return err
+}
+
+func (h *hostFiles) open(ctx context.Context, name string, flag int, _ os.FileMode) (io.ReadWriteCloser, error) {
+	name = resolvePath(ctx, name)
+	if flag&(os.O_WRONLY|os.O_RDWR) != 0 || name == "/dev/null" {
+		return discardedWrites{strings.NewReader("")}, nil
+	}
+	content, err := h.readFile(ctx, name)
+	return discardedWrites{bytes.NewReader(content)}, h.noteHostError(err)
+}
+
+// discardedWrites is a file that discards what is written to it.
+type discardedWrites struct{ io.Reader }
+
+func (discardedWrites) Write(p []byte) (int, error) { return len(p), nil }
+func (discardedWrites) Close() error                { return nil }
+
+func (h *hostFiles) stat(ctx context.Context, name string, _ bool) (fs.FileInfo, error) {
+	i, err := h.Stat(ctx, path.Join("/", hostPaths(name)))
+	return fileInfo{i}, h.noteHostError(err)
+}
+
+func (h *hostFiles) access(ctx context.Context, name string, _ interp.AccessMode) error {
+	_, err := h.stat(ctx, name, true)
+	return err
+}
+
+func (h *hostFiles) readDir(ctx context.Context, name string) (entries []fs.DirEntry, err error) {
+	infos, err := h.ReadDir(ctx, path.Join("/", hostPaths(name)))
+	for _, i := range infos {
+		entries = append(entries, fs.FileInfoToDirEntry(fileInfo{i}))
+	}
+	return entries, h.noteHostError(err)
+}
+
+// fileInfo converts a conn.Info to an fs.FileInfo.
+type fileInfo struct{ i conn.Info }
+
+func (f fileInfo) Name() string       { return path.Base(f.i.Path) }
+func (f fileInfo) Size() int64        { return f.i.Size }
+func (f fileInfo) Mode() fs.FileMode  { return f.i.Mode }
+func (f fileInfo) ModTime() time.Time { return f.i.MTime }
+func (f fileInfo) IsDir() bool        { return f.i.Mode.IsDir() }
+func (f fileInfo) Sys() any           { return nil }
