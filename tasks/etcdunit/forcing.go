@@ -1,15 +1,13 @@
 package etcdunit
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
-
-	"mvdan.cc/sh/v3/syntax"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
@@ -37,24 +35,22 @@ func (s Start) ForcesNewCluster() (by, why string) {
 func (s Start) findForcing(ctx context.Context, startFailing func() (Start, error)) (why string, err error) {
 	t := s.trail
 	texts := slices.Concat(t.scripts, t.opened)
-	var doubt string
-	switch {
-	case t.broken != "":
-		doubt = "cannot be evaluated: " + t.broken
-	case decidesByOutput(texts):
-		doubt = "the start depends on the output of a program"
+	doubted, doubt := texts, "cannot be evaluated: "+t.broken
+	if t.broken == "" {
+		var at string
+		doubted, at = findUncertain(texts)
+		doubt = "the start depends on the output of a program in " + at
 	}
-	if doubt != "" {
-		if texts, err = addNamedFiles(ctx, t.host, texts); err != nil {
-			return "", err
+	if doubted, err = addNamedFiles(ctx, t.host, doubted); err != nil {
+		return "", err
+	}
+	for _, text := range doubted {
+		if line := text.findForcingLine(); line > 0 {
+			return text.nameLine(line) + " mentions force-new-cluster, but " + doubt, nil
 		}
 	}
-	i := slices.IndexFunc(texts, source.mentionsForcing)
-	switch {
-	case i < 0:
+	if !slices.ContainsFunc(texts, func(s source) bool { return forcing.MatchString(s.withoutComments()) }) {
 		return "", nil
-	case doubt != "":
-		return cmp.Or(texts[i].path, s.lastScript()) + " mentions force-new-cluster, but " + doubt, nil
 	}
 	otherwise, err := startFailing()
 	if by, why := otherwise.ForcesNewCluster(); by != "" || why != "" {
@@ -64,17 +60,28 @@ func (s Start) findForcing(ctx context.Context, startFailing func() (Start, erro
 }
 
 var (
-	comment      = lazyregexp.New(`(?m)(^|\s)#.*`)
-	forcing      = lazyregexp.New(`(?i)force[-_]new[-_]cluster`)
-	notForcing   = lazyregexp.New(`(?i)force[-_]new[-_]cluster["']?\s*[=:]\s*["']?(false|0)\b`)
+	comment = lazyregexp.New(`(?m)(^|[ \t])#.*`)
+	forcing = lazyregexp.New(`(?i)force[-_]new[-_]cluster`)
+	// setsForcing matches the flag alone, or flag, variable or key with a value.
+	setsForcing  = lazyregexp.New(`(?i)-force-new-cluster(?:["'\s;)]|$)|force[-_]new[-_]cluster(:?=|["']?:\s+|":)([^\s;,]*)`)
+	off          = lazyregexp.New(`(?i)^["']?(\$\{\w+:?[-=])?(false|0|)["'}]*$`)
 	absolutePath = lazyregexp.New(`(/[\w.@+-]+)+`)
 )
 
 func (s source) withoutComments() string { return comment.ReplaceAllString(s.text, "") }
 
-// mentionsForcing reports whether a text has the setting outside of comments, and does not just turn it off.
-func (s source) mentionsForcing() bool {
-	return forcing.MatchString(notForcing.ReplaceAllString(s.withoutComments(), ""))
+func (s source) nameLine(line int) string {
+	if s.path == "" {
+		return "ExecStart= of the unit"
+	}
+	return fmt.Sprintf("%s:%d", s.path, line)
+}
+
+// findForcingLine returns the first line that may turn force-new-cluster on; 0 if there is none.
+func (s source) findForcingLine() int {
+	return 1 + slices.IndexFunc(strings.Split(s.withoutComments(), "\n"), func(line string) bool {
+		return slices.ContainsFunc(setsForcing.FindAllStringSubmatch(line, -1), func(m []string) bool { return m[1] == "" || !off.MatchString(m[2]) })
+	})
 }
 
 // addNamedFiles adds the small files whose paths are written in the texts. Logs tell of earlier starts, and are left out.
@@ -89,6 +96,9 @@ func addNamedFiles(ctx context.Context, host conn.Reader, texts []source) ([]sou
 		}
 	}
 	paths = slices.DeleteFunc(paths, func(p string) bool { return strings.HasPrefix(p, "/var/log/") || strings.HasSuffix(p, ".log") })
+	if len(paths) == 0 {
+		return texts, nil
+	}
 	named := lists.Map(paths, func(p string) *conn.Glance { return &conn.Glance{What: conn.Stat, Path: p} })
 	conn.LookAt(ctx, host, named...)
 	h := hostFiles{Reader: host}
@@ -101,45 +111,4 @@ func addNamedFiles(ctx context.Context, host conn.Reader, texts []source) ([]sou
 		}
 	}
 	return append(texts, h.opened...), ctx.Err()
-}
-
-// decidesByOutput reports whether the output of a program may choose a branch, a file to run, or variables.
-func decidesByOutput(texts []source) (decides bool) {
-	printed := map[string]bool{} // the variables that hold output
-	hasOutput := func(n syntax.Node) (has bool) {
-		for n := range syntax.Preorder(n) {
-			_, runs := n.(*syntax.CmdSubst)
-			_, pipes := n.(*syntax.ProcSubst)
-			p, ok := n.(*syntax.ParamExp)
-			has = has || runs || pipes || ok && p.Param != nil && printed[p.Param.Value]
-		}
-		return has
-	}
-	for _, s := range texts {
-		file, err := syntax.NewParser().Parse(strings.NewReader(s.text), s.path)
-		if err != nil {
-			continue // a file of data
-		}
-		for n := range syntax.Preorder(file) {
-			switch n := n.(type) {
-			case *syntax.Assign:
-				if n.Name != nil && hasOutput(n) {
-					printed[n.Name.Value] = true
-				}
-				decides = decides || n.Name == nil && hasOutput(n) // export $(…)
-			case *syntax.BinaryCmd:
-				_, reads := n.Y.Cmd.(*syntax.WhileClause)
-				decides = decides || reads && n.Op == syntax.Pipe
-			case *syntax.CaseClause:
-				decides = decides || hasOutput(n.Word)
-			case *syntax.TestClause, *syntax.ArithmCmd, *syntax.WordIter:
-				decides = decides || hasOutput(n)
-			case *syntax.CallExpr:
-				if len(n.Args) > 0 && slices.Contains([]string{"[", "test", ".", "source", "eval", "env", "set"}, n.Args[0].Lit()) {
-					decides = decides || hasOutput(n)
-				}
-			}
-		}
-	}
-	return decides
 }

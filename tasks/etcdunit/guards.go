@@ -37,7 +37,7 @@ func markGuards(file *syntax.File) {
 			}
 		}
 		if end != nil {
-			end.Args = slices.Insert(end.Args, 0, &syntax.Word{Parts: []syntax.WordPart{&syntax.Lit{Value: guardMark}}})
+			end.Args = slices.Insert(end.Args, 0, newWord(guardMark))
 		}
 		return true
 	})

@@ -17,6 +17,8 @@ func TestBackground(t *testing.T) {
 		"/opt/etcd --data-dir /srv/kv >>/var/log/kv.log 2>&1 &",
 		"sudo mkdir -p /var/lib/etcd; nohup /opt/etcd --data-dir /srv/kv & echo $! >/run/pid; disown; sleep 1",
 		"while sleep 1; do :; done & (setsid /opt/etcd --data-dir /srv/kv | logger) & exit 0",
+		"while true; do /opt/etcd --data-dir /srv/kv; sleep 1; done &",
+		"(while read -r w; do set -- \"$@\" $w; done <<<$'--data-dir\\n/srv/kv'; /opt/etcd \"$@\") &",
 	} {
 		s := layout{exec: []string{wrapper}, files: files{wrapper: "#!/bin/bash\n" + script + "\n"}}.read(t)
 		if dir, why := s.DataDir(); dir.String() != "--data-dir=/srv/kv in "+wrapper+":2" {

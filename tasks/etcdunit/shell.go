@@ -37,8 +37,8 @@ const (
 	maxScriptSize = 64 << 10
 	// maxScripts is how many scripts may start each other in turn.
 	maxScripts = 5
-	// scriptTimeout and maxPrograms limit one script, which may wait for something in a loop.
-	maxPrograms   = 500
+	// scriptTimeout and maxCommands limit one script, which may wait for something in a loop.
+	maxCommands   = 5000
 	scriptTimeout = 5 * time.Second
 	// unknown is the placeholder for the output of a program in arguments and variables.
 	unknown = "\uFFFC"
@@ -129,17 +129,26 @@ func (t *trail) dropUnsureSteps() {
 }
 
 // runInForeground makes the interpreter wait for what a script starts in the background, which may be etcd.
-// A loop may never end, and stays there.
+// A loop there may never end, and runs once, unless it reads lines.
 func runInForeground(n syntax.Node) bool {
 	if s, ok := n.(*syntax.Stmt); ok && s.Background {
 		s.Background = false
-		syntax.Walk(s, func(n syntax.Node) bool {
-			_, loops := n.(*syntax.WhileClause)
-			s.Background = s.Background || loops
-			return true
-		})
+		for n := range syntax.Preorder(s) {
+			if loop, ok := n.(*syntax.WhileClause); ok && !slices.ContainsFunc(loop.Cond, readsLine) {
+				loop.Do = append(loop.Do, &syntax.Stmt{Cmd: &syntax.CallExpr{Args: []*syntax.Word{newWord("break")}}})
+			}
+		}
 	}
 	return true
+}
+
+func readsLine(s *syntax.Stmt) bool {
+	c, ok := s.Cmd.(*syntax.CallExpr)
+	return ok && len(c.Args) > 0 && c.Args[0].Lit() == "read"
+}
+
+func newWord(text string) *syntax.Word {
+	return &syntax.Word{Parts: []syntax.WordPart{&syntax.Lit{Value: text}}}
 }
 
 var shells = []string{"sh", "bash", "dash", "ash"}
@@ -202,7 +211,7 @@ func (t *trail) interpretScript(ctx context.Context, file *syntax.File, args []s
 	defer cancel()
 	var mu sync.Mutex // a pipe runs several programs at once
 	var last *process
-	etcd, replaces, programs := false, false, 0
+	etcd, replaces, commands := false, false, 0
 	h := hostFiles{Reader: t.host}
 	start := func(ctx context.Context, argv []string) error {
 		shell := interp.HandlerCtx(ctx)
@@ -215,8 +224,7 @@ func (t *trail) interpretScript(ctx context.Context, file *syntax.File, args []s
 		})
 		mu.Lock()
 		defer mu.Unlock()
-		if programs++; etcd || programs > maxPrograms {
-			cancel()
+		if etcd {
 			return errStarted
 		}
 		last = &p
@@ -247,7 +255,9 @@ func (t *trail) interpretScript(ctx context.Context, file *syntax.File, args []s
 	call := func(_ context.Context, argv []string) ([]string, error) {
 		mu.Lock()
 		defer mu.Unlock()
-		switch {
+		switch commands++; {
+		case etcd || commands > maxCommands:
+			cancel() // an error does not end a loop
 		case argv[0] == "exec" && len(argv) > 1:
 			replaces = true
 		case argv[0] == guardMark && (last == nil || last.mayRunEtcd()):

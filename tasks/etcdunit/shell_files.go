@@ -15,6 +15,7 @@ import (
 	"mvdan.cc/sh/v3/interp"
 
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
 // hostFiles gives a script read-only access to the files of a host.
@@ -31,7 +32,7 @@ func (h *hostFiles) readFile(ctx context.Context, name string) ([]byte, error) {
 	if err == nil {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		h.opened = append(h.opened, source{name, string(content)})
+		h.opened = lists.AppendNew(h.opened, source{name, string(content)})
 	}
 	return content, err
 }
