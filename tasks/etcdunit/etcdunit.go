@@ -56,7 +56,7 @@ func (unitRunner) Next(ctx context.Context, r conn.Reader, u conn.Unit, more ...
 	}
 	unit := process{expandVariables(argv, files.env), files.env}
 	s, err = startOf(ctx, trail{host: r, steps: []process{unit}}, program, files)
-	if s.mainPID = u.MainPID; err != nil {
+	if s.mainPID = u.MainPID; err != nil || u.LoadState == "masked" { // its scripts lack the variables of the unit
 		return s, err
 	}
 	s.whyMayForce, err = s.findForcing(ctx, func() (Start, error) {
