@@ -38,7 +38,7 @@ func bootReleases(t *testing.T, releases ...string) *cluster {
 }
 
 // run starts the member with another release, on the data that it has.
-func (c *cluster) run(n *node, release string) {
+func (c *cluster) run(n *node, release string, flags ...string) {
 	c.t.Helper()
 	program := filepath.Join(os.Getenv("ETCDPLAY_ETCDS"), release, "etcd")
 	if _, err := os.Stat(program); err != nil || os.Getenv("ETCDPLAY_ETCDS") == "" {
@@ -53,6 +53,7 @@ func (c *cluster) run(n *node, release string) {
 		"--listen-peer-urls", n.peer, "--initial-advertise-peer-urls", n.peer,
 		"--listen-client-urls", n.client, "--advertise-client-urls", n.client,
 		"--heartbeat-interval", "20", "--election-timeout", "400")
+	n.process.Args = append(n.process.Args, flags...)
 	if err := n.process.Start(); err != nil {
 		c.t.Fatal(err)
 	}
@@ -163,7 +164,8 @@ func TestDowngrade(t *testing.T) {
 	if err := prepared.MayAdd(world.Addition{Name: "d", PeerURLs: []string{"http://127.0.4.9:1"}, Learner: true}).Err(); err == nil || !strings.Contains(err.Error(), "no new member") {
 		t.Errorf("an addition during the downgrade: got %v", err)
 	}
-	c.run(c.nodes[0], "3.5")
+	// As the leader, etcd 3.5 would end the downgrade at its next check, although the others still run 3.6.
+	c.run(c.nodes[0], "3.5", "--experimental-downgrade-check-time=1h")
 	c.awaitHealthy()
 	c.obeysLaws(typ, enginetest.Case{Args: back, Fingerprint: under, Already: true})
 
