@@ -58,9 +58,13 @@ func ReadHost(ctx context.Context, r conn.Reader, unit string, isMember func(pro
 	return h, nil
 }
 
-// processGrace is how much longer than systemd the list of processes may take. One that waits for a dead disk
-// can block its reader.
-const processGrace = 3 * time.Second
+// processGrace returns how much longer than systemd the list of processes may take. A busy host needs several
+// seconds for it, but a process that waits for a dead disk can block its reader for ever. So the list gets a part
+// of the time that the caller has left.
+func processGrace(ctx context.Context) time.Duration {
+	end, _ := ctx.Deadline() // without one, a person waits
+	return min(max(time.Until(end)/4, 3*time.Second), 20*time.Second)
+}
 
 // beginListing asks for the etcd that runs, and returns the function that waits for the answer.
 func beginListing(ctx context.Context, r conn.Reader) func() []proc.Process {
@@ -72,7 +76,7 @@ func beginListing(ctx context.Context, r conn.Reader) func() []proc.Process {
 		running, _ = proc.List(ctx, r) // without it no process is seen
 	})
 	return func() []proc.Process {
-		defer time.AfterFunc(processGrace, stop).Stop()
+		defer time.AfterFunc(processGrace(ctx), stop).Stop()
 		listing.Wait()
 		return running.Processes
 	}
