@@ -38,7 +38,7 @@ func (s Start) findForcing(ctx context.Context, startFailing func() (Start, erro
 	doubted, doubt := texts, "cannot be evaluated: "+t.broken
 	if t.broken == "" {
 		var at string
-		doubted, at = findUncertain(texts)
+		doubted, at = t.findUncertain(texts)
 		doubt = "the start depends on the output of a program in " + at
 	}
 	if doubted, err = addNamedFiles(ctx, t.host, doubted); err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
-// TestForcingOnAnyWay: a script that may force a new cluster is never read as one that does not.
+// TestForcingOnAnyWay: a force counts also on a way that the interpreter does not take, unless files rule that way out.
 func TestForcingOnAnyWay(t *testing.T) {
 	const (
 		force   = "export ETCD_FORCE_NEW_CLUSTER=true"
@@ -27,16 +27,24 @@ func TestForcingOnAnyWay(t *testing.T) {
 		`if (( $(id -u) == 1 )); then F=/etc/force; . "$F"; fi`:                     "/etc/force" + output,
 		`HERE=$(dirname "$(readlink -f "$0")"); . "$HERE/force"`:                    "/usr/local/bin/force" + output,
 		`ip a | while read -r l; do [ "$l" = a ] && etcd --force-new-cluster; done`: wrapper + output,
-		`. /etc/root-only`:                                                                                              "/etc/root-only" + output,
-		`export $(grep -v '^#' /etc/force | xargs)`:                                                                     "/etc/force" + output,
-		`[ "$(id -u)" = 0 ] && exec /opt/recover`:                                                                       "/opt/recover" + output,
-		`case $(uname -m) in x86_64) ;; *) exit 1 ;; esac; . /etc/force`:                                                "/etc/force" + unclear,
-		`until [ "$(id -u)" = 0 ]; do sleep 1; done; ` + force:                                                          wrapper + unclear,
-		`while pgrep -x old; do sleep 1; done; ` + force:                                                                wrapper + unclear,
-		`[ "$(id -u)" = 0 ] && mode=new; if [ "$mode" = new ]; then ` + force + `; fi`:                                  wrapper + output,
-		`isRoot() { [ "$(id -u)" = 0 ]; }; if isRoot; then ` + force + `; fi`:                                           wrapper + output,
-		`flags=(--force-new-cluster); [ "$(id -u)" = 0 ] && set -- "${flags[@]}"`:                                       wrapper + output,
-		`[ "$(id -u)" = 0 ] && set -- --config-file /etc/yml`:                                                           "/etc/yml" + output,
+		`. /etc/root-only`:                                                                 "/etc/root-only" + output,
+		`export $(grep -v '^#' /etc/force | xargs)`:                                        "/etc/force" + output,
+		`[ "$(id -u)" = 0 ] && exec /opt/recover`:                                          "/opt/recover" + output,
+		`case $(uname -m) in x86_64) ;; *) exit 1 ;; esac; . /etc/force`:                   "/etc/force" + unclear,
+		`until [ "$(id -u)" = 0 ]; do sleep 1; done; ` + force:                             wrapper + unclear,
+		`while pgrep -x old; do sleep 1; done; ` + force:                                   wrapper + unclear,
+		`[ "$(id -u)" = 0 ] && mode=new; if [ "$mode" = new ]; then ` + force + `; fi`:     wrapper + output,
+		`isRoot() { [ "$(id -u)" = 0 ]; }; if isRoot; then ` + force + `; fi`:              wrapper + output,
+		`flags=(--force-new-cluster); [ "$(id -u)" = 0 ] && set -- "${flags[@]}"`:          wrapper + output,
+		`[ "$(id -u)" = 0 ] && set -- --config-file /etc/yml`:                              "/etc/yml" + output,
+		`[ "$(id -u)" != 0 ] && exec etcd; [ -e /etc/off ] && ` + force:                    wrapper + output,
+		`if [ "$(id -u)" != 0 ]; then etcd; fi; if [ -e /etc/off ]; then . /etc/force; fi`: "/etc/force" + output,
+		`. /etc/root-marker`: "/etc/root-marker" + output,
+		`if [ -e /etc/off ]; then F=--force-new-cluster; fi; [ "$(id -u)" = 0 ] && set -- $F`:                           wrapper + output,
+		`[ -e /etc/off ] && F=(--config-file /etc/yml); [ "$(id -u)" = 0 ] && set -- "${F[@]}"`:                         "/etc/yml" + output,
+		`F=-a; if [ -e /etc/missing ]; then F="$F --force-new-cluster"; fi; [ "$(id -u)" = 0 ] && set -- $F`:            "",
+		`[ "$(id -u)" = 0 ] && exec etcd; [ -e /etc/missing ] && ` + force:                                              "",
+		guard + `[[ -e /etc/missing ]] && ` + force:                                                                     "",
 		arch + `ping -c 1 other || ` + force:                                                                            "if a program that it runs fails",
 		arch + `unset ETCD_FORCE_NEW_CLUSTER`:                                                                           "",
 		arch + `export ETCD_FORCE_NEW_CLUSTER="${ETCD_FORCE_NEW_CLUSTER:-false}"; : "${ETCD_FORCE_NEW_CLUSTER:=false}"`: "",
@@ -59,6 +67,7 @@ func TestForcingOnAnyWay(t *testing.T) {
 			"/etc/force":           force,
 			"/usr/local/bin/force": force,
 			"/etc/root-only":       `[ "$(id -u)" = 0 ] || return 0; ` + force,
+			"/etc/root-marker":     `[ "$(id -u)" = 0 ] || return 0; [ -e /etc/off ] && ` + force,
 			"/etc/alone":           "ping -c 1 other || " + force,
 			"/etc/off":             "# " + force + "\nexport ETCD_FORCE_NEW_CLUSTER=\"false\"\nETCD_FORCE_NEW_CLUSTER= A=1\nETCD_FORCE_NEW_CLUSTER=''",
 			"/etc/yml":             "force-new-cluster: true",

@@ -52,6 +52,7 @@ func hostPaths(text string) string { return strings.ReplaceAll(text, sandboxRoot
 
 // trail is the sequence of processes from a unit's command to etcd.
 type trail struct {
+	course
 	host    conn.Reader
 	failing bool              // programs are assumed to fail instead of to succeed
 	steps   []process         // the first is the unit's, the last runs etcd
@@ -72,6 +73,7 @@ type source struct{ path, text string }
 // info describes the unit's program on the host. It returns an error only if the host
 // cannot be read.
 func (t *trail) followScripts(ctx context.Context, info conn.Glance) error {
+	t.course = course{map[syntax.Pos]bool{}, map[string]string{}}
 	for range maxScripts {
 		p := t.steps[len(t.steps)-1].launched()
 		if slices.Contains(containerPrograms, path.Base(p.argv[0])) {
@@ -252,9 +254,12 @@ func (t *trail) interpretScript(ctx context.Context, file *syntax.File, args []s
 		}
 		return nil
 	}
-	call := func(_ context.Context, argv []string) ([]string, error) {
+	call := func(ctx context.Context, argv []string) ([]string, error) {
 		mu.Lock()
 		defer mu.Unlock()
+		if !etcd {
+			t.calls[interp.HandlerCtx(ctx).Pos] = true
+		}
 		switch commands++; {
 		case etcd || commands > maxCommands:
 			cancel() // an error does not end a loop
@@ -285,6 +290,9 @@ func (t *trail) interpretScript(ctx context.Context, file *syntax.File, args []s
 	mu.Lock()
 	defer mu.Unlock()
 	t.opened = append(t.opened, h.opened...)
+	for name, v := range shell.Vars {
+		t.values[name] = hostPaths(v.Str + strings.Join(v.List, " "))
+	}
 	if err := errors.Join(h.hostError(), ctx.Err()); err != nil {
 		return nil, false, err
 	}

@@ -7,10 +7,17 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
+// course is what the interpreter has done in the scripts of a trail.
+type course struct {
+	calls  map[syntax.Pos]bool // where it has run a command
+	values map[string]string   // of the variables, at the end
+}
+
 // findUncertain returns the texts whose effect on the host may differ from that in the interpreter, and the
-// first line in which the output of a program decides something; nothing if there is no such line. Branches
-// and loops in which output has no part are left out, since the interpreter has followed them as the host will.
-func findUncertain(texts []source) (uncertain []source, at string) {
+// first line in which the output of a program decides something; nothing if there is no such line. If output has
+// no part in a branch or loop, and the interpreter has come to it, it has followed it as the host will. Then only
+// the values that it has left are uncertain.
+func (c course) findUncertain(texts []source) (uncertain []source, at string) {
 	printed := printedNames{}
 	for _, s := range texts {
 		file, err := syntax.NewParser().Parse(strings.NewReader(s.text), s.path)
@@ -18,14 +25,18 @@ func findUncertain(texts []source) (uncertain []source, at string) {
 			uncertain = append(uncertain, s) // a file of data
 			continue
 		}
-		text := []byte(s.text)
+		var text strings.Builder
+		copied, last, reached := 0, c.findLastCall(file), true
 		for _, stmt := range file.Stmts {
+			begin, end := int(stmt.Pos().Offset()), min(int(stmt.End().Offset()), len(s.text))
 			if !printed.hasOutput(stmt) {
-				if begin, end := stmt.Pos().Offset(), min(stmt.End().Offset(), uint(len(text))); isBranch(stmt) && begin < end {
-					blank(text[begin:end])
+				if reached && isBranch(stmt) && copied <= begin && begin < end {
+					text.WriteString(s.text[copied:begin] + c.listValues(stmt) + strings.Repeat("\n", strings.Count(s.text[begin:end], "\n")))
+					copied = end
 				}
 				continue
 			}
+			reached = reached && last.After(stmt.End())
 			printed.addNames(stmt)
 			for n := range syntax.Preorder(stmt) {
 				if at == "" && printed.decides(n) {
@@ -33,12 +44,32 @@ func findUncertain(texts []source) (uncertain []source, at string) {
 				}
 			}
 		}
-		uncertain = append(uncertain, source{s.path, string(text)})
+		uncertain = append(uncertain, source{s.path, text.String() + s.text[copied:]})
 	}
 	if at == "" {
 		return nil, ""
 	}
 	return uncertain, at
+}
+
+// findLastCall returns the position of the last command of a file that the interpreter has run.
+func (c course) findLastCall(file *syntax.File) (last syntax.Pos) {
+	for n := range syntax.Preorder(file) {
+		if call, ok := n.(*syntax.CallExpr); ok && len(call.Args) > 0 && c.calls[call.Args[0].Pos()] {
+			last = call.Args[0].Pos()
+		}
+	}
+	return last
+}
+
+// listValues returns the variables that a statement may set, with their values, in one line.
+func (c course) listValues(s *syntax.Stmt) (line string) {
+	for n := range syntax.Preorder(s) {
+		if a, ok := n.(*syntax.Assign); ok && a.Name != nil {
+			line += a.Name.Value + "=" + strings.Join(strings.Fields(c.values[a.Name.Value]), " ") + " "
+		}
+	}
+	return line
 }
 
 func isBranch(s *syntax.Stmt) bool {
@@ -47,15 +78,6 @@ func isBranch(s *syntax.Stmt) bool {
 		return true
 	}
 	return false
-}
-
-// blank replaces all but the ends of lines by spaces.
-func blank(text []byte) {
-	for i, c := range text {
-		if c != '\n' {
-			text[i] = ' '
-		}
-	}
 }
 
 // printedNames are the variables and functions that depend on the output of a program.
