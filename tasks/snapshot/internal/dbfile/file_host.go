@@ -7,10 +7,13 @@ import (
 	"context"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"hash/crc32"
+	"time"
 
 	"go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
 	"go.etcd.io/etcd/api/v3/authpb"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
@@ -58,8 +61,10 @@ func (f Snapshot) Inspect(ctx context.Context, path string, unhashed bool) (Cont
 // pages. path is the file's name in errors.
 func (c *Contents) ReadDatabase(file, path string) error {
 	c.Alarms = []string{}
-	db, err := bbolt.Open(file, 0o400, &bbolt.Options{ReadOnly: true, MmapFlags: onhost.MapAll})
-	if err != nil {
+	db, err := bbolt.Open(file, 0o400, &bbolt.Options{ReadOnly: true, MmapFlags: onhost.MapAll, Timeout: time.Second})
+	if errors.Is(err, bolterrors.ErrTimeout) {
+		return fmt.Errorf("%s is in use by an etcd that runs: stop that first", path)
+	} else if err != nil {
 		return Refuse(CodeCorrupt, "%s is damaged: %v", path, err)
 	}
 	defer db.Close()
