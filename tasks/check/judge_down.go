@@ -62,6 +62,9 @@ func (j *judge) adviseOn(f *Finding, m *recovery.Machine) {
 	case m.Diverged && m.Host != recovery.Held:
 		f.Cause += " " + j.whyIrreplaceable(h)
 		f.Cure = "Find out which data the clients should have, and copy what is needed of the other. If both serve, then stop the wrong one."
+		if o := h.outline(); h.runs() && h.observation().Forked && o != nil && len(o.Members) > 1 { // it cannot serve alone
+			f.Cure = "Find out which data the clients should have. To go on with that on " + h.Host + ", stop etcd there, and check again."
+		}
 		f.require(NeedData, h.Host)
 		steps = append(steps, j.listSteps(m, recovery.Recover)...)
 	case len(steps) > 0:

@@ -23,7 +23,7 @@ type Evidence struct {
 	Data *snapshot.Holdings // nil if it was not read
 
 	RestoredBy string   // the run that has made the data from a snapshot
-	Forked     bool     // the cluster has passed the revision of the last write in Data, and lacks that write
+	Forked     bool     // the cluster lacks the last write in Data; unless a member runs on it, only if it has passed that revision
 	ReadOnly   bool     // the file system of the data is mounted so
 	Unowned    string   // a file of the data that belongs to another user than etcd's
 	Frozen     bool     // the process was stopped by a signal, and has not ended
@@ -96,7 +96,11 @@ func observeSuspects(ctx context.Context, l engine.Look, c world.Cluster, hosts 
 			all.Go(func() {
 				e.Data = readData(ctx, r, h)
 				if complete, o := c.Complete(), h.outline(); c.Known && len(complete) > 0 && o != nil && o.LastPut != nil {
-					e.Forked = !slices.ContainsFunc(complete, func(m world.Member) bool { return !etcd.LacksWrite(ctx, l, m.Endpoint, *o.LastPut) })
+					isUsed := e.Data.Locked && c.OnHost(h.Host) != nil // so its revision is not compared as that of a copy
+					e.Forked = !slices.ContainsFunc(complete, func(m world.Member) bool {
+						lacks, isBehind := etcd.FindWrite(ctx, l, m.Endpoint, *o.LastPut)
+						return !lacks && (!isBehind || !isUsed)
+					})
 				}
 			})
 		}

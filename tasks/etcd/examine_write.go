@@ -28,9 +28,15 @@ func SumValue(value []byte) string { return fmt.Sprintf("%x", sha256.Sum256(valu
 // LacksWrite reports whether the member at the endpoint proves that its cluster has passed the revision of
 // the write without it. The two then have different histories. It is false if that cannot be told.
 func LacksWrite(ctx context.Context, l engine.Look, endpoint string, w Write) (lacks bool) {
+	lacks, _ = FindWrite(ctx, l, endpoint, w)
+	return lacks
+}
+
+// FindWrite is LacksWrite. It also reports whether the member proves that its cluster has not reached the revision.
+func FindWrite(ctx context.Context, l engine.Look, endpoint string, w Write) (lacks, isBehind bool) {
 	a, err := access.New(l, Reach{Endpoints: []string{endpoint}})
 	if err != nil {
-		return false
+		return false, false
 	}
 	has := func(r *clientv3.GetResponse) bool { return len(r.Kvs) == 1 && SumValue(r.Kvs[0].Value) == w.Sum }
 	_ = a.ReadFrom(ctx, endpoint, func(c *access.Client) error { // an error proves nothing
@@ -43,10 +49,10 @@ func LacksWrite(ctx context.Context, l engine.Look, endpoint string, w Write) (l
 			lacks = len(now.Kvs) == 1 && now.Kvs[0].ModRevision <= w.Revision
 			return nil
 		}
-		lacks = err == nil && !has(then)
+		lacks, isBehind = err == nil && !has(then), errors.Is(err, rpctypes.ErrFutureRev)
 		return err
 	})
-	return lacks
+	return lacks, isBehind
 }
 
 // SumKeys reads all keys that the member at the endpoint had at a revision. It returns the sum of their CRC-32, each

@@ -196,14 +196,19 @@ func (a *Cluster) surveyOnce(outer context.Context) surveyed {
 		return surveyed{cluster: c, hopeful: true} // a removal between two answers looks the same
 	}
 	seen := map[string]*memberAnswer{}
-	s, perhaps := surveyed{List: list}, 0
-	for i, m := range list.Members {
+	for _, m := range list.Members {
 		f, endpoint := states[memberKey{id, m.ID}], heard.findEndpoint(id, m.ID)
 		if endpoint != "" && f != nil && f.status == nil {
 			// The advertised client URLs may be wrong from here, such as localhost.
 			f = a.askEndpoint(ctx, endpoint, m, id)
 		}
-		if seen[m.ID] = f; f == nil {
+		seen[m.ID] = f
+	}
+	dropOtherLogs(seen, func(endpoint string) (uint64, error) { return a.readCommitted(outer, endpoint) })
+	s, perhaps := surveyed{List: list}, 0
+	for i, m := range list.Members {
+		f, endpoint := seen[m.ID], heard.findEndpoint(id, m.ID)
+		if f == nil {
 			continue
 		}
 		c.Members[i].Foreign = f.otherCluster
