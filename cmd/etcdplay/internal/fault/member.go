@@ -62,6 +62,9 @@ const connectionTime = 15 * time.Second
 func (s *scene) changeMembers(ctx context.Context, change step) error {
 	for i, h := range s.hosts {
 		err := until(ctx, connectionTime, func(ctx context.Context) error {
+			if i > 0 { // the change before may have cut off the member that was asked
+				s.reconnect(ctx)
+			}
 			ctx, cancel := context.WithTimeout(ctx, electionTime)
 			defer cancel()
 			return change(ctx, h)

@@ -95,6 +95,15 @@ func (s *scene) connect(ctx context.Context) error {
 	})
 }
 
+// reconnect sets the client to one of a member that serves now. It keeps the client if none does.
+func (s *scene) reconnect(ctx context.Context) {
+	now := *s
+	if now.client = nil; now.connect(ctx) == nil {
+		s.close()
+		s.client = now.client
+	}
+}
+
 func (s *scene) connectTo(ctx context.Context, h *host) bool {
 	client, err := s.Connect(h.ClientURL())
 	if err != nil {
