@@ -39,13 +39,7 @@ func dropOtherLogs(answers map[string]*memberAnswer, reread func(endpoint string
 
 // readCommitted returns an index that includes all entries which were committed before the call.
 func (a *Cluster) readCommitted(ctx context.Context, endpoint string) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
-	defer cancel()
-	err := a.ReadFrom(ctx, endpoint, func(c *Client) error {
-		_, err := new(quorumReads).Read(c) // not that of the survey
-		return err
-	})
-	if err != nil {
+	if err := a.probe(ctx, endpoint, nil); err != nil {
 		return 0, err
 	}
 	s, err := a.ReadStatus(ctx, endpoint)

@@ -42,19 +42,23 @@ func Survey(ctx context.Context, l engine.Look, endpoints []string) world.Cluste
 		}
 	}
 	c := a.Survey(ctx)
-	memberlist.Freshen(&c, began, a.Elections.Timeout(), func(m world.Member) bool { return a.serves(ctx, m) })
+	memberlist.Freshen(&c, began, a.Elections.Timeout(), func(m world.Member) bool { return a.probe(ctx, m.Endpoint, a.Reads) == nil })
 	return c
 }
 
-// serves reports whether a voter that has answered a survey serves a linearizable read now.
-func (a *Cluster) serves(ctx context.Context, m world.Member) bool {
+// probe makes a linearizable read at an endpoint, unless reads has one. A denied read counts: etcd checks the
+// permission after it has asked the quorum.
+func (a *Cluster) probe(ctx context.Context, endpoint string, reads *quorumReads) error {
 	ctx, cancel := context.WithTimeout(ctx, a.ReadTimeout)
 	defer cancel()
-	err := a.ReadFrom(ctx, m.Endpoint, func(c *Client) error {
-		_, err := a.Reads.Read(c)
+	err := a.ReadFrom(ctx, endpoint, func(c *Client) error {
+		_, err := reads.Read(c)
 		return err
 	})
-	return err == nil || errors.Is(err, rpctypes.ErrPermissionDenied)
+	if errors.Is(err, rpctypes.ErrPermissionDenied) {
+		return nil
+	}
+	return err
 }
 
 // Unheard is a cluster of which no member answered this program; err says why. refused
