@@ -254,6 +254,15 @@ func TestDiagnosis(t *testing.T) {
 			},
 			want: "recover-quorum-v3",
 		},
+		"it leads on a cut log, and accepts no login": {
+			members: 1, change: func(f *Facts) {
+				f.examine(0).Index = 5
+				f.wait(0)
+				f.leaderless(0)
+				f.Cluster.Members[0].Leader = f.Cluster.Members[0].ID
+			},
+			want: "recover-quorum-v3",
+		},
 		"two have elected a leader on old data": {change: func(f *Facts) { f.electOnOldData(2) }, want: "recover-quorum-v3"},
 		"two have accepted writes on old data":  {change: func(f *Facts) { f.electOnOldData(3) }, want: "start-member hosts=a,b"},
 		"of two voters, one has lost writes, and the third was removed": {

@@ -95,11 +95,11 @@ func (j *judge) describeOutage(v recovery.Voters) (code, cause string) {
 	case !j.Cluster.Known:
 		return "unreachable", engine.Capitalize(j.Cluster.Why) + ". On the hosts: " + down + "."
 	case len(v.Running) < v.Quorum:
-		return "no-quorum", fmt.Sprintf("%d of %s, and %d are needed. Down: %s.", len(v.Running), countDoing(v.Count, "voter", "run"), v.Quorum, down)
+		return "no-quorum", fmt.Sprintf("%d of %s, and writes need %d. Down: %s.", len(v.Running), countDoing(v.Count, "voter", "run"), v.Quorum, down)
 	}
-	state := "have no leader"
+	state := "there is no leader"
 	if leader := findLeader(v); leader != nil {
-		state = "serve no read in time, although they name " + j.labelOf(*leader) + " as their leader"
+		state = "no read is served in time, although " + j.labelOf(*leader) + " is the leader"
 	}
 	cause = fmt.Sprintf("%s, which is enough for a quorum of %d, but %s.", countDoing(len(v.Running), "voter", "run"), v.Quorum, state)
 	if down != "" {

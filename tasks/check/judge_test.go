@@ -257,7 +257,7 @@ func TestJudge(t *testing.T) {
 		},
 		"no quorum": {
 			change: func(f *Facts) { f.stop(1); f.stop(2); f.leaderless(0) },
-			want:   "critical no-quorum cluster", cause: "1 of 3 voters run, and 2 are needed. Down: b and c (etcd.service has failed).",
+			want:   "critical no-quorum cluster", cause: "1 of 3 voters run, and writes need 2. Down: b and c (etcd.service has failed).",
 			command: "etcdplay run start-member --var hosts=b,c",
 			verdict: "etcd prod is down: 0 of 3 members serve, and writes need 2.",
 		},
@@ -307,7 +307,7 @@ func TestJudge(t *testing.T) {
 		},
 		"no leader": {
 			change: func(f *Facts) { f.leaderless(0); f.leaderless(1); f.leaderless(2) },
-			want:   "critical no-leader cluster", cause: "3 voters run, which is enough for a quorum of 2, but have no leader.",
+			want:   "critical no-leader cluster", cause: "3 voters run, which is enough for a quorum of 2, but there is no leader.",
 		},
 		"a leader, and no read in time": {
 			change: func(f *Facts) {
@@ -316,7 +316,7 @@ func TestJudge(t *testing.T) {
 					f.Cluster.Members[i].Leader = f.Cluster.Members[1].ID
 				}
 			},
-			want: "critical no-leader cluster", cause: "but serve no read in time, although they name b as their leader.",
+			want: "critical no-leader cluster", cause: "but no read is served in time, although b is the leader.",
 		},
 		"no leader, so etcd is not ready": {
 			change: func(f *Facts) {

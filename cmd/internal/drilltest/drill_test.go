@@ -66,6 +66,7 @@ var fixed = []string{
 	"seed=836389476 members=5 release=3.4 debian=false tls=false auth=false id=true cut=true faults=program-damaged@1+data-damaged@1,4",
 	"seed=103188120 members=3 release=3.7 debian=false tls=true auth=false id=false cut=false faults=data-missing@3+all-addresses-changed@1",
 	"seed=642765 members=1 release=3.6 debian=true tls=false auth=true id=true cut=true faults=voter-never-started@1",
+	"seed=31405 members=1 release=3.5.16 promoted=0 debian=false tls=true auth=true id=true cut=false faults=log-missing@1",
 }
 
 // TestSample: all rules hold in the fixed drills, or in the one drill that $ETCDPLAY_DRILL describes.

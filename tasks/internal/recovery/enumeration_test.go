@@ -49,6 +49,7 @@ func listConditions() []condition {
 		{"diverged", with(at(Stopped, Own, 40), func(m *Machine) { m.Diverged = true })},
 		{"silent", at(Silent, Own, served)},
 		{"waits behind", at(Waiting, Behind, 10)},
+		{"has a leader, and a cut log", with(at(Waiting, Useless, served), func(m *Machine) { m.Member.Leader = "a" })},
 		{"apart", with(at(Waiting, Own, served), func(m *Machine) { m.Apart = true })},
 		{"moved", with(stopped, func(m *Machine) { m.Address = Moved })},
 		{"damaged", damaged},

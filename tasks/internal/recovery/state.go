@@ -196,7 +196,7 @@ func (v Voters) AreTooFew() bool { return len(v.Running)+len(v.Starts)+len(v.Blo
 func (s State) SortVoters() (v Voters) {
 	for _, m := range lists.Filter(s.Machines, (*Machine).isVoter) {
 		switch v.Count++; {
-		case m.Process == Waiting:
+		case m.Process == Waiting && (m.isSound() || m.Member.Leader == ""): // on any data it has a vote, but that gives only a leader
 			v.Running = append(v.Running, m)
 		case !m.isSound(), m.Host == Absent && m.Unborn:
 		case m.Process == Hidden, m.Process == Silent && m.Host != Blocked:
