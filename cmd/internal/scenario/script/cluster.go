@@ -27,6 +27,9 @@ import (
 // answerTimeout is for what a script asks of a cluster.
 const answerTimeout = 30 * time.Second
 
+// probeTimeout is for a member that need not answer: it may be frozen, or have no quorum.
+const probeTimeout = 5 * time.Second
+
 // Sandbox is the sandbox of the script.
 func Sandbox(ts *testscript.TestScript) *sandbox.Sandbox {
 	s, err := sandbox.Open(string(scenario.SandboxIn(ts.Getenv("XDG_STATE_HOME"))))
@@ -70,22 +73,22 @@ func membersCommand(ts *testscript.TestScript, neg bool, args []string) {
 	if neg {
 		ts.Fatalf("usage: members [HOST…]")
 	}
-	for _, url := range ClientURLs(ts, args) {
-		if text, _ := MembersOf(Sandbox(ts), url); text != "" {
-			fmt.Fprint(ts.Stdout(), text)
-			return
+	for end := time.Now().Add(answerTimeout); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
+		for _, url := range ClientURLs(ts, args) {
+			if text, _ := MembersOf(Sandbox(ts), url); text != "" {
+				fmt.Fprint(ts.Stdout(), text)
+				return
+			}
 		}
 	}
-	ts.Fatalf("nobody answers")
+	ts.Fatalf("no member has answered within %s", answerTimeout)
 }
 
 // MembersOf is one line a member, as the server at url remembers them, and its
 // revision. Without an answer both are empty.
 func MembersOf(s *sandbox.Sandbox, url string) (members, revision string) {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
-	defer cancel()
 	_, addr, _ := strings.Cut(url, "://")
-	c, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
+	c, err := net.DialTimeout("tcp", addr, probeTimeout)
 	if err != nil {
 		return "", "" // the client would try again until the end of its time
 	}
@@ -95,6 +98,8 @@ func MembersOf(s *sandbox.Sandbox, url string) (members, revision string) {
 		return "", ""
 	}
 	defer client.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout) // after the login, which has its own limit
+	defer cancel()
 	list, err := client.MemberList(ctx, clientv3.WithSerializable())
 	if err != nil {
 		return "", ""
@@ -192,7 +197,7 @@ func catchUp(s *sandbox.Sandbox, url string) {
 		return
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
 	defer cancel()
 	_, _ = client.Get(ctx, "any") // without a quorum nobody can tell what it lacks
 }
