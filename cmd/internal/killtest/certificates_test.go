@@ -196,7 +196,12 @@ func (s *signing) keepWriting() (stop func()) {
 	go func() {
 		defer close(ended)
 		for ; ctx.Err() == nil; writes++ {
-			if first := put(writes); first != nil {
+			first := put(writes)
+			if first != nil && strings.Contains(first.Error(), "request timed out") {
+				// etcd drops a write while leadership is handed over, and says so 7 s later. The next member may be down by then.
+				first = put(writes)
+			}
+			if first != nil {
 				retries++
 				if second := put(writes + 1); second != nil {
 					failures = append(failures, fmt.Errorf("%w, then %w", first, second))
