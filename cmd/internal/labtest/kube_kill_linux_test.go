@@ -2,6 +2,7 @@ package labtest
 
 import (
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -107,9 +108,13 @@ func (k kube) finish(command string) {
 	}
 	begun := time.Now()
 	if screen, _, err := k.tryAtTerminal("repair"); err != nil {
-		// A restore that is aborted after its start leaves a new cluster. Only a person may accept it.
+		// A restore that is aborted after it has replaced the data leaves a new cluster. Only a person may accept it.
 		k.expect(screen, "the ID of the cluster in the inventory")
-		k.recordClusterID()
+		if stored := regexp.MustCompile(`is\s+that\s+of\s+cluster\s+([0-9a-f]+)`).FindStringSubmatch(screen); stored != nil {
+			k.writeClusterID(stored[1]) // its members may not run yet
+		} else {
+			k.recordClusterID()
+		}
 		k.atTerminal("repair")
 	}
 	k.awaitServers(1, 2, 3)

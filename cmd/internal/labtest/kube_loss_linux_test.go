@@ -98,8 +98,12 @@ func (k kube) readRevision(host int) int64 { return k.readHeader(host).Revision 
 // recordClusterID writes the ID of a restored cluster into the inventory, as the run has asked.
 func (k kube) recordClusterID() {
 	k.t.Helper()
-	id := fmt.Sprintf(`${1}"%x"`, k.readHeader(2).ClusterID)
-	k.write(k.inventoryFile(), regexp.MustCompile(`(?m)^(\s*id\s*= )"[0-9a-f]+"`).ReplaceAllString(k.read(k.inventoryFile()), id))
+	k.writeClusterID(fmt.Sprintf("%x", k.readHeader(2).ClusterID))
+}
+
+func (k kube) writeClusterID(id string) {
+	k.t.Helper()
+	k.write(k.inventoryFile(), regexp.MustCompile(`(?m)^(\s*id\s*= )"[0-9a-f]+"`).ReplaceAllString(k.read(k.inventoryFile()), `${1}"`+id+`"`))
 }
 
 // restoreAllLost restores the newest backup after all nodes have lost their data and booted.
