@@ -23,6 +23,7 @@ import (
 type probed struct {
 	logDir    string
 	unmounted probe.Mount
+	timedOut  bool        // so a probe that has found nothing may have been cut short
 	isApart   bool        // its member has no connection to another one
 	setup     probe.Setup // read if any host is so, or has no member that serves
 
@@ -33,7 +34,6 @@ type probed struct {
 	failedTrial            string
 	brokenCommand          string
 	lacksInodes            bool
-	timedOut               bool // before program and settings were checked
 	mayDial                bool // sshd lets this program connect from there
 }
 

@@ -89,6 +89,6 @@ var codes = []Code{
 	{"not-a-member", "The inventory lists a host as a member that is none, as after a removal by hand. Playbooks may expect a member there.", ""},
 	{"data-not-compared", "The data of a voter could not be compared with that of the others.", ""},
 	{"figures-unread", "The figures that a member publishes could not be read, so nothing is known of its disk.", ""},
-	{"host-unread", "A host of the inventory could not be read, so nothing is known of its disk, its certificates and its next start.", ""},
+	{"host-unread", "A host of the inventory could not be read, or only in part. Faults of its disk, its certificates and its next start may be missed.", ""},
 	{"repair-refused", "The members serve, but a replacement of one or a restore would be refused, because of how etcd is installed.", ""},
 }

@@ -160,12 +160,16 @@ func (h *HostFacts) isStarting() bool { return h.State == "activating" && !h.Loo
 // noAnswer is why a host could not be read that is switched off, or cut off from the network.
 const noAnswer = "it does not answer"
 
-// hostTimeout limits the observation of a host, with the time to log in there.
+// lateAnswer is why a host was read only in part.
+const lateAnswer = "some answers have not come in time"
+
+// hostTimeout limits the first answers of a host, with the time to log in there. A host that has given them gets as
+// much again for the rest.
 const hostTimeout = 5 * time.Second
 
 // readHosts reads all hosts at once.
 func readHosts(ctx context.Context, l engine.Look, specs []engine.HostSpec) []HostFacts {
-	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
+	first, cancel := context.WithTimeout(ctx, hostTimeout)
 	defer cancel()
 	found, ways := make([]HostFacts, len(specs)), newWays(l, specs)
 	var all sync.WaitGroup
@@ -173,10 +177,10 @@ func readHosts(ctx context.Context, l engine.Look, specs []engine.HostSpec) []Ho
 		all.Go(func() {
 			c := l.Cluster.On(spec.Name)
 			h := HostFacts{Host: spec.Name, Unit: c.Unit, DataDir: c.DataDir, more: &hostDetails{}}
-			r, seen, err := inspectHost(ctx, l, spec.Name, c)
+			r, seen, err := inspectHost(first, l, spec.Name, c)
 			if ways.arrive(i, r, seen); err == nil {
 				var trying sync.WaitGroup
-				trying.Go(func() { h.more.reach = ways.try(ctx, i) })
+				trying.Go(func() { h.more.reach = ways.try(first, i) })
 				err = h.read(ctx, r, seen, c)
 				trying.Wait()
 			}
@@ -245,6 +249,8 @@ func inspectHost(ctx context.Context, l engine.Look, host string, c engine.Clust
 
 // read takes what was seen on a host, and reads the rest of its observation in the same round trips.
 func (h *HostFacts) read(ctx context.Context, r conn.Reader, seen *inspect.Host, c engine.Cluster) error {
+	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
+	defer cancel()
 	d, data := h.details(), *seen
 	h.Manager, h.DataDir, h.otherDataDir, d.seen, d.unit = seen.Manager.Name, seen.DataDir, seen.Conflict, &data, seen.Loaded
 	var reading sync.WaitGroup
@@ -269,6 +275,7 @@ func (h *HostFacts) read(ctx context.Context, r conn.Reader, seen *inspect.Host,
 	}
 	err := h.readUnit(ctx, r, seen)
 	reading.Wait()
+	d.timedOut = ctx.Err() != nil
 	h.DataDir, h.NoData = data.DataDir, data.NoData
 	h.FreeKnown = h.FreeKnown && h.DataDir != ""
 	return cmp.Or(err, noSpace)

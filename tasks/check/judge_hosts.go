@@ -29,14 +29,15 @@ func (j *judge) judgeHosts() {
 		if m == nil {
 			continue
 		}
-		if h.Why != "" {
-			if m.Health == world.Healthy {
-				reasons = lists.AppendNew(reasons, h.Why)
-				unread[h.Why] = append(unread[h.Why], h.Host)
-			}
-			continue
+		why := h.Why
+		if why == "" && h.details().timedOut {
+			why = lateAnswer
 		}
-		if h.Manager != "" {
+		if why != "" && m.Health == world.Healthy {
+			reasons = lists.AppendNew(reasons, why)
+			unread[why] = append(unread[why], h.Host)
+		}
+		if h.Why != "" || h.Manager != "" {
 			continue
 		}
 		if h.State != "" && !h.AtBoot && m.Health == world.Healthy && !h.seen().Unowned {
@@ -67,14 +68,17 @@ func (j *judge) judgeHosts() {
 // judgeUnread is for hosts whose members serve, and which could not be read for the same reason. Nothing is
 // hidden by that if the inventory names neither a unit nor a data directory.
 func (j *judge) judgeUnread(hosts []string, why string) {
-	const cure = "Check that sshd runs there, and the login that the inventory has for it."
+	cure := "Check that sshd runs there, and the login that the inventory has for it."
+	if why == lateAnswer {
+		cure = "Look at the load and the mounts there."
+	}
 	cause := fmt.Sprintf("Could not read %s (%s).", j.names(hosts), why)
 	if j.Client.Unit == "" && j.Client.DataDir == "" {
 		j.add(Note, "host-unread", j.names(hosts), cause, cure)
 		return
 	}
 	f := j.add(Warning, "host-unread", j.names(hosts), cause+" So it is not known whether the disk has room, or whether etcd would start again.", cure)
-	f.require(NeedHost, hosts...).Passing = why == noAnswer // its member answers, so it may only be busy
+	f.require(NeedHost, hosts...).Passing = why == noAnswer || why == lateAnswer // its member answers, so it may only be busy
 }
 
 // judgeDisk is for the space on the disk of the data. A defragmentation writes a second

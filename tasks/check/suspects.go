@@ -64,8 +64,16 @@ func observeSuspects(ctx context.Context, l engine.Look, c world.Cluster, hosts 
 		if err != nil {
 			continue // it was read a moment ago, and the next check says why
 		}
+		noteTimeout := sync.OnceFunc(func() { h.details().timedOut = true })
+		runProbes := func(probes func()) {
+			all.Go(func() {
+				if probes(); ctx.Err() != nil {
+					noteTimeout()
+				}
+			})
+		}
 		if compares || suspect {
-			all.Go(func() { h.readClues(ctx, r, o.Hosts[i], suspect) })
+			runProbes(func() { h.readClues(ctx, r, o.Hosts[i], suspect) })
 		}
 		if sendsLog && h.DataDir != "" {
 			all.Go(func() { h.logLacksWrites = lacksWritesInLog(ctx, r, h) })
@@ -83,10 +91,7 @@ func observeSuspects(ctx context.Context, l engine.Look, c world.Cluster, hosts 
 			continue
 		}
 		e.Frozen = h.seen().IsFrozen()
-		all.Go(func() {
-			e.StartProblems, _ = configure.FindStartProblems(ctx, r, *h.start)
-			h.details().timedOut = ctx.Err() != nil
-		})
+		runProbes(func() { e.StartProblems, _ = configure.FindStartProblems(ctx, r, *h.start) })
 		all.Go(func() { e.Listening, e.Unreached = dialMembers(ctx, r, o.Hosts, 3*dialTimeout) }) // a busy host is not cut off
 		if h.DataDir == "" {
 			continue
