@@ -54,7 +54,10 @@ func Verify[C, A, R any](open func(engine.Look, A) (C, error), holds func(contex
 		if err != nil {
 			return err
 		}
-		return engine.Poll(ctx, MaxPollInterval, func(ctx context.Context) (bool, error) { return holds(ctx, c, a, r) })
+		return engine.Poll(ctx, MaxPollInterval, func(ctx context.Context) (bool, error) {
+			ok, err := holds(ctx, c, a, r)
+			return ok && ctx.Err() == nil, err // a member that had no time to answer may know otherwise
+		})
 	}
 }
 
