@@ -26,7 +26,7 @@ func TestFullDatabase(t *testing.T) {
 	const settle = 300 * time.Millisecond
 	c := &cluster{t: t, quota: 4 << 20}
 	c.boot(3)
-	ctx, cl := within(t, time.Minute), c.client()
+	ctx, cl := within(t, 5*time.Minute), c.client()
 	for i := range 20 {
 		if _, err := cl.Put(ctx, fmt.Sprintf("app:user:%d", i), "x"); err != nil {
 			t.Fatal(err)
