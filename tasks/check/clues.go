@@ -23,7 +23,7 @@ import (
 type probed struct {
 	logDir    string
 	unmounted probe.Mount
-	timedOut  bool        // so a probe that has found nothing may have been cut short
+	cutShort  bool        // so a probe that has found nothing proves nothing
 	isApart   bool        // its member has no connection to another one
 	setup     probe.Setup // read if any host is so, or has no member that serves
 
@@ -35,6 +35,13 @@ type probed struct {
 	brokenCommand          string
 	lacksInodes            bool
 	mayDial                bool // sshd lets this program connect from there
+}
+
+// runProbes is probe.Run, and sets cutShort.
+func (d *hostDetails) runProbes(ctx context.Context, r conn.Reader, probes func(conn.Reader)) {
+	if probe.Run(ctx, r, probes) {
+		d.noteCut.Do(func() { d.cutShort = true })
+	}
 }
 
 func (h *HostFacts) newProbe(r conn.Reader) probe.Host {

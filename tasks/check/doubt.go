@@ -76,8 +76,8 @@ func (j *judge) findDoubt(h *HostFacts, isOdd bool) *obstacle {
 		}
 	case d.brokenCommand != "":
 		return &obstacle{need: NeedProgram, why: d.brokenCommand + " cannot be run", cure: "Install it again."}
-	case d.timedOut:
-		return &obstacle{need: NeedHost, why: "program, settings and disks could not be checked in time", cure: "Check again when that host is less busy."}
+	case d.cutShort:
+		return &obstacle{need: NeedHost, why: "program, settings and disks could not be checked in time", cure: "Check again when that host is less busy, and its connection is stable."}
 	case len(untried) > 0:
 		return &obstacle{
 			need: NeedSettings, why: "a new member may not start either, since no etcd has run with " + strings.Join(untried, "; "),

@@ -66,6 +66,7 @@ type HostFacts struct {
 type hostDetails struct {
 	probed
 	reach
+	noteCut      sync.Once     // sets cutShort, since probes run side by side
 	seen         *inspect.Host // nil if the host was not read
 	unit         conn.Unit
 	certificates hostCertificates
@@ -263,7 +264,7 @@ func (h *HostFacts) read(ctx context.Context, r conn.Reader, seen *inspect.Host,
 	}
 	if len(seen.Next.Argv) > 0 {
 		h.setStart(seen.Next)
-		reading.Go(func() { h.readStart(ctx, r, seen.Next, seen.Unit) })
+		reading.Go(func() { d.runProbes(ctx, r, func(r conn.Reader) { h.readStart(ctx, r, seen.Next, seen.Unit) }) })
 	}
 	var noSpace error
 	if h.DataDir != "" {
@@ -275,7 +276,7 @@ func (h *HostFacts) read(ctx context.Context, r conn.Reader, seen *inspect.Host,
 	}
 	err := h.readUnit(ctx, r, seen)
 	reading.Wait()
-	d.timedOut = ctx.Err() != nil
+	d.cutShort = d.cutShort || ctx.Err() != nil
 	h.DataDir, h.NoData = data.DataDir, data.NoData
 	h.FreeKnown = h.FreeKnown && h.DataDir != ""
 	return cmp.Or(err, noSpace)

@@ -14,11 +14,12 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 )
 
-// slowHost has a disk for etcd that is not mounted. The scripts that contain word take long.
+// slowHost has a disk for etcd that is not mounted. The scripts that contain word take long, and end with err.
 type slowHost struct {
 	conn.Reader
 	word  string
 	takes time.Duration
+	err   error
 }
 
 func (slowHost) Name() string                                         { return "a" }
@@ -42,6 +43,9 @@ func (h slowHost) Query(ctx context.Context, c conn.Command) (conn.Result, error
 	if strings.Contains(script, h.word) {
 		select {
 		case <-time.After(h.takes):
+			if h.err != nil {
+				return conn.Result{}, h.err
+			}
 		case <-ctx.Done():
 			return conn.Result{}, ctx.Err()
 		}
@@ -61,6 +65,10 @@ func TestSlowHost(t *testing.T) {
 		"the mounts are slow": {slowHost{word: "fstab", takes: 3 * time.Second}, "disk-not-mounted"},
 		"the mounts hang":     {slowHost{word: "fstab", takes: time.Hour}, "host-unread"},
 		"the disks hang":      {slowHost{word: "lsblk", takes: time.Hour}, "host-unread"},
+
+		"the connection ends at the mounts": {slowHost{word: "fstab", err: conn.ErrUnreachable}, "host-unread"},
+		"the connection ends at the disks":  {slowHost{word: "lsblk", err: conn.ErrUnreachable}, "host-unread"},
+		"sshd refuses at the disks":         {slowHost{word: "lsblk", err: conn.ErrRefused}, "host-unread"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

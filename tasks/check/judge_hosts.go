@@ -30,7 +30,7 @@ func (j *judge) judgeHosts() {
 			continue
 		}
 		why := h.Why
-		if why == "" && h.details().timedOut {
+		if why == "" && h.details().cutShort {
 			why = lateAnswer
 		}
 		if why != "" && m.Health == world.Healthy {

@@ -44,7 +44,7 @@ func TestProof(t *testing.T) {
 		"a hardened unit":     {probed{failedTrial: "it is read-only"}, always, "it is read-only"},
 		"another wal-dir":     {probed{otherLogs: []string{"/var/lib/etcd/member/wal"}}, always, "/var/lib/etcd/member/wal"},
 		"a copy":              {probed{otherLogs: []string{"/srv/old/wal"}}, together, "/srv/old/wal"},
-		"a busy host":         {probed{timedOut: true}, always, "in time"},
+		"a busy host":         {probed{cutShort: true}, always, "in time"},
 		"a broken wrapper":    {probed{brokenCommand: "/bin/wrapper"}, always, "/bin/wrapper"},
 		"a stray log":         {probed{strayLogs: []string{"/w/1-1.wal"}}, always, "/w/1-1.wal"},
 		"a copy, and another mount": {

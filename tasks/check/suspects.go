@@ -64,16 +64,10 @@ func observeSuspects(ctx context.Context, l engine.Look, c world.Cluster, hosts 
 		if err != nil {
 			continue // it was read a moment ago, and the next check says why
 		}
-		noteTimeout := sync.OnceFunc(func() { h.details().timedOut = true })
-		runProbes := func(probes func()) {
-			all.Go(func() {
-				if probes(); ctx.Err() != nil {
-					noteTimeout()
-				}
-			})
-		}
+		d := h.details()
+		startProbes := func(probes func(conn.Reader)) { all.Go(func() { d.runProbes(ctx, r, probes) }) }
 		if compares || suspect {
-			runProbes(func() { h.readClues(ctx, r, o.Hosts[i], suspect) })
+			startProbes(func(r conn.Reader) { h.readClues(ctx, r, o.Hosts[i], suspect) })
 		}
 		if sendsLog && h.DataDir != "" {
 			all.Go(func() { h.logLacksWrites = lacksWritesInLog(ctx, r, h) })
@@ -91,12 +85,12 @@ func observeSuspects(ctx context.Context, l engine.Look, c world.Cluster, hosts 
 			continue
 		}
 		e.Frozen = h.seen().IsFrozen()
-		runProbes(func() { e.StartProblems, _ = configure.FindStartProblems(ctx, r, *h.start) })
+		startProbes(func(r conn.Reader) { e.StartProblems, _ = configure.FindStartProblems(ctx, r, *h.start) })
 		all.Go(func() { e.Listening, e.Unreached = dialMembers(ctx, r, o.Hosts, 3*dialTimeout) }) // a busy host is not cut off
 		if h.DataDir == "" {
 			continue
 		}
-		all.Go(func() { e.readHost(ctx, r, h) })
+		startProbes(func(r conn.Reader) { e.readHost(ctx, r, h) })
 		if !o.SkipData {
 			all.Go(func() {
 				e.Data = readData(ctx, r, h)
