@@ -13,6 +13,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"io"
 	"math/big"
 	"net"
 	"os"
@@ -21,6 +22,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -142,6 +144,7 @@ func shake(ctx context.Context, h *Hosts, ca issued, member string, version uint
 		<-ended
 		return "", err
 	}
+	go func() { _, _ = io.Copy(io.Discard, near) }() // with TLS 1.3, a refusal comes after the client's handshake
 	if err := <-ended; err != nil {
 		return "", err
 	}
@@ -169,7 +172,10 @@ func TestHandshake(t *testing.T) {
 }
 
 // TestChoice takes the member's own host, and another one if that is down or its certificate has expired.
-func TestChoice(t *testing.T) {
+// The clock stands still while a program runs, so no host is late on a busy machine.
+func TestChoice(t *testing.T) { synctest.Test(t, testChoice) }
+
+func testChoice(t *testing.T) {
 	ca := issued{}.issue("ca", newKey(), 1)
 	all := map[string]*host{"a": newHost(t), "b": newHost(t), "expired": newHost(t)}
 	for name, days := range map[string]int{"a": 1, "b": 1, "expired": -1} {
