@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -164,5 +165,36 @@ func TestGivenValues(t *testing.T) {
 	_, found = p.Bind(demoInventory(t), hcl.Values{Files: []string{"v.hcl"}}, testRun())
 	if len(found) != 1 || found[0].Code != string(diag.FileNesting) {
 		t.Errorf("a deep file of values: got %v, want one finding of code %s", found, diag.FileNesting)
+	}
+}
+
+// TestRepeatedErrors loads texts that have one fault many times, as a wrong paste leaves them.
+func TestRepeatedErrors(t *testing.T) {
+	const head = "playbook \"x\" {\n  language = 1\n}\nlocals {\n"
+	for name, c := range map[string]struct {
+		body     string
+		findings int
+		note     string // of the last
+	}{
+		"one":           {"\u00a0a = 1\n", 1, ""},
+		"one line":      {strings.Repeat("\b", 3000) + "\n", 1, "This occurs 3000 times in the line."},
+		"between words": {"\u00a0a\u00a0=\u00a01\n", 1, "This occurs 3 times in the line."},
+		"two kinds":     {strings.Repeat("\b“", 1000) + "\n", 2, "This occurs 1000 times in the line."},
+		"two lines":     {"\u00a0a = 1\n\u00a0b = 2\n", 2, ""},
+		"unknown name":  {"a = [" + strings.Repeat("b, ", 3000) + "]\n", 1, "This occurs 3000 times in the line."},
+		"many lines":    {"a = 1\n" + strings.Repeat("\b\n", 3000), 19, "Later syntax errors are not shown."},
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, found := loadText(head + c.body + "}\n")
+			found = slices.DeleteFunc(found, func(d engine.Diagnostic) bool {
+				return d.Code == string(diag.EmptyPlaybook) || d.Severity == engine.Warning
+			})
+			if len(found) != c.findings {
+				t.Fatalf("got %d findings, want %d", len(found), c.findings)
+			}
+			if got := strings.Join(found[len(found)-1].Notes, " "); got != c.note {
+				t.Errorf("got the note %q, want %q", got, c.note)
+			}
+		})
 	}
 }

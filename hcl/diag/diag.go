@@ -81,7 +81,7 @@ func FromHCL(code Code, p Place, found hcl.Diagnostics) engine.Diagnostics {
 }
 
 // Sort sorts findings by file, in the order in which the files first appear, and by
-// position. Findings without a place come first. It removes duplicates.
+// position. Findings without a place come first. Equal findings of one line become one.
 func Sort(ds engine.Diagnostics) engine.Diagnostics {
 	files := map[string]int{}
 	for _, d := range ds {
@@ -100,12 +100,33 @@ func Sort(ds engine.Diagnostics) engine.Diagnostics {
 		bf, bs := place(b)
 		return cmp.Or(af-bf, as-bs)
 	})
-	return slices.CompactFunc(ds, func(a, b engine.Diagnostic) bool {
-		if a.Code != b.Code || a.Summary != b.Summary || a.Detail != b.Detail || (a.Subject == nil) != (b.Subject == nil) {
-			return false
+	return mergeRepeats(ds)
+}
+
+// mergeRepeats keeps the first of the sorted findings that say the same of one line, and notes at how many places.
+func mergeRepeats(ds engine.Diagnostics) engine.Diagnostics {
+	type fault struct {
+		file, code, summary, detail string
+		line                        int
+	}
+	places := map[fault]map[int]bool{}
+	var kept []fault
+	ds = slices.DeleteFunc(ds, func(d engine.Diagnostic) bool {
+		at := cmp.Or(d.Subject, &engine.Range{})
+		f := fault{at.File, d.Code, d.Summary, d.Detail, at.Start.Line}
+		isRepeat := places[f] != nil
+		if !isRepeat {
+			places[f], kept = map[int]bool{}, append(kept, f)
 		}
-		return a.Subject == nil || *a.Subject == *b.Subject
+		places[f][at.Start.Byte] = true
+		return isRepeat
 	})
+	for i, f := range kept {
+		if n := len(places[f]); n > 1 {
+			ds[i].Notes = append(slices.Clip(ds[i].Notes), fmt.Sprintf("This occurs %d times in the line.", n))
+		}
+	}
+	return ds
 }
 
 // Closest returns the candidate that word most likely stands for; "" if none is similar.
