@@ -18,7 +18,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks"
 )
 
-// addCorpus adds every file of the corpus as a seed.
+// addCorpus adds the files of the corpus as seeds.
 func addCorpus(f *testing.F) {
 	for _, pattern := range []string{"testdata/*/*.hcl", "testdata/bad/called/*.hcl", "testdata/bad/site/*.hcl", "testdata/good/site/*.hcl", "../playbooks/*.hcl"} {
 		files, err := filepath.Glob(pattern)
@@ -26,6 +26,9 @@ func addCorpus(f *testing.F) {
 			f.Fatalf("%s: got %v, %v, want some", pattern, files, err)
 		}
 		for _, file := range files {
+			if filepath.Base(file) == "limits.hcl" {
+				continue // it evaluates up to each limit, which takes longer than the fuzzer allows one input
+			}
 			src, err := os.ReadFile(file)
 			if err != nil {
 				f.Fatal(err)
