@@ -81,8 +81,9 @@ phase "start" {
   }
 
   task "systemd_unit" "lift_mask" {
-    when  = task.found[target.name].masked
-    state = "unmasked"
+    when         = task.found[target.name].masked
+    state        = "unmasked"
+    keep_release = true
   }
 
   task "systemd_unit" "at_boot" {

@@ -35,6 +35,7 @@ func (j *judge) findObstacle(h *HostFacts) *obstacle {
 		return nil
 	}
 	e := h.observation()
+	onlyMask, cureMask := etcdunit.WhyOnlyMask(h.seen().Unit, h.seen().Loaded)
 	switch {
 	case h.Why != "" && j.connectionOf(h.Host).Kind == "none":
 		return &obstacle{need: NeedHost, cure: "Look whether its host and etcd run. With a connection in the inventory, the check looks for the cause there."}
@@ -52,6 +53,8 @@ func (j *judge) findObstacle(h *HostFacts) *obstacle {
 		return &obstacle{need: NeedSettings, why: "its pod has a second manifest", cure: "Move that away first.", elsewhere: true}
 	case h.State == "" && h.Unit != "":
 		return &obstacle{need: NeedProgram, cure: "Install etcd there, or correct the unit in the inventory. If another tool runs etcd, such as Compose, start it with that."}
+	case onlyMask != "":
+		return &obstacle{need: NeedSettings, why: onlyMask, cure: cureMask + "."}
 	case h.details().unmounted.AtBoot:
 		return describeUnmounted(h)
 	case h.details().lacksInodes:

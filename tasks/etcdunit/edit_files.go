@@ -333,6 +333,19 @@ func hidesStart(u conn.Unit) bool {
 	return u.Name != engine.StaticPod && (u.LoadState == "masked" || u.NeedDaemonReload && IsMasked(u))
 }
 
+// WhyOnlyMask says that a masked unit has no file behind its mask, and what to do; "" if it has one. Without that mask,
+// systemd may make a unit of a script in /etc/init.d, which starts an etcd that nobody has read. unmasked is from Unmasked.
+func WhyOnlyMask(masked, unmasked conn.Unit) (why, cure string) {
+	if !hidesStart(masked) || unmasked.LoadState != "" {
+		return "", ""
+	}
+	why = unmasked.Name + " has no unit file, or only an empty one or a link to /dev/null"
+	if path.Base(masked.FragmentPath) == unmasked.Name {
+		why += " (" + masked.FragmentPath + ")"
+	}
+	return why, "Put the unit file back, and run systemctl daemon-reload. If systemd generates the unit, unmask it by hand"
+}
+
 // Unmasked returns a masked unit as it will be once it is unmasked, and any other unit as it
 // is. If no file has the unit, it starts nothing.
 func Unmasked(ctx context.Context, r conn.Reader, masked conn.Unit, unit string) (conn.Unit, error) {

@@ -1,7 +1,9 @@
 package systemd
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -62,8 +64,26 @@ func withdrawMask(ctx context.Context, h engine.Hands, a unitArgs, before unitSt
 
 // unmaskUnit removes the mask, and returns the state after that.
 func unmaskUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) (unitState, error) {
+	if s.Member {
+		u, err := readUnit(ctx, h.Host, a.Unit)
+		if err != nil {
+			return s, engine.Definite(err)
+		}
+		if why, err := whyOnlyMask(ctx, h.Host, u, a.Unit); why != "" || err != nil {
+			return s, engine.Definite(cmp.Or(err, errors.New(why)))
+		}
+	}
 	u, err := a.runner().Unmask(ctx, h.Host, conn.Unit{Held: s.Held})
 	return a.stateIn(h.Cluster, u), err
+}
+
+// whyOnlyMask is etcdunit.WhyOnlyMask in one text.
+func whyOnlyMask(ctx context.Context, r conn.Reader, u conn.Unit, unit string) (string, error) {
+	unmasked, err := etcdunit.Unmasked(ctx, r, u, unit)
+	if why, cure := etcdunit.WhyOnlyMask(u, unmasked); err == nil && why != "" {
+		return why + ". " + cure, nil
+	}
+	return "", err
 }
 
 // errMasked is the error for starting a masked unit, which systemd would silently skip.

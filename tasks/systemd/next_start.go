@@ -23,7 +23,8 @@ import (
 
 // What a member runs and what its unit would start are two things: a package or a person may have
 // changed program and settings since. A start names what differs. A restart is refused if the
-// member would not come back, or if the step to the other release is not safe.
+// member would not come back, or if the step to the other release is not safe. With keep_release, a
+// start is refused if its release does not work in the cluster.
 
 // nextStart is what the unit of a member would start.
 type nextStart struct {
@@ -144,26 +145,28 @@ func (n nextStart) describe(p engine.Planning, a unitArgs, planned *engine.Plann
 	return r
 }
 
-// check returns why the member on a host must not be restarted.
+// check returns why the member on a host must not be restarted, started or unmasked.
 func (n nextStart) check(host string, a unitArgs, w *world.World) (checks []world.Check) {
 	n = n.after(w, host)
-	if len(n.Problems) > 0 {
+	restarts, from := a.State == "restarted", runningOn(w, host)
+	if restarts && len(n.Problems) > 0 {
 		checks = append(checks, world.Check{
 			ID: "can-start", Text: fmt.Sprintf("etcd on %s would not come back: %s", host, strings.Join(n.Problems, "; ")),
 			Help: "correct this there first. The member would also not come back after a reboot",
 		})
 	}
-	from := runningOn(w, host)
-	if n.Version == "" || world.Release(from) == world.Release(n.Version) || w.Cluster.OnHost(host) == nil {
+	if n.Version == "" || !restarts && from != "" || world.Release(from) == world.Release(n.Version) || w.Cluster.OnHost(host) == nil {
 		return checks
 	}
 	has := fmt.Sprintf("%s runs etcd %s, but would start %s", host, from, n.Version)
 	if from == "" {
 		// It may go back to the release of the cluster, which no other member runs any more.
-		if !a.KeepRelease || !n.isNewRelease(&w.Cluster) {
+		isWrong := !w.Cluster.MayInstall(n.Version).OK() || restarts && n.isNewRelease(&w.Cluster)
+		other := slices.IndexFunc(w.Cluster.Members, func(m world.Member) bool { return m.Version != "" })
+		if !a.KeepRelease || !isWrong || other < 0 {
 			return checks
 		}
-		from = w.Cluster.Members[slices.IndexFunc(w.Cluster.Members, func(m world.Member) bool { return m.Version != "" })].Version
+		from = w.Cluster.Members[other].Version
 		has = fmt.Sprintf("other members run etcd %s, but %s would start %s", from, host, n.Version)
 	}
 	help := "give it the version of the cluster again: " + advice.Run("upgrade-member", "member="+host, "to="+from)

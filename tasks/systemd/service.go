@@ -54,7 +54,7 @@ type serviceResults struct {
 	Listens   bool   `play:"listens" doc:"Whether it serves, and answers at a peer URL that the inventory has for the host."`
 	Masked    bool   `play:"masked" doc:"Whether the unit is masked."`
 	Disabled  bool   `play:"disabled" doc:"Whether the unit is known not to start at boot. A mask by systemctl hides that."`
-	Obstacle  string `play:"obstacle" doc:"Why etcd must not be started there, and what to do: its data is missing or is not that of a member (Q20), or a run that is not over has masked it. Empty if it may be started."`
+	Obstacle  string `play:"obstacle" doc:"Why etcd must not be started there, and what to do: its data is missing or is not that of a member (Q20), a run that is not over has masked it, or its unit has no file but a mask. Empty if it may be started."`
 	Waits     string `play:"waits" doc:"With wait: why the member runs without being seen to serve, such as too few other members for a quorum; empty if it serves."`
 
 	ClientURLs []string `play:"client_urls" doc:"The client URLs that the member has published, if it serves."`
@@ -101,7 +101,10 @@ func observeService(ctx context.Context, l engine.Look, a serviceArgs) (r servic
 		r.Waits = "it does not serve now"
 	}
 	r.Foreign = isForeign(l, &c, data)
-	if r.Obstacle, err = whyHeld(ctx, l, u); r.Obstacle == "" && !r.Serves {
+	if r.Obstacle, err = whyHeld(ctx, l, u); r.Obstacle == "" && err == nil {
+		r.Obstacle, err = whyOnlyMask(ctx, l.Host, u, l.Cluster.Unit)
+	}
+	if r.Obstacle == "" && !r.Serves {
 		r.Obstacle = whyWrongData(l, &c, m, data)
 	}
 	return r, err

@@ -39,7 +39,7 @@ type unitArgs struct {
 	AllowDowntime bool   `play:"allow_downtime" doc:"Allow a stop or restart that costs the cluster its quorum." default:"false"`
 
 	OnlyWithoutQuorum bool `play:"only_without_quorum" doc:"Refuse to stop a member if the cluster has a quorum: for a stop that is only right because the quorum was lost." default:"false"`
-	KeepRelease       bool `play:"keep_release" doc:"Refuse to restart a member that would come back with another minor release of etcd." default:"false"`
+	KeepRelease       bool `play:"keep_release" doc:"Refuse to restart a member that would come back with another minor release of etcd, and to start or unmask one with a release that does not work in the cluster." default:"false"`
 }
 
 // stops reports whether the unit must not run after the task.
@@ -173,7 +173,7 @@ func guardUnit(host string, a unitArgs, s unitState, w *world.World) world.Verdi
 			v.Checks = append(v.Checks, w.Cluster.MayStartNew(host, a.Unit, s.Initial, s.Data).Checks...)
 		}
 	}
-	if a.State == "restarted" {
+	if a.State != "enabled" {
 		v.Checks = append(v.Checks, s.Next.check(host, a, w)...)
 	}
 	if s.Forces != "" || s.Unclear != "" {

@@ -9,6 +9,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 )
 
 type unitState struct {
@@ -162,6 +163,12 @@ func observeStart(ctx context.Context, l engine.Look, a unitArgs) (unitState, er
 	s.Data = data
 	if len(s.start.Argv) > 0 && a.State == "started" && data.Present { // else it is a new member
 		s.Next, err = readNextStart(ctx, l.Host, a.Unit, u, s.start)
+	} else if a.State == "unmasked" && a.KeepRelease {
+		var start etcdunit.Start
+		if start, err = etcdunit.ReadUnmasked(ctx, l.Host, u, a.Unit); err == nil && len(start.Argv) > 0 {
+			s.Next, err = readNextStart(ctx, l.Host, a.Unit, u, start)
+		}
+		err = plans.IgnoreImagined(err)
 	}
 	return s, err
 }

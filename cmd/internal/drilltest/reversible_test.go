@@ -436,6 +436,7 @@ func tabulate(all []tried) (string, map[verdict]int) {
 // fixedFaults are the generated faults of which CI takes some. Those of a row share a cluster.
 var fixedFaults = [][]string{
 	{"lab=true release=3.6 debian=true tls=false hosts=3 reboot=false fault=directive:ProtectSystem=strict"},
+	{"lab=true release=3.7 debian=true tls=true hosts=1 reboot=true fault=file:/etc/systemd/system/etcd.service:empty"},
 }
 
 // TestOneReversible: repair cures or names each of the fixed faults, or the one that $ETCDPLAY_FAULT describes.
