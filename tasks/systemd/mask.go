@@ -1,9 +1,7 @@
 package systemd
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/etcdplay/etcdplay/engine"
@@ -64,15 +62,6 @@ func withdrawMask(ctx context.Context, h engine.Hands, a unitArgs, before unitSt
 
 // unmaskUnit removes the mask, and returns the state after that.
 func unmaskUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) (unitState, error) {
-	if s.Member {
-		u, err := readUnit(ctx, h.Host, a.Unit)
-		if err != nil {
-			return s, engine.Definite(err)
-		}
-		if why, err := whyOnlyMask(ctx, h.Host, u, a.Unit); why != "" || err != nil {
-			return s, engine.Definite(cmp.Or(err, errors.New(why)))
-		}
-	}
 	u, err := a.runner().Unmask(ctx, h.Host, conn.Unit{Held: s.Held})
 	return a.stateIn(h.Cluster, u), err
 }

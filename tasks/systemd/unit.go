@@ -42,6 +42,9 @@ type unitArgs struct {
 	KeepRelease       bool `play:"keep_release" doc:"Refuse to restart a member that would come back with another minor release of etcd, and to start or unmask one with a release that does not work in the cluster." default:"false"`
 }
 
+// checksUnmasked reports whether the task checks the release behind the mask that it removes.
+func (a unitArgs) checksUnmasked() bool { return a.State == "unmasked" && a.KeepRelease }
+
 // stops reports whether the unit must not run after the task.
 func (a unitArgs) stops() bool { return a.State == "stopped" || a.State == "masked" }
 

@@ -60,6 +60,9 @@ func changeUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) (u
 	case "masked":
 		err = maskUnit(ctx, h, a, s)
 	case "unmasked":
+		if s.onlyMask != "" {
+			return unitState{}, engine.Definite(errors.New(s.onlyMask))
+		}
 		return unmaskUnit(ctx, h, a, s)
 	}
 	if err == nil && a.starts() && !a.waits() {

@@ -32,8 +32,9 @@ type unitState struct {
 	Data world.Data `json:"data"` // of the member's data directory; read only if the member is to be started
 	Next nextStart  `json:"next"` // likewise, and if it has run before
 
-	start etcdunit.Start
-	mask  string // the file of this program's mask
+	start    etcdunit.Start
+	mask     string // the file of this program's mask
+	onlyMask string // why a member must not be unmasked; see whyOnlyMask
 }
 
 // phase is what a unit's states in systemd mean for a task.
@@ -150,7 +151,7 @@ func observeStart(ctx context.Context, l engine.Look, a unitArgs) (unitState, er
 	}
 	u, s, err := observeUnitState(ctx, l, a)
 	if err == nil && !s.satisfies(a) {
-		err = s.readSettings(ctx, l, u)
+		err = s.readSettings(ctx, l, a, u)
 	}
 	if err == nil && a.State == "restarted" && len(s.start.Argv) > 0 { // while the data is read
 		s.Next, err = readNextStart(ctx, l.Host, a.Unit, u, s.start)
@@ -161,13 +162,11 @@ func observeStart(ctx context.Context, l engine.Look, a unitArgs) (unitState, er
 		return s, dataErr
 	}
 	s.Data = data
-	if len(s.start.Argv) > 0 && a.State == "started" && data.Present { // else it is a new member
+	switch starts := len(s.start.Argv) > 0; {
+	case starts && (a.State == "started" && data.Present || a.checksUnmasked()): // without data it is a new member
 		s.Next, err = readNextStart(ctx, l.Host, a.Unit, u, s.start)
-	} else if a.State == "unmasked" && a.KeepRelease {
-		var start etcdunit.Start
-		if start, err = etcdunit.ReadUnmasked(ctx, l.Host, u, a.Unit); err == nil && len(start.Argv) > 0 {
-			s.Next, err = readNextStart(ctx, l.Host, a.Unit, u, start)
-		}
+	case !starts && a.State == "unmasked":
+		s.onlyMask, err = whyOnlyMask(ctx, l.Host, u, a.Unit)
 		err = plans.IgnoreImagined(err)
 	}
 	return s, err
@@ -175,10 +174,10 @@ func observeStart(ctx context.Context, l engine.Look, a unitArgs) (unitState, er
 
 // readSettings determines whether the next start would force a new cluster. If the
 // plan changes the files first, this is known only during the run.
-func (s *unitState) readSettings(ctx context.Context, l engine.Look, u conn.Unit) error {
+func (s *unitState) readSettings(ctx context.Context, l engine.Look, a unitArgs, u conn.Unit) error {
 	var start etcdunit.Start
 	var err error
-	if u.LoadState == "masked" { // systemctl mask hides its files
+	if u.LoadState == "masked" && !a.checksUnmasked() { // systemctl mask hides its files
 		start, err = etcdunit.Read(ctx, l.Host, u)
 	} else {
 		start, err = etcdunit.ReadUnmasked(ctx, l.Host, u, l.Cluster.Unit)
