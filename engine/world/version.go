@@ -1,6 +1,9 @@
 package world
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // SetProgram records that a task installs a version of etcd on a host, such as "3.6.16". Its
 // member runs that version from its next start on.
@@ -31,6 +34,15 @@ func (c *Cluster) MayInstall(version string) (v Verdict) {
 			"all members run etcd %s or later, and etcd %s cannot read their data", c.OldestUsableRelease(), version)
 	}
 	return v
+}
+
+// IsFarRelease reports whether a version of etcd is more than one minor release away from that of a member. Unlike
+// MayInstall it needs no cluster version, which a survey only guesses while a member is down.
+func (c *Cluster) IsFarRelease(version string) bool {
+	return slices.ContainsFunc(c.Members, func(m Member) bool {
+		distance, ok := minorsBetween(m.Version, version)
+		return ok && (distance > 1 || distance < -1)
+	})
 }
 
 // CheckReadable checks that a version of etcd can read the data of a cluster whose members have

@@ -55,3 +55,25 @@ func TestProgramInModel(t *testing.T) {
 		t.Errorf("after a stop and a start: got %s, want 3.7.3", w.Cluster.Members[0].Version)
 	}
 }
+
+func TestIsFarRelease(t *testing.T) {
+	for _, c := range []struct {
+		running []string
+		version string
+		want    bool
+	}{
+		{[]string{"", "3.5.35", "3.5.35"}, "3.4.45", false},
+		{[]string{"", "3.6.16", "3.6.16"}, "3.4.45", true},
+		{[]string{"", "3.5.35", "3.6.16"}, "3.4.45", true},
+		{[]string{"", "3.5.35", "3.5.35"}, "3.7.3", true},
+		{[]string{"", ""}, "3.7.3", false},
+	} {
+		var cluster Cluster
+		for _, v := range c.running {
+			cluster.Members = append(cluster.Members, Member{Version: v})
+		}
+		if got := cluster.IsFarRelease(c.version); got != c.want {
+			t.Errorf("%s beside %q: got %t, want %t", c.version, c.running, got, c.want)
+		}
+	}
+}

@@ -24,7 +24,7 @@ import (
 // What a member runs and what its unit would start are two things: a package or a person may have
 // changed program and settings since. A start names what differs. A restart is refused if the
 // member would not come back, or if the step to the other release is not safe. With keep_release, a
-// start is refused if its release does not work in the cluster.
+// start is refused if its release is more than one away from that of another member.
 
 // nextStart is what the unit of a member would start.
 type nextStart struct {
@@ -161,12 +161,11 @@ func (n nextStart) check(host string, a unitArgs, w *world.World) (checks []worl
 	has := fmt.Sprintf("%s runs etcd %s, but would start %s", host, from, n.Version)
 	if from == "" {
 		// It may go back to the release of the cluster, which no other member runs any more.
-		isWrong := !w.Cluster.MayInstall(n.Version).OK() || restarts && n.isNewRelease(&w.Cluster)
-		other := slices.IndexFunc(w.Cluster.Members, func(m world.Member) bool { return m.Version != "" })
-		if !a.KeepRelease || !isWrong || other < 0 {
+		isWrong := w.Cluster.IsFarRelease(n.Version) || restarts && n.isNewRelease(&w.Cluster)
+		if !a.KeepRelease || !isWrong {
 			return checks
 		}
-		from = w.Cluster.Members[other].Version
+		from = w.Cluster.Members[slices.IndexFunc(w.Cluster.Members, func(m world.Member) bool { return m.Version != "" })].Version
 		has = fmt.Sprintf("other members run etcd %s, but %s would start %s", from, host, n.Version)
 	}
 	help := "give it the version of the cluster again: " + advice.Run("upgrade-member", "member="+host, "to="+from)

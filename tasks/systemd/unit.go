@@ -39,7 +39,7 @@ type unitArgs struct {
 	AllowDowntime bool   `play:"allow_downtime" doc:"Allow a stop or restart that costs the cluster its quorum." default:"false"`
 
 	OnlyWithoutQuorum bool `play:"only_without_quorum" doc:"Refuse to stop a member if the cluster has a quorum: for a stop that is only right because the quorum was lost." default:"false"`
-	KeepRelease       bool `play:"keep_release" doc:"Refuse to restart a member that would come back with another minor release of etcd, and to start or unmask one with a release that does not work in the cluster." default:"false"`
+	KeepRelease       bool `play:"keep_release" doc:"Refuse to restart a member that would come back with another minor release of etcd, and to start or unmask one that is more than one minor release away from another member." default:"false"`
 }
 
 // checksUnmasked reports whether the task checks the release behind the mask that it removes.
