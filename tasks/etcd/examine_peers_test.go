@@ -17,7 +17,7 @@ func TestApart(t *testing.T) {
 			await := func(want string) {
 				t.Helper()
 				for ctx := within(t, time.Minute); ; time.Sleep(100 * time.Millisecond) {
-					e, err := Examine(ctx, c.look(), nil, false)
+					e, err := Examine(t.Context(), c.look(), nil, false) // the last reading is whole too
 					known, got := 0, ""
 					for i, f := range e.Members {
 						if f.ConnectedKnown {
@@ -38,10 +38,14 @@ func TestApart(t *testing.T) {
 				}
 			}
 			await("")
+			// Only the first may lead. If another did, the third would have no leader, and would never serve.
+			for _, n := range c.nodes[1:] {
+				n.stopProcess()
+			}
 			for i, n := range c.nodes[1:] {
 				advertised := mustURL(t, n.peer)
 				n.peer = freeURL(t, advertised.Hostname())
-				c.run(n, releases[i+1])
+				c.run(n, releases[i+1], "--election-timeout", "50000", "--initial-election-tick-advance=false")
 			}
 			await("bc")
 		})
