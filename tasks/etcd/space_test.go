@@ -36,12 +36,9 @@ func TestFullDatabase(t *testing.T) {
 	if err != nil || len(revisions.GetAttr("members").AsValueSlice()) != 3 {
 		t.Fatalf("got %#v, %v", revisions, err)
 	}
-	for i := 0; err == nil; i++ {
-		length := 32 << 10
-		if i < 8 {
-			length = 256 << 10
-		}
-		_, err = cl.Put(ctx, "app:state", strings.Repeat("x", length))
+	// Each commit copies the last values to new pages. Larger values could leave half of the file unused.
+	for err == nil {
+		_, err = cl.Put(ctx, "app:state", strings.Repeat("x", 32<<10))
 	}
 	awaitAlarm := func(refusal error) {
 		t.Helper()
@@ -72,8 +69,7 @@ func TestFullDatabase(t *testing.T) {
 		t.Fatal(err)
 	}
 	first := r.GetAttr("prefixes").AsValueSlice()[0]
-	// Eight large values and some small ones were written: etcd tells their number, and the size of the last.
-	if written, _ := first.GetAttr("written").AsBigFloat().Int64(); first.GetAttr("prefix").AsString() != "app:state" || written < 9*32<<10 || r.GetAttr("complete").False() {
+	if written, _ := first.GetAttr("written").AsBigFloat().Int64(); first.GetAttr("prefix").AsString() != "app:state" || written < 2<<20 || r.GetAttr("complete").False() {
 		t.Errorf("the key that fills the database is not found: %#v", r)
 	}
 	if want := "most is in app:state"; !strings.Contains(text, want) {
