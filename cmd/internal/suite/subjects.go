@@ -71,6 +71,8 @@ var groups = []group{
 	{subject: "matrix", pkg: "scripttest", tests: "TestMatrix", take: 2, tools: sandboxTools},
 	{subject: "plans", pkg: "truthtest", take: 2, tools: sandboxTools},
 	{subject: "drills", pkg: "drilltest", tests: "TestPairs", mayMiss: 5, tools: sandboxTools, strict: true},
+	// Members that refuse each other's certificates repeat the TLS handshake without end.
+	{subject: "drills", pkg: "drilltest", tests: "TestSingleFaults/[a-z]+-certificates?-expired/", weight: 3, tools: sandboxTools, strict: true},
 	{subject: "drills", pkg: "drilltest", tests: "TestSingleFaults", tools: sandboxTools, strict: true},
 	{subject: "drills", pkg: "drilltest", tests: "TestJudge", take: 1, tools: sandboxTools},
 	{subject: "drills", pkg: "drilltest", take: 4, tools: sandboxTools, strict: true},
