@@ -301,7 +301,7 @@ func (l *lab) etcdctl(host int, args ...string) string {
 	l.t.Helper()
 	limit := time.Now().Add(time.Minute)
 	for {
-		out, err := l.try(host, append(args, "--command-timeout=60s")...)
+		out, err := l.try(host, append(args, "--dial-timeout=60s", "--command-timeout=60s")...)
 		switch {
 		case err == nil:
 			return out
