@@ -140,7 +140,10 @@ func (k kube) recoverQuorum() {
 	k.reboot(2)
 	k.eventually("kubelet starts etcd", func() bool { return k.process(2) != "" })
 	screen, _ := k.atTerminal("run", "recover-quorum-v3", "--var", "lost="+hostName(1)+","+hostName(3))
-	k.expect(screen, "lose 0 revisions")
+	// Kubernetes renews its leases all the time, so the survivor's log may end with writes that were under way.
+	if !regexp.MustCompile(`lose \d revisions`).MatchString(screen) {
+		k.t.Errorf("want a question about fewer than 10 lost revisions\n%s", screen)
+	}
 	k.expectObjects(want, 2)
 	k.expectWhole(2)
 }
