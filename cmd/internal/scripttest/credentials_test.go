@@ -155,7 +155,12 @@ func (c secured) test(t *testing.T) {
 	}
 	for _, a := range c.calls {
 		args := append([]string{"plan", a.playbook, "-i", box.Inventory()}, withoutConfirm(a.args)...)
-		if code, said := o.run(args...); (code != 0) != (a.clean != "") || !strings.Contains(said, a.clean) {
+		code, said := o.run(args...)
+		// With API 2, etcd hashes the password for each request. On a busy machine that outlasts an election timeout.
+		for try := 0; try < 5 && strings.Contains(said, "because others answer slowly"); try++ {
+			code, said = o.run(args...)
+		}
+		if (code != 0) != (a.clean != "") || !strings.Contains(said, a.clean) {
 			t.Errorf("%s with good credentials ends with %d, want %q:\n%s", a.playbook, code, a.clean, said)
 		}
 	}
