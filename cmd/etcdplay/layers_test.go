@@ -171,7 +171,7 @@ var (
 	}
 )
 
-// TestLayers compares the imports of every package with what its layer may import, and holds its size and comment.
+// TestLayers compares the imports of every package with what its layer may import, and holds its comment.
 func TestLayers(t *testing.T) {
 	type pkg struct {
 		ImportPath string

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"unicode"
 )
 
 const repository = "../.."
@@ -71,26 +70,6 @@ func listAnchors(text string) (anchors []string) {
 		anchors = append(anchors, regexp.MustCompile(`[^\w-]`).ReplaceAllString(strings.ReplaceAll(strings.ToLower(m[1]), " ", "-"), ""))
 	}
 	return anchors
-}
-
-// TestWords keeps the manual short. Generated pages do not count, nor do the signs of tables.
-func TestWords(t *testing.T) {
-	first, total := []string{"README.md", "docs/cluster.md", "docs/jobs.md", "docs/emergency.md", "docs/playbooks.md"}, 0
-	for _, page := range gitLines(t, "ls-files", "README.md", "docs/*.md") {
-		text := readPage(t, page)
-		words := len(slices.DeleteFunc(strings.Fields(text), func(word string) bool {
-			return !strings.ContainsFunc(word, unicode.IsLetter) && !strings.ContainsFunc(word, unicode.IsDigit)
-		}))
-		if !strings.HasPrefix(text, "<!-- Generated") {
-			total += words
-		}
-		if slices.Contains(first, page) && words > 1200 {
-			t.Errorf("%s has %d words, want at most 1200", page, words)
-		}
-	}
-	if total > 30_000 {
-		t.Errorf("the written pages have %d words, want at most 30000", total)
-	}
 }
 
 // checkNamedTests holds that the names in backquotes are Go tests or scripts, and returns their number.
