@@ -1,4 +1,4 @@
-// Package apitest compares the exported Go API with that of the releases.
+// Package apitest compares the exported Go API, and the names in shipped playbooks, with those of the releases.
 package apitest
 
 import (
@@ -15,6 +15,7 @@ import (
 var commits = []string{
 	"1cdec81eaca70bb8fcf8a5e50d59a9dea4ad87d8",
 	"88beb955eeee02798e7cc2cfe582b7b6eb2298ee",
+	"f38a79fed320ca983ba2fc6d06fde4d8cbf3145d",
 }
 
 const module = "github.com/etcdplay/etcdplay"

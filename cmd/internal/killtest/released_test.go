@@ -17,6 +17,7 @@ var releasedCommits = []string{
 	"832931c3a5f5555cf7f5e2dbaeb1add023d27b6f",
 	"1cdec81eaca70bb8fcf8a5e50d59a9dea4ad87d8",
 	"88beb955eeee02798e7cc2cfe582b7b6eb2298ee",
+	"f38a79fed320ca983ba2fc6d06fde4d8cbf3145d",
 }
 
 // TestResumeReleased kills runs of a released program at some of their points, and has
