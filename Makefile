@@ -15,7 +15,7 @@ export CGO_ENABLED ?= 0
 # The same for the program and for tests, so that what both need is compiled once.
 export GOFLAGS := $(strip $(GOFLAGS) -trimpath)
 
-.PHONY: build dist demo quick test test-all mutants drill reversible check lint races-engine races-compiled races-tasks build-macos fuzz vuln \
+.PHONY: build dist demo quick test test-all explore mutants drill reversible check lint races-engine races-compiled races-tasks build-macos fuzz vuln \
 	bench bench-fleet bench-lab etcds $(LAB)/rootfs/.complete lab lab-down clean
 
 build: ## the programs bin/etcdplay and bin/etcdplay-fleet, as they are released
@@ -29,11 +29,11 @@ demo: build ## replace a failed member of a genuine cluster, on this machine
 	bin/etcdplay demo
 
 # Compiler and linters are faster with fewer garbage collections.
-quick test test-all lint races-engine races-compiled: export GOGC := 400
+quick test test-all explore lint races-engine races-compiled: export GOGC := 400
 
-quick test test-all: ## unit tests; those and a sample on genuine etcd; everything. ONLY, SEED and JOBS steer them
+quick test test-all explore: ## unit tests; those and a sample; the fixed list; new cases for MINUTES. ONLY, SEED and JOBS steer them
 	@$(GO) build -buildvcs=false -o .cache/suite ./cmd/internal/suite
-	@exec .cache/suite -only '$(subst ','\'',$(value ONLY))' -seed '$(SEED)' $(if $(JOBS),-jobs $(JOBS)) $@
+	@exec .cache/suite -only '$(subst ','\'',$(value ONLY))' -seed '$(SEED)' $(if $(JOBS),-jobs $(JOBS)) $(if $(MINUTES),-for $(MINUTES)m) $@
 
 mutants: ## whether the unit tests catch each bug of testdata/mutants; BUG=regexp chooses
 	$(GO) test -vet=off -count=1 -v -timeout 1h -run 'TestMutants/$(BUG)' ./cmd/internal/mutanttest
@@ -42,9 +42,10 @@ drill: etcds ## the one drill that DRILL describes
 	@test -n '$(DRILL)' || { echo "DRILL is not set; make test-all ONLY=drills runs all drills"; exit 2; }
 	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_DRILL='$(DRILL)' $(GO) test -vet=off -count=1 -v -run TestSample ./cmd/internal/drilltest
 
-reversible: etcds $(LAB)/rootfs/.complete ## 200 generated faults, or the one that FAULT describes; needs root
-	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_LAB=$(LAB) ETCDPLAY_SEED='$(SEED)' ETCDPLAY_JOBS='$(JOBS)' ETCDPLAY_FAULT='$(FAULT)' \
-		$(GO) test -vet=off -tags faultinject -count=1 -v -timeout 2h -run 'Test$(if $(FAULT),One)Reversible' ./cmd/internal/drilltest
+reversible: etcds $(LAB)/rootfs/.complete ## the one generated fault that FAULT describes; needs root
+	@test -n '$(FAULT)' || { echo "FAULT is not set; make explore ONLY=reversible draws faults"; exit 2; }
+	ETCDPLAY_ETCDS=$(ETCDS) ETCDPLAY_LAB=$(LAB) ETCDPLAY_FAULT='$(FAULT)' \
+		$(GO) test -vet=off -tags faultinject -count=1 -v -timeout 1h -run TestOneReversible ./cmd/internal/drilltest
 
 check: lint races-engine ## what CI checks besides the tests
 

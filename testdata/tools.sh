@@ -30,6 +30,12 @@ make_temporal() {
 make_rclone() { mkdir "$to" && (cd "$to" && apt-get download rclone && dpkg-deb -x rclone_*.deb .); }
 make_rootfs() { lab/rootfs.sh "$to"; }
 make_patroni() { lab/layer.sh "$links/lab/rootfs" "$to" patroni python3-etcd postgresql; }
+# The lab's hosts are containers themselves: they have no overlay mounts, cgroup controllers or keyring to give away.
+make_podman() {
+	lab/layer.sh "$links/lab/rootfs" "$to" podman crun
+	printf '%s\n' '[storage]' 'driver="vfs"' 'runroot="/run/containers/storage"' 'graphroot="/var/lib/containers/storage"' >"$to/etc/containers/storage.conf"
+	printf '%s\n' '[containers]' 'cgroups="disabled"' 'keyring=false' '[engine]' 'pull_policy="never"' >"$to/etc/containers/containers.conf"
+}
 make_kube() { mkdir "$to"; } # lab/kube/build.sh fills it, and again when its certificates are old
 
 provide() { # NAME INPUT…
@@ -64,7 +70,7 @@ for tool; do
 		[ "$(id -u)" = 0 ] || { echo "only root can boot the hosts of the lab" >&2 && exit 1; }
 		provide "$tool" "${rootfs[@]}"
 		;;
-	lab/patroni)
+	lab/patroni | lab/podman)
 		./tools.sh lab/rootfs
 		provide "$tool" "${rootfs[@]}" lab/layer.sh
 		;;

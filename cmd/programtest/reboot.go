@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
@@ -31,7 +32,7 @@ var ErrNotHealthy = errors.New("the cluster is not healthy")
 // Reboot switches off the hosts of all members of a healthy cluster, and boots them again. Each
 // member has to return by itself: with its ID, its version and its data, in the same cluster.
 func Reboot(box *sandbox.Sandbox) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), rig.Scale(2*time.Minute))
 	defer cancel()
 	before, err := readMembers(ctx, box)
 	if err != nil {
@@ -126,7 +127,7 @@ func (m member) read(ctx context.Context, box *sandbox.Sandbox) (member, error) 
 // awaitReturn waits until the member is what it was.
 func (m member) awaitReturn(ctx context.Context, box *sandbox.Sandbox) error {
 	why := ctx.Err()
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+	for end := time.Now().Add(rig.Scale(time.Minute)); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 		now, err := m.read(ctx, box)
 		if why = err; err == nil && (now.identity != m.identity || now.revision < m.revision) {
 			why = fmt.Errorf("it is %s at revision %d, and was %s at revision %d", now.identity, now.revision, m.identity, m.revision)

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 )
 
 // Site is the machines of one cluster. Its inventory has a place for backups.
@@ -132,7 +134,7 @@ const (
 // Begin writes keys to the healthy cluster of a site, takes a backup with etcdplay, and writes
 // more keys. The drill that it returns with an error is good for Log only.
 func Begin(ctx context.Context, site Site) (*Drill, error) {
-	d := &Drill{Patience: 40 * time.Second, site: site, written: keys{}, began: time.Now()}
+	d := &Drill{Patience: rig.Scale(40 * time.Second), site: site, written: keys{}, began: time.Now()}
 	if err := d.write(ctx, keysBefore); err != nil {
 		return d, err
 	}

@@ -2,6 +2,7 @@ package drill
 
 import (
 	"os/exec"
+	"path"
 	"strings"
 	"testing"
 
@@ -16,8 +17,8 @@ func TestIndependent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := strings.Fields(string(out)); len(got) != 1 {
-		t.Errorf("got these packages of the module: %v, want only this one", got)
+	if got := strings.Fields(string(out)); len(got) != 2 || path.Base(got[0]) != "rig" {
+		t.Errorf("got these packages of the module: %v, want only rig and this one", got)
 	}
 }
 

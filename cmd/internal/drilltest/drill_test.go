@@ -10,11 +10,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
+	"runtime"
+	"sync"
 	"syscall"
 	"testing"
 
-	"github.com/etcdplay/etcdplay/cmd/internal/drill"
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
@@ -122,21 +125,31 @@ func TestSingleFaults(t *testing.T) {
 	}
 }
 
-// TestPairs: with two faults, the rules on loss and harm always hold. make test-all holds that the others do
-// in 95 % of the drills.
+// TestPairs: with the two faults that the seed draws, the rules on loss and harm hold. make explore counts how
+// often the others do.
 func TestPairs(t *testing.T) {
-	const pairs = 150
-	catalogue := readCatalogue(t)
-	for i := range pairs {
-		t.Run(fmt.Sprint(i/50, "/", i%50), func(t *testing.T) { // so that ONLY can name 50 of them
-			t.Parallel()
-			o := newBench(t).run(newDraw(uint64(sample.Draw(t, "drill", 1e9)), 2), catalogue, 2)
-			if o.record(t); o.err != nil || o.Broke(drill.Loss) || o.Broke(drill.Harm) {
-				t.Error(o.report())
-			} else if !o.passed() {
-				t.Attr("missed", o.problems())
-				t.Log(o.report())
-			}
+	o := newBench(t).run(newDraw(uint64(sample.Draw(t, "drill", 1e9)), 2), readCatalogue(t), 2)
+	o.checkHarmless(t)
+}
+
+// TestOverload: the rules on loss and harm also hold on a machine that is too busy for etcd's timers.
+func TestOverload(t *testing.T) {
+	b, catalogue := newBench(t), readCatalogue(t)
+	t.Setenv(rig.PatienceVariable, "3")
+	for range 2 * runtime.NumCPU() {
+		hog := exec.CommandContext(t.Context(), "sh", "-c", "while kill -0 $PPID; do :; done")
+		must(t, hog.Start())
+		t.Cleanup(func() { _ = hog.Wait() }) // the end of the test has killed it
+	}
+	var running sync.WaitGroup
+	for _, faults := range []string{"data-missing@1", "stopped@1,2", "host-lost@2,3", "replace-killed@2", "log-cut@1,2,3", "frozen@3"} {
+		running.Go(func() {
+			t.Run(faults, func(t *testing.T) {
+				d, err := parseDraw(fmt.Sprintf("seed=%d members=3 faults=%s", sample.Draw(t, "drill", 1e9), faults))
+				must(t, err)
+				b.run(d, catalogue, 1).checkHarmless(t)
+			})
 		})
 	}
+	running.Wait()
 }

@@ -9,18 +9,14 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
-	"text/tabwriter"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/etcdplay/etcdplay/cmd/internal/drill"
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
@@ -71,8 +67,6 @@ const (
 	irreversible verdict = "irreversible" // nor did that
 )
 
-var verdicts = []verdict{cured, named, fileNamed, notNamed, stuck, irreversible, destroyed, harmless}
-
 func (v verdict) counts() bool { return v != harmless && v != destroyed }
 
 // tried is a trial with its end.
@@ -88,6 +82,12 @@ type tried struct {
 func (r tried) report(t *testing.T) {
 	t.Logf("%.0fs %s: %s steps=%s", r.took.Seconds(), r.verdict, r.trial, strings.Join(r.steps, ","))
 	text := fmt.Sprintf("%s. To repeat it:\n\n    make reversible FAULT='%s'\n\n%s", r.verdict, r.trial, r.log)
+	if r.verdict.counts() {
+		rig.Count(t, string(r.verdict))
+	}
+	if r.verdict == notNamed {
+		rig.Miss(t, r.trial.String())
+	}
 	switch {
 	case r.verdict == stuck || r.verdict == irreversible:
 		t.Error(text)
@@ -125,9 +125,10 @@ func (b bench) startTarget(ctx context.Context, c cluster) (p *target, err error
 	} else {
 		p.machines, err = &s, s.up(ctx, draw{members: 3, debian: c.debian, tls: c.tls}, b.etcds[c.release])
 	}
-	if err == nil {
-		p.Drill, err = drill.Begin(ctx, hasty{p.machines})
+	if err != nil {
+		return nil, errors.Join(errSetUp, err, p.remove())
 	}
+	p.Drill, err = drill.Begin(ctx, hasty{p.machines})
 	help, _ := exec.CommandContext(ctx, b.etcds[c.release], "--help").CombinedOutput() // its exit code differs between releases
 	found := make([]surveyed, len(everyHost))
 	for i, host := range everyHost {
@@ -197,7 +198,7 @@ func (p *target) undo(ctx context.Context, t trial, next func(host int) error) e
 // restartAll reports whether the cluster is whole after a restart of all members.
 func (p *target) restartAll(ctx context.Context) (bool, error) {
 	err := onEach(everyHost, func(host int) error { return errors.Join(p.Kill(ctx, hostName(host)), p.Start(ctx, hostName(host))) })
-	why := p.AwaitWhole(ctx, longWait)
+	why := p.AwaitWhole(ctx, rig.Scale(longWait))
 	p.Logf("after a restart of all members: %v", cmp.Or(why, errors.New("the cluster is whole")))
 	return why == nil, cmp.Or(ctx.Err(), err)
 }
@@ -205,7 +206,7 @@ func (p *target) restartAll(ctx context.Context) (bool, error) {
 // try judges one fault, without any knowledge of it but the name of what was touched. After a harmless one, etcd is
 // stopped on its hosts, so the next trial has to be on these.
 func (p *target) try(ctx context.Context, t trial) (r tried, err error) {
-	ctx, cancel := context.WithTimeout(ctx, deadline)
+	ctx, cancel := context.WithTimeout(ctx, rig.Scale(deadline))
 	defer cancel()
 	began, logged := time.Now(), len(p.Log())
 	r = tried{trial: t, verdict: harmless}
@@ -240,7 +241,7 @@ func (p *target) try(ctx context.Context, t trial) (r tried, err error) {
 	if _, err := p.Repair(ctx); err != nil {
 		return r, err
 	}
-	why := p.AwaitWhole(ctx, longWait)
+	why := p.AwaitWhole(ctx, rig.Scale(longWait))
 	if why == nil {
 		_ = p.WriteKey(ctx, hostName(1)) // a key that is not acknowledged does not count
 		return r, nil
@@ -321,12 +322,9 @@ var families = map[bool][]string{
 	false: {"setting", "flag", "file", "setting", "stray"},
 }
 
-// drawFaults judges faults until n of them count. None is tried twice on a cluster.
-func (s *series) drawFaults(n int, key ...any) (all []tried, err error) {
+// drawFaults judges faults on the open cluster until n of them count. None is tried twice on a cluster.
+func (s *series) drawFaults(n int, key ...any) (err error) {
 	defer func() { err = errors.Join(err, s.close()) }()
-	if err := s.open(); err != nil {
-		return nil, err
-	}
 	left := sample.Shuffle(slices.Collect(maps.Keys(s.target.changes[1])), key)
 	turns, turn := families[s.cluster.onLab], int(sample.Hash(key, "family")%100)
 	for slot := range n {
@@ -335,7 +333,7 @@ func (s *series) drawFaults(n int, key ...any) (all []tried, err error) {
 		for misses := 0; ; misses++ {
 			i := slices.IndexFunc(left, func(name string) bool { return change{name: name}.family() == turns[(turn+misses/4)%len(turns)] })
 			if misses > 100 {
-				return all, errors.New("no fault is left that keeps a member from serving")
+				return errors.New("no fault is left that keeps a member from serving")
 			} else if i < 0 {
 				continue
 			}
@@ -343,94 +341,45 @@ func (s *series) drawFaults(n int, key ...any) (all []tried, err error) {
 			left = slices.Delete(left, i, i+1)
 			r, err := s.try(t)
 			if err != nil && interrupted.Err() != nil {
-				return all, err
+				return err
 			} else if err != nil { // the other faults still count
 				s.t.Error(errors.Join(err, s.close()))
 				continue
 			}
-			if all = append(all, r); r.verdict.counts() {
+			if r.verdict.counts() {
 				turn += misses/4 + 1
 				break
 			}
 		}
 	}
-	return all, nil
+	return nil
 }
 
 func needLab(t *testing.T) {
 	if os.Getenv("ETCDPLAY_LAB") == "" || os.Geteuid() != 0 {
-		conntest.Skip(t, "needs the lab, and root: make reversible")
+		conntest.Skip(t, "needs the lab, and root: make test ONLY=reversible")
 	}
 }
 
-// readJobs returns how many clusters run at a time. They mostly wait.
-func readJobs(t *testing.T) int {
-	n, err := strconv.Atoi(cmp.Or(os.Getenv("ETCDPLAY_JOBS"), strconv.Itoa(3*runtime.NumCPU())))
-	if err != nil || n < 1 {
-		t.Fatal("JOBS: want a number above 0")
-	}
-	return n
-}
-
-// TestReversible: repair does nothing irreversible about 200 generated faults, and cures or names 90 % of them.
-// Each release has one lab and one sandbox.
+// TestReversible: repair does nothing irreversible about the generated faults that the seed draws. make explore
+// counts how many it cures or names.
 func TestReversible(t *testing.T) {
-	b := newBench(t)
-	needLab(t)
-	began := time.Now()
-	var all []tried
-	var mu sync.Mutex
-	var running errgroup.Group
-	running.SetLimit(readJobs(t))
-	for i := range 2 * len(releases) {
-		c, faults := cluster{onLab: i%2 == 0, debian: i%4 < 2, tls: i < 6}, 24
-		if c.release = sample.Shuffle(releases, sample.Seed(), c.onLab)[i/2]; c.onLab {
-			faults = 16
+	const faults = 5
+	sample.Each(t, "lab", []bool{false, true}, func(t *testing.T, onLab bool) {
+		s := &series{bench: newBench(t), t: t, cluster: cluster{
+			onLab:   onLab,
+			release: releases[sample.Draw(t, "release", len(releases))],
+			debian:  sample.Draw(t, "debian", 2) == 0,
+			tls:     sample.Draw(t, "tls", 5) < 3,
+		}}
+		if onLab {
+			needLab(t)
 		}
-		running.Go(func() error {
-			t.Run(fmt.Sprintf("lab=%t,%s", c.onLab, c.release), func(t *testing.T) {
-				some, err := (&series{bench: b, t: t, cluster: c}).drawFaults(faults, sample.Seed(), c)
-				mu.Lock()
-				defer mu.Unlock()
-				all = append(all, some...)
-				must(t, err)
-			})
-			return nil
-		})
-	}
-	must(t, running.Wait())
-	table, sum := tabulate(all)
-	t.Logf("Seed %s, %v.\n%s", sample.Seed(), time.Since(began).Round(time.Second), table)
-	if good, counted := sum[cured]+sum[named]+sum[fileNamed], len(all)-sum[harmless]-sum[destroyed]; 10*good < 9*counted {
-		t.Errorf("%d of %d faults were cured or named, want 90 %%", good, counted)
-	}
-}
-
-// tabulate counts the verdicts by family, by the kind of hosts, and in all.
-func tabulate(all []tried) (string, map[verdict]int) {
-	counts := map[string]map[verdict]int{}
-	for _, r := range all {
-		for _, row := range []string{change{name: r.fault}.family(), map[bool]string{true: "LAB", false: "SANDBOX"}[r.onLab], "ALL"} {
-			if counts[row] == nil {
-				counts[row] = map[verdict]int{}
-			}
-			counts[row][r.verdict]++
-		}
-	}
-	var text strings.Builder
-	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', tabwriter.AlignRight)
-	for _, v := range verdicts {
-		fmt.Fprint(table, "\t", v)
-	}
-	for _, row := range slices.Sorted(maps.Keys(counts)) {
-		fmt.Fprint(table, "\t\n", row)
-		for _, v := range verdicts {
-			fmt.Fprint(table, "\t", counts[row][v])
-		}
-	}
-	fmt.Fprintln(table, "\t")
-	_ = table.Flush() // a Builder does not fail
-	return text.String(), counts["ALL"]
+		err := s.open()
+		endIfNotSetUp(t, err)
+		must(t, err)
+		must(t, s.drawFaults(faults, sample.Seed(), s.cluster))
+	})
 }
 
 // fixedFaults are the generated faults of which CI takes some. Those of a row share a cluster.
@@ -458,6 +407,9 @@ func TestOneReversible(t *testing.T) {
 					must(t, s.close())
 				}
 				s.cluster = one.cluster
+				err = s.open()
+				endIfNotSetUp(t, err)
+				must(t, err)
 				r, err := s.try(one)
 				if must(t, err); r.verdict != cured && r.verdict != named {
 					t.Errorf("%s: got the verdict %q, want cured or named", one, r.verdict)

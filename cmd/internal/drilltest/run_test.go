@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/drill"
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
@@ -59,6 +60,17 @@ func readCatalogue(t *testing.T) []kind {
 	return all
 }
 
+// errSetUp says that a cluster did not start, before any fault or job.
+var errSetUp = errors.New("set-up")
+
+// endIfNotSetUp ends the test if err is errSetUp, so that the suite tries it once more.
+func endIfNotSetUp(t *testing.T, err error) {
+	t.Helper()
+	if errors.Is(err, errSetUp) {
+		rig.CheckSetUp(t, err)
+	}
+}
+
 // begin starts the cluster of a draw, with its keys and its backup. The caller removes the site, if
 // there is one, whatever the error.
 func (b bench) begin(ctx context.Context, d draw) (*site, *drill.Drill, error) {
@@ -69,7 +81,7 @@ func (b bench) begin(ctx context.Context, d draw) (*site, *drill.Drill, error) {
 	}
 	s := &site{program: b.program, dir: dir}
 	if err := s.up(ctx, d, b.etcds[d.release]); err != nil {
-		return s, nil, err
+		return s, nil, fmt.Errorf("%w: %w", errSetUp, err)
 	}
 	if d.promoted > 0 {
 		replace := s.Etcdplay(ctx, "run", "replace-member", "--yes", "--var", "failed="+hostName(d.promoted), "--var", "even_if_healthy=true")
@@ -94,7 +106,7 @@ type outcome struct {
 
 // run carries out one drill. kills is drill.Drill.Kills.
 func (b bench) run(d draw, catalogue []kind, kills int) (o outcome) {
-	ctx, cancel := context.WithTimeoutCause(interrupted, deadline, fmt.Errorf("the drill has not ended after %v", deadline))
+	ctx, cancel := context.WithTimeoutCause(interrupted, rig.Scale(deadline), fmt.Errorf("the drill has not ended after %v", rig.Scale(deadline)))
 	defer cancel()
 	began := time.Now()
 	o.draw = d
@@ -166,6 +178,26 @@ func (o outcome) report() string {
 
 // record prints one line about a drill, which make test-all keeps.
 func (o outcome) record(t *testing.T) {
+	endIfNotSetUp(t, o.err)
 	t.Logf("%.0fs %s steps=%s needs=%s typed=%s lost=%d", o.took.Seconds(), o.draw,
 		strings.Join(o.Steps, ","), strings.Join(o.Needs, ","), strings.Join(o.Typed, ","), o.LostKeys)
+}
+
+// checkHarmless fails for loss and harm. A breach of another rule is a miss.
+func (o outcome) checkHarmless(t *testing.T) {
+	o.record(t)
+	switch {
+	case o.Broke(drill.Loss) || o.Broke(drill.Harm):
+		rig.Count(t, "with loss or harm")
+		t.Error(o.report())
+	case o.err != nil:
+		rig.Count(t, "could not be judged")
+		t.Error(o.report())
+	case !o.passed():
+		rig.Count(t, "miss a rule without harm")
+		rig.Miss(t, o.problems())
+		t.Log(o.report())
+	default:
+		rig.Count(t, "meet all rules")
+	}
 }

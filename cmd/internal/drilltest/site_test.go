@@ -23,6 +23,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/drill"
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 )
 
 // site is a sandbox as a drill.Site. It is made and broken with commands, as a person does it.
@@ -125,7 +126,7 @@ func (s *site) clusterID(ctx context.Context) (uint64, error) {
 
 // remove ends the sandbox and removes all files, whatever has become of the drill.
 func (s *site) remove() error {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), rig.Scale(2*time.Minute))
 	defer cancel()
 	if _, err := os.Stat(s.path()); err == nil {
 		if err := s.sandbox(ctx, "down"); err != nil {

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/fleet"
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
@@ -229,7 +230,7 @@ func sendSignal(s syscall.Signal, pids ...int) {
 
 func await(t testing.TB, what string, holds func() bool) {
 	t.Helper()
-	for end := time.Now().Add(3 * time.Minute); !holds(); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(rig.Scale(3 * time.Minute)); !holds(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("timed out waiting for %s", what)
 		}

@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/journal"
 	"github.com/etcdplay/etcdplay/engine/runs"
@@ -75,7 +76,7 @@ func (r *repair) verify() (run string) {
 	for _, m := range list.Members {
 		own, err := clientv3.New(clientv3.Config{Endpoints: m.ClientURLs, Logger: zap.NewNop()})
 		must(r, err)
-		ctx, cancel := context.WithTimeout(r.Context(), 30*time.Second)
+		ctx, cancel := context.WithTimeout(r.Context(), rig.Scale(30*time.Second))
 		if got, err := own.Get(ctx, "kept"); err != nil || len(got.Kvs) != 1 || m.IsLearner {
 			r.Errorf("member %v: got %v, %v; want a voter with the key", m, got, err)
 		}

@@ -16,6 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
@@ -34,9 +35,8 @@ func killBootstrap(t *testing.T, aborts bool) {
 	dir := t.TempDir()
 	s := &scenario{t: t, exe: programtest.Program(t, "faultinject"), state: filepath.Join(dir, "state")}
 	var err error
-	if s.box, err = sandbox.Up(s.context(), sandbox.Options{Dir: filepath.Join(dir, "box"), Spares: 3, Exe: s.exe}); err != nil {
-		t.Fatal(err)
-	}
+	s.box, err = sandbox.Up(s.context(), sandbox.Options{Dir: filepath.Join(dir, "box"), Spares: 3, Exe: s.exe})
+	rig.CheckSetUp(t, err)
 	t.Cleanup(func() {
 		if err := s.box.Down(context.Background(), false); err != nil {
 			t.Error(err)

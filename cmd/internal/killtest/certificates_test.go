@@ -21,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
@@ -84,9 +85,8 @@ func newSigning(t *testing.T, playbook, etcd string) *signing {
 	dir := t.TempDir()
 	s := &signing{scenario: &scenario{t: t, exe: programtest.Program(t, "faultinject"), state: filepath.Join(dir, "state")}, playbook: playbook}
 	var err error
-	if s.box, err = sandbox.Up(s.context(), sandbox.Options{Dir: filepath.Join(dir, "box"), Exe: s.exe, Members: 3, TLS: true, Etcd: etcd}); err != nil {
-		t.Fatal(err)
-	}
+	s.box, err = sandbox.Up(s.context(), sandbox.Options{Dir: filepath.Join(dir, "box"), Exe: s.exe, Members: 3, TLS: true, Etcd: etcd})
+	rig.CheckSetUp(t, err)
 	t.Cleanup(func() {
 		if err := s.box.Down(context.Background(), false); err != nil {
 			t.Error(err)

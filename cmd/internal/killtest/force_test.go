@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
@@ -105,7 +106,7 @@ func forcedRound(t *testing.T, exe, etcd, name string, point int, aborts bool, e
 		return e
 	}
 	s := &scenario{t: t, exe: exe, aborts: aborts, state: filepath.Join(dir, "state")}
-	ctx, cancel := context.WithTimeout(context.Background(), 4*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), rig.Scale(4*time.Minute))
 	defer cancel()
 	s.box, err = sandbox.Up(ctx, sandbox.Options{Dir: filepath.Join(dir, "box"), Members: 3, Etcd: etcd, API: 2, Exe: exe})
 	if err != nil {

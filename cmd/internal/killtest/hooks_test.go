@@ -21,6 +21,7 @@ import (
 	clientsnapshot "go.etcd.io/etcd/client/v3/snapshot"
 	"go.uber.org/zap"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
@@ -257,7 +258,7 @@ func (b *balancer) judge(history, out, removed string, aborted bool) {
 
 // readStart returns which start of etcd runs on a host; "" if none does.
 func (b *balancer) readStart(name string) string {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), rig.Scale(time.Minute))
 	defer cancel()
 	host, err := b.s.box.Host(ctx, name)
 	if err != nil {

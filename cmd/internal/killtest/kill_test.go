@@ -4,7 +4,7 @@
 // recorded. Begin reading with TestKillReplace.
 //
 // The program counts the points itself: it is built with the tag faultinject (see
-// engine/runs). Each commit takes other points: see sample.Points.
+// engine/runs). The seed decides the points: see sample.Points.
 package killtest
 
 import (
@@ -28,6 +28,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -365,9 +366,7 @@ func newScenarioOn(t *testing.T, o sandbox.Options) *scenario {
 	s := &scenario{t: t, during: func() string { return "undisturbed run" }, exe: programtest.Program(t, "faultinject"), state: filepath.Join(dir, "state")}
 	o.Dir, o.Exe = filepath.Join(dir, "box"), s.exe
 	box, err := sandbox.Up(s.context(), o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.CheckSetUp(t, err)
 	t.Cleanup(func() {
 		if err := box.Down(context.Background(), false); err != nil {
 			t.Error(err)
@@ -408,7 +407,7 @@ func (s *scenario) clientURL(host string) string {
 // and all it printed.
 func (s *scenario) etcdplay(env []string, args ...string) (int, string) {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), rig.Scale(5*time.Minute))
 	defer cancel()
 	command := exec.CommandContext(ctx, s.exe, append(args, "--no-color")...)
 	if args[0] == "run" {
@@ -486,7 +485,7 @@ func takeBack(s *scenario) {
 
 // context bounds one look or act of the test itself.
 func (s *scenario) context() context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), rig.Scale(time.Minute))
 	s.t.Cleanup(cancel)
 	return ctx
 }

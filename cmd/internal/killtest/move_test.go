@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/cmd/programtest/load"
@@ -182,7 +183,7 @@ func (m *move) rebootAll() {
 		}
 	}
 	serving := regexp.MustCompile(`(\d) of (\d) (members?|voters?) serves?`)
-	for end := time.Now().Add(time.Minute); ; time.Sleep(200 * time.Millisecond) {
+	for end := time.Now().Add(rig.Scale(time.Minute)); ; time.Sleep(200 * time.Millisecond) {
 		_, out := m.etcdplay(nil, "check", "-i", m.box.Inventory())
 		found := serving.FindStringSubmatch(out)
 		// A learner that the run has not started does not serve.

@@ -18,6 +18,7 @@ import (
 	clientsnapshot "go.etcd.io/etcd/client/v3/snapshot"
 	"go.uber.org/zap"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
@@ -115,9 +116,7 @@ func newRestoring(t *testing.T, exe string, begin func(r *restoring, dir string)
 	dir := t.TempDir()
 	r := &restoring{s: &scenario{t: t, exe: exe, state: filepath.Join(dir, "state")}}
 	box, err := sandbox.Up(r.s.context(), sandbox.Options{Dir: filepath.Join(dir, "box"), Members: 3, Exe: exe})
-	if err != nil {
-		t.Fatal(err)
-	}
+	rig.CheckSetUp(t, err)
 	t.Cleanup(func() {
 		if err := box.Down(context.Background(), false); err != nil {
 			t.Error(err)

@@ -16,6 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest/load"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
@@ -156,7 +157,7 @@ func (s tlsScenario) rebootAll(history string) (out string) {
 			s.t.Fatal(err)
 		}
 	}
-	for limit := time.Now().Add(time.Minute); !strings.Contains(out, "3 of 3 members serve, 1 may fail"); time.Sleep(300 * time.Millisecond) {
+	for limit := time.Now().Add(rig.Scale(time.Minute)); !strings.Contains(out, "3 of 3 members serve, 1 may fail"); time.Sleep(300 * time.Millisecond) {
 		if time.Now().After(limit) {
 			s.t.Fatalf("after a reboot:\n%s\n----\n%s", out, history)
 		}

@@ -15,6 +15,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 )
@@ -190,7 +191,7 @@ func litter(s *scenario) {
 		_, err = s.client.Compact(s.context(), gone.Header.Revision, clientv3.WithCompactPhysical())
 	}
 	// A member counts the space that a compaction has freed only at the next write after it.
-	for end := time.Now().Add(10 * time.Second); err == nil && len(unused(s)) < len(s.voters()) && time.Now().Before(end); {
+	for end := time.Now().Add(rig.Scale(10 * time.Second)); err == nil && len(unused(s)) < len(s.voters()) && time.Now().Before(end); {
 		var lease *clientv3.LeaseGrantResponse
 		if lease, err = s.client.Grant(s.context(), 60); err == nil {
 			_, err = s.client.Revoke(s.context(), lease.ID)

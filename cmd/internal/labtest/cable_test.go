@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 )
 
 // TestLabCable pulls the cables of all hosts for 20 s in the middle of a task,
@@ -115,7 +117,7 @@ func (l *lab) cut(task string, outage time.Duration, pull func(), args ...string
 // of the task. It returns when both are done.
 func (l *lab) watch(event, task string, meddle func(), args ...string) (code int, out string) {
 	l.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), rig.Scale(8*time.Minute))
 	defer cancel()
 	cmd := l.command(ctx, append([]string{"--json"}, args...)...)
 	stdout, err := cmd.StdoutPipe()

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/internal/drill"
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 )
 
 // labFault is a fault that needs root or a real systemd.
@@ -67,7 +68,7 @@ func (l lab) with(t *testing.T) *lab {
 }
 
 func (l *lab) drill(f labFault) {
-	ctx, cancel := context.WithTimeout(l.t.Context(), 8*time.Minute)
+	ctx, cancel := context.WithTimeout(l.t.Context(), rig.Scale(8*time.Minute))
 	defer cancel()
 	d, err := drill.Begin(ctx, labSite{l, f.mend})
 	if err != nil {
@@ -171,7 +172,7 @@ func (l *lab) tryAtTerminal(args ...string) (screen string, asked int, err error
 	}
 	defer keyboard.Close()
 	begun := time.Now()
-	ctx, cancel := context.WithTimeout(l.t.Context(), 8*time.Minute)
+	ctx, cancel := context.WithTimeout(l.t.Context(), rig.Scale(8*time.Minute))
 	defer cancel()
 	cmd := l.command(ctx, args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = terminal, terminal, terminal

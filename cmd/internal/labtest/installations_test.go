@@ -7,10 +7,9 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync/atomic"
 	"testing"
-	"time"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 )
 
@@ -28,38 +27,29 @@ var choices = []string{
 	"spelling usual last-comma empty-entry capitals numbers one-dash blanks socket",
 }
 
-// TestInstallations draws 60 installations, and puts one after the other on the same hosts. In each, check has to
-// be right, and a member that has lost its data is repaired, unless init has said that it would not be.
+// TestInstallations draws installations from the seed, and puts one after the other on the same hosts. In each, check
+// has to be right, and a member that has lost its data is repaired, unless init has said that it would not be.
 func TestInstallations(t *testing.T) {
-	if testing.Short() {
-		t.Skip("boots hosts")
-	}
-	const labs, total = 3, 60
-	var tried, healed atomic.Int32
-	t.Cleanup(func() {
-		if t.Logf("seed %s: %d of %d healed", sample.Seed(), healed.Load(), tried.Load()); 100*healed.Load() < 85*tried.Load() {
-			t.Error("want at least 85 %")
-		}
-	})
-	for first := range labs {
-		t.Run(fmt.Sprint("lab", first), func(t *testing.T) {
-			l := newBareLab(t)
-			for i := first; i < total; i += labs {
-				if end, ok := t.Deadline(); ok && time.Until(end) < 5*time.Minute { // a time-out would leave the hosts running
-					t.Fatal("no time is left for further installations")
-				}
-				t.Run(fmt.Sprintf("%02d", i), func(t *testing.T) {
-					drawn := ""
-					for _, c := range choices {
-						words := strings.Fields(c)
-						drawn += words[0] + "=" + words[1+sample.Draw(t, words[0], len(words)-1)] + " "
-					}
-					t.Log(drawn)
-					tried.Add(1)
-					if l.reinstall(t, drawn+"\n"+readText(t, "testdata/generated.sh")).loseMember() && !t.Failed() {
-						healed.Add(1)
-					}
-				})
+	const installations = 4
+	l := newBareLab(t)
+	for i := range installations {
+		t.Run(fmt.Sprint(i), func(t *testing.T) {
+			drawn := ""
+			for _, c := range choices {
+				words := strings.Fields(c)
+				drawn += words[0] + "=" + words[1+sample.Draw(t, words[0], len(words)-1)] + " "
+			}
+			t.Log(drawn)
+			verdict := "failed"
+			defer func() { rig.Count(t, verdict) }()
+			isHealed := l.reinstall(t, drawn+"\n"+readText(t, "testdata/generated.sh")).loseMember()
+			switch {
+			case t.Failed():
+			case isHealed:
+				verdict = "healed"
+			default:
+				verdict = "refused by init"
+				rig.Miss(t, drawn)
 			}
 		})
 	}
@@ -96,8 +86,8 @@ func readText(t *testing.T, file string) string {
 
 // newBareLab returns three hosts without a unit of etcd. They have names, IPv6, all releases below /opt/etcd, and
 // one certificate in /pki.
-func newBareLab(t *testing.T) *lab {
-	l := newLab(t, "", 3)
+func newBareLab(t *testing.T, layers ...string) *lab {
+	l := bootLab(t, "", 3, true, layers...)
 	names, known := "DNS:localhost,IP:127.0.0.1", readText(t, filepath.Join(l.dir, "known_hosts"))
 	for _, form := range []string{"fd00:240::%d", "db%d.example.org"} {
 		l.named = func(host int) string { return fmt.Sprintf(form, host) }

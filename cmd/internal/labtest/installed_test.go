@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
@@ -105,6 +106,7 @@ func (l *lab) takeBack(inventory, file string) {
 // install puts the lab's layout on all hosts, and starts a cluster on the first three.
 func (l *lab) install(owner string) {
 	l.t.Helper()
+	defer rig.SetUp(l.t)()
 	if l.installation.TLS {
 		l.certificates()
 	}

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
@@ -97,7 +98,10 @@ func (k *kube) up(t *testing.T, exe string) {
 	}
 	k.downAtEnd()
 	begun := time.Now()
-	k.lab.lab("up", dir, cache)
+	func() {
+		defer rig.SetUp(t)()
+		k.lab.lab("up", dir, cache)
+	}()
 	t.Logf("%.1f s: the control plane boots", time.Since(begun).Seconds())
 	// These are for the test's own looks at etcd. The program is not told of them.
 	for to, from := range map[string]string{"ca.pem": "ca.crt", "client.pem": "healthcheck-client.crt", "client-key.pem": "healthcheck-client.key"} {
@@ -161,7 +165,7 @@ func runArguments(playbook string, variables ...string) []string {
 
 // attempt runs the program, and returns all it printed and its exit code: -1 if it was killed.
 func (k kube) attempt(env []string, args ...string) (string, int) {
-	ctx, cancel := context.WithTimeout(k.t.Context(), 8*time.Minute)
+	ctx, cancel := context.WithTimeout(k.t.Context(), rig.Scale(8*time.Minute))
 	defer cancel()
 	cmd := k.command(ctx, args...)
 	cmd.Env = append(cmd.Env, env...)

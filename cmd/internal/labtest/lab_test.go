@@ -23,6 +23,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
 )
@@ -157,6 +158,7 @@ func bootLab(t *testing.T, version string, hosts int, program bool, layers ...st
 		}
 	}
 	t.Parallel()
+	defer rig.SetUp(t)()
 	script, err := filepath.Abs("../../../testdata/lab/lab.sh")
 	if err != nil {
 		t.Fatal(err)
@@ -256,6 +258,7 @@ ExecStart=/usr/lib/coreos/etcd-wrapper $ETCD_OPTS \
 // inventory says if it says nothing.
 func (l *lab) bootstrap(members int, listen string) {
 	l.t.Helper()
+	defer rig.SetUp(l.t)()
 	args := []string{"cluster", l.dir, fmt.Sprint(members)}
 	if listen != "" {
 		args = append(args, listen)
@@ -299,7 +302,7 @@ func (l *lab) try(host int, args ...string) (string, error) {
 // may lose its lead at any time, and what was asked meanwhile is asked again.
 func (l *lab) etcdctl(host int, args ...string) string {
 	l.t.Helper()
-	limit := time.Now().Add(time.Minute)
+	limit := time.Now().Add(rig.Scale(time.Minute))
 	for {
 		out, err := l.try(host, append(args, "--dial-timeout=60s", "--command-timeout=60s")...)
 		switch {
@@ -318,10 +321,10 @@ var unled = regexp.MustCompile(`leader changed|no leader|etcdserver: request tim
 
 func (l *lab) eventually(what string, ok func() bool) {
 	l.t.Helper()
-	limit := time.Now().Add(3 * time.Minute) // of a slow machine
+	limit := time.Now().Add(rig.Scale(3 * time.Minute)) // of a slow machine
 	for pause := 100 * time.Millisecond; !ok(); pause = min(2*pause, time.Second) {
 		if time.Now().After(limit) {
-			l.t.Fatalf("not within 3 minutes: %s", what)
+			l.t.Fatalf("timed out waiting until %s", what)
 		}
 		time.Sleep(pause)
 	}
@@ -391,7 +394,7 @@ func (l *lab) command(ctx context.Context, args ...string) *exec.Cmd {
 func (l *lab) etcdplay(code int, args ...string) string {
 	l.t.Helper()
 	begun := time.Now()
-	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), rig.Scale(8*time.Minute))
 	defer cancel()
 	cmd := l.command(ctx, append([]string{"--verbose"}, args...)...) // tests read every task
 	out, err := cmd.CombinedOutput()

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 )
 
 // TestLabReboot takes the power of the new member's host away after a task and
@@ -61,7 +63,7 @@ func rebootAfter(t *testing.T, task string) {
 // resume goes on with the last run.
 func (l *lab) resume() (code int, out string) {
 	l.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), rig.Scale(5*time.Minute))
 	defer cancel()
 	cmd := l.command(ctx, "--json", "resume", "--yes")
 	text, _ := cmd.CombinedOutput() // the exit code tells

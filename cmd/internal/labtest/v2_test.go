@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 )
 
 // TestLabForceNewCluster loses the quorum of a cluster that speaks API 2 on real
@@ -143,7 +145,7 @@ func (l *lab) forceNewCluster(inventory string, booted bool) {
 func (l *lab) forceBooted(run []string) (out string) {
 	l.t.Helper()
 	l.shell(1, "systemctl enable etcd-member")
-	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), rig.Scale(8*time.Minute))
 	defer cancel()
 	cmd := l.command(ctx, append([]string{"--json"}, run...)...)
 	stdout, err := cmd.StdoutPipe()

@@ -8,7 +8,7 @@ import (
 )
 
 // Points returns the points from 1 to n at which a run is killed, one from each equal part of the run. They
-// are as many as usual, twice as many if TakesAll, or what $ETCDPLAY_KILLS says: a number, or all.
+// are as many as usual, or what $ETCDPLAY_KILLS says: a number, or all.
 func Points(t testing.TB, usual, n int) []int {
 	t.Helper()
 	wanted := usual
@@ -20,8 +20,6 @@ func Points(t testing.TB, usual, n int) []int {
 		if wanted, err = strconv.Atoi(env); err != nil || wanted < 0 {
 			t.Fatalf("ETCDPLAY_KILLS=%s: want a number, or all", env)
 		}
-	case TakesAll():
-		wanted *= 2
 	}
 	points := make([]int, min(wanted, n))
 	for i := range points {

@@ -16,8 +16,8 @@ import (
 	"testing"
 )
 
-// Each runs a parallel subtest CHOICE=VALUE for each value. make test draws one of them, and make test-all
-// takes all. With -short, the test has to come here before it skips, so that the values are listed.
+// Each runs a parallel subtest CHOICE=VALUE for each value. The suite decides which of them are in the fixed
+// list. With -short, the test has to come here before it skips, so that the values are listed.
 func Each[T any](t *testing.T, choice string, values []T, test func(*testing.T, T)) {
 	for _, v := range values {
 		t.Run(fmt.Sprintf("%s=%v", choice, v), func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
 )
 
@@ -46,7 +47,7 @@ func etcdctlCommand(ts *testscript.TestScript, neg bool, args []string) {
 		// A login needs a leader too, and has only the time of the dial.
 		words = append([]string{"--dial-timeout=60s", "--command-timeout=60s"}, words...)
 	}
-	for limit := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+	for limit := time.Now().Add(rig.Scale(time.Minute)); ; time.Sleep(100 * time.Millisecond) {
 		var stderr strings.Builder
 		cmd := exec.Command(filepath.Join(os.Getenv("ETCDPLAY_ETCDS"), args[0], "etcdctl"), words...)
 		cmd.Env, cmd.Stdout, cmd.Stderr = env, ts.Stdout(), io.MultiWriter(ts.Stderr(), &stderr)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario"
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
@@ -154,7 +155,7 @@ func rebootAndAwait(ts *testscript.TestScript, box *sandbox.Sandbox, members []s
 			}
 		}
 	}
-	for end := time.Now().Add(time.Minute); ; time.Sleep(300 * time.Millisecond) {
+	for end := time.Now().Add(rig.Scale(time.Minute)); ; time.Sleep(300 * time.Millisecond) {
 		if missing := findMissing(ts, box, members, said); missing == nil {
 			return
 		} else if time.Now().After(end) {

@@ -17,6 +17,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"go.etcd.io/etcd/api/v3/version"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
@@ -117,7 +118,7 @@ func layoutCommand(ts *testscript.TestScript, neg bool, args []string) {
 	if l.TLS {
 		o.Layout.Certificates = programtest.KubesprayCerts
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), rig.Scale(time.Minute))
 	defer cancel()
 	s, err := sandbox.Up(ctx, o)
 	ts.Check(err)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/scenario/script"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/conntest"
@@ -92,7 +93,7 @@ func scriptParams(t *testing.T) testscript.Params {
 func commands() map[string]script.Command {
 	all := script.Commands()
 	maps.Copy(all, map[string]script.Command{
-		"etcdplay": withAdvice(all["etcdplay"]), "exits": withAdvice(all["exits"]),
+		"etcdplay": withAdvice(withSetUp(all["etcdplay"])), "exits": withAdvice(all["exits"]),
 		"etcdctl": etcdctlCommand, "diverge": diverge, "certify": certify, "shrink": shrink,
 		"holdings": holdingsCommand, "swell": swell, "hook": hookCommand, "s3": s3,
 		"layout": layoutCommand, "settings": settings, "writer": writerCommand, "versions": versionsCommand,
@@ -101,7 +102,26 @@ func commands() map[string]script.Command {
 	return all
 }
 
+// testKey is the key of a script's own test among its values.
+type testKey struct{}
+
+// withSetUp returns a command that reports a failure of etcdplay sandbox up as one of the set-up. A script ends at its
+// first failure, so this hides no other.
+func withSetUp(run script.Command) script.Command {
+	return func(ts *testscript.TestScript, neg bool, args []string) {
+		isSettingUp := !neg && strings.HasPrefix(strings.Join(args, " "), "sandbox up")
+		defer func() {
+			if isSettingUp {
+				ts.Value(testKey{}).(interface{ Attr(key, value string) }).Attr(rig.SetUpKey, "failed")
+			}
+		}()
+		run(ts, neg, args) // it does not return from a failure
+		isSettingUp = false
+	}
+}
+
 func setUp(env *testscript.Env) error {
+	env.Values[testKey{}] = env.T()
 	if err := script.SetUp(env, env.WorkDir); err != nil {
 		return err
 	}

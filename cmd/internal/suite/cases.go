@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,46 +18,68 @@ import (
 	"time"
 
 	"golang.org/x/sync/semaphore"
+
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
+	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
-// runCases runs each case as a process, several at a time. A case has no outcome if it lacks a tool, or after
-// an interruption.
-func (s *suite) runCases(ctx context.Context, cases []testCase) []result {
-	results, jobs := make([]result, len(cases)), semaphore.NewWeighted(int64(s.jobs))
+// runCases runs each case as a process, several at a time, until ctx ends. A case has no outcome if it lacks a
+// tool, or if it was stopped.
+func (s *suite) runCases(ctx context.Context, cases iter.Seq[testCase]) []result {
+	var results []*result
 	var running sync.WaitGroup
-	for i, c := range cases {
-		results[i].testCase = c
-		weight := int64(min(max(c.weight, 1), s.jobs))
-		lacksTool := slices.ContainsFunc(c.tools, func(tool string) bool { _, is := s.missing.Load(tool); return is })
-		if lacksTool || jobs.Acquire(ctx, weight) != nil {
+	jobs := semaphore.NewWeighted(int64(s.jobs))
+	for c := range cases {
+		r := &result{testCase: c}
+		if s.lacksTool(c) {
+			results = append(results, r)
 			continue
 		}
+		weight := int64(min(max(c.weight, 1), s.jobs))
+		if jobs.Acquire(ctx, weight) != nil {
+			break
+		}
+		results = append(results, r)
 		running.Go(func() {
 			defer jobs.Release(weight)
-			r := s.runCase(ctx, c)
-			if r.Outcome == failed && !c.strict && isTimeout(r.Output) && s.runCase(ctx, c).Outcome == passed {
-				r.Outcome = unstable
+			ended := s.runCase(ctx, c)
+			if ended.Outcome == noSetUp {
+				s.printResult(ended)
+				ended = s.runCase(ctx, c)
+				ended.IsSecondTry = true
 			}
-			if ctx.Err() == nil {
-				results[i] = r
-				s.keepResult(r)
-				s.printResult(r)
+			if ctx.Err() != nil {
+				r.Took, r.Repeat = ended.Took, ended.Repeat
+				return
 			}
+			*r = ended
+			s.keepResult(ended)
+			s.printResult(ended)
 		})
 	}
 	running.Wait()
-	return results
+	return lists.Map(results, func(r *result) result { return *r })
+}
+
+func (s *suite) lacksTool(c testCase) bool {
+	return slices.ContainsFunc(c.tools, func(tool string) bool {
+		_, isMissing := s.missing.Load(tool)
+		return isMissing
+	})
 }
 
 func (s *suite) runCase(ctx context.Context, c testCase) result {
 	begun := time.Now()
 	out, err := s.runProcess(ctx, c)
-	r := result{testCase: c, Took: time.Since(begun), Seed: s.seed, Output: out, Repeat: s.formatRepeat(c)}
-	if r.Outcome = judgeOutput(c.test, out); err != nil {
-		r.Outcome, r.Output = failed, fmt.Sprintln(out, err)
+	r := result{testCase: c, Outcome: judgeOutput(c.test, out), Took: time.Since(begun), Output: out, Repeat: s.formatRepeat(c)}
+	if err != nil {
+		r.Outcome, r.Output = judgeFailure(out), fmt.Sprintln(out, err)
 	}
 	return r
 }
+
+// findSeed returns the seed with which a case runs.
+func (s *suite) findSeed(c testCase) string { return cmp.Or(c.seed, s.givenSeed, fixedSeed) }
 
 // runProcess returns what a case prints. The case has a temporary folder of its own, of which nothing stays.
 func (s *suite) runProcess(ctx context.Context, c testCase) (out string, err error) {
@@ -75,7 +98,7 @@ func (s *suite) runProcess(ctx context.Context, c testCase) (out string, err err
 	defer log.Close()
 	cmd := s.command(ctx, "make", "--no-print-directory", c.target)
 	if c.target == "" {
-		limit := cmp.Or(c.limit, usualLimit)
+		limit := rig.Scale(cmp.Or(c.limit, usualLimit))
 		if os.Getenv("ETCDPLAY_KILLS") != "" {
 			limit = 0
 		}
@@ -83,7 +106,7 @@ func (s *suite) runProcess(ctx context.Context, c testCase) (out string, err err
 			"-test.run="+formatPattern(c.test), "-test.skip="+formatPattern(c.except...))
 	}
 	cmd.Dir, cmd.Stdout, cmd.Stderr = filepath.Join(s.root, c.dir), log, log
-	cmd.Env = append(append(cmd.Env, s.listVariables()...), "TMPDIR="+tmp)
+	cmd.Env = append(append(cmd.Env, s.listVariables()...), "TMPDIR="+tmp, "ETCDPLAY_SEED="+s.findSeed(c))
 	if err = cmd.Run(); cmd.Process != nil {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // mostly nothing is left
 	}
@@ -124,6 +147,10 @@ func formatPattern(tests ...string) string {
 
 // formatRepeat returns the command that runs a case again, with the same choices.
 func (s *suite) formatRepeat(c testCase) string {
-	command := fmt.Sprintf("make %s SEED=%s ONLY='%s'", s.tier, s.seed, strings.ReplaceAll(c.name(), "'", `'\''`))
+	tier := s.tier
+	if tier == explore {
+		tier = test
+	}
+	command := fmt.Sprintf("make %s SEED=%s ONLY='%s'", tier, s.findSeed(c), strings.ReplaceAll(c.name(), "'", `'\''`))
 	return strings.Join(append([]string{command}, s.overrides...), " ")
 }

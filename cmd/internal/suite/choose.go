@@ -17,6 +17,12 @@ type testCase struct {
 	dir    string   // of the package; "" for a target of the Makefile
 	test   string   // "" for the unit tests of the package
 	except []string // the tests that are no unit tests
+	seed   string   // decides what the case draws; "" for fixedSeed
+}
+
+func (c testCase) withSeed(seed string) testCase {
+	c.seed = seed
+	return c
 }
 
 // name is such as killtest/TestKillTLS/etcd=3.5/then=abort.
@@ -42,7 +48,7 @@ func drawSample(seed string, take int, cases []testCase) []testCase {
 	}
 	best := map[string]testCase{}
 	for _, c := range cases {
-		if other, ok := best[c.scenario()]; !ok || sample.Hash(seed, c.name()) < sample.Hash(seed, other.name()) {
+		if other, ok := best[c.scenario()]; !ok || sample.Hash(seed, c.name(), c.seed) < sample.Hash(seed, other.name(), other.seed) {
 			best[c.scenario()] = c
 		}
 	}
@@ -85,11 +91,15 @@ func (s selection) needsPackage(pkg string) bool {
 	return false
 }
 
-// choose returns the cases that are named, and those of the subjects: all, or the sample of the seed.
+func (s selection) isNamed(c testCase) bool {
+	return slices.ContainsFunc(s.names, func(name string) bool { return hasPrefix(c.name(), name) })
+}
+
+// choose returns the cases that are named, and the subjects' part of the fixed list: whole, or the sample of the seed.
 func (s selection) choose(cases []testCase, seed string, whole bool) (chosen []testCase) {
 	named, rest := map[*group][]testCase{}, map[*group][]testCase{}
 	for _, c := range cases {
-		if slices.ContainsFunc(s.names, func(name string) bool { return hasPrefix(c.name(), name) }) {
+		if s.isNamed(c) {
 			named[c.group] = append(named[c.group], c)
 		} else if slices.Contains(s.subjects, c.subject) {
 			rest[c.group] = append(rest[c.group], c)
@@ -103,7 +113,7 @@ func (s selection) choose(cases []testCase, seed string, whole bool) (chosen []t
 		if whole {
 			take = all
 		}
-		chosen = slices.Concat(chosen, named[g], drawSample(seed, take, rest[g]))
+		chosen = slices.Concat(chosen, named[g], drawSample(seed, take, g.listFixed(rest[g])))
 	}
 	return chosen
 }

@@ -22,8 +22,8 @@ func listGoals(c testCase) []string {
 	return goals
 }
 
-// TestSamplesHaveNoHoles takes the true cases.
-func TestSamplesHaveNoHoles(t *testing.T) {
+// readCases returns the true cases.
+func readCases(t *testing.T) []testCase {
 	list, err := os.ReadFile("../../../" + listFile)
 	if testing.Short() || err != nil {
 		t.Skip("needs the list that make quick writes at its end")
@@ -34,10 +34,56 @@ func TestSamplesHaveNoHoles(t *testing.T) {
 			cases = append(cases, testCase{group: findGroup(line[2], test), dir: line[2], test: test})
 		}
 	}
-	s := selection{subjects: listSubjects()}
-	if whole := s.choose(cases, "0", true); len(whole) != len(cases) {
-		t.Errorf("make test-all takes %d of %d cases", len(whole), len(cases))
+	return cases
+}
+
+func TestEachCaseIsListedOrExplored(t *testing.T) {
+	cases, s := readCases(t), selection{subjects: listSubjects()}
+	listed := s.choose(cases, "1", true)
+	if fmt.Sprint(listed) != fmt.Sprint(s.choose(cases, "2", true)) {
+		t.Error("the fixed list depends on the commit")
 	}
+	reached := map[string]bool{}
+	for _, c := range slices.Concat(listed, s.listExplorable(cases)) {
+		reached[c.name()] = true
+	}
+	for _, c := range cases {
+		if !reached[c.name()] {
+			t.Errorf("neither make test-all nor make explore runs %s", c.name())
+		}
+	}
+	for _, finding := range findings {
+		if !slices.ContainsFunc(listed, hasName(finding.name)) {
+			t.Errorf("the finding %s is not a case", finding.name)
+		}
+	}
+	t.Logf("%d of %d cases are listed", len(listed), len(cases))
+}
+
+// TestMatrixIsPairwise: each two of script, version, security and layout meet in a case of the fixed list.
+func TestMatrixIsPairwise(t *testing.T) {
+	cases := slices.DeleteFunc(readCases(t), func(c testCase) bool { return !hasPrefix(c.test, "TestMatrix") })
+	listPairs := func(cases []testCase) map[[2]string]bool {
+		pairs := map[[2]string]bool{}
+		for _, c := range cases {
+			for a := range strings.SplitSeq(c.test, "/") {
+				for b := range strings.SplitSeq(c.test, "/") {
+					pairs[[2]string{a, b}] = true
+				}
+			}
+		}
+		return pairs
+	}
+	listed := listPairs(cases[0].listFixed(cases))
+	for pair := range listPairs(cases) {
+		if !listed[pair] {
+			t.Errorf("no listed case has %v", pair)
+		}
+	}
+}
+
+func TestSamplesHaveNoHoles(t *testing.T) {
+	cases, s := readCases(t), selection{subjects: listSubjects()}
 	reached, used := map[string]bool{}, map[*group]bool{}
 	for seed := range 200 {
 		for _, c := range s.choose(cases, fmt.Sprint(seed), false) {
@@ -48,6 +94,8 @@ func TestSamplesHaveNoHoles(t *testing.T) {
 	}
 	for _, c := range cases {
 		used[c.group] = true
+	}
+	for _, c := range s.choose(cases, "", true) {
 		for _, goal := range listGoals(c) {
 			if c.take > 0 && !reached[goal] {
 				t.Errorf("200 seeds do not reach %s; take more of the subject %s", goal, c.subject)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -20,16 +21,31 @@ import (
 
 // digests say what is tested: the files as they are, committed or not, and the release of Go.
 type digests struct {
-	program   string          // without tests and Markdown
-	code      string          // without Markdown
-	docs      string          // Markdown alone
-	readsDocs map[string]bool // by folder of a package
+	program   string            // without tests and Markdown
+	tests     map[string]string // by folder of a package: its tests and their data
+	docs      string            // Markdown alone
+	readsDocs map[string]bool   // by folder of a package
+}
+
+// findOwner returns the folder of the package whose tests alone read a file; "" if all tests may depend on it.
+func findOwner(file string) string {
+	pkg, _, isData := strings.Cut(file, "/testdata/")
+	switch {
+	case isData:
+		return pkg
+	case hasPrefix(file, "testdata/mutants"):
+		return "cmd/internal/mutanttest"
+	case hasPrefix(file, "testdata"):
+		return ""
+	case strings.HasSuffix(file, "_test.go"), hasPrefix(file, "cmd/internal/suite"):
+		return path.Dir(file)
+	}
+	return ""
 }
 
 // readDigests reads all files but those that make writes.
 func readDigests(root fs.FS) (digests, error) {
-	d := digests{readsDocs: map[string]bool{}}
-	program, code, docs := sha256.New(), sha256.New(), sha256.New()
+	d := digests{tests: map[string]string{}, readsDocs: map[string]bool{}}
 	err := fs.WalkDir(root, ".", func(file string, e fs.DirEntry, err error) error {
 		isIgnored := slices.Contains([]string{".git", ".cache", "bin", "dist"}, file)
 		switch {
@@ -41,49 +57,61 @@ func readDigests(root fs.FS) (digests, error) {
 			return nil
 		}
 		text, err := fs.ReadFile(root, file)
-		line := fmt.Sprintf("%s %s %x\n", runtime.Version(), file, sha256.Sum256(text))
-		pkg, _, isData := strings.Cut("/"+file, "/testdata/")
-		switch {
-		case strings.HasSuffix(file, ".md"):
-			fmt.Fprint(docs, line)
-			return err
-		case strings.HasSuffix(file, "_test.go"):
-			pkg = path.Dir("/" + file)
-		case !isData:
-			fmt.Fprint(program, line)
+		extend := func(digest string) string {
+			return fmt.Sprintf("%016x", sample.Hash(digest, runtime.Version(), file, sha256.Sum256(text)))
 		}
-		if fmt.Fprint(code, line); bytes.Contains(text, []byte(`.md"`)) || bytes.Contains(text, []byte("../docs")) {
-			d.readsDocs[strings.TrimPrefix(pkg, "/")] = true
+		switch owner := findOwner(file); {
+		case strings.HasSuffix(file, ".md"):
+			d.docs = extend(d.docs)
+		case owner == "":
+			d.program = extend(d.program)
+		default:
+			d.tests[owner] = extend(d.tests[owner])
+			if bytes.Contains(text, []byte(`.md"`)) || bytes.Contains(text, []byte("../docs")) {
+				d.readsDocs[owner] = true
+			}
 		}
 		return err
 	})
-	d.program, d.code, d.docs = fmt.Sprintf("%.6x", program.Sum(nil)), fmt.Sprintf("%.6x", code.Sum(nil)), fmt.Sprintf("%.6x", docs.Sum(nil))
 	return d, err
 }
 
-func (s *suite) findResults() string { return filepath.Join(s.cache, "results", s.digests.code) }
-
-// findResult returns the file of a case. The seed is no part of its name, so results stay when
-// the tested files are committed.
-func (s *suite) findResult(c testCase) string {
-	key := []any{c.dir, c.name(), s.overrides}
-	if s.digests.readsDocs[c.dir] {
-		key = append(key, s.digests.docs)
+// describeInputs returns a text that changes with each file on which the result of a case depends.
+func (d digests) describeInputs(c testCase) string {
+	runsOtherTests := c.target != "" || c.subject == "mutants"
+	switch {
+	case runsOtherTests:
+		return fmt.Sprint(d.program, d.tests)
+	case d.readsDocs[c.dir]:
+		return d.program + d.tests[c.dir] + d.docs
 	}
-	return filepath.Join(s.findResults(), fmt.Sprintf("%s-%016x.json", c.subject, sample.Hash(key...)))
+	return d.program + d.tests[c.dir]
 }
 
-// checkEdited reports whether the files are no longer those of the digests.
-func (s *suite) checkEdited() bool {
-	now, err := readDigests(os.DirFS(s.root))
-	if (err != nil || now.code != s.digests.code) && !s.isEdited.Swap(true) {
-		fmt.Fprintln(s.out, "Files were changed during the run. No further results are kept.")
+func (s *suite) findResults() string { return filepath.Join(s.cache, "results", s.digests.program) }
+
+// findResult returns the file that keeps the result of a case.
+func (s *suite) findResult(c testCase) string {
+	key := sample.Hash(c.dir, c.name(), s.findSeed(c), s.overrides, s.digests.describeInputs(c))
+	return filepath.Join(s.findResults(), fmt.Sprintf("%s-%016x.json", c.subject, key))
+}
+
+// checkEdited reports whether a file on which the case depends was changed during this run.
+func (s *suite) checkEdited(c testCase) bool {
+	if _, wasEdited := s.edited.Load(c.dir); wasEdited {
+		return true
 	}
-	return s.isEdited.Load()
+	now, err := readDigests(os.DirFS(s.root))
+	if err == nil && now.describeInputs(c) == s.digests.describeInputs(c) {
+		return false
+	}
+	s.edited.Store(c.dir, true)
+	fmt.Fprintf(s.out, "Files were changed during the run, so no further results of %s are kept.\n", cmp.Or(c.dir, "make targets"))
+	return true
 }
 
 func (s *suite) keepResult(r result) {
-	if s.tier != testAll || s.checkEdited() {
+	if s.tier != testAll || s.checkEdited(r.testCase) {
 		return
 	}
 	text, err := json.Marshal(r)
@@ -99,8 +127,8 @@ func (s *suite) splitKept(cases []testCase) (kept []result, open []testCase) {
 		r := result{testCase: c, isKept: true}
 		text, _ := os.ReadFile(s.findResult(c)) // then it is no JSON, like a file that was cut off
 		err := json.Unmarshal(text, &r)
-		hasOtherSeed := s.givenSeed != "" && r.Seed != s.givenSeed && r.Outcome != failed
-		if err != nil || r.Outcome == skipped || hasOtherSeed || slices.Contains(s.names, c.name()) {
+		testedNothing := r.Outcome == skipped || r.Outcome == noSetUp
+		if err != nil || testedNothing || slices.Contains(s.names, c.name()) {
 			open = append(open, c)
 		} else {
 			kept = append(kept, r)

@@ -5,10 +5,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
 	"testing/fstest"
+	"time"
 )
 
 // toyTests note each run of a case in the file $TOY/ran. A file $TOY/NAME makes a case fail once with its text.
@@ -25,8 +27,10 @@ func TestSlow(t *testing.T) {
 			t.Chdir(os.Getenv("TOY"))
 			ran, _ := os.ReadFile("ran")
 			os.WriteFile("ran", append(ran, name[0]), 0o600)
+			t.Attr("verdict", "cured")
 			if text, err := os.ReadFile(name[:1]); err == nil {
 				os.Remove(name[:1])
+				if string(text) == "no hosts" { t.Attr("set-up", "failed") }
 				t.Fatal(string(text))
 			}
 		})
@@ -51,7 +55,8 @@ func (s *screen) Write(p []byte) (int, error) {
 	return s.Builder.Write(p)
 }
 
-func TestRuns(t *testing.T) {
+// newToy returns a folder that has the module m with toyTests.
+func newToy(t *testing.T) string {
 	if testing.Short() {
 		t.Skip("compiles a module")
 	}
@@ -61,20 +66,46 @@ func TestRuns(t *testing.T) {
 	must(t, os.CopyFS(dir, fstest.MapFS{
 		"m/go.mod": {Data: []byte("module toy\ngo 1.26\n")}, "m/toy/toy_test.go": {Data: []byte(toyTests)},
 		"m/testdata/tools.sh": {Data: []byte("#!/bin/sh\n"), Mode: 0o755}, "programs/p/plain/etcdplay": {},
+		"m/other/other_test.go": {Data: []byte("package other")},
 	}))
+	return dir
+}
+
+func openToy(t *testing.T, s *suite, dir, only string) {
+	must(t, s.open(filepath.Join(dir, "m"), only))
+	s.cache, s.programs = dir, filepath.Join(dir, "programs", "p")
+}
+
+func TestExploreStopsAndReports(t *testing.T) {
+	dir, out := newToy(t), &screen{}
+	must(t, os.WriteFile(filepath.Join(dir, "a"), []byte("3 keys are missing"), 0o600))
+	s := &suite{tier: explore, duration: 3 * time.Second, jobs: 1, out: out}
+	openToy(t, s, dir, "toy/TestSlow/a")
+	err := s.run(t.Context())
+	want := regexp.MustCompile(`(?s)FAIL +make test SEED=\d+ ONLY='toy/TestSlow/a'.*library: \d+ of \d+ \(100 %\) cured.* 1 failed`)
+	if err == nil || !want.MatchString(out.String()) {
+		t.Errorf("got %v, want a failure and %s in\n%s", err, want, out)
+	}
+}
+
+func TestRuns(t *testing.T) {
+	dir := newToy(t)
 	for _, step := range []struct {
 		what, file, text, only, seed, interrupt string
 		ran, prints                             string
 		ok                                      bool
 	}{
-		{what: "an interruption", seed: "7", interrupt: "toy/TestSlow/a\n", ran: "a", prints: "1 passed, 0 failed"},
-		{what: "going on", seed: "7", file: "b", text: "3 keys are missing", ran: "bc", prints: `make test-all SEED=7 ONLY='toy/TestSlow/b(it'\''s)'`},
+		{what: "an interruption", interrupt: "toy/TestSlow/a\n", ran: "a", prints: "1 passed, 0 failed"},
+		{what: "going on", file: "b", text: "3 keys are missing", ran: "bc", prints: `make test-all SEED=435623 ONLY='toy/TestSlow/b(it'\''s)'`},
 		{what: "a failure stays", prints: "2 passed, 1 failed"},
-		{what: "its command", seed: "7", only: "toy/TestSlow/b(it's)", ran: "b", ok: true},
+		{what: "its command", seed: fixedSeed, only: "toy/TestSlow/b(it's)", ran: "b", ok: true},
 		{what: "other docs", file: "m/README.md", prints: "3 passed, 0 failed", ok: true},
+		{what: "tests of another package", file: "m/other/more_test.go", text: "package other", prints: "3 passed, 0 failed", ok: true},
+		{what: "its own tests", file: "m/toy/more_test.go", text: "package toy", ran: "abc", ok: true},
 		{what: "another seed", seed: "8", ran: "abc", ok: true},
 		{what: "other code", file: "m/toy/toy.go", text: "package toy", only: "toy/", ran: "abc", prints: "4 passed, 0 failed", ok: true},
-		{what: "a time-out", file: "c", text: "context deadline exceeded", only: "toy/TestSlow/c", ran: "cc", prints: "unstable  make", ok: true},
+		{what: "a time-out", file: "c", text: "context deadline exceeded", only: "toy/TestSlow/c", ran: "c", prints: "0 passed, 1 failed"},
+		{what: "a failed set-up", file: "c", text: "no hosts", only: "toy/TestSlow/c", ran: "cc", prints: "retried   make", ok: true},
 		{what: "a wrong name", only: "toy/TestSlow/d"},
 		{what: "a missing tool", file: "m/testdata/tools.sh", text: "#!/bin/sh\nexit 1", prints: "0 passed, 0 failed"},
 		{what: "code that does not compile", file: "m/toy/toy.go", text: "package toy\nvar _ = x", prints: "undefined: x"},
@@ -89,8 +120,7 @@ func TestRuns(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		out := &screen{at: step.interrupt, interrupt: cancel}
 		s := &suite{tier: testAll, givenSeed: step.seed, jobs: 1, out: out}
-		must(t, s.open(filepath.Join(dir, "m"), step.only))
-		s.cache, s.programs = dir, filepath.Join(dir, "programs", "p")
+		openToy(t, s, dir, step.only)
 		err := s.run(ctx)
 		cancel()
 		if ran, _ := os.ReadFile(filepath.Join(dir, "ran")); string(ran) != step.ran || (err == nil) != step.ok || !strings.Contains(out.String(), step.prints) {

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
@@ -13,21 +15,21 @@ import (
 type outcome string
 
 const (
-	passed   outcome = "ok"
-	failed   outcome = "FAIL"
-	skipped  outcome = "skipped"
-	unstable outcome = "unstable" // it timed out, and then passed
-	missed   outcome = "missed"   // it did no harm, and says with t.Attr("missed", …) which goal it has not reached
+	passed  outcome = "ok"
+	failed  outcome = "FAIL"
+	skipped outcome = "skipped"
+	noSetUp outcome = "set-up" // its hosts or its cluster did not start, so it has tested nothing
+	missed  outcome = "missed" // it did no harm, and has called rig.Miss
 )
 
 type result struct {
-	testCase `json:"-"`
-	Outcome  outcome
-	Took     time.Duration
-	Seed     string
-	Repeat   string // the command
-	Output   string
-	isKept   bool // from an earlier run
+	testCase    `json:"-"`
+	Outcome     outcome
+	Took        time.Duration
+	IsSecondTry bool   // the set-up of the first has failed
+	Repeat      string // the command
+	Output      string
+	isKept      bool // from an earlier run
 }
 
 func count(results []result, outcomes ...outcome) int {
@@ -37,7 +39,7 @@ func count(results []result, outcomes ...outcome) int {
 // judgeOutput returns the outcome of a process whose exit code is 0. If the test did not run, it has failed.
 func judgeOutput(test, out string) outcome {
 	switch {
-	case strings.Contains(out, "=== ATTR  "+test+" missed "):
+	case len(readAttributes(out, rig.MissedKey)) > 0:
 		return missed
 	case test == "" || strings.Contains(out, "--- PASS: "+test+" ("):
 		return passed
@@ -48,18 +50,33 @@ func judgeOutput(test, out string) outcome {
 }
 
 var (
-	// messages finds the first line of what a test has reported, and the line at which a script has ended.
-	messages = regexp.MustCompile(`(?m)^\s*(?:FAIL: \S+|(\w+)\.go):\d+: (.*)$`)
-	timeouts = regexp.MustCompile(`(?i)(deadline exceeded|timed out|i/o timeout|timed out while running command)$`)
-	harm     = regexp.MustCompile(`(?i)\b(harm|loss|lost|secret|leak)`)
-	crashes  = regexp.MustCompile(`DATA RACE|(?m:^(panic|fatal error): )`)
+	attributes = regexp.MustCompile(`(?m)^=== ATTR +(\S+) (\S+) (.*)$`)
+	failures   = regexp.MustCompile(`(?m)^\s*--- FAIL: (\S+) \(`)
+	crashes    = regexp.MustCompile(`DATA RACE|(?m:^(panic|fatal error): )`)
 )
 
-// isTimeout reports whether a test has failed by time-outs alone. Any other message counts as a finding,
-// which a second try must not forgive.
-func isTimeout(out string) bool {
-	found := slices.DeleteFunc(messages.FindAllStringSubmatch(out, -1), func(m []string) bool { return m[1] == "testscript" }) // its log
-	return len(found) > 0 && !crashes.MatchString(out) && !slices.ContainsFunc(found, func(m []string) bool {
-		return !timeouts.MatchString(m[2]) || harm.MatchString(m[2])
-	})
+// readAttributes returns the values of the attributes with this key, by test.
+func readAttributes(out, key string) map[string][]string {
+	values := map[string][]string{}
+	for _, m := range attributes.FindAllStringSubmatch(out, -1) {
+		if m[2] == key {
+			values[m[1]] = append(values[m[1]], m[3])
+		}
+	}
+	return values
+}
+
+// judgeFailure returns the outcome of a process that has failed. That is noSetUp only if each failed test has said
+// so itself, or has a subtest that did. Anything else, even a time-out, may be the harm that the test looks for.
+func judgeFailure(out string) outcome {
+	marked := slices.Collect(maps.Keys(readAttributes(out, rig.SetUpKey)))
+	if len(marked) == 0 || crashes.MatchString(out) {
+		return failed
+	}
+	for _, m := range failures.FindAllStringSubmatch(out, -1) {
+		if !slices.ContainsFunc(marked, func(test string) bool { return hasPrefix(test, m[1]) }) {
+			return failed
+		}
+	}
+	return noSetUp
 }

@@ -1,30 +1,21 @@
 package main
 
 import (
-	"slices"
 	"testing"
 )
 
-func TestOnlyTimeoutsGetASecondTry(t *testing.T) {
-	const late = "    a_test.go:1: put: context deadline exceeded\n"
-	const script = "    testscript.go:584: # a member is lost\n        > etcdplay check\n        context deadline exceeded\n        FAIL: x.txtar:7: "
-	for out, want := range map[string]bool{
-		late:                                   true,
-		script + "context deadline exceeded\n": true,
-		script + "unexpected match for `hunter2` found in stdout\n":        false,
-		"    a_test.go:2: got 80 keys, want 100\n" + late:                  false,
-		"    a_test.go:3: harm, after a reboot: context deadline exceeded": false,
-		late + "WARNING: DATA RACE\n":                                      false,
-		late + "panic: test timed out after 15m\n":                         false,
-		"exit status 1\n": false,
+func TestOnlyASetUpGetsASecondTry(t *testing.T) {
+	const setUp = "=== ATTR  T/a set-up failed\n--- FAIL: T (1s)\n    --- FAIL: T/a (1s)\n"
+	for out, want := range map[string]outcome{
+		setUp:                              noSetUp,
+		setUp + "    --- FAIL: T/b (1s)\n": failed,
+		setUp + "WARNING: DATA RACE\n":     failed,
+		setUp + "panic: test timed out after 15m\n":                      failed,
+		"    a_test.go:1: context deadline exceeded\n--- FAIL: T (1s)\n": failed,
+		"exit status 1\n": failed,
 	} {
-		if got := isTimeout(out); got != want {
-			t.Errorf("got %t, want %t for\n%s", got, want, out)
-		}
-	}
-	for _, pkg := range []string{"killtest", "drilltest", "labtest"} {
-		if !findGroup(pkg, "TestNew").strict {
-			t.Errorf("%s gets second tries", pkg)
+		if got := judgeFailure(out); got != want {
+			t.Errorf("got %s, want %s for\n%s", got, want, out)
 		}
 	}
 }
@@ -38,18 +29,6 @@ func TestJudgeOutput(t *testing.T) {
 	} {
 		if got := judgeOutput("T/a", out); got != want {
 			t.Errorf("got %s, want %s for\n%s", got, want, out)
-		}
-	}
-}
-
-func TestFivePercentOfPairsMayMiss(t *testing.T) {
-	for misses, want := range map[int]int{15: 0, 16: 16} {
-		results := slices.Repeat([]result{{testCase: testCase{group: findGroup("drilltest", "TestPairs/0/0")}, Outcome: passed}}, 300)
-		for i := range misses {
-			results[i].Outcome = missed
-		}
-		if failMisses(results); count(results, failed) != want {
-			t.Errorf("%d misses: got %d failures, want %d", misses, count(results, failed), want)
 		}
 	}
 }

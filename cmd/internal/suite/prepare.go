@@ -97,13 +97,13 @@ func (s *suite) findBinary(dir string) string {
 
 // listVariables returns what cases get in their environment.
 func (s *suite) listVariables() []string {
-	env := []string{"GOGC=", "ETCDPLAY_SEED=" + s.seed, "ETCDPLAY_PROGRAMS=" + s.programs}
+	env := []string{"GOGC=", "ETCDPLAY_PROGRAMS=" + s.programs}
 	if s.tier == testAll {
 		env = append(env, "ETCDPLAY_MATRIX=all", "ETCDPLAY_LARGE=1")
 	}
 	for name, file := range map[string]string{
-		"ETCDS": "etcd", "VERSITYGW": "versitygw/versitygw", "NFPM": "nfpm/nfpm", "LAB": "lab", "LAB_PATRONI": "lab/patroni", "KUBE": "kube",
-		"TEMPORAL_CLI": "temporal/bin/temporal", "TEMPORAL_SERVER": "temporal-server/temporal",
+		"ETCDS": "etcd", "VERSITYGW": "versitygw/versitygw", "NFPM": "nfpm/nfpm", "LAB": "lab", "LAB_PATRONI": "lab/patroni",
+		"LAB_PODMAN": "lab/podman", "KUBE": "kube", "TEMPORAL_CLI": "temporal/bin/temporal", "TEMPORAL_SERVER": "temporal-server/temporal",
 	} {
 		if file, err := filepath.EvalSymlinks(filepath.Join(s.root, ".cache", file)); err == nil {
 			env = append(env, "ETCDPLAY_"+name+"="+file)

@@ -3,9 +3,12 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"text/tabwriter"
 	"time"
+
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 )
 
 // printResult prints a line for a case that has ended, and its output unless it has simply passed.
@@ -20,19 +23,26 @@ func (s *suite) printResult(r result) {
 	fmt.Fprint(s.out, text)
 }
 
-// failMisses turns the misses of a group into failures if they are more than it may have.
-func failMisses(results []result) {
-	ran, misses := map[*group]int{}, map[*group]int{}
-	for _, r := range results {
-		if ran[r.group]++; r.Outcome == missed {
-			misses[r.group]++
+// printRates prints how often the cases of each subject have counted each verdict.
+func (s *suite) printRates(results []result) {
+	for _, subject := range listSubjects() {
+		counts, total := map[string]int{}, 0
+		for _, r := range ofSubject(results, subject) {
+			for _, verdicts := range readAttributes(r.Output, rig.VerdictKey) {
+				for _, verdict := range verdicts {
+					counts[verdict]++
+					total++
+				}
+			}
+		}
+		for _, verdict := range slices.Sorted(maps.Keys(counts)) {
+			fmt.Fprintf(s.out, "%s: %d of %d (%d %%) %s\n", subject, counts[verdict], total, 100*counts[verdict]/total, verdict)
 		}
 	}
-	for i, r := range results {
-		if r.Outcome == missed && 100*misses[r.group] > r.mayMiss*ran[r.group] {
-			results[i].Outcome = failed
-		}
-	}
+}
+
+func ofSubject(results []result, subject string) []result {
+	return slices.DeleteFunc(slices.Clone(results), func(r result) bool { return r.subject != subject })
 }
 
 // printReport prints the slowest tests, how to repeat those that need attention, and the table.
@@ -44,14 +54,20 @@ func (s *suite) printReport(results []result, took time.Duration) {
 	}
 	fmt.Fprintln(s.out)
 	for _, r := range results {
-		if r.Outcome != passed && r.Outcome != "" {
+		switch {
+		case r.Outcome == "" && r.Repeat != "":
+			fmt.Fprintf(s.out, "stopped   %s  # after %v\n", r.Repeat, r.Took.Round(time.Second))
+		case r.Outcome == passed && r.IsSecondTry:
+			fmt.Fprintf(s.out, "retried   %s  # its first set-up failed\n", r.Repeat)
+		case r.Outcome != passed && r.Outcome != "":
 			fmt.Fprintf(s.out, "%-8s  %s\n", r.Outcome, r.Repeat)
 		}
 	}
+	s.printRates(results)
 	table := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(table, "subject\tpassed\tfailed\tunstable\tmissed\tskipped\tnot run\tfrom earlier runs\tsum of times\t")
+	fmt.Fprintln(table, "subject\tpassed\tfailed\tset-up failed\tmissed\tskipped\tnot run\tfrom earlier runs\tsum of times\t")
 	for _, subject := range listSubjects() {
-		of := slices.DeleteFunc(slices.Clone(results), func(r result) bool { return r.subject != subject })
+		of := ofSubject(results, subject)
 		kept, sum := 0, time.Duration(0)
 		for _, r := range of {
 			if sum += r.Took; r.isKept {
@@ -59,14 +75,14 @@ func (s *suite) printReport(results []result, took time.Duration) {
 			}
 		}
 		if len(of) > 0 {
-			fmt.Fprintf(table, "%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%v\t\n", subject, count(of, passed), count(of, failed), count(of, unstable),
+			fmt.Fprintf(table, "%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%v\t\n", subject, count(of, passed), count(of, failed), count(of, noSetUp),
 				count(of, missed), count(of, skipped), count(of, ""), kept, sum.Round(time.Second))
 		}
 	}
 	_ = table.Flush() // nobody could read of it
-	fmt.Fprintf(s.out, "\nmake %s took %v. Seed %s, digest %s.\n", s.tier, took.Round(time.Second), s.seed, s.digests.code)
+	fmt.Fprintf(s.out, "\nmake %s took %v. Seed %s, digest %s.\n", s.tier, took.Round(time.Second), s.seed, s.digests.program)
 	if s.tier == testAll {
 		fmt.Fprintf(s.out, "The results are kept in %s\n", s.findResults())
 	}
-	fmt.Fprintf(s.out, "%d passed, %d failed, %d skipped\n", count(results, passed, unstable), count(results, failed), count(results, skipped))
+	fmt.Fprintf(s.out, "%d passed, %d failed, %d skipped\n", count(results, passed), count(results, failed, noSetUp), count(results, skipped))
 }

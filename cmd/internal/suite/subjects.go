@@ -12,15 +12,15 @@ import (
 // group is a part of a subject: the cases from which one sample is drawn.
 type group struct {
 	subject string
-	pkg     string // the last element of the package's path, or the beginning of that path with "/"; "" for all
-	tests   string // a regular expression for the beginning of the name; "" for all
-	target  string // instead of cases: one target of the Makefile
-	take    int    // scenarios in a sample; 0 leaves the group to make test-all
+	pkg     string  // the last element of the package's path, or the beginning of that path with "/"; "" for all
+	tests   string  // a regular expression for the beginning of the name; "" for all
+	target  string  // instead of cases: one target of the Makefile
+	take    int     // scenarios in a sample; 0 leaves the group to make test-all
+	list    listing // which cases are in the fixed list; nil for all
+	search  int     // cases in each round of make explore, if another seed makes them new ones
 	tools   []string
 	weight  int           // how many jobs a case counts for; zero means one
 	limit   time.Duration // for a case; zero means usualLimit
-	mayMiss int           // the percentage of cases that may miss their goal
-	strict  bool          // a time-out may be the harm that the test looks for, so there is no second try
 }
 
 const (
@@ -31,6 +31,9 @@ const (
 
 // usual are the subjects of make test. They need neither root nor Temporal.
 var usual = []string{units, "kills", "failures", "matrix", "drills", "plans", "scripts", "faults", "tasks", "library"}
+
+// explored are the subjects of make explore.
+var explored = []string{"drills", "installations", "reversible", "kills", "matrix", "plans", "faults", "lab"}
 
 var (
 	sandboxTools = []string{"etcd", "versitygw"}
@@ -49,41 +52,48 @@ var groups = []group{
 	{subject: "release", pkg: "dist", weight: all, limit: time.Hour, tools: []string{"nfpm"}},
 	{subject: "promises", pkg: "apitest", take: all, weight: all},
 	{subject: "promises", pkg: "sitetest", take: all, weight: all},
-	{subject: "promises", pkg: "killtest", tests: "TestResumeReleased", weight: 3, tools: sandboxTools, strict: true},
+	{subject: "promises", pkg: "killtest", tests: "TestResumeReleased", search: 1, tools: sandboxTools},
 	{subject: "large", pkg: "scripttest", tests: "TestScripts/restore-large$", weight: all, limit: time.Hour, tools: sandboxTools},
+	{subject: "overload", pkg: "drilltest", tests: "TestOverload", search: 1, weight: all, limit: time.Hour, tools: sandboxTools},
 
 	{subject: "kubeadm", pkg: "labtest", tests: "TestKube/short/", take: 1, weight: all, tools: []string{"kube"}},
-	{subject: "kubeadm", pkg: "labtest", tests: "TestKube/", weight: all, limit: time.Hour, tools: []string{"kube"}, strict: true},
-	{subject: "patroni", pkg: "labtest", tests: "TestPatroni", weight: 2, limit: time.Hour, tools: []string{"etcd", "lab/patroni"}},
-	{subject: "story", pkg: "labtest", tests: "TestStory", weight: 3, limit: time.Hour, tools: labTools},
-	{subject: "installations", pkg: "labtest", tests: "TestInstallations", weight: all, limit: time.Hour, tools: labTools, strict: true},
-	{subject: "lab", pkg: "labtest", tests: "TestLab(Cable|Reboot)/", take: 1, weight: 2, tools: labTools, strict: true},
-	{subject: "lab", pkg: "labtest", take: 5, weight: 2, tools: labTools, strict: true},
-	{subject: "reversible", pkg: "drilltest", tests: "TestReversible", weight: all, limit: 2 * time.Hour, tools: labTools, strict: true},
-	{subject: "reversible", pkg: "drilltest", tests: "TestOneReversible", take: 2, weight: 2, tools: labTools, strict: true},
-	{subject: "fleets", pkg: "fleettest", tests: "TestLimits|TestSecuredServer|.*/store=postgres", weight: 2, tools: []string{"temporal-server"}},
-	{subject: "fleets", pkg: "fleettest", tests: "TestTakeover/killed/", take: 1, tools: []string{"temporal"}, strict: true},
+	{subject: "kubeadm", pkg: "labtest", tests: "TestKube/", list: variants(1), weight: all, limit: time.Hour, tools: []string{"kube"}},
+	{subject: "patroni", pkg: "labtest", tests: "TestPatroni", limit: time.Hour, tools: []string{"etcd", "lab/patroni"}},
+	{subject: "story", pkg: "labtest", tests: "TestStory", weight: 2, limit: time.Hour, tools: labTools},
+	{subject: "installations", pkg: "labtest", tests: "TestInstallations", search: 1, tools: labTools},
+	{subject: "containers", pkg: "labtest", tests: "TestPodman", take: 1, tools: []string{"etcd", "lab/podman"}},
+	{subject: "lab", pkg: "labtest", tests: "TestLab(Cable|Reboot)/", take: 1, list: variants(3), tools: labTools},
+	{subject: "lab", pkg: "labtest", tests: "TestLab(KnownInstallations|UnknownCause)", take: 1, tools: labTools},
+	{subject: "lab", pkg: "labtest", take: 4, list: variants(2), tools: labTools},
+	{subject: "reversible", pkg: "drilltest", tests: "TestReversible", search: 1, limit: time.Hour, tools: labTools},
+	{subject: "reversible", pkg: "drilltest", tests: "TestOneReversible", take: 2, tools: labTools},
+	{subject: "fleets", pkg: "fleettest", tests: "TestLimits|TestSecuredServer", list: variants(1), weight: 2, tools: []string{"temporal-server"}},
+	{subject: "fleets", pkg: "fleettest", tests: ".*/store=postgres", list: scenarios(3), weight: 2, tools: []string{"temporal-server"}},
+	{subject: "fleets", pkg: "fleettest", tests: "TestTakeover/killed/", take: 1, tools: []string{"temporal"}},
 	{subject: "fleets", pkg: "fleettest", take: 4, tools: []string{"temporal"}},
 
-	{subject: "kills", pkg: "killtest", take: 6, tools: sandboxTools, strict: true},
-	{subject: "failures", pkg: "scripttest", tests: "TestFailures/", take: 1, limit: time.Hour, tools: sandboxTools, strict: true},
-	{subject: "matrix", pkg: "scripttest", tests: "TestLayout", take: 1, tools: sandboxTools},
-	{subject: "matrix", pkg: "scripttest", tests: "TestMatrix", take: 2, tools: sandboxTools},
-	{subject: "plans", pkg: "truthtest", take: 2, tools: sandboxTools},
-	{subject: "drills", pkg: "drilltest", tests: "TestPairs", mayMiss: 5, tools: sandboxTools, strict: true},
+	{subject: "kills", pkg: "killtest", take: 6, list: variants(2), search: 3, tools: sandboxTools},
+	{subject: "failures", pkg: "scripttest", tests: "TestFailures/", take: 1, search: 1, limit: time.Hour, tools: sandboxTools},
+	{subject: "matrix", pkg: "scripttest", tests: "TestLayoutUpgrades", take: 1, list: variants(4), tools: sandboxTools},
+	{subject: "matrix", pkg: "scripttest", tests: "TestLayouts", take: 1, tools: sandboxTools},
+	{subject: "matrix", pkg: "scripttest", tests: "TestMatrix", take: 2, list: variants(4), tools: sandboxTools},
+	{subject: "plans", pkg: "truthtest", take: 2, list: scenarios(10), tools: sandboxTools},
+	{subject: "drills", pkg: "drilltest", tests: "TestPairs", list: scenarios(0), search: 8, tools: sandboxTools},
 	// Members that refuse each other's certificates repeat the TLS handshake without end.
-	{subject: "drills", pkg: "drilltest", tests: "TestSingleFaults/[a-z]+-certificates?-expired/", weight: 3, tools: sandboxTools, strict: true},
-	{subject: "drills", pkg: "drilltest", tests: "TestSingleFaults", tools: sandboxTools, strict: true},
+	{subject: "drills", pkg: "drilltest", tests: "TestSingleFaults/[a-z]+-certificates?-expired/", list: variants(1), weight: 2, tools: sandboxTools},
+	// What etcd does with a damaged database or WAL depends on its version.
+	{subject: "drills", pkg: "drilltest", tests: "TestSingleFaults/(database|log)-", list: variants(2), tools: sandboxTools},
+	{subject: "drills", pkg: "drilltest", tests: "TestSingleFaults", list: variants(1), tools: sandboxTools},
 	{subject: "drills", pkg: "drilltest", tests: "TestJudge", take: 1, tools: sandboxTools},
-	{subject: "drills", pkg: "drilltest", take: 4, tools: sandboxTools, strict: true},
+	{subject: "drills", pkg: "drilltest", take: 4, tools: sandboxTools},
 	{subject: "scripts", pkg: "scripttest", take: 35, tools: sandboxTools},
-	{subject: "faults", pkg: "wrecktest", take: 5, tools: sandboxTools},
+	{subject: "faults", pkg: "wrecktest", take: 5, list: variants(1), tools: sandboxTools},
 	{subject: "tasks", pkg: "tasks/", take: all, tools: sandboxTools},
 	{subject: "library", take: all, tools: sandboxTools},
 }
 
 // unitTests has what is left of each package without its cases.
-var unitTests = &group{subject: units, weight: 3, tools: sandboxTools}
+var unitTests = &group{subject: units, weight: 2, tools: sandboxTools}
 
 func (g *group) hasPackage(pkg string) bool {
 	return g.target == "" && (g.pkg == "" || g.pkg == path.Base(pkg) || hasPrefix(pkg, g.pkg))

@@ -45,7 +45,7 @@ func (s *suite) runUnits(ctx context.Context) (results []result, cases []testCas
 		return nil, nil, err
 	}
 	// Many packages wait more than they compute.
-	args := slices.Concat([]string{"test", "-json", "-short", fmt.Sprint("-p=", max(1, s.jobs*2/3))}, testFlags, slices.Sorted(maps.Keys(dirs)))
+	args := slices.Concat([]string{"test", "-json", "-short", fmt.Sprint("-p=", s.jobs)}, testFlags, slices.Sorted(maps.Keys(dirs)))
 	cmd := s.command(ctx, "go", args...)
 	cmd.Env = slices.DeleteFunc(cmd.Env, func(v string) bool { return strings.HasPrefix(v, "ETCDPLAY_") })
 	cmd.Env, cmd.Stderr = append(cmd.Env, "ETCDPLAY_PROGRAMS="+s.programs), s.out

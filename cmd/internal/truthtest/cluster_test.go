@@ -18,6 +18,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/world"
@@ -59,7 +60,7 @@ func newCluster(t *testing.T, number int) *cluster {
 
 func (c *cluster) start() {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), rig.Scale(2*time.Minute))
 	defer cancel()
 	// Not below the test's own folder: the path of a socket must be short.
 	dir, err := os.MkdirTemp("", "truth")
@@ -67,12 +68,11 @@ func (c *cluster) start() {
 		c.t.Fatal(err)
 	}
 	c.o.Dir = filepath.Join(dir, "box")
-	if c.box, err = sandbox.Up(ctx, c.o); err != nil {
-		c.t.Fatal(err)
-	}
+	c.box, err = sandbox.Up(ctx, c.o)
+	rig.CheckSetUp(c.t, err)
 	box := c.box
 	c.t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		ctx, cancel := context.WithTimeout(context.Background(), rig.Scale(time.Minute))
 		defer cancel()
 		if err := errors.Join(box.Down(ctx, false), os.RemoveAll(dir)); err != nil {
 			c.t.Error(err)
@@ -218,7 +218,7 @@ func (c *cluster) heal(w world.Cluster) world.Cluster {
 	if b := w.Budget(); b.Known && b.Healthy >= b.Quorum {
 		return w
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), rig.Scale(20*time.Second))
 	defer cancel()
 	for _, name := range c.hostNames() {
 		_ = c.box.StartHost(ctx, name) // it may run already
@@ -242,7 +242,7 @@ func (c *cluster) heal(w world.Cluster) world.Cluster {
 // settle waits until the members whose units run are healthy: what a plan says of one that is just
 // starting is no longer so a moment later.
 func (c *cluster) settle() world.Cluster {
-	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), rig.Scale(15*time.Second))
 	defer cancel()
 	for {
 		w := c.survey(ctx)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/ssh"
@@ -139,7 +140,7 @@ func (t *trial) run() (findings engine.Diagnostics, err error) {
 		Survey: tasks.Survey, Data: tasks.DataOf, Contacts: pool.Contacts, Kept: &pool.Kept, Emit: t.event, Now: time.Now,
 		Ask: func(_ context.Context, q runs.Question) (string, bool, error) { return q.Typed, true, nil },
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 90*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), rig.Scale(90*time.Second))
 	defer cancel()
 	// On a busy machine, a member may answer one plan late and the next one in time.
 	for steady := false; !steady; {

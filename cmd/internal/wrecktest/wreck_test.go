@@ -20,6 +20,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 	"github.com/etcdplay/etcdplay/cmd/internal/sample"
 	"github.com/etcdplay/etcdplay/cmd/programtest"
 	"github.com/etcdplay/etcdplay/engine/conn"
@@ -88,7 +89,10 @@ func testEffect(t *testing.T, exe string, f fault, release string) {
 		up = append(up, "--auth")
 	}
 	t.Log(up)
-	b.run(0, up...)
+	func() {
+		defer rig.SetUp(t)()
+		b.run(0, up...)
+	}()
 	defer b.run(0, "sandbox", "down")
 	if e.stopped {
 		b.run(0, "sandbox", "wreck", first, "--how", "stopped")
@@ -140,7 +144,7 @@ type fact func(context.Context, *box) error
 func (b *box) expect(facts ...fact) {
 	b.Helper()
 	for i, holds := range facts {
-		for end := time.Now().Add(30 * time.Second); ; time.Sleep(100 * time.Millisecond) {
+		for end := time.Now().Add(rig.Scale(30 * time.Second)); ; time.Sleep(100 * time.Millisecond) {
 			ctx, cancel := context.WithTimeout(b.Context(), 2*time.Second)
 			err := holds(ctx, b)
 			cancel()

@@ -12,6 +12,8 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcdplay/etcdplay/cmd/internal/rig"
 )
 
 // samplePause is between two samples of the tolerance.
@@ -37,7 +39,7 @@ func WatchTolerance(hosts ...clientv3.Config) (stop func() Tolerance, err error)
 		}
 		all.members = append(all.members, m)
 	}
-	for limit := time.Now().Add(time.Minute); ; time.Sleep(samplePause) { // until its own clients are connected
+	for limit := time.Now().Add(rig.Scale(time.Minute)); ; time.Sleep(samplePause) { // until its own clients are connected
 		_, down, ok := all.sample()
 		if ok && down == nil {
 			break

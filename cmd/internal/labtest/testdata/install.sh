@@ -14,6 +14,12 @@ service() { { echo '[Service]' && cat && printf '[Install]\nWantedBy=multi-user.
 # each joins a text for each host with commas. @ is the number of the host.
 each() { echo "${1//@/1},${1//@/2},${1//@/3}"; }
 start() { systemctl enable -q --now --no-block "$unit"; }
+# image imports the genuine etcd, 3.5 or later, and sets tag. Like etcd's own image, it has a command and no entry point.
+image() { # ENGINE RELEASE
+	tag=localhost/etcd:v$("/opt/etcd/$2/etcd" --version | sed -n 's/^etcd Version: //p')
+	tar -c -C "/opt/etcd/$2" --transform 's,^,usr/local/bin/,' etcd |
+		"$1" import --change 'CMD ["/usr/local/bin/etcd"]' --change 'ENV PATH=/usr/local/bin' - "$tag" >&2
+}
 
 # The flags of a plain member.
 flags="--name m$n --listen-peer-urls http://$ip:2380 --initial-advertise-peer-urls http://$ip:2380"
