@@ -53,7 +53,7 @@ type Verifier struct {
 	Authorities Chain  // nil stands for the roots of this machine
 	AnyIssuer   bool   // the authorities are not known, or are judged elsewhere
 
-	// These are asked only of the side that connects.
+	// These are asked of the side that connects. A member also asks the names of the peers that it dials.
 	CommonNames, Hostnames []string // it needs one of each; nil for any
 	Revocations            *File
 }
@@ -152,13 +152,14 @@ func (d Demand) askVerifiers(c Chain) (problems []Problem) {
 
 // explainRefusal returns "" if v accepts c. An authority stands for the certificates that it is going to sign.
 func (v Verifier) explainRefusal(c Chain, usage x509.ExtKeyUsage) string {
+	connects := usage == x509.ExtKeyUsageClientAuth
 	switch leaf := c[0]; {
-	case usage != x509.ExtKeyUsageClientAuth:
+	case !connects && v.Role != Peer:
 	case len(v.CommonNames) > 0 && !slices.Contains(v.CommonNames, leaf.Subject.CommonName):
 		return fmt.Sprintf("it has the common name %q, but the members allow only %s (%s-cert-allowed-cn)", leaf.Subject.CommonName, strings.Join(v.CommonNames, ", "), v.Role)
 	case len(v.Hostnames) > 0 && len(Uncovered(leaf, v.Hostnames)) == len(v.Hostnames):
 		return fmt.Sprintf("it is valid for %s, but the members require %s (%s-cert-allowed-hostname)", ListNames(leaf), strings.Join(v.Hostnames, " or "), v.Role)
-	case v.Revocations.revokes(c):
+	case connects && v.Revocations.revokes(c):
 		return "it is revoked in " + v.Revocations.Path
 	}
 	if v.AnyIssuer || c[0].IsCA && slices.ContainsFunc(v.Authorities, func(root *x509.Certificate) bool { // perhaps another certificate of the same authority

@@ -79,3 +79,15 @@ func TestReadIsLikeParse(t *testing.T) {
 		}
 	}
 }
+
+// TestAllowedNameOfADialedPeer: etcd applies peer-cert-allowed-cn also to the member that it connects to.
+func TestAllowedNameOfADialedPeer(t *testing.T) {
+	ca := must(signing.Pair{}.Issue(authorityFor(time.Hour), signing.KindLike(nil)))
+	leaf := must(ca.Issue(&x509.Certificate{Subject: pkix.Name{CommonName: "m1"}, NotAfter: ca.Cert.NotAfter}, signing.KindLike(nil)))
+	for allowed, problems := range map[string]int{"m1": 0, "etcd-peer": 1} {
+		d := Demand{Roles: []string{Peer}, Verifiers: []Verifier{{Role: Peer, Authorities: Chain{ca.Cert}, CommonNames: []string{allowed}}}}
+		if got := d.Judge(Chain{leaf.Cert}); len(got) != problems {
+			t.Errorf("%s is allowed: got %v, want %d problems", allowed, got, problems)
+		}
+	}
+}

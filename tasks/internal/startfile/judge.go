@@ -72,6 +72,9 @@ func (s *Set) findUnusable() (problems []string) {
 		if f := d.Revocations; f != nil && d.Authorities != nil && f.Problem != "" && (!f.Doubtful || s.Version != "" && !oldRelease.MatchString(s.Version)) {
 			add(d.verifier.Role+"-crl-file", f.Problem)
 		}
+		if flag := d.findListOfNames(); flag != "" && takesOneName.MatchString(s.Version) {
+			add(flag, "etcd "+s.Version+" takes the whole list for one name, and would refuse every certificate; lists need etcd 3.5.15 or later")
+		}
 	}
 	return problems
 }
@@ -105,7 +108,7 @@ func (s *Set) judgeTokenKey() []string {
 // Compare returns what gets worse if the member on the task's host changes from one set to another: a file that it
 // cannot use, or who is locked out. What is wrong already does not count, so that it can be mended step by step.
 func Compare(ctx context.Context, l engine.Look, before, after *Set) ([]string, error) {
-	if before.describe() == after.describe() && (before.Version == after.Version || after.revocations() == nil) {
+	if before.describe() == after.describe() && (before.Version == after.Version || !after.DependsOnVersion()) {
 		return nil, nil
 	}
 	if err := cmp.Or(before.load(ctx, l, l.Host, before.files()), after.load(ctx, l, l.Host, after.files())); err != nil {
@@ -123,4 +126,26 @@ func (s *Set) describe() string {
 		}
 	}
 	return text
+}
+
+// takesOneName matches the versions of etcd that do not split the allowed names of certificates at commas.
+var takesOneName = lazyregexp.New(`^3\.(4\.\d+|5\.(\d|1[0-4]))\b`)
+
+// findListOfNames returns the flag that allows several names; "" if there is none.
+func (d Side) findListOfNames() string {
+	v, own := d.verifier, d.Cert.Certificates()
+	isOneName := len(own) > 0 && own[0].Subject.CommonName == strings.Join(v.CommonNames, ",")
+	switch {
+	case !d.IsSecure:
+	case len(v.CommonNames) > 1 && !isOneName:
+		return v.Role + "-cert-allowed-cn"
+	case len(v.Hostnames) > 1:
+		return v.Role + "-cert-allowed-hostname"
+	}
+	return ""
+}
+
+// DependsOnVersion reports whether Version is needed to judge the files.
+func (s *Set) DependsOnVersion() bool {
+	return slices.ContainsFunc([]Side{s.Clients, s.Peers}, func(d Side) bool { return d.Revocations != nil || d.findListOfNames() != "" })
 }
