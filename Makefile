@@ -49,7 +49,7 @@ reversible: etcds $(LAB)/rootfs/.complete ## the one generated fault that FAULT 
 
 check: lint races-engine ## what CI checks besides the tests
 
-# With the tag of the unit tests, so that nothing is compiled again. It leaves out one file.
+# With the tag of the unit tests, so that nothing is compiled again. It leaves out the files fault_off.go.
 lint:
 	@out=$$(git ls-files -co --exclude-standard '*.go' | xargs $(GO) tool gofumpt -l); test -z "$$out" || { echo "gofumpt would change:"; echo "$$out"; exit 1; }
 	$(GO) vet -tags faultinject ./...

@@ -90,7 +90,9 @@ func parseConfig(content []byte) (map[string]Setting, error) {
 	for key, value := range keys {
 		name := strings.ToLower(key)
 		if name != "client-transport-security" && name != "peer-transport-security" {
-			add(flagOf("", name), key, value)
+			if section, _ := keyOf(name); section == "" { // etcd ignores a key of TLS outside its section
+				add(flagOf("", name), key, value)
+			}
 			continue
 		}
 		section, _ := value.(map[string]any) // it may be empty

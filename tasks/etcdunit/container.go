@@ -105,7 +105,7 @@ func (s *Start) HostPath(file string) string {
 	case s.unit.last("RootDirectory").Value != "" || s.unit.last("RootImage").Value != "":
 		return ""
 	}
-	return s.absolutePath(file)
+	return s.outsideUnit(s.absolutePath(file))
 }
 
 // onVolume returns the host's path for a path in a container, from a volume in the form

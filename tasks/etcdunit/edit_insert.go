@@ -78,6 +78,9 @@ func (p place) remove() string {
 // wordGap are what separates two words, which may be a continued line.
 var wordGap = lazyregexp.New(`[ \t]*\\\r?\n[ \t]*|[ \t]+`)
 
+// variableOption matches the option with which a container gets the variable that follows. The two are one setting.
+var variableOption = lazyregexp.New(`\s((?:-e|--env)(?:=|[ \t]+)["']?)$`)
+
 func (p place) dashes() int {
 	name := p.text[p.name[0]:p.name[1]]
 	return len(name) - len(strings.TrimLeft(name, "-"))
@@ -95,6 +98,9 @@ func (p place) word() (begin, end int, gap string) {
 	}
 	if p.form == asKey {
 		return begin, end, ", "
+	}
+	if option := variableOption.FindStringSubmatch(p.text[:begin]); p.form == asVariable && option != nil {
+		begin -= len(option[1])
 	}
 	before := strings.TrimRight(p.text[:begin], " \t\r\n\\")
 	if gap = p.text[len(before):begin]; gap == "" {

@@ -47,6 +47,16 @@ func TestEdits(t *testing.T) {
 			"name=b initial-cluster-token=t",
 			files{"/etc/etcd.env": "export=1\r\n  ETCD_NAME = \"b\"\r\n  ETCD_INITIAL_CLUSTER_TOKEN = \"t\"\r\n# ETCD_NAME=c"},
 		},
+		"variables of a container whose image has the command": {
+			files{unit: "[Service]\nExecStart=/usr/bin/podman run -e ETCD_NAME=a --env ETCD_DISCOVERY_SRV=x etcd:v3.5.9\n"},
+			"discovery-srv= initial-cluster-token=t",
+			files{unit: "[Service]\nExecStart=/usr/bin/podman run -e ETCD_NAME=a -e ETCD_INITIAL_CLUSTER_TOKEN=t etcd:v3.5.9\n"},
+		},
+		"a key of TLS outside its section": {
+			files{unit: "[Service]\nExecStart=/usr/bin/etcd --config-file " + config + "\n", config: "client-cert-auth: true\nclient-transport-security:\n  cert-file: /a\n"},
+			"client-cert-auth=true",
+			files{config: "client-cert-auth: true\nclient-transport-security:\n  cert-file: /a\n  client-cert-auth: true\n"},
+		},
 		"missing newline at the end": {
 			files{unit: "[Service]\nEnvironmentFile=/etc/etcd.env\nExecStart=/usr/local/bin/etcd\n", "/etc/etcd.env": "ETCD_NAME='a'"},
 			"name=b initial-cluster-token=t",
@@ -109,8 +119,8 @@ func TestEdits(t *testing.T) {
 			files{unit: "[Service]\nExecStart=/usr/bin/docker run --name etcd --env-file=/etc/etcd.env -e ETCD_LISTEN_PEER_URLS=http://10.0.0.1:2380 quay.io/coreos/etcd:v3.5.16 etcd\n", "/etc/etcd.env": "ETCD_NAME=a\n"},
 			"name=b listen-peer-urls=http://10.0.0.2:2380 initial-cluster-token=t",
 			files{
-				unit:            "[Service]\nExecStart=/usr/bin/docker run --name etcd --env-file=/etc/etcd.env -e ETCD_LISTEN_PEER_URLS=http://10.0.0.2:2380 quay.io/coreos/etcd:v3.5.16 etcd\n",
-				"/etc/etcd.env": "ETCD_NAME=b\nETCD_INITIAL_CLUSTER_TOKEN=t\n",
+				unit:            "[Service]\nExecStart=/usr/bin/docker run --name etcd --env-file=/etc/etcd.env -e ETCD_LISTEN_PEER_URLS=http://10.0.0.2:2380 -e ETCD_INITIAL_CLUSTER_TOKEN=t quay.io/coreos/etcd:v3.5.16 etcd\n",
+				"/etc/etcd.env": "ETCD_NAME=b\n",
 			},
 		},
 		"script that reads variables without quotes": {

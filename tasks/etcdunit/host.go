@@ -28,6 +28,8 @@ type Host struct {
 	Now     Start         // what Process was started with
 	// Unowned says that the unit has not started Process, so that a stop of the unit would not end it.
 	Unowned bool
+
+	Listing proc.Host // all that /proc has shown
 }
 
 // ReadHost is the one reader of a member's host. It takes the round trips of the unit and its files, and reads more
@@ -54,7 +56,8 @@ func ReadHost(ctx context.Context, r conn.Reader, unit string, isMember func(pro
 	}
 	reading.Wait()
 	h.Unread = cmp.Or(h.Unread, noManager)
-	h.findProcess(ctx, r, processes(), isMember)
+	h.Listing = processes()
+	h.findProcess(ctx, r, h.Listing.Processes, isMember)
 	return h, nil
 }
 
@@ -67,7 +70,7 @@ func processGrace(ctx context.Context) time.Duration {
 }
 
 // beginListing asks for the etcd that runs, and returns the function that waits for the answer.
-func beginListing(ctx context.Context, r conn.Reader) func() []proc.Process {
+func beginListing(ctx context.Context, r conn.Reader) func() proc.Host {
 	ctx, stop := context.WithCancel(ctx)
 	var running proc.Host
 	var listing sync.WaitGroup
@@ -75,10 +78,10 @@ func beginListing(ctx context.Context, r conn.Reader) func() []proc.Process {
 		defer stop()
 		running, _ = proc.List(ctx, r) // without it no process is seen
 	})
-	return func() []proc.Process {
+	return func() proc.Host {
 		defer time.AfterFunc(processGrace(ctx), stop).Stop()
 		listing.Wait()
-		return running.Processes
+		return running
 	}
 }
 

@@ -87,7 +87,7 @@ func FindInstallation(ctx context.Context, r conn.Reader, named string) (engine.
 		}
 	}
 	// A member that is down keeps its unit, since the etcd beside it may be of another cluster.
-	all := processes()
+	all := processes().Processes
 	if found.HasMember() || len(all) == 0 {
 		return found, nil
 	}

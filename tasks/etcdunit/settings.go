@@ -232,12 +232,12 @@ func (s Start) DataDir() (dir Setting, why string) {
 	case why != "", len(s.Argv) == 0:
 		return dir, why
 	case dir.Value != "":
-		dir.Value = s.absolutePath(dir.Value)
+		dir.Value = misread(s.outsideUnit(s.absolutePath(dir.Value)))
 		return dir, ""
 	case s.InContainer() || s.trail.broken != "" || path.Base(s.lastStep().argv[0]) != "etcd":
 		return Setting{Flag: "data-dir"}, ""
 	}
-	return Setting{Flag: "data-dir", Value: s.absolutePath(cmp.Or(s.Value("name"), "default") + ".etcd")}, ""
+	return Setting{Flag: "data-dir", Value: s.outsideUnit(s.absolutePath(cmp.Or(s.Value("name"), "default") + ".etcd"))}, ""
 }
 
 // LogOutside returns the setting that places the log of etcd outside its data directory;
@@ -251,7 +251,8 @@ func (s Start) LogOutside(dataDir string) (log Setting, why string) {
 	if log.Value == "" {
 		return Setting{}, why
 	}
-	if log.Value = s.absolutePath(log.Value); log.Value == path.Join(dataDir, "member/wal") {
+	log.Value = s.outsideUnit(s.absolutePath(log.Value))
+	if log.Value == path.Join(dataDir, "member/wal") {
 		return Setting{}, why
 	}
 	return log, why

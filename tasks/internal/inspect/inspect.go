@@ -85,7 +85,7 @@ func (h *Host) Restarts() bool {
 	return h.Unit.ActiveState == "activating" && (h.Unit.SubState == "auto-restart" || h.Unit.NRestarts > 0)
 }
 
-// IsFrozen reports whether a signal has stopped etcd.
+// IsFrozen reports whether a signal or its cgroup has stopped etcd.
 func (h *Host) IsFrozen() bool { return h.Process != nil && h.Process.Frozen }
 
 // HasMember reports whether etcd runs, or would start, with the settings of a cluster's member. known is false if
@@ -115,6 +115,10 @@ func (h *Host) WhyUncontrolled() string {
 		return h.Unit.Name + " has no unit file, so it is gone after a stop"
 	case h.Unowned && etcdunit.TraitsOf(h.cluster.Unit).IsUnit && h.Process.Unit != "" && (h.NoUnit || !h.Next.InContainer()):
 		return h.DescribeUnowned() + ", so playbooks cannot stop it"
+	case h.Listing.Immutable && etcdunit.TraitsOf(h.cluster.Unit).IsUnit:
+		return "/etc/systemd/system is read-only, so playbooks cannot mask " + h.cluster.Unit + " or change its files"
+	case h.Listing.Concealed && h.Process == nil && h.IsStopped():
+		return "/proc hides the processes of other users from this login (hidepid), so etcd may still run outside " + h.cluster.Unit + "; connect as root or with become"
 	}
 	return ""
 }

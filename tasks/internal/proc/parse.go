@@ -32,7 +32,7 @@ func (f observation) first(key string) string { return cmp.Or(f[key]...) }
 func parseHost(printed string) Host {
 	parts := strings.Split(printed, "\nprocess ")
 	host := parseObservation(parts[0])
-	h := Host{Complete: host["complete"] != nil}
+	h := Host{Concealed: host["concealed"] != nil, Sandbox: host["root"] != nil, Immutable: host["immutable"] != nil}
 	for _, part := range parts[1:] {
 		for _, root := range host["root"] { // a sandbox puts it before paths, also within values
 			part = strings.NewReplacer(root+"/", "/", root, "/").Replace(part)
@@ -57,7 +57,7 @@ func parseProcess(host, f observation) (p Process, ok bool) {
 		return p, false
 	}
 	p = Process{
-		PID: int(parseNumber(stat[0])), Frozen: stat[state] == "T", Began: parseStart(host.first("clock"), stat[start]),
+		PID: int(parseNumber(stat[0])), Frozen: stat[state] == "T" || f["frozen"] != nil, Began: parseStart(host.first("clock"), stat[start]),
 		Argv: strings.Split(strings.TrimSuffix(f.first("argv"), "\x01"), "\x01"),
 		Unit: findUnit(host["top"], f["cgroup"]), Contained: f["contained"] != nil, Stalled: f["stalled"] != nil,
 	}
@@ -71,7 +71,8 @@ func parseProcess(host, f observation) (p Process, ok bool) {
 	}
 	p.setFiles(f)
 	p.setSockets(f, strings.TrimSpace(host.first("order")) == "0100")
-	if len(p.Logs) > 0 && len(p.Listeners) > 0 { // the flags of the etcd that is built into this program follow a command
+	hasData := len(p.Logs) > 0 || strings.HasSuffix(p.Database.Path, "/member/snap/db")
+	if hasData && len(p.Listeners) > 0 { // the flags of the etcd that is built into this program follow a command
 		for len(p.Argv) > 1 && (p.Argv[1] == "--" || !strings.HasPrefix(p.Argv[1], "-")) {
 			p.Argv = slices.Delete(p.Argv, 1, 2)
 		}
@@ -89,7 +90,7 @@ func parseNumber(text string) uint64 {
 	return n
 }
 
-// parseStart returns when a process began, from the host's time and uptime, and the ticks from the boot to then.
+// parseStart returns when a process began, from the host's time and ticks since its boot, and the ticks from the boot to then.
 func parseStart(clock, ticks string) time.Time {
 	const ticksPerSecond = 100 // on all processors that etcd supports
 	nowText, uptimeText, _ := strings.Cut(clock, " ")
@@ -98,7 +99,7 @@ func parseStart(clock, ticks string) time.Time {
 	if err != nil || uptimeErr != nil {
 		return time.Time{}
 	}
-	return time.UnixMilli(int64(1000 * (now - uptime + float64(parseNumber(ticks))/ticksPerSecond)))
+	return time.UnixMilli(int64(1000 * (now - (uptime-float64(parseNumber(ticks)))/ticksPerSecond)))
 }
 
 // findUnit returns the outermost unit in the cgroups of a process, below those of the host's systemd.
@@ -165,6 +166,11 @@ func (p *Process) setFiles(f observation) {
 func (p *Process) setSockets(f observation, bigEndian bool) {
 	p.Listeners = lists.Map(f["listens"], func(text string) netip.AddrPort { return ParseAddress(text, bigEndian) })
 	slices.SortFunc(p.Listeners, netip.AddrPort.Compare)
+	for _, line := range f["connection"] {
+		if w := strings.Fields(line); len(w) == 3 {
+			p.Connections = append(p.Connections, Link{ParseAddress(w[0], bigEndian), ParseAddress(w[1], bigEndian), w[2] != "out"})
+		}
+	}
 	for _, line := range f["accepted"] {
 		at, from, _ := strings.Cut(line, " ")
 		p.Accepted = append(p.Accepted, Connection{ParseAddress(at, bigEndian), ParseAddress(from, bigEndian).Addr()})

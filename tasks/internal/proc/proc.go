@@ -35,7 +35,9 @@ var script string
 // Host is the etcd that runs on one host.
 type Host struct {
 	Processes []Process // by their IDs; proxies and gateways are left out
-	Complete  bool      // the login sees the processes of all users, so no other etcd runs
+	Concealed bool      // /proc hides the processes of other users, as with hidepid, so another etcd may run
+	Sandbox   bool      // the host is one of a sandbox
+	Immutable bool      // not even root can write /etc/systemd/system, as on NixOS
 }
 
 // Process is one server of etcd. Its paths are those that it uses itself: see HostPath.
@@ -43,7 +45,7 @@ type Process struct {
 	PID       int
 	Ancestors []int     // from its parent on, without systemd
 	Began     time.Time // by the host's clock, exact to some hundredths of a second
-	Frozen    bool      // a signal has stopped it
+	Frozen    bool      // a signal or its cgroup has stopped it
 
 	// Unit is the unit of systemd whose cgroup it is in, such as "etcd.service", or a scope of a login or a
 	// container. It is "" in a sandbox.
@@ -59,11 +61,12 @@ type Process struct {
 	Database File   // that it has open
 	Logs     []File // the files of the write-ahead log that it has open, oldest first
 
-	Listeners []netip.AddrPort
-	Accepted  []Connection // a few for each listener, from different addresses
-	Stalled   bool         // a connection in its network has repeated a packet or a probe without an answer
+	Listeners   []netip.AddrPort
+	Accepted    []Connection // a few for each listener, from different addresses
+	Connections []Link       // up to 100 for each listener, and 100 that it has opened
+	Stalled     bool         // a connection in its network has repeated a packet or a probe without an answer
 
-	volumes map[string]string // the host's path for each mount of a contained process
+	volumes map[string]string // the host's path for each mount of a process that is contained, or has its data on a mount of its own
 }
 
 // File is a file that a process has open.
@@ -78,6 +81,12 @@ type File struct {
 type Connection struct {
 	At   netip.AddrPort
 	From netip.Addr
+}
+
+// Link is an established TCP connection of a process.
+type Link struct {
+	Local, Remote netip.AddrPort
+	Accepted      bool // the other side has opened it
 }
 
 // List returns the servers of etcd on a host. A host that remembers is asked once, see conn.Remember.
@@ -106,15 +115,15 @@ func (p Process) HostPath(file string) string {
 	if file = path.Clean(file); !path.IsAbs(file) {
 		return ""
 	}
-	if !p.Contained {
-		return file
-	}
 	for mount := file; mount != "/"; mount = path.Dir(mount) {
 		if at, ok := p.volumes[mount]; ok {
 			return path.Join(at, file[len(mount):])
 		}
 	}
-	return ""
+	if p.Contained {
+		return ""
+	}
+	return file
 }
 
 // DataDir returns the data directory whose database is open, as a path of the host; "" if that is not known.

@@ -136,7 +136,7 @@ func TestParseHost(t *testing.T) {
 	const stat = " S 1 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 500\n"
 	h := parseHost("top /lxc/a/init.scope\nprocess 7" + stat + "argv etcd\x01grpc-proxy\x01\nprocess 8" + stat + "argv etcdkeeper\x01\nprocess 9" + stat +
 		"argv /bin/etcd-v3.5.9\x01\ncgroup /lxc/a/system.slice/docker-1.scope/x.service\nlink 5 /data/member/snap/db\ncontained\nvolume /data /srv/my\\040kv/\n")
-	if len(h.Processes) != 1 || h.Complete {
+	if len(h.Processes) != 1 || h.Concealed {
 		t.Fatalf("got %+v, want one process", h)
 	}
 	if p := h.Processes[0]; p.Unit != "docker-1.scope" || p.DataDir() != "/srv/my kv" || p.HostPath("/etc/ca.pem") != "" || p.Env != nil {

@@ -9,6 +9,17 @@ print_cgroups() {
 	done <"$2/cgroup"
 }
 
+# is_frozen tests whether the cgroup of the process $1 is frozen, as by systemctl freeze or docker pause.
+is_frozen() {
+	while IFS=: read -r _ controller group; do
+		case $controller in
+		freezer) read -r state <"/sys/fs/cgroup/freezer$group/freezer.state" && [ "$state" = FROZEN ] && return ;;
+		"") grep -qx 'frozen 1' "/sys/fs/cgroup$group/cgroup.events" "/sys/fs/cgroup/unified$group/cgroup.events" && return ;;
+		esac
+	done <"$1/cgroup"
+	return 1
+}
+
 # print_links prints the files and the sockets of the process $1. After a chroot, /proc puts its root before each file.
 print_links() {
 	[ "$1/root" -ef / ] && root=/ || root=$(readlink "$1/root")
@@ -28,10 +39,15 @@ print_links() {
 			if (!(way in ways) && accepted[$2]++ < 20) print "accepted", way
 			ways[way]
 		}
+		$4 == "01" && ($10 in own) {
+			end = (substr($2, length($2) - 3) in ports) ? $2 : "out"
+			if (listed[end]++ < 100) print "connection", $2, $3, end
+		}
 		END { if (stalled) print "stalled" }'
 }
 
-# print_files adds the inodes and the locks of files to the lines of print_links, and the user.
+# print_files adds the inodes and the locks of files to the lines of print_links, and the user. If the process
+# alone sees its database at that path, as with BindPaths=, it also prints the mounts.
 print_files() {
 	p=$1
 	while read -r line; do
@@ -40,6 +56,7 @@ print_files() {
 		set -- "$@" "$p/fd/$fd"
 		file=${line#link "$fd" }
 		[ "$p/fd/$fd" -ef "$p/root$file" ] || [ "$p/fd/$fd" -ef "$file" ] || echo "hidden $fd"
+		case $file in */member/snap/db) [ "$p/fd/$fd" -ef "$file" ] || [ ! "$p/fd/$fd" -ef "$p/root$file" ] || print_volumes "$p" ;; esac
 		while read -r key _ kind _; do
 			[ "$key$kind" != lock:FLOCK ] || echo "locked $fd"
 		done <"$p/fdinfo/$fd"
@@ -57,26 +74,28 @@ print_volumes() {
 
 if [ -n "$SANDBOX_ROOT" ]; then # its hosts share /proc, and their etcd may be a part of this program
 	found=$(grep -lzxF -e "SANDBOX_ROOT=$SANDBOX_ROOT" /proc/[0-9]*/environ)
-	echo complete
 else
 	found=$(grep -l '^etcd' /proc/[0-9]*/comm)
 	for p in $found; do set -- "$@" "${p%/*}/environ"; done
 	[ -z "$found" ] || others=$(grep -lz '^SANDBOX_ROOT=.' "$@") # sandboxes on this machine run those
-	[ -r /proc/1/comm ] && echo complete && print_cgroups top /proc/1
+	if [ -r /proc/1/comm ]; then print_cgroups top /proc/1; else echo concealed; fi
+	[ -O /etc/systemd/system ] && [ ! -w /etc/systemd/system ] && echo immutable
 fi
 for p in $found; do
 	p=${p%/*}
 	read -r stat <"$p/stat" && set -- ${stat##*) } && [ "${18}" -gt 1 ] || continue # etcd has threads, and a script has none
 	case $others in *"$p/"*) continue ;; esac
-	if [ -z "$uptime" ]; then
+	if [ -z "$own" ]; then
 		echo "order $(printf '\001\000' | od -An -tx2)"
-		read -r uptime _ </proc/uptime && echo "clock $(date +%s.%N) $uptime"
+		# A new process tells the ticks since the boot. In a container of LXC, /proc/uptime counts from another moment.
+		own=$(cat /proc/self/stat) && set -- ${own##*) } && echo "clock $(date +%s.%N) ${20}"
 	fi
 	echo "process ${p#/proc/} ${stat##*) }"
 	printf 'argv %s\n' "$(tr '\000\n' '\001 ' <"$p/cmdline")"
 	variables=$(tr '\000\n' '\n ' <"$p/environ") && printf '%s\n' "environ" "$variables" | sed -n '1p; s/^ETCD_/variable &/p'
 	print_links "$p" | print_files "$p"
 	[ -n "$SANDBOX_ROOT" ] || print_cgroups cgroup "$p"
+	! is_frozen "$p" || echo frozen
 	[ ! -e "$p/root" ] || [ "$p/root" -ef / ] || { echo contained && print_volumes "$p"; }
 	while set -- ${stat##*) } && [ "$2" -gt 1 ] && read -r stat <"/proc/$2/stat"; do
 		echo "ancestor $2"

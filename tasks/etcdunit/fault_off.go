@@ -1,0 +1,5 @@
+//go:build !faultinject
+
+package etcdunit
+
+func misread(dir string) string { return dir }

@@ -1,0 +1,100 @@
+package etcdunit
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/internal/proc"
+)
+
+// outsideUnit returns the host's path for an absolute path of an etcd that runs in no container. They differ below
+// a mount that only the unit has.
+func (s *Start) outsideUnit(file string) string {
+	if s.InContainer() {
+		return file
+	}
+	if s.process != nil {
+		return cmp.Or(s.process.HostPath(file), file)
+	}
+	outside, longest := file, ""
+	for _, bind := range s.unit.listWords("BindPaths", "BindReadOnlyPaths") {
+		parts := strings.Split(strings.TrimPrefix(bind, "-"), ":")
+		if len(parts) < 2 {
+			continue
+		}
+		inside := path.Clean(parts[1])
+		if rest, ok := strings.CutPrefix(file+"/", inside+"/"); ok && len(inside) >= len(longest) {
+			outside, longest = path.Join(parts[0], rest), inside
+		}
+	}
+	return outside
+}
+
+// listWords returns the words of directives that share one list, which an empty value resets.
+func (f unitFiles) listWords(names ...string) (words []string) {
+	for _, set := range f.settings {
+		switch {
+		case set.Section != "Service" || !slices.Contains(names, set.Name):
+		case set.Value == "":
+			words = nil
+		default:
+			words = append(words, splitWords(set.Value)...)
+		}
+	}
+	return words
+}
+
+var (
+	anonymousVolume = lazyregexp.New(`/volumes/[0-9a-f]{64}/_data/`)
+	privateTmp      = lazyregexp.New(`/systemd-private-[0-9a-f]{32}-`)
+)
+
+// WhyEphemeral says why the database or the WAL of a process would be gone after a stop of its unit; "" if nothing
+// shows that. It reads the unit's files only if the process gives a reason to.
+func WhyEphemeral(ctx context.Context, r conn.Reader, u conn.Unit, p proc.Process) string {
+	for _, f := range append([]proc.File{p.Database}, p.Logs...) {
+		onHost := p.HostPath(f.Path)
+		endsWithContainer := p.Contained && (onHost == "" || anonymousVolume.MatchString(onHost))
+		switch {
+		case f.Path == "" || f.Deleted:
+		case privateTmp.MatchString(onHost):
+			return fmt.Sprintf("%s is in the private temporary directory of the unit (PrivateTmp=)", f.Path)
+		case endsWithContainer || strings.HasPrefix(onHost, "/run/"):
+			start, _ := Read(ctx, r, u) // a unit that cannot be read is not shown to keep anything
+			if endsWithContainer && !start.keepsRoot() {
+				return fmt.Sprintf("%s is inside the container, and on no bind mount or named volume", f.Path)
+			}
+			if start.isInRuntimeDirectory(onHost) {
+				return fmt.Sprintf("%s is in a directory that systemd removes (RuntimeDirectory=)", f.Path)
+			}
+		}
+	}
+	return ""
+}
+
+// keepsRoot reports whether each start of a contained etcd gets the same root directory.
+func (s Start) keepsRoot() bool {
+	if len(s.Argv) == 0 || s.pod != nil {
+		return false
+	}
+	if s.unit.last("RootDirectory").Value != "" || s.unit.last("RootImage").Value != "" {
+		return true
+	}
+	command := containerCommand(s.lastStep().argv)
+	return command != nil && !slices.Contains(command, "run")
+}
+
+func (s Start) isInRuntimeDirectory(file string) bool {
+	if slices.Contains([]string{"yes", "true", "on", "1"}, s.unit.last("RuntimeDirectoryPreserve").Value) {
+		return false
+	}
+	return slices.ContainsFunc(s.unit.listWords("RuntimeDirectory"), func(dir string) bool {
+		return strings.HasPrefix(file, path.Join("/run", dir)+"/")
+	})
+}
