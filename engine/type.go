@@ -234,6 +234,12 @@ type Look struct {
 	Say func(format string, args ...any)
 	// Progress reports how much of something long is done, in bytes; total is 0 if unknown.
 	Progress func(done, total int64)
+
+	// Warn shows the operator a warning that stays on the screen. It is nil outside a run.
+	Warn func(summary, detail string)
+	// Earlier returns what the run journal has of the changes on the task's host, oldest first. Once the task has
+	// begun its own change, that is the last one. It is nil outside a run.
+	Earlier func() ([]Step, error)
 }
 
 // Hands is what Apply gets: Look, and a host that can be changed.

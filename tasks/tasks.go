@@ -67,6 +67,9 @@ func AwaitDependents(ctx context.Context, l engine.Look) error {
 	return etcdunit.RunnerOf(l.Cluster.Unit).AwaitDependents(ctx, l.Host)
 }
 
+// StartProber is for runs.Env.Prober.
+func StartProber() engine.StartProber { return systemd.StartProber() }
+
 // HasSimpleTokens is for runs.Env.SimpleTokens.
 func HasSimpleTokens(ctx context.Context, l engine.Look, c world.Cluster) bool {
 	return etcd.HasSimpleTokens(ctx, l, c)

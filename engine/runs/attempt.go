@@ -215,6 +215,7 @@ func (x *taskRun) attemptOnce(ctx context.Context) (cty.Value, func(*world.World
 	}
 	look := x.readOnlyLook(host)
 	if l, ok := x.openIntent(); ok && x.isChange() && x.attempt == 1 {
+		x.withdrawProbe(ctx, l.Probe)
 		v, settled, err := x.settleOpen(ctx, look, l)
 		x.endQuiet()
 		if err != nil || settled {
@@ -228,6 +229,9 @@ func (x *taskRun) attemptOnce(ctx context.Context) (cty.Value, func(*world.World
 		return cty.NilVal, nil, errAborted
 	}
 	if err := x.checkEffects(ctx, look); err != nil {
+		return cty.NilVal, nil, err
+	}
+	if err := x.findProbe(ctx); err != nil {
 		return cty.NilVal, nil, err
 	}
 	if x.attempt > 1 {
@@ -300,6 +304,9 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		}
 	}
 	verdict, budget, err := x.checkGuard(ctx, state)
+	if err == nil {
+		err = x.guardProbe(&verdict)
+	}
 	if err == nil && (planned.Needed || verdict.Stops) {
 		err = x.checkHooks(verdict)
 	}
@@ -315,6 +322,12 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 		return cty.NilVal, err
 	}
 	waited := x.env.Fleet.Mirror != nil && time.Since(guarded) > maxage.BeforeMirror
+	if x.probe.Host != "" && !waited && x.suspensions.countNow() == wakes {
+		if err := x.makeProbe(ctx); err != nil {
+			return cty.NilVal, err
+		}
+		look.Quiet = x.endQuiet()
+	}
 	if !waited && x.suspensions.countNow() == wakes {
 		if err := x.confirmGuard(ctx, state, verdict); err != nil {
 			return cty.NilVal, x.recordOutcome(history.EffectNone, err)
@@ -380,7 +393,7 @@ func (x *taskRun) recordIntent(state engine.State, verdict world.Verdict, budget
 	}
 	line := history.IntentLine{
 		T: "intent", Task: x.address, Type: x.t.Type.Name, Effect: x.effect, Host: x.host, Phase: x.ph.Name,
-		Place: x.place, Attempt: x.attempt, Args: args,
+		Place: x.place, Attempt: x.attempt, Args: args, Probe: x.probe.Host,
 		State: json.RawMessage(x.scrub.String(string(raw))), Verdict: verdict, Budget: budget, At: x.env.now(),
 	}
 	killPoint("P1 " + x.address)

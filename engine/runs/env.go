@@ -37,6 +37,9 @@ type Env struct {
 	AwaitDependents func(ctx context.Context, l engine.Look) error
 	// SimpleTokens reports whether the restart of a member of a surveyed cluster logs clients out. It may be nil.
 	SimpleTokens func(ctx context.Context, l engine.Look, c world.Cluster) bool
+	// Prober tries the start of a new member before the old one is removed. It may be nil.
+	Prober engine.StartProber
+
 	// Contacts returns what was learnt about machines since its last call, in that
 	// order, for every host that Host has connected to. It may be nil.
 	Contacts func() []Contact

@@ -46,7 +46,7 @@ func (x *taskRun) checkEffects(ctx context.Context, look engine.Look) error {
 	if checked {
 		return nil
 	}
-	gone, err := x.lostEffects(ctx, look)
+	gone, err := x.lostEffects(ctx, look, false)
 	if err != nil {
 		return fmt.Errorf("checking the effects of earlier tasks: %w", err)
 	}
@@ -60,8 +60,9 @@ func (x *taskRun) checkEffects(ctx context.Context, look engine.Look) error {
 	return nil
 }
 
-// lostEffects returns the addresses of the tasks before x on its host whose effect is lost.
-func (x *taskRun) lostEffects(ctx context.Context, look engine.Look) ([]string, error) {
+// lostEffects returns the addresses of the tasks before x on its host whose effect is lost, and
+// reports each. undone says that the run itself has taken them back.
+func (x *taskRun) lostEffects(ctx context.Context, look engine.Look, undone bool) ([]string, error) {
 	tasks := x.ph.Tasks[:slices.Index(x.ph.Tasks, x.t)+1]
 	covered := map[string]bool{} // a later task sets the same
 	var gone []string
@@ -98,6 +99,9 @@ func (x *taskRun) lostEffects(ctx context.Context, look engine.Look) ([]string, 
 				gone = append(gone, r.Address)
 				y.emit(y.newEvent(Finding, func(e *Event) {
 					e.Message = fmt.Sprintf("%s on %s is run again: %s", r.Address, y.host, why)
+					if undone {
+						e.Message, e.Status = fmt.Sprintf("%s on %s is undone: %s", r.Address, y.host, why), Rescued
+					}
 				}))
 			}
 		}

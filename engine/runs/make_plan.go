@@ -86,7 +86,10 @@ func (env Env) containment() evaluate.Containment {
 }
 
 func (env Env) forPlan() planner.Env {
-	return planner.Env{Access: env.access(), Containment: env.containment(), Data: env.Data, SimpleTokens: env.SimpleTokens, Report: env.reportObservation}
+	return planner.Env{
+		Access: env.access(), Containment: env.containment(), Data: env.Data, SimpleTokens: env.SimpleTokens,
+		Prober: env.Prober, Report: env.reportObservation,
+	}
 }
 
 // reportObservation is planner.Env.Report for env.Looking.

@@ -45,6 +45,7 @@ func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts 
 	if err != nil {
 		return nil, func() {}, over(err)
 	}
+	m.dir = r.Dir
 	j, payloads, repair, err := journal.Open(r.Dir)
 	if err != nil {
 		return nil, lock.Release, over(journalError(err, p.Cluster.Name, r.Identity.ID))

@@ -66,6 +66,7 @@ func (r *runner) createRun(ctx context.Context, opts RunOptions) (release func()
 		return lock.Release, err
 	}
 	killPoint("begin before")
+	r.dir = dir
 	r.journal, err = journal.Create(dir)
 	if errors.Is(err, fs.ErrExist) && history.HasNoRecord(dir) { // a saved plan may be tried again
 		if err = os.RemoveAll(dir); err == nil {

@@ -179,9 +179,10 @@ type taskRun struct {
 	others  <-chan struct{} // see Look.Failed
 	changed bool
 	how     How
-	leftOut string        // what it would do, if a rehearsal leaves it out
-	holds   []string      // the hosts whose hooks have begun for it
-	round   *groupedRound // nil if it runs no hooks
+	probe   engine.StartProbe // that precedes its change
+	leftOut string            // what it would do, if a rehearsal leaves it out
+	holds   []string          // the hosts whose hooks have begun for it
+	round   *groupedRound     // nil if it runs no hooks
 }
 
 func (p *runPhase) newTaskRun(t *engine.Task, address string, place engine.Place, s *engine.Scope) *taskRun {
@@ -392,7 +393,10 @@ func (x *taskRun) readOnlyLook(h conn.Host) engine.Look {
 	if h != nil {
 		l.Host = observe.ReadOnly{Reader: h}
 	}
-	l.Failed = x.others
+	l.Failed, l.Earlier = x.others, x.listEarlier
+	l.Warn = func(summary, detail string) {
+		x.warn(engine.Diagnostic{Severity: engine.Warning, Summary: summary, Detail: detail})
+	}
 	l.Say = func(format string, args ...any) {
 		x.emit(x.newEvent(TaskProgress, func(e *Event) { e.Message = prose.OneLine(fmt.Sprintf(format, args...)) }))
 	}

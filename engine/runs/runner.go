@@ -31,6 +31,7 @@ type runner struct {
 	env         Env
 	program     *engine.Program
 	planned     map[string]*Entry // the plan that was shown; nil if none was
+	dir         string            // of the run
 	acceptDrift bool
 	aborting    bool
 	// changesAccepted: the playbook has changed since the run was begun, and the operator

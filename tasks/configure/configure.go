@@ -59,7 +59,7 @@ func (a args) unit(c engine.Cluster) string { return ptr.Or(a.Unit, c.Unit) }
 type results struct {
 	Changed  bool     `play:"changed" doc:"Whether anything had to be done."`
 	Files    []string `play:"files" doc:"The files that had to be changed."`
-	Settings []string `play:"settings" doc:"The settings that had to be changed."`
+	Settings []string `play:"settings" doc:"The settings that had to be changed, in the files or by a restart."`
 	Restart  bool     `play:"restart" doc:"Whether etcd has to be restarted before it uses the settings: a file was changed, or it does not run with what its files say."`
 	Like     string   `play:"like" doc:"The host whose files were the model; empty if the host had settings of its own."`
 

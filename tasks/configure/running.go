@@ -69,7 +69,7 @@ func (a args) findUnsupported(ctx context.Context, host conn.Reader, start etcdu
 // compareFiles returns why etcd cannot use the files that its new settings name, or whom it would lock out.
 func (a args) compareFiles(ctx context.Context, l engine.Look, before, after etcdunit.Start) ([]string, error) {
 	was, next := startfile.Find(before), startfile.Find(after)
-	if next.Clients.Revocations != nil || next.Peers.Revocations != nil {
+	if next.DependsOnVersion() {
 		was.Version, _, _ = before.Version(ctx, l.Host, nil) // a plan may not know it
 		next.Version = cmp.Or(a.version(), was.Version)
 	}
@@ -77,31 +77,32 @@ func (a args) compareFiles(ctx context.Context, l engine.Look, before, after etc
 }
 
 // runsOtherwise reports whether etcd does not run with the wanted settings, although its files
-// have them.
-func (a args) runsOtherwise(ctx context.Context, l engine.Look, start etcdunit.Start) (bool, error) {
+// have them. lacks is the flags that the process is seen to have with other values.
+func (a args) runsOtherwise(ctx context.Context, l engine.Look, start etcdunit.Start) (is bool, lacks []string, err error) {
 	u, err := l.Host.Unit(ctx, a.unit(l.Cluster))
 	if err != nil {
-		return false, err
+		return false, nil, err
 	}
 	if u.ActiveState != "active" {
-		return true, nil
+		return true, nil, nil
 	}
 	// A run that has failed may have replaced a file, and not restarted the member. One that replaces it now sees to that.
 	if files := a.files(start); files != nil {
 		for _, file := range start.WrittenSinceStart(ctx, l.Host, files...) {
 			if _, err := l.Host.Stat(ctx, startfile.KeptName(file, l.RunID)); err != nil && startfile.Find(start).IsReadOnce(file) {
-				return true, nil
+				return true, nil, nil
 			}
 		}
 	}
 	running, known, err := start.Running(ctx, l.Host, u.MainPID)
 	if err != nil || !known {
-		return false, err
+		return false, nil, err
 	}
 	for flag, value := range a.settings() {
 		if have := running[flag]; flag != "initial-cluster-state" && have != value && !isEqual(flag, have, value, false) {
-			return true, nil
+			lacks = append(lacks, flag)
 		}
 	}
-	return false, nil
+	slices.Sort(lacks)
+	return len(lacks) > 0, lacks, nil
 }

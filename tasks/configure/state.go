@@ -192,7 +192,9 @@ func (a args) observeSettings(ctx context.Context, l engine.Look, c *etcdunit.Co
 	s.Restart = translated.image || slices.ContainsFunc(s.Settings, func(flag string) bool { return flag != "initial-cluster-state" }) // which only a new member reads
 	s.Restart = s.Restart || isPod && len(s.Edits) > 0 || c.IsStaged()                                                                 // nothing else puts a manifest in place
 	if !s.Restart && len(a.Settings) > 0 {
-		s.Restart, err = a.runsOtherwise(ctx, l, before)
+		var lacks []string
+		s.Restart, lacks, err = a.runsOtherwise(ctx, l, before)
+		s.Settings = lists.AppendNew(s.Settings, lacks...)
 	}
 	return s, err
 }

@@ -65,6 +65,8 @@ type rebootState struct {
 	Unit   string    `json:"unit"`    // of the member; "" if the host has none
 	Etcd   unitState `json:"etcd"`
 	AtBoot atBoot    `json:"at_boot"`
+
+	process processState
 }
 
 func (s rebootState) results(boot string) rebootResults {
@@ -91,7 +93,8 @@ func observeReboot(ctx context.Context, l engine.Look, a rebootArgs) (s rebootSt
 		return s, err
 	}
 	s.Unit = l.Cluster.Unit
-	s.Etcd, err = observeStart(ctx, l, a.asRestart(s.Unit))
+	member, err := observeMember(ctx, l, a.asRestart(s.Unit))
+	s.Etcd, s.process = member.unitState, member.Process
 	if pod, ok := s.Etcd.start.Pod(); ok {
 		s.AtBoot.Hidden = pod.Staged || pod.Parked || pod.IsServerParked()
 	}
@@ -136,7 +139,7 @@ func guardReboot(host string, a rebootArgs, s rebootState, w *world.World) world
 	}
 	v := guardUnit(host, a.asRestart(s.Unit), s.Etcd, w)
 	v.Checks = append(v.Checks, s.AtBoot.check(host, s.Unit, w)...)
-	return v
+	return s.process.guardStop(v, host, false)
 }
 
 func applyReboot(ctx context.Context, h engine.Hands, _ rebootArgs, s rebootState) (rebootResults, error) {

@@ -1,14 +1,17 @@
 package systemd
 
 import (
+	"context"
+	"sync"
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // Unit brings a unit into a state.
 func Unit() *engine.Type {
-	return engine.Define(engine.Spec[unitArgs, unitState, unitResults]{
+	return engine.Define(engine.Spec[unitArgs, memberState, unitResults]{
 		Name: "systemd_unit",
 		Doc: "Starts, stops, restarts, masks, unmasks or enables a unit. A masked unit is stopped, and nothing can start it, " +
 			"not even a reboot, until it is unmasked. A unit that systemd keeps restarting after failures counts as " +
@@ -16,13 +19,68 @@ func Unit() *engine.Type {
 			"quorum. Starting or unmasking a member whose settings force a new cluster is always refused. Before a restart, the " +
 			"program and the settings on the host are compared with those that the member runs. What differs is named in the plan. The " +
 			"restart is refused if the member would not come back, or if the step to another release is not safe. " +
+			"A stop is refused if the data of the running etcd would not survive it. After a restart, the process has to show the settings " +
+			"that the run wrote, the expected database, and the peer connections that it had before. " +
 			"The plan refuses the first start of a member that it adds or restores if that would fail: for its settings, release, certificates, or old data. Under kubeadm, the unit " +
 			"etcd.static-pod stands for etcd's pod: the node's API server is stopped and started with it, and a restart waits until that is ready.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: 2 * time.Minute, Surveyed: true,
 		Usual: engine.Usual{Seconds: 0.4}, UsualOf: usualOfUnit,
 		Sets: []string{"unit"}, Gone: goneUnit,
-		Observe: observeStart, Plan: planUnit, Precheck: precheckStart, Guard: guardUnit, Apply: applyUnit,
-		Settle: settleUnit, Verify: verifyUnit, Advance: advanceUnit,
-		Footprint: footprintOfUnit,
+		Observe: observeMember, Precheck: precheckStart, Guard: guardMember, Verify: verifyMember, Advance: advanceUnit,
+		Plan: func(p engine.Planning, a unitArgs, s memberState) (engine.Planned, unitResults) {
+			return planUnit(p, a, s.unitState)
+		},
+		Apply: func(ctx context.Context, h engine.Hands, a unitArgs, s memberState) (unitResults, error) {
+			return applyUnit(ctx, h, a, s.unitState)
+		},
+		Settle: func(ctx context.Context, l engine.Look, a unitArgs, s memberState) (engine.Settlement, unitResults, error) {
+			return settleUnit(ctx, l, a, s.unitState)
+		},
+		Footprint: func(ctx context.Context, l engine.Look, a unitArgs, s memberState) engine.Footprint {
+			return footprintOfUnit(ctx, l, a, s.unitState)
+		},
 	})
+}
+
+// memberState is the state of a unit, with what the proof of a restart needs to find in the run journal.
+type memberState struct {
+	unitState
+	Stops   bool         `json:"stops,omitempty"`  // the task stops an etcd that runs
+	Starts  bool         `json:"starts,omitempty"` // the task starts the unit
+	Process processState `json:"process,omitzero"` // if it stops one
+}
+
+// observeMember also asks the process of a member that is going to be stopped.
+func observeMember(ctx context.Context, l engine.Look, a unitArgs) (s memberState, err error) {
+	stopsMember := a.Unit == l.Cluster.Unit && (a.stops() || a.State == "restarted")
+	var process processState
+	var reading sync.WaitGroup
+	if stopsMember {
+		reading.Go(func() { process = observeProcess(ctx, l) })
+	}
+	s.unitState, err = observeStart(ctx, l, a)
+	reading.Wait()
+	s.Starts = a.starts()
+	if stopsMember && (s.phase() == running || s.phase() == starting) {
+		s.Stops, s.Process = true, process
+	}
+	return s, err
+}
+
+func guardMember(host string, a unitArgs, s memberState, w *world.World) world.Verdict {
+	v := guardUnit(host, a, s.unitState, w)
+	m := w.Cluster.OnHost(host)
+	hasClusterData := m != nil && m.Health == world.Healthy // other data in another directory is safe there
+	return s.Process.guardStop(v, host, a.State == "masked" && (hasClusterData || a.AllowDowntime))
+}
+
+func verifyMember(ctx context.Context, l engine.Look, a unitArgs, r unitResults) error {
+	if err := verifyUnit(ctx, l, a, r); err != nil {
+		return err
+	}
+	startedMember := a.Unit == l.Cluster.Unit && a.starts() && r.Changed
+	if !startedMember || !a.waits() || l.Earlier == nil {
+		return nil
+	}
+	return proveRestart(ctx, l)
 }

@@ -31,14 +31,14 @@ func (r *Reporter) rememberFailure(e *runs.Entry, ev runs.Event) {
 }
 
 // change is a task that has changed something, with the address of its phase.
-type change struct{ phase, task string }
+type change struct{ phase, task, address string }
 
 // rememberChange keeps a change for the end of the run.
 func (r *Reporter) rememberChange(e *runs.Entry, ev runs.Event) {
 	switch {
 	case !ev.Changed || e.Kind == runs.CallEntry || runs.IsHook(ev.Address):
 	case ev.Place == engine.InPhase:
-		r.changes = append(r.changes, change{runs.CallPath(ev.Address) + "phase." + ev.Phase, e.Name + onHost(ev.Host, e.Name)})
+		r.changes = append(r.changes, change{runs.CallPath(ev.Address) + "phase." + ev.Phase, e.Name + onHost(ev.Host, e.Name), ev.Address})
 	default:
 		r.undoes = r.undoes || ev.Place == engine.InRescue
 	}

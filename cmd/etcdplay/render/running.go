@@ -87,6 +87,9 @@ func (r *Reporter) Event(ev runs.Event) {
 			r.printOrFold(fmt.Sprintf("%sPhase %s: %s\n", indentOf(ev.Address), ev.Phase, r.phaseStatus(ev)))
 		}
 	case runs.Finding:
+		if ev.Status == runs.Rescued {
+			r.changes = slices.DeleteFunc(r.changes, func(c change) bool { return c.address == ev.Address })
+		}
 		s.Tell(r.findingText(ev))
 	case runs.Asked:
 		if s.Live && r.Below != nil {

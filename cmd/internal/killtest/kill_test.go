@@ -43,6 +43,7 @@ type scenario struct {
 	exe     string // the program, built with faultinject
 	older   string // the program that begins the runs, if it is another one
 	usual   int    // points to take if nothing else is said; zero means usualPoints
+	only    string // if not "", all points are taken whose names begin with this, and no others
 	aborts  bool   // a killed run is aborted and begun anew, and not resumed
 	box     *sandbox.Sandbox
 	state   string
@@ -119,6 +120,17 @@ func (s *scenario) killAtPoints() {
 		s.t.Fatalf("%d points, want at least %d: %v", len(names), least, names)
 	}
 	chosen := sample.Points(s.t, cmp.Or(s.usual, usualPoints), len(names))
+	if s.only != "" {
+		chosen = nil
+		for i, name := range names {
+			if strings.HasPrefix(name, s.only) {
+				chosen = append(chosen, i+1)
+			}
+		}
+		if chosen == nil {
+			s.t.Fatalf("no point begins with %q: %v", s.only, names)
+		}
+	}
 	s.t.Logf("%d points, of which %d now: %v", len(names), len(chosen), chosen)
 	for _, n := range chosen {
 		s.kill(n, names[n-1], want)
@@ -257,7 +269,7 @@ func (s *scenario) look(ctx context.Context, name string, begun time.Time, e *en
 			e.Leftovers = append(e.Leftovers, fmt.Sprintf("%d data directories of failed attempts", n))
 		}
 	}
-	for _, pattern := range []string{"etc/systemd/system/*.tmp*", "etc/systemd/system/*.d/.*", "run/systemd/system/*.d/*force*"} {
+	for _, pattern := range []string{"etc/systemd/system/*.tmp*", "etc/systemd/system/*.d/.*", "etc/systemd/system/.*probe*", "run/systemd/system/*.d/*force*"} {
 		found, err := filepath.Glob(filepath.Join(root, pattern))
 		if err != nil {
 			s.t.Fatal(err)

@@ -116,8 +116,16 @@ type foreignCluster struct {
 	refusals string                                       // what init has said of repairs
 }
 
-// reinstall runs a script on all hosts, and then check and init. The end of the test removes what it has installed.
+// reinstall runs a script on all hosts, and then check and init.
 func (l *lab) reinstall(t *testing.T, script string) *foreignCluster {
+	c := l.startForeign(t, script)
+	c.expectCheck("3 of 3 members serve", "", "ssh://core@"+address(1))
+	c.writeInventory()
+	return c
+}
+
+// startForeign runs a script on all hosts, and waits for its cluster. The end of the test removes what it has installed.
+func (l *lab) startForeign(t *testing.T, script string) *foreignCluster {
 	c := &foreignCluster{lab: *l, file: filepath.Join(t.TempDir(), "inventory.hcl")}
 	c.t, c.state = t, t.TempDir()
 	for host := 1; host <= 3; host++ {
@@ -131,7 +139,12 @@ func (l *lab) reinstall(t *testing.T, script string) *foreignCluster {
 	}
 	c.eventually("the cluster takes a write", func() bool { return c.ask(1, "put greeting hello") == "OK\n" })
 	c.awaitGreeting(2, 3)
-	c.expectCheck("3 of 3 members serve", "", "ssh://core@"+address(1))
+	return c
+}
+
+// writeInventory runs init.
+func (c *foreignCluster) writeInventory() {
+	t := c.t
 	var said strings.Builder
 	cmd := c.command(t.Context(), "init", "ssh://core@"+address(1))
 	cmd.Stderr = &said
@@ -144,7 +157,6 @@ func (l *lab) reinstall(t *testing.T, script string) *foreignCluster {
 	} else if c.refusals != "" {
 		t.Log("init:", c.refusals)
 	}
-	return c
 }
 
 // ask returns what etcdctl prints on a host; "" if it fails.

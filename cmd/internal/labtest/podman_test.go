@@ -4,6 +4,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/etcdplay/etcdplay/cmd/programtest"
 )
 
 // newPodmanLab is newBareLab with podman on its hosts. An installation gets its image from the function image of
@@ -13,6 +15,7 @@ func newPodmanLab(t *testing.T) *lab {
 	if layer == "" {
 		t.Skip("ETCDPLAY_LAB_PODMAN is not set: this test is for make test ONLY=containers")
 	}
+	programtest.Program(t, "faultinject") // for the tests that kill it, or make it misread
 	return newBareLab(t, layer)
 }
 

@@ -67,7 +67,7 @@ func (s *suite) prepare(ctx context.Context, cases []testCase) error {
 		if tools = append(tools, c.tools...); c.dir != "" {
 			dirs = append(dirs, c.dir)
 		}
-		kills = kills || slices.Contains([]string{"killtest", "fleettest"}, path.Base(c.dir)) || c.subject == "kubeadm"
+		kills = kills || slices.Contains([]string{"killtest", "fleettest"}, path.Base(c.dir)) || slices.Contains([]string{"kubeadm", "containers", "proofs"}, c.subject)
 	}
 	var work errgroup.Group
 	work.SetLimit(runtime.NumCPU())

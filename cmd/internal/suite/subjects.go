@@ -61,6 +61,8 @@ var groups = []group{
 	{subject: "patroni", pkg: "labtest", tests: "TestPatroni", limit: time.Hour, tools: []string{"etcd", "lab/patroni"}},
 	{subject: "story", pkg: "labtest", tests: "TestStory", weight: 2, limit: time.Hour, tools: labTools},
 	{subject: "installations", pkg: "labtest", tests: "TestInstallations", search: 1, tools: labTools},
+	{subject: "proofs", pkg: "labtest", tests: "TestMisread", list: variants(1), tools: []string{"etcd", "lab/podman"}},
+	{subject: "proofs", pkg: "labtest", tests: "TestProof", take: 2, tools: []string{"etcd", "lab/podman"}},
 	{subject: "containers", pkg: "labtest", tests: "TestPodman", take: 1, tools: []string{"etcd", "lab/podman"}},
 	{subject: "lab", pkg: "labtest", tests: "TestLab(Cable|Reboot)/", take: 1, list: variants(3), tools: labTools},
 	{subject: "lab", pkg: "labtest", tests: "TestLab(KnownInstallations|UnknownCause)", take: 1, tools: labTools},

@@ -101,6 +101,8 @@ type IntentLine struct {
 	State   json.RawMessage `json:"state"`
 	Verdict world.Verdict   `json:"verdict"`
 	Budget  world.Budget    `json:"budget"`
+	// Probe is the host on which a start probe precedes the change.
+	Probe string `json:"probe,omitempty"`
 	// Meanwhile is the budget while the change is made, if that stops a member.
 	Meanwhile *world.Budget `json:"meanwhile,omitempty"`
 	At        time.Time     `json:"at"`

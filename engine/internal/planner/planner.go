@@ -36,6 +36,7 @@ type Env struct {
 	Containment  evaluate.Containment
 	Data         func(context.Context, engine.Look) (world.Data, error) // may be nil
 	SimpleTokens func(context.Context, engine.Look, world.Cluster) bool // may be nil
+	Prober       engine.StartProber                                     // may be nil
 	// Report is called when the observation for an entry begins. It may set Say and Progress.
 	Report func(Entry, *engine.Look) (end func())
 }
@@ -122,6 +123,7 @@ func (m *planner) make(ctx context.Context, p *engine.Program) (*Plan, error) {
 	if err != nil && !errors.Is(err, errPlanned) && !errors.Is(err, errClosed) {
 		return nil, err
 	}
+	m.planProbes()
 	if err := m.planHooks(ctx); err != nil {
 		return nil, err
 	}

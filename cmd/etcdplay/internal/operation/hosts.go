@@ -33,6 +33,7 @@ func (b *Binding) Env() runs.Env {
 		Now:             time.Now,
 
 		SimpleTokens: tasks.HasSimpleTokens,
+		Prober:       tasks.StartProber(),
 	}
 }
 

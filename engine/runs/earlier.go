@@ -1,0 +1,50 @@
+package runs
+
+import (
+	"encoding/json"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/history"
+	"github.com/etcdplay/etcdplay/engine/journal"
+)
+
+// listEarlier is engine.Look.Earlier. It reads the journal, so that a resumed run sees the same as one that was
+// never interrupted.
+func (x *taskRun) listEarlier() ([]engine.Step, error) {
+	payloads, err := x.readJournal()
+	if err != nil {
+		return nil, err
+	}
+	var steps []engine.Step
+	begun := "" // the address of the last step, until it is done
+	for _, payload := range payloads {
+		var l struct {
+			history.DoneLine
+			State json.RawMessage `json:"state"`
+		}
+		if json.Unmarshal(payload, &l) != nil || l.Host != x.host || IsHook(l.Task) { // other kinds of lines need not fit
+			continue
+		}
+		switch {
+		case l.T == "intent" && l.Task != begun: // the first attempt has seen the state before the task
+			steps, begun = append(steps, engine.Step{Type: l.Type, Host: l.Host, State: l.State}), l.Task
+		case l.T == "done" && l.Status == OK && l.Effect != engine.Read:
+			if l.Task != begun {
+				steps = append(steps, engine.Step{Type: l.Type, Host: l.Host})
+			}
+			results, err := l.Results.Decode()
+			if err != nil {
+				return nil, err
+			}
+			steps[len(steps)-1].Results, _ = results.UnmarkDeep()
+			begun = ""
+		}
+	}
+	return steps, nil
+}
+
+func (r *runner) readJournal() ([]json.RawMessage, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return journal.Read(r.dir)
+}

@@ -1,0 +1,36 @@
+package engine
+
+import (
+	"context"
+	"encoding/json"
+
+	"github.com/zclconf/go-cty/cty"
+)
+
+// Step is one change of a plan or of a run, as another task sees it. Its values have no marks.
+type Step struct {
+	Type, Host string
+	Args       cty.Value       // in a plan, perhaps partly unknown; cty.NilVal in a run, and for a task that is done
+	Results    cty.Value       // in a run, once the task is done; else cty.NilVal
+	State      json.RawMessage // in a run: what the task observed before its change; nil if it had nothing to change
+	Idle       bool            // in a plan: the state is as wanted already
+	Interrupts string          // in a plan: the host of a serving member that the change takes out of service
+}
+
+// StartProbe is a trial start of etcd on the host of a new member, before the old member is removed.
+type StartProbe struct {
+	Host   string // "" means that no probe is needed
+	Edit   Step   // the task that is going to configure the new member
+	WhyNot string // why no safe probe exists; "" if one does
+}
+
+// StartProber plans and makes start probes. It belongs to the run and not to a task, so that no playbook can forget it.
+type StartProber interface {
+	// Plan returns the probes for the changes of a plan, by the index of the change that each has to precede.
+	Plan(c Cluster, changes []Step) map[int]StartProbe
+	// Probe makes one on the host of h, whose member does not serve, and puts everything back. An error that wraps
+	// conn.ErrOutcomeUnknown says that something may be left for Withdraw.
+	Probe(ctx context.Context, h Hands, p StartProbe) error
+	// Withdraw puts back what an interrupted probe has left on the host, if anything.
+	Withdraw(ctx context.Context, h Hands) error
+}
