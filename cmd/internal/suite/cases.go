@@ -28,6 +28,7 @@ import (
 func (s *suite) runCases(ctx context.Context, cases iter.Seq[testCase]) []result {
 	var results []*result
 	var running sync.WaitGroup
+	var computing sync.Mutex // one case at a time runs beside the others
 	jobs := semaphore.NewWeighted(int64(s.jobs))
 	for c := range cases {
 		r := &result{testCase: c}
@@ -36,12 +37,19 @@ func (s *suite) runCases(ctx context.Context, cases iter.Seq[testCase]) []result
 			continue
 		}
 		weight := int64(min(max(c.weight, 1), s.jobs))
+		if c.weight == beside {
+			weight = 0
+		}
 		if jobs.Acquire(ctx, weight) != nil {
 			break
 		}
 		results = append(results, r)
 		running.Go(func() {
 			defer jobs.Release(weight)
+			if c.weight == beside {
+				computing.Lock()
+				defer computing.Unlock()
+			}
 			ended := s.runCase(ctx, c)
 			if ended.Outcome == noSetUp {
 				s.printResult(ended)
@@ -104,6 +112,9 @@ func (s *suite) runProcess(ctx context.Context, c testCase) (out string, err err
 		}
 		cmd = s.command(ctx, s.findBinary(c.dir), "-test.v", "-test.timeout="+limit.String(),
 			"-test.run="+formatPattern(c.test), "-test.skip="+formatPattern(c.except...))
+	}
+	if c.weight == beside {
+		cmd = s.command(ctx, "nice", cmd.Args...)
 	}
 	cmd.Dir, cmd.Stdout, cmd.Stderr = filepath.Join(s.root, c.dir), log, log
 	cmd.Env = append(append(cmd.Env, s.listVariables()...), "TMPDIR="+tmp, "ETCDPLAY_SEED="+s.findSeed(c))

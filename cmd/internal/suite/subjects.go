@@ -19,12 +19,13 @@ type group struct {
 	list    listing // which cases are in the fixed list; nil for all
 	search  int     // cases in each round of make explore, if another seed makes them new ones
 	tools   []string
-	weight  int           // how many jobs a case counts for; zero means one
+	weight  int           // how many jobs a case counts for; zero means one; see also beside
 	limit   time.Duration // for a case; zero means usualLimit
 }
 
 const (
 	all        = 1 << 20 // as take, every case; as weight, the whole machine
+	beside     = -1      // as weight: it only computes, and takes the processor time that the clusters leave
 	usualLimit = 15 * time.Minute
 	units      = "units"
 )
@@ -46,15 +47,16 @@ var groups = []group{
 	{subject: "lint", target: "lint", take: all, weight: all},
 	{subject: "races", target: "races-engine", take: all, weight: all},
 	{subject: "races", target: "races-tasks", weight: all, tools: sandboxTools},
-	{subject: "mutants", pkg: "mutanttest", weight: all, limit: time.Hour},
-	{subject: "fuzz", target: "fuzz", weight: all},
-	{subject: "release", target: "build-macos", weight: all},
-	{subject: "release", pkg: "dist", weight: all, limit: time.Hour, tools: []string{"nfpm"}},
 	{subject: "promises", pkg: "apitest", take: all, weight: all},
 	{subject: "promises", pkg: "sitetest", take: all, weight: all},
 	{subject: "promises", pkg: "killtest", tests: "TestResumeReleased", search: 1, tools: sandboxTools},
 	{subject: "large", pkg: "scripttest", tests: "TestScripts/restore-large$", weight: all, limit: time.Hour, tools: sandboxTools},
 	{subject: "overload", pkg: "drilltest", tests: "TestOverload", search: 1, weight: all, limit: time.Hour, tools: sandboxTools},
+
+	{subject: "mutants", pkg: "mutanttest", weight: beside, limit: 2 * time.Hour},
+	{subject: "fuzz", target: "fuzz", weight: beside},
+	{subject: "release", target: "build-macos", weight: beside},
+	{subject: "release", pkg: "dist", weight: beside, limit: 2 * time.Hour, tools: []string{"nfpm"}},
 
 	{subject: "kubeadm", pkg: "labtest", tests: "TestKube/short/", take: 1, weight: all, tools: []string{"kube"}},
 	{subject: "kubeadm", pkg: "labtest", tests: "TestKube/", list: variants(1), weight: all, limit: time.Hour, tools: []string{"kube"}},
