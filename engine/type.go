@@ -59,7 +59,8 @@ func RoleOf(typeName string) Role {
 	return Plain
 }
 
-// Purpose tells the commands that prepare a run what a type needs of them. Most types have none.
+// Purpose tells the commands that prepare a run what a type needs of them, and other tasks what it does to a
+// member. Most types have none.
 type Purpose string
 
 const (
@@ -74,6 +75,17 @@ const (
 	FormsCluster Purpose = "forms a cluster"
 	// IssuesCertificates types get certificates from a source. A rehearsal gives the playbook an authority of its own.
 	IssuesCertificates Purpose = "issues certificates"
+)
+
+// Start probes and the proofs of restarts recognize the steps of a playbook by these purposes.
+const (
+	AddsMember      Purpose = "adds a member"
+	RemovesMember   Purpose = "removes a member"
+	RunsUnit        Purpose = "runs a unit"      // with the arguments and the state of systemd_unit
+	EditsSettings   Purpose = "edits settings"   // with the arguments and the results of etcd_configure
+	RevertsSettings Purpose = "reverts settings" // to those before the run
+	MovesData       Purpose = "moves data"
+	SetsOwner       Purpose = "sets an owner" // of what the argument path names
 )
 
 // Usual is how long a task takes that reads or changes something. A plan shows it until earlier runs give

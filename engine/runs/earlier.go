@@ -2,6 +2,7 @@ package runs
 
 import (
 	"encoding/json"
+	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/internal/history"
@@ -25,12 +26,16 @@ func (x *taskRun) listEarlier() ([]engine.Step, error) {
 		if json.Unmarshal(payload, &l) != nil || l.Host != x.host || IsHook(l.Task) { // other kinds of lines need not fit
 			continue
 		}
+		step := engine.Step{Type: l.Type, Host: l.Host, State: l.State}
+		if i := slices.IndexFunc(x.env.Types, func(t *engine.Type) bool { return t.Name == l.Type }); i >= 0 {
+			step.Purpose = x.env.Types[i].Purpose
+		}
 		switch {
 		case l.T == "intent" && l.Task != begun: // the first attempt has seen the state before the task
-			steps, begun = append(steps, engine.Step{Type: l.Type, Host: l.Host, State: l.State}), l.Task
+			steps, begun = append(steps, step), l.Task
 		case l.T == "done" && l.Status == OK && l.Effect != engine.Read:
 			if l.Task != begun {
-				steps = append(steps, engine.Step{Type: l.Type, Host: l.Host})
+				steps = append(steps, step)
 			}
 			results, err := l.Results.Decode()
 			if err != nil {

@@ -37,6 +37,9 @@ type Env struct {
 	AwaitDependents func(ctx context.Context, l engine.Look) error
 	// SimpleTokens reports whether the restart of a member of a surveyed cluster logs clients out. It may be nil.
 	SimpleTokens func(ctx context.Context, l engine.Look, c world.Cluster) bool
+	// Types are all task types, since the journal has only their names. Without them, no restart is proved.
+	Types []*engine.Type
+
 	// Prober tries the start of a new member before the old one is removed. It may be nil.
 	Prober engine.StartProber
 

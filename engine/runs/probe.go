@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
@@ -41,8 +40,7 @@ func (x *taskRun) findProbe(ctx context.Context) error {
 }
 
 func (x *taskRun) removesMember() bool {
-	namesMember := slices.ContainsFunc(x.t.Type.Args, func(a engine.Arg) bool { return a.Kind == engine.MemberID })
-	return namesMember && x.effect == engine.Destroy && x.place == engine.InPhase && !x.inHook()
+	return x.t.Type.Purpose == engine.RemovesMember && x.place == engine.InPhase && !x.inHook()
 }
 
 // findEntry returns the task's entry in the plan. A resumed run has no plan, and a plan lacks the rounds of a loop

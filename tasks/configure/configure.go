@@ -25,7 +25,7 @@ func Types() []*engine.Type { return []*engine.Type{Configure(), Undo(), Done()}
 // Configure changes the settings of a member.
 func Configure() *engine.Type {
 	return engine.Define(engine.Spec[args, state, results]{
-		Name: "etcd_configure",
+		Name: "etcd_configure", Purpose: engine.EditsSettings,
 		Doc: "Changes the settings of a member on its host: name, URLs, initial cluster and certificate files. Each setting is " +
 			"changed where it is: in the unit, a drop-in, an environment file, a start script or the configuration file. All other settings, " +
 			"comments and lines stay. Settings that are as wanted are not touched. Without a member, only the given settings are changed; " +

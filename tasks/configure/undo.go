@@ -42,7 +42,7 @@ func (s undoState) results() undoResults {
 // Undo puts back the files that etcd_configure has kept.
 func Undo() *engine.Type {
 	return engine.Define(engine.Spec[undoArgs, undoState, undoResults]{
-		Name: "etcd_configure_undo",
+		Name: "etcd_configure_undo", Purpose: engine.RevertsSettings,
 		Doc: "Puts back the files that etcd_configure with keep = true has changed in this run, as they were: content, mode and owner. " +
 			"A file that it created is removed. The unit itself is not restarted.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Adapts: true, Usual: engine.Usual{Seconds: 0.35},

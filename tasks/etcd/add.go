@@ -20,7 +20,7 @@ import (
 
 func memberAddType(settle time.Duration) *engine.Type {
 	return engine.Define(engine.Spec[AddArgs, access.Listing, memberlist.AddResults]{
-		Name: "etcd_member_add",
+		Name: "etcd_member_add", Purpose: engine.AddsMember,
 		Doc: "Adds a member that has not been started yet. The task recognizes the member by its peer URLs, also when etcd's answer was lost. " +
 			"It never takes over a member that was in the list before.",
 		Effect:   engine.Change,

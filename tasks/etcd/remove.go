@@ -19,7 +19,7 @@ import (
 
 func memberRemoveType(settle time.Duration) *engine.Type {
 	return engine.Define(engine.Spec[RemoveArgs, access.Listing, RemoveResults]{
-		Name:     removeType,
+		Name: removeType, Purpose: engine.RemovesMember,
 		Doc:      "Removes a member from the cluster permanently: etcd never uses its ID again, and its data can no longer join. Does nothing if it is already removed.",
 		Effect:   engine.Destroy,
 		Where:    engine.Controller,

@@ -16,7 +16,7 @@ import (
 
 func memberAddType(settle time.Duration) *engine.Type {
 	return engine.Define(engine.Spec[addArgs, addState, memberlist.AddResults]{
-		Name: "etcd2_member_add",
+		Name: "etcd2_member_add", Purpose: engine.AddsMember,
 		Doc: "Adds a member that has not been started yet, over API 2. The member is a voter at once. The task recognizes it by its peer URLs, " +
 			"also when etcd's answer was lost. It is refused while force-new-cluster is still set on a host of the cluster, " +
 			"because the next start there would remove the new member.",

@@ -15,7 +15,7 @@ import (
 // Chown sets the owner of a file or a directory tree.
 func Chown() *engine.Type {
 	return engine.Define(engine.Spec[chownArgs, chownState, chownResults]{
-		Name: "chown",
+		Name: "chown", Purpose: engine.SetsOwner,
 		Doc: "Sets the owner and group of a file or directory; with recursive also of everything below it on " +
 			"the same file system. Symbolic links are never followed: the link itself gets the owner.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Usual: engine.Usual{Seconds: 0.05},

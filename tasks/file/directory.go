@@ -18,7 +18,7 @@ import (
 // Directory makes sure that a directory exists.
 func Directory() *engine.Type {
 	return engine.Define(engine.Spec[directoryArgs, directoryState, directoryResults]{
-		Name: "directory",
+		Name: "directory", Purpose: engine.SetsOwner,
 		Doc: "Makes sure that a directory exists, with the given mode and owner. Missing parents are created with mode 0755. " +
 			"Existing parents, and files in the directory, are not changed. If the member's data directory or a folder above it is a " +
 			"symbolic link, the directory that it leads to is meant.",

@@ -15,7 +15,7 @@ import (
 // Move renames a file or a directory.
 func Move() *engine.Type {
 	return engine.Define(engine.Spec[moveArgs, moveState, moveResults]{
-		Name: "move",
+		Name: "move", Purpose: engine.MovesData,
 		Doc: "Renames a file or a directory. It never overwrites and never copies: both paths must be on the same file system, " +
 			"and the new path must not exist. So a move can always be undone. A mount point cannot be renamed. If the member's data " +
 			"directory is one, or is a symbolic link, its directory member is renamed instead, with the ending of the new path: /var/lib/etcd/member.old " +

@@ -20,7 +20,7 @@ import (
 // Swap replaces a member's data directory with a restored one.
 func Swap() *engine.Type {
 	return engine.Define(engine.Spec[swapArgs, swapState, swapResults]{
-		Name: "etcd_data_swap",
+		Name: "etcd_data_swap", Purpose: engine.MovesData,
 		Doc: "Replaces a member's data directory with a restored one, and keeps the old data aside. This step replaces the old " +
 			"cluster with a new one, so it is refused unless no member of the old cluster runs or can start: on each host of " +
 			"the cluster, etcd must be stopped and masked, or the host must be listed as lost and not answer. A log outside the " +

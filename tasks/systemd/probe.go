@@ -46,7 +46,7 @@ func (why notProbed) Error() string { return string(why) }
 
 // Probe implements engine.StartProber.
 func (p prober) Probe(ctx context.Context, h engine.Hands, planned engine.StartProbe) error {
-	ctx, host := conn.Afresh(ctx), h.Host.Name()
+	host := h.Host.Name()
 	if err := p.Withdraw(ctx, h); err != nil {
 		return fmt.Errorf("cleaning up an earlier start probe on %s: %w", host, err)
 	}
@@ -153,7 +153,10 @@ func (t *probe) prepareEdit(ctx context.Context, planned cty.Value) (probeEdit, 
 	values["initial_cluster"], values["initial_cluster_state"] = cty.StringVal(probeCluster), cty.StringVal("existing")
 	task, args, host := configure.Configure(), cty.ObjectVal(values), t.Host.Name()
 
-	state, err := task.Observe(ctx, t.Look, args)
+	look := t.Look
+	look.Host = conn.Remember(look.Host)
+	etcdunit.ReadUsualFiles(ctx, look.Host)
+	state, err := task.Observe(ctx, look, args)
 	if err != nil {
 		return probeEdit{}, err
 	}
@@ -194,7 +197,7 @@ func (t *probe) returnToService(ctx context.Context) error {
 	for _, s := range steps {
 		switch {
 		case s.State == nil:
-		case s.Type == "systemd_unit":
+		case s.Purpose == engine.RunsUnit:
 			var state unitState
 			if json.Unmarshal(s.State, &state) == nil && state.Member && !isStoppedByRun {
 				before, isStoppedByRun = state, true

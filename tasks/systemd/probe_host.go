@@ -92,7 +92,7 @@ func (prober) Withdraw(ctx context.Context, h engine.Hands) error {
 	unit := h.Cluster.Unit
 	record := conn.Glance{What: conn.Stat, Path: probeRecord(unit)}
 	mask := conn.Glance{What: conn.ReadFile, Path: etcdunit.MaskPath(unit)}
-	conn.LookAt(conn.Afresh(ctx), h.Host, &record, &mask)
+	conn.LookAt(ctx, h.Host, &record, &mask)
 	if errors.Is(record.Err, fs.ErrNotExist) {
 		return nil
 	}

@@ -16,9 +16,9 @@ func (prober) Plan(c engine.Cluster, changes []engine.Step) map[int]engine.Start
 	successors := 0
 	for i, s := range changes {
 		switch {
-		case addsMember(s):
+		case s.Purpose == engine.AddsMember:
 			successors++
-		case !removesMember(s) || s.Idle:
+		case s.Purpose != engine.RemovesMember || s.Idle:
 		case successors > 0:
 			successors--
 		default:
@@ -29,17 +29,9 @@ func (prober) Plan(c engine.Cluster, changes []engine.Step) map[int]engine.Start
 	return probes
 }
 
-func addsMember(s engine.Step) bool {
-	return s.Type == "etcd_member_add" || s.Type == "etcd2_member_add"
-}
-
-func removesMember(s engine.Step) bool {
-	return s.Type == "etcd_member_remove" || s.Type == "etcd2_member_remove"
-}
-
 // planProbe returns the probe for the removal with which rest begins.
 func planProbe(c engine.Cluster, before, rest []engine.Step) engine.StartProbe {
-	added := slices.IndexFunc(rest, addsMember)
+	added := slices.IndexFunc(rest, func(s engine.Step) bool { return s.Purpose == engine.AddsMember })
 	if added < 0 {
 		return engine.StartProbe{}
 	}
@@ -50,7 +42,7 @@ func planProbe(c engine.Cluster, before, rest []engine.Step) engine.StartProbe {
 		return engine.StartProbe{Host: "the new member's host", WhyNot: "no systemd_unit task starts the new member"}
 	}
 	p := engine.StartProbe{Host: rest[added+started].Host}
-	isStoppedFirst := slices.ContainsFunc(before, func(s engine.Step) bool { return s.Host == p.Host && s.Type == "systemd_unit" })
+	isStoppedFirst := slices.ContainsFunc(before, func(s engine.Step) bool { return s.Host == p.Host && s.Purpose == engine.RunsUnit })
 	switch {
 	case !etcdunit.TraitsOf(c.On(p.Host).Unit).IsUnit:
 		p.WhyNot = "the kubelet would start the pod again after a reboot in the middle of a probe"
@@ -68,7 +60,7 @@ func findEdit(c engine.Cluster, host string, changes []engine.Step) (edit engine
 	for _, s := range changes {
 		switch {
 		case s.Host != host, isAnticipated(c, s):
-		case s.Type == "etcd_configure" && edit.Type == "" && isGiven(s.Args, "member"):
+		case s.Purpose == engine.EditsSettings && edit.Type == "" && isGiven(s.Args, "member"):
 			edit = s
 		case !s.Idle:
 			return engine.Step{}, "a task of the type " + s.Type + " changes that host after the removal, and etcd may need that change"
@@ -82,32 +74,34 @@ func findEdit(c engine.Cluster, host string, changes []engine.Step) (edit engine
 
 // isAnticipated reports whether a probe allows for the change.
 func isAnticipated(c engine.Cluster, s engine.Step) bool {
-	switch s.Type {
-	case "move": // of old data, which etcd does not read in a probe
+	switch s.Purpose {
+	case engine.MovesData: // of old data, which etcd does not read in a probe
 		return true
-	case "directory", "chown":
+	case engine.SetsOwner:
 		return textOf(s.Args, "path") == c.On(s.Host).DataDir
-	case "file", "systemd_dropin": // shipped playbooks have them without content, for sites to override
-		return s.Args != cty.NilVal && s.Args.GetAttr("content").IsNull() && textOf(s.Args, "state") != "absent"
+	case engine.RunsUnit:
+		return changesMemberUnit(c, s)
 	}
-	return changesMemberUnit(c, s)
+	// Shipped playbooks have tasks for files without content, which sites can override.
+	return hasAttribute(s.Args, "content") && s.Args.GetAttr("content").IsNull() && textOf(s.Args, "state") != "absent"
 }
 
 func changesMemberUnit(c engine.Cluster, s engine.Step) bool {
-	return s.Type == "systemd_unit" && s.Host != "" && textOf(s.Args, "unit") == c.On(s.Host).Unit
+	return s.Purpose == engine.RunsUnit && s.Host != "" && textOf(s.Args, "unit") == c.On(s.Host).Unit
+}
+
+func hasAttribute(object cty.Value, name string) bool {
+	return object != cty.NilVal && object.Type().IsObjectType() && object.Type().HasAttribute(name)
 }
 
 // isGiven reports whether an object, which may be cty.NilVal, has a known value for an attribute.
 func isGiven(object cty.Value, name string) bool {
-	if object == cty.NilVal || !object.Type().IsObjectType() || !object.Type().HasAttribute(name) {
-		return false
-	}
-	return object.GetAttr(name).IsWhollyKnown() && !object.GetAttr(name).IsNull()
+	return hasAttribute(object, name) && object.GetAttr(name).IsWhollyKnown() && !object.GetAttr(name).IsNull()
 }
 
 // textOf returns a string attribute; "" unless it is given.
 func textOf(object cty.Value, name string) string {
-	if !isGiven(object, name) {
+	if !isGiven(object, name) || object.GetAttr(name).Type() != cty.String {
 		return ""
 	}
 	return object.GetAttr(name).AsString()

@@ -1,6 +1,7 @@
 package systemd
 
 import (
+	"cmp"
 	"fmt"
 	"os/exec"
 	"regexp"
@@ -16,12 +17,12 @@ import (
 )
 
 func TestPlanOfProbes(t *testing.T) {
-	step := func(kind, host string, args ...string) engine.Step {
+	step := func(purpose engine.Purpose, host string, args ...string) engine.Step {
 		values := map[string]cty.Value{}
 		for pair := range slices.Chunk(args, 2) {
 			values[pair[0]] = cty.StringVal(pair[1])
 		}
-		return engine.Step{Type: kind, Host: host, Args: cty.ObjectVal(values)}
+		return engine.Step{Type: cmp.Or(string(purpose), "exec"), Purpose: purpose, Host: host, Args: cty.ObjectVal(values)}
 	}
 	for _, c := range []struct{ unit, playbook, want string }{
 		{"etcd.service", "stop remove move add configure start", "1 b:"},
@@ -36,15 +37,15 @@ func TestPlanOfProbes(t *testing.T) {
 		{engine.StaticPod, "stop remove add configure start", "1 b:the kubelet.*"},
 	} {
 		steps := map[string]engine.Step{
-			"stop":           step("systemd_unit", "b", "unit", c.unit, "state", "masked"),
-			"start":          step("systemd_unit", "b", "unit", c.unit, "state", "started"),
-			"remove":         step("etcd_member_remove", ""),
-			"remove-serving": {Type: "etcd_member_remove", Interrupts: "b"},
-			"add":            step("etcd_member_add", ""),
-			"move":           step("move", "b"),
-			"configure":      step("etcd_configure", "b", "member", "b"),
-			"install":        step("exec", "b"),
-			"page":           step("exec", "localhost"),
+			"stop":           step(engine.RunsUnit, "b", "unit", c.unit, "state", "masked"),
+			"start":          step(engine.RunsUnit, "b", "unit", c.unit, "state", "started"),
+			"remove":         step(engine.RemovesMember, ""),
+			"remove-serving": {Purpose: engine.RemovesMember, Interrupts: "b"},
+			"add":            step(engine.AddsMember, ""),
+			"move":           step(engine.MovesData, "b"),
+			"configure":      step(engine.EditsSettings, "b", "member", "b"),
+			"install":        step("", "b"),
+			"page":           step("", "localhost"),
 		}
 		var changes []engine.Step
 		for name := range strings.FieldsSeq(c.playbook) {

@@ -69,19 +69,17 @@ func findMemberProcess(ctx context.Context, l engine.Look) (conn.Unit, *proc.Pro
 
 // observeProcess returns the zero state if it sees no etcd with a database. A stop must stay possible then.
 func observeProcess(ctx context.Context, l engine.Look) processState {
-	var expected conn.Info
-	var statErr error
-	var reading sync.WaitGroup
-	reading.Go(func() { expected, statErr = l.Host.Stat(ctx, path.Join("/", l.Cluster.DataDir, "member/snap/db")) })
 	u, p, _ := findMemberProcess(ctx, l)
-	reading.Wait()
 	if p == nil || p.Database.Inode == 0 {
 		return processState{}
 	}
 	s := processState{Database: describeDatabase(*p), Peers: countLinks(l, p.Connections), ephemeral: etcdunit.WhyEphemeral(ctx, l.Host, u, *p)}
-	isOtherFile := statErr == nil && !expected.IsLink() && expected.Inode != 0 && expected.Inode != p.Database.Inode
-	isOtherPath := p.DataDir() != "" && p.DataDir() != l.Cluster.DataDir
-	if isOtherPath && (isOtherFile || errors.Is(statErr, fs.ErrNotExist)) {
+	if p.DataDir() == "" || p.DataDir() == l.Cluster.DataDir {
+		return s
+	}
+	expected, err := l.Host.Stat(ctx, path.Join("/", l.Cluster.DataDir, "member/snap/db")) // a link may lead to the same file
+	isOtherFile := err == nil && !expected.IsLink() && expected.Inode != 0 && expected.Inode != p.Database.Inode
+	if isOtherFile || errors.Is(err, fs.ErrNotExist) {
 		s.elsewhere = wouldReopen(ctx, l.Host, *p)
 	}
 	return s

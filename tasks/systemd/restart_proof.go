@@ -66,8 +66,8 @@ func proveRestart(ctx context.Context, l engine.Look) error {
 // unless they have stopped an etcd that was running, and left its data and its membership alone.
 func recallRestart(steps []engine.Step) (proof restartProof, isRestart bool) {
 	for _, s := range steps {
-		switch s.Type {
-		case "systemd_unit":
+		switch s.Purpose {
+		case engine.RunsUnit:
 			var state memberState
 			if json.Unmarshal(s.State, &state) != nil || !state.Member {
 				continue
@@ -78,13 +78,13 @@ func recallRestart(steps []engine.Step) (proof restartProof, isRestart bool) {
 			if state.Starts && isGiven(s.Results, "changed") { // an earlier start, which is done
 				proof, isRestart = restartProof{}, false
 			}
-		case "etcd_configure":
+		case engine.EditsSettings:
 			if isGiven(s.Results, "settings") {
 				proof.written = lists.Union(proof.written, lists.Map(s.Results.GetAttr("settings").AsValueSlice(), cty.Value.AsString))
 			}
-		case "etcd_configure_undo":
+		case engine.RevertsSettings:
 			proof.written = nil
-		case "move", "etcd_data_swap":
+		case engine.MovesData:
 			isRestart = false
 		}
 	}

@@ -37,12 +37,12 @@ func TestRecallRestart(t *testing.T) {
 	const stops = `"stops":true,"process":{"database":"db"}`
 	done := cty.ObjectVal(map[string]cty.Value{"changed": cty.True, "settings": cty.ListVal([]cty.Value{cty.StringVal("pre-vote")})})
 	unit := func(state string, results cty.Value) engine.Step {
-		return engine.Step{Type: "systemd_unit", State: []byte(`{"member":true,` + state + "}"), Results: results}
+		return engine.Step{Purpose: engine.RunsUnit, State: []byte(`{"member":true,` + state + "}"), Results: results}
 	}
 	steps := map[string]engine.Step{
 		"stopped": unit(stops, done), "restarted": unit(`"starts":true,`+stops, done),
 		"start": unit(`"starts":true`, cty.NilVal), "restart": unit(`"starts":true,`+stops, cty.NilVal),
-		"configured": {Type: "etcd_configure", Results: done}, "undone": {Type: "etcd_configure_undo"}, "moved": {Type: "move"},
+		"configured": {Purpose: engine.EditsSettings, Results: done}, "undone": {Purpose: engine.RevertsSettings}, "moved": {Purpose: engine.MovesData},
 	}
 	for run, want := range map[string]string{
 		"configured restart":                "db [pre-vote]",

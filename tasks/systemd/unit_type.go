@@ -12,7 +12,7 @@ import (
 // Unit brings a unit into a state.
 func Unit() *engine.Type {
 	return engine.Define(engine.Spec[unitArgs, memberState, unitResults]{
-		Name: "systemd_unit",
+		Name: "systemd_unit", Purpose: engine.RunsUnit,
 		Doc: "Starts, stops, restarts, masks, unmasks or enables a unit. A masked unit is stopped, and nothing can start it, " +
 			"not even a reboot, until it is unmasked. A unit that systemd keeps restarting after failures counts as " +
 			"neither started nor stopped. Stopping or restarting a healthy member is refused if the cluster would lose its " +

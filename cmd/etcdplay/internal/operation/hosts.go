@@ -34,6 +34,7 @@ func (b *Binding) Env() runs.Env {
 
 		SimpleTokens: tasks.HasSimpleTokens,
 		Prober:       tasks.StartProber(),
+		Types:        b.site.Types(),
 	}
 }
 

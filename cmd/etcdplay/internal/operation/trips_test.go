@@ -44,7 +44,7 @@ func TestTrips(t *testing.T) {
 		}
 		count("check", 7)
 	})
-	countTrips(t, "restart", line, planAndRun(b, 21, 30))
+	countTrips(t, "restart", line, planAndRun(b, 21, 42))
 	failed, err := box.Host(t.Context(), "demo-etcd-2")
 	if err == nil {
 		err = failed.Units().Stop(t.Context(), box.Unit())
@@ -53,7 +53,7 @@ func TestTrips(t *testing.T) {
 		t.Fatal(err)
 	}
 	b, line = bindFar(t, box, "replace-member", "failed=demo-etcd-2")
-	countTrips(t, "replace", line, planAndRun(b, 20, 53))
+	countTrips(t, "replace", line, planAndRun(b, 20, 85))
 }
 
 // counted is a test in a bubble. count ends a part of it, which may have taken so many trips.
