@@ -136,13 +136,37 @@ func (h *HostFacts) suspectNeed() Need {
 
 // whyUnusable says why the data on its host cannot be that of the member; "" if nothing speaks against it.
 func (j *judge) whyUnusable(m world.Member) string {
+	if j.isOnlyAccused(m) {
+		return "its data is damaged or out of date"
+	}
+	return j.findDataFault(m)
+}
+
+// isOnlyAccused reports whether nothing but the last exit of etcd speaks against the member's data.
+func (j *judge) isOnlyAccused(m world.Member) bool {
+	h := j.observedHost(m.Host)
+	if h == nil || h.lacksData() {
+		return false
+	}
+	exitCounts := h.observation().Data == nil || j.hasQuorum()
+	return exitCounts && damageWords.MatchString(h.Failure) && j.findDataFault(m) == ""
+}
+
+// lacksData reports whether the data directory is shown to have no data of a member.
+func (h *HostFacts) lacksData() bool {
+	d := h.observation().Data
+	return h.NoData || (d != nil && !d.Exists)
+}
+
+// findDataFault is whyUnusable for what the data itself shows.
+func (j *judge) findDataFault(m world.Member) string {
 	h := j.observedHost(m.Host)
 	d := h.observation().Data
 	switch {
 	case m.Foreign != "":
 		return "it runs on the data of another cluster, " + m.Foreign
 	case h == nil:
-	case h.NoData, d != nil && !d.Exists:
+	case h.lacksData():
 		if j.isUnborn(m) && !h.Alone && h.NewCluster == "" {
 			return "" // it is configured to join
 		}
@@ -163,9 +187,6 @@ func (j *judge) whyUnusable(m world.Member) string {
 	case d.Member != "" && m.ID != "" && d.Member != m.ID:
 		return "its data is that of another member, " + d.Member
 	}
-	if h != nil && (d == nil || j.hasQuorum()) && damageWords.MatchString(h.Failure) {
-		return refusedData
-	}
 	return ""
 }
 
@@ -184,15 +205,12 @@ func (j *judge) hasLedBehind(d *snapshot.Holdings) bool {
 	return d.Index < committed && term > 0 && d.WriteTerm <= term && term < d.Term
 }
 
-// refusedData is whyUnusable if nothing but the last end of etcd speaks against the data.
-const refusedData = "its data is damaged or out of date"
-
-// mayBeMended reports whether that end may have been on other data, as before a disk was mounted. Only the leader
+// mayBeMended reports whether etcd's last exit may have been on other data, as before a disk was mounted. Only the leader
 // knows that a log has lost entries. etcd then says where its log ends, which shows whether it is still the same.
 func (j *judge) mayBeMended(m world.Member) bool {
 	h := j.observedHost(m.Host)
 	d := h.observation().Data
-	return d != nil && j.whyUnusable(m) == refusedData && !strings.Contains(h.Failure, fmt.Sprintf("lastIndex(%d)", d.Index))
+	return d != nil && j.isOnlyAccused(m) && !strings.Contains(h.Failure, fmt.Sprintf("lastIndex(%d)", d.Index))
 }
 
 // findCutHosts returns the hosts on which etcd runs, and to which the host gets no connection.
@@ -207,18 +225,21 @@ func (j *judge) findCutHosts(h *HostFacts) (cut []string) {
 }
 
 // describeDown says why a member does not serve, as far as it and its host show.
-func (j *judge) describeDown(m world.Member) string {
+func (j *judge) describeDown(m world.Member) string { return j.describeDownWith(m, "on its host, ") }
+
+// describeDownWith is describeDown with the words that introduce the state of the member's unit.
+func (j *judge) describeDownWith(m world.Member, onHost string) string {
 	h := j.observedHost(m.Host)
 	why := m.Why
 	switch {
 	case h == nil || m.Version != "" || h.describe() == "":
 	case h.Why == "" && (h.State != "active" || !j.Cluster.Known):
-		why = "on its host, " + h.describe()
-	case h.Why == noAnswer:
+		why = onHost + h.describe()
+	case h.unread == timedOut:
 		why = "its host does not answer"
 	case h.Why != "" && strings.Contains(m.Why, h.Why): // the member was to be reached through its host
 		why = h.Why
-	case strings.HasPrefix(h.Why, "host is unreachable"):
+	case h.unread == unreachable:
 		why += "; its " + h.Why
 	default:
 		why += "; its host: " + h.describe()

@@ -407,7 +407,10 @@ func TestDiagnosis(t *testing.T) {
 		"the only member is damaged": {members: 1, change: func(f *Facts) { damage(f.cutPower()[0]); f.addBackup(30) }, want: "restore-v3 snapshot=latest"},
 		"and there is no backup":     {members: 1, change: func(f *Facts) { damage(f.cutPower()[0]) }, want: "data"},
 		"one damaged and one off": {
-			change: func(f *Facts) { damage(f.cutPower()[0]); f.Hosts[1] = HostFacts{Host: "b", Why: noAnswer} }, want: "host b",
+			change: func(f *Facts) {
+				damage(f.cutPower()[0])
+				f.Hosts[1] = HostFacts{Host: "b", Why: noAnswer, unread: timedOut}
+			}, want: "host b",
 		},
 		"two damaged, and a disk is full": {
 			change: func(f *Facts) { d := f.cutPower(); damage(d[0]); damage(d[1]); f.Hosts[0].Free = 0 }, want: "disk a",
@@ -526,7 +529,7 @@ func TestMovedBesideLostHost(t *testing.T) {
 		f.wait(i)
 		f.InventoryHosts[i].Member.PeerURLs = []string{fmt.Sprintf("https://10.0.1.%d:2380", i)}
 	}
-	f.Hosts[2] = HostFacts{Host: "c", Why: noAnswer}
+	f.Hosts[2] = HostFacts{Host: "c", Why: noAnswer, unread: timedOut}
 	got := Judge(f).Faults()[0].Remedies
 	if len(got) != 1 || !got[0].Manual || got[0].Command != "etcdplay run recover-quorum-v3 --var lost=c" {
 		t.Errorf("got %+v", got)

@@ -30,7 +30,9 @@ func listHostStates() []hostState {
 		{name: "database damaged", change: func(_ *HostFacts, d *snapshot.Holdings) { damage(d) }},
 		{name: "no data", change: func(h *HostFacts, d *snapshot.Holdings) { *d, h.NoData = snapshot.Holdings{}, true }},
 		{name: "removed", change: func(_ *HostFacts, d *snapshot.Holdings) { d.Removed = true }},
-		{name: "off", blocked: true, change: func(h *HostFacts, _ *snapshot.Holdings) { *h = HostFacts{Host: h.Host, Why: noAnswer} }},
+		{name: "off", blocked: true, change: func(h *HostFacts, _ *snapshot.Holdings) {
+			*h = HostFacts{Host: h.Host, Why: noAnswer, unread: timedOut}
+		}},
 		{name: "disk full", revision: 50, whole: true, blocked: true, change: func(h *HostFacts, _ *snapshot.Holdings) { h.Free = 0 }},
 	}
 	damageLog := func(_ *HostFacts, d *snapshot.Holdings) {

@@ -54,6 +54,7 @@ type HostFacts struct {
 	// Evidence is read if no member serves on the host, or the cluster may be the wrong one; else it is nil.
 	Evidence *Evidence
 
+	unread         unreadCause     // the kind of Why
 	start          *etcdunit.Start // nil if the unit starts nothing
 	more           *hostDetails    // see details
 	exitCode       int             // of its last process
@@ -185,7 +186,7 @@ func readHosts(ctx context.Context, l engine.Look, specs []engine.HostSpec) []Ho
 				err = h.read(ctx, r, seen, c)
 				trying.Wait()
 			}
-			h.Why = describeUnread(spec.Name, err)
+			h.unread, h.Why = classifyUnread(err), describeUnread(spec.Name, err)
 			found[i] = h
 		})
 	}
@@ -193,9 +194,30 @@ func readHosts(ctx context.Context, l engine.Look, specs []engine.HostSpec) []Ho
 	return found
 }
 
+// unreadCause is the kind of reason for which a host was not read completely.
+type unreadCause int
+
+const (
+	otherCause   unreadCause = iota // also if it was read
+	timedOut                        // it has not answered at all
+	unreachable                     // the connection has failed
+	answeredLate                    // it was read only in part
+)
+
+func classifyUnread(err error) unreadCause {
+	late, isNetwork := errors.AsType[net.Error](err) // also context.DeadlineExceeded
+	switch {
+	case isNetwork && late.Timeout():
+		return timedOut
+	case errors.Is(err, conn.ErrUnreachable):
+		return unreachable
+	}
+	return otherCause
+}
+
 // describeUnread returns the Why of a host.
 func describeUnread(host string, err error) string {
-	if late := net.Error(nil); errors.As(err, &late) && late.Timeout() { // also context.DeadlineExceeded
+	if classifyUnread(err) == timedOut {
 		return noAnswer
 	} else if err != nil {
 		return strings.TrimPrefix(strings.TrimPrefix(strings.TrimSuffix(err.Error(), "."), "host "), host+": ")

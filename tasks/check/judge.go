@@ -102,6 +102,8 @@ type judge struct {
 	state    recovery.State
 	steps    []recovery.Step // all that may help
 	findings []Finding
+
+	hasNamedSources bool // a finding says where new certificates can come from
 }
 
 func indexOfCode(code string) int {
@@ -152,7 +154,6 @@ func (j *judge) verdict(worst Level) string {
 		return name + " does not answer, so its state cannot be told."
 	}
 	serving := len(lists.Filter(c.Members, func(m world.Member) bool { return m.Health == world.Healthy }))
-	const lastFailure = "; the next failure stops all writes"
 	state := fmt.Sprintf("%d of %s", serving, countDoing(len(c.Members), "member", "serve"))
 	switch {
 	case !j.hasQuorum():
@@ -160,13 +161,15 @@ func (j *judge) verdict(worst Level) string {
 	case b.Tolerance() < 0:
 		state += " this program, but the cluster has a quorum"
 	case j.tolerance() == 0:
-		state += lastFailure
+		if len(c.Alarms) == 0 { // else they have stopped already
+			state += "; the next failure stops all writes"
+		}
 	default:
 		state += fmt.Sprintf(", %d may fail", j.tolerance())
 	}
 	switch {
 	case len(c.Alarms) > 0:
-		return name + " refuses writes: " + strings.TrimSuffix(state, lastFailure) + "."
+		return name + " refuses writes: " + state + "."
 	case worst == Critical:
 		return name + " is at risk: " + state + "."
 	case worst == Warning:

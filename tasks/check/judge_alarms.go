@@ -130,7 +130,7 @@ func (j *judge) judgeData() {
 		for _, h := range j.Hosts {
 			if m := j.Cluster.OnHost(h.Host); m != nil && m.Health == world.Healthy {
 				restore := j.restorePresent("snapshot_on=" + h.Host)
-				restore.Cost = "Only if the data on " + h.Host + " is right: all members get it. " + restore.Cost
+				restore = restore.withConditionalCost("Only if the data on "+h.Host+" is right", "all members get it. "+restore.Cost)
 				f.offer(restore)
 			}
 		}

@@ -96,8 +96,9 @@ func (j *judge) judgeOrigin() {
 	if !j.hasOtherBackup() || unread || slices.ContainsFunc(j.Hosts, HostFacts.isRestored) {
 		return
 	}
-	restore := j.newRestore("Only if the backup is of the right cluster: the present data is set aside. It has to be confirmed by typing.",
+	restore := j.newRestore("the present data is set aside. It has to be confirmed by typing.",
 		j.findNewestBackup(""), "latest", "even_if_healthy=true")
+	restore = restore.withConditionalCost("Only if the backup is of the right cluster", restore.Cost)
 	j.add(Warning, "wrong-cluster", wholeCluster,
 		fmt.Sprintf("The members are those of cluster %s, but the backups are of cluster %s, and etcdplay has not restored one.", j.id, j.findNewestBackup("").ClusterID),
 		"If this cluster is the right one, write its ID into the inventory (id), or make a backup.").require(NeedData).offer(restore)

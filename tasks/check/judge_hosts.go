@@ -17,8 +17,9 @@ const minFree = 1 << 30
 // judgeHosts is for the hosts of members. If the members are not known, only a setting
 // that would destroy the cluster counts.
 func (j *judge) judgeHosts() {
-	var reasons, disabled []string
-	unread := map[string][]string{} // hosts by the reason
+	var disabled []string
+	var reasons []unreadReason
+	unread := map[unreadReason][]string{} // hosts
 	for i := range j.Hosts {
 		h := &j.Hosts[i]
 		m := j.Cluster.OnHost(h.Host)
@@ -29,11 +30,11 @@ func (j *judge) judgeHosts() {
 		if m == nil {
 			continue
 		}
-		why := h.Why
-		if why == "" && h.details().cutShort {
-			why = lateAnswer
+		why := unreadReason{h.unread, h.Why}
+		if h.Why == "" && h.details().cutShort {
+			why = unreadReason{answeredLate, lateAnswer}
 		}
-		if why != "" && m.Health == world.Healthy {
+		if why.text != "" && m.Health == world.Healthy {
 			reasons = lists.AppendNew(reasons, why)
 			unread[why] = append(unread[why], h.Host)
 		}
@@ -65,20 +66,26 @@ func (j *judge) judgeHosts() {
 	}
 }
 
+// unreadReason is what the hosts in one finding of judgeUnread have in common.
+type unreadReason struct {
+	cause unreadCause
+	text  string
+}
+
 // judgeUnread is for hosts whose members serve, and which could not be read for the same reason. Nothing is
 // hidden by that if the inventory names neither a unit nor a data directory.
-func (j *judge) judgeUnread(hosts []string, why string) {
+func (j *judge) judgeUnread(hosts []string, why unreadReason) {
 	cure := "Check that sshd runs there, and the login that the inventory has for it."
-	if why == lateAnswer {
+	if why.cause == answeredLate {
 		cure = "Look at the load and the mounts there."
 	}
-	cause := fmt.Sprintf("Could not read %s (%s).", j.names(hosts), why)
+	cause := fmt.Sprintf("Could not read %s (%s).", j.names(hosts), why.text)
 	if j.Client.Unit == "" && j.Client.DataDir == "" {
 		j.add(Note, "host-unread", j.names(hosts), cause, cure)
 		return
 	}
 	f := j.add(Warning, "host-unread", j.names(hosts), cause+" So it is not known whether the disk has room, or whether etcd would start again.", cure)
-	f.require(NeedHost, hosts...).Passing = why == noAnswer || why == lateAnswer // its member answers, so it may only be busy
+	f.require(NeedHost, hosts...).Passing = why.cause == timedOut || why.cause == answeredLate // its member answers, so it may only be busy
 }
 
 // judgeDisk is for the space on the disk of the data. A defragmentation writes a second

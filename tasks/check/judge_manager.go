@@ -45,9 +45,9 @@ func (j *judge) leaveToManager(f *Finding) {
 	f.Remedies = slices.DeleteFunc(f.Remedies, func(r Remedy) bool {
 		own := j.findOwnWay(r.Command)
 		if way == "" && own != "" {
-			if way = own; strings.HasPrefix(r.Cost, "Only if ") {
-				condition, _, _ := strings.Cut(r.Cost, ":")
-				way = condition + ": " + own
+			way = own
+			if r.condition != "" {
+				way = r.condition + ": " + own
 			}
 		}
 		return own != ""

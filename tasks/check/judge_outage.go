@@ -82,7 +82,7 @@ func (j *judge) describeOutage(v recovery.Voters) (code, cause string) {
 		if m.Learner || j.Cluster.Known && slices.Contains(v.Running, findMachine(j.state, m)) {
 			continue
 		}
-		state := strings.TrimPrefix(j.describeDown(m), "on its host, ")
+		state := j.describeDownWith(m, "")
 		if j.isUnborn(m) {
 			state += "; it counts since its addition, although it has never served"
 		}

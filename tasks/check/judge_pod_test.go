@@ -60,7 +60,7 @@ func TestJudgeManaged(t *testing.T) {
 			want: "critical member-down a", has: "the manifest of etcd is parked as /root/etcd.yaml",
 		},
 		"a lost machine": {
-			change: func(f *Facts) { f.stop(2); f.Hosts[2] = HostFacts{Host: "c", Why: noAnswer} },
+			change: func(f *Facts) { f.stop(2); f.Hosts[2] = HostFacts{Host: "c", Why: noAnswer, unread: timedOut} },
 			want:   "critical member-down c", has: "Only if the machine is lost for good: Remove the lost node", lacks: "replace-member",
 		},
 		"two members": {

@@ -110,7 +110,7 @@ func (j *judge) judgeOtherClusters() {
 	f := j.add(Critical, "wrong-cluster", wholeCluster, cause, "Check the endpoints, and the ID of the cluster in the inventory.").require(NeedData)
 	for _, s := range j.listSteps(nil, recovery.Recover, recovery.Restore) {
 		r := j.describeStep(s)
-		r.Cost = "Only if cluster " + j.id + " is the right one: the other one is stopped, and its data is set aside. " + r.Cost
+		r = r.withConditionalCost("Only if cluster "+j.id+" is the right one", "the other one is stopped, and its data is set aside. "+r.Cost)
 		f.offer(r)
 	}
 }

@@ -198,13 +198,16 @@ func TestJudge(t *testing.T) {
 			want: "warning member-down b", cause: "Member b does not serve: connection refused.", command: initCommand + " ; etcdplay check",
 		},
 		"down with its host": {
-			members: 5, change: func(f *Facts) { f.stop(1); f.Hosts[1] = HostFacts{Host: "b", Why: "host is unreachable"} },
+			members: 5, change: func(f *Facts) {
+				f.stop(1)
+				f.Hosts[1] = HostFacts{Host: "b", Why: "host is unreachable", unread: unreachable}
+			},
 			want: "warning member-down b", command: "etcdplay run replace-member --var failed=b --var replacement=HOST",
 		},
 		"down with its host, and a spare": {
 			members: 5, change: func(f *Facts) {
 				f.stop(1)
-				f.Hosts[1], f.Spares = HostFacts{Host: "b", Why: "host is unreachable"}, []string{"a", "s"}
+				f.Hosts[1], f.Spares = HostFacts{Host: "b", Why: "host is unreachable", unread: unreachable}, []string{"a", "s"}
 			},
 			want: "warning member-down b", command: "etcdplay run replace-member --var failed=b --var replacement=s",
 		},
@@ -216,7 +219,7 @@ func TestJudge(t *testing.T) {
 				}
 				for _, i := range []int{1, 2} {
 					f.stop(i)
-					f.Hosts[i] = HostFacts{Host: f.Hosts[i].Host, Why: "host is unreachable"}
+					f.Hosts[i] = HostFacts{Host: f.Hosts[i].Host, Why: "host is unreachable", unread: unreachable}
 				}
 			},
 			want:    "critical member-down b\ncritical member-down c\nwarning version-insecure a, d and e",
@@ -225,7 +228,7 @@ func TestJudge(t *testing.T) {
 		"down with its host, and the spare is a machine that was lost before": {
 			members: 5, change: func(f *Facts) {
 				f.stop(1)
-				f.Hosts[1], f.Spares, f.LostSpares = HostFacts{Host: "b", Why: "host is unreachable"}, []string{"s"}, []string{"s"}
+				f.Hosts[1], f.Spares, f.LostSpares = HostFacts{Host: "b", Why: "host is unreachable", unread: unreachable}, []string{"s"}, []string{"s"}
 			},
 			want: "warning member-down b", command: "etcdplay run remove-member --var member=b --var lost=true --var allow_no_tolerance=true",
 		},
@@ -245,7 +248,7 @@ func TestJudge(t *testing.T) {
 		"a host of a sandbox is off": {
 			members: 5, change: func(f *Facts) {
 				f.stop(1)
-				f.Hosts[1] = HostFacts{Host: "b", Why: "host is unreachable"}
+				f.Hosts[1] = HostFacts{Host: "b", Why: "host is unreachable", unread: unreachable}
 				f.InventoryHosts[1].Connection = engine.Connection{Kind: "sandbox", Dir: "/tmp/my sandbox"}
 			},
 			want: "warning member-down b", cause: "connection refused; its host is unreachable.",

@@ -21,6 +21,9 @@ type Remedy struct {
 	LostRevisions int64
 	// Rejoins is the hosts whose members it removes only so that they can join again; see Options.
 	Rejoins []string
+
+	condition     string // what only a person can know, as Cost begins with it; "" if there is none
+	setsDataAside bool   // a host gets a new member, and its old data is kept
 }
 
 // Need is what only a person can do.
@@ -53,6 +56,25 @@ func (j *judge) newRemedy(cost, playbook string, vars ...string) Remedy {
 		words = append(words, "--var", v)
 	}
 	return Remedy{Verb: "run", Playbook: playbook, Vars: vars, Command: j.Command(words...), Cost: cost, Manual: slices.Contains(final, playbook)}
+}
+
+// newMemberRemedy is newRemedy for a playbook that gives a host a new member.
+func (j *judge) newMemberRemedy(playbook string, vars ...string) Remedy {
+	r := j.newRemedy(costsACopy, playbook, vars...)
+	r.setsDataAside = true
+	return r
+}
+
+// withCondition returns the remedy with a sentence before its cost that says what only a person can know.
+func (r Remedy) withCondition(condition string) Remedy {
+	r.condition, r.Cost = condition, condition+". "+r.Cost
+	return r
+}
+
+// withConditionalCost returns the remedy with another cost, which follows the condition after a colon.
+func (r Remedy) withConditionalCost(condition, cost string) Remedy {
+	r.condition, r.Cost = condition, condition+": "+cost
+	return r
 }
 
 // leaveToPerson returns the remedy as one that is shown, and never chosen by the program.

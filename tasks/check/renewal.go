@@ -2,7 +2,6 @@ package check
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
@@ -27,8 +26,10 @@ func (j *judge) offerRenewal(f *Finding) {
 	if !isComplete {
 		vars = []string{"ca_file=CA_FILE", "ca_key_file=CA_KEY_FILE"}
 		// The sentences are the same for all findings.
-		if isFirst := !slices.ContainsFunc(j.findings, func(o Finding) bool { return strings.Contains(o.Cure, sources) }); isFirst && len(f.Remedies) == 0 {
-			if f.Cure += sources; f.Need != "" {
+		if !j.hasNamedSources && len(f.Remedies) == 0 {
+			j.hasNamedSources = true
+			f.Cure += sources
+			if f.Need != "" {
 				f.Cure += " repair takes the same --var, and goes on until the cluster is healthy."
 			}
 		}

@@ -35,7 +35,8 @@ func (j *judge) offerSteps(f *Finding, steps []recovery.Step) *Finding {
 		if r.Playbook == "" {
 			continue
 		}
-		r.Manual, r.Cost, r.LostRevisions = s.Doubt != recovery.Shown, j.addCondition(s, r.Cost), max(s.Loss, 0)
+		r = j.addCondition(s, r)
+		r.Manual, r.LostRevisions = s.Doubt != recovery.Shown, max(s.Loss, 0)
 		if r.Waits = !r.Manual && s.Refusal.ID != ""; r.Waits {
 			r.Cost = fmt.Sprintf("Not yet, by rule %s: %s. %s", s.Refusal.ID, s.Refusal.Text, r.Cost)
 		}
@@ -56,43 +57,53 @@ func (j *judge) offerSteps(f *Finding, steps []recovery.Step) *Finding {
 }
 
 // addCondition puts what only a person can know before the cost of a step.
-func (j *judge) addCondition(s recovery.Step, cost string) string {
+func (j *judge) addCondition(s recovery.Step, r Remedy) Remedy {
 	host, isCluster := s.On[0].Member.Host, s.Action.MakesCluster()
 	switch s.Doubt {
 	case recovery.OtherHistory:
 		if !isCluster {
-			return "Only if the cluster's data is the right one: what only " + host + " has is set aside, and lost to clients."
+			return r.withConditionalCost("Only if the cluster's data is the right one", "what only "+host+" has is set aside, and lost to clients.")
 		} else if s.On[0].Diverged {
-			return "Only if the data on " + host + " is the right one. " + cost
+			return r.withCondition("Only if the data on " + host + " is the right one")
 		}
-		return "Only if the writes do not count that a host has, and the cluster lacks. " + cost
+		return r.withCondition("Only if the writes do not count that a host has, and the cluster lacks")
 	case recovery.IsLost:
 		if isCluster {
-			return "Only if " + prose.List(j.listLost()) + " will never come back: " + strings.ToLower(cost[:1]) + cost[1:]
+			return r.withConditionalCost("Only if "+prose.List(j.listLost())+" will never come back", strings.ToLower(r.Cost[:1])+r.Cost[1:])
+		} else if s.Action == recovery.Remove {
+			r.Cost = afterRemoval
 		}
-		return "Only if the machine is lost for good: " + strings.TrimPrefix(cost, "Nothing is lost: ")
+		return r.withConditionalCost("Only if the machine is lost for good", r.Cost)
 	case recovery.HostFirst:
-		return "Only once the hosts can be read, and can run etcd. " + cost
+		return r.withCondition("Only once the hosts can be read, and can run etcd")
 	case recovery.Unproven:
-		const condition = "Only if the data is the cause, which nothing shows: it is set aside, and a new member may not start either."
+		cost := "it is set aside, and a new member may not start either."
 		if isCluster {
-			return condition + " " + cost
+			cost += " " + r.Cost
 		} else if s.Action == recovery.Join {
-			return "Only if its data has no writes that the cluster lacks: it could not be compared, and is set aside."
+			return r.withConditionalCost("Only if its data has no writes that the cluster lacks", "it could not be compared, and is set aside.")
 		}
-		return condition
+		return r.withConditionalCost("Only if the data is the cause, which nothing shows", cost)
 	case recovery.Elsewhere:
-		return "Only if that is as it should be. " + strings.Replace(cost, costsACopy, "The data on "+host+" is set aside.", 1)
+		if r.setsDataAside && !j.hasOtherData(s.On[0]) {
+			r.Cost = "The data on " + host + " is set aside."
+		}
+		return r.withCondition("Only if that is as it should be")
 	case recovery.Older:
-		return "Only if the newer data cannot be used. " + cost
+		return r.withCondition("Only if the newer data cannot be used")
 	case recovery.Rival:
-		return "Only if the data on " + host + " is the right one: another database has other values at that revision. " + cost
+		return r.withConditionalCost("Only if the data on "+host+" is the right one", "another database has other values at that revision. "+r.Cost)
 	case recovery.Mistyped:
-		return "Only if the inventory is right: the member is restarted at that address."
+		return r.withConditionalCost("Only if the inventory is right", "the member is restarted at that address.")
 	case recovery.ServesOthers:
-		return "Only if they serve no other client either: etcd is restarted there."
+		return r.withConditionalCost("Only if they serve no other client either", "etcd is restarted there.")
 	}
-	return cost
+	return r
+}
+
+// hasOtherData reports whether the machine's data cannot be compared with the cluster's by revisions.
+func (j *judge) hasOtherData(m *recovery.Machine) bool {
+	return m.Member.Foreign != "" || world.IsOtherCluster(m.Stored.Cluster, j.id) || j.differs(m.Member)
 }
 
 // describeStep returns a zero Remedy if no playbook can take the step.
@@ -131,15 +142,14 @@ func (j *judge) describeStep(s recovery.Step) (r Remedy) {
 		case lost && j.spare() != "HOST":
 			return j.newRemedy("the spare becomes a member.", "scale", "new="+j.spare())
 		case !lost && j.observedHost(host).NoData:
-			r = j.newRemedy(costsACopy, "join-member", "new="+host)
+			r = j.newMemberRemedy("join-member", "new="+host)
 		case !lost:
-			r = j.newRemedy(costsACopy, "join-member", "new="+host, "set_old_data_aside=true")
+			r = j.newMemberRemedy("join-member", "new="+host, "set_old_data_aside=true")
 		}
 	default:
 		return j.describeNewCluster(s)
 	}
-	// Such data cannot be compared by revisions.
-	if r.Cost == costsACopy && (m.Member.Foreign != "" || world.IsOtherCluster(m.Stored.Cluster, j.id) || j.differs(m.Member)) {
+	if r.setsDataAside && j.hasOtherData(m) {
 		r.Cost = "The cluster keeps its data. What only " + host + " has is set aside."
 	}
 	return r
@@ -236,10 +246,12 @@ func (j *judge) replaceMember(m world.Member) Remedy {
 	case host == "":
 		return j.removeMember(m)
 	case m.Health == world.Healthy || m.Refused:
-		return j.newRemedy(costsACopy, "replace-member", "failed="+host, "even_if_healthy=true")
+		return j.newMemberRemedy("replace-member", "failed="+host, "even_if_healthy=true")
 	}
-	return j.newRemedy(costsACopy, "replace-member", "failed="+host)
+	return j.newMemberRemedy("replace-member", "failed="+host)
 }
+
+const afterRemoval = "the cluster goes on without that member."
 
 // removeMember returns the remedy that takes a member without a vote, or one that is down, off the member list.
 func (j *judge) removeMember(m world.Member, more ...string) Remedy {
@@ -247,7 +259,7 @@ func (j *judge) removeMember(m world.Member, more ...string) Remedy {
 	if b := j.Cluster.Budget(); b.Healthy-world.Quorum(b.Voters-1) <= 0 {
 		vars = append(vars, "allow_no_tolerance=true")
 	}
-	return j.newRemedy("Nothing is lost: the cluster goes on without that member.", "remove-member", vars...)
+	return j.newRemedy("Nothing is lost: "+afterRemoval, "remove-member", vars...)
 }
 
 // restorePresent returns the remedy that makes a new cluster of a snapshot of the one that serves.

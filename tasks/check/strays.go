@@ -116,7 +116,7 @@ func (j *judge) judgeStray(id string, strays []StrayFacts) {
 	case len(byHand) > 0:
 		add(level, " It was not started by "+j.Client.Unit+".", "Stop it on "+prose.List(byHand)+", and keep it from starting again.").require(NeedHost, byHand...)
 	case id != "" && !slices.ContainsFunc(strays, j.isFormer):
-		stop.Cost = "Only if nobody needs that cluster: its data is set aside."
+		stop = stop.withConditionalCost("Only if nobody needs that cluster", "its data is set aside.")
 		add(level, " It has no quorum, but may have the only copy of its data.", ifUnused).require(NeedData, hosts...).offer(stop.leaveToPerson())
 	default:
 		add(level, " It has no quorum.", "Stop it for good.").offer(stop)
