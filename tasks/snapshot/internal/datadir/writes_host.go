@@ -63,3 +63,17 @@ func countMissedPuts(entries []logEntry, db *Outline) (missed int64) {
 	}
 	return missed
 }
+
+// changesAuth reports whether an entry of the WAL changes users, roles or whether clients have to log in. That raises
+// no revision.
+func changesAuth(data []byte) bool {
+	var r etcdserverpb.InternalRaftRequest
+	if proto.Unmarshal(data, &r) != nil {
+		return false
+	}
+	switches := r.AuthEnable != nil || r.AuthDisable != nil
+	changesUser := r.AuthUserAdd != nil || r.AuthUserDelete != nil || r.AuthUserChangePassword != nil ||
+		r.AuthUserGrantRole != nil || r.AuthUserRevokeRole != nil
+	changesRole := r.AuthRoleAdd != nil || r.AuthRoleDelete != nil || r.AuthRoleGrantPermission != nil || r.AuthRoleRevokePermission != nil
+	return switches || changesUser || changesRole
+}

@@ -1,0 +1,106 @@
+package lineage
+
+import (
+	"context"
+	"fmt"
+	"path"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/onhost"
+)
+
+// Dirs is where a host has the data of its member.
+type Dirs struct {
+	Data string `json:"data"`
+	WAL  string `json:"wal"`
+}
+
+// FindDirs returns the directories of a member with these settings and this data directory.
+func FindDirs(start etcdunit.Start, dataDir string) Dirs {
+	outside, _ := start.LogOutside(dataDir) // a WAL that is not found proves nothing
+	if path.IsAbs(outside.Value) {
+		return Dirs{dataDir, path.Clean(outside.Value)}
+	}
+	return Dirs{dataDir, path.Join(dataDir, "member/wal")}
+}
+
+// Request is the request of the verb data-dir-excerpt, which answers with an Excerpt.
+type Request struct {
+	Dirs
+	// First and Last are the indexes of the wanted entries. If Last is 0, the end of the WAL is wanted.
+	First uint64 `json:"first"`
+	Last  uint64 `json:"last"`
+}
+
+// Compare compares the data on a host with the WALs of the voters that serve in c, the leader's first. It changes
+// nothing. Whatever cannot be read makes the result Unknown.
+func Compare(ctx context.Context, l engine.Look, c world.Cluster, host conn.Reader, dirs Dirs) Comparison {
+	own, err := readExcerpt(ctx, host, Request{Dirs: dirs})
+	if err != nil {
+		return unknown("its WAL could not be read (%v)", err)
+	}
+	if len(own.Entries) == 0 {
+		return unknown("its WAL has no entries to compare")
+	}
+	first, last := own.Entries[0], own.Entries[len(own.Entries)-1]
+	found := unknown("the WAL of no serving member could be read")
+	for _, voter := range c.Complete() {
+		theirs, err := readCommitted(ctx, l, voter, first.Index, last.Index)
+		if err != nil {
+			continue // any voter will do
+		}
+		found = compareEntries(own, theirs)
+		if found.Relation != Unknown {
+			break
+		}
+	}
+	if !own.DatabaseUnread {
+		found.Stamp = fmt.Sprint(last, own.Applied, own.Revision)
+	}
+	return found
+}
+
+// readCommitted returns the committed entries from first to last that a serving voter still has.
+func readCommitted(ctx context.Context, l engine.Look, voter world.Member, first, last uint64) ([]Entry, error) {
+	open := l.AtNow
+	if open == nil {
+		open = l.At
+	}
+	if open == nil || voter.Host == "" {
+		return nil, fmt.Errorf("the inventory has no host for %s", voter.Label())
+	}
+	r, err := open(ctx, voter.Host)
+	if err != nil {
+		return nil, err
+	}
+	h, err := inspect.Read(ctx, r, l.Cluster.On(voter.Host))
+	if err != nil {
+		return nil, err
+	}
+	h.FindDataDir(ctx)
+	h.ReadData(ctx)
+	if h.DataDir == "" || h.Lost != "" {
+		return nil, fmt.Errorf("the files from which %s serves were not found", voter.Label())
+	}
+	start := h.Next
+	if h.Now.ShowsAll() && !h.Now.InContainer() {
+		start = h.Now
+	}
+	theirs, err := readExcerpt(ctx, r, Request{FindDirs(start, h.DataDir), first, last})
+	committed := max(theirs.Commit, voter.Applied)
+	return lists.Filter(theirs.Entries, func(e Entry) bool { return e.Index <= committed }), err
+}
+
+func readExcerpt(ctx context.Context, r conn.Reader, q Request) (e Excerpt, err error) {
+	tool, err := onhost.Find(ctx, r)
+	if err != nil {
+		return e, err
+	}
+	err = tool.Ask(ctx, r, "data-dir-excerpt", q, &e)
+	return e, err
+}
