@@ -30,6 +30,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/file"
 	"github.com/etcdplay/etcdplay/tasks/flags"
 	"github.com/etcdplay/etcdplay/tasks/internal/keys"
+	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
 	"github.com/etcdplay/etcdplay/tasks/network"
 	"github.com/etcdplay/etcdplay/tasks/program"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
@@ -80,5 +81,7 @@ func Survey(ctx context.Context, l engine.Look, endpoints []string) world.Cluste
 	if l.Cluster.API == 2 {
 		return etcd2.Survey(ctx, l, endpoints)
 	}
-	return etcd.Survey(ctx, l, endpoints)
+	c := etcd.Survey(ctx, l, endpoints)
+	lineage.NoteSurvey(l.Kept, c)
+	return c
 }

@@ -25,6 +25,7 @@ func Verbs() []onhost.Verb {
 		onhost.Define("data-dir", datadir.Read),
 		onhost.Define("data-dir-database", datadir.ReadDatabase),
 		onhost.Define("data-dir-log", datadir.ReadLog),
+		onhost.Define("data-dir-excerpt", datadir.ReadExcerpt),
 	}
 }
 
