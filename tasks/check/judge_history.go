@@ -26,6 +26,8 @@ func (j *judge) whyIrreplaceable(h *HostFacts) string {
 	o := h.outline()
 	revision, _ := j.findProgress()
 	switch {
+	case j.hasDivergedWAL(h) && !h.Evidence.Forked:
+		return fmt.Sprintf("The data on %s has diverged from the cluster's: %s. A start could overwrite the only copy.", h.Host, h.Evidence.history.Why)
 	case o == nil:
 	case !j.isOwnData(h) && h.State == "active" && o.Revision > 1:
 		return "etcd on " + h.Host + " runs as another cluster, " + h.Evidence.Data.Cluster + ", which has keys and may have clients."

@@ -161,7 +161,7 @@ func (j *judge) changeAddresses(hosts []string) Remedy {
 	if recoveries := j.listSteps(nil, recovery.Recover); !j.hasQuorum() && len(recoveries) == 1 {
 		choices = j.listChoicesOfData(recoveries[0])
 	}
-	cost := "Nothing is lost. Each of these members is restarted."
+	cost := j.describeStartCost(hosts) + " Each of these members is restarted."
 	if len(choices) > 0 {
 		cost = "Each of these members is restarted. If they find no quorum, a recovery sets the other data aside. That has to be confirmed by typing."
 	}
@@ -236,7 +236,9 @@ func (j *judge) startMembers(hosts ...string) Remedy {
 	if has(func(h *HostFacts) bool { return h.observation().Unowned != "" }) {
 		vars = append(vars, "own_data=true")
 	}
-	return j.newRemedy(costsNothing, "start-member", vars...)
+	r := j.newRemedy(j.describeStartCost(hosts), "start-member", vars...)
+	r.Manual = has(j.hasDivergedWAL)
+	return r
 }
 
 // replaceMember returns the remedy that replaces the member, or removes it if the inventory has no host for it.

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/configure"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
@@ -29,6 +30,8 @@ type Evidence struct {
 	Frozen     bool     // the process was stopped by a signal, and has not ended
 	Listening  string   // an address of its member at which something accepts connections
 	Unreached  []string // the other hosts at whose peer URLs it gets no connection
+
+	history lineage.Comparison // of Data with the cluster, if that has a quorum
 }
 
 const (
@@ -101,6 +104,7 @@ func observeSuspects(ctx context.Context, l engine.Look, c world.Cluster, hosts 
 						return !lacks && (!isBehind || !isUsed)
 					})
 				}
+				e.history = h.compareHistory(ctx, l, c, r)
 			})
 		}
 	}
@@ -119,17 +123,9 @@ func lacksWritesInLog(ctx context.Context, r conn.Reader, h *HostFacts) bool {
 
 // readData reads log and database of a host; nil if that is not possible.
 func readData(ctx context.Context, r conn.Reader, h *HostFacts) *snapshot.Holdings {
-	log := ""
-	start := *h.start
-	if h.seen().Now.ShowsAll() && !h.seen().Now.InContainer() {
-		start = h.seen().Now
-	}
-	if set, _ := start.LogOutside(h.DataDir); path.IsAbs(set.Value) {
-		log = path.Clean(set.Value)
-	}
 	db, _ := r.Stat(ctx, path.Join(h.DataDir, "member/snap/db")) // one that is missing has no size
 	for try := 1; ; try++ {
-		data, err := snapshot.ReadHoldings(ctx, r, h.DataDir, log, db.Size > mostPageBytes)
+		data, err := snapshot.ReadHoldings(ctx, r, h.DataDir, h.findDirs().WAL, db.Size > mostPageBytes)
 		if err != nil {
 			return nil
 		}

@@ -53,7 +53,7 @@ func (v view) helps(a Action, m *Machine) bool {
 	case Restart:
 		return mayRun && (m.Process == Silent || m.Process == Waiting) && !m.Apart
 	case Readdress: // one that serves with too few writes can be replaced only at its address
-		return m.Address != Same && (m.isSound() || m.Process == Serving && m.Member.Lacks > 0)
+		return m.Address != Same && !m.Diverged && (m.isSound() || m.Process == Serving && m.Member.Lacks > 0)
 	case MoveLeader:
 		return m == v.betterLeader
 	case Promote:
