@@ -80,7 +80,7 @@ func (a *Attempt) Task() (RecordedTask, error) {
 	return RecordedTask{
 		Address: a.Fail.Task, Type: i.Type, Effect: i.Effect, Host: a.Fail.Host, Status: a.status, Message: a.Fail.Message,
 		At: a.Fail.At, Elapsed: a.Fail.At.Sub(a.began), Phase: i.Phase, Place: i.Place, Attempt: i.Attempt, Rules: i.Verdict.Checks,
-		Results: cty.NullVal(cty.EmptyObject),
+		Results: cty.NullVal(cty.EmptyObject), State: string(i.State),
 	}, nil
 }
 

@@ -128,6 +128,8 @@ type RecordedTask struct {
 	Attempt int    // from 1; zero if it has none
 	// Rules are the safety rules, as they were checked immediately before the change.
 	Rules []world.Check
+	// State is what a failed attempt had observed before its change, as JSON; "" if it has begun none.
+	State string
 }
 
 // Stage is a state of a phase: "begun", "rescuing", "failed", "ok", "skipped".
