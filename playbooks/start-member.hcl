@@ -1,7 +1,7 @@
 playbook "start-member" {
   language    = 1
   version     = "1.0.0"
-  description = "Start etcd on hosts whose member is down, now and at each boot, also if the cluster has no quorum. No data is changed."
+  description = "Start etcd on hosts whose member is down, now and at each boot, also if the cluster has no quorum. Data that the leader may overwrite is copied first."
 }
 
 headline {
@@ -33,6 +33,7 @@ include "short-timeout" {}
 
 locals {
   obstacles = [for name, s in task.found : "On ${name}, ${s.obstacle}." if s.obstacle != ""]
+  no_copy   = compact([for s in task.found : s.no_copy])
 
   # Without a quorum a member answers nobody, so only the inventory says who is one.
   strangers = [for name, s in task.found : name if !s.answers && !contains(cluster.members[*].name, name)]
@@ -53,6 +54,12 @@ phase "survey" {
     locked        = true
     condition     = length(local.strangers) == 0
     error_message = "Not a member of cluster ${cluster.name} in the inventory: ${join(", ", local.strangers)}. No member answers that could say otherwise. If it is one, add it to the members in the inventory."
+  }
+
+  task "confirm" "without_copy" {
+    when    = length(local.no_copy) > 0
+    message = "${join(" ", local.no_copy)} To keep these writes, make room or copy the data to another disk first."
+    typed   = "start without a copy"
   }
 }
 
@@ -98,6 +105,8 @@ phase "start" {
     wait           = false
     keep_release   = true
     allow_downtime = !task.found[target.name].quorum
+    allow_no_copy  = task.without_copy.status == "ok"
+    timeout        = "30m" # a copy of a large database takes minutes
   }
 
   task "etcd_service" "serving" {

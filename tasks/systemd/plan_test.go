@@ -66,8 +66,8 @@ func TestUnitPlan(t *testing.T) {
 func TestUnitPlanWithoutKnowledge(t *testing.T) {
 	p := engine.Planning{World: &world.World{}, Unknown: map[string]bool{"unit": true}}
 	planned, _ := planUnit(p, unitArgs{State: "stopped"}, unitState{})
-	if !planned.Needed || len(planned.Unknown) != 6 {
-		t.Errorf("got needed %t, unknown %v; want all six results unknown", planned.Needed, planned.Unknown)
+	if !planned.Needed || len(planned.Unknown) != 7 {
+		t.Errorf("got needed %t, unknown %v; want all seven results unknown", planned.Needed, planned.Unknown)
 	}
 }
 

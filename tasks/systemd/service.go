@@ -55,6 +55,7 @@ type serviceResults struct {
 	Masked    bool   `play:"masked" doc:"Whether the unit is masked."`
 	Disabled  bool   `play:"disabled" doc:"Whether the unit is known not to start at boot. A mask by systemctl hides that."`
 	Obstacle  string `play:"obstacle" doc:"Why etcd must not be started there, and what to do: its data is missing or is not that of a member (Q20), a run that is not over has masked it, or its unit has no file but a mask. Empty if it may be started."`
+	NoCopy    string `play:"no_copy" doc:"Why a start needs a copy of the member's data that cannot be made, in whole sentences; empty if it needs none, or if there is room. See allow_no_copy of systemd_unit."`
 	Waits     string `play:"waits" doc:"With wait: why the member runs without being seen to serve, such as too few other members for a quorum; empty if it serves."`
 
 	ClientURLs []string `play:"client_urls" doc:"The client URLs that the member has published, if it serves."`
@@ -106,6 +107,10 @@ func observeService(ctx context.Context, l engine.Look, a serviceArgs) (r servic
 	}
 	if r.Obstacle == "" && !r.Serves {
 		r.Obstacle = whyWrongData(l, &c, m, data)
+	}
+	mayBeStarted := r.Obstacle == "" && !r.Serves && !a.Wait
+	if mayBeStarted && err == nil {
+		r.NoCopy, err = whyNoCopy(ctx, l, &c, start)
 	}
 	return r, err
 }

@@ -18,6 +18,7 @@ type unitArgs struct {
 
 	OnlyWithoutQuorum bool `play:"only_without_quorum" doc:"Refuse to stop a member if the cluster has a quorum: for a stop that is only right because the quorum was lost." default:"false"`
 	KeepRelease       bool `play:"keep_release" doc:"Refuse to restart a member that would come back with another minor release of etcd, and to start or unmask one that is more than one minor release away from another member." default:"false"`
+	AllowNoCopy       bool `play:"allow_no_copy" doc:"Start a member even if its data needs a copy and there is no room for one, or the data cannot be read. See the result data_copy." default:"false"`
 }
 
 // checksUnmasked reports whether the task checks the release behind the mask that it removes.
@@ -42,6 +43,7 @@ type unitResults struct {
 	SubState     string `play:"sub_state" doc:"The unit's SubState in systemd: running, dead, auto-restart, and so on."`
 	Version      string `play:"version" doc:"The version of etcd that the task has started a member with, such as 3.6.16; empty if it has started none that had data, or if that is unknown."`
 	Release      string `play:"release" doc:"The minor release of that version, such as 3.6. A restart with another one than the plan has shown is refused."`
+	DataCopy     string `play:"data_copy" doc:"The directory with a copy of the member's data from before the start; empty if there is none. A member that is started while a quorum serves without it may be overwritten by the leader's snapshot. So its data is copied first, unless its history is shown to be a prefix of the cluster's. The copy counts towards the timeout of the task, and etcdplay purge removes it."`
 }
 
 func planUnit(p engine.Planning, a unitArgs, s unitState) (engine.Planned, unitResults) {
@@ -55,7 +57,7 @@ func planUnit(p engine.Planning, a unitArgs, s unitState) (engine.Planned, unitR
 	unknown := []string{"active_state", "invocation_id", "sub_state"}
 	if !p.Observed || p.Unknown["unit"] || p.Unknown["state"] {
 		return engine.Planned{
-			Needed: true, Summary: fmt.Sprintf("%s -> %s", name, target), Unknown: append(unknown, "changed", "version", "release"),
+			Needed: true, Summary: fmt.Sprintf("%s -> %s", name, target), Unknown: append(unknown, "changed", "version", "release", "data_copy"),
 		}, unitResults{}
 	}
 	switch {
@@ -83,6 +85,8 @@ func planUnit(p engine.Planning, a unitArgs, s unitState) (engine.Planned, unitR
 	var r unitResults
 	if s.Member && a.starts() {
 		r = s.Next.describe(p, a, &planned)
+		s.risk.warn(&p.World.Cluster, &planned)
+		planned.Unknown = append(planned.Unknown, "data_copy")
 	}
 	if note := etcdunit.TraitsOf(a.Unit).Notes[a.State]; note != "" {
 		planned.Details = append(planned.Details, engine.Detail{Name: "note", Value: note})
@@ -153,6 +157,9 @@ func guardUnit(host string, a unitArgs, s unitState, w *world.World) world.Verdi
 		if planned := w.Hosts[host]; s.Read && (planned == nil || planned.Files == nil) { // else the plan may change the settings first
 			v.Checks = append(v.Checks, w.Cluster.MayStartNew(host, a.Unit, s.Initial, s.Data).Checks...)
 		}
+	}
+	if s.risk.threatensInModel(&w.Cluster) {
+		v.Checks = append(v.Checks, s.risk.check(a)...)
 	}
 	if a.State != "enabled" {
 		v.Checks = append(v.Checks, s.Next.check(host, a, w)...)

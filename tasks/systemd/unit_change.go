@@ -15,12 +15,18 @@ func applyUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) (un
 	if s.satisfies(a) {
 		return s.results(false), nil
 	}
+	copied, err := s.risk.keepCopy(ctx, h, a)
+	if err != nil {
+		return unitResults{}, err
+	}
 	now, err := changeUnit(ctx, h, a, s)
 	if err != nil {
 		return unitResults{}, err
 	}
 	keepStateAfter(h.Look, now)
-	return now.resultsAfter(s), nil
+	r := now.resultsAfter(s)
+	r.DataCopy = copied
+	return r, nil
 }
 
 // changeUnit makes the change that begins in the state s, and reads the state after it.
@@ -100,7 +106,9 @@ func settleUnit(ctx context.Context, l engine.Look, a unitArgs, before unitState
 	case a.State == "restarted" && now.phase() != running && (now.phase() != starting || a.waits()):
 		return engine.Partial, unitResults{}, nil
 	case a.State == "restarted", now.satisfies(a):
-		return engine.Done, now.resultsAfter(before), nil
+		r := now.resultsAfter(before)
+		r.DataCopy, err = findCopy(ctx, l.Host, before.DataCopy)
+		return engine.Done, r, err
 	}
 	return engine.NotDone, unitResults{}, nil
 }

@@ -32,6 +32,11 @@ type unitState struct {
 	Data world.Data `json:"data"` // of the member's data directory; read only if the member is to be started
 	Next nextStart  `json:"next"` // likewise, and if it has run before
 
+	// DataCopy is where the data is kept if the start needs a copy. It has the name of the result, so that purge also
+	// finds the copy of an attempt that has failed.
+	DataCopy string `json:"data_copy,omitempty"`
+
+	risk     *overwriteRisk // nil if the start cannot overwrite anything
 	start    etcdunit.Start
 	mask     string // the file of this program's mask
 	onlyMask string // why a member must not be unmasked; see whyOnlyMask
@@ -168,6 +173,9 @@ func observeStart(ctx context.Context, l engine.Look, a unitArgs) (unitState, er
 	case !starts && a.State == "unmasked":
 		s.onlyMask, err = whyOnlyMask(ctx, l.Host, u, a.Unit)
 		err = plans.IgnoreImagined(err)
+	}
+	if err == nil {
+		err = s.observeRisk(ctx, l, a)
 	}
 	return s, err
 }
