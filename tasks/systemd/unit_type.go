@@ -25,7 +25,7 @@ func Unit() *engine.Type {
 			"etcd.static-pod stands for etcd's pod: the node's API server is stopped and started with it, and a restart waits until that is ready.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: 2 * time.Minute, Surveyed: true,
 		Usual: engine.Usual{Seconds: 0.4}, UsualOf: usualOfUnit,
-		Sets: []string{"unit"}, Gone: goneUnit,
+		Sets: []string{"unit"}, Gone: goneUnit, Aside: []string{"data_copy"},
 		Observe: observeMember, Precheck: precheckStart, Guard: guardMember, Verify: verifyMember, Advance: advanceUnit,
 		Plan: func(p engine.Planning, a unitArgs, s memberState) (engine.Planned, unitResults) {
 			return planUnit(p, a, s.unitState)
