@@ -6,6 +6,7 @@
 package retention
 
 import (
+	"encoding/json"
 	"errors"
 	"io/fs"
 	"maps"
@@ -71,7 +72,8 @@ func readRun(state, id string, types []*engine.Type) (*Run, error) {
 		if active := report.StringAttr(t.Results, "active_state"); active != "" && t.Effect != engine.Read {
 			stopped[t.Host] = active != "active" && active != "activating"
 		}
-		if i := slices.IndexFunc(types, func(typ *engine.Type) bool { return typ.Name == t.Type }); i >= 0 && t.Changed && t.Host != "" {
+		mayHaveLeft := t.Changed || t.State != ""
+		if i := slices.IndexFunc(types, func(typ *engine.Type) bool { return typ.Name == t.Type }); i >= 0 && mayHaveLeft && t.Host != "" {
 			run.addLeftovers(t, types[i])
 		}
 	}
@@ -82,7 +84,7 @@ func readRun(state, id string, types []*engine.Type) (*Run, error) {
 // addLeftovers adds what a task has left. A path without the run's ID in its name may not be ours.
 func (r *Run) addLeftovers(t runs.RecordedTask, typ *engine.Type) {
 	for _, result := range typ.Aside {
-		l := &Leftover{Host: t.Host, Path: report.StringAttr(t.Results, result), IsSnapshot: typ.Independent}
+		l := &Leftover{Host: t.Host, Path: findAside(t, typ, result), IsSnapshot: typ.Independent}
 		isOurs := path.IsAbs(l.Path) && path.Clean(l.Path) == l.Path && strings.Contains(path.Base(l.Path), r.ID)
 		if !isOurs || l.IsSnapshot && l.Host == localhost || slices.ContainsFunc(r.Left, func(o *Leftover) bool { return o.Host == l.Host && o.Path == l.Path }) {
 			continue
@@ -94,6 +96,20 @@ func (r *Run) addLeftovers(t runs.RecordedTask, typ *engine.Type) {
 		}
 		r.Left = append(r.Left, l)
 	}
+}
+
+// findAside returns the path in a result of a task. An attempt that has failed has no results, but may have copied
+// data first. Its recorded state then has the path under the name of the result.
+func findAside(t runs.RecordedTask, typ *engine.Type, result string) string {
+	if t.Changed {
+		return report.StringAttr(t.Results, result)
+	}
+	var state map[string]any
+	if typ.Independent || json.Unmarshal([]byte(t.State), &state) != nil {
+		return ""
+	}
+	aside, _ := state[result].(string) // anything else is not a path
+	return aside
 }
 
 // localhost is the machine that etcdplay runs on. A snapshot is there because somebody wants to keep it.
