@@ -225,14 +225,14 @@ func (r *overwriteRisk) stopAndCopy(ctx context.Context, h engine.Hands, a unitA
 	return r.copy.write(ctx, h.Host)
 }
 
-// findCopy returns the path if a complete copy is there; else "".
-func findCopy(ctx context.Context, r conn.Reader, dir string) (string, error) {
+// findCopy returns the path if a complete copy is seen there; else nil.
+func findCopy(ctx context.Context, r conn.Reader, dir string) (*string, error) {
 	if dir == "" {
-		return "", nil
+		return nil, nil
 	}
 	_, err := r.Stat(ctx, path.Join(dir, "member"))
-	if errors.Is(err, fs.ErrNotExist) {
-		return "", nil
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) { // this login has made no copy that it cannot read
+		return nil, nil
 	}
-	return dir, err
+	return &dir, err
 }

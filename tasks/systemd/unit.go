@@ -37,13 +37,13 @@ func (a unitArgs) waits() bool { return a.Wait == nil || *a.Wait }
 func usualOfUnit(a unitArgs) engine.Usual { return etcdunit.TraitsOf(a.Unit).Usual[a.State] }
 
 type unitResults struct {
-	ActiveState  string `play:"active_state" doc:"The unit's ActiveState in systemd: active, inactive, failed, activating, and so on."`
-	Changed      bool   `play:"changed" doc:"Whether anything had to be done."`
-	InvocationID string `play:"invocation_id" doc:"Identifies this start of the unit; empty if it was never started."`
-	SubState     string `play:"sub_state" doc:"The unit's SubState in systemd: running, dead, auto-restart, and so on."`
-	Version      string `play:"version" doc:"The version of etcd that the task has started a member with, such as 3.6.16; empty if it has started none that had data, or if that is unknown."`
-	Release      string `play:"release" doc:"The minor release of that version, such as 3.6. A restart with another one than the plan has shown is refused."`
-	DataCopy     string `play:"data_copy" doc:"The directory with a copy of the member's data from before the start; empty if there is none. A member that is started while a quorum serves without it may be overwritten by the leader's snapshot. So its data is copied first, unless its history is shown to be a prefix of the cluster's. The copy counts towards the timeout of the task, and etcdplay purge removes it."`
+	ActiveState  string  `play:"active_state" doc:"The unit's ActiveState in systemd: active, inactive, failed, activating, and so on."`
+	Changed      bool    `play:"changed" doc:"Whether anything had to be done."`
+	InvocationID string  `play:"invocation_id" doc:"Identifies this start of the unit; empty if it was never started."`
+	SubState     string  `play:"sub_state" doc:"The unit's SubState in systemd: running, dead, auto-restart, and so on."`
+	Version      string  `play:"version" doc:"The version of etcd that the task has started a member with, such as 3.6.16; empty if it has started none that had data, or if that is unknown."`
+	Release      string  `play:"release" doc:"The minor release of that version, such as 3.6. A restart with another one than the plan has shown is refused."`
+	DataCopy     *string `play:"data_copy" doc:"The directory with a copy of the member's data from before the start; null if there is none. A member that is started while a quorum serves without it may be overwritten by the leader's snapshot. So its data is copied first, unless its history is shown to be a prefix of the cluster's. The copy counts towards the timeout of the task, and etcdplay purge removes it."`
 }
 
 func planUnit(p engine.Planning, a unitArgs, s unitState) (engine.Planned, unitResults) {

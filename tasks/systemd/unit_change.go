@@ -25,7 +25,9 @@ func applyUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) (un
 	}
 	keepStateAfter(h.Look, now)
 	r := now.resultsAfter(s)
-	r.DataCopy = copied
+	if copied != "" {
+		r.DataCopy = &copied
+	}
 	return r, nil
 }
 
