@@ -20,6 +20,8 @@ type Data struct {
 	DataDir  string // "" if it is not known
 	NoData   bool   // DataDir is shown to have no data of a member
 	Conflict string // the inventory has another data directory
+	// Ephemeral says that etcd runs in a container, and has a database or WAL open that is in no volume of the host.
+	Ephemeral string
 
 	Lost      string // a file that etcd has open was deleted, moved or covered by a mount
 	Abandoned string // it is in its place, but the next start would use another
@@ -29,9 +31,10 @@ type Data struct {
 	next string // the data directory of the next start; "" if it is not known
 }
 
-// FindDataDir sets DataDir and Conflict. The first that is known counts: the directory of the process, of the next
-// start, of the inventory. One that is only a guess is known if it has data, and only then is the host asked.
+// FindDataDir sets DataDir, Conflict and Ephemeral. The first that is known counts: the directory of the process, of the
+// next start, of the inventory. One that is only a guess is known if it has data, and only then is the host asked.
 func (h *Host) FindDataDir(ctx context.Context) {
+	h.Ephemeral = h.findEphemeral(ctx)
 	c := h.cluster
 	hasData := func(dir string) bool {
 		_, err := h.reader.Stat(ctx, path.Join(dir, "member"))
@@ -50,6 +53,32 @@ func (h *Host) FindDataDir(ctx context.Context) {
 	if h.DataDir == "" && c.DataDir != "" && (!c.DataDirAssumed && !ofOther || hasData(c.DataDir)) {
 		h.DataDir = c.DataDir
 	}
+}
+
+// findEphemeral returns Data.Ephemeral.
+func (h *Host) findEphemeral(ctx context.Context) string {
+	p := h.Process
+	if p == nil || !p.Contained {
+		return ""
+	}
+	// A unit that starts etcd itself, as with RootDirectory=, has a root directory that outlasts the process.
+	_, isImage := h.Next.Image()
+	if !isImage && h.Next.ShowsAll() && p.PID == h.Unit.MainPID {
+		return ""
+	}
+	for _, f := range append([]proc.File{p.Database}, p.Logs...) {
+		if f.Path != "" && p.HostPath(f.Path) == "" && !h.isInNamedVolume(ctx, f) {
+			return fmt.Sprintf("etcd runs in a container as %s, and its file %s is in no volume of the host", p, f.Path)
+		}
+	}
+	return ""
+}
+
+// isInNamedVolume reports whether the host has the file where the settings mount it from. The mount tables do not
+// always lead there, as with several subvolumes of one btrfs.
+func (h *Host) isInNamedVolume(ctx context.Context, f proc.File) bool {
+	info, err := h.reader.Stat(ctx, cmp.Or(h.Next.HostPath(f.Path), f.Path))
+	return err == nil && f.Inode != 0 && info.Inode == f.Inode
 }
 
 // openFile is a file of the process, with reads of where it is, where the process was told to have it, and where
@@ -133,10 +162,24 @@ func (h *Host) listOpenFiles() (all []*openFile) {
 	return all
 }
 
+// isAt reports whether a read has found this very file. A cloned disk has the same inode numbers on another device.
+// The file at its own path shows which device is the right one, or after a change of the mounts which is a wrong one.
+func (f *openFile) isAt(g conn.Glance) bool {
+	hasInode := func(g conn.Glance) bool { return g.Err == nil && g.Info.Inode == f.Inode }
+	switch {
+	case !hasInode(g):
+		return false
+	case !hasInode(f.own):
+		return true
+	case f.Hidden:
+		return g.Info.Device != f.own.Info.Device
+	}
+	return g.Info.Device == f.own.Info.Device
+}
+
 func (h *Host) compareFile(ctx context.Context, f *openFile) {
-	isSame := func(g conn.Glance) bool { return g.Err == nil && g.Info.Inode == f.Inode }
 	isOther := func(g conn.Glance) bool {
-		return errors.Is(g.Err, fs.ErrNotExist) || g.Err == nil && g.Info.Inode != 0 && !isSame(g) && !g.Info.IsLink()
+		return errors.Is(g.Err, fs.ErrNotExist) || g.Err == nil && g.Info.Inode != 0 && !f.isAt(g) && !g.Info.IsLink()
 	}
 	its := fmt.Sprintf("the %s that %s has open", f.what, h.Process)
 	switch {
@@ -144,11 +187,11 @@ func (h *Host) compareFile(ctx context.Context, f *openFile) {
 		h.Displaced, h.Lost = true, cmp.Or(h.Lost, fmt.Sprintf("%s was replaced by another file, %s", its, f.own.Path))
 	case f.Deleted:
 		h.Lost = cmp.Or(h.Lost, fmt.Sprintf("%s was deleted from %s", its, cmp.Or(f.own.Path, f.Path)))
-	case isSame(f.next):
+	case f.isAt(f.next):
 		h.Denied = cmp.Or(h.Denied, h.whyDenied(ctx, f.next.Info))
 	case f.Hidden:
 		h.Displaced, h.Lost = true, cmp.Or(h.Lost, fmt.Sprintf("%s is not at %s any more, since the mounts have changed", its, cmp.Or(f.now.Path, f.Path)))
-	case !isSame(f.own): // the process sees other mounts than the host, so no path of the host proves anything
+	case !f.isAt(f.own): // the process sees other mounts than the host, so no path of the host proves anything
 	case isOther(f.now):
 		h.Displaced, h.Lost = true, cmp.Or(h.Lost, fmt.Sprintf("%s was moved from %s to %s", its, f.now.Path, f.own.Path))
 	case isOther(f.next):

@@ -18,6 +18,7 @@ type host struct {
 	script  string
 	process string // as package proc prints it
 	inodes  map[string]uint64
+	devices map[string]uint64
 	owner   string
 	cluster engine.Cluster
 }
@@ -41,7 +42,7 @@ func (h *host) ReadFile(_ context.Context, file string) ([]byte, error) {
 func (h *host) Stat(_ context.Context, file string) (conn.Info, error) {
 	for has, inode := range h.inodes {
 		if has == file || strings.HasPrefix(has, file+"/") || file == "/bin/start" {
-			return conn.Info{Path: file, Inode: inode, Mode: 0o600, Owner: h.owner}, nil
+			return conn.Info{Path: file, Inode: inode, Device: h.devices[file], Mode: 0o600, Owner: h.owner}, nil
 		}
 	}
 	return conn.Info{}, fs.ErrNotExist
@@ -100,6 +101,33 @@ func TestRead(t *testing.T) {
 			func(h *host) { h.process += "\nhidden 5"; h.inodes[db] = 2 },
 			"/srv/kv; lost: the database that process 7 has open is not at " + db + " any more, since the mounts have changed",
 		},
+		"under a clone of its disk": {
+			func(h *host) { h.process += "\nhidden 5" },
+			"/srv/kv; lost: the database that process 7 has open is not at " + db + " any more, since the mounts have changed",
+		},
+		"the next start would use a clone": {
+			func(h *host) {
+				const clone = "/new/member/snap/db"
+				h.script, h.inodes[clone], h.devices = "#!/bin/sh\netcd --data-dir /new &", 1, map[string]uint64{clone: 2}
+			}, "/srv/kv; abandoned: the database that process 7 has open is " + db + ", but the next start would look for /new/member/snap/db (/bin/start:2)",
+		},
+		"in a volume": {func(h *host) { h.process += "\ncontained\nvolume /srv /srv" }, "/srv/kv"},
+		"in a volume that the mounts do not show": {func(h *host) { h.process += "\ncontained" }, "/srv/kv"},
+		"in no volume": {
+			func(h *host) { h.process += "\ncontained"; h.inodes[db] = 2 },
+			"/srv/kv; ephemeral: etcd runs in a container as process 7, and its file " + db + " is in no volume of the host",
+		},
+		"only its WAL is in no volume": {
+			func(h *host) { h.process += "\ncontained\nvolume /srv /srv\nlink 6 /wal/0.wal" },
+			"/srv/kv; ephemeral: etcd runs in a container as process 7, and its file /wal/0.wal is in no volume of the host",
+		},
+		"the unit has a root directory": {
+			func(h *host) {
+				h.process += "\ncontained"
+				h.inodes[db] = 2
+				h.unit.MainPID, h.unit.ExecStart = 7, [][]string{{"/bin/etcd", "--data-dir=/srv/kv"}}
+			}, "/srv/kv",
+		},
 		"the unit has mounts of its own": {func(h *host) { h.inodes[db] = 2 }, "/srv/kv"},
 		"moved together with its setting": {
 			func(h *host) {
@@ -145,7 +173,7 @@ func TestRead(t *testing.T) {
 			if h.NoData {
 				got += " has no data"
 			}
-			for _, part := range [][2]string{{"lost: ", h.Lost}, {"abandoned: ", h.Abandoned}, {"denied: ", h.Denied}, {"", h.DescribeUnowned()}} {
+			for _, part := range [][2]string{{"lost: ", h.Lost}, {"abandoned: ", h.Abandoned}, {"denied: ", h.Denied}, {"ephemeral: ", h.Ephemeral}, {"", h.DescribeUnowned()}} {
 				if part[1] != "" {
 					got += "; " + part[0] + part[1]
 				}
