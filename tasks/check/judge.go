@@ -53,6 +53,7 @@ func Judge(f Facts) Report {
 	j.steps = j.state.ListSteps()
 	j.judgeQuorum()
 	j.judgeHosts()
+	j.judgeEphemeralData()
 	j.judgePods()
 	j.judgeCertificates()
 	j.judgeStrays()

@@ -27,6 +27,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/hcl/inventory"
+	"github.com/etcdplay/etcdplay/tasks/check"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 )
 
@@ -131,6 +132,9 @@ func printInventory(ui *console.Console, endpoints []string, client clientFlags,
 		ui.Notice("password", "", "An inventory has no password in it. Set "+name+" to the one in ETCDCTL_USER before you use it.")
 	}
 	if !skip {
+		for _, f := range check.FindEphemeralData(in.Ctx, t.look, slices.Sorted(maps.Keys(d.Found))) {
+			ui.Notice(f.Code, "", f.Cause+" "+f.Cure)
+		}
 		t.printRepairPlans(in.Ctx, ui, len(d.Found) == len(d.Members))
 	}
 	return nil
