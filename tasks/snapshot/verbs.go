@@ -26,6 +26,7 @@ func Verbs() []onhost.Verb {
 		onhost.Define("data-dir-database", datadir.ReadDatabase),
 		onhost.Define("data-dir-log", datadir.ReadLog),
 		onhost.Define("data-dir-excerpt", datadir.ReadExcerpt),
+		onhost.Define("data-dir-trial", tryDataOnHost),
 	}
 }
 
