@@ -1,5 +1,5 @@
 // Package check says whether a cluster is well, and what to do if it is not. It observes
-// all members at once, and judges them. It changes nothing, and does not
+// all members at once, and judges them. It changes nothing of a member, and does not
 // know how a report is shown. Begin reading at Run for the observations, and at Judge for the
 // findings. For a broken cluster, classify puts the observations into the model of package recovery,
 // which chooses the steps. judgeDown words them for one member, and judgeOutage for all.
@@ -83,6 +83,9 @@ type Options struct {
 	Backups *Backups
 	// SkipData leaves the data of members that are down unread, for which this program is sent to their hosts.
 	SkipData bool
+	// TrialTime is how long a member's etcd may take to start on a copy of incomplete data. Zero allows a few seconds,
+	// and only little data: see Report.HasUnfinishedTrial.
+	TrialTime time.Duration
 	// Rejoining is the hosts whose members were removed only so that they can join again. Those that a
 	// run on this machine has removed for that are known without it.
 	Rejoining []string
@@ -183,6 +186,7 @@ func Run(ctx context.Context, l engine.Look, endpoints []string, o Options) (Rep
 		hosts[i].details().isApart = m != nil && len(early.apartFrom(*m)) > 0
 	}
 	observeSuspects(ctx, l, examined.Cluster, hosts, doubted, o)
+	tryData(ctx, l, hosts, o.TrialTime)
 	breakTie(examined, hosts, func(m world.Member, revision int64) (uint32, error) {
 		return etcd.SumKeys(ctx, l, m.Endpoint, revision)
 	})

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -47,6 +48,8 @@ func (j *judge) findObstacle(h *HostFacts) *obstacle {
 		return o
 	case h.seen().Unowned && (h.State == "" || j.Cluster.OnHost(h.Host) == nil || j.Cluster.OnHost(h.Host).Version == ""):
 		return &obstacle{need: NeedSettings, why: h.seen().DescribeUnowned(), cure: "No playbook can stop or start that process. End it, or correct the unit in the inventory."}
+	case h.seen().Ephemeral != "":
+		return &obstacle{need: NeedDisk, why: "a restart may delete its data", cure: "Copy the data out of its container first.", elsewhere: true}
 	case h.State == "" && h.isPod():
 		return &obstacle{need: NeedProgram, cure: "If the cluster still lists its member, remove that first. " + j.manager().OwnWay(etcdunit.AddNode)}
 	case len(h.pod().Rivals) > 0:
@@ -174,9 +177,9 @@ func (j *judge) findDataFault(m world.Member) string {
 	case d == nil:
 	case d.Cluster != "" && j.id != "" && d.Cluster != j.id:
 		return "its data is that of another cluster, " + d.Cluster
-	case d.Problem != "" && !j.canFillLog(d):
-		return d.Problem
-	case d.IsLogCut() && !j.canFillLog(d):
+	case d.Problem != "" && !j.canFillLog(h) && !h.canRebuildDatabase():
+		return d.Problem + h.describeTrial()
+	case d.IsLogCut() && !j.canFillLog(h):
 		return fmt.Sprintf("the log is cut: it ends at index %d, but the database at %d", d.Index, d.Outline.Applied)
 	case d.Snap == 0 && missingSnapWords.MatchString(h.Failure):
 		return "the raft snapshot is missing at which its log begins"
@@ -248,24 +251,10 @@ func (j *judge) describeDownWith(m world.Member, onHost string) string {
 	if o := j.findObstacle(h); o != nil {
 		found = o.why
 	} else if found == "" {
-		found = h.observation().Unowned
+		found = cmp.Or(h.observation().Unowned, h.describeTolerated())
 	}
 	if found != "" && !strings.Contains(why, found) {
 		why += "; " + found
 	}
 	return why
-}
-
-// canFillLog reports whether the data lacks nothing but the end of its log, and a voter can send that.
-func (j *judge) canFillLog(d *snapshot.Holdings) bool {
-	return d.LogTrails && (d.Whole || d.Locked) && slices.ContainsFunc(j.members, func(m world.Member) bool {
-		other := j.observedHost(m.Host).observation().Data
-		switch {
-		case m.Learner:
-			return false
-		case other == nil:
-			return m.Health == world.Healthy && m.Applied >= d.Outline.Applied && m.Revision >= d.Outline.Revision
-		}
-		return !other.LogTrails && other.Index >= d.Outline.Applied && other.Term >= d.Term && j.whyUnusable(m) == ""
-	})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/configure"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/datatrial"
 	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
@@ -32,6 +33,7 @@ type Evidence struct {
 	Unreached  []string // the other hosts at whose peer URLs it gets no connection
 
 	history lineage.Comparison // of Data with the cluster, if that has a quorum
+	trial   datatrial.Result   // see needsTrial
 }
 
 const (

@@ -132,12 +132,38 @@ func TestLogTrails(t *testing.T) {
 		{"3.6.0", 6, 4, 4, 0, 0}: true,
 		{"3.7.0", 6, 5, 5, 4, 4}: true,
 		{"3.6.0", 5, 5, 5, 0, 0}: false,
-		{"3.5.0", 6, 4, 4, 0, 0}: false, // it saves entries first
+		{"3.5.0", 6, 4, 4, 0, 0}: true,  // the member's binary decides, and not the cluster's version
 		{"3.6.0", 6, 1, 1, 0, 0}: false, // the log knows only one member
 		{"3.6.0", 6, 5, 4, 0, 0}: false, // raft refuses a commit beyond the log
 	} {
 		if h := observeData(t, data.write(t)); h.LogTrails != want {
 			t.Errorf("%+v: got %+v, want %v", data, h, want)
+		}
+	}
+}
+
+func TestRebuildable(t *testing.T) {
+	empty := func(file string) error { return os.Truncate(file, 0) }
+	spoil := func(file string) error { return os.WriteFile(file, []byte("garbage"), 0o600) }
+	receive := func(file string) error { return os.Rename(file, filepath.Dir(file)+"/0000000000000004.snap.db") }
+	for name, c := range map[string]struct {
+		data   storedData
+		change func(database string) error
+		want   bool
+	}{
+		"missing":                   {storedData{"3.5.0", 6, 6, 6, 0, 0}, os.Remove, true},
+		"empty":                     {storedData{"3.5.0", 6, 6, 6, 0, 0}, empty, true},
+		"corrupt":                   {storedData{"3.5.0", 6, 6, 6, 0, 0}, spoil, false},
+		"after a raft snapshot":     {storedData{"3.5.0", 6, 6, 6, 4, 4}, os.Remove, false},
+		"whose file is missing too": {storedData{"3.5.0", 6, 6, 6, 0, 4}, os.Remove, false},
+		"the leader has sent one":   {storedData{"3.5.0", 4, 6, 6, 4, 4}, receive, true},
+	} {
+		dir := c.data.write(t)
+		if err := c.change(filepath.Join(dir, databaseIn)); err != nil {
+			t.Fatal(err)
+		}
+		if h := observeData(t, dir); h.Rebuildable != c.want {
+			t.Errorf("%s: got %+v, want %t", name, h, c.want)
 		}
 	}
 }

@@ -147,19 +147,19 @@ func checkTextfile(file string) error {
 
 // checkOnce checks the cluster, and writes the metrics if a file is wanted.
 func checkOnce(ctx context.Context, ui *console.Console, f checkFlags, t *checkTarget) (check.Report, error) {
-	limited, cancel := context.WithTimeout(ctx, checkTimeout)
+	limited, cancel := context.WithTimeout(ctx, checkTimeout+t.trialTime)
 	defer cancel()
 	r, err := check.Run(limited, t.look, t.endpoints, check.Options{
 		Hash: f.hash, Hosts: t.hosts, SpareHosts: t.spares, Backups: &t.backups, Naming: t.naming, Remembered: t.remembered,
 		SkipData: f.watch, FindWorking: t.findWorking, HasHooks: t.hasHooks, ReadTimers: t.readTimers, Recent: t.recent,
-		RenewalVars: t.renewalVars,
+		RenewalVars: t.renewalVars, TrialTime: t.trialTime,
 	})
 	t.remembered = nil
 	switch {
 	case ctx.Err() != nil:
 		return r, runs.ErrInterrupted
 	case errors.Is(err, context.DeadlineExceeded):
-		return r, fmt.Errorf("the check has not ended within %s, since members or hosts answer too slowly. Look at their load, and check again", checkTimeout)
+		return r, fmt.Errorf("the check has not ended within %s, since members or hosts answer too slowly. Look at their load, and check again", checkTimeout+t.trialTime)
 	case err != nil:
 		return r, engine.Tag(err, runs.ErrInput)
 	}

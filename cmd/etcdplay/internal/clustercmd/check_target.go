@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/hosts"
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
@@ -35,7 +36,8 @@ type checkTarget struct {
 	spares      []engine.HostSpec // belong to no cluster
 	backups     check.Backups
 	naming      check.Naming
-	renewalVars []string // see check.Options
+	renewalVars []string      // see check.Options
+	trialTime   time.Duration // the same
 	findWorking func(context.Context) *runs.Holder
 	remembered  func(context.Context, string) (conn.Reader, error) // nil after the first check
 	hasHooks    bool

@@ -3,6 +3,7 @@ package clustercmd
 import (
 	"errors"
 	"os"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -79,6 +80,9 @@ func (r *repairCommand) run() (err error) {
 	return nil
 }
 
+// longTrialTime is enough to copy and open a database of 8 GiB on a slow disk.
+const longTrialTime = 10 * time.Minute
+
 // Check reads the inventory again, which the last step may have changed.
 func (r *repairCommand) Check() (check.Report, error) {
 	in := r.ui.CatchSignals()
@@ -92,9 +96,15 @@ func (r *repairCommand) Check() (check.Report, error) {
 	defer r.ui.Screen.Show()
 	t.renewalVars, r.cluster = r.vars, t.label
 	r.ui.Screen.Show("  checking the cluster and its hosts")
-	return repair.Settle(in.Ctx,
+	report, err := repair.Settle(in.Ctx,
 		func() (check.Report, error) { return checkOnce(in.Ctx, r.ui, f, t) },
 		func() { r.ui.Screen.Show("  waiting for members that are starting, or electing a leader") })
+	if err != nil || !report.HasUnfinishedTrial() {
+		return report, err
+	}
+	r.ui.Screen.Show("  testing whether etcd starts on a copy of the data")
+	t.trialTime = longTrialTime
+	return checkOnce(in.Ctx, r.ui, f, t)
 }
 
 func (r *repairCommand) Play(step repair.Step) (err error) {

@@ -118,6 +118,7 @@ func readParts(ctx context.Context, root onhost.Root, q Request) (Observation, e
 		switch {
 		case errors.As(err, &said) && said.Code == dbfile.CodeFormat:
 			problems = append(problems, said.Text)
+			h.DatabaseUnused = true
 		case errors.As(err, &said) && (said.Code == dbfile.CodeCorrupt || said.Code == onhost.Crashed):
 			problems = append(problems, part.damaged+": "+strings.Join(strings.Fields(said.Text), " "))
 		case err != nil:
@@ -129,7 +130,7 @@ func readParts(ctx context.Context, root onhost.Root, q Request) (Observation, e
 	switch {
 	case h.Whole && h.Applied < h.Snap:
 		// At its start, etcd takes the database that the leader has sent with the snapshot.
-		if _, err := os.Stat(filepath.Join(snapDir, fmt.Sprintf("%016x.snap.db", h.Snap))); errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Stat(filepath.Join(snapDir, receivedName(h.Snap))); errors.Is(err, fs.ErrNotExist) {
 			problems = append(problems, fmt.Sprintf("entries are missing: the database ends at index %d, but the log begins after the snapshot at %d", h.Applied, h.Snap))
 		}
 		h.Whole = h.Applied > 0 // etcd replaces a missing database by an empty one
@@ -221,10 +222,11 @@ func (h *Observation) readLog(dir, snapDir string) error {
 	if h.Snap = from.GetIndex(); h.Outline.minor() < 7 {
 		h.Snap = newestSnap(snapDir, from.GetIndex())
 	}
+	lacksDatabase := h.DatabaseUnused || isAbsent(filepath.Join(snapDir, "db"))
+	h.Rebuildable = lacksDatabase && log.hasWholeHistory(snapDir) && log.commit <= index
 	if o := h.Outline; o != nil {
 		o.Members, h.Learners = log.listMembers(o, snapDir, index), nil
-		// From 3.6 on, a follower applies committed entries while it saves them.
-		h.LogTrails = o.minor() >= 6 && index < o.Applied && log.commit <= index && log.startsWith(o.Members)
+		h.LogTrails = index < o.Applied && log.commit <= index && log.startsWith(o.Members)
 		for _, m := range o.Members {
 			if m.Learner {
 				h.Learners = append(h.Learners, m.ID)
@@ -252,6 +254,18 @@ func (h *Observation) readLog(dir, snapDir string) error {
 	}
 	h.LogLacksWrites = from.GetIndex() == 0 && h.Outline != nil && highest < h.Outline.Revision
 	return nil
+}
+
+// receivedName is the name of the database that the leader has sent with the raft snapshot at an index.
+func receivedName(index uint64) string { return fmt.Sprintf("%016x.snap.db", index) }
+
+// hasWholeHistory reports whether the WAL begins at the first entry, or at a database that the leader has sent.
+// Otherwise etcd may start without a database, but would then lack keys.
+func (l raftLog) hasWholeHistory(snapDir string) bool {
+	if l.from.GetIndex() == 0 {
+		return l.commit > 0 && len(l.later) == 0
+	}
+	return !isAbsent(filepath.Join(snapDir, receivedName(l.from.GetIndex())))
 }
 
 // readDB checks the pages of the database, and reads its state.

@@ -52,9 +52,13 @@ type Observation struct {
 
 	// LogLacksWrites is set if the log has no raft snapshot, and too few entries for the revision of the database.
 	LogLacksWrites bool `json:"log_lacks_writes,omitempty"`
-	// LogTrails is set if the log ends before the database in a way that a power cut can cause. That is no
-	// damage if another member has the entries. One directory cannot show this, so Problem calls the log cut.
+	// LogTrails is set if the log ends before the database and has the same members. That is no damage if the
+	// member's etcd accepts it and another member has the entries. One directory cannot show this, so Problem calls the log cut.
 	LogTrails bool `json:"log_trails,omitempty"`
+	// Rebuildable is set if the database is missing or empty, and the other files have all that was in it.
+	Rebuildable bool `json:"rebuildable,omitempty"`
+	// DatabaseUnused is set if etcd has created the database, and has exited before it stored anything.
+	DatabaseUnused bool `json:"database_unused,omitempty"`
 
 	Outline *Outline `json:"outline,omitempty"` // nil if the database is missing or damaged
 }

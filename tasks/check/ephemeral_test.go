@@ -1,0 +1,26 @@
+package check
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+)
+
+func TestEphemeralData(t *testing.T) {
+	for name, change := range map[string]func(f *Facts){
+		"it serves":         func(*Facts) {},
+		"it does not serve": func(f *Facts) { f.fail(1); f.wait(1) },
+	} {
+		f := withData(3)
+		change(&f)
+		f.Hosts[1].details().seen = &inspect.Host{Data: inspect.Data{Ephemeral: "its database is in no volume"}}
+		got := Judge(f).Faults()
+		if !slices.ContainsFunc(got, func(f Finding) bool { return f.Code == "data-ephemeral" && f.Level == Critical && f.About == "b" }) {
+			t.Errorf("%s: got %+v, want a critical finding", name, got)
+		}
+		if step := firstRemedy(f); step.Playbook != "" {
+			t.Errorf("%s: repair would run %s", name, step.Command)
+		}
+	}
+}
