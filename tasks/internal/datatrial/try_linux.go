@@ -91,7 +91,7 @@ func (s *scratch) try(ctx context.Context, binary string, commit uint64, explain
 		return notTried("etcd could not be run in a network namespace: %v", err)
 	}
 	// The exit counts against the data only if etcd runs here without it.
-	if _, err := s.runEtcd(ctx, binary, "empty", 1); err != nil {
+	if output, err := s.runEtcd(ctx, binary, "empty", 1); err != nil {
 		return notTried("etcd does not run in isolation even without data (%.300s)", explain(output))
 	}
 	return Result{Refused, fmt.Sprintf("%.300s", explain(output))}
@@ -101,9 +101,10 @@ func (s *scratch) try(ctx context.Context, binary string, commit uint64, explain
 func (s *scratch) runEtcd(ctx context.Context, binary, dataDir string, index uint64) (output []byte, err error) {
 	running, stop := context.WithCancel(ctx)
 	defer stop()
+	client := "unix://" + dataDir + ":2" // etcd 3.4 does not replace the socket of an earlier start
 	cmd := exec.CommandContext(running, binary, "--name=trial", "--data-dir="+dataDir, "--initial-cluster=trial=unix://localhost:1",
 		"--listen-peer-urls=unix://localhost:1", "--initial-advertise-peer-urls=unix://localhost:1",
-		"--listen-client-urls=unix://localhost:2", "--advertise-client-urls=unix://localhost:2",
+		"--listen-client-urls="+client, "--advertise-client-urls="+client,
 		"--listen-metrics-urls=unix://"+metricsSocket, "--quota-backend-bytes=-1", "--heartbeat-interval=10", "--election-timeout=100",
 		"--logger=zap", "--log-level=error")
 	var log bytes.Buffer
