@@ -49,6 +49,7 @@ type scenario struct {
 	state   string
 	args    []string                   // of `etcdplay run`
 	target  string                     // the host that the new member runs on
+	idle    string                     // the host whose etcd prepare stops; "" if none
 	size    int                        // members at the end
 	prepare func(s *scenario)          // brings the cluster to where the playbook begins
 	undo    func(s *scenario)          // nil, or takes back what the playbook did

@@ -57,6 +57,7 @@ func (s *scenario) checkPromise(point string) {
 		switch said := facts[h.Name]; {
 		case said["etcd stopped"] && !stopped && unit.ActiveState != "failed":
 			wrong("etcd on " + h.Name + " is " + unit.ActiveState)
+		case h.Name == s.idle:
 		case stopped && slices.Contains(s.voters(), h.Name) && s.client != nil && !said["etcd stopped"] && !said["etcd perhaps stopped"]: // else the test has stopped it
 			wrong("etcd is stopped on " + h.Name)
 		}

@@ -1,10 +1,16 @@
 package killtest
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
 )
 
 // TestKillStartWithCopy: wherever a start is killed whose history cannot be compared, it leaves exactly one copy
@@ -15,8 +21,17 @@ func TestKillStartWithCopy(t *testing.T) {
 		s := newScenario(t)
 		s.args = []string{"start-member", "--var", "hosts=demo-etcd-2"}
 		s.target, s.size, s.least, s.aborts = "demo-etcd-2", 3, 10, aborts
+		s.idle = s.target
 		s.prepare = func(s *scenario) {
 			s.applyFault("stopped")
+			// A read waits for the end of an election, during which there is no quorum and so no copy.
+			err := engine.Poll(s.context(), time.Second, func(ctx context.Context) (bool, error) {
+				_, err := s.client.Get(ctx, "any")
+				return err == nil, err
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
 			s.renameServingWALs("wal", "hidden")
 		}
 		s.more = func(s *scenario) []string {
@@ -35,13 +50,14 @@ func TestKillStartWithCopy(t *testing.T) {
 	})
 }
 
-// renameServingWALs does not disturb the members, which have their files open.
+// renameServingWALs changes the ending of their files. That does not disturb the members, which have them open.
 func (s *scenario) renameServingWALs(from, to string) {
-	for _, host := range []string{"demo-etcd-1", "demo-etcd-3"} {
-		member := filepath.Join(s.box.HostRoot(host), "var/lib/etcd/member")
-		if err := os.Rename(filepath.Join(member, from), filepath.Join(member, to)); err != nil {
-			s.t.Fatal(err)
-		}
+	files, err := filepath.Glob(filepath.Join(s.box.HostRoot("demo-etcd-[13]"), "var/lib/etcd/member/wal/*."+from))
+	for _, file := range files {
+		err = errors.Join(err, os.Rename(file, strings.TrimSuffix(file, from)+to))
+	}
+	if err != nil || len(files) == 0 {
+		s.t.Fatalf("renaming %v: %v", files, err)
 	}
 }
 
