@@ -37,7 +37,7 @@ var codes = []Code{
 	{"member-in-other-cluster", "A member runs on the data of another cluster.", "etcdMembersDown"},
 	{"member-not-started", "A member was added to the cluster and has never served. A voter counts for the quorum from its addition on.", "etcdMembersDown"},
 	{"credentials-refused", "A member and this program do not accept each other's certificate or login, so the state of the member cannot be told.", ""},
-	{"data-ephemeral", "etcd runs in a container, and its database or WAL is in no volume of the host. The data is lost when the container is removed, which a stop or a reboot may do.", ""},
+	{"data-ephemeral", "A stop or a reboot would delete the database or the WAL of a member: it is in a container without a bind mount or named volume, or in a temporary directory of the unit.", ""},
 	{"certificate-unusable", "A certificate, key or authority in the files of a host keeps its member from starting, from reaching the others or from serving clients. Connections that are open go on working, so it may show only after a restart.", ""},
 	{"authority-not-loaded", "A member has not been restarted since its trusted authorities were changed, so it may refuse new connections.", ""},
 	{"disk-not-mounted", "A member serves, but the disk that is configured for its data is not mounted. It may have begun anew without its data, and the next mount hides what it has written.", ""},

@@ -8,14 +8,14 @@ import (
 	"github.com/etcdplay/etcdplay/engine/lists"
 )
 
-const cureEphemeral = "Do not stop etcd there yet. Take a backup, and mount a directory of the host at that path in the container's settings. " +
+const cureEphemeral = "Do not stop etcd there yet. Take a backup, and give etcd a persistent data directory, such as a bind mount for its container. " +
 	"Then stop and replace one member at a time. A cluster of one or two members has to be restored from the backup instead."
 
-// judgeEphemeralData is for members whose data exists only in their containers.
+// judgeEphemeralData is for members whose data would not survive a stop.
 func (j *judge) judgeEphemeralData() {
 	for _, h := range j.Hosts {
 		if why := h.seen().Ephemeral; why != "" {
-			cause := fmt.Sprintf("On %s, %s. The data is lost when the container is removed, which a stop or a reboot may do.", h.Host, why)
+			cause := fmt.Sprintf("On %s, %s. A stop or a reboot would delete the data.", h.Host, why)
 			j.add(Critical, "data-ephemeral", h.Host, cause, cureEphemeral).require(NeedDisk, h.Host)
 		}
 	}

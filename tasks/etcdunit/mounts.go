@@ -67,8 +67,8 @@ func WhyEphemeral(ctx context.Context, r conn.Reader, u conn.Unit, p proc.Proces
 			return fmt.Sprintf("%s is in the private temporary directory of the unit (PrivateTmp=)", f.Path)
 		case endsWithContainer || strings.HasPrefix(onHost, "/run/"):
 			start, _ := Read(ctx, r, u) // a unit that cannot be read is not shown to keep anything
-			if endsWithContainer && !start.keepsRoot() {
-				return fmt.Sprintf("%s is inside the container, and on no bind mount or named volume", f.Path)
+			if endsWithContainer && !start.keepsRoot(p) && !start.isMountedFromHost(ctx, r, f) {
+				return fmt.Sprintf("etcd runs in a container as %s, and its file %s is in no volume of the host", p, f.Path)
 			}
 			if start.isInRuntimeDirectory(onHost) {
 				return fmt.Sprintf("%s is in a directory that systemd removes (RuntimeDirectory=)", f.Path)
@@ -79,15 +79,23 @@ func WhyEphemeral(ctx context.Context, r conn.Reader, u conn.Unit, p proc.Proces
 }
 
 // keepsRoot reports whether each start of a contained etcd gets the same root directory.
-func (s Start) keepsRoot() bool {
+func (s Start) keepsRoot(p proc.Process) bool {
 	if len(s.Argv) == 0 || s.pod != nil {
 		return false
 	}
-	if s.unit.last("RootDirectory").Value != "" || s.unit.last("RootImage").Value != "" {
+	_, isImage := s.Image()
+	if !isImage && s.ShowsAll() && p.PID == s.mainPID { // the unit starts etcd itself, as with RootDirectory=
 		return true
 	}
 	command := containerCommand(s.lastStep().argv)
 	return command != nil && !slices.Contains(command, "run")
+}
+
+// isMountedFromHost reports whether the host has the file where the settings mount it from. The mount tables do not
+// always lead there, as with several subvolumes of one btrfs.
+func (s Start) isMountedFromHost(ctx context.Context, r conn.Reader, f proc.File) bool {
+	info, err := r.Stat(ctx, cmp.Or(s.HostPath(f.Path), f.Path))
+	return err == nil && f.Inode != 0 && info.Inode == f.Inode
 }
 
 func (s Start) isInRuntimeDirectory(file string) bool {

@@ -76,16 +76,24 @@ func TestProofOfRestart(t *testing.T) {
 	c.expectFailure("lacks the peer connections to 10.240.0.1:2380, to 10.240.0.3:2380, which", "restart-member", "--var", "member=m2")
 }
 
-// TestProofOfLastingData: no job stops a container whose data would go with it.
+// TestProofOfLastingData: no job stops an etcd whose data would go with it.
 func TestProofOfLastingData(t *testing.T) {
-	c := newMisreadCluster(t, "podman-without-volume")
+	for _, layout := range []string{"podman-without-volume", "private-tmp", "runtime-directory"} {
+		t.Run("with="+layout, func(t *testing.T) { refuseStops(newMisreadCluster(t, layout)) })
+	}
+}
+
+func refuseStops(c *foreignCluster) {
+	if !strings.Contains(c.refusals, "would delete the data") {
+		c.t.Errorf("init does not warn: %s", c.refusals)
+	}
 	for _, job := range [][]string{
 		{"rolling-restart"},
 		{"reboot-member", "--var", "member=m2"},
-		{"restore-v3", "--var", "even_if_healthy=true", "--confirm", "replace the living cluster"},
 	} {
 		c.expectFailure("would delete its data", job...)
 	}
+	c.expectFailure("Error: Refused", "restore-v3", "--var", "even_if_healthy=true", "--confirm", "replace the living cluster")
 	c.awaitGreeting(1, 2, 3)
 }
 

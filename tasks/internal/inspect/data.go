@@ -20,7 +20,7 @@ type Data struct {
 	DataDir  string // "" if it is not known
 	NoData   bool   // DataDir is shown to have no data of a member
 	Conflict string // the inventory has another data directory
-	// Ephemeral says that etcd runs in a container, and has a database or WAL open that is in no volume of the host.
+	// Ephemeral says why a stop would delete the database or the WAL, as in a container without a volume.
 	Ephemeral string
 
 	Lost      string // a file that etcd has open was deleted, moved or covered by a mount
@@ -34,7 +34,9 @@ type Data struct {
 // FindDataDir sets DataDir, Conflict and Ephemeral. The first that is known counts: the directory of the process, of the
 // next start, of the inventory. One that is only a guess is known if it has data, and only then is the host asked.
 func (h *Host) FindDataDir(ctx context.Context) {
-	h.Ephemeral = h.findEphemeral(ctx)
+	if h.Process != nil {
+		h.Ephemeral = etcdunit.WhyEphemeral(ctx, h.reader, h.Loaded, *h.Process)
+	}
 	c := h.cluster
 	hasData := func(dir string) bool {
 		_, err := h.reader.Stat(ctx, path.Join(dir, "member"))
@@ -53,32 +55,6 @@ func (h *Host) FindDataDir(ctx context.Context) {
 	if h.DataDir == "" && c.DataDir != "" && (!c.DataDirAssumed && !ofOther || hasData(c.DataDir)) {
 		h.DataDir = c.DataDir
 	}
-}
-
-// findEphemeral returns Data.Ephemeral.
-func (h *Host) findEphemeral(ctx context.Context) string {
-	p := h.Process
-	if p == nil || !p.Contained {
-		return ""
-	}
-	// A unit that starts etcd itself, as with RootDirectory=, has a root directory that outlasts the process.
-	_, isImage := h.Next.Image()
-	if !isImage && h.Next.ShowsAll() && p.PID == h.Unit.MainPID {
-		return ""
-	}
-	for _, f := range append([]proc.File{p.Database}, p.Logs...) {
-		if f.Path != "" && p.HostPath(f.Path) == "" && !h.isInNamedVolume(ctx, f) {
-			return fmt.Sprintf("etcd runs in a container as %s, and its file %s is in no volume of the host", p, f.Path)
-		}
-	}
-	return ""
-}
-
-// isInNamedVolume reports whether the host has the file where the settings mount it from. The mount tables do not
-// always lead there, as with several subvolumes of one btrfs.
-func (h *Host) isInNamedVolume(ctx context.Context, f proc.File) bool {
-	info, err := h.reader.Stat(ctx, cmp.Or(h.Next.HostPath(f.Path), f.Path))
-	return err == nil && f.Inode != 0 && info.Inode == f.Inode
 }
 
 // openFile is a file of the process, with reads of where it is, where the process was told to have it, and where

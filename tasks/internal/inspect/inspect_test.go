@@ -117,6 +117,13 @@ func TestRead(t *testing.T) {
 			func(h *host) { h.process += "\ncontained"; h.inodes[db] = 2 },
 			"/srv/kv; ephemeral: etcd runs in a container as process 7, and its file " + db + " is in no volume of the host",
 		},
+		"in an anonymous volume": {
+			func(h *host) {
+				h.process += "\ncontained\nvolume /srv /var/lib/docker/volumes/" + strings.Repeat("a", 64) + "/_data"
+				h.inodes[db] = 2
+			},
+			"/srv/kv; ephemeral: etcd runs in a container as process 7, and its file " + db + " is in no volume of the host",
+		},
 		"only its WAL is in no volume": {
 			func(h *host) { h.process += "\ncontained\nvolume /srv /srv\nlink 6 /wal/0.wal" },
 			"/srv/kv; ephemeral: etcd runs in a container as process 7, and its file /wal/0.wal is in no volume of the host",

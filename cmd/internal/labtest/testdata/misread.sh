@@ -27,6 +27,8 @@ podman*) # the image has the command
 	lines=('ExecStartPre=-/usr/bin/podman rm -f etcd' 'ExecStop=/usr/bin/podman stop etcd')
 	command="$through /usr/bin/podman run --rm --name etcd --network host $volume $(variables /etcd-data | sed 's/^/-e /' | paste -sd ' ') $tag"
 	;;
+private-tmp) lines+=(PrivateTmp=yes) command="$etcd $flags --data-dir /var/tmp/etcd" ;;
+runtime-directory) lines+=(RuntimeDirectory=etcd) command="$etcd $flags --data-dir /run/etcd" ;;
 bind-paths)
 	folder /srv/etcd etcd
 	lines+=(BindPaths=/srv/etcd:$data) command="$etcd $flags --data-dir $data" data=/srv/etcd
