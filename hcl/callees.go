@@ -18,7 +18,7 @@ const maxDepth = 5
 
 // loadCallees loads the playbooks that tasks call.
 func (s *loader) loadCallees(p *Playbook, decoded *syntax.Playbook, stack []string) engine.Diagnostics {
-	var found engine.Diagnostics
+	found := s.checkWayBack(decoded)
 	for _, ph := range decoded.Phases {
 		for _, t := range ph.All() {
 			if ty := s.types.Type(t.Type); ty == nil || ty.Role != engine.Calls {

@@ -62,7 +62,9 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	if repetition != "" {
 		d = history.DescribeRepetition(repetition)
 	}
-	if len(d.Notes) > 0 || repetition != "" {
+	if m.past.WayBack.State == history.WayBackDone {
+		m.emit(Event{Kind: Finding, Message: "The run has taken its way back, and is closed. " + advice.Inline("report", r.Identity.ID) + " lists each change that it has made."})
+	} else if len(d.Notes) > 0 || repetition != "" {
 		m.warn(d)
 	}
 	m.reportParked()

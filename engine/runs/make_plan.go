@@ -50,6 +50,10 @@ func planPastRun(ctx context.Context, p *engine.Program, env Env, r *Record, acc
 	if _, err := left.findChanges(accept); err != nil {
 		return nil, err
 	}
+	isOpen := left.past.End == nil
+	if isOpen && !closes && left.past.WayBack.State == history.WayBackDone {
+		return nil, refuseAfterWayBack(r.Identity.ID)
+	}
 	env.Identity = r.Identity
 	plan, err := planner.MakeRest(ctx, p, env.forPlan(), left.past, closes)
 	if err == nil && env.Approved != nil && !closes {

@@ -224,8 +224,9 @@ var (
 		By string `play:"answered_by"`
 	}]{Name: "confirm", Doc: "Asks.", Effect: engine.Control, Where: engine.Controller, Role: engine.Confirm})
 	callType = engine.Define(engine.Spec[struct {
-		Source string    `play:"source,required"`
-		With   cty.Value `play:"with"`
+		Source  string    `play:"source,required"`
+		With    cty.Value `play:"with"`
+		WayBack *string   `play:"way_back"`
 	}, struct{}, struct{}]{Name: "playbook", Doc: "Calls.", Effect: engine.Control, Where: engine.Controller, Role: engine.Calls})
 )
 

@@ -102,6 +102,7 @@ func (r *runner) newFailure(err error) *Failure {
 	if len(r.spared) > 0 {
 		f.Spared, f.GoOn = r.spared, advice.Command("abort", r.env.Identity.ID)
 	}
+	r.adviseOnWayBack(f)
 	if drift, ok := errors.AsType[*driftError](err); ok && drift.final {
 		f.GoOn = ""
 	}

@@ -59,7 +59,8 @@ func (x *taskRun) takeRecorded(l history.DoneLine) (v cty.Value, again bool, err
 		return cty.NilVal, false, err
 	}
 	withheld := len(l.Results.Sensitive) > 0
-	if (x.t.Type.Volatile || withheld) && x.past.IsStillNeeded(x.runWalk.program, x.prefix, x.t) {
+	isOutdated := x.t.Type.Volatile && !x.past.IsHeadingBack(x.runWalk.program, x.prefix, x.aborting)
+	if (isOutdated || withheld) && x.past.IsStillNeeded(x.runWalk.program, x.prefix, x.t) {
 		if x.t.Type.Effect == engine.Read {
 			return cty.NilVal, true, nil
 		}

@@ -22,13 +22,27 @@ import (
 type runWalk struct {
 	*runner
 	program *engine.Program
-	prefix  string // of addresses
+	prefix  string       // of addresses
+	back    *wayBackWalk // nil unless the program is a way back, or is called by one
 }
 
+// phaseKey names the phase with index i in the run journal.
+func (w *runWalk) phaseKey(i int) string { return fmt.Sprintf("%sphase[%d]", w.prefix, i) }
+
 func (w *runWalk) runPhases(ctx context.Context, s *engine.Scope) error {
+	_, firstUndone := evaluate.FindWayBack(w.program)
 	for i, ph := range w.program.Phases {
-		p := &runPhase{runWalk: w, ph: ph, key: fmt.Sprintf("%sphase[%d]", w.prefix, i), effects: newPhaseEffects()}
-		if err := p.run(ctx, s); err != nil {
+		if i == firstUndone {
+			if err := w.resumeWayBack(ctx, s); err != nil {
+				return err
+			}
+		}
+		p := &runPhase{runWalk: w, ph: ph, key: w.phaseKey(i), effects: newPhaseEffects()}
+		err := p.run(ctx, s)
+		if err != nil && i >= firstUndone && w.mayGoBack(ctx, err) {
+			return w.goBack(ctx, s, err)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -101,6 +115,9 @@ func (p *runPhase) run(ctx context.Context, s *engine.Scope) error {
 		if err := p.recordState(history.PhaseBegun, nil); err != nil {
 			return err
 		}
+	}
+	if err := p.advanceWayBack(); err != nil {
+		return err
 	}
 	err := p.runTasks(ctx, s)
 	if err == nil {
@@ -257,10 +274,7 @@ func (p *runPhase) runAlways(ctx context.Context, s *engine.Scope) error {
 // run; only a lost journal, drift or the operator ends it. stuck is the error of a failed
 // task that should have changed a member; nil if there is none.
 func (p *runPhase) cleanUp(ctx context.Context, s *engine.Scope, cause error) (stuck, err error) {
-	task, text := "", prose.OneLine(cause.Error())
-	if te, ok := errors.AsType[*taskError](cause); ok {
-		task, text = te.address, te.cause()
-	}
+	task, text := describeCause(cause)
 	inner := s.With(func(s *engine.Scope) {
 		s.Error = cty.ObjectVal(map[string]cty.Value{
 			"task": cty.StringVal(task), "message": cty.StringVal(p.scrub.String(text)),
@@ -273,6 +287,9 @@ func (p *runPhase) cleanUp(ctx context.Context, s *engine.Scope, cause error) (s
 	}
 	defer func() { p.incomplete = false }()
 	for i, t := range slices.Concat(p.ph.Rescue, p.ph.Always) {
+		if evaluate.IsWayBack(t) {
+			continue // it follows the phase
+		}
 		place := engine.InRescue
 		if i >= len(p.ph.Rescue) {
 			place = engine.InAlways
@@ -290,6 +307,9 @@ func (p *runPhase) cleanUp(ctx context.Context, s *engine.Scope, cause error) (s
 				stuck = cmp.Or(stuck, err)
 			}
 		}
+	}
+	if p.back != nil {
+		p.back.isRescued = !p.incomplete
 	}
 	return stuck, p.recordState(history.PhaseFailed, cause)
 }

@@ -23,8 +23,10 @@ func (r *Reporter) rememberFailure(e *runs.Entry, ev runs.Event) {
 		r.failed = slices.DeleteFunc(r.failed, func(before runs.Event) bool { return before.Address == ev.Address })
 	}
 	if ev.Status != runs.OK && ev.Status != runs.Skipped && ev.Place == engine.InPhase {
+		// A failure of the way back follows the one that the summary is about.
+		isFirst := !slices.ContainsFunc(r.failed, func(before runs.Event) bool { return !runs.IsHook(before.Address) })
 		r.failed = append(r.failed, ev)
-		if e.Kind != runs.CallEntry && !runs.IsHook(ev.Address) { // else it is the phase that has called the one that was rescued
+		if isFirst && e.Kind != runs.CallEntry && !runs.IsHook(ev.Address) { // else it is the phase that has called the one that was rescued
 			r.phase = ev.Phase
 		}
 	}
@@ -153,6 +155,10 @@ func (r *Reporter) failureText(ev runs.Event) string {
 		how := r.describeRest() + " Mend the cause, then continue with:"
 		closes := len(f.Spared) > 0 || strings.HasPrefix(f.GoOn, advice.Command("abort", ev.RunID))
 		switch {
+		case f.WayBack == "done":
+			how = "The run has taken its way back, so it cannot be resumed. Fix the cause, and start a new run. To close this one:"
+		case f.WayBack == "unfinished":
+			how = "The run has turned back, but its way back is not finished. Fix the cause, then finish it with:"
 		case len(f.Spared) > 0:
 			how = fmt.Sprintf("Skipped, because another run has added a member there: %s. This run has nothing left to do there. To close it:", strings.Join(f.Spared, ", "))
 		case closes:
@@ -161,7 +167,7 @@ func (r *Reporter) failureText(ev runs.Event) string {
 			how = r.describeRest() + " To continue:"
 		}
 		fmt.Fprintf(&b, "\n  %s\n\n    %s", how, f.GoOn)
-		if len(f.Undone) > 0 && len(f.Owing) == 0 && !closes {
+		if len(f.Undone) > 0 && len(f.Owing) == 0 && !closes && f.WayBack == "" {
 			fmt.Fprintf(&b, "      begins again with phase %q", r.phase)
 		}
 		b.WriteString("\n")

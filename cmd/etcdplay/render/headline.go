@@ -251,7 +251,9 @@ func whatRemains(entries []runs.Entry) []string {
 			lines = append(lines, where+": "+a.text)
 		}
 	}
-	switch {
+	switch back := describeWayBack(entries); {
+	case back != "":
+		return append(lines, back, "otherwise: "+changesStay)
 	case stays && len(lines) > 0:
 		return append(lines, "elsewhere: "+changesStay)
 	case stays:
@@ -274,4 +276,20 @@ func describeOnOneHost(actions engine.Actions) string {
 		}
 	}
 	return strings.Join(texts, ", ")
+}
+
+// describeWayBack says from which phase on a failed run may take its way back; "" if it has none. In a plan, the
+// way back is the only call in a rescue that has an action of its own.
+func describeWayBack(entries []runs.Entry) string {
+	phase := ""
+	for _, e := range entries {
+		if e.Kind == runs.PhaseEntry {
+			phase = e.Name
+		}
+		isCallInRescue := e.Kind == runs.CallEntry && e.Place == engine.InRescue
+		if isCallInRescue && e.Action.Do != "" {
+			return "from phase " + phase + " on: perhaps " + e.Action.Do + " " + e.Action.Whom
+		}
+	}
+	return ""
 }

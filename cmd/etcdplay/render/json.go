@@ -111,6 +111,8 @@ type FailureRecord struct {
 	Owing  []string      `json:"owing,omitempty"`
 	Spared []string      `json:"spared,omitempty"`
 	GoOn   string        `json:"go_on,omitempty"`
+
+	WayBack string `json:"way_back,omitempty"` // "done" or "unfinished" if the run has turned back
 }
 
 // BudgetRecord is the cluster's voters and quorum at one moment.
@@ -163,7 +165,7 @@ func EventRecord(ev runs.Event, findings func(engine.Diagnostics) json.RawMessag
 		}
 	}
 	if f := ev.Failure; f != nil {
-		r.Failure = &FailureRecord{Task: f.Address, Host: f.Host, Range: f.Subject, Cause: f.Cause, Undone: f.Undone, Owing: f.Owing, Spared: f.Spared, GoOn: f.GoOn}
+		r.Failure = &FailureRecord{Task: f.Address, Host: f.Host, Range: f.Subject, Cause: f.Cause, Undone: f.Undone, Owing: f.Owing, Spared: f.Spared, GoOn: f.GoOn, WayBack: f.WayBack}
 	}
 	if ev.Entry != nil {
 		r.Plan = entryRecord(ev.Entry)

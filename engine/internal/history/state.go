@@ -45,6 +45,7 @@ type State struct {
 	Began        string             // the ID of the cluster that the run began with; "" if it is not known
 	Replaced     bool               // the run has replaced that cluster by another one
 	Elsewhere    []string           // endpoints of the new cluster, beside the inventory's
+	WayBack      WayBackLine        // the last one
 	Stop         *StopLine          // of the last process; nil if it was killed
 	End          *EndLine
 	Exposed      time.Duration
@@ -171,6 +172,8 @@ func (f *State) AddLine(p json.RawMessage) error {
 		})
 	case "hook":
 		return DecodeLine(p, f.addPair)
+	case "back":
+		return DecodeLine(p, f.AddWayBack)
 	case "gone":
 		return DecodeLine(p, f.MarkLost)
 	case "cluster":

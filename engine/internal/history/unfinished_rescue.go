@@ -75,7 +75,7 @@ func (f *State) HasUnfinishedRescue(ph *engine.Phase, prefix, key string) bool {
 	}
 	past, ok := f.Failed[key]
 	return ok && slices.ContainsFunc(slices.Concat(ph.Rescue, ph.Always), func(t *engine.Task) bool {
-		return evaluate.TaskMayChange(t) && !past.hasEnded(t, prefix+"task."+t.Name)
+		return evaluate.TaskMayChange(t) && !evaluate.IsWayBack(t) && !past.hasEnded(t, prefix+"task."+t.Name)
 	})
 }
 

@@ -87,6 +87,10 @@ func (w *planWalk) planCleanup(ctx context.Context, ph *engine.Phase, s *engine.
 		}
 	}
 	for i, t := range slices.Concat(ph.Rescue, ph.Always) {
+		if evaluate.IsWayBack(t) {
+			inner.Tasks[t.Name] = evaluate.SkippedResults(t)
+			continue
+		}
 		place := engine.InRescue
 		if i >= len(ph.Rescue) {
 			place = engine.InAlways

@@ -29,7 +29,7 @@ func (w *planWalk) cleanupAt(ph *engine.Phase, s *engine.Scope) []Cleanup {
 	})
 	var all []Cleanup
 	for _, t := range slices.Concat(ph.Rescue, ph.Always) {
-		if evaluate.TaskMayChange(t) {
+		if evaluate.TaskMayChange(t) && !evaluate.IsWayBack(t) {
 			all = append(all, w.cleanupRounds(t, inner)...)
 		}
 		inner.Tasks[t.Name] = evaluate.UnknownTaskResults(t)

@@ -242,8 +242,8 @@ type planWalk struct {
 }
 
 func (w *planWalk) planPhases(ctx context.Context, s *engine.Scope) error {
-	for i, ph := range w.program.Phases {
-		if err := w.planPhase(ctx, ph, fmt.Sprintf("%sphase[%d]", w.prefix, i), s); err != nil {
+	for i := range w.program.Phases {
+		if err := w.planPhaseOrWayBack(ctx, i, s); err != nil {
 			return err
 		}
 	}

@@ -89,7 +89,8 @@ func (w *planWalk) planRecorded(t *engine.Task, r evaluate.Round, l history.Done
 		return cty.NilVal, false
 	}
 	withheld := len(l.Results.Sensitive) > 0
-	if (t.Type.Volatile || withheld) && l.Status == outcome.OK && w.resumed.past.IsStillNeeded(w.program, w.prefix, t) && t.Type.Effect == engine.Read {
+	isOutdated := t.Type.Volatile && !w.resumed.past.IsHeadingBack(w.program, w.prefix, w.resumed.closes)
+	if (isOutdated || withheld) && l.Status == outcome.OK && w.resumed.past.IsStillNeeded(w.program, w.prefix, t) && t.Type.Effect == engine.Read {
 		return cty.NilVal, false
 	}
 	e := w.newEntry(t, r.Address, place)

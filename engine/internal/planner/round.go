@@ -274,6 +274,9 @@ func (w *planWalk) planCall(ctx context.Context, t *engine.Task, e *Entry, s *en
 	if err := w.stopOnErrors(ds); err != nil {
 		return cty.NilVal, err
 	}
+	if evaluate.IsWayBack(t) && e.Perhaps {
+		return w.summarizeWayBack(t, e), nil
+	}
 	e.Kind, e.Summary = CallEntry, t.Call.Source
 	w.plan.Entries = append(w.plan.Entries, *e)
 	inner := planWalk{

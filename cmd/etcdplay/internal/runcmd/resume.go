@@ -39,6 +39,9 @@ the run, which cannot be resumed any more, and lists what is left to do by hand.
 It shows these tasks first and asks; without a terminal it does not ask. Members
 that others have added since are left alone.
 
+If the playbook has a way back, as restore-v3 has, abort takes it. If the way back
+is refused or fails, the run stays open; a second abort closes it in any case.
+
 Without RUN it takes the last run, but only where it can ask: on a terminal, and
 without --yes.`,
 		Args: func(cmd *cobra.Command, args []string) error {

@@ -1,0 +1,71 @@
+package history
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/internal/evaluate"
+)
+
+// WayBackLine records how far a run has taken its way back. See runs/way_back.go.
+type WayBackLine struct {
+	T     string       `json:"t"` // "back"
+	Task  string       `json:"task"`
+	State WayBackState `json:"state"`
+	Phase string       `json:"phase,omitempty"` // the key of the phase with which it has begun
+	// FailedAbort is the number of the process that wrote the line, if that was an abort whose way back failed.
+	FailedAbort int       `json:"failed_abort,omitempty"`
+	At          time.Time `json:"at"`
+}
+
+// WayBackState is how far a way back has come.
+type WayBackState string
+
+const (
+	// WayBackUnused means that no change of the way back remains. Its tasks count as not run.
+	WayBackUnused WayBackState = ""
+	// WayBackBegun means that it has made changes which its own rescue can undo.
+	WayBackBegun WayBackState = "begun"
+	// WayBackCommitted means that the run can no longer go forward.
+	WayBackCommitted WayBackState = "committed"
+	// WayBackDone means that the run only remains to be closed.
+	WayBackDone WayBackState = "done"
+)
+
+// IsUnfinished reports whether the way back has to be finished before anything else is done.
+func (l WayBackLine) IsUnfinished() bool {
+	return l.State == WayBackBegun || l.State == WayBackCommitted
+}
+
+// AddWayBack notes a new state of the way back.
+func (f *State) AddWayBack(l WayBackLine) {
+	f.WayBack = l
+	if l.State != WayBackUnused {
+		return
+	}
+	tasks := []string{l.Task}
+	DeleteTasks(f.Done, tasks)
+	DeleteTasks(f.Loops, tasks)
+	DeleteTasks(f.Phases, tasks)
+	DeleteTasks(f.Failed, tasks)
+	DeleteTasks(f.Answers, tasks)
+	f.Order = slices.DeleteFunc(f.Order, func(address string) bool { return evaluate.BelongsTo(address, tasks) })
+}
+
+// HasEntered reports whether the run has begun the phase with this key.
+func (f *State) HasEntered(key string) bool {
+	state := f.Phases[key].State
+	return state != "" && state != PhaseSkipped
+}
+
+// IsHeadingBack reports whether this process goes to the way back of p, whose addresses begin with prefix. The
+// reads before it are not repeated then: if a host does not answer, the way back has to say how to go on.
+func (f *State) IsHeadingBack(p *engine.Program, prefix string, aborts bool) bool {
+	t, phase := evaluate.FindWayBack(p)
+	if t == nil || !f.HasEntered(fmt.Sprintf("%sphase[%d]", prefix, phase)) {
+		return false
+	}
+	return aborts || f.WayBack.State == WayBackCommitted
+}
