@@ -7,10 +7,16 @@ import (
 )
 
 func footprintOfRestore(_ context.Context, l engine.Look, a restoreArgs, _ restoreState) engine.Footprint {
+	f := engine.FootprintOf(a.DataDir)
 	if log, apart := a.logDir(l.Cluster, l.RunID); apart {
-		return engine.FootprintOf(a.DataDir, log)
+		f = engine.FootprintOf(a.DataDir, log)
 	}
-	return engine.FootprintOf(a.DataDir)
+	// Root fills the new data directory, so its parent has to be safe, as for a member that joins. A data directory
+	// of which only member is replaced is already listed.
+	if a.DataDir != "" && !a.memberOnly(l.Cluster) {
+		f.Folders = append(f.Folders, a.DataDir)
+	}
+	return f
 }
 
 func footprintOfSwap(_ context.Context, l engine.Look, a swapArgs, _ swapState) engine.Footprint {
