@@ -25,7 +25,10 @@ import (
 
 // Types lists the task types of this package.
 func Types() []*engine.Type {
-	return []*engine.Type{DataDir(), Installed(), Member(), Remains(), Restore(), Save(), Status(), Survivor(), Swap(), Trial()}
+	return []*engine.Type{
+		DataDir(), Installed(), Member(), Remains(), Restore(), Save(), Status(), Survivor(), Swap(), Trial(),
+		pointType(), undoCheckType(), undoType(),
+	}
 }
 
 // defaultTimeout is the timeout of most types here, enough for a snapshot of several GiB

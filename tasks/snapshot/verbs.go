@@ -23,6 +23,7 @@ func Verbs() []onhost.Verb {
 		onhost.Define("snapshot-trial", tryOnHost),
 		onhost.Define("snapshot-practice", seedPractice),
 		onhost.Define("data-dir", datadir.Read),
+		onhost.Define("data-dir-usage", datadir.ReadUsage),
 		onhost.Define("data-dir-database", datadir.ReadDatabase),
 		onhost.Define("data-dir-log", datadir.ReadLog),
 		onhost.Define("data-dir-excerpt", datadir.ReadExcerpt),

@@ -1,0 +1,209 @@
+package snapshot
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/plans"
+	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
+	"github.com/etcdplay/etcdplay/tasks/systemd"
+)
+
+// pointType saves what the way back from a restore needs.
+func pointType() *engine.Type {
+	return engine.Define(engine.Spec[pointArgs, pointState, pointResults]{
+		Name: "etcd_restore_point",
+		Doc: "Saves what the playbook undo-restore needs on a host: the files with the member's settings, where its data is, and " +
+			"whether it runs. Run it on every reachable host before a restore stops the cluster. The restore must then keep " +
+			"the old data as DATA_DIR.before-RUN, and a separate WAL as WAL_DIR.before-RUN. The restore point is one file beside the " +
+			"data directory, with mode 0600. The command purge removes it.",
+		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Adapts: true,
+		Usual: engine.Usual{Seconds: 0.4}, Aside: []string{"path"},
+		Observe: observePoint, Plan: planPoint, Footprint: footprintOfPoint, Apply: applyPoint,
+		Settle: settlePoint, Verify: verifyPoint, Advance: advancePoint,
+	})
+}
+
+type pointArgs struct {
+	ClusterID string   `play:"cluster_id,required,nosecret" doc:"The ID of the cluster that will be replaced, as etcd_remains reports it."`
+	WALDir    *string  `play:"wal_dir,abspath,nosecret" doc:"The member's WAL directory, as in etcd_data_swap." default:"member/wal in the data directory"`
+	Lost      []string `play:"lost" doc:"Names of the hosts that the restore leaves out, because they are permanently lost." default:"none"`
+}
+
+type pointResults struct {
+	Path string `play:"path" doc:"The file with the restore point."`
+}
+
+type pointState struct {
+	IsSaved bool `json:"saved"`
+
+	now restorePoint // not recorded in the run journal, because settings may have secrets
+}
+
+// restorePoint is a host before a restore. It is kept on the host, so that the way back needs no run journal.
+type restorePoint struct {
+	Format    int      `json:"format"`
+	ClusterID string   `json:"cluster_id"`
+	Revision  int64    `json:"revision"`
+	Lost      []string `json:"lost"`
+
+	Data        string `json:"data"` // the directory that is replaced: the data directory, or member in it
+	HadData     bool   `json:"had_data"`
+	DataCluster string `json:"data_cluster"` // the cluster ID in that data; "" if it was not readable
+	RestoredBy  string `json:"restored_by"`  // the earlier run that has created that data; "" if none has
+	WALDir      string `json:"wal_dir"`      // "" for member/wal
+	HadWAL      bool   `json:"had_wal"`
+
+	Masked  bool `json:"masked"`
+	Running bool `json:"running"`
+	Serving bool `json:"serving"`
+
+	Files []settingsFile `json:"files"`
+}
+
+const pointFormat = 1
+
+func pointPath(dataDir, run string) string { return dataDir + ".restore-point-" + run + ".json" }
+
+// hasSeparateWAL reports whether the WAL does not move with the data.
+func (p restorePoint) hasSeparateWAL() bool { return p.WALDir != "" && !isWithin(p.WALDir, p.Data) }
+
+// readPoint reads the restore point of a run. The error wraps fs.ErrNotExist if there is none.
+func readPoint(ctx context.Context, r conn.Reader, dataDir, run string) (p restorePoint, err error) {
+	file := pointPath(dataDir, run)
+	info, err := r.Stat(ctx, file)
+	if err != nil {
+		return p, err
+	}
+	if err := checkPointOwner(ctx, r, info); err != nil {
+		return p, err
+	}
+	content, err := r.ReadFile(ctx, file)
+	if err != nil {
+		return p, err
+	}
+	if json.Unmarshal(content, &p) != nil || p.Format != pointFormat {
+		return p, fmt.Errorf("%s is damaged, or was written by a later version of etcdplay", file)
+	}
+	return p, nil
+}
+
+// checkPointOwner refuses a file that another user could have written: root writes the files that it names. Where
+// etcdplay does not work as root, as in a sandbox, the file belongs to the user that it works as.
+func checkPointOwner(ctx context.Context, r conn.Reader, file conn.Info) error {
+	isTrusted := file.Owner == "root"
+	if !isTrusted {
+		self, err := r.Query(ctx, conn.Command{Argv: []string{"/bin/sh", "-c", `test -O ".$1"`, "sh", file.Path}, Brief: true})
+		if err != nil {
+			return err
+		}
+		isTrusted = self.ExitCode == 0
+	}
+	if !isTrusted || !file.Mode.IsRegular() || file.Mode&0o022 != 0 {
+		return fmt.Errorf("%s is not used, because another user could have written it (owner %s, mode %s)", file.Path, file.Owner, file.Mode)
+	}
+	return nil
+}
+
+func observePoint(ctx context.Context, l engine.Look, a pointArgs) (s pointState, err error) {
+	if s.now, err = a.describeHost(ctx, l); err != nil {
+		return s, err
+	}
+	saved, err := readPoint(ctx, l.Host, l.Cluster.DataDir, l.RunID)
+	if errors.Is(err, fs.ErrNotExist) {
+		return s, nil
+	}
+	if err != nil {
+		return s, err
+	}
+	// The phase may begin again. If the old member has run since, its settings may have been corrected.
+	runsOldMember := s.now.Running && s.now.DataCluster == saved.DataCluster && s.now.RestoredBy == saved.RestoredBy
+	s.IsSaved = !runsOldMember || len(listDiffering(saved.Files, s.now.Files)) == 0
+	return s, nil
+}
+
+// describeHost reads the part of a restore point that the host knows.
+func (a pointArgs) describeHost(ctx context.Context, l engine.Look) (restorePoint, error) {
+	dir := l.Cluster.DataDir
+	p := restorePoint{Format: pointFormat, ClusterID: a.ClusterID, Lost: a.Lost, Data: dir, WALDir: ptr.Or(a.WALDir, "")}
+	member := path.Join(dir, "member")
+	found, err := statPaths(ctx, l.Host, dir, member, ptr.Or(a.WALDir, path.Join(member, "wal")))
+	if err != nil {
+		return p, err
+	}
+	p.HadData, p.HadWAL = found[0].Exists, found[2].Exists
+	if found[0].Mount || found[0].IsLink() {
+		p.Data, p.HadData = member, found[1].Exists
+	}
+	var unit world.HostEvidence
+	if _, err := inspectUnit(ctx, &unit, l.Host, l, false); err != nil {
+		return p, err
+	}
+	p.Masked, p.Running = unit.Masked, unit.Running && !unit.Failing
+	if p.RestoredBy, err = FindRestorer(ctx, l.Host, dir); err != nil {
+		return p, err
+	}
+	c, err := etcdunit.ReadConfiguration(ctx, l.Host, l.Cluster.Unit, l.Cluster.Dropin)
+	if err != nil {
+		return p, err
+	}
+	owner, _ := systemd.OwnerOfData(ctx, l.Host, dir, c.Start()) // damaged data must not prevent its restore
+	p.DataCluster = owner.Cluster
+	p.Files, err = readSettingsFiles(ctx, l, c)
+	return p, err
+}
+
+func planPoint(p engine.Planning, _ pointArgs, s pointState) (engine.Planned, pointResults) {
+	r := pointResults{Path: pointPath(p.Cluster.DataDir, p.RunID)}
+	if s.IsSaved {
+		return engine.Planned{Summary: "the restore point is already saved"}, r
+	}
+	return engine.Planned{Needed: true, Summary: "save the settings for the way back"}, r
+}
+
+func footprintOfPoint(_ context.Context, l engine.Look, _ pointArgs, _ pointState) engine.Footprint {
+	return engine.FootprintOf(pointPath(l.Cluster.DataDir, l.RunID))
+}
+
+func applyPoint(ctx context.Context, h engine.Hands, a pointArgs, s pointState) (pointResults, error) {
+	r := pointResults{Path: pointPath(h.Cluster.DataDir, h.RunID)}
+	if s.IsSaved {
+		return r, nil
+	}
+	cluster := surveyCluster(ctx, h.Look, endpointsWithout(h.Cluster, a.Lost))
+	if m := cluster.OnHost(h.Host.Name()); m != nil && m.Health == world.Healthy {
+		s.now.Running, s.now.Serving, s.now.Revision = true, true, m.Revision
+	}
+	return r, writePrivately(ctx, h.Host, r.Path, s.now)
+}
+
+// writePrivately writes a value as JSON, into a file that only its owner can read.
+func writePrivately(ctx context.Context, h conn.Host, file string, value any) error {
+	content, err := json.MarshalIndent(value, "", "  ")
+	if err != nil {
+		return err
+	}
+	return h.WriteFile(ctx, file, conn.TextFile(string(content)+"\n", conn.Attr{Mode: 0o600}))
+}
+
+func settlePoint(ctx context.Context, l engine.Look, a pointArgs, _ pointState) (engine.Settlement, pointResults, error) {
+	now, err := observePoint(ctx, l, a)
+	return plans.Settlement(now.IsSaved, false), pointResults{Path: pointPath(l.Cluster.DataDir, l.RunID)}, err
+}
+
+func verifyPoint(ctx context.Context, l engine.Look, _ pointArgs, _ pointResults) error {
+	_, err := readPoint(ctx, l.Host, l.Cluster.DataDir, l.RunID)
+	return err
+}
+
+func advancePoint(host, _ string, _ pointArgs, r pointResults, w *world.World) {
+	w.Host(host).MarkUnknown(r.Path)
+}
