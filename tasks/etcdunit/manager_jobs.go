@@ -41,7 +41,7 @@ var jobs = map[Job][]string{
 	Configure: {"configure", "configure-member", "enable-jwt"},
 	Replace:   {"replace-member", "join-member"},
 	Remove:    {"remove-member"},
-	Restore:   {"restore-v3"},
+	Restore:   {"restore-v3", "undo-restore"},
 	Recover:   {"recover-quorum-v3", "force-new-cluster-v2"},
 	Upgrade:   {"upgrade", "upgrade-check", "upgrade-member", "upgrade-release"},
 	Downgrade: {"downgrade"},
