@@ -18,7 +18,7 @@ type object struct {
 
 	body io.ReadCloser // nil after an error
 	at   int64
-	size int64
+	size int64 // negative until the end is reached, if the answer has no Content-Length
 	etag string
 }
 
@@ -71,6 +71,9 @@ func (o *object) Read(p []byte) (int, error) {
 		if o.at == o.size {
 			return 0, io.EOF
 		}
+		if err := o.ctx.Err(); err != nil {
+			return 0, o.b.explain(err)
+		}
 		if o.body == nil {
 			if err := o.b.retry(o.ctx, o.b.moveFor, o.open); err != nil {
 				return 0, o.b.explain(err)
@@ -78,6 +81,9 @@ func (o *object) Read(p []byte) (int, error) {
 		}
 		n, err := o.body.Read(p)
 		o.at += int64(n)
+		if err == io.EOF && o.size < 0 { // a chunked answer that is cut short ends with another error
+			o.size = o.at
+		}
 		if err == io.EOF && o.at < o.size {
 			err = io.ErrUnexpectedEOF
 		}
@@ -90,10 +96,28 @@ func (o *object) Read(p []byte) (int, error) {
 		}
 		if err != nil && err != io.EOF {
 			if failed++; o.ctx.Err() != nil || failed == 5 {
-				return 0, o.b.explain(fmt.Errorf("at byte %d of %d: %w", o.at, o.size, err))
+				return 0, o.b.explain(fmt.Errorf("at %s: %w", o.describePosition(), err))
 			}
 		}
 	}
+}
+
+func (o *object) describePosition() string {
+	if o.size < 0 {
+		return fmt.Sprintf("byte %d", o.at)
+	}
+	return fmt.Sprintf("byte %d of %d", o.at, o.size)
+}
+
+// measure reads an object to learn its size.
+func (b *bucket) measure(ctx context.Context, key string) (int64, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	o := &object{ctx: ctx, cancel: cancel, b: b, key: key}
+	defer o.Close() // nothing was written
+	if err := o.open(ctx); err != nil {
+		return 0, err
+	}
+	return io.Copy(io.Discard, o)
 }
 
 func (o *object) Close() error {

@@ -282,6 +282,15 @@ func (b *bucket) checkStored(ctx context.Context, key string, size int64, sum st
 		return err
 	}
 	got, _, _ := strings.Cut(o.ChecksumSHA256, "-") // the number of parts may follow
+	switch hasLength := o.Size >= 0; {              // a gateway may leave out Content-Length
+	case hasLength:
+	case got == sum:
+		return nil
+	default:
+		if o.Size, err = b.measure(ctx, key); err != nil {
+			return err
+		}
+	}
 	if o.Size == size && (got == "" || got == sum || b.withoutSums.Load()) {
 		return nil
 	}
