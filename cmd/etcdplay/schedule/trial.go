@@ -40,6 +40,6 @@ if [ "$result" != success ]; then
 fi
 [ -z "$1" ] || systemctl reset-failed %s.service 2>/dev/null
 exit 0
-`, j.Program(), strings.ReplaceAll(arguments, "$", "$$"), j.user(), path.Join(j.State(), LastResult), j.Name())
+`, j.Program(), strings.ReplaceAll(arguments, "$", "$$"), advice.Shell(j.user()), path.Join(j.State(), LastResult), j.Name())
 	return b.String()
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/advice"
+	"github.com/etcdplay/etcdplay/engine/conn/unittext"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
 )
@@ -87,7 +89,7 @@ const OriginVariable, InTrial = "ETCDPLAY_SCHEDULE", "trial"
 
 // Shell returns what root types on the host in the place of the word etcdplay, to work with the job's runs.
 func (j Job) Shell() string {
-	return fmt.Sprintf("runuser -u %s -- env XDG_STATE_HOME=%s %s=%s %s", j.user(), j.State(), OriginVariable, j.Origin(), j.Program())
+	return advice.Shell("runuser", "-u", j.user(), "--", "env", "XDG_STATE_HOME="+j.State(), OriginVariable+"="+j.Origin(), j.Program())
 }
 
 // Metrics is the file for the node exporter; "" for none.
@@ -164,7 +166,7 @@ After=network-online.target
 	}
 	fmt.Fprintf(&b, "ExecStart=%s\n", commandLine(run))
 	help := fmt.Sprintf(`echo "$SERVICE_RESULT" >%s; [ "$SERVICE_RESULT" = success ] || echo "<3>%s has failed; the reason is above. To run it again: systemctl start %s. To continue a run that was interrupted: %s resume"`,
-		path.Join(j.State(), LastResult), j.description(), j.Name(), j.Shell())
+		path.Join(j.State(), LastResult), j.description(), j.Name(), withinDoubleQuotes(j.Shell()))
 	fmt.Fprintf(&b, "ExecStopPost=%s\n", commandLine([]string{"/bin/sh", "-c", help}))
 	fmt.Fprintf(&b, "ExecStopPost=-%s schedule --report-kill\n", j.Program())
 	if j.Textfile != "" {
@@ -172,7 +174,8 @@ After=network-online.target
 		// user of the service cannot have it read another file.
 		own, temporary := j.State()+"/backups.prom", path.Join(j.Textfile, "."+j.Name())
 		fmt.Fprintf(&b, "ExecStopPost=-%s\n", commandLine(append([]string{j.Program(), "backups", "--textfile=" + own}, j.inventory()...)))
-		fmt.Fprintf(&b, "ExecStopPost=+%s\n", commandLine([]string{"/bin/sh", "-c", fmt.Sprintf("umask 022 && cp -P %s %s && mv -f %[2]s %s", own, temporary, j.Metrics())}))
+		publish := "umask 022 && " + advice.Shell("cp", "-P", own, temporary) + " && " + advice.Shell("mv", "-f", temporary, j.Metrics())
+		fmt.Fprintf(&b, "ExecStopPost=+%s\n", commandLine([]string{"/bin/sh", "-c", publish}))
 	}
 	b.WriteString("\n" + strings.ReplaceAll(strings.Join(j.settings(j.Origin()), "\n"), "%", "%%") + "\n")
 	return b.String()
@@ -224,15 +227,34 @@ SystemCallErrorNumber=EPERM`
 // hiddenFolders are those that the limits take away from the service, or replace by empty ones.
 var hiddenFolders = []string{"/home", "/root", "/run/user", "/tmp", "/var/tmp", "/dev"}
 
-// metricsForm matches the path of Job.Metrics in a service.
-var metricsForm = lazyregexp.New(`(?m)^ExecStopPost=\+.* && mv -f \S+ (/\S+\.prom)"$`)
+// publishLine matches the command of a service that moves the metrics into place. metricsForm matches the last word
+// of its script, plain or as advice.Shell quotes it.
+var (
+	publishLine = lazyregexp.New(`(?m)^ExecStopPost=\+(.* && mv -f .*)$`)
+	metricsForm = lazyregexp.New(` && mv -f (?:'(?:[^']|'\\'')*'|\S+) (?:'(/(?:[^']|'\\'')*\.prom)'|(/\S+\.prom))$`)
+)
 
 // MetricsOf returns the file for the node exporter that an existing service writes; "" for none.
 func MetricsOf(service string) string {
-	if m := metricsForm.FindStringSubmatch(service); m != nil {
-		return m[1]
+	line := publishLine.FindStringSubmatch(service)
+	if line == nil {
+		return ""
 	}
-	return ""
+	argv, err := unittext.Words(line[1])
+	if err != nil {
+		return ""
+	}
+	script := strings.NewReplacer("%%", "%", "$$", "$").Replace(argv[len(argv)-1])
+	file := metricsForm.FindStringSubmatch(script)
+	if file == nil {
+		return ""
+	}
+	return cmp.Or(strings.ReplaceAll(file[1], `'\''`, "'"), file[2])
+}
+
+// withinDoubleQuotes escapes what a shell would interpret between double quotes.
+func withinDoubleQuotes(text string) string {
+	return strings.NewReplacer(`\`, `\\`, `"`, `\"`, `$`, `\$`, "`", "\\`").Replace(text)
 }
 
 // commandLine returns the arguments in the syntax of ExecStart=.

@@ -82,3 +82,26 @@ func TestMetricsOf(t *testing.T) {
 		}
 	}
 }
+
+// TestTextfileIsOneWord has a shell run the command that publishes the metrics, with cp and mv as functions that
+// print their last argument.
+func TestTextfileIsOneWord(t *testing.T) {
+	for _, dir := range []string{"/plain", "/node exporter", "/it's", `/a"b\c`, "/50%/$HOME", "/a;b && c", "/a\tb*", "/ü"} {
+		job := Job{Playbook: "backup", Cluster: "prod", Source: "backup", Textfile: dir}
+		_, line, _ := strings.Cut(job.Service(), "ExecStopPost=+")
+		line, _, _ = strings.Cut(line, "\n")
+		argv, err := unittext.Words(line)
+		if err != nil {
+			t.Fatal(err)
+		}
+		script := strings.NewReplacer("%%", "%", "$$", "$").Replace(argv[2])
+		got, err := exec.Command("/bin/sh", "-c", `cp() { printf '%s %s\n' $# "$3"; }; mv() { cp "$@"; }; `+script).CombinedOutput()
+		want := "3 " + dir + "/." + job.Name() + "\n3 " + job.Metrics() + "\n"
+		if err != nil || string(got) != want {
+			t.Errorf("got %q, %v, want %q", got, err, want)
+		}
+		if got := MetricsOf(job.Service()); got != job.Metrics() {
+			t.Errorf("got the file %q from the service, want %q", got, job.Metrics())
+		}
+	}
+}

@@ -79,7 +79,7 @@ echo "$(echo "$said" | sed -n 's/^ *Normalized form: //p')"
 echo "$(readlink /etc/localtime | sed 's|.*zoneinfo/||')"
 if [ -n "$2" ]; then
   [ -d "$2" ] || exit 5
-  echo "$2"
+  printf '%s\n' "$2"
   exit
 fi
 for d in /var/lib/prometheus/node-exporter /var/lib/node_exporter/textfile_collector; do
@@ -103,7 +103,7 @@ func observeScheduleHost(ctx context.Context, ui *console.Console, host conn.Hos
 		name, folder, _ := strings.Cut(rest, "\n")
 		zone, _ := time.LoadLocation(name) // nil if this machine does not know it
 		ui.Findings(timers.WarnOfSkipped([]string{calendar}, zone, time.Now()), nil)
-		return strings.TrimSpace(folder), nil
+		return strings.TrimSuffix(folder, "\n"), nil
 	case 3:
 		return "", exit.Usagef("", "A timer needs systemd, which does not run on %s.", title)
 	case 4:
