@@ -26,6 +26,7 @@ func TestCountLoss(t *testing.T) {
 		"writes in a log":           {at(12, func(d *oldData) { d.Ahead, d.LastWrite = 4, 54 }), at(12, nil), oldCluster{}, "lose 6 revisions", "is 16"},
 		"a member that runs":        {at(12, nil), at(12, nil), oldCluster{position: position{20, 60}}, "lose 10 revisions", "is 20"},
 		"a newer snapshot":          {at(8, nil), at(8, nil), oldCluster{}, "lose 0 revisions", "ends at 10"},
+		"what has no revision":      {at(10, nil), at(10, nil), oldCluster{}, "lose 0 revisions", "users, roles and passwords since the snapshot are lost"},
 		"data of another cluster":   {at(12, nil), at(900, nil), oldCluster{Other: []string{"b"}}, "lose 2 revisions", "no readable log of b, c"},
 		"no log at all":             {at(12, noLog), at(12, noLog), oldCluster{}, "lose 2 revisions or more", "log of a, b, c"},
 		"another history":           {at(10, restored), at(10, restored), oldCluster{}, "lose 0 revisions or more", "from before a restore"},

@@ -83,7 +83,7 @@ type snapshot struct {
 	Taken     string   `cty:"taken"`
 }
 
-// loss is what a restore gives up. The count is never too small, or Doubt says why it may be.
+// loss is what a restore gives up. The count of revisions is never too small, or Doubt says why it may be.
 type loss struct {
 	ClusterID    string   `cty:"cluster_id"`
 	Highest      int64    `cty:"highest"`
@@ -128,6 +128,7 @@ func countLoss(data map[string]oldData, old oldCluster, members []string, s snap
 		l.Doubt = ", or more: there is no readable log of " + strings.Join(l.NoLog, ", ")
 	}
 	l.Message, l.Answer = l.describe(old, s)
+	l.Message += " Changes of users, roles and passwords since the snapshot are lost too; revisions do not count them."
 	return l
 }
 
