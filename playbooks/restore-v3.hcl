@@ -13,7 +13,7 @@ playbook "restore-v3" {
 
 headline {
   text     = "replace the cluster by a new one from ${local.origin}; all later writes are lost${local.raising}"
-  way_back = "the old data is set aside, not deleted"
+  way_back = "the old data is set aside, not deleted${local.may_go_back ? ", and is put back if the new cluster does not form" : ""}"
 }
 
 variable "snapshot" {
@@ -126,6 +126,8 @@ phase "agree" {
 phase "replace" {
   description = "Stop and mask every member, then replace the old data with the restored data."
   on_all      = local.reachable
+
+  include "restore-v3/way-back" {}
 
   task "systemd_unit" "halt" {
     state               = "masked"

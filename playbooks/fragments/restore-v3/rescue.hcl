@@ -15,4 +15,21 @@ rescue {
     state = "started"
     wait  = false
   }
+
+  # This also covers the later phases.
+  task "playbook" "go_back" {
+    when     = local.may_go_back
+    source   = "undo-restore.hcl"
+    way_back = "return to the old cluster"
+    with = {
+      run       = run.id
+      lost      = var.lost
+      endpoints = local.endpoints
+      unless_serving = (
+        anytrue([for name in local.start_tasks : strcontains(error.task, name)])
+        ? []
+        : flatten(local.hosts[*].member.client_urls)
+      )
+    }
+  }
 }

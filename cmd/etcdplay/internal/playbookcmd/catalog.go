@@ -76,6 +76,7 @@ etcdplay run move-cluster --var from=etcd-1 --var to=etcd-4`},
 etcdplay plan restore-keys --var prefix=/registry/secrets/shop/ --var from=2026-12-24`},
 		{name: "restore-v3", summary: "restore a lost cluster from a snapshot", Example: `etcdplay run restore-v3 --var snapshot=latest
 etcdplay run restore-v3 --var snapshot=/backup/etcd.db --var lost=etcd-3`},
+		{name: "undo-restore", summary: "return to the cluster that a restore has replaced", Example: `etcdplay run undo-restore --var run=20261122T095500Z-0a1b`},
 		{name: "recover-quorum-v3", summary: "continue with the data of a surviving member", Example: `etcdplay run recover-quorum-v3 --var lost=etcd-2,etcd-3`},
 		{name: "force-new-cluster-v2", summary: "the same for a cluster of API 2", Example: `etcdplay run force-new-cluster-v2 --var survivor=etcd-1 --var lost=etcd-2`},
 	}},
