@@ -9,8 +9,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zclconf/go-cty/cty"
+
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/enginetest"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/snapshot/internal/datadir"
 )
@@ -207,4 +210,13 @@ func TestUndoIsGuarded(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "another user") {
 		t.Errorf("got %v, want a refusal of the restore point", err)
 	}
+}
+
+func TestRestorePointConforms(t *testing.T) {
+	b := newUndoBench(t, false, "")
+	b.check(os.Remove(pointPath(b.at("etcd"), "r1")))
+	enginetest.Run(t, pointType(), enginetest.Case{
+		Host: b.host, Cluster: b.hands.Cluster, Args: map[string]cty.Value{"cluster_id": text("1f")},
+		Fingerprint: func(t testing.TB) string { return enginetest.Tree(t, b.dir) },
+	})
 }
