@@ -1,7 +1,7 @@
 # The part of a start probe that runs on the host; probe.go explains it.
 #
 #   begin RECORD FLAG DATA USER [SUM FILE]...  keeps the files, locks the database, and prints its inode
-#   end RECORD FLAG OURS                       puts back what RECORD lists; OURS is "" if another job may have used the host since
+#   end RECORD FLAG OURS                       undoes and empties RECORD; OURS is "" if another job may have used the host since
 #
 # SUM is the SHA-256 of what the probe is going to write to FILE. begin exits with 3 if no safe probe is possible.
 # It records each change before it makes it. The working directory is the host's root, which is not / in a sandbox.
@@ -133,7 +133,7 @@ end() {
 		undo "$kind" "$detail" "$file" </dev/null || give_up 1 "cannot put back ${file#"$root"}"
 		case $kind in changed | created) sync "${file%/*}" 2>/dev/null || true ;; esac
 	done || exit 1
-	rm "$record"
+	: >"$record"
 }
 
 "$verb" "$@"

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/pathstate"
 )
 
 //go:embed probe.sh
@@ -81,10 +82,20 @@ func (t *probe) end(ctx context.Context) error {
 		return nil
 	}
 	t.Say("start probe: putting back the files")
-	if _, err := runProbeScript(ctx, t.Hands, "end", "ours"); err != nil {
+	return putBackFiles(ctx, t.Hands, "ours")
+}
+
+// putBackFiles undoes what the record lists. The record stays until systemd has read the old files, because it
+// does not notice by itself that a file has become older.
+func putBackFiles(ctx context.Context, h engine.Hands, ours string) error {
+	if _, err := runProbeScript(ctx, h, "end", ours); err != nil {
 		return err
 	}
-	return t.Host.Units().Reload(ctx)
+	h.Say("start probe: reloading systemd")
+	if err := h.Host.Units().Reload(ctx); err != nil {
+		return err
+	}
+	return pathstate.Remove(ctx, h.Host, probeRecord(h.Cluster.Unit))
 }
 
 // Withdraw implements engine.StartProber.
@@ -106,10 +117,7 @@ func (prober) Withdraw(ctx context.Context, h engine.Hands) error {
 			return err
 		}
 	}
-	if _, err := runProbeScript(ctx, h, "end", ours); err != nil {
-		return err
-	}
-	return h.Host.Units().Reload(ctx)
+	return putBackFiles(ctx, h, ours)
 }
 
 func stopIfPresent(ctx context.Context, h engine.Hands) error {

@@ -96,6 +96,7 @@ func TestProbeScript(t *testing.T) {
 			for range 2 {
 				run(probeScript, "end", "/etc/record", "/run/flag", "ours")
 			}
+			run("rm etc/record")
 			if c.meanwhile != "" {
 				want = strings.Replace(want, "old", "mine", 1)
 			}
