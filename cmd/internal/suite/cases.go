@@ -51,7 +51,7 @@ func (s *suite) runCases(ctx context.Context, cases iter.Seq[testCase]) []result
 				defer computing.Unlock()
 			}
 			ended := s.runCase(ctx, c)
-			if ended.Outcome == noSetUp {
+			if ended.Outcome == noSetUp && ctx.Err() == nil {
 				s.printResult(ended)
 				ended = s.runCase(ctx, c)
 				ended.IsSecondTry = true
