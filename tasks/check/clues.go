@@ -152,8 +152,8 @@ func (h *HostFacts) describeClues(good []probe.Setup, where, cause string) (clue
 	}
 	add("systemd's result is ", d.history.Result)
 	add("", d.failedTrial)
-	add("etcd takes this for a part of its log, but has not written it: ", d.strayLogs...)
-	add("even the owner lacks rights to ", d.closedFiles...)
+	add("the WAL directory has files that are named like WAL segments, but that etcd did not write: ", d.strayLogs...)
+	add("even the owner lacks permissions on ", d.closedFiles...)
 	add("the unit names an environment file that does not exist: ", d.history.Missing...)
 	has, lacks := d.setup.Compare(good)
 	has = slices.DeleteFunc(has, func(setting string) bool { return namesSetting(cause, setting) })
@@ -167,9 +167,9 @@ func (h *HostFacts) describeClues(good []probe.Setup, where, cause string) (clue
 		return file
 	})
 	if !d.history.Served.IsZero() {
-		add("this has changed since etcd last began to serve: ", changed...)
+		add("these files have changed since etcd last started to serve: ", changed...)
 	} else if wasStarted {
-		add("the newest of etcd's files is ", changed...)
+		add("the most recently changed of etcd's files is ", changed...)
 	}
 	return clues
 }

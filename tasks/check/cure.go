@@ -40,7 +40,7 @@ func (j *judge) afterInit(commands ...string) []string {
 func (j *judge) upkeep(playbook string, vars ...string) Remedy {
 	cost := costsNothing
 	if playbook == "free-space" {
-		cost = "Older revisions are dropped. Present keys stay."
+		cost = "Old revisions are compacted. Current keys are kept."
 	}
 	return j.newRemedy(cost, playbook, j.withDowntime(vars...)...).leaveToPerson()
 }
@@ -56,7 +56,7 @@ func (j *judge) withDowntime(vars ...string) []string {
 // pause is a sentence for cures with such a command; "" if the cluster serves throughout.
 func (j *judge) pause() string {
 	if j.needsAll() {
-		return " The cluster stops for a moment meanwhile."
+		return " The cluster will be briefly unavailable."
 	}
 	return ""
 }

@@ -26,8 +26,8 @@ type obstacle struct {
 
 // An etcd that runs keeps its directory, whatever its settings say by now.
 const (
-	cureDataDir   = "If that setting is wrong, correct it, and stop etcd there. Otherwise correct the inventory."
-	cureAbandoned = "If the next start has the right data, stop etcd there. Otherwise correct that setting before the host reboots."
+	cureDataDir   = "If that setting is wrong, correct it, and stop etcd on that host. Otherwise correct the inventory."
+	cureAbandoned = "If the next start would use the right data, stop etcd on that host. Otherwise correct that setting before the host reboots."
 )
 
 // findObstacle returns nil if nothing is known to be in the way.
@@ -39,7 +39,7 @@ func (j *judge) findObstacle(h *HostFacts) *obstacle {
 	onlyMask, cureMask := etcdunit.WhyOnlyMask(h.seen().Unit, h.seen().Loaded)
 	switch {
 	case h.Why != "" && j.connectionOf(h.Host).Kind == "none":
-		return &obstacle{need: NeedHost, cure: "Look whether its host and etcd run. With a connection in the inventory, the check looks for the cause there."}
+		return &obstacle{need: NeedHost, cure: "Check whether its host and etcd are running. If you add a connection for the host to the inventory, etcdplay can look for the cause there."}
 	case h.Why != "":
 		o := &obstacle{need: NeedHost, cure: "Start its host again, or correct its connection in the inventory."}
 		if j.isSandbox(h.Host) {
@@ -47,34 +47,34 @@ func (j *judge) findObstacle(h *HostFacts) *obstacle {
 		}
 		return o
 	case h.seen().Unowned && (h.State == "" || j.Cluster.OnHost(h.Host) == nil || j.Cluster.OnHost(h.Host).Version == ""):
-		return &obstacle{need: NeedSettings, why: h.seen().DescribeUnowned(), cure: "No playbook can stop or start that process. End it, or correct the unit in the inventory."}
+		return &obstacle{need: NeedSettings, why: h.seen().DescribeUnowned(), cure: "No playbook can stop or start that process. Stop it manually, or correct the unit in the inventory."}
 	case h.seen().Ephemeral != "":
 		return &obstacle{need: NeedDisk, why: "a restart may delete its data", cure: "Copy the data out of its container first.", elsewhere: true}
 	case h.State == "" && h.isPod():
-		return &obstacle{need: NeedProgram, cure: "If the cluster still lists its member, remove that first. " + j.manager().OwnWay(etcdunit.AddNode)}
+		return &obstacle{need: NeedProgram, cure: "If the cluster still lists its member, remove the member first. " + j.manager().OwnWay(etcdunit.AddNode)}
 	case len(h.pod().Rivals) > 0:
-		return &obstacle{need: NeedSettings, why: "its pod has a second manifest", cure: "Move that away first.", elsewhere: true}
+		return &obstacle{need: NeedSettings, why: "its pod has a second manifest", cure: "Move the second manifest out of kubelet's manifest directory first.", elsewhere: true}
 	case h.State == "" && h.Unit != "":
-		return &obstacle{need: NeedProgram, cure: "Install etcd there, or correct the unit in the inventory. If another tool runs etcd, such as Compose, start it with that."}
+		return &obstacle{need: NeedProgram, cure: "Install etcd on that host, or correct the unit in the inventory. If another tool runs etcd, such as Compose, start etcd with that tool."}
 	case onlyMask != "":
 		return &obstacle{need: NeedSettings, why: onlyMask, cure: cureMask + "."}
 	case h.details().unmounted.AtBoot:
 		return describeUnmounted(h)
 	case h.details().lacksInodes:
-		return &obstacle{need: NeedDisk, why: "the disk of its data has no free inodes", cure: "Remove other files from it.", commands: []string{j.onHost(h.Host, "df", "-i")}}
+		return &obstacle{need: NeedDisk, why: "its data disk has no free inodes", cure: "Remove files that do not belong to etcd from that disk.", commands: []string{j.onHost(h.Host, "df", "-i")}}
 	case e.ReadOnly:
 		return &obstacle{
 			need: NeedDisk, why: "the file system of " + h.DataDir + " is read-only",
-			cure: "Find out why, since Linux does that after errors of a disk. Then mount it for writing.", commands: []string{j.onHost(h.Host, "findmnt", "-T", h.DataDir)},
+			cure: "Find out why: Linux remounts a file system read-only after disk errors. Then remount it read-write.", commands: []string{j.onHost(h.Host, "findmnt", "-T", h.DataDir)},
 		}
 	case h.isFull():
-		return &obstacle{need: NeedDisk, cure: "Free space on that disk.", commands: []string{j.onHost(h.Host, "df", "-h", h.DataDir)}}
+		return &obstacle{need: NeedDisk, cure: "Free up space on that disk.", commands: []string{j.onHost(h.Host, "df", "-h", h.DataDir)}}
 	case len(e.Program) > 0:
-		return &obstacle{need: NeedProgram, why: strings.Join(e.Program, "; "), cure: "Install etcd there again."}
+		return &obstacle{need: NeedProgram, why: strings.Join(e.Program, "; "), cure: "Reinstall etcd on that host."}
 	case j.whyWrongRelease(h) != "":
-		return &obstacle{need: NeedProgram, why: j.whyWrongRelease(h), cure: "Install the release of the cluster there."}
+		return &obstacle{need: NeedProgram, why: j.whyWrongRelease(h), cure: "Install the cluster's etcd version on that host."}
 	case len(h.details().certificateProblems) > 0:
-		return &obstacle{need: NeedCertificate, why: "its files for TLS do not work", cure: "Correct them.", elsewhere: true}
+		return &obstacle{need: NeedCertificate, why: "its TLS files do not work", cure: "Fix the TLS files.", elsewhere: true}
 	case h.ForcesNew != "":
 		return &obstacle{need: NeedSettings, why: "its next start would remove all other members", cure: "Remove that setting first.", elsewhere: true}
 	case len(e.Settings) > 0:
@@ -85,8 +85,8 @@ func (j *judge) findObstacle(h *HostFacts) *obstacle {
 		return &obstacle{need: NeedSettings, why: h.seen().Abandoned, cure: cureAbandoned}
 	case e.Listening != "" && (!h.runs() && !h.Loops || h.Loops && strings.Contains(h.Failure, "address already in use")):
 		return &obstacle{
-			need: NeedNetwork, why: "another program listens at " + e.Listening,
-			cure: "End that program.", commands: []string{j.onHost(h.Host, "ss", "-tlnp")},
+			need: NeedNetwork, why: "another process listens at " + e.Listening,
+			cure: "Stop that process.", commands: []string{j.onHost(h.Host, "ss", "-tlnp")},
 		}
 	}
 	return nil
@@ -111,7 +111,7 @@ func (j *judge) whyWrongRelease(h *HostFacts) string {
 	if c.MayInstall(version).OK() {
 		return ""
 	}
-	return fmt.Sprintf("its program is etcd %s, which does not work in a cluster of release %s", version, strings.TrimSuffix(c.OldestUsableRelease(), ".0"))
+	return fmt.Sprintf("its binary is etcd %s, which is incompatible with cluster version %s", version, strings.TrimSuffix(c.OldestUsableRelease(), ".0"))
 }
 
 // damageWords match what etcd says at its end if its data is damaged or not its own.
@@ -176,19 +176,19 @@ func (j *judge) findDataFault(m world.Member) string {
 		return "it has no data in " + h.DataDir
 	case d == nil:
 	case d.Cluster != "" && j.id != "" && d.Cluster != j.id:
-		return "its data is that of another cluster, " + d.Cluster
+		return "its data belongs to another cluster, " + d.Cluster
 	case d.Problem != "" && !j.canFillLog(h) && !h.canRebuildDatabase():
 		return d.Problem + h.describeTrial()
 	case d.IsLogCut() && !j.canFillLog(h):
-		return fmt.Sprintf("the log is cut: it ends at index %d, but the database at %d", d.Index, d.Outline.Applied)
+		return fmt.Sprintf("the WAL is truncated: it ends at index %d, but the database is at index %d", d.Index, d.Outline.Applied)
 	case d.Snap == 0 && missingSnapWords.MatchString(h.Failure):
-		return "the raft snapshot is missing at which its log begins"
+		return "the raft snapshot at which its WAL begins is missing"
 	case j.hasLedBehind(d):
-		return "its log lacks entries that were committed, and goes on in a later term"
+		return "its WAL lacks committed entries, and continues in a later term"
 	case d.Removed:
-		return "its data is that of a member that was removed"
+		return "its data belongs to a member that was removed"
 	case d.Member != "" && m.ID != "" && d.Member != m.ID:
-		return "its data is that of another member, " + d.Member
+		return "its data belongs to another member, " + d.Member
 	}
 	return ""
 }

@@ -52,36 +52,36 @@ func (j *judge) findDoubt(h *HostFacts, isOdd bool) *obstacle {
 		return describeUnmounted(h)
 	case h.seen().Displaced:
 		return &obstacle{
-			need: NeedDisk, why: "etcd runs on other files than its next start would find, and either may be the right ones",
-			cure: "If the files that etcd has open are right, put them back. Otherwise stop etcd on all such hosts, and check again.",
+			need: NeedDisk, why: "etcd has different data files open than its next start would find, and either set may be the right one",
+			cure: "If the files that etcd has open are right, put them back. Otherwise stop etcd on all affected hosts, and check again.",
 		}
 	case len(logs) > 0:
 		return &obstacle{
-			need: NeedSettings, why: fmt.Sprintf("etcd looks for its log in %s, but there is one in %s", d.logDir, prose.List(logs)),
-			cure: "If that is the member's data, stop etcd there. Then correct data-dir, wal-dir and the mounts, or move it back.",
+			need: NeedSettings, why: fmt.Sprintf("etcd looks for its WAL in %s, but there is a WAL in %s", d.logDir, prose.List(logs)),
+			cure: "If that WAL belongs to the member, stop etcd on that host. Then correct data-dir, wal-dir and the mounts, or move the data back.",
 		}
 	case len(d.strayLogs) > 0:
 		return &obstacle{
-			need: NeedDisk, why: "etcd takes " + prose.List(d.strayLogs) + " for a part of its log, but has not written that",
-			cure: "Move it out of that folder.",
+			need: NeedDisk, why: "etcd treats " + prose.List(d.strayLogs) + " as part of its WAL, but did not write it",
+			cure: "Move it out of the WAL directory.",
 		}
 	case isOdd && len(d.idleDisks) > 0:
-		return &obstacle{need: NeedDisk, why: "nothing has mounted " + strings.Join(d.idleDisks, " or "), cure: "Look whether the data is there, and mount it."}
+		return &obstacle{need: NeedDisk, why: "nothing has mounted " + strings.Join(d.idleDisks, " or "), cure: "Check whether etcd's data is on that disk. If so, mount it."}
 	case d.failedTrial != "":
 		return &obstacle{need: NeedSettings, why: "no new member would start: " + d.failedTrial, cure: "Correct the unit first."}
 	case d.mayDial && slices.ContainsFunc(j.findCutHosts(h), func(host string) bool { return j.hasQuorum() && j.memberOn(host).ID == j.Cluster.Leader }):
 		return &obstacle{
-			need: NeedNetwork, why: "a new member would get no connection to the peer URLs of " + prose.List(j.findCutHosts(h)),
-			cure: "Look at the network and the firewalls between them.",
+			need: NeedNetwork, why: "a new member could not connect to the peer URLs of " + prose.List(j.findCutHosts(h)),
+			cure: "Check the network and the firewalls between these hosts.",
 		}
 	case d.brokenCommand != "":
-		return &obstacle{need: NeedProgram, why: d.brokenCommand + " cannot be run", cure: "Install it again."}
+		return &obstacle{need: NeedProgram, why: d.brokenCommand + " cannot be run", cure: "Reinstall it."}
 	case d.cutShort:
-		return &obstacle{need: NeedHost, why: "program, settings and disks could not be checked in time", cure: "Check again when that host is less busy, and its connection is stable."}
+		return &obstacle{need: NeedHost, why: "the etcd binary, settings and disks could not be checked in time", cure: "Check again when that host is less busy, and its connection is stable."}
 	case len(untried) > 0:
 		return &obstacle{
-			need: NeedSettings, why: "a new member may not start either, since no etcd has run with " + strings.Join(untried, "; "),
-			cure: "Correct that. If it is right, start the unit once, so that etcd gets as far as its data.",
+			need: NeedSettings, why: "a new member may not start either, because etcd has not yet run with " + strings.Join(untried, "; "),
+			cure: "Correct that change. If it is intended, start the unit once, to show that etcd gets as far as reading its data.",
 		}
 	}
 	return nil
@@ -126,14 +126,14 @@ func (j *judge) findOldProgram(s recovery.State, h *HostFacts) *obstacle {
 	if has == nil || needed == nil || needed.Segments()[1] < 6 || !has.LessThan(needed) {
 		return nil
 	}
-	return &obstacle{need: NeedProgram, why: fmt.Sprintf("etcd %s would not accept the newest data, which is of release %s", program, strings.TrimSuffix(needed.String(), ".0")), cure: "Install that release there first."}
+	return &obstacle{need: NeedProgram, why: fmt.Sprintf("etcd %s would not accept the newest data, which is from etcd %s", program, strings.TrimSuffix(needed.String(), ".0")), cure: "Install that etcd version on the host first."}
 }
 
 func describeUnmounted(h *HostFacts) *obstacle {
 	m := h.details().unmounted
 	return &obstacle{
-		need: NeedDisk, why: fmt.Sprintf("%s is not mounted, although %s names it", m.Dir, m.At),
-		cure: "The true data may be on that disk: stop etcd there, and mount it. If the disk is gone for good, remove that entry.",
+		need: NeedDisk, why: fmt.Sprintf("%s is not mounted, although %s lists it", m.Dir, m.At),
+		cure: "The member's real data may be on that disk: stop etcd on the host, and mount the disk. If the disk is permanently lost, remove that entry.",
 	}
 }
 

@@ -163,7 +163,7 @@ func (h *HostFacts) isStarting() bool { return h.State == "activating" && !h.Loo
 const noAnswer = "it does not answer"
 
 // lateAnswer is why a host was read only in part.
-const lateAnswer = "some answers have not come in time"
+const lateAnswer = "some checks timed out"
 
 // hostTimeout limits the first answers of a host, with the time to log in there. A host that has given them gets as
 // much again for the rest.

@@ -144,7 +144,7 @@ func (j *judge) verdict(worst Level) string {
 	c, b := j.Cluster, j.Cluster.Budget()
 	switch {
 	case !c.Known && c.Refused:
-		return name + " refuses this program, so its state cannot be told."
+		return name + " refuses access to etcdplay, so its state is unknown."
 	case !c.Known && c.ID != "" && j.isOther():
 		return name + " does not answer at these endpoints, but another cluster does."
 	case !c.Known && c.ID != "":
@@ -152,7 +152,7 @@ func (j *judge) verdict(worst Level) string {
 	case !c.Known && len(j.Hosts) > 0 && !slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return !h.isIdle() }):
 		return name + " is down: etcd runs on none of its hosts."
 	case !c.Known:
-		return name + " does not answer, so its state cannot be told."
+		return name + " does not answer, so its state is unknown."
 	}
 	serving := len(lists.Filter(c.Members, func(m world.Member) bool { return m.Health == world.Healthy }))
 	state := fmt.Sprintf("%d of %s", serving, countDoing(len(c.Members), "member", "serve"))
@@ -160,7 +160,7 @@ func (j *judge) verdict(worst Level) string {
 	case !j.hasQuorum():
 		return fmt.Sprintf("%s is down: %s, and writes need %d.", name, state, b.Quorum)
 	case b.Tolerance() < 0:
-		state += " this program, but the cluster has a quorum"
+		state += " requests from this machine, but the cluster has a quorum"
 	case j.tolerance() == 0:
 		if len(c.Alarms) == 0 { // else they have stopped already
 			state += "; the next failure stops all writes"

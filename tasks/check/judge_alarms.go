@@ -24,7 +24,7 @@ func (j *judge) judgeAlarms() {
 	for kind, raised := range by {
 		from := ""
 		if len(raised) > 0 {
-			from = " of " + prose.List(raised)
+			from = " on " + prose.List(raised)
 		}
 		switch kind {
 		case world.NoSpace:
@@ -33,7 +33,7 @@ func (j *judge) judgeAlarms() {
 			j.judgeCorrupt(from)
 		default:
 			j.add(Critical, "alarm-unknown", wholeCluster, fmt.Sprintf("The cluster has the alarm %s%s.", kind, from),
-				"Find out why it was raised, correct that, then disarm it.", j.etcdctl("alarm list"), j.etcdctl("alarm disarm"))
+				"Find out why it was raised, fix the cause, then disarm the alarm.", j.etcdctl("alarm list"), j.etcdctl("alarm disarm"))
 		}
 	}
 }
@@ -44,16 +44,16 @@ func (j *judge) judgeNoSpace(from string) {
 	cause := fmt.Sprintf("The cluster refuses writes because of the alarm NOSPACE%s", from)
 	full := j.fullest()
 	if full.Quota > 0 {
-		cause += fmt.Sprintf(": the fullest database, that of %s, has %s, and its quota is %s", j.label(full.ID), size.Format(full.Size), size.Format(full.Quota))
+		cause += fmt.Sprintf(": the fullest database, on %s, uses %s, and its quota is %s", j.label(full.ID), size.Format(full.Size), size.Format(full.Quota))
 		if percent(full.Size, full.Quota) < quotaWarning {
-			j.add(Critical, "alarm-nospace", wholeCluster, cause+".", "There is room again, so disarm the alarm.").offer(j.disarm(world.NoSpace))
+			j.add(Critical, "alarm-nospace", wholeCluster, cause+".", "The databases are below the quota again, so disarm the alarm.").offer(j.disarm(world.NoSpace))
 			return
 		}
 	}
-	f := j.add(Critical, "alarm-nospace", wholeCluster, cause+".", "Free space: this compacts the history, defragments the members and disarms the alarm.").
-		offer(j.newRemedy("All keys stay, and their old revisions are dropped."+j.pause(), "free-space", j.withDowntime()...))
+	f := j.add(Critical, "alarm-nospace", wholeCluster, cause+".", "Free up space. This command compacts the history, defragments the members and disarms the alarm.").
+		offer(j.newRemedy("All keys are kept, and their old revisions are compacted."+j.pause(), "free-space", j.withDowntime()...))
 	if full.Quota < 8<<30 {
-		f.offer(j.newRemedy("If present keys fill the database: each member is restarted with a higher quota.",
+		f.offer(j.newRemedy("Use this if current keys fill the database. Each member is restarted with a higher quota.",
 			"configure", j.withDowntime("set=quota-backend-bytes=8GiB")...).leaveToPerson())
 	}
 }
@@ -79,17 +79,17 @@ func (j *judge) judgeLostWrites() {
 	c := j.Cluster
 	for _, m := range c.Lacking() {
 		about := c.UniqueLabel(m)
-		f := j.add(Critical, "data-differs", about, "Member "+about+" "+m.DescribeLoss()+". Its clients read old data.", "Replace it: it then gets the data of the leader.")
+		f := j.add(Critical, "data-differs", about, "Member "+about+" "+m.DescribeLoss()+". Its clients read old data.", "Replace the member: it then gets the leader's data.")
 		j.offerSteps(f, j.listSteps(nil, recovery.MoveLeader))
 		j.offerReplacement(f, m.ID)
 		if better := c.BetterLeader(); better != nil {
-			f.Cure = "Let " + c.UniqueLabel(*better) + " lead, which has the most data. Then replace " + about + ": it gets the data of the leader."
+			f.Cure = "Move the leadership to " + c.UniqueLabel(*better) + ", which has the most data. Then replace " + about + ", so that it gets the leader's data."
 			if j.hostOf(*better) == "" {
 				f.Commands = []string{j.etcdctl("move-leader " + better.ID)}
 			}
 		}
 		if b := c.Budget(); b.Healthy < b.Voters {
-			f.Cure += " A voter that is down has to serve again, or be replaced, before " + about + " is."
+			f.Cure += " Before you replace " + about + ", start or replace the voters that are down."
 		}
 	}
 }
@@ -101,7 +101,7 @@ func (j *judge) offerReplacement(f *Finding, id string) {
 	if len(steps) == 0 {
 		steps = j.listSteps(m, recovery.Replace)
 	} else {
-		f.Cure = "Do not restart it. The cluster cannot do without it, so restore the cluster from a snapshot that is taken now."
+		f.Cure = "Do not restart this member. The cluster cannot spare it for a replacement, so restore the cluster from a fresh snapshot."
 	}
 	if j.offerSteps(f, steps); m.Role == recovery.Unlisted {
 		f.offer(j.replaceMember(m.Member))
@@ -122,15 +122,15 @@ func (j *judge) judgeData() {
 		}
 		about := j.Cluster.UniqueLabel(*m)
 		j.offerReplacement(j.add(Critical, "data-differs", about, fmt.Sprintf("Member %s has different data from the majority of the voters, at revision %d.", about, d.Revision),
-			"Replace it: it then gets the data of the others."), id)
+			"Replace the member: it then gets the data of the others."), id)
 	}
 	if !d.Equal && len(d.Different) == 0 && len(j.Cluster.Lacking()) == 0 {
-		f := j.add(Critical, "data-differs", wholeCluster, fmt.Sprintf("The voters have different data at revision %d, and no majority of them has the same.", d.Revision),
+		f := j.add(Critical, "data-differs", wholeCluster, fmt.Sprintf("The voters have different data at revision %d, and no majority of them agrees.", d.Revision),
 			"Stop all clients that write. Save the data of each member, then choose the one that is right, and replace the others.", j.etcdctl("endpoint hashkv --cluster")).require(NeedData)
 		for _, h := range j.Hosts {
 			if m := j.Cluster.OnHost(h.Host); m != nil && m.Health == world.Healthy {
 				restore := j.restorePresent("snapshot_on=" + h.Host)
-				restore = restore.withConditionalCost("Only if the data on "+h.Host+" is right", "all members get it. "+restore.Cost)
+				restore = restore.withConditionalCost("Only if the data on "+h.Host+" is right", "all members get that data. "+restore.Cost)
 				f.offer(restore)
 			}
 		}
@@ -146,6 +146,6 @@ func (j *judge) judgeData() {
 		}
 	}
 	if len(missing) > 0 {
-		j.add(Note, "data-not-compared", j.names(missing), fmt.Sprintf("No hash of the data at revision %d came from %s.", d.Revision, j.names(missing)), "Compare again when less is written.")
+		j.add(Note, "data-not-compared", j.names(missing), fmt.Sprintf("No hash of the data at revision %d came from %s.", d.Revision, j.names(missing)), "Compare again when the write load is lower.")
 	}
 }

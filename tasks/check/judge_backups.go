@@ -25,7 +25,7 @@ func (j *judge) judgeBackups() {
 		switch {
 		case b.Err != nil:
 			j.add(Warning, "backups-unread", wholeCluster, "Backups could not be read: "+prose.OneLine(b.Err.Error())+".",
-				"Make the place available, or correct its backup block in the inventory. Then list the backups.", j.etcdplay("backups")...)
+				"Make the backup destination available, or correct its backup block in the inventory. Then list the backups.", j.etcdplay("backups")...)
 		case b.Place.MaxAge == 0:
 		case newest == nil && backup.NewestGood(b.Backups, j.Now) != nil:
 			foreign = append(foreign, b.Place.Name)
@@ -38,17 +38,18 @@ func (j *judge) judgeBackups() {
 	}
 	if small != "" {
 		j.add(Warning, "backup-small", wholeCluster, "The newest "+small+".",
-			"If the keys were deleted by mistake, the playbook restore-keys brings them back; the larger backup is kept. If not, nothing has to be done: the warning ends after a week in which the cluster has keys.", j.etcdplay("backups")...)
+			"If the keys were deleted by mistake, the playbook restore-keys brings them back; the larger backup is kept. "+
+				"Otherwise no action is needed: the warning clears after a week in which the cluster has keys.", j.etcdplay("backups")...)
 	}
-	cure := "Make a backup now, and find out why the last one is missing."
+	cure := "Take a backup now, and find out why the last one is missing."
 	if len(causes) == 0 {
-		cure = "Make a backup now."
+		cure = "Take a backup now."
 	}
 	if len(without) > 0 {
 		causes = append(causes, "There is no good backup of the cluster in "+prose.List(without)+".")
 	}
 	if len(foreign) > 0 {
-		causes = append(causes, fmt.Sprintf("The backups in %s have another cluster ID than %s: they are of another cluster, or from before a restore.", prose.List(foreign), id))
+		causes = append(causes, fmt.Sprintf("The backups in %s do not have the cluster ID %s: they are from another cluster, or from before a restore.", prose.List(foreign), id))
 	}
 	if len(causes) > 0 {
 		j.add(Warning, "backup-old", wholeCluster, strings.Join(causes, " "), cure, j.etcdplay("run", "backup")...)

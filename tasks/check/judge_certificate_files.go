@@ -71,19 +71,20 @@ func (j *judge) judgeCertificateFiles() {
 		return
 	}
 	causes := lists.Map(texts, func(text string) string { return fmt.Sprintf("On %s, %s.", j.names(on[text]), text) })
-	cure := "Put the right certificates and keys into these files before a member restarts. etcd reads them at each connection, but a file of authorities only at its start."
+	cure := "Put the right certificates and keys into these files before a member restarts. " +
+		"etcd reads them for each new connection, but reads the CA file only at startup."
 	if slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return h.details().certificates.TooEarly }) {
-		cure = "Put the former certificates back, and restart the members one at a time, so that they trust the new authority. Install the new certificates after that."
+		cure = "Put the previous certificates back, and restart the members one at a time, so that they trust the new CA. Install the new certificates after that."
 	}
 	f := j.add(level, "certificate-unusable", j.names(hosts), strings.Join(causes, " "), cure).require(NeedCertificate, hosts...)
 	if slices.ContainsFunc(j.Hosts, func(h HostFacts) bool {
 		return len(h.details().certificateProblems) > len(h.details().certificates.Expired)
 	}) {
-		f.Cure += " Files that etcdplay has replaced are beside them, as FILE.before-RUN. If rotate-ca was aborted, run it again with the same values."
+		f.Cure += " If etcdplay replaced a file, the previous version is next to it as FILE.before-RUN. If rotate-ca was aborted, run it again with the same values."
 		j.offerResume(f)
 		return
 	}
-	f.Cure = "Renew them."
+	f.Cure = "Renew the certificates."
 	j.offerRenewal(f)
 }
 
@@ -94,7 +95,7 @@ func (j *judge) judgeLoadedAuthorities(h HostFacts) {
 	serves := m != nil && m.Health == world.Healthy
 	if len(refused) == 0 && len(unloaded) > 0 && serves && len(h.details().certificateProblems) == 0 {
 		j.add(Warning, "authority-not-loaded", h.Host,
-			fmt.Sprintf("etcd on %s has started before %s changed. It still trusts the former authorities, and only until these expire.", h.Host, prose.List(unloaded)), "Restart it.",
+			fmt.Sprintf("etcd on %s was started before %s changed. It still trusts the previous CA certificates, and only until they expire.", h.Host, prose.List(unloaded)), "Restart the member.",
 		).offer(j.upkeep("restart-member", "member="+h.Host))
 	}
 	if len(refused) == 0 || len(h.details().certificateProblems) > 0 {
@@ -105,7 +106,7 @@ func (j *judge) judgeLoadedAuthorities(h HostFacts) {
 		restart = j.startMembers(h.Host)
 	}
 	j.add(Warning, "authority-not-loaded", h.Host,
-		fmt.Sprintf("etcd on %s refuses the certificate of %s. Its file of authorities has the issuer, but etcd reads that only at its start.", h.Host, prose.List(refused)), "Restart it.",
+		fmt.Sprintf("etcd on %s refuses the certificate of %s. Its CA file contains the issuer, but etcd reads that file only at startup.", h.Host, prose.List(refused)), "Restart the member.",
 	).offer(restart)
 }
 

@@ -83,7 +83,7 @@ func (j *judge) judgeCertificates() {
 		cause := fmt.Sprintf("The certificate at %s %s.", first.URL, j.expiry(first.Until))
 		cure := "Renew it."
 		if len(soon) > 1 {
-			end := "end soon"
+			end := "expire soon"
 			if first.Until.Before(j.Now) {
 				end = "have expired, or will soon"
 			}
@@ -98,8 +98,8 @@ func (j *judge) judgeCertificates() {
 	}
 	for name, until := range authorities {
 		if daysLeft(until, j.Now) < expiryWarning {
-			f := j.add(expiryLevel(until, j.Now), "authority-expires", wholeCluster, fmt.Sprintf("The authority %s %s. All certificates that it issued are refused from then on.", name, j.expiry(until)),
-				"Make a new authority, and change to it. The run says what clients need at each step."+j.pause())
+			f := j.add(expiryLevel(until, j.Now), "authority-expires", wholeCluster, fmt.Sprintf("The CA %s %s. All certificates that it issued are refused from then on.", name, j.expiry(until)),
+				"Create a new CA, and rotate to it. The run prints what clients need at each step."+j.pause())
 			if until.Before(j.Now) {
 				f.require(NeedCertificate, unauthorized...)
 			}
@@ -113,7 +113,7 @@ func (j *judge) judgeCertificates() {
 		if own.Before(j.Now) {
 			level = Critical
 		}
-		f := j.add(level, "client-certificate-expires", wholeCluster, fmt.Sprintf("The certificate of this program, %s, %s.", j.Client.TLS.CertFile, j.expiry(own)), "Renew it.")
+		f := j.add(level, "client-certificate-expires", wholeCluster, fmt.Sprintf("etcdplay's client certificate, %s, %s.", j.Client.TLS.CertFile, j.expiry(own)), "Renew it.")
 		if level == Critical {
 			f.require(NeedCertificate)
 		}
@@ -125,8 +125,8 @@ func (j *judge) judgeCertificates() {
 // judgeAutomatic is for a certificate that etcd has made itself. No playbook renews it.
 func (j *judge) judgeAutomatic(by shownBy, c etcd.Certificate) {
 	if daysLeft(c.Until, j.Now) < expiryWarning {
-		j.add(Note, "certificate-expires", by.about, fmt.Sprintf("The certificate at %s, which etcd has made itself, %s. The members do not verify it.", c.URL, j.expiry(c.Until)),
-			"For a new one, remove the folder fixtures in the data directory, and restart the member at once.")
+		j.add(Note, "certificate-expires", by.about, fmt.Sprintf("The certificate at %s, which etcd generated itself, %s. The members do not verify it.", c.URL, j.expiry(c.Until)),
+			"To generate a new certificate, remove the subdirectory fixtures from the data directory, and restart the member immediately.")
 	}
 }
 
@@ -147,7 +147,7 @@ func (j *judge) judgeClientCertificatesOnHosts(renewed []string) {
 	if first == nil {
 		return
 	}
-	f := j.add(Warning, "client-certificate-expires", j.names(hosts), fmt.Sprintf("The certificate with which this program logs in, %s on %s, %s.", first.clientFile, j.names(hosts), j.expiry(first.clientUntil)), "Renew it.")
+	f := j.add(Warning, "client-certificate-expires", j.names(hosts), fmt.Sprintf("etcdplay's client certificate, %s on %s, %s.", first.clientFile, j.names(hosts), j.expiry(first.clientUntil)), "Renew it.")
 	if j.ClientUntil.Before(j.Now) { // on all hosts
 		f.Level = Critical
 		f.require(NeedCertificate, hosts...)
@@ -167,7 +167,7 @@ func (j *judge) judgeNames(by shownBy) {
 	}
 	if len(wrong) > 0 {
 		j.add(Warning, "certificate-name", by.about, fmt.Sprintf("The certificate at %s is not valid for that address, only for %s.", strings.Join(wrong, ", "), names),
-			"Issue a certificate whose subject alternative names have the address.").require(NeedCertificate, by.hosts()...)
+			"Issue a certificate whose subject alternative names include the address.").require(NeedCertificate, by.hosts()...)
 	}
 }
 

@@ -68,11 +68,12 @@ func compareWithUnit(h *HostFacts) []difference {
 			differenceKind{Warning, "next-start-fails", "Put the unit file back before the host reboots.", NeedSettings},
 		}}
 	case seen.NoUnit || isKept && !h.AtBoot && !h.Loops:
-		return []difference{{text, differenceKind{Note, "member-differs", "Playbooks cannot stop or start it. If a unit runs it, write that into the inventory (unit).", ""}}}
+		return []difference{{text, differenceKind{Note, "member-differs", "Playbooks cannot stop or start this process. If a systemd unit runs it, set unit in the inventory to that unit.", ""}}}
 	}
 	return []difference{{text, differenceKind{
 		Warning, "member-differs",
-		"A stop of the unit does not end it, and a start of the unit fails. End that process and start the unit, on one host at a time, or correct the unit in the inventory.", NeedSettings,
+		"Stopping the unit does not stop this process, and starting the unit fails. " +
+			"Stop the process and start the unit, on one host at a time, or correct the unit in the inventory.", NeedSettings,
 	}}}
 }
 
@@ -105,7 +106,7 @@ func findRefusal(h *HostFacts) []difference {
 	if why == "" || seen.Unowned || h.Manager != "" || h.Next != nil && len(h.Next.Problems) > 0 { // these have a finding
 		return nil
 	}
-	return []difference{{why, differenceKind{Note, "repair-refused", "A replacement or a restore would be refused. Correct that while the cluster is well.", ""}}}
+	return []difference{{why, differenceKind{Note, "repair-refused", "A replacement or a restore would be refused. Correct that while the cluster is healthy.", ""}}}
 }
 
 func coversOne(listeners []netip.AddrPort, urls []string) bool {
@@ -143,12 +144,12 @@ func (j *judge) compareURLs(h *HostFacts, m world.Member) (found []difference) {
 		case h.isDeaf(url):
 			found = append(found, difference{
 				fmt.Sprintf("the member list has the %s URL %s, but etcd does not listen there: listen-%[1]s-urls is %[3]s", role, url, describeSetting(set)),
-				differenceKind{level, "member-differs", "If other machines are to connect, add that address to the setting, and restart the member.", need},
+				differenceKind{level, "member-differs", "If other machines need to connect, add that address to the setting, and restart the member.", need},
 			})
 		case isShown && len(j.apartFrom(m)) == 0: // else that finding says it
 			found = append(found, difference{
-				fmt.Sprintf("the member serves, but %s gets no connection to its %s URL %s", d.from, role, url),
-				differenceKind{level, "member-differs", "If other machines are to connect, look at firewalls and routes.", map[Level]Need{Warning: NeedNetwork}[level]},
+				fmt.Sprintf("the member serves, but %s cannot connect to its %s URL %s", d.from, role, url),
+				differenceKind{level, "member-differs", "If other machines need to connect, check firewalls and routes.", map[Level]Need{Warning: NeedNetwork}[level]},
 			})
 		}
 	}

@@ -28,8 +28,8 @@ func (j *judge) judgeDown(m world.Member) {
 		code, cause = "member-not-started", "Member "+about+" was added to the cluster, but has never served."
 	}
 	if j.Cluster.Budget().Tolerance() < 0 {
-		j.add(Warning, code, about, fmt.Sprintf("Member %s does not serve this program (%s), but the cluster has a quorum, so it probably serves others.", about, j.describeDown(m)),
-			"Look at the network between this machine and its host.").passes()
+		j.add(Warning, code, about, fmt.Sprintf("Member %s does not serve requests from this machine (%s), but the cluster has a quorum, so it probably serves other clients.", about, j.describeDown(m)),
+			"Check the network between this machine and the member's host.").passes()
 		return
 	}
 	if level == Critical && m.Foreign == "" {
@@ -54,16 +54,16 @@ func (j *judge) adviseOn(f *Finding, m *recovery.Machine) {
 	})
 	switch o := j.findObstacle(h); {
 	case h.Manager != "":
-		f.Cure, f.Commands = "On its host, "+h.Manager+" runs etcd. Correct what these logs name; it then starts etcd by itself. "+j.manager().Advice()+".", j.logOn(h)
+		f.Cure, f.Commands = "On its host, "+h.Manager+" runs etcd. Fix the errors in the logs below; etcd is then started automatically. "+j.manager().Advice()+".", j.logOn(h)
 	case o != nil && m.Role != recovery.Superseded:
 		f.Cure, f.Commands = o.cure, o.commands
 		f.require(o.need, h.Host)
 		steps = slices.DeleteFunc(steps, func(s recovery.Step) bool { return s.Doubt != recovery.IsLost })
 	case m.Diverged && m.Host != recovery.Held:
 		f.Cause += " " + j.whyIrreplaceable(h)
-		f.Cure = "Find out which data the clients should have, and copy what is needed of the other. If both serve, then stop the wrong one."
+		f.Cure = "Decide which data the clients should use, and copy any keys that you need from the other side. If both sides serve, then stop the wrong one."
 		if o := h.outline(); h.runs() && h.observation().Forked && o != nil && len(o.Members) > 1 { // it cannot serve alone
-			f.Cure = "Find out which data the clients should have. To go on with that on " + h.Host + ", stop etcd there, and check again."
+			f.Cure = "Decide which data the clients should use. To continue with the data on " + h.Host + ", stop etcd there, and check again."
 		}
 		f.require(NeedData, h.Host)
 		steps = append(steps, j.listSteps(m, recovery.Recover)...)
@@ -75,9 +75,9 @@ func (j *judge) adviseOn(f *Finding, m *recovery.Machine) {
 		f.Cure = "Correct its address first."
 		f.requireSuspected(h)
 	case len(j.apartFrom(m.Member)) > 0: // a restart does not help, and may end its answers
-		f.Cure = "Let it reach the other members first."
+		f.Cure = "Fix its connection to the other members first."
 	default:
-		f.Cure = fmt.Sprintf("Its host gets no connection to the peer URLs of %s: look at the network and the firewalls between them.", prose.List(j.findCutHosts(h)))
+		f.Cure = fmt.Sprintf("Its host cannot connect to the peer URLs of %s: check the network and the firewalls between them.", prose.List(j.findCutHosts(h)))
 		f.require(NeedNetwork, h.Host)
 	}
 	j.offerSteps(f, steps)
@@ -87,37 +87,38 @@ func (j *judge) adviseOn(f *Finding, m *recovery.Machine) {
 func (j *judge) describeCure(f *Finding, s recovery.Step, h *HostFacts) {
 	switch s.Action {
 	case recovery.Resume:
-		f.Cure = "Continue run " + j.findHolder(h).ID + ", which has stopped etcd there: it starts the member when its data is right."
+		f.Cure = "Resume run " + j.findHolder(h).ID + ", which stopped etcd on that host. The run starts the member once its data is ready."
 	case recovery.Start:
-		switch f.Cure = "Start it again."; {
+		switch f.Cure = "Start the member again."; {
 		case h.Masked != "":
-			f.Cure = "Somebody has masked it. If the reason for that is gone, start it."
+			f.Cure = "Somebody has masked the unit. If the reason no longer applies, start the member."
 		case h.observation().Frozen:
-			f.Cure = "Restart it."
+			f.Cure = "Restart the member."
 		case h.Failure != "" && h.observation().Unowned == "":
-			f.Cure = "Correct what its log names, if that still holds. Then start it again."
+			f.Cure = "Fix the error in etcd's log, if it still applies. Then start the member again."
 		}
 		f.requireSuspected(h)
 	case recovery.Restart: // as after each restart
-		f.Cure, f.Commands = "etcd runs on its host. Check again in a minute. If it still does not serve, its log says what it waits for.", j.logOn(h)
+		f.Cure, f.Commands = "etcd is running on its host. Check again in a minute. If the member still does not serve, its log shows what it is waiting for.", j.logOn(h)
 		if f.passes(); h.isStarting() {
 			f.Level = Warning
 		}
 	case recovery.Retire:
-		f.Cure = "Another host has taken its place. End etcd there for good, and remove it from members in the inventory."
+		f.Cure = "Another host has replaced this one. Stop etcd on the old host permanently, and remove that host from members in the inventory."
 	case recovery.Replace:
 		if f.Cure = "Replace the member: it then gets the data of the others."; s.On[0].Member.Foreign != "" {
 			f.Cure = ifRightCluster
 		}
 	case recovery.Vacate:
-		f.Cure = "It cannot be replaced at once. Remove the member, and let the host join again."
+		f.Cure = "The member cannot be replaced in one step. Remove it, then let the host join again."
 	case recovery.Join:
-		f.Cure = "Let it join. If it was removed on purpose, remove it from members in the inventory instead."
+		f.Cure = "Join the host to the cluster. If it was removed on purpose, remove it from members in the inventory instead."
 		if f.requireSuspected(h); s.Doubt == recovery.Unproven && f.Need == "" {
 			f.require(NeedData, h.Host)
 		}
 	case recovery.Rebuild:
-		f.Cure = "Two hosts vote and store writes as that member, and the right one can fail as soon as this one stops. Make a new cluster of the present data."
+		f.Cure = "Two hosts vote and store writes as the same member, and the right host can fail as soon as this one stops. " +
+			"Rebuild the cluster from its current data."
 	}
 }
 
@@ -128,16 +129,16 @@ func (j *judge) adviseWithoutHost(f *Finding, machine *recovery.Machine) {
 	m := machine.Member
 	switch joins := machine.Unborn || m.Learner; {
 	case !j.inventory() && joins:
-		f.Cure, f.Commands = "If it is being added at this moment, check again in a minute. Otherwise start etcd on its host, or remove it.", []string{j.etcdctl("member remove " + m.ID)}
+		f.Cure, f.Commands = "If the member is being added right now, check again in a minute. Otherwise start etcd on its host, or remove the member.", []string{j.etcdctl("member remove " + m.ID)}
 	case !j.inventory() && m.Foreign != "":
 		f.Cure = ifRightCluster
 		j.offerSteps(f, j.listSteps(machine, recovery.Replace))
 	case !j.inventory():
-		f.Cure, f.Commands = "Start its host and etcd again. With an inventory, the check also reads the host, and prints what helps.", j.etcdplay("check")
+		f.Cure, f.Commands = "Start its host and etcd again. With an inventory, the check also reads the host, and suggests a fix.", j.etcdplay("check")
 	case joins:
-		f.Cure = "If nobody is adding it at this moment, remove it."
+		f.Cure = "Remove the member, unless somebody is adding it right now."
 	case j.findSuccessor(m) != "":
-		f.Cure = "Its host has another address now, and no data of it. Remove the member, so that the host can join again."
+		f.Cure = "Its host has a different address now, and no longer has the member's data. Remove the member, so that the host can join again."
 	case m.Host != "": // a host of the inventory that is not among its members
 		f.require(NeedSettings).Cure = "Add its host to members in the inventory, so that the check reads it too."
 	default:

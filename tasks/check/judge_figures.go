@@ -43,7 +43,7 @@ func (j *judge) judgeSpace() {
 		j.judgeNearQuota(full, share)
 	case len(loose) > 0:
 		j.add(Note, "database-fragmented", j.names(loose), fmt.Sprintf("%s of the database files of %s is unused.", size.Format(unused), j.names(loose)),
-			"Defragment them in a quiet hour."+j.pause()).offer(j.upkeep("defrag"))
+			"Defragment them when the load is low."+j.pause()).offer(j.upkeep("defrag"))
 	}
 }
 
@@ -55,7 +55,7 @@ func (j *judge) judgeNearQuota(f etcd.MemberFacts, share int64) {
 		level = Critical
 	}
 	about := j.label(f.ID)
-	cause := fmt.Sprintf("The database of %s has %s, which is %d %% of its quota of %s. When it is full, the cluster refuses writes.", about, size.Format(f.Size), share, size.Format(f.Quota))
+	cause := fmt.Sprintf("The database of %s uses %s, which is %d %% of its quota of %s. When it is full, the cluster refuses writes.", about, size.Format(f.Size), share, size.Format(f.Quota))
 	defrag := j.upkeep("defrag")
 	if f.Size-f.InUse < fragmented {
 		defrag = j.upkeep("defrag", "min_free=0") // by default, it skips so little
@@ -65,13 +65,13 @@ func (j *judge) judgeNearQuota(f etcd.MemberFacts, share int64) {
 		j.add(level, "database-near-quota", about, fmt.Sprintf("%s Only %s is in use.", cause, size.Format(f.InUse)), "Defragment the members."+j.pause()).offer(defrag)
 	case f.Revisions > f.Keys:
 		j.add(level, "database-near-quota", about, fmt.Sprintf("%s It has %d old revisions for %d keys.", cause, f.Revisions, f.Keys),
-			"Drop the history and defragment the members. Then let etcd or its clients compact the history regularly.").offer(j.upkeep("free-space"))
+			"Compact the history and defragment the members. Then let etcd or its clients compact the history regularly.").offer(j.upkeep("free-space"))
 	case f.Quota < 8<<30:
 		raise, plan := j.upkeep("configure", "set=quota-backend-bytes=8GiB"), j.etcdplay("plan", "free-space")
-		j.add(level, "database-near-quota", about, cause+" Nearly all of it is present data.", "Raise the quota, or delete keys that are not needed. free-space names the largest prefixes."+j.pause(),
+		j.add(level, "database-near-quota", about, cause+" Nearly all of it is current data.", "Raise the quota, or delete keys that are not needed. The playbook free-space lists the largest prefixes."+j.pause(),
 			slices.Insert(plan, len(plan)-1, raise.Command)...).offer(raise)
 	default:
-		j.add(level, "database-near-quota", about, cause+" Nearly all of it is present data.", "Delete keys that are not needed. free-space names the largest prefixes.").offer(j.upkeep("free-space"))
+		j.add(level, "database-near-quota", about, cause+" Nearly all of it is current data.", "Delete keys that are not needed. The playbook free-space lists the largest prefixes.").offer(j.upkeep("free-space"))
 	}
 }
 
@@ -114,19 +114,20 @@ func (j *judge) judgeSpeed() {
 		j.judgeDiskSpeed(about, f)
 		for _, to := range slices.Sorted(maps.Keys(f.Peers)) {
 			if l := f.Peers[to]; l.P99 > peersAlert && l.Count >= enoughMeasured {
-				j.add(Warning, "peers-slow", about, fmt.Sprintf("Messages from %s to %s take up to %s both ways (99 of 100, %s).", about, j.label(to), round(l.P99), since(f)),
-					"Look at the network between the two, and whether one of them lacks processor time.")
+				j.add(Warning, "peers-slow", about, fmt.Sprintf("The round trip from %s to %s takes up to %s (99th percentile, %s).", about, j.label(to), round(l.P99), since(f)),
+					"Check the network between the two hosts, and their CPU load.")
 			}
 		}
 	}
 	if len(unread) > 0 {
-		j.add(Note, "figures-unread", j.names(unread), fmt.Sprintf("No figures on disk and quota came from %s: %s.", j.names(unread), why), "Nothing has to be done if they are served elsewhere on purpose.")
+		j.add(Note, "figures-unread", j.names(unread), fmt.Sprintf("Could not read the disk and quota metrics of %s: %s.", j.names(unread), why), "No action is needed if the metrics are served at another URL on purpose.")
 	}
 	j.judgeElections()
 }
 
 func (j *judge) judgeDiskSpeed(about string, f etcd.MemberFacts) {
-	const cure = "Look at what else uses the disk, and whether it is shared or behind a network. If this member leads, let another one lead meanwhile."
+	const cure = "Check what else uses the disk, and whether it is shared or network storage. " +
+		"If this member is the leader, move the leadership to another member for now."
 	level := func(l etcd.Latency, advised, alert, critical time.Duration) Level {
 		switch {
 		case l.Count < enoughMeasured || l.P99 <= advised:
@@ -143,11 +144,11 @@ func (j *judge) judgeDiskSpeed(about string, f etcd.MemberFacts) {
 		remedies = append(remedies, j.newRemedy(costsNothing, "move-leader").leaveToPerson())
 	}
 	if l := level(f.Fsync, fsyncAdvised, fsyncAlert, fsyncCritical); l > Fine {
-		j.add(l, "fsync-slow", about, fmt.Sprintf("The disk of %s takes up to %s to store a write in the log (99 of 100, %s). More than 10 ms makes all writes slow.", about, round(f.Fsync.P99), since(f)), cure).offer(remedies...)
+		j.add(l, "fsync-slow", about, fmt.Sprintf("The disk of %s takes up to %s to fsync the WAL (99th percentile, %s). More than 10 ms makes all writes slow.", about, round(f.Fsync.P99), since(f)), cure).offer(remedies...)
 		return
 	}
 	if l := min(level(f.Commit, commitAdvised, commitAlert, commitAlert), Warning); l > Fine {
-		j.add(l, "commit-slow", about, fmt.Sprintf("The disk of %s takes up to %s to store the database (99 of 100, %s). More than 25 ms makes all writes slow.", about, round(f.Commit.P99), since(f)), cure).offer(remedies...)
+		j.add(l, "commit-slow", about, fmt.Sprintf("The disk of %s takes up to %s to commit to the database (99th percentile, %s). More than 25 ms makes all writes slow.", about, round(f.Commit.P99), since(f)), cure).offer(remedies...)
 	}
 }
 
@@ -187,7 +188,7 @@ func (j *judge) judgeElections() {
 	}
 	if worst.LeaderChanges >= 10 && perHour(worst) >= 1 {
 		j.add(Warning, "leader-changes", wholeCluster, fmt.Sprintf("Member %s has seen the leader change %d times %s.", j.label(worst.ID), worst.LeaderChanges, since(worst)),
-			"Look for slow disks and busy processors, above all of the leader, then for delays in the network.")
+			"Look for slow disks and high CPU load, especially on the leader, then for network latency.")
 	}
 }
 

@@ -32,9 +32,10 @@ func (j *judge) whyIrreplaceable(h *HostFacts) string {
 	case !j.isOwnData(h) && h.State == "active" && o.Revision > 1:
 		return "etcd on " + h.Host + " runs as another cluster, " + h.Evidence.Data.Cluster + ", which has keys and may have clients."
 	case j.isOwnData(h) && h.Evidence.Forked:
-		return fmt.Sprintf("The cluster lacks the last write in the database on %s, at revision %d: the two have gone on apart.", h.Host, o.Revision)
+		return fmt.Sprintf("The cluster lacks the last write in the database on %s, at revision %d: the two have diverged.", h.Host, o.Revision)
 	case j.isOwnData(h) && h.State == "active" && j.memberOn(h.Host) == nil && (o.Revision > revision || o.Revision > 1 && len(o.Members) == 1):
-		return fmt.Sprintf("etcd on %s runs as a cluster of its own with the same ID, as after force-new-cluster or a restore by hand. It has revision %d, and this one %d.", h.Host, o.Revision, revision)
+		return fmt.Sprintf("etcd on %s runs as a separate cluster with the same ID, as after force-new-cluster or a manual restore. "+
+			"It has revision %d, and this cluster has %d.", h.Host, o.Revision, revision)
 	}
 	return ""
 }
@@ -71,7 +72,7 @@ func (j *judge) judgeHistory() {
 			place = "its backup of " + j.findBackup().Taken.UTC().Format(time.DateTime)
 		}
 		j.offerSteps(j.add(Critical, "data-went-back", wholeCluster, fmt.Sprintf("The cluster has lost writes: it is at revision %d, but %s has revision %d.", revision, place, m.Copy.Revision),
-			"Restore the cluster from that. If it was set back on purpose, make a new backup, and replace the members that are down."), []recovery.Step{s})
+			"Restore the cluster from that newer data. If the cluster was rolled back on purpose, take a new backup, and replace the members that are down."), []recovery.Step{s})
 	}
 }
 
@@ -79,8 +80,8 @@ func (j *judge) judgeHistory() {
 func (j *judge) judgeLeaderLog() {
 	for _, m := range j.members {
 		if h := j.observedHost(m.Host); h != nil && h.logLacksWrites {
-			j.offerSteps(j.add(Critical, "log-incomplete", h.Host, "The log of the leader, on "+h.Host+", lacks writes that its database has. A member that joins would not get them.",
-				"Make a new cluster of the present data."), j.listSteps(findMachine(j.state, m), recovery.Rebuild))
+			j.offerSteps(j.add(Critical, "log-incomplete", h.Host, "The WAL of the leader, on "+h.Host+", lacks writes that its database has. A member that joins would not get them.",
+				"Rebuild the cluster from its current data."), j.listSteps(findMachine(j.state, m), recovery.Rebuild))
 		}
 	}
 }
@@ -98,10 +99,10 @@ func (j *judge) judgeOrigin() {
 	if !j.hasOtherBackup() || unread || slices.ContainsFunc(j.Hosts, HostFacts.isRestored) {
 		return
 	}
-	restore := j.newRestore("the present data is set aside. It has to be confirmed by typing.",
+	restore := j.newRestore("the current data is set aside. You must type a confirmation.",
 		j.findNewestBackup(""), "latest", "even_if_healthy=true")
-	restore = restore.withConditionalCost("Only if the backup is of the right cluster", restore.Cost)
+	restore = restore.withConditionalCost("Only if the backup is from the right cluster", restore.Cost)
 	j.add(Warning, "wrong-cluster", wholeCluster,
-		fmt.Sprintf("The members are those of cluster %s, but the backups are of cluster %s, and etcdplay has not restored one.", j.id, j.findNewestBackup("").ClusterID),
-		"If this cluster is the right one, write its ID into the inventory (id), or make a backup.").require(NeedData).offer(restore)
+		fmt.Sprintf("The members belong to cluster %s, but the backups are from cluster %s, and no restore by etcdplay explains the difference.", j.id, j.findNewestBackup("").ClusterID),
+		"If this cluster is the right one, set id in the inventory to its ID, or take a backup.").require(NeedData).offer(restore)
 }

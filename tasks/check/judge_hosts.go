@@ -57,7 +57,7 @@ func (j *judge) judgeHosts() {
 	}
 	if len(disabled) > 0 {
 		unit := etcdunit.TraitsOf(j.Client.Unit).Service
-		j.add(Warning, "not-at-boot", j.names(disabled), fmt.Sprintf("After a boot, etcd does not start on %s: %s is not enabled.", j.names(disabled), unit), "Enable it.").offer(j.startMembers(disabled...))
+		j.add(Warning, "not-at-boot", j.names(disabled), fmt.Sprintf("After a boot, etcd does not start on %s: %s is not enabled.", j.names(disabled), unit), "Enable the unit.").offer(j.startMembers(disabled...))
 	}
 	if etcdunit.TraitsOf(j.Client.Unit).IsManaged {
 		j.judgeFoundingPods()
@@ -75,16 +75,16 @@ type unreadReason struct {
 // judgeUnread is for hosts whose members serve, and which could not be read for the same reason. Nothing is
 // hidden by that if the inventory names neither a unit nor a data directory.
 func (j *judge) judgeUnread(hosts []string, why unreadReason) {
-	cure := "Check that sshd runs there, and the login that the inventory has for it."
+	cure := "Check that sshd is running on the host, and that its connection in the inventory is correct."
 	if why.cause == answeredLate {
-		cure = "Look at the load and the mounts there."
+		cure = "Check the load and the mounts on the host."
 	}
 	cause := fmt.Sprintf("Could not read %s (%s).", j.names(hosts), why.text)
 	if j.Client.Unit == "" && j.Client.DataDir == "" {
 		j.add(Note, "host-unread", j.names(hosts), cause, cure)
 		return
 	}
-	f := j.add(Warning, "host-unread", j.names(hosts), cause+" So it is not known whether the disk has room, or whether etcd would start again.", cure)
+	f := j.add(Warning, "host-unread", j.names(hosts), cause+" So it is not known whether the disk has free space, or whether etcd would start again.", cure)
 	f.require(NeedHost, hosts...).Passing = why.cause == timedOut || why.cause == answeredLate // its member answers, so it may only be busy
 }
 
@@ -102,7 +102,7 @@ func (j *judge) judgeDisk(h *HostFacts, m *world.Member) {
 	}
 	if h.Free < needs {
 		f := j.add(level, "disk-full", h.Host, fmt.Sprintf("The disk with %s on %s has %s left.", h.DataDir, h.Host, size.Format(h.Free)),
-			"Remove what does not belong there, or enlarge the disk.", j.onHost(h.Host, "du", "-xahd2", h.DataDir))
+			"Remove files that do not belong on that disk, or enlarge it.", j.onHost(h.Host, "du", "-xahd2", h.DataDir))
 		if level == Critical {
 			f.require(NeedDisk, h.Host)
 		}
@@ -168,5 +168,5 @@ func (j *judge) judgeInitialState() {
 	}
 	j.add(level, "initial-cluster-state-new", j.names(hosts),
 		fmt.Sprintf("On %s, etcd is still set to start a new cluster (%s). If the data there is lost, etcd may start another, empty cluster.", j.names(hosts), places[0]),
-		"Set it to existing. No member is restarted for that.", j.etcdplay("run", "configure", "--var", "set=initial-cluster-state=existing")...)
+		"Change the setting to existing. This restarts no member.", j.etcdplay("run", "configure", "--var", "set=initial-cluster-state=existing")...)
 }

@@ -64,7 +64,7 @@ func (j *judge) leaveToManager(f *Finding) {
 // adviseManagedRecovery returns sentences, after a space, for a cluster without a quorum that playbooks may not change.
 func (j *judge) adviseManagedRecovery() string {
 	if way := j.manager().OwnWay(etcdunit.Recover); way != "" {
-		return " Only if too many members are lost for good: " + way
+		return " Only if too many members are permanently lost: " + way
 	}
 	return " " + j.manager().Advice() + "."
 }

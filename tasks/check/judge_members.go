@@ -28,7 +28,7 @@ func (j *judge) judgeMembers() {
 			// The finding on the quorum names it.
 		case m.Lag > world.MaxLag:
 			j.add(Warning, "member-behind", about, fmt.Sprintf("Member %s is %d entries behind the leader.", about, m.Lag),
-				"Check again in a minute. If it does not catch up, look at its disk and network, or replace it.").offer(j.replaceMember(m))
+				"Check again in a minute. If it does not catch up, check its disk and network, or replace it.").offer(j.replaceMember(m))
 		case m.Learner:
 			j.judgeLearner(m)
 		default:
@@ -52,7 +52,7 @@ func (j *judge) judgeMoved() {
 		})
 		f := j.add(Warning, "address-changed", prose.List(hostsOn(s.On)), strings.Join(causes, " "), "If the inventory is right, update the member list (member update) and the settings.")
 		if j.offerSteps(f, []recovery.Step{s}); s.Doubt == recovery.Mistyped {
-			f.require(NeedSettings, hostsOn(s.On)...).Cure = "The settings on the host do not have that URL either. If it is a typing error, correct the inventory."
+			f.require(NeedSettings, hostsOn(s.On)...).Cure = "The settings on the host do not have that URL either. If it is a typo, correct the inventory."
 		}
 	}
 }
@@ -65,7 +65,7 @@ func (j *judge) judgeName(m world.Member) {
 			continue
 		}
 		j.add(Warning, "address-changed", m.Host, fmt.Sprintf("The member on %s is listed with the name and the client URL of %s, which has run on a copy of its data.", m.Host, other.Name),
-			"Restart it, once etcd on "+other.Name+" is stopped.").offer(j.newRemedy(costsNothing+j.pause(), "restart-member", j.withDowntime("member="+m.Host)...))
+			"Restart the member once etcd on "+other.Name+" is stopped.").offer(j.newRemedy(costsNothing+j.pause(), "restart-member", j.withDowntime("member="+m.Host)...))
 	}
 }
 
@@ -99,12 +99,12 @@ func (j *judge) judgeInventory() {
 		case m.Host == recovery.Blocked && m.Role == recovery.Missing:
 			f.Cause += " It cannot join: " + j.describeDown(world.Member{Host: name, Why: "etcd does not serve"}) + "."
 		case f.Need == NeedData && j.whyIrreplaceable(h) == "" && j.mayBeRightCluster(h):
-			f.Cause = cause + fmt.Sprintf(" Its data is that of cluster %s, and the members that answer are of cluster %s.", h.Evidence.Data.Cluster, j.id)
-			f.Cure = "Write the ID of the right cluster into the inventory (id)."
+			f.Cause = cause + fmt.Sprintf(" Its data belongs to cluster %s, and the members that answer belong to cluster %s.", h.Evidence.Data.Cluster, j.id)
+			f.Cure = "Set id in the inventory to the ID of the right cluster."
 		}
 	}
 	if cause := fmt.Sprintf(noMember, prose.List(retired)); len(retired) > 0 && j.hasSuccessors() {
-		j.add(Note, "not-a-member", prose.List(retired), cause, "Remove it from members in the inventory: another host has taken its place.")
+		j.add(Note, "not-a-member", prose.List(retired), cause, "Remove it from members in the inventory: another host has replaced it.")
 	} else if len(retired) > 0 {
 		j.add(Note, "not-a-member", prose.List(retired), cause,
 			"Remove it from members in the inventory, or add it to the cluster.", j.etcdplay("run", "join-member", "--var", "new="+retired[0])...)
@@ -138,10 +138,10 @@ func (j *judge) judgeRefused(m world.Member) {
 		return
 	}
 	about := j.labelOf(m)
-	f := j.add(Warning, "credentials-refused", about, fmt.Sprintf("It cannot be told whether member %s serves: %s.", about, m.Why),
-		"Correct the certificates or the login, then check again.")
+	f := j.add(Warning, "credentials-refused", about, fmt.Sprintf("Cannot determine whether member %s serves: %s.", about, m.Why),
+		"Correct the certificates or the credentials, then check again.")
 	if j.observedHost(m.Host) != nil && j.whyUnusable(m) != "" && j.hasQuorum() { // its users are those of that data
-		f.Cause = fmt.Sprintf("Member %s refuses this program, and %s.", about, j.whyUnusable(m))
+		f.Cause = fmt.Sprintf("Member %s refuses access to etcdplay, and %s.", about, j.whyUnusable(m))
 		j.adviseOn(f, findMachine(j.state, m))
 	}
 }
@@ -151,11 +151,11 @@ func (j *judge) judgeLearner(m world.Member) {
 	about, host := j.labelOf(m), j.hostOf(m)
 	cause := "Member " + about + " is a learner: it has no vote, and does not help if another member fails."
 	machine := findMachine(j.state, m)
-	f := j.add(Warning, "learner-left", about, cause, "If no run is adding it at this moment, promote it.")
+	f := j.add(Warning, "learner-left", about, cause, "Promote it, unless a run is adding it right now.")
 	if j.offerSteps(f, j.listSteps(machine, recovery.Promote, recovery.Remove, recovery.Vacate)); machine.Role == recovery.Listed {
 		return
 	}
-	if f.Cure = "It is not among the members in the inventory. If nobody is adding it at this moment, remove it."; host != "" {
-		f.offer(j.newRemedy("The cluster gets one voter more.", "promote-member", "member="+host).leaveToPerson())
+	if f.Cure = "It is not among the members in the inventory. Remove it, unless somebody is adding it right now."; host != "" {
+		f.offer(j.newRemedy("The cluster gets one more voter.", "promote-member", "member="+host).leaveToPerson())
 	}
 }

@@ -39,8 +39,8 @@ func (j *judge) judgeOutage() {
 	case begins(recovery.Resume):
 		j.adviseResume(f, steps[0], obstacles)
 	case begins(recovery.Readdress):
-		f.Cause += fmt.Sprintf(" The inventory has other peer URLs for %s than the member list.", prose.List(moved))
-		f.Cure = "If the inventory is right, give the members their new addresses."
+		f.Cause += fmt.Sprintf(" The peer URLs of %s differ between the inventory and the member list.", prose.List(moved))
+		f.Cure = "If the inventory is right, move the members to their new addresses."
 	case begins(recovery.Start):
 		f.Cure = "Start the members that are down. If they do not come back, their logs say why."
 	case v.Suffice() && len(moved) == 0:
@@ -84,7 +84,7 @@ func (j *judge) describeOutage(v recovery.Voters) (code, cause string) {
 		}
 		state := j.describeDownWith(m, "")
 		if j.isUnborn(m) {
-			state += "; it counts since its addition, although it has never served"
+			state += "; it has never served, but has counted toward the quorum since it was added"
 		}
 		states, by[state] = lists.AppendNew(states, state), append(by[state], j.labelOf(m))
 	}
@@ -99,7 +99,7 @@ func (j *judge) describeOutage(v recovery.Voters) (code, cause string) {
 	}
 	state := "there is no leader"
 	if leader := findLeader(v); leader != nil {
-		state = "no read is served in time, although " + j.labelOf(*leader) + " is the leader"
+		state = "reads time out, although " + j.labelOf(*leader) + " is the leader"
 	}
 	cause = fmt.Sprintf("%s, which is enough for a quorum of %d, but %s.", countDoing(len(v.Running), "voter", "run"), v.Quorum, state)
 	if down != "" {
@@ -134,17 +134,17 @@ func (j *judge) adviseOutageWithoutHosts(f *Finding, v recovery.Voters) {
 		j.adviseElection(f, v)
 		return
 	case slices.ContainsFunc(v.Blocked, func(m *recovery.Machine) bool { return m.Member.Silent }):
-		f.Cure = "Look whether the hosts that do not answer are off, cut off or overloaded, and start etcd there again."
+		f.Cure = "Check whether the hosts that do not answer are powered off, disconnected or overloaded, and start etcd there again."
 	}
 	if slices.ContainsFunc(j.members, j.isUnborn) {
 		f.Cure += fmt.Sprintf(" A new member starts on an empty data directory, with --initial-cluster-state=existing and --initial-cluster=%s.", j.initialCluster())
 	}
-	f.Cure, f.Commands = f.Cure+" With an inventory, the check also reads the hosts, and prints what helps.", j.etcdplay("check")
+	f.Cure, f.Commands = f.Cure+" With an inventory, the check also reads the hosts, and suggests a fix.", j.etcdplay("check")
 }
 
 // adviseResume is for a cluster that a run has stopped, and not started again.
 func (j *judge) adviseResume(f *Finding, s recovery.Step, unread []*HostFacts) {
-	f.Cure = "Continue run " + j.findHolder(j.observedHost(s.On[0].Member.Host)).ID + ", which has stopped them: it starts the members when their data is right."
+	f.Cure = "Resume run " + j.findHolder(j.observedHost(s.On[0].Member.Host)).ID + ", which stopped the members. The run starts them once their data is ready."
 	for _, h := range j.Hosts {
 		f.requireSuspected(&h)
 	}
@@ -166,14 +166,14 @@ func (j *judge) adviseElection(f *Finding, v recovery.Voters) {
 		}
 	}
 	if len(cut) > 0 {
-		f.require(NeedNetwork, cut...).Cure = "There is no connection " + strings.Join(pairs, ", nor ") + ": look at the network and the firewalls between their peer URLs."
+		f.require(NeedNetwork, cut...).Cure = "There is no connection " + strings.Join(pairs, ", nor ") + ": check the network and the firewalls between their peer URLs."
 		return
 	}
-	f.passes().Commands, f.Cure = logs, "Check again in a few seconds. If there is still no leader, their logs say what they wait for."
+	f.passes().Commands, f.Cure = logs, "Check again in a few seconds. If there is still no leader, the members' logs show what they are waiting for."
 	if !j.Cluster.Known {
 		f.Cure = "Check again in a few seconds. Then check that this machine reaches the client URLs, and what the logs say."
 	} else if findLeader(v) != nil {
-		f.Cure = "Check again in a few seconds. If that stays, the members are too slow: look at the disks and the processors of their hosts, and at their logs."
+		f.Cure = "Check again in a few seconds. If reads still time out, the members are too slow: check the disks and the CPU load of their hosts, and their logs."
 	}
 }
 
@@ -187,14 +187,15 @@ func (j *judge) adviseBlocked(f *Finding, v recovery.Voters, obstacles []*HostFa
 	}
 	switch managed := slices.IndexFunc(j.Hosts, func(h HostFacts) bool { return h.Manager != "" }); {
 	case len(unread) > 0:
-		f.require(NeedHost, unread...).Cure = "Look whether the hosts that cannot be read are off, cut off or overloaded, and start them again."
+		f.require(NeedHost, unread...).Cure = "Check whether the hosts that cannot be read are powered off, disconnected or overloaded, and start them again."
 		if len(unread) == len(j.Hosts) {
-			f.Cure += " If none will ever come back, write other hosts into members in the inventory. The next check then says how to restore a backup there."
+			f.Cure += " If all of them are permanently lost, list new hosts in members in the inventory. The next check then shows how to restore a backup onto them."
 		}
 	case len(obstacles) > 0:
-		f.Cure = "Correct first what keeps etcd from serving on " + prose.List(lists.Map(obstacles, func(h *HostFacts) string { return h.Host })) + "."
+		f.Cure = "First fix what keeps etcd from serving on " + prose.List(lists.Map(obstacles, func(h *HostFacts) string { return h.Host })) + "."
 	case managed >= 0:
-		f.Cure = j.Hosts[managed].Manager + " runs etcd on the hosts. Correct what these logs name; it then starts etcd by itself." + j.adviseManagedRecovery()
+		f.Cure = j.Hosts[managed].Manager + " runs etcd on the hosts. Fix the errors in the logs below; " +
+			"etcd is then started automatically." + j.adviseManagedRecovery()
 		f.Commands = j.logOn(&j.Hosts[managed])
 	default:
 		f.require(NeedHost).Cure = "Start " + prose.List(lists.Map(membersOf(v.Blocked), j.labelOf)) + " again. Add the hosts to the inventory, so that the check reads them too."
@@ -210,12 +211,12 @@ func (j *judge) adviseRecovery(f *Finding, steps []recovery.Step) {
 	case j.Client.API == 2:
 		f.Cure, f.Commands = "Too few members have their data for a quorum. Continue with the data of one of them.", j.etcdplay("plan", "force-new-cluster-v2", "--var", "survivor=HOST")
 	case len(steps) > 0:
-		f.Cure = "Too few members have their data for a quorum, so starting them does not help. Make a new cluster of the most data that is left."
+		f.Cure = "Too few members have their data for a quorum, so starting them does not help. Rebuild the cluster from the most complete data that is left."
 	case !slices.ContainsFunc(j.Hosts, func(h HostFacts) bool { return !h.NoData }):
-		f.Cure = "If the cluster is new, create it. If its hosts or their data were lost, restore a snapshot. These plans change nothing yet."
+		f.Cure = "If the cluster is new, bootstrap it. If its hosts or their data were lost, restore a snapshot. These plans change nothing yet."
 		f.Commands = slices.Concat(j.etcdplay("plan", "bootstrap"), restore)
 	default:
-		f.Cure, f.Commands = "No member has a whole database, and the inventory knows no backup. Restore a snapshot from elsewhere. The plan changes nothing yet.", restore
+		f.Cure, f.Commands = "No member has an intact database, and no backup was found through the inventory. Restore a snapshot from elsewhere. The plan changes nothing yet.", restore
 	}
 	if !slices.ContainsFunc(steps, func(s recovery.Step) bool {
 		return s.Refusal.ID == "" && s.Doubt != recovery.Older && s.Doubt != recovery.Rival

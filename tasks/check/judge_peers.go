@@ -90,18 +90,18 @@ func (j *judge) judgePeers() {
 	for _, m := range suspects {
 		about, hosts, urls = append(about, j.label(m.ID)), append(hosts, strings.Fields(m.Host)...), append(urls, m.PeerURLs...)
 	}
-	level, cause := Warning, "Members run, but do not reach each other: "+strings.Join(pairs, "; ")+"."
+	level, cause := Warning, "Members are running, but cannot reach each other: "+strings.Join(pairs, "; ")+"."
 	switch left := j.tolerance(); {
 	case !j.hasQuorum():
 		level = Critical
 	case left == 0 && j.Cluster.Budget().Voters > 2 && slices.ContainsFunc(suspects, func(m world.Member) bool { return !m.Learner }):
 		level, cause = Critical, cause+" The failure of one more member can stop all writes."
 	}
-	need, cure := NeedNetwork, "Try whether their hosts reach %s, in both directions. If they do, the logs of the members say why."
+	need, cure := NeedNetwork, "Test whether their hosts reach %s, in both directions. If they do, the members' logs show the cause."
 	if cut {
-		cure = "Look at firewalls and routes for %s, in both directions. The members then connect by themselves."
+		cure = "Check firewalls and routes for %s, in both directions. The members then reconnect automatically."
 	} else if tried {
-		need, cure = NeedSettings, "Their hosts do reach %s. Look at the unit, the environment and the log of etcd."
+		need, cure = NeedSettings, "Their hosts do reach %s. Check the unit, the environment and the log of etcd."
 	}
 	f := j.add(level, "peers-apart", j.names(about), cause, fmt.Sprintf(cure, prose.List(urls))).require(need, hosts...)
 	f.Clues = j.listClues(lists.Filter(suspects, func(m world.Member) bool { return m.Health == world.Healthy })...) // the others have a finding
@@ -140,7 +140,8 @@ func (j *judge) judgeUnasked() {
 	}
 	about := prose.List(lists.Map(members, func(m world.Member) string { return j.label(m.ID) }))
 	j.add(Warning, "advertises-localhost", about,
-		fmt.Sprintf("It cannot be told whether %s can serve: the advertised client URL is %s, which other machines cannot use.", about, members[0].ClientURLs[0]),
-		"Give the check the addresses of all members. For clients that ask for the member list, set advertise-client-urls to the address of each host, and restart the members one at a time.",
+		fmt.Sprintf("Cannot determine whether %s can serve: the advertised client URL is %s, which other machines cannot use.", about, members[0].ClientURLs[0]),
+		"Run the check with the endpoints of all members. "+
+			"For clients that ask for the member list, set advertise-client-urls to the address of each host, and restart the members one at a time.",
 	).require(NeedSettings)
 }

@@ -30,10 +30,10 @@ func (h *HostFacts) describeParked() string {
 	if p.Parked && p.File == "" {
 		all = append(all, p.Path()+" is missing")
 	} else if p.Parked {
-		all = append(all, "the manifest of etcd is parked as "+p.File)
+		all = append(all, "the manifest of etcd was moved to "+p.File)
 	}
 	if p.IsServerParked() {
-		all = append(all, "the manifest of the API server is parked as "+p.ServerFile)
+		all = append(all, "the manifest of the API server was moved to "+p.ServerFile)
 	}
 	return strings.Join(all, ", and ")
 }
@@ -45,8 +45,8 @@ func (j *judge) judgePods() {
 		h := &j.Hosts[i]
 		if p := h.pod(); len(p.Rivals) > 0 {
 			j.add(Warning, "second-manifest", h.Host,
-				fmt.Sprintf("On %s, kubelet takes %s for a manifest too, of a pod that has one already. It may start the pod from there, also after an edit or a stop.", h.Host, prose.List(p.Rivals)),
-				"Move it out of the folder. If kubelet uses it now, that restarts the pod, so do it on one node at a time.",
+				fmt.Sprintf("On %s, kubelet also reads %s as a manifest, for a pod that already has one. kubelet may start the pod from that file, even after an edit or a stop.", h.Host, prose.List(p.Rivals)),
+				"Move the file out of the manifest directory. If kubelet is using it, this restarts the pod, so do it on one node at a time.",
 				j.onHost(h.Host, slices.Concat([]string{"mv", "--backup=numbered"}, p.Rivals, []string{path.Dir(p.Dir) + "/"})...)).require(NeedSettings, h.Host)
 		}
 		m := j.Cluster.OnHost(h.Host)
@@ -55,12 +55,12 @@ func (j *judge) judgePods() {
 		}
 		cause := fmt.Sprintf("On %s, %s.", h.Host, h.describeParked())
 		if h.pod().Parked {
-			cause += " etcd still serves, but kubelet may end it at any time, and will not start it again."
+			cause += " etcd still serves, but kubelet may stop it at any time, and will not start it again."
 		}
 		if run := j.findHolder(h); run != nil {
-			j.add(Warning, "manifest-parked", h.Host, cause, "Continue run "+run.ID+", which has parked it.").offer(j.continueRun(*run)...)
+			j.add(Warning, "manifest-parked", h.Host, cause, "Resume run "+run.ID+", which moved the manifest.").offer(j.continueRun(*run)...)
 		} else {
-			j.add(Warning, "manifest-parked", h.Host, cause, "Put it back.").offer(j.startMembers(h.Host))
+			j.add(Warning, "manifest-parked", h.Host, cause, "Move the manifest back.").offer(j.startMembers(h.Host))
 		}
 	}
 }
@@ -82,7 +82,9 @@ func (j *judge) judgeFoundingPods() {
 		vars = append(vars, "members="+listHosts(hosts))
 	}
 	j.add(Note, "initial-cluster-state-new", j.names(hosts),
-		fmt.Sprintf("On %s, etcd would found a new, empty cluster if its data were lost, and the API server there would use that. kubeadm writes the manifest so.", j.names(hosts)),
-		"Move etcd.yaml out of kubelet's folder before such a node starts with an empty disk. Or change the setting, which restarts etcd there, and lasts until the next kubeadm upgrade.",
+		fmt.Sprintf("On %s, etcd would bootstrap a new, empty cluster if its data were lost, and the API server there would use that cluster. "+
+			"This is how kubeadm writes the manifest.", j.names(hosts)),
+		"Move etcd.yaml out of kubelet's manifest directory before one of these nodes starts with an empty disk. "+
+			"Or change the setting, which restarts etcd there, and lasts until the next kubeadm upgrade.",
 	).offer(j.upkeep("configure", vars...))
 }

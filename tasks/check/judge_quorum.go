@@ -35,7 +35,7 @@ func (j *judge) judgeQuorum() {
 			f.require(NeedHost).offer(j.newRemedy("The spare becomes a member.", "scale", "new="+j.spare()).leaveToPerson())
 		}
 	case b.Voters == b.Healthy && b.Voters == 1:
-		j.add(Note, "no-tolerance", wholeCluster, "The cluster has a single voter: if it fails, nothing serves.",
+		j.add(Note, "no-tolerance", wholeCluster, "The cluster has a single voter: if it fails, the cluster is down.",
 			"If others depend on this cluster, add two members.", j.etcdplay("run", "join-member", "--var", "new="+j.spare())...)
 	case b.Voters%2 == 0:
 		j.add(Note, "even-voters", wholeCluster, fmt.Sprintf("The cluster has %d voters and tolerates no more failures than with %d.", b.Voters, b.Voters-1),
@@ -46,7 +46,7 @@ func (j *judge) judgeQuorum() {
 // judgeLockedOut is for a cluster that refuses this program. No playbook runs then, but the hosts show who is down.
 func (j *judge) judgeLockedOut() {
 	f := j.add(Warning, "credentials-refused", wholeCluster, engine.Capitalize(j.Cluster.Why)+".",
-		"Correct the certificates or the login. Until then nobody can tell from here whether the cluster is well.")
+		"Correct the certificates or the credentials. Until then, etcdplay cannot tell whether the cluster is healthy.")
 	if j.Client.Auth.Username != "" {
 		f.Cure += " If the password is lost, a client certificate with the common name root can set a new one: see docs/how-to/authentication.md."
 	}
@@ -55,12 +55,12 @@ func (j *judge) judgeLockedOut() {
 		if machine.Process != recovery.Stopped {
 			continue
 		}
-		f := j.add(Warning, "member-down", h.Host, fmt.Sprintf("Member %s does not serve: %s.", h.Host, j.describeDown(m)), "Correct the login, and check again.")
+		f := j.add(Warning, "member-down", h.Host, fmt.Sprintf("Member %s does not serve: %s.", h.Host, j.describeDown(m)), "Correct the credentials, and check again.")
 		f.Clues = j.listClues(m)
 		if o := j.findObstacle(h); o != nil {
 			f.require(o.need, h.Host).Cure, f.Commands = o.cure, o.commands
 		} else if len(j.listSteps(machine, recovery.Start)) > 0 && h.Masked+h.HeldBy == "" && !h.isPod() {
-			f.Cure, f.Commands = "Start it by hand, since playbooks need the login.", []string{j.onHost(h.Host, "systemctl", "restart", h.Unit)}
+			f.Cure, f.Commands = "Start the member manually, because playbooks need working credentials.", []string{j.onHost(h.Host, "systemctl", "restart", h.Unit)}
 			if j.isSandbox(h.Host) { // which has no systemctl
 				f.Commands = []string{j.sandbox("stop", h.Host), j.sandbox("start", h.Host)}
 			}
@@ -92,25 +92,25 @@ func (j *judge) judgeOtherClusters() {
 	cause, by := engine.Capitalize(j.Cluster.Why)+".", j.hostsByCluster()
 	if len(by) > 0 {
 		cause += " " + engine.Capitalize(strings.Join(lists.Map(slices.Sorted(maps.Keys(by)), func(id string) string {
-			return "the data on " + prose.List(by[id]) + " is that of cluster " + id
+			return "the data on " + prose.List(by[id]) + " belongs to cluster " + id
 		}), "; ")) + "."
 	}
 	for _, h := range j.Hosts {
 		if run := j.findRun(h.observation().RestoredBy); run != nil && run.Succeeded && j.pinnedID() != "" && h.outline() != nil && !j.isOwnData(&h) {
-			j.add(Critical, "wrong-cluster", wholeCluster, fmt.Sprintf("Run %s has restored the cluster, and the inventory still has the ID from before, %s.", run.ID, j.id),
-				fmt.Sprintf("Write id = %q into the cluster's block, and remove lost hosts from its members.", h.Evidence.Data.Cluster)).require(NeedSettings)
+			j.add(Critical, "wrong-cluster", wholeCluster, fmt.Sprintf("Run %s has restored the cluster, but the inventory still has the old cluster ID, %s.", run.ID, j.id),
+				fmt.Sprintf("Set id = %q in the inventory's cluster block, and remove lost hosts from its members.", h.Evidence.Data.Cluster)).require(NeedSettings)
 			return
 		}
 	}
 	if !j.isOther() && j.findMostHeldID() == "" {
 		j.add(Critical, "several-clusters", wholeCluster, cause,
-			"Find out which cluster the clients should use, write its ID into the inventory (id), and stop etcd on the hosts of the other one.").require(NeedData)
+			"Find out which cluster the clients should use, set id in the inventory to its ID, and stop etcd on the hosts of the other cluster.").require(NeedData)
 		return
 	}
 	f := j.add(Critical, "wrong-cluster", wholeCluster, cause, "Check the endpoints, and the ID of the cluster in the inventory.").require(NeedData)
 	for _, s := range j.listSteps(nil, recovery.Recover, recovery.Restore) {
 		r := j.describeStep(s)
-		r = r.withConditionalCost("Only if cluster "+j.id+" is the right one", "the other one is stopped, and its data is set aside. "+r.Cost)
+		r = r.withConditionalCost("Only if cluster "+j.id+" is the right one", "the other cluster is stopped, and its data is set aside. "+r.Cost)
 		f.offer(r)
 	}
 }

@@ -111,12 +111,12 @@ func (j *judge) continueRun(run RunFacts) []Remedy {
 	remedy := func(verb, cost string) Remedy {
 		return Remedy{Verb: verb, Playbook: run.Playbook, RunID: run.ID, Command: advice.Command(verb, run.ID), Cost: cost}
 	}
-	resume, abort := remedy("resume", "It costs what is left of its plan."), remedy("abort", "The run is closed, and what it has half done is taken back as far as possible.")
+	resume, abort := remedy("resume", "This runs the remaining steps of the run's plan."), remedy("abort", "The run is closed, and its unfinished changes are rolled back as far as possible.")
 	switch {
 	case run.Going:
 		return nil
 	case !run.Open:
-		resume.Cost = "This machine does not have that run: type it where the run began."
+		resume.Cost = "The run journal is not on this machine. Run the command on the machine where the run was started."
 		return []Remedy{resume.leaveToPerson()}
 	case !j.hasQuorum():
 		return []Remedy{resume, abort.leaveToPerson()}
@@ -144,17 +144,17 @@ func (j *judge) judgeRuns() {
 			return holder != nil && holder.ID == run.ID
 		}); {
 		case run.Going:
-			j.add(level, "run-at-work", wholeCluster, "Another etcdplay is at work on the cluster, and may stop members for a while: "+cmp.Or(run.By, "run "+run.ID+" ("+run.Playbook+")")+".",
-				"Wait for its end before you change anything.")
+			j.add(level, "run-at-work", wholeCluster, "Another etcdplay process is working on the cluster, and may stop members for a while: "+cmp.Or(run.By, "run "+run.ID+" ("+run.Playbook+")")+".",
+				"Wait for it to finish before you change anything.")
 		case run.Open && !holds:
-			f := j.add(level, "run-open", wholeCluster, fmt.Sprintf("Run %s (%s) was interrupted, so its changes may be half done.", run.ID, run.Playbook), "Continue it, or close it.")
+			f := j.add(level, "run-open", wholeCluster, fmt.Sprintf("Run %s (%s) was interrupted, so its changes may be half done.", run.ID, run.Playbook), "Resume the run, or abort it.")
 			for _, r := range j.continueRun(run) {
 				f.offer(r.leaveToPerson())
 			}
 		}
 	}
 	for _, left := range j.LeftHooks {
-		resume := Remedy{Verb: "resume", RunID: left.RunID, Command: advice.Command("resume", left.RunID), Cost: "It costs what is left of its plan."}
-		j.add(Warning, "hooks-left", wholeCluster, left.Describe(), "Once the members serve, resume runs them. If you have done it by hand, add --skip-hooks.").offer(resume.leaveToPerson())
+		resume := Remedy{Verb: "resume", RunID: left.RunID, Command: advice.Command("resume", left.RunID), Cost: "This runs the remaining steps of the run's plan."}
+		j.add(Warning, "hooks-left", wholeCluster, left.Describe(), "Once the members serve, resume the run to finish these tasks. If you have done their work manually, add --skip-hooks.").offer(resume.leaveToPerson())
 	}
 }

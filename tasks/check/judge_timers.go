@@ -22,7 +22,7 @@ func (j *judge) judgeTimers() {
 			if t.Failed {
 				cause += " Its last run has failed."
 			}
-			j.add(Warning, "timer-outdated", wholeCluster, cause, "Update the copy.", t.Update)
+			j.add(Warning, "timer-outdated", wholeCluster, cause, "Update the timer's copy of the inventory.", t.Update)
 		case t.Off:
 			j.add(Warning, "timer-off", wholeCluster, fmt.Sprintf("The timer of %s on %s is not active, so it starts nothing.", t.Playbook, t.Host),
 				fmt.Sprintf("Start it as root on %s: systemctl enable --now %s.timer.", t.Host, t.Unit))

@@ -93,14 +93,14 @@ func (j *judge) judgeTLS() {
 	say(causes == nil && len(p.both) > 0 && !slices.ContainsFunc(j.Endpoints, isHTTPS), "The inventory does not use https with %s yet.", p.both)
 	switch closing := j.upkeep("enable-tls", "close_http=true"); {
 	case causes != nil:
-		j.add(Warning, "tls-unfinished", wholeCluster, "TLS is only partly on. "+strings.Join(causes, " "),
-			"Finish it, and write what the run says into the inventory. What is done already stays."+j.pause()).offer(j.upkeep("enable-tls", p.vars...))
+		j.add(Warning, "tls-unfinished", wholeCluster, "TLS is only partly enabled. "+strings.Join(causes, " "),
+			"Finish enabling TLS, then update the inventory with the lines that the run prints. Completed steps are kept."+j.pause()).offer(j.upkeep("enable-tls", p.vars...))
 	case len(p.both) > 0 && len(p.secure) > 0:
-		j.add(Warning, "tls-unfinished", wholeCluster, "Clients with http are served only by "+prose.List(p.both)+".", "End http there too."+j.pause()).offer(closing)
+		j.add(Warning, "tls-unfinished", wholeCluster, "Clients that use http are served only by "+prose.List(p.both)+".", "Turn off http on these members too."+j.pause()).offer(closing)
 	case len(p.reopening) > 0:
 		j.add(Warning, "tls-unfinished", wholeCluster, fmt.Sprintf("The inventory has client URLs with http for %s, which the members have closed. Playbooks would use them.", j.names(p.reopening)),
-			"Write into the inventory what this run says. It restarts no member that has only https.").offer(closing)
+			"Run this command, and update the inventory with the lines that it prints. Members that serve only https are not restarted.").offer(closing)
 	case len(p.both) > 0:
-		j.add(Note, "http-open", wholeCluster, "The members serve clients with http as well as with https.", "When all clients use https, end http."+j.pause()).offer(closing)
+		j.add(Note, "http-open", wholeCluster, "The members serve clients with http as well as with https.", "When all clients use https, turn off http."+j.pause()).offer(closing)
 	}
 }

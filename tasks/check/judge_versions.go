@@ -50,8 +50,8 @@ func (j *judge) judgeVersions() {
 	if len(minors) > 1 {
 		level = Warning
 	}
-	j.add(level, "versions-differ", wholeCluster, "The members run different releases of etcd: "+strings.Join(which, "; ")+".",
-		"If no update is under way, finish it. "+cure).offer(remedies...)
+	j.add(level, "versions-differ", wholeCluster, "The members run different versions of etcd: "+strings.Join(which, "; ")+".",
+		"Unless an upgrade is in progress, bring all members to the same version. "+cure).offer(remedies...)
 }
 
 // judgeDowngrade is for a downgrade that is enabled. running has the releases of the members, the oldest
@@ -62,11 +62,11 @@ func (j *judge) judgeDowngrade(running []string, by map[string][]string) {
 	switch {
 	case len(lowered) == len(running): // etcd ends it within seconds
 	case len(lowered) == 0:
-		j.add(Warning, "downgrade-enabled", wholeCluster, cause+" No member runs that release yet.", "If nobody is going on with it, cancel it.").
+		j.add(Warning, "downgrade-enabled", wholeCluster, cause+" No member runs that version yet.", "Cancel the downgrade, unless somebody is still working on it.").
 			offer(j.newRemedy(costsNothing, "end-downgrade"))
 	default:
 		to := lowered[len(lowered)-1]
-		j.add(Warning, "downgrade-enabled", wholeCluster, fmt.Sprintf("%s etcd %s already runs on %s.", cause, to, prose.List(by[to])), "Finish it."+j.pause()).
+		j.add(Warning, "downgrade-enabled", wholeCluster, fmt.Sprintf("%s etcd %s already runs on %s.", cause, to, prose.List(by[to])), "Finish the downgrade."+j.pause()).
 			offer(j.upkeep("downgrade", "to="+to))
 	}
 }
@@ -87,7 +87,7 @@ func (j *judge) judgeRelease(release string, members []string, cure string, reme
 	}
 	cause := fmt.Sprintf("etcd %s, which runs on %s, %s.", release, j.names(members), strings.Join(faults, ". It "))
 	if more := len(found) - len(faults); more > 0 {
-		cause += " It has " + prose.Count(more, "more known fault") + "."
+		cause += " It has " + prose.Count(more, "more known problem") + "."
 	}
 	j.add(worst.level, worst.code, j.names(members), cause, cure).offer(remedies...)
 }
@@ -114,14 +114,14 @@ func (j *judge) update(running []string) (cure string, remedies []Remedy) {
 			continue
 		}
 		if name := j.manager().Name; name != "" {
-			return "Update " + strings.Replace(name, "kubeadm", "Kubernetes, with kubeadm upgrade,", 1) + " to a release that brings etcd " + release + " or a later one.", nil
+			return "Upgrade " + strings.Replace(name, "kubeadm", "Kubernetes, with kubeadm upgrade,", 1) + " to a version that includes etcd " + release + " or later.", nil
 		}
 		if len(path) > 0 {
 			remedies = append(remedies, j.upkeep("upgrade", "to="+release))
 		}
-		return "Update to " + release + ", one member at a time." + j.pause(), remedies
+		return "Upgrade to " + release + ", one member at a time." + j.pause(), remedies
 	}
-	return "Update to the newest patch release first, then by one minor release at a time.", nil
+	return "Upgrade to the newest patch version first, then by one minor version at a time.", nil
 }
 
 // meets reports whether the cluster meets the condition. Who needs a certificate to log in

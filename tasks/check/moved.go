@@ -63,7 +63,7 @@ func (j *judge) judgeMovedAway() {
 }
 
 func adviseMembers(hosts []string) string {
-	return `Write members = ["` + strings.Join(hosts, `", "`) + `"] into the cluster's block of the inventory.`
+	return `Set members = ["` + strings.Join(hosts, `", "`) + `"] in the inventory's cluster block.`
 }
 
 // listUnlisted returns the hosts of voters that the inventory has, but not as members.
@@ -87,14 +87,14 @@ func (j *judge) judgeUnlisted() {
 	}
 	voters := hostsOf(lists.Filter(j.members, func(m world.Member) bool { return m.Host != "" && !m.Learner }))
 	cause := fmt.Sprintf("The cluster has members on %s, which the inventory does not list as members.", prose.List(unlisted))
-	cure := adviseMembers(voters) + " If a move was given up half way, run move-cluster again to finish it."
+	cure := adviseMembers(voters) + " If a move was abandoned halfway, run move-cluster again to finish it."
 	if len(j.Move.Hosts) == 0 {
 		j.add(Note, "not-in-inventory", prose.List(unlisted), cause, cure)
 		return
 	}
 	f := j.add(Warning, "not-in-inventory", prose.List(unlisted), cause+" No endpoint of the inventory answers, so playbooks do not find the cluster.", cure)
 	if i := slices.IndexFunc(j.Runs, func(r RunFacts) bool { return r.Open && r.ClusterID == j.Cluster.ID }); i >= 0 {
-		f.Cure = "Continue run " + j.Runs[i].ID + ", which has moved them."
+		f.Cure = "Resume run " + j.Runs[i].ID + ", which moved the members."
 		f.offer(j.continueRun(j.Runs[i])...)
 		return
 	}

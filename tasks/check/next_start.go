@@ -57,16 +57,16 @@ func (j *judge) judgeNextStart() {
 			back := j.upkeep("upgrade-member", "member="+h.Host, "to="+m.Version)
 			switch {
 			case !j.Cluster.MayInstall(next).OK():
-				j.add(Warning, "next-start-fails", h.Host, cause+", which does not work in this cluster.", "Install the running version again before the host reboots.", back.Command).offer(back).require(NeedProgram, h.Host)
+				j.add(Warning, "next-start-fails", h.Host, cause+", which is incompatible with this cluster.", "Reinstall the running version before the host reboots.", back.Command).offer(back).require(NeedProgram, h.Host)
 			case world.Release(next) != world.Release(m.Version):
-				j.add(Warning, "next-start-differs", h.Host, cause+". A reboot would change its release without any check.",
-					"Install the running version again, or change all members with the playbook upgrade.", back.Command).offer(back).require(NeedProgram, h.Host)
+				j.add(Warning, "next-start-differs", h.Host, cause+". A reboot would change its etcd version without any check.",
+					"Reinstall the running version, or change all members with the playbook upgrade.", back.Command).offer(back).require(NeedProgram, h.Host)
 			default:
-				j.add(Note, "next-start-differs", h.Host, cause+".", "Restart it, if that is wanted.").offer(restart)
+				j.add(Note, "next-start-differs", h.Host, cause+".", "If the change is intended, restart the member.").offer(restart)
 			}
 		} else if len(h.Next.Settings) > 0 {
-			j.add(Note, "next-start-differs", h.Host, fmt.Sprintf("etcd on %s would start with other settings than it runs with: %s.", h.Host, h.describeChanges(h.Next.Settings)),
-				"Restart it, if they are wanted.").offer(restart)
+			j.add(Note, "next-start-differs", h.Host, fmt.Sprintf("A restart would change the settings of etcd on %s: %s.", h.Host, h.describeChanges(h.Next.Settings)),
+				"If the change is intended, restart the member.").offer(restart)
 		}
 	}
 }

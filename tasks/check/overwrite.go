@@ -48,8 +48,8 @@ func (j *judge) describeStartCost(hosts []string) string {
 	if len(unproven) == 0 {
 		return costsNothing
 	}
-	return "The cluster is not shown to have all writes of " + prose.List(unproven) +
-		", and the leader may overwrite them. Unless the run can show it, it keeps a copy of the data first."
+	return "The cluster may lack some writes of " + prose.List(unproven) + ", and the leader may overwrite them. " +
+		"Unless the run can rule that out, it first keeps a copy of the data."
 }
 
 // mayBeOverwritten reports whether a start may replace data that only the host has.

@@ -42,7 +42,7 @@ const (
 // Costs that several remedies have.
 const (
 	costsNothing = "Nothing is lost."
-	costsACopy   = "Nothing is lost, and its old data is set aside."
+	costsACopy   = "Nothing is lost, and the host's old data is set aside."
 )
 
 // final are the playbooks that give up a member or the cluster.

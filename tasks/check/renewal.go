@@ -8,17 +8,17 @@ import (
 )
 
 // sources is the sentence for a renewal whose certificates have to come from somewhere.
-const sources = " Name the authority's key, or instead a command that signs (sign_command) or a folder with new certificates (certificates)."
+const sources = " Pass the CA's certificate and key, or else a signing command (sign_command) or a directory with new certificates (certificates)."
 
 // offerRenewal completes a finding on certificates that new ones would end. It comes after the finding has got its need.
 func (j *judge) offerRenewal(f *Finding) {
 	manager := j.manager().Name
 	if manager != "" && manager != "kubeadm" {
-		f.Cure = "Restart " + manager + " on one server at a time: at its start, it renews the certificates that end soon."
+		f.Cure = "Restart " + manager + " on one server at a time: at startup, it renews the certificates that expire soon."
 		return
 	}
 	if j.hasExpiredAuthority() {
-		f.Cure = "Replace the authority, which also renews the certificates."
+		f.Cure = "Rotate the CA, which also renews the certificates."
 		return
 	}
 	j.offerResume(f)
@@ -30,7 +30,7 @@ func (j *judge) offerRenewal(f *Finding) {
 			j.hasNamedSources = true
 			f.Cure += sources
 			if f.Need != "" {
-				f.Cure += " repair takes the same --var, and goes on until the cluster is healthy."
+				f.Cure += " The command repair accepts the same --var flags, and continues until the cluster is healthy."
 			}
 		}
 	}

@@ -38,10 +38,10 @@ func (j *judge) offerSteps(f *Finding, steps []recovery.Step) *Finding {
 		r = j.addCondition(s, r)
 		r.Manual, r.LostRevisions = s.Doubt != recovery.Shown, max(s.Loss, 0)
 		if r.Waits = !r.Manual && s.Refusal.ID != ""; r.Waits {
-			r.Cost = fmt.Sprintf("Not yet, by rule %s: %s. %s", s.Refusal.ID, s.Refusal.Text, r.Cost)
+			r.Cost = fmt.Sprintf("Blocked for now by safety rule %s: %s. %s", s.Refusal.ID, s.Refusal.Text, r.Cost)
 		}
 		if empty := j.listWithoutLog(); s.Action.MakesCluster() && len(f.Remedies) == 0 && len(empty) > 1 {
-			r.Cost += " Find out first why " + prose.List(empty) + " have lost their data at once."
+			r.Cost += " Find out first why " + prose.List(empty) + " lost their data at the same time."
 		}
 		if f.offer(r); s.Doubt != recovery.Elsewhere {
 			continue
@@ -62,41 +62,41 @@ func (j *judge) addCondition(s recovery.Step, r Remedy) Remedy {
 	switch s.Doubt {
 	case recovery.OtherHistory:
 		if !isCluster {
-			return r.withConditionalCost("Only if the cluster's data is the right one", "what only "+host+" has is set aside, and lost to clients.")
+			return r.withConditionalCost("Only if the cluster has the right data", "data that exists only on "+host+" is set aside, and clients can no longer read it.")
 		} else if s.On[0].Diverged {
-			return r.withCondition("Only if the data on " + host + " is the right one")
+			return r.withCondition("Only if " + host + " has the right data")
 		}
-		return r.withCondition("Only if the writes do not count that a host has, and the cluster lacks")
+		return r.withCondition("Only if you do not need the writes that a host has and the cluster lacks")
 	case recovery.IsLost:
 		if isCluster {
 			return r.withConditionalCost("Only if "+prose.List(j.listLost())+" will never come back", strings.ToLower(r.Cost[:1])+r.Cost[1:])
 		} else if s.Action == recovery.Remove {
 			r.Cost = afterRemoval
 		}
-		return r.withConditionalCost("Only if the machine is lost for good", r.Cost)
+		return r.withConditionalCost("Only if the machine is permanently lost", r.Cost)
 	case recovery.HostFirst:
 		return r.withCondition("Only once the hosts can be read, and can run etcd")
 	case recovery.Unproven:
-		cost := "it is set aside, and a new member may not start either."
+		cost := "the data is set aside, and a new member may not start either."
 		if isCluster {
 			cost += " " + r.Cost
 		} else if s.Action == recovery.Join {
-			return r.withConditionalCost("Only if its data has no writes that the cluster lacks", "it could not be compared, and is set aside.")
+			return r.withConditionalCost("Only if its data has no writes that the cluster lacks", "the data could not be compared, and is set aside.")
 		}
-		return r.withConditionalCost("Only if the data is the cause, which nothing shows", cost)
+		return r.withConditionalCost("Only if you know that the data is the cause (the check found no evidence)", cost)
 	case recovery.Elsewhere:
 		if r.setsDataAside && !j.hasOtherData(s.On[0]) {
 			r.Cost = "The data on " + host + " is set aside."
 		}
-		return r.withCondition("Only if that is as it should be")
+		return r.withCondition("Only if the state described above is intended")
 	case recovery.Older:
 		return r.withCondition("Only if the newer data cannot be used")
 	case recovery.Rival:
-		return r.withConditionalCost("Only if the data on "+host+" is the right one", "another database has other values at that revision. "+r.Cost)
+		return r.withConditionalCost("Only if "+host+" has the right data", "another database has different values at the same revision. "+r.Cost)
 	case recovery.Mistyped:
 		return r.withConditionalCost("Only if the inventory is right", "the member is restarted at that address.")
 	case recovery.ServesOthers:
-		return r.withConditionalCost("Only if they serve no other client either", "etcd is restarted there.")
+		return r.withConditionalCost("Only if these members serve no other client either", "etcd is restarted on their hosts.")
 	}
 	return r
 }
@@ -133,7 +133,7 @@ func (j *judge) describeStep(s recovery.Step) (r Remedy) {
 		case !lost:
 			r = j.replaceMember(m.Member)
 		case len(j.Spares) > 0 && j.spare() == "HOST", s.Refusal.ID == "Q9": // no member can be added now
-			return j.newRemedy("the cluster goes on without it.", "remove-member", "member="+host, "lost=true", "allow_no_tolerance=true")
+			return j.newRemedy("the cluster continues without that member.", "remove-member", "member="+host, "lost=true", "allow_no_tolerance=true")
 		default:
 			return j.newRemedy("a new member on another host gets the data of the others.", "replace-member", "failed="+host, "replacement="+j.spare())
 		}
@@ -150,7 +150,7 @@ func (j *judge) describeStep(s recovery.Step) (r Remedy) {
 		return j.describeNewCluster(s)
 	}
 	if r.setsDataAside && j.hasOtherData(m) {
-		r.Cost = "The cluster keeps its data. What only " + host + " has is set aside."
+		r.Cost = "The cluster keeps its data. Data that exists only on " + host + " is set aside."
 	}
 	return r
 }
@@ -163,7 +163,9 @@ func (j *judge) changeAddresses(hosts []string) Remedy {
 	}
 	cost := j.describeStartCost(hosts) + " Each of these members is restarted."
 	if len(choices) > 0 {
-		cost = "Each of these members is restarted. If they find no quorum, a recovery sets the other data aside. That has to be confirmed by typing."
+		cost = "Each of these members is restarted. " +
+			"If they do not reach a quorum, the cluster is recovered from one member's data, and the other data is set aside. " +
+			"You must type a confirmation for that."
 	}
 	return j.newRemedy(cost, "change-address", append([]string{"hosts=" + listHosts(hosts)}, choices...)...)
 }
@@ -174,8 +176,8 @@ func (j *judge) describeNewCluster(s recovery.Step) Remedy {
 	if lost := j.listLost(); len(lost) > 0 {
 		vars = append(vars, "lost="+listHosts(lost))
 	}
-	const later = "Clients are stopped meanwhile, and what they have written since the loss is lost. It has to be confirmed by typing."
-	const typed = " That has to be confirmed by typing."
+	const later = "The cluster is unavailable during the restore, and everything written since the data loss is discarded. You must type a confirmation."
+	const typed = " You must type a confirmation."
 	host, b := s.On[0].Member.Host, j.findBackup()
 	switch {
 	case s.Action == recovery.Rebuild:
@@ -193,10 +195,10 @@ func (j *judge) describeNewCluster(s recovery.Step) Remedy {
 	}
 	vars = append(vars, j.listChoicesOfData(s)...)
 	if s.Action == recovery.Restore {
-		cost := fmt.Sprintf("Writes are lost that are not in the backup of %s, which has revision %d.", b.Taken.UTC().Format(time.DateTime), b.Revision)
+		cost := fmt.Sprintf("You lose all writes that are not in the backup of %s, which has revision %d.", b.Taken.UTC().Format(time.DateTime), b.Revision)
 		return j.newRestore(cost+typed, b, "latest", vars...)
 	}
-	cost := "Writes are lost that are not in the database on " + host
+	cost := "You lose all writes that are not in the database on " + host
 	if revision := s.On[0].Copy.Revision; revision > 0 {
 		cost += fmt.Sprint(", which has revision ", revision)
 	}
@@ -253,7 +255,7 @@ func (j *judge) replaceMember(m world.Member) Remedy {
 	return j.newMemberRemedy("replace-member", "failed="+host)
 }
 
-const afterRemoval = "the cluster goes on without that member."
+const afterRemoval = "the cluster continues without that member."
 
 // removeMember returns the remedy that takes a member without a vote, or one that is down, off the member list.
 func (j *judge) removeMember(m world.Member, more ...string) Remedy {
@@ -266,7 +268,7 @@ func (j *judge) removeMember(m world.Member, more ...string) Remedy {
 
 // restorePresent returns the remedy that makes a new cluster of a snapshot of the one that serves.
 func (j *judge) restorePresent(vars ...string) Remedy {
-	return j.newRecovery("Clients are stopped meanwhile, and what they write after the snapshot is lost. It has to be confirmed by typing.",
+	return j.newRecovery("The cluster is unavailable during the restore, and anything written after the snapshot is lost. You must type a confirmation.",
 		"restore-v3", append(vars, "even_if_healthy=true")...)
 }
 

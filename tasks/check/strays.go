@@ -95,7 +95,7 @@ func (j *judge) judgeStray(id string, strays []StrayFacts) {
 	level, cause := Warning, fmt.Sprintf("etcd runs on %s, where the cluster has no member.", prose.List(hosts))
 	switch {
 	case slices.ContainsFunc(strays, j.isFormer):
-		level, cause = Critical, cause+" It has old data of this cluster, which clients with its address may read or change."
+		level, cause = Critical, cause+" It has old data of this cluster, which clients that connect to it may read or change."
 	case id != "":
 		cause += " It belongs to the cluster " + id + "."
 	}
@@ -103,23 +103,23 @@ func (j *judge) judgeStray(id string, strays []StrayFacts) {
 	add := func(level Level, more, cure string) *Finding {
 		return j.add(level, "stray-etcd", prose.List(hosts), cause+more, cure)
 	}
-	const ifUnused = "Find out whether clients use it, and keep what they wrote. Then stop it, or take its hosts out of the inventory."
+	const ifUnused = "Find out whether clients use it, and save what they wrote. Then stop it, or take its hosts out of the inventory."
 	switch inUse := "Its clients lose their service. Its data is set aside."; {
 	case slices.ContainsFunc(strays, func(s StrayFacts) bool { return s.Serves }):
 		stop.Cost = inUse
 		add(Critical, " It has a quorum and accepts writes.", ifUnused).require(NeedData, hosts...).offer(stop.leaveToPerson())
 	case slices.ContainsFunc(strays, func(s StrayFacts) bool { return s.Refused }):
 		stop.Cost = inUse
-		add(level, " It refuses this program, so it may serve others.", ifUnused).require(NeedData, hosts...).offer(stop.leaveToPerson())
+		add(level, " It refuses access to etcdplay, but may serve other clients.", ifUnused).require(NeedData, hosts...).offer(stop.leaveToPerson())
 	case len(unread) > 0:
-		add(level, "", "Correct the login on "+prose.List(unread)+", so that it can be stopped.").require(NeedHost, unread...).offer(stop.leaveToPerson())
+		add(level, "", "Fix the connection to "+prose.List(unread)+", so that etcdplay can stop etcd there.").require(NeedHost, unread...).offer(stop.leaveToPerson())
 	case len(byHand) > 0:
 		add(level, " It was not started by "+j.Client.Unit+".", "Stop it on "+prose.List(byHand)+", and keep it from starting again.").require(NeedHost, byHand...)
 	case id != "" && !slices.ContainsFunc(strays, j.isFormer):
 		stop = stop.withConditionalCost("Only if nobody needs that cluster", "its data is set aside.")
 		add(level, " It has no quorum, but may have the only copy of its data.", ifUnused).require(NeedData, hosts...).offer(stop.leaveToPerson())
 	default:
-		add(level, " It has no quorum.", "Stop it for good.").offer(stop)
+		add(level, " It has no quorum.", "Stop it permanently.").offer(stop)
 	}
 }
 

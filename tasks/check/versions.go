@@ -43,15 +43,15 @@ const (
 var flaws = []flaw{
 	{
 		code: "version-loses-data", level: Warning, since: "3.4.0", fixed: []string{"3.4.21", "3.5.5"}, only: single,
-		what: "can lose writes that it has confirmed if a cluster of one member crashes", source: pulls + "14424",
+		what: "can lose acknowledged writes if a single-member cluster crashes", source: pulls + "14424",
 	},
 	{
 		code: "version-loses-data", level: Warning, since: "3.5.0", fixed: []string{"3.5.6"},
-		what: "can end up with another revision than the other members if it crashes during a defragmentation", source: pulls + "14733",
+		what: "can end up with a different revision than the other members if it crashes during a defragmentation", source: pulls + "14733",
 	},
 	{
 		code: "version-loses-data", level: Warning, since: "3.4.0", fixed: []string{"3.4.38", "3.5.23", "3.6.5"},
-		what: "can damage its data if it gets a copy from the leader during a defragmentation", source: pulls + "20653",
+		what: "can corrupt its data if it receives a snapshot from the leader during a defragmentation", source: pulls + "20653",
 	},
 	{
 		code: "version-ended", level: Warning, since: "0.0.0", fixed: []string{"3.4.0"},
@@ -75,7 +75,7 @@ var flaws = []flaw{
 	},
 	{
 		code: "version-insecure", level: Warning, since: "3.0.0", fixed: []string{"3.4.42", "3.5.28", "3.6.9"}, only: login,
-		what: "does not check the rights of users for several functions (CVE-2026-33413)", source: advisories + "GHSA-q8m4-xhhv-38mg",
+		what: "does not check user permissions for several API calls (CVE-2026-33413)", source: advisories + "GHSA-q8m4-xhhv-38mg",
 	},
 }
 
@@ -85,10 +85,10 @@ func upgradeFlaws() []flaw {
 	var found []flaw
 	for _, t := range releases.Traps() {
 		what := strings.TrimSuffix(t.What, ".")
-		f := flaw{code: "version-blocks-upgrade", level: Note, what: "cannot be updated to " + t.Step + " safely: " + what, source: t.Source}
+		f := flaw{code: "version-blocks-upgrade", level: Note, what: "cannot be upgraded to " + t.Step + " safely: " + what, source: t.Source}
 		first := t.LeaveFrom
 		if t.Code == "data-diverges" {
-			f.code, f.level, f.what, first = "version-loses-data", Critical, "has a fault: "+what, t.ArriveAt
+			f.code, f.level, f.what, first = "version-loses-data", Critical, "has a bug: "+what, t.ArriveAt
 		}
 		if first != "" {
 			f.since, f.fixed = first[:strings.LastIndex(first, ".")]+".0", []string{first}

@@ -117,11 +117,11 @@ func (h Host) ReadSetup(ctx context.Context) Setup {
 		s["--"+flag] = Item{value, set.String(), file}
 	}
 	if version, _, _ := h.Start.Version(ctx, h.Reader, nil); version != "" {
-		s["program that says its version"] = Item{Value: h.Start.Program() + version, Text: "etcd " + version + " in " + h.Start.Program()}
+		s["binary that reports its version"] = Item{Value: h.Start.Program() + version, Text: "etcd " + version + " in " + h.Start.Program()}
 	}
 	for _, line := range h.query(ctx, nearest+`findmnt -rno TARGET,FSTYPE -T "$d" | tail -n 1`, h.LogDir()) {
 		target, kind, _ := strings.Cut(line, " ")
-		s[mountItem] = Item{Value: line, Text: fmt.Sprintf("its log on the mount %s (%s)", target, kind)}
+		s[mountItem] = Item{Value: line, Text: fmt.Sprintf("its WAL on the mount %s (%s)", target, kind)}
 	}
 	maps.DeleteFunc(s, func(name string, _ Item) bool { return slices.Contains(unlike, name) })
 	for name, item := range s {
