@@ -20,7 +20,7 @@ func discoveryType() *engine.Type {
 	return engine.Define(engine.Spec[DiscoveryArgs, discoveryState, DiscoveryResults]{
 		Name: "etcd_discovery",
 		Doc: "Prepares a token with which the members of a new cluster find each other through a discovery service. The service is reached " +
-			"from the host. A token works for one bootstrap only, so one with which a member has registered is refused.",
+			"from the host. A token works for one bootstrap only, so a token with which a member has registered is refused.",
 		Effect: engine.Change, Where: engine.OnHost, Usual: engine.Usual{Seconds: 0.5},
 		ReachOf: func(DiscoveryArgs) engine.Reach { return engine.Reach{Does: "asks a discovery service"} },
 		Check:   checkDiscovery, Observe: observeDiscovery, Plan: planDiscovery, Guard: guardDiscovery, Apply: applyDiscovery,
@@ -32,18 +32,18 @@ func discoveryType() *engine.Type {
 type DiscoveryArgs struct {
 	API       int      `play:"api,required" doc:"The API with which the members will register: 2 for etcd up to 3.5, 3 for etcd 3.6 and later."`
 	Size      int      `play:"size,required" doc:"The number of members that the cluster will have."`
-	Endpoints []string `play:"endpoints,url" default:"none" doc:"Client URLs of the etcd that stores the registry; exactly one for API 2."`
+	Endpoints []string `play:"endpoints,url" default:"none" doc:"Client URLs of the etcd that stores the registry; exactly one for the v2 API."`
 	Token     *string  `play:"token,nosecret" default:"a new one" doc:"The token of the registry at the endpoints. No member may have registered with it."`
-	Service   *string  `play:"service,url" default:"none" doc:"Instead of endpoints: the URL of a discovery service for API 2, which gives a new token at /new."`
-	URL       *string  `play:"url,url" default:"none" doc:"Instead of both: the URL of an existing token for API 2. No member may have registered with it."`
-	CAFile    *string  `play:"ca_file,abspath,nosecret" default:"the system roots of the host" doc:"For API 3: the authorities that are trusted to issue the registry's certificate. A file on every host; the members use it as well."`
-	CertFile  *string  `play:"cert_file,abspath,nosecret" default:"none" doc:"For API 3: the client certificate that the members use for the registry. A file on every host. etcdplay itself uses the one in the inventory's tls block."`
+	Service   *string  `play:"service,url" default:"none" doc:"Instead of endpoints: the URL of a discovery service for the v2 API, which gives a new token at /new."`
+	URL       *string  `play:"url,url" default:"none" doc:"Instead of both: the URL of an existing token for the v2 API. No member may have registered with it."`
+	CAFile    *string  `play:"ca_file,abspath,nosecret" default:"the system CA certificates of the host" doc:"For the v3 API: the CA certificates used to verify the registry's certificate. A file on every host; the members use it as well."`
+	CertFile  *string  `play:"cert_file,abspath,nosecret" default:"none" doc:"For the v3 API: the client certificate that the members use for the registry. A file on every host. etcdplay itself uses the one in the inventory's tls block."`
 	KeyFile   *string  `play:"key_file,abspath,nosecret" default:"none" doc:"The key of cert_file, on every host. etcdplay does not read it."`
 }
 
 // DiscoveryResults is the results of etcd_discovery.
 type DiscoveryResults struct {
-	Token string            `play:"token" doc:"The token; for API 2, its URL."`
+	Token string            `play:"token" doc:"The token; for the v2 API, its URL."`
 	Flags map[string]string `play:"flags" doc:"The flags with which etcd finds the registry, without dashes."`
 }
 
@@ -58,21 +58,22 @@ func checkDiscovery(a DiscoveryArgs) error {
 	ways := len(lists.Without([]bool{len(a.Endpoints) > 0, a.Service != nil, a.URL != nil}, false))
 	switch {
 	case a.API != 2 && a.API != 3:
-		return &engine.ArgError{Arg: "api", Text: fmt.Sprintf("There is no discovery with API %d. Write 2 for etcd up to 3.5, 3 for 3.6 and later.", a.API)}
+		return &engine.ArgError{Arg: "api", Text: fmt.Sprintf("There is no discovery with API version %d. Write 2 for etcd up to 3.5, 3 for 3.6 and later.", a.API)}
 	case a.Size < 1:
 		return &engine.ArgError{Arg: "size", Text: fmt.Sprintf("A cluster has at least one member, not %d.", a.Size)}
 	case ways != 1:
-		return &engine.ArgError{Arg: "endpoints", Text: "Give exactly one of endpoints, service and url."}
+		return &engine.ArgError{Arg: "endpoints", Text: "Set exactly one of endpoints, service and url."}
 	case a.API == 3 && len(a.Endpoints) == 0:
-		return &engine.ArgError{Arg: "endpoints", Text: "Discovery with API 3 needs the client URLs of an etcd that stores the registry. The arguments service and url are for API 2."}
+		return &engine.ArgError{Arg: "endpoints", Text: "Discovery with the v3 API needs the client URLs of an etcd that stores the registry. The arguments service and url are for the v2 API."}
 	case a.API == 2 && len(a.Endpoints) > 1:
-		return &engine.ArgError{Arg: "endpoints", Text: "Discovery with API 2 has one URL. Give one endpoint."}
+		return &engine.ArgError{Arg: "endpoints", Text: "Discovery with the v2 API uses one URL. Set exactly one endpoint."}
 	case a.Token != nil && len(a.Endpoints) == 0:
 		return &engine.ArgError{Arg: "token", Text: "The argument token needs endpoints. For the URL of a token use the argument url."}
 	case a.API == 2 && (a.CAFile != nil || a.CertFile != nil || a.KeyFile != nil):
-		return &engine.ArgError{Arg: "ca_file", Text: "For discovery with API 2, etcd uses the system roots of its host. Add the registry's authority to those, and leave ca_file, cert_file and key_file out."}
+		return &engine.ArgError{Arg: "ca_file", Text: "For discovery with the v2 API, etcd uses the system CA certificates of its host. " +
+			"Add the registry's CA certificate to them, and leave ca_file, cert_file and key_file out."}
 	case (a.CertFile == nil) != (a.KeyFile == nil):
-		return &engine.ArgError{Arg: "cert_file", Text: "Give cert_file and key_file both, or neither."}
+		return &engine.ArgError{Arg: "cert_file", Text: "Set both cert_file and key_file, or neither."}
 	case a.Token != nil && (*a.Token == "" || strings.ContainsAny(*a.Token, "/ \t\n?#")):
 		return &engine.ArgError{Arg: "token", Text: fmt.Sprintf("%q is not a valid token: it has to be a single element of a URL path.", *a.Token)}
 	}
@@ -109,7 +110,7 @@ func planDiscovery(p engine.Planning, a DiscoveryArgs, s discoveryState) (engine
 	case a.Service != nil:
 		planned.Summary = fmt.Sprintf("a new token for %s, from %s", memberlist.Count(a.Size, "member"), *a.Service)
 	default:
-		planned.Summary = fmt.Sprintf("a new token for %s, with API %d at %s", memberlist.Count(a.Size, "member"), a.API, strings.Join(a.Endpoints, ", "))
+		planned.Summary = fmt.Sprintf("a new token for %s, with the v%d API at %s", memberlist.Count(a.Size, "member"), a.API, strings.Join(a.Endpoints, ", "))
 	}
 	return planned, DiscoveryResults{}
 }
@@ -118,7 +119,7 @@ func guardDiscovery(_ string, a DiscoveryArgs, s discoveryState, _ *world.World)
 	if s.Entry.Size == "" && len(s.Entry.Registered) == 0 {
 		if a.URL != nil {
 			v.Checks = append(v.Checks, world.Check{
-				ID: "token-exists", Text: "there is no token at " + s.Token, Help: "get one from the service; a token has to be created before it can be used",
+				ID: "token-exists", Text: "there is no token at " + s.Token, Help: "get a token from the discovery service; a token has to be created before it can be used",
 			})
 		}
 		return v
@@ -250,7 +251,7 @@ func (e registryEntry) checkSize(token string, size int) world.Check {
 	c := world.Check{ID: "token-size", Holds: e.Size == strconv.Itoa(size), Text: "the token is for " + memberlist.Count(size, "member")}
 	if !c.Holds {
 		c.Text = fmt.Sprintf("the token %s is for %q members, but there will be %d", token, e.Size, size)
-		c.Help = "use a token that was made for this number"
+		c.Help = "use a token that was created for this number of members"
 	}
 	return c
 }

@@ -39,7 +39,7 @@ type HostArgs struct {
 	Needs   []string `play:"needs,abspath,nosecret" default:"none" doc:"Files that have to exist on the host."`
 	Unit    *string  `play:"unit,unit,nosecret" default:"cluster.unit" doc:"The unit of the member."`
 	DataDir *string  `play:"data_dir,abspath,nosecret" default:"cluster.data_dir" doc:"The member's data directory."`
-	Etcd    *string  `play:"etcd,abspath,nosecret" default:"the one that the unit runs" doc:"The etcd program on the host, which is run for its version. By default, the version is the unit's ETCD_IMAGE_TAG, or that of the program etcd that the unit starts, directly or with a wrapper."`
+	Etcd    *string  `play:"etcd,abspath,nosecret" default:"the one that the unit runs" doc:"The etcd binary on the host, which is run to get its version. By default, the version is the unit's ETCD_IMAGE_TAG, or that of the etcd binary that the unit starts, directly or with a wrapper."`
 }
 
 // HostResults is the results of etcd_host.
@@ -152,7 +152,7 @@ func (s *hostState) readVersion(ctx context.Context, r conn.Reader, h *inspect.H
 	case err != nil:
 		s.addObstacle("%v", err)
 	case version == "":
-		s.addObstacle("the version of etcd that %s will run is unknown: %s; give the path of the program in the argument etcd", h.Unit.Name, source)
+		s.addObstacle("the version of etcd that %s will run is unknown: %s; set the path of the binary in the argument etcd", h.Unit.Name, source)
 	}
 	s.Version = version
 }

@@ -16,7 +16,7 @@ func peersType() *engine.Type {
 	return engine.Define(engine.Spec[PeersArgs, PeersResults, PeersResults]{
 		Name: "etcd_peers",
 		Doc: "Reports what answers at peer URLs, and the cluster of each member there. No answer is a result too, " +
-			"also from an unreachable host. If a host refuses the login, the task fails, because a member may run there.",
+			"also from an unreachable host. If a host refuses the SSH login, the task fails, because a member may run there.",
 		Effect: engine.Read, Where: engine.Controller, Retryable: true, Volatile: true, Usual: engine.Usual{Seconds: 0.2},
 		Observe: observePeers,
 		Report:  func(_ PeersArgs, s PeersResults) PeersResults { return s },

@@ -107,7 +107,7 @@ func (t registryV2) explainError(err error) error {
 		return t.explainTLS(errors.Join(e.Errors...))
 	}
 	if errors.Is(err, clientv2.ErrInvalidJSON) {
-		return errors.New("it does not serve API 2; a registry for members up to 3.5 needs --enable-v2, and etcd 3.6 and later do not support API 2")
+		return errors.New("it does not serve the v2 API; a registry for members up to 3.5 needs --enable-v2, and etcd 3.6 and later do not support the v2 API")
 	}
 	return err
 }

@@ -34,9 +34,9 @@ func (a DiscoveryArgs) connectRegistry(ctx context.Context, l engine.Look) (regi
 		return to, nil
 	}
 	to.tls = &tls.Config{MinVersion: tls.VersionTLS12}
-	to.help = "etcd uses the system roots of the host for this; add the registry's authority to them"
+	to.help = "etcd uses the system CA certificates of the host for this; add the registry's CA certificate to them"
 	if a.API == 3 {
-		to.help = "give the registry's authority in ca_file"
+		to.help = "set ca_file to the registry's CA certificate"
 	}
 	var err error
 	if to.tls.RootCAs, err = readAuthorities(ctx, l.Host, a.CAFile); err != nil {

@@ -23,7 +23,7 @@ func srvType() *engine.Type {
 		Doc: "Resolves, on the host, the DNS records by which the members of a new cluster find each other, and " +
 			"compares them with the members' peer URLs.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Volatile: true, Usual: engine.Usual{Seconds: 0.1},
-		ReachOf: func(SRVArgs) engine.Reach { return engine.Reach{Does: "asks a name server"} },
+		ReachOf: func(SRVArgs) engine.Reach { return engine.Reach{Does: "queries a DNS server"} },
 		Check:   checkSRV, Observe: observeSRV,
 		Report: func(_ SRVArgs, s SRVResults) SRVResults { return s },
 		Plan: func(p engine.Planning, a SRVArgs, s SRVResults) (engine.Planned, SRVResults) {

@@ -38,7 +38,7 @@ func (h *Hosts) trustAutomatic(ctx context.Context, own string) *tls.Config {
 		if lists.AnyParallel(hosts, func(host string) bool { return h.hasCertificate(ctx, host, shown) }) {
 			return nil
 		}
-		return &Error{"it has signed its certificate itself (auto-tls), and no host that can be read has that certificate in its data directory"}
+		return &Error{"its certificate is self-signed (auto-tls), and no host that can be read has that certificate in its data directory"}
 	}
 	return &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, VerifyConnection: verify}
 }

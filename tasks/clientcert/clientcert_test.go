@@ -229,7 +229,7 @@ func TestSearch(t *testing.T) {
 			{"/p/patroni.crt", "/p/patroni.key"}: client,
 		}, "/p/peer.key"},
 		"only an expired one": {map[paths]issued{{"/p/admin.crt", "/p/admin.key"}: ca.issue("expired", newKey(), -1)}, "/p/admin.key"},
-		"none":                {nil, "/p has no certificate for clients, with its key, that an authority in /p/ca.crt has issued"},
+		"none":                {nil, "/p has no client certificate and key issued by a CA in /p/ca.crt"},
 	} {
 		h := newHost(t)
 		h.put(member.CAFile, "", ca)

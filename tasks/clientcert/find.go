@@ -55,7 +55,7 @@ func Find(ctx context.Context, r conn.Reader, c engine.Cluster) (Found, error) {
 	case automatic.Value == "true":
 		return readAutomatic(ctx, r, found.DataDir)
 	}
-	return Found{}, errors.New("no settings of etcd there name a certificate (cert-file)")
+	return Found{}, errors.New("etcd's settings on that host do not name a certificate (cert-file)")
 }
 
 // readNamed reads exactly these files.
@@ -150,7 +150,7 @@ func search(ctx context.Context, r conn.Reader, member engine.ServerTLS) (Found,
 		}
 	}
 	if f.Chain == nil {
-		return f, cmp.Or(denied, fmt.Errorf("%s has no certificate for clients, with its key, that an authority in %s has issued", dir, member.CAFile))
+		return f, cmp.Or(denied, fmt.Errorf("%s has no client certificate and key issued by a CA in %s", dir, member.CAFile))
 	}
 	return f, nil
 }

@@ -26,13 +26,13 @@ func Types() []*engine.Type {
 		Name: "etcd_clients",
 		Doc: "Lists who has connections open to the client URLs of members, from the sockets of their hosts. It leaves out etcdplay, " +
 			"SSH tunnels from the same address as etcdplay's, and the members themselves. A client that connects only now and then " +
-			"is not seen. A plan shows the clients of its moment, but the results are known only during the run, so they never " +
+			"is not seen. A plan shows the clients that are connected at planning time, but the results are known only during the run, so they never " +
 			"make a saved plan stale.",
 		Example: `task "etcd_clients" "open" {}
 
 task "confirm" "clients" {
   when    = length(task.open.clients) > 0 || !task.open.known
-  message = "Go on? ${join("; ", concat(task.open.clients, task.open.problems))}"
+  message = "Continue? ${join("; ", concat(task.open.clients, task.open.problems))}"
 }`,
 		Effect: engine.Read, Where: engine.Controller, Retryable: true, Volatile: true, Adapts: true,
 		Usual: engine.Usual{Seconds: 0.3}, Timeout: 2 * time.Minute,
@@ -46,9 +46,9 @@ type args struct {
 
 type results struct {
 	Clients     []string     `play:"clients" doc:"The clients, sorted: an address, or for a process on a host of the inventory \"patroni on b\"."`
-	Connections []connection `play:"connections" doc:"For each client and URL, the number of connections. host is that of the member, url the one that it listens at. scheme is http, https, or unknown for a port that serves both. process is empty if it is not known."`
+	Connections []connection `play:"connections" doc:"For each client and URL, the number of connections. host is the member's host, and url is the URL that the member listens on. scheme is http, https, or unknown for a port that serves both. process is empty if it is not known."`
 	Known       bool         `play:"known" doc:"Whether all hosts could be read. If not, clients may be missing. A host on which etcd does not run has none."`
-	Problems    []string     `play:"problems" doc:"Why not."`
+	Problems    []string     `play:"problems" doc:"The reasons why known is false."`
 }
 
 type connection struct {

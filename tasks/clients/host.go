@@ -125,7 +125,7 @@ func (h *host) readSockets(ctx context.Context, ports []uint16) (err error) {
 		case at < 0:
 			return fmt.Errorf("no socket was found that listens at %s", u.text)
 		case len(h.sockets.owners[h.sockets.all[at].inode]) == 0:
-			return errors.New("the login may not see the processes that have the connections; it needs root")
+			return errors.New("the SSH user is not allowed to see the processes that own the connections; that needs root")
 		}
 	}
 	return nil

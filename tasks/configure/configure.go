@@ -27,9 +27,9 @@ func Configure() *engine.Type {
 	return engine.Define(engine.Spec[args, state, results]{
 		Name: "etcd_configure", Purpose: engine.EditsSettings,
 		Doc: "Changes the settings of a member on its host: name, URLs, initial cluster and certificate files. Each setting is " +
-			"changed where it is: in the unit, a drop-in, an environment file, a start script or the configuration file. All other settings, " +
-			"comments and lines stay. Settings that are as wanted are not touched. Without a member, only the given settings are changed; " +
-			"their names and values are compared with the release of etcd on the host. With a version, the settings that it does not support are " +
+			"changed where it is defined: in the unit, a drop-in, an environment file, a start script or the configuration file. All other settings, " +
+			"comments and lines stay. Settings that already have the right value are not touched. Without a member, only the given settings are changed; " +
+			"their names and values are validated against the etcd version on the host. With a version, the settings that it does not support are " +
 			"replaced or removed, and the container of a unit gets its image. The unit itself is not restarted.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Surveyed: true, Check: check, Usual: engine.Usual{Seconds: 1},
 		Observe: observe, Plan: plan, Guard: guard, Apply: apply, Settle: settle, Verify: verify,
@@ -40,13 +40,13 @@ func Configure() *engine.Type {
 type args struct {
 	Member         *etcd.ViaMember   `play:"member" doc:"The member of a host object, with its name, URLs and certificate files." default:"none: the membership is not touched"`
 	InitialCluster *string           `play:"initial_cluster,nosecret" doc:"The members, as name=url separated by commas. Settings for discovery are then removed." default:"unchanged"`
-	State          *string           `play:"initial_cluster_state" enum:"new existing" doc:"Whether the member begins a new cluster or joins an existing one." default:"unchanged"`
+	State          *string           `play:"initial_cluster_state" enum:"new existing" doc:"Whether the member bootstraps a new cluster or joins an existing one." default:"unchanged"`
 	Token          *string           `play:"token,nosecret" doc:"The token of the initial cluster." default:"cluster.token"`
 	Like           []string          `play:"like,nosecret" doc:"Names of hosts with a member. A host without settings of its own gets the files of the first one that can be read, with its own name and addresses." default:"none"`
 	Dropin         *string           `play:"dropin" doc:"The drop-in for a host without settings of its own, usually from a template. It is used if the drop-in of the host in like starts the same command. Further settings of that host are added to it." default:"a copy of that host's"`
 	Settings       map[string]string `play:"settings" doc:"Further settings: flags of etcd without dashes, and their values. Sizes and durations can have a unit, such as 8GiB or 500ms. An empty value removes the setting." default:"none"`
 	Version        *string           `play:"version,nosecret" doc:"The version that etcd will run after this, such as 3.6.16." default:"the one that the host has"`
-	Keep           bool              `play:"keep" doc:"Keep the former files on the host, for etcd_configure_undo. etcd_configure_done removes them." default:"false"`
+	Keep           bool              `play:"keep" doc:"Keep copies of the old files on the host, for etcd_configure_undo. etcd_configure_done removes them." default:"false"`
 	OnlyToMend     bool              `play:"only_to_mend" doc:"Without a member: do nothing unless etcd keeps failing because of the given settings, or of their files. restart then says that it can be started." default:"false"`
 	Moves          bool              `play:"moves" doc:"The member keeps its data and only gets other URLs. etcd then ignores the initial cluster, so that is not compared with the member list, and the token is not touched." default:"false"`
 	ClientScheme   *string           `play:"client_scheme" enum:"both https" doc:"Without a member: both lets etcd also listen with https wherever it listens for clients with http. https replaces http there, and in the client URLs that it advertises." default:"unchanged"`
@@ -61,7 +61,7 @@ type results struct {
 	Files    []string `play:"files" doc:"The files that had to be changed."`
 	Settings []string `play:"settings" doc:"The settings that had to be changed, in the files or by a restart."`
 	Restart  bool     `play:"restart" doc:"Whether etcd has to be restarted before it uses the settings: a file was changed, or it does not run with what its files say."`
-	Like     string   `play:"like" doc:"The host whose files were the model; empty if the host had settings of its own."`
+	Like     string   `play:"like" doc:"The host whose files were copied; empty if the host had settings of its own."`
 
 	ExtraArgs map[string]string `play:"extra_args" doc:"Under kubeadm: the given settings as the manifest has them, empty for one that is removed. kubeadm upgrade keeps them only if its configuration has them."`
 }
@@ -74,13 +74,13 @@ func (s state) results() results {
 // check refuses settings of the membership where no member is given: each has its own way.
 func check(a args) error {
 	if a.Member != nil && (a.ClientScheme != nil || a.PeerScheme != nil) {
-		return &engine.ArgError{Arg: "member", Text: "it has the URLs with their schemes. Remove it, or client_scheme and peer_scheme."}
+		return &engine.ArgError{Arg: "member", Text: "member already has the URLs with their schemes. Remove member, or remove client_scheme and peer_scheme."}
 	}
 	if err := a.checkVersion(); err != nil || a.Member != nil {
 		return err
 	}
 	if a.InitialCluster != nil || a.State != nil || a.Token != nil || a.Dropin != nil || len(a.Like) > 0 {
-		return &engine.ArgError{Arg: "member", Text: "it is needed to change the initial cluster. Write member = HOST.member."}
+		return &engine.ArgError{Arg: "member", Text: "this argument is needed to change the initial cluster. Write member = HOST.member."}
 	}
 	names := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(a.Settings)) {
@@ -102,7 +102,7 @@ func check(a args) error {
 func plan(p engine.Planning, a args, s state) (engine.Planned, results) {
 	switch {
 	case !p.Observed:
-		return engine.Planned{Needed: true, Summary: "change the settings of the member where they are", Unknown: []string{"changed", "files", "settings", "restart", "like", "extra_args"}}, results{}
+		return engine.Planned{Needed: true, Summary: "change the settings of the member where they are defined", Unknown: []string{"changed", "files", "settings", "restart", "like", "extra_args"}}, results{}
 	case s.Problem != "":
 		return engine.Planned{Needed: true, Summary: "cannot be configured"}, s.results()
 	case !s.needed() && !s.Restart && a.OnlyToMend:

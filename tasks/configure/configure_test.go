@@ -233,7 +233,7 @@ func TestNewHost(t *testing.T) {
 func TestRefusal(t *testing.T) {
 	initial := "n4=http://10.0.0.4:2380"
 	s, err := observe(t.Context(), look(install("n4", nil), install("n1", nil)), args{Member: memberOf("n4"), InitialCluster: &initial, Like: []string{"n1", "n2"}})
-	for _, part := range []string{"n4 has no settings of a member for etcd.service", "n1: etcd.service there does not configure a member either", "n2: host is unreachable"} {
+	for _, part := range []string{"n4 has no member settings for etcd.service", "n1: etcd.service there does not configure a member either", "n2: host is unreachable"} {
 		if err != nil || !strings.Contains(s.Problem, part) {
 			t.Errorf("got %q, %v; want %q", s.Problem, err, part)
 		}

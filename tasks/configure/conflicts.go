@@ -44,7 +44,7 @@ func findConflict(get valueOf, changed []string) (why string, flags []string) {
 			other = "experimental-" + flag
 		}
 		if get(flag) != "" && get(other) != "" {
-			return fmt.Sprintf("%s and %s are the same setting. Remove one: give it an empty value", flag, other), []string{flag, other}
+			return fmt.Sprintf("%s and %s are the same setting. Remove one by setting it to an empty value", flag, other), []string{flag, other}
 		}
 	}
 	return "", nil
@@ -108,7 +108,7 @@ func findCipherConflict(get valueOf) string {
 	case most != "" && least > most:
 		return fmt.Sprintf("tls-min-version (%s) is above tls-max-version (%s)", least, most)
 	case least == "TLS1.3" && get("cipher-suites") != "":
-		return "etcd refuses cipher-suites if tls-min-version is TLS1.3. Remove cipher-suites: give it an empty value"
+		return "etcd refuses cipher-suites if tls-min-version is TLS1.3. Remove cipher-suites by setting it to an empty value"
 	}
 	return ""
 }
@@ -117,7 +117,7 @@ func findNameConflict(get valueOf) string {
 	if get("peer-cert-allowed-cn") == "" || get("peer-cert-allowed-hostname") == "" {
 		return ""
 	}
-	return "etcd accepts only one of peer-cert-allowed-cn and peer-cert-allowed-hostname. Remove the other: give it an empty value"
+	return "etcd accepts only one of peer-cert-allowed-cn and peer-cert-allowed-hostname. Remove one by setting it to an empty value"
 }
 
 // halvesOf is the rule for a certificate and its key.

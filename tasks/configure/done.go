@@ -15,8 +15,8 @@ import (
 func Done() *engine.Type {
 	return engine.Define(engine.Spec[undoArgs, undoState, undoResults]{
 		Name: "etcd_configure_done",
-		Doc: "Removes the former files that etcd_configure with keep = true has kept in this run. It is the last step, once the member " +
-			"is healthy with its new settings. etcd_configure_undo can then do nothing more.",
+		Doc: "Removes the copies of the old files that etcd_configure with keep = true has kept in this run. It is the last step, once the member " +
+			"is healthy with its new settings. etcd_configure_undo can then no longer undo the change.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Adapts: true, Usual: engine.Usual{Seconds: 0.4},
 		Observe: observeDone, Plan: planDone, Apply: applyDone, Settle: settleDone, Verify: verifyDone,
 		Advance: func(host, _ string, _ undoArgs, _ undoResults, w *world.World) { w.Host(host).EndRewrite(false) },
@@ -30,7 +30,7 @@ func observeDone(ctx context.Context, l engine.Look, a undoArgs) (undoState, err
 }
 
 func planDone(p engine.Planning, _ undoArgs, s undoState) (engine.Planned, undoResults) {
-	planned := engine.Planned{Needed: true, Summary: "remove the former files"}
+	planned := engine.Planned{Needed: true, Summary: "remove the copies of the old files"}
 	switch {
 	case !p.Observed:
 		planned.Unknown = []string{"changed", "files", "settings"}

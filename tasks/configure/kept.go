@@ -82,9 +82,9 @@ func refuseLeft(host string, others []left) state {
 	}
 	f := others[0]
 	return state{
-		Problem: fmt.Sprintf("on %s, run %s has changed %s and has not ended", host, f.run, f.path),
-		Help: fmt.Sprintf("no file was changed. To take that change back: %s. To go on with it: %s. "+
-			"If the machine that it was started on is lost, put back the former file, %s, by hand", advice.Inline("abort", f.run), advice.Inline("resume", f.run), keptName(f.path, f.run)),
+		Problem: fmt.Sprintf("on %s, run %s has changed %s and has not finished", host, f.run, f.path),
+		Help: fmt.Sprintf("no file was changed. To undo that run's change: %s. To continue that run: %s. "+
+			"If the machine that the run was started on is lost, put back the old file, %s, by hand", advice.Inline("abort", f.run), advice.Inline("resume", f.run), keptName(f.path, f.run)),
 	}
 }
 

@@ -56,7 +56,7 @@ func (a args) findModel(ctx context.Context, l engine.Look) (m model, err error)
 		}
 	}
 	if len(reasons) == 0 {
-		return model{}, errors.New("no other host was given as its model (argument like)")
+		return model{}, errors.New("no other host to copy from was specified (argument like)")
 	}
 	return model{}, errors.Join(reasons...)
 }
@@ -183,9 +183,9 @@ func (a args) takeSettings(ctx context.Context, m model, c *etcdunit.Configurati
 		_, why := m.conf.Start().Setting(flag)
 		switch {
 		case why != "":
-			return fmt.Errorf("--%s cannot be set like on %s: %s there", flag, m.host, why)
+			return fmt.Errorf("--%s cannot be copied from %s: %s there", flag, m.host, why)
 		case want != "" && readsFile(c) && !readsFile(m.conf) && etcdflags.WhyNoKey("", flag) != "":
-			return fmt.Errorf("--%s cannot be set like on %s: %s", flag, m.host, etcdflags.WhyNoKey("", flag))
+			return fmt.Errorf("--%s cannot be copied from %s: %s", flag, m.host, etcdflags.WhyNoKey("", flag))
 		case want == "":
 			if err := c.Remove(ctx, flag); err != nil {
 				return err

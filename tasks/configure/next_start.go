@@ -73,12 +73,12 @@ func findProblems(ctx context.Context, r conn.Reader, start etcdunit.Start, sinc
 		switch _, image := start.Image(); {
 		case why != "":
 		case since == nil && isDamaged(ctx, r, start.HostPath(start.Program())):
-			why = "the program " + start.Program() + " is damaged: it is neither a binary nor a script"
+			why = "the executable " + start.Program() + " is damaged: it is neither a binary nor a script"
 		case image || path.Base(start.Program()) != "etcd":
 		case since == nil:
-			why = "its program does not run: " + source
+			why = "its binary does not run: " + source
 		case since.Program:
-			why = "its program was replaced by one that does not run: " + source
+			why = "its binary was replaced by one that does not run: " + source
 		}
 		if why != "" {
 			return StartProblems{Program: []string{why}}, ctx.Err()
@@ -117,9 +117,9 @@ func whyNotExecutable(ctx context.Context, r conn.Reader, program string) string
 	}
 	switch info, err := conn.Follow(ctx, r, path.Clean(program)); {
 	case errors.Is(err, fs.ErrNotExist):
-		return "the program " + program + " does not exist"
+		return "the binary " + program + " does not exist"
 	case err == nil && info.Mode.Perm()&0o111 == 0:
-		return fmt.Sprintf("the program %s is not executable (mode %04o)", program, info.Mode.Perm())
+		return fmt.Sprintf("the binary %s is not executable (mode %04o)", program, info.Mode.Perm())
 	}
 	return ""
 }
@@ -165,7 +165,7 @@ func findUnusable(ctx context.Context, r conn.Reader, start etcdunit.Start, vers
 	}
 	if slices.Contains(changed, "data-dir") || slices.Contains(changed, "name") {
 		if dir, _ := start.DataDir(); dir.Value != "" && (!start.GuessesDataDir() || exact) && isMissing(path.Join(dir.Value, "member")) {
-			problems = append(problems, fmt.Sprintf("its data directory would be %s, which has no data of a member", dir.Value))
+			problems = append(problems, fmt.Sprintf("its data directory would be %s, which contains no member data", dir.Value))
 		}
 	}
 	why, err := start.Refuses(ctx, r, given)

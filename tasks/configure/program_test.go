@@ -88,7 +88,7 @@ func TestNoProgram(t *testing.T) {
 	host := install("n4", map[string]string{missing: "/usr/local/bin/etcd\n"})
 	initial := "n1=http://10.0.0.1:2380,n4=http://10.0.0.4:2380"
 	s, err := observe(t.Context(), look(host, install("n1", layouts["configuration file"].member)), args{Member: memberOf("n4"), InitialCluster: &initial, Like: []string{"n1"}})
-	if err != nil || !strings.Contains(s.Problem, "on n4, the program /usr/local/bin/etcd does not exist (/etc/systemd/system/etcd.service:2)") {
+	if err != nil || !strings.Contains(s.Problem, "on n4, the binary /usr/local/bin/etcd does not exist (/etc/systemd/system/etcd.service:2)") {
 		t.Errorf("got %q, %v", s.Problem, err)
 	}
 }

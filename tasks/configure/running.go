@@ -46,7 +46,8 @@ func (a args) findUnsupported(ctx context.Context, host conn.Reader, start etcdu
 		}
 		for _, file := range filesIn(flag, value) {
 			if start.HostPath(file) == "" && a.ClientScheme != nil {
-				return fmt.Sprintf("etcd runs in a container that does not see %s (%s); mount that directory at the same path, or choose one that it has: --var directory=DIR", file, flag), nil
+				return fmt.Sprintf("etcd runs in a container that does not see %s (%s); "+
+					"mount that directory at the same path, or choose a directory that is already mounted: --var directory=DIR", file, flag), nil
 			}
 			if file = start.HostPath(file); file == "" {
 				continue

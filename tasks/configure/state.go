@@ -105,10 +105,10 @@ func observe(ctx context.Context, l engine.Look, a args) (s state, err error) {
 			}
 		case own, len(a.Like) == 0 && c.Starts():
 		case c.Unclear() != "" && !joins:
-			s.Problem, s.Help = c.Unclear(), "let the unit start etcd itself or by a shell script, with its settings in files"
+			s.Problem, s.Help = c.Unclear(), "change the unit to start etcd directly or through a shell script, with its settings in files"
 			return s, nil
 		default:
-			s.Problem = fmt.Sprintf("%s has no settings of a member for %s, and no model for them could be read: %s", l.Host.Name(), unit, strings.ReplaceAll(why.Error(), "\n", "; "))
+			s.Problem = fmt.Sprintf("%s has no member settings for %s, and they could not be copied from another host: %s", l.Host.Name(), unit, strings.ReplaceAll(why.Error(), "\n", "; "))
 			s.Help = "install and configure etcd there like on the other members, or start one of these hosts"
 			return s, nil
 		}
@@ -119,7 +119,7 @@ func observe(ctx context.Context, l engine.Look, a args) (s state, err error) {
 		return s, nil
 	}
 	if why := c.Unclear(); why != "" || !c.Starts() {
-		s.Problem, s.Help = cmp.Or(why, unit+" on "+l.Host.Name()+" starts nothing"), "correct this by hand, then run the playbook again"
+		s.Problem, s.Help = cmp.Or(why, unit+" on "+l.Host.Name()+" has no start command"), "correct this by hand, then run the playbook again"
 		return s, nil
 	}
 	if s.Settings, err = a.configure(ctx, l.Cluster, c); err != nil {
@@ -128,7 +128,7 @@ func observe(ctx context.Context, l engine.Look, a args) (s state, err error) {
 	if reasons, err := findObstacles(ctx, l, m, s.Like != "", c.Start()); err != nil {
 		return s, err
 	} else if len(reasons) > 0 {
-		s.Problem, s.Help = "on "+l.Host.Name()+", "+strings.Join(reasons, "; "), "correct this there first"
+		s.Problem, s.Help = "on "+l.Host.Name()+", "+strings.Join(reasons, "; "), "fix this on the host first"
 		return s, nil
 	}
 	err = s.compare(ctx, c, attrs)
@@ -139,15 +139,15 @@ func observe(ctx context.Context, l engine.Look, a args) (s state, err error) {
 // observeSettings is observe for a change of settings alone.
 func (a args) observeSettings(ctx context.Context, l engine.Look, c *etcdunit.Configuration) (s state, err error) {
 	if why := c.Unclear(); why != "" || !c.Starts() {
-		s.Problem, s.Help = cmp.Or(why, a.unit(l.Cluster)+" on "+l.Host.Name()+" starts nothing"), "correct this by hand, then run the playbook again"
+		s.Problem, s.Help = cmp.Or(why, a.unit(l.Cluster)+" on "+l.Host.Name()+" has no start command"), "correct this by hand, then run the playbook again"
 		m, err := etcdunit.FindManager(ctx, l.Host)
 		if m.Name != "" {
-			s.Problem, s.Help = fmt.Sprintf("%s runs etcd on %s (%s), and only it may change the settings", m.Name, l.Host.Name(), m.At), m.SettingsAdvice()
+			s.Problem, s.Help = fmt.Sprintf("%s runs etcd on %s (%s), and only that tool may change the settings", m.Name, l.Host.Name(), m.At), m.SettingsAdvice()
 		}
 		return s, err
 	}
 	if reasons, err := c.Start().FindObstacles(ctx, l.Host); err != nil || len(reasons) > 0 {
-		return state{Problem: "on " + l.Host.Name() + ", " + strings.Join(reasons, "; "), Help: "correct this there first"}, err
+		return state{Problem: "on " + l.Host.Name() + ", " + strings.Join(reasons, "; "), Help: "fix this on the host first"}, err
 	}
 	get := func(flag string) string { value, _ := c.Value(flag); return value }
 	a = a.withSchemes(get)

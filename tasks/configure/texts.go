@@ -34,7 +34,7 @@ func checkText(flag, value string) error {
 	case flag == "cipher-suites":
 		return checkEach(value, checkCipher)
 	case flag == "log-outputs" && value != "default" && slices.Contains(strings.Split(value, ","), "default"):
-		return errors.New("etcd accepts default only by itself; write stderr")
+		return errors.New("etcd accepts the value default only on its own; write stderr")
 	case flag == "log-rotation-config-json" && !json.Valid([]byte(value)):
 		return errors.New(`write JSON, such as {"maxsize": 100}`)
 	case flag == "auth-token":

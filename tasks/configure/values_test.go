@@ -57,7 +57,7 @@ func TestSpell(t *testing.T) {
 		{"listen-metrics-urls", "127.0.0.1:2381", "with scheme and port"},
 		{"listen-metrics-urls", "http://[::1]:2381,http://db1:2381", "only on IP addresses"},
 		{"cipher-suites", "ECDHE-RSA-AES128-GCM-SHA256", "does not know the cipher suite"},
-		{"log-outputs", "default,stderr", "only by itself"},
+		{"log-outputs", "default,stderr", "only on its own"},
 		{"log-rotation-config-json", "{maxsize: 1}", "write JSON"},
 		{"auth-token", "jwt", "with its options"},
 	} {

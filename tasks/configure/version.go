@@ -31,9 +31,9 @@ func (a args) checkVersion() error {
 	_, known := etcdflags.Release(*a.Version)
 	switch releases := etcdflags.Releases(); {
 	case !wholeVersion.MatchString(*a.Version):
-		return &engine.ArgError{Arg: "version", Text: "it must be a whole version, such as 3.6.16."}
+		return &engine.ArgError{Arg: "version", Text: "it must be a full version, such as 3.6.16."}
 	case !known:
-		return &engine.ArgError{Arg: "version", Text: fmt.Sprintf("the settings of etcd %s are not known. Known releases: %s.", *a.Version, strings.Join(releases, ", "))}
+		return &engine.ArgError{Arg: "version", Text: fmt.Sprintf("the settings of etcd %s are not known. Known versions: %s.", *a.Version, strings.Join(releases, ", "))}
 	case a.Member != nil:
 		return &engine.ArgError{Arg: "version", Text: "it cannot be combined with member, because a new member runs the version that its host has."}
 	}
@@ -67,7 +67,8 @@ func (a args) translate(ctx context.Context, c *etcdunit.Configuration) (t trans
 	}
 	if file, _ := c.Value("config-file"); file != "" && strings.HasPrefix(version, "3.5.") && settings[skipSAN] == "true" {
 		set, _ := c.Start().Setting(skipSAN)
-		return t, fmt.Errorf("%s: etcd 3.5 does not read this from a configuration file, and would refuse the certificates of some peers; correct these, then remove it", set)
+		return t, fmt.Errorf("%s: etcd 3.5 does not read this from a configuration file, and would refuse the certificates of some peers; "+
+			"fix those certificates, then remove the setting", set)
 	}
 	t.settings = slices.Sorted(maps.Keys(changes))
 	replaced := map[string][]string{} // by what they are replaced with

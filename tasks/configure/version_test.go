@@ -122,7 +122,7 @@ func TestVersion(t *testing.T) {
 					text, _, _ := strings.Cut(string(r.Stderr), "\n")
 					t.Errorf("%v: %s", err, text)
 				}
-				if version, source, _ := c.Start().Version(t.Context(), host, nil); source != "/usr/local/bin/etcd --version prints no version of etcd" && source != "/usr/bin/etcd --version prints no version of etcd" && version != to {
+				if version, source, _ := c.Start().Version(t.Context(), host, nil); source != "/usr/local/bin/etcd --version does not print an etcd version" && source != "/usr/bin/etcd --version does not print an etcd version" && version != to {
 					t.Errorf("got version %q of %s", version, source)
 				}
 				if s := change(t, host, args{Version: &to}); s.needed() || s.Restart {
@@ -145,7 +145,7 @@ func TestVersionAndSettings(t *testing.T) {
 		want     string // in the file
 		problem  string
 	}{
-		{&next, nil, "", "on n1, ETCD_ENABLE_V2=true in /etc/etcd.env:12: etcd 3.6 does not support --enable-v2. 3.5 was the last release that had it, since none after it serves API 2"},
+		{&next, nil, "", "on n1, ETCD_ENABLE_V2=true in /etc/etcd.env:12: etcd 3.6 does not support --enable-v2. 3.5 was the last version that had it, since later versions do not serve the v2 API"},
 		{&next, map[string]string{"enable-v2": ""}, "ETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME=5m\n", ""},
 		{&last, map[string]string{"enable-v2": "", "feature-gates": "CompactHashCheck=true"}, "ETCD_CORRUPT_CHECK_TIME=5m\n", ""},
 		{&last, map[string]string{"enable-v2": "", "experimental-corrupt-check-time": "1m"}, "", "on n1, etcd 3.7 does not support --experimental-corrupt-check-time. Write --corrupt-check-time"},
@@ -210,7 +210,7 @@ func TestInterrupted(t *testing.T) {
 }
 
 func TestCheckVersion(t *testing.T) {
-	for version, want := range map[string]string{"3.6.16": "", "v3.7.3": "", "3.6": "a whole version", "latest": "a whole version", "3.9.0": "not known"} {
+	for version, want := range map[string]string{"3.6.16": "", "v3.7.3": "", "3.6": "a full version", "latest": "a full version", "3.9.0": "not known"} {
 		if err := check(args{Version: &version}); err == nil != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", version, err, want)
 		}

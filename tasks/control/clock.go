@@ -11,7 +11,7 @@ import (
 func Clock() *engine.Type {
 	return engine.Define(engine.Spec[struct{}, clockResults, clockResults]{
 		Name: "clock",
-		Doc: "Reads the time of this machine. It is known only during the run, so a plan that uses it still holds days " +
+		Doc: "Reads the time of this machine. It is known only during the run, so a plan that uses it is still valid days " +
 			"later. A resumed run keeps the time that was recorded.",
 		Example: `task "clock" "start" {}
 

@@ -7,14 +7,14 @@ func Confirm() *engine.Type {
 	return engine.Define(engine.Spec[confirmArgs, struct{}, confirmResults]{
 		Name: "confirm", Role: engine.Confirm,
 		Doc: "Asks the operator whether to continue, and stops the run unless the answer is yes. " +
-			"With typed, the answer must be that text: --confirm=TEXT gives it, --yes does not.",
+			"With typed, the answer must be that text: --confirm=TEXT supplies it, --yes does not.",
 		Effect: engine.Control, Where: engine.Controller,
 	})
 }
 
 type confirmArgs struct {
 	Message string  `play:"message,required,nosecret" doc:"The question, and its consequences."`
-	Typed   *string `play:"typed,nosecret" doc:"The exact text that the operator must type, so that a dangerous step is not confirmed by habit." default:"yes, which --yes also gives"`
+	Typed   *string `play:"typed,nosecret" doc:"The exact text that the operator must type, so that a dangerous step is not confirmed by habit." default:"yes, which --yes also supplies"`
 }
 
 type confirmResults struct {

@@ -27,7 +27,7 @@ func Exec() *engine.Type {
 		Doc: "Runs a program or a script, on a host or on this machine. Use it only if no other type fits: its " +
 			"changes cannot be planned, and only creates and unless show whether it took effect. " +
 			"With read_only it counts as a read, and also runs in a plan; with a retry block as well, the run waits until it " +
-			"succeeds. A rehearsal leaves it out, unless in_rehearsal is set.",
+			"succeeds. A rehearsal skips it, unless in_rehearsal is set.",
 		Example: `task "exec" "chrony" {
   on_each = cluster.members
   argv    = ["apt-get", "install", "-y", "chrony"]
@@ -64,14 +64,14 @@ type execArgs struct {
 	Creates      *string           `play:"creates,abspath,nosecret" doc:"A path that exists only after the program has succeeded. If it exists, the program is not run."`
 	Dir          *string           `play:"dir,abspath,nosecret" doc:"The working directory." default:"/"`
 	Env          map[string]string `play:"env" doc:"Environment variables, in addition to a fixed PATH and a few others. Those of etcdplay itself, such as HOME, are not passed on."`
-	InRehearsal  bool              `play:"in_rehearsal" doc:"Also run it in a rehearsal and in reproduce. There it runs on this machine, whatever its host is, and reaches all that this machine reaches." default:"false"`
+	InRehearsal  bool              `play:"in_rehearsal" doc:"Also run it in a rehearsal and in reproduce. There it runs on this machine, whatever its host is, and can access everything that this machine can." default:"false"`
 	ReadOnly     bool              `play:"read_only" doc:"The program changes nothing, so it also runs in a plan." default:"false"`
 	Stdin        *string           `play:"stdin" doc:"The program's standard input." default:"nothing"`
 	SuccessCodes []int             `play:"success_codes" doc:"The exit codes that count as success." default:"[0]"`
 }
 
 type execResults struct {
-	ExitCode int    `play:"exit_code" doc:"The exit code; 128+n if signal n ended the program; 0 if it was not run."`
+	ExitCode int    `play:"exit_code" doc:"The exit code; 128+n if signal n terminated the program; 0 if it was not run."`
 	Stderr   string `play:"stderr" doc:"The output on stderr, at most 1 MiB."`
 	Stdout   string `play:"stdout" doc:"The output on stdout, at most 1 MiB."`
 }
@@ -265,7 +265,7 @@ func (a execArgs) resultsOf(res conn.Result) (execResults, error) {
 	}
 	switch {
 	case !slices.Contains(codes, res.ExitCode):
-		text := fmt.Sprintf("the command %s ended with exit code %d", a.commandLine(), res.ExitCode)
+		text := fmt.Sprintf("the command %s exited with code %d", a.commandLine(), res.ExitCode)
 		if tail := prose.LastLine(res.Stderr); tail != "" {
 			text += ": " + tail
 		}

@@ -135,14 +135,14 @@ func TestExecAnswers(t *testing.T) {
 			map[string]cty.Value{"script": str("#! /usr/bin/env sh\nprintf '%s|' '$x\\ā`' \"$@\"\n" + strings.Repeat("#\n", 45000) + "cat\n"), "argv": words("", "a b"), "stdin": str("in")},
 			"$x\\ā`||a b|in", 0, "",
 		},
-		"a script has the options of its first line": {map[string]cty.Value{"script": str("#!/bin/sh -e\nfalse\ntrue\n")}, "", 0, "ended with exit code 1"},
+		"a script has the options of its first line": {map[string]cty.Value{"script": str("#!/bin/sh -e\nfalse\ntrue\n")}, "", 0, "exited with code 1"},
 		"a relative path": {map[string]cty.Value{"argv": words("./scripts/none.sh")}, "", 0, `write script = file("scripts/none.sh")`},
 		"another exit code": {
 			map[string]cty.Value{"shell": str("echo one >&2; echo why >&2; exit 3")},
 			"", 0,
-			"sh: echo one >&2; echo why >&2; exit 3 ended with exit code 3: why",
+			"sh: echo one >&2; echo why >&2; exit 3 exited with code 3: why",
 		},
-		"zero, where it is not listed": {map[string]cty.Value{"shell": str("true"), "success_codes": codes(3)}, "", 0, "sh: true ended with exit code 0"},
+		"zero, where it is not listed": {map[string]cty.Value{"shell": str("true"), "success_codes": codes(3)}, "", 0, "sh: true exited with code 0"},
 		"no text on stdout":            {map[string]cty.Value{"shell": str(`printf '\377'`)}, "", 0, "stdout is not UTF-8 text"},
 		"no text on stderr":            {map[string]cty.Value{"shell": str(`printf '\377' >&2`)}, "", 0, "stderr is not UTF-8 text"},
 		"too much":                     {map[string]cty.Value{"shell": str(`head -c 2000000 /dev/zero | tr '\0' a`)}, "", 0, "wrote more than 1048576 bytes"},
@@ -178,7 +178,7 @@ func TestExecAnswers(t *testing.T) {
 func TestExecReadFails(t *testing.T) {
 	typ := control.Exec()
 	args := enginetest.Args(typ, map[string]cty.Value{"shell": str("echo no >&2; exit 1"), "read_only": cty.True})
-	if _, err := typ.Observe(t.Context(), engine.Look{Host: here(t)}, args); err == nil || !strings.Contains(err.Error(), "exit code 1: no") {
+	if _, err := typ.Observe(t.Context(), engine.Look{Host: here(t)}, args); err == nil || !strings.Contains(err.Error(), "exited with code 1: no") {
 		t.Errorf("got %v, want the exit code and the last words", err)
 	}
 }

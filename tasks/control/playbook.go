@@ -17,8 +17,8 @@ func Playbook() *engine.Type {
 }
 
 type playbookArgs struct {
-	Source string    `play:"source,required,nosecret" doc:"The playbook's file, relative to the file of this task. It must be a literal text, since the playbook is read before anything runs."`
+	Source string    `play:"source,required,nosecret" doc:"The playbook's file, relative to the file of this task. It must be a string literal, since the playbook is read before anything runs."`
 	With   cty.Value `play:"with" doc:"Values of its variables." default:"their defaults"`
 
-	WayBack *string `play:"way_back,nosecret" doc:"In a rescue: makes this call the way back of the playbook, and says in a few words what it does. It runs after the ordinary rescue if this phase or a later one fails or is aborted. Once it has gone back, the run cannot be resumed." default:"an ordinary call"`
+	WayBack *string `play:"way_back,nosecret" doc:"In a rescue: makes this call the rollback of the playbook, and says in a few words what it does. It runs after the ordinary rescue if this phase or a later one fails or is aborted. After the rollback, the run cannot be resumed." default:"an ordinary call"`
 }

@@ -112,7 +112,7 @@ func applyAdd(ctx context.Context, h engine.Hands, acc *access.Cluster, a AddArg
 		if rpctypes.ErrorDesc(err) == rpctypes.ErrorDesc(rpctypes.ErrMemberNotFound) {
 			// etcd computes the ID from the peer URLs and the current second, and never
 			// uses the ID of a removed member again.
-			h.Say("a member with these peer URLs was removed a moment ago; trying again in the next second, when etcd gives another ID")
+			h.Say("a member with these peer URLs was removed a moment ago; trying again in the next second, when etcd assigns a different ID")
 			return false, err
 		}
 		return false, access.StopPolling("%s", describeRefusal(err, l, a))

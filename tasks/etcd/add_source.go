@@ -50,8 +50,8 @@ func judgeSource(h *access.Hashes, c world.Cluster) world.Verdict {
 		ID: "Q21",
 		Text: fmt.Sprintf("%s have different data (HashKV at revision %d), and the new member could get the wrong data",
 			strings.Join(access.MemberLabels(c, h.ListAnswered()), " and "), h.Revision),
-		Help: "stop the clients that write, and find out which member has the right data. Save that one " +
-			"(" + advice.Run("snapshot-v3", "node=HOST") + "), and restore its snapshot (restore-v3)",
+		Help: "stop the clients that write, and find out which member has the right data. " +
+			"Take a snapshot of that member (" + advice.Run("snapshot-v3", "node=HOST") + "), and restore the snapshot (restore-v3)",
 	}
 	if odd == nil {
 		return world.Verdict{Checks: []world.Check{q}}
@@ -60,8 +60,8 @@ func judgeSource(h *access.Hashes, c world.Cluster) world.Verdict {
 	if len(right) == 0 || slices.Contains(right, c.Leader) {
 		return world.Verdict{}
 	}
-	q.Text = fmt.Sprintf("the data of %s differs from that of the others (HashKV at revision %d), and the new member could get it",
+	q.Text = fmt.Sprintf("the data of %s differs from the data of the other members (HashKV at revision %d), and the new member could receive the wrong data",
 		strings.Join(access.MemberLabels(c, odd), " and "), h.Revision)
-	q.Help = "first let one of the others lead: " + c.AdviseLeader(*c.Member(right[0]))
+	q.Help = "first move the leadership to one of the other members: " + c.AdviseLeader(*c.Member(right[0]))
 	return world.Verdict{Checks: []world.Check{q}}
 }

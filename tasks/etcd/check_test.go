@@ -19,7 +19,7 @@ func TestCheck(t *testing.T) {
 	}{
 		{membersType(), nil, ""},
 		{membersType(), map[string]cty.Value{"api": cty.NumberIntVal(3)}, ""},
-		{membersType(), map[string]cty.Value{"api": two}, "argument api: This type uses API 3, not 2. For API 2 use the etcd2_* types."},
+		{membersType(), map[string]cty.Value{"api": two}, "argument api: This task type uses the v3 API, not v2. For the v2 API, use the etcd2_* types."},
 		{healthType(), map[string]cty.Value{"api": two}, "argument api"},
 		{memberAddType(0), map[string]cty.Value{"name": str("a"), "peer_urls": strs("http://h:2380")}, ""},
 		{memberAddType(0), map[string]cty.Value{"name": str("a=b"), "peer_urls": strs("http://h:2380")}, "argument name"},

@@ -21,8 +21,9 @@ import (
 
 func compactType(settle time.Duration) *engine.Type {
 	return engine.Define(engine.Spec[CompactArgs, history, CompactResults]{
-		Name:         "etcd_compact",
-		Doc:          "Removes old revisions of all keys. The present value of each key stays. The space becomes usable inside the database; only a defragmentation makes its file smaller.",
+		Name: "etcd_compact",
+		Doc: "Removes old revisions of all keys. The current value of each key stays. The space becomes usable inside the database; " +
+			"only a defragmentation makes its file smaller.",
 		Effect:       engine.Destroy,
 		KeepsMembers: true,
 		Where:        engine.Controller,
@@ -80,7 +81,7 @@ const compactTimeout = 30 * time.Minute
 
 // CompactArgs is the arguments of etcd_compact.
 type CompactArgs struct {
-	Keep     *int64 `play:"keep" default:"0" doc:"How many revisions before the present one can still be read and watched afterwards."`
+	Keep     *int64 `play:"keep" default:"0" doc:"How many revisions before the current one can still be read and watched afterwards."`
 	Physical *bool  `play:"physical" default:"true" doc:"Wait until every member that serves has removed the old revisions, so that a defragmentation returns their space."`
 	Reach
 }
@@ -91,7 +92,7 @@ func (a CompactArgs) physical() bool { return a.Physical == nil || *a.Physical }
 type CompactResults struct {
 	Changed  bool  `play:"changed" doc:"Whether anything was compacted."`
 	Revision int64 `play:"revision" doc:"Revisions before this one can no longer be read."`
-	Previous int64 `play:"previous" doc:"The same before this task; 0 if nothing had ever been compacted."`
+	Previous int64 `play:"previous" doc:"The compacted revision before this task; 0 if nothing had ever been compacted."`
 }
 
 // history is the revisions that a cluster has.

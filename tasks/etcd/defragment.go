@@ -26,8 +26,8 @@ const defragmentTimeout = 30 * time.Minute
 func defragmentType() *engine.Type {
 	return engine.Define(engine.Spec[DefragmentArgs, spaceState, DefragmentResults]{
 		Name: "etcd_defragment",
-		Doc: "Makes the database file of one member smaller by the space that is not in use. The member serves no clients meanwhile, about 1 s to 10 s for each GiB in use, " +
-			"and much longer on a slow disk. It needs free disk space of about the size in use. Defragment one member after the other, the leader last.",
+		Doc: "Shrinks the database file of one member by releasing its unused space. The member serves no clients meanwhile, about 1 s to 10 s for each GiB in use, " +
+			"and much longer on a slow disk. It needs free disk space of about the size in use. Defragment one member at a time, the leader last.",
 		Effect:       engine.Change,
 		KeepsMembers: true,
 		Where:        engine.Controller,
@@ -62,7 +62,7 @@ func defragmentType() *engine.Type {
 type DefragmentArgs struct {
 	ID            string  `play:"id,required,member" doc:"The member's ID, hex."`
 	MinFree       *string `play:"min_free" default:"0" doc:"Defragment only if at least this much of the file is not in use, such as \"100MiB\"."`
-	AllowDowntime *bool   `play:"allow_downtime" default:"false" doc:"Allow it although the other voters are no quorum without this member. A cluster of one member serves nobody meanwhile."`
+	AllowDowntime *bool   `play:"allow_downtime" default:"false" doc:"Defragment even if the other voters do not form a quorum without this member. A cluster of one member is unavailable meanwhile."`
 	Reach
 }
 
@@ -138,7 +138,7 @@ func planDefragment(p engine.Planning, a DefragmentArgs, s spaceState) (engine.P
 	unused := fmt.Sprintf("%s of %s are unused", size.Format(s.free()), size.Format(s.Size))
 	planned.Action = engine.Action{Do: "defragment", Whom: label}
 	if m.Learner {
-		planned.Details = []engine.Detail{{Name: label, Value: "is a learner, and etcd up to 3.7 refuses to defragment one"}}
+		planned.Details = []engine.Detail{{Name: label, Value: "is a learner, and etcd up to 3.7 refuses to defragment a learner"}}
 	}
 	switch {
 	case !known && least > 0:
@@ -220,7 +220,7 @@ func sendDefragment(ctx context.Context, a *access.Cluster, endpoint string, m w
 		case err := <-answer:
 			return err
 		case <-tick.C:
-			a.Look.Say("%s copies the %s in use of its database, for %s so far", m.Label(), size.Format(m.InUse), time.Since(begun).Round(time.Second))
+			a.Look.Say("%s is copying the used part of its database (%s), for %s so far", m.Label(), size.Format(m.InUse), time.Since(begun).Round(time.Second))
 		}
 	}
 }
@@ -236,7 +236,8 @@ func explainDefragment(err error, m world.Member) error {
 	case o == access.OutcomeNotSent:
 		return engine.Definite(fmt.Errorf("the request could not be sent to %s: %w", m.Label(), err))
 	case access.IsConnectionLost(err):
-		return fmt.Errorf("the connection to %s broke during the defragmentation (%s). Perhaps etcd ended there: look into its journal, and whether its memory or disk is full", m.Label(), text)
+		return fmt.Errorf("the connection to %s broke during the defragmentation (%s). "+
+			"etcd may have crashed: check its log, and whether the host has run out of memory or disk space", m.Label(), text)
 	}
 	return fmt.Errorf("the answer of %s to the defragmentation was lost: %w", m.Label(), err)
 }
@@ -275,7 +276,7 @@ func awaitService(ctx context.Context, l engine.Look, a DefragmentArgs) (now spa
 				alive = time.Now()
 			}
 			if time.Since(alive) > downPatience {
-				return false, access.StopPolling("%s is down: %s; look into the journal of etcd there, and whether its disk is full", m.Label(), m.Why)
+				return false, access.StopPolling("%s is down: %s; check the etcd log on that host, and whether its disk is full", m.Label(), m.Why)
 			}
 			l.Say("waiting until %s serves again: %s", m.Label(), m.Why)
 			return false, fmt.Errorf("%s does not serve: %s", m.Label(), m.Why)

@@ -25,8 +25,9 @@ import (
 
 func disarmType(settle time.Duration) *engine.Type {
 	return engine.Define(engine.Spec[DisarmArgs, alarmed, DisarmResults]{
-		Name:         "etcd_disarm",
-		Doc:          "Disarms the alarms of one kind, so that etcd accepts writes again, also alarms that removed members left behind. Refuses as long as their cause is there: a full database, or members with different data.",
+		Name: "etcd_disarm",
+		Doc: "Disarms the alarms of one kind, so that etcd accepts writes again, including alarms that removed members left behind. " +
+			"Refuses as long as their cause remains: a full database, or members with different data.",
 		Effect:       engine.Change,
 		KeepsMembers: true,
 		Where:        engine.Controller,
@@ -71,7 +72,7 @@ func (a DisarmArgs) kind() string { return ptr.Or(a.Kind, world.NoSpace) }
 // DisarmResults is the results of etcd_disarm.
 type DisarmResults struct {
 	Changed  bool     `play:"changed" doc:"Whether there was such an alarm."`
-	Disarmed []string `play:"disarmed" doc:"The alarms that were disarmed, as etcd_health has them: \"name: NOSPACE\"."`
+	Disarmed []string `play:"disarmed" doc:"The alarms that were disarmed, as etcd_health lists them: \"name: NOSPACE\"."`
 }
 
 // alarmed is the alarms of one kind, in the form that results have.
@@ -97,7 +98,7 @@ func planDisarm(p engine.Planning, a DisarmArgs, s alarmed) (engine.Planned, Dis
 		s.Alarms = alarmsOfKind(p.World.Cluster, a.kind())
 	}
 	if len(s.Alarms) == 0 {
-		return engine.Planned{Summary: "there is no alarm " + a.kind()}, s.results()
+		return engine.Planned{Summary: "there is no " + a.kind() + " alarm"}, s.results()
 	}
 	return engine.Planned{
 		Needed: true, Summary: "disarms " + strings.Join(s.Alarms, ", "),
@@ -168,8 +169,8 @@ func checkRoom(ctx context.Context, a *access.Cluster, c world.Cluster) error {
 	}
 	return world.Verdict{Checks: []world.Check{{
 		ID:   "has-room",
-		Text: "the database is as large as its quota on " + strings.Join(full, ", ") + ", so the next write would raise the alarm again",
-		Help: "Make room with " + advice.Run("free-space") + ". If that does not suffice, delete keys, or raise the quota: " +
+		Text: "the database has reached its quota on " + strings.Join(full, ", ") + ", so the next write would raise the alarm again",
+		Help: "Free up space with " + advice.Run("free-space") + ". If that is not enough, delete keys, or raise the quota: " +
 			advice.Run("configure", "set=quota-backend-bytes=8GiB") + ".",
 	}}}.Err()
 }
@@ -209,6 +210,6 @@ func checkEqualData(ctx context.Context, a *access.Cluster, c world.Cluster) err
 			cures = append(cures, adviseReplacement(c, *m, true))
 		}
 	}
-	check.Help = cmp.Or(strings.Join(cures, "; "), "Bring every member back, or remove those that are gone for good, and see which one has different data: "+advice.Inline("check", "--hash")+".")
+	check.Help = cmp.Or(strings.Join(cures, "; "), "Bring every member back, or remove the members that are permanently lost, and see which member has different data: "+advice.Inline("check", "--hash")+".")
 	return world.Verdict{Checks: []world.Check{check}}.Err()
 }

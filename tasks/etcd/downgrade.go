@@ -21,8 +21,9 @@ import (
 func downgradeType(settle time.Duration) *engine.Type {
 	return engine.Define(engine.Spec[DowngradeArgs, versionState, DowngradeResults]{
 		Name: "etcd_downgrade",
-		Doc: "Prepares the cluster and the data of all its members for the minor release below the present one, and waits until they are. Then the members can be given that release, one at a time. " +
-			"Without to, it cancels such a downgrade, and waits until the cluster has its former version again.",
+		Doc: "Prepares the cluster and the data of all its members for the previous minor version, and waits until they are ready. " +
+			"The members can then be downgraded to that version, one at a time. " +
+			"Without the argument to, the task cancels a downgrade in progress, and waits until the cluster has its original version again.",
 		Effect:    engine.Change,
 		Where:     engine.Controller,
 		Usual:     engine.Usual{Seconds: 0.2},
@@ -66,7 +67,7 @@ func downgradeType(settle time.Duration) *engine.Type {
 
 // DowngradeArgs is the arguments of etcd_downgrade.
 type DowngradeArgs struct {
-	To *string `play:"to" default:"null" doc:"The minor release to go back to, such as \"3.6\". Null cancels the downgrade that is under way."`
+	To *string `play:"to" default:"null" doc:"The minor version to downgrade to, such as \"3.6\". Null cancels the downgrade that is in progress."`
 	Reach
 }
 
@@ -100,7 +101,7 @@ var minorRelease = lazyregexp.New(`^\d+\.\d+$`)
 
 func checkDowngrade(a DowngradeArgs) error {
 	if a.To != nil && !minorRelease.MatchString(*a.To) {
-		return &engine.ArgError{Arg: "to", Text: fmt.Sprintf("%q is not a minor release. Write it without the patch level, such as \"3.6\".", *a.To)}
+		return &engine.ArgError{Arg: "to", Text: fmt.Sprintf("%q is not a minor version. Write it without the patch level, such as \"3.6\".", *a.To)}
 	}
 	return a.CheckAPI()
 }
@@ -137,7 +138,7 @@ func planDowngrade(p engine.Planning, a DowngradeArgs, s versionState) (engine.P
 	short := func(version string) string { return strings.TrimSuffix(version, ".0") }
 	switch {
 	case a.To == nil && s.Missing == "":
-		return engine.Planned{Summary: "no downgrade is under way"}, s.results()
+		return engine.Planned{Summary: "no downgrade is in progress"}, s.results()
 	case a.To == nil:
 		return engine.Planned{
 			Needed: true, Summary: fmt.Sprintf("cancels the downgrade to %s; the cluster and its data come back to version %s", short(s.Under), short(s.From)),
@@ -160,7 +161,7 @@ func applyDowngrade(ctx context.Context, h engine.Hands, acc *access.Cluster, a 
 			return err == nil, err
 		}
 		if c.Downgrade != "" {
-			return false, fmt.Errorf("the downgrade to %s is not over yet", c.Downgrade)
+			return false, fmt.Errorf("the downgrade to %s has not finished yet", c.Downgrade)
 		}
 		// After an upgrade, the cluster has the new version some seconds later.
 		if now := acc.ReadClusterVersion(ctx, c); now != c.LowestRelease() {

@@ -17,8 +17,9 @@ import (
 
 func healthType() *engine.Type {
 	return engine.Define(engine.Spec[HealthArgs, healthState, HealthResults]{
-		Name:      "etcd_health",
-		Doc:       "Asks every member for a linearizable read, its alarms, version and lag. Problems are results; the task fails only if require is not met, or if what wait_for names does not come.",
+		Name: "etcd_health",
+		Doc: "Asks every member for a linearizable read, its alarms, version and lag. Problems are returned as results; " +
+			"the task fails only if require is not met, or if the state in wait_for is not reached.",
 		Effect:    engine.Read,
 		Where:     engine.Controller,
 		Usual:     engine.Usual{Seconds: 0.04},
@@ -79,11 +80,11 @@ type HealthArgs struct {
 
 	WaitFor     *string        `play:"wait_for" enum:"healthy serving" default:"nothing" doc:"Ask again until the members are healthy, or until they serve and have caught up, whatever their alarms. With hash, they also need the same data. The task fails at its timeout, or as soon as waiting cannot help."`
 	Members     []string       `play:"members" default:"all" doc:"With serving: the members to wait for, by ID or by the name of their host. With healthy: all members that the cluster has to have."`
-	AsBefore    []MemberHealth `play:"as_before" default:"none" doc:"With serving: the result members of an earlier etcd_health. Those that served then are waited for too. With hash, none may be worse than then, and those in members need the data that most others have."`
+	AsBefore    []MemberHealth `play:"as_before" default:"none" doc:"With serving: the result members of an earlier etcd_health. The task also waits for the members that were serving then. With hash, no member may be in a worse state than before, and those listed in members must have the same data as most others."`
 	ClusterID   *string        `play:"cluster_id" default:"any" doc:"With wait_for: the ID that the cluster has to have, as after a restore."`
 	Version     *string        `play:"version" default:"any" doc:"With wait_for: the version of etcd that the members have to run, such as 3.6.16."`
-	Release     *string        `play:"release" default:"any" doc:"With wait_for: the minor release, such as 3.6, by which the cluster and the data of its members have to work."`
-	AllowAlarms bool           `play:"allow_alarms" default:"false" doc:"With healthy: an alarm is no failure."`
+	Release     *string        `play:"release" default:"any" doc:"With wait_for: the minor version, such as 3.6, that the cluster version and the storage version of each member have to reach."`
+	AllowAlarms bool           `play:"allow_alarms" default:"false" doc:"With healthy: an alarm is not a failure."`
 	Reach
 }
 
@@ -95,23 +96,23 @@ type HealthResults struct {
 	Quorum    bool     `play:"quorum" doc:"A quorum of the voters answers a linearizable read. Alarms do not matter."`
 	Healthy   []string `play:"healthy" doc:"Names of the healthy members: they answer a linearizable read (learners: any read), have lost no writes, have no alarm, and are at most 1000 entries behind the leader."`
 	Unhealthy []string `play:"unhealthy" doc:"Names of the others. A member that has not started is listed by the name of its host, or by its ID."`
-	Refused   []string `play:"refused" doc:"The unhealthy members that refuse this program's login or certificate, or whose certificate this program refuses. They may well serve others."`
+	Refused   []string `play:"refused" doc:"The unhealthy members that refuse etcdplay's credentials or certificate, or whose certificate etcdplay refuses. They may still serve other clients."`
 	Lacking   []string `play:"lacking" doc:"The unhealthy members that have lost writes: they have a lower revision than another member at the same applied index."`
 	Learners  []string `play:"learners" doc:"Names of the members without a vote."`
 	Leader    string   `play:"leader" doc:"Name of the leader; empty if there is none."`
 	LeaderID  string   `play:"leader_id" doc:"ID of the leader, because two members can have the same name; empty if there is none."`
 	Alarms    []string `play:"alarms" doc:"Alarms as \"name: NOSPACE\". A removed member is listed by its ID; \"no member\" means that no member raised the alarm."`
 	Versions  []string `play:"versions" doc:"The etcd versions of the members, sorted, without duplicates."`
-	Version   string   `play:"version" doc:"The version of the cluster, such as \"3.6.0\", on which the members have agreed. It follows some seconds after the last member runs a new minor release."`
-	Downgrade string   `play:"downgrade" doc:"The minor release to which a downgrade is enabled, such as \"3.5\"; empty if there is none. Only members from 3.6 on report it."`
+	Version   string   `play:"version" doc:"The version of the cluster, such as \"3.6.0\", on which the members have agreed. It follows some seconds after the last member runs a new minor version."`
+	Downgrade string   `play:"downgrade" doc:"The minor version to which a downgrade is enabled, such as \"3.5\"; empty if there is none. Only members from 3.6 on report it."`
 	Lag       uint64   `play:"lag" doc:"How many Raft entries the slowest answering member is behind the leader."`
 	Revision  int64    `play:"revision" doc:"The revision at which HashKV was compared; without hash, the highest revision of any member."`
 	HashEqual *bool    `play:"hash_equal" doc:"Whether all voters have the same HashKV; null without hash."`
-	Agreeing  []string `play:"agreeing" doc:"With hash: the IDs of the voters that have the HashKV which most of those have that gave one and have lost no writes."`
+	Agreeing  []string `play:"agreeing" doc:"With hash: the IDs of the voters that have the majority HashKV. Only voters that returned a hash and have lost no writes are counted."`
 
 	ClusterID string         `play:"cluster_id" doc:"The cluster's ID, hex."`
 	Members   []MemberHealth `play:"members" doc:"Every member with its ID, because two can have the same name. A member that serves counts for the quorum even if it is not healthy."`
-	Problems  []string       `play:"problems" doc:"Each problem with its remedy. Empty if ok is true, and hash_equal is true or null."`
+	Problems  []string       `play:"problems" doc:"Each problem with its fix. Empty if ok is true, and hash_equal is true or null."`
 }
 
 // MemberHealth is the health of one member in the results of etcd_health.

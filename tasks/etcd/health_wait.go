@@ -16,7 +16,7 @@ import (
 func (a HealthArgs) checkWait() error {
 	switch wait := ptr.Or(a.WaitFor, ""); {
 	case a.AsBefore != nil && wait != "serving":
-		return &engine.ArgError{Arg: "as_before", Text: `it needs wait_for = "serving".`}
+		return &engine.ArgError{Arg: "as_before", Text: `this argument needs wait_for = "serving".`}
 	case wait == "" && (a.Members != nil || cmp.Or(a.ClusterID, a.Version, a.Release) != nil || a.AllowAlarms):
 		return &engine.ArgError{Arg: "wait_for", Text: `members, cluster_id, version, release and allow_alarms say what to wait for. Write wait_for = "healthy", or remove them.`}
 	}
@@ -49,9 +49,9 @@ func (a HealthArgs) awaitVersions(r HealthResults) error {
 	for _, m := range r.Members {
 		switch {
 		case a.Version != nil && m.Version != *a.Version && (a.Members == nil || slices.ContainsFunc(a.Members, m.isCalled)):
-			return fmt.Errorf("%s does not serve with etcd %s, but with %s", m.Name, *a.Version, cmp.Or(m.Version, "an unknown version"))
+			return fmt.Errorf("%s should run etcd %s, but runs %s", m.Name, *a.Version, cmp.Or(m.Version, "an unknown version"))
 		case isOther(r.Version), m.StorageVersion != "" && isOther(m.StorageVersion): // data has a version only from 3.6 on
-			return fmt.Errorf("the cluster should work as %s, but still works as %s, and the data of %s as %s. Look into the journal of the leader, %s",
+			return fmt.Errorf("the cluster version should be %s, but is still %s, and the storage version of %s is %s. Check the etcd log of the leader, %s",
 				*a.Release, r.Version, m.Name, cmp.Or(m.StorageVersion, "unknown"), r.Leader)
 		}
 	}

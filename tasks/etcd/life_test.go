@@ -230,7 +230,7 @@ func TestGrowFromOne(t *testing.T) {
 		t.Fatalf("without a quorum: got %+v", lost)
 	}
 	summary, read, err := c.read(membersType(), nil)
-	if err != nil || summary != "2 members: a, b (no quorum; as one member remembers)" {
+	if err != nil || summary != "2 members: a, b (no quorum; one member's local list)" {
 		t.Errorf("members without a quorum: got %q, %v", summary, err)
 	}
 	if !read.GetAttr("count").RawEquals(cty.NumberIntVal(2)) {

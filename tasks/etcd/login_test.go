@@ -86,7 +86,7 @@ func TestLogin(t *testing.T) {
 		want string
 	}{
 		{acc, "the inventory has none"},
-		{acc, "without an inventory, give --etcd-user"},
+		{acc, "without an inventory, pass --etcd-user"},
 		{as("reader"), "etcd's user reader lacks the permission"},
 	} {
 		err := nobody(refusal.a)

@@ -15,7 +15,7 @@ import (
 func membersType() *engine.Type {
 	return engine.Define(engine.Spec[MembersArgs, membersState, MembersResults]{
 		Name:      "etcd_members",
-		Doc:       "Reads the member list that a quorum agrees on or, without a quorum, the one that a member remembers.",
+		Doc:       "Reads the member list that a quorum agrees on or, without a quorum, one member's local copy of the list.",
 		Effect:    engine.Read,
 		Where:     engine.Controller,
 		Usual:     engine.Usual{Seconds: 0.02},
@@ -34,7 +34,7 @@ func membersType() *engine.Type {
 			if p.Observed {
 				c = s.Cluster
 				if !s.Linear {
-					note = " (no quorum; as one member remembers)"
+					note = " (no quorum; one member's local list)"
 				}
 			}
 			if !c.Known {

@@ -22,9 +22,9 @@ import (
 func moveLeaderType(settle time.Duration) *engine.Type {
 	return engine.Define(engine.Spec[MoveLeaderArgs, leaderState, MoveLeaderResults]{
 		Name: "etcd_move_leader",
-		Doc: "Moves the leadership of the cluster to another voter, as before a restart of the leader. New writes then wait for some milliseconds, not for an election. " +
-			"A write that is under way at that moment can fail, at once or after 7 s, as at every change of the leader. " +
-			"Does nothing if the member in from does not lead, if the one in to leads already, or if there is only one voter.",
+		Doc: "Moves the leadership of the cluster to another voter, for example before a restart of the leader. New writes then wait for some milliseconds, not for an election. " +
+			"A write that is in progress at that moment can fail, at once or after 7 s, as at every change of the leader. " +
+			"Does nothing if the member in from is not the leader, if the member in to is already the leader, or if there is only one voter.",
 		Effect:       engine.Change,
 		KeepsMembers: true,
 		Where:        engine.Controller,
@@ -65,8 +65,8 @@ func moveLeaderType(settle time.Duration) *engine.Type {
 
 // MoveLeaderArgs is the arguments of etcd_move_leader.
 type MoveLeaderArgs struct {
-	From *string `play:"from,member" default:"the present leader" doc:"Move the leadership away from the member with this ID, hex. If it does not lead, there is nothing to do."`
-	To   *string `play:"to,member" default:"the voter that is furthest in the log" doc:"Move the leadership to the member with this ID, hex."`
+	From *string `play:"from,member" default:"the current leader" doc:"Move the leadership away from the member with this ID, hex. If that member is not the leader, there is nothing to do."`
+	To   *string `play:"to,member" default:"the most up-to-date voter" doc:"Move the leadership to the member with this ID, hex."`
 	Reach
 }
 
@@ -79,8 +79,8 @@ func (a MoveLeaderArgs) target() string { return memberlist.CanonicalID(ptr.Or(a
 // MoveLeaderResults is the results of etcd_move_leader.
 type MoveLeaderResults struct {
 	Changed bool   `play:"changed" doc:"Whether leadership had to move."`
-	From    string `play:"from" doc:"Name of the member that led before."`
-	To      string `play:"to" doc:"Name of the member that leads now."`
+	From    string `play:"from" doc:"Name of the previous leader."`
+	To      string `play:"to" doc:"Name of the current leader."`
 	Stall   string `play:"stall" doc:"The longest time that a new write had to wait meanwhile, such as \"120ms\". Empty if the answer to the request was lost."`
 }
 
@@ -91,7 +91,7 @@ type leaderState struct {
 
 func checkMoveLeader(a MoveLeaderArgs) error {
 	if a.target() != "" && a.source() == a.target() {
-		return &engine.ArgError{Arg: "to", Text: "This is the same member as in from. Name another one, or leave out to."}
+		return &engine.ArgError{Arg: "to", Text: "This is the same member as in from. Choose another member, or omit the argument to."}
 	}
 	return a.CheckAPI()
 }
@@ -106,9 +106,9 @@ func (a MoveLeaderArgs) whyNoMove(c *world.Cluster, leader string) string {
 	case c.Budget().Voters == 1:
 		return label + " is the only voter, so no other member can lead"
 	case a.target() == leader:
-		return label + " leads already"
+		return label + " is already the leader"
 	case a.source() != "" && a.source() != leader:
-		return fmt.Sprintf("%s does not lead, %s does", labelOf(c, a.source()), label)
+		return fmt.Sprintf("%s is not the leader, %s is", labelOf(c, a.source()), label)
 	}
 	return ""
 }
@@ -128,7 +128,7 @@ func planMoveLeader(p engine.Planning, a MoveLeaderArgs, s leaderState) (engine.
 	}
 	if !c.Known || s.Leader == "" || p.Unknown["from"] || p.Unknown["to"] {
 		return engine.Planned{
-			Needed: true, Summary: "leadership moves to another voter, unless it is there already",
+			Needed: true, Summary: "leadership moves to another voter, if needed",
 			Unknown: []string{"changed", "from", "to", "stall"},
 		}, MoveLeaderResults{}
 	}
@@ -139,7 +139,7 @@ func planMoveLeader(p engine.Planning, a MoveLeaderArgs, s leaderState) (engine.
 	r := MoveLeaderResults{Changed: true, From: leader}
 	planned := engine.Planned{Needed: true, Unknown: []string{"stall"}, Action: engine.Action{Do: "move the leadership away from", Whom: leader}}
 	if a.target() == "" {
-		planned.Summary = fmt.Sprintf("leadership moves from %s to the voter that is furthest in the log", leader)
+		planned.Summary = fmt.Sprintf("leadership moves from %s to the most up-to-date voter", leader)
 		planned.Unknown = append(planned.Unknown, "to")
 	} else {
 		r.To = labelOf(c, a.target())
@@ -160,7 +160,7 @@ func surveyLeader(ctx context.Context, a *access.Cluster) (world.Cluster, error)
 	}
 	for _, m := range c.Members {
 		if m.Health == world.Healthy && m.Leader != c.Leader {
-			return c, fmt.Errorf("%s does not know yet that %s leads", c.UniqueLabel(m), labelOf(&c, c.Leader))
+			return c, fmt.Errorf("%s does not know yet that %s is the leader", c.UniqueLabel(m), labelOf(&c, c.Leader))
 		}
 	}
 	return c, nil
@@ -299,7 +299,7 @@ func verifyMoveLeader(ctx context.Context, acc *access.Cluster, a MoveLeaderArgs
 	}
 	leader := labelOf(&c, c.Leader)
 	if a.target() != "" && a.target() != c.Leader || a.target() == "" && leader == r.From {
-		return false, fmt.Errorf("%s leads", leader)
+		return false, fmt.Errorf("%s is the leader", leader)
 	}
 	return true, nil
 }

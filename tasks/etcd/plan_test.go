@@ -85,7 +85,7 @@ func TestPlanReplacement(t *testing.T) {
 	unknown := map[string]cty.Value{"id": cty.UnknownVal(cty.String)}
 	w.SetUnit("b", "etcd.service", "started")
 	p, _ = rehearse(t, w, promote, unknown)
-	summary(t, p, "the learner gets its vote; members 2 -> 3, quorum 2 -> 2")
+	summary(t, p, "the learner becomes a voter; members 2 -> 3, quorum 2 -> 2")
 	summary(t, byModel(t, w, healthType()), "3 of 3 healthy")
 	v, ok := healthType().Model("", args(healthType(), map[string]cty.Value{"hash": cty.True}), w)
 	if !ok || v.GetAttr("ok").False() || v.GetAttr("hash_equal").IsKnown() || v.GetAttr("versions").IsKnown() {
@@ -111,7 +111,7 @@ func TestPlanGrowth(t *testing.T) {
 	summary(t, p, "d, a learner, leaves; members 3, quorum stays 2")
 	w.SetUnit("d", "etcd.service", "started")
 	p, _ = rehearse(t, w, promote, map[string]cty.Value{"id": cty.UnknownVal(cty.String)})
-	summary(t, p, "the learner gets its vote; members 3 -> 4, quorum 2 -> 3")
+	summary(t, p, "the learner becomes a voter; members 3 -> 4, quorum 2 -> 3")
 	summary(t, byModel(t, w, healthType()), "4 of 4 healthy")
 	p, _ = rehearse(t, w, add, map[string]cty.Value{"name": str("e"), "peer_urls": strs("http://10.0.0.5:2380"), "learner": cty.False})
 	summary(t, p, "members 4 -> 5, quorum 3 -> 3")

@@ -40,7 +40,7 @@ func findProblems(s healthState) []problem {
 		case m.Health == world.Healthy && m.Lacks > 0:
 			p.cure = adviseReplacement(c, m, true)
 			if better := c.BetterLeader(); better != nil {
-				p.cure = "let " + better.Label() + " lead: " + c.AdviseLeader(*better) + ", then " + p.cure
+				p.cure = "make " + better.Label() + " the leader: " + c.AdviseLeader(*better) + ", then " + p.cure
 			}
 		case m.Health == world.Healthy && len(c.AlarmsOf(m.ID)) > 0:
 			continue // reported with the alarm
@@ -55,7 +55,7 @@ func findProblems(s healthState) []problem {
 		case quorum && len(m.ClientURLs) == 0:
 			p.cure = "start etcd there, or " + adviseReplacement(c, m, false)
 		case quorum:
-			p.cure = "for the cause and the remedy, see " + advice.Inline("check")
+			p.cure = "for the cause and the fix, see " + advice.Inline("check")
 		}
 		if p.what != "" {
 			all = append(all, p)
@@ -64,7 +64,7 @@ func findProblems(s healthState) []problem {
 	if s.Hashes != nil && !s.Hashes.AllEqual() {
 		for _, id := range s.Hashes.Missing {
 			if m := c.Member(id); m != nil && m.Health == world.Healthy {
-				all = append(all, problem{about: c.UniqueLabel(*m), what: "gave no hash of its data to compare (HashKV)"})
+				all = append(all, problem{about: c.UniqueLabel(*m), what: "returned no hash of its data to compare (HashKV)"})
 			}
 		}
 		odd := s.Hashes.Outliers()

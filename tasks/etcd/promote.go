@@ -83,12 +83,12 @@ func planPromote(p engine.Planning, a PromoteArgs, s access.Listing) (engine.Pla
 	}
 	switch {
 	case !c.Known || m == nil: // the guard reports the problem
-		planned.Summary = "the learner gets its vote"
+		planned.Summary = "the learner becomes a voter"
 	case !m.Learner:
 		planned.Needed = false
 		planned.Summary = m.Label() + " is already a voter"
 	default:
-		planned.Summary = "the learner gets its vote; " + memberlist.DescribeQuorum(n, n+1)
+		planned.Summary = "the learner becomes a voter; " + memberlist.DescribeQuorum(n, n+1)
 	}
 	return planned, r
 }
@@ -197,7 +197,8 @@ func awaitLearner(ctx context.Context, a *access.Cluster, id string) (votes bool
 		a.Leader = c.Member(c.Leader)
 		ready := m.CaughtUp()
 		if m.Health == world.Healthy && m.Lacks > 0 { // it does not get them by waiting
-			return false, access.StopPolling("%s. If the leader has all data, its log does not lead to that data. Then make a new cluster of it: %s",
+			return false, access.StopPolling("%s. If the leader has all the data, replaying its Raft log does not reproduce that data. "+
+				"In that case, rebuild the cluster from the leader's data: %s",
 				ready.Text, advice.Inline("run", "restore-v3", "--var", "even_if_healthy=true"))
 		}
 		if !ready.Holds {

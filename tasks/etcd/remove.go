@@ -78,8 +78,8 @@ func guardRemove(_ string, a RemoveArgs, _ access.Listing, w *world.World) world
 	v := w.Cluster.MayRemove(id, consent)
 	if m := w.Cluster.Member(id); m != nil && m.Refused && !m.Learner && !consent {
 		v.Checks = append(v.Checks, world.Check{
-			ID: "Q7", Text: m.Label() + " may be healthy: it answers, but refuses the certificate or login",
-			Help: "correct these, or set even_if_healthy to remove it anyway",
+			ID: "Q7", Text: m.Label() + " may be healthy: it answers, but refuses the certificate or credentials",
+			Help: "fix the certificate or credentials, or set even_if_healthy to remove the member anyway",
 		})
 	}
 	return v
@@ -138,7 +138,7 @@ func persistRemoval(ctx context.Context, a *access.Cluster, voters int) error {
 			return err
 		})
 		if err != nil {
-			return false, fmt.Errorf("the member is removed, but the others have not stored that yet: %w", err)
+			return false, fmt.Errorf("the member is removed, but the other members have not saved the removal yet: %w", err)
 		}
 		return true, nil
 	})

@@ -36,7 +36,7 @@ func OpenSession(ctx context.Context, l engine.Look) (*Session, error) {
 		return nil, err
 	}
 	if !list.Linear {
-		return nil, fmt.Errorf("the cluster has no quorum; %s comes first", advice.Inline("repair"))
+		return nil, fmt.Errorf("the cluster has no quorum; run %s first", advice.Inline("repair"))
 	}
 	c := a.Survey(ctx)
 	if !c.Known {

@@ -43,9 +43,9 @@ type SpaceArgs struct {
 
 // SpaceResults is the results of etcd_space.
 type SpaceResults struct {
-	Revision int64         `play:"revision" doc:"The present revision of the key space."`
+	Revision int64         `play:"revision" doc:"The current revision of the key space."`
 	Members  []MemberSpace `play:"members" doc:"The members that answered, sorted by name, with sizes in bytes. free is the part of size that only a defragmentation returns; quota is 0 if it is unknown or switched off."`
-	Prefixes []PrefixSpace `play:"prefixes" doc:"The largest groups of keys, largest first; empty without the argument prefixes. bytes is about what the present values take, written about what older revisions take as well. Keys of a longer prefix in the list are not counted again. A prefix that is not plain text is quoted."`
+	Prefixes []PrefixSpace `play:"prefixes" doc:"The largest groups of keys, largest first; empty without the argument prefixes. bytes is the approximate size of the current values; written also includes older revisions. Keys of a longer prefix in the list are not counted again. A prefix that is not plain text is quoted."`
 	Complete bool          `play:"complete" doc:"Whether every key was read for prefixes. If not, they are computed from a part of the keys."`
 }
 

@@ -42,8 +42,8 @@ func checkDisk(ctx context.Context, l engine.Look, m world.Member) error {
 	}
 	return world.Verdict{Checks: []world.Check{{
 		ID: "disk-space",
-		Text: fmt.Sprintf("the disk with %s on %s has %s free, but a defragmentation copies the %s in use of the database, and etcd's log needs %s",
+		Text: fmt.Sprintf("the disk with %s on %s has %s free, but a defragmentation copies the used part of the database (%s), and the WAL needs %s",
 			l.Cluster.DataDir, m.Host, size.Format(int64(free)), size.Format(m.InUse), size.Format(diskReserve)),
-		Help: fmt.Sprintf("Free space on that disk, such as old data that is set aside next to %s, or remove history first with %s.", l.Cluster.DataDir, advice.Run("free-space")),
+		Help: fmt.Sprintf("Free up space on that disk, for example by deleting old data that was moved aside next to %s, or remove history first with %s.", l.Cluster.DataDir, advice.Run("free-space")),
 	}}}.Err()
 }

@@ -17,9 +17,9 @@ import (
 func memberAddType(settle time.Duration) *engine.Type {
 	return engine.Define(engine.Spec[addArgs, addState, memberlist.AddResults]{
 		Name: "etcd2_member_add", Purpose: engine.AddsMember,
-		Doc: "Adds a member that has not been started yet, over API 2. The member is a voter at once. The task recognizes it by its peer URLs, " +
-			"also when etcd's answer was lost. It is refused while force-new-cluster is still set on a host of the cluster, " +
-			"because the next start there would remove the new member.",
+		Doc: "Adds a member that has not been started yet, over the v2 API. The member is a voter at once. " +
+			"The task recognizes it by its peer URLs, also when etcd's answer was lost. " +
+			"It is refused while force-new-cluster is still set on a host of the cluster, because the next start there would remove the new member.",
 		Effect:   engine.Change,
 		Where:    engine.Controller,
 		Usual:    engine.Usual{Seconds: 0.08},
@@ -118,7 +118,7 @@ func verifyAdd(ctx context.Context, acc *access, a addArgs, r memberlist.AddResu
 		return false, fmt.Errorf("member %s is not in the list", r.ID)
 	}
 	if !list.Linear && len(list.Members) != 2 {
-		return false, fmt.Errorf("no quorum agrees on the member list; %s only remembers it", list.Endpoint)
+		return false, fmt.Errorf("no quorum agrees on the member list; %s only has its local copy", list.Endpoint)
 	}
 	return true, list.CheckJoin(acc.look.Cluster, r)
 }

@@ -20,12 +20,12 @@ import (
 func backupType() *engine.Type {
 	return engine.Define(engine.Spec[backupArgs, backupState, backupResults]{
 		Name: "etcd2_backup",
-		Doc: "Copies the data of a stopped member with the host's etcdctl backup, including the keys of API 3 if that etcdctl supports it. " +
+		Doc: "Copies the data of a stopped member with the host's etcdctl backup, including the v3 API keys if that etcdctl supports it. " +
 			"The backup gets its name only once it is complete and on disk. Its file BACKUP.json describes its contents.",
 		Effect: engine.Change, Where: engine.OnHost, Timeout: 10 * time.Minute, Usual: engine.Usual{Seconds: 1, PerGiB: 8},
 		Check: func(a backupArgs) error {
 			if a.BackupDir == a.DataDir || strings.HasPrefix(a.BackupDir+"/", a.DataDir+"/") {
-				return &engine.ArgError{Arg: "backup_dir", Text: "The backup would be inside the data directory, and be lost with it. Name another directory."}
+				return &engine.ArgError{Arg: "backup_dir", Text: "The backup would be inside the data directory, and be lost with it. Choose another directory."}
 			}
 			return nil
 		},
@@ -43,7 +43,7 @@ func backupType() *engine.Type {
 type backupArgs struct {
 	DataDir   string  `play:"data_dir,cluster,abspath,nosecret" doc:"The data directory of a stopped member."`
 	BackupDir string  `play:"backup_dir,required,abspath,nosecret" doc:"The directory of the backup, which must not exist. Until the backup is complete, its name ends with .partial."`
-	Etcdctl   *string `play:"etcdctl,abspath,nosecret" default:"the first in /opt/bin, /usr/local/bin, /usr/bin and /opt/etcd" doc:"The host's etcdctl, of etcd 3.5 or earlier; later ones do not support API 2."`
+	Etcdctl   *string `play:"etcdctl,abspath,nosecret" default:"the first in /opt/bin, /usr/local/bin, /usr/bin and /opt/etcd" doc:"The host's etcdctl, of etcd 3.5 or earlier; later ones do not support the v2 API."`
 }
 
 func (a backupArgs) stagingDir() string { return a.BackupDir + ".partial" }
@@ -57,7 +57,7 @@ type backupResults struct {
 	BackupDir string `play:"backup_dir" doc:"The directory of the backup."`
 	Size      int64  `play:"size" doc:"Its size in bytes."`
 	Files     int    `play:"files" doc:"The number of files."`
-	WithV3    bool   `play:"with_v3" doc:"Whether it also contains the keys of API 3."`
+	WithV3    bool   `play:"with_v3" doc:"Whether it also contains the v3 API keys."`
 }
 
 // backupState is the state before a backup. The journal keeps it.
@@ -121,7 +121,7 @@ func (s *backupState) findEtcdctl(ctx context.Context, r conn.Reader, a backupAr
 		}
 		text := string(help.Stdout) + string(help.Stderr)
 		if !strings.Contains(text, "--backup-dir") {
-			s.Problem = p + " has no command backup: it is from etcd 3.6 or later, or not etcdctl"
+			s.Problem = p + " has no backup command: it is from etcd 3.6 or later, or not etcdctl"
 			continue
 		}
 		s.Etcdctl, s.Problem, s.WithV3 = p, "", strings.Contains(text, "--with-v3")
@@ -139,9 +139,9 @@ func planBackup(p engine.Planning, a backupArgs, s backupState) (engine.Planned,
 		planned.Summary, planned.Unknown = "a copy of the data", append(planned.Unknown, "backup_dir")
 	}
 	if s.Etcdctl != "" {
-		with := "only the keys of API 2, which is all that this etcdctl supports"
+		with := "only the v2 API keys, which is all that this etcdctl supports"
 		if s.WithV3 {
-			with = "the keys of API 2 and API 3"
+			with = "the v2 API and v3 API keys"
 		}
 		planned.Details = []engine.Detail{{Name: "by", Value: s.Etcdctl}, {Name: "contains", Value: with}}
 	}
@@ -154,10 +154,10 @@ func guardBackup(_ string, a backupArgs, s backupState, _ *world.World) world.Ve
 	}
 	checks := []world.Check{
 		{ID: "stopped", Holds: s.Active != "active" && s.Active != "activating" && s.Active != "deactivating", Text: "the member is " + s.Active, Help: "stop its unit first; a copy of data in use is inconsistent"},
-		{ID: "data", Holds: s.Exists, Text: a.DataDir + " contains a member", Help: "name the directory with the member's data"},
-		{ID: "etcdctl", Holds: s.Etcdctl != "", Text: "etcdctl: " + s.Etcdctl, Help: "install etcdctl of the member's release there, or give its path in the argument etcdctl"},
-		{ID: "free", Holds: !s.Taken, Text: a.BackupDir + " does not exist yet", Help: "name another directory, or move the existing one away"},
-		{ID: "space", Holds: s.Free >= uint64(s.Source), Text: fmt.Sprintf("the copy needs %d bytes, %d are free", s.Source, s.Free), Help: "free some space there, or name another directory"},
+		{ID: "data", Holds: s.Exists, Text: a.DataDir + " contains a member", Help: "set data_dir to the directory with the member's data"},
+		{ID: "etcdctl", Holds: s.Etcdctl != "", Text: "etcdctl: " + s.Etcdctl, Help: "install etcdctl of the member's etcd version on that host, or set its path in the argument etcdctl"},
+		{ID: "free", Holds: !s.Taken, Text: a.BackupDir + " does not exist yet", Help: "choose another directory, or move the existing one away"},
+		{ID: "space", Holds: s.Free >= uint64(s.Source), Text: fmt.Sprintf("the copy needs %d bytes, %d are free", s.Source, s.Free), Help: "free some space there, or choose another directory"},
 	}
 	for i := range checks {
 		c := &checks[i]
@@ -204,7 +204,7 @@ func applyBackup(ctx context.Context, h engine.Hands, a backupArgs, s backupStat
 		return backupResults{}, err
 	}
 	if r.ExitCode != 0 {
-		return backupResults{}, fmt.Errorf("%s backup exits with %d: %s", s.Etcdctl, r.ExitCode, prose.LastLine(string(r.Stdout)+"\n"+string(r.Stderr)))
+		return backupResults{}, fmt.Errorf("%s backup exited with code %d: %s", s.Etcdctl, r.ExitCode, prose.LastLine(string(r.Stdout)+"\n"+string(r.Stderr)))
 	}
 	if r, err = h.Host.Run(ctx, conn.Command{Argv: []string{"sync"}}); err != nil {
 		return backupResults{}, err

@@ -52,7 +52,7 @@ func newAccess(l engine.Look, r Reach) (*access, error) {
 		a.endpoints = l.Cluster.Endpoints
 	}
 	if r.API == nil && l.Cluster.API == 3 {
-		return nil, errors.New("the inventory says that the cluster uses API 3, but this type uses API 2; use the etcd_* types, or write api = 2 into the inventory's cluster block")
+		return nil, errors.New("the inventory says that the cluster uses the v3 API, but this type uses the v2 API; use the etcd_* types, or write api = 2 into the inventory's cluster block")
 	}
 	if len(a.endpoints) == 0 {
 		return nil, errors.New("there are no endpoints, neither in the task nor in the inventory's cluster block")
@@ -154,7 +154,7 @@ func (a *access) request(ctx context.Context, method, endpoint, path string, in,
 		return resp.Header, a.explainRefusal(&refusalError{resp.StatusCode, refusalText(raw)})
 	}
 	if err := json.Unmarshal(raw, out); err != nil {
-		return resp.Header, fmt.Errorf("the answer of %s%s is not etcd's: %w", endpoint, path, err)
+		return resp.Header, fmt.Errorf("the answer of %s%s is not an etcd response: %w", endpoint, path, err)
 	}
 	return resp.Header, nil
 }

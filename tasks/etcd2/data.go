@@ -16,7 +16,7 @@ import (
 func dataType() *engine.Type {
 	return engine.Define(engine.Spec[dataArgs, dataResults, dataResults]{
 		Name:      "etcd2_data",
-		Doc:       "Reads the log in a data directory: the member, the cluster, and the last entry. etcd may be running.",
+		Doc:       "Reads the WAL in a data directory: the member, the cluster, and the last entry. etcd may be running.",
 		Effect:    engine.Read,
 		Where:     engine.OnHost,
 		Usual:     engine.Usual{Seconds: 0.2},
@@ -28,11 +28,11 @@ func dataType() *engine.Type {
 		Plan: func(p engine.Planning, a dataArgs, s dataResults) (engine.Planned, dataResults) {
 			switch {
 			case p.Unknown["data_dir"]:
-				return engine.Planned{Summary: "the member's log"}, s
+				return engine.Planned{Summary: "the member's WAL"}, s
 			case !p.Observed:
-				return engine.Planned{Summary: "the log in " + a.DataDir}, s
+				return engine.Planned{Summary: "the WAL in " + a.DataDir}, s
 			case !s.Exists:
-				return engine.Planned{Summary: a.DataDir + ": no member's log"}, s
+				return engine.Planned{Summary: a.DataDir + ": no WAL"}, s
 			case s.Damage != "":
 				return engine.Planned{Summary: s.Damage, Evidence: true}, s
 			}
@@ -48,13 +48,13 @@ type dataArgs struct {
 
 // dataResults is the results of etcd2_data.
 type dataResults struct {
-	Exists    bool   `play:"exists" doc:"Whether the directory contains a member's log."`
-	MemberID  string `play:"member_id" doc:"The member's ID, hex; empty without a log."`
+	Exists    bool   `play:"exists" doc:"Whether the directory contains a member's WAL."`
+	MemberID  string `play:"member_id" doc:"The member's ID, hex; empty without a WAL."`
 	ClusterID string `play:"cluster_id" doc:"The cluster's ID, hex."`
 	Term      uint64 `play:"term" doc:"The term of its last entry."`
 	Index     uint64 `play:"index" doc:"The index of its last entry. Of several members, the one with the highest term and, among these, the highest index has lost the least."`
 	Commit    uint64 `play:"commit" doc:"The highest index that the member knew to be committed."`
-	Damage    string `play:"damage" doc:"Why the log cannot be read to its end; empty if it can. If it cannot, index is the last entry that was read."`
+	Damage    string `play:"damage" doc:"Why the WAL cannot be read to its end; empty if it can. If it cannot, index is the last entry that was read."`
 	Proxy     bool   `play:"proxy" doc:"Whether the directory contains the member list of a v2 proxy."`
 }
 

@@ -32,13 +32,13 @@ func Types() []*engine.Type {
 // to etcd takes them.
 type Reach struct {
 	Endpoints []string  `play:"endpoints,url" default:"cluster.endpoints" doc:"Client URLs of the cluster. One reachable endpoint is enough."`
-	API       *int      `play:"api" default:"cluster.api" doc:"The version of etcd's API; has to be 2. The types for API 3 are etcd_*."`
+	API       *int      `play:"api" default:"cluster.api" doc:"The version of etcd's API; has to be 2. The types for the v3 API are etcd_*."`
 	Via       *etcd.Via `play:"via" default:"as in the inventory" doc:"The host from which the endpoints are reached."`
 }
 
 func (r Reach) check() error {
 	if r.API != nil && *r.API != 2 {
-		return &engine.ArgError{Arg: "api", Text: fmt.Sprintf("This type uses API 2, not %d. For API 3 use the etcd_* types.", *r.API)}
+		return &engine.ArgError{Arg: "api", Text: fmt.Sprintf("This task type uses the v2 API, not v%d. For the v3 API, use the etcd_* types.", *r.API)}
 	}
 	return nil
 }

@@ -22,8 +22,8 @@ func forceNewClusterType() *engine.Type {
 	return engine.Define(engine.Spec[forceArgs, forceState, forceResults]{
 		Name: "etcd2_force_new_cluster",
 		Doc: "Starts a member whose settings force a new cluster, and waits until it is the only member. This removes all other members permanently. " +
-			"The data directory has to contain a member's log, because etcd would otherwise create an empty cluster without an error. etcd has to be " +
-			"stopped on the other hosts, because they would otherwise form a second cluster. Remove the settings afterwards in always, before adding members.",
+			"The data directory has to contain a member's WAL, because etcd would otherwise create an empty cluster without an error. etcd has to be " +
+			"stopped on the other hosts, because they would otherwise form a second cluster. Remove the settings afterwards in an always block, before adding members.",
 		Effect: engine.Destroy, Where: engine.OnHost, Timeout: 5 * time.Minute, Surveyed: true, Usual: engine.Usual{Seconds: 3},
 		Check:   func(a forceArgs) error { return a.check() },
 		Observe: observeForce, Plan: planForce, Guard: guardForce, Apply: applyForce,
@@ -43,7 +43,7 @@ type forceArgs struct {
 type forceResults struct {
 	MemberID     string `play:"member_id" doc:"The ID of the remaining member, hex; the same as before."`
 	ClusterID    string `play:"cluster_id" doc:"The ID of the cluster, hex; the same as before."`
-	Index        uint64 `play:"index" doc:"The index of the last log entry before the start. etcd drops entries that had no quorum."`
+	Index        uint64 `play:"index" doc:"The index of the last WAL entry before the start. etcd drops entries that had no quorum."`
 	InvocationID string `play:"invocation_id" doc:"Identifies this start of the unit."`
 }
 
@@ -148,14 +148,14 @@ func guardForce(host string, a forceArgs, s forceState, _ *world.World) world.Ve
 	if !stopped.Holds {
 		stopped.Text, stopped.Help = a.Unit+" is "+s.Active, "stop it first; the setting takes effect at the next start"
 	}
-	log := world.Check{ID: "Q13", Holds: s.Data.Index > 0 && s.Data.Damage == "", Text: fmt.Sprintf("%s contains the log of member %s up to index %d", a.DataDir, s.Data.MemberID, s.Data.Index)}
+	log := world.Check{ID: "Q13", Holds: s.Data.Index > 0 && s.Data.Damage == "", Text: fmt.Sprintf("%s contains the WAL of member %s up to index %d", a.DataDir, s.Data.MemberID, s.Data.Index)}
 	switch {
 	case log.Holds:
 	case s.Data.Damage != "":
-		log.Text, log.Help = s.Data.Damage, "choose another member; a cluster cannot start from a damaged log"
+		log.Text, log.Help = s.Data.Damage, "choose another member; a cluster cannot start from a damaged WAL"
 	default:
-		log.Text = fmt.Sprintf("%s on %s contains no member's log, so etcd would create an empty cluster without an error", a.DataDir, host)
-		log.Help = "name the directory with the member's data, or another member"
+		log.Text = fmt.Sprintf("%s on %s contains no WAL, so etcd would create an empty cluster without an error", a.DataDir, host)
+		log.Help = "set data_dir to the directory with the member's data, or choose another member"
 	}
 	return world.Verdict{Checks: []world.Check{forces, stopped, log, s.checkAtRest()}}
 }
@@ -170,7 +170,8 @@ func (s forceState) checkAtRest() world.Check {
 	if len(found) > 0 {
 		q.Holds = false
 		q.Text = strings.Join(found, "; ")
-		q.Help = "stop and mask etcd there, or name a host in lost if it is permanently lost. Old members that start while the new cluster forms would be a second cluster"
+		q.Help = "stop and mask etcd there, or list the host in lost if it is permanently lost. " +
+			"Old members that start while the new cluster forms would be a second cluster"
 	}
 	return q
 }

@@ -96,7 +96,7 @@ func checkUnforced(found map[string]forceSetting, c *world.Cluster, urls []strin
 			return q
 		}
 		q.Text = fmt.Sprintf("cannot determine whether %s on %s would force a new cluster: %s", c.UnitOn(host), host, f.Why)
-		q.Help = "correct that; if systemd has not read changed files, run systemctl daemon-reload"
+		q.Help = "fix the cause; if systemd has not read changed files, run systemctl daemon-reload"
 	}
 	return q
 }

@@ -17,8 +17,9 @@ import (
 
 func healthType() *engine.Type {
 	return engine.Define(engine.Spec[healthArgs, healthState, healthResults]{
-		Name:      "etcd2_health",
-		Doc:       "Asks every member over API 2 for a read that a quorum agrees on, its version and its indexes. Problems are results; the task fails only if require is not met.",
+		Name: "etcd2_health",
+		Doc: "Asks every member over the v2 API for a quorum read, its version and its indexes. Problems are returned as results; " +
+			"the task fails only if require is not met.",
 		Effect:    engine.Read,
 		Where:     engine.Controller,
 		Usual:     engine.Usual{Seconds: 0.04},
@@ -77,18 +78,18 @@ func awaitHealth(_ healthArgs, r healthResults) error {
 // healthResults is the results of etcd2_health.
 type healthResults struct {
 	OK        bool     `play:"ok" doc:"Every member has started and is healthy, and there is no alarm."`
-	Quorum    bool     `play:"quorum" doc:"A quorum of the members answers a read that a quorum agrees on. Alarms do not matter."`
-	Healthy   []string `play:"healthy" doc:"Names of the healthy members: they answer a read that a quorum agrees on, and are at most 1000 entries behind."`
+	Quorum    bool     `play:"quorum" doc:"A quorum of the members answers a quorum read. Alarms do not matter."`
+	Healthy   []string `play:"healthy" doc:"Names of the healthy members: they answer a quorum read, and are at most 1000 entries behind."`
 	Unhealthy []string `play:"unhealthy" doc:"Names of the others. A member that has not started is listed by the name of its host, or by its ID."`
 	Leader    string   `play:"leader" doc:"Name of the leader; empty if there is none."`
 	Versions  []string `play:"versions" doc:"The etcd versions of the members, sorted, without duplicates."`
 	Index     int64    `play:"index" doc:"The highest index of the v2 store that a member reports (X-Etcd-Index). It grows with each write."`
-	RaftIndex uint64   `play:"raft_index" doc:"The highest index of the log that a member reports (X-Raft-Index)."`
+	RaftIndex uint64   `play:"raft_index" doc:"The highest Raft index that a member reports (X-Raft-Index)."`
 	Strangers []string `play:"strangers" doc:"Hosts of the inventory on whose peer ports an etcd answers that is not a member."`
 
-	Alarms   []string            `play:"alarms" doc:"The kinds of active alarms, such as NOSPACE. API 2 does not report which member raised them."`
+	Alarms   []string            `play:"alarms" doc:"The kinds of active alarms, such as NOSPACE. The v2 API does not report which member raised them."`
 	Members  []etcd.MemberHealth `play:"members" doc:"Every member with its ID, because two can have the same name. A member that serves counts for the quorum even if it is not healthy."`
-	Problems []string            `play:"problems" doc:"Each problem, with its remedy if there is one. Empty if ok is true."`
+	Problems []string            `play:"problems" doc:"Each problem, with its fix if there is one. Empty if ok is true."`
 }
 
 // healthState is what etcd2_health observes.
@@ -122,7 +123,7 @@ func (a *access) findStrangers(ctx context.Context, c *world.Cluster) []string {
 			case err != nil:
 				return ""
 			case l.ClusterID == c.ID:
-				return fmt.Sprintf("%s (this cluster, with %s as it remembers)", host, memberlist.Count(len(l.Members), "member"))
+				return fmt.Sprintf("%s (this cluster, with %s in its local list)", host, memberlist.Count(len(l.Members), "member"))
 			}
 			return host + " (cluster " + l.ClusterID + ")"
 		})
@@ -206,7 +207,7 @@ func healthDetails(s healthState) []engine.Detail {
 	c := s.Cluster
 	c.Inventory = nil // the playbook against a full database needs an inventory for API 3
 	for _, a := range c.AlarmAdvice(0) {
-		ds = append(ds, engine.Detail{Name: "alarm " + a.Kind, Value: "makes etcd refuse writes over API 3; " + a.Cure})
+		ds = append(ds, engine.Detail{Name: "alarm " + a.Kind, Value: "makes etcd refuse writes over the v3 API; " + a.Cure})
 	}
 	for _, text := range s.Strangers {
 		ds = append(ds, engine.Detail{Name: "not a member", Value: "etcd answers on " + text})

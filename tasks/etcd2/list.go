@@ -118,7 +118,7 @@ func (a *access) askForMembers(ctx context.Context, endpoint string) (s endpoint
 	h, err := a.request(ctx, http.MethodGet, endpoint, "/v2/members", nil, &list)
 	if err != nil {
 		if r, ok := errors.AsType[*refusalError](err); ok && r.status == http.StatusNotFound {
-			err = errors.New("does not serve API 2: etcd 3.4 and 3.5 need --enable-v2 (ETCD_ENABLE_V2=true), later versions do not support it")
+			err = errors.New("does not serve the v2 API: etcd 3.4 and 3.5 need --enable-v2 (ETCD_ENABLE_V2=true), later versions do not support it")
 		}
 		s.err = err
 		return s
@@ -223,7 +223,7 @@ func (l listing) isFromOnlyVoter(before listing) bool {
 func (a *access) readAgreedList(ctx context.Context, before listing) (listing, error) {
 	l, err := a.readList(ctx)
 	if err == nil && !l.Linear && !l.isFromOnlyVoter(before) {
-		err = fmt.Errorf("no quorum agrees on the member list; %s only answers with the list that it remembers", l.Endpoint)
+		err = fmt.Errorf("no quorum agrees on the member list; %s only answers with its local copy of the list", l.Endpoint)
 	}
 	return l, err
 }

@@ -14,7 +14,7 @@ import (
 func membersType() *engine.Type {
 	return engine.Define(engine.Spec[membersArgs, listing, membersResults]{
 		Name: "etcd2_members",
-		Doc: "Reads the member list over API 2: the one that a quorum agrees on or, without a quorum, the one that a member remembers. " +
+		Doc: "Reads the member list over the v2 API: the list that a quorum agrees on or, without a quorum, one member's local copy. " +
 			"If no client port answers, because members wait for a quorum, the task asks their peer ports.",
 		Effect:    engine.Read,
 		Where:     engine.Controller,
@@ -35,7 +35,7 @@ func membersType() *engine.Type {
 			if p.Observed {
 				c, r = s.Cluster(p.Cluster), s.results()
 				if !s.Linear {
-					note = " (no quorum; as one member remembers)"
+					note = " (no quorum; one member's local list)"
 				}
 			}
 			if !c.Known {
@@ -62,7 +62,7 @@ type membersArgs struct {
 // membersResults is the results of etcd2_members.
 type membersResults struct {
 	ClusterID      string        `play:"cluster_id" doc:"The cluster's ID, hex."`
-	Agreed         bool          `play:"agreed" doc:"Whether a quorum agrees on the list. If not, it is the list that one member remembers."`
+	Agreed         bool          `play:"agreed" doc:"Whether a quorum agrees on the list. If not, it is one member's local copy."`
 	Count          int           `play:"count" doc:"The number of members."`
 	Index          int64         `play:"index" doc:"The index of the v2 store (X-Etcd-Index) of the member that gave the list. It grows with each write."`
 	InitialCluster string        `play:"initial_cluster" doc:"All members in the form of --initial-cluster, sorted by name."`

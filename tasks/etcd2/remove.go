@@ -19,7 +19,8 @@ import (
 func memberRemoveType(settle time.Duration) *engine.Type {
 	return engine.Define(engine.Spec[removeArgs, listing, removeResults]{
 		Name: removeType, Purpose: engine.RemovesMember,
-		Doc:      "Removes a member from the cluster permanently, over API 2: etcd never uses its ID again, and its data can no longer join. Does nothing if it is already removed.",
+		Doc: "Removes a member from the cluster permanently, over the v2 API: etcd never uses its ID again, and its data can no longer join. " +
+			"Does nothing if it is already removed.",
 		Effect:   engine.Destroy,
 		Where:    engine.Controller,
 		Usual:    engine.Usual{Seconds: 0.08},

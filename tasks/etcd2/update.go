@@ -16,8 +16,8 @@ import (
 func memberUpdateType(settle time.Duration) *engine.Type {
 	return engine.Define(engine.Spec[updateArgs, listing, updateResults]{
 		Name: "etcd2_member_update",
-		Doc: "Changes the peer URLs of a member in the member list, over API 2. The URLs at which it listens do not change. After a forced new " +
-			"cluster, the member may be listed with http://localhost:2380, where joining members cannot reach it.",
+		Doc: "Changes the peer URLs of a member in the member list, over the v2 API. The URLs at which it listens do not change. " +
+			"After a forced new cluster, the member may be listed with http://localhost:2380, where joining members cannot reach it.",
 		Effect:   engine.Change,
 		Where:    engine.Controller,
 		Usual:    engine.Usual{Seconds: 0.08},

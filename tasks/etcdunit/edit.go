@@ -273,14 +273,14 @@ func (c *Configuration) Remove(ctx context.Context, flag string) error {
 func (c *Configuration) refuse(ctx context.Context, flag, remedy string) error {
 	set, ok := c.now.settings[flag]
 	if !ok {
-		return fmt.Errorf("there is no place for --%s where etcd would read it and all else would stay the same; %s by hand", flag, remedy)
+		return fmt.Errorf("--%s cannot be added anywhere that etcd reads without changing something else; %s by hand", flag, remedy)
 	}
 	set.At = c.now.locate(set)
 	file, _, _ := strings.Cut(set.At, ":")
 	if info, err := c.host.Stat(ctx, file); err == nil && info.Mode&fs.ModeSymlink != 0 {
-		return fmt.Errorf("%s cannot be changed, because %s is a symbolic link, and its file may belong to something else; %s by hand", set, file, remedy)
+		return fmt.Errorf("%s cannot be changed, because %s is a symbolic link, and its target may belong to something else; %s by hand", set, file, remedy)
 	}
-	return fmt.Errorf("%s cannot be changed without changing something else, or only in a file of a package; %s by hand", hostPaths(strings.ReplaceAll(set.String(), unknown, "?")), remedy)
+	return fmt.Errorf("%s cannot be changed without changing something else, or only in a file that belongs to a package; %s by hand", hostPaths(strings.ReplaceAll(set.String(), unknown, "?")), remedy)
 }
 
 // maxPlaces limits in how many places one setting is removed.

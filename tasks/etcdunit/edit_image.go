@@ -26,7 +26,7 @@ func (c *Configuration) SetVersion(ctx context.Context, version string) (changed
 	case !c.now.runsImage() && command == nil, want == tag && c.now.runsImage():
 		return "", nil
 	case pinned >= 0:
-		return "", fmt.Errorf("the image %s%s has a digest, which belongs to one version; write the new one there by hand, with its tag: etcd:v%s@sha256:…", command[pinned], c.now.writtenAt(command[pinned]), version)
+		return "", fmt.Errorf("the image %s%s has a digest, which pins one version; write the new digest there by hand, with its tag: etcd:v%s@sha256:…", command[pinned], c.now.writtenAt(command[pinned]), version)
 	case !c.now.runsImage():
 		return "", fmt.Errorf("the image of the container%s has no version in its tag; write an image such as quay.io/coreos/etcd:v%s there by hand", c.now.writtenAt(c.now.Argv[0]), version)
 	}

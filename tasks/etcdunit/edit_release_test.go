@@ -178,7 +178,7 @@ func TestSetVersion(t *testing.T) {
 		},
 		"a digest": {
 			files: files{unit: run("quay.io/coreos/etcd:v3.5.35@sha256:0123")}, version: "3.6.16",
-			refused: "the image quay.io/coreos/etcd:v3.5.35@sha256:0123 in " + unit + ":2 has a digest, which belongs to one version; write the new one there by hand, with its tag: etcd:v3.6.16@",
+			refused: "the image quay.io/coreos/etcd:v3.5.35@sha256:0123 in " + unit + ":2 has a digest, which pins one version; write the new digest there by hand, with its tag: etcd:v3.6.16@",
 		},
 		"a digest with the tag": {files: files{unit: run("quay.io/coreos/etcd:v3.6.16@sha256:0123")}, version: "3.6.16"},
 		"the newest one": {

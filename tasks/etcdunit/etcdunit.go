@@ -188,7 +188,7 @@ func (s Start) Version(ctx context.Context, r conn.Reader, named *string) (versi
 	case named != nil:
 		ask = *named
 	case len(s.Argv) == 0:
-		return "", "the unit starts nothing", nil
+		return "", "the unit has no start command", nil
 	case s.runsImage():
 		tag, source := s.imageTag()
 		return versionTag.FindStringSubmatch(tag)[1], source, nil
@@ -203,7 +203,7 @@ func (s Start) Version(ctx context.Context, r conn.Reader, named *string) (versi
 	}
 	found := versionLine.FindSubmatch(result.Stdout)
 	if found == nil || result.ExitCode != 0 {
-		return "", ask + " --version prints no version of etcd", nil
+		return "", ask + " --version does not print an etcd version", nil
 	}
 	return string(found[1]), ask, nil
 }

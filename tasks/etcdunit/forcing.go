@@ -39,7 +39,7 @@ func (s Start) findForcing(ctx context.Context, startFailing func() (Start, erro
 	if t.broken == "" {
 		var at string
 		doubted, at = t.findUncertain(texts)
-		doubt = "the start depends on the output of a program in " + at
+		doubt = "the start depends on the output of a command in " + at
 	}
 	if doubted, err = addNamedFiles(ctx, t.host, doubted); err != nil {
 		return "", err
@@ -54,7 +54,7 @@ func (s Start) findForcing(ctx context.Context, startFailing func() (Start, erro
 	}
 	otherwise, err := startFailing()
 	if by, why := otherwise.ForcesNewCluster(); by != "" || why != "" {
-		return s.lastScript() + " forces a new cluster if a program that it runs fails", err
+		return s.lastScript() + " forces a new cluster if a command that it runs fails", err
 	}
 	return "", err
 }

@@ -15,7 +15,7 @@ func TestForcingOnAnyWay(t *testing.T) {
 		force   = "export ETCD_FORCE_NEW_CLUSTER=true"
 		guard   = `[ "$(id -u)" = 0 ] || exit 1; `
 		sure    = "ETCD_FORCE_NEW_CLUSTER=true"
-		output  = " mentions force-new-cluster, but the start depends on the output of a program in "
+		output  = " mentions force-new-cluster, but the start depends on the output of a command in "
 		arch    = `if [ "$(uname -m)" = aarch64 ]; then export ETCD_UNSUPPORTED_ARCH=arm64; fi; `
 		unclear = " mentions force-new-cluster, but cannot be evaluated"
 	)
@@ -45,7 +45,7 @@ func TestForcingOnAnyWay(t *testing.T) {
 		`F=-a; if [ -e /etc/missing ]; then F="$F --force-new-cluster"; fi; [ "$(id -u)" = 0 ] && set -- $F`:            "",
 		`[ "$(id -u)" = 0 ] && exec etcd; [ -e /etc/missing ] && ` + force:                                              "",
 		guard + `[[ -e /etc/missing ]] && ` + force:                                                                     "",
-		arch + `ping -c 1 other || ` + force:                                                                            "if a program that it runs fails",
+		arch + `ping -c 1 other || ` + force:                                                                            "if a command that it runs fails",
 		arch + `unset ETCD_FORCE_NEW_CLUSTER`:                                                                           "",
 		arch + `export ETCD_FORCE_NEW_CLUSTER="${ETCD_FORCE_NEW_CLUSTER:-false}"; : "${ETCD_FORCE_NEW_CLUSTER:=false}"`: "",
 		arch + `if [ -f /etc/missing ]; then set -- --force-new-cluster; fi`:                                            "",
@@ -53,7 +53,7 @@ func TestForcingOnAnyWay(t *testing.T) {
 		arch + `for a; do case $a in --force-new-cluster) echo "no --force-new-cluster"; exit 1 ;; esac; done`:          "",
 		arch + `sed -i /ETCD_FORCE_NEW_CLUSTER/d /etc/off`:                                                              "",
 		`[ "$(id -u)" = 0 ] || . "$0"; ` + force:                                                                        wrapper + unclear,
-		`. /etc/alone`:                                                                                                  "if a program that it runs fails",
+		`. /etc/alone`:                                                                                                  "if a command that it runs fails",
 		`. "$(dirname "$0")/force"`:                                                                                     sure,
 		`cd /etc; . ./force`:                                                                                            sure,
 		force + `; while true; do /usr/bin/etcd; sleep 1; done`:                                                         sure,

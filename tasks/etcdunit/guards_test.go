@@ -50,7 +50,7 @@ func TestScriptEndsEarly(t *testing.T) {
 		`etcdutl defrag --data-dir /srv/old; exit`,
 	} {
 		s := readScript(t, "export ETCD_DATA_DIR=/srv/kv; "+begin+`; exec /usr/bin/etcd --name=$name "$@"`)
-		if !slices.Equal(s.Args, []string{"--force-new-cluster"}) || s.Value("data-dir") != "/srv/kv" || !strings.Contains(s.Unclear(), wrapper+" starts no") {
+		if !slices.Equal(s.Args, []string{"--force-new-cluster"}) || s.Value("data-dir") != "/srv/kv" || !strings.Contains(s.Unclear(), wrapper+" does not start any") {
 			t.Errorf("%s: got %q, with data in %q (%s)", begin, s.Args, s.Value("data-dir"), s.Unclear())
 		}
 	}

@@ -167,7 +167,7 @@ func checkOneInstance(units []conn.Unit) error {
 	for _, u := range units {
 		template, _, _ := strings.Cut(u.Name, "@")
 		if other, taken := seen[template]; taken {
-			return fmt.Errorf("the host has both %s and %s; write the one of this cluster in the inventory, such as unit = %[1]q", other, u.Name)
+			return fmt.Errorf("the host has both %s and %s; set this cluster's unit in the inventory, such as unit = %[1]q", other, u.Name)
 		}
 		seen[template] = u.Name
 	}

@@ -86,45 +86,45 @@ func (m Manager) OwnWay(job Job) string {
 	case m.Name == "":
 		return ""
 	case job == EnableTLS:
-		return m.Name + " gives etcd its certificates itself, and always uses TLS for clients and peers."
+		return m.Name + " manages etcd's certificates itself, and always uses TLS for clients and peers."
 	case m.Name == "kubeadm":
 		return kubeadmWay(job)
 	}
 	unit, stop := "k3s", "`systemctl stop k3s`"
 	if m.Name == "rke2" {
-		unit, stop = "rke2-server", "`rke2-killall.sh`, since etcd outlasts a stop of rke2-server"
+		unit, stop = "rke2-server", "`rke2-killall.sh`, since etcd keeps running when rke2-server is stopped"
 	}
 	return strings.NewReplacer("TOOL", m.Name, "UNIT", unit, "STOP", stop).Replace(rancherWay(job))
 }
 
 func kubeadmWay(job Job) string {
 	const join = "On a control plane node, `kubeadm init phase upload-certs --upload-certs` prints a key, and " +
-		"`kubeadm token create --print-join-command --certificate-key KEY` the `kubeadm join` for the new node, which adds its member itself. " +
+		"`kubeadm token create --print-join-command --certificate-key KEY` prints the `kubeadm join` command for the new node, which adds its member itself. " +
 		"Then add that host to members in the inventory."
 	switch job {
 	case EnableAuth:
-		return "Leave it off. kubeadm admits only clients with a certificate of etcd's own authority, and it has no users in etcd: " +
+		return "Leave authentication off. kubeadm admits only clients with a certificate from etcd's own CA, and it has no users in etcd: " +
 			"the API servers, `kubeadm join` and `kubeadm upgrade` would be refused."
 	case Upgrade:
-		return "kubeadm upgrades etcd with Kubernetes: `kubeadm upgrade plan` and `kubeadm upgrade apply VERSION` on the first node, then `kubeadm upgrade node` on one more at a time. " +
-			"Take a backup before: " + advice.Run("backup") + "."
+		return "kubeadm upgrades etcd with Kubernetes: `kubeadm upgrade plan` and `kubeadm upgrade apply VERSION` on the first node, then `kubeadm upgrade node` on the other nodes, one at a time. " +
+			"Take a backup first: " + advice.Run("backup") + "."
 	case Downgrade:
-		return "kubeadm chooses the release of etcd, and does not lower it. `kubeadm upgrade` has left the former manifest and a copy of the data in /etc/kubernetes/tmp on each node."
+		return "kubeadm chooses the etcd version, and does not downgrade it. `kubeadm upgrade` has left the previous manifest and a copy of the data in /etc/kubernetes/tmp on each node."
 	case AddNode:
 		return join
 	case ReplaceNode:
 		return "Remove the lost node with " + advice.Run("remove-member", "member=HOST", "lost=true", "allow_no_tolerance=true") + " and `kubectl delete node NAME`. " + join
 	case moveCluster:
-		return "Add the new nodes first. " + join + " When they serve, one old node at a time leaves: " +
-			"`kubeadm reset` there removes its member and deletes its data. Then `kubectl delete node NAME`, and take that host out of members."
+		return "Add the new nodes first. " + join + " When they serve, remove the old nodes one at a time: " +
+			"`kubeadm reset` there removes its member and deletes its data. Then run `kubectl delete node NAME`, and take that host out of members."
 	case MoveNode:
 		return "The address is also in the node's certificates, so one node at a time leaves and joins again: `kubeadm reset` there removes its member and deletes its data. " + join
 	case RotateCA:
-		return "kubeadm signs with /etc/kubernetes/pki/etcd/ca.key on each node, and the API servers trust that authority too. " +
+		return "kubeadm signs with /etc/kubernetes/pki/etcd/ca.key on each node, and the API servers trust that CA too. " +
 			"Change both as https://kubernetes.io/docs/tasks/tls/manual-rotation-of-ca-certificates/ says. " +
-			"To renew the certificates with the same authority: " + advice.Run("renew-certificates") + "."
+			"To renew the certificates with the same CA: " + advice.Run("renew-certificates") + "."
 	case Bootstrap:
-		return "`kubeadm init --control-plane-endpoint ADDRESS --upload-certs` makes the first node, and prints the `kubeadm join` for the others. " +
+		return "`kubeadm init --control-plane-endpoint ADDRESS --upload-certs` creates the first node, and prints the `kubeadm join` command for the others. " +
 			"To rebuild a lost cluster, put its /etc/kubernetes/pki back before that, and restore a backup afterwards."
 	}
 	return ""
@@ -135,12 +135,13 @@ func rancherWay(job Job) string {
 	const (
 		remove = "`kubectl delete node NAME` also removes the member. "
 		join   = "with server and token in /etc/rancher/TOOL/config.yaml"
-		reset  = "Stop all servers with STOP. On one, run `TOOL server --cluster-reset%s`, then `systemctl start UNIT`. " +
+		reset  = "Stop all servers with STOP. On one server, run `TOOL server --cluster-reset%s`, then `systemctl start UNIT`. " +
 			"On the others, move /var/lib/rancher/TOOL/server/db away, and start them."
 	)
 	switch job {
 	case EnableAuth:
-		return "Leave it off. TOOL admits only clients with a certificate of etcd's own authority, and it has no users in etcd: its servers would be refused."
+		return "Leave authentication off. " +
+			"TOOL admits only clients with a certificate from etcd's own CA, and it has no users in etcd: its servers would be refused."
 	case Restart:
 		return "Run `systemctl restart UNIT` on one server at a time, and wait until " + advice.Inline("check") + " finds all members serving."
 	case Configure:
@@ -153,26 +154,26 @@ func rancherWay(job Job) string {
 		return remove + "Install TOOL as a server on the new machine, " + join + ". Then correct members in the inventory."
 	case moveCluster:
 		return "First install TOOL as a server on one new machine at a time, " + join + ": it adds its member itself. " +
-			"When the new ones serve, one old server at a time leaves. " + remove + "Stop that server with STOP. Then correct members in the inventory."
+			"When the new members serve, remove the old servers one at a time. " + remove + "Stop that server with STOP. Then correct members in the inventory."
 	case MoveNode:
 		return "One server at a time leaves and joins again. " + remove + "Stop that server with STOP. Move /var/lib/rancher/TOOL/server/db away, change its address, and start it " + join + "."
 	case AddNode:
 		return "Install TOOL as a server on the new machine, " + join + ": it adds its member itself. Then add that host to members in the inventory."
 	case Bootstrap:
-		return "The first server of TOOL makes the cluster, in k3s with --cluster-init. The others join " + join + "."
+		return "The first server of TOOL bootstraps the cluster, in k3s with --cluster-init. The others join " + join + "."
 	case Restore:
 		return strings.Replace(reset, "%s", " --cluster-reset-restore-path=FILE", 1) +
-			" That needs the server token of the time of the snapshot. It does not raise the revision, so restart whatever watches Kubernetes."
+			" The restore needs the server token from the time of the snapshot. It does not raise the revision, so restart whatever watches Kubernetes."
 	case Recover:
-		return strings.Replace(strings.Replace(reset, "%s", "", 1), "On one,", "On the one with the newest data,", 1)
+		return strings.Replace(strings.Replace(reset, "%s", "", 1), "On one server,", "On the server with the newest data,", 1)
 	case Renew:
-		return "Take one server at a time. Stop it with STOP. Run `TOOL certificate rotate --service etcd`, and then `systemctl start UNIT`."
+		return "Work on one server at a time. Stop it with STOP. Run `TOOL certificate rotate --service etcd`, and then `systemctl start UNIT`."
 	case RotateCA:
-		return "Load the new authorities with `TOOL certificate rotate-ca --path=DIR`, then run `systemctl restart UNIT` on one server at a time."
+		return "Load the new CA certificates with `TOOL certificate rotate-ca --path=DIR`, then run `systemctl restart UNIT` on one server at a time."
 	case Upgrade:
 		return "Upgrade TOOL on one server at a time, which also upgrades etcd."
 	case Downgrade:
-		return "Install the former release of TOOL on all servers, and restore a snapshot from before the upgrade with `TOOL server --cluster-reset --cluster-reset-restore-path=FILE`."
+		return "Install the previous version of TOOL on all servers, and restore a snapshot from before the upgrade with `TOOL server --cluster-reset --cluster-reset-restore-path=FILE`."
 	}
 	return ""
 }

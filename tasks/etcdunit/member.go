@@ -30,7 +30,7 @@ func (s Start) DataDirConflict(c engine.Cluster) string {
 	if c.DataDir == "" || data.Value == "" || data.Value == path.Clean(c.DataDir) {
 		return ""
 	}
-	at := "its default, since no setting has it"
+	at := "the default, because it is not set"
 	if data.Name != "" {
 		at = data.String()
 	}
@@ -47,7 +47,7 @@ func (s Start) UserConflict(ctx context.Context, r conn.Reader, c engine.Cluster
 	if set == "" || c.User == "" || IsSameUser(ctx, r, s.User(), c.User) {
 		return ""
 	}
-	return fmt.Sprintf("etcd runs as %s (%s), but the inventory gives its data to the user %s%s", s.User(), set, c.User, readFrom(c, "user"))
+	return fmt.Sprintf("etcd runs as %s (%s), but according to the inventory, its data belongs to the user %s%s", s.User(), set, c.User, readFrom(c, "user"))
 }
 
 // dynamicUserConflict is UserConflict for a unit with DynamicUser=. Its user does not exist while etcd
@@ -57,7 +57,7 @@ func (s Start) dynamicUserConflict(ctx context.Context, r conn.Reader, c engine.
 	if err != nil || strings.Trim(c.User, "0123456789") == "" || strings.Contains("\n"+string(users), "\n"+c.User+":") {
 		return ""
 	}
-	return fmt.Sprintf(`the inventory gives the data to the user %s%s, which does not exist while etcd is stopped (%s); with user = "root" and group = "root", systemd sets the owner`,
+	return fmt.Sprintf(`according to the inventory, the data belongs to the user %s%s, which does not exist while etcd is stopped (%s); with user = "root" and group = "root", systemd sets the owner`,
 		c.User, readFrom(c, "user"), s.unit.last("DynamicUser"))
 }
 

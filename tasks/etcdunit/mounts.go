@@ -68,7 +68,7 @@ func WhyEphemeral(ctx context.Context, r conn.Reader, u conn.Unit, p proc.Proces
 		case endsWithContainer || strings.HasPrefix(onHost, "/run/"):
 			start, _ := Read(ctx, r, u) // a unit that cannot be read is not shown to keep anything
 			if endsWithContainer && !start.keepsRoot(p) && !start.isMountedFromHost(ctx, r, f) {
-				return fmt.Sprintf("etcd runs in a container as %s, and its file %s is in no volume of the host", p, f.Path)
+				return fmt.Sprintf("etcd runs in a container as %s, and its file %s is not on a host volume", p, f.Path)
 			}
 			if start.isInRuntimeDirectory(onHost) {
 				return fmt.Sprintf("%s is in a directory that systemd removes (RuntimeDirectory=)", f.Path)

@@ -41,9 +41,9 @@ func readPodStart(ctx context.Context, r conn.Reader, p staticpod.Pod, manifest 
 	case p.File == "":
 		s.whyUnread = p.Path() + " is missing"
 	case err != nil:
-		s.whyUnread = fmt.Sprintf("%s is no manifest of a pod: %v", manifest.path, err)
+		s.whyUnread = fmt.Sprintf("%s is not a pod manifest: %v", manifest.path, err)
 	case s.Args == nil:
-		s.whyUnread = manifest.path + " starts etcd by a shell"
+		s.whyUnread = manifest.path + " starts etcd through a shell"
 	default:
 		return s, s.readSettings(ctx)
 	}
@@ -60,13 +60,13 @@ func (s Start) findPodObstacles() []string {
 		return all
 	}
 	if dir, _ := s.DataDir(); dir.Value == "" {
-		all = append(all, "the data directory is on no volume of the host, so each start would begin without data ("+s.pod.File+")")
+		all = append(all, "the data directory is not on a host volume, so each start would begin without data ("+s.pod.File+")")
 	}
 	var listens []string
 	for _, flag := range s.Flags() {
 		set, _ := s.Setting(flag)
 		if strings.HasSuffix(flag, "-file") && set.Value != "" && flag != "config-file" && s.HostPath(set.Value) == "" {
-			all = append(all, fmt.Sprintf("etcd's container cannot see %s, which is on none of its volumes (%s)", set.Value, set.Name))
+			all = append(all, fmt.Sprintf("etcd's container cannot see %s, which is not on any of its volumes (%s)", set.Value, set.Name))
 		}
 		if strings.HasPrefix(flag, "listen-") {
 			listens = append(listens, strings.Split(set.Value, ",")...)
@@ -74,7 +74,7 @@ func (s Start) findPodObstacles() []string {
 	}
 	for _, kind := range slices.Sorted(maps.Keys(s.pod.manifest.Probes)) {
 		if probe := s.pod.manifest.Probes[kind]; !slices.ContainsFunc(listens, func(text string) bool { return isProbed(text, probe) }) {
-			return append(all, fmt.Sprintf("kubelet would end etcd again and again: its %s probe asks %s, where etcd would not listen (--listen-metrics-urls)", kind, probe))
+			return append(all, fmt.Sprintf("kubelet would keep killing etcd: its %s probe checks %s, where etcd would not listen (--listen-metrics-urls)", kind, probe))
 		}
 	}
 	return all

@@ -141,13 +141,13 @@ func TestPod(t *testing.T) {
 		},
 		"a probe without a listener": {
 			files: files{pods + "etcd.yaml": strings.Replace(manifest, "1:2381", "1:2391", 1)},
-			pid:   "9", state: "active running", count: "10000", obstacle: "probe asks http://127.0.0.1:2381/livez",
+			pid:   "9", state: "active running", count: "10000", obstacle: "probe checks http://127.0.0.1:2381/livez",
 		},
 		"a file outside the volumes": {
 			files: files{pods + "etcd.yaml": strings.Replace(manifest, "="+peerCert, "=/etc/ssl/peer.crt", 1)},
 			pid:   "9", state: "active running", count: "10000", obstacle: "cannot see /etc/ssl/peer.crt",
 		},
-		"broken": {files: files{pods + "etcd.yaml": manifest + "]"}, state: "activating auto-restart", obstacle: "is no manifest of a pod"},
+		"broken": {files: files{pods + "etcd.yaml": manifest + "]"}, state: "activating auto-restart", obstacle: "is not a pod manifest"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := etcdunit.WithRunners(node{files: c.files, pid: c.pid})
@@ -184,7 +184,7 @@ func TestNoPod(t *testing.T) {
 func TestPodRefusals(t *testing.T) {
 	pod := etcdunit.RunnerOf(engine.StaticPod)
 	err := pod.Start(t.Context(), node{files: files{pods + ".etcd.yaml.parked": manifest}}, true)
-	if !errors.Is(err, engine.ErrDefinite) || !strings.Contains(err.Error(), "would found a new, empty cluster") {
+	if !errors.Is(err, engine.ErrDefinite) || !strings.Contains(err.Error(), "would bootstrap a new, empty cluster") {
 		t.Errorf("a start without data: got %v", err)
 	}
 	twice := node{files: files{pods + "etcd.yaml": manifest, pods + "etcd.yaml~": manifest, "/disk/etcd/member": ""}}

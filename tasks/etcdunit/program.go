@@ -124,7 +124,7 @@ func (s Start) FindObstacles(ctx context.Context, r conn.Reader) (obstacles []st
 	}
 	oneshot, staysActive := s.unit.last("Type"), s.unit.last("RemainAfterExit")
 	if oneshot.Value == "oneshot" && !slices.Contains([]string{"yes", "true", "on", "1"}, staysActive.Value) {
-		obstacles = append(obstacles, fmt.Sprintf("the unit runs a command that ends, and not etcd (%s)", oneshot))
+		obstacles = append(obstacles, fmt.Sprintf("the unit runs a one-shot command, not etcd (%s)", oneshot))
 	}
 	if s.unit.last("RootDirectory").Value != "" || s.unit.last("RootImage").Value != "" {
 		return obstacles, nil // the unit's programs and users are not those of the host
@@ -151,7 +151,7 @@ func (s Start) FindObstacles(ctx context.Context, r conn.Reader) (obstacles []st
 		case missing == "user":
 			obstacles = append(obstacles, fmt.Sprintf("the user %s does not exist (%s)", name, user))
 		case isMissing(ctx, r, missing):
-			obstacles = append(obstacles, fmt.Sprintf("the program %s does not exist (%s)", missing, s.whereStarted(missing)))
+			obstacles = append(obstacles, fmt.Sprintf("the binary %s does not exist (%s)", missing, s.whereStarted(missing)))
 		}
 	}
 	return obstacles, nil

@@ -13,7 +13,7 @@ import (
 )
 
 // NoPod says of a host of a cluster under kubeadm that it has no pod of etcd, and what to do.
-const NoPod = "kubeadm has not made a member there. A new node joins with kubeadm join --control-plane, which adds its member itself"
+const NoPod = "kubeadm has not created a member there. A new node joins with kubeadm join --control-plane, which adds its member itself"
 
 // podRunner is the Runner for kubeadm's static pod.
 type podRunner struct{}
@@ -100,7 +100,7 @@ func startPod(ctx context.Context, h conn.Host, start func(staticpod.Pod, contex
 		}
 		if dir, _ := s.DataDir(); dir.Value != "" && s.Value("initial-cluster-state") != "existing" {
 			if _, err := h.Stat(ctx, path.Join(dir.Value, "member")); errors.Is(err, fs.ErrNotExist) {
-				return engine.Definite(fmt.Errorf("%s has no data, and with %s etcd would found a new, empty cluster; replace the member", dir.Value, p.File))
+				return engine.Definite(fmt.Errorf("%s has no data, and with %s etcd would bootstrap a new, empty cluster; replace the member", dir.Value, p.File))
 			}
 		}
 		return start(p, ctx, h)
@@ -136,7 +136,7 @@ func (podRunner) DescribeUnmask(file string) string { return "rm -f " + file }
 
 func (podRunner) traits() Traits {
 	const (
-		stop    = "parks the manifests of etcd and of the node's API server, under names with a leading dot"
+		stop    = "moves the manifests of etcd and of the node's API server aside, to names with a leading dot"
 		start   = "puts the manifests of etcd and of the node's API server in place; kubelet is restarted if it does not start etcd"
 		restart = "the node's API server is stopped and started with etcd; kubelet is restarted if it does not start etcd"
 	)

@@ -39,7 +39,7 @@ func TestReadProcess(t *testing.T) {
 		{proc.Process{Argv: []string{"etcd", "--config-file=/gone.yml"}, Database: open}, "/srv/open process 7"},
 		{proc.Process{Argv: []string{"etcd"}, Env: none, Dir: "/", Database: open}, "/srv/open process 7"},
 		{proc.Process{Argv: []string{"etcd", "--data-dir=/data"}, Env: none, Dir: "/", Contained: true}, " "},
-		{proc.Process{Argv: []string{"etcd"}}, " the login may not read the working directory of process 7"},
+		{proc.Process{Argv: []string{"etcd"}}, " the SSH user is not allowed to read the working directory of process 7"},
 	} {
 		c.PID = 7
 		s, err := etcdunit.ReadProcess(t.Context(), host{files: files{"/etc/etcd.yml": "data-dir: /srv/yml\n"}}, c.Process)

@@ -158,11 +158,11 @@ func (s Start) Setting(flag string) (set Setting, why string) {
 	}
 	switch {
 	case ok && strings.Contains(set.Value, unknown):
-		return Setting{Flag: flag}, fmt.Sprintf("%s depends on the output of a program, in %s", set.Name, set.At)
+		return Setting{Flag: flag}, fmt.Sprintf("%s depends on the output of a command, in %s", set.Name, set.At)
 	case !ok && s.process != nil && s.process.Env == nil && s.settings["config-file"].Value == "":
-		return Setting{Flag: flag}, "the login may not read the variables of " + s.process.String()
+		return Setting{Flag: flag}, "the SSH user is not allowed to read the environment of " + s.process.String()
 	case !ok && s.hasUnknownArgs():
-		return Setting{Flag: flag}, "the arguments of etcd depend on the output of a program, in " + s.lastScript()
+		return Setting{Flag: flag}, "the arguments of etcd depend on the output of a command, in " + s.lastScript()
 	}
 	return set, ""
 }
@@ -228,7 +228,7 @@ func (s Start) DataDir() (dir Setting, why string) {
 	case s.process != nil && !path.IsAbs(dir.Value) && s.process.DataDir() != "":
 		return Setting{Flag: "data-dir", Value: s.process.DataDir(), Name: dir.Name, At: s.process.String()}, ""
 	case s.process != nil && !path.IsAbs(dir.Value) && s.process.Dir == "":
-		return Setting{Flag: "data-dir"}, "the login may not read the working directory of " + s.process.String()
+		return Setting{Flag: "data-dir"}, "the SSH user is not allowed to read the working directory of " + s.process.String()
 	case why != "", len(s.Argv) == 0:
 		return dir, why
 	case dir.Value != "":

@@ -180,14 +180,14 @@ func TestPlaces(t *testing.T) {
 			layout{exec: []string{wrapper}, files: files{
 				wrapper: "#!/bin/sh\nping -c 1 other || set -- --force-new-cluster\nexec /usr/bin/etcd \"$@\"\n",
 			}},
-			"", wrapper + " forces a new cluster if a program that it runs fails",
+			"", wrapper + " forces a new cluster if a command that it runs fails",
 		},
 		"a script that speaks of it": {
 			layout: layout{exec: []string{wrapper}, files: files{wrapper: "#!/bin/sh\n# Never --force-new-cluster here.\nexec /usr/bin/etcd\n"}},
 		},
 		"a script with printed arguments": {
 			layout{exec: []string{wrapper}, files: files{wrapper: "#!/bin/sh\nexec /usr/bin/etcd $(etcd-flags)\n"}},
-			"", "depend on the output of a program, in " + wrapper,
+			"", "depend on the output of a command, in " + wrapper,
 		},
 		"a script with a printed name": {
 			layout: layout{exec: []string{wrapper}, files: files{wrapper: "#!/bin/sh\nexec /usr/bin/etcd --name $(hostname)\n"}},

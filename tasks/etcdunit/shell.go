@@ -117,7 +117,7 @@ func (t *trail) followScripts(ctx context.Context, info conn.Glance) error {
 	return nil
 }
 
-const startsNothing = " starts no program that could be determined"
+const startsNothing = " does not start any binary that etcdplay can identify"
 
 // dropUnsureSteps ends the trail at a script that has not reached etcd, with the variables that it
 // has exported so far. The options of its last program, such as id or mkdir, are not etcd's.

@@ -20,8 +20,8 @@ func Directory() *engine.Type {
 	return engine.Define(engine.Spec[directoryArgs, directoryState, directoryResults]{
 		Name: "directory", Purpose: engine.SetsOwner,
 		Doc: "Makes sure that a directory exists, with the given mode and owner. Missing parents are created with mode 0755. " +
-			"Existing parents, and files in the directory, are not changed. If the member's data directory or a folder above it is a " +
-			"symbolic link, the directory that it leads to is meant.",
+			"Existing parents, and files in the directory, are not changed. If the member's data directory or a parent directory is a " +
+			"symbolic link, the task applies to the link's target.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Usual: engine.Usual{Seconds: 0.05},
 		Observe: observeDirectory, Plan: planDirectory, Guard: guardDirectory, Apply: applyDirectory,
 		Settle: settleDirectory, Verify: verifyDirectory, Advance: advanceDirectory,
@@ -38,7 +38,7 @@ type directoryArgs struct {
 
 type directoryResults struct {
 	Changed bool   `play:"changed" doc:"Whether anything had to be done."`
-	Path    string `play:"path" doc:"The directory; for a symbolic link, the one that it leads to."`
+	Path    string `play:"path" doc:"The directory; for a symbolic link, its target."`
 }
 
 type directoryState struct {
@@ -112,7 +112,7 @@ func footprintOfDirectory(_ context.Context, _ engine.Look, a directoryArgs, s d
 func guardDirectory(_ string, a directoryArgs, s directoryState, _ *world.World) world.Verdict {
 	if s.Unmounted {
 		return world.Verdict{Checks: []world.Check{plans.Check("link-leads-somewhere", false,
-			"mount the disk, create that folder, or correct the link", "%q is a symbolic link to %q, but %q does not exist", a.Path, s.Target, path.Dir(s.Target))}}
+			"mount the disk, create that directory, or correct the link", "%q is a symbolic link to %q, but %q does not exist", a.Path, s.Target, path.Dir(s.Target))}}
 	}
 	if !s.Exists || s.Mode.IsDir() {
 		return world.Verdict{}

@@ -22,7 +22,7 @@ func Download() *engine.Type {
 		Doc: "Downloads a file over HTTP through the host's network, checks its checksum, and installs it on the host. " +
 			"With member, only that file of a .tar.gz, .tgz or .zip archive is installed. No proxy is used. " +
 			"With member, the archive is also downloaded in a plan if path exists, to compare the file. " +
-			"A file that etcd reads at its start is judged first, and the old one is kept.",
+			"A file that etcd reads at startup is validated first, and the old file is kept.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: downloadTimeout, Writes: []string{"path"},
 		Usual: engine.Usual{Seconds: 1, Unsure: true},
 		ReachOf: func(a downloadArgs) engine.Reach {

@@ -77,7 +77,7 @@ func findLock(ctx context.Context, r conn.Reader, dir string) (why string, err e
 		}
 		for _, f := range files {
 			if f.Mode.IsRegular() && strings.Contains(string(locks.Stdout), fmt.Sprintf(":%d ", f.Inode)) {
-				return "a process that runs has locked " + f.Path, nil
+				return "a running process has locked " + f.Path, nil
 			}
 		}
 	}

@@ -18,7 +18,7 @@ func Move() *engine.Type {
 		Name: "move", Purpose: engine.MovesData,
 		Doc: "Renames a file or a directory. It never overwrites and never copies: both paths must be on the same file system, " +
 			"and the new path must not exist. So a move can always be undone. A mount point cannot be renamed. If the member's data " +
-			"directory is one, or is a symbolic link, its directory member is renamed instead, with the ending of the new path: /var/lib/etcd/member.old " +
+			"directory is a mount point or a symbolic link, its subdirectory member is renamed instead, with the suffix of the new path: /var/lib/etcd/member.old " +
 			"for /var/lib/etcd.old. The results have the paths.",
 		Effect: engine.Change, Where: engine.OnHost,
 		Usual: engine.Usual{Seconds: 0.06}, Aside: []string{"to"},

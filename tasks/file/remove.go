@@ -25,7 +25,7 @@ func Remove() *engine.Type {
 		Name: "remove",
 		Doc: "Permanently deletes a file or a directory. Use move if it may be needed again. Only paths below the cluster's " +
 			"remove_roots can be deleted (by default the data directory, and paths with its name and a suffix, such as " +
-			"/var/lib/etcd.old), paths with the run's own ID in their name, what a finished run on this cluster has made with its ID in the name, and the directories of etcdplay schedule. Mount " +
+			"/var/lib/etcd.old), paths with the run's own ID in their name, paths that a finished run on this cluster created with its ID in the name, and the directories of etcdplay schedule. Mount " +
 			"points, and paths through a symbolic link other than one to the data directory, are refused.",
 		Effect: engine.Destroy, Where: engine.OnHost, Retryable: true, Usual: engine.Usual{Seconds: 0.05},
 		Check: checkRemove, Observe: observeRemove, Plan: planRemove, Guard: guardRemove, Apply: applyRemove,
@@ -163,7 +163,7 @@ func guardRemove(_ string, a removeArgs, s removeState, _ *world.World) (v world
 	}
 	v.Checks = append(v.Checks, plans.Check("within-remove-roots", s.Allowed,
 		"move it aside instead, or add its directory to remove_roots of the cluster in the inventory",
-		"%q is %s of %s", a.Path, map[bool]string{true: "this run's, or within one", false: "outside"}[s.Allowed], strings.Join(s.Roots, ", ")))
+		"%q is %s of %s", a.Path, map[bool]string{true: "owned by this run, or inside one", false: "outside"}[s.Allowed], strings.Join(s.Roots, ", ")))
 	if !s.Allowed {
 		return v
 	}

@@ -87,12 +87,12 @@ func (s startFile) awaits() bool { return s.named != nil && s.named.Awaits != ""
 // describe adds to the plan of a change.
 func (s startFile) describe(file string, planned engine.Planned) engine.Planned {
 	if s.named != nil {
-		planned.Details = append(planned.Details, engine.Detail{Name: "note", Value: "etcd reads this file, so it is tried first; the old one stays as FILE.before-RUN"})
+		planned.Details = append(planned.Details, engine.Detail{Name: "note", Value: "etcd reads this file, so it is validated first; the old file is kept as FILE.before-RUN"})
 	}
 	if s.awaits() {
 		planned.Warnings = append(planned.Warnings, engine.Diagnostic{
-			Summary: "A file waits for its other half",
-			Detail:  fmt.Sprintf("The new %s does not match %s. It is put in place only when a later task of this run writes one that does, and then both change in one step.", file, s.named.Awaits),
+			Summary: "A file is waiting for its matching certificate or key",
+			Detail:  fmt.Sprintf("The new %s does not match %s. It is installed only when a later task of this run writes the matching file, and then both files change in one step.", file, s.named.Awaits),
 		})
 	}
 	return planned
@@ -101,7 +101,7 @@ func (s startFile) describe(file string, planned engine.Planned) engine.Planned 
 // guard adds to the verdict on a change.
 func (s startFile) guard(host, file string, v world.Verdict) world.Verdict {
 	if len(s.problems) > 0 {
-		v.Checks = append(v.Checks, plans.Check("etcd-can-use", false, "correct the new content; the present file stays",
+		v.Checks = append(v.Checks, plans.Check("etcd-can-use", false, "correct the new content; the current file is unchanged",
 			"etcd on %s reads %s, and with its new content, %s", host, file, strings.Join(s.problems, "; ")))
 	}
 	return v

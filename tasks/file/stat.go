@@ -25,7 +25,7 @@ func Stat() *engine.Type {
 
 type statArgs struct {
 	Path   string `play:"path,required,abspath,nosecret" doc:"The path."`
-	Follow bool   `play:"follow" doc:"If the path is a symbolic link, describe what it leads to." default:"false"`
+	Follow bool   `play:"follow" doc:"If the path is a symbolic link, describe its target." default:"false"`
 }
 
 type statResults struct {

@@ -30,8 +30,8 @@ func Upload() *engine.Type {
 	return engine.Define(engine.Spec[uploadArgs, uploadState, uploadResults]{
 		Name: "upload",
 		Doc: "Copies a file to a host, from the machine that etcdplay runs on, or with from_host from another host. " +
-			"Over SSH, a large file is compressed on its way. The file gets its name only once it is complete and its checksum is correct. An existing file is replaced. " +
-			"A file that etcd reads at its start is judged first, and the old one is kept.",
+			"Over SSH, a large file is compressed in transit. The file gets its name only once it is complete and its checksum is correct. An existing file is replaced. " +
+			"A file that etcd reads at startup is validated first, and the old file is kept.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: 2 * time.Hour, Thorough: true, Writes: []string{"path"},
 		Usual:   engine.Usual{Seconds: 1, PerGiB: 6},
 		Observe: observeUpload, Plan: planUpload, Guard: guardUpload, Apply: applyUpload,
@@ -43,11 +43,11 @@ func Upload() *engine.Type {
 type uploadArgs struct {
 	From     string  `play:"from,required,abspath,nosecret" doc:"The file to copy."`
 	FromHost *string `play:"from_host,nosecret" doc:"The name of the host that has the file." default:"the machine that etcdplay runs on"`
-	SHA256   *string `play:"sha256,sha256" doc:"The expected SHA-256. A file with another one is refused." default:"not compared"`
+	SHA256   *string `play:"sha256,sha256" doc:"The expected SHA-256. A file with a different checksum is refused." default:"not compared"`
 	Path     string  `play:"path,required,abspath,nosecret" doc:"The path to copy the file to. Its directory must exist."`
 	Mode     *string `play:"mode,mode" doc:"Its permission bits." default:"0600 for a new file, else unchanged"`
 
-	Sensitive *bool `play:"sensitive" doc:"Whether the file has a secret. Its size and checksum are then not shown or recorded, so a saved plan does not notice another content." default:"true for a small file with what looks like a secret, or with one word if others cannot read it or its name tells"`
+	Sensitive *bool `play:"sensitive" doc:"Whether the file contains a secret. Its size and checksum are then not shown or recorded, so a saved plan does not notice changed content." default:"true for a small file with what looks like a secret, or with a single word if other users cannot read the file or its name suggests a secret"`
 }
 
 type uploadResults struct {
@@ -306,7 +306,7 @@ func verifyUpload(ctx context.Context, l engine.Look, a uploadArgs, r uploadResu
 		}
 	}
 	if err == nil && sum != r.SHA256 {
-		return fmt.Errorf("%s has another sha256 than what was sent", a.Path)
+		return fmt.Errorf("the sha256 of %s differs from that of the file that was sent", a.Path)
 	}
 	return err
 }

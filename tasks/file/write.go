@@ -26,7 +26,7 @@ func Write() *engine.Type {
 		Name: "file",
 		Doc: "Makes sure that a file exists with the given content. The file is replaced atomically, and its directory must " +
 			"exist. The environment file of a member (env_file in the inventory) is first compared with the member list, and " +
-			"the service must read it. Use systemd_dropin for drop-ins of units. A file that etcd reads at its start is judged first, and the old one is kept.",
+			"the service must read it. Use systemd_dropin for drop-ins of units. A file that etcd reads at startup is validated first, and the old file is kept.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Surveyed: true, Writes: []string{"path"},
 		Usual:   engine.Usual{Seconds: 0.05},
 		Observe: observeWrite, Plan: planWrite, Guard: guardWrite, Apply: applyWrite,

@@ -24,8 +24,8 @@ func Types() []*engine.Type { return []*engine.Type{Flags(), Settings()} }
 func Flags() *engine.Type {
 	return engine.Define(engine.Spec[flagsArgs, flagsState, flagsResults]{
 		Name: "etcd_flags",
-		Doc: "Checks the flags and environment variables that a unit gives to etcd, before the unit is started. Drop-ins and " +
-			"environment files are included. It fails if the installed release of etcd does not support a flag, or if a flag and the " +
+		Doc: "Checks the flags and environment variables that a unit passes to etcd, before the unit is started. Drop-ins and " +
+			"environment files are included. It fails if the installed etcd version does not support a flag, or if a flag and the " +
 			"variable of the same name are both set: etcd would not start. Unsupported variables are only listed, since etcd ignores them.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Usual: engine.Usual{Seconds: 0.14},
 		Observe: observeFlags, Report: reportFlags, Plan: planFlags,
@@ -34,13 +34,13 @@ func Flags() *engine.Type {
 
 type flagsArgs struct {
 	Unit string  `play:"unit,cluster,unit,nosecret" doc:"The unit that runs etcd."`
-	Etcd *string `play:"etcd,abspath,nosecret" doc:"The etcd program to ask for its version, if the unit starts a wrapper that does not show it." default:"what the unit starts, or its ETCD_IMAGE_TAG"`
+	Etcd *string `play:"etcd,abspath,nosecret" doc:"The etcd binary to ask for its version, if the unit starts a wrapper that does not show it." default:"what the unit starts, or its ETCD_IMAGE_TAG"`
 }
 
 type flagsResults struct {
-	Version string   `play:"version" doc:"The version of etcd that the unit runs; empty if it is unknown. Then only flags that no release supports are errors."`
+	Version string   `play:"version" doc:"The version of etcd that the unit runs; empty if it is unknown. Then only flags that no etcd version supports are errors."`
 	Flags   []string `play:"flags" doc:"The flags that etcd gets, without dashes."`
-	Ignored []string `play:"ignored" doc:"The variables that this release does not support and ignores."`
+	Ignored []string `play:"ignored" doc:"The variables that this etcd version does not support and ignores."`
 }
 
 type flagsState struct {
@@ -113,7 +113,7 @@ func Unsupported(version, flag string) string {
 	case since != "":
 		return fmt.Sprintf("etcd %s does not support --%s. It was added in %s; remove it, or run that version", version, flag, since)
 	case version == "" && !etcdflags.IsKnown(flag):
-		return fmt.Sprintf("no release of etcd since %s supports --%s", etcdflags.Releases()[0], flag)
+		return fmt.Sprintf("no etcd version since %s supports --%s", etcdflags.Releases()[0], flag)
 	}
 	return ""
 }

@@ -96,7 +96,7 @@ func TestUnits(t *testing.T) {
 		},
 		"an old flag in a new release": {
 			argv: []string{wrapper, "--enable-v2"}, env: []string{"ETCD_IMAGE_TAG=v3.6.11-amd64"}, files: of(coreos),
-			want: "etcd 3.6 does not support --enable-v2. 3.5 was the last release that had it",
+			want: "etcd 3.6 does not support --enable-v2. 3.5 was the last version that had it",
 		},
 		"what the help text of 3.7 still has": {
 			argv: []string{wrapper, "--discovery=http://x"}, env: []string{"ETCD_IMAGE_TAG=v3.7.3"}, files: of(coreos),
@@ -152,7 +152,7 @@ func TestUnits(t *testing.T) {
 			files: map[string]string{wrapper: coreos, "/x": "name: a\n"}, version: "3.6.1",
 		},
 		"nothing tells the version":              {argv: []string{wrapper, "--enable-v2"}, files: of(coreos)},
-		"no release has it":                      {argv: []string{wrapper, "--nmae=a"}, files: of(coreos), want: "no release of etcd since 3.4 supports --nmae"},
+		"no release has it":                      {argv: []string{wrapper, "--nmae=a"}, files: of(coreos), want: "no etcd version since 3.4 supports --nmae"},
 		"a release not in the table":             {argv: []string{wrapper, "--anything"}, env: []string{"ETCD_IMAGE_TAG=v3.8.0"}, files: of(coreos), version: "3.8.0"},
 		"a program of another name is not asked": {argv: []string{"/bin/sh", "--name=a"}},
 		"but its tag counts":                     {argv: []string{"/bin/sh", "--name=a"}, env: []string{"ETCD_IMAGE_TAG=v3.6.1"}, version: "3.6.1"},

@@ -32,7 +32,7 @@ func (st *settingsResults) followLinks(ctx context.Context, r conn.Reader, a set
 		case !start.InContainer():
 			st.WALDir, st.LogLinked = target.Path, true
 		case a.Joins:
-			st.addProblem("%s is a symbolic link, which etcd replaces with a directory when it creates a log (give the container that directory as a volume, and set --wal-dir)", log.Path)
+			st.addProblem("%s is a symbolic link, which etcd replaces with a directory when it creates a WAL (mount that directory in the container as a volume, and set --wal-dir)", log.Path)
 		}
 	}
 	if st.WALDir == "" || !a.Joins {
@@ -52,7 +52,7 @@ func (st *settingsResults) checkAboveLog(ctx context.Context, r conn.Reader, sta
 		return err
 	}
 	if start.UserSetting() != "" && above.Mode&0o022 == 0 && !etcdunit.IsSameUser(ctx, r, start.User(), above.Owner) {
-		st.addProblem("etcd runs as %s and cannot create a new log in %s, which belongs to %s (chown %[1]s %[2]s)", start.User(), above.Path, above.Owner)
+		st.addProblem("etcd runs as %s and cannot create a new WAL in %s, which belongs to %s (chown %[1]s %[2]s)", start.User(), above.Path, above.Owner)
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ func observeHost(ctx context.Context, l engine.Look, a settingsArgs) (settingsRe
 	all, err := account.FindMissing(ctx, l.Host, l.Cluster.User, l.Cluster.Group)
 	for _, missing := range all {
 		if !slices.ContainsFunc(st.Problems, func(p string) bool { return strings.HasPrefix(p, missing) }) { // else the unit names it as well
-			st.addProblem("%s, but the inventory gives it the data directory", missing)
+			st.addProblem("%s, but the inventory sets it as the owner of the data directory", missing)
 		}
 	}
 	return st, err

@@ -25,7 +25,7 @@ func Settings() *engine.Type {
 			"configuration file, and compares its data directory with the inventory. Differences are a result, not an error.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true,
 		Usual:   engine.Usual{Seconds: 0.2},
-		Remedy:  "Install there what is missing, or correct the file.",
+		Remedy:  "Install what is missing on that host, or correct the file.",
 		Observe: observeHost, Plan: planSettings,
 		Report: func(_ settingsArgs, r settingsResults) settingsResults { return r },
 	})
@@ -33,30 +33,30 @@ func Settings() *engine.Type {
 
 type settingsArgs struct {
 	Unit     *string `play:"unit,unit,nosecret" doc:"The unit that runs etcd." default:"cluster.unit"`
-	MovesLog bool    `play:"moves_log" doc:"The playbook also moves a log that is outside the data directory, so that is not a problem." default:"false"`
-	Joins    bool    `play:"joins" doc:"A new member is to start on this host, so it is a problem if that could not create its data and log where they belong." default:"false"`
+	MovesLog bool    `play:"moves_log" doc:"The playbook also moves a WAL that is outside the data directory, so that is not a problem." default:"false"`
+	Joins    bool    `play:"joins" doc:"A new member is to start on this host, so it is a problem if the member could not create its data and WAL in the right directories." default:"false"`
 }
 
 type settingsResults struct {
 	DataDir  string   `play:"data_dir" doc:"The data directory; empty if it is not set or cannot be determined."`
-	WALDir   string   `play:"wal_dir" doc:"The directory of the write-ahead log; empty if it is in the data directory."`
-	Config   string   `play:"config_file" doc:"The configuration file, and the place that sets it. With such a file etcd ignores all flags and variables, including those that a playbook writes. Empty if there is none, or if it is set only in the file that playbooks overwrite."`
-	Problems []string `play:"problems" doc:"Why this host cannot run the member, or a playbook cannot safely move or replace its data. Reasons are: the program or the user does not exist, the unit does not run etcd, kubeadm, k3s or RKE2 runs it, the log is outside the data directory, data directory or user differ from the inventory, the next start would force a new cluster, or settings cannot be determined. Each names the file and the line."`
+	WALDir   string   `play:"wal_dir" doc:"The WAL directory; empty if it is in the data directory."`
+	Config   string   `play:"config_file" doc:"The configuration file, and where it is set. With a configuration file, etcd ignores all flags and variables, including those that a playbook writes. Empty if there is none, or if it is set only in the file that playbooks overwrite."`
+	Problems []string `play:"problems" doc:"Why this host cannot run the member, or a playbook cannot safely move or replace its data. Reasons are: the binary or the user does not exist, the unit does not run etcd, kubeadm, k3s or RKE2 runs it, the WAL is outside the data directory, data directory or user differ from the inventory, the next start would force a new cluster, or settings cannot be determined. Each names the file and the line."`
 	Member   bool     `play:"member" doc:"Whether the settings are those of a cluster's member. A new host, or one with only an etcd package, has none."`
-	AtBoot   bool     `play:"at_boot" doc:"Whether the host starts the unit at each boot. A unit without section [Install] is left to whatever starts it, and counts as such."`
-	Program  string   `play:"program" doc:"The etcd program that the unit starts, or the program that runs it, such as a container's; empty if the unit starts nothing."`
+	AtBoot   bool     `play:"at_boot" doc:"Whether the host starts the unit at each boot. A unit without section [Install] is left to whatever starts it, and counts as started at boot."`
+	Program  string   `play:"program" doc:"The etcd binary that the unit starts, or the binary that runs etcd, such as a container runtime; empty if the unit has no start command."`
 	Version  string   `play:"version" doc:"The version of that etcd; empty if it is unknown."`
 	User     string   `play:"user" doc:"The user that etcd runs as; empty if it is unknown."`
 	Mounted  bool     `play:"mounted" doc:"Whether the data directory is a mount point, which cannot be renamed."`
 	Listen   string   `play:"listen_client_urls" doc:"The URLs on which etcd listens for clients, separated by commas; empty if they are not set or cannot be determined."`
-	Quota    int64    `play:"quota" doc:"The size of the database in bytes from which on etcd refuses writes (--quota-backend-bytes); 0 if there is no limit, or if it cannot be determined."`
-	JWT      bool     `play:"jwt" doc:"Whether etcd gives JWTs to clients that log in (--auth-token=jwt), instead of simple tokens."`
+	Quota    int64    `play:"quota" doc:"The size of the database in bytes at which etcd refuses writes (--quota-backend-bytes); 0 if there is no limit, or if it cannot be determined."`
+	JWT      bool     `play:"jwt" doc:"Whether etcd issues JWTs to clients that authenticate (--auth-token=jwt), instead of simple tokens."`
 	Manager  string   `play:"manager" doc:"The tool that runs etcd on this host so that playbooks may not change it: k3s, rke2, or kubeadm if the inventory names a service as its unit; empty if there is none."`
 
 	PeerURLs   []string `play:"peer_urls" doc:"The URLs that the member advertises to its peers; empty if they are not set or cannot be determined."`
-	ClientURLs []string `play:"client_urls" doc:"Those that it advertises to clients."`
+	ClientURLs []string `play:"client_urls" doc:"The URLs that the member advertises to clients."`
 
-	LogLinked bool `play:"log_linked" doc:"Whether etcd reaches its log through a symbolic link. With moves_log, wal_dir is then where the link points. A new log does not keep the link, so a playbook that makes one sets wal-dir."`
+	LogLinked bool `play:"log_linked" doc:"Whether etcd reaches its WAL through a symbolic link. With moves_log, wal_dir is then where the link points. A new WAL does not keep the link, so a playbook that creates a WAL sets wal-dir."`
 }
 
 func (a settingsArgs) unit(c engine.Cluster) string { return ptr.Or(a.Unit, c.Unit) }
@@ -71,7 +71,7 @@ func observeSettings(ctx context.Context, l engine.Look, a settingsArgs) (st set
 		return st, err
 	case m.Name != "":
 		st.Manager = m.Name
-		st.addProblem("%s runs etcd (%s), and only it may change this member. %s", m.Name, m.At, m.Advice())
+		st.addProblem("%s runs etcd (%s), and only that tool may change this member. %s", m.Name, m.At, m.Advice())
 		return st, nil
 	case h.NoUnit && etcdunit.TraitsOf(c.Unit).Missing != "":
 		st.addProblem("%s", etcdunit.TraitsOf(c.Unit).Missing)
@@ -126,7 +126,7 @@ func (st *settingsResults) compareWithInventory(ctx context.Context, l engine.Lo
 	if log.Name != "" {
 		st.WALDir = log.Value
 		if !a.MovesLog {
-			st.addProblem("etcd keeps its log outside the data directory (%s)", log)
+			st.addProblem("etcd keeps its WAL outside the data directory (%s)", log)
 		}
 	}
 	if file, _ := start.Setting("config-file"); file.Value != "" && !strings.HasPrefix(file.At, settingsFile(l.Cluster)+":") {
@@ -188,5 +188,5 @@ func planSettings(p engine.Planning, a settingsArgs, st settingsResults) (engine
 	case st.DataDir == "":
 		return engine.Planned{Summary: a.unit(p.Cluster) + " sets no data directory"}, st
 	}
-	return engine.Planned{Summary: "data and log in " + st.DataDir}, st
+	return engine.Planned{Summary: "data and WAL in " + st.DataDir}, st
 }

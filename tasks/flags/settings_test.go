@@ -49,9 +49,9 @@ func TestSettings(t *testing.T) {
 		"but data of one":         {env: "ETCD_DATA_DIR=/data\n", files: map[string]string{"/data/member": ""}, problem: "the data directory of etcd is /data (ETCD_DATA_DIR=/data in " + file + ":1)"},
 		"etcd's own default": {
 			env: "ETCD_NAME=a\n", files: map[string]string{"/a.etcd/member": ""},
-			problem: `the data directory of etcd is /a.etcd (its default, since no setting has it), but the inventory has data_dir = "/var/lib/etcd"`,
+			problem: `the data directory of etcd is /a.etcd (the default, because it is not set), but the inventory has data_dir = "/var/lib/etcd"`,
 		},
-		"a log outside":                 {env: "ETCD_WAL_DIR=/wal\n", problem: "etcd keeps its log outside the data directory (ETCD_WAL_DIR=/wal in " + file + ":1)"},
+		"a log outside":                 {env: "ETCD_WAL_DIR=/wal\n", problem: "etcd keeps its WAL outside the data directory (ETCD_WAL_DIR=/wal in " + file + ":1)"},
 		"a forced new cluster":          {env: "ETCD_FORCE_NEW_CLUSTER=1\n", problem: "would force a new cluster (ETCD_FORCE_NEW_CLUSTER=1 in " + file + ":1)"},
 		"Debian's own directory":        {layout: "debian", env: "ETCD_DATA_DIR=/never/made\n"},
 		"Debian's, with data":           {layout: "debian", env: "ETCD_DATA_DIR=/data\n", files: map[string]string{"/data/member": ""}, problem: "the data directory of etcd is /data"},
@@ -115,35 +115,35 @@ func TestHostsThatCannotRun(t *testing.T) {
 		},
 		"no such program": {
 			argv: []string{"/opt/etcd/etcd"}, unit: "ExecStart=/opt/etcd/etcd",
-			problems: []string{"the program /opt/etcd/etcd does not exist (" + file + ":2)"},
+			problems: []string{"the binary /opt/etcd/etcd does not exist (" + file + ":2)"},
 		},
 		"a shell without etcd": {
 			argv: []string{"/bin/bash", "-c", "GOMAXPROCS=2 /opt/etcd/etcd"}, unit: "ExecStart=/bin/bash -c \\\n\\\n  \"GOMAXPROCS=2 /opt/etcd/etcd\"",
-			problems: []string{"the program /opt/etcd/etcd does not exist (" + file + ":4)"},
+			problems: []string{"the binary /opt/etcd/etcd does not exist (" + file + ":4)"},
 		},
 		"a name that is in no directory of programs": {
-			argv: []string{"/bin/sh", "-c", "etcd-of-nobody --name=a"}, problems: []string{"the program etcd-of-nobody does not exist (ExecStart= of the unit)"},
+			argv: []string{"/bin/sh", "-c", "etcd-of-nobody --name=a"}, problems: []string{"the binary etcd-of-nobody does not exist (ExecStart= of the unit)"},
 		},
 		"a relative path in a shell": {argv: []string{"/bin/sh", "-c", "cd /opt/etcd && ./etcd --name=a"}},
 		"a container": {
 			argv: []string{"/no/bin/docker", "run", "quay.io/coreos/etcd:v3.5.16", "/usr/local/bin/etcd"}, unit: "ExecStart=/no/bin/docker run quay.io/coreos/etcd:v3.5.16",
-			problems: []string{"the program /no/bin/docker does not exist (" + file + ":2)"},
+			problems: []string{"the binary /no/bin/docker does not exist (" + file + ":2)"},
 		},
 		"another program": {
 			argv: []string{"/bin/true", "-g"}, unit: "ExecStart=/bin/true -g", problems: []string{"the unit does not run etcd, but /bin/true (" + file + ":2)"},
 		},
 		"a command that ends": {
-			argv: []string{program, "--version"}, unit: "Type=oneshot\nExecStart=etcd", problems: []string{"the unit runs a command that ends, and not etcd (Type=oneshot in " + file + ":2)"},
+			argv: []string{program, "--version"}, unit: "Type=oneshot\nExecStart=etcd", problems: []string{"the unit runs a one-shot command, not etcd (Type=oneshot in " + file + ":2)"},
 		},
 		"no such user": {
 			argv: []string{program}, unit: "User=etcd\nUser=nobody-at-all", problems: []string{"the user nobody-at-all does not exist (User=nobody-at-all in " + file + ":3)"},
 		},
 		"no such owner of the data": {
-			argv: []string{program}, user: "nobody-at-all", problems: []string{"the user nobody-at-all does not exist, but the inventory gives it the data directory"},
+			argv: []string{program}, user: "nobody-at-all", problems: []string{"the user nobody-at-all does not exist, but the inventory sets it as the owner of the data directory"},
 		},
 		"another user": {
 			argv: []string{program}, unit: "User=nobody", user: "root", results: map[string]string{"user": "nobody"},
-			problems: []string{"etcd runs as nobody (User=nobody in " + file + ":2), but the inventory gives its data to the user root"},
+			problems: []string{"etcd runs as nobody (User=nobody in " + file + ":2), but according to the inventory, its data belongs to the user root"},
 		},
 		"the same user by number": {argv: []string{program}, unit: "User=65534", user: "nobody", results: map[string]string{"user": "65534"}},
 		"a log that is moved":     {argv: []string{program, "--wal-dir=/wal"}, movesLog: true, results: map[string]string{"wal_dir": "/wal"}},

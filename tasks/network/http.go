@@ -22,7 +22,7 @@ func HTTP() *engine.Type {
 		Name: "http",
 		Doc: "Sends an HTTP request, or waits for an answer. A request counts as a change, whatever its method is, so a plan " +
 			"never sends it. With read_only it counts as a read; with a retry block as well, the run waits for the expected " +
-			"answer. A rehearsal leaves it out, unless in_rehearsal is set. Redirects are not followed. From this machine, " +
+			"answer. A rehearsal skips it, unless in_rehearsal is set. Redirects are not followed. From this machine, " +
 			"HTTP_PROXY, HTTPS_PROXY and NO_PROXY apply; with on, the connection comes from that host.",
 		Example: `task "http" "drain" {
   url        = "https://lb.example.com/pools/etcd/node1"
@@ -68,14 +68,14 @@ type httpArgs struct {
 	TokenFile   string `play:"token_file,nosecret" doc:"A file on this machine that has the token."`
 	TokenHeader string `play:"token_header,nosecret" doc:"The header whose whole value is the token." default:"Authorization, with Bearer before the token"`
 
-	CAFile   string `play:"ca_file,nosecret" doc:"A file on this machine with the authorities that may issue the server's certificate." default:"those of the system"`
+	CAFile   string `play:"ca_file,nosecret" doc:"A file on this machine with the CA certificates used to verify the server's certificate." default:"the system CA certificates"`
 	CertFile string `play:"cert_file,nosecret" doc:"A file on this machine with the client's certificate."`
 	KeyFile  string `play:"key_file,nosecret" doc:"A file on this machine with its key."`
 }
 
 type httpResults struct {
 	StatusCode int    `play:"status_code" doc:"The status code of the answer."`
-	Body       string `play:"body" doc:"The first MiB of the answer, as text. The journal records it, without the secrets of the request."`
+	Body       string `play:"body" doc:"The first MiB of the answer, as text. The run journal records it, without the secrets of the request."`
 }
 
 type httpState struct {

@@ -135,7 +135,8 @@ func (a httpArgs) checkProxy(from conn.Reader) error {
 	proxy, _ := httpproxy.FromEnvironment().ProxyFunc()(u) // sending reports it
 	for name, value := range a.Headers {
 		if proxy != nil && strings.HasPrefix(proxy.Scheme, "http") && strings.EqualFold(name, "Host") && value != "" && !strings.EqualFold(value, u.Host) {
-			return fmt.Errorf("the proxy in HTTP_PROXY would send the request to the machine in the header Host, and not to %s; add that to NO_PROXY, use https, or send it from a host with on", u.Hostname())
+			return fmt.Errorf("the proxy in HTTP_PROXY would send the request to the machine in the header Host, and not to %s; "+
+				"add that name to NO_PROXY, use https, or send it from a host with the argument on", u.Hostname())
 		}
 	}
 	return nil
@@ -207,7 +208,7 @@ func isTLSAlert(err error) bool {
 func adviseOnTLS(err error) string {
 	switch {
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return "; check the name in url, and name the server's authority in ca_file"
+		return "; check the name in url, and set ca_file to the server's CA certificate"
 	case isTLSAlert(err):
 		return "; check cert_file and key_file"
 	}

@@ -20,7 +20,7 @@ const longestWait = 10 * time.Minute
 func Wait() *engine.Type {
 	return engine.Define(engine.Spec[waitArgs, struct{}, struct{}]{
 		Name: "wait",
-		Doc: "Waits for some time, or until a TCP port accepts connections. A plan does not wait. A rehearsal leaves out " +
+		Doc: "Waits for some time, or until a TCP port accepts connections. A plan does not wait. A rehearsal skips " +
 			"the wait for a port. To wait for a URL or a command, use http or exec with read_only and a retry block.",
 		Example: `task "wait" "clients_move" {
   duration = "30s"

@@ -77,7 +77,7 @@ func RunCompanion(file string, args ...string) error {
 	if err == nil {
 		err = unix.Exec(file, append([]string{os.Args[0]}, args...), os.Environ())
 	}
-	return fmt.Errorf("running the program that comes with etcdplay: %w", err)
+	return fmt.Errorf("running the helper binary that comes with etcdplay: %w", err)
 }
 
 // unpackTo writes the companion to a file. Several processes may do so at once: each replaces the

@@ -132,7 +132,7 @@ func Serve(ctx context.Context, verbs []Verb, args []string, stdin io.Reader, st
 		return misuse("request: %v", err)
 	}
 	if in.V != protocol {
-		return misuse("the request has protocol version %d, but this program supports %d", in.V, protocol)
+		return misuse("the request has protocol version %d, but this binary supports %d", in.V, protocol)
 	}
 	i := slices.IndexFunc(verbs, func(v Verb) bool { return v.Name == args[0] })
 	if i < 0 {

@@ -291,7 +291,7 @@ func TestMisfit(t *testing.T) {
 		tool.Ask(t.Context(), here(t), "echo", question{}, &reply{}),
 		tool.Do(t.Context(), here(t), nil, "echo", question{}, &reply{}),
 	} {
-		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "Use an etcdplay built for that host") {
+		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "Use an etcdplay binary built for that host") {
 			t.Errorf("got %v", err)
 		}
 	}
@@ -312,7 +312,7 @@ func TestOtherArchitecture(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := tool.Fits(); err == nil || !strings.Contains(err.Error(), "etcdplay-linux-"+arch+" does not exist. Put an etcdplay of the same version for linux/"+arch+" there") {
+	if err := tool.Fits(); err == nil || !strings.Contains(err.Error(), "etcdplay-linux-"+arch+" does not exist. Put an etcdplay binary of the same version for linux/"+arch+" there") {
 		t.Errorf("without a program for the host: got %v", err)
 	}
 
@@ -339,7 +339,7 @@ func TestOtherArchitecture(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "etcdplay-linux-s390x"), []byte("text"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := programFor(dir, "linux", "s390x"); err == nil || !strings.Contains(err.Error(), "is no etcdplay") {
+	if _, err := programFor(dir, "linux", "s390x"); err == nil || !strings.Contains(err.Error(), "is not an etcdplay binary") {
 		t.Errorf("a text file: got %v", err)
 	}
 }

@@ -57,10 +57,10 @@ func programFor(dir, goos, goarch string) (program, error) {
 	file := filepath.Join(dir, "etcdplay-"+goos+"-"+goarch)
 	info, err := buildinfo.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
-		return program{}, fmt.Errorf("%s does not exist. Put an etcdplay of the same version for %s/%s there", file, goos, goarch)
+		return program{}, fmt.Errorf("%s does not exist. Put an etcdplay binary of the same version for %s/%s there", file, goos, goarch)
 	}
 	if err != nil {
-		return program{}, fmt.Errorf("%s is no etcdplay: %w", file, err)
+		return program{}, fmt.Errorf("%s is not an etcdplay binary: %w", file, err)
 	}
 	own, ok := debug.ReadBuildInfo()
 	if !ok {
@@ -72,11 +72,11 @@ func programFor(dir, goos, goarch string) (program, error) {
 	}
 	switch {
 	case info.Path != own.Path:
-		return program{}, fmt.Errorf("%s is another program, %s. Replace it with an etcdplay for %s/%s", file, info.Path, goos, goarch)
+		return program{}, fmt.Errorf("%s is a different binary, %s. Replace it with an etcdplay binary for %s/%s", file, info.Path, goos, goarch)
 	case built["GOOS"] != goos || built["GOARCH"] != goarch:
-		return program{}, fmt.Errorf("%s is built for %s/%s. Replace it with an etcdplay for %s/%s", file, built["GOOS"], built["GOARCH"], goos, goarch)
+		return program{}, fmt.Errorf("%s is built for %s/%s. Replace it with an etcdplay binary for %s/%s", file, built["GOOS"], built["GOARCH"], goos, goarch)
 	case info.Main.Version != own.Main.Version:
-		return program{}, fmt.Errorf("%s has version %s, but version %s is running. Replace it with an etcdplay of the same version", file, info.Main.Version, own.Main.Version)
+		return program{}, fmt.Errorf("%s has version %s, but version %s is running. Replace it with an etcdplay binary of the same version", file, info.Main.Version, own.Main.Version)
 	}
 	return newProgram(file)
 }

@@ -139,7 +139,7 @@ func Find(ctx context.Context, r conn.Reader) (*Tool, error) {
 		return t, nil
 	}
 	if goos, goarch := strings.ToLower(m.system), goArchs[m.arch]; goos != runtime.GOOS || goarch != runtime.GOARCH {
-		remedy := ". Use an etcdplay built for that host"
+		remedy := ". Use an etcdplay binary built for that host"
 		if goarch != "" {
 			if t.send, err = programFor(filepath.Dir(self), goos, goarch); err != nil {
 				remedy = ", and " + err.Error()

@@ -18,11 +18,11 @@ var (
 
 // unanswered returns the error of a verb whose process ended without an answer.
 func unanswered(verb string, code int, stderr []byte) *Error {
-	e := &Error{Text: fmt.Sprintf("%s ended with exit code %d and without an answer: %s", verb, code, firstLine(stderr))}
+	e := &Error{Text: fmt.Sprintf("%s exited with code %d and returned no result: %s", verb, code, firstLine(stderr))}
 	switch said := string(stderr); {
 	case code == 126 || code == 127: // of a shell that cannot run a program
-		e.Text = fmt.Sprintf("the host cannot run etcdplay's program for %s (%s). The program is put below /var/lib, else /opt, or in the home directory of a login "+
-			"that is not root: mount that file system without noexec, and let SELinux or fapolicyd allow it", verb, firstLine(stderr))
+		e.Text = fmt.Sprintf("the host cannot run the etcdplay binary for %s (%s). "+
+			"The binary is installed under /var/lib or /opt, or in the home directory of an SSH user that is not root: mount that file system without noexec, and allow the binary in SELinux or fapolicyd", verb, firstLine(stderr))
 	case crashPattern.MatchString(said) && !noMemoryPattern.MatchString(said):
 		e.Code = Crashed
 	}

@@ -16,7 +16,7 @@ func TestUnanswered(t *testing.T) {
 		{126, "sh: 13: exec: /proc/self/fd/9: Permission denied", "", "noexec"},
 		{2, "head: error writing 'standard output': No space left on device", "", "No space left"},
 		{2, "fatal error: runtime: out of memory", "", "out of memory"},
-		{137, "", "", "exit code 137"},
+		{137, "", "", "exited with code 137"},
 	} {
 		if e := unanswered("verb", c.exit, []byte(c.stderr)); e.Code != c.code || !strings.Contains(e.Text, c.text) {
 			t.Errorf("%q: got %+v, want code %q and %q", c.stderr, e, c.code, c.text)

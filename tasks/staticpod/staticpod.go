@@ -232,14 +232,14 @@ func (p Pod) FindObstacles() []string {
 		all = append(all, fmt.Sprintf("%s is missing; put it back, or let kubeadm write it: kubeadm init phase etcd local --config FILE", p.Path()))
 	}
 	if p.stale {
-		all = append(all, fmt.Sprintf("%s has changed since a run staged settings for it; remove these: rm %s", p.File, p.in(stagedName)))
+		all = append(all, fmt.Sprintf("%s has changed since a run staged settings for it; remove the staged settings: rm %s", p.File, p.in(stagedName)))
 	}
 	return all
 }
 
 func (p Pod) describeRivals() (all []string) {
 	for _, file := range p.Rivals {
-		all = append(all, fmt.Sprintf("kubelet takes %s for a manifest too, and would start its pod from that; move it away: mv %[1]s %s/", file, path.Dir(p.Dir)))
+		all = append(all, fmt.Sprintf("kubelet also treats %s as a manifest, and would start its pod from that file; move it away: mv %[1]s %s/", file, path.Dir(p.Dir)))
 	}
 	return all
 }

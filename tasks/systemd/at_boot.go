@@ -46,16 +46,16 @@ func (b atBoot) check(host, unit string, w *world.World) (checks []world.Check) 
 		checks = append(checks, world.Check{ID: "starts-at-boot", Text: fmt.Sprintf("%s on %s %s", unit, host, text), Help: help})
 	}
 	if planned := w.Hosts[host]; b.NotEnabled != "" && (planned == nil || !planned.Enabled) {
-		refuse("would not start at boot: it is "+b.NotEnabled, "run there: systemctl enable "+etcdunit.TraitsOf(unit).Service)
+		refuse("would not start at boot: it is "+b.NotEnabled, "run on that host: systemctl enable "+etcdunit.TraitsOf(unit).Service)
 	}
 	if len(b.Lost) > 0 {
-		refuse("has settings that a boot removes: "+strings.Join(b.Lost, ", "), "move them to /etc/systemd/system, or remove them")
+		refuse("has settings that would be lost at a reboot: "+strings.Join(b.Lost, ", "), "move them to /etc/systemd/system, or remove them")
 	}
 	if b.Unread {
-		refuse("has files that systemd has not read yet, so it is not known what a boot would start", "run there: systemctl daemon-reload")
+		refuse("has files that systemd has not read yet, so it is not known what would start at boot", "run on that host: systemctl daemon-reload")
 	}
 	if planned := w.Hosts[host]; b.Hidden && (planned == nil || planned.Units[unit] == "") {
-		refuse("has a staged or parked manifest, which a boot would not use", "restart it first: "+advice.Run("restart-member", "member="+host))
+		refuse("has a manifest that is staged or moved aside, and would not be used at boot", "restart the member first: "+advice.Run("restart-member", "member="+host))
 	}
 	return checks
 }

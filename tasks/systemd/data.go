@@ -65,7 +65,7 @@ func readData(ctx context.Context, host conn.Reader, dir, log string) (world.Dat
 	return world.Data{}, nil
 }
 
-var errNoOwner = errors.New("the log does not begin with the IDs of its member and cluster")
+var errNoOwner = errors.New("the WAL does not begin with the IDs of its member and cluster")
 
 // parseLogOwner reads the IDs of member and cluster from the beginning of a segment of
 // etcd's write-ahead log. It consists of records:

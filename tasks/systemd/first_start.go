@@ -95,10 +95,10 @@ func (f *firstStart) findOldData(ctx context.Context) (problems []string) {
 		logs = outside.Value
 	}
 	if files, _ := f.Host.ReadDir(ctx, logs); len(files) > 0 { // an error shows no data
-		return []string{logs + " has the log of another member, which no task moves aside"}
+		return []string{logs + " contains the WAL of another member, which no task moves aside"}
 	}
 	if _, err := f.Host.Stat(ctx, path.Join(f.Cluster.DataDir, "member/snap/db")); err == nil {
-		return []string{f.Cluster.DataDir + " has the data of another member, which no task moves aside"}
+		return []string{f.Cluster.DataDir + " contains the data of another member, which no task moves aside"}
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func TestFirstStartIsTriedInThePlan(t *testing.T) {
 		{flags: "--heartbeat-interval=5000", want: "heartbeat-interval"},
 		{flags: "--data-dir=/srv/other", want: "/srv/other"},
 		{other: world.Member{Version: "3.4.23"}, want: "could not join"},
-		{other: world.Member{PeerURLs: []string{"https://127.0.0.1:1"}}, want: "would have http"},
+		{other: world.Member{PeerURLs: []string{"https://127.0.0.1:1"}}, want: "would use http"},
 	} {
 		b.write(t, "/etc/systemd/system/new.service", "[Service]\nExecStart=/usr/bin/etcd --name=new --data-dir=/var/lib/etcd "+c.flags+"\n")
 		if err := b.spare.Units().Reload(t.Context()); err != nil {

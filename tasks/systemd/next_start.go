@@ -134,7 +134,7 @@ func (n nextStart) describe(p engine.Planning, a unitArgs, planned *engine.Plann
 		planned.Unknown = append(planned.Unknown, "version")
 	}
 	if len(n.Settings) > 0 {
-		planned.Summary += ", with other settings: " + strings.Join(n.Settings, ", ")
+		planned.Summary += ", with changed settings: " + strings.Join(n.Settings, ", ")
 	}
 	if len(n.Files) > 0 {
 		planned.Summary += ", with the changes in " + strings.Join(n.Files, ", ")
@@ -152,7 +152,7 @@ func (n nextStart) check(host string, a unitArgs, w *world.World) (checks []worl
 	if restarts && len(n.Problems) > 0 {
 		checks = append(checks, world.Check{
 			ID: "can-start", Text: fmt.Sprintf("etcd on %s would not come back: %s", host, strings.Join(n.Problems, "; ")),
-			Help: "correct this there first. The member would also not come back after a reboot",
+			Help: "fix this on the host first. The member would also not come back after a reboot",
 		})
 	}
 	if n.Version == "" || !restarts && from != "" || world.Release(from) == world.Release(n.Version) || w.Cluster.OnHost(host) == nil {
@@ -168,7 +168,7 @@ func (n nextStart) check(host string, a unitArgs, w *world.World) (checks []worl
 		from = w.Cluster.Members[slices.IndexFunc(w.Cluster.Members, func(m world.Member) bool { return m.Version != "" })].Version
 		has = fmt.Sprintf("other members run etcd %s, but %s would start %s", from, host, n.Version)
 	}
-	help := "give it the version of the cluster again: " + advice.Run("upgrade-member", "member="+host, "to="+from)
+	help := "reinstall the cluster's etcd version: " + advice.Run("upgrade-member", "member="+host, "to="+from)
 	if isOlder(from, n.Version) {
 		help += ". Or upgrade all members, with a snapshot and checks: " + advice.Run("upgrade", "to="+n.Version)
 	}
@@ -177,9 +177,9 @@ func (n nextStart) check(host string, a unitArgs, w *world.World) (checks []worl
 	case !v.OK():
 		why = v.Checks[0].Text
 	case isOlder(from, floor):
-		why = "this step is safe only from " + floor + " on"
+		why = "this step is safe only from " + floor + " or later"
 	case a.KeepRelease:
-		why = "that is another release, and this task only restarts"
+		why = "that is a different minor version, and this task only restarts etcd"
 	default:
 		return checks
 	}

@@ -165,7 +165,7 @@ func (r *overwriteRisk) warn(c *world.Cluster, planned *engine.Planned) {
 	case r.obstacle != "":
 		outcome = "No copy of its data is kept."
 	default:
-		planned.Summary += ", after a copy of its data"
+		planned.Summary += ", after copying its data"
 	}
 	planned.Warnings = append(planned.Warnings, engine.Diagnostic{
 		Summary: "A start may overwrite data", Detail: engine.Capitalize(r.describe()) + ". " + outcome,
@@ -179,7 +179,7 @@ func (r *overwriteRisk) check(a unitArgs) []world.Check {
 	}
 	return []world.Check{{
 		ID: "data-is-copied", Text: r.describeObstacle(),
-		Help: "make room for the copy, or set allow_no_copy in this task. " + advice.Run("start-member", "hosts="+r.host.Name()) + " asks whether to start without a copy",
+		Help: "free up space for the copy, or set allow_no_copy in this task. " + advice.Run("start-member", "hosts="+r.host.Name()) + " asks whether to start without a copy",
 	}}
 }
 

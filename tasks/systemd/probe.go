@@ -60,13 +60,13 @@ func (p prober) Probe(ctx context.Context, h engine.Hands, planned engine.StartP
 		return engine.Tag(err, conn.ErrOutcomeUnknown)
 	}
 	if why, is := errors.AsType[notProbed](failure); is {
-		h.Warn("The start of etcd on "+host+" is not probed", engine.Capitalize(string(why))+". The run continues without that proof.")
+		h.Warn("The start of etcd on "+host+" is not probed", engine.Capitalize(string(why))+". The run continues without this check.")
 		return nil
 	}
 	if failure == nil {
 		return nil
 	}
-	state := "The settings and the data there are as before"
+	state := "The settings and the data on that host are unchanged"
 	if err := t.returnToService(ctx); err != nil {
 		state += fmt.Sprintf(", but etcd could not be returned to service there (%v)", err)
 	}
@@ -92,7 +92,7 @@ func (t *probe) try(ctx context.Context, planned cty.Value) error {
 		return err
 	}
 	if u.LoadState == "masked" {
-		return notProbed(unit + " is masked by systemctl mask, which a probe does not lift")
+		return notProbed(unit + " is masked by systemctl mask, which a probe does not undo")
 	}
 	t.before, t.inSandbox = stateOf(u), seen.Sandbox
 	edit, err := t.prepareEdit(ctx, planned)

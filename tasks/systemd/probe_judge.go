@@ -27,7 +27,7 @@ func (t *probe) judgeStart(ctx context.Context, inode uint64, edited []engine.Di
 		return err
 	}
 	if p.Database.Inode != inode || len(p.Logs) > 0 {
-		return fmt.Errorf("etcd opens %s, but the run would set aside %s. Make the settings of etcd and data_dir in the inventory name the directory that etcd really uses",
+		return fmt.Errorf("etcd opens %s, but the run would set aside %s. Point both etcd's settings and data_dir in the inventory to the directory that etcd really uses",
 			describeDatabase(p), t.Cluster.DataDir)
 	}
 	if !t.needsEdit {

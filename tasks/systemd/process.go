@@ -117,7 +117,7 @@ func (s processState) guardStop(v world.Verdict, host string, masks bool) world.
 	case s.elsewhere && masks:
 		v.Checks = []world.Check{{
 			ID: "keeps-data", Text: fmt.Sprintf("etcd on %s has %s open, which is not in the data directory that etcdplay would set aside", host, s.Database),
-			Help: "make the settings of etcd and data_dir in the inventory name the directory that etcd really uses",
+			Help: "point both etcd's settings and data_dir in the inventory to the directory that etcd really uses",
 		}}
 	}
 	return v

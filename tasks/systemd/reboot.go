@@ -26,10 +26,10 @@ import (
 func Reboot() *engine.Type {
 	return engine.Define(engine.Spec[rebootArgs, rebootState, rebootResults]{
 		Name: "reboot",
-		Doc: "Reboots a host, and waits until it has another boot ID and its etcd is active. For the member there, this is a " +
-			"restart, and is refused like one: see systemd_unit. It is also refused if etcd would not start at boot, and for the " +
+		Doc: "Reboots a host, and waits until it has a new boot ID and its etcd is active. For the member there, this is a " +
+			"restart, and is refused for the same reasons: see systemd_unit. It is also refused if etcd would not start at boot, and for the " +
 			"machine that runs etcdplay. A resumed run does not reboot a second time. In a sandbox, only the sandbox's host " +
-			"boots anew; if it has the file /boot/broken, it stays off.",
+			"is rebooted; if it has the file /boot/broken, it stays off.",
 		Example: `task "reboot" "host" {
   on      = host.node1
   timeout = "20m"
@@ -44,7 +44,7 @@ func Reboot() *engine.Type {
 
 type rebootArgs struct {
 	AllowDowntime bool `play:"allow_downtime" doc:"Allow a reboot that costs the cluster its quorum." default:"false"`
-	KeepRelease   bool `play:"keep_release" doc:"Refuse the reboot if the member would come back with another minor release of etcd." default:"false"`
+	KeepRelease   bool `play:"keep_release" doc:"Refuse the reboot if the member would come back with a different minor version of etcd." default:"false"`
 }
 
 // asRestart returns what the reboot does to the unit of a member.
@@ -56,7 +56,7 @@ type rebootResults struct {
 	BootID  string `play:"boot_id" doc:"The ID of the new boot."`
 	Unit    string `play:"unit" doc:"The unit of the member that was restarted; empty if the host has none."`
 	Version string `play:"version" doc:"The version of etcd that it was started with; empty if that is unknown."`
-	Release string `play:"release" doc:"The minor release of that version. A reboot with another one than the plan has shown is refused."`
+	Release string `play:"release" doc:"The minor version, such as 3.6. The reboot is refused if this differs from the minor version in the plan."`
 }
 
 type rebootState struct {
@@ -107,7 +107,7 @@ func readBootID(ctx context.Context, r conn.Reader) (string, error) {
 	text, err := r.ReadFile(ctx, conn.BootIDFile)
 	id := strings.TrimSpace(string(text))
 	if errors.Is(err, fs.ErrNotExist) || err == nil && id == "" {
-		return "", fmt.Errorf("%s has no boot ID in %s, so a reboot could not be proved", r.Name(), conn.BootIDFile)
+		return "", fmt.Errorf("%s has no boot ID in %s, so a reboot could not be verified", r.Name(), conn.BootIDFile)
 	}
 	return id, err
 }
@@ -130,7 +130,7 @@ func planReboot(p engine.Planning, a rebootArgs, s rebootState) (engine.Planned,
 func guardReboot(host string, a rebootArgs, s rebootState, w *world.World) world.Verdict {
 	if s.IsSelf {
 		return world.Verdict{Checks: []world.Check{{
-			ID: "other-machine", Text: "etcdplay runs on " + host + ", or in a container there, so the reboot would end the run",
+			ID: "other-machine", Text: "etcdplay runs on " + host + ", or in a container there, so the reboot would interrupt the run",
 			Help: "run etcdplay on another machine",
 		}}}
 	}
@@ -149,7 +149,7 @@ func applyReboot(ctx context.Context, h engine.Hands, _ rebootArgs, s rebootStat
 	case err != nil:
 		return rebootResults{}, err
 	case res.ExitCode != 0:
-		return rebootResults{}, engine.Definite(fmt.Errorf("systemctl reboot ended with exit code %d: %s", res.ExitCode, strings.TrimSpace(string(res.Stderr))))
+		return rebootResults{}, engine.Definite(fmt.Errorf("systemctl reboot exited with code %d: %s", res.ExitCode, strings.TrimSpace(string(res.Stderr))))
 	}
 	return awaitBoot(ctx, h.Look, s)
 }

@@ -86,7 +86,7 @@ func TestReboot(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = typ.Guard(b.spare.Name(), args, state, &world.World{}).Err()
-	for _, want := range []string{"would not start at boot", "settings that a boot removes"} {
+	for _, want := range []string{"would not start at boot", "settings that would be lost at a reboot"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}

@@ -15,7 +15,7 @@ func checkRelease(ctx context.Context, r conn.Reader, purpose string) error {
 	result, _ := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", "systemctl --version"}, Unaffected: true, Brief: true}) // the next read reports it
 	var release int
 	if _, err := fmt.Sscanf(string(result.Stdout), "systemd %d", &release); err == nil && release < leastRelease {
-		return fmt.Errorf("%s has systemd %d, but %s needs %d or later; upgrade the host's system", r.Name(), release, purpose, leastRelease)
+		return fmt.Errorf("%s has systemd %d, but %s needs %d or later; upgrade the host's operating system", r.Name(), release, purpose, leastRelease)
 	}
 	return nil
 }

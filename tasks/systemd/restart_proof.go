@@ -126,7 +126,7 @@ func (r restartProof) awaitProcess(ctx context.Context) (u conn.Unit, found proc
 		return false, nil
 	})
 	if err != nil {
-		return u, found, unproved("no etcd with an open database is visible in /proc, so its settings, data and peer connections are not known")
+		return u, found, unproved("no etcd process with an open database is visible in /proc, so its settings, data and peer connections are not known")
 	}
 	return u, found, nil
 }

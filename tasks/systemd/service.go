@@ -26,7 +26,7 @@ import (
 func Service() *engine.Type {
 	return engine.Define(engine.Spec[serviceArgs, serviceResults, serviceResults]{
 		Name: "etcd_service",
-		Doc: "Finds out whose data a host has, whether the cluster has that member, whether it serves, and what forbids starting it. " +
+		Doc: "Finds out which member's data a host has, whether the cluster has that member, whether it serves, and what prevents starting it. " +
 			"It also works if no member answers. With wait, it waits until a member that was started serves.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Volatile: true, Timeout: time.Minute,
 		Usual:   engine.Usual{Seconds: 0.3},
@@ -36,15 +36,15 @@ func Service() *engine.Type {
 }
 
 type serviceArgs struct {
-	Wait bool `play:"wait" default:"false" doc:"Wait until the member serves, or until it is clear that it runs and only others keep it from serving. The task fails as soon as etcd has ended for good, or twice."`
+	Wait bool `play:"wait" default:"false" doc:"Wait until the member serves, or until it is clear that it runs and only other members keep it from serving. The task fails as soon as etcd has exited and will not be restarted, or has exited twice."`
 }
 
 type serviceResults struct {
-	MemberID  string `play:"member_id" doc:"The ID of the member whose data the host has, hex; empty if there is no readable log."`
-	ClusterID string `play:"cluster_id" doc:"The ID of the cluster that this data belongs to, hex; empty likewise."`
-	Foreign   bool   `play:"foreign" doc:"Whether the data is known to be of another cluster than the one that answers or, if none does, than the inventory's id."`
-	DataPath  string `play:"data_path" doc:"The data directory, after symbolic links; empty if it does not exist."`
-	LogPath   string `play:"log_path" doc:"The directory of the log, after symbolic links; empty if it does not exist."`
+	MemberID  string `play:"member_id" doc:"The ID of the member whose data the host has, hex; empty if there is no readable WAL."`
+	ClusterID string `play:"cluster_id" doc:"The ID of the cluster that this data belongs to, hex; empty if there is no readable WAL."`
+	Foreign   bool   `play:"foreign" doc:"Whether the data is known to belong to a different cluster. It is compared with the cluster that answers or, if none does, with the inventory's id."`
+	DataPath  string `play:"data_path" doc:"The data directory, with symbolic links resolved; empty if it does not exist."`
+	LogPath   string `play:"log_path" doc:"The WAL directory, with symbolic links resolved; empty if it does not exist."`
 	Answers   bool   `play:"answers" doc:"Whether any member of the cluster answers, so that the member list is known."`
 	Elsewhere bool   `play:"elsewhere" doc:"Whether it answers only at the client URLs in the host's settings, and at none of the inventory's."`
 	Quorum    bool   `play:"quorum" doc:"Whether the cluster has a quorum."`
@@ -54,8 +54,8 @@ type serviceResults struct {
 	Listens   bool   `play:"listens" doc:"Whether it serves, and answers at a peer URL that the inventory has for the host."`
 	Masked    bool   `play:"masked" doc:"Whether the unit is masked."`
 	Disabled  bool   `play:"disabled" doc:"Whether the unit is known not to start at boot. A mask by systemctl hides that."`
-	Obstacle  string `play:"obstacle" doc:"Why etcd must not be started there, and what to do: its data is missing or is not that of a member (Q20), a run that is not over has masked it, or its unit has no file but a mask. Empty if it may be started."`
-	NoCopy    string `play:"no_copy" doc:"Why a start needs a copy of the member's data that cannot be made, in whole sentences; empty if it needs none, or if there is room. See allow_no_copy of systemd_unit."`
+	Obstacle  string `play:"obstacle" doc:"Why etcd must not be started there, and what to do: its data is missing or does not belong to a member (Q20), an unfinished run has masked it, or its unit has no file but a mask. Empty if it may be started."`
+	NoCopy    string `play:"no_copy" doc:"Why a start needs a copy of the member's data that cannot be made, in full sentences; empty if it needs none, or if there is enough free space. See allow_no_copy of systemd_unit."`
 	Waits     string `play:"waits" doc:"With wait: why the member runs without being seen to serve, such as too few other members for a quorum; empty if it serves."`
 
 	ClientURLs []string `play:"client_urls" doc:"The client URLs that the member has published, if it serves."`
@@ -63,7 +63,7 @@ type serviceResults struct {
 
 func observeService(ctx context.Context, l engine.Look, a serviceArgs) (r serviceResults, err error) {
 	if l.Cluster.API == 2 {
-		return r, errors.New("etcd_service needs API 3, but the inventory names API 2")
+		return r, errors.New("etcd_service needs the v3 API, but the inventory selects the v2 API")
 	}
 	if err := etcd.CheckCredentials(l.Cluster); err != nil {
 		return r, engine.Tag(err, conn.ErrRefused)
@@ -196,10 +196,11 @@ func whyHeld(ctx context.Context, l engine.Look, u conn.Unit) (string, error) {
 	}
 	switch record, err := runs.OpenRun(l.StateDir, id); {
 	case err != nil:
-		return fmt.Sprintf("run %s has masked etcd, and this machine has no readable record of it. Resume or abort it where it was begun. If it is over, remove %s on the host",
+		return fmt.Sprintf("run %s has masked etcd, and this machine has no readable record of it. "+
+			"Resume or abort the run on the machine where it was started. If the run has finished, remove %s on the host",
 			id, etcdunit.FindMask(u)), nil
 	case record.State != runs.RunOK && record.State != runs.RunAborted:
-		return fmt.Sprintf("run %s has masked etcd, and is not over. Finish it with %s, or close it with %s", id, advice.Inline("resume", id), advice.Inline("abort", id)), nil
+		return fmt.Sprintf("run %s has masked etcd, and has not finished. Finish it with %s, or close it with %s", id, advice.Inline("resume", id), advice.Inline("abort", id)), nil
 	}
 	return "", nil
 }
@@ -210,7 +211,7 @@ func whyWrongData(l engine.Look, c *world.Cluster, m *world.Member, data world.D
 	remedy := " (Q20). " + advice.Inline("check") + " shows how the member gets the cluster's data again"
 	switch {
 	case !data.Known:
-		return fmt.Sprintf("%s cannot be read, so it is unknown whose data is there (Q20). Check the disk, and that the login may read it", l.Cluster.DataDir)
+		return fmt.Sprintf("%s cannot be read, so it is unknown whose data is there (Q20). Check the disk, and that the SSH user can read the directory", l.Cluster.DataDir)
 	case isForeign(l, c, data):
 		return "its data belongs to another cluster, " + data.Cluster + remedy
 	case c.Known && data.Member != "" && c.Member(data.Member) == nil:
@@ -218,7 +219,7 @@ func whyWrongData(l engine.Look, c *world.Cluster, m *world.Member, data world.D
 	case c.Known && m == nil:
 		return "no member has its peer URLs" + remedy
 	case data.Member == "" && (m == nil || m.Name != ""):
-		return "it has no readable log of a member, so etcd would start without entries that it has confirmed" + remedy
+		return "it has no readable WAL, so etcd would start without entries that it has acknowledged" + remedy
 	}
 	return ""
 }
@@ -232,7 +233,7 @@ func planService(p engine.Planning, a serviceArgs, r serviceResults) (engine.Pla
 	case r.Serves:
 		return engine.Planned{Summary: "its member serves"}, r
 	case r.MemberID == "":
-		return engine.Planned{Summary: "it has no log of a member"}, r
+		return engine.Planned{Summary: "the host has no WAL"}, r
 	}
 	return engine.Planned{Summary: fmt.Sprintf("it has the data of member %s of cluster %s, which does not serve here", r.MemberID, r.ClusterID)}, r
 }

@@ -68,7 +68,7 @@ func (r *serviceResults) awaitService(ctx context.Context, l engine.Look, data w
 		return nil
 	}
 	all := func(entries []conn.JournalEntry, _ string) []conn.JournalEntry { return entries }
-	return withJournal(ctx, l, l.Cluster.Unit, "did not begin to serve", begun, all, err)
+	return withJournal(ctx, l, l.Cluster.Unit, "did not start serving", begun, all, err)
 }
 
 // startWatch follows a unit that was started.
@@ -91,11 +91,11 @@ func (w *startWatch) note(s unitState) error {
 	}
 	switch {
 	case s.phase() == stopped:
-		return fmt.Errorf("etcd has ended: %w", engine.ErrStop)
+		return fmt.Errorf("etcd has exited: %w", engine.ErrStop)
 	case ended >= 2:
-		return fmt.Errorf("etcd ends again and again: %w", engine.ErrStop)
+		return fmt.Errorf("etcd keeps exiting: %w", engine.ErrStop)
 	case s.phase() == looping, s.phase() == stopping:
-		return errors.New("etcd has ended")
+		return errors.New("etcd has exited")
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ func Timer() *engine.Type {
 	return engine.Define(engine.Spec[timerArgs, timerState, timerResults]{
 		Name: "systemd_timer",
 		Doc: "Writes a timer and its service, reloads systemd, and enables and starts the timer; or removes all of " +
-			"that. The service itself is not started, also not for a new time that has passed since its last run. A timer whose service is running is not removed.",
+			"that. The service itself is not started, not even if a newly scheduled time has passed since its last run. A timer whose service is running is not removed.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Writes: []string{"name"}, Usual: engine.Usual{Seconds: 0.4},
 		Check: checkTimer, Observe: observeTimer, Plan: planTimer, Guard: guardTimer, Apply: applyTimer,
 		Settle: settleTimer, Verify: verifyTimer, Advance: advanceTimer,
@@ -206,7 +206,7 @@ func footprintOfTimer(_ context.Context, _ engine.Look, a timerArgs, _ timerStat
 func guardTimer(_ string, a timerArgs, s timerState, _ *world.World) (v world.Verdict) {
 	if a.absent() && s.Running {
 		v.Checks = append(v.Checks, world.Check{
-			ID: "not-running", Text: a.service() + " is running", Help: "wait until it has ended, or stop it with systemctl stop " + a.service(),
+			ID: "not-running", Text: a.service() + " is running", Help: "wait until it has finished, or stop it with systemctl stop " + a.service(),
 		})
 	}
 	return v

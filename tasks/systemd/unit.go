@@ -17,8 +17,8 @@ type unitArgs struct {
 	AllowDowntime bool   `play:"allow_downtime" doc:"Allow a stop or restart that costs the cluster its quorum." default:"false"`
 
 	OnlyWithoutQuorum bool `play:"only_without_quorum" doc:"Refuse to stop a member if the cluster has a quorum: for a stop that is only right because the quorum was lost." default:"false"`
-	KeepRelease       bool `play:"keep_release" doc:"Refuse to restart a member that would come back with another minor release of etcd, and to start or unmask one that is more than one minor release away from another member." default:"false"`
-	AllowNoCopy       bool `play:"allow_no_copy" doc:"Start a member even if its data needs a copy and there is no room for one, or the data cannot be read. See the result data_copy." default:"false"`
+	KeepRelease       bool `play:"keep_release" doc:"Refuse to restart a member that would come back with a different minor version of etcd, and to start or unmask a member that is more than one minor version away from another member." default:"false"`
+	AllowNoCopy       bool `play:"allow_no_copy" doc:"Start a member even if its data needs a copy and there is not enough free space for the copy, or the data cannot be read. See the result data_copy." default:"false"`
 }
 
 // checksUnmasked reports whether the task checks the release behind the mask that it removes.
@@ -41,8 +41,8 @@ type unitResults struct {
 	Changed      bool    `play:"changed" doc:"Whether anything had to be done."`
 	InvocationID string  `play:"invocation_id" doc:"Identifies this start of the unit; empty if it was never started."`
 	SubState     string  `play:"sub_state" doc:"The unit's SubState in systemd: running, dead, auto-restart, and so on."`
-	Version      string  `play:"version" doc:"The version of etcd that the task has started a member with, such as 3.6.16; empty if it has started none that had data, or if that is unknown."`
-	Release      string  `play:"release" doc:"The minor release of that version, such as 3.6. A restart with another one than the plan has shown is refused."`
+	Version      string  `play:"version" doc:"The version of etcd that the task has started a member with, such as 3.6.16; empty if the task has not started a member that had data, or if the version is unknown."`
+	Release      string  `play:"release" doc:"The minor version, such as 3.6. A restart is refused if this differs from the minor version in the plan."`
 	DataCopy     *string `play:"data_copy" doc:"The directory with a copy of the member's data from before the start; null if there is none. A member that is started while a quorum serves without it may be overwritten by the leader's snapshot. So its data is copied first, unless its history is shown to be a prefix of the cluster's. The copy counts towards the timeout of the task, and etcdplay purge removes it."`
 }
 
@@ -149,7 +149,7 @@ func guardUnit(host string, a unitArgs, s unitState, w *world.World) world.Verdi
 	if _, planned := w.Host(host).Masked[a.Unit]; a.starts() && s.Masked && !planned {
 		v.Checks = append(v.Checks, world.Check{
 			ID: "can-start", Text: fmt.Sprintf("%s on %s is masked, so it cannot start", a.Unit, host),
-			Help: "check that no old data or configuration would come back with it, then run there: " + a.runner().DescribeUnmask(s.mask),
+			Help: "check that no old data or configuration would come back with it, then run on that host: " + a.runner().DescribeUnmask(s.mask),
 		})
 	}
 	if a.State == "restarted" || a.State == "started" && s.phase() != starting { // else it has a process, and the task only waits for it

@@ -13,16 +13,18 @@ import (
 func Unit() *engine.Type {
 	return engine.Define(engine.Spec[unitArgs, memberState, unitResults]{
 		Name: "systemd_unit", Purpose: engine.RunsUnit,
-		Doc: "Starts, stops, restarts, masks, unmasks or enables a unit. A masked unit is stopped, and nothing can start it, " +
-			"not even a reboot, until it is unmasked. A unit that systemd keeps restarting after failures counts as " +
-			"neither started nor stopped. Stopping or restarting a healthy member is refused if the cluster would lose its " +
-			"quorum. Starting or unmasking a member whose settings force a new cluster is always refused. Before a restart, the " +
-			"program and the settings on the host are compared with those that the member runs. What differs is named in the plan. The " +
-			"restart is refused if the member would not come back, or if the step to another release is not safe. " +
-			"A stop is refused if the data of the running etcd would not survive it. After a restart, the process has to show the settings " +
-			"that the run wrote, the expected database, and the peer connections that it had before. " +
-			"The plan refuses the first start of a member that it adds or restores if that would fail: for its settings, release, certificates, or old data. Under kubeadm, the unit " +
-			"etcd.static-pod stands for etcd's pod: the node's API server is stopped and started with it, and a restart waits until that is ready.",
+		Doc: "Starts, stops, restarts, masks, unmasks or enables a unit. " +
+			"A masked unit is stopped, and nothing can start it, not even a reboot, until it is unmasked. " +
+			"A unit that systemd keeps restarting after failures counts as neither started nor stopped. " +
+			"Stopping or restarting a healthy member is refused if the cluster would lose its quorum. " +
+			"Starting or unmasking a member whose settings force a new cluster is always refused. " +
+			"Before a restart, the binary and the settings on the host are compared with those that the member runs. " +
+			"The plan lists the differences. " +
+			"The restart is refused if the member would not come back, or if the change to another etcd version is not safe. " +
+			"A stop is refused if the data of the running etcd would not survive it. " +
+			"After a restart, the process has to show the settings that the run wrote, the expected database, and the peer connections that it had before. " +
+			"The plan refuses the first start of a member that it adds or restores if that would fail: because of its settings, etcd version, certificates, or old data. " +
+			"Under kubeadm, the unit etcd.static-pod stands for etcd's pod: the node's API server is stopped and started with it, and a restart waits until the API server is ready.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Timeout: 2 * time.Minute, Surveyed: true,
 		Usual: engine.Usual{Seconds: 0.4}, UsualOf: usualOfUnit,
 		Sets: []string{"unit"}, Gone: goneUnit, Aside: []string{"data_copy"},

@@ -44,7 +44,7 @@ func Freshen(c *world.Cluster, began time.Time, election time.Duration, serves f
 	}
 	for i := range c.Members {
 		if isOlder(i, election) {
-			drop(i, "has no answer that is younger than an election timeout, because others answer slowly")
+			drop(i, "has no answer more recent than one election timeout, because other members answer slowly")
 		}
 	}
 }

@@ -44,13 +44,13 @@ type ViaTLS struct {
 // to etcd takes them.
 type Reach struct {
 	Endpoints []string `play:"endpoints,url" default:"cluster.endpoints" doc:"Client URLs of the cluster. One reachable endpoint is enough."`
-	API       *int     `play:"api" default:"cluster.api" doc:"The version of etcd's API; has to be 3. The types for API 2 are etcd2_*."`
+	API       *int     `play:"api" default:"cluster.api" doc:"The version of etcd's API; has to be 3. The types for the v2 API are etcd2_*."`
 	Via       *Via     `play:"via" default:"as in the inventory" doc:"The host from which the endpoints are reached."`
 }
 
 func (r Reach) CheckAPI() error {
 	if r.API != nil && *r.API != 3 {
-		return &engine.ArgError{Arg: "api", Text: fmt.Sprintf("This type uses API 3, not %d. For API 2 use the etcd2_* types.", *r.API)}
+		return &engine.ArgError{Arg: "api", Text: fmt.Sprintf("This task type uses the v3 API, not v%d. For the v2 API, use the etcd2_* types.", *r.API)}
 	}
 	return nil
 }

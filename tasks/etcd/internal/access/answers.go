@@ -123,6 +123,6 @@ func (all *listAnswers) describeSplit(id uint64) string {
 	if len(apart) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("more than one cluster serves with the ID %s, as after force-new-cluster: the member lists at %s differ; "+
+	return fmt.Sprintf("more than one cluster is running with the ID %s, as after force-new-cluster: the member lists at %s differ; "+
 		"stop etcd on the hosts with the wrong data first", memberlist.HexID(id), strings.Join(apart, " and "))
 }

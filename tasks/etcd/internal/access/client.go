@@ -76,7 +76,7 @@ func New(l engine.Look, r Reach) (*Cluster, error) {
 		a.Endpoints = l.Cluster.Endpoints
 	}
 	if r.API == nil && l.Cluster.API == 2 {
-		return nil, errors.New("the inventory says that the cluster uses API 2, but this type uses API 3; use the etcd2_* types")
+		return nil, errors.New("the inventory says that the cluster uses the v2 API, but this type uses the v3 API; use the etcd2_* types")
 	}
 	if len(a.Endpoints) == 0 {
 		return nil, errors.New("there are no endpoints, neither in the task nor in the inventory's cluster block")

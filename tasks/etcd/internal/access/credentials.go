@@ -119,7 +119,7 @@ func LoginRefused(auth engine.Auth, password, said string, err error) error {
 	if auth.PasswordEnv != "" {
 		source = "password_env (" + auth.PasswordEnv + ")"
 	}
-	text := "etcd refuses the login of its user " + auth.Username + " (" + said + "): check username and " + source
+	text := "etcd refuses the credentials of user " + auth.Username + " (" + said + "): check username and " + source
 	if odd := describeOddities(password); odd != "" {
 		text += "; the password in " + source + " " + odd
 	}

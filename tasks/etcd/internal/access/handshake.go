@@ -120,7 +120,7 @@ func (h *handshake) explainError(err error) error { return ExplainTLS(err, h.acc
 // ExplainTLS adds the cause and the remedy to an error of TLS between this program and
 // a member. files are those of the inventory. Other errors are returned unchanged.
 func ExplainTLS(err error, files engine.TLS) error {
-	ca := "the system roots of this machine"
+	ca := "the system CA certificates of this machine"
 	if files.CAFile != "" {
 		ca = files.CAFile + " (ca_file)"
 	}
@@ -129,7 +129,7 @@ func ExplainTLS(err error, files engine.TLS) error {
 		own = "check that the member's trusted-ca-file has the issuer of " + files.CertFile + " (cert_file), its extended key usage clientAuth, its validity, and the clocks"
 	}
 	if files.OnHosts {
-		ca = cmp.Or(files.Host.CAFile, "the authorities") + " on the hosts"
+		ca = cmp.Or(files.Host.CAFile, "the CA certificates") + " on the hosts"
 		own = "check that the member's trusted-ca-file has the issuer of " + cmp.Or(files.Host.CertFile, "the client certificate") + " on the hosts, its validity, and the clocks"
 	}
 	if failed, ok := errors.AsType[*clientcert.Error](err); ok {
@@ -166,7 +166,7 @@ func ExplainTLS(err error, files engine.TLS) error {
 	case errors.As(err, &alert) && alert.Op == "remote error" && strings.HasSuffix(alert.Err.Error(), "internal error"):
 		text = "it cannot use its own certificate: check that its files can be read, and that the key belongs to the certificate"
 	case errors.As(err, &alert) && alert.Op == "remote error":
-		text = "it refuses this program's certificate (" + strings.TrimPrefix(alert.Err.Error(), "tls: ") + "): " + own
+		text = "it refuses etcdplay's certificate (" + strings.TrimPrefix(alert.Err.Error(), "tls: ") + "): " + own
 	default:
 		return err
 	}

@@ -173,7 +173,7 @@ func (a *Cluster) readListOnce(ctx context.Context, wait time.Duration) (l Listi
 func (a *Cluster) ReadAgreedList(ctx context.Context) (Listing, error) {
 	l, err := a.ReadList(ctx)
 	if err == nil && !l.Linear {
-		err = fmt.Errorf("no quorum agrees on the member list; %s only answers with the list that it remembers", l.Endpoint)
+		err = fmt.Errorf("no quorum agrees on the member list; %s only answers with its local copy of the list", l.Endpoint)
 	}
 	return l, err
 }

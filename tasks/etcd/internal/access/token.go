@@ -110,8 +110,8 @@ func (a *Cluster) addToken(ctx context.Context, method string, req, reply any, c
 type withheldError struct{}
 
 func (e *withheldError) Error() string {
-	return "etcd runs there, but reports its state only after a login, and a login needs a quorum; " +
-		"a client certificate of an etcd user works without one (cert_file and key_file in the inventory's tls block)"
+	return "etcd is running there, but reports its state only after authentication, and password authentication needs a quorum; " +
+		"a client certificate of an etcd user works without a quorum (cert_file and key_file in the inventory's tls block)"
 }
 
 // Read returns the token, and whether there was a login.
@@ -295,13 +295,13 @@ func (a *Cluster) ExplainPermission(err error) error {
 		return LoginRefused(auth, a.Password, said, err)
 	case strings.Contains(said, "user name is empty"):
 		text = "etcd requires a user, but the inventory has none: add an auth block to its cluster block, with username and password_env or password_file; " +
-			"without an inventory, give --etcd-user and --etcd-password-env"
+			"without an inventory, pass --etcd-user and --etcd-password-env"
 	case auth.Username == "" && (strings.Contains(said, "permission denied") || strings.Contains(said, "user name not found") || strings.Contains(said, "auth: user not found")):
 		text = "etcd uses the name in the client certificate as its user, and this user lacks the permission (" + said + "): add an auth block to the inventory, with a user that has the role root"
 	case strings.Contains(said, "permission denied"):
 		text = "etcd's user " + auth.Username + " lacks the permission (" + said + "): this needs the role root (etcdctl user grant-role " + auth.Username + " root)"
 	case strings.Contains(said, "invalid auth token"):
-		text = "etcd does not accept the token that another member gave (" + said + "): all members need the same --auth-token"
+		text = "etcd does not accept the token that another member issued (" + said + "): all members need the same --auth-token"
 	default:
 		return err
 	}

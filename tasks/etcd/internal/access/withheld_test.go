@@ -38,7 +38,7 @@ func TestStateOnlyAfterLogin(t *testing.T) {
 		t.Fatalf("got %v", err)
 	}
 	text := noAnswerError([]string{"http://a:2379"}, map[string]error{"http://a:2379": err}).Error()
-	if !strings.Contains(text, "http://a:2379: etcd runs there") || strings.Contains(text, "no endpoint of the cluster answers") {
+	if !strings.Contains(text, "http://a:2379: etcd is running there") || strings.Contains(text, "no endpoint of the cluster answers") {
 		t.Errorf("got %q", text)
 	}
 }

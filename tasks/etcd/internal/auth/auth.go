@@ -23,11 +23,12 @@ import (
 func SwitchType() *engine.Type {
 	return engine.Define(engine.Spec[authArgs, authState, authResults]{
 		Name: "etcd_auth",
-		Doc: "Turns authentication on or off, or reads whether it is on. Before it turns it on, it gives the role root to the user root " +
-			"and to the user that etcdplay logs in as: that of the inventory's auth block, else the name in its client certificate. " +
-			"The user of the auth block is created anew with that password, since etcd compares none while authentication is off. " +
-			"Another one that is missing gets a random password, which is kept nowhere. If a member then refuses etcdplay's login, " +
-			"authentication is turned off again. Users and roles stay when it is turned off.",
+		Doc: "Turns authentication on or off, or reads whether it is on. " +
+			"Before turning it on, the task grants the role root to the user root and to the user that etcdplay authenticates as: the user in the inventory's auth block, or else the name in etcdplay's client certificate. " +
+			"The user in the auth block is recreated with that block's password, because etcd cannot check a password while authentication is off. " +
+			"If one of the other users is missing, it is created with a random password that is not saved. " +
+			"If a member then refuses etcdplay's credentials, authentication is turned off again. " +
+			"Turning authentication off keeps all users and roles.",
 		Example: `task "etcd_auth" "on" {
   enabled = true
 }`,
@@ -48,17 +49,17 @@ func SwitchType() *engine.Type {
 }
 
 type authArgs struct {
-	Enabled *bool `play:"enabled" default:"left as it is; the task only reads" doc:"Whether clients have to log in."`
+	Enabled *bool `play:"enabled" default:"left as it is; the task only reads" doc:"Whether clients have to authenticate."`
 	access.Reach
 }
 
 type authResults struct {
 	Enabled      bool     `play:"enabled" doc:"Whether authentication is on."`
 	Changed      bool     `play:"changed" doc:"Whether anything had to be done."`
-	Users        []string `play:"users" doc:"The users that etcdplay logs in as; several if the hosts have client certificates with different names."`
-	PasswordEnv  string   `play:"password_env" doc:"The variable that has its password; empty if there is none."`
-	PasswordFile string   `play:"password_file" doc:"The file that has its password; empty if there is none."`
-	API2         []string `play:"api2" doc:"The members that serve API 2, which this authentication does not protect."`
+	Users        []string `play:"users" doc:"The users that etcdplay authenticates as; several if the hosts have client certificates with different names."`
+	PasswordEnv  string   `play:"password_env" doc:"The environment variable that contains etcdplay's password; empty if there is none."`
+	PasswordFile string   `play:"password_file" doc:"The file that contains etcdplay's password; empty if there is none."`
+	API2         []string `play:"api2" doc:"The members that serve the v2 API, which this authentication does not protect."`
 }
 
 type authState struct {
@@ -151,7 +152,7 @@ func (s authState) prepare(own string, password func(user string) string) (edits
 	for _, u := range s.Admins {
 		// A change of the password would not do: a user that was created without one never accepts any.
 		if u.Exists && u.Name == own {
-			add("delete user "+u.Name+" with its present password", func(ctx context.Context, c *clientv3.Client) error {
+			add("delete user "+u.Name+" with its current password", func(ctx context.Context, c *clientv3.Client) error {
 				return ignoreMissing(errorOf(c.UserDelete(ctx, u.Name)))
 			})
 			u.Exists, u.HasRole = false, false
@@ -186,12 +187,12 @@ func planAuth(p engine.Planning, a authArgs, s authState) (engine.Planned, authR
 		r.Enabled, r.Changed = *a.Enabled, true
 		planned.Summary, planned.Action = "authentication: "+word[!r.Enabled]+" -> "+word[r.Enabled], engine.Action{Do: "turn " + word[r.Enabled], Whom: "authentication"}
 		if !p.Observed {
-			planned.Summary = "turn authentication " + word[r.Enabled] + ", unless it is"
+			planned.Summary = "turn authentication " + word[r.Enabled] + ", if needed"
 		} else if edits := s.prepare(p.Cluster.Auth.Username, nil); r.Enabled && len(edits) > 0 {
 			planned.Details = []engine.Detail{{Name: "first", Value: describeEdits(edits)}}
 		}
 		if len(s.Others) > 0 { // anybody could create them
-			planned.Details = append(planned.Details, engine.Detail{Name: "other users, who can log in then", Value: strings.Join(s.Others, ", ")})
+			planned.Details = append(planned.Details, engine.Detail{Name: "other users who can then authenticate", Value: strings.Join(s.Others, ", ")})
 		}
 	}
 	return planned, r
@@ -236,7 +237,7 @@ func applyAuth(ctx context.Context, h engine.Hands, acc *access.Cluster, a authA
 	}
 	for user, password := range passwords {
 		if user != "" && disableAs(ctx, acc, c, user, password) {
-			return r, engine.Definite(fmt.Errorf("authentication was turned off again, because etcdplay could not log in: %s", refusal.Error()))
+			return r, engine.Definite(fmt.Errorf("authentication was turned off again, because etcdplay could not authenticate: %s", refusal.Error()))
 		}
 	}
 	return r, refusal
@@ -264,7 +265,7 @@ func verifyAuth(ctx context.Context, acc *access.Cluster, _ authArgs, r authResu
 		err := acc.ReadFrom(limited, m.Endpoint, func(c *access.Client) error {
 			enabled, err := asksForLogin(c)
 			if err == nil && enabled != r.Enabled {
-				err = errors.New("it has not taken the change")
+				err = errors.New("it has not applied the change")
 			}
 			return err
 		})

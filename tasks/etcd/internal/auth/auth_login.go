@@ -21,7 +21,7 @@ import (
 
 // judgeLogin says whether every member would accept this program's login.
 func judgeLogin(ctx context.Context, l engine.Look, c world.Cluster) (v world.Verdict) {
-	const withPassword = "give root a password: --var password_file=PATH or --var password_env=NAME for enable-auth, else an auth block in the inventory"
+	const withPassword = "set a password for root: pass --var password_file=PATH or --var password_env=NAME to enable-auth, or add an auth block to the inventory"
 	refuse := func(id, text, help string) { v.Checks = append(v.Checks, world.Check{ID: id, Text: text, Help: help}) }
 	names, err := listLoginNames(ctx, l)
 	password, _ := access.Password(l.Cluster.Auth) // the first request has reported one that cannot be read
@@ -31,17 +31,17 @@ func judgeLogin(ctx context.Context, l engine.Look, c world.Cluster) (v world.Ve
 	case len(names) == 0:
 		refuse("keeps-login", "etcdplay has neither a password nor a client certificate, so it would be locked out", withPassword)
 	case slices.Contains(names, ""):
-		refuse("keeps-login", "etcdplay's client certificate has no common name, which etcd would take as its user", withPassword)
+		refuse("keeps-login", "etcdplay's client certificate has no common name, which etcd would use as the user name", withPassword)
 	case len(password) > maxPassword:
-		refuse("keeps-login", fmt.Sprintf("the password of %s has %d bytes, and etcd takes %d at most", names[0], len(password), maxPassword), "choose a shorter one")
+		refuse("keeps-login", fmt.Sprintf("the password of %s has %d bytes, but etcd accepts at most %d", names[0], len(password), maxPassword), "choose a shorter password")
 	case strings.ContainsAny(password, "\r\n"):
-		refuse("keeps-login", "the password of "+names[0]+" has several lines", "name a file or a variable that has only the password")
+		refuse("keeps-login", "the password of "+names[0]+" has several lines", "use a file or an environment variable that contains only the password")
 	case password == "" && l.Cluster.TLS.OnHosts:
-		refuse("keeps-login", "etcdplay would log in by the names in the hosts' certificates, and be locked out when the members move to other hosts", withPassword)
+		refuse("keeps-login", "etcdplay would authenticate with the names in the hosts' certificates, and be locked out when the members move to other hosts", withPassword)
 	case password == "":
 		for _, m := range c.Members {
 			if why := whyNameIsIgnored(ctx, l, m); why != "" {
-				refuse("keeps-login", "etcdplay would log in by the name in its client certificate, but "+why, withPassword)
+				refuse("keeps-login", "etcdplay would authenticate with the name in its client certificate, but "+why, withPassword)
 			}
 		}
 	}

@@ -109,9 +109,9 @@ func planDeclared[A declaration[S], S any](p engine.Planning, a A, s S) (engine.
 	}
 	switch edits := a.edits(s); {
 	case !p.Observed:
-		planned.Summary, planned.Unknown = fmt.Sprintf("%s %s: what differs is known during the run", kind, name), []string{"changed"}
+		planned.Summary, planned.Unknown = fmt.Sprintf("%s %s: the changes are known during the run", kind, name), []string{"changed"}
 		if len(p.Unknown) == 0 && len(edits) > 0 { // those for one that does not exist
-			planned.Summary = fmt.Sprintf("%s %s, as far as it differs: %s", kind, name, describeEdits(edits))
+			planned.Summary = fmt.Sprintf("%s %s, where needed: %s", kind, name, describeEdits(edits))
 		}
 	case len(edits) == 0:
 		planned = engine.Planned{Summary: fmt.Sprintf("%s %s: as declared", kind, name)}
@@ -186,5 +186,5 @@ func (j jwtLogins) describeLogouts() []engine.Detail {
 	if !j.hasJWT {
 		return nil
 	}
-	return []engine.Detail{{Name: "clients", Value: "all have to log in again, since this ends their JWTs; Patroni before 3.2 needs a restart"}}
+	return []engine.Detail{{Name: "clients", Value: "all have to authenticate again, because this change invalidates their JWTs; Patroni before 3.2 needs a restart"}}
 }

@@ -104,7 +104,7 @@ func guardKey(_ string, a keyArgs, s keyState, _ *world.World) world.Verdict {
 		return world.Verdict{}
 	}
 	return world.Verdict{Checks: []world.Check{{
-		ID: "no-lease", Text: fmt.Sprintf("the key %q has a lease, so a client uses it, and it would no longer expire", a.Key),
+		ID: "no-lease", Text: fmt.Sprintf("the key %q has a lease, so a client is using it; if overwritten, it would no longer expire", a.Key),
 		Help: "check the name of the key, or stop that client first",
 	}}}
 }

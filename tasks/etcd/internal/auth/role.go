@@ -88,7 +88,7 @@ func checkRole(a roleArgs) error {
 	case a.Name == root && (a.isAbsent() || a.hasPermissions()):
 		return &engine.ArgError{Arg: "name", Text: "The role root may do everything, and operators need it. It cannot be limited or deleted. Use another role."}
 	case a.isAbsent() && a.hasPermissions():
-		return &engine.ArgError{Arg: "state", Text: "A role that is absent has no permissions. Remove prefixes and keys, or state."}
+		return &engine.ArgError{Arg: "state", Text: "A role that is absent has no permissions. Remove prefixes and keys, or remove state."}
 	case emptyKey:
 		return &engine.ArgError{Arg: "keys", Text: `A key cannot be empty. For all keys, write prefixes = { "" = "read" }.`}
 	}

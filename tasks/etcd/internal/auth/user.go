@@ -20,9 +20,9 @@ import (
 func UserType() *engine.Type {
 	return defineDeclared(engine.Spec[userArgs, userState, declaredResults]{
 		Name: "etcd_user",
-		Doc: "Declares a user of etcd with its password and its roles. The password is compared by a login. While authentication " +
-			"is off, etcd allows none, so a user that exists keeps its password. The user that etcdplay logs in as cannot be " +
-			"deleted, lose the role root, or get another password than the inventory's.",
+		Doc: "Declares an etcd user with its password and its roles. The task checks the password by authenticating with it. " +
+			"etcd does not allow that while authentication is off, so an existing user then keeps its password. " +
+			"The user that etcdplay authenticates as cannot be deleted, lose the role root, or get a password that differs from the inventory's.",
 		Example: `variable "password" {
   type      = string
   sensitive = true
@@ -49,7 +49,7 @@ const maxPassword = 72
 
 type userArgs struct {
 	Name     string   `play:"name,required,nosecret" doc:"The name of the user."`
-	Password *string  `play:"password,secret" default:"none for a new user, which then logs in with a certificate; else left as it is" doc:"Its password. It must be sensitive."`
+	Password *string  `play:"password,secret" default:"none for a new user, which then authenticates with a certificate; else left as it is" doc:"Its password. It must be sensitive."`
 	Roles    []string `play:"roles,nosecret" default:"left as they are" doc:"Its roles. All others are revoked."`
 	Presence
 	access.Reach
@@ -87,11 +87,11 @@ func checkUser(a userArgs) error {
 	case a.Name == root && a.losesRoot():
 		return &engine.ArgError{Arg: "name", Text: `Authentication needs the user root with the role root. Keep the user, with roles = ["root"].`}
 	case a.isAbsent() && (a.Password != nil || a.Roles != nil):
-		return &engine.ArgError{Arg: "state", Text: "A user that is absent has no password and no roles. Remove these, or state."}
+		return &engine.ArgError{Arg: "state", Text: "A user that is absent has no password and no roles. Remove password and roles, or remove state."}
 	case slices.Contains(a.Roles, ""):
 		return &engine.ArgError{Arg: "roles", Text: "The name of a role cannot be empty."}
 	case a.Password != nil && (*a.Password == "" || len(*a.Password) > maxPassword):
-		return &engine.ArgError{Arg: "password", Text: "A password has 1 to 72 bytes. For a user that logs in with a certificate, remove password."}
+		return &engine.ArgError{Arg: "password", Text: "A password must be 1 to 72 bytes long. For a user that authenticates with a certificate, remove password."}
 	}
 	return a.CheckAPI()
 }
@@ -177,11 +177,11 @@ func planUser(p engine.Planning, a userArgs, s userState) (engine.Planned, decla
 	switch comparedLater := p.World.Authenticates && a.Password != nil; {
 	case comparedLater && a.Roles == nil && (s.Login == loginOff || !p.Observed), comparedLater && s.Login == loginOff && !planned.Needed:
 		planned = engine.Planned{
-			Needed: true, Summary: "user " + a.Name + ": set the password, unless it is accepted",
+			Needed: true, Summary: "user " + a.Name + ": set the password, unless etcd already accepts it",
 			Action: engine.Action{Do: "set etcd's user", Whom: a.Name}, Unknown: []string{"changed"},
 		}
 	case s.Login == loginOff && !comparedLater:
-		planned.Summary += "; its password cannot be compared while authentication is off, and stays"
+		planned.Summary += "; its password cannot be compared while authentication is off, and is left unchanged"
 	}
 	return planned, r
 }
@@ -205,7 +205,7 @@ func guardUser(_ string, a userArgs, s userState, w *world.World) (v world.Verdi
 
 // sameRelease refuses to store a password if mixesPasswordFormats.
 var sameRelease = world.Check{
-	ID: "same-release", Text: "some members run etcd 3.4 and some a later release, so those of 3.4 would store an empty password", Help: "finish the upgrade first",
+	ID: "same-release", Text: "some members run etcd 3.4 and some a later version, so the 3.4 members would store an empty password", Help: "finish the upgrade first",
 }
 
 func mixesPasswordFormats(c world.Cluster) bool {
@@ -220,14 +220,14 @@ func (a userArgs) checkLogin(ctx context.Context, l engine.Look) error {
 	}
 	own := a.Name
 	password, err := access.Password(l.Cluster.Auth)
-	check := world.Check{ID: "keeps-login", Help: "to change this user, let the inventory name another one that has the role root"}
+	check := world.Check{ID: "keeps-login", Help: "to change this user, first set another user that has the role root in the inventory"}
 	switch {
 	case err != nil:
 		return err
 	case a.losesRoot():
-		check.Text = "etcdplay logs in as " + own + ", and would be locked out without this user and its role root"
+		check.Text = "etcdplay authenticates as " + own + ", and would be locked out without this user and its role root"
 	case password != "" && a.Password != nil && *a.Password != password:
-		check.Text = "etcdplay logs in as " + own + ", and would be locked out by another password than the inventory's"
+		check.Text = "etcdplay authenticates as " + own + ", and would be locked out by a password that differs from the inventory's"
 	default:
 		return nil
 	}

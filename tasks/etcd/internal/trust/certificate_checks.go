@@ -68,7 +68,7 @@ func checkCertificates(ctx context.Context, l engine.Look, a CertificatesArgs) (
 func (x *certificateChecker) nameSide(ctx context.Context, role string, cert, key, authorities *string) (side startfile.Side) {
 	switch {
 	case cert == nil && x.isAutomatic(ctx, role):
-		x.found.addWarning("etcd makes the certificate for %ss itself (automatic TLS), so nobody can verify it", role)
+		x.found.addWarning("etcd generates the certificate for %ss itself (automatic TLS), so nobody can verify it", role)
 	case x.args.Member.ServerTLS == nil:
 		x.found.addProblem("its URLs are https, but the inventory has no certificates for it; add a server_tls block to the cluster or to the host's member block")
 	case cert == nil:
@@ -120,7 +120,7 @@ func (x *certificateChecker) readFiles(ctx context.Context) error {
 		return err
 	}
 	if x.clock, x.found.Skew = host.Clock, host.Clock.Skew; x.found.Skew.Abs() > ptr.Duration(x.args.MaxSkew, 10*time.Second) {
-		x.found.addProblem("%s; correct the wrong one", x.clock)
+		x.found.addProblem("%s; correct the wrong clock", x.clock)
 	}
 	if !host.TriedUser && user != "" && user != "root" {
 		x.found.addWarning("not checked whether user %s can read the files, because that needs root", user)
@@ -187,7 +187,7 @@ func (x *certificateChecker) checkServerSide(ctx context.Context, side startfile
 		names = []string{x.Cluster.TLS.ServerName}
 	}
 	x.judge(side.Cert, pki.Demand{Names: names, Roles: []string{pki.Server}, Verifiers: []pki.Verifier{{
-		Role: pki.Server, Name: cmp.Or(roots.Path, "the system roots of this machine") + " (which clients use)", Authorities: roots.Chain,
+		Role: pki.Server, Name: cmp.Or(roots.Path, "the system CA certificates of this machine") + " (which clients use)", Authorities: roots.Chain,
 		AnyIssuer: names == nil && x.Cluster.TLS == (engine.TLS{}), // the member is getting TLS, and this program does not use it yet
 	}}})
 	if !slices.Contains(x.Cluster.Members, x.Host.Name()) {
@@ -210,7 +210,7 @@ func (x *certificateChecker) checkServerSide(ctx context.Context, side startfile
 // That ends where the key would be used. By then the peer has shown its certificate and named its authorities.
 func (x *certificateChecker) checkPeerSide(ctx context.Context, side startfile.Side) {
 	d := pki.Demand{Names: append(pki.SecureURLs(x.args.Member.PeerURLs), ptr.Or(x.args.Domain, "")), Roles: []string{pki.Peer}}
-	own := pki.Verifier{Role: pki.Peer, Name: "the system roots"}
+	own := pki.Verifier{Role: pki.Peer, Name: "the system CA certificates"}
 	if ca := side.Authorities; ca == nil {
 		x.found.addWarning("server_tls has no peer_ca_file, so the issuer of the peer certificate was not checked")
 	} else {

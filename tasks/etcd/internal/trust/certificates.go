@@ -17,7 +17,7 @@ func Type() *engine.Type {
 		Name: "etcd_certificates",
 		Doc: "Checks the certificates of a member on its host before the member is started: trusted issuers, addresses, key usage, " +
 			"and validity by the clocks of the host and of this machine; and that etcd's user can read the keys, and that they match the certificates. " +
-			"Keys never leave the host. Problems are results; the task fails only if the host cannot be read. Without https there is nothing to check.",
+			"Keys never leave the host. Problems are returned as results; the task fails only if the host cannot be read. Without https there is nothing to check.",
 		Effect:    engine.Read,
 		Where:     engine.OnHost,
 		Usual:     engine.Usual{Seconds: 0.2},
@@ -50,7 +50,7 @@ type CertificatesArgs struct {
 	Peers    []string         `play:"peers,url" default:"none" doc:"Peer URLs of running members. The host makes a TLS handshake with each, as its member will."`
 	Domain   *string          `play:"domain" default:"none" doc:"The domain of --discovery-srv, if members find each other by it. Peer certificates have to cover it."`
 	ValidFor *string          `play:"valid_for,duration" default:"24h" doc:"How long the certificates have to remain valid."`
-	Alone    bool             `play:"alone" default:"false" doc:"The member has no peers, so etcd only has to load its files for them."`
+	Alone    bool             `play:"alone" default:"false" doc:"The member has no peers, so etcd only has to be able to load its peer certificate files."`
 	MaxSkew  *string          `play:"max_skew,duration" default:"10s" doc:"The largest allowed difference between the clocks of the host and of this machine."`
 }
 
@@ -102,11 +102,11 @@ func (e certificateFindings) summarize() string {
 	case !e.Secure:
 		return "its URLs are http, so there is nothing to check"
 	case len(e.Problems)+len(e.Files) == 0:
-		return "etcd makes its certificates itself"
+		return "etcd generates its own certificates"
 	case len(e.Problems) > 0:
 		return memberlist.Count(len(e.Problems), "problem") + " in " + strings.Join(e.Files, ", ")
 	}
-	text := strings.Join(e.Files, ", ") + ": in order"
+	text := strings.Join(e.Files, ", ") + ": OK"
 	if !e.Expires.IsZero() {
 		text += ", valid until " + e.Expires.UTC().Format("2006-01-02")
 	}

@@ -148,7 +148,7 @@ func (t *comparison) checkServer(h *trustee) {
 		return trusts(t.authorities, o.Clients.Cert) || trusts(t.authorities, o.Peers.Cert) || trusts(t.authorities, o.Clients.Authorities) && distrusts(o.Clients.Authorities, f)
 	})
 	if fits && distrusts(t.authorities, f) {
-		addText(&h.found.Other, "the issuer %q of %s is not trusted by %s, which this program uses", f.Chain.IssuerName(), f.Path, t.authorities.Path)
+		addText(&h.found.Other, "the issuer %q of %s is not trusted by %s, which etcdplay uses", f.Chain.IssuerName(), f.Path, t.authorities.Path)
 	}
 }
 
@@ -164,7 +164,7 @@ func (t *comparison) checkClientAuthority(h *trustee) {
 	}
 	if slices.ContainsFunc(t.hosts, func(o *trustee) bool { return trusts(o.Clients.Authorities, t.client) }) ||
 		distrusts(ca, server) && trusts(t.authorities, server) && trusts(t.authorities, t.client) {
-		addText(&h.found.Other, "%s lacks the authority %q, which has issued the certificate of this program", ca.Path, t.client.Chain.IssuerName())
+		addText(&h.found.Other, "%s lacks the CA %q, which issued etcdplay's client certificate", ca.Path, t.client.Chain.IssuerName())
 	}
 }
 
@@ -180,10 +180,10 @@ func (t *comparison) checkPeer(h *trustee) {
 		for _, f := range []*pki.File{h.Peers.Cert, h.Peers.DialsWith()} {
 			switch issuer := f.Certificates().Issuers(ca.Chain).LongestLasting(); {
 			case issuer != nil:
-				t.judge(o, &pki.File{Path: fmt.Sprintf("the authority %q in %s", issuer[0].Subject, ca.Path), Chain: issuer}, pki.Demand{})
+				t.judge(o, &pki.File{Path: fmt.Sprintf("the CA certificate %q in %s", issuer[0].Subject, ca.Path), Chain: issuer}, pki.Demand{})
 			case !distrusts(ca, f):
 			case t.isAuthorityWrong(o, f):
-				addText(&o.found.Other, "%s lacks the authority %q, which has issued the certificates of other members", ca.Path, f.Chain.IssuerName())
+				addText(&o.found.Other, "%s lacks the CA %q, which issued the certificates of other members", ca.Path, f.Chain.IssuerName())
 			default:
 				addText(&h.found.Other, "the issuer %q of %s is not trusted by other members", f.Chain.IssuerName(), f.Path)
 			}
@@ -220,7 +220,7 @@ func (t *comparison) checkRunning(members int) {
 	for _, h := range t.hosts {
 		if f := h.Peers.DialsWith(); slices.ContainsFunc(stale, func(o *trustee) bool { return slices.Contains(o.found.Refuses, h.Host.Name) }) {
 			h.found.TooEarly = true
-			addText(&h.found.Other, "the issuer %q of %s is not trusted by the members as they run, since they read their authorities only at their start", f.Chain.IssuerName(), f.Path)
+			addText(&h.found.Other, "the issuer %q of %s is not trusted by the running members, because etcd reads its CA certificates only at startup", f.Chain.IssuerName(), f.Path)
 		}
 	}
 	for _, o := range stale {

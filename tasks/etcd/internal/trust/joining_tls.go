@@ -36,7 +36,7 @@ func FindTLSProblems(ctx context.Context, l engine.Look, start etcdunit.Start, c
 	}
 	isSecure := func(urls []string) bool { return len(urls) > 0 && len(pki.SecureURLs(urls)) == len(urls) }
 	if isSecure(a.Peers) && !isSecure(a.Member.PeerURLs) || isSecure(clients) && !isSecure(a.Member.ClientURLs) {
-		return []string{"it would have http where the members have only https; write https into the URLs of its host in the inventory"}, nil
+		return []string{"it would use http where the members use only https; use https in the URLs of its host in the inventory"}, nil
 	}
 	if l.Host, err = l.AtNow(ctx, l.Host.Name()); err != nil {
 		return nil, err
