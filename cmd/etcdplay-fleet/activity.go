@@ -68,7 +68,7 @@ func (a *activities) runJob(ctx context.Context, work assignment) (result, error
 	case errors.Is(err, errTooLarge):
 		o.State, o.Exit, o.Note = fleet.Failed, runs.ExitState, err.Error()
 	case err != nil:
-		log.Warn("lost the run; it is taken up again", "run", o.Run, "cause", err)
+		log.Warn("lost the run; it will be resumed", "run", o.Run, "cause", err)
 		go a.noteSuccessor(info.WorkflowExecution, job, o.Run)
 		return result{}, err
 	case o.State.IsFinal():
@@ -89,7 +89,7 @@ func (a *activities) recheck(ctx context.Context, job fleet.Job) (map[string]str
 func (a *activities) notify(ctx context.Context, job fleet.Job) error {
 	defer keepBeating(ctx)()
 	if err := a.runner.Notify(ctx, job); err != nil {
-		a.log.Warn("notice not delivered", "fleet", job.Spec.ID, "cause", err)
+		a.log.Warn("notification not delivered", "fleet", job.Spec.ID, "cause", err)
 	}
 	return nil
 }

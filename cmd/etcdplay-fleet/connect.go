@@ -69,11 +69,11 @@ func connect(ctx context.Context, t fleet.Temporal, identity string, log *slog.L
 func (s *server) explainError(err error) error {
 	switch {
 	case isError[*serviceerror.NamespaceNotFound](err):
-		return inputErrorf("the Temporal at %s has no namespace %s; name another one with --namespace", s.Address, s.Namespace)
+		return inputErrorf("the Temporal server at %s has no namespace %s; name another one with --namespace", s.Address, s.Namespace)
 	case isError[*serviceerror.PermissionDenied](err):
-		return engine.Tag(fmt.Errorf("the Temporal at %s refuses access to namespace %s (%w); check TEMPORAL_API_KEY or the client certificate", s.Address, s.Namespace, err), conn.ErrRefused)
+		return engine.Tag(fmt.Errorf("the Temporal server at %s refuses access to namespace %s (%w); check TEMPORAL_API_KEY or the client certificate", s.Address, s.Namespace, err), conn.ErrRefused)
 	case isUnavailable(err), errors.Is(err, conn.ErrUnreachable):
-		return engine.Tag(fmt.Errorf("cannot reach the Temporal at %s (%w); check the address, and the variables TEMPORAL_TLS*", s.Address, err), conn.ErrUnreachable)
+		return engine.Tag(fmt.Errorf("cannot reach the Temporal server at %s (%w); check the address, and the variables TEMPORAL_TLS*", s.Address, err), conn.ErrUnreachable)
 	}
 	return err
 }

@@ -15,8 +15,8 @@ const (
 	maxHistoryLength = 35_000
 )
 
-const historyFull = "Its history at Temporal is nearly full, and the journals of its failed runs are too large for a new one. " +
-	"Go on with --skip for some of those clusters, and look after them in a new fleet run."
+const historyFull = "Its history at Temporal is nearly full, and the run journals of its failed runs are too large for a new history. " +
+	"Continue with --skip for some of those clusters, and handle them in a new fleet run."
 
 // limits is what a workflow knows about its distance from them. It begins anew with each history and each decision.
 type limits struct {

@@ -50,7 +50,7 @@ func run(args []string) int {
 
 func readRequest(from io.Reader) (req fleet.Request, err error) {
 	if err := json.NewDecoder(from).Decode(&req); err != nil || req.Protocol != fleet.CurrentProtocol {
-		return req, inputErrorf("%s is not of the same release as etcdplay; install both anew", os.Args[0])
+		return req, inputErrorf("%s is not the same version as etcdplay; reinstall both", os.Args[0])
 	}
 	return req, nil
 }

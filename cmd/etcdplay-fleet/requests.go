@@ -36,7 +36,7 @@ func answerRequest(ctx context.Context, req fleet.Request) (reply fleet.Reply, e
 			WorkflowExecutionErrorWhenAlreadyStarted: true, WorkflowIDReusePolicy: enums.WORKFLOW_ID_REUSE_POLICY_REJECT_DUPLICATE,
 		}, fleetType, newFleetState(req))
 		if isError[*serviceerror.WorkflowExecutionAlreadyStarted](err) {
-			return reply, inputErrorf("fleet run %s was begun already, and a plan is carried out once", req.Fleet.ID)
+			return reply, inputErrorf("fleet run %s has already been started, and a plan can be run only once", req.Fleet.ID)
 		}
 	case fleet.VerbSchedule:
 		queue, err = s.Queue, s.writeSchedule(ctx, req)
@@ -53,7 +53,7 @@ func answerRequest(ctx context.Context, req fleet.Request) (reply fleet.Reply, e
 		err = s.SignalWorkflow(ctx, fleetWorkflowID(req.ID), "", stopSignal, nil)
 	}
 	if isError[*serviceerror.NotFound](err) {
-		return reply, inputErrorf("namespace %s of the Temporal at %s has no %s %s", s.Namespace, s.Address, subject, req.ID)
+		return reply, inputErrorf("namespace %s of the Temporal server at %s has no %s %s", s.Namespace, s.Address, subject, req.ID)
 	}
 	if err == nil && queue != "" && !s.hasWorker(ctx, queue) {
 		reply.IdleQueue = queue

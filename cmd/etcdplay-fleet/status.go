@@ -83,7 +83,7 @@ func (s *server) readProgress(ctx context.Context, cluster workflow.Execution) (
 		if a.State != enums.PENDING_ACTIVITY_STATE_STARTED {
 			o.Worker, o.Note = "", noWorker
 		} else if a.LastHeartbeatTime != nil && time.Since(a.LastHeartbeatTime.AsTime()) > fleet.Patience/2 {
-			o.Note = "its worker is silent; it was at " + o.Note
+			o.Note = "its worker does not respond; it was at " + o.Note
 		}
 	}
 	return o, err

@@ -33,7 +33,7 @@ type store struct {
 }
 
 // errTooLarge fails the run. Another worker would get the same error.
-var errTooLarge = errors.New("the journal of the run is too large for Temporal; let its tasks print less, or run the fleet without --temporal")
+var errTooLarge = errors.New("the run journal is too large for Temporal; make the tasks print less, or run the fleet without --temporal")
 
 // load begins the store with the journal of earlier attempts.
 func (s *store) load(journal []byte) error {
@@ -60,7 +60,7 @@ func (s *store) pack(payload []byte) {
 func unpackJournal(journal []byte) (payloads []json.RawMessage, err error) {
 	text, err := io.ReadAll(flate.NewReader(bytes.NewReader(journal)))
 	if !errors.Is(err, io.ErrUnexpectedEOF) { // the stream is never closed
-		return nil, fmt.Errorf("the journal at Temporal is damaged: %v", err)
+		return nil, fmt.Errorf("the run journal at Temporal is damaged: %v", err)
 	}
 	for line := range bytes.Lines(text) {
 		payloads = append(payloads, bytes.TrimSuffix(line, []byte("\n")))

@@ -223,7 +223,7 @@ func (s *fleetState) beginCluster(ctx workflow.Context, events workflow.Selector
 		case isError[*temporal.ChildWorkflowExecutionAlreadyStartedError](err):
 			r = result{fleet.Outcome{State: fleet.Failed, Run: c.Run, Exit: runs.ExitLocked, Note: "another fleet run is working on the cluster"}, work.Journal}
 		case err != nil:
-			r.Outcome = fleet.Outcome{State: fleet.Failed, Exit: runs.ExitState, Note: "its workflow was ended, and its journal is lost; check the cluster, since resume begins anew: " + err.Error()}
+			r.Outcome = fleet.Outcome{State: fleet.Failed, Exit: runs.ExitState, Note: "its workflow was terminated, and its run journal is lost; check the cluster, since resume starts a new run: " + err.Error()}
 		}
 		s.Journals[c.Name] = r.Journal
 		if r.Outcome.State.IsFinal() {
@@ -273,7 +273,7 @@ func runScheduled(ctx workflow.Context, s fleetState) (id string, err error) {
 	f.Created = workflow.Now(ctx).UTC()
 	// A restart that was meant for the night must not begin at noon, when the workers are back.
 	if late := f.Created.Sub(workflow.GetInfo(ctx).WorkflowStartTime); s.IsCurrent && f.Changes && late > catchUp {
-		return "", fmt.Errorf("this time is skipped, since no worker took it for %s", late.Round(time.Minute))
+		return "", fmt.Errorf("this scheduled run is skipped, since no worker took it for %s", late.Round(time.Minute))
 	}
 	f.ID = fmt.Sprintf("%s-%x", f.Created.Format(engine.IDTime), sum[:2])
 	child := workflow.ExecuteChildWorkflow(workflow.WithChildOptions(ctx, workflow.ChildWorkflowOptions{

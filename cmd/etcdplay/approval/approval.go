@@ -65,7 +65,7 @@ func Verify(hash string, a planfile.Signature) (ssh.PublicKey, error) {
 		return nil, fmt.Errorf("the signature is damaged: %w", err)
 	}
 	if key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(a.Key)); err != nil || !equal(key, s.PublicKey) {
-		return nil, errors.New("the signature is damaged: it was made with another key than the one beside it")
+		return nil, errors.New("the signature is damaged: it was made with a different key than the one stored with it")
 	}
 	if s.Namespace != Namespace {
 		return nil, fmt.Errorf("the signature has the namespace %q, and not %s; sign with `%s`", s.Namespace, Namespace, Command(hash))

@@ -41,7 +41,7 @@ func (s *Signers) Check(hash string, approvals []planfile.Signature, at time.Tim
 		if checked[i].Problem != "" || twin == i {
 			continue
 		}
-		checked[i].Problem = "this person has approved already"
+		checked[i].Problem = "this person has already approved"
 		if by := people[twin].name; by != people[i].name {
 			checked[i].Problem = fmt.Sprintf("this may be the same person as %s, since %s gives both keys a common name", by, s.File)
 		}

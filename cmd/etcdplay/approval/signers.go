@@ -52,7 +52,7 @@ func ReadSigners(file string, text []byte) (*Signers, engine.Diagnostics) {
 		if problem != "" {
 			begin := start + bytes.Index(raw, []byte(line))
 			found = append(found, engine.Diagnostic{
-				Severity: engine.Warning, Summary: "Signer left out", Detail: problem,
+				Severity: engine.Warning, Summary: "Signer ignored", Detail: problem,
 				Subject: &engine.Range{
 					File:  file,
 					Start: engine.Pos{Line: number, Column: 1, Byte: begin}, End: engine.Pos{Line: number, Column: 1 + len(line), Byte: begin + len(line)},
@@ -79,7 +79,7 @@ func readSignerLine(line string) (l signerLine, problem string) {
 		if _, _, _, _, err := ssh.ParseAuthorizedKey([]byte(line)); err == nil {
 			return l, "The line has a key, but does not say whose it is. Write a name before the key, such as ops@example.com."
 		}
-		return l, "After the name there is no key that etcdplay can read. Copy the whole line of the person's file .pub there. Spaces in options must be in quotes."
+		return l, "After the name there is no key that etcdplay can read. Copy the whole line of the person's .pub file there. Spaces in options must be in quotes."
 	}
 	l.key = key
 	for _, o := range options {
@@ -97,7 +97,7 @@ func readSignerLine(line string) (l signerLine, problem string) {
 func cutNames(line string) (names, rest, problem string) {
 	i := strings.IndexAny(line, " \t\"")
 	if i < 0 {
-		return "", "", "There is no key after the name. Copy the whole line of the person's file .pub there."
+		return "", "", "There is no key after the name. Copy the whole line of the person's .pub file there."
 	}
 	names, rest = line[:i], line[i:]
 	if line[i] == '"' {
@@ -122,7 +122,7 @@ func (l *signerLine) readOption(o string) (problem string) {
 	case !slices.Contains(signerOptions(), name):
 		return fmt.Sprintf("There is no option %q. The options are %s, with commas between them.%s", name, strings.Join(signerOptions(), ", "), diag.DidYouMean(name, signerOptions()))
 	case name == "cert-authority" && hasValue:
-		return "cert-authority has no value. Remove what follows it."
+		return "cert-authority takes no value. Remove what follows it."
 	case name == "cert-authority":
 		l.authority = true
 		return ""
@@ -263,7 +263,7 @@ func (l *signerLine) acceptedOf(cert *ssh.Certificate) []string {
 // certified is acceptedOf for a certificate that is valid at that time.
 func (l *signerLine) certified(cert *ssh.Certificate, at time.Time) ([]string, error) {
 	if cert.CertType != ssh.UserCert {
-		return nil, errors.New("the certificate is that of a host")
+		return nil, errors.New("the certificate is a host certificate, not a user certificate")
 	}
 	names := l.acceptedOf(cert)
 	if len(names) == 0 {

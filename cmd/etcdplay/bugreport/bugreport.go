@@ -123,7 +123,7 @@ func describe(name string) string {
 	case journalName:
 		return "everything that the run did, without secrets and without the output of commands"
 	case planName:
-		return "the plan that it carried out"
+		return "the plan of the run"
 	}
 	return "a file that the run has read, without comments"
 }
@@ -275,7 +275,7 @@ func (c *Content) check(files map[string][]byte) error {
 		}
 	}
 	if len(left) > 0 {
-		return fmt.Errorf("the report would still have %s", strings.Join(left[:min(len(left), 5)], ", "))
+		return fmt.Errorf("the report would still contain %s", strings.Join(left[:min(len(left), 5)], ", "))
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func Extract(file, stateDir string) error {
 		return err
 	}
 	if len(l.Payloads) == 0 {
-		return errors.New("the bug report is damaged: its journal is empty")
+		return errors.New("the bug report is damaged: its run journal is empty")
 	}
 	return runs.Import(stateDir, m.Run, l.Payloads, copies, files[planName])
 }
@@ -85,7 +85,7 @@ func unpack(r io.Reader) (map[string][]byte, error) {
 		case len(files) == 0 && h.Name != manifestName:
 			return nil, errForeign
 		case h.Typeflag != tar.TypeReg || files[h.Name] != nil:
-			return nil, fmt.Errorf("the bug report is damaged: %q is not a file, or there twice", h.Name)
+			return nil, fmt.Errorf("the bug report is damaged: %q is not a file, or appears twice", h.Name)
 		case h.Size > left || len(files) == mostFiles:
 			return nil, fmt.Errorf("the bug report is too large: it has more than %d MiB or %d files", mostBytes>>20, mostFiles)
 		}

@@ -321,7 +321,7 @@ func (n *Names) Describe() string {
 	text := fmt.Sprintf("%d names and %d addresses are replaced, and none of them is left.", len(n.kinds)-addresses, addresses)
 	if len(n.kept) > 0 {
 		slices.Sort(n.kept)
-		text += " These are ordinary words, and stay: " + strings.Join(n.kept, ", ") + "."
+		text += " These names are ordinary words, and were not replaced: " + strings.Join(n.kept, ", ") + "."
 	}
 	return text
 }

@@ -25,12 +25,12 @@ Exit codes:
   2    wrong input: command line, playbook or inventory; no host was contacted
   3    refused by etcdplay itself: a safety rule, a missing approval, a job of
        kubeadm, k3s or RKE2, or a cluster that has changed since the plan
-  4    the journal or the state folder cannot be used
+  4    the run journal or the state directory cannot be used
   5    the effect of a task is unknown; etcdplay resume checks it
   6    another etcdplay is working on this cluster or run
   7    cannot connect to a host: unreachable, login refused or host key mismatch
   8    with plan --detailed-exitcode: a run would change something
-  9    a fleet run waits after its canary
+  9    a fleet run is paused after its canary
   130  interrupted; if a run had started, etcdplay resume continues it
 `
 
@@ -61,8 +61,8 @@ func setHelpLayout(ui *console.Console, root *cobra.Command) {
 			if printPlaybookHelp(ui, cmd, cmd.Flags().Arg(0)) {
 				return
 			}
-			cmd.Long += "\n\n" + advice.Command("explain", "playbooks") + " lists those that come with the program.\n" +
-				"With the name or the file of one, --help describes it and its variables."
+			cmd.Long += "\n\n" + advice.Command("explain", "playbooks") + " lists the shipped playbooks.\n" +
+				"With a playbook's name or file, --help describes it and its variables."
 		}
 		help(cmd, args)
 		if cmd == root {

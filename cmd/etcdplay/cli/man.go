@@ -20,10 +20,10 @@ import (
 // SOURCE_DATE_EPOCH, if it is set.
 func manCommand(ui *console.Console) *cobra.Command {
 	return &cobra.Command{
-		Use:    "man FOLDER",
-		Short:  "write the manual pages of all commands to a folder",
+		Use:    "man DIR",
+		Short:  "write the manual pages of all commands to a directory",
 		Hidden: true,
-		Args:   console.Takes(1, 1, "a folder"),
+		Args:   console.Takes(1, 1, "a directory"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			date := time.Now()
 			if epoch := ui.Site.Env["SOURCE_DATE_EPOCH"]; epoch != "" {

@@ -42,7 +42,7 @@ func ParseCron(text string) (*Cron, error) {
 	}
 	s, ok := parsed.(*cron.SpecSchedule)
 	if !ok {
-		return nil, errors.New("an interval is not a time of a crontab")
+		return nil, errors.New("an interval is not a crontab schedule")
 	}
 	probe := *s
 	if !either {

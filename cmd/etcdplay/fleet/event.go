@@ -86,7 +86,7 @@ func (f *Fleet) applyDecision(d *Decision) {
 		wasUnwell := c.IsUnwell
 		c.IsUnwell, c.Values = false, cmp.Or(d.Values[c.Name], c.Values)
 		if slices.Contains(d.Skip, c.Name) || c.Abort && (c.Run == "" || wasUnwell) {
-			c.State, c.Note = Skipped, "left out by "+d.By
+			c.State, c.Note = Skipped, "skipped by "+d.By
 			continue
 		}
 		if slices.Contains(d.Anew, c.Name) && !c.Abort {

@@ -102,7 +102,7 @@ func OpenLink(stdin io.Reader, reports io.Writer) (*Link, error) {
 			}
 			timeout.Reset(Patience)
 		}
-		lose(errors.New("its worker has ended, or no longer has the run"))
+		lose(errors.New("its worker has exited, or no longer has the run"))
 	}()
 	return l, nil
 }

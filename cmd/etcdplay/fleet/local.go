@@ -47,7 +47,7 @@ func Create(stateDir string, f *Fleet) (*Local, error) {
 }
 
 // ErrMoved means that somebody else has resumed the fleet run first.
-var ErrMoved = engine.Tag(errors.New("somebody else has resumed the fleet run meanwhile; etcdplay fleet status shows how it stands"), runs.ErrDrift)
+var ErrMoved = engine.Tag(errors.New("somebody else has resumed the fleet run meanwhile; etcdplay fleet status shows its state"), runs.ErrDrift)
 
 // Resume records a decision about a fleet run. The caller closes it.
 func Resume(stateDir, id string, d Decision) (*Local, error) {

@@ -86,7 +86,7 @@ func Read(stateDir, id string) (*Fleet, error) {
 func replayJournal(id string, payloads []json.RawMessage) (*Fleet, error) {
 	var first firstLine
 	if len(payloads) == 0 || json.Unmarshal(payloads[0], &first) != nil || first.Fleet == nil {
-		return nil, engine.Tag(fmt.Errorf("there is no fleet run %s on this machine; one that workers run needs --temporal ADDRESS", id), runs.ErrInput)
+		return nil, engine.Tag(fmt.Errorf("there is no fleet run %s on this machine; for a fleet run on Temporal workers, pass --temporal ADDRESS", id), runs.ErrInput)
 	}
 	for _, payload := range payloads[1:] {
 		var e Event

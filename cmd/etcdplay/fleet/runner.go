@@ -77,7 +77,7 @@ func (r *Runner) Run(ctx context.Context, job Job, k Keeper) Outcome {
 		job.IsTakenOver = last.Outcome == nil
 		job.Accepts.Repeat = false // it was allowed for one attempt
 		if last.Outcome == nil {
-			note := fmt.Sprintf("its process has ended without a result (%v); see %s", err, log.Name())
+			note := fmt.Sprintf("its process exited without a result (%v); see %s", err, log.Name())
 			last = report{Outcome: &Outcome{State: Interrupted, Exit: runs.ExitInterrupted, Note: note}, MayRetry: true}
 		}
 		if !last.MayRetry || job.Spec.Dry || attempt == len(retryPauses) || !engine.Sleep(ctx, retryPauses[attempt]) {
@@ -100,7 +100,7 @@ func (r *Runner) runAside(ctx context.Context, job Job) (report, error) {
 	job.Release = r.Release
 	switch last, err := r.runProcess(ctx, job, nil, log); {
 	case last.Outcome == nil:
-		return last, fmt.Errorf("the process has ended without a result (%v); see %s", err, log.Name())
+		return last, fmt.Errorf("the process exited without a result (%v); see %s", err, log.Name())
 	case last.Outcome.State != OK:
 		return last, errors.New(last.Outcome.Note)
 	default:

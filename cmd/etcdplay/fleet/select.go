@@ -62,7 +62,7 @@ func Choose(names, patterns []string, labels Labels) (s Selection, err error) {
 	case len(s.Unmatched) > 0:
 		return Selection{}, ExplainUnmatched(s.Unmatched[0], names)
 	}
-	return Selection{}, fmt.Errorf("%q leaves out all clusters", strings.Join(patterns, ","))
+	return Selection{}, fmt.Errorf("%q excludes all clusters", strings.Join(patterns, ","))
 }
 
 // IsExclusion reports whether a pattern leaves clusters out.
@@ -71,7 +71,7 @@ func IsExclusion(pattern string) bool { return strings.HasPrefix(strings.TrimSpa
 // ExplainUnmatched returns the error about a pattern that matches none of the names.
 func ExplainUnmatched(pattern string, names []string) error {
 	if strings.Contains(pattern, "=") {
-		return fmt.Errorf("%q matches none of %s; a cluster gets labels by the argument labels of its block", pattern, ListNames(names))
+		return fmt.Errorf("%q matches none of %s; to label a cluster, set labels in its cluster block", pattern, ListNames(names))
 	}
 	return fmt.Errorf("%q matches none of %s", pattern, ListNames(names))
 }

@@ -23,7 +23,7 @@ func CutWaves(names []string, canary int, sizes string) ([]Cluster, error) {
 		number, isShare := strings.CutSuffix(strings.TrimSpace(size), "%")
 		n, err := strconv.Atoi(strings.TrimSpace(number))
 		if err != nil || n < 1 || isShare && n > 100 {
-			return nil, fmt.Errorf("%q is not the size of a wave; write a number of clusters such as 5, a share such as 10%%, or several such as 5,25%%", size)
+			return nil, fmt.Errorf("%q is not the size of a wave; write a number of clusters such as 5, a percentage such as 10%%, or several such as 5,25%%", size)
 		}
 		if isShare {
 			n = (len(names)*n + 99) / 100

@@ -18,7 +18,7 @@ func (p *Pool) leaser(ctx context.Context, spec engine.HostSpec) (conn.Leaser, e
 	}
 	l, ok := host.(conn.Leaser)
 	if !ok {
-		return nil, fmt.Errorf("host %s: %w: it cannot hold a lease", spec.Name, conn.ErrUnsupported)
+		return nil, fmt.Errorf("host %s: %w: it cannot hold a run lock", spec.Name, conn.ErrUnsupported)
 	}
 	return l, nil
 }

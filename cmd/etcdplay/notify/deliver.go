@@ -133,7 +133,7 @@ func reasonOf(err error, limit time.Duration) string {
 	case errors.As(err, new(x509.HostnameError)):
 		return "the certificate of " + ofServer + " is for another name"
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return "the certificate of " + ofServer + " is from an unknown authority"
+		return "the certificate of " + ofServer + " is signed by an unknown CA"
 	case errors.As(err, new(x509.CertificateInvalidError)):
 		return "the certificate of " + ofServer + " is not valid"
 	case errors.Is(err, http.ErrSchemeMismatch):

@@ -47,7 +47,7 @@ func (m Message) fields(clean func(string) string) map[string]any {
 // text describes the event in some lines, the last of which says what to do next.
 func (m Message) text() string {
 	what := map[string]string{
-		"ok":          "has ended well",
+		"ok":          "has succeeded",
 		"waiting":     "waits for an answer",
 		"not begun":   "did not run, and nothing was changed",
 		"refused":     "was refused",
@@ -107,7 +107,7 @@ func readTemplate(path string) (*template.Template, error) {
 		},
 	}).Parse(string(text))
 	if err != nil {
-		return nil, fmt.Errorf("the template has a mistake: %w", err)
+		return nil, fmt.Errorf("the template is invalid: %w", err)
 	}
 	example := Message{Event: "failure", Status: "failed"}.fields(func(s string) string { return s })
 	if err := t.Execute(&bytes.Buffer{}, example); err != nil {

@@ -47,7 +47,7 @@ func New(notices []engine.Notice, getenv, clean func(string) string) (*Sender, [
 	for _, n := range notices {
 		t, err := newTarget(n, getenv)
 		if err != nil {
-			problems = append(problems, fmt.Errorf("notice to %q: %w", n.Name, err))
+			problems = append(problems, fmt.Errorf("notification to %q: %w", n.Name, err))
 			continue
 		}
 		s.targets = append(s.targets, t)
@@ -99,7 +99,7 @@ func (s *Sender) Send(m Message) {
 			if err != nil {
 				s.mu.Lock()
 				defer s.mu.Unlock()
-				s.failed = append(s.failed, errors.New(s.clean(fmt.Sprintf("notice to %q: %v", t.Name, err))))
+				s.failed = append(s.failed, errors.New(s.clean(fmt.Sprintf("notification to %q: %v", t.Name, err))))
 			}
 		})
 	}

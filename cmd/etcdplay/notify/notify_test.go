@@ -174,7 +174,7 @@ func TestDelivery(t *testing.T) {
 			}
 			got := send(t, limits, engine.Notice{URL: s.URL + "/T0/hook"}, failure)
 			if test.want != "" {
-				test.want = `notice to "ops": ` + test.want
+				test.want = `notification to "ops": ` + test.want
 			}
 			if calls := len(s.received()); got != test.want || calls != test.calls && test.calls > 0 {
 				t.Errorf("got %q after %d calls, want %q after %d", got, calls, test.want, test.calls)
@@ -228,9 +228,9 @@ func TestGone(t *testing.T) {
 	for url, want := range map[string]string{
 		"http://" + free + "/hook":                                  "cannot connect to the server: connection refused, 3 times",
 		strings.Replace(plain.URL, "http", "https", 1) + "/T0/hook": "the server does not speak TLS, 3 times",
-		private.URL + "/T0/hook":                                    "the certificate of the server is from an unknown authority, 3 times",
+		private.URL + "/T0/hook":                                    "the certificate of the server is signed by an unknown CA, 3 times",
 	} {
-		if got := send(t, patient, engine.Notice{URL: url}, failure); got != `notice to "ops": `+want {
+		if got := send(t, patient, engine.Notice{URL: url}, failure); got != `notification to "ops": `+want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -274,11 +274,11 @@ func TestNewFindsProblems(t *testing.T) {
 		got = append(got, strings.ReplaceAll(err.Error(), dir, "DIR"))
 	}
 	want := []string{
-		`notice to "unset": the variable NO_SUCH_HOOK is not set, or empty`,
-		`notice to "scheme": the variable HOOK does not contain an http or https URL`,
-		`notice to "missing": cannot read the URL: open DIR/none: no such file or directory`,
-		`notice to "syntax": the template has a mistake: template: DIR/syntax:1: missing value for if`,
-		`notice to "name": the template fails: template: DIR/name:1:2: executing "DIR/name" at <.clustr>: map has no entry for key "clustr"`,
+		`notification to "unset": the variable NO_SUCH_HOOK is not set, or empty`,
+		`notification to "scheme": the variable HOOK does not contain an http or https URL`,
+		`notification to "missing": cannot read the URL: open DIR/none: no such file or directory`,
+		`notification to "syntax": the template is invalid: template: DIR/syntax:1: missing value for if`,
+		`notification to "name": the template fails: template: DIR/name:1:2: executing "DIR/name" at <.clustr>: map has no entry for key "clustr"`,
 	}
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

@@ -21,7 +21,7 @@ func outcomeOf(s *step, t runs.RecordedTask) outcome {
 	case runs.Skipped:
 		return outcome{"skipped", "skip"}
 	case runs.UnknownEnd:
-		return outcome{"end unknown", "fail"}
+		return outcome{"result unknown", "fail"}
 	default:
 		return outcome{string(t.Status), "fail"}
 	}

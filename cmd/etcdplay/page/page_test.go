@@ -80,11 +80,11 @@ func TestRun(t *testing.T) {
 	page := write(t, c)
 	wantText(
 		t, page,
-		"limits made 3 changes on cluster demo, and ended well after 3.9s. It was resumed once.",
+		"limits made 3 changes on cluster demo, and succeeded after 3.9s. It was resumed once.",
 		"Run by ada and grace",
 		"Hash of the plan "+c.Plan.Hash,
 		"Tolerated no failure for 3.3s",
-		"Phase change 5 steps, 3 changes, 3.5s; failed once before it ended well",
+		"Phase change 5 steps, 3 changes, 3.5s; failed once before it succeeded",
 		"failed 2026-12-24 17:35:58 UTC, after 29ms: sh: test -e",
 		"+# <b>raised</b> for the winter",
 		"-nofile = 1024",
@@ -143,7 +143,7 @@ func TestPlan(t *testing.T) {
 		"It will restart etcd on demo-etcd-2",
 		"Tolerates no failure while 2 of 3 members serve, 1 failure at the end",
 		"Only if this phase fails",
-		"Safety checks: 1 holds",
+		"Safety checks: 1 passes",
 		"limits "+`"1244f2f7f043f8dba15f33d1fdcf3eda8ab8db91141b7550b2443baa5f70db9e"`,
 	)
 	_, private, err := ed25519.GenerateKey(rand.Reader)
@@ -176,7 +176,7 @@ func TestRunWithoutPlan(t *testing.T) {
 	c.Plan, c.Run.PlanHash = nil, ""
 	wantText(
 		t, write(t, c), "limits made 3 changes on cluster demo", "Phase survey 1 step", "before etcd_health", "Because this phase failed read why systemd_journal on demo-etcd-2",
-		"Safety checks: all 2 hold",
+		"Safety checks: all 2 pass",
 	)
 }
 
@@ -214,7 +214,7 @@ func TestOpenTask(t *testing.T) {
 		if !plan {
 			c.Plan = nil
 		}
-		wantText(t, write(t, c), "end unknown after etcd_health")
+		wantText(t, write(t, c), "result unknown after etcd_health")
 	}
 }
 
@@ -265,7 +265,7 @@ func TestRehearsal(t *testing.T) {
 	page := write(t, Content{Rehearsal: r, Made: made})
 	wantText(
 		t, page,
-		"replace-member was rehearsed on a copy of cluster prod with snapshot 20261224T021500Z-48c6, 1.2 GiB, and ended well there after 42s. Correct 1 finding before the real run.",
+		"replace-member was rehearsed on a copy of cluster prod with snapshot 20261224T021500Z-48c6, 1.2 GiB, and succeeded there after 42s. Correct 1 finding before the real run.",
 		"etcd does not know the flag --enable-v2 c, task.start Remove it from the unit.",
 		"2 task.start on c b etcdplay run recover-quorum-v3 etcdplay resume failed after 5s the quorum was lost",
 		"1 task.old 2s 1s 1.5s",

@@ -54,7 +54,7 @@ func newRehearsalView(r *rehearsal.Result) *rehearsalView {
 	}
 	for _, s := range r.Stops {
 		x := stopView{Number: numbers[s.Address], Step: s.Address, Host: s.Host, Killed: s.Killed, Commands: s.Commands, Message: s.Message, Class: "good"}
-		x.Result = "ended well after " + span(seconds(s.Seconds))
+		x.Result = "succeeded after " + span(seconds(s.Seconds))
 		if s.Status != runs.OK {
 			x.Class, x.Result = "bad", string(s.Status)+" after "+span(seconds(s.Seconds))
 		}
@@ -73,7 +73,7 @@ func dash(s float64) string {
 
 func rehearsalTop(r *rehearsal.Result) top {
 	playbook := strings.TrimSuffix(path.Base(r.Playbook), ".hcl")
-	x := top{Kind: "Rehearsal", Class: "good", State: "ended well", Name: nameOf(playbook, r.Cluster), Why: r.Message}
+	x := top{Kind: "Rehearsal", Class: "good", State: "succeeded", Name: nameOf(playbook, r.Cluster), Why: r.Message}
 	data := "without data"
 	if r.Data != "" {
 		data = "with " + r.Data
@@ -82,7 +82,7 @@ func rehearsalTop(r *rehearsal.Result) top {
 	if r.Seconds > 0 {
 		took = " after " + span(seconds(r.Seconds))
 	}
-	x.Lead = fmt.Sprintf("%s was rehearsed on a copy of cluster %s %s, and ended well there%s.", playbook, r.Cluster, data, took)
+	x.Lead = fmt.Sprintf("%s was rehearsed on a copy of cluster %s %s, and succeeded there%s.", playbook, r.Cluster, data, took)
 	if r.Status != runs.OK {
 		x.Class, x.State = "bad", string(r.Status)
 		x.Lead = fmt.Sprintf("%s was rehearsed on a copy of cluster %s %s, and %s there%s.", playbook, r.Cluster, data, endOf(r.Status), took)
@@ -103,14 +103,14 @@ func rehearsalTop(r *rehearsal.Result) top {
 	x.addOutside("Left out", r.LeftOut)
 	x.addOutside("Really run", r.RanOutside)
 	if n := len(r.LeftOut); n > 0 {
-		x.Lead += fmt.Sprintf(" It left out %s that a sandbox cannot contain.", prose.Count(n, "step"))
+		x.Lead += fmt.Sprintf(" It left out %s that a sandbox cannot isolate.", prose.Count(n, "step"))
 	}
 	x.add("Cluster", r.Cluster)
 	x.add("Hosts", strings.Join(r.Hosts, ", "))
 	x.add("Data", r.Data)
 	x.add("Tolerated no failure", dash(r.Exposed))
 	x.add("Longest time without a write", dash(r.Stall))
-	x.add("Began", utc(r.Began))
+	x.add("Started", utc(r.Began))
 	return x
 }
 

@@ -198,15 +198,15 @@ func (b *rowBuilder) describe(v *groupView, g *group) {
 	switch last := g.state; {
 	case b.run == nil:
 	case last == "ok" && g.failures > 0:
-		v.Note += fmt.Sprintf("; failed %s before it ended well", times(g.failures))
+		v.Note += fmt.Sprintf("; failed %s before it succeeded", times(g.failures))
 	case last == "failed":
 		v.Class, v.Note = "fail", v.Note+"; failed, and was cleaned up"
 	case last == "rescuing":
-		v.Class, v.Note = "fail", v.Note+"; failed, and was not cleaned up to the end"
+		v.Class, v.Note = "fail", v.Note+"; failed, and the cleanup did not finish"
 	case last == "skipped":
 		v.Note = "skipped"
 	case last == "begun" && b.run.State != runs.RunGoing:
-		v.Class, v.Note = "fail", v.Note+"; did not end"
+		v.Class, v.Note = "fail", v.Note+"; did not finish"
 	case last == "" && ran == 0:
 		v.Note = "not reached"
 	}
@@ -281,7 +281,7 @@ func (b *rowBuilder) addRecord(r *row, s *step) {
 	case s.Open && b.run.State == runs.RunGoing:
 		r.Outcome = outcome{"running", "ask"}
 	case s.Open:
-		r.Outcome = outcome{"end unknown", "fail"}
+		r.Outcome = outcome{"result unknown", "fail"}
 	case last.Status == runs.OK && s.change() != nil:
 		r.Outcome = outcomeOf(s, *s.change())
 	case last.Status != "":

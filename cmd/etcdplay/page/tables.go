@@ -59,7 +59,7 @@ func tablesOf(c *Content, plan *planfile.Plan) []table {
 			}
 			rows = append(rows, []string{p.Operation, p.User, utc(p.At), utc(p.Ended) + " (" + how + ")", span(p.Ended.Sub(p.At))})
 		}
-		add("Processes that worked on the run", len(rows) > 1, []string{"Command", "By", "Began", "Ended", "Took"}, rows)
+		add("Processes that worked on the run", len(rows) > 1, []string{"Command", "By", "Started", "Ended", "Took"}, rows)
 		rows = nil
 		for _, h := range r.Contacts {
 			rows = append(rows, []string{h.Host, h.Address, h.Key})

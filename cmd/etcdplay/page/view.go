@@ -120,7 +120,7 @@ func planTop(f *planfile.File, t *tree, plan *runs.Plan) top {
 	}
 	x := top{
 		Kind: "Plan " + p.Run.ID, Class: "plan", State: "not run yet", Name: nameOf(p.Playbook.Name, p.Cluster.Name),
-		Lead: fmt.Sprintf("This run would change nothing on cluster %s: all is as it should be.", p.Cluster.Name),
+		Lead: fmt.Sprintf("No changes. This run would change nothing on cluster %s.", p.Cluster.Name),
 	}
 	if changes > 0 {
 		x.Lead = fmt.Sprintf("This run would make %s on cluster %s", prose.Count(changes, "change"), p.Cluster.Name)
@@ -200,8 +200,8 @@ func runTop(r *runs.Record, t *tree) top {
 	on := " on cluster " + r.Cluster
 	switch r.State {
 	case runs.RunOK:
-		x.Class, x.State = "good", "ended well"
-		x.Lead = fmt.Sprintf("%s %s%s, and ended well after %s.%s", r.Playbook.Name, made, on, span(worked), resumed(r))
+		x.Class, x.State = "good", "succeeded"
+		x.Lead = fmt.Sprintf("%s %s%s, and succeeded after %s.%s", r.Playbook.Name, made, on, span(worked), resumed(r))
 	case runs.RunGoing:
 		x.Class, x.State = "busy", "running"
 		x.Lead = fmt.Sprintf("%s was running%s when this page was made. It had %s.", r.Playbook.Name, on, made)
@@ -209,16 +209,16 @@ func runTop(r *runs.Record, t *tree) top {
 		x.State = "aborted"
 		x.Lead = fmt.Sprintf("%s was aborted%s, and cannot be continued.", r.Playbook.Name, on)
 		if len(r.Remains)+len(r.LeftHooks) > 0 {
-			x.Lead += " Not all that it did was undone: see below."
+			x.Lead += " Some of its changes were not undone: see below."
 		}
 	case runs.RunRefused:
 		x.State = "refused"
 		x.Lead = fmt.Sprintf("%s was stopped%s by a safety rule or a difference from its plan%s.", r.Playbook.Name, on, at)
 	case runs.RunUnknown:
-		x.State = "end unknown"
+		x.State = "result unknown"
 		x.Lead = fmt.Sprintf("%s stopped%s%s. It is not known whether that task took effect.", r.Playbook.Name, on, at)
 	case runs.RunNotBegun:
-		x.State, x.Name = "not begun", r.Identity.ID
+		x.State, x.Name = "not started", r.Identity.ID
 		x.Lead = "The process of this run died before it did anything."
 		return x
 	default:
@@ -237,7 +237,7 @@ func runTop(r *runs.Record, t *tree) top {
 	}
 	x.add("Playbook", strings.TrimSpace(r.Playbook.Name+" "+r.Playbook.Version))
 	x.add("Run by", prose.List(usersOf(r)))
-	x.add("Began", utc(r.Started))
+	x.add("Started", utc(r.Started))
 	x.add("Last record", utc(r.Ended))
 	for _, a := range r.Approvals {
 		if a.By == "" { // the inventory does not say whose keys count

@@ -93,7 +93,7 @@ func OpenAbort(c Config, run string, req Request) (*Operation, error) {
 
 func openPast(c Config, req Request, run string, abort bool) (*Operation, error) {
 	if run == "" || req.Playbook+req.Inventory+req.Cluster != "" || len(req.VarsFiles) > 0 {
-		return nil, engine.Tag(errors.New("to resume or abort, give the ID of the run, and no playbook, inventory, cluster or files of values"), runs.ErrInput)
+		return nil, engine.Tag(errors.New("to resume or abort, pass the ID of the run, and no playbook, inventory, cluster or files of values"), runs.ErrInput)
 	}
 	return open(c, req, run, abort)
 }
@@ -139,7 +139,7 @@ func stayInFolder(dir string) error {
 		return err
 	}
 	if there, err := os.Stat(dir); err != nil || !os.SameFile(here, there) {
-		return fmt.Errorf("the files are named from %s; start this program there", dir)
+		return fmt.Errorf("the file paths are relative to %s; start this program there", dir)
 	}
 	return nil
 }

@@ -86,13 +86,13 @@ func (s Stop) String() string {
 		parts = append(parts, "was interrupted by the operator "+s.Interrupted.String())
 	}
 	for _, b := range s.Begun {
-		parts = append(parts, fmt.Sprintf("had begun %s when its process died", b))
+		parts = append(parts, fmt.Sprintf("had started %s when its process died", b))
 	}
 	if s.Killed != nil {
 		parts = append(parts, "stopped "+s.Killed.String()+", when its process died")
 	}
 	if len(parts) == 0 {
-		parts = []string{"ended well"}
+		parts = []string{"succeeded"}
 	}
 	text := strings.Join(parts, "; it ") + "."
 	if s.Since != "" {
@@ -144,7 +144,7 @@ func Read(payloads []json.RawMessage) (Stop, error) {
 			l.Task, l.Host = s.Task, s.Host
 		}
 		if err != nil {
-			return Stop{}, fmt.Errorf("journal line %d: %w", i+1, err)
+			return Stop{}, fmt.Errorf("run journal line %d: %w", i+1, err)
 		}
 		if !runs.IsHook(l.Task) && !runs.IsHook(l.Key) { // a sandbox has no hooks
 			lines = append(lines, l)

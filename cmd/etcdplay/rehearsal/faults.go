@@ -135,10 +135,10 @@ func (f *Faults) tryOnce(ctx context.Context, step runs.RecordedTask, after time
 		stop.Message = err.Error()
 		return stop
 	case ending.Code == 0:
-		stop.Message = "the run ended well before it could be stopped there"
+		stop.Message = "the run succeeded before it could be stopped there"
 		return stop
 	case !ending.Killed():
-		stop.Message = "the run failed before: " + ending.cause()
+		stop.Message = "the run failed at an earlier step: " + ending.cause()
 		return stop
 	case after >= leastAimed && (r == nil || r.Open == nil || r.Open.Address != step.Address):
 		stop.Message = "the change was over before the run could be stopped"

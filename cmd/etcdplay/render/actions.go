@@ -48,7 +48,7 @@ func (d *Deeds) describeOrder(i int) string {
 	// Other tasks can repeat an action without doing it twice: one starts a unit, the next waits for that.
 	switch n := d.times[a.Do]; {
 	case n > len(a.Whom) && moves:
-		return fmt.Sprintf(" (%d times, as it comes back)", n)
+		return fmt.Sprintf(" (%d times, as the leadership returns)", n)
 	case n > len(a.Whom) && strings.HasPrefix(a.Do, "restart "):
 		return fmt.Sprintf(" (%d restarts in all)", n)
 	}

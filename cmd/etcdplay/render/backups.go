@@ -57,7 +57,7 @@ func BackupRecords(all []backup.Backup) []Record {
 
 // Backups lists backups, then what is wrong with some of them.
 func (p Paint) Backups(all []backup.Backup, now time.Time) string {
-	rows := [][]string{{"BACKUP", "CLUSTER", "TAKEN", "AGE", "REVISION", "SIZE", "PLACE", "STATE", "ENCRYPTED", "KEYS", "ETCD", "CLUSTER ID"}}
+	rows := [][]string{{"BACKUP", "CLUSTER", "TAKEN", "AGE", "REVISION", "SIZE", "DESTINATION", "STATE", "ENCRYPTED", "KEYS", "ETCD", "CLUSTER ID"}}
 	for _, x := range all {
 		revision, encrypted := fmt.Sprint(x.Revision), yesNo(len(x.Recipients) > 0)
 		keys, etcd := fmt.Sprint(x.TotalKeys), cmp.Or(x.Server, strings.TrimSuffix(x.Version, ".0"), "<3.6")
@@ -85,13 +85,13 @@ func (p Paint) Backups(all []backup.Backup, now time.Time) string {
 func backupState(b backup.Backup) string {
 	switch {
 	case b.State == backup.Newer:
-		return "of a later release"
+		return "from a newer etcdplay"
 	case b.State != backup.Complete:
 		return string(b.State)
 	}
-	state := "tried"
+	state := "verified"
 	if b.Trial == nil {
-		state = "not tried"
+		state = "not verified"
 	}
 	if b.SmallerThan != nil {
 		state += ", small"

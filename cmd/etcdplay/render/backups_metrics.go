@@ -28,7 +28,7 @@ func WriteBackupMetrics(file string, all []backup.Contents, now time.Time) error
 			{"newest_timestamp_seconds", "When the newest good backup was taken, as Unix time; 0 if none is known.", func(b *backup.Backup) float64 { return float64(b.Taken.Unix()) }},
 			{"newest_size_bytes", "The size of the newest good backup as it is stored.", func(b *backup.Backup) float64 { return float64(b.Object.Size) }},
 			{"newest_duration_seconds", "How long it took to make the newest good backup.", func(b *backup.Backup) float64 { return b.Seconds }},
-			{"newest_tried", "Whether an etcd has run with the newest good backup.", func(b *backup.Backup) float64 { return oneIf(b.Trial != nil) }},
+			{"newest_tried", "Whether the newest good backup was verified by a test restore.", func(b *backup.Backup) float64 { return oneIf(b.Trial != nil) }},
 			{"newest_small", "Whether the newest good backup is empty, or much smaller than the one before it.", func(b *backup.Backup) float64 { return oneIf(b.SmallerThan != nil) }},
 		} {
 			value := 0.0

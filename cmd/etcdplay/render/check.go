@@ -71,7 +71,7 @@ func (p Paint) finding(f check.Finding, width int) string {
 		if !slices.Contains(f.Commands, r.Command) {
 			intro := "If that does not help:"
 			if r.Manual {
-				intro = "Or, if you so decide:"
+				intro = "Alternatively:"
 			} else if i == 0 || r.Waits {
 				intro = "Then:"
 			}

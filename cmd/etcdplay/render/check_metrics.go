@@ -56,14 +56,14 @@ func (m *checkMetrics) addMember(name string, member world.Member, f check.Membe
 	}{
 		{"member_database_size_bytes", "Size of the database file.", f.Size},
 		{"member_database_in_use_bytes", "The part of the database file that has data.", f.InUse},
-		{"member_database_quota_bytes", "The size of the database from which on the cluster refuses writes.", f.Quota},
+		{"member_database_quota_bytes", "The size of the database at which the cluster refuses writes.", f.Quota},
 	} {
 		if one.bytes > 0 {
 			m.add(one.name, one.help, float64(one.bytes), "member", name)
 		}
 	}
 	if end := firstExpiry(f); !end.IsZero() {
-		m.add("member_certificate_expiry_timestamp_seconds", "When the first certificate of a member, or its authority, ends, as Unix time.", float64(end.Unix()), "member", name)
+		m.add("member_certificate_expiry_timestamp_seconds", "When the first certificate of a member, or its CA certificate, expires, as Unix time.", float64(end.Unix()), "member", name)
 	}
 }
 

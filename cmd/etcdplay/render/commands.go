@@ -15,7 +15,7 @@ type Command struct {
 // Commands returns the commands that continue or close a run that has stopped.
 func Commands(r *runs.Record) []Command {
 	if r.RefuseCopy() != nil {
-		return []Command{{"To see where it stands now", advice.Command("fleet", "status", r.Fleet)}}
+		return []Command{{"To see its current state", advice.Command("fleet", "status", r.Fleet)}}
 	}
 	switch r.State {
 	case runs.RunFailed, runs.RunStopped, runs.RunUnknown, runs.RunRefused:

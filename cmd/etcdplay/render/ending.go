@@ -145,30 +145,30 @@ func (r *Reporter) failureText(ev runs.Event) string {
 		}
 	}
 	if len(f.Owing) > 0 {
-		next := "resume runs them again first"
+		next := "resume retries them first"
 		if ev.Status == runs.OK { // an abort
-			next = "their work is left to you, since the run is closed"
+			next = "you must do their work manually, because the run is closed"
 		}
-		fmt.Fprintf(&b, "\n  The rescue is incomplete: these tasks failed, and %s: %s.\n", next, strings.Join(f.Owing, ", "))
+		fmt.Fprintf(&b, "\n  The cleanup is incomplete: these tasks failed, and %s: %s.\n", next, strings.Join(f.Owing, ", "))
 	}
 	if f.GoOn != "" {
-		how := r.describeRest() + " Mend the cause, then continue with:"
+		how := r.describeRest() + " Fix the cause, then continue with:"
 		closes := len(f.Spared) > 0 || strings.HasPrefix(f.GoOn, advice.Command("abort", ev.RunID))
 		switch {
 		case f.WayBack == "done":
-			how = "The run has taken its way back, so it cannot be resumed. Fix the cause, and start a new run. To close this one:"
+			how = "The run was rolled back, so it cannot be resumed. Fix the cause, and start a new run. To close this one:"
 		case f.WayBack == "unfinished":
-			how = "The run has turned back, but its way back is not finished. Fix the cause, then finish it with:"
+			how = "The rollback of the run has started, but is not finished. Fix the cause, then finish the rollback with:"
 		case len(f.Spared) > 0:
 			how = fmt.Sprintf("Skipped, because another run has added a member there: %s. This run has nothing left to do there. To close it:", strings.Join(f.Spared, ", "))
 		case closes:
-			how = r.describeRest() + " This run cannot go on. To close it:"
+			how = r.describeRest() + " This run cannot continue. To close it:"
 		case ev.Status == runs.Interrupted:
 			how = r.describeRest() + " To continue:"
 		}
 		fmt.Fprintf(&b, "\n  %s\n\n    %s", how, f.GoOn)
 		if len(f.Undone) > 0 && len(f.Owing) == 0 && !closes && f.WayBack == "" {
-			fmt.Fprintf(&b, "      begins again with phase %q", r.phase)
+			fmt.Fprintf(&b, "      starts again with phase %q", r.phase)
 		}
 		b.WriteString("\n")
 	}

@@ -85,7 +85,7 @@ func subjectOf(e *runs.Entry) string {
 		case e.Recorded:
 			return "held"
 		case e.Doubt != "":
-			return "does not hold now"
+			return "fails now"
 		}
 		return cmp.Or(e.Summary, "holds")
 	}
@@ -124,9 +124,9 @@ func (p Paint) detailLines(e *runs.Entry) []string {
 	}
 	var lines []string
 	if e.Open && e.Closes {
-		lines = append(lines, "was started, but its end is not recorded")
+		lines = append(lines, "was started, but its result is not recorded")
 	} else if e.Open {
-		lines = append(lines, "was started, but its end is not recorded: checks first whether it took effect,", "and asks if that cannot be seen")
+		lines = append(lines, "was started, but its result is not recorded: checks first whether it took effect,", "and asks if that cannot be seen")
 	}
 	if e.Doubt != "" && e.Verdict.Err() == nil { // else the rules are below
 		lines = append(lines, "would fail now: "+e.Doubt)

@@ -118,7 +118,7 @@ func (p Paint) fleetLines(f *fleet.Fleet, now time.Time, hasAll, hasWaves bool) 
 			note = fmt.Sprint("exit code ", c.Exit)
 		}
 		if c.IsUnwell {
-			note = "not well after its run"
+			note = "not healthy after its run"
 		}
 		if c.State != fleet.Running {
 			note = strings.TrimSpace(p.faint(c.Run) + "  " + note)

@@ -67,7 +67,7 @@ func describePlan(plan *runs.Plan, isBrief bool) []Fact {
 	}
 	switch {
 	case changes == 0 && !plan.ChangesSomething() && slices.ContainsFunc(plan.Entries, func(e runs.Entry) bool { return isChange(&e) }):
-		return []Fact{{"Will", []string{"change nothing: all is as it should be"}}}
+		return []Fact{{"Will", []string{"make no changes"}}}
 	case changes == 0 && !slices.ContainsFunc(plan.Entries, isUnjudged):
 		return nil
 	}
@@ -216,7 +216,7 @@ func whatRemains(entries []runs.Entry) []string {
 		case !rescues:
 			text = changesStay
 		case text == "":
-			text = "its rescue cleans up"
+			text = "its rescue tasks clean up"
 		}
 		name := entries[i].Name
 		at := slices.IndexFunc(answers, func(a *answer) bool {

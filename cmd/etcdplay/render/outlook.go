@@ -27,7 +27,7 @@ func describeExpected(x *planfile.Expected) string {
 		text += ", as in " + prose.Count(x.Runs, "earlier run")
 	}
 	if x.Most > 0 {
-		text += "; given up after " + seconds(x.Most)
+		text += "; times out after " + seconds(x.Most)
 	}
 	return text
 }

@@ -18,7 +18,7 @@ func BackupsOverview(all []backup.Contents, now time.Time, command func(cluster 
 		rows[i] = placeRow(x, now)
 		rows[i].Command = command(x.Cluster)
 	}
-	return newOverview("Backups", []string{"PLACE", "BACKUPS", "NEWEST GOOD", "AGE", "SIZE", "KEYS", "TRIAL"}, rows)
+	return newOverview("Backups", []string{"DESTINATION", "BACKUPS", "NEWEST GOOD", "AGE", "SIZE", "KEYS", "TEST RESTORE"}, rows)
 }
 
 func placeRow(x backup.Contents, now time.Time) OverviewRow {

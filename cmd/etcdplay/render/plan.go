@@ -170,7 +170,7 @@ func Counts(c runs.Counts) string {
 	switch {
 	case c.Done+c.Open == 0:
 	case c.Open > 0:
-		before = fmt.Sprintf("%s done, %d begun. Left: ", prose.Count(c.Done, "task"), c.Open)
+		before = fmt.Sprintf("%s done, %d started. Left: ", prose.Count(c.Done, "task"), c.Open)
 	default:
 		before = prose.Count(c.Done, "task") + " done. Left: "
 	}
@@ -239,7 +239,7 @@ func (w *planWriter) writeEntry(e *runs.Entry) {
 		case engine.InRescue:
 			when := "  if this phase fails:"
 			if w.cleans {
-				when = "  because this phase did not end:"
+				when = "  because this phase did not finish:"
 			}
 			w.writeLine(indent, when)
 		case engine.InAlways:
@@ -279,9 +279,9 @@ func (w *planWriter) writePhase(indent string, e *runs.Entry) {
 	case e.Recorded:
 		name += " (done)"
 	case e.Closes:
-		name += " (its rescue runs, then the run is closed)"
+		name += " (its cleanup runs, then the run is closed)"
 	case e.Owed:
-		name += " (its rescue is finished first, then it begins again)"
+		name += " (its cleanup is finished first, then it starts again)"
 	case e.Perhaps:
 		name += " (perhaps)"
 	}
@@ -312,7 +312,7 @@ func Output(o runs.PlannedOutput) string {
 	value := "(sensitive)"
 	switch {
 	case o.Name == "inventory_hosts": // far too long for a line
-		value = "(what the inventory lacks of it is shown after the run)"
+		value = "(changes for the inventory are shown after the run)"
 	case !o.Sensitive:
 		value = Value(o.Value, o.Waits)
 	}

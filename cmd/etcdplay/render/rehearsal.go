@@ -52,7 +52,7 @@ func Outside(leftOut, ran []rehearsal.Outside) string {
 			b.WriteString("  " + cleanLine(t.String()) + "\n")
 		}
 	}
-	list("Left out, since a sandbox cannot contain them. These tasks were not run:", leftOut)
+	list("Left out, since a sandbox cannot isolate them. These tasks were not run:", leftOut)
 	list("Really run on this machine, as in_rehearsal asks:", ran)
 	return b.String()
 }

@@ -49,8 +49,8 @@ type RepairEnd struct {
 
 // needs says what a person has to do for each need.
 var needs = map[check.Need]string{
-	check.NeedHost: "bring a host back, or replace it", check.NeedDisk: "see to a disk", check.NeedCertificate: "see to certificates",
-	check.NeedNetwork: "see to the network", check.NeedProgram: "install the right etcd", check.NeedSettings: "correct settings",
+	check.NeedHost: "bring a host back, or replace it", check.NeedDisk: "fix the disk problem", check.NeedCertificate: "fix the certificates",
+	check.NeedNetwork: "fix the network", check.NeedProgram: "install the right etcd binary", check.NeedSettings: "correct the settings",
 	check.NeedData: "decide which data the cluster continues with",
 }
 
@@ -71,11 +71,11 @@ func (e RepairEnd) describe() string {
 	}
 	switch {
 	case e.Result == RepairPlanned:
-		return "That would be the first step. Further ones depend on its result."
+		return "That would be the first step. Further steps depend on its result."
 	case e.Result == RepairPerson:
-		return "A person has to " + strings.Join(todo, ", and to ") + ": see above. Then type the same command again."
+		return "Manual action needed: " + strings.Join(todo, ", and ") + ". See above for details, then run the same command again."
 	case e.Result == RepairStuck:
-		return "The cluster is not repaired: etcdplay has no further step that it may take by itself. The findings above say what is left."
+		return "The cluster is not repaired: etcdplay has no further step that it may take automatically. The findings above say what is left."
 	case e.Steps == 0:
 		return "There is nothing to repair."
 	}

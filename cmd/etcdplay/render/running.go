@@ -280,7 +280,7 @@ func (r *Reporter) describeEnd(e *runs.Entry, ev runs.Event) string {
 	case ev.Status == runs.OK:
 		what = "holds"
 	case ev.IsFailedCheck():
-		what = "does not hold"
+		what = "check failed"
 	case what == "holds":
 		what = "" // whether it holds is not what failed
 	}

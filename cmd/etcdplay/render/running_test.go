@@ -220,12 +220,12 @@ func TestFailureAfterChanges(t *testing.T) {
 	)
 	begun := phase(runs.PhaseStart, "phase.all", "all", "")
 	for want, before := range map[string][]runs.Event{
-		"Nothing else was changed. Mend the cause,":                                                     begun,
+		"Nothing else was changed. Fix the cause,":                                                      begun,
 		"The change that the run had completed before was not undone: task.one. Mend":                   slices.Concat(begun, change("task.one", "all")),
 		"The 2 changes that the run had completed before were not undone: task.one, task.program. Mend": slices.Concat(begun, change("task.one", "all"), change("task.earlier/task.program", "change")),
 	} {
 		_, stderr := tell(slices.Concat(before, rescued), false)
-		for _, want := range []string{want, `begins again with phase "change"`} {
+		for _, want := range []string{want, `starts again with phase "change"`} {
 			if !strings.Contains(stderr, want) {
 				t.Errorf("no %q in:\n%s", want, stderr)
 			}
@@ -326,7 +326,7 @@ func TestCheckThatCouldNotBeRecorded(t *testing.T) {
 			{Kind: runs.TaskStart, Address: e.Address, Entry: &e},
 			{Kind: runs.TaskEnd, Address: e.Address, Status: runs.Failed, Diagnostics: engine.Diagnostics{{Code: code}}},
 		}, false)
-		if got := strings.Contains(stdout, "does not hold"); got != want || !strings.Contains(stdout, "FAILED") {
+		if got := strings.Contains(stdout, "check failed"); got != want || !strings.Contains(stdout, "FAILED") {
 			t.Errorf("with %s: got %q", code, stdout)
 		}
 	}

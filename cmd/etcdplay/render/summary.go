@@ -80,7 +80,7 @@ func summaryFacts(plan *runs.Plan, o *planfile.Outlook, isBrief bool) []Fact {
 	}
 	var risks []string
 	if runsOnThisMachine(plan) {
-		risks = append(risks, "a sandbox does not contain commands: they run on this machine")
+		risks = append(risks, "a sandbox does not isolate commands: they run on this machine")
 	}
 	if slices.ContainsFunc(plan.Program.Changes, func(c engine.SiteChange) bool { return c.Kind == "skipped" }) {
 		risks = append(risks, "the hooks of the inventory are skipped")

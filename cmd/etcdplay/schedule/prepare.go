@@ -61,8 +61,8 @@ func Prepare(c inventory.Copy, t Target, dir string) (Files, engine.Diagnostics)
 		before := len(p.problems)
 		p.connection(&c.Hosts[i])
 		if len(p.problems) > before && t.OnlyForCertificate && slices.Contains(c.Cluster.Members, c.Hosts[i].Name) {
-			p.problems[before].Detail += "\n\nIt needs that login only for etcd's client certificate, which is on the members' hosts. " +
-				"If the service is not to have an SSH key, get a client certificate from your authority, " +
+			p.problems[before].Detail += "\n\nThe service needs that SSH login only for etcd's client certificate, which is on the members' hosts. " +
+				"If the service should not have an SSH key, get a client certificate from your CA, " +
 				"and name its files on this machine in the tls block, without on_hosts."
 			break // the other members would repeat that
 		}
@@ -109,7 +109,8 @@ func (p *preparing) client(c *engine.Cluster) {
 	}
 	p.take(p.Secrets, "etcd-password", &c.Auth.PasswordFile)
 	if c.Auth.PasswordEnv != "" {
-		p.add(nil, "The password of etcd's user %s is in the variable %s, which a service does not have. Write it to a file, and password_file instead of password_env in the inventory.",
+		p.add(nil, "The password of etcd's user %s is in the variable %s, which a service does not have. "+
+			"Write it to a file, and set password_file instead of password_env in the inventory.",
 			c.Auth.Username, c.Auth.PasswordEnv)
 	}
 }
@@ -141,7 +142,7 @@ func (p *preparing) places(c *engine.Cluster) {
 
 // accessKeys copies the access keys of a storage, but not the other profiles of their file.
 func (p *preparing) accessKeys(b *engine.BackupPlace) {
-	const advice = `Write the access keys into a file, best those of a user that can do nothing else, and credentials_file = "PATH" in the inventory.`
+	const advice = `Write the access keys into a file, preferably those of a user that can do nothing else, and set credentials_file = "PATH" in the inventory.`
 	s := b.S3
 	file, profile := s.CredentialsFile, cmp.Or(s.Profile, p.Env["AWS_PROFILE"], "default")
 	switch {
@@ -169,7 +170,7 @@ func (p *preparing) accessKeys(b *engine.BackupPlace) {
 		return
 	}
 	if sessionToken.MatchString(keys) {
-		p.add(&b.Range, "The access keys of backup %q, in profile %q of %s, have a session token, so they expire within hours. The service needs keys that last. %s", b.Name, profile, file, advice)
+		p.add(&b.Range, "The access keys of backup %q, in profile %q of %s, have a session token, so they expire within hours. The service needs long-lived keys. %s", b.Name, profile, file, advice)
 		return
 	}
 	p.Hidden[credentials] += "[" + b.Name + "]\n" + keys
@@ -246,7 +247,8 @@ func (p *preparing) takeShared(to map[string]string, name string, file *string) 
 
 func (p *preparing) notice(n *engine.Notice) {
 	if n.URLEnv != "" {
-		p.add(&n.Range, "The URL of notify %q is in the variable %s, which a service does not have. Write it to a file, and url_file instead of url_env in the inventory.", n.Name, n.URLEnv)
+		p.add(&n.Range, "The URL of notify %q is in the variable %s, which a service does not have. "+
+			"Write it to a file, and set url_file instead of url_env in the inventory.", n.Name, n.URLEnv)
 	}
 	name := "notify-" + n.Name + "-url"
 	if n.URL != "" {

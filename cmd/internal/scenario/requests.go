@@ -107,7 +107,7 @@ func (in *standIns) serve(w http.ResponseWriter, r *http.Request, origin string)
 	rule, err := in.answer(call)
 	status := cmp.Or(rule.Code, http.StatusOK)
 	if err == nil && status < http.StatusOK {
-		err = fmt.Errorf("the stub %s answers a request with %d, which is not a status of HTTP", rule.Pattern, status)
+		err = fmt.Errorf("the stub %s answers a request with %d, which is not an HTTP status", rule.Pattern, status)
 	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)

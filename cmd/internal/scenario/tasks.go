@@ -44,7 +44,7 @@ func (s Sandbox) withFault(address string, work func() error) error {
 	}
 	switch rule.Kind {
 	case Fail:
-		return engine.Definite(errors.New(cmp.Or(rule.Text, "the scenario lets this task fail")))
+		return engine.Definite(errors.New(cmp.Or(rule.Text, "the scenario makes this task fail")))
 	case Crash:
 		_ = work() // nobody learns of its error any more
 		fallthrough

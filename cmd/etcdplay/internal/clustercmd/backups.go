@@ -29,17 +29,18 @@ func Backups(ui *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backups",
 		Short: "list the backups of all clusters, newest first",
-		Long: `Lists the backups in the places that the inventory names, newest first. Nothing is
-changed. A backup is tried if an etcd has run with its data before it was stored.
+		Long: `Lists the backups in the inventory's backup destinations, newest first. Nothing is
+changed. A backup is "verified" if it passed a test restore before it was stored.
 
-Of several clusters it prints one table with the newest good backup of each, worst
-first; --verbose also lists all backups.
+With several clusters, it prints one table with the newest good backup of each
+cluster, worst first; --verbose also lists all backups.
 
---extract writes the files of Kubernetes that a backup has to a new folder, as
-DIR/HOST/etc/kubernetes/pki and so on. It needs no member, but the key in identity_files.
+--extract writes the Kubernetes files of a backup to a new directory, as
+DIR/HOST/etc/kubernetes/pki and so on. It needs the key in identity_files, but no
+running member.
 
-Exit code: 0, or 7 if a place does not answer. The backups in the others are listed.
-So are those of the other clusters if the file of one is wrong, which ends with 2.`,
+Exit code: 0 on success, 7 if a destination does not answer, 2 if the file of a
+cluster is invalid. The other destinations and clusters are still listed.`,
 		Example: `  etcdplay backups
   etcdplay backups --textfile /var/lib/node_exporter/textfile/etcd-backups.prom
   etcdplay backups --extract files`,
@@ -57,11 +58,11 @@ So are those of the other clusters if the file of one is wrong, which ends with 
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVarP(&t.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl in this folder)")
+	flags.StringVarP(&t.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl in this directory)")
 	flags.StringVar(&t.Cluster, "cluster", "", "only the cluster of this `NAME`")
 	many.addTo(cmd)
 	flags.StringVar(&textfile, "textfile", "", "also write metrics to `FILE`.prom, for the textfile collector of Prometheus' node exporter")
-	flags.StringVar(&extract, "extract", "", "write the files of Kubernetes in a backup to the new folder `DIR`")
+	flags.StringVar(&extract, "extract", "", "write the Kubernetes files of a backup to the new directory `DIR`")
 	flags.StringVar(&name, "name", "", "with --extract, the `NAME` of the backup (default: the newest that has files)")
 	return cmd
 }
@@ -105,7 +106,7 @@ func listBackups(ui *console.Console, t site.Target, f manyFlags, textfile strin
 		}
 	}
 	slices.SortStableFunc(all, func(x, y backup.Backup) int { return y.Taken.Compare(x.Taken) })
-	next := "No good backup was found. To make one: " + selectionOf(ui, inv, cluster.Name).Command("run", "backup")
+	next := "No good backup was found. To take a backup: " + selectionOf(ui, inv, cluster.Name).Command("run", "backup")
 	if newest := backup.NewestGood(slices.DeleteFunc(slices.Clone(all), func(b backup.Backup) bool { return b.SmallerThan != nil }), time.Now()); newest != nil {
 		name := "latest"
 		if newest.Trial == nil { // a restore takes it only by its name
@@ -113,9 +114,10 @@ func listBackups(ui *console.Console, t site.Target, f manyFlags, textfile strin
 		}
 		next = "To restore the newest: " + selectionOf(ui, inv, newest.Cluster).Command("run", "restore-v3", "--var", "snapshot="+name)
 		if slices.ContainsFunc(all, func(b backup.Backup) bool { return b.Name == newest.Name && b.HasFiles() }) {
-			next += "\nTo get its files of Kubernetes: " + selectionOf(ui, inv, newest.Cluster).Command("backups", "--extract", "files", "--name", newest.Name)
+			next += "\nTo extract its Kubernetes files: " + selectionOf(ui, inv, newest.Cluster).Command("backups", "--extract", "files", "--name", newest.Name)
 		} else if newest.Kubernetes {
-			next += "\nA rebuild of lost nodes also needs " + backup.RebuildNeeds + ". It does not have them; kubernetes_files = true in an encrypted backup block adds them."
+			next += "\nA rebuild of lost nodes also needs " + backup.RebuildNeeds + ". This backup does not contain them. " +
+				"To include them, set kubernetes_files = true in an encrypted backup block."
 		}
 	}
 	if len(all) > 0 {

@@ -25,10 +25,10 @@ import (
 // newest backup that has any.
 func extractFiles(ui *console.Console, t site.Target, name, dir string) error {
 	if _, err := os.Lstat(dir); err == nil {
-		return exit.Usagef("", "%s exists. Give --extract the name of a new folder; it is created so that only you can read it.", dir)
+		return exit.Usagef("", "%s already exists. Pass a new directory to --extract; it is created so that only you can read it.", dir)
 	}
 	if info, err := os.Stat(filepath.Dir(filepath.Clean(dir))); err != nil || !info.IsDir() {
-		return exit.Usagef("", "%s cannot be created, since there is no folder above it. Give --extract another path.", dir)
+		return exit.Usagef("", "%s cannot be created, because its parent directory does not exist. Pass another path to --extract.", dir)
 	}
 	path, err := ui.Site.ChooseInventory(&t, "")
 	if err != nil {
@@ -55,8 +55,8 @@ func extractFiles(ui *console.Console, t site.Target, name, dir string) error {
 		name = newest.Name
 	}
 	if len(all) == 0 || name == "" {
-		return errors.Join(fmt.Errorf("there is no good backup %swith files of Kubernetes. %s says which have them; "+
-			"a backup gets them if its block in the inventory has kubernetes_files = true", strings.TrimLeft(name+" ", " "), advice.Inline("backups")), unread)
+		return errors.Join(fmt.Errorf("there is no good backup %swith Kubernetes files. %s shows which backups have them; "+
+			"to include them, set kubernetes_files = true in the inventory's backup block", strings.TrimLeft(name+" ", " "), advice.Inline("backups")), unread)
 	}
 	var failed []error
 	for _, b := range all {
@@ -87,7 +87,7 @@ func describeFiles(b backup.Backup, dir string) string {
 		}
 	}
 	for _, why := range b.Files.Missing {
-		fmt.Fprintf(&text, "It has no files of %s.\n", why)
+		fmt.Fprintf(&text, "The backup has no files from %s.\n", why)
 	}
 	fmt.Fprintf(&text, "These are the private keys of the cluster. Remove %s when they are back on the hosts.\n", dir)
 	return text.String()

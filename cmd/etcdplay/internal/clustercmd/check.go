@@ -42,25 +42,25 @@ func Check(ui *console.Console) *cobra.Command {
 	var f checkFlags
 	cmd := &cobra.Command{
 		Use:   "check [URL…]",
-		Short: "tell whether a cluster is well, what is wrong, and what to do",
-		Long: `Asks all members of a cluster, and prints whether it is well. Each problem has its
-cause and the command that helps. Nothing is changed.
+		Short: "tell whether a cluster is healthy, what is wrong, and what to do",
+		Long: `Queries all members of a cluster, and prints whether it is healthy. Each problem is
+shown with its cause and the command that helps. Nothing is changed.
 
 One URL is enough; 10.0.0.1:2379 and 10.0.0.1 work too. With an inventory, no URL is
-needed, and the hosts are read as well. Without both, etcdctl's variables are used
+needed, and the hosts are checked as well. With neither, etcdctl's variables are used
 (ETCDCTL_ENDPOINTS, ETCDCTL_CACERT and so on).
 
-With ssh://USER@HOST, nothing else is needed: members, hosts and the client
-certificate are found there, as by init.
+With ssh://USER@HOST, nothing else is needed: like init, check finds the members,
+their hosts and the client certificate on that host.
 
 With --verbose, it also plans a replacement of each member and a restore, and says
 what would be refused.
 
-Of an inventory with several clusters it checks all, or those of --select, and prints
-one table, worst first. It ends with 1 unless all of them are well.
+If the inventory has several clusters, it checks all, or those of --select, and prints
+one table, worst first. It exits with code 1 unless all of them are healthy.
 
 Exit code: 0 if nothing is wrong, 1 if something is, 2 for wrong input, 7 if no member
-answers or the login is refused. With --nagios: 0, 1, 2 and 3, as monitoring expects.`,
+answers or authentication fails. With --nagios: 0, 1, 2 and 3, as monitoring expects.`,
 		Example: `  etcdplay check http://10.0.0.1:2379
   etcdplay check ssh://admin@node1
   etcdplay check https://10.0.0.1:2379 --cacert ca.pem --cert client.pem --key client-key.pem
@@ -73,16 +73,16 @@ answers or the login is refused. With --nagios: 0, 1, 2 and 3, as monitoring exp
 	}
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return endCheck(ui, f, console.FlagError(cmd, err)) })
 	flags := cmd.Flags()
-	flags.StringVarP(&f.Target.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl in this folder)")
+	flags.StringVarP(&f.Target.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl in this directory)")
 	flags.StringVar(&f.Target.Cluster, "cluster", "", "only the cluster of this `NAME`")
 	f.many.addTo(cmd)
-	flags.StringSliceVar(&f.endpoints, "endpoints", nil, "the same as `URL`s without a flag")
+	flags.StringSliceVar(&f.endpoints, "endpoints", nil, "member `URL`s; the same as passing them as arguments")
 	f.client.addFlags(flags)
 	f.login.addFlags(flags)
 	flags.BoolVar(&f.hash, "hash", false, "compare the data of all members even if it is large, which reads all of it")
 	flags.Bool("nagios", false, "print one line with performance data, for Nagios, Icinga and others")
 	flags.StringVar(&f.textfile, "textfile", "", "also write metrics to `FILE`.prom, for the textfile collector of Prometheus' node exporter")
-	flags.BoolVar(&f.watch, "watch", false, "check again and again, until q or Ctrl-C is pressed")
+	flags.BoolVar(&f.watch, "watch", false, "check repeatedly, until q or Ctrl-C is pressed")
 	flags.DurationVar(&f.interval, "interval", 2*time.Second, "`TIME` between two checks of --watch")
 	return cmd
 }
@@ -142,7 +142,7 @@ func checkTextfile(file string) error {
 	if file == "" || strings.HasSuffix(file, ".prom") {
 		return nil
 	}
-	return exit.Usagef("The node exporter reads only files whose names end in .prom.", "--textfile %s has the wrong ending.", file)
+	return exit.Usagef("The node exporter reads only files whose names end in .prom.", "--textfile %s has the wrong extension.", file)
 }
 
 // checkOnce checks the cluster, and writes the metrics if a file is wanted.
@@ -159,7 +159,7 @@ func checkOnce(ctx context.Context, ui *console.Console, f checkFlags, t *checkT
 	case ctx.Err() != nil:
 		return r, runs.ErrInterrupted
 	case errors.Is(err, context.DeadlineExceeded):
-		return r, fmt.Errorf("the check has not ended within %s, since members or hosts answer too slowly. Look at their load, and check again", checkTimeout+t.trialTime)
+		return r, fmt.Errorf("the check did not finish within %s, since members or hosts answer too slowly. Look at their load, and check again", checkTimeout+t.trialTime)
 	case err != nil:
 		return r, engine.Tag(err, runs.ErrInput)
 	}

@@ -81,7 +81,7 @@ func parseAddress(word string) (memberAddress, error) {
 		m.port, m.hostOnly = discovery.ClientPort, true
 	}
 	if n, err := strconv.Atoi(m.port); err != nil || n < 1 || n > 65535 {
-		return memberAddress{}, exit.Usagef(addressHint, "%q has a port that does not exist.", word)
+		return memberAddress{}, exit.Usagef(addressHint, "%q has an invalid port.", word)
 	}
 	return m, nil
 }

@@ -37,12 +37,12 @@ func explainSilence(ctx context.Context, endpoints []string, r *check.Report) {
 			return
 		}
 		if u.Scheme == "http" && isOtherServer(ctx, u.Host) {
-			f.Cure = "An HTTP server answers there, but not as a member of etcd does. Check the address and the port."
+			f.Cure = "An HTTP server answers there, but not like an etcd member. Check the address and the port."
 			return
 		}
 	}
 	if r.Cluster.Refused {
-		f.Cure = "Give the certificates with --cacert, --cert and --key, and the login with --etcd-user and --etcd-password-file."
+		f.Cure = "Pass the certificates with --cacert, --cert and --key, and the credentials with --etcd-user and --etcd-password-file."
 		if host := discovery.HostOfURL(endpoints); strings.HasPrefix(endpoints[0], "https:") {
 			f.Cure += " Or use the certificate on the member's host: " + advice.Inline("check", discovery.Address{User: "USER", Host: host}.String()) + "."
 		}

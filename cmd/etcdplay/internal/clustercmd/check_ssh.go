@@ -22,7 +22,7 @@ const checkPatience = 3 * time.Second
 // targetOfHost returns the cluster of the member on a host, with the inventory that init would write.
 func targetOfHost(ctx context.Context, ui *console.Console, f checkFlags, at discovery.Address) (*checkTarget, error) {
 	if f.Target.Inventory != "" || f.Target.Cluster != "" {
-		return nil, exit.Usagef("Leave out either the address or the inventory.", "With an SSH address, the cluster is found on its hosts.")
+		return nil, exit.Usagef("Pass either the address or the inventory, not both.", "With an SSH address, the cluster is found on its hosts.")
 	}
 	if err := f.client.checkCombination(); err != nil {
 		return nil, err

@@ -62,7 +62,7 @@ func findCheckTarget(ctx context.Context, ui *console.Console, f checkFlags, arg
 	case at != nil:
 		return targetOfHost(ctx, ui, f, *at)
 	case f.login.words() != nil:
-		return nil, exit.Usagef("An inventory has them in its connection block.", "--identity and --sudo-password-env are for an address that begins with ssh://.")
+		return nil, exit.Usagef("With an inventory, set them in its connection block.", "--identity and --sudo-password-env are for an address that begins with ssh://.")
 	}
 	if err := explainNoAddress(args); err != nil {
 		return nil, err
@@ -84,7 +84,7 @@ func findCheckTarget(ctx context.Context, ui *console.Console, f checkFlags, arg
 		if err == nil && len(members) == 0 {
 			err = exit.Usagef("For example: "+advice.Command("check", "http://10.0.0.1:2379")+
 				"\nTo read the hosts too: "+advice.Command("check", "ssh://admin@node1")+
-				"\nWith an inventory, its cluster is checked: "+advice.Command("check", "--inventory", "FILE"), "Give the address of a member.")
+				"\nWith an inventory, its cluster is checked: "+advice.Command("check", "--inventory", "FILE"), "Pass the address of a member.")
 		}
 		if err != nil {
 			return nil, err
@@ -164,7 +164,7 @@ func targetOfInventory(ctx context.Context, ui *console.Console, f checkFlags, p
 		owner := ownerOf(inv, members)
 		switch {
 		case owner == "" && named:
-			return nil, exit.Usagef("Leave out either the addresses or the inventory.", "%s does not belong to a cluster of the inventory %s.", members[0].hostPort(), path)
+			return nil, exit.Usagef("Pass either the addresses or the inventory, not both.", "%s does not belong to a cluster of the inventory %s.", members[0].hostPort(), path)
 		case owner == "":
 			return nil, nil
 		}

@@ -36,7 +36,7 @@ func TestParseAddresses(t *testing.T) {
 		"":                                              "",
 		"unix:///run/etcd.sock":                         "error: does not begin with http",
 		"http://":                                       "error: is not the address",
-		"10.0.0.1:99999":                                "error: port that does not exist",
+		"10.0.0.1:99999":                                "error: invalid port",
 		"10.0.0.1:port":                                 "error: is not the address",
 		"http://root:secret@10.0.0.1:2379":              "error: with a user or a password",
 		"{}":                                            "error: is not the address",

@@ -59,7 +59,7 @@ func showView(ui *console.Console, f checkFlags, text string) {
 	if most := ui.Screen.Height - 3; most > 0 && len(lines) > most {
 		lines = append(lines[:most-1], fmt.Sprintf("… %d more lines", len(lines)-most+1))
 	}
-	footer := fmt.Sprintf("%s, every %s. Press q to end.", time.Now().Format(time.TimeOnly), f.interval)
+	footer := fmt.Sprintf("%s, every %s. Press q to quit.", time.Now().Format(time.TimeOnly), f.interval)
 	ui.Screen.Show(append(lines, "", footer)...)
 }
 

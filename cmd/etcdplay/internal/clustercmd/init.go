@@ -43,18 +43,18 @@ func Init(ui *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init [URL…]",
 		Short: "generate an inventory from a running cluster",
-		Long: `Reads the members of a running cluster, and from their hosts, over SSH, how etcd
-is installed there: unit, data directory, form and files of the settings, URLs
-and certificates. Prints an inventory that states all of it. A host that cannot
-be read is reported on stderr. So is what would refuse a replacement of a member
-or a restore: init plans these at its end. Nothing is changed.
+		Long: `Lists the members of a running cluster, and reads over SSH how etcd is installed
+on their hosts: unit, data directory, configuration files and their format, URLs
+and certificates. Prints an inventory with all of this. A host that cannot be
+read is reported on stderr. Finally, init plans a replacement of each member and
+a restore, and reports on stderr what would be refused. Nothing is changed.
 
 It takes the same addresses as check: one URL is enough, and 10.0.0.1:2379 and
-10.0.0.1 work too. What the flags do not say is taken from etcdctl's variables
+10.0.0.1 work too. Flags that you omit are taken from etcdctl's variables
 (ETCDCTL_ENDPOINTS, ETCDCTL_CACERT and so on).
 
 With ssh://USER@HOST, nothing else is needed: members, hosts and the client
-certificate are found on that host, also if etcd is down. The key of the
+certificate are found on that host, even if etcd is down. The key of the
 certificate stays there. A user who is not root needs sudo.`,
 		Example: "  etcdplay init ssh://admin@node1 > inventory.hcl\n  etcdplay init http://10.240.0.1:2379 --user core > inventory.hcl",
 		Args:    cobra.ArbitraryArgs,
@@ -64,8 +64,8 @@ certificate stays there. A user who is not root needs sudo.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&endpoints, "endpoints", nil, "the same as `URL`s without a flag")
-	f.StringVar(&d.Name, "name", "", "`NAME` of the cluster in the inventory (default: etcd; with ssh://, one from its members and its ID)")
+	f.StringSliceVar(&endpoints, "endpoints", nil, "member `URL`s; the same as passing them as arguments")
+	f.StringVar(&d.Name, "name", "", "`NAME` of the cluster in the inventory (default: etcd; with ssh://, derived from its members and its ID)")
 	f.StringVar(&d.User, "user", "", "`USER` for the SSH login on the hosts")
 	login.addFlags(f)
 	f.BoolVar(&skip, "skip-hosts", false, "do not connect to the hosts; each plan then reads what the inventory does not state")
@@ -129,7 +129,7 @@ func printInventory(ui *console.Console, endpoints []string, client clientFlags,
 	}
 	ui.PrintText("inventory", "inventory.hcl", string(src))
 	if name := d.Auth.PasswordEnv; name == etcdctlPassword && ui.Site.Env[name] == "" {
-		ui.Notice("password", "", "An inventory has no password in it. Set "+name+" to the one in ETCDCTL_USER before you use it.")
+		ui.Notice("password", "", "An inventory never contains a password. Before you use this inventory, set "+name+" to the password in ETCDCTL_USER.")
 	}
 	if !skip {
 		for _, f := range check.FindEphemeralData(in.Ctx, t.look, slices.Sorted(maps.Keys(d.Found))) {
@@ -150,7 +150,7 @@ func findAddresses(ui *console.Console, endpoints []string, client *clientFlags)
 		return nil, err
 	}
 	if len(members) == 0 {
-		return nil, exit.Usagef("For example: "+advice.Command("init", "http://10.240.0.1:2379")+"\nOr that of its host: "+advice.Command("init", "ssh://admin@node1"), "Give the address of a member.")
+		return nil, exit.Usagef("For example: "+advice.Command("init", "http://10.240.0.1:2379")+"\nOr the SSH address of its host: "+advice.Command("init", "ssh://admin@node1"), "Pass the address of a member.")
 	}
 	return members, addEtcdctlLogin(ui, client)
 }
@@ -172,7 +172,7 @@ func draftFromMembers(outer context.Context, members []memberAddress, d *invento
 	case c.Refused && etcd.CheckCredentials(engine.Cluster{TLS: d.TLS, Auth: d.Auth}) != nil:
 		return engine.Tag(errors.New(c.Why), runs.ErrInput)
 	case c.Refused:
-		return engine.Tag(fmt.Errorf("%s. Give the login with the flags of init, or have the certificate found on the member's host: %s", c.Why,
+		return engine.Tag(fmt.Errorf("%s. Pass the credentials with the flags of init, or let init find the certificate on the member's host: %s", c.Why,
 			advice.Inline("init", discovery.Address{User: cmp.Or(d.User, "USER"), Host: members[0].host}.String())), conn.ErrRefused)
 	case !c.Known:
 		return engine.Tag(errors.New(c.Why), conn.ErrUnreachable)
@@ -198,10 +198,10 @@ func draftFromHost(ctx context.Context, ui *console.Console, at discovery.Addres
 		return nil, err
 	}
 	if etcd.CredentialsRefused(found.NotListed) {
-		ui.Notice("refused", "", exit.Sentence(found.NotListed)+" The inventory needs that login: see --etcd-user, --cacert, --cert and --key.")
+		ui.Notice("refused", "", exit.Sentence(found.NotListed)+" The inventory needs these credentials: see --etcd-user, --cacert, --cert and --key.")
 	}
 	if found.NotListed != nil {
-		ui.Notice("members", "", "No member has answered. The members are those in the data on "+at.Host+", which may be old.")
+		ui.Notice("members", "", "No member has answered. The member list was read from the data on "+at.Host+", which may be outdated.")
 	}
 	for _, name := range slices.Sorted(maps.Keys(found.Unread)) {
 		noteUnread(ui, name, found.Unread[name])

@@ -22,19 +22,19 @@ func Repair(ui *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "repair",
 		Short: "bring a broken cluster back to health, step by step",
-		Long: `Checks the cluster, shows the cause and the plan of the remedy that loses least, asks,
-runs it, and checks again. It goes on until the cluster is healthy, or until a person has
-to do something, such as free a disk. Type it again after that.
+		Long: `Checks the cluster, shows the cause and the plan of the fix that loses the least data,
+asks, runs it, and checks again. It continues until the cluster is healthy, or until
+manual action is needed, such as freeing disk space. Run it again after that.
 
-Each step is an ordinary run. A step that loses data has to be confirmed by typing, which
---yes does not do. No step is run twice. After a restore, the new ID of the cluster is
-written into the inventory. Upkeep, such as an upgrade, is left to you.
+Each step is an ordinary run. A step that loses data needs a typed confirmation, which
+--yes does not give. No step is run twice. After a restore, the new cluster ID is
+written into the inventory. Maintenance, such as an upgrade, is left to you.
 
-To renew expired certificates, it has to know where new ones come from: give ca_file and
+To renew expired certificates, repair needs a source of new ones: pass ca_file and
 ca_key_file, sign_command, or certificates with --var. Under kubeadm it needs none.
 
-Exit code: 0 if the cluster is healthy, 1 if it is not yet. If a step cannot begin or is
-interrupted, it is that of run.`,
+Exit code: 0 if the cluster is healthy, 1 if it is not yet. If a step cannot start or is
+interrupted, the exit code is the same as for run.`,
 		Example: `  etcdplay repair
   etcdplay repair --dry-run
   etcdplay repair --var ca_file=ca.pem --var ca_key_file=ca-key.pem`,
@@ -42,7 +42,7 @@ interrupted, it is that of run.`,
 		RunE: func(*cobra.Command, []string) error { return r.run() },
 	}
 	flags := cmd.Flags()
-	flags.StringVarP(&r.request.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl in this folder)")
+	flags.StringVarP(&r.request.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl in this directory)")
 	flags.StringVar(&r.request.Cluster, "cluster", "", "`NAME` of the cluster, if the inventory has several")
 	flags.BoolVar(&r.request.Dry, "dry-run", false, "show the first step and its plan, and change nothing")
 	flags.StringArrayVar(&r.vars, "var", nil, "set a variable of renew-certificates, `NAME=VALUE`; may be repeated")

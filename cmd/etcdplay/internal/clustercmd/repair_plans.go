@@ -85,7 +85,8 @@ func (t *checkTarget) printRepairPlans(ctx context.Context, ui *console.Console,
 	limited, cancel := context.WithTimeout(ctx, initTimeout)
 	defer cancel()
 	if !allRead || !t.isWhole(etcd.Survey(limited, t.look, t.endpoints)) {
-		ui.Notice("repair-unplanned", "", "Repairs were not planned, since not all members and hosts answer. When they do, "+advice.Inline("check", "--verbose")+" says whether one would be refused.")
+		ui.Notice("repair-unplanned", "", "Repairs were not planned, since not all members and hosts answer. "+
+			"When they do, "+advice.Inline("check", "--verbose")+" says whether a repair would be refused.")
 		return
 	}
 	for _, note := range t.planRepairs(ctx, ui) {

@@ -16,7 +16,7 @@ func (ui *Console) AddTargetFlags(cmd *cobra.Command, t *site.Target) {
 // AddValueFlags adds the flags of a target, without that for the cluster.
 func (ui *Console) AddValueFlags(cmd *cobra.Command, t *site.Target) {
 	f := cmd.Flags()
-	f.StringVarP(&t.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl beside the playbook, then in this folder)")
+	f.StringVarP(&t.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl beside the playbook, then in this directory)")
 	f.StringArrayVar(&t.Vars, "var", nil, "set a variable, `NAME=VALUE`; may be repeated")
 	// It fails only if there is no such flag, or two functions for it.
 	_ = cmd.RegisterFlagCompletionFunc("var", ui.completeVariables)
@@ -25,12 +25,12 @@ func (ui *Console) AddValueFlags(cmd *cobra.Command, t *site.Target) {
 
 // AddPageFlag adds the flag of a command that can write a page.
 func AddPageFlag(cmd *cobra.Command, file *string) {
-	cmd.Flags().StringVar(file, "html", "", "write a page to read and to keep to `FILE`")
+	cmd.Flags().StringVar(file, "html", "", "write an HTML page to `FILE`")
 }
 
 // AddHookFlag adds the flag that leaves out the hooks of the inventory.
 func AddHookFlag(cmd *cobra.Command, req *operation.Request) {
-	cmd.Flags().BoolVar(&req.SkipHooks, "skip-hooks", false, "in an emergency: run no hooks of the inventory; the journal records that")
+	cmd.Flags().BoolVar(&req.SkipHooks, "skip-hooks", false, "in an emergency: skip the inventory's hooks; the run journal records this")
 }
 
 // AddAnswerFlags adds the flags that answer the questions of a run.

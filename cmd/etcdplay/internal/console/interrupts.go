@@ -54,9 +54,9 @@ func (in *Interrupts) handleSignal() {
 		in.cancel()
 	case in.count == 1:
 		in.stopRun()
-		in.screen.Tell("Interrupted. Finishing the current task, then running rescue and always. Press Ctrl-C again to stop at once.\n")
+		in.screen.Tell("Interrupted. Finishing the current task, then running the cleanup tasks. Press Ctrl-C again to stop at once.\n")
 	default:
-		in.screen.Tell("Stopping at once. The remaining tasks are in the journal; etcdplay resume continues.\n")
+		in.screen.Tell("Stopping at once. The remaining tasks are in the run journal; etcdplay resume continues.\n")
 		in.cancel()
 	}
 }

@@ -59,7 +59,7 @@ func describeCause(corrections []inventory.Correction) string {
 	case has("token"):
 		return "The cluster has a new token."
 	case has("auth"):
-		return "The cluster requires a login."
+		return "The cluster requires authentication."
 	case has("tls"), has("server_tls"), has("scheme"):
 		return "The cluster uses TLS."
 	}

@@ -105,7 +105,7 @@ func (ui *Console) finishPlan(op *operation.Operation, plan *operation.Plan, out
 			return err
 		}
 	case op.Saved != nil:
-		ui.Notice("summary", "", "The plan still holds.")
+		ui.Notice("summary", "", "The plan is still valid.")
 	}
 	if out.ReportsChanges && plan.ChangesSomething() {
 		return exit.With(runs.ExitChanges)
@@ -122,7 +122,7 @@ func (ui *Console) writePlan(path string, f *planfile.File) error {
 	if err := site.ReplaceFile(path, data); err != nil {
 		return engine.Tag(err, runs.ErrInput)
 	}
-	ui.Remark("The plan is in "+path+". To carry it out: "+advice.Command("run", path)+"\n", render.Record{
+	ui.Remark("The plan is in "+path+". To run it: "+advice.Command("run", path)+"\n", render.Record{
 		Message: "plan " + planfile.ShortHash(f.Hash) + " is in " + path, Type: "plan", Run: f.Plan.Run.ID,
 		Data: map[string]any{"hash": f.Hash, "file": path},
 	})

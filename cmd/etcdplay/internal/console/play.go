@@ -56,7 +56,7 @@ func (ui *Console) PlayTo(req operation.Request, out PlanOutput) error {
 	ui.ShowPlanning(words.doing, func(progress func(runs.Event)) { plan, err = op.Plan(in.Ctx, progress) })
 	if plan != nil && plan.Plan != nil {
 		if op.Saved != nil && err != nil {
-			words.title = "the saved plan does not hold now"
+			words.title = "the saved plan is no longer valid"
 		}
 		shown := *plan.Plan
 		if !ui.JSON && op.Past == nil && op.Saved == nil && !op.Rehearsal {
@@ -106,7 +106,7 @@ func (ui *Console) open(req operation.Request, out *PlanOutput) (*operation.Oper
 
 func (ui *Console) close(op *operation.Operation) {
 	if len(op.Program.Notices) > 0 {
-		ui.Screen.Show("  sending notices")
+		ui.Screen.Show("  sending notifications")
 	}
 	undelivered := op.Close()
 	ui.Screen.Show()

@@ -50,7 +50,7 @@ func shortenRefusal(d *engine.Diagnostic) {
 	}
 	d.Summary, d.Subject, d.Values = "Refused by "+d.Task, nil, nil
 	if !strings.Contains(d.Detail, "`etcdplay ") && !strings.Contains(d.Detail, "--var ") {
-		d.Detail += "\n\nFor the state of the cluster: " + advice.Inline("check") + "\nFor the condition that does not hold, add --verbose."
+		d.Detail += "\n\nFor the state of the cluster: " + advice.Inline("check") + "\nFor the condition that failed, add --verbose."
 	}
 }
 
@@ -58,7 +58,7 @@ func shortenRefusal(d *engine.Diagnostic) {
 func shortenFailure(d *engine.Diagnostic) {
 	switch {
 	case isCheck(d):
-		d.Summary, d.Subject, d.Values = "A check does not hold", nil, nil
+		d.Summary, d.Subject, d.Values = "A check failed", nil, nil
 	case isShippedRefusal(d):
 		d.Subject = nil
 	}
@@ -82,7 +82,7 @@ func addWholeCommands(d *engine.Diagnostic, op *operation.Operation, out PlanOut
 			choices = append(choices, []string{m[2]})
 		}
 	}
-	intro := "\n\nThe whole command:\n"
+	intro := "\n\nThe full command:\n"
 	for _, values := range choices {
 		d.Detail += intro + "`" + op.CommandWith(values) + out.formatFlags() + "`"
 		intro = "\nor:\n"

@@ -19,7 +19,7 @@ func RefuseWithoutCommand(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
 		return UnknownCommand(cmd, args[0])
 	}
-	return exit.Usagef("See: "+cmd.CommandPath()+" --help", "Give a command: %s.", strings.Join(commandNames(cmd), ", "))
+	return exit.Usagef("See: "+cmd.CommandPath()+" --help", "Specify a command: %s.", strings.Join(commandNames(cmd), ", "))
 }
 
 // UnknownCommand returns the error for a name that is no command of cmd.

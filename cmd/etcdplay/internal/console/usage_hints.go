@@ -12,7 +12,7 @@ import (
 func adviseCommand(name string) string {
 	switch name {
 	case "apply", "play", "playbook":
-		return "To carry out a playbook or a saved plan, use run."
+		return "To apply a playbook or a saved plan, use run."
 	case "restore":
 		return "To restore a cluster: " + advice.Run("restore-v3", "snapshot=latest")
 	case "snapshot":
@@ -34,7 +34,7 @@ func adviseFlag(cmd *cobra.Command, name string) string {
 	case (name == "check" || name == "diff") && has("dry-run"):
 		return "--dry-run shows the plan, and changes nothing."
 	case (name == "user" || name == "password") && has("inventory"):
-		return "The inventory says how to log in to hosts and to etcd: see " + advice.Inline("explain", "connection") + " and " + advice.Inline("explain", "auth") + "."
+		return "The inventory says how to log in to hosts and how to authenticate to etcd: see " + advice.Inline("explain", "connection") + " and " + advice.Inline("explain", "auth") + "."
 	case name == "extra-vars" && has("var"):
 		return "Write --var NAME=VALUE."
 	case has("var") && len(cmd.Flags().Args()) > 0:

@@ -57,7 +57,7 @@ func describeMissing(m *operation.Missing, req operation.Request, out PlanOutput
 	if !req.Dry {
 		command += " --yes" // nobody could be asked for that either
 	}
-	lines = append(lines, "The whole command:\n`"+command+"`")
+	lines = append(lines, "The full command:\n`"+command+"`")
 	return exit.CheckFindings(engine.Diagnostics{{Severity: engine.Error, Code: string(diag.MissingValue), Summary: "Missing value", Detail: strings.Join(lines, "\n\n")}}, nil)
 }
 

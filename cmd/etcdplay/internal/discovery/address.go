@@ -41,7 +41,7 @@ func (a Address) target() string {
 
 func (a Address) String() string { return "ssh://" + a.target() }
 
-const sshHint = "It looks like ssh://admin@node1 or ssh://admin@10.0.0.1:2222."
+const sshHint = "An SSH address looks like ssh://admin@node1 or ssh://admin@10.0.0.1:2222."
 
 // ParseAddress returns nil if none of the arguments begins with ssh://.
 func ParseAddress(args []string) (*Address, error) {
@@ -64,7 +64,7 @@ func ParseAddress(args []string) (*Address, error) {
 	}
 	if u.Port() != "" {
 		if a.port, err = strconv.Atoi(u.Port()); err != nil || a.port < 1 || a.port > 65535 {
-			return nil, exit.Usagef(sshHint, "%q has a port that does not exist.", args[0])
+			return nil, exit.Usagef(sshHint, "%q has an invalid port.", args[0])
 		}
 	}
 	return a, nil

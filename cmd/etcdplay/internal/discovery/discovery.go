@@ -100,7 +100,7 @@ func (d *Cluster) logIn(ctx context.Context) error {
 		return err
 	}
 	if d.User = strings.TrimSpace(string(id.Stdout)); d.User == "" {
-		return fmt.Errorf("%s does not say who has logged in. Write the user in the address", d.address.Host)
+		return fmt.Errorf("cannot determine the SSH user on %s. Write the user in the address", d.address.Host)
 	}
 	return d.logIn(ctx)
 }
@@ -114,7 +114,8 @@ func (d *Cluster) readFirst(ctx context.Context) (err error) {
 		return err
 	}
 	if len(d.listEndpoints()) == 0 && d.installation.Unit == "" && (!d.installation.Running || d.installation.Manager != "") {
-		return engine.Tag(fmt.Errorf("%s has no etcd: none runs, and there is no unit with etcd in its name, no static pod of kubeadm, and no server of k3s or RKE2 with etcd. Name the host of a member", d.address.Host), runs.ErrInput)
+		return engine.Tag(fmt.Errorf("%s has no etcd: no etcd is running, and there is no unit with etcd in its name, no kubeadm static pod, and no k3s or RKE2 server with etcd. "+
+			"Name the host of a member", d.address.Host), runs.ErrInput)
 	}
 	isSecure := slices.ContainsFunc(d.listEndpoints(), func(u string) bool { return strings.HasPrefix(u, "https:") })
 	if !isSecure || d.TLS.Files() != (engine.TLSFiles{}) {
@@ -125,7 +126,7 @@ func (d *Cluster) readFirst(ctx context.Context) (err error) {
 		return err
 	}
 	if d.certificate, err = clientcert.Find(ctx, host, engine.Cluster{Unit: d.installation.Unit}); err != nil {
-		return engine.Tag(fmt.Errorf("no client certificate was found on %s: %w. Give one with --cacert, --cert and --key", d.address.Host, err), conn.ErrRefused)
+		return engine.Tag(fmt.Errorf("no client certificate was found on %s: %w. Pass one with --cacert, --cert and --key", d.address.Host, err), conn.ErrRefused)
 	}
 	if d.TLS.OnHosts = d.certificate.Files != (engine.TLSFiles{}); !d.certificate.Automatic {
 		d.TLS.Host = d.certificate.Files

@@ -15,7 +15,7 @@ func TestSSHAddress(t *testing.T) {
 		"ssh://admin@[fd00::1]":        "ssh://admin@[fd00::1]",
 		"ssh://admin:hunter2@node1":    "An SSH address with a password is not accepted.",
 		"ssh://admin:hun%ter2@node1":   "The SSH address is not valid.",
-		"ssh://node1:0":                `"ssh://node1:0" has a port that does not exist.`,
+		"ssh://node1:0":                `"ssh://node1:0" has an invalid port.`,
 		"ssh://node1/etc":              `"ssh://node1/etc" is not the SSH address of a host.`,
 		"ssh://-F":                     `"ssh://-F" is not the SSH address of a host.`,
 		"ssh://":                       `"ssh://" is not the SSH address of a host.`,

@@ -141,7 +141,7 @@ func summaryOf(err error) string {
 		case errors.Is(err, conn.ErrNotPermitted):
 			return "Permission denied"
 		case errors.Is(err, conn.ErrRefused):
-			return "Connection not made"
+			return "Connection failed"
 		}
 		return "Unreachable"
 	case runs.ExitInterrupted:

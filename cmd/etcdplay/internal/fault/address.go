@@ -17,9 +17,9 @@ import (
 func addressFaults() []Fault {
 	some := []step{hasData}
 	return []Fault{
-		{Kind: "address-changed", Summary: "the host has a new address, which only the member list lacks", requires: some, apply: changeAddresses},
-		{Kind: "all-addresses-changed", Summary: "all hosts have new addresses, which only the member list lacks", Cluster: true, apply: changeAllAddresses},
-		{Kind: "peer-port-changed", Summary: "the member has a new port for peers, which only the member list lacks", requires: some, apply: changePeerPorts},
+		{Kind: "address-changed", Summary: "the host has a new address, but the member list has the old one", requires: some, apply: changeAddresses},
+		{Kind: "all-addresses-changed", Summary: "all hosts have new addresses, but the member list has the old ones", Cluster: true, apply: changeAllAddresses},
+		{Kind: "peer-port-changed", Summary: "the member has a new peer port, but the member list has the old one", requires: some, apply: changePeerPorts},
 		{Kind: "peer-url-wrong", Summary: "the member list has a peer URL at which nothing listens", requires: []step{isMember}, apply: mistypePeerURLs},
 	}
 }

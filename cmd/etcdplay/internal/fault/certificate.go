@@ -14,13 +14,13 @@ import (
 func certificateFaults() []Fault {
 	// etcd reads its certificates for each new connection. Peers keep theirs open until a restart.
 	all := []Fault{
-		{Kind: "server-certificate-expired", Summary: "the certificate for clients has expired", apply: each(certify("server", expire)), undo: certify("server", nil)},
-		{Kind: "server-certificate-wrong-name", Summary: "the certificate for clients is for another address", apply: each(certify("server", misname)), undo: certify("server", nil)},
-		{Kind: "peer-certificate-expired", Summary: "the certificate for peers has expired", apply: offline(certify("peer", expire))},
-		{Kind: "peer-certificate-wrong-name", Summary: "the certificate for peers is for another address", apply: offline(certify("peer", misname))},
-		{Kind: "peer-certificate-wrong-authority", Summary: "the certificate for peers is from another authority", apply: offline(certify("peer", signElsewhere))},
-		{Kind: "peer-certificate-wrong-use", Summary: "the certificate for peers lacks clientAuth; open connections go on", apply: each(certify("peer", onlyForServers))},
-		{Kind: "peer-key-missing", Summary: "the key of the certificate for peers is deleted", apply: offline(removePeerKey)},
+		{Kind: "server-certificate-expired", Summary: "the server certificate has expired", apply: each(certify("server", expire)), undo: certify("server", nil)},
+		{Kind: "server-certificate-wrong-name", Summary: "the server certificate is for another address", apply: each(certify("server", misname)), undo: certify("server", nil)},
+		{Kind: "peer-certificate-expired", Summary: "the peer certificate has expired", apply: offline(certify("peer", expire))},
+		{Kind: "peer-certificate-wrong-name", Summary: "the peer certificate is for another address", apply: offline(certify("peer", misname))},
+		{Kind: "peer-certificate-wrong-authority", Summary: "the peer certificate is signed by another CA", apply: offline(certify("peer", signElsewhere))},
+		{Kind: "peer-certificate-wrong-use", Summary: "the peer certificate lacks clientAuth; open connections keep working", apply: each(certify("peer", onlyForServers))},
+		{Kind: "peer-key-missing", Summary: "the key of the peer certificate is deleted", apply: offline(removePeerKey)},
 		{Kind: "member-certificates-expired", Summary: "both certificates have expired, and etcd was restarted", apply: offline(certifyBoth(expire)), undo: certifyBoth(nil)},
 		{Kind: "all-certificates-expired", Summary: "the certificates of all members and of the operator have expired, and the hosts were rebooted", Cluster: true, apply: expireAll, undo: renewAll},
 		{Kind: "renewal-killed", Summary: "all certificates have expired, and renew-certificates was killed after the first host", Cluster: true, MinMembers: 3, apply: killRenewal, undo: renewAll},

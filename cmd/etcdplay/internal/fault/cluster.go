@@ -15,7 +15,7 @@ import (
 func clusterFaults() []Fault {
 	member := []step{isMember, appliesEntries}
 	return []Fault{
-		{Kind: "alarm-nospace", Summary: "the alarm NOSPACE is raised, although there is room", requires: member, apply: each(raise(pb.AlarmType_NOSPACE))},
+		{Kind: "alarm-nospace", Summary: "the alarm NOSPACE is raised, although there is free space", requires: member, apply: each(raise(pb.AlarmType_NOSPACE))},
 		{Kind: "alarm-corrupt", Summary: "the alarm CORRUPT is raised, although the data is the same", requires: member, apply: each(raise(pb.AlarmType_CORRUPT))},
 		{Kind: "database-full", Summary: "the history of one key fills a small quota", Cluster: true, apply: fillDatabase},
 		{Kind: "downgrade-enabled", Summary: "a downgrade was enabled, and neither finished nor cancelled", Cluster: true, MinRelease: "3.6", apply: enableDowngrade},
@@ -102,7 +102,7 @@ func keepsMembers(ctx context.Context, h *host) error {
 		return err
 	}
 	if at, _ := c.Start().ForcesNewCluster(); at != "" {
-		return unfit("a restart of %s would make a new cluster", h.Name)
+		return unfit("a restart of %s would create a new cluster", h.Name)
 	}
 	return nil
 }

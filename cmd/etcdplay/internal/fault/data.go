@@ -14,7 +14,7 @@ import (
 func dataFaults() []Fault {
 	some := []step{hasData}
 	return []Fault{
-		{Kind: Default, Summary: "database and log are cut, and begin with garbage", requires: []step{hasFiles}, apply: each(damageData)},
+		{Kind: Default, Summary: "database and WAL are truncated, and begin with garbage", requires: []step{hasFiles}, apply: each(damageData)},
 		{Kind: "data-missing", Summary: "the data directory is deleted", requires: some, apply: offline(remove("."))},
 		{Kind: "data-emptied", Summary: "the data directory is empty", requires: some, apply: offline(remove("member"))},
 		{Kind: "data-old", Summary: "the data directory is an older copy", requires: []step{hasDatabase, runs}, apply: withOldCopy(putBack("member"))},
@@ -24,7 +24,7 @@ func dataFaults() []Fault {
 
 func hasData(_ context.Context, h *host) error {
 	if _, err := os.Stat(h.data("member")); err != nil {
-		return unfit("%s has no data of etcd", h.Name)
+		return unfit("%s has no etcd data", h.Name)
 	}
 	return nil
 }
@@ -32,7 +32,7 @@ func hasData(_ context.Context, h *host) error {
 // hasFiles requires a database or a log, in any state.
 func hasFiles(_ context.Context, h *host) error {
 	if _, err := os.Stat(h.data(databaseFile)); err != nil && h.lastLogFile() == "" {
-		return unfit("%s has no data of etcd", h.Name)
+		return unfit("%s has no etcd data", h.Name)
 	}
 	return nil
 }

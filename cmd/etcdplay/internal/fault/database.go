@@ -15,7 +15,7 @@ func databaseFaults() []Fault {
 		{Kind: "database-cut", Summary: "the end of the database file is cut off", requires: whole, apply: offline(editDatabase(cutDatabase))},
 		{Kind: "database-empty", Summary: "the database file is empty", requires: whole, apply: offline(editDatabase(emptyDatabase))},
 		{Kind: "database-missing", Summary: "the database file is deleted", requires: whole, apply: offline(remove(databaseFile))},
-		{Kind: "database-old", Summary: "the database is an older copy, beside the present log", requires: running, apply: withOldCopy(putBack(databaseFile))},
+		{Kind: "database-old", Summary: "the database is an older copy, but the WAL is current", requires: running, apply: withOldCopy(putBack(databaseFile))},
 		{Kind: "writes-lost", Summary: "the database lacks writes that it counts as applied", MinMembers: 3, requires: running, apply: withOldCopy(loseWrites)},
 		{Kind: "value-changed", Summary: "one value in the database differs from that of the others", MinMembers: 3, requires: running, apply: changeValue},
 	}

@@ -114,7 +114,7 @@ func (f Fault) Undo(ctx context.Context, t Target) error {
 	case f.Lost:
 		return unfit("a lost machine does not come back")
 	case f.undo == nil:
-		return unfit("there is nothing that a person has to undo; etcdplay repair ends this fault")
+		return unfit("there is nothing to undo manually; etcdplay repair fixes this fault")
 	case f.TLS && t.Sandbox.PKI() == "":
 		return unfit("the sandbox was created without --tls")
 	}

@@ -12,12 +12,12 @@ const logDir = "member/wal"
 func logFaults() []Fault {
 	whole := []step{hasLog}
 	return []Fault{
-		{Kind: "log-garbage", Summary: "a record in the middle of the log is garbage", requires: whole, apply: offline(editLog(spoilRecord))},
-		{Kind: "log-torn", Summary: "the last record of the log is half written", requires: whole, apply: offline(editLog(tearLog))},
-		{Kind: "log-cut", Summary: "the second half of the log is cut off", requires: whole, apply: offline(editLog(cutLog))},
-		{Kind: "log-empty", Summary: "the file of the log is empty", requires: whole, apply: offline(editLog(emptyLog))},
-		{Kind: "log-missing", Summary: "the log is deleted", requires: whole, apply: offline(remove(logDir))},
-		{Kind: "log-old", Summary: "the log is an older copy, beside the present database", requires: []step{hasLog, runs}, apply: withOldCopy(putBack(logDir))},
+		{Kind: "log-garbage", Summary: "a record in the middle of the WAL is garbage", requires: whole, apply: offline(editLog(spoilRecord))},
+		{Kind: "log-torn", Summary: "the last record of the WAL is half written", requires: whole, apply: offline(editLog(tearLog))},
+		{Kind: "log-cut", Summary: "the second half of the WAL is cut off", requires: whole, apply: offline(editLog(cutLog))},
+		{Kind: "log-empty", Summary: "the WAL file is empty", requires: whole, apply: offline(editLog(emptyLog))},
+		{Kind: "log-missing", Summary: "the WAL is deleted", requires: whole, apply: offline(remove(logDir))},
+		{Kind: "log-old", Summary: "the WAL is an older copy, but the database is current", requires: []step{hasLog, runs}, apply: withOldCopy(putBack(logDir))},
 	}
 }
 
@@ -57,7 +57,7 @@ func (h *host) lastLogFile() string {
 func hasLog(_ context.Context, h *host) error {
 	// A file begins with three records about itself.
 	if len(recordEnds(h.lastLogFile())) <= 3 {
-		return unfit("%s has no intact log", h.Name)
+		return unfit("%s has no intact WAL", h.Name)
 	}
 	return nil
 }

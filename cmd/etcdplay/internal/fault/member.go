@@ -90,7 +90,7 @@ func removeMember(ctx context.Context, h *host) error {
 // removeMembers removes them while they are stopped, so that their data does not have the removal.
 func removeMembers(ctx context.Context, s *scene) error {
 	if 2*len(s.others(ctx, runs, isMember)) <= len(s.members) {
-		return unfit("the other members are no quorum, which a removal needs")
+		return unfit("the other members do not form a quorum, which a removal needs")
 	}
 	if err := s.each(ctx, halt); err != nil {
 		return err
@@ -100,7 +100,7 @@ func removeMembers(ctx context.Context, s *scene) error {
 
 func leaveLearner(ctx context.Context, s *scene) error {
 	if len(s.others(ctx, runs, isMember)) < len(s.members)-1 {
-		return unfit("etcd takes a new member only while all others run")
+		return unfit("etcd accepts a new member only while all others run")
 	}
 	if err := s.each(ctx, halt); err != nil {
 		return err
@@ -143,7 +143,7 @@ func (s *scene) takeSpare(ctx context.Context) error {
 func (s *scene) takeAllMembers(ctx context.Context, condition step) error {
 	s.hosts = nil
 	if s.hosts = s.others(ctx, hasData); len(s.hosts) == 0 {
-		return unfit("no host has data of etcd")
+		return unfit("no host has etcd data")
 	}
 	return s.each(ctx, condition)
 }
@@ -156,7 +156,7 @@ func addVoter(ctx context.Context, s *scene) error {
 		return err
 	}
 	if len(s.others(ctx, runs, isMember)) < len(s.members) {
-		return unfit("etcd takes a new member only while all others run")
+		return unfit("etcd accepts a new member only while all others run")
 	}
 	return s.changeMembers(ctx, func(ctx context.Context, h *host) error {
 		_, err := s.client.MemberAdd(ctx, []string{h.PeerURL()})

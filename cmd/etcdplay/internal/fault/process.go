@@ -20,9 +20,9 @@ func processFaults() []Fault {
 		{Kind: "masked", Summary: "etcd is stopped, and its unit is masked", requires: []step{hasData, isEnabled}, apply: each(halt, mask)},
 		{Kind: "disabled", Summary: "etcd runs, but does not start at the next boot", requires: []step{hasData, isEnabled}, apply: each(disable)},
 		{Kind: "frozen", Summary: "the process of etcd is stopped by SIGSTOP", requires: []step{runs}, apply: each(signal(syscall.SIGSTOP))},
-		{Kind: "port-taken", Summary: "another program listens on the port for clients, until the next boot", Need: "network", requires: []step{runs}, apply: offline(takePort), undo: freePort},
+		{Kind: "port-taken", Summary: "another program listens on the client port, until the next boot", Need: "network", requires: []step{runs}, apply: offline(takePort), undo: freePort},
 		{Kind: "host-off", Summary: "the host is switched off", Need: "host", apply: each(switchOff), undo: switchOn},
-		{Kind: "host-lost", Summary: "the host is gone for good, with its data", Need: "host", Lost: true, apply: each(disable, switchOff, remove("."))},
+		{Kind: "host-lost", Summary: "the host is permanently lost, with its data", Need: "host", Lost: true, apply: each(disable, switchOff, remove("."))},
 	}
 }
 
@@ -63,7 +63,7 @@ func signal(sig syscall.Signal) step {
 			return err
 		}
 		if u.MainPID == 0 {
-			return fmt.Errorf("etcd has ended on %s", h.Name)
+			return fmt.Errorf("etcd has exited on %s", h.Name)
 		}
 		return syscall.Kill(u.MainPID, sig)
 	}

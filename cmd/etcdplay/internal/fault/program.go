@@ -16,12 +16,12 @@ func programFaults() []Fault {
 	some := []step{hasData, hasFirstProgram}
 	older, newer := []step{hasData, hasFirstProgram, hasRelease(-1)}, []step{hasData, hasFirstProgram, hasRelease(+1)}
 	return []Fault{
-		{Kind: "program-missing", Summary: "the program of etcd is deleted", Need: "program", requires: some, apply: offline(takeProgram), undo: reinstall},
-		{Kind: "program-not-executable", Summary: "the program of etcd may not be executed", Need: "program", requires: some, apply: offline(takeProgram, forbidProgram), undo: reinstall},
-		{Kind: "program-damaged", Summary: "the program of etcd is garbage", Need: "program", requires: some, apply: offline(takeProgram, spoilProgram), undo: reinstall},
-		{Kind: "program-older", Summary: "the release before that of the cluster is installed and started", Need: "program", MinRelease: "3.5", requires: older, apply: offline(takeProgram, install(-1)), undo: reinstall},
-		{Kind: "program-newer", Summary: "the next release is installed, and the old one still runs", Need: "program", MaxRelease: "3.6", requires: newer, apply: each(takeProgram, install(+1)), undo: reinstall},
-		{Kind: "upgrade-half-done", Summary: "some members run the next release", MinMembers: 3, MaxRelease: "3.6", requires: append(newer, runs, othersRemain), apply: offline(takeProgram, install(+1))},
+		{Kind: "program-missing", Summary: "the etcd binary is deleted", Need: "program", requires: some, apply: offline(takeProgram), undo: reinstall},
+		{Kind: "program-not-executable", Summary: "the etcd binary is not executable", Need: "program", requires: some, apply: offline(takeProgram, forbidProgram), undo: reinstall},
+		{Kind: "program-damaged", Summary: "the etcd binary is garbage", Need: "program", requires: some, apply: offline(takeProgram, spoilProgram), undo: reinstall},
+		{Kind: "program-older", Summary: "the etcd version before the cluster's is installed and started", Need: "program", MinRelease: "3.5", requires: older, apply: offline(takeProgram, install(-1)), undo: reinstall},
+		{Kind: "program-newer", Summary: "the next etcd version is installed, and the old one still runs", Need: "program", MaxRelease: "3.6", requires: newer, apply: each(takeProgram, install(+1)), undo: reinstall},
+		{Kind: "upgrade-half-done", Summary: "some members run the next etcd version", MinMembers: 3, MaxRelease: "3.6", requires: append(newer, runs, othersRemain), apply: offline(takeProgram, install(+1))},
 	}
 }
 
@@ -47,7 +47,7 @@ func hasFirstProgram(ctx context.Context, h *host) error {
 	}
 	_, kept := os.Stat(h.aside(keptProgram))
 	if _, err := os.Stat(program); err != nil || kept == nil {
-		return unfit("the program on %s is wrecked already", h.Name)
+		return unfit("the etcd binary on %s is already wrecked", h.Name)
 	}
 	return nil
 }
@@ -103,7 +103,7 @@ func (h *host) setImage(ctx context.Context, version string) error {
 // has the same name, and is in a folder beside that one's.
 func (h *host) findRelease(ctx context.Context, distance int) (path, version string, err error) {
 	if h.Etcd == "" {
-		return "", "", unfit("it needs other releases of etcd: create the sandbox with --etcd FOLDER/RELEASE/etcd")
+		return "", "", unfit("it needs other etcd versions: create the sandbox with --etcd DIR/VERSION/etcd")
 	}
 	release := h.releaseAt(distance)
 	pattern := filepath.Join(filepath.Dir(filepath.Dir(h.Etcd)), "*"+release+"*", filepath.Base(h.Etcd))

@@ -15,10 +15,10 @@ func runFaults() []Fault {
 	return []Fault{
 		{Kind: "replace-killed", Summary: "replace-member was killed after the removal of the member", MinMembers: 3, requires: member, apply: killAfter("etcd_member_remove", (*scene).killReplace)},
 		{Kind: "replace-aborted", Summary: "replace-member was killed after the removal, and then aborted", MinMembers: 3, requires: member, apply: abortAfter("etcd_member_remove", (*scene).killReplace)},
-		{Kind: "move-killed", Summary: "move-cluster was killed after a spare host has got its vote", MinMembers: 3, requires: member, apply: killAfter("etcd_member_promote", (*scene).killMove)},
+		{Kind: "move-killed", Summary: "move-cluster was killed after a spare host became a voter", MinMembers: 3, requires: member, apply: killAfter("etcd_member_promote", (*scene).killMove)},
 		{Kind: "move-aborted", Summary: "move-cluster was killed after the removal of the member, and then aborted", MinMembers: 3, requires: member, apply: abortAfter("etcd_member_remove", (*scene).killMove)},
 		{Kind: "restart-killed", Summary: "rolling-restart was killed after the first member", MinMembers: 3, Cluster: true, apply: killRestart},
-		{Kind: "rotation-killed", Summary: "rotate-ca was killed after the first host got certificates of the new authority", MinMembers: 3, Cluster: true, TLS: true, apply: killRotation},
+		{Kind: "rotation-killed", Summary: "rotate-ca was killed after the first host got certificates from the new CA", MinMembers: 3, Cluster: true, TLS: true, apply: killRotation},
 	}
 }
 
@@ -118,7 +118,7 @@ func (s *scene) killRun(ctx context.Context, taskType string, args ...string) (r
 		}
 	}
 	if err := cmd.Wait(); began {
-		return "", errors.Join(fmt.Errorf("%s has ended early: %s", args[0], why), err)
+		return "", errors.Join(fmt.Errorf("%s exited early: %s", args[0], why), err)
 	}
-	return "", unfit("%s does not begin: %s", args[0], why)
+	return "", unfit("%s does not start: %s", args[0], why)
 }

@@ -147,7 +147,7 @@ func (s *scene) write(ctx context.Context, count int) (string, error) {
 		_, err := s.client.Put(ctx, fmt.Sprint(keyPrefix, earlier.Count+i), value)
 		cancel()
 		if err != nil {
-			return "", unfit("the cluster takes no writes: %v", err)
+			return "", unfit("the cluster accepts no writes: %v", err)
 		}
 	}
 	return value, s.each(ctx, func(ctx context.Context, h *host) error {

@@ -46,10 +46,10 @@ func Fleet(ui *console.Console) *cobra.Command {
 		Use:   "fleet COMMAND",
 		Short: "run a playbook on many clusters: a canary, then waves",
 		Long: `Runs one playbook on many clusters of an inventory: first on a canary, then in
-waves. After a failure, no further cluster is begun.
+waves. After a failure, no further cluster is started.
 
 Without --temporal, this process does the work. With it, every etcdplay fleet
-worker takes part, and the runs of one that dies are taken over. TLS and the API
+worker takes part, and takes over the runs of a worker that dies. TLS and the API
 key come from the variables TEMPORAL_* or from temporal.toml.`,
 		Example: `  etcdplay demo fleet
   etcdplay fleet run defrag --select 'pg-*' --pause
@@ -66,8 +66,8 @@ key come from the variables TEMPORAL_* or from temporal.toml.`,
 		},
 	}
 	flags := cmd.PersistentFlags()
-	flags.StringVar(&p.temporal.Address, "temporal", "", "`ADDRESS` of a Temporal server, or env for that of its own configuration (default: $ETCDPLAY_TEMPORAL)")
-	flags.StringVar(&p.temporal.Namespace, "namespace", "", "`NAME` of Temporal's namespace (default: that of its configuration)")
+	flags.StringVar(&p.temporal.Address, "temporal", "", "`ADDRESS` of a Temporal server, or env to read it from Temporal's configuration (default: $ETCDPLAY_TEMPORAL)")
+	flags.StringVar(&p.temporal.Namespace, "namespace", "", "`NAME` of Temporal's namespace (default: from Temporal's configuration)")
 	flags.StringVar(&p.temporal.Queue, "queue", "", "`NAME` of a group of workers, such as those of one network")
 	cmd.AddCommand(p.runCommand(), p.statusCommand(), p.listCommand(), p.resumeCommand(), p.stopCommand(), p.abortCommand(), p.workerCommand(), p.jobCommand())
 	return cmd
@@ -127,7 +127,7 @@ func (p *fleets) findFleet(args []string) (*fleet.Fleet, error) {
 	case len(fits) == 0:
 		return nil, exit.Usagef(p.commandLine("list")+" lists them.", "There is no fleet run %s.", cmp.Or(given, "yet"))
 	case len(fits) > 1 && given != "":
-		return nil, exit.Usagef("", "Several fleet runs fit %s: %s.", given, fleet.ListNames(fits))
+		return nil, exit.Usagef("", "Several fleet runs match %s: %s.", given, fleet.ListNames(fits))
 	}
 	return p.readFleet(fits[0])
 }
@@ -151,7 +151,7 @@ func (p *fleets) refuseLast(args []string, last *fleet.Fleet, verb string, fits 
 	if len(list) > most {
 		hint += "\nMore are listed by " + p.commandLine("list")
 	}
-	return exit.Usagef(hint, "The last fleet run, %s, has the state %s, so there is nothing to %s. Earlier ones have not ended.", last.ID, last.State(), verb)
+	return exit.Usagef(hint, "The last fleet run, %s, has the state %s, so there is nothing to %s. Some earlier fleet runs are unfinished.", last.ID, last.State(), verb)
 }
 
 // encodeRequest returns the program that speaks to Temporal, and a request for it.
@@ -164,8 +164,8 @@ func (p *fleets) encodeRequest(req fleet.Request) (program string, text []byte, 
 		program, err = exec.LookPath(fleet.WorkerProgram)
 	}
 	if err != nil {
-		return "", nil, exit.Usagef("Archives and packages of etcdplay have it. With Go: go install github.com/etcdplay/etcdplay/cmd/etcdplay-fleet@latest",
-			"Temporal needs the program %s, which is neither in %s nor in the search path.", fleet.WorkerProgram, filepath.Dir(self))
+		return "", nil, exit.Usagef("Archives and packages of etcdplay include it. With Go: go install github.com/etcdplay/etcdplay/cmd/etcdplay-fleet@latest",
+			"Temporal needs the binary %s, which is neither in %s nor in PATH.", fleet.WorkerProgram, filepath.Dir(self))
 	}
 	// Each release has its own queue: its workers have the same playbooks inside, and the same workflows.
 	req.Protocol = fleet.CurrentProtocol
@@ -195,7 +195,7 @@ func (p *fleets) askTemporal(req fleet.Request) (reply fleet.Reply, err error) {
 		}
 	case reply.IdleQueue != "" && !p.reportedIdle:
 		p.reportedIdle = true
-		p.ui.Notice("fleet_notice", "", fmt.Sprintf("No worker takes work from the queue %s. Start one of that release: %s", reply.IdleQueue, p.commandLine("worker")))
+		p.ui.Notice("fleet_notice", "", fmt.Sprintf("No worker takes work from the queue %s. Start a worker of that etcdplay version: %s", reply.IdleQueue, p.commandLine("worker")))
 	}
 	return reply, err
 }

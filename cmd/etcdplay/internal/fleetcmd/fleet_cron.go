@@ -60,7 +60,7 @@ func (p *fleets) scheduleFleet(flags fleetFlags) error {
 	if _, err := p.askTemporal(fleet.Request{Verb: fleet.VerbSchedule, ID: name, Fleet: f, Inputs: &inputs, Cron: times}); err != nil {
 		return err
 	}
-	p.ui.PrintText("schedule", name, fmt.Sprintf("Schedule %s runs it at %s.\nIt has the clusters and files of today: the same command updates it, and --cron off removes it.\n",
+	p.ui.PrintText("schedule", name, fmt.Sprintf("Schedule %s runs it at %s.\nThe schedule keeps today's clusters and files. Run the same command to update it, or use --cron off to remove it.\n",
 		name, strings.Join(times.Calendars(), " and ")))
 	return nil
 }
@@ -126,9 +126,10 @@ func (p *fleets) writeTimer(name string, times *fleet.Cron, f *fleet.Fleet, flag
 		err = site.ReplaceFile(file+".timer", []byte(timer.Timer()))
 	}
 	if err != nil {
-		return engine.Tag(fmt.Errorf("%w; --unit-dir names another folder", err), runs.ErrInput)
+		return engine.Tag(fmt.Errorf("%w; use --unit-dir to choose another directory", err), runs.ErrInput)
 	}
-	text := fmt.Sprintf("Wrote %s.timer and its service, for %s.\nThe service has no SSH agent and none of this shell's variables. It runs once you have typed:\n\n%s  %s daemon-reload\n  %[4]s enable --now %s.timer\n",
+	text := fmt.Sprintf("Wrote %s.timer and its service, for %s.\nThe service has no SSH agent and none of this shell's variables. "+
+		"To start the timer, run:\n\n%s  %s daemon-reload\n  %[4]s enable --now %s.timer\n",
 		file, strings.Join(timer.Calendars, " and "), stop, systemctl, name)
 	if os.Geteuid() != 0 {
 		text += "  loginctl enable-linger\n"
@@ -172,11 +173,11 @@ func (p *fleets) unscheduleFleet(name string, flags fleetFlags) error {
 	for i, file := range []string{name + ".timer", name + ".service", "timers.target.wants/" + name + ".timer"} {
 		switch err := os.Remove(filepath.Join(dir, file)); {
 		case errors.Is(err, fs.ErrNotExist) && i == 0:
-			return exit.Usagef("Give the same playbook, inventory and --select as when it was written.", "There is no %s in %s.", file, dir)
+			return exit.Usagef("Pass the same playbook, inventory and --select as when the timer was created.", "There is no %s in %s.", file, dir)
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
 			return err
 		}
 	}
-	p.ui.PrintText("schedule", name, fmt.Sprintf("Removed %s.timer and its service. It ends once you have typed:\n\n  %s stop %[1]s.timer\n  %[2]s daemon-reload\n", name, systemctl))
+	p.ui.PrintText("schedule", name, fmt.Sprintf("Removed %s.timer and its service. To stop the timer, run:\n\n  %s stop %[1]s.timer\n  %[2]s daemon-reload\n", name, systemctl))
 	return nil
 }

@@ -68,7 +68,7 @@ func (s *fleetSite) readPlaybook() (err error) {
 		s.files = site.OwnSources(s.playbook, nil)
 	}
 	if where := s.playbook.FindSecret(); where != "" && s.usesTemporal() {
-		return exit.Usagef("Use a sensitive variable without a default, and set "+hcl.EnvPrefix+"NAME on each worker.", "The playbook would take a secret to Temporal: %s.", where)
+		return exit.Usagef("Use a sensitive variable without a default, and set "+hcl.EnvPrefix+"NAME on each worker.", "The playbook would send a secret to Temporal: %s.", where)
 	}
 	spec.Name, spec.Digest = s.playbook.Header.Name, fmt.Sprintf("sha256:%x", sha256.Sum256(report.JSON(s.files)))
 	return nil
@@ -123,7 +123,7 @@ func (p *fleets) moveSecrets(given []string, secrets map[string]bool) (others []
 		case !isSecret || !hasValue:
 			others = append(others, v)
 		case p.usesTemporal():
-			return nil, exit.Usagef("Leave it out here, and set "+hcl.EnvPrefix+name+" on each worker.", "var.%s is sensitive, so its value is not sent to Temporal.", name)
+			return nil, exit.Usagef("Omit it here, and set "+hcl.EnvPrefix+name+" on each worker.", "var.%s is sensitive, so its value is not sent to Temporal.", name)
 		default:
 			p.ui.Site.Env[hcl.EnvPrefix+name], p.ui.Site.Environ = value, append(slices.Clip(p.ui.Site.Environ), hcl.EnvPrefix+name+"="+value)
 		}
@@ -158,7 +158,7 @@ func (s *fleetSite) readInputs(clusters []string) (fleet.Inputs, error) {
 		return in, &exit.ShownError{Code: code, Cause: fmt.Errorf("%s: %s", fleet.ListNames(wrong), s.broken[wrong[0]])}
 	}
 	if len(wrong) > 0 {
-		s.ui.Notice("fleet_notice", "", "This counts as a failure of "+fleet.ListNames(wrong)+". The other clusters go on.")
+		s.ui.Notice("fleet_notice", "", "This counts as a failure of "+fleet.ListNames(wrong)+". The other clusters continue.")
 	}
 	if len(s.withheld) > 0 {
 		s.ui.Notice("fleet_notice", "", "Files with sensitive values are not sent to Temporal. Each worker needs its own "+fleet.ListNames(s.withheld)+".")
@@ -187,7 +187,7 @@ func (s *fleetSite) readCluster(name string, files fleet.Files) error {
 		return err
 	}
 	if own, has := inv.Playbooks[s.named]; has && own.Path != s.spec.Playbook {
-		return exit.Usagef("Leave the cluster out with --select, and run that file for it.", "%s has its own file for %s, %s, and a fleet run has one playbook.", own.Range.File, s.named, own.Path)
+		return exit.Usagef("Exclude the cluster with --select, and run that file for it.", "%s has its own file for %s, %s, and a fleet run has one playbook.", own.Range.File, s.named, own.Path)
 	}
 	values := hcl.Values{Files: site.ExpandVarsFiles(s.spec.VarsFiles, name), Env: s.ui.Site.Environ, Vars: s.spec.Vars, Cluster: name, Dir: s.spec.Dir}
 	if s.named == "" { // the values of the environment were recorded at the beginning
@@ -241,7 +241,7 @@ func (s *fleetSite) refuseSecrets(inv *inventory.Inventory, files fleet.Files) e
 	}
 	hooks, err := s.ui.Site.LoadHooks(inv, nil, files)
 	if where := hooks.FindSecret(); err == nil && where != "" {
-		return exit.Usagef("Use a sensitive variable without a default, and set "+hcl.EnvPrefix+"NAME on each worker.", "A hook would take a secret to Temporal: %s.", where)
+		return exit.Usagef("Use a sensitive variable without a default, and set "+hcl.EnvPrefix+"NAME on each worker.", "A hook would send a secret to Temporal: %s.", where)
 	}
 	return err
 }

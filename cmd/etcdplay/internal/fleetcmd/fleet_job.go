@@ -61,7 +61,7 @@ func (p *fleets) doJob() (o fleet.Outcome, mayRetry bool) {
 		return p.judgeJob(p.sendNoticeOfJob())
 	}
 	if j.Release != site.Version() { // its playbooks may not be those of the canary
-		return p.judgeJob(&exit.RefusedError{Text: fmt.Sprintf("etcdplay %s was replaced by %s on this machine while the worker or fleet run was running; start that again", j.Release, site.Version())})
+		return p.judgeJob(&exit.RefusedError{Text: fmt.Sprintf("etcdplay %s was replaced by %s on this machine while the worker or fleet run was running; restart the worker or fleet run", j.Release, site.Version())})
 	}
 	if err := p.takeSecrets(); err != nil {
 		return p.judgeJob(err)

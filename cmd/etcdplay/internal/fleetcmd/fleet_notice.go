@@ -38,7 +38,7 @@ func (p *fleets) sendNoticeOfJob() error {
 // notifyOrWarn sends a notice from this process, and warns if it is not delivered.
 func (p *fleets) notifyOrWarn(spec fleet.Spec, shared fleet.Files, n fleet.Notice) {
 	if err := p.sendNotice(spec, shared, n); err != nil {
-		p.ui.Findings(engine.Diagnostics{{Severity: engine.Warning, Summary: "Notice not delivered", Detail: exit.Sentence(err)}}, nil)
+		p.ui.Findings(engine.Diagnostics{{Severity: engine.Warning, Summary: "Notification not delivered", Detail: exit.Sentence(err)}}, nil)
 	}
 }
 
@@ -71,11 +71,11 @@ func composeNotice(spec fleet.Spec, n fleet.Notice) notify.Message {
 	what, verb := "", "status"
 	switch n.State {
 	case fleet.OK:
-		m.Event, what, verb = "end", "has ended well", ""
+		m.Event, what, verb = "end", "has succeeded", ""
 	case fleet.Aborted:
 		m.Event, what, verb = "end", "was closed", ""
 	case fleet.Paused:
-		m.Event, what, verb = "question", "waits after its canary", "resume"
+		m.Event, what, verb = "question", "is paused after its canary", "resume"
 	case fleet.Stopped, fleet.Interrupted:
 		what = "was " + string(n.State)
 	}

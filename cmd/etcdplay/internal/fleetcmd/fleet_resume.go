@@ -29,7 +29,7 @@ type decisionFlags struct {
 func (d *decisionFlags) addTo(cmd *cobra.Command, p *fleets) *cobra.Command {
 	cmd.RunE = func(_ *cobra.Command, args []string) error { return p.continueFleet(args, *d) }
 	cmd.Flags().StringArrayVar(&d.vars, "var", nil, "set a sensitive variable again, `NAME=VALUE`; may be repeated")
-	cmd.Flags().BoolVar(&d.Accepts.Changes, "accept-changes", false, "go on although the playbook, a template or values have changed")
+	cmd.Flags().BoolVar(&d.Accepts.Changes, "accept-changes", false, "continue although the playbook, a template or values have changed")
 	cmd.Flags().BoolVarP(&d.yes, "yes", "y", false, "do not ask")
 	addWaitFlag(cmd, &d.wait)
 	return cmd
@@ -39,19 +39,19 @@ func (p *fleets) resumeCommand() *cobra.Command {
 	var d decisionFlags
 	cmd := &cobra.Command{
 		Use:   "resume [FLEET]",
-		Short: "go on after a pause, a failure or an interruption",
-		Long: `Goes on with a fleet run; without FLEET, with the last one. Runs that have failed
-or were interrupted continue from their own journals. Clusters that are done are
-not touched. Inventory and values are read again, so they may be corrected; other
-values than those of the canary need --accept-changes.
+		Short: "continue after a pause, a failure or an interruption",
+		Long: `Continues a fleet run; without FLEET, the last one. Runs that have failed or were
+interrupted continue from their own run journals. Clusters that are done are not
+touched. The inventory and the values are read again, so you can correct them.
+Values that differ from those of the canary need --accept-changes.
 It asks first; without a terminal it does not ask.`,
 		Args: console.Takes(0, 1, "one fleet run"),
 	}
 	cmd.Flags().StringSliceVar(&d.Skip, "skip", nil, "leave these `CLUSTERS` as they are; patterns as for --select")
 	cmd.Flags().StringSliceVar(&d.Abort, "abort", nil, "clean up and close the runs on these `CLUSTERS`, as etcdplay abort does")
-	cmd.Flags().StringSliceVar(&d.Anew, "anew", nil, "begin new runs on these `CLUSTERS`, as other values need it")
+	cmd.Flags().StringSliceVar(&d.Anew, "anew", nil, "start new runs on these `CLUSTERS`; needed if their values have changed")
 	cmd.Flags().BoolVar(&d.Accepts.Drift, "accept-drift", false, "continue runs although the members have changed since they stopped")
-	cmd.Flags().BoolVar(&d.Accepts.Repeat, "repeat", false, "run tasks again that were begun, and whose effect cannot be checked")
+	cmd.Flags().BoolVar(&d.Accepts.Repeat, "repeat", false, "run tasks again that were started, and whose effect cannot be checked")
 	return d.addTo(cmd, p)
 }
 
@@ -59,9 +59,9 @@ func (p *fleets) abortCommand() *cobra.Command {
 	d := decisionFlags{Decision: fleet.Decision{Closes: true}}
 	return d.addTo(&cobra.Command{
 		Use:   "abort FLEET",
-		Short: "clean up its unfinished runs, and close a fleet run",
-		Long: `Does for each run that has failed or was interrupted what etcdplay abort does,
-leaves out the clusters that were not begun, and closes the fleet run for good.
+		Short: "close a fleet run, and clean up its unfinished runs",
+		Long: `Aborts each run that has failed or was interrupted, as etcdplay abort does, skips
+the clusters that were not started, and closes the fleet run permanently.
 It asks first; without a terminal it does not ask.`,
 		Args: console.Takes(1, 1, "the ID of a fleet run, see etcdplay fleet list"),
 	}, p)
@@ -70,7 +70,7 @@ It asks first; without a terminal it does not ask.`,
 func (p *fleets) stopCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "stop [FLEET]",
-		Short: "begin no further cluster; runs that have begun are finished",
+		Short: "start no further cluster; let the runs in progress finish",
 		Args:  console.Takes(0, 1, "one fleet run"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			f, err := p.findFleet(args)
@@ -88,7 +88,7 @@ func (p *fleets) stopCommand() *cobra.Command {
 				err = fleet.Stop(p.state, f.ID)
 			}
 			if err == nil {
-				p.ui.Notice("fleet_notice", "", "Fleet run "+f.ID+" begins no further cluster. To go on later: "+p.commandLine("resume", f.ID))
+				p.ui.Notice("fleet_notice", "", "Fleet run "+f.ID+" starts no further cluster. To continue later: "+p.commandLine("resume", f.ID))
 			}
 			return err
 		},
@@ -105,13 +105,14 @@ func (p *fleets) continueFleet(args []string, flags decisionFlags) error {
 	case err != nil:
 		return err
 	case f.Plan != "" && len(flags.Anew) > 0:
-		return exit.Refusef("the fleet run carries out a saved plan, and the plan of a cluster is carried out once. Go on with --abort in place of --anew, and make a new plan for that cluster")
+		return exit.Refusef("the fleet run uses a saved plan, and the plan of a cluster can be run only once. " +
+			"Use --abort instead of --anew, and make a new plan for that cluster")
 	case f.State().IsFinal():
 		p.ui.Notice("fleet_notice", "", fmt.Sprintf("Fleet run %s has ended: %s. There is nothing to do.", f.ID, fleet.Tally(f.Clusters)))
 		return nil
 	case f.State() == fleet.Running:
 		p.ui.Findings(engine.Diagnostics{{
-			Severity: engine.Error, Summary: "Locked", Detail: "Fleet run " + f.ID + " is running. Wait for its end, or stop it:", Notes: []string{p.commandLine("stop", f.ID)},
+			Severity: engine.Error, Summary: "Locked", Detail: "Fleet run " + f.ID + " is running. Wait until it finishes, or stop it:", Notes: []string{p.commandLine("stop", f.ID)},
 		}}, nil)
 		return exit.With(runs.ExitLocked)
 	}
@@ -132,11 +133,12 @@ func (p *fleets) continueFleet(args []string, flags decisionFlags) error {
 		return err
 	}
 	if after.Changes && !f.Changes { // what it may do after a failure was decided without that
-		return exit.Refusef("the playbook may now change clusters, and did not when the fleet run was begun. Begin a new fleet run")
+		return exit.Refusef("the playbook may now change clusters, and did not when the fleet run was started. Start a new fleet run")
 	}
 	d.Digest = after.Digest
 	if d.Digest != f.Digest && !d.Accepts.Changes {
-		return exit.Refusef("the playbook or a template has changed since the fleet run was begun, and no canary has tried that. Begin a new fleet run, or go on with --accept-changes")
+		return exit.Refusef("the playbook or a template has changed since the fleet run was started, and no canary has tested the change. " +
+			"Start a new fleet run, or continue with --accept-changes")
 	}
 	if err := refuseOtherValues(f, d); err != nil {
 		return err
@@ -159,7 +161,7 @@ func (p *fleets) continueFleet(args []string, flags decisionFlags) error {
 
 func describeDecision(after *fleet.Fleet) string {
 	if left := after.ListUnfinished(); len(left) > 0 && !after.IsAborted {
-		return "Go on with " + fleet.ListNames(left) + "?"
+		return "Continue with " + fleet.ListNames(left) + "?"
 	}
 	return "Close the fleet run?"
 }
@@ -183,10 +185,10 @@ func (p *fleets) readAgain(f *fleet.Fleet, d *fleet.Decision, vars []string) (*f
 		}
 		return in, nil
 	case missing != nil && p.usesTemporal():
-		p.ui.Notice("fleet_notice", "", "This machine does not have the files of the fleet run, so it goes on with those that were sent.")
+		p.ui.Notice("fleet_notice", "", "This machine does not have the files of the fleet run, so it continues with those that were sent.")
 		return nil, nil
 	case missing != nil:
-		return nil, engine.Tag(fmt.Errorf("the fleet run was begun in %s, and needs its files there: %w", f.Dir, missing), runs.ErrInput)
+		return nil, engine.Tag(fmt.Errorf("the fleet run was started in %s, and needs its files there: %w", f.Dir, missing), runs.ErrInput)
 	}
 	var in fleet.Inputs
 	err := inFolder(f.Dir, func() error {
@@ -215,9 +217,9 @@ func (p *fleets) takeSecretsAgain(f *fleet.Fleet, vars []string) error {
 	case err != nil:
 		return err
 	case len(others) > 0:
-		return exit.Usagef("For other values, begin a new fleet run.", "--var %s: only sensitive variables are given again.", others[0])
+		return exit.Usagef("For other values, start a new fleet run.", "--var %s: only sensitive variables can be set again.", others[0])
 	case name != "" && !p.usesTemporal() && !f.State().IsFinal():
-		return exit.Usagef("", "var.%s is sensitive, so it was not recorded. Give it again with --var %[1]s=... or as %s%[1]s.", name, hcl.EnvPrefix)
+		return exit.Usagef("", "var.%s is sensitive, so it was not recorded. Set it again with --var %[1]s=... or as %s%[1]s.", name, hcl.EnvPrefix)
 	}
 	return nil
 }
@@ -230,7 +232,7 @@ func inFolder(dir string, do func() error) error {
 		return err
 	}
 	if err := os.Chdir(dir); err != nil {
-		return engine.Tag(fmt.Errorf("the files of the fleet run are neither in this folder nor where it was planned: %w", err), runs.ErrInput)
+		return engine.Tag(fmt.Errorf("the files of the fleet run are neither in this directory nor where it was planned: %w", err), runs.ErrInput)
 	}
 	defer func() { _ = os.Chdir(here) }() // if it is gone, no path begins there
 	return do()

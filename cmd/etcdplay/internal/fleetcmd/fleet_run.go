@@ -45,12 +45,12 @@ func (p *fleets) runCommand() *cobra.Command {
 and runs it. Each cluster has a run of its own, which is planned when its turn
 comes. Ordinary questions of the playbook are answered with yes.
 
-After a failure, the runs that have begun are finished, and no other is begun.
-etcdplay fleet resume goes on. Before each wave, the clusters that are done are
+After a failure, the runs in progress finish, and no new run starts. To continue,
+use etcdplay fleet resume. Before each wave, the clusters that are done are
 checked again, if the playbook may change them.
 
 With --out, it only saves the plans of all clusters in one file, for etcdplay
-approve. Given such a file, it does on each cluster what is in it, or nothing.`,
+approve. If you pass that file, each cluster gets exactly its plan, or no change.`,
 		Example: `  etcdplay fleet run upgrade --var to=3.7 --select 'test-*,pg-*' --pause
   etcdplay fleet run configure --vars-file 'vars/{cluster}.hcl' --dry-run
   etcdplay fleet run defrag --select env=prod --between 10m -o fleet.json
@@ -72,25 +72,25 @@ approve. Given such a file, it does on each cluster what is in it, or nothing.`,
 	flags := cmd.Flags()
 	flags.StringSliceVar(&f.patterns, "select", nil, "`PATTERNS` of clusters or labels in their order, such as 'env=test,pg-*,!pg-7' (default: all)")
 	flags.IntVar(&f.canary, "canary", 1, "`NUMBER` of clusters before the first wave")
-	flags.StringVar(&f.waves, "waves", "10%", "`SIZES` of the waves: a number of clusters, a share of all, or several such as 5,25%")
+	flags.StringVar(&f.waves, "waves", "10%", "`SIZES` of the waves: a number of clusters, a percentage, or several such as 5,25%")
 	flags.IntVar(&f.spec.Parallel, "parallel", defaultParallel, "`NUMBER` of clusters of a wave that are worked on at once")
 	flags.BoolVar(&f.spec.Pause, "pause", false, "wait for fleet resume after the canary")
 	flags.DurationVar(&f.spec.Between, "between", 0, "`TIME` to wait after the canary and between two waves, such as 10m")
 	flags.BoolVar(&f.noRecheck, "no-recheck", false, "do not check the clusters that are done again before each wave")
-	flags.BoolVar(&f.spec.SkipHooks, "skip-hooks", false, "in an emergency: run no hooks of the inventory; the journals record that")
+	flags.BoolVar(&f.spec.SkipHooks, "skip-hooks", false, "in an emergency: skip the inventory's hooks; the run journals record this")
 	flags.StringVarP(&f.out, "out", "o", "", "only plan it for each cluster, and save that in `FILE`, to be approved and run later")
-	flags.BoolVar(&f.spec.KeepGoing, "keep-going", false, "go on after failures outside the canary; only for playbooks such as backup that change no cluster")
+	flags.BoolVar(&f.spec.KeepGoing, "keep-going", false, "continue after failures outside the canary; only for playbooks such as backup that change no cluster")
 	flags.BoolVar(&f.spec.Dry, "dry-run", false, "plan it for each cluster from this machine, without changing anything")
 	flags.StringArrayVar(&f.spec.Confirm, "confirm", nil, "`TEXT` to type for a question, if only one cluster is chosen; may be repeated")
-	flags.StringVar(&f.cron, "cron", "", "run it regularly at these `TIMES`, as in a crontab; off ends that")
-	flags.StringVar(&f.unitDir, "unit-dir", "", "`FOLDER` for the timer of --cron (default: that of systemd, for root or for the user)")
+	flags.StringVar(&f.cron, "cron", "", "run it regularly at these `TIMES`, as in a crontab; off removes the schedule")
+	flags.StringVar(&f.unitDir, "unit-dir", "", "`DIR` for the timer of --cron (default: systemd's unit directory, for root or for the user)")
 	flags.BoolVarP(&f.yes, "yes", "y", false, "do not ask")
 	addWaitFlag(cmd, &f.wait)
 	return cmd
 }
 
 func addWaitFlag(cmd *cobra.Command, wait *bool) {
-	cmd.Flags().BoolVar(wait, "wait", false, "with --temporal: follow the fleet run, and end with its exit code")
+	cmd.Flags().BoolVar(wait, "wait", false, "with --temporal: follow the fleet run, and exit with its exit code")
 }
 
 func (f *fleetFlags) check() error {
@@ -182,7 +182,7 @@ func (p *fleets) prepareFleet(flags fleetFlags) (f *fleet.Fleet, in fleet.Inputs
 		return nil, in, "", err
 	}
 	if f.KeepGoing && f.Changes {
-		return nil, in, "", exit.Usagef("", "%s may change a cluster, so it has to stop at the first failure. Leave out --keep-going.", f.Playbook)
+		return nil, in, "", exit.Usagef("", "%s may change a cluster, so it has to stop at the first failure. Omit --keep-going.", f.Playbook)
 	}
 	f.Recheck = f.Changes && !flags.noRecheck
 	return f, in, files.strictest, nil
@@ -203,7 +203,7 @@ func (s *fleetSite) chooseClusters(f *fleet.Fleet, flags fleetFlags) (in fleet.I
 		return in, exit.Usagef("", "--waves: %v.", err)
 	}
 	if s.playbook.AsksForText() && (len(names) > 1 || flags.cron != "") {
-		return in, exit.Usagef("Run it on one cluster at a time: "+advice.Inline("run", f.Playbook, "--cluster", "NAME"), "%s asks for a typed text, so a person has to look at each cluster.", f.Playbook)
+		return in, exit.Usagef("Run it on one cluster at a time: "+advice.Inline("run", f.Playbook, "--cluster", "NAME"), "%s needs a typed confirmation, so an operator has to review each cluster.", f.Playbook)
 	}
 	if err := s.takeValues(flags.Vars); err != nil {
 		return in, err
@@ -250,7 +250,7 @@ func (p *fleets) handOver(req fleet.Request, f *fleet.Fleet, wait bool) error {
 	if wait {
 		return p.watchFleet(f, "")
 	}
-	p.ui.Result("Fleet run "+f.ID+" is with the workers. To follow it: "+p.commandLine("status", f.ID, "--watch")+"\n", render.FleetRecord(f))
+	p.ui.Result("Fleet run "+f.ID+" was handed to the workers. To follow it: "+p.commandLine("status", f.ID, "--watch")+"\n", render.FleetRecord(f))
 	return nil
 }
 
@@ -289,7 +289,7 @@ func (p *fleets) runWaves(local *fleet.Local, inputs fleet.Inputs) error {
 			case s == syscall.SIGPIPE:
 			case ctx.Err() == nil:
 				stop()
-				p.ui.Screen.Tell("Interrupted. Finishing the runs that have begun. Press Ctrl-C again to interrupt them too.\n")
+				p.ui.Screen.Tell("Interrupted. Finishing the runs in progress. Press Ctrl-C again to interrupt them too.\n")
 			case s != syscall.SIGHUP: // a terminal that closes may send two
 				runner.Interrupt()
 			}

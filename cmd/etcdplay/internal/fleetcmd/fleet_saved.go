@@ -27,8 +27,9 @@ func refuseWithoutPlan() error {
 	const file = "fleet.json"
 	return &exit.FindingsError{Code: runs.ExitRefused, Findings: engine.Diagnostics{{
 		Severity: engine.Error, Summary: "Approval missing",
-		Detail: "The inventory demands that people approve each plan that changes a cluster. Type the command of the fleet run with -o " + file + " added. Then have that plan approved, and run it:",
-		Notes:  []string{advice.Command("approve", file), advice.Command("fleet", "run", file)},
+		Detail: "The inventory requires approval of each plan that changes a cluster. Run the same command with -o " + file + " added. " +
+			"Then have that plan approved, and run it:",
+		Notes: []string{advice.Command("approve", file), advice.Command("fleet", "run", file)},
 	}}}
 }
 
@@ -41,7 +42,7 @@ func (p *fleets) savePlans(f *fleet.Fleet, inputs fleet.Inputs, strictest, file 
 	dry := f.Clone()
 	dry.SavesPlans = true
 	if err := p.startFleet(dry, inputs, fleetFlags{yes: true}, nil); err != nil {
-		p.ui.Notice("fleet_notice", "", "No plan was saved. --select leaves clusters out.")
+		p.ui.Notice("fleet_notice", "", "No plan was saved. Use --select to exclude clusters.")
 		return err
 	}
 	f.ID, f.Dry = id.ID, false
@@ -60,7 +61,7 @@ func (p *fleets) savePlans(f *fleet.Fleet, inputs fleet.Inputs, strictest, file 
 		return err
 	}
 	p.ui.PrintFleetHash(saved)
-	p.ui.Notice("fleet_notice", "", fmt.Sprintf("The plan is in %s. To read and approve it: %s\nTo carry it out: %s",
+	p.ui.Notice("fleet_notice", "", fmt.Sprintf("The plan is in %s. To read and approve it: %s\nTo run it: %s",
 		file, advice.Command("approve", file), advice.Command("fleet", "run", file)))
 	return nil
 }
@@ -78,7 +79,7 @@ func writeFleetPlan(file string, saved *operation.FleetPlan) error {
 func (p *fleets) runSaved(cmd *cobra.Command, saved *operation.FleetPlan, flags fleetFlags) (err error) {
 	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
 		if flag.Changed && !slices.Contains([]string{"yes", "wait", "var", "confirm"}, flag.Name) {
-			err = exit.Usagef("For anything else, make a new plan.", "--%s cannot be used with a saved plan, which is carried out as it is or not at all.", flag.Name)
+			err = exit.Usagef("For anything else, make a new plan.", "--%s cannot be used with a saved plan, which is run exactly as saved or not at all.", flag.Name)
 		}
 	})
 	if err != nil {
@@ -91,10 +92,10 @@ func (p *fleets) runSaved(cmd *cobra.Command, saved *operation.FleetPlan, flags 
 	f.Plan, f.Created, f.User, f.Flags = saved.Hash, time.Now().UTC(), p.ui.Site.User(), p.flagsForOthers()
 	f.Confirm = flags.spec.Confirm // as with the plan of a run, they are typed by whoever runs it
 	if _, err := fleet.Read(p.state, f.ID); !errors.Is(err, runs.ErrInput) {
-		return exit.Refusef("this plan was carried out already, and a plan is carried out once. %s shows how it stands", advice.Inline("fleet", "status", f.ID))
+		return exit.Refusef("this plan has already been run, and a plan can be run only once. %s shows its state", advice.Inline("fleet", "status", f.ID))
 	}
 	if retention.MayBePurged(p.state, f.ID) {
-		return exit.Refusef("this plan may have been carried out already: the records of its time were purged. Make a new plan")
+		return exit.Refusef("this plan may already have been run: the run records from that time were purged. Make a new plan")
 	}
 	if _, missing := os.Stat(f.Inventory); missing == nil { // else the files may be where the plan was made
 		if f.Dir, err = os.Getwd(); err != nil {
@@ -123,7 +124,7 @@ func (p *fleets) readSaved(f *fleet.Fleet, saved *operation.FleetPlan, file stri
 		return in, err
 	}
 	refuseOther := func(what string) error {
-		return exit.Refusef("the plan does not hold now: %s changed since it was made. If all is right as it is now, make a new plan", what)
+		return exit.Refusef("the plan is no longer valid: %s changed since it was made. If the change is intended, make a new plan", what)
 	}
 	if f.Digest != saved.Fleet.Digest {
 		return in, refuseOther("the playbook or a template has")

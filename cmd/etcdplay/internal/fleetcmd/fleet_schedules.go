@@ -44,7 +44,7 @@ func (p *fleets) warnOfIdle(all []fleet.Schedule) {
 		if s.Idle && !s.Paused {
 			p.reportedIdle = true
 			p.ui.Findings(engine.Diagnostics{{Severity: engine.Warning, Summary: "A schedule does not run", Detail: fmt.Sprintf(
-				"No worker takes work from %s, the queue of schedule %s. Start a worker. After an upgrade, type the command with --cron again.", s.Queue, s.ID)}}, nil)
+				"No worker takes work from %s, the queue of schedule %s. Start a worker. After an upgrade, run the command with --cron again.", s.Queue, s.ID)}}, nil)
 		}
 	}
 }

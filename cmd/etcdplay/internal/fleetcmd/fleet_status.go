@@ -27,7 +27,7 @@ func (p *fleets) statusCommand() *cobra.Command {
 		Use:   "status [FLEET]",
 		Short: "show the state of each cluster of a fleet run",
 		Long: `Shows a fleet run; without FLEET, the last one. The end of its ID is enough.
-Of many clusters it lists those that need attention, and with --verbose all.`,
+With many clusters, it lists only those that need attention; --verbose lists all.`,
 		Args: console.Takes(0, 1, "one fleet run"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			f, err := p.findFleet(args)
@@ -48,7 +48,7 @@ Of many clusters it lists those that need attention, and with --verbose all.`,
 		},
 	}
 	console.AddPageFlag(cmd, &html)
-	cmd.Flags().BoolVar(&watch, "watch", false, "follow it, also on the page, and end with its exit code")
+	cmd.Flags().BoolVar(&watch, "watch", false, "follow it, also on the page, and exit with its exit code")
 	return cmd
 }
 
@@ -102,7 +102,7 @@ func (p *fleets) watchFleet(before *fleet.Fleet, html string) error {
 		wasAway = isAway
 		// To watch a large fleet must not keep the server busy.
 		if !engine.Sleep(in.Ctx, min(max(time.Second, 10*time.Since(began)), 5*time.Second)) {
-			p.ui.Notice("fleet_notice", "", "The fleet run goes on. To stop it: "+p.commandLine("stop", before.ID))
+			p.ui.Notice("fleet_notice", "", "The fleet run continues. To stop it: "+p.commandLine("stop", before.ID))
 			return exit.With(runs.ExitInterrupted)
 		}
 	}
@@ -152,21 +152,21 @@ func (p *fleets) nextCommands(f *fleet.Fleet) (next []render.Command) {
 		add("To stop it", "stop", f.ID)
 		return next
 	}
-	add("To go on", "resume", f.ID)
+	add("To continue", "resume", f.ID)
 	if at := slices.IndexFunc(f.Clusters, func(c fleet.Cluster) bool { return c.State == fleet.Failed }); at >= 0 {
 		c := f.Clusters[at]
 		if c.IsUnwell || c.Began.IsZero() { // its log says nothing about that
-			add("To go on without "+c.Name, "resume", f.ID, "--skip", c.Name)
+			add("To continue without "+c.Name, "resume", f.ID, "--skip", c.Name)
 			add("To clean up and close it", "abort", f.ID)
 			return next
 		}
 		if c.Run != "" && c.Exit == runs.ExitRefused && f.Plan == "" {
-			add("To begin a new run on "+c.Name, "resume", f.ID, "--anew", c.Name)
+			add("To start a new run on "+c.Name, "resume", f.ID, "--anew", c.Name)
 		}
-		add("To go on without "+c.Name, "resume", f.ID, "--abort", c.Name)
+		add("To continue without "+c.Name, "resume", f.ID, "--abort", c.Name)
 		log := render.Command{For: "The log of " + c.Name, Text: filepath.Join(logs, c.Name+".log")}
 		if p.usesTemporal() {
-			log.Text = filepath.Join(fleet.Folder("", f.ID), c.Name+".log") + " in the state folder of its worker"
+			log.Text = filepath.Join(fleet.Folder("", f.ID), c.Name+".log") + " in the state directory of its worker"
 		}
 		next = slices.Insert(next, 0, log)
 	}

@@ -52,6 +52,6 @@ func refuseOtherValues(f *fleet.Fleet, d fleet.Decision) error {
 	if len(changed) == 0 || !anyDone || d.Accepts.Changes || d.Closes {
 		return nil
 	}
-	return exit.Refusef("the values, settings or hooks of %s have changed since the fleet run was begun, and no canary has tried that. "+
-		"Put the files back, begin a new fleet run, or go on with --accept-changes", fleet.ListNames(changed))
+	return exit.Refusef("the values, settings or hooks of %s have changed since the fleet run was started, and no canary has tested the change. "+
+		"Put the files back, start a new fleet run, or continue with --accept-changes", fleet.ListNames(changed))
 }

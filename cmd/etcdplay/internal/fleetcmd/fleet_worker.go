@@ -23,13 +23,13 @@ func (p *fleets) workerCommand() *cobra.Command {
 values come with each fleet run. This machine needs the keys, certificates and
 passwords that the inventory names, and ETCDPLAY_VAR_NAME for sensitive values.
 
-After Ctrl-C or SIGTERM it takes no further cluster, and ends when its runs have.
+After Ctrl-C or SIGTERM it takes no further cluster, and exits after its runs.
 If it dies, other workers take its runs over.`,
 		Args: console.Takes(0, 0, ""),
 		RunE: func(*cobra.Command, []string) error { return p.becomeWorker(w) },
 	}
 	cmd.Flags().StringVar(&w.Name, "name", "", "`NAME` that fleet status shows (default: machine and process)")
-	cmd.Flags().StringVar(&w.Dir, "dir", "", "`FOLDER` at which relative paths begin (default: that of fleet run if it exists here, else this one)")
+	cmd.Flags().StringVar(&w.Dir, "dir", "", "base `DIR` for relative paths (default: the directory of fleet run if it exists here, else the current one)")
 	cmd.Flags().IntVar(&w.Parallel, "parallel", defaultParallel, "`NUMBER` of clusters that this worker works on at once")
 	return cmd
 }
@@ -42,7 +42,7 @@ func (p *fleets) becomeWorker(w fleet.Worker) (err error) {
 	case w.Parallel < 1:
 		return exit.Usagef("", "--parallel must be at least 1.")
 	case err != nil || !info.IsDir():
-		return exit.Usagef("", "--dir: there is no folder %s.", w.Dir)
+		return exit.Usagef("", "--dir: there is no directory %s.", w.Dir)
 	}
 	machine, _ := os.Hostname() // without it, the process tells workers apart
 	w.Name, w.JSON = cmp.Or(w.Name, fmt.Sprintf("%s:%d", machine, os.Getpid())), p.ui.JSON

@@ -32,7 +32,8 @@ func ReadSigners(view site.View, rule engine.ApprovalRule, sources map[string][]
 	}
 	text, err := site.ReadInput(input.List, rule.Signers)
 	if err != nil {
-		return nil, wrongBlock("%s It has to say who may approve plans. Write a line for each person, with a name and the content of the person's file .pub: `ops@example.com ssh-ed25519 AAAA…`", exit.Sentence(err))
+		return nil, wrongBlock("%s This file must list who may approve plans. "+
+			"Write a line for each person, with a name and the content of the person's .pub file: `ops@example.com ssh-ed25519 AAAA…`", exit.Sentence(err))
 	}
 	signers, found := approval.ReadSigners(rule.Signers, text)
 	sources = maps.Clone(sources)
@@ -81,7 +82,7 @@ func DescribeApprovals(valid []runs.Approval, problems []string, required int, f
 		text += "\nAn approval does not count: " + problem + "."
 	}
 	if missing := required - len(valid); missing > 0 {
-		text += fmt.Sprintf("\nThe inventory demands that %s approve it. Missing: %d.", peopleCount(required), missing)
+		text += fmt.Sprintf("\nThe inventory requires that %s approve it. Missing: %d.", peopleCount(required), missing)
 		if file != "" {
 			text += " To approve it: " + advice.Command("approve", file)
 		}
@@ -132,7 +133,7 @@ func (b *Binding) RefuseWithoutPlan(inv runs.Invocation) *exit.FindingsError {
 	const file = "plan.json"
 	return &exit.FindingsError{Code: runs.ExitRefused, Sources: b.Sources, Findings: engine.Diagnostics{{
 		Severity: engine.Error, Summary: "Approval missing", Subject: &rule.Range, In: "approval",
-		Detail: fmt.Sprintf("The inventory demands that %s approve a plan before it changes the cluster. Nothing was done. Save the plan, have it approved, and then run it:", peopleCount(rule.Required)),
+		Detail: fmt.Sprintf("The inventory requires that %s approve a plan before it changes the cluster. Nothing was done. Save the plan, have it approved, and then run it:", peopleCount(rule.Required)),
 		Notes:  []string{planCommand(inv) + " -o " + file, advice.Command("approve", file), advice.Command("run", file)},
 	}}}
 }

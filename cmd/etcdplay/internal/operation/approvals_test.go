@@ -161,8 +161,8 @@ func TestApprovalsAreCounted(t *testing.T) {
 	for keys, why := range map[string]string{
 		"":                   "Missing: 2.",
 		"alice":              "Missing: 1.",
-		"alice alice":        "has approved already",
-		"alice alice/laptop": "has approved already",
+		"alice alice":        "has already approved",
+		"alice alice/laptop": "has already approved",
 		"alice dave":         "does not have this key",
 	} {
 		o.approve(strings.Fields(keys)...)
@@ -178,7 +178,7 @@ func TestApprovalsAreCounted(t *testing.T) {
 
 func TestApprovalsAreNeeded(t *testing.T) {
 	o := newOffice(t)
-	const why = "demands that 2 people approve"
+	const why = "requires that 2 people approve"
 	o.wantRefusal(Request{Playbook: "job.hcl"}, why)
 	o.wantRefusal(Request{Playbook: "job.hcl", NeedsNoApproval: true}, why) // it is not a shipped one
 	o.wantRefusal(Request{Playbook: "job.hcl", Rehearsal: true}, "not the sandbox of a rehearsal")
@@ -233,7 +233,7 @@ func TestApprovalsAreForOnePlan(t *testing.T) {
 		o.writePlaybook("harmless")
 		o.approve("alice", "bob")
 		o.writePlaybook("changed")
-		o.wantRefusal(savedPlan, "does not hold now")
+		o.wantRefusal(savedPlan, "is no longer valid")
 	})
 	t.Run("another state of the host", func(t *testing.T) {
 		o := newOffice(t)
@@ -241,7 +241,7 @@ func TestApprovalsAreForOnePlan(t *testing.T) {
 		o.write("changed", "")
 		o.approve("alice", "bob")
 		o.must(os.Remove("changed"))
-		o.wantRefusal(savedPlan, "does not hold now")
+		o.wantRefusal(savedPlan, "is no longer valid")
 	})
 	t.Run("a person has left", func(t *testing.T) {
 		o := newOffice(t)
@@ -254,7 +254,7 @@ func TestApprovalsAreForOnePlan(t *testing.T) {
 		plan := o.approve("alice", "bob")
 		o.must(o.run(savedPlan))
 		o.must(os.Remove("changed"))
-		o.wantRefusal(savedPlan, "was carried out already")
+		o.wantRefusal(savedPlan, "has already been run")
 		o.must(os.RemoveAll(o.openRun(plan).Dir))
 		o.write("state/purged", "")
 		o.must(os.Chtimes("state/purged", time.Time{}, time.Now().Add(time.Hour)))

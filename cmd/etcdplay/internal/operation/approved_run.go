@@ -27,8 +27,9 @@ func (op *Operation) refuseOtherPlaybook() error {
 	if op.Program.Digest == r.Playbook.Digest && maps.Equal(op.Program.Templates, r.Templates) {
 		return nil
 	}
-	return exit.Refusef("the playbook or a template has changed since run %s was begun. The change needs approval, so --accept-changes does not accept it. "+
-		"Put the original files back; there are copies in %s. Then resume the run; or abort it, and have a new plan approved",
+	return exit.Refusef("the playbook or a template has changed since run %s was started. "+
+		"The change needs approval, so --accept-changes does not accept it. Put the original files back; there are copies in %s. "+
+		"Then resume the run; or abort it, and have a new plan approved",
 		r.Identity.ID, filepath.Join(r.Dir, "sources"))
 }
 
@@ -63,6 +64,7 @@ func (op *Operation) holdToPlan(plan func() (*runs.Plan, error)) error {
 		return nil // only the files of skipped hooks are missing in its digest
 	}
 	op.warn("The inventory has changed",
-		"Nobody has approved that, so the run continues with the inventory with which it began. Only addresses, logins and notices are taken from the present one.")
+		"Nobody has approved the change, so the run continues with the inventory that it started with. "+
+			"Only addresses, credentials and notification settings are taken from the current inventory.")
 	return nil
 }

@@ -192,7 +192,7 @@ func (op *Operation) WriteInventory(e *InventoryEdit) {
 	err := site.EditFile(file, func() ([]byte, error) {
 		*e = *op.prepareEdit(e.observed)
 		if e.New == nil || e.File != file {
-			return nil, errors.New("it has changed meanwhile")
+			return nil, errors.New("it has changed since it was read")
 		}
 		return e.New, nil
 	})

@@ -47,9 +47,9 @@ func (b *Binding) refuseManaged() error {
 	var detail string
 	switch way := manager.OwnWay(job); {
 	case way != "":
-		detail = fmt.Sprintf("%s runs the etcd of cluster %s, and this job of %s has to be done with %[1]s. Nothing was changed.\n\n%[4]s", manager.Name, c.Name, b.Program.Name, way)
+		detail = fmt.Sprintf("%s manages the etcd of cluster %s, and this job of %s has to be done with %[1]s. Nothing was changed.\n\n%[4]s", manager.Name, c.Name, b.Program.Name, way)
 	case manager.Name == "" && !slices.Contains([]etcdunit.Job{"", etcdunit.NoJob, etcdunit.EnableAuth}, job):
-		detail = "No unit of systemd runs the etcd of cluster " + c.Name + ", so playbooks cannot stop, configure or start its members. Checks and backups work.\n\n" +
+		detail = "No systemd unit runs the etcd of cluster " + c.Name + ", so playbooks cannot stop, configure or start its members. Checks and backups work.\n\n" +
 			"Do this job with the tool that starts etcd, such as Compose. Or let a unit file start it, and write that unit into the inventory."
 	default:
 		return nil

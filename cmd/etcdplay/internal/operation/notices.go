@@ -33,7 +33,7 @@ func (op *Operation) startNotices() *notices {
 	for _, url := range sender.URLs() {
 		op.Scrub.Add(url)
 	}
-	op.site.View.Findings(warningsOf("Notices will not be sent", problems), nil)
+	op.site.View.Findings(warningsOf("Notifications will not be sent", problems), nil)
 	return &notices{op: op, sender: sender}
 }
 
@@ -96,7 +96,7 @@ func (n *notices) finish(failure error) engine.Diagnostics {
 	if failure != nil && !n.ended && n.op.site.Ask == nil {
 		n.sendNotBegun(failure)
 	}
-	return warningsOf("Notice not delivered", n.sender.Wait())
+	return warningsOf("Notification not delivered", n.sender.Wait())
 }
 
 func (n *notices) sendNotBegun(err error) {

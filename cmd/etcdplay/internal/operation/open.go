@@ -110,7 +110,7 @@ func (op *Operation) openPast(s site.Site) (err error) {
 	case r.State == runs.RunAborted:
 		return exit.Usagef("", "Run %s was closed by etcdplay abort and cannot be continued.", r.Identity.ID)
 	case r.State == runs.RunNotBegun: // the run before is not taken instead: its good end could be mistaken for this one's
-		return exit.Usagef("", "Run %s was never begun: etcdplay ended before the first task. Run the playbook again.", r.Identity.ID)
+		return exit.Usagef("", "Run %s was never started: etcdplay exited before the first task. Run the playbook again.", r.Identity.ID)
 	}
 	if err := r.RefuseCopy(); err != nil && op.Job == nil {
 		return err

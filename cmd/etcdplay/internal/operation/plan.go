@@ -125,7 +125,7 @@ func (op *Operation) planNew(ctx context.Context, progress func(runs.Event)) (*P
 func (op *Operation) warnOfInterrupted() {
 	if r := runs.FindInterrupted(op.state, op.Program.Cluster.Name); r != nil {
 		op.warn("An earlier run was interrupted", fmt.Sprintf(
-			"Run %s (%s) has not ended, so its changes may be half done. To end it, with the rescue that its playbook has: %s. To continue: %s.",
+			"Run %s (%s) did not finish, so its changes may be half done. To run its cleanup tasks and close it: %s. To continue: %s.",
 			r.Identity.ID, r.Playbook.Name, advice.Inline("abort", r.Identity.ID), advice.Inline("resume", r.Identity.ID)))
 	}
 }

@@ -40,7 +40,7 @@ func PlanRepairs(ctx context.Context, s site.Site, t site.Target, pool *hosts.Po
 			return &r
 		}
 		if r.Unknown = limited.Err() != nil; r.Unknown {
-			r.Why = "The plan has not ended within a minute."
+			r.Why = "Planning did not finish within a minute."
 		}
 		i := slices.IndexFunc(all, func(other Refusal) bool { return other.Why == r.Why })
 		if i < 0 {

@@ -35,7 +35,7 @@ func ReadPlan(path string) (*planfile.File, error) {
 		return nil, err
 	}
 	if IsFleetPlan(data) {
-		return nil, exit.Usagef("To carry it out: "+advice.Command("fleet", "run", path), "%s is the plan of a fleet run.", path)
+		return nil, exit.Usagef("To run it: "+advice.Command("fleet", "run", path), "%s is the plan of a fleet run.", path)
 	}
 	f, err := planfile.Read(data)
 	if err != nil {
@@ -49,10 +49,10 @@ func ReadPlan(path string) (*planfile.File, error) {
 func (op *Operation) openSavedPlan(s *site.Site) (Source, error) {
 	t := op.Target
 	if op.AcceptDrift {
-		return Source{}, exit.Usagef("If something has changed on purpose, make a new plan.", "--accept-drift cannot be used with a saved plan, which is carried out as it is or not at all.")
+		return Source{}, exit.Usagef("If something has changed on purpose, make a new plan.", "--accept-drift cannot be used with a saved plan, which is run exactly as saved or not at all.")
 	}
 	if op.SkipHooks && !op.Saved.Plan.Invocation.SkipHooks {
-		return Source{}, exit.Usagef("Make a new plan with --skip-hooks.", "--skip-hooks cannot be added to a saved plan, which is carried out as it is or not at all.")
+		return Source{}, exit.Usagef("Make a new plan with --skip-hooks.", "--skip-hooks cannot be added to a saved plan, which is run exactly as saved or not at all.")
 	}
 	if err := RefuseSecondRun(s, op.Saved); err != nil {
 		return Source{}, err
@@ -98,8 +98,8 @@ func enterFolder(s *site.Site, inv runs.Invocation, t *site.Target) error {
 		return nil
 	}
 	if missing(inv.Dir) >= 0 {
-		return engine.Tag(fmt.Errorf("the plan needs the file %s, which is neither in this folder nor in %s, where the plan was made. "+
-			"Change to the folder that has it; --inventory FILE names another inventory", files[here], inv.Dir), runs.ErrInput)
+		return engine.Tag(fmt.Errorf("the plan needs the file %s, which is neither in this directory nor in %s, where the plan was made. "+
+			"Change to the directory that has it, or pass another inventory with --inventory FILE", files[here], inv.Dir), runs.ErrInput)
 	}
 	given := []*string{&t.Inventory}
 	for i := range t.VarsFiles {
@@ -115,7 +115,7 @@ func RefuseSecondRun(s *site.Site, f *planfile.File) error {
 	switch {
 	case errors.Is(err, runs.ErrInput), errors.Is(err, fs.ErrNotExist), err == nil && (r.Identity.ID != id || r.State == runs.RunNotBegun):
 		if state, err := s.StateDir(); err == nil && retention.MayBePurged(state, id) {
-			return exit.Refusef("this plan may have been carried out already: the records of its time were purged. Make a new plan")
+			return exit.Refusef("this plan may already have been run: the run records from that time were purged. Make a new plan")
 		}
 		return nil
 	}
@@ -130,7 +130,7 @@ func RefuseSecondRun(s *site.Site, f *planfile.File) error {
 	default:
 		next = fmt.Sprintf("to continue it: %s; to clean up and close it: %s", advice.Inline("resume", id), advice.Inline("abort", id))
 	}
-	return exit.Refusef("this plan was carried out already: run %s began at %s, and its state is %s. A plan is carried out once; %s",
+	return exit.Refusef("this plan has already been run: run %s started at %s, and its state is %s. A plan can be run only once; %s",
 		id, report.Time(r.Started), r.State, next)
 }
 
@@ -142,7 +142,7 @@ func refuseDifferences(saved *planfile.Plan, ds []planfile.Difference) error {
 	if v := site.Version(); saved.Etcdplay != v { // it may be the reason of the others
 		ds = append(ds, planfile.Difference{What: "version of etcdplay", Then: saved.Etcdplay, Now: v})
 	}
-	text := fmt.Sprintf("the plan does not hold now. Nothing was changed. If all is right as it is now, make a new plan: `%s -o FILE`", planCommand(saved.Invocation))
+	text := fmt.Sprintf("the plan is no longer valid. Nothing was changed. If the differences are expected, make a new plan: `%s -o FILE`", planCommand(saved.Invocation))
 	return &exit.RefusedError{Text: text, Differences: ds, Run: saved.Run.ID}
 }
 

@@ -116,12 +116,12 @@ func (op *Operation) findOutdatedTimers(observed inventory.Facts) (sentences []s
 			sentences = append(sentences, o.DescribeOutdated(parts)+" When the inventory is correct, update the copy: `"+o.Update(site.SelectionOf(op.Invocation))+"`")
 		}
 		if isVacated(o.On) {
-			sentences = append(sentences, fmt.Sprintf("%s has no member any more, but still runs the timer of %s. Before that machine is switched off, schedule it on another host.", o.On, o.Playbook))
+			sentences = append(sentences, fmt.Sprintf("%s has no member any more, but still runs the timer of %s. Before that machine is switched off, schedule the playbook on another host.", o.On, o.Playbook))
 		}
 	}
 	for _, place := range s.Cluster.Backups {
 		if isVacated(place.Host) {
-			sentences = append(sentences, fmt.Sprintf("%s has no member any more, but still keeps the backups of the block %q. Before that machine is switched off, give the block another host.", place.Host, place.Name))
+			sentences = append(sentences, fmt.Sprintf("%s has no member any more, but still keeps the backups of the block %q. Before that machine is switched off, set another host in that block.", place.Host, place.Name))
 		}
 	}
 	return sentences

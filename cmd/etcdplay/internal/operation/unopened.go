@@ -51,7 +51,7 @@ func describeFirstError(err error) string {
 	if shown, ok := errors.AsType[*exit.ShownError](err); ok && shown.Cause != nil {
 		return shown.Cause.Error()
 	}
-	return "Its input is wrong. The output of the command says where; that of a timer is in the journal."
+	return "The input is invalid. The output of the command says where; for a timer, see journalctl."
 }
 
 // reportUnopened is ReportUnopened with what Open has got so far.
@@ -74,7 +74,7 @@ func ReportKill(s site.Site) {
 	name := o.Job().Name()
 	sendFailure(s, o.Notices, notify.Message{
 		Playbook: o.Playbook, Cluster: o.Cluster, Status: string(runs.Failed), Next: "journalctl -u " + name,
-		Error: fmt.Sprintf("The service %s was ended from outside, or could not be started: %s.", name, strings.TrimSpace(s.Env["SERVICE_RESULT"]+" "+status)),
+		Error: fmt.Sprintf("The service %s was terminated from outside, or could not be started: %s.", name, strings.TrimSpace(s.Env["SERVICE_RESULT"]+" "+status)),
 	})
 }
 
@@ -92,7 +92,7 @@ func sendFailure(s site.Site, notices []engine.Notice, m notify.Message) {
 	m.Machine, _ = os.Hostname() // without it, the message has the other fields
 	m.Record = render.Record{Level: "error", Message: m.Error, Timestamp: time.Now().UTC(), Type: "summary", Status: m.Status}.Line()
 	sender.Send(m)
-	s.View.Findings(warningsOf("Notice not delivered", append(problems, sender.Wait()...)), nil)
+	s.View.Findings(warningsOf("Notification not delivered", append(problems, sender.Wait()...)), nil)
 }
 
 // notifyBlock matches a block on one line, or up to the first line that begins with its closing brace.

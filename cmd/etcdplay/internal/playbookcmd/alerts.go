@@ -29,14 +29,16 @@ var checkCommand = advice.Command("check", "URL")
 func alerts() []alert {
 	return []alert{
 		{
-			name:     "etcdInsufficientMembers",
-			meaning:  "For 3 minutes, half of the members or more did not answer Prometheus. If they are down, the cluster has no quorum and accepts no writes.",
-			first:    "the hosts of these members: start every member that still has its data. Only if too many are lost for good, continue with the data of one that is left.",
+			name:    "etcdInsufficientMembers",
+			meaning: "For 3 minutes, half of the members or more did not answer Prometheus. If they are down, the cluster has no quorum and accepts no writes.",
+			first: "the hosts of these members: start every member that still has its data. " +
+				"Only if too many are permanently lost, continue with the data of a surviving member.",
 			commands: []string{checkCommand, advice.Command("plan", "recover-quorum-v3", "--var", "lost=HOST,HOST")},
 		},
 		{
-			name:     "etcdNoLeader",
-			meaning:  "For a minute, a member has known no leader. It accepts no writes and answers no consistent reads. If all members say so, the cluster has no quorum; if only one does, that one is cut off from the others.",
+			name: "etcdNoLeader",
+			meaning: "For a minute, a member has had no leader. It accepts no writes and answers no consistent reads. " +
+				"If all members say so, the cluster has no quorum; if only one does, that one is cut off from the others.",
 			first:    "how many members run, then whether they reach each other on their peer URLs.",
 			commands: []string{checkCommand},
 		},
@@ -66,14 +68,16 @@ func alerts() []alert {
 			commands: []string{checkCommand, advice.Command("run", "defrag")},
 		},
 		{
-			name:     "etcdHighFsyncDurations",
-			meaning:  "For 10 minutes, one in a hundred writes to the log took longer than 0.5 s (warning) or 1 s (critical) to reach the disk. Every write of a client waits for this, and a leader that is too slow is replaced by an election. On a disk that is fast enough, it takes less than 10 ms.",
+			name: "etcdHighFsyncDurations",
+			meaning: "For 10 minutes, 1 % of the WAL writes took longer than 0.5 s (warning) or 1 s (critical) to reach the disk. " +
+				"Every write of a client waits for this, and a leader that is too slow is replaced by an election. " +
+				"On a disk that is fast enough, it takes less than 10 ms.",
 			first:    "what else uses the disk of that host, and whether it is a network or a shared disk. If the leader is the slow one, another member can lead meanwhile.",
 			commands: []string{checkCommand, advice.Command("run", "move-leader")},
 		},
 		{
 			name:     "etcdHighCommitDurations",
-			meaning:  "For 10 minutes, one in a hundred commits to the database took longer than 0.25 s. On a disk that is fast enough, it takes less than 25 ms.",
+			meaning:  "For 10 minutes, 1 % of the commits to the database took longer than 0.25 s. On a disk that is fast enough, it takes less than 25 ms.",
 			first:    "what else uses the disk of that host, then the size of the database.",
 			commands: []string{checkCommand},
 		},
@@ -84,8 +88,9 @@ func alerts() []alert {
 			commands: []string{checkCommand},
 		},
 		{
-			name:     "etcdMemberCommunicationSlow",
-			meaning:  "For 10 minutes, one in a hundred messages from one member to another took longer than 0.15 s for both ways. Writes wait for a majority of the members, and elections become likely.",
+			name: "etcdMemberCommunicationSlow",
+			meaning: "For 10 minutes, 1 % of the messages from one member to another took longer than 0.15 s for the round trip. " +
+				"Writes wait for a majority of the members, and elections become likely.",
 			first:    "the network between the two members that the alert names, and whether one of them lacks processor time.",
 			commands: []string{checkCommand},
 		},
@@ -103,7 +108,7 @@ func alerts() []alert {
 		},
 		{
 			name:     "etcdGRPCRequestsSlow",
-			meaning:  "For 10 minutes, one in a hundred requests for a method took longer than 0.15 s on a member.",
+			meaning:  "For 10 minutes, 1 % of the requests for a method took longer than 0.15 s on a member.",
 			first:    "the disk of that member, then clients that read very many keys at once.",
 			commands: []string{checkCommand},
 		},
@@ -115,7 +120,7 @@ func alertCodes() []listedCode {
 	for _, a := range alerts() {
 		c := listedCode{id: a.name, meaning: a.meaning + " Look first at " + a.first, commands: a.commands}
 		if a.older != "" {
-			c.meaning += " Older releases of etcd call this alert " + a.older + "."
+			c.meaning += " Older versions of etcd call this alert " + a.older + "."
 		}
 		all = append(all, c)
 	}

@@ -22,12 +22,12 @@ type purpose struct {
 }
 
 var purposes = []purpose{
-	{"Upkeep", []job{
-		{name: "backup", summary: "store a tested snapshot where the inventory says", Example: `etcdplay run backup
+	{"Maintenance", []job{
+		{name: "backup", summary: "store a verified snapshot in backup destinations", Example: `etcdplay run backup
 etcdplay schedule backup --at 02:30 --on etcd-1`},
 		{name: "prune-backups", summary: "remove backups without making a new one", Example: `etcdplay run prune-backups
 etcdplay run prune-backups --var earlier=cdf818194e3a8c32`},
-		{name: "snapshot-v3", summary: "take one snapshot, and test it", Example: `etcdplay run snapshot-v3
+		{name: "snapshot-v3", summary: "take one snapshot, and verify it", Example: `etcdplay run snapshot-v3
 etcdplay run snapshot-v3 --var to_controller=true --var backup_dir=/backup`},
 		{name: "defrag", summary: "return unused space of the databases to the disk", Example: `etcdplay run defrag
 etcdplay run defrag --var keep_revisions=10000`},
@@ -37,18 +37,18 @@ etcdplay plan configure --detailed-exitcode`},
 etcdplay run rolling-restart --var members=etcd-1,etcd-2`},
 		{name: "rolling-reboot", summary: "patch and reboot the hosts, one at a time", Example: `etcdplay run rolling-reboot
 etcdplay run rolling-reboot --var 'command=apt-get -y upgrade'`},
-		{name: "upgrade", summary: "go to a newer version of etcd", Example: `etcdplay plan upgrade --var to=3.7
+		{name: "upgrade", summary: "upgrade to a newer version of etcd", Example: `etcdplay plan upgrade --var to=3.7
 etcdplay run upgrade --var to=3.7.3 --var 'source=/srv/etcd/{version}/etcd'`},
-		{name: "downgrade", summary: "go back by one minor release", Example: `etcdplay run downgrade --var to=3.6.16`},
+		{name: "downgrade", summary: "go back by one minor version", Example: `etcdplay run downgrade --var to=3.6.16`},
 		{name: "enable-auth", summary: "turn authentication on", Example: `etcdplay run enable-auth --var password_file=/home/ops/etcd-root
 ETCDPLAY_VAR_passwords=patroni=example etcdplay run enable-auth --var password_file=/home/ops/etcd-root --var users=patroni=/service/`},
 		{name: "disable-auth", summary: "turn authentication off", Example: `etcdplay run disable-auth`},
 		{name: "renew-certificates", summary: "give the members new certificates", Example: `etcdplay run renew-certificates --var ca_file=ca.pem --var ca_key_file=ca-key.pem
 etcdplay run renew-certificates --var sign_command=./sign.sh --var if_expires_within=720h`},
-		{name: "rotate-ca", summary: "change the authority, in three passes", Example: `etcdplay run rotate-ca --var ca_file=new-ca.pem --var ca_key_file=new-ca-key.pem`},
+		{name: "rotate-ca", summary: "replace the CA, in three passes", Example: `etcdplay run rotate-ca --var ca_file=new-ca.pem --var ca_key_file=new-ca-key.pem`},
 		{name: "enable-tls", summary: "turn TLS on, for peers and for clients", Example: `etcdplay run enable-tls --var ca_file=ca.pem --var ca_key_file=ca-key.pem
 etcdplay run enable-tls --var close_http=true`},
-		{name: "enable-jwt", summary: "keep clients logged in when members restart", Example: `etcdplay run enable-jwt --var key=/home/ops/jwt.key --var ttl=87600h`},
+		{name: "enable-jwt", summary: "keep auth tokens valid when members restart", Example: `etcdplay run enable-jwt --var key=/home/ops/jwt.key --var ttl=87600h`},
 		{name: "move-leader", summary: "make another member the leader", Example: `etcdplay run move-leader --var from=etcd-1
 etcdplay run move-leader --var to=etcd-2`},
 	}},
@@ -69,7 +69,7 @@ etcdplay run move-cluster --var from=etcd-1 --var to=etcd-4`},
 	{"Emergencies", []job{
 		{name: "start-member", summary: "start members that are down", Example: `etcdplay run start-member --var hosts=etcd-2,etcd-3`},
 		{name: "free-space", summary: "make a full database accept writes again", Example: `etcdplay run free-space`},
-		{name: "disarm-alarm", summary: "end an alarm whose cause is gone", Example: `etcdplay run disarm-alarm --var alarm=NOSPACE`},
+		{name: "disarm-alarm", summary: "disarm an alarm whose cause is gone", Example: `etcdplay run disarm-alarm --var alarm=NOSPACE`},
 		{name: "end-downgrade", summary: "cancel a downgrade that was left enabled", Example: `etcdplay run end-downgrade`},
 		{name: "stop-stray", summary: "stop etcd on hosts that are not members", Example: `etcdplay run stop-stray --var hosts=etcd-4`},
 		{name: "restore-keys", summary: "bring back deleted keys, while the cluster serves", Example: `etcdplay run restore-keys --var prefix=/service/
@@ -78,7 +78,7 @@ etcdplay plan restore-keys --var prefix=/registry/secrets/shop/ --var from=2026-
 etcdplay run restore-v3 --var snapshot=/backup/etcd.db --var lost=etcd-3`},
 		{name: "undo-restore", summary: "return to the cluster that a restore has replaced", Example: `etcdplay run undo-restore --var run=20261122T095500Z-0a1b`},
 		{name: "recover-quorum-v3", summary: "continue with the data of a surviving member", Example: `etcdplay run recover-quorum-v3 --var lost=etcd-2,etcd-3`},
-		{name: "force-new-cluster-v2", summary: "the same for a cluster of API 2", Example: `etcdplay run force-new-cluster-v2 --var survivor=etcd-1 --var lost=etcd-2`},
+		{name: "force-new-cluster-v2", summary: "the same for a cluster that uses the v2 API", Example: `etcdplay run force-new-cluster-v2 --var survivor=etcd-1 --var lost=etcd-2`},
 	}},
 }
 
@@ -102,7 +102,7 @@ func ListPlaybooks() string {
 		}
 		b.WriteString("\n")
 	}
-	return b.String() + "For the variables and examples of one: " + advice.Command("explain", "PLAYBOOK") + "\n"
+	return b.String() + "For the variables and examples of a playbook: " + advice.Command("explain", "PLAYBOOK") + "\n"
 }
 
 // playbooksTopic is the topic of explain that lists all shipped playbooks.

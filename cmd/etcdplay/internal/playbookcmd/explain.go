@@ -80,8 +80,8 @@ func explainReference(ui *console.Console, topic string) (string, error) {
 		b.WriteString("\nSafety rules, codes of messages, findings of etcdplay check, and etcd's alerts:\n" +
 			"  etcdplay explain Q9, explain EP4003, explain member-down, explain etcdNoLeader\n" +
 			"  etcdplay explain rules, explain codes, explain findings, explain alerts\n" +
-			"\nThe playbooks that come with the program:\n  " + advice.Command("explain", playbooksTopic) + "\n" +
-			"\nThe way to a newer release of etcd, and what can go wrong on it:\n  " + advice.Command("explain", upgradeTopic) + "\n")
+			"\nThe shipped playbooks:\n  " + advice.Command("explain", playbooksTopic) + "\n" +
+			"\nThe upgrade path to a newer etcd version, and what can go wrong:\n  " + advice.Command("explain", upgradeTopic) + "\n")
 	}
 	return b.String(), nil
 }

@@ -16,12 +16,12 @@ import (
 func fmtCommand(ui *console.Console) *cobra.Command {
 	var check, diffs bool
 	cmd := &cobra.Command{
-		Use:   "fmt [-check] [-diff] FILE|FOLDER…",
+		Use:   "fmt [-check] [-diff] FILE|DIR…",
 		Short: "format playbooks, inventories and variable files",
 		Long: `Rewrites files in the standard format, without changing their meaning, and
-prints the names of those that it changed. A folder stands for all files *.hcl in
+prints the names of those that it changed. A directory means all *.hcl files in
 it and below it, except hidden ones. The file - is stdin, formatted to stdout.`,
-		Args: console.Takes(1, -1, "at least one file or folder, or - for stdin"),
+		Args: console.Takes(1, -1, "at least one file or directory, or - for stdin"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			code := runs.ExitOK
 			var paths []string

@@ -34,7 +34,7 @@ func TestCodesPage(t *testing.T) {
 	table("Safety rules", "A change that breaks one is refused with exit code 3, and the message names it.", safetyRules())
 	table("Diagnostic codes", "Each finding has one, in `--json` too. A code never changes its meaning.", diagnosticCodes())
 	table("Findings of etcdplay check", "Each has one, as `code` in `--json` and in the metrics of `--textfile`.", findingCodes())
-	table("Traps of an update", "What can go wrong in the step from one minor release of etcd to the next. `etcdplay explain upgrade` has them by step.", trapCodes())
+	table("Traps of an update", "What can go wrong in the step from one minor version of etcd to the next. `etcdplay explain upgrade` has them by step.", trapCodes())
 	b.WriteString("\netcd's own alerts for Prometheus have [a page of their own](../codes.md).\n")
 	holdPage(t, "docs/reference/codes.md", b.String())
 }

@@ -19,7 +19,7 @@ inventory has become = "sudo". Put them into a file such as
 
 The rules allow one command: a shell that runs etcdplay's scripts as root. A
 list of single commands would not be safer, since whoever can replace unit files
-and data directories can become root. The journal of a run records what was
+and data directories can become root. The run journal records what was
 done.`,
 		Args: console.Takes(1, 1, "the user of the SSH login"),
 		RunE: func(_ *cobra.Command, args []string) error {

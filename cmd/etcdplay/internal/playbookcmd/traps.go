@@ -34,8 +34,8 @@ func trapCode(t releases.Trap) listedCode {
 func explainUpgrade() string {
 	newest, traps := releases.Newest(), releases.Traps()
 	var b strings.Builder
-	b.WriteString(wordwrap.WrapString("A cluster goes from one minor release of etcd to the next, one member at a time, "+
-		"and each time from a patch release from which that step is safe.", 78) + "\n\n")
+	b.WriteString(wordwrap.WrapString("A cluster is upgraded from one minor version of etcd to the next, one member at a time. "+
+		"Each step starts from a patch version from which that step is safe.", 78) + "\n\n")
 	b.WriteString("  step         safe from  newest\n")
 	for i, r := range newest[1:] {
 		from := newest[i]

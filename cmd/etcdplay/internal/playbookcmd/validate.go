@@ -28,17 +28,17 @@ func Commands(ui *console.Console) []*cobra.Command {
 
 func validateCommand(ui *console.Console) *cobra.Command {
 	return &cobra.Command{
-		Use:   "validate PLAYBOOK|INVENTORY|FOLDER…",
+		Use:   "validate PLAYBOOK|INVENTORY|DIR…",
 		Short: "check playbooks and inventories, without hosts",
 		Long: `Checks everything that can be checked without hosts, and prints all errors at
 once. For a site playbook it also lists the changes to the playbook that it
 extends. An inventory is checked with all its clusters.
 
-A folder stands for all files *.hcl in it and below it, except hidden ones. Of a
+A directory means all *.hcl files in it and below it, except hidden ones. For a
 fragment or a file with values of variables, only the syntax is checked.`,
 		Example: `  etcdplay validate restart.hcl
   etcdplay validate .`,
-		Args:              console.Takes(1, -1, "at least one playbook, inventory or folder"),
+		Args:              console.Takes(1, -1, "at least one playbook, inventory or directory"),
 		ValidArgsFunction: console.CompletePlaybooks,
 		RunE: func(_ *cobra.Command, args []string) error {
 			code, seen := runs.ExitOK, map[string]bool{}

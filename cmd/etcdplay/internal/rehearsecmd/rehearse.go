@@ -57,23 +57,23 @@ func Rehearse(ui *console.Console) *cobra.Command {
 settings as the inventory, but with its own data, certificates and password.
 Breaks the hosts given with --wreck and --stop, runs the playbook there without
 asking, and removes the sandbox. The real hosts are never contacted, unless
---read-hosts or --faults is given, and nothing is changed there.
+you pass --read-hosts or --faults, and nothing is changed there.
 
-What a sandbox cannot contain is left out and listed: commands, downloads, requests
-to other addresses, and changes of this machine. A task exec or download with
-in_rehearsal = true is run all the same. A playbook can test run.rehearsal.
+Tasks that a sandbox cannot isolate are left out and listed: commands, downloads,
+requests to other addresses, and changes to this machine. An exec or download task
+with in_rehearsal = true runs anyway. A playbook can test run.rehearsal.
 
-With --snapshot the members begin with the data of a snapshot. Its users stay,
+With --snapshot the members start with the data of a snapshot. Its users are kept,
 but root gets the password of the sandbox. --snapshot latest fetches the newest
-backup from where the inventory says.
+backup from the inventory's backup destinations.
 
 With --faults the playbook runs once more for each step that changes something,
-in a sandbox of its own: there the process of the run is killed at that step, and
-a member with it. The result says what an operator has to do then.
+each time in a new sandbox. The run is killed at that step, and so is a member.
+The result says what an operator would have to do then.
 
-An upgrade needs genuine etcd of each version on the way. With --etcd
-/srv/etcd/3.5.35/etcd the members begin with 3.5.35, and get 3.6.16 from
-/srv/etcd/3.6.16/etcd. With /srv/etcd/{version}/etcd they begin with the oldest
+An upgrade needs the etcd binary of each version on the upgrade path. With --etcd
+/srv/etcd/3.5.35/etcd the members start with 3.5.35, and get 3.6.16 from
+/srv/etcd/3.6.16/etcd. With /srv/etcd/{version}/etcd they start with the oldest
 version there that can read the snapshot.`,
 		Example: `  etcdplay rehearse replace-member --wreck demo-etcd-2 --var failed=demo-etcd-2
   etcdplay rehearse upgrade --var to=3.7 --etcd /srv/etcd/3.5.35/etcd --snapshot latest --faults`,
@@ -85,11 +85,11 @@ version there that can read the snapshot.`,
 	}
 	ui.AddTargetFlags(cmd, &r.Target)
 	sandboxcmd.AddEtcdFlag(cmd, &r.etcds)
-	cmd.Flags().StringVar(&r.snapshot, "snapshot", "", "begin with the data of the snapshot `FILE`, or of a backup: latest, its name, or a time")
+	cmd.Flags().StringVar(&r.snapshot, "snapshot", "", "start with the data of the snapshot `FILE`, or of a backup: latest, its name, or a time")
 	cmd.Flags().StringArrayVar(&r.wreck, "wreck", nil, "before the run, kill the member on `HOST` and corrupt its data; may be repeated")
 	cmd.Flags().StringArrayVar(&r.stop, "stop", nil, "before the run, power off `HOST`; may be repeated")
-	cmd.Flags().BoolVar(&r.readHosts, "read-hosts", false, "first read the real hosts, and make hosts that are like them")
-	cmd.Flags().BoolVar(&r.faults, "faults", false, "also try what happens if the run stops at each step; reads the real hosts first")
+	cmd.Flags().BoolVar(&r.readHosts, "read-hosts", false, "first read the real hosts, and set up the sandbox's hosts like them")
+	cmd.Flags().BoolVar(&r.faults, "faults", false, "also test what happens if the run stops at each step; reads the real hosts first")
 	console.AddPageFlag(cmd, &r.html)
 	return cmd
 }

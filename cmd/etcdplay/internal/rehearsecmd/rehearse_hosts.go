@@ -66,7 +66,7 @@ func readRealHosts(ctx context.Context, ui *console.Console, ref string, r *rehe
 	findings := mergeFindings(obstacles, withoutRepeats(slices.Clone(problems), obstacles))
 	if c := op.Program.Cluster; c.Setups != nil { // a sandbox has one unit and one data directory for all hosts
 		return append(joinHosts(findings), rehearsal.Finding{
-			Host: c.Members[0], Note: true, Text: "The hosts differ in unit, user or folders, so the sandbox does not get copies of their files.",
+			Host: c.Members[0], Note: true, Text: "The hosts differ in unit, user or directories, so the sandbox does not get copies of their files.",
 			Help: "The real hosts were checked and planned for, but the rehearsal runs with the sandbox's own settings.",
 		}), nil
 	}
@@ -131,10 +131,10 @@ func (r *realHosts) unread() (all []rehearsal.Finding) {
 		why := strings.TrimPrefix(prose.OneLine(host.Unread.Error()), "host "+name+": ")
 		f := rehearsal.Finding{
 			Host: name, Text: fmt.Sprintf("The host could not be read: %s.", strings.TrimRight(why, ".")),
-			Help: "In the rehearsal it has the settings of another member, so faults of its own do not show.", Note: !slices.Contains(r.changed, name),
+			Help: "In the rehearsal this host gets the settings of another member, so problems in its own settings are not detected.", Note: !slices.Contains(r.changed, name),
 		}
 		if !r.isDown(name) {
-			f.Help += " Check that sshd runs there, and the login in the inventory."
+			f.Help += " Check that sshd runs there, and check the SSH login in the inventory."
 		}
 		all = append(all, f)
 	}

@@ -66,8 +66,8 @@ func (r *realHosts) findOwnEtcd(ctx context.Context, state string, look engine.L
 	if wanted == etcd.Version {
 		return "", nil
 	}
-	missing := exit.Usagef("Have a folder with the programs of etcd by their versions, and name it: --etcd '/srv/etcd/{version}/etcd'",
-		"%s runs etcd %s, and the rehearsal has no program of that version.", h.Spec.Name, wanted)
+	missing := exit.Usagef("Put the etcd binaries in one directory per version, and pass the path: --etcd '/srv/etcd/{version}/etcd'",
+		"%s runs etcd %s, and the rehearsal has no binary of that version.", h.Spec.Name, wanted)
 	from, program := r.locateProgram(h, wanted)
 	if from == "" {
 		return "", missing
@@ -101,7 +101,7 @@ func (r *realHosts) locateProgram(h *twin.Host, wanted string) (host, program st
 }
 
 // errNoProgram says that a file is not a program that could run on this machine.
-var errNoProgram = errors.New("not a program for this machine")
+var errNoProgram = errors.New("not a binary for this machine")
 
 // copyProgram copies a program of a host into a folder on this machine, unless it is there, and
 // returns its path.

@@ -104,7 +104,7 @@ func (r *realHosts) matters(h *twin.Host) bool {
 
 // errNoneStarts says that a sandbox has no member that starts, so that nothing can be rehearsed. The
 // findings have the reasons.
-var errNoneStarts = errors.New("no member starts with what the real hosts have")
+var errNoneStarts = errors.New("no member starts with the configuration of the real hosts")
 
 // explainNone keeps the reasons why no member starts.
 func (r *realHosts) explainNone(ctx context.Context, s *sandbox.Sandbox, unstarted map[string]error) error {
@@ -182,7 +182,7 @@ func failedCommand(ctx context.Context, host conn.Reader, h *twin.Host, unit str
 		}
 		if rest, ok := strings.CutPrefix(text, "Failed to execute "); ok {
 			if program, _, _ := strings.Cut(rest, ":"); len(h.Start.Argv) > 0 && program != h.Start.Argv[0] {
-				return "there is no program " + program + h.Place(program)
+				return "there is no binary " + program + h.Place(program)
 			}
 		}
 	}

@@ -100,8 +100,8 @@ func rehearseOnce(ctx context.Context, ui *console.Console, ref string, pb *hcl.
 		compareSpace = r.real.measureSpace(s)
 	}
 	if r.addSource(ctx, pb, s, ui.Site.Environ); changesEtcd(pb) && r.downloadsEtcd(pb, ui.Site.Environ) && !startsContainer(ctx, s, s.Hosts()[0].Name) {
-		return nil, exit.Usagef("Have a folder with the program of each version: --etcd '/srv/etcd/{version}/etcd'. Or name a file: --var source=FILE.",
-			"A rehearsal downloads nothing, so %s needs the programs on this machine.", pb.File.Name)
+		return nil, exit.Usagef("Put the etcd binaries in one directory per version, and pass the path: --etcd '/srv/etcd/{version}/etcd'. Or name a file: --var source=FILE.",
+			"A rehearsal downloads nothing, so %s needs the etcd binaries on this machine.", pb.File.Name)
 	}
 	if err := r.addAuthority(pb, s, ui.Site.Environ); err != nil {
 		return nil, err
@@ -123,7 +123,7 @@ func rehearseOnce(ctx context.Context, ui *console.Console, ref string, pb *hcl.
 		}
 		if len(r.wreck) == 0 {
 			const help = "If the playbook is for failed members, add --wreck HOST for each. That kills the member in the sandbox, and corrupts its data."
-			r.result.Findings = append(r.result.Findings, rehearsal.Finding{Note: true, Text: "The rehearsal was given no --wreck.", Help: help})
+			r.result.Findings = append(r.result.Findings, rehearsal.Finding{Note: true, Text: "The rehearsal ran without --wreck.", Help: help})
 		}
 		return nil, err
 	}

@@ -36,7 +36,7 @@ func beginWithSnapshot(ctx context.Context, ui *console.Console, r *rehearsing, 
 	}
 	r.file, r.result.Data = file, what+", "+size.Format(contents.Size)
 	if contents.Auth && !o.Auth {
-		ui.Notice("rehearsal", "", "Clients have to log in to the cluster of the snapshot, but the inventory names no user. The sandbox needs no login, the real cluster will.")
+		ui.Notice("rehearsal", "", "The snapshot has authentication enabled, but the inventory names no user. The sandbox needs no credentials, but the real cluster will.")
 	}
 	o.Since = contents.Version
 	if contents.Size > defaultQuota/2 {

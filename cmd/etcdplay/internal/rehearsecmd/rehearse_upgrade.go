@@ -28,9 +28,10 @@ func checkUpgradable(pb *hcl.Playbook, o sandbox.Options) error {
 	if !changesEtcd(pb) || o.Etcd != "" || len(o.Etcds) > 0 {
 		return nil
 	}
-	return exit.Usagef("Have a folder with the program of each version on the way, and name the one that your cluster runs: --etcd /srv/etcd/3.5.35/etcd. "+
-		"The real hosts are not asked for it. With --etcd '/srv/etcd/{version}/etcd' the rehearsal begins with the oldest version there.",
-		"%s changes the version of etcd, so its rehearsal needs the programs.", pb.File.Name)
+	return exit.Usagef("Put the etcd binary of each version on the upgrade path in its own directory, and pass the binary that your cluster runs: --etcd /srv/etcd/3.5.35/etcd. "+
+		"The version is not read from the real hosts. "+
+		"With --etcd '/srv/etcd/{version}/etcd' the rehearsal starts with the oldest version there.",
+		"%s changes the version of etcd, so its rehearsal needs the etcd binaries.", pb.File.Name)
 }
 
 // printVersions prints which version the hosts of a sandbox begin with, unless it is the
@@ -46,7 +47,7 @@ func printVersions(ui *console.Console, s *sandbox.Sandbox) {
 		hosts[h.Version] = append(hosts[h.Version], h.Name)
 	}
 	for _, v := range versions {
-		ui.Notice("rehearsal", "", fmt.Sprintf("It begins with etcd %s on %s.", v, strings.Join(hosts[v], ", ")))
+		ui.Notice("rehearsal", "", fmt.Sprintf("The rehearsal starts with etcd %s on %s.", v, strings.Join(hosts[v], ", ")))
 	}
 }
 

@@ -37,20 +37,20 @@ func Reproduce(ui *console.Console) *cobra.Command {
 	var f reproduction
 	cmd := &cobra.Command{
 		Use:   "reproduce [RUN|FILE]",
-		Short: "try the way out of a stopped run, in a sandbox",
-		Long: `Creates a sandbox with the members that the cluster had when the run began, and
-runs the same playbook there with the same values, until the step at which the
-real run stopped, in the same way. The real hosts are never contacted. Without
-RUN it takes the last run. As in a rehearsal, commands and all else that a sandbox
-cannot contain are left out and listed.
+		Short: "test how to recover from a stopped run, in a sandbox",
+		Long: `Creates a sandbox with the members that the cluster had when the run started,
+runs the same playbook there with the same values, and stops it at the same step
+and in the same way as the real run. The real hosts are never contacted. Without
+RUN it takes the last run. As in a rehearsal, commands and other tasks that a
+sandbox cannot isolate are left out and listed.
 
---resume tries in a new sandbox whether etcdplay resume would succeed, and
+--resume tests in a new sandbox whether etcdplay resume would succeed, and
 --abort whether etcdplay abort would; both together compare them. Without these
-flags the sandbox stays, with runs of its own, to try things out by hand.
+flags the sandbox is kept, with runs of its own, so you can experiment by hand.
 
---export writes a bug report: the journal, the plan, the playbook and the
-inventory, without secrets, and with other names and addresses. FILE is such a
-report, from which another person gets to the same step.`,
+--export writes a bug report: the run journal, the plan, the playbook and the
+inventory, without secrets, and with names and addresses replaced. Anyone can
+pass that report as FILE to get to the same step.`,
 		Example: `  etcdplay reproduce --resume --abort
   etcdplay reproduce 20261224T021500Z-48c6
   etcdplay reproduce 20261224T021500Z-48c6 --export report.tar.gz`,
@@ -60,8 +60,8 @@ report, from which another person gets to the same step.`,
 			return reproduceRun(ui, args, f)
 		},
 	}
-	cmd.Flags().BoolVar(&f.resume, "resume", false, "try whether resume would succeed")
-	cmd.Flags().BoolVar(&f.abort, "abort", false, "try whether abort would succeed")
+	cmd.Flags().BoolVar(&f.resume, "resume", false, "test whether resume would succeed")
+	cmd.Flags().BoolVar(&f.abort, "abort", false, "test whether abort would succeed")
 	cmd.Flags().StringVar(&f.export, "export", "", "write a bug report to `FILE` instead")
 	cmd.Flags().BoolVar(&f.keepNames, "keep-names", false, "with --export, leave names of hosts and users, addresses and domains as they are")
 	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "run the playbook of a bug report without asking")
@@ -108,7 +108,7 @@ func openRecording(ui *console.Console, args []string) (r *recording, remove fun
 	case runs.RunGoing:
 		return nil, remove, exit.Usagef("", "Run %s is still running. Once it has stopped, it can be reproduced.", r.Identity.ID)
 	case runs.RunNotBegun:
-		return nil, remove, exit.Usagef("", "Run %s was never begun: etcdplay ended before the first task.", r.Identity.ID)
+		return nil, remove, exit.Usagef("", "Run %s was never started: etcdplay exited before the first task.", r.Identity.ID)
 	}
 	if r.journal, err = journal.Read(r.Dir); err != nil {
 		return nil, remove, engine.Tag(err, runs.ErrState)
@@ -124,7 +124,7 @@ func reproduceRun(ui *console.Console, args []string, f reproduction) error {
 		return exit.Usagef("", "--export cannot be used with --resume or --abort.")
 	}
 	if f.keepNames && f.export == "" {
-		return exit.Usagef("", "--keep-names belongs to --export.")
+		return exit.Usagef("", "--keep-names needs --export.")
 	}
 	r, remove, err := openRecording(ui, args)
 	defer remove()
@@ -211,7 +211,7 @@ func printReproduced(ui *console.Console, r *recording, b *reproduced, etcds []s
 	command := advice.Command
 	type line struct{ what, command string }
 	lines := []line{
-		{"find out which way out works", command(again...)},
+		{"find out whether resume or abort works", command(again...)},
 		{"try resume by hand", state + command("resume")},
 		{"try abort by hand", state + command("abort", b.run.Identity.ID)},
 		{"see where it stopped", state + command("status")},

@@ -58,7 +58,7 @@ func readClusterAtStart(ui *console.Console, r *recording, pb *hcl.Playbook, lik
 			}
 		}
 		if n := len(members) - o.Members; n > 0 {
-			ui.Notice("reproduce", "", fmt.Sprintf("The inventory does not name the hosts of %d members of the cluster: the sandbox is without them.", n))
+			ui.Notice("reproduce", "", fmt.Sprintf("The inventory does not name the hosts of %d members of the cluster, so the sandbox does not have these members.", n))
 		}
 		o.Names, o.Spares = append(o.Names, spares...), len(spares)
 	case pb.Serves(engine.FormsCluster):

@@ -85,7 +85,7 @@ func recordedValues(r *runs.Record, given []string) (text string, missing []stri
 		given, ok := values[in.Name]
 		switch {
 		case ok && !in.Sensitive:
-			return "", nil, exit.Usagef("", "--var %s: only sensitive variables are given again. The others have the values of the run.", in.Name)
+			return "", nil, exit.Usagef("", "--var %s: only sensitive variables can be set again. The others have the values of the run.", in.Name)
 		case ok && v.Type() == cty.String:
 			v = cty.StringVal(given)
 		case ok:

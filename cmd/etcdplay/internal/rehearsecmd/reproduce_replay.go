@@ -40,9 +40,9 @@ type replay struct {
 // reproduce. It may have to die like the process of the original.
 func Replay(ui *console.Console) *cobra.Command {
 	return &cobra.Command{
-		Use:    "replay FOLDER [resume|abort]",
+		Use:    "replay DIR [resume|abort]",
 		Hidden: true,
-		Args:   console.Takes(1, 2, "the folder of a sandbox"),
+		Args:   console.Takes(1, 2, "the directory of a sandbox"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				return replayRun(ui, args[0])

@@ -56,7 +56,7 @@ func prepareRepetition(ui *console.Console, r *recording, f reproduction) (*repe
 		return nil, err
 	}
 	if len(missing) > 0 {
-		ui.Notice("reproduce", "", fmt.Sprintf("The journal has no sensitive values: the sandbox uses others for %s. --var gives them again.", strings.Join(missing, ", ")))
+		ui.Notice("reproduce", "", fmt.Sprintf("The run journal stores no sensitive values, so the sandbox uses substitutes for %s. To use the real values, pass them with --var.", strings.Join(missing, ", ")))
 	}
 	files, err := os.MkdirTemp("", "etcdplay-reproduce-")
 	if err != nil {
@@ -106,7 +106,7 @@ func bringToStep(ctx context.Context, ui *console.Console, p *repetition, dir st
 	like := p.like
 	if like.addSource(ctx, p.playbook, s, nil); changesEtcd(p.playbook) && !slices.ContainsFunc(like.Vars, func(v string) bool { return strings.HasPrefix(v, "source=") }) &&
 		!startsContainer(ctx, s, s.Hosts()[0].Name) {
-		return nil, exit.Usagef("Write for example --etcd '/srv/etcd/{version}/etcd'.", "%s changes the version of etcd. Its programs are needed in a folder for each version.", p.Playbook.Name)
+		return nil, exit.Usagef("Write for example --etcd '/srv/etcd/{version}/etcd'.", "%s changes the version of etcd. It needs the etcd binaries, in one directory per version.", p.Playbook.Name)
 	}
 	if err := like.addAuthority(p.playbook, s, nil); err != nil {
 		return nil, err
@@ -137,7 +137,7 @@ func saveSample(ctx context.Context, s *sandbox.Sandbox, file string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("no member of the sandbox gives a snapshot: %w", last)
+	return fmt.Errorf("no member of the sandbox returns a snapshot: %w", last)
 }
 
 func saveSnapshot(ctx context.Context, s *sandbox.Sandbox, h sandbox.Host, file string) error {
@@ -223,7 +223,7 @@ func (b *reproduced) replayUntilStop(ctx context.Context, r *recording, progress
 		return err
 	}
 	if !stop.SameStep(r.stop) {
-		return fmt.Errorf("in the sandbox the run did not come to the same step: %s", stop)
+		return fmt.Errorf("in the sandbox the run did not reach the same step: %s", stop)
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ func tryWaysOut(ctx context.Context, ui *console.Console, p *repetition, f repro
 	}
 	defer os.RemoveAll(dir)
 	var done atomic.Int32
-	show := func() { ui.Screen.Show(fmt.Sprintf("  trying in sandboxes: %d of %d done", done.Load(), len(ways))) }
+	show := func() { ui.Screen.Show(fmt.Sprintf("  testing in sandboxes: %d of %d done", done.Load(), len(ways))) }
 	show()
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(usualNeeds.Parallel(dir))
@@ -185,7 +185,7 @@ func printAdvice(ui *console.Console, r *recording, good []string) {
 	}
 	if !r.foreign && len(good) > 0 {
 		text += "\n"
-		means := map[string]string{"resume": "finishes the change", "abort": "takes back the interrupted phase, and closes the run"}
+		means := map[string]string{"resume": "finishes the change", "abort": "rolls back the interrupted phase, and closes the run"}
 		for _, command := range good {
 			text += fmt.Sprintf("\n  %-42s %s", advice.Command(command, r.Identity.ID), means[command])
 		}

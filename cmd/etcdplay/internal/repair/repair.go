@@ -48,7 +48,7 @@ type Step struct {
 
 var (
 	// ErrBusy says that the faults may be part of the plan of another run.
-	ErrBusy = errors.New("another run is at work on the cluster")
+	ErrBusy = errors.New("another run is in progress on the cluster")
 	// ErrNobodyToAsk says that the next step is an abort, which would not ask by itself.
 	ErrNobodyToAsk = errors.New("nobody has agreed to close the run")
 )

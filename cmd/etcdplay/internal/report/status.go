@@ -137,7 +137,7 @@ func whatNext(r *runs.Record) string {
 	case runs.RunNotBegun:
 		return "Its process died before it did anything. There is nothing to continue."
 	case runs.RunUnreadable:
-		return "Its journal is damaged: " + r.Dir
+		return "Its run journal is damaged: " + r.Dir
 	}
 	if err := r.RefuseCopy(); err != nil {
 		return exit.Sentence(err)

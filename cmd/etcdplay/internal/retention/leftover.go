@@ -85,9 +85,9 @@ func Look(ctx context.Context, cluster []*Run, connect Connect) {
 			}
 			switch {
 			case newest[k] == r || newestOK[k] == r:
-				l.Fate, l.Why = Kept, fmt.Sprintf("it is the last way back that %s has left", r.Playbook)
+				l.Fate, l.Why = Kept, fmt.Sprintf("it is the last rollback data that %s has left", r.Playbook)
 			case slices.Contains(inUse, l.Path):
-				l.Fate, l.Why = Kept, "a run that is open uses it"
+				l.Fate, l.Why = Kept, "an unfinished run uses it"
 			}
 		}
 	}

@@ -141,7 +141,8 @@ func openForApproval(ui *console.Console, path, inventory string) (*approving, e
 	if !known && err == nil {
 		ui.Findings(engine.Diagnostics{{
 			Severity: engine.Warning, Summary: "Inventory not found",
-			Detail: "The inventory of the plan is not here, or it has changed since. So it is not known how many people have to approve the plan, and who may. --inventory FILE names it.",
+			Detail: "The inventory of the plan is not here, or it has changed since. " +
+				"So it is not known how many people have to approve the plan, and who may. Pass the inventory with --inventory FILE.",
 		}}, nil)
 	}
 	return p, err
@@ -215,7 +216,7 @@ func (p *approving) readRule(given string) (known bool, err error) {
 		case err != nil:
 			continue
 		case isOther && given != "":
-			return false, engine.Tag(fmt.Errorf("%s is not the inventory of this plan, or it has changed since the plan was made; then make a new plan", path), runs.ErrInput)
+			return false, engine.Tag(fmt.Errorf("%s is not the inventory of this plan, or it has changed since the plan was made; if it has changed, make a new plan", path), runs.ErrInput)
 		case isOther:
 			continue
 		}
@@ -279,7 +280,7 @@ func (p *approving) chooseKey(ctx context.Context, file string) (key gossh.Signe
 	keys, done, err := c.SigningKeys(ctx)
 	if err != nil {
 		if file == "" {
-			err = fmt.Errorf("%w; --key FILE names another one", err)
+			err = fmt.Errorf("%w; use --key FILE to choose another key", err)
 		}
 		return nil, nil, engine.Tag(err, runs.ErrInput)
 	}
@@ -299,7 +300,7 @@ func (p *approving) chooseKey(ctx context.Context, file string) (key gossh.Signe
 	}
 	done()
 	if p.signers == nil {
-		return nil, nil, engine.Tag(errors.New("no private key to sign with, but only certificates; --key FILE names one"), runs.ErrInput)
+		return nil, nil, engine.Tag(errors.New("no private key to sign with, but only certificates; pass a private key with --key FILE"), runs.ErrInput)
 	}
 	return nil, nil, &exit.RefusedError{Text: "none of your keys may approve this plan. " + strings.Join(problems, "; ")}
 }
@@ -370,9 +371,9 @@ func (p *approving) print() {
 	valid, problems := operation.ValidApprovals(p.signers, p.plan)
 	text := operation.DescribeApprovals(valid, problems, p.rule.Required, p.path)
 	if p.rule.Required <= len(valid) && p.fleet != nil {
-		text += "\nTo carry it out: " + advice.Command("fleet", "run", p.path)
+		text += "\nTo run it: " + advice.Command("fleet", "run", p.path)
 	} else if p.rule.Required <= len(valid) {
-		text += "\nTo carry it out: " + advice.Command("run", p.path)
+		text += "\nTo run it: " + advice.Command("run", p.path)
 	}
 	p.ui.Result(text+"\n", render.Record{
 		Message: text, Type: "approval", Run: p.plan.Plan.Run.ID,

@@ -33,13 +33,13 @@ func purgeCommand(ui *console.Console) *cobra.Command {
 		Short: "permanently remove old data, snapshots and records of runs",
 		Long: `Permanently removes the data directories that a run has moved aside, and the
 snapshots that it has left on hosts. It refuses to do so unless all members are
-healthy, since they may still be needed. The newest snapshot of each playbook
-stays. If the inventory demands approvals, it prints the commands for a plan
-instead.
+healthy, because the data may still be needed. The newest snapshot of each
+playbook is kept. If the inventory requires approvals, it prints the commands for
+a plan instead.
 
-With --older-than it does that for all runs that ended so long ago, and then
-removes their records, and the logs of fleet runs. Open runs stay, and so does
-what the newest run of each playbook has left. Backups are not touched.`,
+With --older-than it does this for all runs that ended longer ago than that, and
+then removes their records, and the logs of fleet runs. It keeps unfinished runs,
+and whatever the newest run of each playbook has left. Backups are not touched.`,
 		Example: `  etcdplay purge 7f3a
   etcdplay purge --older-than 90d --dry-run`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -171,7 +171,7 @@ func reportLeftover(ui *console.Console, l *retention.Leftover, goes bool) {
 	case goes:
 		ui.Notice("aside", "", l.Host+": "+l.Path)
 	case l.Why != "":
-		ui.Notice("kept", "", l.Host+": "+l.Path+" stays: "+l.Why)
+		ui.Notice("kept", "", l.Host+": "+l.Path+" is kept: "+l.Why)
 	}
 }
 

@@ -51,7 +51,7 @@ func purgeOld(ui *console.Console, before time.Time, flags purgeFlags) error {
 		case in.Ctx.Err() != nil:
 			return runs.ErrInterrupted
 		case err != nil:
-			ui.Notice("kept", "", fmt.Sprintf("What is on the hosts of cluster %s in %s stays, with its records: %s", cluster[0].Cluster, cluster[0].Inventory, err))
+			ui.Notice("kept", "", fmt.Sprintf("The old data on the hosts of cluster %s in %s is kept, with its records: %s", cluster[0].Cluster, cluster[0].Inventory, err))
 		case len(left) > 0 && op.Program.Approval.Required > 0:
 			refused := exit.Diagnose(refuseUnapprovedPurge(op, left))
 			ui.Findings(refused.Findings, refused.Sources)
@@ -175,10 +175,10 @@ func reportOpen(ui *console.Console, p *retention.Purge, before time.Time) {
 		}
 	}
 	if len(open) > 0 {
-		ui.Notice("kept", "", fmt.Sprintf("Open runs stay: %s. %s closes one.", name(open), advice.Inline("abort", "RUN")))
+		ui.Notice("kept", "", fmt.Sprintf("Unfinished runs are kept: %s. To close a run, use %s.", name(open), advice.Inline("abort", "RUN")))
 	}
 	if len(p.Unreadable) > 0 {
-		ui.Notice("kept", "", "Runs whose journal cannot be read stay: "+name(p.Unreadable)+".")
+		ui.Notice("kept", "", "Runs whose run journal cannot be read are kept: "+name(p.Unreadable)+".")
 	}
 }
 

@@ -18,7 +18,7 @@ repeated; for a task that was started but not finished, it checks the live
 cluster to find out whether the task took effect. Without RUN it continues the
 last run. Sensitive variables that were set with --var must be set again.
 
-For a run that has ended, it runs the after tasks that its hooks have left.`,
+For a run that has ended, it runs the remaining "after" tasks of its hooks.`,
 		Args:              console.Takes(0, 1, "one run"),
 		ValidArgsFunction: ui.CompleteRuns,
 	}
@@ -39,7 +39,7 @@ the run, which cannot be resumed any more, and lists what is left to do by hand.
 It shows these tasks first and asks; without a terminal it does not ask. Members
 that others have added since are left alone.
 
-If the playbook has a way back, as restore-v3 has, abort takes it. If the way back
+If the playbook has a rollback, as restore-v3 does, abort runs it. If the rollback
 is refused or fails, the run stays open; a second abort closes it in any case.
 
 Without RUN it takes the last run, but only where it can ask: on a terminal, and

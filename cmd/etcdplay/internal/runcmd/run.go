@@ -25,11 +25,11 @@ func planCommand(ui *console.Console) *cobra.Command {
 		Short: "show what a run would do, without changing anything",
 		Long: `Show what a run would do, without changing anything.
 
-With --out, the plan is saved in a file: etcdplay run FILE does what is in it, or
-nothing. Given such a file, plan says whether it still holds.
+With --out, the plan is saved in a file. etcdplay run FILE then does exactly what
+is in it, or nothing. If you pass a saved plan, plan says whether it is still valid.
 
-With --detailed-exitcode, every playbook is a check whether the cluster is as it
-should be.`,
+With --detailed-exitcode, you can use any playbook to detect drift: the exit code
+is 8 if a run would change something.`,
 		Args:              console.Takes(1, 1, "one playbook or plan"),
 		ValidArgsFunction: console.CompletePlaybooks,
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -41,7 +41,7 @@ should be.`,
 	cmd.Flags().StringVarP(&out.File, "out", "o", "", "save the plan in `FILE`, to be approved and run later")
 	console.AddPageFlag(cmd, &out.Page)
 	console.AddHookFlag(cmd, &req)
-	cmd.Flags().BoolVar(&out.ReportsChanges, "detailed-exitcode", false, "end with exit code 8 if a run would change something")
+	cmd.Flags().BoolVar(&out.ReportsChanges, "detailed-exitcode", false, "exit with code 8 if a run would change something")
 	return cmd
 }
 
@@ -51,12 +51,12 @@ func runCommand(ui *console.Console) *cobra.Command {
 		Use:   "run PLAYBOOK|PLAN",
 		Short: "plan a playbook, show the plan, ask, and run it",
 		Long: `Makes a plan, shows it, asks for confirmation, and runs it. PLAYBOOK is a file,
-or the name of a playbook that comes with the program.
+or the name of a shipped playbook.
 
 PLAN is a file that etcdplay plan -o has written. It has the playbook, the
-inventory and all values but sensitive ones. The run does what is in the plan: if
-anything differs by now, it shows that and changes nothing. A plan is carried out
-once.`,
+inventory and all values except sensitive ones. The run does what is in the plan:
+if anything has changed since, it shows the differences and changes nothing. A
+plan can be run only once.`,
 		Args:              console.Takes(1, 1, "one playbook or plan"),
 		ValidArgsFunction: console.CompletePlaybooks,
 		RunE: func(_ *cobra.Command, args []string) error {

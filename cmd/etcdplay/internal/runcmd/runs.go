@@ -43,9 +43,10 @@ func printRuns(ui *console.Console, records []*runs.Record) {
 
 func statusCommand(ui *console.Console) *cobra.Command {
 	return &cobra.Command{
-		Use:               "status [RUN]",
-		Short:             "show the state of a run",
-		Long:              "Shows the state of a run as recorded in its journal. No host is contacted.\nWithout RUN it shows the last run. The beginning of a run's ID is enough, and so\nare its last four characters.",
+		Use:   "status [RUN]",
+		Short: "show the state of a run",
+		Long: "Shows the state of a run as recorded in its run journal. No host is contacted.\nWithout RUN it shows the last run. " +
+			"The beginning of a run's ID is enough, and so\nare its last four characters.",
 		Args:              console.Takes(0, 1, "one run"),
 		ValidArgsFunction: ui.CompleteRuns,
 		RunE: func(_ *cobra.Command, args []string) error {

@@ -27,10 +27,10 @@ func watchCommand(ui *console.Console) *cobra.Command {
 	return &cobra.Command{
 		Use:   "watch [RUN]",
 		Short: "follow a run from another terminal",
-		Long: `Shows what a run has done, what it is doing and what is left, while it goes on. It
-reads the run's journal: no host is contacted, and the run is not disturbed.
-Without RUN it follows the run that is going on, or waits for the next one. It
-ends when the run ends, with the exit code of the run.`,
+		Long: `Shows live what a run has done, what it is doing and what is left. It reads the
+run journal: no host is contacted, and the run is not disturbed. Without RUN it
+follows the run that is in progress, or waits for the next one. It exits when
+the run ends, with the exit code of the run.`,
 		Args:              console.Takes(0, 1, "one run"),
 		ValidArgsFunction: ui.CompleteRuns,
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -50,7 +50,7 @@ func runToWatch(ctx context.Context, ui *console.Console, args []string) (*runs.
 	if len(args) > 0 {
 		r, err := ui.Site.OpenRun(args...)
 		if err == nil && r.State == runs.RunNotBegun {
-			err = exit.Usagef("", "Run %s was never begun: etcdplay ended before the first task.", r.Identity.ID)
+			err = exit.Usagef("", "Run %s was never started: etcdplay exited before the first task.", r.Identity.ID)
 		}
 		return r, err
 	}
@@ -64,12 +64,12 @@ func runToWatch(ctx context.Context, ui *console.Console, args []string) (*runs.
 		case err != nil:
 			return nil, err
 		case len(going) > 1:
-			ui.Notice("watch", "", "These runs are going on too: "+strings.Join(going[1:], ", ")+". etcdplay watch RUN follows one of them.")
+			ui.Notice("watch", "", "These runs are in progress too: "+strings.Join(going[1:], ", ")+". etcdplay watch RUN follows one of them.")
 			fallthrough
 		case len(going) == 1:
 			return runs.OpenRun(state, going[0])
 		case !told:
-			ui.Notice("watch", "", "No run is going on. Waiting for the next one.")
+			ui.Notice("watch", "", "No run is in progress. Waiting for the next one.")
 		}
 		if !engine.Sleep(ctx, 2*watchEvery) {
 			return nil, runs.ErrInterrupted
@@ -99,7 +99,7 @@ func watchRun(ctx context.Context, ui *console.Console, r *runs.Record) error {
 				continue
 			}
 			err = runs.ErrInterrupted
-			ui.Notice("watch", "", "The run itself goes on.")
+			ui.Notice("watch", "", "The run itself continues.")
 		}
 		ui.Screen.Show()
 		if err != nil {

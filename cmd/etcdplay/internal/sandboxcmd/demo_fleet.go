@@ -115,7 +115,7 @@ func (d *fleetDemo) runCanary() error {
 }
 
 func (d *fleetDemo) killWorker() error {
-	d.printStep("Going on with the other two. Disaster: the worker is killed in the middle, with all its processes.")
+	d.printStep("Continuing with the other two. Disaster: the worker is killed in the middle, with all its processes.")
 	worker := d.typeCommand("resume")
 	worker.Stderr = nil // its live lines would stay
 	if err := worker.Start(); err != nil {
@@ -141,7 +141,7 @@ func (d *fleetDemo) killWorker() error {
 }
 
 func (d *fleetDemo) resumeFleet() error {
-	d.printStep("Another worker takes the runs up where their journals end. With a Temporal, it does so by itself.")
+	d.printStep("Another worker resumes the runs from their run journals. With Temporal, this happens automatically.")
 	return d.typeCommand("resume").Run()
 }
 

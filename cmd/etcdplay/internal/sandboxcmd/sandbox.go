@@ -76,14 +76,14 @@ func Sandbox(ui *console.Console, replay *cobra.Command) *cobra.Command {
 		Use:   "sandbox COMMAND",
 		Short: "create and break local practice clusters of real etcd",
 		Long: `A sandbox is a local etcd cluster to practice on. Its hosts are simulated in a
-folder, and each runs a real etcd process on a loopback address. It needs no
+directory, and each runs a real etcd process on a loopback address. It needs no
 root and no systemd. Playbooks run on it as on any cluster, with the inventory
 that it writes.`,
 		Args: cobra.ArbitraryArgs,
 		RunE: console.RefuseWithoutCommand,
 	}
 	cmd.PersistentFlags().StringVar(&p.name, "name", "", "`NAME` of the sandbox (default \"demo\")")
-	cmd.PersistentFlags().StringVar(&p.dir, "dir", "", "`FOLDER` of the sandbox, instead of a name")
+	cmd.PersistentFlags().StringVar(&p.dir, "dir", "", "`DIR` of the sandbox, instead of a name")
 	cmd.AddCommand(
 		sandboxUpCommand(ui, &p), sandboxDownCommand(ui, &p), sandboxListCommand(ui, &p), sandboxExecCommand(ui, &p),
 		sandboxHostCommand(ui, &p, "kill HOST", "kill the etcd process on a host; it is restarted", "killed", (*sandbox.Sandbox).Kill),
@@ -128,7 +128,7 @@ func sandboxUpCommand(ui *console.Console, p *sandboxFlags) *cobra.Command {
 	cmd.Flags().StringVar(&o.Cluster, "cluster", "", "`NAME` of the cluster (default \"demo\")")
 	cmd.Flags().StringVar(&o.NamePrefix, "host-prefix", "", "`TEXT` before the number in the names of hosts (default: the cluster's name and \"-etcd-\")")
 	AddEtcdFlag(cmd, &etcds)
-	cmd.Flags().IntVar(&o.API, "api", 3, "API `VERSION` of etcd that playbooks use; 2 requires --etcd with release 3.4 or 3.5")
+	cmd.Flags().IntVar(&o.API, "api", 3, "API `VERSION` of etcd that playbooks use; 2 requires --etcd with version 3.4 or 3.5")
 	cmd.Flags().BoolVar(&o.Debian, "debian", false, "use the file layout of Debian's etcd package, not that of Container Linux")
 	cmd.Flags().BoolVar(&o.TLS, "tls", false, "use TLS; peers and clients need certificates too")
 	cmd.Flags().BoolVar(&o.Auth, "auth", false, "enable etcd authentication, with a generated root password")
@@ -217,7 +217,7 @@ func sandboxDownCommand(ui *console.Console, p *sandboxFlags) *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().BoolVar(&keep, "keep", false, "keep the folder; etcdplay sandbox start starts it again")
+	cmd.Flags().BoolVar(&keep, "keep", false, "keep the directory; etcdplay sandbox start starts it again")
 	return cmd
 }
 
@@ -260,9 +260,9 @@ func startSandbox(ctx context.Context, ui *console.Console, s *sandbox.Sandbox) 
 // by sandbox up.
 func sandboxSuperviseCommand(ui *console.Console) *cobra.Command {
 	return &cobra.Command{
-		Use:    "supervise FOLDER",
+		Use:    "supervise DIR",
 		Hidden: true,
-		Args:   console.Takes(1, 1, "the folder of a sandbox"),
+		Args:   console.Takes(1, 1, "the directory of a sandbox"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 			defer stop()

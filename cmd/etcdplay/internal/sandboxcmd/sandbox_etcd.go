@@ -26,7 +26,7 @@ func ChooseEtcd(o *sandbox.Options, binaries []string) error {
 		case ok && !strings.Contains(host, "/"):
 			o.Etcds[host] = path
 		case o.Etcd != "" && o.Etcd != b:
-			return exit.Usagef("Write HOST=BINARY for a host that runs another one.", "--etcd is given twice for all hosts: %s and %s.", o.Etcd, b)
+			return exit.Usagef("Write HOST=BINARY for a host that runs a different binary.", "--etcd is given twice for all hosts: %s and %s.", o.Etcd, b)
 		default:
 			o.Etcd = b
 		}

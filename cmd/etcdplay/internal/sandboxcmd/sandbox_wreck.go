@@ -31,10 +31,10 @@ func sandboxWreckCommand(ui *console.Console, p *sandboxFlags) *cobra.Command {
 		Use:   "wreck HOST[,HOST…]",
 		Short: "corrupt the data of a member, or cause another fault",
 		Long: `Breaks the hosts for real. Without --how, it kills their members and corrupts
-their data. Some faults need a person, such as an expired certificate; --undo
-does what that person would do, and does not start etcd.
+their data. Some faults, such as an expired certificate, need manual action;
+--undo performs that action, but does not start etcd.
 
-A fault that does not apply to the sandbox as it is ends with exit code 2.`,
+If the fault does not apply to the sandbox in its current state, the exit code is 2.`,
 		Example: `  etcdplay sandbox wreck --list
   etcdplay sandbox wreck demo-etcd-1,demo-etcd-2 --how log-missing`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -58,7 +58,7 @@ A fault that does not apply to the sandbox as it is ends with exit code 2.`,
 		},
 	}
 	cmd.Flags().StringVar(&kind, "how", "", "`KIND` of fault (default \""+fault.Default+"\")")
-	cmd.Flags().BoolVar(&undo, "undo", false, "do what only a person can do about the fault")
+	cmd.Flags().BoolVar(&undo, "undo", false, "perform the manual action that the fault needs")
 	cmd.Flags().BoolVar(&list, "list", false, "list the kinds of faults")
 	_ = cmd.RegisterFlagCompletionFunc("how", func(*cobra.Command, []string, string) (kinds []string, _ cobra.ShellCompDirective) { // the flag exists
 		for _, f := range fault.All() {
@@ -122,7 +122,7 @@ func wreck(ctx context.Context, ui *console.Console, s *sandbox.Sandbox, hosts [
 func listFaults(ui *console.Console) {
 	var records []render.Record
 	var b strings.Builder
-	fmt.Fprintln(&b, "KIND\tPERSON NEEDED\tFAULT")
+	fmt.Fprintln(&b, "KIND\tMANUAL ACTION\tFAULT")
 	for _, f := range fault.All() {
 		fmt.Fprintf(&b, "%s\t%s\t%s\n", f.Kind, cmp.Or(f.Need, "-"), f.Summary)
 		records = append(records, render.Record{Message: f.Kind + ": " + f.Summary, Type: "fault", Data: f})

@@ -40,17 +40,17 @@ func Schedule(ui *console.Console, listAtTemporal func(*console.Console) error) 
 	var f scheduleFlags
 	cmd := &cobra.Command{
 		Use:   "schedule [PLAYBOOK]",
-		Short: "run a playbook every night on a host, by a timer of systemd",
-		Long: `Installs a timer of systemd on a host, which runs a playbook every night, and
-shows all files first. The host gets this program, a copy of the inventory, and
-the certificates and keys that the playbook needs, but no private keys of age.
-Before the timer starts, a backup is run once as the service; a playbook that
-changes the cluster is only planned so. Missed runs are caught up. The same
-command again updates all of that, and --remove removes it.
+		Short: "run a playbook every night on a host, with a systemd timer",
+		Long: `Installs a systemd timer on a host, which runs a playbook every night, and shows
+all files first. The host gets the etcdplay binary, a copy of the inventory, and
+the certificates and keys that the playbook needs, but no private age keys.
+Before the timer starts, the service is tested: a backup is run once, and a
+playbook that changes the cluster is only planned. Missed runs are caught up.
+Run the same command again to update everything, or use --remove to remove it.
 
-Without PLAYBOOK, lists the timers of a host, also those of fleet runs, and says
-which have an outdated copy of the inventory. With $ETCDPLAY_TEMPORAL, it also
-lists the schedules at that server.`,
+Without PLAYBOOK, lists the timers of a host, including those of fleet runs, and
+says which have an outdated copy of the inventory. With $ETCDPLAY_TEMPORAL, it
+also lists the schedules on that server.`,
 		Example: `  etcdplay schedule backup --on nas
   sudo etcdplay schedule defrag --on here --at "Sun 04:00"
   etcdplay schedule --on nas
@@ -71,7 +71,7 @@ lists the schedules at that server.`,
 			case f.on == "":
 				return exit.Usagef("", "Name the host with --on HOST, or write --on %s for this machine.", timers.Here)
 			case !site.FitsUnit.MatchString(site.UnitName(args[0])):
-				return exit.Usagef("", "Units of systemd cannot have the name %q. Rename the playbook, with letters, digits, dots and dashes.", site.UnitName(args[0]))
+				return exit.Usagef("", "A systemd unit cannot have the name %q. Rename the playbook, with letters, digits, dots and dashes.", site.UnitName(args[0]))
 			case !f.dry && !f.yes && !ui.CanAsk():
 				return console.NoTerminal("--yes does it without asking; --dry-run shows what would be done.")
 			}
@@ -86,12 +86,12 @@ lists the schedules at that server.`,
 	}
 	ui.AddTargetFlags(cmd, &f.Target)
 	cmd.Flags().StringVar(&f.on, "on", "", "`HOST` of the inventory that runs the playbook, or "+timers.Here)
-	cmd.Flags().StringVar(&f.at, "at", "", "`TIME` as OnCalendar= of systemd takes it (default: every night between 4:00 and 4:30)")
-	cmd.Flags().StringVar(&f.textfile, "textfile", "", "`FOLDER` of the textfile collector of Prometheus' node exporter, for metrics of backups (default: the usual one, if it exists)")
+	cmd.Flags().StringVar(&f.at, "at", "", "`TIME` in the format of systemd's OnCalendar= (default: every night between 4:00 and 4:30)")
+	cmd.Flags().StringVar(&f.textfile, "textfile", "", "`DIR` of the textfile collector of Prometheus' node exporter, for metrics of backups (default: the usual one, if it exists)")
 	cmd.Flags().BoolVar(&f.remove, "remove", false, "remove the timer and everything that belongs to it; backups stay")
 	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "answer all ordinary questions with yes")
 	cmd.Flags().BoolVar(&f.dry, "dry-run", false, "show the plan, without changing anything")
-	cmd.Flags().BoolVar(&f.reportKill, "report-kill", false, "for the service: send a notice if its run was killed")
+	cmd.Flags().BoolVar(&f.reportKill, "report-kill", false, "for the service: send a notification if its run was killed")
 	cmd.Flags().Lookup("report-kill").Hidden = true
 	return cmd
 }
@@ -105,7 +105,7 @@ func schedulePlaybook(ui *console.Console, ref string, f scheduleFlags) error {
 	if err := runSchedule(ui, origin.Job(), f, vars); err != nil || f.dry {
 		return err
 	}
-	ui.Notice("schedule", "", fmt.Sprintf("%s now runs regularly on %s, as user %s. To run it at once, there: systemctl start %s. Its messages: journalctl -u %[4]s.",
+	ui.Notice("schedule", "", fmt.Sprintf("%s now runs regularly on %s, as user %s. To run it now, on that host: systemctl start %s. Its log: journalctl -u %[4]s.",
 		ref, timers.HostTitle(f.on), origin.User, origin.Job().Name()))
 	state, err := ui.Site.StateDir()
 	if err != nil {
@@ -135,7 +135,8 @@ func prepareSchedule(ui *console.Console, ref string, f scheduleFlags) (origin *
 	defer op.Close()
 	f.VarsFiles = op.Invocation.VarsFiles
 	if op.Program.Approval.Required > 0 && !operation.LeavesCluster(op.Program) {
-		return nil, nil, exit.Refusef("%s can change the cluster, and the inventory demands that people approve each such run. Only playbooks that leave the cluster as it is, such as backup, can be scheduled", ref)
+		return nil, nil, exit.Refusef("%s can change the cluster, and the inventory requires approval for every run that can. "+
+			"Only playbooks that leave the cluster as it is, such as backup, can be scheduled", ref)
 	}
 	if err := checkScheduledInputs(op.Program.Inputs); err != nil {
 		return nil, nil, err

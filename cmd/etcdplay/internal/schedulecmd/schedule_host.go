@@ -109,9 +109,9 @@ func observeScheduleHost(ctx context.Context, ui *console.Console, host conn.Hos
 	case 4:
 		return "", exit.Usagef(`Write for example "04:30", "Sun 04:00" or "*-*-* 00/6:00".`, "--at %q is not a time that systemd understands: %s.", f.at, said)
 	case 5:
-		return "", exit.Usagef("", "There is no folder %s on %s.", f.textfile, title)
+		return "", exit.Usagef("", "There is no directory %s on %s.", f.textfile, title)
 	}
-	return "", fmt.Errorf("checking %s ended with exit code %d: %s", title, res.ExitCode, said)
+	return "", fmt.Errorf("checking %s failed with exit code %d: %s", title, res.ExitCode, said)
 }
 
 // obsoleteFiles returns the names of the job's earlier files on the host that it no longer has. They

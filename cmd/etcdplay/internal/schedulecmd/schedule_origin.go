@@ -82,6 +82,7 @@ func readEarlier(ctx context.Context, host conn.Host, job schedule.Job, s timers
 	if earlier.IsFor(s) {
 		return earlier, nil
 	}
-	return nil, exit.Usagef("Give one of the clusters another name in its inventory, which their backups need too. If it is the same cluster with other members, first use --remove.",
+	return nil, exit.Usagef("Rename one of the clusters in its inventory; their backups need different names too. "+
+		"If it is the same cluster with other members, first use --remove.",
 		"%s already has a timer %s, for another cluster: %s with %s.", host.Name(), job.Name(), earlier.Cluster, strings.Join(earlier.Endpoints, ", "))
 }

@@ -24,7 +24,7 @@ func CheckEditable(path string) error {
 	case info.Mode().Perm()&0o222 == 0 || unix.Access(path, unix.W_OK) != nil:
 		return errors.New("it is read-only")
 	case unix.Access(filepath.Dir(path), unix.W_OK) != nil:
-		return fmt.Errorf("its folder %s is read-only", filepath.Dir(path))
+		return fmt.Errorf("its directory %s is read-only", filepath.Dir(path))
 	case info.Sys().(*syscall.Stat_t).Nlink > 1:
 		return errors.New("it has several hard links, and the others would keep the old text")
 	}

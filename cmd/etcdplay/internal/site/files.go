@@ -34,7 +34,7 @@ func ReadInput(kind input.Kind, path string) ([]byte, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, &missingFileError{path}
 	case errors.Is(err, input.ErrFolder):
-		err = fmt.Errorf("%s is a folder, not a file", path)
+		err = fmt.Errorf("%s is a directory, not a file", path)
 	case errors.Is(err, input.ErrNotRegular):
 		err = fmt.Errorf("%s is not a regular file", path)
 	case errors.Is(err, input.ErrTooLarge):

@@ -37,7 +37,7 @@ func ListFiles(folder, extension string) (paths []string, err error) {
 	case err != nil:
 		return nil, engine.Tag(err, runs.ErrInput)
 	case len(paths) == 0:
-		return nil, exit.Usagef("", "There is no file *%s in the folder %q or below it.", extension, folder)
+		return nil, exit.Usagef("", "There is no file *%s in the directory %q or below it.", extension, folder)
 	}
 	return paths, nil
 }

@@ -142,7 +142,7 @@ func OpenWholeInventory(path string) (*WholeInventory, error) {
 	for _, other := range others {
 		if w.hidesCluster(other) {
 			w.Warnings = append(w.Warnings, engine.Diagnostic{
-				Severity: engine.Warning, Summary: "Not read", Detail: other + " is left out. The file of a cluster is " + inventory.ClusterPath(path, "NAME") + ".",
+				Severity: engine.Warning, Summary: "Not read", Detail: other + " is ignored. The file of a cluster is " + inventory.ClusterPath(path, "NAME") + ".",
 			})
 		}
 	}

@@ -31,14 +31,14 @@ func (s *Site) ChoosePlaybook(ref string, inv *inventory.Inventory) (string, err
 	}
 	if own, has := inv.Playbooks[ref]; has {
 		if _, err := ReadFile(own.Path); err != nil {
-			return "", exit.Usagef("To take the shipped one, name it as "+ShippedDir+ref+".", "%s names a file for %s, but %v.", describeLine(own.Range), ref, err)
+			return "", exit.Usagef("To use the shipped playbook, name it as "+ShippedDir+ref+".", "%s names a file for %s, but %v.", describeLine(own.Range), ref, err)
 		}
 		s.View.Notice("playbook", "", fmt.Sprintf("Using %s for %s, as the inventory says.", own.Path, ref))
 		return own.Path, nil
 	}
 	for _, path := range []string{ref + ".hcl", filepath.Join(filepath.Dir(inv.File), ref+".hcl")} {
 		if text, err := ReadFile(path); err == nil && s.isOtherPlaybook(ref, text) {
-			s.warn("A file of that name is not used", "%s is the playbook that comes with the program, not the file %s. To run the file, give its path. "+
+			s.warn("A file of that name is not used", "%s is the shipped playbook, not the file %s. To run the file, pass its path. "+
 				"To have it used for this name, also by repair, write playbooks { %[1]s = %[3]q } in the inventory.", ref, path, ref+".hcl")
 			break
 		}
@@ -91,7 +91,7 @@ func (s *Site) CheckOwnPlaybooks(inv *inventory.Inventory) error {
 		}
 		for _, v := range shipped.Variables() {
 			if v.Default == cty.NilVal && !slices.ContainsFunc(pb.Variables(), func(o hcl.Variable) bool { return o.Name == v.Name }) {
-				return exit.Usagef("Let it extend "+name+", or declare the variable.", "%s names %s for %s, but that file has no variable %q, which check and repair pass to it.",
+				return exit.Usagef("Make the file extend "+name+", or declare the variable.", "%s names %s for %s, but that file has no variable %q, which check and repair pass to it.",
 					describeLine(own.Range), own.Path, name, v.Name)
 			}
 		}
@@ -110,7 +110,7 @@ func (s *Site) WarnOfShippedCalls(pb *hcl.Playbook, inv *inventory.Inventory) {
 	for _, name := range slices.Sorted(maps.Keys(inv.Playbooks)) {
 		own := inv.Playbooks[name]
 		if _, uses := pb.Sources()[own.Path]; !uses && CallsShipped(pb, name) {
-			s.warn("A shipped playbook is called", "%s calls the %s that comes with the program, not %s: the inventory only decides what a name on the command line means. "+
+			s.warn("A shipped playbook is called", "%s calls the shipped %s, not %s: the inventory only decides what a name on the command line means. "+
 				"For steps around each stop of a member, write a hook.", pb.Header.Name, name, own.Path)
 		}
 	}

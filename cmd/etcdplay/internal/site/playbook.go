@@ -67,7 +67,7 @@ func (s *Site) FindPlaybook(ref string) (path string, read func(string) ([]byte,
 	if _, err := ReadFile(ref); !errors.Is(err, fs.ErrNotExist) {
 		return "", nil, err
 	}
-	hint := "For those that come with the program: " + advice.Inline("explain", "playbooks")
+	hint := "To list the shipped playbooks: " + advice.Inline("explain", "playbooks")
 	return "", nil, exit.Usagef(hint, "There is no file %s, and no playbook of that name comes with the program.%s", ref, suggestPlaybook(strings.TrimSuffix(name, ".hcl"), ListShippedNames()))
 }
 

@@ -18,7 +18,7 @@ import (
 // clusters out, the view gets a warning. Else it is returned as a name, for which OpenCluster fails.
 func (w *WholeInventory) Select(patterns []string, view View) ([]string, error) {
 	if patterns != nil && len(patterns) == 0 || slices.Contains(patterns, "") { // as from a variable that is not set
-		return nil, exit.Usagef("Leave out the flag for all clusters.", "--select has an empty pattern.")
+		return nil, exit.Usagef("To select all clusters, omit the flag.", "--select has an empty pattern.")
 	}
 	names := w.ListClusters()
 	if len(names) == 0 {
@@ -46,7 +46,7 @@ func (w *WholeInventory) Select(patterns []string, view View) ([]string, error) 
 	}
 	for _, pattern := range s.Unmatched {
 		if fleet.IsExclusion(pattern) {
-			view.Findings(engine.Diagnostics{{Severity: engine.Warning, Summary: "Nothing is left out", Detail: "--select: " + fleet.ExplainUnmatched(pattern, names).Error() + "."}}, nil)
+			view.Findings(engine.Diagnostics{{Severity: engine.Warning, Summary: "Nothing is excluded", Detail: "--select: " + fleet.ExplainUnmatched(pattern, names).Error() + "."}}, nil)
 		} else if !slices.Contains(s.Names, pattern) {
 			s.Names = append(s.Names, pattern)
 		}

@@ -117,7 +117,7 @@ func (s *Site) StateDir() (string, error) {
 	case home != "":
 		return "", exit.Usagef("", "HOME is %q, but must be an absolute path. Correct it, or set XDG_STATE_HOME.", home)
 	}
-	return "", exit.Usagef("", "Neither XDG_STATE_HOME nor HOME is set, so runs cannot be recorded. Set XDG_STATE_HOME to a folder that you can write to.")
+	return "", exit.Usagef("", "Neither XDG_STATE_HOME nor HOME is set, so runs cannot be recorded. Set XDG_STATE_HOME to a directory that you can write to.")
 }
 
 // OpenRun returns the recorded run whose ID begins or ends with the first argument; without one, the last.

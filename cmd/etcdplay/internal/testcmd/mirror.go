@@ -77,7 +77,7 @@ func (m mirror) copyFolder(ctx context.Context, dir string) error {
 	return filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 		switch entries++; {
 		case entries > mostEntries:
-			return exit.Usagef("Keep the inventory, the playbooks and the scenarios in a folder of their own.", "%s has more than %d files, and a scenario begins in a copy of it.", dir, mostEntries)
+			return exit.Usagef("Keep the inventory, the playbooks and the scenarios in a directory of their own.", "%s has more than %d files, and a scenario starts in a copy of it.", dir, mostEntries)
 		case err != nil || ctx.Err() != nil:
 			return ctx.Err()
 		case e.IsDir() && path != dir && (strings.HasPrefix(e.Name(), ".") || strings.HasPrefix(e.Name(), rootPrefix)):

@@ -48,7 +48,7 @@ func (t test) run(ctx context.Context, ui *console.Console, f flags) (result, er
 	r.Log = strings.TrimSpace(strings.NewReplacer(job.Work, "$WORK", job.File, t.file).Replace(r.Log))
 	r.Seconds = time.Since(began).Seconds()
 	if err := errors.Join(scenario.RemoveSandboxes(root), os.RemoveAll(root)); err != nil {
-		return r, fmt.Errorf("cannot remove %s, the folder of %s: %w", root, t.file, err)
+		return r, fmt.Errorf("cannot remove %s, the directory of %s: %w", root, t.file, err)
 	}
 	return r, nil
 }
@@ -132,7 +132,7 @@ func runScript(ctx context.Context, job scenario.Job, searchPath string) (status
 	case code == scenario.ExitFailed:
 		return failed, string(log), nil
 	case ctx.Err() != nil:
-		err = fmt.Errorf("it was killed, since it had not ended after %s", job.Timeout)
+		err = fmt.Errorf("it was killed, since it had not finished after %s", job.Timeout)
 	}
 	return failed, string(log), fmt.Errorf("the process of the scenario: %w", err)
 }

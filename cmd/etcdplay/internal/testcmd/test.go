@@ -39,24 +39,24 @@ type flags struct {
 func Test(ui *console.Console) *cobra.Command {
 	var f flags
 	cmd := &cobra.Command{
-		Use:   "test [FILE|FOLDER…]",
+		Use:   "test [FILE|DIR…]",
 		Short: "run your scenarios, each on a sandbox like your inventory",
-		Long: `Runs the scenarios (*.txtar) that are named, or all below this folder. Each gets a
-copy of the inventory's folder, and a sandbox with the inventory's hosts. No real
-host is contacted. Stand-ins answer the commands and requests of tasks and hooks.
+		Long: `Runs the named scenarios (*.txtar), or all below this directory. Each gets a
+copy of the inventory's directory, and a sandbox with the inventory's hosts. No real
+host is contacted. Stubs answer the commands and requests of tasks and hooks.
 
-A scenario is a script of testscript, with these further commands:
+A scenario is a testscript file, with these additional commands:
 
   etcdplay ARGUMENT…         must succeed; after !, it must fail
-  exits CODE etcdplay …      must end with this exit code
+  exits CODE etcdplay …      must exit with this code
   stub REGEXP CODE [TEXT]    answers the commands and requests that match
-  calls                      prints those that were made
-  fail TASK [MESSAGE]        lets a task fail, until ! fail TASK
+  calls                      prints the commands and requests that were made
+  fail TASK [MESSAGE]        makes a task fail, until ! fail TASK
   crash [-before] TASK       kills the next run at this task
   keys put|get|list …        writes and reads keys
   members                    prints the members
 
-docs/how-to/testing.md has all. The exit code is 1 if a scenario has failed. --verbose
+See docs/how-to/testing.md. The exit code is 1 if a scenario has failed. --verbose
 also prints the steps that have passed.`,
 		Example: `  etcdplay test
   etcdplay test tests/replace.txtar --etcd /srv/etcd/3.5.35/etcd --verbose`,
@@ -65,10 +65,10 @@ also prints the steps that have passed.`,
 			return runScenarios(ui, f, args)
 		},
 	}
-	cmd.Flags().StringVarP(&f.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl in the scenario's folder or above)")
+	cmd.Flags().StringVarP(&f.Inventory, "inventory", "i", "", "inventory `FILE` (default: $ETCDPLAY_INVENTORY, then inventory.hcl in the scenario's directory or above)")
 	cmd.Flags().StringVar(&f.Cluster, "cluster", "", "`NAME` of the cluster, if the inventory has several")
 	sandboxcmd.AddEtcdFlag(cmd, &f.etcds)
-	cmd.Flags().IntVar(&f.parallel, "parallel", 0, "run `N` scenarios at a time (default: one for two processors)")
+	cmd.Flags().IntVar(&f.parallel, "parallel", 0, "run `N` scenarios at a time (default: half the number of CPUs)")
 	cmd.Flags().DurationVar(&f.timeout, "timeout", 10*time.Minute, "a scenario fails after this `TIME`")
 	cmd.Flags().StringVar(&f.junit, "junit", "", "also write the results to `FILE`, as JUnit XML")
 	return cmd
@@ -81,7 +81,7 @@ func runScenarios(ui *console.Console, f flags, args []string) error {
 	case f.timeout < time.Second:
 		return exit.Usagef("", "--timeout must be 1s or more.")
 	case f.junit != "" && !site.IsFolder(filepath.Dir(f.junit)):
-		return exit.Usagef("", "--junit: there is no folder %s.", filepath.Dir(f.junit))
+		return exit.Usagef("", "--junit: there is no directory %s.", filepath.Dir(f.junit))
 	}
 	if err := sandboxcmd.ChooseEtcd(&f.options, f.etcds); err != nil {
 		return err
@@ -144,7 +144,7 @@ func findTests(ui *console.Console, target site.Target, args []string) (tests []
 				return nil, err
 			}
 		} else if filepath.Ext(arg) != ".txtar" {
-			return nil, exit.Usagef("", "%s is neither a folder nor a scenario, whose name ends in .txtar.", arg)
+			return nil, exit.Usagef("", "%s is neither a directory nor a scenario, whose name ends in .txtar.", arg)
 		}
 		for _, file := range files {
 			if slices.ContainsFunc(tests, func(t test) bool { return t.file == file }) {

@@ -16,7 +16,7 @@ import (
 func WarnOfSkipped(calendars []string, zone *time.Location, now time.Time) engine.Diagnostics {
 	for _, calendar := range calendars {
 		if at, ok := findSkipped(calendar, zone, now); ok {
-			return engine.Diagnostics{{Severity: engine.Warning, Summary: "One run will be left out", Detail: fmt.Sprintf(
+			return engine.Diagnostics{{Severity: engine.Warning, Summary: "One run will be skipped", Detail: fmt.Sprintf(
 				"%s does not exist on %s, when the clocks change to summer time. Choose another time, such as 04:00, or name the zone UTC.",
 				at.Format("15:04"), at.Format(time.DateOnly))}}
 		}

@@ -67,7 +67,7 @@ func printValue(ctx context.Context, ts *testscript.TestScript, c *clientv3.Clie
 	}
 	fmt.Fprintf(ts.Stdout(), "%s\n", found.Kvs[0].Value)
 	if !wanted {
-		return fmt.Errorf("there is a key %s, and must not be", key)
+		return fmt.Errorf("the key %s exists, but must not", key)
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ type processesKey struct{}
 func (p processes) named(ts *testscript.TestScript, name string) *background {
 	b := p[name]
 	if b == nil {
-		ts.Fatalf("nothing was begun as %s", name)
+		ts.Fatalf("nothing was started as %s", name)
 	}
 	return b
 }
@@ -109,7 +109,7 @@ func await(ts *testscript.TestScript, neg bool, args []string) {
 		case pattern.MatchString(stdout) || pattern.MatchString(stderr):
 			return
 		case over:
-			ts.Fatalf("%s has not said %q:\n%s\n%s", args[0], args[1], stdout, stderr)
+			ts.Fatalf("%s has not printed %q:\n%s\n%s", args[0], args[1], stdout, stderr)
 		}
 	}
 }

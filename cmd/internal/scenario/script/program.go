@@ -51,7 +51,7 @@ func checkEnd(ts *testscript.TestScript, neg bool, args []string, err error) {
 	case err != nil && (!neg || !errors.As(err, new(*exec.ExitError))): // a timeout is not the expected failure
 		ts.Fatalf("etcdplay %s: %v", strings.Join(args, " "), err)
 	case err == nil && neg:
-		ts.Fatalf("etcdplay %s succeeds, and must fail", strings.Join(args, " "))
+		ts.Fatalf("etcdplay %s succeeded, but was expected to fail", strings.Join(args, " "))
 	}
 }
 

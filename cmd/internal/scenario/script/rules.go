@@ -59,7 +59,7 @@ func stub(ts *testscript.TestScript, neg bool, args []string) {
 	_, err = regexp.Compile(args[0])
 	ts.Check(err)
 	if r.Code, err = strconv.Atoi(args[1]); err != nil || r.Code < 0 || r.Code > 599 {
-		ts.Fatalf("%q is neither an exit code nor a status of HTTP; %s", args[1], usage)
+		ts.Fatalf("%q is neither an exit code nor an HTTP status; %s", args[1], usage)
 	}
 	r.Pattern, r.Text = args[0], strings.Join(args[2:], "")
 	addRule(ts, r)

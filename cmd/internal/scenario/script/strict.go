@@ -39,7 +39,7 @@ func checkHasCommands(file string) error {
 			return nil
 		}
 	}
-	return errors.New(file + " has no commands; they stand above the first line -- NAME --")
+	return errors.New(file + " has no commands; write them above the first line -- NAME --")
 }
 
 // checkAllEnded fails a script that has not read the end of a command that it has begun.
