@@ -1,29 +1,29 @@
 playbook "authority-member" {
   language    = 1
   version     = "1.0.0"
-  description = "Change the authorities that one member trusts, restart it, and prove by handshakes that it has read them. rotate-ca calls this playbook for each member."
+  description = "Change the CAs that one member trusts, restart it, and verify by TLS handshakes that it has read them. rotate-ca calls this playbook for each member."
 }
 
 include "member" {}
 
 variable "files" {
   type        = list(string)
-  description = "Its files of authorities."
+  description = "The member's files of trusted CA certificates."
 }
 
 variable "ca_file" {
   type        = string
-  description = "The new authority, on this machine."
+  description = "The new CA certificate, on this machine."
 }
 
 variable "only" {
   default     = false
-  description = "Remove all other authorities."
+  description = "Remove all other CAs."
 }
 
 variable "restart" {
   default     = true
-  description = "Restart the member. Without that, only the files change."
+  description = "Restart the member. With false, only the files change."
 }
 
 include "restart/options" {}
@@ -53,7 +53,7 @@ task "certificate_handshakes" "authorities_proved" {
     error_message = format("%s was restarted, but %s.", var.member.name, join("; ", concat(
       self.problems,
       [for u in self.unreached : "${u} does not answer"],
-      self.stale_trust ? ["it runs with other authorities than ${join(" and ", var.files)} has"] : [],
+      self.stale_trust ? ["the CAs that it uses differ from those in ${join(" and ", var.files)}"] : [],
     )))
   }
 }

@@ -1,10 +1,10 @@
 playbook "backup" {
   language    = 1
   version     = "1.0.0"
-  description = "Take a snapshot of a healthy member, test-restore it with a real etcd, and store it in the places that the inventory names. Old backups are removed."
+  description = "Take a snapshot of a healthy member, test-restore it with a real etcd, and store it in the backup destinations that the inventory names. Old backups are removed."
 }
 
-headline { text = "store a tested snapshot in ${join(", ", local.places[*].name)}" }
+headline { text = "store a verified snapshot in ${join(", ", local.places[*].name)}" }
 
 variable "node" {
   type        = host
@@ -15,18 +15,18 @@ variable "node" {
 variable "dir" {
   type        = string
   default     = null
-  description = "The directory on this machine for the snapshot, until it is stored. It needs room for three snapshots. Default: a folder of etcdplay's own."
+  description = "The directory on this machine for the snapshot, until it is stored. It needs free space for three snapshots. Default: a directory that etcdplay manages."
 }
 
 locals {
-  # The places that ask for files of Kubernetes and got none, and why hosts gave none.
+  # The destinations that ask for the Kubernetes files and got none, and why the hosts provided none.
   files_problems = { for name, r in task.store : name => coalesce(r.files_problem, "") if r.status == "ok" }
   lack_files     = [for name, why in local.files_problems : name if why != "" && !task.store[name].has_files]
   files_problem  = join("; ", distinct(compact(values(local.files_problems))))
 }
 
 phase "snapshot" {
-  description = "Save a snapshot to this machine, check every page of it, and run an etcd on it."
+  description = "Save a snapshot to this machine, check every page of it, and test-restore it."
 
   # Fails if no member answers.
   task "etcd_health" "health" { require = "none" }
@@ -34,7 +34,7 @@ phase "snapshot" {
   include "backup-places" {}
   task "etcd_backup_begin" "begin" { dir = var.dir }
 
-  # If the member fails, the next one is saved.
+  # If the member fails, the snapshot is taken from the next member.
   task "etcd_snapshot_save" "save" {
     path   = task.begin.snapshot
     prefer = var.node == null ? null : var.node.name
@@ -44,7 +44,7 @@ phase "snapshot" {
 }
 
 phase "store" {
-  description = "Store the backup in each place, and remove old ones where that succeeded."
+  description = "Store the backup in each destination, and remove old backups where that succeeded."
 
   task "etcd_backup_store" "store" {
     for_each   = local.places
@@ -73,7 +73,7 @@ phase "finish" {
 
   task "assert" "has_files" {
     condition     = length(local.lack_files) == 0
-    error_message = "The snapshot is stored in ${join(", ", local.lack_files)}, but without the files of Kubernetes, so no older backup was removed there. No host gave them: ${local.files_problem}. Make a new backup when they can be read, or remove kubernetes_files from the inventory."
+    error_message = "The snapshot is stored in ${join(", ", local.lack_files)}, but without the Kubernetes files, so no older backup was removed there. No host provided the files: ${local.files_problem}. Take a new backup when they can be read, or remove kubernetes_files from the inventory."
   }
 }
 
@@ -84,12 +84,12 @@ output "name" {
 
 output "places" {
   value       = local.places[*].name
-  description = "The places that have it."
+  description = "The destinations that have the backup."
 }
 
 output "revision" {
   value       = task.save.revision
-  description = "The last revision in it."
+  description = "The last revision in the backup."
 }
 
 output "total_keys" {
@@ -101,7 +101,7 @@ output "warnings" {
   value = distinct([
     for name, r in task.store : "WARNING: ${r.warning}. If the keys were deleted by mistake: `etcdplay plan restore-keys --cluster ${cluster.name} --var prefix=`" if r.warning != "" && r.warning != null
   ])
-  description = "Says if the backup is empty, or much smaller than the one before it."
+  description = "A warning if the backup is empty, or much smaller than the one before it."
 }
 
 output "rebuild" {
@@ -110,10 +110,10 @@ output "rebuild" {
     !task.save.kubernetes || anytrue([for r in task.store : r.has_files == true]) ? null :
     "A rebuild of lost Kubernetes nodes also needs /etc/kubernetes/pki and the encryption configuration that the API server's manifest names (with k3s and RKE2, the server token). This backup does not have them: keep them elsewhere, or write kubernetes_files = true in a backup block that has recipients."
   )
-  description = "What else a rebuild of a Kubernetes control plane needs; null if the backup has it, or is of something else."
+  description = "What else a rebuild of a Kubernetes control plane needs; null if the backup has it, or is not of a Kubernetes cluster."
 }
 
 output "removed" {
   value       = { for name, r in task.prune : name => r.removed }
-  description = "The old backups that were removed, by place."
+  description = "The old backups that were removed, by destination."
 }

@@ -44,7 +44,7 @@ variable "srv_name" {
 variable "discovery_endpoints" {
   type        = list(string)
   default     = null
-  description = "Client URLs of the etcd that keeps the registry. Members from 3.6 on need one with API 3, older members one with --enable-v2."
+  description = "Client URLs of the etcd that keeps the registry. It must serve the v3 API for members with etcd 3.6 or later, and run with --enable-v2 for older members."
 }
 
 variable "discovery_token" {
@@ -62,19 +62,19 @@ variable "discovery_service" {
 variable "discovery_url" {
   type        = string
   default     = null
-  description = "The URL of a token that such a service returned earlier."
+  description = "The URL of a token that a discovery service returned earlier."
 }
 
 variable "discovery_ca_file" {
   type        = string
   default     = null
-  description = "The CA file that verifies the registry's certificate, for https in discovery_endpoints with API 3. A path on every host, as etcd sees it. Default: the authorities that the host trusts, which API 2 always uses."
+  description = "The CA file that verifies the registry's certificate, for https in discovery_endpoints with the v3 API. A path on every host, as etcd sees it. Default: the CAs that the host trusts, which the v2 API always uses."
 }
 
 variable "discovery_cert_file" {
   type        = string
   default     = null
-  description = "The client certificate that the members present to such a registry, a file on every host. etcdplay itself presents the operator's certificate from the inventory."
+  description = "The client certificate that the members present to the registry, a file on every host. etcdplay itself presents the operator's certificate from the inventory."
 }
 
 variable "discovery_key_file" {
@@ -97,7 +97,7 @@ variable "token" {
 variable "etcd" {
   type        = string
   default     = null
-  description = "The path of the etcd program on the hosts. Needed only if the unit does not show which etcd it runs."
+  description = "The path of the etcd binary on the hosts. Needed only if the unit does not show which etcd it runs."
 }
 
 variable "form_timeout" {
@@ -130,7 +130,7 @@ locals {
   discovery_files = compact([var.discovery_ca_file, var.discovery_cert_file, var.discovery_key_file])
   reaches         = compact(concat(coalesce(var.discovery_endpoints, []), [var.discovery_service, var.discovery_url]))
 
-  # etcd 3.6 supports both API 2 and API 3 for discovery, 3.7 only API 3.
+  # etcd 3.6 supports both the v2 API and the v3 API for discovery, 3.7 only the v3 API.
   discovery_api = var.discovery_endpoints != null && version_matches(local.version, ">= 3.6.0") ? 3 : 2
   found_by      = var.method == "discovery" ? task.registry.flags : local.named
   named = { for flag, value in {
@@ -221,14 +221,14 @@ phase "survey" {
   task "assert" "urls_have_tls" {
     condition = length(local.missing.advice) == 0
     error_message = join(" ", concat(
-      ["The cluster is to have TLS, but members would have http."], local.missing.advice,
+      ["The cluster should use TLS, but members would have http URLs."], local.missing.advice,
       local.installs ? [] : ["For a cluster without TLS, write scheme = \"http\" into the cluster block."],
     ))
   }
 
   task "assert" "clients_need_certificates" {
     condition     = !var.client_cert_auth || length(local.open_to_all) == 0
-    error_message = "client_cert_auth would have no effect on ${join(", ", local.open_to_all)}, because server_tls counts instead. Write ca_file and client_cert_auth = true into that block of the inventory."
+    error_message = "client_cert_auth would have no effect on ${join(", ", local.open_to_all)}, because server_tls takes precedence. Write ca_file and client_cert_auth = true into that block of the inventory."
   }
 
   # With https, a bad certificate would otherwise show up only in the logs of the peers that refuse the member.
@@ -265,12 +265,12 @@ phase "survey" {
 
   task "assert" "discovery_certificates_fit" {
     condition     = local.discovery_api == 3 || length(local.discovery_files) == 0
-    error_message = "Certificates for discovery (${join(", ", local.discovery_files)}) require discovery_endpoints and etcd 3.6 or later. Older versions use only the authorities that their host trusts: add the registry's CA there, and remove discovery_ca_file, discovery_cert_file and discovery_key_file."
+    error_message = "Certificates for discovery (${join(", ", local.discovery_files)}) require discovery_endpoints and etcd 3.6 or later. Older versions use only the CAs that their host trusts: add the registry's CA there, and remove discovery_ca_file, discovery_cert_file and discovery_key_file."
   }
 }
 
 phase "certificates" {
-  description = "Give the hosts their certificates."
+  description = "Install the certificates on the hosts."
   when        = local.installs
 
   task "playbook" "first_certificates" {
@@ -291,12 +291,12 @@ phase "certificates" {
     member = local.members[target.name]
     domain = var.srv_domain
 
-    # With on_hosts, that the hosts had no certificate is remembered for a second.
+    # With on_hosts, the result that the hosts had no certificate is cached for a second.
     retry { until = self.ok }
 
     postcondition {
       condition     = self.ok
-      error_message = "The certificates of ${target.name} do not fit: ${join("; ", self.problems)}."
+      error_message = "The certificates of ${target.name} cannot be used: ${join("; ", self.problems)}."
     }
   }
 }
@@ -360,7 +360,7 @@ phase "form" {
     })
   }
 
-  # Otherwise a flag that this release of etcd does not support would show up only as a failed start.
+  # Otherwise a flag that this version of etcd does not support would show up only as a failed start.
   task "etcd_flags" "flags" {}
 
   # A member reports that it is ready only once there is a quorum, so this does not wait for any of them.
@@ -465,7 +465,7 @@ phase "settle" {
   # Otherwise the cluster would stay down after a loss of power.
   task "systemd_unit" "at_boot" { state = "enabled" }
 
-  # The cluster serves, whatever has failed here.
+  # The cluster is serving even if this phase fails, so it must start at boot.
   rescue {
     task "systemd_unit" "formed_at_boot" { state = "enabled" }
   }
@@ -506,7 +506,7 @@ output "cluster_id" {
 
 output "inventory_members" { value = cluster.members[*].name }
 
-# It depends on no task, so that the run reaches its members with it.
+# This output depends on no task, so the run itself can use it to connect to the members.
 output "inventory_tls" {
   value = !local.installs ? null : {
     on_hosts  = local.first_files.ca_file != null

@@ -1,7 +1,7 @@
 playbook "certificates-member" {
   language    = 1
   version     = "1.0.0"
-  description = "Put the staged certificates of one host in use, and prove them by handshakes. If that fails, the old ones are put back. renew-certificates and rotate-ca call this playbook for each member."
+  description = "Activate the staged certificates of one host, and verify them by TLS handshakes. If that fails, the old ones are put back. renew-certificates and rotate-ca call this playbook for each member."
 }
 
 include "member" {}
@@ -10,12 +10,12 @@ variable "wanted" {
   type = list(object({
     cert_file = string, key_file = string, roles = list(string), names = list(string), common_name = string
   }))
-  description = "Its certificates, as certificate_stage has got them."
+  description = "The member's certificates, as passed to certificate_stage."
 }
 
 variable "files" {
   type        = list(string)
-  description = "The result files of certificate_stage."
+  description = "The result of certificate_stage that is named files."
 }
 
 variable "restart" {
@@ -31,13 +31,13 @@ variable "may_be_down" {
 
 variable "outage" {
   default     = false
-  description = "Certificates have expired: wait for no quorum, and put nothing back. The caller proves the new ones."
+  description = "Certificates have expired: do not wait for a quorum, and do not roll back. The calling playbook verifies the new certificates."
 }
 
 include "restart/options" {}
 
 phase "switch" {
-  description = "Replace the files, and make a handshake with every peer."
+  description = "Replace the files, and test a TLS handshake with every peer."
   on          = var.member
 
   task "certificate_switch" "switch" {
@@ -46,7 +46,7 @@ phase "switch" {
 
     postcondition {
       condition     = self.changed || length(var.files) == 0 || var.outage
-      error_message = "The staged files on ${var.member.name} are gone. Run anew after `etcdplay abort ${run.id}`."
+      error_message = "The staged files on ${var.member.name} are gone. Run `etcdplay abort ${run.id}`, then start a new run."
     }
   }
 
@@ -72,7 +72,7 @@ phase "switch" {
 
     postcondition {
       condition     = self.ok && alltrue([for u in self.unreached : contains(var.may_be_down, u)])
-      error_message = "The new certificates of ${var.member.name} are not proved: ${join("; ", concat(self.problems, [for u in setsubtract(self.unreached, var.may_be_down) : "${u} does not answer"]))}.${self.stale ? " After `etcdplay abort ${run.id}`, begin a new run with --var restart=true." : ""}"
+      error_message = "The new certificates of ${var.member.name} could not be verified: ${join("; ", concat(self.problems, [for u in setsubtract(self.unreached, var.may_be_down) : "${u} does not answer"]))}.${self.stale ? " After `etcdplay abort ${run.id}`, start a new run with --var restart=true." : ""}"
     }
   }
 

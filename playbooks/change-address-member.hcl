@@ -1,14 +1,14 @@
 playbook "change-address-member" {
   language    = 1
   version     = "1.0.0"
-  description = "Give one member of a cluster with a quorum the URLs of its host. change-address calls this playbook for each member."
+  description = "Change the URLs of one member to those of its host in the inventory. The cluster must have a quorum. change-address calls this playbook for each member."
 }
 
 include "member" {}
 
 variable "id" {
   type        = string
-  description = "The ID of the member, hex, as the data on the host has it."
+  description = "The ID of the member, hex, as stored in the data on the host."
 }
 
 variable "restart" {

@@ -5,7 +5,7 @@ playbook "change-address" {
 }
 
 headline {
-  text          = "give ${join(", ", var.hosts[*].name)} the addresses of the inventory${local.quorum ? "" : "; if the members do not find each other, build a new cluster from the data of one"}"
+  text          = "give ${join(", ", var.hosts[*].name)} the addresses of the inventory${local.quorum ? "" : "; if the members do not find each other, build a new cluster from the data of one member"}"
   nothing_to_do = "the members have these addresses already"
 }
 
@@ -62,7 +62,7 @@ locals {
 }
 
 phase "survey" {
-  description = "Find the members by their data, and check that their certificates fit the new addresses."
+  description = "Find the members by their data, and check that their certificates are valid for the new addresses."
   on_all      = var.hosts
 
   task "assert" "in_cluster" {
@@ -80,7 +80,7 @@ phase "survey" {
 
   task "assert" "others_first" {
     condition     = local.quorum || length(local.staying) < etcd::quorum(length(cluster.members))
-    error_message = "The cluster has no quorum, although most members have kept their address. Start these first: `etcdplay run start-member --var hosts=${join(",", local.staying)}`."
+    error_message = "The cluster has no quorum, although most members have kept their address. Start those members first: `etcdplay run start-member --var hosts=${join(",", local.staying)}`."
   }
 
   # Other guards know a member by its peer URLs, which the member list does not have yet.
@@ -97,12 +97,12 @@ phase "survey" {
 
   task "assert" "certificates_fit" {
     condition     = alltrue([for name, r in task.certificates : r.ok])
-    error_message = "Nothing was changed, because the certificates do not fit the new addresses: ${join("; ", local.bad_certificates)}."
+    error_message = "Nothing was changed, because the certificates are not valid for the new addresses: ${join("; ", local.bad_certificates)}."
   }
 }
 
 # A member that has moved still reaches those that have not, and these answer over its connections. Even without a
-# quorum, a member that starts writes what is committed in its log to its database, so that a recovery has it.
+# quorum, a member that starts writes what is committed in its WAL to its database, so that a recovery has it.
 phase "start" {
   description = "Without a quorum: start the members at their new addresses, and see whether they find each other."
   when        = !local.quorum
@@ -133,7 +133,7 @@ phase "move" {
   description = "With a quorum: change one member at a time, in place."
   when        = local.in_place
 
-  # Those that are down go first, since the quorum gains by that.
+  # Members that are down go first, because starting them makes the quorum safer.
   task "playbook" "move" {
     for_each = concat(
       [for h in var.hosts : h if !task.found[h.name].serves],
@@ -153,7 +153,7 @@ phase "move" {
 
 # etcd changes its member list only with a quorum, which members that look for each other at old addresses never get.
 phase "recover" {
-  description = "If the members cannot find each other: continue with the data of the one that has most."
+  description = "If the members cannot find each other: continue with the data of the most up-to-date member."
   when        = !local.in_place
 
   task "playbook" "recover" {
@@ -163,7 +163,7 @@ phase "recover" {
       survivor       = var.survivor
       even_if_behind = var.even_if_behind
       even_if_other  = var.even_if_other
-      even_if_alarm  = true # an alarm that the data had is no failure of the move
+      even_if_alarm  = true # an existing alarm is not a failure of the move
     }
   }
 }

@@ -7,7 +7,7 @@ playbook "clear-package" {
 headline {
   text          = "stop the unused cluster of the etcd package on ${join(", ", var.hosts[*].name)}"
   way_back      = "its data is set aside, not deleted"
-  nothing_to_do = "these hosts have no such cluster"
+  nothing_to_do = "these hosts have no unused cluster of a package"
 }
 
 variable "hosts" {
@@ -40,7 +40,7 @@ phase "survey" {
   task "assert" "unused" {
     locked        = true
     condition     = alltrue([for name, r in task.found : r.untouched])
-    error_message = "Not the unused cluster of a package, or this cannot be determined: ${join(" ", local.refused)} Such a cluster is running, has one member that advertises localhost, and has no keys, users or leases."
+    error_message = "Not the unused cluster of a package, or this cannot be determined: ${join(" ", local.refused)} clear-package accepts only a cluster that is running, has one member that advertises localhost, and has no keys, users or leases."
   }
 }
 

@@ -1,7 +1,7 @@
 playbook "configure-member" {
   language    = 1
   version     = "1.0.0"
-  description = "Change settings of etcd on one host. If its member does not come back, it gets its old settings again. configure calls this playbook for each member."
+  description = "Change settings of etcd on one host. If its member does not come back, the old settings are restored. configure calls this playbook for each member."
 }
 
 variable "set" {
@@ -12,13 +12,13 @@ variable "set" {
 variable "client_scheme" {
   type        = string
   default     = null
-  description = "For enable-tls: both serves clients with https beside http, and https without it."
+  description = "For enable-tls: \"both\" serves clients over http and https, and \"https\" only over https."
 }
 
 variable "peer_scheme" {
   type        = string
   default     = null
-  description = "For enable-tls: https gives the peer URLs that scheme. The member list must have them already."
+  description = "For enable-tls: \"https\" changes the peer URLs to https. The member list must already have the new URLs."
 }
 
 include "restart/options" {}
@@ -52,7 +52,7 @@ phase "change" {
     error_message = local.downtime
   }
 
-  # So that clients wait for no election. Does nothing if another member leads.
+  # Clients then do not have to wait for an election. Does nothing if another member is the leader.
   task "etcd_move_leader" "hand_over" {
     when = task.configure.restart
     from = local.own.id

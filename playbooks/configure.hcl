@@ -1,7 +1,7 @@
 playbook "configure" {
   language    = 1
   version     = "1.0.0"
-  description = "Change settings of etcd on all members, one at a time, the leader last. The first member that does not come back gets its old settings again."
+  description = "Change settings of etcd on all members, one at a time, the leader last. If a member does not come back, its old settings are restored and the run stops."
 }
 
 headline {
@@ -33,7 +33,7 @@ locals {
 
   # What to do if only one member is down, and its host is known.
   one_is_down     = length(local.down) == 1 && alltrue([for m in local.down : m.host != ""])
-  one_down_advice = !local.one_is_down ? "" : " To configure only that one: `etcdplay run configure-member --var member=${join("", local.down[*].host)} --var set=NAME=VALUE`."
+  one_down_advice = !local.one_is_down ? "" : " To configure only the member that is down: `etcdplay run configure-member --var member=${join("", local.down[*].host)} --var set=NAME=VALUE`."
 }
 
 phase "mend" {
@@ -63,7 +63,7 @@ phase "survey" {
     error_message = "There is no setting to change. Name one: --var set=quota-backend-bytes=8GiB. Or write settings = { ... } into the cluster block of the inventory."
   }
 
-  # An alarm does not matter: a higher quota is a way out of one.
+  # An alarm does not matter: a higher quota is one fix for NOSPACE.
   task "assert" "all_serve" {
     locked        = true
     condition     = length(local.down) == 0
@@ -78,7 +78,7 @@ phase "survey" {
     error_message = "Another program runs etcd, and only it may change the settings: ${join(", ", [for name, s in task.installed : "${s.manager} on ${name}" if s.manager != ""])}. Write them into its configuration: extraArgs of etcd for kubeadm, etcd-arg for k3s and RKE2."
   }
 
-  # A member that could not start with its present files would not come back with them either.
+  # A member that could not start with its current files would not come back with them either.
   task "etcd_flags" "flags" {}
 
   include "restart/certificates" {}
@@ -106,7 +106,7 @@ output "changed" {
 
 output "kubeadm" {
   value       = length(local.extra_args) == 0 ? null : etcd::kubeadm_advice(local.extra_args)
-  description = "What makes the settings outlast kubeadm upgrade; null without kubeadm."
+  description = "How to keep the settings across kubeadm upgrade; null without kubeadm."
 }
 
 # For extensions.

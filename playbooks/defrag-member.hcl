@@ -11,7 +11,7 @@ variable "id" {
 
 variable "min_free" {
   default     = "0"
-  description = "Do nothing if less of the file is unused than this, such as 100MiB."
+  description = "Do nothing if the file has less unused space than this, such as 100MiB."
 }
 
 include "restart/options" {}
@@ -46,7 +46,7 @@ phase "survey" {
     condition = alltrue([
       for m in task.before_health.members : m.serves if !m.learner && (m.id == var.id || !var.allow_downtime)
     ])
-    error_message = "Not every member serves, so no other one is defragmented: ${join("; ", task.before_health.problems)}."
+    error_message = "Not every member is serving, so no further member is defragmented: ${join("; ", task.before_health.problems)}."
   }
 
   task "etcd_space" "space" {}

@@ -7,7 +7,7 @@ playbook "defrag" {
 headline {
   text          = "${var.keep_revisions == null ? "" : "remove old revisions, and "}defragment ${length(local.order)} of ${length(task.space.members)} members, one at a time"
   way_back      = var.keep_revisions == null ? "none is needed" : "none: removed revisions are gone"
-  nothing_to_do = "each member has less than ${var.min_free} of unused space; --var min_free=0 takes all"
+  nothing_to_do = "each member has less than ${var.min_free} of unused space; --var min_free=0 defragments all members"
 }
 
 variable "members" {
@@ -60,12 +60,12 @@ phase "survey" {
 
   task "assert" "are_members" {
     condition     = var.members == null || length(local.chosen) == length(coalesce(var.members, []))
-    error_message = "These hosts have no member with a vote: ${join(", ", setsubtract(coalesce(var.members, [])[*].name, local.chosen[*].name))}. etcd cannot defragment learners."
+    error_message = "These hosts have no voting member: ${join(", ", setsubtract(coalesce(var.members, [])[*].name, local.chosen[*].name))}. etcd cannot defragment learners."
   }
 
   task "assert" "keeps_quorum" {
     condition     = var.allow_downtime || local.spare > 0 || length(local.order) == 0
-    error_message = "${local.too_few_voters}, so it serves nobody while a member is defragmented, which takes 1 s to 10 s for each GiB in use. To accept that, use --var allow_downtime=true."
+    error_message = "${local.too_few_voters}, so it is unavailable while a member is defragmented, which takes 1 s to 10 s for each GiB in use. To accept that, use --var allow_downtime=true."
   }
 }
 

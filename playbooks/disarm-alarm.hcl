@@ -5,17 +5,17 @@ playbook "disarm-alarm" {
 }
 
 headline {
-  text          = "end the alarm ${var.alarm}"
+  text          = "disarm the alarm ${var.alarm}"
   nothing_to_do = "the cluster has no alarm ${var.alarm}"
 }
 
 variable "alarm" {
   type        = string
-  description = "NOSPACE, which is disarmed only if every database has room, or CORRUPT, which is disarmed only if all voters have the same data."
+  description = "NOSPACE, which is disarmed only if every database is below its quota, or CORRUPT, which is disarmed only if all voters have the same data."
 
   validation {
     condition     = contains(["NOSPACE", "CORRUPT"], var.alarm)
-    error_message = "etcd has no alarm ${var.alarm}. Write NOSPACE or CORRUPT."
+    error_message = "etcd has no alarm ${var.alarm}. Use NOSPACE or CORRUPT."
   }
 }
 
@@ -36,7 +36,7 @@ phase "survey" {
 
   task "assert" "room_is_left" {
     condition     = var.alarm != "NOSPACE" || !local.raised || length(local.full) == 0
-    error_message = "The database is as large as its quota on ${join(", ", local.full)}, so the next write would raise the alarm again. Make room with `etcdplay run free-space`."
+    error_message = "The database is as large as its quota on ${join(", ", local.full)}, so the next write would raise the alarm again. Free some space with `etcdplay run free-space`."
   }
 
   task "assert" "data_is_equal" {
@@ -46,7 +46,7 @@ phase "survey" {
 }
 
 phase "disarm" {
-  description = "Disarm the alarm, and prove that a write is accepted."
+  description = "Disarm the alarm, and verify that a write is accepted."
 
   # Checks the cause again.
   task "etcd_disarm" "end_alarm" { kind = var.alarm }

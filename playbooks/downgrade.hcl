@@ -1,7 +1,7 @@
 playbook "downgrade" {
   language    = 1
   version     = "1.0.0"
-  description = "Take the cluster back to the minor release of etcd before the present one, with etcd's own procedure and without losing data. Possible from 3.6 on."
+  description = "Downgrade the cluster to the previous minor version of etcd, with etcd's own procedure and without losing data. Requires etcd 3.6 or later."
 }
 
 headline {
@@ -16,7 +16,7 @@ variable "to" {
 
   validation {
     condition     = can(version_minor(var.to)) && length(split(".", var.to)) >= 3
-    error_message = "${var.to} is no full version. Write it like 3.5.35."
+    error_message = "${var.to} is not a full version. Write it like 3.5.35."
   }
 }
 
@@ -37,17 +37,17 @@ phase "survey" {
 }
 
 phase "save" {
-  description = "Take a snapshot, and try it."
+  description = "Take a snapshot, and test-restore it."
   when        = !local.done && var.snapshot
 
   include "upgrade/snapshot" {}
 }
 
 phase "downgrade" {
-  description = "Let the cluster work as the older release, and then change one member at a time."
+  description = "Lower the cluster version, then downgrade one member at a time."
   when        = !local.done
 
-  # Until every member has changed its data, the old program refuses them.
+  # The old binary refuses to start until every member has converted its data.
   task "etcd_downgrade" "enable" {
     to      = local.minor
     timeout = var.health_timeout
@@ -64,15 +64,15 @@ phase "downgrade" {
     }
   }
 
-  # Members that still run the newer release can then go on with it. Those that have changed keep the older one, and the
-  # cluster works as that.
+  # Members that still run the newer version can then continue with it. Downgraded members keep the older version,
+  # which remains the cluster version.
   rescue {
     task "etcd_downgrade" "cancel" { timeout = var.health_timeout }
   }
 }
 
 phase "prove" {
-  description = "Wait until etcd has ended the downgrade. Until then, it takes no new member and no upgrade."
+  description = "Wait until etcd has finished the downgrade. Until then, it accepts no new member and no upgrade."
   when        = !local.done || task.enable.status != "skipped" # a resumed run may find all members changed
 
   task "etcd_members" "after" {}
@@ -92,7 +92,7 @@ phase "prove" {
 
     postcondition {
       condition     = self.downgrade == ""
-      error_message = "All members run etcd ${local.to}, but etcd has not ended the downgrade. Look into the journal of the leader."
+      error_message = "All members run etcd ${local.to}, but etcd has not finished the downgrade. Check the log of the leader with journalctl."
     }
   }
 }

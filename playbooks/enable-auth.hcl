@@ -1,11 +1,11 @@
 playbook "enable-auth" {
   language    = 1
   version     = "1.0.0"
-  description = "Turn authentication on, without a restart. Creates the user root and those of applications. Clients that do not log in are refused from then on, so those that are connected are named first. Without a password, etcdplay logs in as the inventory's user, or by the name in its client certificate."
+  description = "Turn authentication on, without a restart. Creates the user root and the users of applications. Clients that do not authenticate are refused from then on, so the connected clients are listed first. Without a password, etcdplay authenticates as the inventory's user, or by the name in its client certificate."
 }
 
 headline {
-  text          = task.before.enabled ? "set users" : "turn authentication on; clients that do not log in are refused"
+  text          = task.before.enabled ? "set users" : "turn authentication on; clients that do not authenticate are refused"
   way_back      = "`etcdplay run disable-auth`"
   nothing_to_do = "authentication is on already"
 }
@@ -30,11 +30,11 @@ variable "password_env" {
 variable "users" {
   type        = map(string)
   default     = {}
-  description = "Further users, each with the prefix of the keys that it may read and write, such as patroni=/service/. Each gets a role of its name."
+  description = "Additional users, each with the prefix of the keys that it may read and write, such as patroni=/service/. Each gets a role with the same name."
 
   validation {
     condition     = !contains(keys(var.users), "root")
-    error_message = "root may do everything. Leave it out, and name its password with password_file or password_env."
+    error_message = "root already has all permissions. Remove it from users, and set its password with password_file or password_env."
   }
 }
 
@@ -48,12 +48,12 @@ variable "passwords" {
 variable "by_certificate" {
   type        = list(string)
   default     = []
-  description = "Those of the users that have no password, and log in with a client certificate that has their name."
+  description = "The users that have no password, and authenticate with a client certificate that has their name."
 }
 
 variable "allow_api2" {
   default     = false
-  description = "Go on although members serve API 2, which stays open."
+  description = "Continue even if members serve the v2 API, which stays open without authentication."
 }
 
 locals {
@@ -73,11 +73,11 @@ locals {
 }
 
 phase "survey" {
-  description = "Check the cluster and the logins, and name the clients."
+  description = "Check the cluster and the credentials, and list the connected clients."
 
   task "assert" "one_password" {
     condition     = var.password_file == null || var.password_env == null
-    error_message = "Give either password_file or password_env, not both."
+    error_message = "Set either password_file or password_env, not both."
   }
 
   task "assert" "users_log_in" {
@@ -87,7 +87,7 @@ phase "survey" {
 
   task "assert" "logins_have_users" {
     condition     = length(var.passwords) + length(var.by_certificate) == length(var.users)
-    error_message = "passwords and by_certificate have to name each of users once, and no other. users has ${length(var.users) == 0 ? "none" : join(", ", keys(var.users))}."
+    error_message = "Each name in users must be in either passwords or by_certificate, and those two must have no other names. users has ${length(var.users) == 0 ? "none" : join(", ", keys(var.users))}."
   }
 
   task "etcd_health" "at_start" {}
@@ -95,26 +95,26 @@ phase "survey" {
   task "assert" "voters_serve" {
     locked        = true
     condition     = alltrue(local.voters[*].serves)
-    error_message = "The login has to be proved on each voter, and not all serve: ${join("; ", task.at_start.problems)}. `etcdplay check` says what to do."
+    error_message = "The credentials must be verified on each voter, but not all voters are serving: ${join("; ", task.at_start.problems)}. `etcdplay check` says what to do."
   }
 
   task "etcd_auth" "before" {}
 
   task "assert" "same_login" {
     condition     = !local.names_password || local.uses_named_password
-    error_message = "The inventory has an auth block with another user or password, and that is what etcdplay logs in with. Leave out password_file and password_env, or remove that block."
+    error_message = "The inventory has an auth block with another user or password, and etcdplay uses those credentials. Leave out password_file and password_env, or remove that block."
   }
 
   task "assert" "no_api2" {
     condition     = var.allow_api2 || length(task.before.api2) == 0
-    error_message = "These members serve API 2, which would stay open to everybody: ${join(", ", task.before.api2)}. If no client uses it, close it first: `etcdplay run configure --var set=enable-v2=false`. Else add --var allow_api2=true."
+    error_message = "These members serve the v2 API, which would stay open to everybody: ${join(", ", task.before.api2)}. If no client uses it, disable it first: `etcdplay run configure --var set=enable-v2=false`. Otherwise add --var allow_api2=true."
   }
 
   task "etcd_clients" "at_risk" { when = !task.before.enabled }
 
   task "confirm" "clients_log_in" {
     when    = task.before.enabled ? false : length(task.at_risk.clients) > 0 || !task.at_risk.known
-    message = "Clients that do not log in will be refused. Connected now: ${join("; ", concat(task.at_risk.clients, task.at_risk.problems))}. Does each have a user, with its password or certificate?"
+    message = "Clients that do not authenticate will be refused. Connected now: ${join("; ", concat(task.at_risk.clients, task.at_risk.problems))}. Does each client have a user, with its password or certificate?"
     typed   = "clients can log in"
   }
 }
@@ -137,7 +137,7 @@ phase "users" {
 }
 
 phase "enable" {
-  description = "Turn authentication on, and prove each login."
+  description = "Turn authentication on, and verify the credentials of each user."
 
   task "etcd_auth" "on" { enabled = true }
 
@@ -148,7 +148,7 @@ phase "enable" {
     password = var.passwords[each.key]
   }
 
-  # The inventory gets its login only at the end of the run.
+  # The inventory gets its credentials only at the end of the run.
   rescue {
     task "etcd_auth" "off_again" {
       when    = !task.before.enabled

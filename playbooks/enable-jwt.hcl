@@ -1,16 +1,16 @@
 playbook "enable-jwt" {
   language    = 1
   version     = "1.0.0"
-  description = "Let etcd give JWTs to clients that log in, so that a restart logs nobody out. Copies the key to the hosts, and restarts one member at a time. Clients have to log in again once, and from then on after each change of users or roles. Patroni before 3.2 needs a restart after such a change."
+  description = "Make etcd issue JWTs to clients that authenticate, so that a restart does not invalidate their tokens. Copies the key to the hosts, and restarts one member at a time. Clients have to authenticate again once, and from then on after each change of users or roles. Patroni before 3.2 needs a restart after such a change."
 }
 
 headline {
-  text = "give clients JWTs that are signed with this key, one member at a time; they have to log in again once"
+  text = "give clients JWTs that are signed with this key, one member at a time; they have to authenticate again once"
 }
 
 variable "key" {
   type        = string
-  description = "The absolute path of a private RSA key on this machine, as from: openssl genrsa -out jwt.key 2048. Whoever has it can act as any user of etcd. Another key replaces the one on the hosts."
+  description = "The absolute path of a private RSA key on this machine, created for example with: openssl genrsa -out jwt.key 2048. Whoever has it can act as any user of etcd. A different key replaces the one on the hosts."
 
   validation {
     condition     = startswith(var.key, "/")
@@ -20,7 +20,7 @@ variable "key" {
 
 variable "ttl" {
   type        = string
-  description = "How long a token is valid, such as 87600h for ten years. Unlike a simple token, a JWT also expires while it is in use, and not all clients log in again then."
+  description = "How long a token is valid, such as 87600h for ten years. Unlike a simple token, a JWT also expires while it is in use, and not all clients authenticate again then."
 
   validation {
     condition     = can(timeadd("2000-01-01T00:00:00Z", var.ttl)) && !startswith(var.ttl, "-")
@@ -31,7 +31,7 @@ variable "ttl" {
 variable "spares" {
   type        = list(host)
   default     = []
-  description = "Further hosts that get the key, so that they can become members. They need etcd's user."
+  description = "Additional hosts that get the key, so that they can become members. They need etcd's user."
 }
 
 variable "directory" {

@@ -1,7 +1,7 @@
 playbook "enable-tls-member" {
   language    = 1
   version     = "1.0.0"
-  description = "Give one member https for its peers. All members must have their certificates for peers. enable-tls calls this playbook for each member."
+  description = "Switch the peer URLs of one member to https. All members must have their peer certificates. enable-tls calls this playbook for each member."
 }
 
 include "member" {}
@@ -48,7 +48,7 @@ phase "peers" {
 
     postcondition {
       condition     = self.ok && length(setsubtract(local.secure, self.unreached)) == length(local.secure)
-      error_message = "${target.name} gets no TLS connection to ${var.member.name}: ${join("; ", concat(self.problems, [for u in self.unreached : "${u} does not answer"]))}."
+      error_message = "${target.name} cannot open a TLS connection to ${var.member.name}: ${join("; ", concat(self.problems, [for u in self.unreached : "${u} does not answer"]))}."
     }
   }
 

@@ -1,11 +1,11 @@
 playbook "enable-tls" {
   language    = 1
   version     = "1.0.0"
-  description = "Turn TLS on in a running cluster, one member at a time. The first run gives peers https, and lets clients use http or https on the same port. A second run with close_http ends http."
+  description = "Turn TLS on in a running cluster, one member at a time. The first run switches peers to https, and lets clients use http or https on the same port. A second run with close_http turns http off."
 }
 
 headline {
-  text          = "${local.job}, one member at a time; clients with https need ${local.requires ? "a certificate of the authority" : "no certificate of their own"}"
+  text          = "${local.job}, one member at a time; clients with https need ${local.requires ? "a certificate signed by the CA" : "no certificate of their own"}"
   nothing_to_do = "the members have TLS already"
 }
 
@@ -15,23 +15,23 @@ include "certificates/files" {}
 variable "spares" {
   type        = list(host)
   default     = []
-  description = "Further hosts that get certificates, so that they can become members. They need etcd's user."
+  description = "Additional hosts that get certificates, so that they can become members. They need etcd's user."
 }
 
 variable "close_http" {
   default     = false
-  description = "End http for clients. This is for a second run, when all clients and the inventory use https."
+  description = "Turn http off for clients. This is for a second run, when all clients and the inventory use https."
 }
 
 variable "even_if_old" {
   default     = false
-  description = "Go on with etcd before 3.4.25 or 3.5.8, which at some starts serves only https on a port that has both."
+  description = "Continue even with etcd before 3.4.25 or 3.5.8, which after some starts serves only https on a port that should serve both http and https."
 }
 
 include "restart/options" {}
 
 locals {
-  job = var.close_http ? "end http for clients" : "turn TLS on for peers, and for clients beside http"
+  job = var.close_http ? "turn http off for clients" : "turn TLS on for peers, and for clients in addition to http"
 
   spares = [for h in distinct(var.spares) : h if !contains(cluster.members[*].name, h.name)]
   hosts  = concat(cluster.members, local.spares)
@@ -58,7 +58,7 @@ locals {
   like_members = [for h in local.spares : h.name if local.is_secure && h.member.server_tls != null]
   tls          = etcd::add_tls(local.hosts, local.usual_files, local.has_server, local.has_peer, local.like_members)
 
-  # The URLs of all spares follow, also of those that get no certificates now: no member may join with less.
+  # The URLs of all spares change too, even if they get no certificates now: no member may join without TLS.
   inventory   = [for name, h in host : h if name != "localhost"]
   https       = { for h in local.inventory : h.name => etcd::with_https(h.member, false) }
   endpoints   = flatten([for h in cluster.members : local.https[h.name].client_urls])
@@ -66,11 +66,11 @@ locals {
 
   stays_open = !var.close_http && length(local.has_http) > 0
   connected  = concat(task.open.clients, task.open.problems)
-  needs      = "${join(",", local.endpoints)} and the authority${var.ca_file == null ? "" : " in ${coalesce(var.ca_file, "-")}"}${local.requires ? ", and a certificate of it" : ""}"
+  needs      = "${join(",", local.endpoints)} and the CA certificate${var.ca_file == null ? "" : " in ${coalesce(var.ca_file, "-")}"}${local.requires ? ", and a client certificate signed by that CA" : ""}"
 }
 
 phase "survey" {
-  description = "Check that every member is healthy, and see what it has and who is connected."
+  description = "Check that every member is healthy, and read its TLS settings and connected clients."
   on_all      = cluster.members
 
   task "etcd_members" "listed" {}
@@ -82,14 +82,14 @@ phase "survey" {
     error_message = "Nothing was changed, because not every member is healthy: ${join("; ", task.before.problems)}. Run `etcdplay repair` first."
   }
 
-  # Some releases of etcd make a learner a voter when its peer URLs change.
+  # Some versions of etcd make a learner a voter when its peer URLs change.
   task "assert" "only_voters" {
     locked = true
     condition = (
       !anytrue(task.before.members[*].learner)
       && join(",", sort(task.before.members[*].host)) == join(",", sort(cluster.members[*].name))
     )
-    error_message = "Nothing was changed, because the cluster has a learner, or other members than the inventory. `etcdplay check` shows which."
+    error_message = "Nothing was changed, because the cluster has a learner, or its members differ from the inventory. `etcdplay check` shows which."
   }
 
   task "assert" "tolerates_restart" {
@@ -97,25 +97,25 @@ phase "survey" {
       var.allow_downtime || etcd::tolerance(length(cluster.members)) > 0
       || alltrue([for u in cluster.endpoints : startswith(u, "https:")]) && !var.close_http
     )
-    error_message = "The cluster has fewer than three members, so it serves nobody while one restarts. To accept that, use --var allow_downtime=true."
+    error_message = "The cluster has fewer than three members, so it is unavailable while one restarts. To accept that, use --var allow_downtime=true."
   }
 
   task "assert" "may_close" {
     locked        = true
     condition     = !var.close_http || alltrue([for u in cluster.endpoints : startswith(u, "https:")])
-    error_message = "close_http would lock etcdplay out: it still uses ${join(", ", cluster.endpoints)}. First run enable-tls without close_http, and write what it says into the inventory."
+    error_message = "close_http would lock etcdplay out: it still uses ${join(", ", cluster.endpoints)}. First run enable-tls without close_http, and update the inventory as that run tells you."
   }
 
   task "etcd_settings" "installed" {}
   task "certificate_files" "found" {}
 
-  # A member that could not start with its present files would not come back with them either.
+  # A member that could not start with its current files would not come back with them either.
   task "etcd_flags" "flags" {}
 
   # https://github.com/etcd-io/etcd/issues/15495
   task "assert" "serves_both" {
     condition     = var.even_if_old || length(local.has_server) == length(cluster.members) || length(local.too_old) == 0
-    error_message = "At some starts, etcd ${join(", ", local.too_old)} serves only https on a port that has both. Clients with http then miss that member until it is restarted. Upgrade to 3.4.25, 3.5.8 or later first. To accept it, use --var even_if_old=true."
+    error_message = "After some starts, etcd ${join(", ", local.too_old)} serves only https on a port that should serve both http and https. Clients that use http then cannot reach that member until it is restarted. Upgrade to 3.4.25, 3.5.8 or later first. To accept it, use --var even_if_old=true."
   }
 
   task "assert" "requires_still" {
@@ -128,10 +128,10 @@ phase "survey" {
 
   task "assert" "requires_already" {
     condition     = !var.client_cert_auth || length(local.requiring) == length(local.has_server)
-    error_message = "Clients use https without certificates on ${join(", ", setsubtract(local.has_server, local.requiring))}. Leave out client_cert_auth. When all clients and the inventory have one, require it with `etcdplay run configure --var set=trusted-ca-file=${local.ca},client-cert-auth=true`."
+    error_message = "Clients use https without certificates on ${join(", ", setsubtract(local.has_server, local.requiring))}. Leave out client_cert_auth. When all clients and the inventory have a certificate, require it with `etcdplay run configure --var set=trusted-ca-file=${local.ca},client-cert-auth=true`."
   }
 
-  # So that a second attempt with another authority changes nothing.
+  # So that a second attempt with another CA changes nothing.
   task "etcd_members" "trusted" {
     for_each  = cluster.members
     when      = contains(local.has_server, each.value.name)
@@ -142,7 +142,7 @@ phase "survey" {
 }
 
 phase "certificates" {
-  description = "Give the hosts the certificates that they lack. No member uses them yet."
+  description = "Install the missing certificates on the hosts. No member uses them yet."
   when        = length(local.tls.lacking) > 0
 
   task "playbook" "certificates" {
@@ -166,17 +166,17 @@ phase "certificates" {
       listen_client_urls = []
     })
 
-    # With on_hosts, that the hosts had no certificate is remembered for a second.
+    # With on_hosts, the result that the hosts had no certificate is cached for a second.
     retry { until = self.ok }
 
     postcondition {
       condition     = self.ok
-      error_message = "The certificates of ${target.name} do not fit: ${join("; ", self.problems)}."
+      error_message = "The certificates of ${target.name} cannot be used: ${join("; ", self.problems)}."
     }
   }
 }
 
-# A member needs its certificate to connect to a peer with https, so all get theirs before the first one has that.
+# A member needs its certificate to connect to an https peer, so all get theirs before the first peer uses https.
 phase "open" {
   description = "Restart one member at a time with its certificates. It then serves clients with http and https."
   when        = length(local.tls.lacking) > 0 || length(local.has_http) > 0
@@ -200,7 +200,7 @@ phase "open" {
 }
 
 phase "peers" {
-  description = "Give one member at a time https for its peers."
+  description = "Switch the peer URLs to https, one member at a time."
   when        = length(local.plain_peers) > 0
 
   task "playbook" "secure_peers" {
@@ -234,11 +234,11 @@ phase "close" {
 }
 
 output "clients" {
-  value       = !local.stays_open ? null : "Give each client ${local.needs}. ${length(local.connected) == 0 ? "" : "Connected when this run began: ${join(", ", local.connected)}. "}Then end http: `etcdplay run enable-tls --var close_http=true`."
-  description = "What clients need before http can end; null if it has ended."
+  value       = !local.stays_open ? null : "Give each client ${local.needs}. ${length(local.connected) == 0 ? "" : "Connected when this run started: ${join(", ", local.connected)}. "}Then turn http off: `etcdplay run enable-tls --var close_http=true`."
+  description = "What clients need before http can be turned off; null if it is off."
 }
 
-# It depends on no task, so that the run reaches its members with it.
+# This output depends on no task, so the run itself can use it to connect to the members.
 output "inventory_tls" {
   value = cluster.scheme == "https" ? null : {
     on_hosts  = var.client_cert_auth || var.ca_file == null

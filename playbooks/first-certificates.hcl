@@ -1,12 +1,12 @@
 playbook "first-certificates" {
   language    = 1
   version     = "1.0.0"
-  description = "Give hosts the certificates that their members are going to use, and the authorities that the members trust. Certificates of the same authority that fit already stay. enable-tls and bootstrap call this playbook."
+  description = "Install on hosts the certificates that their members are going to use, and the CAs that the members trust. Existing certificates from the same CA are kept if they pass the checks. enable-tls and bootstrap call this playbook."
 }
 
 variable "hosts" {
   type        = list(host)
-  description = "The hosts, each with the URLs and the server_tls that its member is going to have. A side without a certificate file is left out."
+  description = "The hosts, each with the URLs and the server_tls that its member is going to have. A side (clients or peers) without a certificate file is skipped."
 }
 
 include "certificates/first" {}
@@ -14,7 +14,7 @@ include "certificates/first" {}
 variable "trusted_by" {
   type        = list(object({ role = string, name = string, pem = string }))
   default     = []
-  description = "Further authorities that have to accept the certificates, as from certificate_files."
+  description = "Additional CAs that have to accept the certificates, as returned by certificate_files."
 }
 
 include "certificates/side" {}
@@ -32,7 +32,7 @@ locals {
     if anytrue([for w in all : contains(task.asked.in_use, "${name}:${w.cert_file}")])
   ]
 
-  # Such a file gets the authorities for peers.
+  # A CA file that both sides share gets the peer CAs.
   one_file = [for name, f in local.files : name if f.ca_file != null && f.ca_file == f.peer_ca_file]
 
   # A side gets what the members trust there, and ca_file only if they trust nothing yet.
@@ -41,7 +41,7 @@ locals {
 }
 
 phase "install" {
-  description = "Make or send the certificates of all hosts, and then put them in their places."
+  description = "Create or upload the certificates of all hosts, then install them."
   on_each     = var.hosts
 
   task "assert" "files_known" {
@@ -54,17 +54,17 @@ phase "install" {
   task "assert" "none_in_use" {
     locked        = true
     condition     = length(local.in_use) == 0
-    error_message = "etcd runs with these certificates on ${join(", ", local.in_use)}. Members get new ones from renew-certificates, and another authority from rotate-ca. If that etcd is not a member, stop it first."
+    error_message = "etcd runs with these certificates on ${join(", ", local.in_use)}. For members, use renew-certificates to get new certificates, or rotate-ca to change the CA. If that etcd is not a member, stop it first."
   }
 
   task "assert" "one_authority" {
     condition     = !task.asked.apart || var.ca_key_file == null || alltrue([for all in local.wanted : length(all) < 2])
-    error_message = "The members have different authorities for peers and for clients. Run first-certificates twice, each time with the authority of that side: with --var side=peers, and with --var side=clients. Each side needs a key file of its own."
+    error_message = "The members have different CAs for peers and for clients. Run first-certificates twice, each time with the CA of that side: with --var side=peers, and with --var side=clients. Each side needs a key file of its own."
   }
 
   task "assert" "sides_stay_apart" {
     condition     = length(local.one_file) == 0 || !task.asked.apart || task.asked.for_clients == ""
-    error_message = "The members have different authorities for peers and for clients, but ${join(", ", local.one_file)} would have one file for both. In the inventory, give ca_file and peer_ca_file of server_tls different paths."
+    error_message = "The members have different CAs for peers and for clients, but ${join(", ", local.one_file)} would have one file for both. In the inventory, give ca_file and peer_ca_file of server_tls different paths."
   }
 
   task "certificate_stage" "staged" {

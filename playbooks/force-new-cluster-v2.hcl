@@ -1,14 +1,14 @@
-# Recovers a cluster with API 2 from one member. The numbers are those of the CoreOS guide.
+# Recovers a cluster with the v2 API from one member. The numbers are those of the CoreOS guide.
 #   1.      Stop etcd on all members.
 #   2.      Back up the data of the survivor.
-#   3. - 5. Write the drop-in that forces a new cluster, and check that systemd takes it.
+#   3. - 5. Write the drop-in that forces a new cluster, and check that systemd accepts it.
 #   6., 7.  Start etcd, and check the cluster.
 #   8., 9.  Remove the drop-in.
 #   10.     Add the other members.
 playbook "force-new-cluster-v2" {
   language    = 1
   version     = "1.0.0"
-  description = "Recover a cluster with API 2 that has permanently lost its quorum: continue with the data of one member, then add the others again."
+  description = "Recover a cluster with the v2 API that has permanently lost its quorum: continue with the data of one member, then add the others again."
 }
 
 headline {
@@ -22,7 +22,7 @@ variable "survivor" {
 
   validation {
     condition     = cluster.api == 2
-    error_message = "Cluster ${cluster.name} uses API ${cluster.api}. This playbook is for API 2 (api = 2 in the inventory's cluster). Restore data of API 3 from a snapshot."
+    error_message = "Cluster ${cluster.name} uses the v${cluster.api} API. This playbook is for the v2 API (api = 2 in the inventory's cluster). Restore v3 data from a snapshot."
   }
 
   validation {
@@ -194,7 +194,7 @@ phase "prove" {
 
     postcondition {
       condition     = length(self.healthy) == 1 + length(var.rejoin)
-      error_message = "The cluster has other members than this run has given it: ${join(", ", self.healthy)}."
+      error_message = "The members of the cluster are not the ones that this run expects: ${join(", ", self.healthy)}."
     }
 
     postcondition {

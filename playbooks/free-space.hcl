@@ -1,17 +1,17 @@
 playbook "free-space" {
   language    = 1
   version     = "1.0.0"
-  description = "Make a cluster with a full database accept writes again, and name the keys that filled it."
+  description = "Make a cluster with a full database accept writes again, and list the keys that filled it."
 }
 
 headline {
   text     = "remove old revisions, and defragment${local.blocked ? ", so that the cluster accepts writes again" : ""}"
-  way_back = "none: removed revisions are gone. The present values stay"
+  way_back = "none: removed revisions are gone. The current values stay"
 }
 
 variable "keep_revisions" {
   default     = 0
-  description = "How many revisions before the present one can still be read and watched afterwards. Older ones are removed for good; the present value of each key stays."
+  description = "How many revisions before the current one can still be read and watched afterwards. Older ones are removed permanently; the current value of each key stays."
 }
 
 variable "min_free" {
@@ -54,19 +54,19 @@ phase "survey" {
   task "assert" "all_serve" {
     locked        = true
     condition     = var.allow_downtime || alltrue(local.voters[*].serves)
-    error_message = "Nothing was changed, because not every member serves: ${join("; ", local.other_problems)}. If it cannot serve now, use --var allow_downtime=true. That frees the space of the other members, but the cluster may serve nobody while one of them is defragmented."
+    error_message = "Nothing was changed, because not every member serves: ${join("; ", local.other_problems)}. If you cannot fix that now, use --var allow_downtime=true. That frees the space of the other members, but the cluster may be unavailable while one of them is defragmented."
   }
 
   task "assert" "keeps_quorum" {
     condition     = var.allow_downtime || etcd::tolerance(length(local.voters)) > 0
-    error_message = "${local.too_few_voters}, so it serves nobody while a member is defragmented, which takes 1 s to 10 s for each GiB in use. To accept that, use --var allow_downtime=true."
+    error_message = "${local.too_few_voters}, so it is unavailable while a member is defragmented, which takes 1 s to 10 s for each GiB in use. To accept that, use --var allow_downtime=true."
   }
 
   task "etcd_space" "before" {}
 
   task "assert" "learners_have_room" {
     condition     = length(local.stuck) == 0
-    error_message = "The database of ${join(", ", local.stuck)} is full, and etcd cannot defragment it, because it is a learner. Promote it with `etcdplay run promote-member --var member=${join(",", local.stuck)}`, or remove it with remove-member, then start anew."
+    error_message = "The database of ${join(", ", local.stuck)} is full, and etcd cannot defragment it, because it is a learner. Promote it with `etcdplay run promote-member --var member=${join(",", local.stuck)}`, or remove it with remove-member, then start a new run."
   }
 
   # While writes are refused, this waits until they are accepted again.
@@ -90,7 +90,7 @@ phase "free" {
 
   task "etcd_space" "room" {}
 
-  # Then the present values fill the database, and somebody has to decide which keys can go.
+  # Then the current values fill the database, and somebody has to decide which keys can go.
   task "etcd_space" "fills_it" {
     when     = length(local.still) > 0
     prefixes = true
@@ -98,7 +98,7 @@ phase "free" {
 
   task "assert" "has_room" {
     condition     = length(local.still) == 0
-    error_message = "The history is removed and the members are defragmented, but the present data still fills the quota on ${join(", ", local.still[*].name)}. The largest prefixes are ${join(", ", local.fillers)}. Raise the quota with `etcdplay run configure --var set=quota-backend-bytes=8GiB`, or delete keys that are not needed. Then start anew with `etcdplay run free-space`."
+    error_message = "The history is removed and the members are defragmented, but the current data still fills the quota on ${join(", ", local.still[*].name)}. The largest prefixes are ${join(", ", local.fillers)}. Raise the quota with `etcdplay run configure --var set=quota-backend-bytes=8GiB`, or delete keys that are not needed. Then start a new run with `etcdplay run free-space`."
   }
 
   # Also proves that a write is accepted.
@@ -106,7 +106,7 @@ phase "free" {
 }
 
 phase "finish" {
-  description = "Defragment the other members, and name the largest prefixes."
+  description = "Defragment the other members, and list the largest prefixes."
 
   task "playbook" "defragment" {
     for_each = local.order
@@ -144,12 +144,12 @@ output "size" {
     for m in task.after.members :
     m.name => "${format_size(m.size)}${m.quota == 0 ? "" : " of ${format_size(m.quota)}"}"
   }
-  description = "How large each database is now, and how large it may become. If there is little between, raise the quota or delete keys."
+  description = "How large each database is now, and how large it may become. If the two are close, raise the quota or delete keys."
 }
 
 output "largest_prefixes" {
   value       = [for p in local.largest : "${p.prefix}: ${format_size(p.written)} with old revisions, ${format_size(p.bytes)} without, in ${p.keys} ${p.keys == 1 ? "key" : "keys"}"]
-  description = "What took the most space, with its history. If it fills the database again soon, look for the program that writes these keys."
+  description = "What took the most space, with its history. If it fills the database again soon, look for the application that writes these keys."
 }
 
 output "compacted_to" {
@@ -158,6 +158,6 @@ output "compacted_to" {
 }
 
 output "still_nearly_full" {
-  value       = length(local.tight) == 0 ? null : "Soon the cluster will refuse writes again: present data takes ${floor(max([for m in local.tight : 100 * m.in_use / m.quota]...))} % of the quota on ${join(", ", local.tight[*].name)}. Raise the quota, for which `etcdplay check` shows the command, or delete keys that are not needed."
-  description = "What to do if the databases are still nearly full, because present data fills them; null if there is room."
+  value       = length(local.tight) == 0 ? null : "Soon the cluster will refuse writes again: current data takes ${floor(max([for m in local.tight : 100 * m.in_use / m.quota]...))} % of the quota on ${join(", ", local.tight[*].name)}. Raise the quota, for which `etcdplay check` shows the command, or delete keys that are not needed."
+  description = "What to do if the databases are still nearly full, because current data fills them; null if there is enough free space."
 }

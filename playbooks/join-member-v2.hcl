@@ -1,7 +1,7 @@
 playbook "join-member-v2" {
   language    = 1
   version     = "1.0.0"
-  description = "Add one host to a healthy cluster over API 2. force-new-cluster-v2 calls this playbook for each host that rejoins."
+  description = "Add one host to a healthy cluster over the v2 API. force-new-cluster-v2 calls this playbook for each host that rejoins."
 }
 
 variable "new" {
@@ -10,7 +10,7 @@ variable "new" {
 
   validation {
     condition     = cluster.api == 2
-    error_message = "Cluster ${cluster.name} uses API ${cluster.api}. Use join-member instead."
+    error_message = "Cluster ${cluster.name} uses the v${cluster.api} API. Use join-member instead."
   }
 }
 
@@ -19,7 +19,7 @@ include "join/old-data" {}
 
 variable "enable_v2" {
   default     = true
-  description = "Write a drop-in that makes the new member serve API 2 (ETCD_ENABLE_V2=true), which etcd 3.4 and 3.5 do not do by default. With false, the unit must already set it."
+  description = "Write a drop-in that makes the new member serve the v2 API (ETCD_ENABLE_V2=true), which etcd 3.4 and 3.5 do not do by default. With false, the unit must already set it."
 }
 
 include "health-timeout" {}
@@ -74,7 +74,7 @@ phase "survey" {
   }
 }
 
-# There is no rescue here. API 2 has no learners, so the new member can vote at once. In a cluster that had a
+# There is no rescue here. The v2 API has no learners, so the new member can vote at once. In a cluster that had a
 # single member, nothing can be written until the new one runs, not even its own removal. Correct the cause of
 # the failure, then resume the run.
 phase "join" {
@@ -112,7 +112,7 @@ phase "join" {
   # Only now, with the old data moved aside and the new configuration written, may etcd start on this host again.
   task "systemd_unit" "release" { state = "unmasked" }
 
-  # Otherwise a flag that this release of etcd does not support would show up only as a failed start.
+  # Otherwise a flag that this version of etcd does not support would show up only as a failed start.
   task "etcd_flags" "flags" {}
 
   task "systemd_unit" "start" {

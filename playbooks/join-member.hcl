@@ -1,6 +1,6 @@
 # Adds one member. The numbers are those of the CoreOS guide.
 #   1. Add the member.
-#   2. Keep the answer.
+#   2. Keep the response.
 #   3. Write it into the drop-in, and start etcd.
 #   4. Check the health of the cluster.
 playbook "join-member" {
@@ -48,7 +48,7 @@ phase "survey" {
     missing_ok = true
   }
 
-  # A log inside the data directory has been moved with it.
+  # A WAL inside the data directory has been moved with it.
   task "move" "set_log_aside" {
     when       = var.set_old_data_aside && task.settings.wal_dir != ""
     from       = task.settings.wal_dir
@@ -71,7 +71,7 @@ phase "join" {
     learner   = var.as_learner
   }
 
-  # 3. The answer goes into the settings of the host. One that has none gets the drop-in of the template.
+  # 3. The response goes into the settings of the host. A host without settings gets the drop-in from the template.
   task "etcd_configure" "configure" {
     member                = local.member
     initial_cluster       = task.add.initial_cluster

@@ -17,7 +17,7 @@ variable "host" {
 
 variable "wal_dir" {
   default     = ""
-  description = "The directory of the member's log, if it is outside the data directory. It is kept, too."
+  description = "The directory of the member's WAL, if it is outside the data directory. It is kept, too."
 }
 
 include "endpoints" {}
@@ -26,7 +26,7 @@ include "health-timeout" {}
 variable "keep_tolerance" {
   type        = number
   default     = null
-  description = "Remove a member that serves only if this many others may fail afterwards, and do not stop it before."
+  description = "Remove a serving member only if the cluster still tolerates this many failures afterwards. The member is not stopped before its removal."
 }
 
 locals {
@@ -37,13 +37,13 @@ locals {
   serves    = anytrue([for m in task.before_health.members : m.serves if m.id == local.id])
   rest      = etcd::without(task.before_health.members, [local.id])
 
-  # The host's member, if that is another one.
+  # The member on the host, if its ID is not var.id.
   mistaken = !local.known ? [] : [
     for m in task.before_health.members : "${var.host.name} has the ID ${m.id}"
     if m.host == var.host.name && m.id != local.id
   ]
 
-  # Whether the member was stopped, and is still one.
+  # Whether the member was stopped, and is still in the member list.
   needed = coalesce(task.stop.changed, false) && task.remove.id == null && local.listed
   listed = contains(task.left.status == "ok" ? task.left.members[*].id : [local.id], local.id)
 }
@@ -69,7 +69,7 @@ phase "survey" {
     when          = var.keep_tolerance != null
     locked        = true
     condition     = !local.serves || local.rest.spare >= var.keep_tolerance
-    error_message = "Member ${local.id} was not removed, because the cluster needs it while others are down: ${join("; ", task.before_health.problems)}. Start these again, then resume. If one is lost for good, abort; `etcdplay repair` deals with it. Then run the playbook again."
+    error_message = "Member ${local.id} was not removed, because the cluster needs it while others are down: ${join("; ", task.before_health.problems)}. Start those members again, then resume the run. If one is permanently lost, abort the run and use `etcdplay repair`. Then run the playbook again."
   }
 
   task "stat" "above_data" {
@@ -84,7 +84,7 @@ phase "leave" {
   description = "Move the leadership away if necessary, stop the member, and remove it."
   on          = var.host
 
-  # So that clients wait for no election. Does nothing if another member leads.
+  # Clients then do not have to wait for an election. Does nothing if another member is the leader.
   task "etcd_move_leader" "hand_over" {
     endpoints = local.endpoints
     from      = local.id
@@ -92,7 +92,7 @@ phase "leave" {
 
   include "join/own-parent" {}
 
-  # Before the removal, so that no client is served by a member that has left. Otherwise etcd ends by itself when
+  # Before the removal, so that no client is served by a member that has left. Otherwise etcd exits by itself when
   # it is removed.
   task "systemd_unit" "stop" {
     when  = var.keep_tolerance != null ? false : local.known && local.serves && local.rest.stop_first
@@ -141,7 +141,7 @@ phase "keep" {
     missing_ok = true
   }
 
-  # A log inside the data directory has been moved with it.
+  # A WAL inside the data directory has been moved with it.
   task "move" "log" {
     when       = var.wal_dir != ""
     from       = var.wal_dir

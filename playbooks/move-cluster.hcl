@@ -28,11 +28,11 @@ variable "to" {
 variable "from" {
   type        = list(host)
   default     = []
-  description = "The hosts whose members leave, if others are to stay. Default: all that are not in to."
+  description = "The hosts whose members leave, if others are to stay. Default: all that are not in the variable to."
 
   validation {
     condition     = !anytrue([for h in var.from : contains(var.to[*].name, h.name)])
-    error_message = "A host is in both from and to. For a new member on the same host, use replace-member."
+    error_message = "A host is in both --var from and --var to. For a new member on the same host, use replace-member."
   }
 }
 
@@ -51,7 +51,7 @@ variable "wait_for_clients" {
 variable "ignore_clients" {
   type        = list(string)
   default     = []
-  description = "Addresses or programs of clients that are not waited for, since they learn the new members by themselves."
+  description = "Addresses or process names of clients that are not waited for, since they learn the new members by themselves."
 }
 
 include "join/old-data" {}
@@ -90,7 +90,7 @@ locals {
   less_secure = etcd::why_less_secure(local.move.joining, task.before.members, host)
 
   # For the checks and their messages.
-  if_meant         = "If that is meant, as after a move that stopped halfway, add --var from=${join(",", local.move.leaving[*].host)}."
+  if_meant         = "If you intend that, for example after a move that stopped halfway, add --var from=${join(",", local.move.leaving[*].host)}."
   unwell           = [for m in task.state.members : m.id if !m.healthy && !contains(local.down[*].id, m.id)]
   learner_commands = etcd::learner_commands(task.state.members)
   not_lost = [
@@ -141,7 +141,7 @@ phase "survey" {
   task "assert" "can_move" {
     locked        = true
     condition     = task.state.quorum && length(concat(local.unwell, task.state.alarms, task.state.refused)) == 0
-    error_message = "Not healthy: ${join("; ", task.state.problems)}. A move needs a quorum, and only members that leave may be down. `etcdplay check` shows what helps."
+    error_message = "Not healthy: ${join("; ", task.state.problems)}. A move needs a quorum, and only members that leave may be down. `etcdplay check` shows what to do."
   }
 
   task "assert" "hosts_known" {
@@ -155,16 +155,16 @@ phase "survey" {
       length(var.to) >= length(local.move.leaving)
       && (length(var.from) > 0 || local.move.size > 2 || local.move.size >= length(cluster.members))
     )
-    error_message = "The cluster would shrink from ${task.before.count} members to ${local.move.size}, without those on ${join(", ", local.move.leaving[*].host)}. ${length(var.to) >= length(local.move.leaving) ? local.if_meant : "Name the hosts that leave with --var from=HOST,HOST, and as many in to."} To make a cluster smaller, use remove-member."
+    error_message = "The cluster would shrink from ${task.before.count} members to ${local.move.size}, without those on ${join(", ", local.move.leaving[*].host)}. ${length(var.to) >= length(local.move.leaving) ? local.if_meant : "Name the hosts that leave with --var from=HOST,HOST, and as many hosts with --var to."} To make a cluster smaller, use remove-member."
   }
 
   task "assert" "lost_are_gone" {
     condition     = length(local.not_lost) == 0
-    error_message = "lost is for old hosts whose members do not answer. Leave out ${join(", ", local.not_lost)}, or, if you cannot log in to an old host, switch its machine off first."
+    error_message = "The variable lost is for old hosts whose members do not answer. Leave out ${join(", ", local.not_lost)}, or, if you cannot log in to an old host, switch its machine off first."
   }
 
   task "stat" "old_data" {
-    description = "etcd is ended there for good. If the machine is lost, use --var lost=HOST."
+    description = "etcd is permanently stopped on the old hosts. If the machine is lost, use --var lost=HOST."
 
     on_all = local.move.reached
     path   = "${cluster.data_dir}/member"
@@ -178,19 +178,19 @@ phase "survey" {
 
   task "assert" "were_members" {
     condition     = length(local.strangers) == 0 || length(local.move.joining) == 0
-    error_message = "The cluster has no member on ${join(", ", local.strangers)}. Correct from."
+    error_message = "The cluster has no member on ${join(", ", local.strangers)}. Correct the variable from."
   }
 
   # The members that answer may be another cluster than the inventory's, if that one is down.
   task "assert" "same_cluster" {
     locked        = true
     condition     = length(local.foreign) == 0
-    error_message = "Cluster ${task.state.cluster_id} answers, and has no member on ${join(", ", local.foreign)}. But the data there is not that of a member that it has removed. `etcdplay check` shows whose it is."
+    error_message = "Cluster ${task.state.cluster_id} answers, and has no member on ${join(", ", local.foreign)}. But the data there does not belong to a member that this cluster has removed. `etcdplay check` shows whose data it is."
   }
 
   task "assert" "new_are_empty" {
     condition     = var.set_old_data_aside || length(local.occupied) == 0
-    error_message = "${cluster.data_dir} has data of etcd on ${join(", ", local.occupied)}. If it is that of earlier members, move it aside with --var set_old_data_aside=true."
+    error_message = "${cluster.data_dir} has etcd data on ${join(", ", local.occupied)}. If it belongs to earlier members, move it aside with --var set_old_data_aside=true."
   }
 
   # join-member checks its host too, but only after the one before it has joined.
@@ -216,7 +216,7 @@ phase "survey" {
 
   task "assert" "certificates_join" {
     condition     = length(local.bad_certificates) == 0
-    error_message = "The certificates do not allow these hosts to join: ${join("; ", local.bad_certificates)}. The playbook first-certificates gives them new ones."
+    error_message = "The certificates do not allow these hosts to join: ${join("; ", local.bad_certificates)}. Install new ones with the playbook first-certificates."
   }
 
   # For the plan, which shows them.
@@ -252,7 +252,7 @@ phase "tidy" {
 }
 
 phase "drop" {
-  description = "Remove the old members that are down: etcd adds none beside them, and the quorum does not gain by them."
+  description = "Remove the old members that are down: etcd adds no member while they are listed, and they do not help the quorum."
   when        = length(local.down) > 0
 
   task "playbook" "drop" {
@@ -287,7 +287,7 @@ phase "grow" {
     }
   }
 
-  # join-member takes a host that the inventory lists as a member for one that starts at each boot.
+  # join-member assumes that etcd already starts at boot on a host that the inventory lists as a member.
   task "systemd_unit" "enable_listed" {
     on_each = local.move.joining
     when    = contains(cluster.members[*].name, target.name)

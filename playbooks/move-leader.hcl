@@ -12,13 +12,13 @@ headline {
 variable "to" {
   type        = host
   default     = null
-  description = "The host whose member has to lead. Default: the voter that is furthest in the log."
+  description = "The host whose member becomes the leader. Default: the voter with the highest raft index."
 }
 
 variable "from" {
   type        = host
   default     = null
-  description = "The host whose member must not lead. Nothing is done if another one leads. Default: the present leader."
+  description = "The host whose member must not lead. Nothing is done if another one leads. Default: the current leader."
 }
 
 locals {

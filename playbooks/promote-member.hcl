@@ -1,7 +1,7 @@
 playbook "promote-member" {
   language    = 1
   version     = "1.0.0"
-  description = "Make a learner that was left over a voter, once it has caught up."
+  description = "Promote a leftover learner to a voter, once it has caught up."
 }
 
 headline {

@@ -1,6 +1,6 @@
 # Adds a member before its machine exists. The numbers are those of the CoreOS guide.
 #   1. Add the member.
-#   2. Keep the answer, in local.settings.
+#   2. Keep the response, in local.settings.
 #   3. Write the files that provision the machine with it.
 #   4. Wait for the machine, and check the health of the cluster.
 playbook "provision-member" {

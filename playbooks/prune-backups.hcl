@@ -1,25 +1,25 @@
 playbook "prune-backups" {
   language    = 1
   version     = "1.0.0"
-  description = "Permanently remove backups without making a new one: those that keep in the inventory no longer asks for, those with certain names, or those from before a restore. The newest good one stays."
+  description = "Permanently remove backups without taking a new one: those outside the retention (keep in the inventory), those with given names, or those from before a restore. The newest good backup is kept."
 }
 
 headline {
   text          = "permanently remove backups from ${join(", ", local.places[*].name)}"
   way_back      = "none: a removed backup is gone"
-  nothing_to_do = "no backup is to be removed"
+  nothing_to_do = "no backup needs to be removed"
 }
 
 variable "names" {
   type        = list(string)
   default     = []
-  description = "Remove the backups with these names, and none because of keep."
+  description = "Remove the backups with these names. Retention (keep) is then not applied."
 }
 
 variable "earlier" {
   type        = list(string)
   default     = []
-  description = "Remove all backups with these cluster IDs, which the cluster had before a restore, and none because of keep."
+  description = "Remove all backups with these cluster IDs, which the cluster had before a restore. Retention (keep) is then not applied."
 }
 
 phase "survey" {
@@ -30,7 +30,7 @@ phase "survey" {
 }
 
 phase "remove" {
-  description = "Remove the backups from each place."
+  description = "Remove the backups from each destination."
 
   task "etcd_backup_remove" "remove" {
     for_each   = local.places
@@ -44,5 +44,5 @@ phase "remove" {
 
 output "removed" {
   value       = { for name, r in task.remove : name => r.removed }
-  description = "The backups that were removed, by place."
+  description = "The backups that were removed, by destination."
 }

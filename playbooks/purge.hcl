@@ -1,7 +1,7 @@
 playbook "purge" {
   language    = 1
   version     = "1.0.0"
-  description = "Permanently remove old data that a run has moved aside, by a plan that people can approve. The command etcdplay purge names its variable."
+  description = "Permanently remove old data that a run has moved aside, with a plan that can be approved. The command etcdplay purge prints the variable to pass."
 }
 
 variable "old" {
@@ -12,7 +12,7 @@ variable "old" {
     condition = length(var.old) > 0 && alltrue([
       for o in var.old : can(regex("^[^:]+:/(.*/)?[^/]*[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}[^/]*$", o))
     ])
-    error_message = "Each has to be HOST:PATH, with the ID of a run in the last part of the path. etcdplay purge RUN lists them."
+    error_message = "Each entry must be HOST:PATH, with the ID of a run in the last part of the path. etcdplay purge RUN lists them."
   }
 }
 

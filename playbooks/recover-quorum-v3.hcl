@@ -19,7 +19,7 @@ locals {
 
   # The database of a running member does not show whether authentication is enabled.
   logins  = anytrue([for d in task.data : d.auth_enabled || d.locked && task.before.credentials])
-  clients = local.logins && !alltrue([for s in task.settings : s.jwt]) ? " All clients that log in with a password must be restarted afterwards." : ""
+  clients = local.logins && !alltrue([for s in task.settings : s.jwt]) ? " All clients that authenticate with a password must be restarted afterwards." : ""
 
   cluster_problems = length(task.before.problems) == 0 ? "It has no problems" : "Its problems: ${join("; ", task.before.problems)}"
 }
@@ -47,7 +47,7 @@ phase "evidence" {
   include "recovery/settings-fit" {}
   include "recovery/certificates" {}
 
-  # The database of a running member is locked, but its log can be read.
+  # The database of a running member is locked, but its WAL can be read.
   task "etcd_data_dir" "data" {}
 }
 
@@ -112,7 +112,7 @@ phase "choose" {
   }
 }
 
-# The survivor's database is used as a snapshot without a checksum. Writes that are only in its log are lost.
+# The survivor's database is used as a snapshot without a checksum. Writes that are only in its WAL are lost.
 phase "restore" {
   description = "Restore the survivor's database for a new cluster."
 

@@ -23,7 +23,7 @@ variable "member" {
 variable "id" {
   type        = list(string)
   default     = []
-  description = "The IDs, hex, of members to remove. Only these can name a member that is not in the inventory."
+  description = "The IDs, hex, of members to remove. Only an ID can name a member that is not in the inventory."
 
   validation {
     condition     = alltrue([for id in var.id : can(etcd::member_id(id))])
@@ -48,7 +48,7 @@ variable "allow_no_tolerance" {
 
 variable "rejoin" {
   default     = false
-  description = "The hosts are to join again. They stay among the members in the inventory, and repair goes on with them."
+  description = "The hosts will join again. They stay among the members in the inventory, and repair continues with them."
 }
 
 include "health-timeout" {}
@@ -94,7 +94,7 @@ locals {
   tolerance_advice = (
     length(local.rest.silent) == 0
     ? "Add another member first: `etcdplay run scale --var new=HOST`"
-    : "First start or remove what does not serve: ${join(", ", local.rest.silent)}"
+    : "First start or remove the members that are not serving: ${join(", ", local.rest.silent)}"
   )
   leader_advice = join("", [
     for m in local.leaving : " Before that, let another member lead: `etcdplay run move-leader --var from=${m.host}`."
@@ -122,7 +122,7 @@ phase "survey" {
   task "assert" "has_quorum" {
     locked        = true
     condition     = task.before_health.quorum
-    error_message = "The cluster has no quorum (Q1), so no member can be removed. Wait a moment, or start members again. Only if too many are gone for good, use restore-v3, or recover-quorum-v3 if there is no snapshot. Problems: ${join("; ", task.before_health.problems)}."
+    error_message = "The cluster has no quorum (Q1), so no member can be removed. Wait a moment, or start members again. Only if too many are permanently lost, use restore-v3, or recover-quorum-v3 if there is no snapshot. Problems: ${join("; ", task.before_health.problems)}."
   }
 
   task "assert" "keeps_quorum" {
@@ -133,7 +133,7 @@ phase "survey" {
 
   task "assert" "stays_safe" {
     condition     = var.allow_no_tolerance || local.rest.spare > 0 || local.rest.spare >= local.spare_now
-    error_message = "After the removal, the cluster would have ${local.voters_left}, and stop if one of them fails (Q10). ${local.tolerance_advice}. To remove it anyway, use --var allow_no_tolerance=true."
+    error_message = "After the removal, the cluster would have ${local.voters_left}, and stop if one of them fails (Q10). ${local.tolerance_advice}. To continue anyway, use --var allow_no_tolerance=true."
   }
 }
 
@@ -142,7 +142,7 @@ phase "hosts" {
   when        = length(local.hosts) > 0
 
   task "etcd_settings" "settings" {
-    description = "etcd is stopped there first. If the machine is lost, or switched off for good, use --var lost=true."
+    description = "etcd is stopped there first. If the machine is lost, or permanently switched off, use --var lost=true."
 
     on_all    = local.hosts
     moves_log = true
@@ -151,7 +151,7 @@ phase "hosts" {
   task "assert" "no_manager" {
     locked        = true
     condition     = length(local.managed) == 0
-    error_message = "etcd belongs to another program, which removes the member itself: ${join("; ", local.managed)}.${local.leader_advice}"
+    error_message = "etcd is managed by another program, which removes the member itself: ${join("; ", local.managed)}.${local.leader_advice}"
   }
 
   task "assert" "settings_fit" {

@@ -1,7 +1,7 @@
 playbook "renew-certificates" {
   language    = 1
   version     = "1.0.0"
-  description = "Give the members new certificates, one at a time, from your files, a signing command, the authority's key or kubeadm. A member is restarted only if it would not see them otherwise. It also works after all have expired."
+  description = "Give the members new certificates, one at a time, from your files, a signing command, the CA key or kubeadm. A member is restarted only if it would not see them otherwise. It also works after all certificates have expired."
 }
 
 headline {
@@ -13,7 +13,7 @@ headline {
 variable "ca_file" {
   type        = string
   default     = null
-  description = "The certificate of the authority that signs, on this machine. The members must trust it already."
+  description = "The certificate of the CA that signs, on this machine. The members must trust it already."
 }
 
 include "certificates/renewal" {}
@@ -33,7 +33,7 @@ variable "own" {
 variable "if_expires_within" {
   type        = string
   default     = null
-  description = "Leave the certificates that are in order and valid for longer than this, such as 720h. Default: renew all."
+  description = "Keep the certificates that pass all checks and are valid for longer than this, such as 720h. Default: renew all."
 }
 
 locals {
@@ -63,7 +63,7 @@ locals {
 }
 
 phase "survey" {
-  description = "Read the certificates of the hosts, and what the members show."
+  description = "Read the certificates of the hosts, and the certificates that the members present."
 
   task "certificate_files" "present" {
     on_all = local.seen
@@ -78,7 +78,7 @@ phase "survey" {
 
   task "assert" "have_members" {
     condition     = length(local.spares) == 0
-    error_message = "The inventory has no member on ${join(", ", local.spares)}. For a spare host, give the same source to `etcdplay run first-certificates --var hosts=${join(",", local.spares)}`."
+    error_message = "The inventory has no member on ${join(", ", local.spares)}. For a spare host, pass the same source to `etcdplay run first-certificates --var hosts=${join(",", local.spares)}`."
   }
 
   task "assert" "has_tls" {
@@ -93,7 +93,7 @@ phase "survey" {
 }
 
 phase "stage" {
-  description = "Put the new files beside the old ones on all hosts, and try them. Nothing uses them yet."
+  description = "Put the new files beside the old ones on all hosts, and test them. Nothing uses them yet."
 
   task "certificate_stage" "renewed" {
     on_each       = local.holders
@@ -110,7 +110,7 @@ phase "stage" {
     group         = target.name == "localhost" ? null : cluster.group
   }
 
-  # The members may run with other authorities than their files have. A clock may be some seconds behind.
+  # The CAs that the members use may differ from their files. A clock may be some seconds behind.
   task "certificate_handshakes" "trial" {
     on_all = local.holders
     staged = task.renewed[target.name].files
@@ -129,7 +129,7 @@ phase "stage" {
 }
 
 phase "install" {
-  description = "Put the new files in use, on one host at a time."
+  description = "Activate the new files, on one host at a time."
 
   # First, since the members may not accept the old one any more.
   task "certificate_switch" "own" {

@@ -2,7 +2,7 @@
 #   2. Stop its etcd first, so that no client is served by a member that has left.
 #   1. Remove the member, and set its data aside.
 #   3. Add a new member.
-#   4. Write the answer into the drop-in, and start etcd.
+#   4. Write the response into the drop-in, and start etcd.
 #   5. Check the health of the cluster.
 playbook "replace-member" {
   language    = 1
@@ -112,7 +112,7 @@ phase "join" {
     learner   = var.as_learner
   }
 
-  # 4. The answer goes into the settings of the host. One that has none gets the drop-in of the template.
+  # 4. The response goes into the settings of the host. A host without settings gets the drop-in from the template.
   task "etcd_configure" "configure" {
     member                = local.target.member
     initial_cluster       = task.add.initial_cluster

@@ -16,7 +16,7 @@ phase "restart" {
   description = "Restart the member, and wait until it has caught up."
   on          = var.member
 
-  # So that clients wait for no election. Does nothing if another member leads.
+  # Clients then do not have to wait for an election. Does nothing if another member is the leader.
   task "etcd_move_leader" "hand_over" { from = local.own.id }
 
   task "systemd_unit" "restart" {

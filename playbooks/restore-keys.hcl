@@ -16,7 +16,7 @@ headline {
 
 variable "prefix" {
   type        = string
-  description = "What the keys begin with, such as /service/. Empty for all keys."
+  description = "The key prefix, such as /service/. Empty for all keys."
 }
 
 variable "from" {
@@ -27,7 +27,7 @@ variable "from" {
 
 variable "overwrite" {
   default     = false
-  description = "Also restore the keys that have another value now. That has to be confirmed by typing."
+  description = "Also restore the keys that have another value now. This needs a typed confirmation."
 }
 
 phase "restore" {
@@ -41,7 +41,7 @@ phase "restore" {
 
   task "confirm" "overwrite" {
     when    = task.compare.answer != ""
-    message = "This will ${task.compare.summary}. The present values are lost."
+    message = "This will ${task.compare.summary}. The current values are lost."
     typed   = task.compare.answer
   }
 
@@ -58,10 +58,10 @@ output "source" {
 
 output "restored" {
   value       = task.write.restored
-  description = "The number of keys that are back."
+  description = "The number of keys that were restored."
 }
 
 output "newer" {
   value       = task.write.newer
-  description = "The number of keys that are left as a client has changed them since the plan."
+  description = "The number of keys that were skipped because a client has changed them since the plan."
 }

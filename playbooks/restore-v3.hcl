@@ -156,7 +156,7 @@ phase "replace" {
     missing_ok = true
   }
 
-  # A log in the data directory has moved with it.
+  # A WAL in the data directory has moved with it.
   task "move" "other_logs" {
     when       = !contains(local.restored[*].name, target.name) && task.settings[target.name].wal_dir != ""
     from       = task.settings[target.name].wal_dir

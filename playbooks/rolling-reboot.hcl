@@ -26,7 +26,7 @@ phase "survey" {
 
   task "assert" "keeps_quorum" {
     condition     = var.allow_downtime || etcd::tolerance(length(local.voters)) > 0 || length(local.stopping) == 0
-    error_message = "The cluster has fewer than three voters, so it serves nobody during a reboot. To accept that, use --var allow_downtime=true."
+    error_message = "The cluster has fewer than three voters, so it is unavailable during a reboot. To accept that, use --var allow_downtime=true."
   }
 
   include "restart/certificates" {}

@@ -20,7 +20,7 @@ locals {
 
   # What to do if only one member is down, and its host is known.
   one_is_down     = length(local.down) == 1 && alltrue([for m in local.down : m.host != ""])
-  one_down_advice = !local.one_is_down ? "" : " To start that one again: `etcdplay run restart-member --var member=${join("", local.down[*].host)}`."
+  one_down_advice = !local.one_is_down ? "" : " To start that member again: `etcdplay run restart-member --var member=${join("", local.down[*].host)}`."
 }
 
 phase "survey" {
@@ -38,7 +38,7 @@ phase "survey" {
 
   task "assert" "keeps_quorum" {
     condition     = var.allow_downtime || local.spare > 0 || length(local.stopping) == 0
-    error_message = "${local.too_few_voters}, so it serves nobody while a member restarts. To accept that, use --var allow_downtime=true."
+    error_message = "${local.too_few_voters}, so it is unavailable while a member restarts. To accept that, use --var allow_downtime=true."
   }
 
   # Also proves that every host is reachable.
@@ -46,7 +46,7 @@ phase "survey" {
 
   task "assert" "no_manager" {
     condition     = length(local.managed) == 0
-    error_message = "etcd belongs to another program, so only that may restart it: ${join(", ", local.managed)}. Restart it there on one host at a time, the leader last. Before each: `etcdplay run move-leader --var from=HOST`."
+    error_message = "etcd is managed by another program, and only that program may restart it: ${join(", ", local.managed)}. Restart it there on one host at a time, the leader last. Before each restart: `etcdplay run move-leader --var from=HOST`."
   }
 
   # Otherwise a flag that an updated etcd no longer supports would show up only as a failed start.

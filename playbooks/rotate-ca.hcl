@@ -1,25 +1,25 @@
 playbook "rotate-ca" {
   language    = 1
   version     = "1.0.0"
-  description = "Change the authority of the certificates in three passes: trust both, new certificates, trust only the new one. Each run makes the pass that is next, and says what clients need before the one after it."
+  description = "Rotate the CA in three passes: trust both CAs, install new certificates, trust only the new CA. Each run does the next pass, and says what clients need before the following pass."
 }
 
 headline {
   text          = local.headline
-  way_back      = "rotate-ca with the old authority; the old files stay as FILE.before-RUN"
-  nothing_to_do = local.turn.first > 3 ? "the members use and trust only this authority" : "pass ${local.turn.last} is done"
+  way_back      = "rotate-ca with the old CA; the old files stay as FILE.before-RUN"
+  nothing_to_do = local.turn.first > 3 ? "the members use and trust only this CA" : "pass ${local.turn.last} is done"
 }
 
 variable "ca_file" {
   type        = string
-  description = "The certificate of the new authority, on this machine. In the end, the members trust only those in this file."
+  description = "The new CA certificate, on this machine. In the end, the members trust only the CAs in this file."
 }
 
 include "certificates/renewal" {}
 
 variable "merge_sides" {
   default     = false
-  description = "Give peers and clients the same authority, although they have different ones now. A client's certificate can then act as a peer's."
+  description = "Give peers and clients the same CA, although they have different ones now. A client's certificate can then act as a peer's."
 }
 
 include "restart/options" {}
@@ -27,22 +27,22 @@ include "restart/options" {}
 variable "stop_after" {
   type        = number
   default     = null
-  description = "Go on until this pass is done: 1, 2 or 3. Default: only the next one."
+  description = "Continue until this pass is done: 1, 2 or 3. Default: only the next one."
 
   validation {
     condition     = contains([1, 2, 3], coalesce(var.stop_after, 1))
-    error_message = "stop_after is 1, 2 or 3."
+    error_message = "stop_after must be 1, 2 or 3."
   }
 }
 
 variable "at_once" {
   default     = false
-  description = "Replace authority and certificates on all hosts, and restart all members together. For an authority that has expired; the cluster serves nobody meanwhile."
+  description = "Replace the CA and the certificates on all hosts, and restart all members together. Use this for a CA that has expired; the cluster is unavailable meanwhile."
 }
 
 variable "own" {
   default     = true
-  description = "Also change the files of this machine that the inventory's tls block names: add the authority, and renew the client certificate."
+  description = "Also change the files of this machine that the inventory's tls block names: add the CA, and renew the client certificate."
 }
 
 locals {
@@ -57,8 +57,8 @@ locals {
 
   may_merge = var.side == "both" && !var.merge_sides
 
-  titles = ["trust both authorities", "install certificates of the new authority", "trust only the new authority"]
-  headline = var.at_once ? "replace the authority and all certificates, and restart all members together" : join("; ", [
+  titles = ["trust both CAs", "install certificates from the new CA", "trust only the new CA"]
+  headline = var.at_once ? "replace the CA and all certificates, and restart all members together" : join("; ", [
     for pass in local.turn.passes : "pass ${pass} of 3: ${local.titles[pass - 1]}"
   ])
 
@@ -68,21 +68,21 @@ locals {
     for m in task.cluster_health.members : m.name == "" ? m.id : m.name if !contains(cluster.members[*].name, m.host)
   ]
 
-  # Who would not see new certificates otherwise.
+  # The members that see new certificates only after a restart.
   restarts = { for name, f in task.state : name => !var.at_once && (f.copied || f.stale || var.restart) }
 
   # What clients need before passes 2 and 3.
   needs = [
-    "clients must trust both the old authority and the new one, ${var.ca_file}.",
-    "clients that log in with a certificate must have one of the new authority.",
+    "clients must trust both the old CA and the new one, ${var.ca_file}.",
+    "clients that authenticate with a certificate must have one signed by the new CA.",
   ]
   has_clients = var.side != "peers" && (length(task.present_clients.clients) > 0 || !task.present_clients.known)
   connected   = "Connected now: ${join(", ", concat(task.present_clients.clients, task.present_clients.problems))}."
 
   for_clients = [
-    "Before pass 2, ${local.needs[0]} So must timers: schedule them again.",
-    "Before pass 3, ${local.needs[1]} So must timers: schedule them again.",
-    "Clients and this machine may drop the old one.",
+    "Before pass 2, ${local.needs[0]} This also applies to timers: schedule them again.",
+    "Before pass 3, ${local.needs[1]} This also applies to timers: schedule them again.",
+    "Clients and this machine may stop trusting the old CA.",
   ]
   to_go_on = [
     "For pass 2, run rotate-ca again, with a source of certificates.",
@@ -92,7 +92,7 @@ locals {
 }
 
 phase "survey" {
-  description = "Find the pass that is next, and check that the cluster is healthy."
+  description = "Find the next pass, and check that the cluster is healthy."
 
   task "certificate_files" "state" {
     on_all  = local.seen
@@ -113,7 +113,7 @@ phase "survey" {
 
   task "assert" "none_expired" {
     condition     = var.at_once || length(local.expired) == 0
-    error_message = "Certificates or their authority have expired on ${join(", ", local.expired)}, so members cannot be restarted one at a time. If the old authority can still sign, first run `etcdplay run renew-certificates`. Else add --var at_once=true."
+    error_message = "Certificates or their CA have expired on ${join(", ", local.expired)}, so members cannot be restarted one at a time. If the old CA can still sign, first run `etcdplay run renew-certificates`. Otherwise add --var at_once=true."
   }
 
   task "certificate_trust" "present_trust" { when = local.may_merge }
@@ -121,14 +121,14 @@ phase "survey" {
   task "assert" "sides_share_authority" {
     when          = local.may_merge
     condition     = !task.present_trust.apart
-    error_message = "Peers and clients have different authorities. With one for both, a client could then act as a peer. Change each with --var side=peers or --var side=clients. To give both the same, add --var merge_sides=true."
+    error_message = "Peers and clients have different CAs. With one CA for both, a client could then act as a peer. Change each with --var side=peers or --var side=clients. To give both the same CA, add --var merge_sides=true."
   }
 
   # Otherwise etcdplay would lock itself out.
   task "assert" "own_files_fit" {
     locked        = true
     condition     = var.own || local.own.pass >= min(local.turn.last, 3)
-    error_message = "Nothing was changed, because this machine could not connect afterwards. ${local.own.pass == 1 ? "Add ${var.ca_file} to ${join("", local.own.authorities)}" : "Put a certificate of ${var.ca_file} into ${join("", local.own.wanted[*].cert_file)}"}, or leave out --var own=false."
+    error_message = "Nothing was changed, because this machine could not connect afterwards. ${local.own.pass == 1 ? "Add ${var.ca_file} to ${join("", local.own.authorities)}" : "Put a certificate signed by ${var.ca_file} into ${join("", local.own.wanted[*].cert_file)}"}, or leave out --var own=false."
   }
 
   task "etcd_health" "cluster_health" { when = !var.at_once }
@@ -171,7 +171,7 @@ phase "stage" {
 }
 
 phase "trust_both" {
-  description = "Pass 1: add the new authority, and restart one member at a time."
+  description = "Pass 1: add the new CA, and restart one member at a time."
   when        = var.at_once || contains(local.turn.passes, 1)
 
   task "certificate_authority" "own_authority" {
@@ -198,7 +198,7 @@ phase "trust_both" {
 }
 
 phase "new_certificates" {
-  description = "Pass 2: put the new certificates in use, on one host at a time."
+  description = "Pass 2: activate the new certificates, on one host at a time."
   when        = local.stages
 
   task "certificate_handshakes" "tried" {
@@ -248,7 +248,7 @@ phase "new_certificates" {
 }
 
 phase "trust_new" {
-  description = "Pass 3: remove the other authorities, and restart one member at a time."
+  description = "Pass 3: remove the other CAs, and restart one member at a time."
   when        = contains(local.turn.passes, 3)
 
   # From the files as they are now, not from what this run has meant to do.
@@ -261,7 +261,7 @@ phase "trust_new" {
   task "assert" "all_are_ready" {
     locked        = true
     condition     = alltrue([for f in task.ready : f.pass >= 3])
-    error_message = "The old authority was not removed, because these hosts still need it: ${join(", ", [for name, f in task.ready : name if f.pass < 3])}. Begin another run."
+    error_message = "The old CA was not removed, because these hosts still need it: ${join(", ", [for name, f in task.ready : name if f.pass < 3])}. Start a new run."
   }
 
   task "confirm" "clients_renewed" {
@@ -311,7 +311,7 @@ output "passes_done" {
 
 output "next" {
   value = join(" ", concat(
-    local.turn.done == 3 ? ["The members trust only the new authority."] : [],
+    local.turn.done == 3 ? ["The members trust only the new CA."] : [],
     var.side == "peers" ? [] : [local.for_clients[local.turn.done - 1]],
     [local.to_go_on[local.turn.done - 1]],
   ))

@@ -1,6 +1,6 @@
 # Grows a cluster. For each new host, join-member.hcl takes the steps of the CoreOS guide:
 #   1. Add the member.
-#   2. Keep the answer.
+#   2. Keep the response.
 #   3. Write it into the drop-in, and start etcd.
 #   4. Check the health of the cluster.
 playbook "scale" {

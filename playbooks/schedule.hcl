@@ -1,7 +1,7 @@
 playbook "schedule" {
   language    = 1
   version     = "1.1.0"
-  description = "Run a playbook regularly on a host, or end that. The command etcdplay schedule runs this playbook, with its variables."
+  description = "Run a playbook regularly on a host, or remove the schedule. The command etcdplay schedule runs this playbook, with its variables."
 }
 
 variable "name" {
@@ -27,13 +27,13 @@ variable "remove" {
 
 variable "program" {
   default     = ""
-  description = "The path on this machine of an etcdplay for the host."
+  description = "The path on this machine of an etcdplay binary for the host."
 }
 
 variable "folders" {
   type        = list(string)
   default     = []
-  description = "The folders of files, below the directory of settings."
+  description = "The subdirectories to create in the settings directory."
 }
 
 variable "files" {
@@ -58,7 +58,7 @@ variable "hidden" {
   type        = map(string)
   default     = {}
   sensitive   = true
-  description = "Further secret files, such as access keys of S3 storages. The contents, by name."
+  description = "Additional secret files, such as S3 access keys. The contents, by name."
 }
 
 variable "hidden_names" {
@@ -97,17 +97,17 @@ variable "trial" {
 
 variable "trial_script" {
   default     = ""
-  description = "The content of trial.sh beside the program."
+  description = "The content of trial.sh beside the binary."
 }
 
 variable "trial_runs" {
   default     = false
-  description = "Let the trial run the playbook. Otherwise it only plans it."
+  description = "Run the playbook when testing the service. Otherwise the test only plans it."
 }
 
 variable "origin" {
   default     = ""
-  description = "The content of origin.json beside the program: the command and the inventory that the timer comes from."
+  description = "The content of origin.json beside the binary: the command and the inventory that the timer comes from."
 }
 
 variable "user" {
@@ -118,7 +118,7 @@ variable "user" {
 variable "closed" {
   type        = map(string)
   default     = {}
-  description = "The directories above backups that the service cannot enter, with the modes that let it."
+  description = "The directories above backups that the service cannot enter, with the modes that allow it to enter."
 }
 
 variable "metrics" {
@@ -210,7 +210,7 @@ phase "secrets" {
 }
 
 phase "keys" {
-  description = "Write the access keys of storages, and the URLs of notices."
+  description = "Write the storage access keys and the notification URLs."
   when        = length(var.hidden_names) > 0
 
   task "file" "hidden" {
@@ -248,7 +248,7 @@ phase "backups" {
 }
 
 phase "try" {
-  description = "Try the playbook on the host, with the user and the limits of the service."
+  description = "Test the playbook on the host, with the user and the limits of the service."
   when        = !var.remove
   on          = local.host
 

@@ -30,12 +30,12 @@ variable "try" {
 variable "etcd" {
   type        = string
   default     = null
-  description = "The etcd program to test the snapshot with. Default: the one in the search path, else the one built into etcdplay."
+  description = "The etcd binary to test the snapshot with. Default: the one in the search path, else the one built into etcdplay."
 }
 
 variable "stale_ok" {
   default     = false
-  description = "Take the snapshot even if the member's data may be stale, because it has no quorum or has fallen behind. If authentication is enabled, logins fail without a quorum; use recover-quorum-v3 then."
+  description = "Take the snapshot even if the member's data may be stale, because it has no quorum or has fallen behind. If authentication is enabled, it fails without a quorum; use recover-quorum-v3 then."
 }
 
 locals {
@@ -92,7 +92,7 @@ phase "save" {
 }
 
 phase "check" {
-  description = "Read the snapshot again from disk, and run an etcd on it."
+  description = "Read the snapshot again from disk, and test-restore it."
 
   task "etcd_snapshot_status" "node_status" {
     on   = local.node

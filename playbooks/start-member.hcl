@@ -1,7 +1,7 @@
 playbook "start-member" {
   language    = 1
   version     = "1.0.0"
-  description = "Start etcd on hosts whose member is down, now and at each boot, also if the cluster has no quorum. Data that the leader may overwrite is copied first."
+  description = "Start etcd on hosts whose member is down, now and at each boot, even if the cluster has no quorum. Data that the leader may overwrite is copied first."
 }
 
 headline {
@@ -11,7 +11,7 @@ headline {
 
 variable "hosts" {
   type        = list(host)
-  description = "The hosts whose members are started, side by side. A member that serves is only unmasked and enabled."
+  description = "The hosts whose members are started, in parallel. A member that serves is only unmasked and enabled."
 
   validation {
     condition     = length(var.hosts) > 0
@@ -26,7 +26,7 @@ variable "restart" {
 
 variable "own_data" {
   default     = false
-  description = "First give the data directory and the log back to the cluster's user."
+  description = "First make the cluster's user the owner of the data directory and the WAL again."
 }
 
 include "short-timeout" {}
@@ -35,7 +35,7 @@ locals {
   obstacles = [for name, s in task.found : "On ${name}, ${s.obstacle}." if s.obstacle != ""]
   no_copy   = compact([for s in task.found : s.no_copy])
 
-  # Without a quorum a member answers nobody, so only the inventory says who is one.
+  # Without a quorum, members do not answer, so only the inventory says which hosts are members.
   strangers = [for name, s in task.found : name if !s.answers && !contains(cluster.members[*].name, name)]
 }
 
@@ -53,18 +53,18 @@ phase "survey" {
   task "assert" "in_inventory" {
     locked        = true
     condition     = length(local.strangers) == 0
-    error_message = "Not a member of cluster ${cluster.name} in the inventory: ${join(", ", local.strangers)}. No member answers that could say otherwise. If it is one, add it to the members in the inventory."
+    error_message = "Not a member of cluster ${cluster.name} in the inventory: ${join(", ", local.strangers)}. No member answers, so the live member list cannot be checked. If the host is a member, add it to the members in the inventory."
   }
 
   task "confirm" "without_copy" {
     when    = length(local.no_copy) > 0
-    message = "${join(" ", local.no_copy)} To keep these writes, make room or copy the data to another disk first."
+    message = "${join(" ", local.no_copy)} To keep these writes, free some disk space or copy the data to another disk first."
     typed   = "start without a copy"
   }
 }
 
 phase "start" {
-  description = "Let etcd start, start it, and wait until the members serve."
+  description = "Allow etcd to start, start it, and wait until the members serve."
   on_all      = var.hosts
 
   task "chown" "own_data" {
@@ -75,7 +75,7 @@ phase "start" {
     recursive = true
   }
 
-  # A log inside the data directory has its owner by now.
+  # A WAL inside the data directory has its owner by now.
   task "chown" "own_log" {
     when = (
       var.own_data && task.found[target.name].log_path != ""

@@ -1,11 +1,11 @@
 playbook "stop-stray" {
   language    = 1
   version     = "1.0.0"
-  description = "Stop etcd for good on hosts that are not members, such as a removed machine that came back, and set its data aside."
+  description = "Stop etcd permanently on hosts that are not members, such as a removed machine that came back, and set its data aside."
 }
 
 headline {
-  text          = "stop etcd for good on ${join(", ", var.hosts[*].name)}, outside of the cluster"
+  text          = "stop etcd permanently on ${join(", ", var.hosts[*].name)}, outside of the cluster"
   way_back      = "its data is set aside, not deleted"
   nothing_to_do = "etcd is masked on these hosts, and has no data there"
 }
@@ -80,7 +80,7 @@ phase "keep" {
     missing_ok = true
   }
 
-  # A log inside the data directory has been moved with it.
+  # A WAL inside the data directory has been moved with it.
   task "move" "stray_log" {
     when       = task.settings[target.name].wal_dir != ""
     from       = task.settings[target.name].wal_dir

@@ -10,13 +10,13 @@ playbook "undo-restore" {
 }
 
 headline {
-  text     = local.goes_back ? "return to the cluster that run ${var.run} has replaced" : "change nothing: the old data is in place"
+  text     = local.goes_back ? "return to the cluster that run ${var.run} has replaced" : "make no changes: the old data is still in place"
   way_back = "the restored data is set aside, not deleted"
 }
 
 variable "run" {
   type        = string
-  description = "The ID of the run that has made the restore, as `etcdplay runs` lists it."
+  description = "The ID of the run that did the restore, as `etcdplay runs` lists it."
 }
 
 variable "lost" {
@@ -61,7 +61,7 @@ locals {
   )
   ways_on = (
     local.is_automatic
-    ? "To go on with the restored cluster, fix the cause and run `etcdplay resume ${run.id}`. To return to the old cluster, run ${local.command}, which needs all hosts, and asks before it gives up any write."
+    ? "To continue with the restored cluster, fix the cause and run `etcdplay resume ${run.id}`. To return to the old cluster, run ${local.command}, which needs all hosts, and asks before it gives up any write."
     : "Start a new run once that is resolved. List a host that is permanently lost in the variable lost."
   )
 }

@@ -1,7 +1,7 @@
 playbook "upgrade-check" {
   language    = 1
   version     = "1.0.0"
-  description = "Find the versions that the cluster has to go through to another version of etcd, and everything on the hosts that would stop it on the way. Changes nothing. upgrade begins with this playbook."
+  description = "Find the upgrade path to another version of etcd, and everything on the hosts that would block the upgrade. Changes nothing. upgrade starts with this playbook."
 }
 
 include "upgrade/way" {}
@@ -17,9 +17,9 @@ locals {
 
   traps = flatten([for name, r in task.check : [for p in r.problems : "${name}: ${p}"]])
 
-  # A member reads its log from the last raft snapshot on. The first 3.5 takes members that were added there for removed
-  # ones, which 3.6 then ends. The first 3.6 refuses some old requests there, and the first 3.7 all that 3.5 and older
-  # write, also those of their last start.
+  # A member replays its WAL from the last raft snapshot. At its first start, 3.5 treats members that were added there as
+  # removed, and 3.6 then shuts them down. At their first start, 3.6 refuses some old requests in the WAL, and 3.7 all
+  # that 3.5 and older write, including those of their last start.
   old  = anytrue([for v in local.versions : version_matches(v, "< 3.6.0-0")])
   logs = [for name, r in task.check : name if r.clear_log]
   clear = {
@@ -30,7 +30,7 @@ locals {
 }
 
 phase "survey" {
-  description = "Find the way to the version, and everything on the hosts that would stop the cluster on it."
+  description = "Find the upgrade path, and everything on the hosts that would block the upgrade."
   on_all      = local.upgrade ? local.hosts : []
 
   task "etcd_members" "before" {}
@@ -60,5 +60,5 @@ output "path" {
 
 output "clear_log" {
   value       = { for v in local.path : v => flatten([for release, names in local.clear : names if release == version_minor(v)]) }
-  description = "For each of these versions, the hosts whose members have to begin their log anew before they run it."
+  description = "For each of these versions, the hosts whose members must first take a raft snapshot, so that old WAL entries are not replayed."
 }

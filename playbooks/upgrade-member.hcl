@@ -1,7 +1,7 @@
 playbook "upgrade-member" {
   language    = 1
   version     = "1.0.0"
-  description = "Let the member on one host run another version of etcd. If it does not come back, it gets its old program and settings again. upgrade and downgrade call this playbook for each member."
+  description = "Change the etcd version of one member. If the member does not come back, its old binary and settings are restored. upgrade and downgrade call this playbook for each member."
 }
 
 variable "to" {
@@ -12,12 +12,12 @@ variable "to" {
 variable "heir" {
   type        = host
   default     = null
-  description = "The host whose member takes over if this one leads. Default: the voter that is furthest in the log."
+  description = "The host whose member takes over if this one leads. Default: the voter with the highest raft index."
 }
 
 variable "clear_log" {
   default     = false
-  description = "First restart the member in a way that makes it begin its log anew. Needed if the log has requests that the new version refuses."
+  description = "First restart the member so that it takes a raft snapshot. Needed if the WAL has requests that the new version refuses."
 }
 
 include "upgrade/source" {}
@@ -40,12 +40,12 @@ locals {
   serving  = [for m in local.seen : m.id if m.serves && !m.learner]
   may_stop = var.allow_downtime || !contains(local.serving, local.own.id) || length(local.serving) > etcd::quorum(local.voters)
 
-  # There is no way back once the change is final, nor to a program of another release than the one that ran.
+  # There is no way back once the change is final, nor to a binary of another minor version than the one that ran.
   ran     = [for v in [task.program.running] : "${version_minor(v)}." if v != null && v != ""]
   old_ran = anytrue([for v in local.old : alltrue([for r in local.ran : startswith(v, r)])])
   has_old = local.old_ran && task.configured.status != "ok" && task.done.status != "ok"
 
-  # Whether the cluster has moved on to a release whose data the old program cannot read: before the stop, and after it.
+  # Whether the cluster has moved on to a version whose data the old binary cannot read: before the stop, and after it.
   before_stop = [for c in [task.seen.version] : c if c != null && c != ""]
   after_stop  = [for c in [task.now.version] : c if c != null && c != ""]
 
@@ -62,7 +62,7 @@ phase "survey" {
 }
 
 phase "clear" {
-  description = "Let the member save its whole state, so that its new program needs no older part of the log."
+  description = "Make the member take a raft snapshot, so that the new binary does not replay older WAL entries."
   when        = var.clear_log && local.present != var.to
   on          = var.member
 
@@ -77,7 +77,7 @@ phase "clear" {
     error_message = local.downtime
   }
 
-  # So that clients wait for no election. Does nothing if another member leads.
+  # Clients then do not have to wait for an election. Does nothing if another member is the leader.
   task "etcd_move_leader" "lead_elsewhere" {
     from = local.own.id
     to   = local.heir
@@ -100,7 +100,7 @@ phase "clear" {
   rescue {
     task "etcd_configure_undo" "own_settings" {}
 
-    # A member that was restarted would go on with a raft snapshot for each change.
+    # A member that was restarted would keep taking a raft snapshot for each change.
     task "systemd_unit" "go_on" {
       state          = local.cleared ? "restarted" : "started"
       allow_downtime = var.allow_downtime
@@ -110,10 +110,10 @@ phase "clear" {
 }
 
 phase "change" {
-  description = "Change settings and program, and restart the member if it does not run this version yet."
+  description = "Change the settings and the binary, and restart the member if it does not run this version yet."
   on          = var.member
 
-  # Neighbouring releases understand these settings alike, so the old program could still start with them.
+  # Neighbouring minor versions understand these settings alike, so the old binary could still start with them.
   task "etcd_configure" "configure" {
     version = var.to
     keep    = true
@@ -125,7 +125,7 @@ phase "change" {
     error_message = local.downtime
   }
 
-  # So that clients wait for no election. Does nothing if another member leads.
+  # Clients then do not have to wait for an election. Does nothing if another member is the leader.
   task "etcd_move_leader" "hand_over" {
     when = local.restart
     from = local.own.id
@@ -169,7 +169,7 @@ phase "change" {
       timeout        = "5m" # systemd waits 90 s for a process that hangs
     }
 
-    # Shortly after the last member runs a release, the others rely on it. Then only the new program and its settings
+    # Shortly after the last member runs a version, the others rely on it. Then only the new binary and its settings
     # can bring the member back.
     task "etcd_health" "now" {}
 
@@ -182,7 +182,7 @@ phase "change" {
     task "etcd_configure_done" "new_settings" { when = local.keeps }
 
     # A member that was not stopped runs as before, unless it has failed, or still takes raft snapshots to clear
-    # its log.
+    # its WAL.
     task "systemd_unit" "start_again" {
       when = task.stop.status == "ok" || task.stop.status == "skipped" && (
         local.cleared

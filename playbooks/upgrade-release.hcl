@@ -1,18 +1,18 @@
 playbook "upgrade-release" {
   language    = 1
   version     = "1.0.0"
-  description = "Take all members to one version of etcd, one at a time, the leader last. upgrade calls this playbook for each release on its way."
+  description = "Move all members to one version of etcd, one at a time, the leader last. upgrade calls this playbook for each version on the upgrade path."
 }
 
 variable "to" {
   type        = string
-  description = "The version, such as 3.6.16: of the same minor release or of the next one."
+  description = "The version, such as 3.6.16: of the same minor version or of the next one."
 }
 
 variable "clear_log" {
   type        = list(string)
   default     = []
-  description = "The names of the hosts whose members have requests in their log that this version refuses: see upgrade-member."
+  description = "The names of the hosts whose members have requests in their WAL that this version refuses: see upgrade-member."
 }
 
 include "upgrade/source" {}
@@ -47,7 +47,7 @@ phase "survey" {
 phase "upgrade" {
   description = "Change one member at a time; each must be healthy again before the next."
 
-  # So that no restart waits for the network, and a line that fails leaves no cluster of two versions.
+  # So that no restart waits for the network, and a network link that fails leaves no cluster of two versions.
   task "etcd_program_send" "send" {
     on_all  = local.hosts
     version = var.to
@@ -76,9 +76,9 @@ phase "upgrade" {
 }
 
 phase "prove" {
-  description = "Let the last member lead again, and wait until the cluster and the data of every member have changed to the release."
+  description = "Let the last member lead again, and wait until the cluster and the data of every member have changed to the new version."
 
-  # A new leader changes the cluster's version at once, and not some seconds later. And the members take every release
+  # A new leader changes the cluster's version at once, and not some seconds later. And the members take every version
   # in the same order: the data of 3.5 knows members that were added before 3.5.20 only once these have started again.
   task "etcd_move_leader" "lead_again" { to = local.leader }
 
@@ -91,7 +91,7 @@ phase "prove" {
 
 output "version" {
   value       = task.after.version
-  description = "The version by which the members work together."
+  description = "The cluster version."
 }
 
 # For extensions.

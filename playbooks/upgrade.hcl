@@ -1,7 +1,7 @@
 playbook "upgrade" {
   language    = 1
   version     = "1.0.0"
-  description = "Take the cluster to another version of etcd, through the releases in between, one member at a time, the leader last. A member that does not come back gets its old program again."
+  description = "Upgrade the cluster to another version of etcd, through the minor versions in between, one member at a time, the leader last. If a member does not come back, its old binary is restored."
 }
 
 headline {
@@ -9,7 +9,7 @@ headline {
   way_back = join("; ", compact([
     anytrue([
       for v in task.check.path : version_matches(v, ">= 3.6.0-0") if version_minor(v) != version_minor(plan.versions[0])
-    ]) ? "downgrade, by one release at a time, as far as 3.5" : "",
+    ]) ? "downgrade, by one minor version at a time, as far as 3.5" : "",
     task.snapshot.status == "skipped" ? "no snapshot is taken" : "restore-v3 with the snapshot, losing later writes",
   ]))
   nothing_to_do = "all members run etcd ${join(" and ", plan.versions)} already"
@@ -20,10 +20,10 @@ include "upgrade/source" {}
 include "restart/options" {}
 
 phase "survey" {
-  description = "Find the way to the version, and everything on the hosts that would stop the cluster on it."
+  description = "Find the upgrade path, and everything on the hosts that would block the upgrade."
 
-  # A playbook of its own, because a resumed run takes its results from the journal: it has to keep to the way that it
-  # has begun, whatever the members run by then.
+  # A separate playbook, because a resumed run takes its results from the run journal: it must keep to the upgrade path
+  # that it started with, whatever the members run by then.
   task "playbook" "check" {
     source = "upgrade-check.hcl"
     with   = { to = var.to, via = var.via }
@@ -31,14 +31,14 @@ phase "survey" {
 }
 
 phase "save" {
-  description = "Take a snapshot, and try it."
+  description = "Take a snapshot, and test-restore it."
   when        = length(task.check.path) > 0 && var.snapshot
 
   include "upgrade/snapshot" {}
 }
 
 phase "upgrade" {
-  description = "Take all members to each version on the way."
+  description = "Upgrade all members to each version on the upgrade path."
 
   task "playbook" "upgrade" {
     for_each = task.check.path

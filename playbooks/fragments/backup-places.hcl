@@ -9,7 +9,7 @@ locals {
   unknown = setsubtract(coalesce(var.places, []), local.names)
   places  = [for p in cluster.backups : p if var.places == null || contains(coalesce(var.places, []), p.name)]
 
-  # The messages if there is no place for the backup.
+  # The messages if there is no destination for the backup.
   no_places     = "The inventory does not say where to keep backups. Add a block: backup \"NAME\" { directory = \"/srv/etcd-backups\" }."
   no_such_place = "The inventory has no backup block ${join(", ", local.unknown)}. It has: ${join(", ", local.names)}."
 }

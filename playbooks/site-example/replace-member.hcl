@@ -1,7 +1,7 @@
 playbook "replace-member-fra1" {
   language    = 1
   version     = "1.0.0"
-  description = "Replace a failed member at fra1: with a change ticket, and the on-call person told."
+  description = "Replace a failed member at fra1: with a change ticket, and a notification to the on-call engineer."
 
   extends "../replace-member.hcl" {
     version = "~> 1.0"
@@ -26,7 +26,7 @@ variable "ticket" {
 variable "notify" {
   type        = string
   default     = "/usr/bin/logger"
-  description = "The program on this machine that is given the notice, as its only argument."
+  description = "The program on this machine that receives the notification as its only argument."
 }
 
 # Nobody should first hear of it from an alert.
@@ -53,13 +53,13 @@ override "old" {
 }
 
 drop "why" {
-  reason = "The journals of all hosts are in the log store, where more people can read them."
+  reason = "The logs of all hosts are in the log store, where more people can read them."
 }
 
 output "ticket" {
   value       = var.ticket
-  description = "Of which change this run was part."
+  description = "The change ticket that this run belongs to."
 }
 
-# At fra1 the drop-in is always written anew, so that no edit by hand outlives a member.
+# At fra1 the drop-in is always rewritten, so that no manual edit outlives a member.
 override "config" { content = templatefile("templates/member.conf.tmpl", local.added) }

@@ -1,7 +1,7 @@
 # The files of a cluster that gets TLS, unless the inventory has server_tls.
 variable "client_cert_auth" {
   default     = false
-  description = "Require a certificate of that authority from each client. Members always require one from each other."
+  description = "Require each client to present a certificate signed by the CA. Members always require certificates from each other."
 }
 
 variable "directory" {

@@ -2,7 +2,7 @@
 variable "ca_file" {
   type        = string
   default     = null
-  description = "The certificate of the authority, on this machine. New members are going to trust it; those that have TLS must trust it already."
+  description = "The CA certificate, on this machine. New members are going to trust it; those that have TLS must trust it already."
 }
 
 include "certificates/signer" {}
@@ -10,11 +10,11 @@ include "certificates/signer" {}
 variable "certificates" {
   type        = string
   default     = null
-  description = "A folder on this machine with server.pem, server-key.pem, peer.pem and peer-key.pem, or the files that server_tls names, in a folder HOST or for all hosts."
+  description = "A directory on this machine with server.pem, server-key.pem, peer.pem and peer-key.pem, or the files that server_tls names. Put the files of one host in a subdirectory HOST, and files for all hosts at the top level."
 
   validation {
     condition     = var.ca_file != null || (var.certificates == null && var.sign_command == null && var.ca_key_file == null)
-    error_message = "The members need the certificate of the authority too: --var ca_file=FILE."
+    error_message = "The members need the CA certificate too: --var ca_file=FILE."
   }
 }
 
@@ -27,5 +27,5 @@ variable "valid_for" {
 variable "names" {
   type        = list(string)
   default     = []
-  description = "Further names and addresses for all certificates, such as that of a load balancer."
+  description = "Additional names and addresses for all certificates, such as that of a load balancer."
 }

@@ -1,8 +1,8 @@
-# Where the certificates come from that replace present ones.
+# The source of the certificates that replace the current ones.
 variable "certificates" {
   type        = string
   default     = null
-  description = "A folder on this machine with the new certificates: HOST/NAME, or NAME for all hosts, named as on the host. A key that the host has may be missing."
+  description = "A directory on this machine with the new certificates: HOST/NAME, or NAME for all hosts, named as on the host. You can omit a key that the host already has."
 }
 
 include "certificates/signer" {}
@@ -16,10 +16,10 @@ variable "valid_for" {
 
 variable "allow_changes" {
   default     = false
-  description = "Accept certificates with another common name, or without names and uses of the old ones that the members do not need."
+  description = "Accept certificates with another common name, or without names and key usages of the old ones that the members do not need."
 }
 
 variable "restart" {
   default     = false
-  description = "Restart each member that gets new certificates, also if its settings do not show that etcd reads a copy of them."
+  description = "Restart each member that gets new certificates, even if its settings do not show that etcd reads a copy of them."
 }

@@ -1,9 +1,9 @@
 variable "side" {
   default     = "both"
-  description = "Only the certificates for clients, or for peers, if these have different authorities."
+  description = "Work only on the certificates for clients, or for peers, if the two sides have different CAs."
 
   validation {
     condition     = contains(["both", "clients", "peers"], var.side)
-    error_message = "side is both, clients or peers."
+    error_message = "side must be both, clients or peers."
   }
 }

@@ -12,7 +12,7 @@ variable "even_if_healthy" {
 
 variable "even_if_behind" {
   default     = false
-  description = "Continue even if another readable member has a longer log than the survivor."
+  description = "Continue even if another readable member has a longer WAL than the survivor."
 }
 
 locals {
@@ -56,18 +56,18 @@ task "etcd2_data" "logs" { on_each = local.reachable }
 task "assert" "has_data" {
   locked        = true
   condition     = local.own.exists && local.own.index > 0
-  error_message = "${cluster.on[var.survivor.name].data_dir} on ${var.survivor.name} has no log of a member. etcd would silently create an empty cluster."
+  error_message = "${cluster.on[var.survivor.name].data_dir} on ${var.survivor.name} has no WAL of a member. etcd would silently create an empty cluster."
 }
 
 task "assert" "is_whole" {
   locked        = true
   condition     = local.own.damage == ""
-  error_message = "The log of ${var.survivor.name} is damaged: ${local.own.damage}. Choose another survivor."
+  error_message = "The WAL of ${var.survivor.name} is damaged: ${local.own.damage}. Choose another survivor."
 }
 
 task "assert" "goes_furthest" {
   condition     = length(local.ahead) == 0 || var.even_if_behind
-  error_message = "The log on ${join(", ", local.ahead)} is longer (Q13) than on ${var.survivor.name}, where it ends at term ${local.own.term}, index ${local.own.index}. Choose the member with the longest log as survivor, or use --var even_if_behind=true."
+  error_message = "The WAL on ${join(", ", local.ahead)} is longer (Q13) than on ${var.survivor.name}, where it ends at term ${local.own.term}, index ${local.own.index}. Choose the member with the longest WAL as survivor, or use --var even_if_behind=true."
 }
 
 # Members that do not answer do not prove that the quorum is lost. This also checks their hosts, and fails if

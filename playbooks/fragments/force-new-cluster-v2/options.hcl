@@ -41,7 +41,7 @@ variable "backup_dir" {
 variable "etcdctl" {
   type        = string
   default     = null
-  description = "The path of etcdctl on the survivor, from the same release as its etcd. Default: searched in the usual places."
+  description = "The path of etcdctl on the survivor, from the same version as its etcd. Default: searched in the usual directories."
 }
 
 include "health-timeout" {}

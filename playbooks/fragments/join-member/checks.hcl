@@ -18,7 +18,7 @@ task "stat" "old_data" { path = "${cluster.data_dir}/member" }
 
 task "assert" "no_old_data" {
   condition     = !task.old_data.exists || var.set_old_data_aside
-  error_message = "${var.new.name} has data of etcd in ${cluster.on[var.new.name].data_dir}. If it is that of an earlier member, move it aside with --var set_old_data_aside=true."
+  error_message = "${var.new.name} has etcd data in ${cluster.on[var.new.name].data_dir}. If it belongs to an earlier member, move it aside with --var set_old_data_aside=true."
 }
 
 include "join/release" {}

@@ -16,7 +16,7 @@ variable "quarantine_port" {
 variable "linked_log" {
   type        = string
   default     = null
-  description = "Where the symbolic link to the host's log points; empty if there is no link. A calling playbook that has read this before its changes passes it, so that the plan can show the new settings. Default: it is read from the host."
+  description = "Where the symbolic link to the host's WAL points; empty if there is no link. A calling playbook that has read this before its changes passes it, so that the plan can show the new settings. Default: it is read from the host."
 }
 
 variable "like" {

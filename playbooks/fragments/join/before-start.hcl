@@ -3,5 +3,5 @@ include "join/own-file" {}
 
 task "systemd_unit" "unmask" { state = "unmasked" }
 
-# Otherwise a flag that this release of etcd does not support would show up only as a failed start.
+# Otherwise a flag that this version of etcd does not support would show up only as a failed start.
 task "etcd_flags" "flags" {}

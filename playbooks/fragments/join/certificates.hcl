@@ -6,6 +6,6 @@ task "etcd_certificates" "certificates" {
 
   postcondition {
     condition     = self.ok
-    error_message = "The certificates of ${local.target.name} do not allow it to join: ${join("; ", self.problems)}. The playbook first-certificates gives a host new ones."
+    error_message = "The certificates of ${local.target.name} do not allow it to join: ${join("; ", self.problems)}. Install new ones with the playbook first-certificates."
   }
 }

@@ -1,6 +1,6 @@
 # Checks that the cluster at local.endpoints can take the host var.new.
 locals {
-  quorum_advice = task.before_health.quorum ? "" : ". Wait a moment, or start members again; only if too many are gone for good, restore the cluster from a snapshot"
+  quorum_advice = task.before_health.quorum ? "" : ". Wait a moment, or start members again; only if too many are permanently lost, restore the cluster from a snapshot"
 }
 
 task "etcd_members" "before" { endpoints = local.endpoints }

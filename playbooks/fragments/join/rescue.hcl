@@ -12,7 +12,7 @@ rescue {
     even_if_healthy = true # it may have been promoted before the failure
   }
 
-  # The next attempt needs an empty directory, and adds a member with another ID. One that stays needs its data.
+  # The next attempt needs an empty directory, and adds a member with another ID. A member that stays needs its data.
   task "move" "failed_data" {
     when       = task.undo_add.status == "ok"
     from       = cluster.data_dir

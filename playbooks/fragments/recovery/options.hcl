@@ -35,7 +35,7 @@ include "recovery/other-cluster" {}
 
 variable "even_if_alarm" {
   default     = false
-  description = "End well even if the data has an alarm, so that the new cluster refuses writes. The output alarms then says so."
+  description = "Succeed even if the data has an alarm, so that the new cluster refuses writes. The output alarms then says so."
 }
 
 variable "quarantine" {
@@ -45,7 +45,7 @@ variable "quarantine" {
 
 variable "revision_bump" {
   default     = 0
-  description = "Raise the revision by this number and mark all earlier revisions as compacted, so that clients never see the revision go back. 1000000000 covers a week at 1,500 writes per second. Required if clients that watch continue to run. With 0, it is raised only if the snapshot has Kubernetes keys, by an amount that follows from the time."
+  description = "Raise the revision by this number and mark all earlier revisions as compacted, so that clients never see the revision go back. 1000000000 covers a week at 1,500 writes per second. Required if clients that watch continue to run. With 0, it is raised only if the snapshot has Kubernetes keys, by an amount calculated from the current time."
 }
 
 variable "keep_revision" {

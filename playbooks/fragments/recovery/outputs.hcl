@@ -1,4 +1,4 @@
-# The outputs of local.recovered, a task that makes a new cluster. They are null if it is skipped.
+# The outputs of local.recovered, a task that creates a new cluster. They are null if it is skipped.
 output "revision" {
   value       = local.recovered.revision
   description = "The revision that the cluster started with: that of the survivor's database, unless it was raised."
@@ -16,7 +16,7 @@ output "clients" {
 
 output "authentication" {
   value       = local.recovered.authentication
-  description = "What to do if the cluster had authentication, and the data has not; else null."
+  description = "What to do if the cluster had authentication, but it is off in the recovered data; else null."
 }
 
 output "watchers" {

@@ -1,4 +1,4 @@
-# Data that is moved without its log is lost, and a member with another data directory would not start with the
+# Data that is moved without its WAL is lost, and a member with another data directory would not start with the
 # recovered data. Uses task.settings.
 locals { settings_problems = flatten([for name, s in task.settings : [for p in s.problems : "on ${name}, ${p}"]]) }
 

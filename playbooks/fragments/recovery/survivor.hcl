@@ -2,10 +2,10 @@
 variable "survivor" {
   type        = host
   default     = null
-  description = "The host whose data to keep. Default: the whole database with the highest revision."
+  description = "The host whose data to keep. Default: the intact database with the highest revision."
 }
 
 variable "even_if_behind" {
   default     = false
-  description = "Keep the data of the given survivor even if another member has more."
+  description = "Keep the data of the given survivor even if another member has newer data."
 }

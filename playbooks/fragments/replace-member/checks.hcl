@@ -15,18 +15,18 @@ locals {
 
   # For the messages of the survey.
   health_of_failed = length(task.before_health.problems) == 0 ? "is healthy" : "serves. Problems of the cluster: ${join("; ", task.before_health.problems)}"
-  quorum_advice    = task.before_health.quorum ? " yet. Start the other members first" : ": no quorum serves at the moment. Wait a moment, or start members again. Only if too many are gone for good, use restore-v3, or recover-quorum-v3 if there is no snapshot"
+  quorum_advice    = task.before_health.quorum ? " yet. Start the other members first" : ": no quorum serves at the moment. Wait a moment, or start members again. Only if too many are permanently lost, use restore-v3, or recover-quorum-v3 if there is no snapshot"
 }
 
 task "assert" "is_member" {
   condition     = local.old != null
-  error_message = "No member of the running cluster has the peer URL of ${var.failed.name}. If it was removed before, add a new one: `etcdplay run scale --var new=${local.target.name}`."
+  error_message = "No member of the running cluster has the peer URL of ${var.failed.name}. If it was removed before, add a new member: `etcdplay run scale --var new=${local.target.name}`."
 }
 
 task "assert" "replacement_is_free" {
   locked        = true
   condition     = local.reused || etcd::member_for(task.before.members, local.target) == null
-  error_message = "${local.target.name} is a member already. To remove only the old one: `etcdplay run move-cluster --var from=${var.failed.name} --var to=${local.target.name}`."
+  error_message = "${local.target.name} is a member already. To remove only the old member: `etcdplay run move-cluster --var from=${var.failed.name} --var to=${local.target.name}`."
 }
 
 task "assert" "has_failed" {
@@ -36,7 +36,7 @@ task "assert" "has_failed" {
 
 task "assert" "lets_us_ask" {
   condition     = !contains(task.before_health.refused, local.old.name) || var.even_if_healthy
-  error_message = "Cannot determine whether ${var.failed.name} has failed: it answers, but refuses the certificate or login (`etcdplay check` shows why). Correct these, or use --var even_if_healthy=true to replace it anyway."
+  error_message = "Cannot determine whether ${var.failed.name} has failed: it answers, but refuses the certificate or credentials (`etcdplay check` shows why). Correct these, or use --var even_if_healthy=true to replace it anyway."
 }
 
 task "assert" "quorum_without_it" {

@@ -24,5 +24,5 @@ task "etcd_health" "before_health" {
 task "assert" "others_serve" {
   locked        = true
   condition     = alltrue([for m in task.before_health.members : m.serves if !m.learner && m.id != local.own.id])
-  error_message = "Other members than ${var.member.name} do not serve: ${join("; ", task.before_health.problems)}. Nothing was changed on ${var.member.name}. Correct this first."
+  error_message = "Members other than ${var.member.name} are not serving: ${join("; ", task.before_health.problems)}. Nothing was changed on ${var.member.name}. Correct this first."
 }

@@ -1,6 +1,6 @@
 variable "allow_downtime" {
   default     = false
-  description = "Go on even if the cluster serves nobody while a member is away, as in a cluster of one or two members."
+  description = "Continue even if the cluster is unavailable while a member is down, as in a cluster of one or two members."
 }
 
 include "health-timeout" {}

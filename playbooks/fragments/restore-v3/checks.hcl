@@ -9,7 +9,7 @@ locals {
   cluster_problems = (
     length(task.before.problems) > 0 ? "Its problems: ${join("; ", task.before.problems)}" :
     length(task.before.healthy) >= length(cluster.members) ? "It has no problems" :
-    "But it has only ${length(task.before.healthy)} of the inventory's ${length(cluster.members)} members. A member that starts on an empty disk can found such a cluster"
+    "But it has only ${length(task.before.healthy)} of the inventory's ${length(cluster.members)} members. A member that starts on an empty disk can bootstrap such a cluster"
   )
 
   # Hosts with settings of a member, which new hosts get too. If all hosts are new, the inventory has all settings.
@@ -48,7 +48,7 @@ task "assert" "can_run_etcd" {
 
 task "assert" "log_in_data_dir" {
   condition     = alltrue([for name, s in task.settings : s.wal_dir == "" || startswith(s.wal_dir, "/")])
-  error_message = "The log of etcd is in a relative path (--wal-dir) on ${join(", ", local.relative_logs)}, so it cannot be found. Set an absolute path first."
+  error_message = "The WAL of etcd is in a relative path (--wal-dir) on ${join(", ", local.relative_logs)}, so it cannot be found. Set an absolute path first."
 }
 
 task "stat" "data_root" {
@@ -65,7 +65,7 @@ task "assert" "can_be_renamed" {
 
 include "recovery/certificates" {}
 
-# If all members are down, only the programs on the hosts show which version will run.
+# If all members are down, only the binaries on the hosts show which version will run.
 task "etcd_installed" "installed" {
   hosts   = local.hosts[*].name
   running = task.before.version

@@ -10,7 +10,7 @@ locals {
     for name, d in local.inside : "${cluster.on[name].data_dir}${d ? "/member" : ""}.before-${run.id}"
   ]))
 
-  # A symbolic link to the log may be in the old data, so the setting gets the real path.
+  # A symbolic link to the WAL may be in the old data, so the setting gets the real path.
   linked_logs = { for name, s in task.settings : name => s.log_linked ? { "wal-dir" = s.wal_dir } : {} }
 }
 

@@ -9,13 +9,13 @@ output "lost_revisions" {
 }
 
 output "clients" {
-  value       = local.clients == "" ? null : "Restart all clients that log in with a password: the cluster does not answer requests with their old tokens."
+  value       = local.clients == "" ? null : "Restart all clients that authenticate with a password: the cluster does not answer requests with their old tokens."
   description = "What to do about clients that have simple tokens of the old cluster; null if there can be none."
 }
 
 output "authentication" {
   value       = local.open == "" ? null : local.open
-  description = "What to do if the cluster had authentication, and the snapshot has not; else null."
+  description = "What to do if the cluster had authentication, but it is off in the snapshot; else null."
 }
 
 output "watchers" {
@@ -29,7 +29,7 @@ output "space" {
 }
 
 output "alarms" {
-  value       = !var.even_if_alarm ? null : length(task.proof.alarms) == 0 ? null : "The cluster refuses writes, because its data has an alarm (${join(", ", task.proof.alarms)}). `etcdplay repair` ends it."
+  value       = !var.even_if_alarm ? null : length(task.proof.alarms) == 0 ? null : "The cluster refuses writes, because its data has an alarm (${join(", ", task.proof.alarms)}). `etcdplay repair` clears the alarm."
   description = "What to do about alarms that came with the data; null if there are none."
 }
 
@@ -50,7 +50,7 @@ output "token" {
 
 output "old_data" {
   value       = local.kept
-  description = "The directory that has the old data, on each host. A log that was outside the data directory is kept beside its old place, with the same ending."
+  description = "The directory that has the old data, on each host. A WAL that was outside the data directory is kept next to its old path, with the same suffix."
 }
 
 output "inventory_members" { value = local.hosts[*].name }

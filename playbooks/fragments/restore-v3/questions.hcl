@@ -9,15 +9,15 @@ locals {
   doubts   = local.backup ? task.fetch.doubts : []
 
   # A member answers a request with a simple token only when it has applied the index at the token's end, and the
-  # restored cluster begins its log anew.
+  # restored cluster starts with a new WAL.
   simple_tokens = local.auth && !alltrue([for h in local.hosts : task.settings[h.name].jwt])
-  clients       = !local.simple_tokens ? "" : "Restart all clients that log in with a password once the cluster is restored: it does not answer requests with their old tokens."
+  clients       = !local.simple_tokens ? "" : "Restart all clients that authenticate with a password once the cluster is restored: it does not answer requests with their old tokens."
 
   # The restored cluster has the users and passwords of the snapshot, which may be from before enable-auth.
   login_problem = coalesce(local.offered.login_problem, "")
-  login         = local.login_problem == "" ? "" : " The restored cluster will refuse the inventory's login: ${local.login_problem}. The run then stops after the start of etcd, until the inventory has a login from the time of the snapshot and the run is resumed."
+  login         = local.login_problem == "" ? "" : " The restored cluster will refuse the inventory's credentials: ${local.login_problem}. The run then stops after the start of etcd, until the inventory has credentials from the time of the snapshot and the run is resumed."
   had_auth      = coalesce(local.offered.login_unused, false) || anytrue([for d in local.own_data : d.auth_enabled])
-  open          = local.auth || !local.had_auth ? "" : "Authentication is off in the snapshot, so each client can read and write without a login. After the restore, `etcdplay run enable-auth` turns it on; applications need their users again."
+  open          = local.auth || !local.had_auth ? "" : "Authentication is off in the snapshot, so each client can read and write without credentials. After the restore, `etcdplay run enable-auth` turns it on; applications need their users again."
 
   # If most hosts are new or lost, only the snapshot shows what they had. It may be meant as a copy without TLS.
   snapshot_urls = coalesce(local.offered.members, [])
@@ -25,7 +25,7 @@ locals {
     2 * length(local.configured) <= length(cluster.members)
     && etcd::why_less_secure(local.hosts, local.snapshot_urls, local.with_http) != ""
   )
-  plain = local.had_tls ? "The cluster of the snapshot had https where the inventory has http, which counts." : ""
+  plain = local.had_tls ? "The cluster of the snapshot had https where the inventory has http. The restored cluster will use http." : ""
 
   lost_hosts_warning = length(local.lost) == 0 ? "" : "${join(", ", local.lost)} must never come back with the old data. Data that only these hosts had is lost; how much that is cannot be determined."
   warnings = compact([

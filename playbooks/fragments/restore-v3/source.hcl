@@ -2,7 +2,7 @@
 variable "snapshot_on" {
   type        = host
   default     = null
-  description = "The host that has the snapshot. Default: this machine. Without snapshot, the host whose member is saved."
+  description = "The host that has the snapshot. Default: this machine. Without snapshot, the host whose member the new snapshot is taken from."
 }
 
 variable "snapshot_from_data_dir" {

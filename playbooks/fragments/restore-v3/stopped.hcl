@@ -1,4 +1,4 @@
-# Checks that the old cluster has ended, and has taken no writes that were not counted.
+# Checks that the old cluster has stopped, and has accepted no writes that were not counted.
 locals {
   own_last_data = [for name, d in task.last_data : d if !contains(task.before.other, name)]
   final_loss    = etcd::final_loss(local.own_last_data, local.loss)
@@ -12,7 +12,7 @@ task "assert" "nothing_runs" {
   error_message = "Some members of the old cluster are not stopped (Q12): ${join(", ", concat(task.still.running, task.still.answering, task.still.unreachable))}. No data was changed, and members that were running are started again."
 }
 
-# The old cluster may have taken writes since its data was read.
+# The old cluster may have accepted writes since its data was read.
 task "etcd_data_dir" "last_data" {
   wal_dir    = local.wal_dirs[target.name]
   skip_pages = task.data[target.name].problem == ""
@@ -20,5 +20,5 @@ task "etcd_data_dir" "last_data" {
 
 task "assert" "no_more_is_lost" {
   condition     = task.before.quorum || local.left.highest == 0 || !local.final_loss.grew
-  error_message = "The old cluster has taken writes since the loss was counted: now ${local.final_loss.revisions} revisions would be lost, not ${local.loss.revisions}. No data was changed. Close this run with `etcdplay abort ${run.id}`, and begin a new one."
+  error_message = "The old cluster has accepted writes since the loss was counted: now ${local.final_loss.revisions} revisions would be lost, not ${local.loss.revisions}. No data was changed. Close this run with `etcdplay abort ${run.id}`, and start a new one."
 }

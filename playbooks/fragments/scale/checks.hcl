@@ -20,7 +20,7 @@ locals {
 task "assert" "has_quorum" {
   locked        = true
   condition     = task.before_health.quorum
-  error_message = "The cluster has no quorum (Q1), so no member can be added or removed. Not serving: ${join(", ", local.not_serving)}. Wait a moment, or start members again. Only if too many are gone for good, use restore-v3, or recover-quorum-v3 if there is no snapshot."
+  error_message = "The cluster has no quorum (Q1), so no member can be added or removed. Not serving: ${join(", ", local.not_serving)}. Wait a moment, or start members again. Only if too many are permanently lost, use restore-v3, or recover-quorum-v3 if there is no snapshot."
 }
 
 task "assert" "all_healthy" {
@@ -53,7 +53,7 @@ task "stat" "old_data" { path = "${cluster.data_dir}/member" }
 
 task "assert" "no_old_data" {
   condition     = var.set_old_data_aside || !anytrue([for name, r in task.old_data : r.exists])
-  error_message = "${cluster.data_dir} has data of etcd on ${join(", ", [for name, r in task.old_data : name if r.exists])}. If it is that of earlier members, move it aside with --var set_old_data_aside=true."
+  error_message = "${cluster.data_dir} has etcd data on ${join(", ", [for name, r in task.old_data : name if r.exists])}. If it belongs to earlier members, move it aside with --var set_old_data_aside=true."
 }
 
 # join-member checks this too, but for each host only after the one before it has joined.
@@ -80,5 +80,5 @@ task "etcd_certificates" "certificates" {
 
 task "assert" "certificates_fit" {
   condition     = alltrue([for name, r in task.certificates : r.ok])
-  error_message = "The certificates do not allow these hosts to join: ${join("; ", local.bad_certificates)}. The playbook first-certificates gives them new ones."
+  error_message = "The certificates do not allow these hosts to join: ${join("; ", local.bad_certificates)}. Install new ones with the playbook first-certificates."
 }

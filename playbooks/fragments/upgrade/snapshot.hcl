@@ -1,6 +1,6 @@
 variable "snapshot" {
   default     = true
-  description = "First take a snapshot on the host of a member, and test it by running an etcd on it. It is the only way back from a finished upgrade to 3.5."
+  description = "First take a snapshot on the host of a member, and test-restore it. It is the only way to undo a finished upgrade to 3.5."
 }
 
 variable "backup_dir" {
