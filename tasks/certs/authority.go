@@ -20,7 +20,7 @@ import (
 func authorityType() *engine.Type {
 	return engine.Define(engine.Spec[authorityArgs, authorityState, authorityResults]{
 		Name: "certificate_authority",
-		Doc: "Adds authorities to a file of trusted ones, or makes them the only ones. A missing file is created with its folder. " +
+		Doc: "Adds CA certificates to a file of trusted CAs, or makes them the only ones. A missing file is created with its directory. " +
 			"Owner, mode and links stay, and the old file is kept as FILE.before-RUN. etcd reads the file only when it starts.",
 		Example: `task "certificate_authority" "trust" {
   on_each = cluster.members
@@ -46,7 +46,7 @@ func authorityType() *engine.Type {
 		Verify: func(ctx context.Context, l engine.Look, a authorityArgs, _ authorityResults) error {
 			s, err := observeAuthority(ctx, l, a)
 			if err == nil && s.isDue() {
-				err = fmt.Errorf("%s does not have the authorities of %s", a.Path, a.origin())
+				err = fmt.Errorf("%s does not have the CA certificates of %s", a.Path, a.origin())
 			}
 			return err
 		},
@@ -58,9 +58,9 @@ func authorityType() *engine.Type {
 
 type authorityArgs struct {
 	Path string `play:"path,required,abspath,nosecret" doc:"The file on the host."`
-	From string `play:"from,nosecret" default:"none" doc:"A file on this machine with the certificates of the authorities. Nothing else in it is copied."`
-	PEM  string `play:"pem,nosecret" default:"none" doc:"Authorities that the members trust, as from certificate_trust. If it is not empty, it counts instead of from."`
-	Only bool   `play:"only" default:"false" doc:"Remove all other authorities from the file. The task fails if a member needs one of them."`
+	From string `play:"from,nosecret" default:"none" doc:"A file on this machine with the CA certificates. Nothing else in it is copied."`
+	PEM  string `play:"pem,nosecret" default:"none" doc:"CA certificates that the members trust, as returned by certificate_trust. If it is not empty, it is used instead of from."`
+	Only bool   `play:"only" default:"false" doc:"Remove all other CAs from the file. The task fails if a member needs one of them."`
 }
 
 func (a authorityArgs) origin() string {
@@ -84,7 +84,7 @@ func (a authorityArgs) read() (pki.Chain, error) {
 
 type authorityResults struct {
 	Changed bool     `play:"changed" doc:"Whether the file was written."`
-	Trusted []string `play:"trusted" doc:"The authorities of from or pem, with checksums. A run is held to them."`
+	Trusted []string `play:"trusted" doc:"The CAs in from or pem, with checksums. A run must use the same ones as its plan."`
 }
 
 type authorityState struct {
@@ -138,21 +138,21 @@ func observeAuthority(ctx context.Context, l engine.Look, a authorityArgs) (s au
 		s.foreign = old.Without(wanted)
 	}
 	if len(old) > mostAuthorities && s.isDue() {
-		return s, fmt.Errorf("%s on %s has %d authorities, like the roots of a system; give etcd a file of its own first", s.File, l.Host.Name(), len(old))
+		return s, fmt.Errorf("%s on %s has %d CAs, so it looks like the system trust store; give etcd a CA file of its own first", s.File, l.Host.Name(), len(old))
 	}
 	return s, nil
 }
 
 func planAuthority(p engine.Planning, a authorityArgs, s authorityState) (engine.Planned, authorityResults) {
 	if a.PEM != "" || p.Unknown["pem"] {
-		a.From = "the authorities of the members"
+		a.From = "the CAs of the members"
 	}
 	if p.Unknown["path"] || p.Unknown["from"] {
-		a.Path, a.From = cmp.Or(a.Path, "a file of authorities"), cmp.Or(a.From, "the new ones")
+		a.Path, a.From = cmp.Or(a.Path, "a CA file"), cmp.Or(a.From, "the new CAs")
 	}
-	planned := engine.Planned{Needed: true, Summary: a.Path + ": add " + a.From, Action: engine.Action{Do: "trust the new authority on", Whom: p.Host}}
+	planned := engine.Planned{Needed: true, Summary: a.Path + ": add " + a.From, Action: engine.Action{Do: "trust the new CA on", Whom: p.Host}}
 	if a.Only {
-		planned.Summary, planned.Action.Do = a.Path+": only "+a.From, "trust only the new authority on"
+		planned.Summary, planned.Action.Do = a.Path+": only "+a.From, "trust only the new CA on"
 	}
 	switch {
 	case !p.Observed:
@@ -163,7 +163,7 @@ func planAuthority(p engine.Planning, a authorityArgs, s authorityState) (engine
 	planned.Warnings = warnOfExpiry(s.content.Without(s.old))
 	for _, ca := range s.foreign {
 		planned.Warnings = append(planned.Warnings, engine.Diagnostic{
-			Summary: "A host trusts more than the members",
+			Summary: "A host trusts more CAs than the members",
 			Detail: fmt.Sprintf("%s on %s keeps %s, which no member trusts there. Once the host is a member, the playbook rotate-ca removes it.",
 				a.Path, p.Host, pki.DescribeAuthority(ca)),
 		})

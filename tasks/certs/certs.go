@@ -50,7 +50,7 @@ func checkWanted(all []wanted) error {
 		case !isClean(w.CertFile) || !isClean(w.KeyFile):
 			return &engine.ArgError{Arg: "wanted", Text: fmt.Sprintf("Write cert_file and key_file as absolute paths, not %q and %q.", w.CertFile, w.KeyFile)}
 		case len(w.Roles) == 0 || unknown >= 0:
-			return &engine.ArgError{Arg: "wanted", Text: fmt.Sprintf("The roles of %s are %q. Name some of server, gateway, client, peer and peer-client.", w.CertFile, w.Roles)}
+			return &engine.ArgError{Arg: "wanted", Text: fmt.Sprintf("The roles of %s are %q. Use one or more of server, gateway, client, peer and peer-client.", w.CertFile, w.Roles)}
 		}
 	}
 	return nil

@@ -22,8 +22,9 @@ func warnOfExpiry(all pki.Chain) (warnings engine.Diagnostics) {
 			Detail:  fmt.Sprintf("They are valid only until %s, so %s will warn of them.", pki.FormatDay(c.NotAfter), advice.Inline("check")),
 		}
 		if c.IsCA {
-			d.Summary = "The authority expires soon"
-			d.Detail = fmt.Sprintf("%q expires on %s. Its certificates are refused from then on, so %s will warn of them. The playbook rotate-ca changes to an authority that lasts longer.",
+			d.Summary = "The CA expires soon"
+			d.Detail = fmt.Sprintf("%q expires on %s. Its certificates are refused from then on, so %s will warn of them. "+
+				"Use the playbook rotate-ca to change to a CA that is valid for longer.",
 				c.Subject, pki.FormatDay(c.NotAfter), advice.Inline("check"))
 		}
 		warnings = append(warnings, d)

@@ -18,7 +18,7 @@ import (
 func filesType() *engine.Type {
 	return engine.Define(engine.Spec[filesArgs, filesState, filesResults]{
 		Name: "certificate_files",
-		Doc: "Reads which certificates and authorities the settings of a host's member name, and whether the running member uses these. " +
+		Doc: "Reads which certificates and CAs the settings of a host's member name, and whether the running member uses these. " +
 			"It adds the client certificates of on_hosts and of kubeadm. On localhost, it reads the files of the inventory's tls block. " +
 			"It needs no quorum, and reads no key.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Usual: engine.Usual{Seconds: 0.2},
@@ -35,20 +35,20 @@ func filesType() *engine.Type {
 
 type filesArgs struct {
 	Side   *string `play:"side" enum:"both clients peers" default:"both" doc:"Only the files for clients, or for peers."`
-	CAFile *string `play:"ca_file,nosecret" default:"none" doc:"A new authority, on this machine, for the result pass."`
+	CAFile *string `play:"ca_file,nosecret" default:"none" doc:"A new CA certificate, on this machine, for the result pass."`
 }
 
 type filesResults struct {
 	Wanted      []wanted `play:"wanted" doc:"The certificates, for certificate_stage."`
-	TrustedBy   []trust  `play:"trusted_by" doc:"The authorities by which the host judges certificates, for certificate_stage."`
-	Authorities []string `play:"authorities" doc:"The files of these authorities."`
+	TrustedBy   []trust  `play:"trusted_by" doc:"The CAs with which the host verifies certificates, for certificate_stage."`
+	Authorities []string `play:"authorities" doc:"The files of these CAs."`
 	Problems    []string `play:"problems" doc:"Why the files cannot be replaced."`
-	Expired     bool     `play:"expired" doc:"Whether a certificate of the member has expired, or its authority."`
+	Expired     bool     `play:"expired" doc:"Whether a certificate of the member or its CA has expired."`
 	Copied      bool     `play:"copied" doc:"Whether etcd sees new certificates only after a restart: a container mounts the single file, or systemd loads it as a credential."`
-	Stale       bool     `play:"stale" doc:"Whether the member shows another certificate than its file has."`
-	StaleTrust  bool     `play:"stale_trust" doc:"Whether the member runs with other authorities than its files have."`
-	Automatic   []string `play:"automatic" doc:"The roles for which etcd makes a certificate itself: server, peer. These are not among wanted."`
-	Pass        int      `play:"pass" doc:"With ca_file, what the host needs next: 1 to trust that authority, 2 certificates of it, 3 to trust no other, 4 nothing. Else 0."`
+	Stale       bool     `play:"stale" doc:"Whether the member presents a certificate that differs from its file."`
+	StaleTrust  bool     `play:"stale_trust" doc:"Whether the member runs with CAs that differ from its files."`
+	Automatic   []string `play:"automatic" doc:"The roles for which etcd creates a certificate itself: server, peer. These are not among wanted."`
+	Pass        int      `play:"pass" doc:"With ca_file, what the host needs next: 1 to trust that CA, 2 certificates signed by it, 3 to trust no other CA, 4 nothing. Without ca_file, 0."`
 }
 
 type filesState struct {
@@ -110,8 +110,8 @@ func (s *filesState) noteAutomatic(set *startfile.Set, side []string) {
 		if []startfile.Side{set.Clients, set.Peers}[i].IsAutomatic && slices.Contains(side, sides[name][0]) {
 			s.Automatic, s.warnings = append(s.Automatic, sides[name][0]), append(s.warnings, engine.Diagnostic{
 				Summary: "Automatic certificates stay",
-				Detail: "etcd makes its certificates for " + name + " itself (automatic TLS). Nobody verifies them, and this run does not change them. " +
-					"For new ones, remove the folder fixtures in a member's data directory, and restart it at once.",
+				Detail: "etcd creates its certificates for " + name + " itself (automatic TLS). Nobody verifies them, and this run does not change them. " +
+					"For new ones, remove the directory fixtures in a member's data directory, and restart the member at once.",
 			})
 		}
 	}
@@ -127,7 +127,7 @@ func (s *filesState) addAuthorities(host string, y *layout, side []string) {
 		case y.seen[file].Chain == nil:
 			s.Problems = lists.AppendNew(s.Problems, file+" does not exist, or has no certificate, or a damaged one")
 		case slices.ContainsFunc(y.wanted, func(w wanted) bool { return w.CertFile == file }):
-			s.Problems = lists.AppendNew(s.Problems, file+" is both a certificate and the file of trusted authorities; give these a file of their own first")
+			s.Problems = lists.AppendNew(s.Problems, file+" is both a certificate and the file of trusted CAs; give the CAs a file of their own first")
 		}
 		s.TrustedBy = append(s.TrustedBy, trust{role, file + " on " + host, string(y.seen[file].Chain.Encode())})
 		if slices.Contains(side, role) {
@@ -151,7 +151,7 @@ func (s *filesState) checkSides(y *layout, side []string) {
 	isOther := func(role string) bool { return !slices.Contains(side, role) }
 	for _, role := range slices.Sorted(maps.Keys(y.authorities)) {
 		if file := y.authorities[role]; isOther(role) && slices.Contains(s.Authorities, file) {
-			s.Problems = lists.AppendNew(s.Problems, file+" has the authorities for both clients and peers, so side has to be both")
+			s.Problems = lists.AppendNew(s.Problems, file+" has the CAs for both clients and peers, so side has to be both")
 		}
 	}
 	for _, w := range s.Wanted {
@@ -159,7 +159,7 @@ func (s *filesState) checkSides(y *layout, side []string) {
 			s.Problems = append(s.Problems, w.KeyFile+" is the key for both clients and peers, so side has to be both")
 		}
 		if w.has(pki.Peer) && y.authorities[pki.Peer] == "" {
-			s.Problems = append(s.Problems, "the member trusts the roots of its system for peers; set peer-trusted-ca-file first")
+			s.Problems = append(s.Problems, "the member uses the system trust store for peers; set peer-trusted-ca-file first")
 		}
 	}
 }

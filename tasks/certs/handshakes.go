@@ -20,9 +20,9 @@ import (
 func handshakesType() *engine.Type {
 	return engine.Define(engine.Spec[handshakesArgs, handshakesResults, handshakesResults]{
 		Name: "certificate_handshakes",
-		Doc: "Proves the certificates of a host by TLS handshakes: its member shows what its files have, every peer accepts it, " +
+		Doc: "Verifies the certificates of a host by TLS handshakes: its member presents the certificates in its files, every peer accepts it, " +
 			"and the member accepts the host's client certificates. On localhost, every member has to accept the inventory's certificate. " +
-			"The host signs, so keys stay there. It needs no quorum. Problems are results.",
+			"The host signs, so keys stay there. It needs no quorum. Problems are returned as results, and do not fail the task.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Volatile: true, Timeout: 3 * time.Minute, Usual: engine.Usual{Seconds: 0.3},
 		Observe: observeHandshakes,
 		Report:  func(_ handshakesArgs, r handshakesResults) handshakesResults { return r },
@@ -37,15 +37,15 @@ func handshakesType() *engine.Type {
 
 type handshakesArgs struct {
 	Peers  []string `play:"peers,url" default:"those of the cluster's other members" doc:"The peer URLs to connect to."`
-	Staged []string `play:"staged,abspath" default:"the files in use" doc:"The result files of certificate_stage: try these before they are in use, and nothing else."`
+	Staged []string `play:"staged,abspath" default:"the files in use" doc:"The result files of certificate_stage: test only these files, before they are activated."`
 }
 
 type handshakesResults struct {
 	OK         bool     `play:"ok" doc:"Whether there is no problem."`
-	Problems   []string `play:"problems" doc:"Who refuses which certificate, and which one the member does not show."`
+	Problems   []string `play:"problems" doc:"Who refuses which certificate, and which one the member does not present."`
 	Unreached  []string `play:"unreached" doc:"The URLs that did not answer. Without a quorum, client URLs may not."`
-	Stale      bool     `play:"stale" doc:"Whether the member shows another certificate than its file has."`
-	StaleTrust bool     `play:"stale_trust" doc:"Whether the member runs with other authorities than its files have. That is not among the problems."`
+	Stale      bool     `play:"stale" doc:"Whether the member presents a certificate that differs from its file."`
+	StaleTrust bool     `play:"stale_trust" doc:"Whether the member runs with CAs that differ from its files. That is not among the problems."`
 }
 
 func observeHandshakes(ctx context.Context, l engine.Look, a handshakesArgs) (r handshakesResults, err error) {
@@ -123,7 +123,7 @@ func (r *handshakesResults) tryAll(ctx context.Context, l engine.Look, urls, pee
 		case answers[i].Shown == nil || answers[i].IsLate:
 			r.Unreached = lists.AppendNew(r.Unreached, u)
 		case isAlert && alert.Op == "remote error":
-			r.Problems = append(r.Problems, fmt.Sprintf("%s (%s): etcd reads its authorities only when it starts, and may allow only some names", refusal, strings.TrimPrefix(alert.Err.Error(), "tls: ")))
+			r.Problems = append(r.Problems, fmt.Sprintf("%s (%s): etcd reads its CA certificates only when it starts, and may allow only some names", refusal, strings.TrimPrefix(alert.Err.Error(), "tls: ")))
 		case !answers[i].IsShaken:
 			r.Problems = append(r.Problems, fmt.Sprintf("%s: %v", refusal, answers[i].Err))
 		case isPeer: // a port for clients may take only gRPC
@@ -160,7 +160,7 @@ func (y *layout) compareRunning(ctx context.Context, l engine.Look) (r handshake
 				continue
 			}
 			if c != nil && !a.Shown[0].Equal(c[0]) {
-				r.Stale, r.Problems = true, append(r.Problems, fmt.Sprintf("%s shows another certificate than %s has, so etcd has a copy of that file until it restarts", u, w.CertFile))
+				r.Stale, r.Problems = true, append(r.Problems, fmt.Sprintf("%s presents a certificate that differs from %s, so etcd uses a copy of that file until it restarts", u, w.CertFile))
 			}
 			if _, differs := a.Accepts.FindLoaded(y.seen[file].Chain); differs && file != "" {
 				r.StaleTrust = true

@@ -22,7 +22,7 @@ const leastLife = time.Hour
 // for the name of a file.
 func (s *staging) findProblems(o *order, c pki.Chain, life time.Duration) []string {
 	if c[0].IsCA && (o.old == nil || !o.old[0].IsCA) {
-		return []string{fmt.Sprintf("begins with the certificate of an authority, %q", c[0].Subject)}
+		return []string{fmt.Sprintf("begins with a CA certificate, %q", c[0].Subject)}
 	}
 	problems := pki.Demand{Clock: s.clock, Life: life, Names: o.Names, Roles: o.Roles, Verifiers: slices.Concat(s.trusts, s.restrictions)}.Explain("", c)
 	if problems == nil && o.old != nil && !s.allowChanges && o.allowsName(o.old[0].Subject.CommonName) {
@@ -77,7 +77,7 @@ func (s *staging) warnOfNames(o *order, c pki.Chain) {
 	if missing := pki.Uncovered(c[0], o.shared); missing != nil {
 		s.warnings = append(s.warnings, engine.Diagnostic{
 			Summary: "A certificate lacks a name that all members have",
-			Detail:  fmt.Sprintf("%s on %s lacks %s. Whoever connects by such a name refuses this member.", o.CertFile, s.host, strings.Join(missing, ", ")),
+			Detail:  fmt.Sprintf("%s on %s lacks %s. Clients and peers that connect by a missing name will refuse this member.", o.CertFile, s.host, strings.Join(missing, ", ")),
 		})
 	}
 }

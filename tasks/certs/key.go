@@ -36,7 +36,7 @@ func (s *keyStore) findTool(ctx context.Context) (err error) {
 		}
 	}
 	if s.tool.Fits() != nil {
-		return fmt.Errorf("%s needs openssl, or an etcdplay that is built for it, to work with its keys; keys of Ed25519 need the latter", s.host.Name())
+		return fmt.Errorf("%s needs openssl, or an etcdplay binary built for that host, to work with its keys; Ed25519 keys need etcdplay", s.host.Name())
 	}
 	return nil
 }
@@ -71,7 +71,7 @@ func (s *keyStore) create(ctx context.Context, h engine.Hands, file string, kind
 			"-pkeyopt", "ec_paramgen_curve:P-"+strconv.Itoa(kind.Bits), "-pkeyopt", "ec_param_enc:named_curve")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("making the key %s: %w", file, err)
+		return nil, fmt.Errorf("creating the key %s: %w", file, err)
 	}
 	return s.open(ctx, file)
 }

@@ -107,7 +107,7 @@ func (y *layout) addMemberFiles(ctx context.Context, l engine.Look) error {
 		origin, isCopy := start.Origin(name)
 		y.isCopied = y.isCopied || isCopy && !strings.HasSuffix(flag, "ca-file")
 		if !path.IsAbs(origin) || strings.ContainsAny(origin, "%$") || strings.HasPrefix(origin, "/run/") {
-			y.problems = append(y.problems, fmt.Sprintf("%s (%s) is no lasting file of the host; replace the file that it is made from, and restart etcd", name, flag))
+			y.problems = append(y.problems, fmt.Sprintf("%s (%s) is not a persistent file on the host; replace the file that it is created from, and restart etcd", name, flag))
 			return ""
 		}
 		return origin

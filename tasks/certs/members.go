@@ -19,15 +19,15 @@ import (
 func membersType() *engine.Type {
 	return engine.Define(engine.Spec[membersArgs, membersState, membersResults]{
 		Name: "certificate_trust",
-		Doc: "Reads what the members ask of the certificates of further hosts, and which authorities these have to trust. " +
-			"The members that run count; if none runs, those that are not among hosts. A host that cannot be read is left out. It needs no quorum.",
+		Doc: "Reads what the members require of the certificates of new hosts, and which CAs those hosts have to trust. " +
+			"It reads the running members; if none runs, those that are not among hosts. A host that cannot be read is skipped. It needs no quorum.",
 		Effect: engine.Read, Where: engine.Controller, Retryable: true, Volatile: true, Usual: engine.Usual{Seconds: 0.3},
 		Observe: observeMembers,
 		Report:  func(_ membersArgs, s membersState) membersResults { return s.membersResults },
 		Plan: func(p engine.Planning, _ membersArgs, s membersState) (engine.Planned, membersResults) {
-			planned := engine.Planned{Summary: "the authorities that the members trust", Details: s.details}
+			planned := engine.Planned{Summary: "the CAs that the members trust", Details: s.details}
 			if p.Observed && s.TrustedBy == nil {
-				planned.Summary = "no member with authorities was found"
+				planned.Summary = "no member with CA certificates was found"
 			}
 			return planned, s.membersResults
 		},
@@ -39,11 +39,11 @@ type membersArgs struct {
 }
 
 type membersResults struct {
-	TrustedBy   []trust  `play:"trusted_by" doc:"The authorities that have to accept the certificates, for certificate_stage."`
+	TrustedBy   []trust  `play:"trusted_by" doc:"The CAs that have to accept the certificates, for certificate_stage."`
 	CommonNames []string `play:"peer_common_names" doc:"The common names that the members allow a peer; empty if they allow any."`
-	ForPeers    string   `play:"for_peers" doc:"All authorities that a member trusts for peers, in PEM; empty without any, or for the roots of a system."`
+	ForPeers    string   `play:"for_peers" doc:"All CAs that a member trusts for peers, in PEM; empty if there are none, or with the system trust store."`
 	ForClients  string   `play:"for_clients" doc:"The same for clients."`
-	Apart       bool     `play:"apart" doc:"Whether the certificates for peers and for clients need different authorities."`
+	Apart       bool     `play:"apart" doc:"Whether the certificates for peers and for clients need different CAs."`
 	InUse       []string `play:"in_use" doc:"The certificates that a running etcd uses, as HOST:FILE."`
 }
 

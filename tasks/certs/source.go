@@ -77,7 +77,7 @@ func (n signer) preview(ctx context.Context, s *staging, g *group) (found offer,
 			}
 			found.pins = []string{pki.DescribeAuthority(n.issuer[0])}
 			if time.Now().Add(o.lifetime(s.validFor)).After(n.issuer.Until()) {
-				text += " until the authority expires on " + pki.FormatDay(n.issuer.Until())
+				text += " until the CA expires on " + pki.FormatDay(n.issuer.Until())
 			} else {
 				text += " for " + describeLife(o.lifetime(s.validFor))
 			}
@@ -135,10 +135,10 @@ func openAuthority(authorities pki.Chain, caFile, keyFile string) (source, error
 // checkAuthority returns an error unless the certificate is that of an authority that can sign now.
 func checkAuthority(ca *x509.Certificate, file string) error {
 	if ca.Version >= 3 && !ca.IsCA || ca.KeyUsage != 0 && ca.KeyUsage&x509.KeyUsageCertSign == 0 {
-		return fmt.Errorf("%q in %s is not an authority: it may not sign certificates", ca.Subject, file)
+		return fmt.Errorf("%q in %s is not a CA: it may not sign certificates", ca.Subject, file)
 	}
 	if problems := (pki.Demand{Life: leastLife}).Judge(pki.Chain{ca}); problems != nil {
-		return fmt.Errorf("the authority %q in %s %s", ca.Subject, file, problems[0].Text)
+		return fmt.Errorf("the CA %q in %s %s", ca.Subject, file, problems[0].Text)
 	}
 	return nil
 }

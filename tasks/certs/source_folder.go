@@ -22,7 +22,7 @@ type folder string
 func openFolder(dir string) (source, error) {
 	info, err := os.Stat(dir)
 	if err == nil && !info.IsDir() {
-		err = fmt.Errorf("%s is not a folder", dir)
+		err = fmt.Errorf("%s is not a directory", dir)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w (certificates)", err)
@@ -51,7 +51,7 @@ func (f folder) read(s *staging, g *group) (all []pki.Chain, key crypto.Signer, 
 	for _, o := range g.orders {
 		file, exists := f.find(s.host, o.CertFile)
 		if !exists {
-			return nil, nil, refusal{fmt.Sprintf("%s does not exist, and would replace %s", file, o.CertFile)}
+			return nil, nil, refusal{fmt.Sprintf("%s does not exist, but is needed to replace %s", file, o.CertFile)}
 		}
 		c, err := pki.ReadChain("certificates", file)
 		if err != nil {
@@ -96,7 +96,7 @@ func (f folder) preview(ctx context.Context, s *staging, g *group) (found offer,
 		}
 		text := fmt.Sprintf("%s: %s; until %s", name, describe(c[0]), pki.FormatDay(c[0].NotAfter))
 		if o.old != nil && c[0].NotAfter.Before(o.old[0].NotAfter) {
-			text += ", which is sooner than the present one"
+			text += ", which is sooner than the current certificate"
 		}
 		found.limits = slices.Concat(found.limits, c, s.authorities.LongestLasting())
 		found.texts, found.pins = append(found.texts, text), append(found.pins, fmt.Sprintf("%s (SHA-256 %x)", name, sha256.Sum256(c[0].Raw)))

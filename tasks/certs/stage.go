@@ -23,10 +23,10 @@ import (
 func stageType() *engine.Type {
 	return engine.Define(engine.Spec[stageArgs, stageState, stageResults]{
 		Name: "certificate_stage",
-		Doc: "Puts new certificates and keys beside those of a host, as FILE.etcdplay-new; certificate_switch puts them in use. " +
+		Doc: "Puts new certificates and keys beside those of a host, as FILE.etcdplay-new; certificate_switch activates them. " +
 			"They come from one of certificates, sign_command and ca_key_file; under kubeadm, without these, from kubeadm. " +
-			"Except with certificates, the key is made on the host and stays there. Subject, names and uses are those of the old certificate. " +
-			"A plan judges the files or the authority, and signs nothing. What is signed is judged before it is written.",
+			"Except with certificates, the key is created on the host and stays there. Subject, names and key usages are those of the old certificate. " +
+			"A plan checks the files or the CA, and signs nothing. Each signed certificate is checked before it is written.",
 		Example: `task "certificate_files" "found" {
   on_each = cluster.members
 }
@@ -56,24 +56,24 @@ task "certificate_stage" "staged" {
 }
 
 type stageArgs struct {
-	Wanted       []wanted `play:"wanted,required" doc:"The certificates, as from certificate_files. roles has some of server, gateway, client, peer and peer-client. names has names, addresses or URLs that the certificate must cover. common_name counts only for a first certificate."`
-	TrustedBy    []trust  `play:"trusted_by" default:"none" doc:"The authorities that have to accept them, as from certificate_files."`
-	PeerNames    []string `play:"peer_common_names" default:"any" doc:"The common names of which a certificate for peers needs one, as from certificate_trust. If it would have none of them, it is signed with the first."`
-	Certificates *string  `play:"certificates,nosecret" default:"none" doc:"A folder on this machine with HOST/NAME, or NAME for all hosts. NAME is that of the file on the host. A key that the host has may be missing."`
-	SignCommand  *string  `play:"sign_command,nosecret" default:"none" doc:"A command for /bin/sh on this machine. It gets the request on stdin, and names and uses in ETCDPLAY_CERT_*. It prints the certificate."`
-	CAFile       *string  `play:"ca_file,nosecret" default:"none" doc:"The certificate of the authority, on this machine. It has to be the issuer of all certificates."`
-	CAKeyFile    *string  `play:"ca_key_file,nosecret" default:"none" doc:"The key of that authority, on this machine."`
+	Wanted       []wanted `play:"wanted,required" doc:"The certificates, as returned by certificate_files. roles has one or more of server, gateway, client, peer and peer-client. names has names, addresses or URLs that the certificate must cover. common_name is used only for a first certificate."`
+	TrustedBy    []trust  `play:"trusted_by" default:"none" doc:"The CAs that have to accept the certificates, as returned by certificate_files."`
+	PeerNames    []string `play:"peer_common_names" default:"any" doc:"The common names that are allowed for a peer certificate, as returned by certificate_trust. If the certificate would have none of them, it is signed with the first."`
+	Certificates *string  `play:"certificates,nosecret" default:"none" doc:"A directory on this machine with HOST/NAME, or NAME for all hosts. NAME is that of the file on the host. You can omit a key that the host already has."`
+	SignCommand  *string  `play:"sign_command,nosecret" default:"none" doc:"A command for /bin/sh on this machine. It gets the CSR on stdin, and names and key usages in ETCDPLAY_CERT_*. It prints the certificate."`
+	CAFile       *string  `play:"ca_file,nosecret" default:"none" doc:"The CA certificate, on this machine. It has to be the issuer of all certificates."`
+	CAKeyFile    *string  `play:"ca_key_file,nosecret" default:"none" doc:"The private key of the CA, on this machine."`
 	ValidFor     *string  `play:"valid_for,duration" default:"as long as the old one, at least a year" doc:"How long a signed certificate is valid."`
-	KeepFor      *string  `play:"keep_for,duration" default:"none stays" doc:"A present certificate stays if it passes all checks and is valid for this long."`
-	AllowChanges bool     `play:"allow_changes" default:"false" doc:"Accept another common name, and the loss of names and uses that the member does not need."`
-	Owner        *string  `play:"owner" default:"the user of the login" doc:"The owner of a first key and certificate. Later ones get the rights of the files that they replace."`
-	Group        *string  `play:"group" default:"that of the login" doc:"Their group."`
+	KeepFor      *string  `play:"keep_for,duration" default:"none stays" doc:"An existing certificate is kept if it passes all checks and is valid for this long."`
+	AllowChanges bool     `play:"allow_changes" default:"false" doc:"Accept another common name, and the loss of names and key usages that the member does not need."`
+	Owner        *string  `play:"owner" default:"the login user" doc:"The owner of a first key and certificate. Later ones get the permissions of the files that they replace."`
+	Group        *string  `play:"group" default:"the login user's group" doc:"Their group."`
 }
 
 type stageResults struct {
 	Changed bool     `play:"changed" doc:"Whether anything was staged."`
 	Files   []string `play:"files" doc:"The files that are to be replaced, without links."`
-	From    []string `play:"from" doc:"The operator's certificates, or the authority, with checksums. A run is held to them."`
+	From    []string `play:"from" doc:"The operator's certificates, or the CA, with checksums. A run must use the same ones as its plan."`
 	Left    []string `play:"left" doc:"Sentences about client certificates that the source does not have, and that stay."`
 	Expires string   `play:"expires" doc:"When the first of the new certificates expires, RFC 3339; empty without any."`
 }
@@ -88,7 +88,7 @@ type stageState struct {
 	warnings engine.Diagnostics
 }
 
-const nameSource = "name a source: certificates (a folder), sign_command, or ca_file with ca_key_file"
+const nameSource = "name a source: certificates (a directory), sign_command, or ca_file with ca_key_file"
 
 func reachOfStage(a stageArgs) (reach engine.Reach) {
 	for _, w := range a.Wanted {
@@ -105,7 +105,7 @@ func checkStage(a stageArgs) error {
 	case len(sources) > 1:
 		return &engine.ArgError{Arg: "certificates", Text: "Set only one of certificates, sign_command and ca_key_file."}
 	case ptr.Or(a.CAKeyFile, "") != "" && ptr.Or(a.CAFile, "") == "":
-		return &engine.ArgError{Arg: "ca_key_file", Text: "Also set ca_file, the certificate of this authority."}
+		return &engine.ArgError{Arg: "ca_key_file", Text: "Also set ca_file, the certificate of this CA."}
 	case a.ValidFor != nil && ptr.Duration(a.ValidFor, 0) < 2*leastLife:
 		return &engine.ArgError{Arg: "valid_for", Text: "A certificate has to be valid for two hours or more. A year is 8760h."}
 	case a.ValidFor != nil && ptr.Or(a.Certificates, "") != "":
@@ -340,7 +340,7 @@ func (s *staging) stage(ctx context.Context, h engine.Hands, g *group, first con
 		c := s.complete(o, all[i])
 		problems := s.findProblems(o, c, leastLife)
 		if !pki.IsSameKey(key.PublicKey, c[0].PublicKey) {
-			problems = append(problems, "is for another key than the host's")
+			problems = append(problems, "does not match the host's key")
 		}
 		if problems != nil {
 			return nil, fmt.Errorf("%s %s; no certificate was installed", s.source.nameOf(s, o), strings.Join(problems, ", and "))

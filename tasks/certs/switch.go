@@ -19,7 +19,7 @@ import (
 func switchType() *engine.Type {
 	return engine.Define(engine.Spec[switchArgs, switchState, switchResults]{
 		Name: "certificate_switch",
-		Doc: "Puts the files of certificate_stage in use. A key and its certificates change in one step, so they match after a kill " +
+		Doc: "Activates the files of certificate_stage. A key and its certificates change in one step, so they match after a kill " +
 			"or a power cut at any moment. The old files stay as FILE.before-RUN. etcd reads the new ones at its next handshake.",
 		Example: `task "certificate_files" "found" {
   on_each = cluster.members
@@ -61,7 +61,7 @@ task "certificate_switch" "switched" {
 type switchArgs struct {
 	Wanted []wanted `play:"wanted,required" doc:"The same as for certificate_stage."`
 	Files  []string `play:"files,required,abspath" doc:"The result of certificate_stage."`
-	Back   bool     `play:"back" default:"false" doc:"Put back the files that this run has replaced, for a rescue. The new ones are then staged again. Files stay if a later run has replaced them, or has removed the authority of the old ones."`
+	Back   bool     `play:"back" default:"false" doc:"Put back the files that this run has replaced, for a rescue. The new ones are then staged again. Files stay if a later run has replaced them, or has removed the CA of the old ones."`
 }
 
 type switchResults struct {
@@ -134,7 +134,7 @@ func planGroup(ctx context.Context, keys *keyStore, g *group, files []string, se
 			}
 		}
 		if !fits {
-			return nil, fmt.Errorf("the staged files for %s on %s are gone, or do not belong together; begin a new run after %s",
+			return nil, fmt.Errorf("the staged files for %s on %s are gone, or do not belong together; start a new run after %s",
 				o.file, keys.host.Name(), advice.Inline("abort", run))
 		}
 	}

@@ -13,7 +13,7 @@ import (
 func Done() *engine.Type {
 	return engine.Define(engine.Spec[undoArgs, undoState, doneResults]{
 		Name: "etcd_program_done",
-		Doc: "Ends what etcd_program has begun in this run, once the member is healthy with its new program. The old program stays on the host, " +
+		Doc: "Finishes what etcd_program has started in this run, once the member is healthy with its new binary. The old binary stays on the host, " +
 			"such as /usr/local/bin/etcd-3.5.35.old, for a downgrade; older ones are removed. etcd_program_undo can then do nothing more.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Adapts: true, Usual: engine.Usual{Seconds: 0.5},
 		Observe: observeDone, Plan: planDone, Apply: applyDone, Settle: settleDone, Verify: verifyDone,
@@ -21,8 +21,8 @@ func Done() *engine.Type {
 }
 
 type doneResults struct {
-	Changed bool   `play:"changed" doc:"Whether the run had replaced the program."`
-	Kept    string `play:"kept" doc:"The version of the old program, which stays on the host; empty if the run has replaced none."`
+	Changed bool   `play:"changed" doc:"Whether the run had replaced the binary."`
+	Kept    string `play:"kept" doc:"The version of the old binary, which stays on the host; empty if the run has replaced none."`
 }
 
 func (s undoState) doneResults() doneResults {
@@ -49,11 +49,11 @@ func planDone(p engine.Planning, _ undoArgs, s undoState) (engine.Planned, doneR
 	case !r.Changed && len(s.Unfinished) > 0:
 		return engine.Planned{Needed: true, Summary: "remove a copy that was not installed"}, r
 	case !p.Observed:
-		return engine.Planned{Needed: true, Summary: "keep only the last old program", Unknown: []string{"changed", "kept"}}, r
+		return engine.Planned{Needed: true, Summary: "keep only the last old binary", Unknown: []string{"changed", "kept"}}, r
 	case !r.Changed:
-		return engine.Planned{Summary: "the run has replaced no program"}, r
+		return engine.Planned{Summary: "the run has replaced no binary"}, r
 	default:
-		return engine.Planned{Needed: true, Summary: "keep etcd " + r.Kept + " as the last old program"}, r
+		return engine.Planned{Needed: true, Summary: "keep etcd " + r.Kept + " as the last old binary"}, r
 	}
 }
 

@@ -183,10 +183,10 @@ func observeHost(ctx context.Context, l engine.Look, unit *string, version strin
 	}
 	switch {
 	case said.get("script") != "" && !s.sandbox:
-		return s.refuse("install the program that the script starts by hand",
+		return s.refuse("manually install the binary that the script starts",
 			"%s on %s is a script, which does not show the etcd that it starts", s.Program, l.Host.Name()), nil
 	case said.get("exists") != "" && s.From == "" && !filesOnly:
-		return s.refuse("find out with `"+s.Program+" --version` what it is", "%s on %s does not say its version like etcd does", s.Program, l.Host.Name()), nil
+		return s.refuse("find out with `"+s.Program+" --version` what it is", "%s on %s does not print its version like etcd does", s.Program, l.Host.Name()), nil
 	case !path.IsAbs(s.Program):
 		return s.refuse("correct the unit", "%s on %s starts %s, which does not exist", name, l.Host.Name(), s.Program), nil
 	}

@@ -42,12 +42,12 @@ func TestRefusedHosts(t *testing.T) {
 	source := t.TempDir() + "/etcd"
 	write(t, source, string(stub(t, "3.6.16")))
 	for name, c := range map[string]struct{ tree, prelude, want string }{
-		"no space":          {"/etcd 3.5.35", `stat() { printf '0\t4096\text2/ext3\n'; }` + "\n", " has 0 B free, and the new programs need "},
+		"no space":          {"/etcd 3.5.35", `stat() { printf '0\t4096\text2/ext3\n'; }` + "\n", " has 0 B free, and the new binaries need "},
 		"shared":            {"/etcd 3.5.35", `stat() { printf '99999\t4096\tnfs\n'; }` + "\n", "is on a file system of the type nfs, so other hosts may start etcd from there too"},
-		"read-only":         {"/etcd 3.5.35", "id() { echo 0; }\n", " on n1 is read-only. let the unit start etcd from a directory that can be written"},
-		"no permission":     {"/etcd 3.5.35", "id() { echo 1000; }\n", "the login has no permission to write to "},
+		"read-only":         {"/etcd 3.5.35", "id() { echo 0; }\n", " on n1 is read-only. change the unit to start etcd from a writable directory"},
+		"no permission":     {"/etcd 3.5.35", "id() { echo 1000; }\n", "the login user has no permission to write to "},
 		"another run":       {"/etcd 3.5.35\n/etcd-3.4.45.old-20200101T000000Z-abcd 3.4.45", "", "run 20200101T000000Z-abcd has replaced "},
-		"not etcd":          {"/etcd -> /bin/true\n/bin/true nothing", "", "does not say its version like etcd does"},
+		"not etcd":          {"/etcd -> /bin/true\n/bin/true nothing", "", "does not print its version like etcd does"},
 		"starts a script":   {"", "", " is a script, which does not show the etcd that it starts"},
 		"nothing to change": {"/etcd 3.6.16", "id() { echo 0; }\n", ""},
 	} {
@@ -167,7 +167,7 @@ func TestRunning(t *testing.T) {
 // TestUndoRefused refuses to put back an etcd that cannot read the data of the cluster any more.
 func TestUndoRefused(t *testing.T) {
 	typ := program.Undo()
-	for version, want := range map[string]string{"3.5.0": "", "": "", "3.6.0": "the cluster has the version 3.6.0, and etcd 3.5.35 reads data of its own and of older releases only"} {
+	for version, want := range map[string]string{"3.5.0": "", "": "", "3.6.0": "the cluster version is 3.6.0, and etcd 3.5.35 cannot read data of a newer version"} {
 		s, err := typ.State([]byte(`{"kept": [{"path": "/usr/bin/etcd", "version": "3.5.35", "run": "r"}], "cluster": "` + version + `"}`))
 		if err != nil {
 			t.Fatal(err)
@@ -184,8 +184,8 @@ func TestUndoRefused(t *testing.T) {
 func TestUndoWhileClusterCanMove(t *testing.T) {
 	typ := program.Undo()
 	for _, c := range []struct{ state, other, want string }{
-		{`"running": "3.6.16", "cluster": "3.5.0"`, "3.6.16", "can move on at any moment"},
-		{`"running": "3.6.16", "cluster": "3.5.0"`, "", "can move on at any moment"},
+		{`"running": "3.6.16", "cluster": "3.5.0"`, "3.6.16", "can rise at any moment"},
+		{`"running": "3.6.16", "cluster": "3.5.0"`, "", "can rise at any moment"},
 		{`"running": "3.6.16", "cluster": "3.5.0"`, "3.5.35", ""},
 		{`"cluster": "3.5.0"`, "3.6.16", ""},
 		{`"storage": "3.6.0"`, "", "the cluster has the version 3.6.0"},

@@ -67,7 +67,7 @@ func ofRun(all []kept, run string) []kept {
 // refuseLeft refuses a host where another run has not ended. Nobody has seen etcd work with the
 // present program then, so a failure could not be undone.
 func (s state) refuseLeft(host string, k kept) state {
-	return s.refuse(fmt.Sprintf("to take that back: %s. To go on with it: %s. "+
-		"If the machine that it was started on is lost, decide which program is right: rename %s to %s, or remove it", advice.Inline("abort", k.Run), advice.Inline("resume", k.Run), k.name(), k.Path),
-		"on %s, run %s has replaced %s and has not ended", host, k.Run, k.Path)
+	return s.refuse(fmt.Sprintf("to undo that run: %s. To continue it: %s. "+
+		"If the machine that it was started on is lost, decide which binary is right: rename %s to %s, or remove it", advice.Inline("abort", k.Run), advice.Inline("resume", k.Run), k.name(), k.Path),
+		"on %s, run %s has replaced %s and has not finished", host, k.Run, k.Path)
 }

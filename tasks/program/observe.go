@@ -110,7 +110,7 @@ func (s state) pinOwn(ctx context.Context, l engine.Look, a args, file string) (
 		return named, err
 	}
 	if named.Sums["etcd"] != s.Sums["etcd"] {
-		return s.refuse("move that file away, or leave out source to use it", "%s on %s is another program than the one in %s", file, l.Host.Name(), named.Source), nil
+		return s.refuse("move that file away, or leave out source to use it", "%s on %s differs from the binary in %s", file, l.Host.Name(), named.Source), nil
 	}
 	return s, nil
 }

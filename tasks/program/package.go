@@ -99,7 +99,7 @@ func (s state) choosePackage(host, version string) state {
 		}
 		releases = lists.AppendNew(releases, releaseOf(v))
 	}
-	other := "set source to a release of etcd, such as " + official
+	other := "set source to a release archive of etcd, such as " + official
 	if s.Owner.Wanted == "" {
 		refresh := map[string]string{"apt": "run apt-get update there if the version is new, or ", "dnf": ""}[s.Owner.Tool]
 		return s.refuse(refresh+other, "%s on %s belongs to the package %s, which is not available in version %s, but only in %s",

@@ -112,17 +112,17 @@ func (s state) checkRoom(host string, spots map[string]spot) state {
 	for _, i := range s.Items {
 		at := spots[i.Path]
 		if slices.ContainsFunc(networks, func(n string) bool { return strings.HasPrefix(at.system, n) }) {
-			return s.refuse("let the unit start a program that the host has itself",
+			return s.refuse("change the unit to start a binary on a local file system",
 				"%s on %s is on a file system of the type %s, so other hosts may start etcd from there too", i.Path, host, at.system)
 		}
 		for _, file := range []string{i.Path, i.File} {
 			dir := path.Dir(file)
 			switch at := spots[file]; {
 			case !at.writable && at.root:
-				return s.refuse("let the unit start etcd from a directory that can be written, such as /opt/bin, or from a container",
+				return s.refuse("change the unit to start etcd from a writable directory, such as /opt/bin, or from a container",
 					"%s on %s is read-only", dir, host)
 			case !at.writable:
-				return s.refuse("log in as root, or set become in the inventory's connection", "the login has no permission to write to %s on %s", dir, host)
+				return s.refuse("log in as root, or set become in the inventory's connection", "the login user has no permission to write to %s on %s", dir, host)
 			}
 		}
 	}
@@ -134,7 +134,7 @@ func (s state) checkRoom(host string, spots map[string]spot) state {
 	}
 	for _, i := range s.Items {
 		if free := spots[i.File].free; free < need+need/10 {
-			return s.refuse("free some space there", "%s on %s has %s free, and the new programs need %s", path.Dir(i.File), host, size.Format(int64(free)), size.Format(int64(need)))
+			return s.refuse("free some space there", "%s on %s has %s free, and the new binaries need %s", path.Dir(i.File), host, size.Format(int64(free)), size.Format(int64(need)))
 		}
 	}
 	return s
@@ -147,9 +147,9 @@ func (s state) describe(from string) (details []engine.Detail) {
 		links := s.links[path.Base(i.Old)]
 		switch {
 		case i.Link != "":
-			text = "a link, which then leads to " + i.Link
+			text = "a link, which then points to " + i.Link
 		case len(links) > 0 && links[0].path == i.Path:
-			text = "a link to " + links[0].target + ", which stays; the program takes the place of the link"
+			text = "a link to " + links[0].target + ", which stays; the binary replaces the link"
 		case from == "":
 			text = "created"
 		}

@@ -27,13 +27,13 @@ func Types() []*engine.Type { return []*engine.Type{Program(), Send(), Undo(), D
 func Program() *engine.Type {
 	return engine.Define(engine.Spec[args, state, results]{
 		Name: "etcd_program",
-		Doc: "Installs a version of etcd on a host, where the unit starts it from. The member runs it from its next start on: the unit is not " +
-			"restarted, also by no package. The new program is run with --version before it takes the place of the old one, gets its owner, " +
-			"mode and capabilities, and the old one is kept for etcd_program_undo. Where the program is a symbolic link, the file that it " +
-			"leads to stays as it is, since others may use it. If that path has the version in it, such as /opt/etcd/v3.5.35/etcd, the new " +
-			"program is installed beside it, in /opt/etcd/v3.6.16/etcd, and the link is changed; else the program takes the place of the link. " +
-			"With a release archive as the source, etcdctl and etcdutl beside etcd are replaced too. For a unit that starts a container, only " +
-			"the image is fetched: etcd_configure changes its tag.",
+		Doc: "Installs a version of etcd on a host, where the unit starts it from. " +
+			"The member runs it from its next start on: the unit is not restarted, not even by a package. " +
+			"The new binary is run with --version before it replaces the old one, gets its owner, mode and capabilities, and the old one is kept for etcd_program_undo. " +
+			"Where the binary is a symbolic link, the file that it points to stays as it is, since others may use it. " +
+			"If that path has the version in it, such as /opt/etcd/v3.5.35/etcd, the new binary is installed beside it, in /opt/etcd/v3.6.16/etcd, and the link is changed; " +
+			"otherwise the binary replaces the link. With a release archive as the source, etcdctl and etcdutl beside etcd are replaced too. " +
+			"For a unit that starts a container, only the image is fetched: etcd_configure changes its tag.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Surveyed: true, Timeout: 20 * time.Minute, Check: check,
 		Usual: engine.Usual{Seconds: 1.7, Unsure: true}, Purpose: engine.ReplacesProgram,
 		ReachOf: reachOf, Observe: observe, Plan: plan, Guard: guard, Apply: apply, Settle: settle, Verify: verify, Advance: advance,
@@ -43,7 +43,7 @@ func Program() *engine.Type {
 
 type args struct {
 	Version string  `play:"version,required,nosecret" doc:"The version to install, such as 3.6.16."`
-	Source  *string `play:"source,nosecret" doc:"A program or a release archive (.tar.gz, .tgz, .zip): a path on the machine that etcdplay runs on, or a URL that this machine can reach. {version} and {arch} (such as amd64) are replaced." default:"the version that the host has kept; else the package that the program belongs to; else the release archive of the etcd project"`
+	Source  *string `play:"source,nosecret" doc:"A binary or a release archive (.tar.gz, .tgz, .zip): a path on the machine that etcdplay runs on, or a URL that this machine can reach. {version} and {arch} (such as amd64) are replaced." default:"the version that the host has kept; else the package that the binary belongs to; else the release archive of the etcd project"`
 	SHA256  *string `play:"sha256,nosecret" doc:"The SHA-256 of the source, or the path or URL of a file SHA256SUMS that has it. A URL needs one." default:"that in SHA256SUMS beside the source"`
 	Unit    *string `play:"unit,unit,nosecret" doc:"The unit that runs etcd." default:"cluster.unit"`
 }
@@ -51,12 +51,12 @@ type args struct {
 type results struct {
 	Changed bool   `play:"changed" doc:"Whether anything had to be done."`
 	From    string `play:"from" doc:"The version that the unit would have started before; empty if there was none, or if a container does not show it."`
-	Running string `play:"running" doc:"The version that ran when the program was replaced; empty if none was replaced, or if it is unknown."`
+	Running string `play:"running" doc:"The version that ran when the binary was replaced; empty if none was replaced, or if it is unknown."`
 	To      string `play:"to" doc:"The version that it starts now."`
 	How     string `play:"how" doc:"What was installed: binary, package or image."`
 	Restart bool   `play:"restart" doc:"Whether etcd has to be restarted before it runs this version."`
 
-	SHA256  map[string]string `play:"sha256" doc:"The SHA-256 of each program that was installed, by its name; empty for a package or an image."`
+	SHA256  map[string]string `play:"sha256" doc:"The SHA-256 of each binary that was installed, by its name; empty for a package or an image."`
 	Package string            `play:"package" doc:"The version of the package that was installed; empty if none was."`
 }
 
@@ -68,7 +68,7 @@ var (
 
 func check(a args) error {
 	if !wholeVersion.MatchString(a.Version) {
-		return &engine.ArgError{Arg: "version", Text: fmt.Sprintf("%q is no version of etcd. Write all three numbers, such as 3.6.16.", a.Version)}
+		return &engine.ArgError{Arg: "version", Text: fmt.Sprintf("%q is not a version of etcd. Write all three numbers, such as 3.6.16.", a.Version)}
 	}
 	for name, value := range map[string]*string{"source": a.Source, "sha256": a.SHA256} {
 		if value == nil || name == "sha256" && digest.MatchString(*value) {
@@ -80,11 +80,11 @@ func check(a args) error {
 			}
 		}
 		if !isURL(*value) && !path.IsAbs(*value) {
-			return &engine.ArgError{Arg: name, Text: fmt.Sprintf("%q is neither a whole path nor a URL. Begin it with / or https://.", *value)}
+			return &engine.ArgError{Arg: name, Text: fmt.Sprintf("%q is neither an absolute path nor a URL. Start it with / or https://.", *value)}
 		}
 	}
 	if a.SHA256 != nil && a.Source == nil {
-		return &engine.ArgError{Arg: "sha256", Text: "It is the checksum of the source. Set source too, or remove it."}
+		return &engine.ArgError{Arg: "sha256", Text: "sha256 is the checksum of the source. Set source too, or remove sha256."}
 	}
 	return nil
 }

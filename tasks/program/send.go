@@ -16,8 +16,8 @@ import (
 func Send() *engine.Type {
 	return engine.Define(engine.Spec[args, state, sendResults]{
 		Name: "etcd_program_send",
-		Doc: "Sends what etcd_program with the same arguments would send, to names that nothing starts, such as /usr/bin/etcd-3.6.16.new. " +
-			"So all hosts can get it at once, before the first restart. Packages, images, and programs behind a link with their version " +
+		Doc: "Sends what etcd_program with the same arguments would send, under file names that no unit starts, such as /usr/bin/etcd-3.6.16.new. " +
+			"So all hosts can get it at once, before the first restart. Packages, images, and binaries behind a link with their version " +
 			"in it are left to etcd_program, and so is every refusal.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Adapts: true, KeepsMembers: true, Timeout: 20 * time.Minute, Check: check,
 		Usual: engine.Usual{Seconds: 1, Unsure: true}, Purpose: engine.ReplacesProgram, ReachOf: reachOf, Footprint: footprint,
@@ -55,7 +55,7 @@ func (s state) findSent(ctx context.Context, l engine.Look, spots map[string]spo
 func planSend(p engine.Planning, _ args, s state) (engine.Planned, sendResults) {
 	switch {
 	case !p.Observed:
-		return engine.Planned{Needed: true, Summary: "send the new programs, unless the host has or fetches them", Unknown: []string{"changed"}}, sendResults{}
+		return engine.Planned{Needed: true, Summary: "send the new binaries, unless the host has or fetches them", Unknown: []string{"changed"}}, sendResults{}
 	case len(s.Items) == 0:
 		return engine.Planned{Summary: "nothing to send ahead"}, sendResults{}
 	}
@@ -85,7 +85,7 @@ func verifySend(ctx context.Context, l engine.Look, a args, r sendResults) error
 	}
 	now, err := observeSend(ctx, l, a)
 	if err == nil && len(now.Items) > 0 {
-		return fmt.Errorf("%s on %s is not the program that was sent", now.Items[0].File, l.Host.Name())
+		return fmt.Errorf("%s on %s is not the binary that was sent", now.Items[0].File, l.Host.Name())
 	}
 	return err
 }

@@ -95,7 +95,7 @@ func (r *release) load(ctx context.Context, l engine.Look, sum string) error {
 		return err
 	}
 	if r.checked = list.from; list.from == "" {
-		r.checked = "not checked: there is no sum for it"
+		r.checked = "not checked: there is no checksum for it"
 	}
 	kind := fetch.ArchiveKind(r.location)
 	if kind == "" {
@@ -124,7 +124,7 @@ func (r *release) load(ctx context.Context, l engine.Look, sum string) error {
 		}
 	}
 	if _, ok := found["etcd"]; !ok {
-		return &badSource{r.location + " has no file etcd", "use a release archive of etcd, or the program itself"}
+		return &badSource{r.location + " has no file etcd", "use a release archive of etcd, or the binary itself"}
 	}
 	r.programs = found
 	return nil
@@ -186,7 +186,7 @@ func findSums(ctx context.Context, l engine.Look, location, given string) (sumLi
 	if isURL(name) {
 		f, err := fetch.Get(ctx, http.DefaultClient, name, func(int64, int64) {})
 		if err != nil {
-			return list, fmt.Errorf("the sum for %s is needed: %w", location, err)
+			return list, fmt.Errorf("the checksum for %s is needed: %w", location, err)
 		}
 		defer f.Remove()
 		name = f.Path
@@ -203,18 +203,18 @@ func findSums(ctx context.Context, l engine.Look, location, given string) (sumLi
 
 // check returns an error unless the list confirms the sum of the source, or there is no list.
 func (s sumList) check(location, sum string) error {
-	const help = "add the line that sha256sum prints for the genuine file, or set sha256 to the right sum"
+	const help = "add the line that sha256sum prints for the genuine file, or set sha256 to the right checksum"
 	switch {
 	case s.from == "", len(s.own) == 0 && slices.Contains(s.elsewhere, sum):
 		return nil
 	case len(s.own) == 0 && len(s.elsewhere) > 0:
-		return &badSource{fmt.Sprintf("%s has no sum for %s in this folder, and for a file of that name in another folder it has another sum", s.from, path.Base(location)), help}
+		return &badSource{fmt.Sprintf("%s has no checksum for %s in this directory, and a different checksum for a file of that name in another directory", s.from, path.Base(location)), help}
 	case len(s.own) == 0:
-		return &badSource{fmt.Sprintf("%s has no sum for %s", s.from, path.Base(location)), help}
+		return &badSource{fmt.Sprintf("%s has no checksum for %s", s.from, path.Base(location)), help}
 	case len(s.own) > 1:
-		return &badSource{fmt.Sprintf("%s has different sums for %s", s.from, path.Base(location)), "remove the wrong lines, or set sha256 to the right sum"}
+		return &badSource{fmt.Sprintf("%s has different checksums for %s", s.from, path.Base(location)), "remove the wrong lines, or set sha256 to the right checksum"}
 	case s.own[0] != sum:
-		return &badSource{fmt.Sprintf("%s has the SHA-256 %s, but %s says %s", location, sum, s.from, s.own[0]), "the file is damaged or is another one: get it again"}
+		return &badSource{fmt.Sprintf("%s has the SHA-256 %s, but %s says %s", location, sum, s.from, s.own[0]), "the file is damaged or is the wrong file: get it again"}
 	}
 	return nil
 }
@@ -240,18 +240,18 @@ func (r *release) examine(version, arch string) error {
 	file := r.programs["etcd"]
 	f, err := elf.Open(file.Path)
 	if err != nil {
-		return &badSource{r.location + " is no program for Linux", "use a release archive of etcd, or the program itself"}
+		return &badSource{r.location + " is not a Linux binary", "use a release archive of etcd, or the binary itself"}
 	}
 	defer f.Close()
 	if want, ok := machines[arch]; ok && f.Machine != want {
-		return &badSource{fmt.Sprintf("%s is built for another architecture than %s", r.location, arch), "write {arch} in the source, and put a program for each architecture there"}
+		return &badSource{fmt.Sprintf("%s is built for another architecture than %s", r.location, arch), "write {arch} in the source, and put a binary for each architecture there"}
 	}
 	content, err := os.ReadFile(file.Path)
 	if err != nil {
 		return err
 	}
 	if !bytes.Contains(content, []byte(version)) { // etcd has its version as a text
-		return &badSource{fmt.Sprintf("%s is not etcd %s", r.location, version), "write {version} in the source, and put a program for each version there"}
+		return &badSource{fmt.Sprintf("%s is not etcd %s", r.location, version), "write {version} in the source, and put a binary for each version there"}
 	}
 	r.examined.Store(version+" "+arch, true)
 	return nil

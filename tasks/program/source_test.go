@@ -147,9 +147,9 @@ func TestFormsOfSums(t *testing.T) {
 		}
 	}
 	for list, want := range map[string]string{
-		"":                        "has no sum for etcd",
-		sum(good) + "  etcdctl\n": "has no sum for etcd",
-		sum(good) + "  etcd\n" + sum(nil) + "  etcd\n": "has different sums for etcd",
+		"":                        "has no checksum for etcd",
+		sum(good) + "  etcdctl\n": "has no checksum for etcd",
+		sum(good) + "  etcd\n" + sum(nil) + "  etcd\n": "has different checksums for etcd",
 	} {
 		if err := try(list); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", list, err, want)
@@ -175,19 +175,19 @@ func TestRefusedSources(t *testing.T) {
 		{here + "/none/{version}", "", "/none/3.6.16 does not exist on this machine"},
 		{here + "/other", "", "/other is not etcd 3.6.16. write {version} in the source"},
 		{here + "/foreign", "", "/foreign is built for another architecture than " + runtime.GOARCH},
-		{here + "/script", "", "/script is no program for Linux"},
+		{here + "/script", "", "/script is not a Linux binary"},
 		{here + "/broken.tar.gz", "", "/broken.tar.gz cannot be unpacked: unexpected EOF"},
 		{here + "/empty.zip", "", "/empty.zip cannot be unpacked"},
 		{here + "/bad/etcd", "", "/bad/SHA256SUMS says " + sum(other)},
 		{here + "/etcd", sum(other), "has the SHA-256 " + sum(good) + ", but sha256 says " + sum(other)},
 		{here + "/etcd", here + "/none", "/none does not exist on this machine"},
-		{here + "/sums/3.6.16/etcd", here + "/sums/SHA256SUMS", "/sums/SHA256SUMS has no sum for etcd"},
-		{url + "/etcd", "", "the sum for " + url + "/etcd is needed: " + url + "/SHA256SUMS answered 404 Not Found"},
+		{here + "/sums/3.6.16/etcd", here + "/sums/SHA256SUMS", "/sums/SHA256SUMS has no checksum for etcd"},
+		{url + "/etcd", "", "the checksum for " + url + "/etcd is needed: " + url + "/SHA256SUMS answered 404 Not Found"},
 		{url + "/none", sum(good), url + "/none answered 404 Not Found"},
 		{url + "/sums/etcd", "", "/sums/SHA256SUMS says " + sum(other)},
-		{"etcd", "", `argument source: "etcd" is neither a whole path nor a URL`},
+		{"etcd", "", `argument source: "etcd" is neither an absolute path nor a URL`},
 		{"/srv/{release}/etcd", "", "argument source: {release} is not known"},
-		{"", sum(good), "argument sha256: It is the checksum of the source"},
+		{"", sum(good), "argument sha256: sha256 is the checksum of the source"},
 	} {
 		dir := t.TempDir()
 		tree(t, dir, "/etcd 3.5.35")
@@ -229,7 +229,7 @@ func TestPinned(t *testing.T) {
 	dir := t.TempDir()
 	tree(t, dir, "/bin/etcd -> ../opt/v3.5.35/etcd\n/opt/v3.5.35/etcd 3.5.35\n/opt/v3.6.16/etcd 3.6.16")
 	_, _, err := run(t, program.Program(), newMachine(t, dir+"/bin/etcd"), nil, install("3.6.16", here+"/etcd"))
-	if err == nil || !strings.Contains(err.Error(), "is another program than the one in") {
+	if err == nil || !strings.Contains(err.Error(), "differs from the binary in") {
 		t.Errorf("got %v, want a refusal", err)
 	}
 }

@@ -21,9 +21,9 @@ func Undo() *engine.Type {
 	return engine.Define(engine.Spec[undoArgs, undoState, undoResults]{
 		Name: "etcd_program_undo",
 		Doc: "Puts back the etcd that etcd_program has replaced in this run, and the tools beside it. It is still on the host, so that needs " +
-			"no network. The unit is not restarted. It is refused once the cluster has moved on to a newer minor release: the old etcd could not " +
-			"read its data. It is also refused while the last member runs that release, since the cluster can then move on at any moment: stop " +
-			"the member first. If a package installed the new program, the package stays installed, and only its program is the old one.",
+			"no network. The unit is not restarted. It is refused once the cluster has moved on to a newer minor version: the old etcd could not " +
+			"read its data. It is also refused while the last member runs that version, since the cluster can then move on at any moment: stop " +
+			"the member first. If a package installed the new binary, the package stays installed, and only its binary is the old one.",
 		Effect: engine.Change, Where: engine.OnHost, Retryable: true, Surveyed: true, Adapts: true,
 		Usual:   engine.Usual{Seconds: 0.5},
 		Observe: observeUndo, Plan: planUndo, Guard: guardUndo, Apply: applyUndo, Settle: settleUndo, Verify: verifyUndo, Advance: advanceUndo,
@@ -35,7 +35,7 @@ type undoArgs struct {
 }
 
 type undoResults struct {
-	Changed bool   `play:"changed" doc:"Whether the run had replaced the program."`
+	Changed bool   `play:"changed" doc:"Whether the run had replaced the binary."`
 	From    string `play:"from" doc:"The version that the unit would have started before."`
 	To      string `play:"to" doc:"The version that it starts now."`
 }
@@ -81,11 +81,11 @@ func planUndo(p engine.Planning, _ undoArgs, s undoState) (engine.Planned, undoR
 	switch r := s.results(); {
 	case !p.Observed:
 		action := engine.Action{Do: "put back the old etcd on", Whom: p.Host}
-		return engine.Planned{Needed: true, Action: action, Summary: "put back the program that the run has replaced", Unknown: []string{"changed", "from", "to"}}, r
+		return engine.Planned{Needed: true, Action: action, Summary: "put back the binary that the run has replaced", Unknown: []string{"changed", "from", "to"}}, r
 	case !r.Changed && len(s.Unfinished) > 0:
 		return engine.Planned{Needed: true, Summary: "remove a copy that was not installed"}, r
 	case !r.Changed:
-		return engine.Planned{Summary: "the run has replaced no program"}, r
+		return engine.Planned{Summary: "the run has replaced no binary"}, r
 	default:
 		return engine.Planned{Needed: true, Summary: fmt.Sprintf("put back etcd %s in place of %s", r.To, cmp.Or(r.From, "one that does not run"))}, r
 	}
@@ -107,9 +107,10 @@ func guardUndo(host string, _ undoArgs, s undoState, w *world.World) (v world.Ve
 	holdsBack := func(m world.Member) bool { return m.Host != host && m.Version != "" && reads(m.Version) }
 	if v.OK() && w.Cluster.OnHost(host) != nil && !reads(s.Running) && !slices.ContainsFunc(w.Cluster.Members, holdsBack) {
 		v.Checks = append(v.Checks, world.Check{
-			ID:   "can-read-data",
-			Text: fmt.Sprintf("%s runs etcd %s, and no other member is known to run an older release. The cluster can move on at any moment, and then etcd %s cannot start", host, s.Running, to),
-			Help: "keep the new program, or stop the member first",
+			ID: "can-read-data",
+			Text: fmt.Sprintf("%s runs etcd %s, and no other member is known to run an older minor version. "+
+				"The cluster version can rise at any moment, and then etcd %s cannot start", host, s.Running, to),
+			Help: "keep the new binary, or stop the member first",
 		})
 	}
 	return v
@@ -149,7 +150,7 @@ func verifyUndo(ctx context.Context, l engine.Look, a undoArgs, r undoResults) e
 	case len(now.Kept) > 0:
 		return fmt.Errorf("%s has not been put back", now.Kept[0].name())
 	case r.Changed && now.From != r.To:
-		return errors.New("the program on " + l.Host.Name() + " is etcd " + now.From + ", not " + r.To)
+		return errors.New("the binary on " + l.Host.Name() + " is etcd " + now.From + ", not " + r.To)
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ func readAPI2(ctx context.Context, r conn.Reader, d dataDir, say func(format str
 	if err != nil {
 		return found, err
 	}
-	say("reading the data of API 2 in %s", d.dir)
+	say("reading the v2 API data in %s", d.dir)
 	err = t.Ask(ctx, r, userDataVerb, userDataRequest{Snapshots: d.snapshotDir(), Log: d.log}, &found.userDataAnswer)
 	return found, err
 }
@@ -158,7 +158,7 @@ type loggedKinds struct {
 // findRequests searches files of a log for requests of API 2 after an index.
 func findRequests(ctx context.Context, r conn.Reader, files []string, after uint64) (found loggedKinds, err error) {
 	if len(files) == 0 {
-		return found, errors.New("there is no log")
+		return found, errors.New("there is no WAL")
 	}
 	argv := []string{"sh", "-c", requestScript, "sh"}
 	for _, f := range files {

@@ -141,7 +141,7 @@ func readLog(dir string, index uint64, visit func(kind int64, data []byte)) erro
 		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 			return nil
 		case err != nil:
-			return fmt.Errorf("the log in %s is damaged: %w", dir, err)
+			return fmt.Errorf("the WAL in %s is damaged: %w", dir, err)
 		}
 		if record.GetType() == wal.CrcType { // each file begins with the sum of those before it
 			decoder.UpdateCRC(record.GetCrc())

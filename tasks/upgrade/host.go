@@ -22,7 +22,7 @@ func (f *findings) findManager(ctx context.Context, r conn.Reader) (managed bool
 	if err != nil || m.Name == "" {
 		return false, err
 	}
-	f.addProblem("%s runs etcd on this host (%s), and only it can upgrade it. %s", m.Name, m.At, m.UpgradeAdvice())
+	f.addProblem("%s runs etcd on this host (%s), and only it can upgrade etcd. %s", m.Name, m.At, m.UpgradeAdvice())
 	return true, nil
 }
 
@@ -86,9 +86,9 @@ func (f *findings) findSpace(ctx context.Context, r conn.Reader, d dataDir) erro
 		free     uint64
 		err      error
 	}{
-		{dir: d.snapshotDir(), bytes: d.size + 2*segmentSize, why: "the leader may send a new copy of the database, and the log grows"},
-		{dir: d.log, bytes: 2 * segmentSize, why: "the log grows"},
-		{dir: path.Dir(d.program), bytes: programSpace, why: "the new program is kept beside the old one"},
+		{dir: d.snapshotDir(), bytes: d.size + 2*segmentSize, why: "the leader may send a new copy of the database, and the WAL grows"},
+		{dir: d.log, bytes: 2 * segmentSize, why: "the WAL grows"},
+		{dir: path.Dir(d.program), bytes: programSpace, why: "the new binary is kept beside the old one"},
 	}
 	var all sync.WaitGroup
 	for i := range needs {

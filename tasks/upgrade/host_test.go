@@ -85,7 +85,7 @@ func TestManaged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.want(t, "only it can upgrade it. kubeadm upgrades etcd with Kubernetes", "", false)
+	f.want(t, "only it can upgrade etcd. kubeadm upgrades etcd with Kubernetes", "", false)
 }
 
 // managedHost has kubeadm's pod and no unit of etcd.

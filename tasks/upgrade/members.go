@@ -54,7 +54,7 @@ func (f *findings) findMembers(own string, members []etcd.Member, db database, v
 	if stale+learners > 1 {
 		f.ClearLog = true
 		f.addNote("etcd 3.6 would not start here, with too many learners, since the database still has promoted members as learners: %s. "+
-			"A new raft snapshot cures it", strings.Join(reverted, ", "))
+			"A new raft snapshot fixes this", strings.Join(reverted, ", "))
 		return
 	}
 	f.addNote("the database still has promoted members as learners, which etcd 3.6 corrects: %s", strings.Join(reverted, ", "))

@@ -132,7 +132,7 @@ func (f *findings) findOldRequests(ctx context.Context, r conn.Reader, data data
 	found, err := findRequests(ctx, r, segmentsFrom(data.segments, newest.index), newest.index)
 	if found.any {
 		f.ClearLog = true
-		f.addNote("etcd 3.7 would not start, since the log in %s still has what members of 3.5 wrote. A new raft snapshot cures it", data.dir)
+		f.addNote("etcd 3.7 would not start, since the WAL in %s still has entries that etcd 3.5 wrote. A new raft snapshot fixes this", data.dir)
 	}
 	return err
 }
@@ -144,15 +144,15 @@ func (f *findings) judgeAPI2(store api2, data dataDir) {
 		if more := store.Count - len(store.Keys); more > 0 {
 			names += fmt.Sprintf(" and %d more", more)
 		}
-		f.addProblem("etcd 3.6 would not start, since %s has keys of API 2: %s. If clients still need them, move them to API 3 first. "+
+		f.addProblem("etcd 3.6 would not start, since %s has v2 API keys: %s. If clients still need them, move them to the v3 API first. "+
 			"Then delete them with ETCDCTL_API=2 etcdctl rm --recursive, for which etcd has to run with --enable-v2", data.dir, names)
 	}
 	if store.Users > 0 {
-		f.addProblem("etcd 3.6 would not start, since %s has users or roles of API 2. "+
+		f.addProblem("etcd 3.6 would not start, since %s has v2 API users or roles. "+
 			"Remove them with ETCDCTL_API=2 etcdctl, for which etcd has to run with --enable-v2", data.dir)
 	}
 	if store.Refused && store.Count == 0 && store.Users == 0 {
-		f.addNote("etcd 3.6 would not start, since %s still has requests of API 2 in its log. A new raft snapshot cures it", data.dir)
+		f.addNote("etcd 3.6 would not start, since %s still has v2 API requests in its WAL. A new raft snapshot fixes this", data.dir)
 	}
 	f.ClearLog = f.ClearLog || store.Refused
 }

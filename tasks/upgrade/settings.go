@@ -15,7 +15,7 @@ import (
 // way know. The upgrade replaces what has a successor.
 func (f *findings) findSettings(start etcdunit.Start, releases []string) {
 	if _, why := start.Setting("none"); why != "" {
-		f.addProblem("the settings of etcd cannot be determined, so a later release may refuse them: %s. Write them into the unit or its files", why)
+		f.addProblem("the settings of etcd cannot be determined, so a later version may refuse them: %s. Write them into the unit or its files", why)
 		return
 	}
 	set, written := map[string]string{}, map[string]etcdunit.Setting{}

@@ -20,8 +20,8 @@ func Types() []*engine.Type { return []*engine.Type{Check()} }
 func Check() *engine.Type {
 	return engine.Define(engine.Spec[checkArgs, findings, checkResults]{
 		Name: "etcd_upgrade_check",
-		Doc: "Looks on the host of a running member for what is known to break an upgrade: data of API 2, members and learners that its two " +
-			"member lists disagree on, settings that a later release does not know, too little free space, and a tool that runs etcd itself. " +
+		Doc: "Looks on the host of a running member for what is known to break an upgrade: v2 API data, members and learners that its two " +
+			"member lists disagree on, settings that a later version does not know, too little free space, and a tool that runs etcd itself. " +
 			"What it finds is a result, not an error.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Volatile: true, Usual: engine.Usual{Seconds: 0.7, PerGiB: 2},
 		Check:   func(a checkArgs) error { _, err := a.way(); return err },
@@ -36,11 +36,11 @@ type checkArgs struct {
 }
 
 type checkResults struct {
-	Problems  []string `play:"problems" doc:"What has to be cured before the upgrade, because it would fail or lose data. Each names what was found, where, and the cure."`
-	ClearLog  bool     `play:"clear_log" doc:"Whether the member's log has something that etcd refuses at its start with a later release, and that is gone with the next raft snapshot. To have one taken, restart the member with --snapshot-count=1. etcd until 3.5 writes such entries at each start, so ask again before each step, with only its version as path."`
-	Notes     []string `play:"notes" doc:"What was found that the upgrade cures by itself."`
+	Problems  []string `play:"problems" doc:"What has to be fixed before the upgrade, because it would fail or lose data. Each names what was found, where, and the fix."`
+	ClearLog  bool     `play:"clear_log" doc:"Whether the member's WAL has something that etcd refuses at its start with a later version, and that is gone with the next raft snapshot. To have one taken, restart the member with --snapshot-count=1. etcd up to 3.5 writes such entries at each start, so ask again before each step, with only its version as path."`
+	Notes     []string `play:"notes" doc:"What was found that the upgrade fixes by itself."`
 	Warnings  []string `play:"warnings" doc:"What the operator has to take care of during the upgrade."`
-	Downgrade string   `play:"downgrade" doc:"The target of the downgrade that is under way, such as 3.5.0; empty if there is none. etcd ends it some seconds after the last member has changed."`
+	Downgrade string   `play:"downgrade" doc:"The target of the downgrade that is under way, such as 3.5.0; empty if there is none. etcd finishes it some seconds after the last member has changed."`
 }
 
 // findings is what was found on a host.
