@@ -28,7 +28,7 @@ var (
 	ErrNotYet = errors.New("not yet")
 
 	// ErrPresent is an ErrImagined of Stat: the path will exist, and nothing else is known of it.
-	ErrPresent = Tag(errors.New("it exists; what it is is known only during the run"), ErrImagined)
+	ErrPresent = Tag(errors.New("it exists, but its details are known only during the run"), ErrImagined)
 )
 
 // Definite wraps err so that it is ErrDefinite, with the text of err alone.

@@ -29,7 +29,7 @@ func folderOf(file *syntax.File, base string) string {
 // errors, including those that Load reported; Bind does not repeat these.
 func (p *Playbook) Bind(inv *inventory.Inventory, v Values, id engine.Identity) (*engine.Program, engine.Diagnostics) {
 	if inv == nil {
-		return nil, engine.Diagnostics{diag.Bare(diag.WhichCluster, "No inventory", "A playbook needs an inventory of its hosts. Write --inventory FILE.")}
+		return nil, engine.Diagnostics{diag.Bare(diag.WhichCluster, "No inventory", "A playbook needs an inventory of its hosts. Pass --inventory FILE.")}
 	}
 	found := p.checkHostsAndGroups(inv, map[*Playbook]bool{})
 	if !p.valid {

@@ -29,7 +29,7 @@ func (s *loader) readFragment(f *syntax.File, include *hclsyntax.Block) engine.D
 		return engine.Diagnostics{diag.New(diag.BadFragment, summary, include.LabelRanges[0], diag.Place{In: "include " + quoteString(name)}, format, args...)}
 	}
 	if !fs.ValidPath(name) || strings.HasSuffix(name, ".hcl") {
-		return finding("Invalid name of a fragment", "Write the name of a file in the folder fragments beside the playbook, without that folder and without .hcl.")
+		return finding("Invalid name of a fragment", "Write the name of a file in the fragments directory next to the playbook, without that directory and without .hcl.")
 	}
 	file := "fragments/" + name + ".hcl"
 	folder, src, err := s.readBeside(f.Folder(), file)

@@ -116,7 +116,7 @@ func TestFiles(t *testing.T) {
 	}
 	for path, want := range map[string]string{
 		filepath.Join(dir, "none.hcl"): "no such file",
-		dir:                            "a folder",
+		dir:                            "a directory",
 		fifo:                           "not a regular file",
 		"/dev/zero":                    "not a regular file",
 		big:                            "1 MiB",

@@ -28,7 +28,7 @@ func (p *Playbook) Resolve() (text []byte, dir string, found engine.Diagnostics)
 	}
 	dir, err := p.commonFolder()
 	if err != nil {
-		return nil, dir, engine.Diagnostics{diag.Bare(diag.FileUnreadable, "No common folder", "%s", err.Error())}
+		return nil, dir, engine.Diagnostics{diag.Bare(diag.FileUnreadable, "No common directory", "%s", err.Error())}
 	}
 	paths := map[*syntax.File][]syntax.Edit{}
 	var layers []string
@@ -36,7 +36,7 @@ func (p *Playbook) Resolve() (text []byte, dir string, found engine.Diagnostics)
 		for _, f := range layer.File.WithFragments() {
 			m := pathMover{here: dir == ".", from: f.Folder(), borrowed: p.loader.borrowed}
 			if m.to, err = relativeFolder(dir, f); err != nil {
-				return nil, dir, engine.Diagnostics{diag.Bare(diag.FileUnreadable, "No common folder", "%s", err.Error())}
+				return nil, dir, engine.Diagnostics{diag.Bare(diag.FileUnreadable, "No common directory", "%s", err.Error())}
 			}
 			if m.to != "." {
 				_ = hclsyntax.VisitAll(f.Body, m.visitNode) // visitNode returns no findings
@@ -62,7 +62,7 @@ func (p *Playbook) Resolve() (text []byte, dir string, found engine.Diagnostics)
 	}
 	head := []string{
 		"Resolved from " + strings.Join(layers, ", which extends ") + ".",
-		fmt.Sprintf("Keep it in the folder %q: its paths are relative to that.", filepath.ToSlash(dir)),
+		fmt.Sprintf("Keep this file in the directory %q: its paths are relative to that directory.", filepath.ToSlash(dir)),
 	}
 	out, found := formatWith(p.File.Name, syntax.Resolve(p.Playbook.Playbook, paths, head), hclwrite.Format)
 	return out, dir, found

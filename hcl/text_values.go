@@ -124,7 +124,7 @@ func (a *assigner) parseText(v *check.Variable, source, text string) (cty.Value,
 	}
 	text = fmt.Sprintf("%q", text)
 	if v.Sensitive {
-		text, found[0].Detail = "the value", "Write it as an expression of HCL."
+		text, found[0].Detail = "the value", "Write it as an HCL expression."
 	}
 	return cty.NilVal, fmt.Errorf("%s cannot be read as %s. %s", text, eval.TypeName(v.Type), textExample(v.Type, found[0].Detail))
 }

@@ -132,7 +132,7 @@ func (a *assigner) listInputs() ([]engine.Input, engine.Diagnostics) {
 			continue // the file that could not be read may have its value
 		case !ok:
 			a.add(diag.New(diag.MissingValue, "Missing value", v.Range, v.Place,
-				"var.%s, %s, has no value. Give it with --var %s=..., in a file with --vars-file, or in the environment as %s%s.",
+				"var.%s, %s, has no value. Set it with --var %s=..., in a file with --vars-file, or in the environment as %s%s.",
 				v.Name, eval.TypeName(v.Type), v.Name, EnvPrefix, v.Name))
 			continue
 		}
@@ -226,7 +226,7 @@ func (a *assigner) evaluateConstant(x hclsyntax.Expression) (cty.Value, engine.D
 	for _, r := range scope.References(x) {
 		if a.inv == nil && (r.Root == "host" || r.Root == "group" || r.Root == "cluster") {
 			return cty.DynamicVal, engine.Diagnostics{diag.New(diag.WhichCluster, "No inventory", r.Traversal.SourceRange(), diag.Place{},
-				"%s refers to an inventory. Write --inventory FILE.", r.Root)}
+				"%s refers to an inventory. Pass --inventory FILE.", r.Root)}
 		}
 		if r.Root != "host" && r.Root != "group" && r.Root != "cluster" {
 			return cty.DynamicVal, engine.Diagnostics{diag.New(diag.NoReference, "Constant required", r.Traversal.SourceRange(), diag.Place{},
@@ -279,7 +279,7 @@ func (a *assigner) hostByName(name string) (cty.Value, error) {
 		return eval.HostValue(inventory.LocalhostSpec()), nil
 	}
 	if a.inv == nil {
-		return cty.DynamicVal, unknownHostError{"an inventory is needed to find the host " + name + ". Write --inventory FILE."}
+		return cty.DynamicVal, unknownHostError{"an inventory is needed to find the host " + name + ". Pass --inventory FILE."}
 	}
 	for _, h := range a.hosts {
 		if h.Name == name {

@@ -17,11 +17,11 @@ func (s *loader) checkWayBack(p *syntax.Playbook) (found engine.Diagnostics) {
 			switch {
 			case x == nil, ty == nil, ty.Role != engine.Calls:
 			case !slices.Contains(ph.Rescue, t):
-				found = append(found, diag.New(diag.UnsupportedArgument, "Way back outside a rescue", x.Range(), x.Place,
+				found = append(found, diag.New(diag.UnsupportedArgument, "way_back outside a rescue", x.Range(), x.Place,
 					"Move this task into the rescue block of the first phase that it undoes, or remove way_back."))
 			case first != "":
-				found = append(found, diag.New(diag.UnsupportedArgument, "Second way back", x.Range(), x.Place,
-					"A playbook has only one way back, and task.%s already covers this phase. Remove one of the two.", first))
+				found = append(found, diag.New(diag.UnsupportedArgument, "Second way_back", x.Range(), x.Place,
+					"A playbook can have only one rollback (way_back), and task.%s already covers this phase. Remove one of the two.", first))
 			default:
 				first = t.Name
 			}

@@ -34,7 +34,7 @@ var (
 
 	// ErrFenced says that the host refused the operation because another engine has
 	// taken over the host since. The operation had no effect.
-	ErrFenced = errors.New("another engine has taken over the host")
+	ErrFenced = errors.New("another etcdplay has taken over the host")
 
 	// ErrOutcomeUnknown says that the operation was sent and its answer was lost: it may
 	// have happened, may still be running, or may never happen. Only the state of the

@@ -35,7 +35,7 @@ func Follow(ctx context.Context, r Reader, p string) (Info, error) {
 	}
 	for _, link := range way.links {
 		if last := way.last; link.Owner != "root" && last.Owner != "" && link.Owner != last.Owner {
-			return Info{Path: way.real}, fmt.Errorf("%w: %s belongs to %s, but %s, where it leads, belongs to %s; if the link is right, run on %s: chown -h root %s",
+			return Info{Path: way.real}, fmt.Errorf("%w: %s belongs to %s, but its target %s belongs to %s; if the link is right, run on %s: chown -h root %s",
 				ErrForeignLink, link.Path, link.Owner, last.Path, last.Owner, r.Name(), link.Path)
 		}
 	}
@@ -109,7 +109,7 @@ func GlancesTo(p string) []*Glance {
 func readLink(ctx context.Context, r Reader, link string) (string, error) {
 	result, err := r.Query(ctx, Command{Argv: []string{"readlink", "." + link}, Unaffected: true})
 	if err == nil && result.ExitCode != 0 {
-		err = fmt.Errorf("cannot read the symbolic link %s on %s: readlink ended with exit code %d", link, r.Name(), result.ExitCode)
+		err = fmt.Errorf("cannot read the symbolic link %s on %s: readlink exited with code %d", link, r.Name(), result.ExitCode)
 	}
 	return strings.TrimSuffix(string(result.Stdout), "\n"), err
 }

@@ -123,22 +123,22 @@ func Advice(release, flag string) string {
 	}
 	switch {
 	case strings.HasPrefix(bare, "enable-v2"):
-		return "3.5 was the last release that had it, since none after it serves API 2; remove it once no client needs that API."
+		return "3.5 was the last version that had it, since later versions do not serve the v2 API; remove it once no client needs that API."
 	case flag == "proxy":
-		return "3.5 was the last release that had it; run etcd grpc-proxy instead, and remove it."
+		return "3.5 was the last version that had it; run etcd grpc-proxy instead, and remove the flag."
 	case flag == "max-learners":
-		return release + " allows only one learner; promote or remove the others, then remove it."
+		return release + " allows only one learner; promote or remove the others, then remove the flag."
 	}
 	known := lists.Filter(releases, func(r string) bool { return Has(r, flag) })
 	switch {
 	case len(known) == 0 && closest(flag) != "":
 		return "Did you mean --" + closest(flag) + "?"
 	case len(known) == 0:
-		return "No release of etcd since " + releases[0] + " has it; remove it."
+		return "No etcd version since " + releases[0] + " has it; remove it."
 	case known[0] > release:
-		return "It was added in " + known[0] + "; remove it, or run that release."
+		return "It was added in " + known[0] + "; remove it, or run that version."
 	}
-	return known[len(known)-1] + " was the last release that had it; remove it."
+	return known[len(known)-1] + " was the last version that had it; remove it."
 }
 
 // closest returns the flag of any release that this one most likely stands for; "" if none is

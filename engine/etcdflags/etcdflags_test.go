@@ -104,15 +104,15 @@ func TestAdvice(t *testing.T) {
 		{"3.7", "experimental-compaction-batch-limit", "Write --compaction-batch-limit: it is no longer experimental."},
 		{"3.7", "experimental-initial-corrupt-check", "Write --feature-gates=InitialCorruptCheck=true."},
 		{"3.5", "compact-hash-check-time", "Write --experimental-compact-hash-check-time: it is still experimental in 3.5."},
-		{"3.6", "enable-v2", "3.5 was the last release that had it, since none after it serves API 2; remove it once no client needs that API."},
-		{"3.6", "proxy", "3.5 was the last release that had it; run etcd grpc-proxy instead, and remove it."},
-		{"3.6", "proxy-read-timeout", "3.5 was the last release that had it; remove it."},
-		{"3.5", "max-learners", "3.5 allows only one learner; promote or remove the others, then remove it."},
-		{"3.7", "discovery", "3.6 was the last release that had it; remove it."},
-		{"3.4", "feature-gates", "It was added in 3.6; remove it, or run that release."},
+		{"3.6", "enable-v2", "3.5 was the last version that had it, since later versions do not serve the v2 API; remove it once no client needs that API."},
+		{"3.6", "proxy", "3.5 was the last version that had it; run etcd grpc-proxy instead, and remove the flag."},
+		{"3.6", "proxy-read-timeout", "3.5 was the last version that had it; remove it."},
+		{"3.5", "max-learners", "3.5 allows only one learner; promote or remove the others, then remove the flag."},
+		{"3.7", "discovery", "3.6 was the last version that had it; remove it."},
+		{"3.4", "feature-gates", "It was added in 3.6; remove it, or run that version."},
 		{"3.6", "quota-backend-byte", "Did you mean --quota-backend-bytes?"},
 		{"3.6", "hearbeat-interval", "Did you mean --heartbeat-interval?"},
-		{"3.5", "ca-file", "No release of etcd since 3.4 has it; remove it."},
+		{"3.5", "ca-file", "No etcd version since 3.4 has it; remove it."},
 	} {
 		if etcdflags.Has(c.release, c.flag) {
 			t.Errorf("%s is said to have --%s", c.release, c.flag)

@@ -83,18 +83,19 @@ func Membership(flag string) string {
 	case "name", "initial-cluster-token":
 		return "etcd reads it only when a member is new. " + inventory
 	case "initial-cluster":
-		return "etcd reads it only when a member is new, and the playbooks that add one write it: " + advice.Run("scale", "new=HOST") + "."
+		return "etcd reads it only when a member is new, and the playbooks that add a member set it: " + advice.Run("scale", "new=HOST") + "."
 	case "initial-advertise-peer-urls", "listen-peer-urls":
 		return "The other members have to know the URL. Remove the member (" + advice.Run("remove-member", "member=HOST") +
 			"), correct the inventory, and add it again (" + advice.Run("scale", "new=HOST") + ")." + tls
 	case "advertise-client-urls", "listen-client-urls":
-		return "Clients and etcdplay would lose the member. " + inventory + tls
+		return "Clients and etcdplay could no longer reach the member. " + inventory + tls
 	case "data-dir", "wal-dir":
 		return "The member would start without its data. Stop it, move the data and change the setting by hand, one member at a time."
 	case "force-new-cluster":
 		return "The next start would remove all other members. After the loss of a quorum, use " + advice.Run("recover-quorum-v3") + "."
 	case "config-file":
-		return "Another file would replace all settings at once. Change the settings in the present file: " + advice.Run("configure", "set=NAME=VALUE") + " finds it."
+		return "Another file would replace all settings at once. " +
+			"Change the settings in the current file: " + advice.Run("configure", "set=NAME=VALUE") + " finds it."
 	}
 	if strings.HasPrefix(flag, "discovery") {
 		return "etcd reads it only when a cluster is new: " + advice.Run("bootstrap") + "."

@@ -39,17 +39,17 @@ var (
 	// Password keeps its spaces and line ends, which may belong to it.
 	Password = Kind{name: "a password", limit: 1 << 20, clean: Decode}
 	// Settings is any other short text, such as credentials for S3, or the template of a notice.
-	Settings = Kind{name: "a file of settings", limit: 1 << 20, clean: Text}
+	Settings = Kind{name: "a settings file", limit: 1 << 20, clean: Text}
 	// List has a line for each of many things, such as host keys, signers, checksums or metrics.
 	List = Kind{name: "a list of keys, checksums or metrics", limit: 64 << 20, clean: Text}
 	// SSHConfig is returned as it is, because ssh reads the same file.
-	SSHConfig = Kind{name: "a configuration of ssh", limit: 16 << 20, clean: func(raw []byte) []byte { return raw }}
+	SSHConfig = Kind{name: "an SSH configuration", limit: 16 << 20, clean: func(raw []byte) []byte { return raw }}
 )
 
 // The causes for which a file is refused.
 var (
 	ErrTooLarge   = errors.New("it is too large")
-	ErrFolder     = errors.New("this is a folder, not a file")
+	ErrFolder     = errors.New("this is a directory, not a file")
 	ErrNotRegular = errors.New("this is not a regular file")
 )
 

@@ -49,7 +49,7 @@ func checkDir(dir string) error {
 		return err
 	}
 	if !info.IsDir() {
-		return fmt.Errorf("%w: %s is not a folder", ErrPerms, dir)
+		return fmt.Errorf("%w: %s is not a directory", ErrPerms, dir)
 	}
 	return checkOwnership(dir, info, 0o022)
 }

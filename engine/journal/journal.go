@@ -48,13 +48,13 @@ const (
 
 var (
 	// ErrLocked says that another process has the journal open for writing.
-	ErrLocked = errors.New("journal is in use by another etcdplay")
+	ErrLocked = errors.New("run journal is in use by another etcdplay")
 	// ErrEnded says that the run is over and its journal closed.
-	ErrEnded = errors.New("journal has ended")
+	ErrEnded = errors.New("run journal has ended")
 	// ErrPerms says that other users may have changed the journal.
-	ErrPerms = errors.New("journal is not private to this user")
+	ErrPerms = errors.New("run journal is not private to this user")
 	// ErrVersion says that another version of etcdplay wrote the journal.
-	ErrVersion = errors.New("journal has an unsupported format")
+	ErrVersion = errors.New("run journal has an unsupported format")
 )
 
 // file is the part of *os.File that a Journal uses.

@@ -255,7 +255,7 @@ func TestSwappedAndForeignLines(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, fileName), bad, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, _, err := Open(dir); err == nil || err.Error() != "journal is damaged at line 2: the number or the checksum is wrong" {
+	if _, _, _, err := Open(dir); err == nil || err.Error() != "run journal is damaged at line 2: the number or the checksum is wrong" {
 		t.Errorf("got %v", err)
 	}
 	if !bytes.Equal(bytesOf(t, dir), bad) {

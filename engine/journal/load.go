@@ -26,7 +26,7 @@ type CorruptError struct {
 }
 
 func (e *CorruptError) Error() string {
-	return fmt.Sprintf("journal is damaged at line %d: %s", e.Line, e.Why)
+	return fmt.Sprintf("run journal is damaged at line %d: %s", e.Line, e.Why)
 }
 
 // Load checks and splits the bytes of a journal. A torn last line, which an

@@ -58,7 +58,7 @@ func describeNonPEM(text []byte) string {
 	case block != nil:
 		return fmt.Sprintf(": it contains %q", block.Type)
 	case notDER == nil:
-		return ": it contains one in DER; convert it with openssl x509 -inform DER"
+		return ": it contains a certificate in DER format; convert it with openssl x509 -inform DER"
 	case bytes.IndexByte(text, 0) >= 0:
 		return ": it is a binary file, or UTF-16 without a byte order mark; save it as PEM, in UTF-8"
 	}

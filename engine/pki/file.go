@@ -63,7 +63,7 @@ type Clock struct {
 }
 
 func (c Clock) String() string {
-	return fmt.Sprintf("the clock of %s shows %s, that of this machine %s", c.Host, FormatTime(c.Here.Add(c.Skew)), FormatTime(c.Here))
+	return fmt.Sprintf("the clock of %s shows %s, but the clock of this machine shows %s", c.Host, FormatTime(c.Here.Add(c.Skew)), FormatTime(c.Here))
 }
 
 //go:embed read.sh
@@ -150,10 +150,10 @@ func (f *File) parse(text []byte) (err error) {
 		list, err := x509.ParseRevocationList(text)
 		if err != nil {
 			f.Doubtful = bytes.HasPrefix(text, []byte{0x30}) && strings.Contains(err.Error(), "version")
-			return fmt.Errorf("is not a revocation list of version 2, so etcd refuses all certificates (%w)", err)
+			return fmt.Errorf("is not a version 2 certificate revocation list (CRL), so etcd refuses all certificates (%w)", err)
 		}
 		if f.revoked = list.RevokedCertificateEntries; f.Doubtful {
-			return errors.New("is in PEM, so etcd 3.6 and later refuse all certificates; convert it with openssl crl -outform DER")
+			return errors.New("is in PEM format, so etcd 3.6 and later refuse all certificates; convert it with openssl crl -outform DER")
 		}
 	default:
 		if f.Chain, err = ParseChain(text); err != nil {
@@ -208,7 +208,7 @@ func (f *File) revokes(c Chain) bool {
 func CheckDenied(host string, files ...*File) error {
 	for _, f := range files {
 		if f != nil && f.Denied {
-			return fmt.Errorf(`the user of the login cannot read %s on %s; write become = "sudo" in the connection`, f.Path, host)
+			return fmt.Errorf(`the login user cannot read %s on %s; write become = "sudo" in the connection`, f.Path, host)
 		}
 	}
 	return nil

@@ -32,9 +32,9 @@ var Roles = map[string]struct {
 }{
 	Server:     {x509.ExtKeyUsageServerAuth, Server, "clients refuse it"},
 	Gateway:    {x509.ExtKeyUsageClientAuth, Client, "etcd's JSON gateway, which uses it as a client certificate, does not work"},
-	Client:     {x509.ExtKeyUsageClientAuth, Client, "the members refuse its client"},
-	Peer:       {x509.ExtKeyUsageServerAuth, Peer, "other members refuse it when they connect to this one"},
-	PeerClient: {x509.ExtKeyUsageClientAuth, Peer, "other members refuse it when this one connects to them"},
+	Client:     {x509.ExtKeyUsageClientAuth, Client, "the members refuse a client that presents it"},
+	Peer:       {x509.ExtKeyUsageServerAuth, Peer, "other members refuse it when they connect to this member"},
+	PeerClient: {x509.ExtKeyUsageClientAuth, Peer, "other members refuse it when this member connects to them"},
 }
 
 // Demand is what a certificate has to fulfil. A zero field asks for nothing, except that it is valid now.
@@ -116,7 +116,7 @@ func (d Demand) judgeDates(c Chain) []Problem {
 		case late.After(link.NotAfter):
 			p = Problem{Expired, "expired at " + FormatTime(link.NotAfter)}
 		case late.Add(d.Life).After(link.NotAfter):
-			p.Text = "expires as soon as " + FormatTime(link.NotAfter)
+			p.Text = "expires too soon, at " + FormatTime(link.NotAfter)
 		default:
 			continue
 		}
@@ -174,7 +174,7 @@ func (v Verifier) explainRefusal(c Chain, usage x509.ExtKeyUsage) string {
 	case ok && invalid.Reason == x509.Expired:
 		return fmt.Sprintf("%q is valid only from %s to %s", invalid.Cert.Subject, FormatTime(invalid.Cert.NotBefore), FormatTime(invalid.Cert.NotAfter))
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return fmt.Sprintf("the authority %q is not trusted there, or an intermediate certificate is missing", c.IssuerName())
+		return fmt.Sprintf("the CA %q is not trusted there, or an intermediate certificate is missing", c.IssuerName())
 	}
 	return strings.TrimPrefix(err.Error(), "x509: ")
 }

@@ -38,7 +38,7 @@ func ParseKey(text []byte) (crypto.Signer, error) {
 		if signer, ok := key.(crypto.Signer); ok {
 			return signer, nil
 		}
-		return nil, errors.New("cannot be used: it is damaged, or not a key of RSA, ECDSA or Ed25519 as openssl writes it")
+		return nil, errors.New("cannot be used: it is damaged, or not an RSA, ECDSA or Ed25519 key in a format that openssl writes")
 	}
 	return nil, errors.New("contains no PEM private key" + describeNonPEM(text))
 }
@@ -81,7 +81,7 @@ func (k *HostKey) Sign(_ io.Reader, digest []byte, opts crypto.SignerOpts) ([]by
 }
 
 // ErrNoKey says that a file on a host is missing, or has no key that etcd could use.
-var ErrNoKey = errors.New("is no usable key")
+var ErrNoKey = errors.New("is not a usable key")
 
 // AskOpenSSL has the host's openssl answer. That cannot sign with Ed25519.
 func (q KeyRequest) AskOpenSSL(ctx context.Context, r conn.Reader) ([]byte, error) {

@@ -64,7 +64,7 @@ func TestReadIsLikeParse(t *testing.T) {
 		{PublicKey, key, "no PEM public key"},
 		{Revocations, string(list), ""},
 		{Revocations, string(pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: list})), "is in PEM"},
-		{Revocations, key, "is not a revocation list"},
+		{Revocations, key, "is not a version 2 certificate revocation list"},
 		{Secret, "", "is empty"},
 	} {
 		read := File{Path: filepath.Join(t.TempDir(), "a file"), Content: c.content}

@@ -56,7 +56,7 @@ func read(data []byte) (*File, error) {
 	}
 	switch v := head.Version; {
 	case v == nil:
-		return nil, errors.New("this is not a plan of etcdplay, or it is damaged: it does not say its version (etcdplay_plan)")
+		return nil, errors.New("this is not an etcdplay plan, or it is damaged: it has no format version (etcdplay_plan)")
 	case *v > Version:
 		return nil, fmt.Errorf("the plan has format %d, and this version of etcdplay reads formats up to %d; use the version of etcdplay that made it, or make a new plan", *v, Version)
 	case *v < 1:
@@ -96,7 +96,7 @@ func decodeStrictly(data []byte, into any) error {
 		return fmt.Errorf("the plan is damaged, or a newer version of etcdplay made it: %s", strings.TrimPrefix(err.Error(), "json: "))
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return errors.New("the plan is damaged: there is something after its end")
+		return errors.New("the plan is damaged: there is extra data after the JSON document")
 	}
 	return nil
 }

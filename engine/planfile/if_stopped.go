@@ -24,7 +24,7 @@ import (
 func describeStops(p *runs.Plan) (always string, each []string) {
 	each = make([]string, len(p.Entries))
 	if !p.ChangesSomething() {
-		return "This run changes nothing, so it may end at any step. Begin a new one.", each
+		return "This run changes nothing, so it can safely be interrupted at any step. Start a new run in that case.", each
 	}
 	left := 0 // changes that are still to come
 	for i := range p.Entries {
@@ -61,11 +61,12 @@ func describeStops(p *runs.Plan) (always string, each []string) {
 		now, i = s.after, i+len(rounds)
 	}
 	id := p.Identity.ID
-	return "The run may end at any step: its process is killed, or its machine fails. The cluster then stays as that step left it. " +
-		"To continue: " + advice.Inline("resume", id) + ". It finds out whether the step took effect, or asks if that cannot be seen. It repeats nothing that is done. " +
-		"To give up: " + advice.Inline("abort", id) + ". It does what the step says, and leaves the rest as it is. " +
-		"Until then, do not add, remove, start or stop members by hand. " +
-		"A step that says nothing is like the one before it.", each
+	return "The run can be interrupted at any step, if its process is killed or its machine fails. " +
+		"The cluster then stays as that step left it. " +
+		"To continue, run " + advice.Inline("resume", id) + ". It checks whether the step took effect, or asks you if that cannot be checked. " +
+		"It does not repeat finished steps. " +
+		"To give up, run " + advice.Inline("abort", id) + ". It does the cleanup that is noted at the step, and leaves the rest as it is. " +
+		"Until then, do not add, remove, start or stop members by hand. If a step has no note, the note of the step before it applies.", each
 }
 
 // stop is what is known of a run that ended at a task.

@@ -55,7 +55,7 @@ func Path(running []string, to string, via []string) ([]string, error) {
 		return nil, err
 	}
 	if n := len(stops); n > 0 && stops[n-1].compare(target) > 0 {
-		return nil, refuse("via", "%s is newer than %s, the wanted release; leave it out, or go there", stops[n-1].text, target.text)
+		return nil, refuse("via", "%s is newer than %s, the target version; leave it out, or make it the target", stops[n-1].text, target.text)
 	}
 
 	var path []string
@@ -113,7 +113,7 @@ func span(running []string) (oldest, latest release, err error) {
 		r, ok := parse(text)
 		switch {
 		case strings.TrimSpace(text) == "":
-			return oldest, latest, refuse("running", "the version of a member is not known; all members must run before an update")
+			return oldest, latest, refuse("running", "the version of a member is not known; all members must run before an upgrade")
 		case !ok || r.v == nil:
 			return oldest, latest, refuse("running", "%q is not a version of etcd", text)
 		}
@@ -133,7 +133,7 @@ func parseStops(via []string) ([]release, error) {
 	for _, text := range via {
 		r, ok := parse(text)
 		if !ok || r.v == nil {
-			return nil, refuse("via", `%q is not a release of etcd; write for example "3.6.16"`, text)
+			return nil, refuse("via", `%q is not an etcd version; write for example "3.6.16"`, text)
 		}
 		stops = append(stops, r)
 	}
@@ -146,7 +146,7 @@ func parseStops(via []string) ([]release, error) {
 func parseTarget(to string, latest release, stops []release) (release, error) {
 	target, ok := parse(to)
 	if !ok {
-		return target, refuse("to", `%q is not a release of etcd; write for example "%s"`, to, newest[len(newest)-1])
+		return target, refuse("to", `%q is not an etcd version; write for example "%s"`, to, newest[len(newest)-1])
 	}
 	if target.v != nil {
 		return target, nil
@@ -171,14 +171,14 @@ func parseTarget(to string, latest release, stops []release) (release, error) {
 func checkEnds(oldest, latest, target release) error {
 	switch {
 	case latest.compare(target) > 0:
-		return refuse("to", "%s is older than %s, which a member runs; %s shows the way back", target.text, latest.text, advice.Inline("plan", "downgrade", "--var", "to="+target.text))
+		return refuse("to", "%s is older than %s, which a member runs; %s shows how to downgrade", target.text, latest.text, advice.Inline("plan", "downgrade", "--var", "to="+target.text))
 	case indexOf(target.minor) < 0:
 		return unknown(target, latest)
 	case indexOf(oldest.minor) < 0:
 		first := mustParse(newest[0]).minor
-		return refuse("running", "a member runs %s, and the way is known from %s on; update to %s by hand first, as %sv%s/upgrades/upgrading-etcd/ says", oldest.text, first, newest[0], docs, first)
+		return refuse("running", "a member runs %s, and etcdplay can upgrade only from %s or later; upgrade to %s manually first, as described at %sv%s/upgrades/upgrading-etcd/", oldest.text, first, newest[0], docs, first)
 	case indexOf(latest.minor)-indexOf(oldest.minor) > 1:
-		return refuse("running", "members run %s and %s, which do not work together; bring the oldest ones to %s first", oldest.text, latest.text, newest[indexOf(latest.minor)-1])
+		return refuse("running", "members run %s and %s, which are incompatible; upgrade the oldest members to %s first", oldest.text, latest.text, newest[indexOf(latest.minor)-1])
 	}
 	return nil
 }
@@ -186,10 +186,10 @@ func checkEnds(oldest, latest, target release) error {
 // unknown refuses a minor release that is not in the table.
 func unknown(target, latest release) error {
 	last := mustParse(newest[len(newest)-1])
-	reason := fmt.Sprintf("this release of etcdplay knows etcd %s to %s, and not what can go wrong on the way to %s; use a newer etcdplay",
+	reason := fmt.Sprintf("this version of etcdplay knows etcd %s to %s, and cannot check an upgrade to %s; use a newer etcdplay",
 		mustParse(newest[0]).minor, last.minor, target.minor)
 	if latest.compare(last) < 0 {
-		reason += ", or go to " + last.text + " for now"
+		reason += ", or upgrade to " + last.text + " for now"
 	}
 	return refuse("to", "%s", reason)
 }

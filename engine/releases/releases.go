@@ -54,9 +54,9 @@ func Traps() []Trap {
 	for i, t := range all {
 		switch {
 		case t.LeaveFrom != "":
-			all[i].Cure = "Update all members to " + orLater(t.LeaveFrom) + " first."
+			all[i].Cure = "Upgrade all members to " + orLater(t.LeaveFrom) + " first."
 		case t.ArriveAt != "":
-			all[i].Cure = "Go to " + orLater(t.ArriveAt) + "."
+			all[i].Cure = "Upgrade to " + orLater(t.ArriveAt) + "."
 		}
 	}
 	return all
@@ -74,21 +74,22 @@ var traps = []Trap{
 	{
 		Code: "members-marked-removed", Step: "3.5", Source: pulls + "20995",
 		What: "A member that has taken no raft snapshot since the others were added lists them as removed at its first start with 3.5.26 or later. " +
-			"etcd 3.6 then ends these members for good.",
-		Cure: "Let each 3.4 take a raft snapshot first, by a restart with --snapshot-count=1. The playbook upgrade does that.",
+			"etcd 3.6 then shuts these members down permanently.",
+		Cure: "Make each 3.4 member take a raft snapshot first, by restarting it with --snapshot-count=1. The upgrade playbook does that.",
 	},
 	{
 		Code: "passwords-emptied", Step: "3.5", Source: pulls + "11943",
-		What: "While members of 3.4 and 3.5 run side by side, a password that is set through a member of 3.5 is stored as an empty one by those of 3.4, and stays so after their update.",
-		Cure: "Add no user and change no password until all members run 3.5. If it has happened, set the password again.",
+		What: "While 3.4 and 3.5 members run side by side, the 3.4 members store an empty password for any password that is set through a 3.5 member. " +
+			"The password stays empty after their upgrade.",
+		Cure: "Do not add users or change passwords until all members run 3.5. If you already have, set the password again.",
 	},
 	{
 		Code: "data-diverges", Step: "3.5", ArriveAt: "3.5.3", Source: pulls + "13908",
-		What: "A member that crashes can end up with other data than the other members.",
+		What: "A member that crashes can end up with different data than the other members.",
 	},
 	{
 		Code: "settings-removed", Step: "3.5", Source: docs + "v3.5/upgrades/upgrade_3_5/",
-		What: "etcd does not start with flags that the new release has removed, such as --debug, --log-output and --log-package-levels.",
+		What: "etcd does not start with flags that the new version has removed, such as --debug, --log-output and --log-package-levels.",
 		Cure: settingsCure,
 	},
 	{
@@ -101,16 +102,17 @@ var traps = []Trap{
 	},
 	{
 		Code: "v2-data-unseen", Step: "3.6", LeaveFrom: "3.5.32", Source: docs + "v3.6/upgrades/upgrade_3_6/",
-		What: "Data of API 2 can be in the log unseen. etcd 3.6 does not start with it.",
+		What: "The WAL can contain undetected v2 API data. etcd 3.6 does not start with that data.",
 	},
 	{
 		Code: "v2-data", Step: "3.6", Source: docs + "v3.6/upgrades/upgrade_3_6/",
-		What: "etcd does not start if there is data of API 2 in its store or in its log.",
-		Cure: "Migrate or delete the data of API 2. Its records leave the log with the next raft snapshot, which a restart with --snapshot-count=1 brings about.",
+		What: "etcd does not start if there is v2 API data in its store or in its WAL.",
+		Cure: "Migrate or delete the v2 API data. " +
+			"Its records leave the WAL with the next raft snapshot, which you can trigger by a restart with --snapshot-count=1.",
 	},
 	{
 		Code: "v2-data-mistaken", Step: "3.6", ArriveAt: "3.6.3", Source: pulls + "20370",
-		What: "etcd does not start if authentication of API 2 was ever set up, even if no user and no role is left.",
+		What: "etcd does not start if v2 API authentication was ever set up, even if no user and no role is left.",
 	},
 	{
 		Code: "promotion-replayed", Step: "3.6", ArriveAt: "3.6.4", Source: pulls + "20387",
@@ -118,32 +120,33 @@ var traps = []Trap{
 	},
 	{
 		Code: "storage-version-stays", Step: "3.6", ArriveAt: "3.6.5", Source: pulls + "20496",
-		What: "In a cluster that was created with 3.4, the storage version can stay behind, so that the update does not end.",
+		What: "In a cluster that was created with 3.4, the storage version can stay behind, so that the upgrade never finishes.",
 	},
 	{
 		Code: "settings-removed", Step: "3.6", Source: docs + "v3.6/upgrades/upgrade_3_6/",
-		What: "etcd does not start with flags that the new release has removed: --enable-v2, --experimental-enable-v2v3 and --proxy with its companions.",
+		What: "etcd does not start with flags that the new version has removed: --enable-v2, --experimental-enable-v2v3 and --proxy with its related flags.",
 		Cure: settingsCure,
 	},
 	{
 		Code: "clients-at-peer-urls", Step: "3.6", Source: pulls + "13565",
 		What: "Clients are no longer served at the peer URLs.",
-		Cure: "Give all clients the client URLs.",
+		Cure: "Configure all clients to use the client URLs.",
 	},
 	{
 		Code: "gateway-errors", Step: "3.6", Source: "https://github.com/etcd-io/etcd/issues/21100",
-		What: "Errors of the JSON gateway (/v3/…) have another form. Clients that use it, such as Patroni 3.0, may then not notice that they have to log in again.",
+		What: "Errors of the JSON gateway (/v3/…) have a different format. " +
+			"Clients that use it, such as Patroni 3.0, may then not notice that they have to authenticate again.",
 		Cure: "Update these clients first.",
 	},
 	{
 		Code: "too-old-for-3.7", Step: "3.7", LeaveFrom: "3.6.11", Source: docs + "v3.7/upgrades/upgrade_3_7/",
-		What: "Members of an older 3.6 may not work together with those of 3.7.",
+		What: "Members that run an older 3.6 version may be incompatible with 3.7 members.",
 	},
 	{
 		Code: "requests-removed", Step: "3.7", Source: pulls + "21263",
-		What: "etcd does not start with a log that has requests in the form of 3.5 and older releases. Those have written some at each start, " +
-			"and 3.6 reads them again until its next raft snapshot.",
-		Cure: "Let each 3.6 take a raft snapshot first, by a restart with --snapshot-count=1. The playbook upgrade does that.",
+		What: "etcd does not start with a WAL that contains requests in the format of 3.5 and older. " +
+			"Those versions write such requests at each start, and 3.6 replays them until its next raft snapshot.",
+		Cure: "Make each 3.6 member take a raft snapshot first, by restarting it with --snapshot-count=1. The upgrade playbook does that.",
 	},
 	{
 		Code: "settings-removed", Step: "3.7", Source: docs + "v3.7/upgrades/upgrade_3_7/",
@@ -153,10 +156,10 @@ var traps = []Trap{
 	{
 		Code: "image-tags-removed", Step: "3.7", Source: pulls + "21840",
 		What: "Container images no longer have a tag for each architecture, such as v3.6.16-amd64.",
-		Cure: "Use the tag without the architecture. It fits all of them.",
+		Cure: "Use the tag without the architecture. It works on all architectures.",
 	},
 }
 
 // settingsCure is the same in each step, since two releases in a row understand a common
 // set of settings.
-const settingsCure = "Replace or remove these settings before the step. The playbook upgrade does that."
+const settingsCure = "Replace or remove these settings before the step. The upgrade playbook does that."

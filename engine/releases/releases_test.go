@@ -58,7 +58,7 @@ func TestPath(t *testing.T) {
 		{running: "3.5.20 3.6.16", to: "3.6.16", want: "3.5.35 3.6.16"}, // back, and then all together
 		{running: "3.5.20 3.6.16", to: "3.6.16", via: "3.5.33", want: "3.5.33 3.6.16"},
 		{running: "3.6.16 3.5.35", to: "3.5.35", want: "to: which a member runs"},
-		{running: "3.4.23 3.6.16", to: "3.6.16", want: "running: do not work together; bring the oldest ones to 3.5.35 first"},
+		{running: "3.4.23 3.6.16", to: "3.6.16", want: "running: are incompatible; upgrade the oldest members to 3.5.35 first"},
 
 		// Stops of a site.
 		{running: "3.4.23", to: "3.7.3", via: "3.5.33 3.6.14", want: "3.5.33 3.6.14 3.7.3"},
@@ -71,24 +71,24 @@ func TestPath(t *testing.T) {
 		{running: "3.5.9", to: "3.6.16", via: "3.5.31", want: "via: Choose 3.5.32 or a later 3.5"},
 		{running: "3.5.9", to: "3.5.35", via: "3.6.16", want: "via: newer than 3.5.35"},
 		{running: "3.5.35", to: "3.7.3", via: "3.6.12 3.6.2", want: "via: from 3.5 to 3.6.2 is not safe (v2-data-mistaken)"},
-		{running: "3.5.35", to: "3.7.3", via: "3.6", want: "via: not a release"},
+		{running: "3.5.35", to: "3.7.3", via: "3.6", want: "via: not an etcd version"},
 
 		// What cannot be done.
 		{running: "3.4.23", to: "3.5.2", want: "to: is not safe (data-diverges)"},
 		{running: "3.5.35", to: "3.6.1", want: "to: Choose 3.6.5 or a later 3.6"},
 		{running: "3.7.3", to: "3.6.16", want: "to: `etcdplay plan downgrade --var to=3.6.16`"},
 		{running: "3.7.3", to: "3.8.0", want: "to: use a newer etcdplay"},
-		{running: "3.6.16", to: "3.8", want: "to: or go to 3.7.3 for now"},
+		{running: "3.6.16", to: "3.8", want: "to: or upgrade to 3.7.3 for now"},
 		{running: "3.8.1", to: "3.8.2", want: "to: knows etcd 3.4 to 3.7"},
 		{running: "3.8.2", to: "3.8.2", want: ""},
-		{running: "3.3.27", to: "3.7.3", want: "running: update to 3.4.45 by hand first"},
+		{running: "3.3.27", to: "3.7.3", want: "running: upgrade to 3.4.45 manually first"},
 		{running: "", to: "3.7.3", want: "running: no member"},
 		{running: "3.6.16 ?", to: "3.7.3", want: `running: "?" is not a version`},
 		{running: "3.6.16", to: "latest", want: `to: write for example "3.7.3"`},
-		{running: "3.6.16", to: "3", want: "to: not a release"},
-		{running: "3.6.16", to: "", want: "to: not a release"},
-		{running: "3.6.16", to: "3.7.3/../../evil", want: "to: not a release"},
-		{running: "3.6.16", to: "99999999999999999999.1.1", want: "to: not a release"},
+		{running: "3.6.16", to: "3", want: "to: not an etcd version"},
+		{running: "3.6.16", to: "", want: "to: not an etcd version"},
+		{running: "3.6.16", to: "3.7.3/../../evil", want: "to: not an etcd version"},
+		{running: "3.6.16", to: "99999999999999999999.1.1", want: "to: not an etcd version"},
 	} {
 		path, err := Path(strings.Fields(c.running), c.to, strings.Fields(c.via))
 		got := strings.Join(path, " ")

@@ -63,14 +63,14 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 		d = history.DescribeRepetition(repetition)
 	}
 	if m.past.WayBack.State == history.WayBackDone {
-		m.emit(Event{Kind: Finding, Message: "The run has taken its way back, and is closed. " + advice.Inline("report", r.Identity.ID) + " lists each change that it has made."})
+		m.emit(Event{Kind: Finding, Message: "The run was rolled back and is closed. " + advice.Inline("report", r.Identity.ID) + " lists each change that it has made."})
 	} else if len(d.Notes) > 0 || repetition != "" {
 		m.warn(d)
 	}
 	m.reportParked()
 	end := Event{Kind: Summary, Status: out.Status, Elapsed: now.Sub(m.began), Exposed: out.Exposed, NoQuorum: m.past.Outage + m.exposure.Outage.End(now), Blind: m.exposure.Blind, Failure: out.Failure}
 	if end.Failure == nil && len(m.owing) > 0 { // the status stays: it says that the run is closed
-		end.Failure = &Failure{Cause: "the run is closed, but its rescue is incomplete", Owing: m.owing}
+		end.Failure = &Failure{Cause: "the run is closed, but its rescue tasks did not finish", Owing: m.owing}
 	}
 	m.emit(end)
 	return out
@@ -80,14 +80,14 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 func (r *runner) remainingWork() engine.Diagnostic {
 	d := engine.Diagnostic{
 		Severity: engine.Warning, Code: CodeRemains, Summary: "Changes remain",
-		Detail: "The run is closed. Its changes stay in place. To continue from there, begin a new run.",
+		Detail: "The run is closed. Its changes stay in place. To continue from there, start a new run.",
 	}
 	d.Notes = r.past.DescribeChanges(r.undone)
 	for _, address := range slices.Sorted(maps.Keys(r.past.Open)) {
 		d.Notes = append(d.Notes, address+": it is not known whether it took effect")
 	}
 	for _, address := range r.owing {
-		d.Notes = append(d.Notes, address+": it failed, and what it was to take back is still there")
+		d.Notes = append(d.Notes, address+": it failed, and the change that it should undo is still in place")
 	}
 	if r.past.Members != nil {
 		for _, m := range r.past.Members.Members {

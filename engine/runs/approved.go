@@ -51,8 +51,8 @@ func (r *runner) refuseSecondUse(ctx context.Context) error {
 	if len(has) == 0 {
 		return nil
 	}
-	return outcome.Errorf(ErrDrift, "this plan was carried out already, by another user or from another machine: run %s is known on %s. "+
-		"An approval is for one run. Resume that run where it was begun, or make a new plan", r.env.Identity.ID, prose.List(has))
+	return outcome.Errorf(ErrDrift, "this plan was already applied, by another user or from another machine: run %s is recorded on %s. "+
+		"An approval is valid for one run. Resume that run where it was started, or make a new plan", r.env.Identity.ID, prose.List(has))
 }
 
 // noteUse lets the hosts know that the plan is carried out.

@@ -68,7 +68,7 @@ func (x *taskRun) retryPolicy() (retryPolicy, engine.Diagnostics) {
 }
 
 // errNotYet says that until does not hold yet.
-var errNotYet = errors.New("the retry condition does not hold yet")
+var errNotYet = errors.New("the retry condition is not true yet")
 
 // runAttempts makes attempts until one succeeds, none is left, or another one would be
 // wrong. After the operator has stopped the run, no further attempt is made.
@@ -335,7 +335,7 @@ func (x *taskRun) makeChange(ctx context.Context, host conn.Host, look engine.Lo
 	}
 	if waited || x.suspensions.countNow() != wakes {
 		// The process was suspended, or has waited for the store, so what it observed may be out of date.
-		if err := x.recordFailure(history.EffectNone, errors.New("the process was suspended before the change was begun"), nil); err != nil {
+		if err := x.recordFailure(history.EffectNone, errors.New("the process was suspended before the change was started"), nil); err != nil {
 			return cty.NilVal, err
 		}
 		look.Quiet = x.endQuiet()

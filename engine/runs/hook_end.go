@@ -142,7 +142,7 @@ func (r *runner) whyLeft(l history.HookLine, cause error) string {
 	case progress.unserved != "":
 		return progress.unserved
 	case progress.err != nil && l.State == history.PairEnding:
-		return "one has failed"
+		return "one of them has failed"
 	case errors.Is(cause, ErrUnknownEffect):
 		return "it is not known whether the last change took effect"
 	}

@@ -37,7 +37,7 @@ func (r *runner) warnOfSkipped(l history.HookLine, after, before *engine.Task) {
 	}
 	d := engine.Diagnostic{
 		Severity: engine.Warning, Summary: "A hook cannot be finished",
-		Detail: fmt.Sprintf("In %s, task.%s may have taken effect, but its results are lost. Without them task.%s cannot run. Check that by hand.",
+		Detail: fmt.Sprintf("In %s, task.%s may have taken effect, but its results are lost. Without them task.%s cannot run. Check the effects of both tasks manually.",
 			l.Use(), before.Name, after.Name),
 	}
 	r.warn(d)
@@ -50,7 +50,7 @@ func (r *runner) explainWithheld(l history.HookLine, before []*engine.Task, err 
 	defer r.mu.Unlock()
 	for _, t := range before {
 		if done := r.past.Done[l.Pair+"/task."+t.Name]; len(done.Results.Sensitive) > 0 && !r.hooks.progress[l.Pair].done[t.Name] {
-			return fmt.Errorf("%w. The results of task.%s had a secret, so they were not recorded. If the after tasks need them, do these by hand, and then %s",
+			return fmt.Errorf("%w. The results of task.%s contained a secret, so they were not recorded. If the after tasks need them, do those tasks manually, then run %s",
 				err, t.Name, advice.Inline("resume", r.env.Identity.ID, "--skip-hooks"))
 		}
 	}
@@ -81,5 +81,5 @@ func (r *runner) findLostTask(l history.HookLine, p *engine.Program) string {
 }
 
 func (r *runner) adviseOnLostHook() string {
-	return "Put it back, and resume. Or do the after tasks by hand, and then " + advice.Inline("resume", r.env.Identity.ID, "--skip-hooks")
+	return "Add it to the inventory again, and resume. Or do the after tasks manually, then run " + advice.Inline("resume", r.env.Identity.ID, "--skip-hooks")
 }

@@ -169,14 +169,14 @@ func (x *taskRun) blockedBy(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("%w: %w", ErrInterrupted, err)
 	}
-	return fmt.Errorf("it was not begun, because %w. In an emergency, continue without hooks: %s", err, advice.Inline("resume", x.env.Identity.ID, "--skip-hooks"))
+	return fmt.Errorf("the task was not started, because %w. In an emergency, continue without hooks: %s", err, advice.Inline("resume", x.env.Identity.ID, "--skip-hooks"))
 }
 
 // beginPair runs what is missing of a hook's before tasks. The caller holds hooks.mu.
 func (x *taskRun) beginPair(ctx context.Context, h *engine.Hook, host string) error {
 	l := x.past.Pairs.FindOrNew(h.Name, host, x.address)
 	if l.State == history.PairEnding { // its after tasks may have undone the others
-		if err := x.dropPair(l, "the hook begins again"); err != nil {
+		if err := x.dropPair(l, "the hook starts again"); err != nil {
 			return err
 		}
 		l = x.past.Pairs.FindOrNew(h.Name, host, x.address)
@@ -290,7 +290,7 @@ func (r *runner) endPair(ctx context.Context, l history.HookLine, status string)
 		}
 	}
 	if r.inventoryChanged && l.At.Before(r.began) && l.Owes {
-		r.emit(Event{Kind: Finding, Message: fmt.Sprintf("The inventory has changed since the run began. The after tasks of %s are those that it has now.", l.Use())})
+		r.emit(Event{Kind: Finding, Message: fmt.Sprintf("The inventory has changed since the run started. The after tasks of %s are taken from the current inventory.", l.Use())})
 	}
 	l.State = history.PairEnding
 	if err := r.recordPair(l, history.PairEnding); err != nil {

@@ -22,7 +22,7 @@ import (
 // needed for the event, and may have to be different now.
 
 // errGone makes the walk through a phase go back to tasks whose effect is lost.
-var errGone = errors.New("an earlier task has lost its effect")
+var errGone = errors.New("the change of an earlier task is no longer in place")
 
 // phaseEffects is what is known about the effects of one phase's tasks. The rounds of a
 // parallel task share it.

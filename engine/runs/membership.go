@@ -37,7 +37,7 @@ func (e *driftError) diagnostic(s engine.Severity) engine.Diagnostic {
 		return d
 	}
 	if s == engine.Error && !e.final {
-		d.Detail += "\n\nPut them back, or go on with --accept-drift, or close the run with abort."
+		d.Detail += "\n\nUndo the membership change, or resume with --accept-drift, or close the run with abort."
 	}
 	return d
 }
@@ -143,16 +143,16 @@ func (r *runner) compareMembers(ctx context.Context) error {
 	if c.Known && c.ID != want.Cluster {
 		return r.reportDrift(&driftError{
 			final:   true,
-			summary: fmt.Sprintf("the run was begun on cluster %s, and this is cluster %s", want.Cluster, c.ID),
-			detail: fmt.Sprintf("The run was begun on cluster %s, and the endpoints now belong to cluster %s. "+
-				"The journal does not apply to that cluster. Begin a new run.", want.Cluster, c.ID),
+			summary: fmt.Sprintf("the run was started on cluster %s, and this is cluster %s", want.Cluster, c.ID),
+			detail: fmt.Sprintf("The run was started on cluster %s, and the endpoints now belong to cluster %s. "+
+				"The run journal does not apply to that cluster. Start a new run.", want.Cluster, c.ID),
 		})
 	}
 	if c.Refused {
 		return r.reportDrift(&driftError{
 			blind:   true,
 			summary: "cannot check whether the members have changed since the run stopped: " + prose.OneLine(c.Why),
-			detail:  evaluate.Sentence(prose.OneLine(c.Why)) + "\n\nCorrect that, then resume.",
+			detail:  evaluate.Sentence(prose.OneLine(c.Why)) + "\n\nFix the cause, then resume.",
 		})
 	}
 	if !ok {

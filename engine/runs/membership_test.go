@@ -133,13 +133,13 @@ func TestResumeFindsOtherMembers(t *testing.T) {
 	}{
 		{name: "nothing", code: ExitOK},
 		{name: "a member more", since: func(c *town, _ *engine.Program) { c.add("9") }, code: ExitRefused, says: off, table: `
-member  journal               cluster
+member  run journal           cluster
 1 (n1)  voter at http://1:2380  voter at http://1:2380
 2 (n2)  voter at http://2:2380  voter at http://2:2380
 4 (n4)  voter at http://4:2380  voter at http://4:2380
 9 (n9)  -                       voter at http://9:2380`},
 		{name: "a member less", since: func(c *town, _ *engine.Program) { c.remove("2") }, code: ExitRefused, says: off, table: `
-member  journal               cluster
+member  run journal           cluster
 1 (n1)  voter at http://1:2380  voter at http://1:2380
 2 (n2)  voter at http://2:2380  -
 4 (n4)  voter at http://4:2380  voter at http://4:2380`},
@@ -154,7 +154,7 @@ member  journal               cluster
 		{name: "accepted", since: func(c *town, _ *engine.Program) { c.add("9") }, accept: true, code: ExitOK, tells: off},
 		{
 			name: "another cluster", since: func(c *town, _ *engine.Program) { c.id = "bad" }, accept: true,
-			code: ExitRefused, says: "the run was begun on cluster c1, and this is cluster bad",
+			code: ExitRefused, says: "the run was started on cluster c1, and this is cluster bad",
 		},
 		{name: "what the open task did", lost: true, code: ExitOK},
 		{name: "what the open task of a called playbook did", lost: true, call: true, code: ExitOK},

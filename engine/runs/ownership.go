@@ -26,7 +26,7 @@ import (
 
 // errAnotherRun says that a task of rescue or always was skipped, because the member that
 // it would have changed was added by somebody else, or is kept by an abort.
-var errAnotherRun = errors.New("the member is not one of this run")
+var errAnotherRun = errors.New("the member was not added by this run")
 
 // refuseForeignMember returns an error if the change that x is about to make concerns a
 // member that somebody else has added. In a phase the error is drift, which ends the run.
@@ -103,8 +103,8 @@ func (x *taskRun) skipForeignMember(member, host string) error {
 	return &driftError{
 		final:   true,
 		summary: fmt.Sprintf("%s%s was not added by this run", member, on),
-		detail: fmt.Sprintf("%s would change %s%s, which was added by somebody else after this run began. "+
-			"Nothing was changed.\n\nClose this run with %s. To change that member, begin a new run.",
+		detail: fmt.Sprintf("%s would change %s%s, which was added by somebody else after this run started. "+
+			"Nothing was changed.\n\nClose this run with %s. To change that member, start a new run.",
 			x.address, member, on, advice.Command("abort", x.env.Identity.ID)),
 	}
 }

@@ -37,7 +37,7 @@ func (r *runner) awaitServers(ctx context.Context, listHosts func() []string) {
 	errs := lists.MapParallel(hosts, func(host string) error { return r.awaitServer(ctx, host) })
 	d := engine.Diagnostic{
 		Severity: engine.Warning, Code: outcome.CodeServer, Summary: "API servers are not ready",
-		Detail: "Their logs say why, on each node: `tail /var/log/pods/kube-system_kube-apiserver-*/*/*.log`.",
+		Detail: "To find the cause, read the API server's log on each node: `tail /var/log/pods/kube-system_kube-apiserver-*/*/*.log`.",
 	}
 	for i, err := range errs {
 		if err != nil && ctx.Err() == nil {
@@ -77,8 +77,8 @@ func (r *runner) reportParked() {
 	}
 	d := engine.Diagnostic{
 		Severity: engine.Warning, Code: outcome.CodeParked, Summary: "Manifests stay parked",
-		Detail: "kubelet does not start a pod whose manifest is parked, also not after a reboot. If the member is to run again: " +
-			advice.Inline("repair") + ". If the node has left the cluster: `kubeadm reset` there, and `kubectl delete node`.",
+		Detail: "kubelet does not start a pod whose manifest is parked (renamed with a leading dot), not even after a reboot. To start the member again, run " +
+			advice.Inline("repair") + ". If the node has left the cluster, run `kubeadm reset` on the node, and `kubectl delete node`.",
 	}
 	for _, host := range r.listChangedHosts() {
 		switch _, u, err := r.readPod(context.Background(), host); {

@@ -70,7 +70,7 @@ func (x *taskRun) findEntry(ctx context.Context) (*Entry, error) {
 	}
 	x.warn(engine.Diagnostic{
 		Severity: engine.Warning, Summary: "The start of a new member is not probed",
-		Detail: "The tasks after " + x.address + " cannot be planned yet, so it is not known whether they add one.",
+		Detail: "The tasks after " + x.address + " cannot be planned yet, so it is not known whether they add a member.",
 	})
 	return &Entry{}, nil
 }
@@ -102,7 +102,7 @@ func (x *taskRun) guardProbe(v *world.Verdict) error {
 	if evaluate.HasHealthyVoter(&x.world.Cluster, host) {
 		return &world.Refusal{Failed: []world.Check{{
 			ID: "can-start", Text: "the member on " + host + " serves again, so the start of its replacement cannot be probed",
-			Help: "close this run with " + advice.Inline("abort", x.env.Identity.ID) + ", and begin a new one if you still want to replace it",
+			Help: "close this run with " + advice.Inline("abort", x.env.Identity.ID) + ", and start a new run if you still want to replace the member",
 		}}}
 	}
 	v.Interrupts = cmp.Or(v.Interrupts, evaluate.FindInterrupted(x.runner.program, &x.world.Cluster, host, world.Verdict{Stops: true}))

@@ -33,7 +33,7 @@ var (
 
 	// errOtherPlaybook says that the journal does not match the playbook. Then rescue is
 	// not run: it may have changed too.
-	errOtherPlaybook = outcome.Errorf(ErrDrift, "the playbook has changed since the run was begun")
+	errOtherPlaybook = outcome.Errorf(ErrDrift, "the playbook has changed since the run was started")
 
 	// errConflict says that somebody else changed what an open task was changing.
 	errConflict = outcome.Errorf(ErrDrift, "somebody else changed the same thing")
@@ -43,7 +43,7 @@ var (
 // read again, because they are volatile or were not recorded, and a later task needs them.
 func (x *taskRun) takeRecorded(l history.DoneLine) (v cty.Value, again bool, err error) {
 	if l.Type != x.t.Type.Name {
-		return cty.NilVal, false, outcome.Errorf(errOtherPlaybook, "the playbook has changed since the run was begun: then the task was of type %s", l.Type)
+		return cty.NilVal, false, outcome.Errorf(errOtherPlaybook, "the playbook has changed since the run was started: the task used to be of type %s", l.Type)
 	}
 	if err := x.checkArguments(); err != nil {
 		return cty.NilVal, false, err
@@ -65,7 +65,7 @@ func (x *taskRun) takeRecorded(l history.DoneLine) (v cty.Value, again bool, err
 			return cty.NilVal, true, nil
 		}
 		if withheld {
-			return cty.NilVal, false, outcome.Errorf(ErrDrift, "a later task needs a sensitive result of this one, and the journal does not keep sensitive values; begin a new run")
+			return cty.NilVal, false, outcome.Errorf(ErrDrift, "a later task needs a sensitive result of this task, and the run journal does not keep sensitive values; start a new run")
 		}
 	}
 	x.how, x.host, x.effect = Recorded, l.Host, l.Effect
@@ -104,12 +104,13 @@ func (x *taskRun) checkArguments() error {
 	case len(names) == 0:
 		return nil
 	case x.changesAccepted:
-		return outcome.Errorf(errOtherPlaybook, "the playbook has changed since the run was begun: the task was run with %s = %s, and the playbook now has %s", names[0],
+		return outcome.Errorf(errOtherPlaybook, "the playbook has changed since the run was started: the task was run with %s = %s, and the playbook now has %s", names[0],
 			x.format(before.GetAttr(names[0])), x.format(now.GetAttr(names[0])))
 	case x.isMadeAgain():
 		return nil
 	}
-	return outcome.Errorf(errOtherPlaybook, "the inventory has changed since the run was begun: the task was run with %s = %s, which would now be %s; close this run with etcdplay abort, and begin a new one", names[0],
+	return outcome.Errorf(errOtherPlaybook, "the inventory has changed since the run was started: the task was run with %s = %s, which would now be %s; "+
+		"close this run with etcdplay abort, and start a new one", names[0],
 		x.format(before.GetAttr(names[0])), x.format(now.GetAttr(names[0])))
 }
 
@@ -244,7 +245,7 @@ func (x *taskRun) clearOpen() {
 // task now. Sensitive ones, which the journal does not keep, are taken from the task.
 func (x *taskRun) intendedArguments(l history.IntentLine) (cty.Value, error) {
 	if l.Type != x.t.Type.Name || l.Host != x.host {
-		return cty.NilVal, outcome.Errorf(ErrDrift, "the playbook has changed since the run was begun: the task was begun as a %s on %q", l.Type, l.Host)
+		return cty.NilVal, outcome.Errorf(ErrDrift, "the playbook has changed since the run was started: the task was started as a %s on %q", l.Type, l.Host)
 	}
 	args, err := l.Args.Decode()
 	if err != nil {
@@ -254,7 +255,7 @@ func (x *taskRun) intendedArguments(l history.IntentLine) (cty.Value, error) {
 		return x.plain, nil
 	}
 	if names := evaluate.DifferingAttributes(args, x.plain); len(names) > 0 {
-		return cty.NilVal, outcome.Errorf(ErrDrift, "the task was begun with %s = %s, and now it is %s", names[0],
+		return cty.NilVal, outcome.Errorf(ErrDrift, "the task was started with %s = %s, and now it is %s", names[0],
 			x.format(args.GetAttr(names[0])), x.format(x.args.GetAttr(names[0])))
 	}
 	attrs := x.plain.AsValueMap() // also arguments that came with a later release than the run's

@@ -108,19 +108,19 @@ func TestOpenTaskMustBeTheSame(t *testing.T) {
 	}{
 		{"other arguments", func(b *bench, p *engine.Program) {
 			p.Phases[0].Tasks[0].Args.(testArgs).exprs["value"] = str("w")
-		}, `the task was begun with value = "v-one", and now it is "w"`},
+		}, `the task was started with value = "v-one", and now it is "w"`},
 		{"another type", func(b *bench, p *engine.Program) {
 			p.Phases[0].Tasks[0].Type = b.site.addType(func(s *engine.Spec[addArgs, addState, addResults]) { s.Name = "append" })
-		}, `the task was begun as a add on "a"`},
+		}, `the task was started as a add on "a"`},
 		{"another host", func(b *bench, p *engine.Program) {
 			p.Phases[0].Tasks[0].On = onHost("b")
-		}, `the task was begun as a add on "a"`},
+		}, `the task was started as a add on "a"`},
 		{"another task before it", func(b *bench, p *engine.Program) {
 			p.Phases[0].Tasks = append([]*engine.Task{b.add("new", "new")}, p.Phases[0].Tasks...)
-		}, "task.new is new, and comes before a task that was already begun"},
+		}, "task.new is new, and comes before a task that was already started"},
 		{"no longer there", func(b *bench, p *engine.Program) {
 			p.Phases[0].Tasks = []*engine.Task{b.add("new", "new")}
-		}, "task.one was begun, and the playbook no longer has it"},
+		}, "task.one was started, and the playbook no longer has it"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			b := newBench(t)

@@ -69,7 +69,7 @@ func reopenRun(ctx context.Context, p *engine.Program, env Env, r *Record, opts 
 		return nil, release, over(err)
 	}
 	if repair != nil {
-		m.emit(Event{Kind: Finding, Message: fmt.Sprintf("the journal's last line was incomplete and was removed; the original file is kept as %s", repair.Copy)})
+		m.emit(Event{Kind: Finding, Message: fmt.Sprintf("the run journal's last line was incomplete and was removed; the original file is kept as %s", repair.Copy)})
 	}
 	if err := m.recordStart(operation); err != nil {
 		return nil, release, over(err)
@@ -92,7 +92,7 @@ func endedOutcome(r *Record, end *history.EndLine, over func(error) *Outcome) *O
 	if end.State == RunOK {
 		return &Outcome{RunID: r.Identity.ID, Status: OK, Outputs: r.Outputs, Exposed: r.Exposed}
 	}
-	return over(outcome.Errorf(ErrInput, "run %s has been aborted; begin a new one", r.Identity.ID))
+	return over(outcome.Errorf(ErrInput, "run %s has been aborted; start a new one", r.Identity.ID))
 }
 
 // acceptChanges returns an error if the playbook or the inputs have changed since the run
@@ -126,7 +126,7 @@ func (r *runner) findChanges(accept bool) ([]string, error) {
 	}
 	other = append(other, names...)
 	if len(other) > 0 {
-		return nil, outcome.Errorf(ErrDrift, "%s changed since the run was begun; begin a new run", joinWithHave(other))
+		return nil, outcome.Errorf(ErrDrift, "%s changed since the run was started; start a new run", joinWithHave(other))
 	}
 	if h.Playbook.Digest != p.Digest {
 		other = append(other, "the playbook")
@@ -138,7 +138,8 @@ func (r *runner) findChanges(accept bool) ([]string, error) {
 		return nil, nil
 	}
 	if !accept {
-		return nil, outcome.Errorf(ErrDrift, "%s changed since the run was begun. To go on with the new text, add --accept-changes; tasks that have run must be the same. The run's folder has the old text", joinWithHave(other))
+		return nil, outcome.Errorf(ErrDrift, "%s changed since the run was started. To continue with the changed files, add --accept-changes; "+
+			"tasks that have already run must be unchanged. The run's directory has a copy of the old files", joinWithHave(other))
 	}
 	if err := r.checkDoneTasks(p, ""); err != nil {
 		return nil, err
@@ -177,7 +178,7 @@ func (r *runner) changedInputs() ([]string, error) {
 			ok = history.NameHosts(plain).RawEquals(history.NameHosts(v))
 		}
 		if !ok && l.Sensitive && l.Source == "--var" && in.Source != l.Source {
-			return nil, outcome.Errorf(ErrDrift, "the value of variable %s has a secret, so it was not recorded; give it again with `--var %[1]s=...`", in.Name)
+			return nil, outcome.Errorf(ErrDrift, "the value of variable %s contains a secret, so it was not recorded; pass it again with `--var %[1]s=...`", in.Name)
 		}
 		if !ok {
 			other = append(other, "variable "+in.Name)
@@ -220,7 +221,7 @@ func (r *runner) checkDoneTasks(p *engine.Program, prefix string) error {
 		case !inside || IsHook(rest) || aside[base] || !ok && place != engine.InPhase:
 			return nil
 		case !ok:
-			return outcome.Errorf(ErrDrift, "%s was begun, and the playbook no longer has it", base)
+			return outcome.Errorf(ErrDrift, "%s was started, and the playbook no longer has it", base)
 		case i < latest:
 			return outcome.Errorf(ErrDrift, "%s was run after %s, and in the changed playbook it comes before it", base, names[latest])
 		}
@@ -240,7 +241,7 @@ func (r *runner) checkDoneTasks(p *engine.Program, prefix string) error {
 	}
 	for i := 0; i <= last; i++ {
 		if !known[names[i]] && !r.past.IsLost(names[i]) {
-			return outcome.Errorf(ErrDrift, "%s is new, and comes before a task that was already begun", names[i])
+			return outcome.Errorf(ErrDrift, "%s is new, and comes before a task that was already started", names[i])
 		}
 	}
 	return nil

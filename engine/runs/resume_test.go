@@ -138,13 +138,13 @@ func TestResumeRefusesChanges(t *testing.T) {
 		}, true, ExitRefused, "task.one is finished, and its type was add"},
 		{"finished task gone", func(p *engine.Program) {
 			p.Digest, p.Phases[0].Tasks = "d2", p.Phases[0].Tasks[1:]
-		}, true, ExitRefused, "task.one was begun, and the playbook no longer has it"},
+		}, true, ExitRefused, "task.one was started, and the playbook no longer has it"},
 		{"task put before", func(p *engine.Program) {
 			p.Digest = "d2"
 			extra := *p.Phases[0].Tasks[0]
 			extra.Name = "extra"
 			p.Phases[0].Tasks = append([]*engine.Task{&extra}, p.Phases[0].Tasks...)
-		}, true, ExitRefused, "task.extra is new, and comes before a task that was already begun"},
+		}, true, ExitRefused, "task.extra is new, and comes before a task that was already started"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			b := newBench(t)
@@ -232,7 +232,7 @@ func TestSecretInResultsIsWithheld(t *testing.T) {
 	fail = ""
 	o := b.resume(p)
 	wantCode(t, o, ExitRefused)
-	if !strings.Contains(o.Err.Error(), "the journal does not keep") {
+	if !strings.Contains(o.Err.Error(), "the run journal does not keep") {
 		t.Errorf("got %v", o.Err)
 	}
 }
@@ -466,5 +466,5 @@ func TestOutOfTimeTellsWhatWasMissing(t *testing.T) {
 	w.Retry = &engine.Retry{Attempts: lit(cty.NumberIntVal(9)), Interval: str("1ms"), Until: lit(cty.False)}
 	o := Run(context.Background(), b.program(&engine.Phase{Tasks: []*engine.Task{w}}), b.env, nil, RunOptions{StateDir: b.state})
 	wantCode(t, o, ExitFailed)
-	want(t, "cause", o.Failure.Cause, "timed out after 50ms: the retry condition does not hold yet")
+	want(t, "cause", o.Failure.Cause, "timed out after 50ms: the retry condition is not true yet")
 }

@@ -128,9 +128,10 @@ func (x *taskRun) recordDone(results cty.Value, status Status, after *world.Budg
 	}
 	if err := x.record(line); err != nil {
 		x.emit(x.newEvent(Finding, func(e *Event) {
-			e.Message = "the task is done, but the journal could not be written"
-			e.Diagnostics = engine.Diagnostics{evaluate.TaskFinding(x.t, outcome.CodeJournal, "Journal not written",
-				"The task is done, but the journal could not be written: "+prose.OneLine(err.Error())+". Mend that, then resume: it checks the task's effect on the live system.",
+			e.Message = "the task is done, but the run journal could not be written"
+			e.Diagnostics = engine.Diagnostics{evaluate.TaskFinding(x.t, outcome.CodeJournal, "Run journal not written",
+				"The task is done, but the run journal could not be written: "+prose.OneLine(err.Error())+". Fix the cause, then resume the run. "+
+					"Resuming checks the task's effect on the live system.",
 				x.address, nil)}
 		}))
 		return err

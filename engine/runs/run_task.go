@@ -258,7 +258,7 @@ func (x *taskRun) checkWhen() (bool, error) {
 	}
 	b, known := evaluate.Bool(v)
 	if !known {
-		return false, errors.New("its condition when is null")
+		return false, errors.New("its \"when\" condition is null")
 	}
 	if b {
 		return false, nil

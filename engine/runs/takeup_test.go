@@ -40,10 +40,10 @@ func TestAcceptedChangesAreForWhatIsToCome(t *testing.T) {
 		}, `the task was run with key = "a", and the playbook now has "z &"`},
 		{"gone from the called one", func(b *bench) []*engine.Task {
 			return []*engine.Task{b.add("a", "a"), b.add("b", "b"), inner(b, b.add("d", "d"))}
-		}, `task.join["x"]/task.c was begun, and the playbook no longer has it`},
+		}, `task.join["x"]/task.c was started, and the playbook no longer has it`},
 		{"new before in the called one", func(b *bench) []*engine.Task {
 			return []*engine.Task{b.add("a", "a"), b.add("b", "b"), inner(b, b.add("n", "n"), b.add("c", "c"), b.add("d", "d"))}
-		}, `task.join["x"]/task.n is new, and comes before a task that was already begun`},
+		}, `task.join["x"]/task.n is new, and comes before a task that was already started`},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			b := newBench(t)

@@ -29,7 +29,7 @@ import (
 //   - When it is done, the run can only be closed.
 
 // errWentBack ends a resumed run that has finished its way back.
-var errWentBack = errors.New("the run had failed, and has now finished its way back")
+var errWentBack = errors.New("the run had failed, and has now finished its rollback")
 
 // wayBackWalk is shared by the phases of a way back.
 type wayBackWalk struct {
@@ -63,7 +63,7 @@ func (w *runWalk) resumeWayBack(ctx context.Context, s *engine.Scope) error {
 
 // refuseAfterWayBack is the error of a resume after the way back.
 func refuseAfterWayBack(run string) error {
-	return outcome.Errorf(ErrDrift, "run %s has failed and taken its way back, so it cannot be resumed. Close it with %s, fix the cause, and start a new run",
+	return outcome.Errorf(ErrDrift, "run %s has failed and was rolled back, so it cannot be resumed. Close it with %s, fix the cause, and start a new run",
 		run, advice.Inline("abort", run))
 }
 
@@ -127,8 +127,8 @@ func (w *runWalk) keepOpen(err error) error {
 	}
 	w.warn(engine.Diagnostic{
 		Severity: engine.Warning, Summary: "The run stays open",
-		Detail: "The way back has failed, so the run was not closed. A second " + advice.Inline("abort", w.env.Identity.ID) +
-			" tries the way back again, and closes the run even if that fails.",
+		Detail: "The rollback has failed, so the run was not closed. A second " + advice.Inline("abort", w.env.Identity.ID) +
+			" tries the rollback again, and closes the run even if that fails.",
 	})
 	return err
 }

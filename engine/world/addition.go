@@ -53,8 +53,8 @@ func (c *Cluster) MayAdd(a Addition) Verdict {
 	if c.Downgrade != "" {
 		v.Checks = append(v.Checks, Check{
 			ID:   "can-join",
-			Text: fmt.Sprintf("a downgrade to %s is under way, and etcd lets no new member join until it is over", minor(c.Downgrade)),
-			Help: fmt.Sprintf("bring all members to %s, or cancel the downgrade: %s", minor(c.Downgrade), c.Etcdctl("downgrade cancel")),
+			Text: fmt.Sprintf("a downgrade to %s is in progress, and etcd accepts no new member until the downgrade is finished", minor(c.Downgrade)),
+			Help: fmt.Sprintf("downgrade all members to %s, or cancel the downgrade: %s", minor(c.Downgrade), c.Etcdctl("downgrade cancel")),
 		})
 	}
 	return v
@@ -65,8 +65,8 @@ func (c *Cluster) checkLearnerLimit(b Budget) Check {
 		if m.Version != "" && isBefore(m.Version, 3, 4) {
 			return Check{
 				ID:   "Q4",
-				Text: fmt.Sprintf("%s runs etcd %s, which has no learners", m.Label(), m.Version),
-				Help: "add the new member as a voter: learner = false, and in the shipped playbooks --var as_learner=false",
+				Text: fmt.Sprintf("%s runs etcd %s, which does not support learners", m.Label(), m.Version),
+				Help: "add the new member as a voter: set learner = false in the task, or pass --var as_learner=false to a shipped playbook",
 			}
 		}
 	}
@@ -100,12 +100,12 @@ func (c *Cluster) checkAdditionOrder(b Budget) Check {
 	for _, m := range c.Members {
 		if m.Version != "" && wantsAllConnected(m.Version) {
 			q.Holds = false
-			q.Text = fmt.Sprintf("etcd %s refuses an addition while any voter is down; down: %s", m.Version, down)
+			q.Text = fmt.Sprintf("etcd %s refuses to add a member while any voter is down; down: %s", m.Version, down)
 			return q
 		}
 	}
 	q.Holds = b.Healthy >= next
-	q.Text = fmt.Sprintf("etcd requires %d connected voters for an addition to %s, and %d serve; down: %s", next, prose.Count(b.Voters, "voter"), b.Healthy, down)
+	q.Text = fmt.Sprintf("etcd requires %d connected voters to add a member to a cluster of %s, but has only %d serving; down: %s", next, prose.Count(b.Voters, "voter"), b.Healthy, down)
 	if q.Holds {
 		q.Help = ""
 	}

@@ -106,26 +106,26 @@ func (c *Cluster) AlarmAdvice(latest int64) []Advice {
 	for _, kind := range slices.Sorted(maps.Keys(by)) {
 		a := Advice{Kind: kind, What: "makes etcd refuse writes"}
 		if slices.Sort(by[kind]); len(by[kind]) > 0 {
-			a.What = "of " + strings.Join(by[kind], ", ") + " " + a.What
+			a.What = "on " + strings.Join(by[kind], ", ") + " " + a.What
 		}
 		switch kind {
 		case NoSpace:
 			a.What += ": the database is full"
-			a.Cure = "make room, then disarm it: "
+			a.Cure = "free up space, then disarm the alarm: "
 			if len(c.Inventory) > 0 {
-				a.Cure = "make room and disarm it: " + advice.Run("free-space") + ", or by hand: "
+				a.Cure = "free up space and disarm the alarm: " + advice.Run("free-space") + ", or by hand: "
 			}
 			a.Cure += c.Etcdctl("compact "+revision) + ", " + c.Etcdctl("defrag --cluster") + ", " + c.Etcdctl("alarm disarm")
 		case Corrupt:
 			a.What += ": members were found with different data"
 			if len(c.Lacking()) > 0 {
-				a.Cure = "replace the members that have lost writes, then disarm it: " + c.Etcdctl("alarm disarm")
+				a.Cure = "replace the members that have lost writes, then disarm the alarm: " + c.Etcdctl("alarm disarm")
 				break
 			}
-			a.Cure = "replace the one whose HashKV differs, if one still does (" + c.Etcdctl("endpoint hashkv --cluster") + "; " +
-				advice.Run("replace-member", "failed=HOST", "even_if_healthy=true") + "), then disarm it: " + c.Etcdctl("alarm disarm")
+			a.Cure = "replace the member whose HashKV differs, if one still does (" + c.Etcdctl("endpoint hashkv --cluster") + "; " +
+				advice.Run("replace-member", "failed=HOST", "even_if_healthy=true") + "), then disarm the alarm: " + c.Etcdctl("alarm disarm")
 		default:
-			a.Cure = "find out what raised it (" + c.Etcdctl("alarm list") + "), correct that, then disarm it: " + c.Etcdctl("alarm disarm")
+			a.Cure = "find out what raised the alarm (" + c.Etcdctl("alarm list") + "), fix the cause, then disarm the alarm: " + c.Etcdctl("alarm disarm")
 		}
 		all = append(all, a)
 	}

@@ -21,14 +21,14 @@ func TestAlarmAdvice(t *testing.T) {
 			t.Errorf("got %q, want %s in it", all[1].Cure, want)
 		}
 	}
-	if want := "of ff (no longer a member), m1 makes etcd refuse writes"; !strings.Contains(all[1].What, want) {
+	if want := "on ff (no longer a member), m1 makes etcd refuse writes"; !strings.Contains(all[1].What, want) {
 		t.Errorf("got %q, want %q in it", all[1].What, want)
 	}
 	if strings.Contains(all[1].Cure, "free-space") {
 		t.Errorf("without an inventory: got %q", all[1].Cure)
 	}
 	c.Inventory = map[string][]string{"b": {"https://b:2380"}}
-	if got, want := c.AlarmAdvice(7)[1].Cure, "make room and disarm it: `etcdplay run free-space`, or by hand: "+etcdctl; !strings.HasPrefix(got, want) {
+	if got, want := c.AlarmAdvice(7)[1].Cure, "free up space and disarm the alarm: `etcdplay run free-space`, or by hand: "+etcdctl; !strings.HasPrefix(got, want) {
 		t.Errorf("got %q, want %q at its beginning", got, want)
 	}
 	c.Members[2].Version = "3.3.27"

@@ -66,10 +66,10 @@ func (c *Cluster) checkSource() []Check {
 	q := Check{ID: "Q21", Holds: true, Text: "the new member gets the data of the leader, which has lost no writes"}
 	if better := c.BetterLeader(); better != nil || len(c.Complete()) == 0 {
 		q.Holds = false
-		q.Text = describeLosses(lacking) + "; the new member could get that data"
+		q.Text = describeLosses(lacking) + "; the new member could copy the incomplete data"
 		q.Help = "start the member that has the most data first"
 		if better != nil {
-			q.Help = "first let " + better.Label() + " lead, which has the most data: " + c.AdviseLeader(*better)
+			q.Help = "first move the leadership to " + better.Label() + ", which has the most data: " + c.AdviseLeader(*better)
 		}
 	}
 	return []Check{q}
@@ -78,11 +78,11 @@ func (c *Cluster) checkSource() []Check {
 // checkLackingLeader is Q21 for giving the leadership to m, which has lost writes. A leader sends its data
 // to a member that is too far behind for the log.
 func (c *Cluster) checkLackingLeader(m Member) Check {
-	q := Check{ID: "Q21", Holds: true, Text: m.Label() + " " + m.DescribeLoss() + "; no member can be added while it leads"}
+	q := Check{ID: "Q21", Holds: true, Text: m.Label() + " " + m.DescribeLoss() + "; no member can be added while it is the leader"}
 	for _, other := range c.Members {
 		if other.ID != m.ID && (other.Health != Healthy || other.Lag > MaxLag) {
 			q.Holds, q.Help = false, "choose another voter"
-			q.Text = m.Label() + " " + m.DescribeLoss() + "; as the leader it could pass that data on to " + other.Label()
+			q.Text = m.Label() + " " + m.DescribeLoss() + "; as the leader it could replicate its incomplete data to " + other.Label()
 		}
 	}
 	return q

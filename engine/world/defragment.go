@@ -31,7 +31,7 @@ func (c *Cluster) MayDefragment(id string, downtime bool) Verdict {
 	q.Holds = b.Healthy-1 >= b.Quorum || downtime
 	q.Text = fmt.Sprintf("if %s fails while it is defragmented, %d of %s still serve, quorum %d", m.Label(), b.Healthy-1, prose.Count(b.Voters, "voter"), b.Quorum)
 	if b.Voters == 1 {
-		q.Text = m.Label() + " is the only voter: the cluster serves nobody while it is defragmented"
+		q.Text = m.Label() + " is the only voter: the cluster serves no clients while it is defragmented"
 	}
 	if !q.Holds {
 		q.Help = downtimeHelp
@@ -52,7 +52,7 @@ func (c *Cluster) checkServes(id string) Check {
 	if m.Health == Healthy {
 		return Check{ID: "member-serves", Holds: true, Text: m.Label() + " serves"}
 	}
-	q := Check{ID: "member-serves", Text: m.Label() + " does not serve", Help: "start etcd there, or wait until it serves again"}
+	q := Check{ID: "member-serves", Text: m.Label() + " does not serve", Help: "start etcd on its host, or wait until the member serves again"}
 	if m.Why != "" {
 		q.Text += ": " + m.Why
 	}

@@ -25,7 +25,7 @@ func (c *Cluster) pendingDowngrade() string {
 // WhyNotPrepared says which member is not prepared for the release to; "" if all are.
 func (c *Cluster) WhyNotPrepared(to string) string {
 	if c.Downgrade != to && c.LowestRelease() != to {
-		return "the cluster does not go back to " + minor(to)
+		return "the cluster is not being downgraded to " + minor(to)
 	}
 	for _, m := range c.Members {
 		switch {
@@ -41,7 +41,7 @@ func (c *Cluster) WhyNotPrepared(to string) string {
 // WhyNotSettled says what is left of a downgrade that was cancelled; "" if nothing is.
 func (c *Cluster) WhyNotSettled() string {
 	if target := c.pendingDowngrade(); target != "" {
-		return "a downgrade to " + minor(target) + " is under way"
+		return "a downgrade to " + minor(target) + " is in progress"
 	}
 	if slices.ContainsFunc(c.Members, func(m Member) bool { return m.Version == "" }) {
 		return "" // etcd raises its version only once all members answer, and does so by itself
@@ -88,33 +88,34 @@ func (c *Cluster) checkDowngrade(to string) Check {
 	silent := slices.IndexFunc(c.Members, func(m Member) bool { return m.Version == "" })
 	switch {
 	case c.pendingDowngrade() != "" && c.Downgrade != to:
-		q.Text = fmt.Sprintf("a downgrade to %s is under way, and etcd does only one at a time", minor(c.Downgrade))
-		q.Help = "finish it, or cancel it first: " + c.Etcdctl("downgrade cancel")
+		q.Text = fmt.Sprintf("a downgrade to %s is in progress, and etcd allows only one downgrade at a time", minor(c.Downgrade))
+		q.Help = "finish that downgrade, or cancel it first: " + c.Etcdctl("downgrade cancel")
 	case silent >= 0:
 		m := c.Members[silent]
-		q.Text = fmt.Sprintf("etcd lowers its version only while all members answer, and %s does not", c.UniqueLabel(m))
-		q.Help = "start it, or replace or remove it first"
+		q.Text = fmt.Sprintf("etcd downgrades only while all members answer, and %s does not answer", c.UniqueLabel(m))
+		q.Help = "start, replace or remove that member first"
 	case c.Downgrade == to:
-		q.Holds, q.Text = true, fmt.Sprintf("the downgrade to %s is under way", minor(to))
+		q.Holds, q.Text = true, fmt.Sprintf("the downgrade to %s is in progress", minor(to))
 	case from == to:
 		q.Holds, q.Text = true, fmt.Sprintf("a member runs %s already, so the others can too", minor(to))
 	case !isBefore(to, n[0], n[1]):
-		q.Text = fmt.Sprintf("%s is newer than %s, which runs", minor(to), minor(from))
+		q.Text = fmt.Sprintf("%s is newer than %s, which the cluster runs", minor(to), minor(from))
 		q.Help = "this is an upgrade: " + advice.Run("upgrade", "to="+minor(to))
 	case isBefore(from, 3, 6) && to == "3.4.0":
-		q.Text = "etcd 3.5 accepts the request but never acts on it, and from then on none of its members could be restarted"
-		q.Help = "no request is needed: unless authentication is on, give the members, one at a time, etcd 3.4.32 or later with the setting next-cluster-version-compatible=true; or " + noDowngrade
+		q.Text = "etcd 3.5 accepts a downgrade request but never acts on it, and from then on none of its members could be restarted"
+		q.Help = "no downgrade request is needed: unless authentication is on, switch the members, one at a time, to etcd 3.4.32 or later with the setting next-cluster-version-compatible=true; " +
+			"or " + noDowngrade
 	case isBefore(from, 3, 6):
-		q.Text = fmt.Sprintf("etcd %s has no downgrade", minor(from))
+		q.Text = fmt.Sprintf("etcd %s does not support downgrades", minor(from))
 		q.Help = noDowngrade
 	case c.mixedReleases() != "":
-		q.Text = "the members run different releases: " + c.mixedReleases()
-		q.Help = fmt.Sprintf("bring all of them to %s first, which needs no downgrade", minor(from))
+		q.Text = "the members run different etcd versions: " + c.mixedReleases()
+		q.Help = fmt.Sprintf("switch all members to %s first, which needs no downgrade", minor(from))
 	case to != below:
-		q.Text = fmt.Sprintf("etcd goes back by one minor release at a time, so from %s only to %s", minor(from), minor(below))
-		q.Help = fmt.Sprintf("go back to %s first; once all members run it, go on", minor(below))
+		q.Text = fmt.Sprintf("etcd downgrades by one minor version at a time, so from %s only to %s", minor(from), minor(below))
+		q.Help = fmt.Sprintf("downgrade to %s first, and continue once all members run that version", minor(below))
 	default:
-		q.Holds, q.Text = true, fmt.Sprintf("all members run %s, which can go back to %s", minor(from), minor(to))
+		q.Holds, q.Text = true, fmt.Sprintf("all members run %s, which can be downgraded to %s", minor(from), minor(to))
 	}
 	return q
 }

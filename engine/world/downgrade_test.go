@@ -20,12 +20,12 @@ func TestMayDowngrade(t *testing.T) {
 		{versions: "3.7.3 3.7.3 3.7.3", to: "", downgrade: "3.6.0"},
 		{versions: "3.7.3 3.7.3 3.7.3", to: "3.5.0", want: "from 3.7 only to 3.6"},
 		{versions: "3.6.16 3.6.16 3.6.16", to: "3.7.0", want: "3.7 is newer than 3.6"},
-		{versions: "3.6.16 3.6.16 3.6.16", to: "3.5.0", downgrade: "3.4.0", want: "a downgrade to 3.4 is under way"},
-		{versions: "3.7.3 3.8.0 3.7.3", to: "3.6.0", want: "different releases: a 3.7.3, b 3.8.0, c 3.7.3"},
+		{versions: "3.6.16 3.6.16 3.6.16", to: "3.5.0", downgrade: "3.4.0", want: "a downgrade to 3.4 is in progress"},
+		{versions: "3.7.3 3.8.0 3.7.3", to: "3.6.0", want: "different etcd versions: a 3.7.3, b 3.8.0, c 3.7.3"},
 		{versions: "3.7.3 - 3.7.3", to: "3.6.0", want: "b does not"},
-		{versions: "3.5.35 3.5.35 3.5.35", to: "3.4.0", want: "etcd 3.5 accepts the request but never acts on it"},
-		{versions: "3.5.35 3.5.35 3.5.35", to: "3.4.0", want: "unless authentication is on, give the members, one at a time, etcd 3.4.32 or later"},
-		{versions: "3.4.23 3.4.23 3.4.23", to: "3.3.0", want: "etcd 3.4 has no downgrade"},
+		{versions: "3.5.35 3.5.35 3.5.35", to: "3.4.0", want: "etcd 3.5 accepts a downgrade request but never acts on it"},
+		{versions: "3.5.35 3.5.35 3.5.35", to: "3.4.0", want: "unless authentication is on, switch the members, one at a time, to etcd 3.4.32 or later"},
+		{versions: "3.4.23 3.4.23 3.4.23", to: "3.3.0", want: "etcd 3.4 does not support downgrades"},
 	} {
 		c := Cluster{Known: true, ID: "c1", Downgrade: x.downgrade}
 		for i, v := range strings.Fields(x.versions) {

@@ -59,7 +59,7 @@ func (c *Cluster) findMismatch(name string, given map[string][]string) string {
 		return "the initial cluster does not have the member's own name " + name
 	}
 	if len(given) != len(c.Members) {
-		return fmt.Sprintf("the initial cluster has %s, the member list %d", prose.Count(len(given), "member"), len(c.Members))
+		return fmt.Sprintf("the initial cluster has %s, but the member list has %d", prose.Count(len(given), "member"), len(c.Members))
 	}
 	for _, m := range c.Members {
 		found := ""

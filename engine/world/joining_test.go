@@ -19,7 +19,7 @@ func TestMayJoin(t *testing.T) {
 		{"m2", good, "new", `initial-cluster-state is "new"`},
 		{"m9", good, "existing", "own name m9"},
 		{"m2", "d" + good, "existing", `gives member a0 (m0) the name "dm0"`},
-		{"m2", good + ",m3=http://y:1", "existing", "has 4 members, the member list 3"},
+		{"m2", good + ",m3=http://y:1", "existing", "has 4 members, but the member list has 3"},
 		{"m2", strings.Replace(good, "x:1", "z:1", 1), "existing", "no member with the peer URLs of a2 (m2) (http://x:1,http://x:2)"},
 		{"m2", "m0", "existing", `"m0", which is not name=url`},
 		{"m2", good + ",=http://y:1", "existing", `"=http://y:1", which is not name=url`},

@@ -33,7 +33,7 @@ func (c *Cluster) MayMoveLeader(to string) Verdict {
 	if to != "" {
 		q := c.checkServes(to)
 		if m := c.Member(to); q.Holds && m.Learner {
-			q = Check{ID: "new-leader", Text: m.Label() + " is a learner, which cannot lead", Help: "choose a voter, or leave out the argument to: the voter that is furthest in the log is chosen then"}
+			q = Check{ID: "new-leader", Text: m.Label() + " is a learner, which cannot lead", Help: "choose a voter, or omit the argument \"to\": etcdplay then chooses the most up-to-date voter"}
 		}
 		if m := c.Member(to); q.Holds && m.Lacks > 0 {
 			q = c.checkLackingLeader(*m)

@@ -80,7 +80,7 @@ func TestMayDefragment(t *testing.T) {
 		{"one is down", clusterOf([]kind{up, up, down}).MayDefragment("a0", false), "Q8: if m0 fails while it is defragmented, 1 of 3 voters still serve, quorum 2"},
 		{"one is down, allowed", clusterOf([]kind{up, up, down}).MayDefragment("a0", true), ""},
 		{"of two", clusterOf([]kind{up, up}).MayDefragment("a0", false), "Q8: "},
-		{"one alone", clusterOf([]kind{up}).MayDefragment("a0", false), "Q8: m0 is the only voter: the cluster serves nobody while it is defragmented"},
+		{"one alone", clusterOf([]kind{up}).MayDefragment("a0", false), "Q8: m0 is the only voter: the cluster serves no clients while it is defragmented"},
 		{"one alone, allowed", clusterOf([]kind{up}).MayDefragment("a0", true), ""},
 		{"a dead one", clusterOf([]kind{up, up, down}).MayDefragment("a2", true), "member-serves: m2 does not serve"},
 		{"a learner beside a single voter", clusterOf([]kind{up, learnerUp}).MayDefragment("a1", false), ""},

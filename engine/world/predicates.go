@@ -47,12 +47,12 @@ func (c *Cluster) checkIdentity() Check {
 		if c.Why == "" {
 			q.Text = "the state of the cluster is not known"
 		}
-		q.Help = "make sure that at least one member answers at the endpoints; if no member is left, this is disaster recovery, a restore from a snapshot"
+		q.Help = "make sure that at least one member answers at the endpoints; if no member is left, restore the cluster from a snapshot (disaster recovery)"
 		if c.Refused {
-			q.Help = "correct that first: the members may well serve others"
+			q.Help = "fix this access problem first: the members may still be serving other clients"
 		}
 		if c.ID != "" { // members answer, but not all of them belong to one cluster
-			q.Help = "stop etcd on the hosts that run another cluster than the intended one"
+			q.Help = "stop etcd on the hosts that run a cluster other than the intended one"
 		}
 		return q
 	}
@@ -117,13 +117,13 @@ func (c *Cluster) quorumHelp(b Budget) string {
 	switch {
 	case b.Voters-len(down) < b.Quorum:
 		return "the quorum is lost: start etcd again on " + strings.Join(down, ", ") +
-			"; only where that is impossible, this is disaster recovery, a restore from a snapshot"
+			"; only if that is impossible, restore the cluster from a snapshot (disaster recovery)"
 	case len(silent) > 0:
-		return strings.Join(silent, ", ") + " gave no answer in time, which may pass: wait a moment and try again; " +
-			"if nothing changes, look whether the host is overloaded, paused or off, and start etcd there again"
+		return strings.Join(silent, ", ") + " did not answer in time, which may be temporary: wait a moment and try again; " +
+			"if nothing changes, check whether the host is overloaded, paused or off, and start etcd there again"
 	}
-	return "enough members run, but they have no leader or are too slow, which may pass: wait a moment and try again; " +
-		"if nothing changes, look into the journal of etcd on their hosts"
+	return "enough members run, but they have no leader or are too slow, which may be temporary: wait a moment and try again; " +
+		"if nothing changes, read etcd's log with journalctl on their hosts"
 }
 
 // checkUnfinishedChanges is Q2: no earlier change is half done. etcd itself also
@@ -209,7 +209,7 @@ func (c *Cluster) MayPromote(id string) Verdict {
 		q.Help = "check the member list: the learner may have been removed"
 	case !m.Learner:
 		q.Holds = true
-		q.Text = m.Label() + " already has a vote"
+		q.Text = m.Label() + " is already a voter"
 	default:
 		next := Quorum(b.Voters + 1)
 		q.Holds = b.Healthy+1 >= next
@@ -237,7 +237,7 @@ func (m Member) CaughtUp() Check {
 	case m.Health != Healthy:
 		q.Text = fmt.Sprintf("the learner %s does not answer yet", m.Label())
 	case m.Lacks > 0:
-		q.Text, q.Help = "the learner "+m.Label()+" "+m.DescribeLoss(), "remove it, and add it again while a member with all data leads"
+		q.Text, q.Help = "the learner "+m.Label()+" "+m.DescribeLoss(), "remove the learner, and add it again while the leader is a member with all data"
 	case m.Lag > MaxLag:
 		q.Text = fmt.Sprintf("the learner %s is %d entries behind the leader, at most %d are allowed", m.Label(), m.Lag, MaxLag)
 	default:
@@ -282,7 +282,7 @@ func (c *Cluster) MayRemove(id string, consent bool) Verdict {
 	q.Holds = serving >= Quorum(left)
 	q.Text = fmt.Sprintf("removing %s leaves %s, quorum %d, %d serving", m.Label(), prose.Count(left, "voter"), Quorum(left), serving)
 	if !q.Holds {
-		q.Help = "start a voter that is down first, or remove that one instead"
+		q.Help = "start a voter that is down first, or remove that voter instead"
 	}
 	v.Checks = append(v.Checks, q)
 	if m.Health == Healthy {

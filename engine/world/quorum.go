@@ -81,7 +81,7 @@ func (c *Cluster) Voters(hosts []HostEvidence) []Voter {
 		switch {
 		case v.Standing != MayServe:
 		case at < 0:
-			v.Why = joinReasons(m.Why, "no host of the inventory has its peer URLs; add its host there, so that it can be checked or be named as lost")
+			v.Why = joinReasons(m.Why, "no host of the inventory has its peer URLs; add its host to the inventory, so that the host can be checked or named as lost")
 		default:
 			seen := hosts[at].judgeVoter()
 			v.Standing, v.Why = seen.Standing, joinReasons(m.Why, seen.Why)
@@ -102,7 +102,7 @@ func (h HostEvidence) judgeVoter() Voter {
 	case !h.Looked:
 		v.Why = "its host cannot be checked: " + h.Why
 		if !h.Refused {
-			v.Why += " (if it is gone for good, name it as lost)"
+			v.Why += " (if the host is permanently gone, name it as lost)"
 		}
 	case h.Failing && h.Answers == "", h.Frozen, h.Other:
 		v.Standing = Down
@@ -129,11 +129,11 @@ func (c *Cluster) StillLost() Check {
 	case c.Refused:
 		q.Holds = false
 		q.Text = "cannot determine whether the cluster has a quorum again: " + c.Why
-		q.Help = "correct that, then continue"
+		q.Help = "fix the cause, then continue"
 	case c.Known && b.Voters > 0 && b.Healthy >= b.Quorum:
 		q.Holds = false
 		q.Text = "the cluster has a quorum again: " + b.String()
-		q.Help = "the cluster needs no recovery: end this run with `etcdplay abort`, and replace single members that are down (replace-member)"
+		q.Help = "the cluster needs no recovery: close this run with `etcdplay abort`, and replace the individual members that are down (replace-member)"
 	}
 	return q
 }

@@ -50,7 +50,7 @@ func (c *Cluster) MayReplace(hosts []HostEvidence, consent bool) Verdict {
 	case c.Known && b.Voters > 0 && b.Healthy >= b.Quorum:
 		q.Holds = consent
 		q.Text = fmt.Sprintf("the cluster has a quorum: %s", b.String())
-		q.Help = "a cluster with a quorum needs no restore: replace single members that are down (replace-member), or confirm that this cluster may be lost"
+		q.Help = "a cluster with a quorum needs no restore: replace the individual members that are down (replace-member), or confirm that this cluster may be lost"
 		if consent {
 			q.Text, q.Help = q.Text+"; its loss was confirmed", ""
 		}
@@ -70,15 +70,16 @@ func (h HostEvidence) checkAtRest() Check {
 		q.Holds, q.Text = true, h.Host+" already has the new data"
 	case h.Dead && h.Answers != "":
 		q.Text = fmt.Sprintf("%s is named as lost, but a member answers at %s", h.Host, h.Answers)
-		q.Help = "the host is not lost: stop its etcd, and remove the host from the list of lost ones; otherwise it would continue the old cluster beside the new one"
+		q.Help = "the host is not lost: stop its etcd, and remove the host from the list of lost hosts; " +
+			"otherwise it would keep the old cluster running alongside the new one (split brain)"
 	case h.Dead && h.Looked && h.Running:
 		q.Text = fmt.Sprintf("%s is named as lost, but its etcd runs", h.Host)
-		q.Help = "the host is not lost: stop its etcd, and remove the host from the list of lost ones"
+		q.Help = "the host is not lost: stop its etcd, and remove the host from the list of lost hosts"
 	case h.Dead:
 		q.Holds, q.Text = true, h.Host+" is named as lost"
 	case !h.Looked:
 		q.Text = fmt.Sprintf("cannot determine whether etcd runs on %s: %s", h.Host, h.Why)
-		q.Help = "make the host reachable; if it is gone for good, start again and name it as lost"
+		q.Help = "make the host reachable; if it is permanently gone, start a new run and name the host as lost"
 		if h.Refused {
 			q.Help = "the host answers, so it is not lost: correct its connection in the inventory, then continue"
 		}
@@ -90,7 +91,7 @@ func (h HostEvidence) checkAtRest() Check {
 		q.Help = "find the process that runs etcd outside of the unit (ss -tlnp), and stop it"
 	case !h.Masked:
 		q.Text = fmt.Sprintf("etcd is stopped on %s, but its unit is not masked and could be started", h.Host)
-		q.Help = "mask its unit there with a task systemd_unit, then continue"
+		q.Help = "mask its unit there with a systemd_unit task, then continue"
 	default:
 		q.Holds, q.Text = true, "etcd is stopped and masked on "+h.Host
 	}
@@ -138,32 +139,32 @@ func MaySurvive(chosen string, all []Remains, consent bool) Verdict {
 	switch {
 	case c.Removed:
 		q.Text = fmt.Sprintf("the member on %s was removed from its cluster", chosen)
-		q.Help = "choose another host: the data of this one lacks everything that was written since"
+		q.Help = "choose another host: this member's data lacks everything that was written after its removal"
 		return Verdict{Checks: []Check{q}}
 	case c.Learner && !consent && !(hasVoter && all[BestRemains(all)].Learner):
-		q.Text = fmt.Sprintf("the member on %s had no vote, so its data may lack committed entries", chosen)
-		q.Help = "choose a host whose member had a vote"
+		q.Text = fmt.Sprintf("the member on %s was not a voter, so its data may lack committed entries", chosen)
+		q.Help = "choose a host whose member was a voter"
 		return Verdict{Checks: []Check{q}}
 	}
 	b := all[BestRemains(all)]
 	q.Holds = true
 	switch {
 	case c.Revision > 0 && b.Revision > c.Revision:
-		q.Text = fmt.Sprintf("the database of %s ends at revision %d, but that of %s goes further, to %d", chosen, c.Revision, b.Host, b.Revision)
+		q.Text = fmt.Sprintf("the database of %s ends at revision %d, but the database of %s is newer, at revision %d", chosen, c.Revision, b.Host, b.Revision)
 		if c.Applied >= b.Applied {
 			q.Text = fmt.Sprintf("%s has lost writes: it has revision %d at index %d, but %s has revision %d at index %d", chosen, c.Revision, c.Applied, b.Host, b.Revision, b.Applied)
 		}
 		q.Holds, q.Help = consent, "choose "+b.Host
 	case c.Revision > 0 && agreeing(b, all) > agreeing(c, all) && b.Revision == c.Revision:
-		q.Text = fmt.Sprintf("%s has other keys or values at revision %d than most members", chosen, c.Revision)
+		q.Text = fmt.Sprintf("%s has different keys or values at revision %d than most members", chosen, c.Revision)
 		q.Holds, q.Help = consent, "choose "+b.Host
 	case c.Revision > 0:
-		q.Text = fmt.Sprintf("the database of %s is whole and ends at revision %d, and no other goes further", chosen, c.Revision)
+		q.Text = fmt.Sprintf("the database of %s is intact and ends at revision %d, and no other database is newer", chosen, c.Revision)
 	case b.HasLongerLog(c):
-		q.Text = fmt.Sprintf("the log of %s ends at term %d, index %d, but the log of %s goes further, to term %d, index %d", chosen, c.Term, c.Index, b.Host, b.Term, b.Index)
+		q.Text = fmt.Sprintf("the WAL of %s ends at term %d, index %d, but the WAL of %s is newer, at term %d, index %d", chosen, c.Term, c.Index, b.Host, b.Term, b.Index)
 		q.Holds, q.Help = consent, "choose "+b.Host
 	default:
-		q.Text = fmt.Sprintf("the log of %s ends at term %d, index %d, and no other log goes further", chosen, c.Term, c.Index)
+		q.Text = fmt.Sprintf("the WAL of %s ends at term %d, index %d, and no other WAL is newer", chosen, c.Term, c.Index)
 	}
 	return Verdict{Checks: []Check{q}}
 }
@@ -176,7 +177,7 @@ func (r Remains) Rival(all []Remains) (host, why string) {
 		switch {
 		case !o.Readable || o.Removed:
 		case o.Cluster != r.Cluster && o.Cluster != "" && r.Cluster != "":
-			return o.Host, fmt.Sprintf("%s has data of cluster %s, but %s of cluster %s", r.Host, r.Cluster, o.Host, o.Cluster)
+			return o.Host, fmt.Sprintf("%s has data of cluster %s, but %s has data of cluster %s", r.Host, r.Cluster, o.Host, o.Cluster)
 		case o.Revision == r.Revision && o.KeysHash != r.KeysHash && agreeing(o, all) >= agreeing(r, all):
 			return o.Host, fmt.Sprintf("%s and %s have different keys or values at the same revision, %d", r.Host, o.Host, r.Revision)
 		}
@@ -242,9 +243,9 @@ func MaySwap(r Replacing) Verdict {
 	case !r.Restored:
 		fail("restore the snapshot there first (etcd_snapshot_restore)", "the new data of %s is missing or incomplete", r.Host)
 	case r.Mount:
-		fail("a mount point cannot be renamed: restore the snapshot to DATA_DIR/member.NAME, then only the directory member is replaced", "the data directory of %s is a mount point", r.Host)
+		fail("a mount point cannot be renamed: restore the snapshot to DATA_DIR/member.NAME, so that only DATA_DIR/member is replaced", "the data directory of %s is a mount point", r.Host)
 	case r.Data && r.Aside:
-		fail("move away what is there; it is never overwritten", "the path to which the old data of %s would be moved exists already", r.Host)
+		fail("move the existing file or directory away; etcdplay never overwrites it", "the path to which the old data of %s would be moved exists already", r.Host)
 	case !r.OneFS:
 		fail("choose paths next to the data directory", "the old and the new data of %s would be on different file systems", r.Host)
 	case !r.Data:
@@ -275,11 +276,11 @@ func SameRestore(all []Restoring, used []string) Verdict {
 		what := ""
 		switch {
 		case r.Sum != first.Sum:
-			what = "another snapshot"
+			what = "a different snapshot"
 		case r.Token != first.Token:
-			what = "another token"
+			what = "a different token"
 		case r.InitialCluster != first.InitialCluster:
-			what = "another initial cluster"
+			what = "a different initial cluster"
 		case r.Token == "" || slices.Contains(used, r.Token):
 			what = "a token that was used before"
 		default:

@@ -35,7 +35,7 @@ func (c *Cluster) MayStart(host, unit string, data Data) Verdict {
 	switch {
 	case !data.Present && m != nil && m.Name != "" && len(m.ClientURLs) > 0:
 		q.Holds = false
-		q.Text = fmt.Sprintf("member %s has run on %s before, but the data directory there is empty: etcd would start without entries that it has confirmed to the other members", m.Label(), host)
+		q.Text = fmt.Sprintf("member %s has run on %s before, but the data directory there is empty: etcd would start without entries that it has acknowledged to the other members", m.Label(), host)
 		q.Help = "replace the member (" + advice.Run("replace-member", "failed="+host) + "), or restore its own data directory"
 	case !data.Present:
 		q.Text = "the data directory on " + host + " is empty"

@@ -24,13 +24,13 @@ func (c *Cluster) MayInstall(version string) (v Verdict) {
 	}
 	for _, m := range c.Members {
 		if distance, ok := minorsBetween(m.Version, version); ok && distance > 1 {
-			return refuse("upgrade all members to the minor release in between first; the playbook upgrade does that by itself",
-				"%s runs etcd %s, which does not work together with %s", m.Label(), m.Version, version)
+			return refuse("upgrade all members to the intermediate minor version first; the upgrade playbook does that automatically",
+				"%s runs etcd %s, which is incompatible with %s", m.Label(), m.Version, version)
 		}
 	}
 	distance, ok := minorsBetween(c.OldestUsableRelease(), version)
 	if permitted, known := minorsBetween(c.Downgrade, version); ok && distance < 0 && (!known || permitted < 0) {
-		return refuse("the playbook downgrade takes the whole cluster back",
+		return refuse("to downgrade the whole cluster, use the downgrade playbook",
 			"all members run etcd %s or later, and etcd %s cannot read their data", c.OldestUsableRelease(), version)
 	}
 	return v
@@ -51,8 +51,9 @@ func CheckReadable(version, cluster string) Check {
 	distance, ok := minorsBetween(cluster, version)
 	return Check{
 		ID: "can-read-data", Holds: !ok || distance >= 0,
-		Text: fmt.Sprintf("the cluster has the version %s, and etcd %s reads data of its own and of older releases only", cluster, version),
-		Help: "keep the new program. If it does not start on this host alone, replace the member (playbook replace-member). To take the whole cluster back, use the playbook downgrade",
+		Text: fmt.Sprintf("the cluster version is %s, and etcd %s cannot read data of a newer version", cluster, version),
+		Help: "keep the new etcd binary. If it fails to start only on this host, replace the member (playbook replace-member). " +
+			"To downgrade the whole cluster, use the downgrade playbook",
 	}
 }
 

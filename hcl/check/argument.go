@@ -43,7 +43,7 @@ func ConvertArgument(t *engine.Type, a engine.Arg, x *syntax.Expr, v cty.Value) 
 		return cty.NilVal, secretArgumentFinding(t, a, x)
 	}
 	if a.Secret && out.IsKnown() && !eval.IsSensitive(out) {
-		return unsuitable(&eval.TypeError{Problem: "this value must be sensitive, or plans and journals could show it", Fix: "Take it from a variable with sensitive = true."})
+		return unsuitable(&eval.TypeError{Problem: "this value must be sensitive, or plans and run journals could show it", Fix: "Take it from a variable with sensitive = true."})
 	}
 	if key, ok := findNullElement(out); ok {
 		return cty.NilVal, nullFinding(x, fmt.Sprintf("Argument \"%s%s\" of %s", a.Name, eval.PathText(cty.Path{cty.IndexStep{Key: key}}), t.Name))

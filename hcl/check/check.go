@@ -216,7 +216,8 @@ func (c *checker) checkPhase(p *syntax.Phase) {
 	}
 	if x := p.Hosts; x != nil && x.File == c.Playbook.File && !slices.ContainsFunc(all, func(t *syntax.Task) bool { return t.On == x || t.OnEach == x }) {
 		c.add(diag.Warn(diag.New(diag.UnusedDeclaration, "Unused hosts", x.NameRange, x.Place,
-			"%s of a phase is for its tasks that require a host and name none, and it has no such task. Write it into the tasks, or remove it.", x.Name)))
+			"%s of a phase applies to those of its tasks that require a host and do not name one, but this phase has no such task. "+
+				"Move the argument into the tasks, or remove it.", x.Name)))
 	}
 	for _, t := range all {
 		c.checkTask(c.out.Tasks[c.taskIndex(t)])

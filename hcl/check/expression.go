@@ -197,7 +197,7 @@ func (c *checker) checkFunction(x *syntax.Expr, n *hclsyntax.FunctionCallExpr) b
 		return c.checkFile(x, n, "file", c.Folders[x.File].Text)
 	case n.Name == "nonsensitive":
 		c.add(diag.Warn(diag.New(diag.SecretUncovered, "Value no longer sensitive", n.NameRange, x.Place,
-			"nonsensitive() lets plans, logs and the journal show this value.")))
+			"nonsensitive() lets plans, logs and the run journal show this value.")))
 	}
 	return true
 }

@@ -48,7 +48,7 @@ func TestCheck(t *testing.T) {
 		"a dead check":           {src: "etcd:\n  version: 3.3.1\n  proxy: maybe\n", want: "warning 3:10 Unknown value\n", detail: `"off", "readonly", "on"`},
 		"a state":                {src: "etcd:\n  initial_cluster_state: exiting\n", want: "warning 2:26 Unknown value\n", detail: `Did you mean "existing"?`},
 		"a flag that came later": {src: "etcd:\n  version: 3.4.15\n  experimental_warning_apply_duration: 1s\n", want: "warning 3:3 Unknown flag\n", detail: "from 3.4.16 on"},
-		"a flag that is gone":    {src: "etcd:\n  version: 3.6.1\n  enable_v2: false\n", want: "warning 2:12 Etcd minor version specified is too new, only options available in the previous minor version will be accepted\nwarning 3:3 Unknown flag\n", detail: "3.5 was the last release that had it"},
+		"a flag that is gone":    {src: "etcd:\n  version: 3.6.1\n  enable_v2: false\n", want: "warning 2:12 Etcd minor version specified is too new, only options available in the previous minor version will be accepted\nwarning 3:3 Unknown flag\n", detail: "3.5 was the last version that had it"},
 		"a path outside":         {src: "etcd:\n  cert_file: /etc/pki/a.pem\n", want: "warning 2:14 File not in the container\n", detail: "cannot read /etc/pki/a.pem"},
 		"a path inside":          {src: "etcd:\n  cert_file: /etc/ssl/certs/a.pem\n"},
 		"data_dir on Flatcar":    {src: "etcd:\n  data_dir: /var/lib/etcd\n", want: "warning 2:3 Conflicting environment variable\n", detail: "ETCD_DATA_DIR"},

@@ -187,7 +187,7 @@ func (f Flavour) releaseFor(v semver) (release string, said engine.Diagnostics) 
 	case v.major > 3:
 		said = fault(engine.Error, tooNew, "The newest version that this transpiler supports is "+newest+".")
 	case v.major == 2 && v.minor > 3:
-		said = fault(engine.Warning, minorTooNew, "The last release of etcd 2 is 2.3.")
+		said = fault(engine.Warning, minorTooNew, "The last version of etcd 2 is 2.3.")
 	case v.major == 3 && v.minor > int64(f.newestMinor()):
 		said = fault(engine.Warning, minorTooNew, "The newest version that this transpiler supports is "+newest+", so only the keys of that version are accepted.")
 	}

@@ -236,7 +236,7 @@ func (r *reader) addSyntaxError(err error) {
 			message = fmt.Sprintf("This line has a %s, which YAML does not take for a space. Replace it. %s", name, message)
 		}
 	}
-	d := diag.Bare(diag.ConfigSyntax, "Invalid YAML", "%s. Indent with spaces, not tabs. Put a text in quotes if it contains a colon and a space, or begins with one of { } [ ] * & ! | > ' \" %% @ `.", message)
+	d := diag.Bare(diag.ConfigSyntax, "Invalid YAML", "%s. Indent with spaces, not tabs. Put a string in quotes if it contains a colon and a space, or begins with one of { } [ ] * & ! | > ' \" %% @ `.", message)
 	d.Subject = at
 	r.found = append(r.found, d)
 }

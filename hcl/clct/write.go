@@ -34,7 +34,7 @@ func New(f Flavour, version string, values map[string]any) (*Config, error) {
 	for name, v := range values {
 		k, ok := known[name]
 		if !ok {
-			return nil, fmt.Errorf("the etcd section for release %s has no key %q.%s", c.release, name, diag.DidYouMean(name, names))
+			return nil, fmt.Errorf("the etcd section for version %s has no key %q.%s", c.release, name, diag.DidYouMean(name, names))
 		}
 		if kindOf(v) != k.kind {
 			return nil, fmt.Errorf("%s: %s", name, lowerFirst(strings.TrimSuffix(expectedValue(k.kind), ".")))

@@ -164,9 +164,9 @@ func (r *reader) checkTranspilerSyntax(n ast.Node, s scalar) *engine.Diagnostic 
 	case strings.HasPrefix(s.tag, "!!") && s.tag != "!!str" && s.tag != tag && !(r.flavour == Flatcar && s.tag == "!!float" && tag == "!!int"):
 		d = diag.Bare(diag.ConfigValue, "cannot decode "+tag+" `"+s.text+"` as a "+s.tag, "Remove the tag, or write a value of that type.")
 	case isText && s.plain && (strings.HasPrefix(line, "%") || strings.TrimRight(before, " ") == "?" && !comment):
-		d = diag.Bare(diag.ConfigSyntax, "found character that cannot start any token", "Put a text that begins with %s in quotes.", line[:1])
+		d = diag.Bare(diag.ConfigSyntax, "found character that cannot start any token", "Put a string that begins with %s in quotes.", line[:1])
 	case isText && s.plain && strings.Contains(strings.TrimSpace(before), "\t"):
-		d = diag.Bare(diag.ConfigSyntax, "Tab in a text", "Put the text in quotes, and write \\t for the tab.")
+		d = diag.Bare(diag.ConfigSyntax, "Tab in a string", "Put the string in quotes, and write \\t for the tab.")
 	default:
 		return nil
 	}

@@ -188,7 +188,7 @@ func Codes() []Entry {
 func fileCodes() []Entry {
 	return []Entry{
 		{FileUnreadable, "a file cannot be read", "check its path and permissions"},
-		{FileTooBig, "a file is larger than the limit", "move long texts to template files"},
+		{FileTooBig, "a file is larger than the limit", "move long strings to template files"},
 		{FileEncoding, "a file is not UTF-8 text", "save it as UTF-8"},
 		{FileNesting, "an expression is too long, or brackets, blocks or templates are nested too deeply", "move parts of it to locals"},
 		{FileJSON, "a file is written in the JSON form of HCL", "write it in the native syntax of HCL"},
@@ -263,12 +263,12 @@ func playbookCodes() []Entry {
 		{SecretUncovered, "nonsensitive() makes a sensitive value visible", "check that it may be shown"},
 
 		{VariableValue, "a value is wrong for its variable", "see the types of the variables with etcdplay vars PLAYBOOK"},
-		{MissingValue, "a required variable has no value", "write --var NAME=VALUE"},
+		{MissingValue, "a required variable has no value", "pass --var NAME=VALUE"},
 		{ValidationFailed, "the value of a variable does not pass its validation", "give it another value"},
 		{UndeclaredValue, "a value is given to a variable that the playbook does not declare", "check its spelling; etcdplay vars lists the variables"},
-		{BadAssignment, "a --var is wrong, or given twice", "write --var NAME=VALUE"},
+		{BadAssignment, "a --var is wrong, or given twice", "pass --var NAME=VALUE"},
 		{ValuesFile, "a file for --vars-file contains blocks", "write only NAME = VALUE in it"},
-		{WhichCluster, "there is no inventory, or the cluster to use in it is not known", "write --inventory FILE, and --cluster NAME if it has several clusters"},
+		{WhichCluster, "there is no inventory, or the cluster to use in it is not known", "pass --inventory FILE, and --cluster NAME if it has several clusters"},
 		{DeprecatedInput, "a value is given to a deprecated variable", "use what the finding names instead"},
 		{UnusedDeclaration, "a variable, preset or local is not used", "remove it"},
 
@@ -277,7 +277,7 @@ func playbookCodes() []Entry {
 		{CallUnknown, "a call gives a value to a variable that the called playbook does not declare", "check its spelling; etcdplay vars lists the variables"},
 		{CallMissing, "a call does not give a value to a required variable", "add it to with"},
 		{CallUnreadable, "a called playbook cannot be read", "check the path in source"},
-		{BadFragment, "a fragment cannot be read, or is included twice", "check the name in include, and the folder fragments beside the playbook"},
+		{BadFragment, "a fragment cannot be read, or is included twice", "check the name in include, and the fragments directory next to the playbook"},
 
 		{BaseUnreadable, "the playbook that a site playbook extends cannot be read", "check the path in extends"},
 		{BaseVersion, "the base has another version than the site playbook was written for", "compare the two, then change the version in extends"},
@@ -298,16 +298,16 @@ func runCodes() []Entry {
 		{"EP4001", "an assertion of the playbook failed", ""},
 		{"EP4002", "a precondition or postcondition of a task failed", ""},
 		{"EP4003", "a safety check refused a change to the cluster", "do what the finding says, then run the playbook again"},
-		{"EP4004", "a host or the cluster cannot be reached", "check the network, the login and the addresses in the inventory"},
+		{"EP4004", "a host or the cluster cannot be reached", "check the network, the credentials and the addresses in the inventory"},
 		{"EP4005", "a task failed", ""},
 		{"EP4006", "the cluster or a host has changed since the plan was made", "check the change, then make a new plan"},
 		{"EP4007", "the value of an argument is wrong, which only the run could find", "correct the value"},
 		{"EP4008", "the value of for_each or on_each cannot be used, or is empty", "correct the value"},
 		{"EP4009", "a task was interrupted, and its effect is not known", "continue with etcdplay resume, which checks the effect if it can"},
 		{"EP4010", "an aborted run leaves changes", "check the listed changes; a new run continues from there"},
-		{"EP4011", "the journal of the run cannot be written", "check the free space and permissions of the folder for runs"},
-		{"EP4012", "the members of the cluster are not those that the run left", "restore them, or continue with --accept-drift"},
-		{"EP4013", "a run that is over leaves the manifest of a static pod parked", "start the member with etcdplay repair, or reset a node that has left"},
+		{"EP4011", "the run journal cannot be written", "check the free space and permissions of the state directory"},
+		{"EP4012", "the members of the cluster have changed since the run stopped", "undo the membership change, or continue with --accept-drift"},
+		{"EP4013", "a run has ended and left the manifest of a static pod parked (renamed with a leading dot)", "start the member with etcdplay repair, or reset a node that has left"},
 		{"EP4014", "the API server of a node is not ready, although its etcd runs again", "read its log on the node"},
 	}
 }
@@ -328,7 +328,7 @@ func inventoryCodes() []Entry {
 		{BadTLS, "TLS settings are incomplete or contradict each other", ""},
 		{BadAuth, "a password is missing, given twice, or not used", ""},
 		{TwoClusters, "a host is a member of two clusters", "remove it from one of them"},
-		{BadBackup, "the place of backups is missing, not clear or not safe", ""},
+		{BadBackup, "a backup destination is missing, ambiguous or unsafe", ""},
 		{BadNotice, "a notify block does not have exactly one valid URL", ""},
 	}
 }
@@ -347,7 +347,7 @@ func configCodes() []Entry {
 		{ConfigShadowed, "an etcd flag is set both as a flag and as a variable", "keep one of the two"},
 		{ConfigURL, "etcd does not start with this URL, or cannot be reached at it", ""},
 		{ConfigFlag, "this version of etcd does not have this flag", ""},
-		{ConfigContainer, "a path is not available in the container that etcd runs in", "use a path in a folder that the container has"},
+		{ConfigContainer, "a path is not available in the container that etcd runs in", "use a path in a directory that the container has"},
 		{ConfigDuplicate, "a key is written twice", "keep one of the two"},
 		{ConfigWord, "etcd does not accept this word as a value", ""},
 	}

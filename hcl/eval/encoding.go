@@ -20,7 +20,7 @@ func encodingFunctions() []Function {
 		},
 		{
 			Name: "jsondecode", Group: "encoding", Signature: "jsondecode(text string) value",
-			Doc:     "The value of a JSON text. Numbers keep all their digits.",
+			Doc:     "The value of a JSON string. Numbers keep all their digits.",
 			Example: `jsondecode("{\"id\": 18446744073709551615}")`, Yields: `{ id = 18446744073709551615 }`, Impl: bounded(stdlib.JSONDecodeFunc, nil),
 		},
 		{

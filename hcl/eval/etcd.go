@@ -36,12 +36,14 @@ func etcdFunctions() []Function {
 		},
 		{
 			Name: "etcd::why_not_join", Group: "etcd::", Signature: "etcd::why_not_join(version string, others list(string)) string",
-			Doc:     "Why a new member with this version of etcd could not join members with the other versions, to follow \"HOST has\"; empty if it could, or if the versions are not known. It needs their lowest minor release, or the next one.",
+			Doc: "The reason why a new member with this etcd version could not join members that run the other versions, worded to follow \"HOST has\". The result is empty if the member could join, or if the versions are not known. " +
+				"A new member needs the lowest minor version of the others, or the next minor version.",
 			Example: `etcd::why_not_join("3.6.16", ["3.5.35", "3.6.16"])`, Yields: `""`, Impl: bounded(whyNotJoin(), nil),
 		},
 		{
 			Name: "etcd::why_less_secure", Group: "etcd::", Signature: "etcd::why_less_secure(new list(host), members list of members, hosts map(host)) string",
-			Doc:     "Sentences that say what to correct if a member on one of the new hosts would have http, for peers or for clients, where the members have only https; else empty. members is the member list. hosts, which is usually host, has the URLs on which they listen.",
+			Doc: "Says what to fix if a member on one of the new hosts would use http, for peers or for clients, while the existing members use only https. " +
+				"Otherwise the result is empty. members is the member list. hosts, which is usually host, provides the listen URLs of the members.",
 			Example: `etcd::why_less_secure([], [{ peer_urls = ["https://a:2380"], client_urls = [] }], {})`, Yields: `""`, Impl: bounded(whyLessSecure(), nil),
 		},
 		{
@@ -80,7 +82,10 @@ func etcdFunctions() []Function {
 		},
 		{
 			Name: "etcd::upgrade_path", Group: "etcd::", Signature: "etcd::upgrade_path(running list(string), to string, via list(string)) list(string)",
-			Doc:     "The releases through which a cluster gets to the wanted one, in order: the minor releases in between, and before each step a patch release from which it is safe. The last one is the wanted one; the list is empty if all members run it. running has the version of each member. to can also be a minor release such as \"3.7\", for the newest one known. via has releases to stop at instead of the newest ones known.",
+			Doc: "The etcd versions through which a cluster is upgraded to the target version, in order: the intermediate minor versions, and before each step a patch version from which that step is safe. " +
+				"The last element is the target version; the list is empty if all members already run it. running has the version of each member. " +
+				"to can also be a minor version such as \"3.7\", which means its newest known patch version. " +
+				"via lists intermediate versions to use instead of the newest known ones.",
 			Example: `etcd::upgrade_path(["3.5.9", "3.5.9"], "3.7.1", ["3.5.33", "3.6.14"])`,
 			Yields:  `["3.5.33", "3.6.14", "3.7.1"]`, Impl: bounded(upgradePath(), nil),
 		},

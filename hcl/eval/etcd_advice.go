@@ -46,6 +46,6 @@ func adviseExtraArgs(settings map[string]string) string {
 	if steps == nil {
 		return ""
 	}
-	return "kubeadm upgrade writes the manifests anew from its own configuration. Run `kubectl -n kube-system edit configmap kubeadm-config`, and below etcd.local " +
+	return "kubeadm upgrade regenerates the manifests from its own configuration. Run `kubectl -n kube-system edit configmap kubeadm-config`, and below etcd.local " +
 		strings.Join(steps, " and ")
 }

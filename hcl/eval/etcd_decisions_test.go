@@ -27,12 +27,12 @@ func TestCountLoss(t *testing.T) {
 		"a member that runs":        {at(12, nil), at(12, nil), oldCluster{position: position{20, 60}}, "lose 10 revisions", "is 20"},
 		"a newer snapshot":          {at(8, nil), at(8, nil), oldCluster{}, "lose 0 revisions", "ends at 10"},
 		"what has no revision":      {at(10, nil), at(10, nil), oldCluster{}, "lose 0 revisions", "users, roles and passwords since the snapshot are lost"},
-		"data of another cluster":   {at(12, nil), at(900, nil), oldCluster{Other: []string{"b"}}, "lose 2 revisions", "no readable log of b, c"},
-		"no log at all":             {at(12, noLog), at(12, noLog), oldCluster{}, "lose 2 revisions or more", "log of a, b, c"},
+		"data of another cluster":   {at(12, nil), at(900, nil), oldCluster{Other: []string{"b"}}, "lose 2 revisions", "no readable WAL on b, c"},
+		"no log at all":             {at(12, noLog), at(12, noLog), oldCluster{}, "lose 2 revisions or more", "WAL on a, b, c"},
 		"another history":           {at(10, restored), at(10, restored), oldCluster{}, "lose 0 revisions or more", "from before a restore"},
 		"nothing is left":           {oldData{}, oldData{}, oldCluster{}, "lose what nobody can count", "cannot be determined"},
 		"the cluster serves":        {at(12, nil), at(12, nil), oldCluster{Quorum: true}, "replace the living cluster", "after revision 10"},
-		"the same snapshot, raised": {at(1013, func(d *oldData) { restored(d); d.RestoredFrom, d.RaisedBy, d.RaisedTo = "sum", 1000, 1010 }), at(1013, restored), oldCluster{}, "lose 3 revisions", "has skipped"},
+		"the same snapshot, raised": {at(1013, func(d *oldData) { restored(d); d.RestoredFrom, d.RaisedBy, d.RaisedTo = "sum", 1000, 1010 }), at(1013, restored), oldCluster{}, "lose 3 revisions", "skipped by an earlier restore"},
 	} {
 		got := countLoss(map[string]oldData{"a": c.a, "b": c.b}, c.old, []string{"a", "b", "c"}, snapshot{Revision: 10, MemberIDs: []string{"1f"}, Checksum: "sum"})
 		if got.Answer != c.answer || !strings.Contains(got.Message, c.says) {

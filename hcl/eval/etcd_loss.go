@@ -123,9 +123,9 @@ func countLoss(data map[string]oldData, old oldCluster, members []string, s snap
 	l.Counted = l.Highest > 0 && !l.OtherHistory && len(l.NoLog) < len(members)
 	switch {
 	case l.OtherHistory:
-		l.Doubt = ", or more: the snapshot is of another cluster, or from before a restore"
+		l.Doubt = ", or more: the snapshot is from another cluster, or from before a restore"
 	case len(l.NoLog) >= world.Quorum(len(members)): // these can have committed writes on their own
-		l.Doubt = ", or more: there is no readable log of " + strings.Join(l.NoLog, ", ")
+		l.Doubt = ", or more: there is no readable WAL on " + strings.Join(l.NoLog, ", ")
 	}
 	l.Message, l.Answer = l.describe(old, s)
 	l.Message += " Changes of users, roles and passwords since the snapshot are lost too; revisions do not count them."
@@ -147,7 +147,7 @@ func (l loss) describe(old oldCluster, s snapshot) (message, answer string) {
 	}
 	message = fmt.Sprintf("The highest revision found is %d, but %s ends at %d: %d revisions will be lost%s.", l.Highest, source, s.Revision, l.Revisions, l.Doubt)
 	if l.Saved != s.Revision {
-		message += " An earlier restore has skipped the others."
+		message += " The other revisions were skipped by an earlier restore, and contain no writes."
 	}
 	if answer = fmt.Sprintf("lose %d revisions", l.Revisions); !l.Counted {
 		answer += " or more"

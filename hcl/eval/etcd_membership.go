@@ -65,7 +65,7 @@ func listObstacles(h clusterHealth, oldName, newName string) (reasons []string) 
 		reasons = append(reasons, "both members have the same name")
 	}
 	if slices.ContainsFunc(h.Versions, func(v string) bool { return world.Release(v) != world.Release(h.Versions[0]) }) {
-		reasons = append(reasons, "the members run different minor releases")
+		reasons = append(reasons, "the members run different minor versions")
 	}
 	return reasons
 }

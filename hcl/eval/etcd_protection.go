@@ -35,7 +35,7 @@ func whyLessSecure() function.Function {
 			return cty.StringVal(""), nil
 		}
 		return cty.StringVal("A new member would have http where the members have only https. " + strings.Join(reasons, " ") +
-			" If a host has no certificates, the playbook first-certificates then gives it some."), nil
+			" If a host has no certificates, the playbook first-certificates can then install them."), nil
 	}, param("new", cty.List(HostType)), param("members", cty.List(listedType)), param("hosts", cty.Map(HostType)))
 }
 

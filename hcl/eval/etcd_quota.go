@@ -32,7 +32,7 @@ func compareQuota(size int64, hosts []string, settings map[string]hostQuota, inv
 	}
 	if len(hosts) > 0 && size >= r.Quota {
 		r.Message = fmt.Sprintf("The snapshot has %d bytes, but etcd refuses writes from %d bytes on (--quota-backend-bytes). "+
-			"Raise this quota, or make room once the cluster runs: %s.", size, r.Quota, advice.Run("free-space"))
+			"Raise this quota, or free up space once the cluster runs: %s.", size, r.Quota, advice.Run("free-space"))
 	}
 	return r
 }

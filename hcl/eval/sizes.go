@@ -16,7 +16,7 @@ func sizeFunctions() []Function {
 		},
 		{
 			Name: "format_size", Group: "sizes", Signature: "format_size(bytes number) string",
-			Doc:     "A number of bytes with the unit that fits, for people to read.",
+			Doc:     "A number of bytes in human-readable form, with a suitable unit.",
 			Example: `format_size(104857600)`, Yields: `"100 MiB"`, Impl: bounded(formatSize(), nil),
 		},
 	}

@@ -64,7 +64,7 @@ func systemdEscape() function.Function {
 	return pureFunction(cty.String, func(args []cty.Value) (cty.Value, error) {
 		s := args[0].AsString()
 		if s == "" {
-			return cty.NilVal, function.NewArgErrorf(0, "an empty text cannot be part of a unit name")
+			return cty.NilVal, function.NewArgErrorf(0, "an empty string cannot be part of a unit name")
 		}
 		var b strings.Builder
 		for i := range len(s) {

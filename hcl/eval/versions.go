@@ -15,7 +15,7 @@ func versionFunctions() []Function {
 		Example: `version_matches("3.5.9", ">= 3.4, < 4.0")`, Yields: `true`, Impl: bounded(versionMatches(), nil),
 	}, {
 		Name: "version_minor", Group: "versions", Signature: "version_minor(version string) string",
-		Doc:     "The minor release of a version: its first two numbers, without a v before them. A pre-release counts as its release.",
+		Doc:     "The minor version: the first two numbers, without a v before them. A pre-release counts as its release.",
 		Example: `version_minor("v3.6.0-rc.1")`, Yields: `"3.6"`, Impl: bounded(versionMinor(), nil),
 	}}
 }

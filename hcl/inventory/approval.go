@@ -11,7 +11,7 @@ import (
 func approvalFields() []field {
 	return []field{
 		{name: "required", ty: cty.Number, required: true, doc: "How many different people have to approve a plan."},
-		{name: "allowed_signers", ty: cty.String, required: true, check: checkLocalPath, doc: "The file that says who may approve with which SSH key, as ssh-keygen describes it under ALLOWED SIGNERS. A relative path begins at the inventory."},
+		{name: "allowed_signers", ty: cty.String, required: true, check: checkLocalPath, doc: "The file that says who may approve with which SSH key, as ssh-keygen describes it under ALLOWED SIGNERS. A relative path is relative to the inventory."},
 	}
 }
 
@@ -27,6 +27,6 @@ func (r *reader) readApproval(b *hclsyntax.Block) {
 	o := r.readBlock(b, place, approvalFields())
 	r.approval = engine.ApprovalRule{Required: o.intOr("required", 1), Signers: r.localPath(o, "allowed_signers"), Range: *diag.Range(headerRangeOf(b))}
 	if r.approval.Required < 1 {
-		r.add(diag.UnsuitableValue, "Unsuitable value", o.ranges["required"], place, `Argument "required": at least one person has to approve. If no plan needs approval, remove the block.`)
+		r.add(diag.UnsuitableValue, "Unsuitable value", o.ranges["required"], place, `Argument "required": at least one approval is needed. If no plan needs approval, remove the block.`)
 	}
 }

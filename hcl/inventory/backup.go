@@ -33,26 +33,28 @@ const (
 
 func backupFields() []field {
 	return []field{
-		{name: "directory", ty: cty.String, def: "none", doc: "The directory that keeps the backups. Either this or a block s3 is required. A relative path begins at the inventory; on another host the path must be absolute."},
+		{name: "directory", ty: cty.String, def: "none", doc: "The directory in which the backups are stored. Either this or an s3 block is required. " +
+			"A relative path is relative to the inventory; on another host the path must be absolute."},
 		{name: "host", ty: cty.String, def: "the machine that runs etcdplay", doc: "The name of the host that has the directory."},
-		{name: "recipients", ty: cty.List(cty.String), def: "none, and backups are not encrypted", doc: "Public keys of age, as age-keygen prints them. Whoever has the private key of one of them can read the backups."},
-		{name: "identity_files", ty: cty.List(cty.String), check: checkLocalPath, def: "none", doc: "Files with private keys of age. Only reading an encrypted backup needs them."},
-		{name: "kubernetes_files", ty: cty.Bool, def: "false", doc: "Whether backups also have what a rebuild of a Kubernetes control plane needs, from each member's host: /etc/kubernetes/pki and the encryption configuration, or the server token of k3s and RKE2. Requires recipients."},
-		{name: "keep", ty: cty.Map(cty.Number), def: fmt.Sprintf("{ hourly = 0, daily = %d, weekly = %d, monthly = %d }", defaultDaily, defaultWeekly, defaultMonthly), doc: "Of how many hours, days, weeks and months the newest backup is kept. What is left out has its default. If all are 0, no backup is removed."},
-		{name: "max_age", ty: cty.String, check: checkMaxAge, def: "26h", doc: "etcdplay check warns if the newest good backup is older. \"0s\" turns that off."},
+		{name: "recipients", ty: cty.List(cty.String), def: "none, and backups are not encrypted", doc: "The age public keys to encrypt the backups for, as age-keygen prints them. Anyone who has one of the matching private keys can read the backups."},
+		{name: "identity_files", ty: cty.List(cty.String), check: checkLocalPath, def: "none", doc: "Files with age private keys. They are needed only to read an encrypted backup."},
+		{name: "kubernetes_files", ty: cty.Bool, def: "false", doc: "Whether backups also contain what a rebuild of a Kubernetes control plane needs, from each member's host: /etc/kubernetes/pki and the encryption configuration, or the server token of k3s and RKE2. Requires recipients."},
+		{name: "keep", ty: cty.Map(cty.Number), def: fmt.Sprintf("{ hourly = 0, daily = %d, weekly = %d, monthly = %d }", defaultDaily, defaultWeekly, defaultMonthly), doc: "The retention policy: for how many hours, days, weeks and months to keep the newest backup of each. " +
+			"An omitted count has its default. If all counts are 0, no backup is removed."},
+		{name: "max_age", ty: cty.String, check: checkMaxAge, def: "26h", doc: "etcdplay check warns if the newest good backup is older than this. \"0s\" disables the warning."},
 	}
 }
 
 func s3Fields() []field {
 	return []field{
 		{name: "bucket", ty: cty.String, required: true, check: checkBucket, doc: "The name of the bucket, which must exist."},
-		{name: "prefix", ty: cty.String, check: checkPrefix, def: "none", doc: "The beginning of all names in the bucket, such as etcd/prod."},
-		{name: "endpoint", ty: cty.String, kind: engine.URL, check: checkEndpoint, secret: "this is not a URL with only a scheme, a host and a port. Write for example \"https://s3.example.net:9000\"; the bucket and its prefix have arguments of their own.", def: "that of Amazon for the region", doc: "The URL of the storage."},
-		{name: "region", ty: cty.String, check: checkWord, def: "that which the storage names", doc: "The region of the bucket."},
-		{name: "path_style", ty: cty.Bool, def: "as the storage needs it", doc: "Whether the name of the bucket is in the path of URLs, and not in their host name."},
+		{name: "prefix", ty: cty.String, check: checkPrefix, def: "none", doc: "The prefix of all object names in the bucket, such as etcd/prod."},
+		{name: "endpoint", ty: cty.String, kind: engine.URL, check: checkEndpoint, secret: "this is not a URL with only a scheme, a host and a port. Write for example \"https://s3.example.net:9000\"; the bucket and its prefix have arguments of their own.", def: "the Amazon S3 endpoint of the region", doc: "The URL of the storage."},
+		{name: "region", ty: cty.String, check: checkWord, def: "the region that the storage reports", doc: "The region of the bucket."},
+		{name: "path_style", ty: cty.Bool, def: "as the storage needs it", doc: "Whether to use path-style URLs, which have the bucket name in the path instead of the host name."},
 		{name: "ca_file", ty: cty.String, check: checkLocalPath, def: "the CA certificates of the system", doc: "The CA certificates that etcdplay verifies the storage with."},
 		{name: "credentials_file", ty: cty.String, check: checkLocalPath, def: "the variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; without them, ~/.aws/credentials", doc: "The file with the access keys, in the format of AWS."},
-		{name: "profile", ty: cty.String, check: checkWord, def: "that in AWS_PROFILE; else default", doc: "The profile in that file. With it, the variables with access keys are not used."},
+		{name: "profile", ty: cty.String, check: checkWord, def: "the value of AWS_PROFILE; else default", doc: "The profile in the credentials file. If it is set, access keys in environment variables are not used."},
 		{name: "credentials_command", ty: cty.List(cty.String), def: "none", doc: "A command that prints the access keys, with its arguments. It prints JSON like the credential_process of AWS, and is run without a shell."},
 	}
 }
@@ -84,7 +86,8 @@ func (r *reader) readBackup(b *hclsyntax.Block) {
 	if v, ok := o.values["kubernetes_files"]; ok && v.True() {
 		p.KubernetesFiles = true
 		if _, encrypted := o.ranges["recipients"]; !encrypted {
-			r.add(diag.BadBackup, "Private keys without encryption", o.ranges["kubernetes_files"], place, "kubernetes_files adds the private keys of the cluster, so these backups must be encrypted. Add recipients with a public key; age-keygen -o backup.key makes one.")
+			r.add(diag.BadBackup, "Private keys without encryption", o.ranges["kubernetes_files"], place, "kubernetes_files adds the private keys of the cluster, so these backups must be encrypted. Add recipients with a public key; "+
+				"age-keygen -o backup.key creates a key pair.")
 		}
 	}
 
@@ -92,9 +95,9 @@ func (r *reader) readBackup(b *hclsyntax.Block) {
 	_, host := o.ranges["host"]
 	switch {
 	case directory && p.S3 != nil:
-		r.add(diag.BadBackup, "Two places for backups", o.headerRange(), place, "A backup block has either a directory or a block s3. To keep backups in both places, write two backup blocks.")
+		r.add(diag.BadBackup, "Two destinations in one backup block", o.headerRange(), place, "A backup block has either a directory or an s3 block. To keep backups in both destinations, write two backup blocks.")
 	case !directory && p.S3 == nil:
-		r.add(diag.BadBackup, "No place for backups", o.headerRange(), place, `Say where the backups are kept: write directory = "PATH", or a block s3 { ... }.`)
+		r.add(diag.BadBackup, "No backup destination", o.headerRange(), place, `Say where the backups are kept: write directory = "PATH", or a block s3 { ... }.`)
 	case host && p.S3 != nil:
 		r.add(diag.BadBackup, "Host without a directory", o.ranges["host"], place, "host says which host has the directory. Backups in an S3 storage are sent there by the machine that runs etcdplay. Remove host.")
 	}
@@ -115,7 +118,7 @@ func (r *reader) readDirectory(o *block, host string) string {
 	}
 	path = filepath.Clean(path)
 	if problem == "" && path == "/" {
-		problem = "the root directory cannot keep backups. Write a directory of its own."
+		problem = "backups cannot be stored in the root directory. Use a dedicated directory."
 	}
 	if problem != "" {
 		r.add(diag.UnsuitableValue, "Unsuitable value", o.ranges["directory"], o.place, `Argument "directory": %s`, problem)
@@ -172,7 +175,7 @@ func (r *reader) checkRecipients(o *block) {
 		case strings.HasPrefix(strings.ToUpper(strings.TrimSpace(s)), "AGE-SECRET-KEY-"), strings.Contains(s, "PRIVATE KEY"):
 			r.addHidden(diag.BadBackup, "Secret in an inventory", at, o.place, "This is a private key, which everybody who reads the inventory could use. Write the public key that belongs to it, which age-keygen -y prints, and name the file with the private key in identity_files.")
 		case !recipientForm.MatchString(s):
-			r.add(diag.UnsuitableValue, "Unsuitable value", at, o.place, `Argument "recipients": %s is not a public key of age. Copy all of it from the output of age-keygen; it begins with age1.`, quoted(s))
+			r.add(diag.UnsuitableValue, "Unsuitable value", at, o.place, `Argument "recipients": %s is not an age public key. Copy all of it from the output of age-keygen; it begins with age1.`, quoted(s))
 		}
 	}
 	if v, written := o.values["recipients"]; written && v.LengthInt() == 0 {
@@ -212,9 +215,9 @@ var bucketForm = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{1,61}[A-Za-z0-9]$`)
 func checkBucket(s string) string {
 	switch {
 	case strings.ContainsAny(s, "/:"):
-		return quoted(s) + " is not the name of a bucket. Write only its name; the rest belongs into prefix and endpoint."
+		return quoted(s) + " is not the name of a bucket. Write only its name; the rest belongs in prefix and endpoint."
 	case !bucketForm.MatchString(s):
-		return quoted(s) + " is not the name of a bucket. It has 3 to 63 letters, digits, dots and dashes."
+		return quoted(s) + " is not the name of a bucket. A bucket name has 3 to 63 letters, digits, dots and dashes."
 	}
 	return ""
 }
@@ -222,7 +225,7 @@ func checkBucket(s string) string {
 func checkPrefix(s string) string {
 	for part := range strings.SplitSeq(strings.Trim(s, "/"), "/") {
 		if part == "" || part == "." || part == ".." || checkLabel(part) != "" {
-			return quoted(s) + " cannot begin a name in a bucket. Write for example \"etcd/prod\"."
+			return quoted(s) + " is not a valid prefix for object names. Write for example \"etcd/prod\"."
 		}
 	}
 	return ""
@@ -261,7 +264,8 @@ func (r *reader) checkBackups() {
 			key = strings.Join([]string{b.S3.Endpoint, b.S3.Region, b.S3.Bucket, b.S3.Prefix}, " ")
 		}
 		if other := first[key]; other != nil && (b.Directory != "" || b.S3 != nil && b.S3.Bucket != "") {
-			r.add(diag.BadBackup, "Two backups in one place", b.block.headerRange(), place, "The backup %q at %s has the same place, so each would remove what the other keeps. Remove one of the two, or change its place.", other.Name, r.describeLine(other.Range))
+			r.add(diag.BadBackup, "Duplicate backup destination", b.block.headerRange(), place, "The backup %q at %s has the same destination, so the retention of each would remove backups that the other keeps. "+
+				"Remove one of the two, or change its destination.", other.Name, r.describeLine(other.Range))
 			continue
 		}
 		first[key] = b
@@ -280,8 +284,8 @@ func (r *reader) checkOutsideOfData(b *backup) {
 	for _, c := range r.clusters {
 		data := c.spec.DataDir
 		if b.Directory == data || strings.HasPrefix(b.Directory, data+"/") || strings.HasPrefix(b.Directory, data+".") {
-			r.add(diag.BadBackup, "Backups among the data", b.block.ranges["directory"], b.block.place,
-				"%s belongs to the data directory of the members of %q, %s. Playbooks move and delete that. Write a directory outside of it.", quoted(b.Directory), c.spec.Name, data)
+			r.add(diag.BadBackup, "Backups in the data directory", b.block.ranges["directory"], b.block.place,
+				"%s belongs to the data directory of the members of %q, %s. Playbooks move and delete that directory. Write a directory outside of it.", quoted(b.Directory), c.spec.Name, data)
 			return
 		}
 	}

@@ -32,16 +32,16 @@ func clusterFields() []field {
 	return []field{
 		{name: "members", ty: cty.List(cty.String), required: true, doc: "The names of the hosts that run the members. Playbooks work on them in this order."},
 		{name: "id", ty: cty.String, check: checkClusterID, def: "any", doc: "The cluster ID, in hex. If it is set, etcdplay refuses to work on a cluster with another ID."},
-		{name: "token", ty: cty.String, check: checkToken, def: "that of the members; else etcd-cluster", doc: "The initial cluster token."},
+		{name: "token", ty: cty.String, check: checkToken, def: "read from the members; else etcd-cluster", doc: "The initial cluster token."},
 		{name: "api", ty: cty.Number, def: "3", doc: "The version of the etcd API to use: 2 or 3."},
-		{name: "scheme", ty: cty.String, enum: []string{"http", "https"}, def: "that of the members; https if the cluster has a block tls or server_tls; else http", doc: "The scheme of the URLs that etcdplay derives from the addresses of the hosts. URLs in the inventory have their own."},
-		{name: "layout", ty: cty.String, enum: []string{"etcd-member", "debian", "other"}, def: "that of the members; else etcd-member", doc: "Where the settings of the members are: etcd-member for a drop-in, as on Container Linux; debian for an environment file, as in the Debian package; other for any other place, such as the unit itself or a configuration file."},
+		{name: "scheme", ty: cty.String, enum: []string{"http", "https"}, def: "read from the members; https if the cluster has a block tls or server_tls; else http", doc: "The scheme of the URLs that etcdplay derives from the addresses of the hosts. URLs in the inventory have their own."},
+		{name: "layout", ty: cty.String, enum: []string{"etcd-member", "debian", "other"}, def: "read from the members; else etcd-member", doc: "Where the settings of the members are: etcd-member for a drop-in, as on Container Linux; debian for an environment file, as in the Debian package; other for any other place, such as the unit itself or a configuration file."},
 		{name: "unit", ty: cty.String, kind: engine.UnitName, check: checkService, def: "the unit that runs etcd on the hosts; else etcd-member.service, with other layouts etcd.service", doc: "The systemd service that runs a member, or etcd.static-pod under kubeadm."},
-		{name: "dropin", ty: cty.String, kind: engine.FileName, check: checkDropin, def: "that of the members; else 20-clct-etcd-member.conf", doc: "The name of the drop-in that contains the configuration of a member."},
-		{name: "env_file", ty: cty.String, kind: engine.AbsPath, def: "that of the members; else /etc/default/etcd", doc: "With layout debian, the environment file that contains the configuration of a member. The service must read it (EnvironmentFile=)."},
-		{name: "data_dir", ty: cty.String, kind: engine.AbsPath, def: "that of the members; else /var/lib/etcd, with layout debian /var/lib/etcd/default", doc: "The data directory of a member, as a path on its host."},
-		{name: "user", ty: cty.String, check: checkUser, def: "the owner of it on the hosts; else etcd", doc: "The owner of the data directory."},
-		{name: "group", ty: cty.String, check: checkUser, def: "the group of it on the hosts; else etcd", doc: "The group of the data directory."},
+		{name: "dropin", ty: cty.String, kind: engine.FileName, check: checkDropin, def: "read from the members; else 20-clct-etcd-member.conf", doc: "The name of the drop-in that contains the configuration of a member."},
+		{name: "env_file", ty: cty.String, kind: engine.AbsPath, def: "read from the members; else /etc/default/etcd", doc: "With layout debian, the environment file that contains the configuration of a member. The service must read it (EnvironmentFile=)."},
+		{name: "data_dir", ty: cty.String, kind: engine.AbsPath, def: "read from the members; else /var/lib/etcd, with layout debian /var/lib/etcd/default", doc: "The data directory of a member, as a path on its host."},
+		{name: "user", ty: cty.String, check: checkUser, def: "read from the hosts; else etcd", doc: "The owner of the data directory."},
+		{name: "group", ty: cty.String, check: checkUser, def: "read from the hosts; else etcd", doc: "The group of the data directory."},
 		{name: "endpoints", ty: cty.List(cty.String), def: "the client URLs of the members", doc: "The URLs that etcdplay connects to."},
 		{name: "remove_roots", ty: cty.List(cty.String), kind: engine.AbsPath, check: checkRoot, def: "the data directory, and its path with .* appended", doc: "The directories that tasks may delete, or delete files in. A path that ends in .* matches any suffix after the dot."},
 		settingsField("Further settings of all members", "members"),
@@ -237,7 +237,8 @@ func checkService(s string) string {
 		return quoted(s) + " is not a service. Write a unit name that ends in .service."
 	}
 	if manager := engine.ManagerOf(s); manager != "" {
-		return fmt.Sprintf("%s runs more than etcd: %s starts etcd itself and replaces its settings, so playbooks must not stop or change the unit. Remove the argument; what changes no host, such as a snapshot, works without it.", quoted(s), manager)
+		return fmt.Sprintf("%s runs more than etcd: %s starts etcd itself and replaces its settings, so playbooks must not stop or change the unit. "+
+			"Remove the argument; operations that change no host, such as a snapshot, work without it.", quoted(s), manager)
 	}
 	return ""
 }

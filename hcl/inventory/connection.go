@@ -34,7 +34,7 @@ func connectionFields(kind string) []field {
 	case "local":
 		return become
 	case "sandbox":
-		return []field{{name: "dir", ty: cty.String, required: true, check: checkLocalPath, doc: "The folder of the sandbox, absolute or relative to the inventory. Its folder hosts has a folder for each host, with the name of the host."}}
+		return []field{{name: "dir", ty: cty.String, required: true, check: checkLocalPath, doc: "The directory of the sandbox, absolute or relative to the inventory. It contains a directory hosts/NAME for each host."}}
 	}
 	return append([]field{
 		{name: "user", ty: cty.String, check: checkUser, def: "from the SSH configuration", doc: "The user to log in as."},
@@ -43,7 +43,8 @@ func connectionFields(kind string) []field {
 		{name: "known_hosts", ty: cty.String, check: checkLocalPath, def: "from the SSH configuration", doc: "The known_hosts file, which contains the host keys."},
 		{name: "host_key_policy", ty: cty.String, enum: []string{"strict", "accept-new"}, def: "strict", doc: "What to do if the key of a host is not in known_hosts: strict refuses to connect, accept-new adds the key. If a known key has changed, the connection is always refused."},
 		{name: "proxy_jump", ty: cty.String, check: checkJump, def: "from the SSH configuration", doc: "The jump hosts to connect through, as [user@]host[:port], separated by commas."},
-		{name: "transport", ty: cty.String, enum: []string{"native", "openssh"}, def: "native", doc: "The SSH client: native for the one in etcdplay, or openssh for the ssh program of the system, if only that supports your way to log in."},
+		{name: "transport", ty: cty.String, enum: []string{"native", "openssh"}, def: "native", doc: "The SSH client: native for the built-in client, or openssh for the system's ssh binary. " +
+			"Use openssh if the built-in client does not support your login method."},
 		{name: "connect_timeout", ty: cty.String, kind: engine.Duration, def: "10s", doc: "How long to wait for a connection."},
 		{name: "keepalive", ty: cty.String, kind: engine.Duration, def: "15s", doc: "After this time without data from the host, etcdplay checks whether the host still answers. After three times as long, the connection counts as lost."},
 		{name: "reconnect", ty: cty.String, kind: engine.Duration, def: "1m", doc: "How long to try to reconnect after a lost connection, to find out whether a change was made. After that the run ends; etcdplay resume checks it again."},

@@ -131,11 +131,11 @@ func (d Draft) describeManager(c *cluster) string {
 	found := d.Found[engine.FindModel(c.spec.Members, d.Found)]
 	switch {
 	case found.Manager == "kubeadm" || strings.HasSuffix(found.Unit, ".static-pod"):
-		return "# kubeadm runs this etcd as a static pod. Upgrades and new nodes stay with kubeadm.\n"
+		return "# kubeadm runs this etcd as a static pod. Use kubeadm for upgrades and new nodes.\n"
 	case found.Manager != "":
-		return "# " + found.Manager + " runs this etcd. Checks and backups work; changes of the hosts stay with " + found.Manager + ".\n"
+		return "# " + found.Manager + " runs this etcd. Checks and backups work; to change the hosts, use " + found.Manager + ".\n"
 	case found.Running && found.Unit == "":
-		return "# No unit of systemd runs this etcd. Checks and backups work; playbooks cannot stop or start it.\n"
+		return "# No systemd unit runs this etcd. Checks and backups work; playbooks cannot stop or start it.\n"
 	}
 	return ""
 }

@@ -96,7 +96,7 @@ func (r *reader) checkOwnFile() {
 		}
 		if has = true; b.Labels[0] != want {
 			r.add(diag.NoCluster, "Cluster in the wrong file", b.LabelRanges[0], placeOf(b),
-				"A file in %s has one cluster, and its name. Call the cluster %q, or move it to %s.hcl.", filepath.Dir(r.own.Name), want, b.Labels[0])
+				"A file in %s contains one cluster, which must have the name of the file. Call the cluster %q, or move it to %s.hcl.", filepath.Dir(r.own.Name), want, b.Labels[0])
 		}
 	}
 	if !has {

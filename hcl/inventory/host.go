@@ -40,7 +40,7 @@ func (r *reader) readName(b *hclsyntax.Block) (string, bool) {
 func hostFields() []field {
 	return []field{
 		{name: "address", ty: cty.String, required: true, doc: "The IP address or DNS name of the host, without a port."},
-		{name: "labels", ty: cty.Map(cty.String), check: checkLabel, def: "none", doc: "Any words about the host, for use in playbooks."},
+		{name: "labels", ty: cty.Map(cty.String), check: checkLabel, def: "none", doc: "Free-form labels of the host, for use in playbooks."},
 	}
 }
 
@@ -98,15 +98,16 @@ type urlList struct {
 
 func urlLists() []urlList {
 	return []urlList{
-		{"peer_urls", false, "those on the host; else like another member; else the address of the host with port 2380", "The URLs at which other members reach this member. They must be different for each member."},
-		{"client_urls", false, "those on the host; else like another member; else the address of the host with port 2379", "The URLs at which clients reach this member."},
-		{"listen_peer_urls", true, "those on the host; else like another member; else 0.0.0.0 with port 2380", "The URLs on which this member listens for other members."},
-		{"listen_client_urls", true, "those on the host; else like another member; else the address of the host with port 2379 (0.0.0.0 if that is a name) and, with layout etcd-member and http, also 0.0.0.0 with port 4001", "The URLs on which this member listens for clients."},
+		{"peer_urls", false, "read from the host; else derived from another member; else the address of the host with port 2380", "The URLs at which other members reach this member. They must be different for each member."},
+		{"client_urls", false, "read from the host; else derived from another member; else the address of the host with port 2379", "The URLs at which clients reach this member."},
+		{"listen_peer_urls", true, "read from the host; else derived from another member; else 0.0.0.0 with port 2380", "The URLs on which this member listens for other members."},
+		{"listen_client_urls", true, "read from the host; else derived from another member; " +
+			"else the address of the host with port 2379 (0.0.0.0 if that is a name) and, with layout etcd-member and http, also 0.0.0.0 with port 4001", "The URLs on which this member listens for clients."},
 	}
 }
 
 func memberFields() []field {
-	fields := []field{{name: "name", ty: cty.String, check: checkMemberName, def: "the name on the host; else the name of the host", doc: "The name of the member in etcd."}}
+	fields := []field{{name: "name", ty: cty.String, check: checkMemberName, def: "read from the host; else the name of the host", doc: "The name of the member in etcd."}}
 	for _, l := range urlLists() {
 		fields = append(fields, field{name: l.name, ty: cty.List(cty.String), def: l.def, doc: l.doc})
 	}

@@ -13,11 +13,12 @@ import (
 
 func notifyFields() []field {
 	return []field{
-		{name: "url", ty: cty.String, kind: engine.URL, secret: "this is not an http or https URL. Write for example \"https://example.com/notices\".", def: "none", doc: "The URL that notices are sent to. Exactly one of url, url_env and url_file is required. If the URL contains a secret, as that of a webhook of Slack does, use one of the others."},
+		{name: "url", ty: cty.String, kind: engine.URL, secret: "this is not an http or https URL. Write for example \"https://example.com/notifications\".", def: "none", doc: "The URL that notifications are sent to. Exactly one of url, url_env and url_file is required. " +
+			"If the URL contains a secret, as a Slack webhook URL does, use url_env or url_file."},
 		{name: "url_env", ty: cty.String, check: checkEnvName, secret: "this is not the name of an environment variable. Write the name of the variable that contains the URL.", def: "none", doc: "The environment variable that contains the URL."},
 		{name: "url_file", ty: cty.String, check: checkLocalPath, def: "none", doc: "The file that contains the URL."},
-		{name: "on", ty: cty.List(cty.String), enum: []string{"failure", "question", "unknown", "end"}, def: `["failure", "question", "unknown"]`, doc: "What to send a notice about: a run that has failed or was interrupted, a question during a run that waits for the operator, a run that ended without knowing whether its last change took effect, and a run that ended well."},
-		{name: "template", ty: cty.String, check: checkTemplate, def: "json", doc: "What is sent: json for the event as --json prints it, slack for a message in the format of Slack, or the path of a file with a template of Go (text/template)."},
+		{name: "on", ty: cty.List(cty.String), enum: []string{"failure", "question", "unknown", "end"}, def: `["failure", "question", "unknown"]`, doc: "What to send a notification about: a run that has failed or was interrupted, a question during a run that waits for the operator, a run that ended without knowing whether its last change took effect, and a run that succeeded."},
+		{name: "template", ty: cty.String, check: checkTemplate, def: "json", doc: "What is sent: json for the event as --json prints it, slack for a Slack message, or the path of a file with a Go template (text/template)."},
 	}
 }
 
@@ -39,7 +40,7 @@ func (r *reader) readNotify(b *hclsyntax.Block) {
 	case n.On == nil:
 		n.On = []string{"failure", "question", "unknown"}
 	case len(n.On) == 0:
-		r.add(diag.UnsuitableValue, "Unsuitable value", o.ranges["on"], place, `Argument "on": the list is empty, so no notice would be sent. Remove the argument, or the block.`)
+		r.add(diag.UnsuitableValue, "Unsuitable value", o.ranges["on"], place, `Argument "on": the list is empty, so no notification would be sent. Remove the argument, or the block.`)
 	}
 	written := 0
 	for _, argument := range []string{"url", "url_env", "url_file"} {
@@ -48,7 +49,7 @@ func (r *reader) readNotify(b *hclsyntax.Block) {
 		}
 	}
 	if written != 1 {
-		r.addHidden(diag.BadNotice, "Not exactly one URL", o.headerRange(), place, `Say where the notices are sent: write one of url = "URL", url_env = "NAME" and url_file = "PATH".`)
+		r.addHidden(diag.BadNotice, "Not exactly one URL", o.headerRange(), place, `Say where the notifications are sent: write one of url = "URL", url_env = "NAME" and url_file = "PATH".`)
 	}
 	r.notices = append(r.notices, n)
 }

@@ -157,7 +157,7 @@ func (r *reader) readHeader() bool {
 		if len(r.file.Body.Blocks) > 0 {
 			start, place = headerRangeOf(r.file.Body.Blocks[0]), placeOf(r.file.Body.Blocks[0])
 		} else if len(r.file.Body.Attributes) == 0 {
-			hint = " This file is empty. If the command init was to write it, that has failed: run it again."
+			hint = " This file is empty. If the init command should have written it, init has failed: run init again."
 		}
 		r.add(diag.NotAnInventory, "Not an inventory", start, place, "An inventory must have the block inventory { language = %d }.%s", syntax.Language, hint)
 		return false

@@ -37,21 +37,24 @@ func Blocks() []Block {
 		{Name: "inventory", Doc: "Marks the file as an inventory and names the version of the language.", Arguments: argumentsOf(headerFields())},
 		{Name: `connection "ssh"`, Doc: "Connects to hosts by SSH. At the top level, the block applies to all hosts; in a host block, to that host. Arguments that are missing in the block of a host are taken from the block for all hosts, if it has the same kind.", Arguments: argumentsOf(connectionFields("ssh"))},
 		{Name: `connection "local"`, Doc: "Uses the machine that runs etcdplay as the host.", Arguments: argumentsOf(connectionFields("local"))},
-		{Name: `connection "sandbox"`, Doc: "Uses a folder on the machine that runs etcdplay as the host. etcdplay sandbox creates such folders.", Arguments: argumentsOf(connectionFields("sandbox"))},
+		{Name: `connection "sandbox"`, Doc: "Uses a directory on the machine that runs etcdplay as the host. etcdplay sandbox creates these directories.", Arguments: argumentsOf(connectionFields("sandbox"))},
 		{Name: `connection "none"`, Doc: "Never logs in to the host. Its member is reached at its client URLs, for playbooks that need no more, such as backup."},
 		{Name: `cluster "NAME"`, Doc: "An etcd cluster. If the inventory has several, choose one with --cluster.", Arguments: argumentsOf(clusterFields()), Blocks: []string{"tls", "auth", "server_tls"}},
 		{Name: "tls", Doc: "In a cluster block: the certificate files that etcdplay uses as a client of etcd. Paths are relative to the inventory.", Arguments: argumentsOf(tlsFields())},
-		{Name: "auth", Doc: "In a cluster block: the etcd user that etcdplay logs in as. The inventory only says where the password is.", Arguments: argumentsOf(authFields())},
+		{Name: "auth", Doc: "In a cluster block: the etcd user that etcdplay authenticates as. The inventory only says where the password is.", Arguments: argumentsOf(authFields())},
 		{Name: "server_tls", Doc: "In a cluster block: the certificate files that the members use. A server_tls block in the member block of a host replaces it for that host. Paths are paths on the hosts, as etcd sees them.", Arguments: argumentsOf(serverTLSFields())},
 		{Name: `host "NAME"`, Doc: "A machine that runs a member of a cluster, or that can run one later.", Arguments: argumentsOf(hostFields()), Blocks: []string{"connection", "member"}},
 		{Name: "member", Doc: "In a host block: settings of the member on this host that differ from the defaults.", Arguments: argumentsOf(memberFields()), Blocks: []string{"server_tls"}},
 		{Name: `group "NAME"`, Doc: "A list of hosts. Playbooks use it as group.NAME.", Arguments: argumentsOf(groupFields())},
-		{Name: `backup "NAME"`, Doc: "A place that keeps backups of the clusters of the inventory: a directory or an S3-compatible storage. There can be several.", Arguments: argumentsOf(backupFields()), Blocks: []string{"s3"}, Example: "backup \"offsite\" {\n  host      = \"nas\"\n  directory = \"/srv/etcd-backups\"\n}"},
+		{Name: `backup "NAME"`, Doc: "A backup destination for the clusters of the inventory: a directory or an S3-compatible storage. There can be several.", Arguments: argumentsOf(backupFields()), Blocks: []string{"s3"}, Example: "backup \"offsite\" {\n  host      = \"nas\"\n  directory = \"/srv/etcd-backups\"\n}"},
 		{Name: "s3", Doc: "In a backup block: a bucket of an S3-compatible storage. The inventory only says where the access keys are.", Arguments: argumentsOf(s3Fields())},
-		{Name: `notify "NAME"`, Doc: "Sends notices about runs to a URL, with POST. A notice that cannot be delivered changes nothing in the run, and causes a warning. There can be several blocks.", Arguments: argumentsOf(notifyFields()), Example: "notify \"ops\" {\n  url_file = \"~/.config/etcdplay/slack-url\"\n  template = \"slack\"\n}"},
-		{Name: "approval", Doc: "Demands that people approve a plan before a run changes the cluster: see etcdplay approve. It applies to all clusters of the inventory.", Arguments: argumentsOf(approvalFields()), Example: "approval {\n  required        = 2\n  allowed_signers = \"approvers\"\n}"},
+		{Name: `notify "NAME"`, Doc: "Sends notifications about runs to a URL, with POST. A notification that cannot be delivered changes nothing in the run, and causes a warning. " +
+			"There can be several blocks.", Arguments: argumentsOf(notifyFields()), Example: "notify \"ops\" {\n  url_file = \"~/.config/etcdplay/slack-url\"\n  template = \"slack\"\n}"},
+		{Name: "approval", Doc: "Requires approval of the plan before a run changes the cluster: see etcdplay approve. It applies to all clusters of the inventory.", Arguments: argumentsOf(approvalFields()), Example: "approval {\n  required        = 2\n  allowed_signers = \"approvers\"\n}"},
 		{Name: `hook "KIND" "NAME"`, Doc: hookDoc, Blocks: []string{"variable", "before", "after"}, Example: hookExample},
-		{Name: "playbooks", Doc: "Files that take the place of shipped playbooks. Each argument is the name of one, and its value a path, relative to the inventory. Commands with that name, and repair, then use the file.", Example: "playbooks {\n  replace-member = \"replace-fra1.hcl\"\n}"},
+		{Name: "playbooks", Doc: "Files that replace shipped playbooks. " +
+			"The name of each argument is the name of a shipped playbook, and its value is a path, relative to the inventory. " +
+			"Commands that name that playbook, and repair, then use the file.", Example: "playbooks {\n  replace-member = \"replace-fra1.hcl\"\n}"},
 		{Name: "locals", Doc: "Named values, used as local.NAME in the inventory."},
 	}
 }

@@ -29,7 +29,7 @@ func setupArguments() []setupArgument {
 }
 
 func setupFields() []field {
-	const def = "that of the cluster block; else that on the host; else like another member"
+	const def = "from the cluster block; else read from the host; else derived from another member"
 	return []field{
 		{name: "unit", ty: cty.String, kind: engine.UnitName, check: checkOwnService, def: def, doc: "The systemd service that runs this member."},
 		{name: "env_file", ty: cty.String, kind: engine.AbsPath, def: def, doc: "With layout debian, the environment file of this member."},

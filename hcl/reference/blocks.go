@@ -37,11 +37,11 @@ func TaskArguments() []Argument {
 		{Name: "on_each", Type: "list(host)", Doc: "The hosts that the task runs on, one after the other in this order. The results are a map with the host names as keys."},
 		{Name: "on_all", Type: "list(host)", Doc: "Like on_each, but on all hosts at the same time, up to 100."},
 		{Name: "parallel", Type: "number", Default: "1", Doc: "With on_each, on how many hosts the task runs at the same time. After a failure it is not started on further hosts."},
-		{Name: "become", Type: "bool", Default: "that of the connection", Doc: "Whether the task runs as root."},
+		{Name: "become", Type: "bool", Default: "as set in the connection", Doc: "Whether the task runs as root."},
 		{Name: "for_each", Type: "list(string), list(object) or map", Doc: "Runs the task once for each element, in order. The elements are strings, objects with an attribute name, or the values of a map. The results are a map with the string, the name or the key of the map as keys."},
 		{Name: "keep_going", Type: "bool", Default: "false", Doc: "With for_each or on_each, whether the task also runs for the other elements after one has failed. The run then stops at the end of the task. Must be a literal value."},
 		{Name: "when", Type: "bool", Default: "true", Doc: "Whether the task runs. If false, the task is skipped and its results are null."},
-		{Name: "timeout", Type: "string", Kind: string(engine.Duration), Default: "that of the type", Doc: "How long the task may take, including all retries."},
+		{Name: "timeout", Type: "string", Kind: string(engine.Duration), Default: "the timeout of the task type", Doc: "How long the task may take, including all retries."},
 		{Name: "locked", Type: "bool", Default: "false", Doc: "If true, a site playbook can neither override nor drop the task. Must be a literal value."},
 		{Name: "before", Type: "task", Doc: "In a site playbook: the task of the base playbook before which this task is inserted."},
 		{Name: "after", Type: "task", Doc: "In a site playbook: the task of the base playbook after which this task is inserted."},
@@ -67,20 +67,20 @@ func playbookBlocks() []Block {
 			text("description", "What the playbook is for."),
 		}, Blocks: []string{"extends"}, Example: "playbook \"scale\" {\n  language = 1\n  version  = \"1.0.0\"\n}"},
 		{Name: `variable "NAME"`, Doc: "An input of the playbook. Its value comes from --var, --vars-file or the environment variable ETCDPLAY_VAR_NAME. If a task calls the playbook, the value comes from the argument with of that task.", Arguments: []Argument{
-			{Name: "type", Type: "TYPE", Default: "that of a default that is a literal string, number or bool", Doc: "string, number, bool, host, list(...), set(...), map(...), tuple([...]) or object({ ... })."},
+			{Name: "type", Type: "TYPE", Default: "the type of the default, if that is a literal string, number or bool", Doc: "string, number, bool, host, list(...), set(...), map(...), tuple([...]) or object({ ... })."},
 			{Name: "default", Type: "of the type", Doc: "The value if none is given. Without a default, a value is required."},
 			text("description", "What the variable is for."),
 			{Name: "sensitive", Type: "bool", Default: "false", Doc: "If true, the value is never shown or stored."},
 			{Name: "nullable", Type: "bool", Default: "true if the default is null", Doc: "Whether the value may be null."},
 			text("deprecated", "Marks the variable as deprecated; says what to use instead."),
 		}, Blocks: []string{"validation"}, Example: "variable \"failed\" {\n  type        = host\n  description = \"The host whose member failed.\"\n}"},
-		{Name: "validation", Doc: "In a variable block: a condition that the value must meet. It is checked before the run begins.", Arguments: conditionArguments(), Example: "validation {\n  condition     = length(var.ticket) > 0\n  error_message = \"A change needs a ticket.\"\n}"},
+		{Name: "validation", Doc: "In a variable block: a condition that the value must meet. It is checked before the run starts.", Arguments: conditionArguments(), Example: "validation {\n  condition     = length(var.ticket) > 0\n  error_message = \"A change needs a ticket.\"\n}"},
 		{Name: "locals", Doc: "Named values, used as local.NAME. A local can use the results of tasks that come before the place where the local is used.", Example: "locals {\n  endpoints = cluster.endpoints\n}"},
 		{Name: `phase "NAME"`, Doc: "A named group of tasks, with rescue and always tasks of its own. The plan shows the tasks by phase. If a phase that has a rescue fails, resume starts it again from its first task.", Arguments: []Argument{
 			text("description", "What the phase is for."),
 			{Name: "when", Type: "bool", Default: "true", Doc: "Whether the phase runs. If false, its rescue and always tasks are skipped too."},
-			{Name: "on", Type: "host", Default: "none", Doc: "The host of each task in this block that requires one and names none."},
-			{Name: "on_each", Type: "list(host)", Default: "none", Doc: "Like on. A task ends on all hosts before the next task begins."},
+			{Name: "on", Type: "host", Default: "none", Doc: "The default host for the tasks in this block that require a host."},
+			{Name: "on_each", Type: "list(host)", Default: "none", Doc: "Like on, for several hosts. A task finishes on all hosts before the next task starts."},
 			{Name: "on_all", Type: "list(host)", Default: "none", Doc: "Like on_each, but on all hosts at the same time."},
 			{Name: "before", Type: "phase", Default: "none", Doc: "In a site playbook: the phase of the base that this new phase precedes, as phase.NAME. A block with the name of a phase of the base has neither before nor after, and adds its rescue and always tasks to that phase."},
 			{Name: "after", Type: "phase", Default: "none", Doc: "In a site playbook: the phase of the base that this new phase follows."},
@@ -105,10 +105,12 @@ func playbookBlocks() []Block {
 			text("description", "What the value is."),
 			{Name: "sensitive", Type: "bool", Default: "false", Doc: "Must be true if the value is sensitive. The value is then not shown."},
 		}, Example: "output \"member_id\" {\n  value = task.add.id\n}"},
-		{Name: "headline", Doc: "The playbook's own words for the summary of a plan. They can use variables, the results of tasks as the plan knows them, plan.versions (of etcd on the members now) and plan.hosts (on which a task changes something). A site playbook without a headline has that of its base.", Arguments: []Argument{
+		{Name: "headline", Doc: "The summary that the playbook shows in a plan. " +
+			"Its arguments can use variables, the results of tasks as the plan knows them, plan.versions (of etcd on the members now) and plan.hosts (on which a task changes something). " +
+			"A site playbook without a headline uses the headline of its base.", Arguments: []Argument{
 			{Name: "text", Type: "string", Required: true, Doc: "What a run does. The plan adds the number of restarts, and whether the cluster serves meanwhile."},
-			text("way_back", "How to undo a run that has ended well."),
-			text("nothing_to_do", "Why nothing is changed. It replaces the others in such a plan."),
+			text("way_back", "How to undo a run that has succeeded."),
+			text("nothing_to_do", "Why nothing is changed. A plan without changes shows this instead of the other arguments."),
 		}, Example: "headline {\n  text     = \"restart ${var.member.name}\"\n  way_back = \"none is needed\"\n}"},
 		{Name: `include "NAME"`, Doc: "Takes the blocks of the file fragments/NAME.hcl beside the playbook, or else of the shipped fragment of that name, as if they were written here: at the top level, in a phase, or in its rescue or always. A fragment has no parameters, and its tasks keep their names.", Example: "include \"health-timeout\" {}"},
 	}
@@ -123,8 +125,8 @@ func siteBlocks() []Block {
 		{Name: "presets", Doc: "In a site playbook: new defaults for variables of the base. --vars-file, environment variables and --var take precedence over them.", Example: "presets {\n  health_timeout = \"10m\"\n}"},
 		{Name: `override "TASK"`, Doc: "In a site playbook: changes a task of the base. Each argument given here replaces that of the task, and so does a retry block. Preconditions and postconditions are added to those of the task. The type and the position of the task cannot change. A locked task cannot be overridden.", Blocks: []string{"precondition", "postcondition", "retry"}, Example: "override \"start\" {\n  timeout = \"15m\"\n}"},
 		{Name: `drop "TASK"`, Doc: "In a site playbook: removes a task of the base. This is an error if its results are used or if the task is locked.", Arguments: []Argument{
-			{Name: "reason", Type: "string", Required: true, Doc: "Why the task is removed. Must be literal text. The plan shows it, and the journal records it."},
-		}, Example: "drop \"why\" {\n  reason = \"The journals are in the log store.\"\n}"},
+			{Name: "reason", Type: "string", Required: true, Doc: "Why the task is removed. Must be literal text. The plan shows it, and the run journal records it."},
+		}, Example: "# The base has a task named \"why\", which reads etcd's log after a failure.\ndrop \"why\" {\n  reason = \"The logs are in the log store.\"\n}"},
 	}
 }
 

@@ -12,7 +12,7 @@ type Name struct {
 // Names lists what an expression of a playbook can refer to.
 func Names() []Name {
 	return []Name{
-		{"var.NAME", "that of its variable block", "The value of a variable of the playbook."},
+		{"var.NAME", "as declared in its variable block", "The value of a variable of the playbook."},
 		{"local.NAME", "any", "A value from a locals block. It is evaluated where it is used."},
 		{"host.NAME", "host", "A host of the inventory. Write host[\"NAME\"] if the name contains dots."},
 		{"group.NAME", "list(host)", "The hosts of a group of the inventory, in the order given there."},

@@ -143,7 +143,7 @@ func (d *decoder) decodeOutput(b *hclsyntax.Block, p *Playbook) {
 	o.checkName("output", out.Name, out.NameRange)
 	out.Value = o.requireArgument("value")
 	if out.Description, _ = o.stringArgument("description"); out.Name == "inventory_members" { // which means the same everywhere
-		out.Description = cmp.Or(out.Description, "The value that members of the cluster must have in the inventory from now on.")
+		out.Description = cmp.Or(out.Description, "The new value for members in the cluster block of the inventory.")
 	}
 	out.Sensitive = o.boolArgument("sensitive")
 	p.Outputs = append(p.Outputs, out)

@@ -63,6 +63,6 @@ func duplicateName(kind, name string, at hcl.Range, place diag.Place, first hcl.
 
 func duplicateTask(t *Task, first hcl.Range) engine.Diagnostic {
 	return diag.New(diag.DuplicateTask, "Duplicate task name", t.NameRange, t.Place,
-		"There is already a task %q at %s line %d. Task names must be unique in the whole playbook, because the journal of a run identifies tasks by name.",
+		"There is already a task %q at %s line %d. Task names must be unique in the whole playbook, because the run journal identifies tasks by name.",
 		t.Name, first.Filename, first.Start.Line)
 }

@@ -114,7 +114,8 @@ func dropFollowingErrors(ds engine.Diagnostics) engine.Diagnostics {
 		}
 		if d.Summary == "Invalid multi-line string" {
 			d.Summary = "Unclosed string"
-			d.Detail = "A string in quotes must end on the line on which it starts. Write the closing quote. For a text of several lines write <<-EOT, the text, and EOT on a line of its own."
+			d.Detail = "A string in quotes must end on the line on which it starts. Write the closing quote. " +
+				"For a string of several lines write <<-EOT, the text, and EOT on a line of its own."
 			return append(out, d)
 		}
 		out = append(out, d)

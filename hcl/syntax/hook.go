@@ -57,7 +57,7 @@ func DecodeHook(f *File, b *hclsyntax.Block, locals ...*File) (*Hook, engine.Dia
 	h.Given = decodeDeclarations(given).Variables
 	for _, v := range p.Variables {
 		if slices.ContainsFunc(h.Given, func(g *Variable) bool { return g.Name == v.Name }) {
-			d.add(diag.New(diag.DuplicateName, "Duplicate variable name", v.NameRange, v.Place, "This hook has var.%s without a declaration. Remove the block.", v.Name))
+			d.add(diag.New(diag.DuplicateName, "Duplicate variable name", v.NameRange, v.Place, "This hook already has a built-in var.%s. Remove the block.", v.Name))
 		}
 	}
 	p.Variables = append(p.Variables, h.Given...)

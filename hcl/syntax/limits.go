@@ -21,7 +21,7 @@ const (
 // order mark and with \n as line ends. Every reader of a file starts with it.
 func normalizeText(filename string, src []byte) ([]byte, engine.Diagnostics) {
 	if len(src) > MaxSize {
-		d := diag.Bare(diag.FileTooBig, "File too large", "%s is larger than the limit of 1 MiB (%d bytes). Move long texts to template files.", filename, MaxSize)
+		d := diag.Bare(diag.FileTooBig, "File too large", "%s is larger than the limit of 1 MiB (%d bytes). Move long strings to template files.", filename, MaxSize)
 		return nil, engine.Diagnostics{d}
 	}
 	if problem := diag.EncodingProblem(src); problem != "" {

@@ -28,7 +28,7 @@ func explainInvisible(d *engine.Diagnostic, src []byte) bool {
 		return false
 	}
 	d.Summary = "Unclosed heredoc" // so that what follows is not reported
-	d.Detail = fmt.Sprintf("There is a space behind %s. Remove it: nothing can follow the marker on its line.", m[1])
+	d.Detail = fmt.Sprintf("There is a space after %s. Remove it: nothing can follow the marker on its line.", m[1])
 	setLength(d, len(m[0])-1)
 	return true
 }
@@ -47,8 +47,8 @@ func explainUnquoted(d *engine.Diagnostic, src []byte) bool {
 		return false
 	}
 	value := string(text[m[2]:m[3]])
-	d.Summary = "Text without quotes"
-	d.Detail = fmt.Sprintf("A text needs quotes. Write %q.", value)
+	d.Summary = "String without quotes"
+	d.Detail = fmt.Sprintf("A string needs quotes. Write %q.", value)
 	d.Subject.Start.Column -= at - (line + m[2])
 	d.Subject.Start.Byte = line + m[2]
 	setLength(d, len(value))

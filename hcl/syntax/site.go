@@ -184,12 +184,12 @@ func (d *decoder) decodeDrop(b *hclsyntax.Block, s *Site) {
 	switch e, written := o.attrs["reason"]; {
 	case !written:
 		d.add(diag.New(diag.MissingArgument, "Missing required argument", drop.Range, o.place,
-			"drop needs the argument \"reason\". Say why this site does not need the task: the plan and the journal show it."))
+			"drop needs the argument \"reason\". Say why this site does not need the task: the plan and the run journal show it."))
 	default:
 		e.Place = o.place
 		if drop.Reason, _ = o.stringArgument("reason"); strings.TrimSpace(drop.Reason) == "" {
 			if x, ok := e.Expression.(*hclsyntax.TemplateExpr); ok && x.IsStringLiteral() {
-				d.add(diag.New(diag.UnsuitableValue, "Unsuitable value", e.Range(), o.place, "reason is empty. Say why this site does not need the task: the plan and the journal show it."))
+				d.add(diag.New(diag.UnsuitableValue, "Unsuitable value", e.Range(), o.place, "reason is empty. Say why this site does not need the task: the plan and the run journal show it."))
 			}
 		}
 	}

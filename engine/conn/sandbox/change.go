@@ -38,7 +38,7 @@ func (s *Sandbox) Move(h Host) error {
 func (s *Sandbox) Certify(h Host, name string, edit func(*x509.Certificate)) error {
 	pair, err := tls.LoadX509KeyPair(filepath.Join(s.PKI(), caFile), filepath.Join(s.PKI(), caKeyFile))
 	if err != nil {
-		return fmt.Errorf("the authority of the sandbox: %w", err)
+		return fmt.Errorf("the CA of the sandbox: %w", err)
 	}
 	a := signing.Pair{Cert: pair.Leaf, Key: pair.PrivateKey.(crypto.Signer)}
 	// With authentication enabled, etcd takes the common name of a client certificate for the user, unless the

@@ -96,7 +96,7 @@ func (s *Sandbox) HostRoot(name string) string {
 const laterMembers = 15 * time.Second
 
 // ErrNotReady says that a member runs, but does not serve.
-var ErrNotReady = errors.New("etcd runs, but does not get ready")
+var ErrNotReady = errors.New("etcd runs, but does not become ready")
 
 // lastFailures is how long further members have to fail once no quorum is possible.
 const lastFailures = 2 * time.Second
@@ -170,7 +170,7 @@ func (s *Sandbox) startMember(ctx context.Context, name string) error {
 		case u.Type == "notify":
 			return nil
 		case u.ActiveState != "active" || u.NRestarts > 0:
-			return fmt.Errorf("%s ended soon after its start: result %s, status %d", s.Unit(), u.Result, u.ExecMainStatus)
+			return fmt.Errorf("%s exited soon after its start: result %s, status %d", s.Unit(), u.Result, u.ExecMainStatus)
 		}
 		if s.isServed(ctx, s.meta.Hosts[i]) {
 			return nil

@@ -101,7 +101,7 @@ func (o *Options) complete() error {
 		return fmt.Errorf("a sandbox has 1 to %d hosts", maxHosts)
 	}
 	if !plainName.MatchString(o.NamePrefix + "1") {
-		return fmt.Errorf("%q cannot be the beginning of host names", o.NamePrefix)
+		return fmt.Errorf("%q cannot be the prefix of host names", o.NamePrefix)
 	}
 	if o.Names != nil && len(o.Names) != o.Members+o.Spares {
 		return fmt.Errorf("got %d names for %d hosts", len(o.Names), o.Members+o.Spares)
@@ -125,9 +125,9 @@ func (o *Options) complete() error {
 	}
 	switch {
 	case o.API != 0 && o.API != 2 && o.API != 3:
-		return fmt.Errorf("etcd has API 2 and API 3, not API %d", o.API)
+		return fmt.Errorf("etcd has a v2 API and a v3 API, but no v%d API", o.API)
 	case o.API == 2 && o.Etcd == "" && len(o.Etcds) < o.Members+o.Spares:
-		return errors.New("the built-in etcd has no API 2; give the path of an etcd of release 3.4 or 3.5")
+		return errors.New("the built-in etcd has no v2 API; pass the path of an etcd 3.4 or 3.5 binary")
 	}
 	for name := range o.Etcds {
 		if !slices.Contains(o.hostNames(), name) {
@@ -234,7 +234,7 @@ func (s *Sandbox) create(ctx context.Context, o Options, etcds map[string]etcdBi
 	if err := copyFile(o.Exe, s.Program(), 0o755); err != nil {
 		return err
 	}
-	o.Progress("making hosts")
+	o.Progress("creating hosts")
 	if err := s.writeEtcdRunner(); err != nil {
 		return err
 	}
@@ -328,7 +328,7 @@ func lastJournalLines(ctx context.Context, c conn.Host, unit string) error {
 		return err
 	}
 	lines := lists.Map(entries, func(e conn.JournalEntry) string { return e.Message })
-	return fmt.Errorf("the last lines of its journal:\n%s", strings.Join(lines, "\n"))
+	return fmt.Errorf("the last lines of its log:\n%s", strings.Join(lines, "\n"))
 }
 
 // copyFile copies a program, so that the sandbox keeps working when the original is

@@ -119,7 +119,7 @@ func (h *Host) parseOutcome(id string, a answer, isProgram bool) (outcome, error
 		}
 		code, err := strconv.Atoi(status)
 		if err != nil {
-			return outcome{}, fmt.Errorf("%w: unexpected entry %q in the host's ledger", conn.ErrOutcomeUnknown, line)
+			return outcome{}, fmt.Errorf("%w: unexpected entry %q in the host's record of changes", conn.ErrOutcomeUnknown, line)
 		}
 		return outcome{status: code, stdout: out, stderr: a.stderr, truncated: a.truncated}, nil
 	}
@@ -168,14 +168,14 @@ func (h *Host) settleChange(ctx context.Context, id string, c change) (o outcome
 			case line == "lost":
 				return outcome{}, false, errors.New("the host was restarted during the change, or the process that made it was killed")
 			case line != "running":
-				return outcome{}, false, fmt.Errorf("cannot read the host's ledger: %s", prose.LastLine(string(a.stderr)))
+				return outcome{}, false, fmt.Errorf("cannot read the host's record of changes: %s", prose.LastLine(string(a.stderr)))
 			}
 			pause = 50 * time.Millisecond
 		}
 		select {
 		case <-settling.Done():
 			if err == nil {
-				err = errors.New("timed out waiting for the change to end")
+				err = errors.New("timed out waiting for the change to finish")
 			}
 			return outcome{}, false, err
 		case <-time.After(pause):

@@ -78,7 +78,7 @@ func (c Config) resolveWay(user, address string, port int, jump string, depth in
 		return []hop{h}, nil
 	}
 	if depth == maxHops {
-		return nil, fmt.Errorf("proxy jump: there are more than %d jump hosts, or they lead in a circle", maxHops)
+		return nil, fmt.Errorf("proxy jump: there are more than %d jump hosts, or they form a loop", maxHops)
 	}
 	before, last := "", jump
 	if comma := strings.LastIndexByte(jump, ','); comma >= 0 {

@@ -15,7 +15,7 @@ var _ conn.Leaser = (*Host)(nil)
 // current one and not swap it.
 func (h *Host) SwapLease(ctx context.Context, old, claim string) (conn.Lease, error) {
 	if strings.Contains(old+claim, "\n") {
-		return conn.Lease{}, h.wrapError("lease", "", errors.New("the claim has more than one line"))
+		return conn.Lease{}, h.wrapError("run lock", "", errors.New("the claim has more than one line"))
 	}
 	if claim == "" { // the run is over, and Close then needs no round trip for the ledger
 		h.mu.Lock()
@@ -25,13 +25,13 @@ func (h *Host) SwapLease(ctx context.Context, old, claim string) (conn.Lease, er
 	a, err := h.runReadOnly(ctx, "lease "+quote(old, claim), 64<<10)
 	switch {
 	case err != nil:
-		return conn.Lease{}, h.wrapError("lease", "", err)
+		return conn.Lease{}, h.wrapError("run lock", "", err)
 	case a.status != 0:
-		return conn.Lease{}, h.hostError("lease", "", a.status, a.stderr)
+		return conn.Lease{}, h.hostError("run lock", "", a.status, a.stderr)
 	}
 	clock, line, _ := strings.Cut(strings.TrimSuffix(string(a.stdout), "\n"), "\n")
 	word, clock, _ := strings.Cut(clock, " ")
 	boot, uptime, _ := strings.Cut(clock, " ")
 	l, err := conn.ParseLease(word == "swapped", boot, uptime, line)
-	return l, h.wrapError("lease", "", err)
+	return l, h.wrapError("run lock", "", err)
 }

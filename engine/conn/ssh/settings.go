@@ -125,7 +125,7 @@ func runLocal(program string, args ...string) (out, said string, err error) {
 	cmd.WaitDelay = time.Second // a command of Match exec may go on
 	err = cmd.Run()
 	if ctx.Err() != nil {
-		err = fmt.Errorf("%s did not end within %s", program, settleTimeout)
+		err = fmt.Errorf("%s did not exit within %s", program, settleTimeout)
 	}
 	var lines []string
 	for line := range strings.Lines(stderr.String()) {

@@ -65,7 +65,7 @@ func (h *Host) systemctlJob(ctx context.Context, what, unit string, wait bool) e
 		case state == "inactive" && p["Result"] == "success":
 			return nil // a oneshot service that has ended
 		default:
-			return fmt.Errorf("%s: the %s failed with result %q; see the journal of the unit", unit, what, p["Result"])
+			return fmt.Errorf("%s: the %s failed with result %q; see the unit's log in journalctl", unit, what, p["Result"])
 		}
 		if pause(ctx, 50*time.Millisecond, nil) != nil {
 			return fmt.Errorf("%w: %s of %s: %w", conn.ErrOutcomeUnknown, what, unit, context.Cause(ctx))

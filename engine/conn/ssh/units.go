@@ -153,7 +153,7 @@ func jobError(what string, before, now conn.Unit, lost error) error {
 	case what == "stop", now.InvocationID != "" && !started:
 		return fmt.Errorf("%w: %w before the %s", conn.ErrUnreachable, errBusLost, what)
 	case now.ActiveState == "failed":
-		return fmt.Errorf("%s: the %s failed with result %q; see the journal of the unit", now.Name, what, now.Result)
+		return fmt.Errorf("%s: the %s failed with result %q; see the unit's log in journalctl", now.Name, what, now.Result)
 	}
 	return lost
 }

@@ -65,7 +65,7 @@ func (f *Follower) Next() ([]Event, error) {
 		p := payloads[f.lines]
 		more, err := f.takeLine(history.KindOf(p), p)
 		if err != nil {
-			return evs, outcome.Errorf(outcome.ErrState, "journal line %d: %w", f.lines+1, err)
+			return evs, outcome.Errorf(outcome.ErrState, "run journal line %d: %w", f.lines+1, err)
 		}
 		evs = append(evs, more...)
 	}
@@ -372,7 +372,7 @@ func (f *Follower) endKilled() []Event {
 	status, cause := outcome.Interrupted, "the process of the run died"
 	f.code = outcome.ExitInterrupted
 	if note := journal.Note(f.dir); note != "" {
-		cause, f.code = "the journal of the run could not be written ("+prose.OneLine(note)+")", outcome.ExitState
+		cause, f.code = "the run journal could not be written ("+prose.OneLine(note)+")", outcome.ExitState
 	}
 	var task string
 	if open := slices.Sorted(maps.Keys(f.state.Open)); len(open) > 0 {

@@ -143,7 +143,7 @@ func OpenRun(stateDir, id string) (*Record, error) {
 	case len(fits) == 0:
 		return nil, outcome.Errorf(outcome.ErrInput, "there is no run %s; etcdplay runs lists them", id)
 	case len(fits) > 1 && id != "":
-		return nil, outcome.Errorf(outcome.ErrInput, "several runs fit %s: %s", id, strings.Join(fits, ", "))
+		return nil, outcome.Errorf(outcome.ErrInput, "several runs match %s: %s", id, strings.Join(fits, ", "))
 	}
 	return readRun(stateDir, fits[0])
 }

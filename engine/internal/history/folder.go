@@ -138,7 +138,7 @@ func (r *Record) RefuseCopy() error {
 		return nil
 	}
 	owner, _ := os.ReadFile(filepath.Join(r.Dir, ownerName)) // without it, the journal says enough
-	return outcome.Errorf(outcome.ErrLeftBehind, "run %s belongs to %s, and this folder is only a copy that may be out of date. "+
+	return outcome.Errorf(outcome.ErrLeftBehind, "run %s belongs to %s, and this directory is only a copy that may be out of date. "+
 		"%s shows which worker has the run; `fleet resume` and `fleet abort` continue or close it",
 		r.Identity.ID, cmp.Or(prose.OneLine(string(owner)), "the workers of fleet run "+r.Fleet), advice.Inline("fleet", "status", r.Fleet))
 }

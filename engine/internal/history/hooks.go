@@ -187,7 +187,7 @@ func ListLeftHooks(stateDir, cluster string) (all []LeftHooks) {
 // AdviseOnHooks says how to get the after tasks run that a run has left.
 func AdviseOnHooks(id string, closed bool) string {
 	if closed {
-		return fmt.Sprintf("%s runs them for each member that serves by then, and nothing else. If you have done it by hand: %s.",
+		return fmt.Sprintf("%s runs them for each member that serves by then, and nothing else. If you have done them manually, run %s.",
 			advice.Inline("resume", id), advice.Inline("resume", id, "--skip-hooks"))
 	}
 	return fmt.Sprintf("Both %s and %s run them for each member that serves by then.", advice.Inline("resume", id), advice.Inline("abort", id))

@@ -140,7 +140,7 @@ func DescribeDifferences(journal, live MembersLine) []string {
 	if len(DescribeChangedMembers(journal, live)) == 0 {
 		return nil
 	}
-	rows := [][3]string{{"member", "journal", "cluster"}}
+	rows := [][3]string{{"member", "run journal", "cluster"}}
 	for _, p := range pairMembers(journal, live) {
 		rows = append(rows, [3]string{p.label(), p.journal.describe(), p.live.describe()})
 	}

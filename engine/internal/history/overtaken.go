@@ -55,6 +55,6 @@ func hasGivenValues(later, first []InputLine) bool {
 func DescribeRepetition(id string) engine.Diagnostic {
 	return engine.Diagnostic{
 		Severity: engine.Warning, Code: outcome.CodeRemains, Summary: "A later run has done this job",
-		Detail: "Run " + id + " has run the same playbook to its end since. So the abort takes nothing back, and only closes this run.",
+		Detail: "Run " + id + " has since completed the same playbook. So the abort undoes nothing, and only closes this run.",
 	}
 }

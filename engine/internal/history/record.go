@@ -263,7 +263,7 @@ func (f *State) runState(dir string, r *Record) RunState {
 	if f.Stop == nil {
 		why := "its process died"
 		if note := journal.Note(dir); note != "" {
-			why = "its journal could not be written (" + prose.OneLine(note) + "); correct that before you continue"
+			why = "its run journal could not be written (" + prose.OneLine(note) + "); fix the cause before you continue"
 		}
 		if r.Open != nil {
 			r.Failure = &RecordedFailure{

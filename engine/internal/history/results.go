@@ -125,7 +125,7 @@ func ConvertResults(t *engine.Task, v cty.Value) (cty.Value, error) {
 		}
 		now, ok := extendValue(v.GetAttr(name), ty)
 		if !ok {
-			return cty.NilVal, outcome.Errorf(outcome.ErrDrift, "the journal has result %q as %s, and this version of etcdplay has it as %s", name,
+			return cty.NilVal, outcome.Errorf(outcome.ErrDrift, "the run journal has result %q as %s, and this version of etcdplay has it as %s", name,
 				v.GetAttr(name).Type().FriendlyName(), ty.FriendlyName())
 		}
 		attrs[name] = now

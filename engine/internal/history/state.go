@@ -71,7 +71,7 @@ func ReadLines(payloads []json.RawMessage) (*State, error) {
 	f := NewState()
 	for i, p := range payloads {
 		if err := f.AddLine(p); err != nil {
-			return nil, outcome.Errorf(outcome.ErrState, "journal line %d: %w", i+1, err)
+			return nil, outcome.Errorf(outcome.ErrState, "run journal line %d: %w", i+1, err)
 		}
 	}
 	f.endProcess(f.Last)

@@ -133,7 +133,8 @@ func (l *Lease) acquire(ctx context.Context, w Request, hosts []engine.HostSpec,
 			yield = yield || !r.Working && r.ID < l.claim.ID
 			if silent := r.lease.Age; silent > r.staleAfter()/2 && !told {
 				told = true
-				w.Say(fmt.Sprintf("another etcdplay is working on cluster %s and has not responded for %s: %s; if it stays silent, this one continues in %s",
+				w.Say(fmt.Sprintf("another etcdplay is working on cluster %s and has not responded for %s: %s; "+
+					"if it still does not respond, this process takes over the run lock in %s",
 					l.cluster, silent.Round(time.Second), r.Holder, (r.staleAfter() - silent).Round(time.Second)))
 			}
 		}
@@ -336,7 +337,7 @@ func (l *Lease) renew(ctx context.Context, limit time.Duration) error {
 		l.asked = began
 		return nil
 	}
-	return fmt.Errorf("%w: no host of cluster %s can confirm that this run may go on: %w", conn.ErrUnreachable, l.cluster, errors.Join(errs...))
+	return fmt.Errorf("%w: no host of cluster %s can confirm that this run still has the run lock: %w", conn.ErrUnreachable, l.cluster, errors.Join(errs...))
 }
 
 // Check returns nil while this engine may change the cluster. While the renewals succeed,

@@ -72,9 +72,9 @@ func (e *LockedError) Error() string {
 		who = ": " + e.Holder.String()
 	}
 	if e.Lost {
-		return fmt.Sprintf("another etcdplay has taken over cluster %s because this one did not respond%s; this one changes nothing more", e.Cluster, who)
+		return fmt.Sprintf("another etcdplay has taken over cluster %s because this process did not respond%s; this process makes no more changes", e.Cluster, who)
 	}
-	return fmt.Sprintf("another etcdplay is working on cluster %s%s; wait until it has ended, or interrupt it", e.Cluster, who)
+	return fmt.Sprintf("another etcdplay is working on cluster %s%s; wait until it has finished, or interrupt it", e.Cluster, who)
 }
 
 // String describes the holder in a message. Its texts come from a host or a file, and are

@@ -65,7 +65,7 @@ func (w *planWalk) planBegunTasks(ctx context.Context, ph *engine.Phase, s *engi
 func (w *planWalk) planClosingRound(t *engine.Task, r evaluate.Round, place engine.Place) cty.Value {
 	e := w.newEntry(t, r.Address, place)
 	e.Open, e.Closes, e.Host = true, true, w.resumed.past.Open[r.Address].Host
-	e.Checks = []string{"checks whether it took effect; if that cannot be seen, the rescue of its phase is not run"}
+	e.Checks = []string{"checks whether it took effect; if that cannot be checked, the rescue of its phase is not run"}
 	w.plan.Entries = append(w.plan.Entries, *e)
 	return evaluate.UnknownResults(t)
 }

@@ -43,7 +43,7 @@ func UnapprovedError(run, why string) error {
 // has it, or leaves it open. now.Needed is false if it is not certain that there is a change.
 func WhyUnapproved(p *Plan, now *Entry, past *history.State, format func(cty.Value) string) string {
 	if now.Needed && !p.ChangesSomething() {
-		return "the plan with which the run began changes nothing"
+		return "the plan with which the run started changes nothing"
 	}
 	if now.Place != engine.InPhase || p.leavesOpen(now.Address) {
 		return ""

@@ -82,7 +82,7 @@ func (w *planWalk) checkFolders(ctx context.Context, host planReader, folders []
 			unsafe = append(unsafe, world.Check{
 				ID:   "safe-folder",
 				Text: fmt.Sprintf("on %s, %s %s, so another user could redirect what root changes in %s", host.Name(), above.Path, why, folder),
-				Help: fmt.Sprintf("run there, and on other hosts like it: %s %s", cure, above.Path),
+				Help: fmt.Sprintf("run on that host, and on other hosts with the same setup: %s %s", cure, above.Path),
 			})
 		}
 	}

@@ -106,9 +106,9 @@ func (p *Plan) describeService() []string {
 		case e.Unjudged, hasUnknownRounds(*e), pauses && e.Verdict.Stops:
 			isSure = false
 		case e.hooks.interrupts != "":
-			text = []string{"the other members go on serving clients"}
+			text = []string{"the other members keep serving clients"}
 		case e.After != nil && text == nil:
-			text = []string{"the cluster goes on serving clients"}
+			text = []string{"the cluster keeps serving clients"}
 		}
 	}
 	if !isSure {

@@ -24,9 +24,9 @@ func (m *planner) warnOfLogouts(ctx context.Context) {
 	}
 	if restarts && m.env.SimpleTokens(ctx, m.env.NewLook(m.plan.Program, nil), m.plan.Cluster) {
 		m.plan.Notes = append(m.plan.Notes, engine.Diagnostic{
-			Severity: engine.Warning, Summary: "Each restart logs clients out",
-			Detail: "etcd has authentication with simple tokens, which a member forgets when it restarts. Not all clients log in again in time: " +
-				"Patroni can demote PostgreSQL. JWTs stay valid. To change to them, see " + advice.Inline("explain", "enable-jwt") + ".",
+			Severity: engine.Warning, Summary: "Each restart invalidates the auth tokens of clients",
+			Detail: "etcd authentication uses simple tokens, which a member forgets when it restarts. Not all clients authenticate again in time: " +
+				"Patroni can demote PostgreSQL. JWTs stay valid. To switch to JWTs, see " + advice.Inline("explain", "enable-jwt") + ".",
 		})
 	}
 }

@@ -33,7 +33,7 @@ func (m *planner) planProbes() {
 		default:
 			m.addWarnings(engine.Diagnostics{{
 				Summary: "The start of etcd on " + e.probe.Host + " is not probed",
-				Detail:  engine.Capitalize(e.probe.WhyNot) + ". If the new member cannot start, that shows only after the old member is removed.",
+				Detail:  engine.Capitalize(e.probe.WhyNot) + ". If the new member cannot start, you find out only after the old member is removed.",
 			}})
 		}
 	}

@@ -119,7 +119,7 @@ func writeContent(ctx context.Context, out *os.File, f conn.File, perm uint32, o
 // not be durable, so the error wraps conn.ErrOutcomeUnknown.
 func syncDir(op, p string, dirfd int) error {
 	if err := unix.Fsync(dirfd); err != nil {
-		return &fs.PathError{Op: op, Path: p, Err: fmt.Errorf("%w: fsync of the folder: %w", conn.ErrOutcomeUnknown, err)}
+		return &fs.PathError{Op: op, Path: p, Err: fmt.Errorf("%w: fsync of the directory: %w", conn.ErrOutcomeUnknown, err)}
 	}
 	return nil
 }

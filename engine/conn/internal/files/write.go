@@ -78,7 +78,7 @@ func (r *Root) Mkdir(ctx context.Context, p string, a conn.Attr) error {
 		err = setAttr(fd, p, uint32(a.Mode.Perm()), own)
 	}
 	if err != nil && made {
-		return fmt.Errorf("%w: the directory was made, but: %w", conn.ErrOutcomeUnknown, err)
+		return fmt.Errorf("%w: the directory was created, but: %w", conn.ErrOutcomeUnknown, err)
 	}
 	return err
 }

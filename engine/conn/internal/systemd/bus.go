@@ -261,7 +261,7 @@ func (b *Bus) runJob(ctx context.Context, what, unit string, wait bool, ready fu
 		select {
 		case result := <-done:
 			if result != "done" {
-				return fmt.Errorf("%s: the %s failed with result %q; see the journal of the unit", unit, what, result)
+				return fmt.Errorf("%s: the %s failed with result %q; see the unit's log in journalctl", unit, what, result)
 			}
 			return nil
 		case <-ctx.Done():

@@ -32,7 +32,7 @@ func Journalctl(q conn.JournalQuery) conn.Command {
 // incomplete last line of a truncated output.
 func ParseJournal(q conn.JournalQuery, r conn.Result) ([]conn.JournalEntry, error) {
 	if r.ExitCode != 0 {
-		return nil, fmt.Errorf("journalctl exited with %d: %s", r.ExitCode, bytes.TrimSpace(r.Stderr))
+		return nil, fmt.Errorf("journalctl exited with code %d: %s", r.ExitCode, bytes.TrimSpace(r.Stderr))
 	}
 	var entries []conn.JournalEntry
 	for line := range bytes.Lines(r.Stdout) {

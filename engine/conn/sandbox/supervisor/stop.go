@@ -227,7 +227,7 @@ func (s *service) enterDead() {
 	}
 	if len(s.startTickets) > 0 {
 		s.logf(3, "Failed to start %s.", s.displayName())
-		s.failStart(fmt.Errorf("the start failed: result %s, status %d; see the journal of the unit", s.result, s.exitStatus))
+		s.failStart(fmt.Errorf("the start failed: result %s, status %d; see the unit's log in journalctl", s.result, s.exitStatus))
 	}
 	if s.stopRequested || !s.shouldRestart() {
 		return
