@@ -20,8 +20,8 @@ import (
 func Begin() *engine.Type {
 	return engine.Define(engine.Spec[beginArgs, beginState, beginResults]{
 		Name: "etcd_backup_begin",
-		Doc: "Creates a folder for the run's snapshot on the machine that etcdplay runs on, and removes the snapshots that earlier " +
-			"runs have left there. The newest one that was tested stays until the new one is stored, if there is enough space.",
+		Doc: "Creates a directory for the run's snapshot on the machine that etcdplay runs on, and removes the snapshots that earlier " +
+			"runs have left there. The newest verified snapshot stays until the new one is stored, if there is enough space.",
 		Effect: engine.Change, Where: engine.Controller, Retryable: true, Adapts: true, Independent: true,
 		Usual:   engine.Usual{Seconds: 0.1},
 		Observe: observeBegin, Plan: planBegin, Apply: applyBegin, Settle: settleBegin, Verify: verifyBegin,
@@ -29,7 +29,7 @@ func Begin() *engine.Type {
 }
 
 type beginArgs struct {
-	Dir *string `play:"dir,abspath,nosecret" doc:"The directory for snapshots. It is created with access only for the user that runs etcdplay." default:"a folder of etcdplay's own"`
+	Dir *string `play:"dir,abspath,nosecret" doc:"The directory for snapshots. It is created with access only for the user that runs etcdplay." default:"a directory in the state directory"`
 }
 
 type beginResults struct {
@@ -67,7 +67,7 @@ func observeBegin(_ context.Context, l engine.Look, a beginArgs) (s beginState, 
 
 func planBegin(p engine.Planning, _ beginArgs, s beginState) (engine.Planned, beginResults) {
 	if !p.Observed {
-		return engine.Planned{Needed: true, Summary: "a folder for the snapshot", Unknown: []string{"snapshot"}}, beginResults{}
+		return engine.Planned{Needed: true, Summary: "a directory for the snapshot", Unknown: []string{"snapshot"}}, beginResults{}
 	}
 	planned := engine.Planned{Needed: !s.Exists || len(s.Removes) > 0, Summary: fmt.Sprintf("%q", s.Folder)}
 	if len(s.Removes) > 0 {

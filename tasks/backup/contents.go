@@ -32,7 +32,7 @@ func ReadPlaces(ctx context.Context, l engine.Look) []Contents {
 		start := time.Now()
 		found, err := List(ctx, l, []engine.BackupPlace{p}, l.Cluster.Name)
 		if errors.Is(err, context.DeadlineExceeded) {
-			err = engine.Tag(fmt.Errorf("backup place %q did not answer within %s", p.Name, time.Since(start).Round(time.Second)), conn.ErrUnreachable)
+			err = engine.Tag(fmt.Errorf("backup destination %q did not answer within %s", p.Name, time.Since(start).Round(time.Second)), conn.ErrUnreachable)
 		}
 		return Contents{Cluster: l.Cluster.Name, ClusterID: l.Cluster.ID, Place: p, Backups: found, Err: err}
 	})

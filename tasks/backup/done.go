@@ -15,7 +15,7 @@ func Done() *engine.Type {
 	return engine.Define(engine.Spec[doneArgs, doneState, doneResults]{
 		Name: "etcd_backup_done",
 		Doc: "Removes the run's snapshot from the machine that etcdplay runs on, and those that earlier runs have left there. " +
-			"It belongs at the end, when the backup is stored in all places.",
+			"It belongs at the end, when the backup is stored in all backup destinations.",
 		Effect: engine.Change, Where: engine.Controller, Retryable: true, Adapts: true, Independent: true,
 		Usual:   engine.Usual{Seconds: 0.1},
 		Observe: observeDone, Plan: planDone, Apply: applyDone, Settle: settleDone, Verify: verifyDone,
@@ -23,7 +23,7 @@ func Done() *engine.Type {
 }
 
 type doneArgs struct {
-	Dir *string `play:"dir,abspath,nosecret" doc:"The directory that etcd_backup_begin has." default:"a folder of etcdplay's own"`
+	Dir *string `play:"dir,abspath,nosecret" doc:"The same directory as in etcd_backup_begin." default:"a directory in the state directory"`
 }
 
 type doneResults struct {

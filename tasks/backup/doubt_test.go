@@ -32,9 +32,9 @@ func TestDoubts(t *testing.T) {
 		"plain":                {[]Backup{sized(9, "a", 90, 80), sized(8, "a", 80, 100)}, "a", 9, ""},
 		"one ID, not known":    {[]Backup{sized(9, "a", 90, 100)}, "", 9, ""},
 		"backup since restore": {[]Backup{sized(9, "a", 70, 100), sized(8, "b", 80, 100)}, "a", 9, ""},
-		"two clusters":         {[]Backup{sized(9, "b", 90, 100), sized(8, "a", 80, 100)}, "a", 8, "a newer one was not chosen: backup 20260309T020000Z-0a1b is of another cluster"},
-		"none since restore":   {[]Backup{sized(9, "b", 90, 100), sized(8, "b", 80, 100)}, "a", 9, "is of another cluster"},
-		"two IDs, not known":   {[]Backup{sized(9, "b", 90, 100), sized(8, "a", 80, 100)}, "", 9, "may be of another cluster"},
+		"two clusters":         {[]Backup{sized(9, "b", 90, 100), sized(8, "a", 80, 100)}, "a", 8, "a newer backup was not chosen: backup 20260309T020000Z-0a1b is from another cluster"},
+		"none since restore":   {[]Backup{sized(9, "b", 90, 100), sized(8, "b", 80, 100)}, "a", 9, "is from another cluster"},
+		"two IDs, not known":   {[]Backup{sized(9, "b", 90, 100), sized(8, "a", 80, 100)}, "", 9, "may be from another cluster"},
 		"clock ahead":          {[]Backup{sized(20, "a", 70, 100), sized(8, "a", 80, 100)}, "a", 8, "a time in the future"},
 		"clock was ahead":      {[]Backup{sized(9, "a", 70, 100), sized(8, "a", 80, 100)}, "a", 9, "a clock was wrong"},
 		"this clock is behind": {[]Backup{sized(21, "a", 90, 100), sized(20, "a", 80, 100)}, "a", 21, "a time in the future"},
@@ -62,7 +62,7 @@ func TestFetchInDoubt(t *testing.T) {
 	x, l := b.stored(t), b.look()
 	l.StateDir, l.Cluster.ID = t.TempDir(), "another"
 	_, err := observeFetch(t.Context(), l, fetchArgs{Name: latest})
-	wantError(t, err, "is of another cluster", "Give the name")
+	wantError(t, err, "is from another cluster", "Pass the name")
 	for _, a := range []fetchArgs{{Name: x.Name}, {Name: latest, AllowDoubts: true}} {
 		if f, err := observeFetch(t.Context(), l, a); err != nil || len(f.Doubts) != 1 {
 			t.Errorf("%+v: got %q, %v, want one doubt", a, f.Doubts, err)

@@ -20,9 +20,9 @@ import (
 func Fetch() *engine.Type {
 	return engine.Define(engine.Spec[fetchArgs, fetched, fetchResults]{
 		Name: "etcd_backup_fetch",
-		Doc: "Reads a backup of the cluster, decrypts and checks it, and keeps the snapshot in etcdplay's own folder on this machine. " +
-			"The plan reads it too, so that the run, also when it is resumed, does not load it again. The snapshot has all data of etcd, " +
-			"including secrets: its mode is 0600, and it is removed when the run has ended well.",
+		Doc: "Reads a backup of the cluster, decrypts and checks it, and keeps the snapshot in etcdplay's state directory on this machine. " +
+			"The plan reads it too, so that the run, also when it is resumed, does not download it again. The snapshot has all data of etcd, " +
+			"including secrets: its mode is 0600, and it is removed when the run has succeeded.",
 		Effect: engine.Read, Where: engine.Controller, Retryable: true, Timeout: 2 * time.Hour, Volatile: true,
 		Usual: engine.Usual{Seconds: 1, PerGiB: 15}, Purpose: engine.FetchesBackup,
 		Observe: observeFetch, Report: reportFetch, Plan: planFetch,
@@ -30,23 +30,23 @@ func Fetch() *engine.Type {
 }
 
 type fetchArgs struct {
-	Name  string  `play:"name,required,nosecret" doc:"Which backup: latest, a name from etcdplay backups, or a time in the past such as 2026-12-24T02:00:00Z. The time stands for the newest backup that is not newer, and so does a day such as 2026-12-24, which counts until its end in UTC. Except by its name, a backup is chosen only if it was tried."`
+	Name  string  `play:"name,required,nosecret" doc:"Which backup: latest, a name from etcdplay backups, or a time in the past such as 2026-12-24T02:00:00Z. The time stands for the newest backup that is not newer, and so does a day such as 2026-12-24, which counts until its end in UTC. An unverified backup can only be chosen by its name."`
 	Place *string `play:"place,nosecret" doc:"The name of the backup block in the inventory to read from." default:"all of them"`
 
-	ClusterID     string  `play:"cluster_id,nosecret" doc:"The ID of the cluster as it runs, or as its data has it, hex; empty if it is not known. Backups with this ID are preferred." default:"the id in the inventory"`
-	ServerVersion *string `play:"server_version,nosecret" doc:"The version of etcd that will use the snapshot, such as 3.6. Backups of a later minor version are passed over." default:"any"`
-	AllowDoubts   bool    `play:"allow_doubts" doc:"Fetch a backup that is chosen by time also if there are doubts. The playbook then has to have them confirmed. Otherwise the task fails, and such a backup has to be named." default:"false"`
+	ClusterID     string  `play:"cluster_id,nosecret" doc:"The ID of the live cluster, or the ID in its data, hex; empty if it is not known. Backups with this ID are preferred." default:"the id in the inventory"`
+	ServerVersion *string `play:"server_version,nosecret" doc:"The version of etcd that will use the snapshot, such as 3.6. Backups of a later minor version are skipped." default:"any"`
+	AllowDoubts   bool    `play:"allow_doubts" doc:"Fetch a backup that is chosen by time even if there are warnings about it. The playbook must then ask the operator to confirm them. Otherwise the task fails, and the backup must be chosen by its name." default:"false"`
 }
 
 type fetchResults struct {
 	Path     string `play:"path" doc:"The path of the snapshot on this machine."`
-	Place    string `play:"place" doc:"The backup block whose storage has the backup."`
+	Place    string `play:"place" doc:"The name of the backup destination that has the backup."`
 	Name     string `play:"name" doc:"The name of the backup."`
 	SHA256   string `play:"sha256" doc:"The SHA-256 of the snapshot."`
 	Revision int64  `play:"revision" doc:"The last revision in the snapshot."`
 	Taken    string `play:"taken" doc:"When the snapshot was taken, in UTC, such as 2026-12-24T02:15:00Z."`
 
-	Doubts []string `play:"doubts" doc:"Why the backup may not be the right one: it or a newer one is of another cluster ID, has a wrong time, is empty or much smaller, or is of a later etcd."`
+	Doubts []string `play:"doubts" doc:"Warnings that the backup may not be the right one: it or a newer backup has a different cluster ID, has a wrong time, is empty or much smaller, or is from a later etcd version."`
 }
 
 // fetched is a backup whose snapshot is on this machine.
@@ -91,10 +91,10 @@ func observeFetch(ctx context.Context, l engine.Look, a fetchArgs) (fetched, err
 		return fetched{}, explainChoice(ctx, l, a, places, all, missing, err)
 	}
 	if again && c.copies[0].Snapshot != f.Snapshot {
-		return fetched{}, fmt.Errorf("backup %s in %s is another one than in the plan; begin a new run", f.Name, c.copies[0].Place)
+		return fetched{}, fmt.Errorf("backup %s in %s differs from the backup in the plan; start a new run", f.Name, c.copies[0].Place)
 	}
 	if name := c.copies[0].Name; len(c.doubts) > 0 && !a.AllowDoubts && a.Name != name {
-		return fetched{}, fmt.Errorf("%s would be backup %s, but %s. Give the name of the right one; %s lists them", a.Name, name, strings.Join(c.doubts, "; "), advice.Inline("backups"))
+		return fetched{}, fmt.Errorf("%s would be backup %s, but %s. Pass the name of the backup that you want; %s lists them", a.Name, name, strings.Join(c.doubts, "; "), advice.Inline("backups"))
 	}
 	if missing != nil {
 		c.notes = append(c.notes, "not searched: "+oneLine(missing))
@@ -113,8 +113,8 @@ func (a fetchArgs) wanted(l engine.Look) wanted {
 // places returns the places to search.
 func (a fetchArgs) places(c engine.Cluster) ([]engine.BackupPlace, error) {
 	if len(c.Backups) == 0 {
-		return nil, errors.New("the inventory has no backup block, so there is no place to fetch a backup from. " +
-			"Write one with the place's address, or give the absolute path of a snapshot")
+		return nil, errors.New("the inventory has no backup block, so there is no backup destination to fetch from. " +
+			"Add a backup block for the destination, or pass the absolute path of a snapshot")
 	}
 	if a.Place == nil {
 		return c.Backups, nil

@@ -39,12 +39,12 @@ func choose(all []Backup, name string, w wanted) (c choice, err error) {
 	before := lists.Filter(all, func(b Backup) bool { return !isTime || !b.Taken.Truncate(time.Second).After(until) })
 	tried := lists.Filter(before, func(b Backup) bool { return b.State == Complete && b.Trial != nil })
 	if len(tried) == 0 {
-		why := "there is no backup that was tried successfully"
+		why := "there is no verified backup"
 		if isTime {
 			why += ", up to " + showTime(until)
 		}
 		if slices.ContainsFunc(before, func(b Backup) bool { return b.State == Complete }) {
-			why += "; another one can be restored by its name"
+			why += "; to restore an unverified backup, pass its name"
 		}
 		return c, fmt.Errorf("%w: %s", errNoBackup, why)
 	}
@@ -88,9 +88,9 @@ func chooseNamed(all []Backup, name string) (c choice, err error) {
 	}
 	why := fmt.Sprintf("there is no backup %q", name)
 	if strings.ContainsAny(name, "/.") {
-		why += "; for a snapshot in a file, give its absolute path"
+		why += "; for a snapshot in a file, pass its absolute path"
 	} else if !engine.IsRunID(name) {
-		why += "; a time is written with its zone, such as 2026-12-24T02:00Z"
+		why += "; a time needs a time zone, such as 2026-12-24T02:00Z"
 	}
 	return c, fmt.Errorf("%w: %s", errNoBackup, why)
 }
@@ -122,9 +122,9 @@ func (b Backup) describe() string {
 		text += ", cluster ID " + b.ClusterID
 	}
 	if b.Trial == nil {
-		return text + ", not tried"
+		return text + ", not verified"
 	}
-	return text + ", tried with etcd " + b.Trial.Etcd
+	return text + ", verified with etcd " + b.Trial.Etcd
 }
 
 // explainChoice completes the error of choose with what there is.
@@ -139,7 +139,7 @@ func explainChoice(ctx context.Context, l engine.Look, a fetchArgs, places []eng
 	// The backup may be of another cluster, or this one may have had another name.
 	others, _ := List(ctx, l, places, "") // the places that do not answer are named already
 	if i := slices.IndexFunc(others, func(b Backup) bool { return b.Name == a.Name }); i >= 0 {
-		text = fmt.Sprintf("backup %s is of cluster %s", a.Name, others[i].Cluster)
+		text = fmt.Sprintf("backup %s is from cluster %s", a.Name, others[i].Cluster)
 	}
 	if len(all) > 0 {
 		return fmt.Errorf("%s. Backups of cluster %s: %s", text, l.Cluster.Name, listBackups(all))
@@ -147,7 +147,7 @@ func explainChoice(ctx context.Context, l engine.Look, a fetchArgs, places []eng
 	clusters := lists.AppendNew(nil, lists.Map(others, func(b Backup) string { return b.Cluster })...)
 	text += ". There are no backups of cluster " + l.Cluster.Name
 	if len(clusters) > 0 {
-		text += ", but of " + strings.Join(clusters, ", ") + ". The name of the cluster block in the inventory decides"
+		text += ", only of " + strings.Join(clusters, ", ") + ". Backups are looked up by the name of the inventory's cluster block"
 	}
 	return errors.New(text)
 }
@@ -168,7 +168,7 @@ func listBackups(all []Backup) string {
 func withOlder(err error, all []Backup, bad Backup) error {
 	for _, b := range all {
 		if b.Name != bad.Name && b.State == Complete && b.Trial != nil && b.ClusterID == bad.ClusterID && b.SmallerThan == nil && b.Taken.Before(bad.Taken) {
-			return fmt.Errorf("%w. The next older one is %s", err, b.describe())
+			return fmt.Errorf("%w. The next older backup is %s", err, b.describe())
 		}
 	}
 	return err

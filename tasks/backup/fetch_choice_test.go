@@ -41,14 +41,14 @@ func TestChoose(t *testing.T) {
 		{"2026-12-21 02:15:00 UTC", all[3].Name, 2, 0},
 		{"2026-12-21 02:14:59 UTC", old, 1, 0},
 		{"20261221T021500Z", all[3].Name, 2, 0},
-		{"2026-12-21 02:15", "a time is written with its zone", 0, 0},
+		{"2026-12-21 02:15", "a time needs a time zone", 0, 0},
 		{"2026-12-20", old, 1, 0},
 		{"2027-01-01", all[3].Name, 2, 3},
 		{old, old, 1, 0},
 		{untested.Name, untested.Name, 1, 0},
 		{damaged.Name, "it has 3 bytes", 0, 0},
 		{newer.Name, "etcdplay 9.0.0", 0, 0},
-		{"2026-12-19", "no backup that was tried successfully, up to 2026-12-19", 0, 0},
+		{"2026-12-19", "no verified backup, up to 2026-12-19", 0, 0},
 		{"yesterday", `there is no backup "yesterday"`, 0, 0},
 	} {
 		got, err := choose(all, c.name, wanted{now: untested.Taken})

@@ -31,7 +31,7 @@ func fetchDirOf(stateDir string) fetchDir { return fetchDir(filepath.Join(stateD
 
 func openFetchDir(stateDir string) (fetchDir, error) {
 	if !filepath.IsAbs(stateDir) {
-		return "", errors.New("this command has no folder to keep a backup in")
+		return "", errors.New("this command has no state directory to keep a backup in")
 	}
 	d := fetchDirOf(stateDir)
 	if err := os.MkdirAll(string(d), 0o700); err != nil {
@@ -70,7 +70,7 @@ func (d fetchDir) has(b Backup) bool {
 func (d fetchDir) checkSpace(bytes int64) error {
 	free, err := freeSpace(string(d))
 	if err == nil && free < bytes {
-		return fmt.Errorf("the snapshot has %s, but %s has only %s free. Make room there, or set XDG_STATE_HOME to a folder on another disk",
+		return fmt.Errorf("the snapshot needs %s, but %s has only %s free. Free up space there, or set XDG_STATE_HOME to a directory on another disk",
 			size.Format(bytes), d, size.Format(free))
 	}
 	return err

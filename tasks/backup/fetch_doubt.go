@@ -27,11 +27,11 @@ func (w wanted) isTooNew(b Backup) bool {
 func (w wanted) objection(b Backup) string {
 	switch {
 	case !w.isOwn(b):
-		return fmt.Sprintf("backup %s is of another cluster, or of this one before or after a restore: it has the cluster ID %s, and this cluster has %s", b.Name, b.ClusterID, w.clusterID)
+		return fmt.Sprintf("backup %s is from another cluster, or from this one before or after a restore: it has the cluster ID %s, and this cluster has %s", b.Name, b.ClusterID, w.clusterID)
 	case b.Taken.Sub(w.now) >= maxAhead:
-		return fmt.Sprintf("backup %s has a time in the future, %s: a clock was wrong, or is", b.Name, showTime(b.Taken))
+		return fmt.Sprintf("backup %s has a time in the future, %s: a clock was or is wrong", b.Name, showTime(b.Taken))
 	case w.isTooNew(b):
-		return fmt.Sprintf("backup %s is of etcd %s, which etcd %s cannot read", b.Name, b.Version, w.server)
+		return fmt.Sprintf("backup %s is from etcd %s, which etcd %s cannot read", b.Name, b.Version, w.server)
 	}
 	return b.SizeWarning()
 }
@@ -61,13 +61,13 @@ func (w wanted) doubtsOn(tried []Backup, at int) (doubts []string) {
 		doubts = append(doubts, why)
 	}
 	if i := slices.IndexFunc(tried[:at], func(b Backup) bool { return b.Name != chosen.Name }); i >= 0 {
-		doubts = append(doubts, "a newer one was not chosen: "+w.objection(tried[i]))
+		doubts = append(doubts, "a newer backup was not chosen: "+w.objection(tried[i]))
 	}
 	older := tried[at:]
 	if i := slices.IndexFunc(older, func(b Backup) bool { return b.ClusterID != chosen.ClusterID }); i >= 0 {
 		switch other := older[i]; {
 		case w.clusterID == "":
-			doubts = append(doubts, fmt.Sprintf("backup %s may be of another cluster: it has the cluster ID %s, %s has %s, and the ID of this cluster is not known",
+			doubts = append(doubts, fmt.Sprintf("backup %s may be from another cluster: it has the cluster ID %s, %s has %s, and the ID of this cluster is not known",
 				chosen.Name, chosen.ClusterID, other.Name, other.ClusterID))
 		case isMuchSmaller(chosen.TotalKeys, other.TotalKeys) && older[i-1].Taken.After(chosen.Taken.Add(-smallFor)):
 			doubts = append(doubts, fmt.Sprintf("backup %s has %s, and %s, from when the cluster ID was %s, has %d",
@@ -77,7 +77,7 @@ func (w wanted) doubtsOn(tried []Backup, at int) (doubts []string) {
 	furthest := slices.MaxFunc(slices.DeleteFunc(slices.Clone(older), func(b Backup) bool { return b.ClusterID != chosen.ClusterID }),
 		func(a, b Backup) int { return cmp.Compare(a.Revision, b.Revision) })
 	if furthest.Revision > chosen.Revision {
-		doubts = append(doubts, fmt.Sprintf("backup %s has revision %d, but the older %s has %d: a clock was wrong, or the cluster has begun anew",
+		doubts = append(doubts, fmt.Sprintf("backup %s has revision %d, but the older %s has %d: a clock was wrong, or the cluster was recreated",
 			chosen.Name, chosen.Revision, furthest.Name, furthest.Revision))
 	}
 	return doubts

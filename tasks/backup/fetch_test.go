@@ -87,11 +87,11 @@ func TestFetchAsPlanned(t *testing.T) {
 		t.Errorf("another run: got %+v, %v, want %s", other, err, newer.Name)
 	}
 
-	// A damaged backup is refused, and the next older one is named.
+	// A damaged backup is refused, and the next older backup is named.
 	writeFile(t, filepath.Join(folder, newer.File), make([]byte, newer.Object.Size))
 	RemoveFetched(state, "run2")
 	_, err = b.fetchIn(t, state, "run3", "latest")
-	wantError(t, err, newer.Name, "damaged", "The next older one is "+x.Name)
+	wantError(t, err, newer.Name, "damaged", "The next older backup is "+x.Name)
 
 	// Another place may have the same backup intact.
 	second := b.place
@@ -117,9 +117,9 @@ func TestFetchRefuses(t *testing.T) {
 	l := b.look()
 	l.StateDir, l.Cluster.Name = state, "prod"
 	_, err = observeFetch(t.Context(), l, fetchArgs{Name: x.Name})
-	wantError(t, err, "is of cluster demo", "no backups of cluster prod")
+	wantError(t, err, "is from cluster demo", "no backups of cluster prod")
 	_, err = observeFetch(t.Context(), l, fetchArgs{Name: "latest"})
-	wantError(t, err, "no backups of cluster prod", "but of demo")
+	wantError(t, err, "no backups of cluster prod", "only of demo")
 	l.Cluster.Backups = nil
 	_, err = observeFetch(t.Context(), l, fetchArgs{Name: "latest"})
 	wantError(t, err, "no backup block")

@@ -26,7 +26,7 @@ func folderOf(l engine.Look, dir *string) (string, error) {
 	case dir != nil:
 		return filepath.Join(*dir, l.Cluster.Name), nil
 	case l.StateDir == "":
-		return "", errors.New("this command has no folder to keep a snapshot in")
+		return "", errors.New("this command has no state directory to keep a snapshot in")
 	}
 	return filepath.Join(l.StateDir, "backup", l.Cluster.Name), nil
 }

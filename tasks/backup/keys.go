@@ -18,7 +18,7 @@ func parseRecipients(keys []string) ([]age.Recipient, error) {
 	for _, key := range keys {
 		r, err := age.ParseRecipients(strings.NewReader(key))
 		if err != nil || len(r) != 1 {
-			return nil, fmt.Errorf("%q in recipients is not a public key of age; copy all of the one that age-keygen -y prints", key)
+			return nil, fmt.Errorf("%q in recipients is not an age public key; copy the complete key that age-keygen -y prints", key)
 		}
 		all = append(all, r[0])
 	}
@@ -59,11 +59,11 @@ func readIdentities(files []string) ([]age.Identity, error) {
 		case err == nil:
 			all = append(all, keys...)
 		case bytes.HasPrefix(text, []byte("age-encryption.org/")), bytes.HasPrefix(text, []byte("-----BEGIN AGE ENCRYPTED FILE")):
-			errs = append(errs, fmt.Errorf("%s is protected by a passphrase; decrypt it with age -d into a file that only you can read, and name that one", file))
+			errs = append(errs, fmt.Errorf("%s is protected by a passphrase; decrypt it with age -d into a file that only you can read, and use that file", file))
 		case bytes.HasPrefix(text, []byte("-----BEGIN ")):
-			errs = append(errs, fmt.Errorf("%s is not a key of age, but one of another program; name the file that age-keygen has written", file))
+			errs = append(errs, fmt.Errorf("%s is not an age key, but a key for another program; use the file that age-keygen wrote", file))
 		default:
-			errs = append(errs, fmt.Errorf("%s has no private key of age, or a damaged one; each line must be a comment, or a whole key as age-keygen writes it", file)) // err quotes the key
+			errs = append(errs, fmt.Errorf("%s has no age private key, or a damaged one; each line must be a comment, or a complete key as age-keygen writes it", file)) // err quotes the key
 		}
 	}
 	return all, errors.Join(errs...)

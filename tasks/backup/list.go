@@ -128,8 +128,9 @@ func listUnrecorded(files []store.File, byName map[string]store.File) (all []Bac
 		if _, has := byName[recordName(path.Dir(f.Name), m[1])]; has {
 			continue
 		}
-		b := Backup{State: Damaged, Problem: m[0] + " has no record: that is lost, or its run has not ended. " +
-			"It may be a whole backup, so it stays until you remove it. To restore it, unpack it with age and zstd, and give the path of the snapshot"}
+		b := Backup{State: Damaged, Problem: m[0] + " has no record: the record is lost, or the backup run has not finished. " +
+			"The backup may be intact, so it is kept until you remove it. " +
+			"To restore it, unpack it with age and zstd, and pass the path of the snapshot"}
 		b.Name, b.Cluster, b.Object.Size = m[1], path.Dir(f.Name), f.Size
 		b.Taken, _ = runStart(b.Name) // as in newBackup
 		all = append(all, b)
@@ -177,7 +178,7 @@ func newBackup(name string, text []byte, err error) Backup {
 		b.State, b.Problem = Damaged, "its record cannot be read: "+err.Error()
 	case head.Format > Format:
 		b.Format, b.Etcdplay = head.Format, head.Etcdplay
-		b.State, b.Problem = Newer, fmt.Sprintf("it was stored by etcdplay %s; use that release, or a later one, to restore it", head.Etcdplay)
+		b.State, b.Problem = Newer, fmt.Sprintf("it was stored by etcdplay %s; use that version, or a later one, to restore it", head.Etcdplay)
 	default:
 		b.State = Complete
 	}

@@ -73,14 +73,14 @@ func TestList(t *testing.T) {
 	wantError(t, err, "gone", "nobody is there")
 	var got []string
 	for _, b := range all {
-		problem, _, _ := strings.Cut(b.Problem, ": that is lost")
+		problem, _, _ := strings.Cut(b.Problem, ": the record is lost")
 		got = append(got, strings.TrimSpace(fmt.Sprintf("%s %s %s %s", b.Place, b.Taken.Format("02"), b.State, problem)))
 	}
 	want := []string{
 		"a 10 damaged " + run(10) + ".db.zst has no record",
 		"a 08 complete",
 		"b 07 complete",
-		"a 06 newer it was stored by etcdplay 2.1.0; use that release, or a later one, to restore it",
+		"a 06 newer it was stored by etcdplay 2.1.0; use that version, or a later one, to restore it",
 		"a 05 damaged its record cannot be read: unexpected end of JSON input",
 		"a 04 damaged its record cannot be read: " + run(4) + ".json is not the record of this backup",
 		"a 03 damaged " + run(3) + ".db.zst is missing",

@@ -21,11 +21,11 @@ import (
 func Prune() *engine.Type {
 	return engine.Define(engine.Spec[pruneArgs, pruneState, pruneResults]{
 		Name: "etcd_backup_prune",
-		Doc: "Permanently deletes the old backups of the cluster that a place no longer has to keep. The argument keep of the " +
-			"backup block in the inventory says how many that are. The newest backup that was tried is always kept. Nothing is deleted " +
-			"unless the backup in stored is there and complete, so a failed backup never costs an older one. One that is empty or much smaller " +
-			"takes the place of no good one. Unfinished uploads are deleted after a week; a whole object without a record, and files that " +
-			"etcdplay did not write, never.",
+		Doc: "Applies retention: permanently deletes the cluster's old backups from a backup destination. " +
+			"The argument keep of the inventory's backup block sets how many backups are kept. The newest verified backup is always kept. " +
+			"Nothing is deleted unless the backup named in stored exists and is complete, so a failed backup never costs an older one. " +
+			"A backup that is empty or much smaller never displaces a good one. Unfinished uploads are deleted after a week. " +
+			"Complete objects without a record, and files that etcdplay did not write, are never deleted.",
 		Effect: engine.Destroy, Where: engine.Either, Retryable: true, Adapts: true, Independent: true, Timeout: 10 * time.Minute,
 		Usual: engine.Usual{Seconds: 0.2}, Purpose: engine.KeepsBackups,
 		Observe: observePrune, Plan: planPrune, Apply: applyPrune, Settle: settlePrune, Verify: verifyPrune,
@@ -33,13 +33,13 @@ func Prune() *engine.Type {
 }
 
 type pruneArgs struct {
-	Place  string `play:"place,required,nosecret" doc:"The name of a backup block of the inventory. If it has a host, that host has to be in on."`
+	Place  string `play:"place,required,nosecret" doc:"The backup destination: the name of a backup block in the inventory. If the block has a host, set on to that host."`
 	Stored string `play:"stored,required,filename,nosecret" doc:"The name of the backup that this run has stored."`
 }
 
 type pruneResults struct {
 	Removed []string `play:"removed" doc:"The names of the backups that were deleted, newest first."`
-	Kept    int      `play:"kept" doc:"How many backups of the cluster the place still has."`
+	Kept    int      `play:"kept" doc:"How many backups of the cluster the destination still has."`
 }
 
 // pruneState is what a place has to lose. Names of files are those in the folder of the cluster.
@@ -149,7 +149,7 @@ func findLeftovers(some, all []store.File, folder string, stored Backup) []store
 
 func planPrune(p engine.Planning, a pruneArgs, s pruneState) (engine.Planned, pruneResults) {
 	if !p.Observed {
-		return engine.Planned{Needed: true, Summary: "deletes the old backups that need not be kept", Unknown: []string{"removed", "kept"}}, pruneResults{}
+		return engine.Planned{Needed: true, Summary: "deletes the backups that are past retention", Unknown: []string{"removed", "kept"}}, pruneResults{}
 	}
 	planned := engine.Planned{Summary: fmt.Sprintf("%s: no backup is old enough to be deleted", a.Place)}
 	var what []string
@@ -157,7 +157,7 @@ func planPrune(p engine.Planning, a pruneArgs, s pruneState) (engine.Planned, pr
 		what = append(what, fmt.Sprintf("%d of %d backups", n, n+s.Kept))
 	}
 	if n := len(s.Leftovers); n > 0 {
-		what = append(what, fmt.Sprintf("what interrupted runs have left (%d)", n))
+		what = append(what, fmt.Sprintf("leftovers of interrupted runs (%d)", n))
 	}
 	if len(what) > 0 {
 		planned.Needed = true

@@ -24,9 +24,10 @@ import (
 func Remove() *engine.Type {
 	return engine.Define(engine.Spec[removeArgs, removeState, removeResults]{
 		Name: "etcd_backup_remove",
-		Doc: "Permanently deletes backups of the cluster from a place: those in names and those of the IDs in earlier. Without both, it deletes " +
-			"those that keep of the backup block no longer asks for, counted from the cluster's newest good backup. That one always stays, and is read in full first. " +
-			"Unlike etcd_backup_prune it needs no new backup, so it also works in a place that is full.",
+		Doc: "Permanently deletes backups of the cluster from a backup destination: those listed in names, and those with a cluster ID listed in earlier. " +
+			"If neither is set, it applies the retention of the backup block (keep), counted from the cluster's newest good backup. " +
+			"That backup is always kept, and is read in full first. " +
+			"Unlike etcd_backup_prune it needs no new backup, so it also works when the destination is full.",
 		Effect: engine.Destroy, Where: engine.Either, Retryable: true, Independent: true, Timeout: 2 * time.Hour,
 		Usual: engine.Usual{Seconds: 0.2}, Purpose: engine.KeepsBackups,
 		Check: checkRemove, Observe: observeRemove, Plan: planRemove, Guard: guardRemove, Apply: applyRemove, Settle: settleRemove, Verify: verifyRemove,
@@ -34,10 +35,10 @@ func Remove() *engine.Type {
 }
 
 type removeArgs struct {
-	Place     string   `play:"place,required,nosecret" doc:"The name of a backup block of the inventory. If it has a host, that host has to be in on."`
-	ClusterID string   `play:"cluster_id,required,nosecret" doc:"The ID of the cluster as it runs, hex."`
+	Place     string   `play:"place,required,nosecret" doc:"The backup destination: the name of a backup block in the inventory. If the block has a host, set on to that host."`
+	ClusterID string   `play:"cluster_id,required,nosecret" doc:"The ID of the live cluster, hex."`
 	Names     []string `play:"names,nosecret" doc:"The names of backups to delete, also of damaged ones." default:"none"`
-	Earlier   []string `play:"earlier,nosecret" doc:"IDs that the cluster had before a restore. All backups with them are deleted, if the place has a later good backup with cluster_id that is not much smaller." default:"none"`
+	Earlier   []string `play:"earlier,nosecret" doc:"IDs that the cluster had before a restore. All backups with them are deleted, if the destination has a later good backup with cluster_id that is not much smaller." default:"none"`
 }
 
 type removeResults struct {
@@ -61,12 +62,12 @@ func (s removeState) results() removeResults {
 func checkRemove(a removeArgs) error {
 	for _, name := range a.Names {
 		if !engine.IsRunID(name) {
-			return &engine.ArgError{Arg: "names", Text: fmt.Sprintf("%q is not the whole name of a backup. %s lists them.", name, advice.Inline("backups"))}
+			return &engine.ArgError{Arg: "names", Text: fmt.Sprintf("%q is not the full name of a backup. %s lists them.", name, advice.Inline("backups"))}
 		}
 	}
 	for _, id := range a.Earlier {
 		if _, err := strconv.ParseUint(id, 16, 64); err != nil {
-			return &engine.ArgError{Arg: "earlier", Text: fmt.Sprintf("%q is not a cluster ID. %s shows that of each backup.", id, advice.Inline("backups"))}
+			return &engine.ArgError{Arg: "earlier", Text: fmt.Sprintf("%q is not a cluster ID. %s shows the cluster ID of each backup.", id, advice.Inline("backups"))}
 		}
 	}
 	return nil
@@ -135,7 +136,7 @@ func isIntact(ctx context.Context, l engine.Look, p engine.BackupPlace, b Backup
 
 // choose returns the backups to delete, or why none may be. all is sorted, newest first.
 func (a removeArgs) choose(all []Backup, keep engine.BackupKeep, now time.Time) (old []Backup, problem, help string) {
-	byName := "to delete some all the same, name them: " + advice.Run("prune-backups", "names=NAME,NAME")
+	byName := "to delete backups anyway, name them: " + advice.Run("prune-backups", "names=NAME,NAME")
 	own := findNewestOf(all, a.ClusterID, now)
 	earlier := lists.Filter(all, func(b Backup) bool { return b.ClusterID != "" && slices.Contains(a.Earlier, b.ClusterID) })
 	byKeep := len(a.Names)+len(a.Earlier) == 0
@@ -147,7 +148,7 @@ func (a removeArgs) choose(all []Backup, keep engine.BackupKeep, now time.Time) 
 	case own != nil && byKeep:
 		return slices.Concat(listExpired(all, *own, keep), listHalfDeleted(all, *own, keep)), "", ""
 	case len(earlier) > 0 && slices.ContainsFunc(all, func(b Backup) bool { return b.ClusterID == a.ClusterID && b.Taken.Before(earlier[0].Taken) }):
-		return nil, fmt.Sprintf("backup %s with the ID %s is newer than one of this cluster, so it may be of another cluster that still runs", earlier[0].Name, earlier[0].ClusterID), byName
+		return nil, fmt.Sprintf("backup %s with the ID %s is newer than a backup of this cluster, so it may be from another cluster that still runs", earlier[0].Name, earlier[0].ClusterID), byName
 	}
 	for _, id := range a.Earlier {
 		if last := findNewestOf(all, id, now); last != nil && own != nil && isMuchSmaller(own.TotalKeys, last.TotalKeys) {
@@ -159,12 +160,12 @@ func (a removeArgs) choose(all []Backup, keep engine.BackupKeep, now time.Time) 
 		switch ofID := findNewestOf(all, b.ClusterID, now); {
 		case !slices.Contains(a.Names, b.Name) && !slices.ContainsFunc(earlier, func(e Backup) bool { return e.Name == b.Name }):
 		case last != nil && b.Name == last.Name:
-			return nil, fmt.Sprintf("%s is the newest good backup in %s", b.Name, a.Place), "leave it out, or make a new one first: " + advice.Run("backup")
+			return nil, fmt.Sprintf("%s is the newest good backup in %s", b.Name, a.Place), "leave it out, or take a new backup first: " + advice.Run("backup")
 		case ofID != nil && b.Name == ofID.Name && !slices.Contains(a.Earlier, b.ClusterID):
 			return nil, fmt.Sprintf("%s is the newest good backup with the ID %s in %s", b.Name, b.ClusterID, a.Place),
-				"leave it out. If that is this cluster before a restore, " + advice.Run("prune-backups", "earlier="+b.ClusterID) + " removes all its backups"
+				"leave it out. If this cluster had that ID before a restore, " + advice.Run("prune-backups", "earlier="+b.ClusterID) + " removes all backups with that ID"
 		case b.State == Newer:
-			return nil, fmt.Sprintf("%s was stored by etcdplay %s, and may have files that this release does not know", b.Name, b.Etcdplay), "use that release, or a later one"
+			return nil, fmt.Sprintf("%s was stored by etcdplay %s, and may have files that this version does not know", b.Name, b.Etcdplay), "use that version, or a later one"
 		case len(old) == 0 || old[len(old)-1].Name != b.Name:
 			old = append(old, b)
 		}

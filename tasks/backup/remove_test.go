@@ -29,7 +29,7 @@ func TestRemoveLaws(t *testing.T) {
 }
 
 func TestRemoveChecks(t *testing.T) {
-	wantError(t, checkRemove(removeArgs{Names: []string{"48c6"}}), "not the whole name")
+	wantError(t, checkRemove(removeArgs{Names: []string{"48c6"}}), "not the full name")
 	wantError(t, checkRemove(removeArgs{Earlier: []string{"demo"}}), "not a cluster ID")
 	if err := checkRemove(removeArgs{Names: []string{testRun}, Earlier: []string{"cdf818194e3a8c32"}}); err != nil {
 		t.Error(err)
@@ -77,7 +77,7 @@ func TestRemove(t *testing.T) {
 		"the last good one":       {args: removeArgs{ClusterID: "c1", Names: names(1, 6)}, refusal: "is the newest good backup"},
 		"the last good of all":    {args: removeArgs{ClusterID: "c2", Names: names(6)}, refusal: "is the newest good backup"},
 		"the last of another ID":  {args: removeArgs{ClusterID: "c1", Names: names(2)}, refusal: "newest good backup with the ID c0"},
-		"of a later release":      {args: removeArgs{ClusterID: "c1", Names: names(9)}, refusal: "this release does not know"},
+		"of a later release":      {args: removeArgs{ClusterID: "c1", Names: names(9)}, refusal: "this version does not know"},
 		"earlier":                 {args: removeArgs{ClusterID: "c1", Earlier: []string{"c0"}}, earlier: 100, removed: names(2, 1)},
 		"earlier, unknown":        {args: removeArgs{ClusterID: "c1", Earlier: []string{"c9", ""}}},
 		"earlier, with more keys": {args: removeArgs{ClusterID: "c1", Earlier: []string{"c0"}}, earlier: 1000, refusal: "has 100 keys"},

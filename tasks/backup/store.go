@@ -33,8 +33,8 @@ func Types() []*engine.Type {
 func Store() *engine.Type {
 	return engine.Define(engine.Spec[storeArgs, storeState, storeResults]{
 		Name: "etcd_backup_store",
-		Doc: "Stores a snapshot as a backup, in the place that a backup block of the inventory describes. The snapshot is compressed, and " +
-			"encrypted if the place has recipients. The backup is named after the run, and exists only when all of it is stored " +
+		Doc: "Stores a snapshot as a backup, in the backup destination that a backup block of the inventory describes. The snapshot is compressed, and " +
+			"encrypted if the destination has recipients. The backup is named after the run, and exists only when all of it is stored " +
 			"and checked. After an interrupted upload, the next attempt sends the same bytes again, and an S3 storage gets only the missing ones.",
 		Effect: engine.Change, Where: engine.Either, Retryable: true, Independent: true, Timeout: 2 * time.Hour,
 		Usual: engine.Usual{Seconds: 1, PerGiB: 15}, Purpose: engine.KeepsBackups,
@@ -44,8 +44,8 @@ func Store() *engine.Type {
 }
 
 type storeArgs struct {
-	Place    string `play:"place,required,nosecret" doc:"The name of a backup block of the inventory. If it has a host, that host has to be in on."`
-	Snapshot string `play:"snapshot,required,abspath,nosecret" doc:"The snapshot on the machine that etcdplay runs on, with the file that etcd_snapshot_save has written next to it. If etcd_snapshot_trial has tested it there, the backup counts as tried."`
+	Place    string `play:"place,required,nosecret" doc:"The backup destination: the name of a backup block in the inventory. If the block has a host, set on to that host."`
+	Snapshot string `play:"snapshot,required,abspath,nosecret" doc:"The snapshot on the machine that etcdplay runs on, with the file that etcd_snapshot_save has written next to it. If etcd_snapshot_trial has tested it there, the backup counts as verified."`
 }
 
 type storeResults struct {
@@ -53,11 +53,11 @@ type storeResults struct {
 	Name    string `play:"name" doc:"The name of the backup: the ID of the run."`
 	Size    int64  `play:"size" doc:"The size of the backup as it is stored, in bytes."`
 	SHA256  string `play:"sha256" doc:"The SHA-256 of the backup as it is stored."`
-	Tried   bool   `play:"tried" doc:"Whether the snapshot was tested successfully."`
+	Tried   bool   `play:"tried" doc:"Whether the snapshot was verified by a test restore."`
 	Warning string `play:"warning" doc:"By how much the backup is smaller than the good one before it, if it is empty or has less than half of the keys; else empty."`
 
-	HasFiles     bool   `play:"has_files" doc:"Whether the backup has files of Kubernetes, of at least one host. See kubernetes_files of the backup block."`
-	FilesProblem string `play:"files_problem" doc:"Of which hosts it lacks these files although the place asks for them, and why; empty if it lacks none."`
+	HasFiles     bool   `play:"has_files" doc:"Whether the backup has the Kubernetes files of at least one host. See kubernetes_files of the backup block."`
+	FilesProblem string `play:"files_problem" doc:"The hosts whose Kubernetes files are missing although the destination asks for them, and why; empty if none are missing."`
 }
 
 type storeState struct {
@@ -146,9 +146,9 @@ func whyUnusable(p engine.BackupPlace, l engine.Look) string {
 	case p.KubernetesFiles && len(p.Recipients) == 0:
 		return "kubernetes_files adds private keys, but the backups are not encrypted; add recipients to the inventory's backup block"
 	case p.Host != "" && (l.Host == nil || l.Host.Name() != p.Host):
-		return fmt.Sprintf("the place is on host %s, but the task does not run there; write on = host[%q]", p.Host, p.Host)
+		return fmt.Sprintf("the backup destination is on host %s, but the task does not run there; set on = host[%q]", p.Host, p.Host)
 	case strings.Contains(l.Cluster.Name, "/") || strings.HasPrefix(l.Cluster.Name, "."):
-		return fmt.Sprintf("the name of cluster %q cannot be that of a folder; rename it in the inventory, without a slash or a dot at its beginning", l.Cluster.Name)
+		return fmt.Sprintf("the cluster name %q cannot be used as a directory name; rename the cluster in the inventory, without a slash or a leading dot", l.Cluster.Name)
 	}
 	return ""
 }
@@ -191,7 +191,7 @@ func planStore(p engine.Planning, a storeArgs, s storeState) (engine.Planned, st
 		planned.Summary = fmt.Sprintf("%s: %s/%s, %s", a.Place, p.Cluster.Name, p.RunID, describeEncryption(place.Recipients))
 		planned.Action = engine.Action{Do: "store a backup in", Whom: a.Place}
 		if len(place.Recipients) == 0 {
-			planned.Details = []engine.Detail{{Name: "warning", Value: "whoever can read this place can read all data of etcd, including secrets; add recipients to the inventory's backup block to encrypt backups"}}
+			planned.Details = []engine.Detail{{Name: "warning", Value: "whoever can read this destination can read all data of etcd, including secrets; add recipients to the inventory's backup block to encrypt backups"}}
 		} else if s.Unreadable {
 			planned.Details = []engine.Detail{{Name: "warning", Value: "no key in identity_files can decrypt this backup; make sure that you have the private key for one of the recipients, and add its file"}}
 		}
@@ -227,11 +227,11 @@ func guardStore(_ string, a storeArgs, s storeState, _ *world.World) (v world.Ve
 		help := "save the snapshot again with etcd_snapshot_save"
 		check("has-record", s.Record != nil, help, "%q has no record next to it, so it may be incomplete or not a snapshot", a.Snapshot)
 		if s.Record != nil {
-			check("matches-record", s.Size == s.Record.Size, help, "%q has %d bytes, but %d by its record", a.Snapshot, s.Size, s.Record.Size)
+			check("matches-record", s.Size == s.Record.Size, help, "%q has %d bytes, but its record says %d", a.Snapshot, s.Size, s.Record.Size)
 		}
 	}
 	if s.Stored != nil && s.Stored.State == Complete && s.Record != nil {
-		check("name-is-free", false, "store only one snapshot in each place per run", "%s already has a backup of this run, with another snapshot", a.Place)
+		check("name-is-free", false, "store only one snapshot in each destination per run", "%s already has a backup of this run, with another snapshot", a.Place)
 	}
 	return v
 }

@@ -69,7 +69,7 @@ func packOnce(ctx context.Context, l engine.Look, a storeArgs, s storeState, fil
 	var files []hostFile
 	var index *Files
 	if place.KubernetesFiles {
-		l.Say("reading the files of Kubernetes")
+		l.Say("reading the Kubernetes files")
 		files, index = readKubernetesFiles(ctx, l)
 	}
 	l.Say("compressing %s", a.Snapshot)

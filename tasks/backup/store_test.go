@@ -318,8 +318,8 @@ func TestStoreRefuses(t *testing.T) {
 			b.content[0]++
 			writeFile(t, b.snapshot, b.content)
 		}, []string{"has changed since it was saved"}},
-		"bad key":    {func(_ *testing.T, b *bench) { b.place.Recipients[0] += "x" }, []string{"is not a public key of age"}},
-		"other host": {func(_ *testing.T, b *bench) { b.place.Host = "nas" }, []string{"write on = host[\"nas\"]"}},
+		"bad key":    {func(_ *testing.T, b *bench) { b.place.Recipients[0] += "x" }, []string{"is not an age public key"}},
+		"other host": {func(_ *testing.T, b *bench) { b.place.Host = "nas" }, []string{"set on = host[\"nas\"]"}},
 		"another snapshot of this run": {func(t *testing.T, b *bench) {
 			b.stored(t)
 			writeFile(t, b.snapshot, b.content[1:])

@@ -72,7 +72,7 @@ func identitiesFor(p engine.BackupPlace, b Backup) (keys []age.Identity, unread,
 		return nil, nil, nil
 	}
 	if len(p.IdentityFiles) == 0 {
-		return nil, nil, fmt.Errorf("it is encrypted; write identity_files = [\"FILE\"] in the inventory's backup block %q, with a file that has the private key for %s",
+		return nil, nil, fmt.Errorf("it is encrypted; set identity_files = [\"FILE\"] in the inventory's backup block %q, with a file that has the private key for %s",
 			p.Name, strings.Join(b.Recipients, " or "))
 	}
 	keys, unread = readIdentities(p.IdentityFiles)
@@ -103,7 +103,7 @@ func unpackTo(to io.Writer, in *source, keys []age.Identity, r Record) error {
 	case unpackErr != nil:
 		return fmt.Errorf("%s is not what etcdplay stores, although it matches its record: %w", r.File, unpackErr)
 	case sum != r.Snapshot:
-		return fmt.Errorf("%s has another snapshot than its record says: %s instead of %s", r.File, sum, r.Snapshot)
+		return fmt.Errorf("%s has a different snapshot than its record says: %s instead of %s", r.File, sum, r.Snapshot)
 	}
 	return nil
 }

@@ -76,11 +76,11 @@ func TestUnpackRefuses(t *testing.T) {
 			_, b.place.IdentityFiles = newKey(t)
 			b.place.IdentityFiles = append(b.place.IdentityFiles, missing)
 		}, []string{"encrypted for other keys", "Not read: ", "no such file"}},
-		"no keys":        {false, func(t *testing.T, b *bench, x *Backup) { b.place.IdentityFiles = nil }, []string{"write identity_files", "age1"}},
+		"no keys":        {false, func(t *testing.T, b *bench, x *Backup) { b.place.IdentityFiles = nil }, []string{"set identity_files", "age1"}},
 		"no such key":    {false, func(t *testing.T, b *bench, x *Backup) { os.Remove(b.place.IdentityFiles[0]) }, []string{"backup.key: no such file"}},
 		"passphrase":     {false, write("age-encryption.org/v1\n-> scrypt x 18\n"), []string{"backup.key is protected by a passphrase"}},
-		"SSH key":        {false, write("-----BEGIN OPENSSH PRIVATE KEY-----\n"), []string{"backup.key is not a key of age"}},
-		"no key in file": {false, write("hello\n"), []string{"backup.key has no private key"}},
+		"SSH key":        {false, write("-----BEGIN OPENSSH PRIVATE KEY-----\n"), []string{"backup.key is not an age key"}},
+		"no key in file": {false, write("hello\n"), []string{"backup.key has no age private key"}},
 		"bomb": {
 			true, func(t *testing.T, b *bench, x *Backup) { replace(t, b, x, compress(make([]byte, 64<<20))) },
 			[]string{"unpacks to more than the 3145728 bytes"},
@@ -90,7 +90,7 @@ func TestUnpackRefuses(t *testing.T) {
 		}, []string{"is not what etcdplay stores"}},
 		"foreign object":    {true, func(t *testing.T, b *bench, x *Backup) { replace(t, b, x, []byte("hello")) }, []string{"is not what etcdplay stores"}},
 		"foreign encrypted": {false, func(t *testing.T, b *bench, x *Backup) { replace(t, b, x, []byte("hello")) }, []string{"is not what etcdplay stores"}},
-		"other snapshot":    {true, func(t *testing.T, b *bench, x *Backup) { replace(t, b, x, compress([]byte("hello"))) }, []string{"has another snapshot"}},
+		"other snapshot":    {true, func(t *testing.T, b *bench, x *Backup) { replace(t, b, x, compress([]byte("hello"))) }, []string{"has a different snapshot"}},
 		"listed as damaged": {false, func(t *testing.T, b *bench, x *Backup) { x.State, x.Problem = Damaged, "it is gone" }, []string{"it is gone"}},
 	} {
 		t.Run(name, func(t *testing.T) {

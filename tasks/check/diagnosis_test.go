@@ -537,7 +537,7 @@ func TestMovedBesideLostHost(t *testing.T) {
 }
 
 func TestCostOfMoveBesideOtherCluster(t *testing.T) {
-	for cluster, want := range map[string]string{"c1": "Nothing is lost.", "c2": "a recovery sets the other data aside"} {
+	for cluster, want := range map[string]string{"c1": "Nothing is lost.", "c2": "recovered from one member's data, and the other data is set aside"} {
 		f := withData(3)
 		f.cutPower()[2].Cluster = cluster
 		for i := range f.Hosts {

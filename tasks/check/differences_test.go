@@ -48,7 +48,7 @@ func TestJudgeDifferences(t *testing.T) {
 		want, says string
 	}{
 		"healthy":                    {},
-		"the client port is blocked": {blocked: []string{":2379"}, want: "note member-differs cluster", says: "c gets no connection to its client URL https://10.0.0.2:2379"},
+		"the client port is blocked": {blocked: []string{":2379"}, want: "note member-differs cluster", says: "c cannot connect to its client URL https://10.0.0.2:2379"},
 		"sshd forwards nothing":      {blocked: []string{":"}},
 		"a peer port is blocked":     {blocked: []string{"2:2380"}, want: "warning member-differs b, needs network [b]"},
 		"one listens on localhost": {

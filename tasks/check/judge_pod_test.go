@@ -57,11 +57,11 @@ func TestJudgeManaged(t *testing.T) {
 				p := &f.Hosts[0].more.pod
 				f.Hosts[0].State, p.Parked, p.File = "inactive", true, "/root/etcd.yaml"
 			},
-			want: "critical member-down a", has: "the manifest of etcd is parked as /root/etcd.yaml",
+			want: "critical member-down a", has: "the manifest of etcd was moved to /root/etcd.yaml",
 		},
 		"a lost machine": {
 			change: func(f *Facts) { f.stop(2); f.Hosts[2] = HostFacts{Host: "c", Why: noAnswer, unread: timedOut} },
-			want:   "critical member-down c", has: "Only if the machine is lost for good: Remove the lost node", lacks: "replace-member",
+			want:   "critical member-down c", has: "Only if the machine is permanently lost: Remove the lost node", lacks: "replace-member",
 		},
 		"two members": {
 			change: func(f *Facts) { *f = underKubeadm(2) },

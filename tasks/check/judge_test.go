@@ -83,14 +83,14 @@ func TestJudge(t *testing.T) {
 		},
 		"simple tokens": {
 			change: func(f *Facts) { f.SimpleTokens = true },
-			want:   "note simple-tokens cluster", cause: "each restart of a member logs clients out", verdict: "etcd prod is healthy: 3 of 3 members serve, 1 may fail.",
+			want:   "note simple-tokens cluster", cause: "each restart of a member invalidates its clients' tokens", verdict: "etcd prod is healthy: 3 of 3 members serve, 1 may fail.",
 			command: `openssl genrsa -out jwt.key 2048 ; etcdplay run enable-jwt --var key="$PWD"/jwt.key --var ttl=87600h`,
 		},
 		"silent": {
 			change: func(f *Facts) {
 				f.Cluster, f.Members, f.Hosts = world.Cluster{Why: "no endpoint answers"}, nil, nil
 			},
-			want: "critical unreachable cluster", cause: "No endpoint answers.", verdict: "etcd prod does not answer, so its state cannot be told.",
+			want: "critical unreachable cluster", cause: "No endpoint answers.", verdict: "etcd prod does not answer, so its state is unknown.",
 		},
 		"silent, and its units are stopped": {
 			members: 1,
@@ -114,7 +114,7 @@ func TestJudge(t *testing.T) {
 			change: func(f *Facts) {
 				f.Cluster, f.Members, f.Hosts = world.Cluster{Why: "it refuses this program's certificate", Refused: true}, nil, nil
 			},
-			want: "warning credentials-refused cluster", verdict: "etcd prod refuses this program, so its state cannot be told.",
+			want: "warning credentials-refused cluster", verdict: "etcd prod refuses access to etcdplay, so its state is unknown.",
 		},
 		"refused, since all certificates have expired": {
 			change: func(f *Facts) {
@@ -285,7 +285,7 @@ func TestJudge(t *testing.T) {
 				m.Name, m.ClientURLs, m.Why = "", nil, "has not started"
 				f.Hosts[1].State, f.Hosts[1].Alone = "inactive", true
 			},
-			want: "critical no-quorum cluster", cause: "it counts since its addition, although it has never served", command: "",
+			want: "critical no-quorum cluster", cause: "it has never served, but has counted toward the quorum since it was added", command: "",
 		},
 		"two of three refuse this program": {
 			change: func(f *Facts) {
@@ -294,11 +294,11 @@ func TestJudge(t *testing.T) {
 				}
 			},
 			want:    "warning credentials-refused b\nwarning credentials-refused c",
-			verdict: "etcd prod needs attention: 1 of 3 members serve this program, but the cluster has a quorum.",
+			verdict: "etcd prod needs attention: 1 of 3 members serve requests from this machine, but the cluster has a quorum.",
 		},
 		"cut off from two of three": {
 			change: func(f *Facts) { f.stop(1); f.stop(2); f.Hosts[1].State, f.Hosts[2].State = "active", "active" },
-			want:   "warning member-down b\nwarning member-down c", cause: "it probably serves others",
+			want:   "warning member-down b\nwarning member-down c", cause: "it probably serves other clients",
 		},
 		"kept out by an expired certificate": {
 			change: func(f *Facts) {
@@ -319,7 +319,7 @@ func TestJudge(t *testing.T) {
 					f.Cluster.Members[i].Leader = f.Cluster.Members[1].ID
 				}
 			},
-			want: "critical no-leader cluster", cause: "but no read is served in time, although b is the leader.",
+			want: "critical no-leader cluster", cause: "but reads time out, although b is the leader.",
 		},
 		"no leader, so etcd is not ready": {
 			change: func(f *Facts) {
@@ -376,7 +376,7 @@ func TestJudge(t *testing.T) {
 				f.Cluster.Alarms = []world.Alarm{{Member: "2", Kind: "NOSPACE"}, {Member: "99", Kind: "NOSPACE"}}
 				f.Members[1].Size = 2 << 30
 			},
-			want: "critical alarm-nospace cluster", cause: "the alarm NOSPACE of b and 99 (no longer a member): the fullest database, that of b, has 2.0 GiB, and its quota is 2.0 GiB.",
+			want: "critical alarm-nospace cluster", cause: "the alarm NOSPACE on b and 99 (no longer a member): the fullest database, on b, uses 2.0 GiB, and its quota is 2.0 GiB.",
 			command: "etcdplay run free-space ; etcdplay run configure --var set=quota-backend-bytes=8GiB", verdict: "etcd prod refuses writes: 3 of 3 members serve, 1 may fail.",
 		},
 		"no space, and only two members": {
@@ -421,7 +421,7 @@ func TestJudge(t *testing.T) {
 		"an old release": {
 			members: 1, change: func(f *Facts) { f.Cluster.Members[0].Version = "3.5.1" },
 			want:  "critical version-loses-data a\nnote no-tolerance cluster",
-			cause: "has a fault: A member that crashes", command: "etcdplay run upgrade --var to=3.5.35 --var allow_downtime=true",
+			cause: "has a bug: A member that crashes", command: "etcdplay run upgrade --var to=3.5.35 --var allow_downtime=true",
 		},
 		"an old release of kubeadm": {
 			change: func(f *Facts) {
@@ -429,7 +429,7 @@ func TestJudge(t *testing.T) {
 					f.Cluster.Members[i].Version, f.Hosts[i].Manager = "3.6.4", "kubeadm"
 				}
 			},
-			want: "warning version-loses-data cluster", cause: "It cannot be updated to 3.7 safely: Members of an older 3.6", command: "",
+			want: "warning version-loses-data cluster", cause: "It cannot be upgraded to 3.7 safely: Members of an older 3.6", command: "",
 		},
 		"unused space": {change: func(f *Facts) { f.Members[0].InUse = 200 << 20 }, want: "note database-fragmented a", cause: "400 MiB", command: "etcdplay run defrag"},
 		"near the quota, much unused": {
@@ -453,7 +453,7 @@ func TestJudge(t *testing.T) {
 		"no quota known": {change: func(f *Facts) { f.Members[0].Size, f.Members[0].InUse, f.Members[0].Quota = 1800<<20, 1700<<20, 0 }},
 		"fsync above the advised": {
 			change: func(f *Facts) { f.Members[0].Fsync.P99, f.Members[0].Commit.P99 = 20*time.Millisecond, time.Second },
-			want:   "note fsync-slow a", cause: "takes up to 20ms to store a write in the log (99 of 100, since etcd started 4 days ago)", command: "etcdplay run move-leader",
+			want:   "note fsync-slow a", cause: "takes up to 20ms to fsync the WAL (99th percentile, since etcd started 4 days ago)", command: "etcdplay run move-leader",
 		},
 		"fsync above the alert": {change: func(f *Facts) { f.Members[1].Fsync.P99 = 600 * time.Millisecond }, want: "warning fsync-slow b"},
 		"fsync far above":       {change: func(f *Facts) { f.Members[1].Fsync.P99 = 2 * time.Second }, want: "critical fsync-slow b"},
@@ -478,7 +478,7 @@ func TestJudge(t *testing.T) {
 					}
 				}
 			},
-			want: "warning certificate-expires cluster", cause: "6 certificates of all members end soon: the first, at https://10.0.0.1:2379, expires in 12 days, on 2026-12-13.",
+			want: "warning certificate-expires cluster", cause: "6 certificates of all members expire soon: the first, at https://10.0.0.1:2379, expires in 12 days, on 2026-12-13.",
 		},
 		"certificate, this week": {change: func(f *Facts) { f.Members[0].Certificates[1].Until = now.AddDate(0, 0, 5) }, want: "critical certificate-expires a"},
 		"authority": {
@@ -487,7 +487,7 @@ func TestJudge(t *testing.T) {
 					f.Members[i].Certificates[0].AuthorityUntil, f.Members[i].Certificates[1].AuthorityUntil = now.AddDate(0, 0, 20), now.AddDate(0, 0, 20)
 				}
 			},
-			want: "warning authority-expires cluster", cause: "The authority CN=ca expires in 20 days", command: "etcdplay run rotate-ca --var ca_file=NEW_CA_FILE --var ca_key_file=NEW_CA_KEY_FILE",
+			want: "warning authority-expires cluster", cause: "The CA CN=ca expires in 20 days", command: "etcdplay run rotate-ca --var ca_file=NEW_CA_FILE --var ca_key_file=NEW_CA_KEY_FILE",
 		},
 		"own certificate": {change: func(f *Facts) { f.ClientUntil = now.Add(time.Hour) }, want: "warning client-certificate-expires cluster", cause: "me.pem, expires within a day"},
 		"wrong name": {
@@ -536,7 +536,7 @@ func TestJudge(t *testing.T) {
 				f.addBackups("offsite", time.Hour, nil)
 				f.Backups[0].Backups[0].ClusterID = "another"
 			},
-			want: "warning backup-old cluster", cause: "The backups in offsite have another cluster ID",
+			want: "warning backup-old cluster", cause: "The backups in offsite do not have the cluster ID",
 		},
 		"small backup": {
 			change: func(f *Facts) {
@@ -615,14 +615,14 @@ func (f *Facts) addClocks(d time.Duration) {
 func TestVersions(t *testing.T) {
 	for release, want := range map[string]string{
 		"3.7.3": "", "3.7.1": "", "3.6.16": "", "3.6.14": "", "3.5.35": "", "3.5.33": "", "3.8.0-alpha.0": "",
-		"3.7.0":   "warning version-insecure|Update to 3.7.3",
-		"3.6.4":   "warning version-loses-data|Update to 3.6.16",
-		"3.5.32":  "warning version-insecure|Update to 3.5.35",
-		"3.5.25":  "warning version-insecure|Update to 3.5.35",
-		"3.5.2":   "critical version-loses-data|Update to 3.5.35",
-		"3.4.45":  "warning version-ended|Update to 3.5.35",
-		"3.4.20":  "warning version-loses-data|Update to 3.5.35",
-		"3.3.27":  "warning version-ended|Update to the newest patch release first",
+		"3.7.0":   "warning version-insecure|Upgrade to 3.7.3",
+		"3.6.4":   "warning version-loses-data|Upgrade to 3.6.16",
+		"3.5.32":  "warning version-insecure|Upgrade to 3.5.35",
+		"3.5.25":  "warning version-insecure|Upgrade to 3.5.35",
+		"3.5.2":   "critical version-loses-data|Upgrade to 3.5.35",
+		"3.4.45":  "warning version-ended|Upgrade to 3.5.35",
+		"3.4.20":  "warning version-loses-data|Upgrade to 3.5.35",
+		"3.3.27":  "warning version-ended|Upgrade to the newest patch version first",
 		"unknown": "",
 	} {
 		f := healthy(3)

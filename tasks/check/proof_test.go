@@ -126,7 +126,7 @@ func TestClues(t *testing.T) {
 	f.Hosts[1].details().history = probe.History{Errors: []string{"no thread"}, Result: "timeout", Served: now, Changed: []string{"/x.conf"}}
 	want := []string{
 		"On b, etcd says: no thread.", "On b, systemd's result is timeout.", "On b, unlike on the hosts that serve, etcd has TasksMax=1.",
-		"On b, unlike on the hosts that serve, etcd has no --name.", "On b, this has changed since etcd last began to serve: /x.conf.",
+		"On b, unlike on the hosts that serve, etcd has no --name.", "On b, these files have changed since etcd last started to serve: /x.conf.",
 	}
 	if got := Judge(f).Findings[0].Clues; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
@@ -239,7 +239,7 @@ func TestCluesRepeatNoCause(t *testing.T) {
 	f.Hosts[0].details().setup = probe.Setup{}
 	f.Hosts[1].details().setup = probe.Setup{"--log-level": {Value: "loud", Text: named}, "--metrics": {Value: "basic", Text: other}}
 	f.Hosts[1].details().history = probe.History{Served: now, Changed: []string{"/etc/default/etcd", "/x.conf"}}
-	want := []string{"On b, unlike on the hosts that serve, etcd has " + other + ".", "On b, this has changed since etcd last began to serve: /x.conf."}
+	want := []string{"On b, unlike on the hosts that serve, etcd has " + other + ".", "On b, these files have changed since etcd last started to serve: /x.conf."}
 	if got := Judge(f).Findings[0]; !slices.Equal(got.Clues, want) || !strings.Contains(got.Cause, named) {
 		t.Errorf("got %q after %q, want %q", got.Clues, got.Cause, want)
 	}
@@ -249,7 +249,7 @@ func TestDownWithoutConnection(t *testing.T) {
 	f := withData(3)
 	f.fail(1)
 	f.InventoryHosts[1].Connection.Kind, f.Hosts[1] = "none", HostFacts{Host: "b", Why: "etcdplay does not log in there"}
-	if got, want := Judge(f).Findings[0].Cure, "Look whether its host and etcd run."; !strings.HasPrefix(got, want) {
+	if got, want := Judge(f).Findings[0].Cure, "Check whether its host and etcd are running."; !strings.HasPrefix(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -89,7 +89,7 @@ func TestJudgeEvidence(t *testing.T) {
 			change: func(f *Facts) {
 				f.Hosts[1].details().certificateProblems, f.Hosts[1].details().certificates.TooEarly = []string{"it is not trusted"}, true
 			},
-			want: "warning certificate-unusable b, needs certificate [b]", says: "Put the former certificates back",
+			want: "warning certificate-unusable b, needs certificate [b]", says: "Put the previous certificates back",
 		},
 		"expires soon": {
 			change: func(f *Facts) { f.Members[2].Certificates[1].Until = now.AddDate(0, 0, 3) },

@@ -287,7 +287,7 @@ func TestWhatComesAlong(t *testing.T) {
 	if err != nil || trial.TotalKeys != 3 {
 		t.Errorf("a trial without a login: %+v, %v", trial, err)
 	}
-	if ws := strings.Join(listWarnings(r.Contents), "; "); !strings.Contains(ws, "clients must log in as one of its 2 users") {
+	if ws := strings.Join(listWarnings(r.Contents), "; "); !strings.Contains(ws, "clients must authenticate as one of its 2 users") {
 		t.Errorf("warnings: %s", ws)
 	}
 }

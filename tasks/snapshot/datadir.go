@@ -21,8 +21,8 @@ import (
 func DataDir() *engine.Type {
 	return engine.Define(engine.Spec[dataDirArgs, datadir.Observation, dataDirResults]{
 		Name: "etcd_data_dir",
-		Doc: "Reads a member's data directory: the IDs of member and cluster, the end of its log, and the state of its database, " +
-			"whose pages are all checked. Nothing is opened for writing. While etcd is running only the log is read, since the database is locked. " +
+		Doc: "Reads a member's data directory: the IDs of member and cluster, the end of its WAL, and the state of its database, " +
+			"whose pages are all checked. Nothing is opened for writing. While etcd is running only the WAL is read, since the database is locked. " +
 			"An empty or damaged directory is a result, not an error.",
 		Effect: engine.Read, Where: engine.OnHost, Retryable: true, Timeout: defaultTimeout,
 		Usual:   engine.Usual{Seconds: 0.35, PerGiB: 2},
@@ -67,7 +67,7 @@ func readDataDirOnce(ctx context.Context, l engine.Look, q datadir.Request) (dat
 
 type dataDirArgs struct {
 	Path      *string `play:"path,abspath,nosecret" doc:"The data directory." default:"cluster.data_dir"`
-	WALDir    *string `play:"wal_dir,abspath,nosecret" doc:"The directory of its log, if etcd runs with --wal-dir." default:"as in the unit's settings; with another path, member/wal in it"`
+	WALDir    *string `play:"wal_dir,abspath,nosecret" doc:"The WAL directory, if etcd runs with --wal-dir." default:"as in the unit's settings; with another path, member/wal in it"`
 	SkipPages bool    `play:"skip_pages" doc:"Read only the state of the database, which takes no time however large it is. Damage is then found only by chance." default:"false"`
 }
 
@@ -75,27 +75,27 @@ type dataDirResults struct {
 	Exists       bool     `play:"exists" doc:"Whether the directory has a member's data."`
 	Locked       bool     `play:"locked" doc:"Whether an etcd is running with this directory. The contents of the database are then unknown."`
 	Problem      string   `play:"problem" doc:"Why the data is incomplete or damaged; empty if it is good, or if there is none."`
-	LogReadable  bool     `play:"log_readable" doc:"Whether the log could be read."`
+	LogReadable  bool     `play:"log_readable" doc:"Whether the WAL could be read."`
 	MemberID     string   `play:"member_id" doc:"The ID of the member, hex; empty if unknown."`
 	ClusterID    string   `play:"cluster_id" doc:"The ID of the cluster, hex; empty if unknown."`
-	Term         uint64   `play:"term" doc:"The raft term of the last entry in the log."`
+	Term         uint64   `play:"term" doc:"The raft term of the last entry in the WAL."`
 	Index        uint64   `play:"index" doc:"The index of that entry."`
 	Commit       uint64   `play:"commit" doc:"The highest index that the member knew to be committed by a quorum."`
-	Applied      uint64   `play:"applied" doc:"The last log index that the database includes; 0 if it was not read."`
+	Applied      uint64   `play:"applied" doc:"The last raft index that the database includes; 0 if it was not read."`
 	SnapIndex    uint64   `play:"snap_index" doc:"The index of the newest raft snapshot."`
 	Revision     int64    `play:"revision" doc:"The last revision in the database; 0 if it was not read."`
-	Ahead        int64    `play:"ahead" doc:"How many writes the log is ahead of the database, at most; -1 if one of them was not read."`
+	Ahead        int64    `play:"ahead" doc:"How many writes the WAL is ahead of the database, at most; -1 if one of them was not read."`
 	Size         int64    `play:"size" doc:"The size of the database in bytes."`
 	Version      string   `play:"version" doc:"The cluster version in the database, such as 3.6.0."`
 	Mount        bool     `play:"mount" doc:"Whether the directory is a mount point, which cannot be renamed. The directory member in it can be."`
-	Immovable    string   `play:"immovable" doc:"Why the data or the log cannot be moved aside at all, such as a mount point in the wrong place, and what to do; empty if they can."`
+	Immovable    string   `play:"immovable" doc:"Why the data or the WAL cannot be moved aside at all, such as a mount point in the wrong place, and what to do; empty if they can."`
 	FreeBytes    uint64   `play:"free_bytes" doc:"Free space on the file system of the parent directory, in bytes; for a mount point or a symbolic link, on that of the data."`
 	Learner      bool     `play:"learner" doc:"Whether the member was a learner."`
 	Removed      bool     `play:"removed" doc:"Whether the member knows that it was removed from its cluster."`
-	Whole        bool     `play:"whole" doc:"Whether the database was read and can be restored, whatever the state of the log."`
-	KeysHash     string   `play:"keys_hash" doc:"A hash of the present keys and their values; empty if they were not read. Members with the same revision have the same."`
-	LastWrite    uint64   `play:"last_write" doc:"The index of the last entry in the log that may have raised the revision."`
-	MemberIDs    []string `play:"member_ids" doc:"The IDs of all present and former members that the data names, hex."`
+	Whole        bool     `play:"whole" doc:"Whether the database was read and can be restored, whatever the state of the WAL."`
+	KeysHash     string   `play:"keys_hash" doc:"A hash of the current keys and their values; empty if they were not read. Members with the same revision have the same hash."`
+	LastWrite    uint64   `play:"last_write" doc:"The index of the last entry in the WAL that may have raised the revision."`
+	MemberIDs    []string `play:"member_ids" doc:"The IDs of all current and former members that the data names, hex."`
 	AuthEnabled  bool     `play:"auth_enabled" doc:"Whether authentication is enabled in the database; false if it was not read."`
 	RestoredFrom string   `play:"restored_from" doc:"The checksum of the snapshot from which etcdplay has restored this data; empty if there is none."`
 	RaisedBy     int64    `play:"raised_by" doc:"By how much that restore has raised the revision; 0 if it has not."`
@@ -195,7 +195,7 @@ func describeData(h datadir.Observation) string {
 	}
 	var parts []string
 	if h.LogReadable {
-		parts = append(parts, fmt.Sprintf("member %s, log to term %d, index %d", h.Member, h.Term, h.Index))
+		parts = append(parts, fmt.Sprintf("member %s, WAL up to term %d, index %d", h.Member, h.Term, h.Index))
 	}
 	switch {
 	case h.Locked:
@@ -203,7 +203,7 @@ func describeData(h datadir.Observation) string {
 	case h.Revision > 0:
 		text := fmt.Sprintf("revision %d", h.Revision)
 		if h.Ahead > 0 {
-			text += fmt.Sprintf(" and %d more writes in the log", h.Ahead)
+			text += fmt.Sprintf(" and %d more writes in the WAL", h.Ahead)
 		}
 		parts = append(parts, text)
 	}

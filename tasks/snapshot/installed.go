@@ -19,7 +19,7 @@ import (
 func Installed() *engine.Type {
 	return engine.Define(engine.Spec[installedArgs, []hostVersion, installedResults]{
 		Name: "etcd_installed",
-		Doc: "Finds out which version of etcd each host will start, from the program of its unit or the tag of its image. " +
+		Doc: "Finds out which version of etcd each host will start, from the binary of its unit or the tag of its image. " +
 			"A running etcd may be older. An unknown version is a result, not an error.",
 		Effect: engine.Read, Where: engine.Controller, Retryable: true, Usual: engine.Usual{Seconds: 0.2},
 		Observe: observeInstalled, Report: reportInstalled, Plan: planInstalled,

@@ -21,7 +21,7 @@ func loginProblem(c engine.Cluster, s statusAnswer) string {
 	case !s.HasUser:
 		return fmt.Sprintf("the snapshot has no user %s", c.Auth.Username)
 	case bcrypt.CompareHashAndPassword(s.PasswordHash, []byte(password)) != nil:
-		return fmt.Sprintf("user %s has another password in the snapshot", c.Auth.Username)
+		return fmt.Sprintf("user %s has a different password in the snapshot", c.Auth.Username)
 	}
 	return ""
 }

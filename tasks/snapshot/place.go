@@ -197,8 +197,8 @@ func whyImmovable(ctx context.Context, r conn.Reader, dataDir, walDir string) (s
 		case i < 2:
 			return fmt.Sprintf("%s is a mount point, which cannot be renamed. Stop etcd, and mount that file system at %s instead, with the directory member in it", p, dataDir), nil
 		default:
-			return fmt.Sprintf("the log directory %s is a mount point. It cannot be renamed, and etcd itself cannot create a log there. Stop etcd, "+
-				"mount that file system outside %s, move the log to a directory in it, and set --wal-dir to that directory", p, dataDir), nil
+			return fmt.Sprintf("the WAL directory %s is a mount point. It cannot be renamed, and etcd itself cannot create a WAL there. Stop etcd, "+
+				"mount that file system outside %s, move the WAL to a directory in it, and set --wal-dir to that directory", p, dataDir), nil
 		}
 	}
 	return "", nil

@@ -166,7 +166,7 @@ func planPoint(p engine.Planning, _ pointArgs, s pointState) (engine.Planned, po
 	if s.IsSaved {
 		return engine.Planned{Summary: "the restore point is already saved"}, r
 	}
-	return engine.Planned{Needed: true, Summary: "save the settings for the way back"}, r
+	return engine.Planned{Needed: true, Summary: "save the settings, so that the restore can be undone"}, r
 }
 
 func footprintOfPoint(_ context.Context, l engine.Look, _ pointArgs, _ pointState) engine.Footprint {

@@ -157,7 +157,7 @@ func (s observation) packageError() error {
 	if len(names) == 0 {
 		return nil
 	}
-	return fmt.Errorf("etcd on %s is not configured as a member, but runs: a package starts it when it is installed. To stop it and move its data away: %s",
+	return fmt.Errorf("etcd on %s is running, but is not configured as a member: installing the package starts it. To stop it and move its data away: %s",
 		strings.Join(names, ", "), advice.Run("clear-package", "hosts="+strings.Join(names, ",")))
 }
 

@@ -21,7 +21,7 @@ const (
 	slowLine  = 15e6        // bytes a second; etcd's gzip does 25 MB on a slow processor
 )
 
-var errSlowLine = errors.New("the line is slow")
+var errSlowLine = errors.New("the network link is slow")
 
 // receiveFastest is receiveSnapshot, with compression if that is faster after q.LineTrial.
 func receiveFastest(ctx context.Context, c *clientv3.Client, path string, q saveRequest, progress func(done, total int64)) (Contents, error) {

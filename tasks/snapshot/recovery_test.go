@@ -74,7 +74,7 @@ func TestHoldings(t *testing.T) {
 		t.Fatal(logs, err)
 	}
 	spoil(t, logs[0])
-	if h := observeData(t, dir); h.LogReadable || !strings.Contains(h.Problem, "cannot read the log") || h.Revision == 0 {
+	if h := observeData(t, dir); h.LogReadable || !strings.Contains(h.Problem, "cannot read the WAL") || h.Revision == 0 {
 		t.Errorf("with a spoiled log: %+v", h)
 	}
 	spoil(t, db)

@@ -26,9 +26,9 @@ import (
 func Remains() *engine.Type {
 	return engine.Define(engine.Spec[clusterArgs, observation, clusterResults]{
 		Name: "etcd_remains",
-		Doc: "Finds out what is left of the cluster: which hosts are reachable, where etcd runs, whether there is a quorum, and the " +
-			"revision of the members that serve. A quorum counts as lost only if members and hosts prove it. A refused login, a " +
-			"wrong certificate or a member that hangs is an error, since the cluster may still serve.",
+		Doc: "Finds out what is left of the cluster: which hosts are reachable, where etcd runs, whether there is a quorum, and the revision of the members that serve. " +
+			"A quorum counts as lost only if members and hosts prove it. " +
+			"Refused credentials, a wrong certificate and a member that hangs are errors, since the cluster may still serve.",
 		Effect: engine.Read, Where: engine.Controller, Retryable: true, Timeout: 2 * time.Minute, Usual: engine.Usual{Seconds: 0.2},
 		Observe: observeCluster, Report: reportCluster, Plan: planCluster,
 	})
@@ -46,7 +46,7 @@ type clusterResults struct {
 	Unreachable []string `play:"unreachable" doc:"The members' hosts that are unreachable and not in lost."`
 	Running     []string `play:"running" doc:"The hosts on which etcd is running or starting."`
 	Answering   []string `play:"answering" doc:"The hosts in lost on which a member still answers at a peer URL."`
-	WALDirs     []string `play:"wal_dirs" doc:"The hosts whose etcd keeps its log outside the data directory."`
+	WALDirs     []string `play:"wal_dirs" doc:"The hosts whose etcd keeps its WAL outside the data directory."`
 	Other       []string `play:"other" doc:"The hosts that are known to have the data of another cluster."`
 	OtherIDs    []string `play:"other_ids" doc:"With even_if_other: the IDs of the other clusters that run on these hosts."`
 	Quorum      bool     `play:"quorum" doc:"Whether the cluster has a quorum. If hosts are unreachable, false may also mean that this is unknown."`
@@ -55,7 +55,7 @@ type clusterResults struct {
 	Problems    []string `play:"problems" doc:"Problems of a cluster that has a quorum, and how to solve them."`
 	ClusterID   string   `play:"cluster_id" doc:"The ID of the cluster that answers, hex; empty if none does."`
 	Revision    int64    `play:"revision" doc:"The highest revision of the members that answer; 0 if none does."`
-	Applied     uint64   `play:"applied" doc:"The last log index that the member with this revision has applied."`
+	Applied     uint64   `play:"applied" doc:"The last raft index that the member with this revision has applied."`
 	Credentials bool     `play:"credentials" doc:"Whether the inventory has a user or a client certificate. Without both, authentication cannot be enabled."`
 	Version     string   `play:"version" doc:"The lowest minor version that is running, such as 3.6.0; empty if no member answers."`
 }

@@ -27,7 +27,7 @@ func Restore() *engine.Type {
 		Doc: "Creates a data directory for a new cluster from a snapshot, after verifying its checksum. The directory is created " +
 			"under a temporary name with the run's ID, and renamed once it is complete and on disk. Nothing is overwritten. " +
 			"It has the user and group of the inventory's cluster and mode 0700. The file RESTORED.json in it describes the restore. " +
-			"The log is in it too, unless the member has its log elsewhere (wal_dir).",
+			"The WAL is in it too, unless the member has its WAL elsewhere (wal_dir).",
 		Effect: engine.Change, Where: engine.OnHost, Timeout: defaultTimeout, Usual: engine.Usual{Seconds: 0.75, PerGiB: 3},
 		Check: checkRestore, Observe: observeRestore, Plan: planRestore, Guard: guardRestore, Apply: applyRestore,
 		Settle: settleRestore, Verify: verifyRestore, Advance: advanceRestore,
@@ -38,7 +38,7 @@ func Restore() *engine.Type {
 type restoreArgs struct {
 	Snapshot       string   `play:"snapshot,required,abspath,nosecret" doc:"The path of the snapshot on the host."`
 	DataDir        string   `play:"data_dir,required,abspath,nosecret" doc:"The data directory to create. It must not exist, but its parent directory must. For a data directory that is a mount point, use cluster.data_dir/member.NAME: then this is what will replace its directory member, with snap and wal in it."`
-	WALDir         *string  `play:"wal_dir,abspath,nosecret" doc:"The log directory of the member, if etcd runs with --wal-dir. If it is outside cluster.data_dir, the new log is created beside it, as WAL_DIR.restored-RUN, and etcd_data_swap moves it to its place." default:"member/wal in the data directory"`
+	WALDir         *string  `play:"wal_dir,abspath,nosecret" doc:"The WAL directory of the member, if etcd runs with --wal-dir. If it is outside cluster.data_dir, the new WAL is created beside it, as WAL_DIR.restored-RUN, and etcd_data_swap moves it into place." default:"member/wal in the data directory"`
 	Name           string   `play:"name,required,nosecret" doc:"The name of the member."`
 	PeerURLs       []string `play:"peer_urls,required,nosecret" doc:"The peer URLs of the member, as in initial_cluster."`
 	InitialCluster string   `play:"initial_cluster,required,nosecret" doc:"All members of the new cluster, in etcd's format name=URL,name=URL. It must be the same for all members."`
@@ -56,7 +56,7 @@ type restoreResults struct {
 	ClusterID string `play:"cluster_id" doc:"The ID of the new cluster, hex."`
 	MemberID  string `play:"member_id" doc:"The ID of the member in it, hex."`
 	DataDir   string `play:"data_dir" doc:"The data directory."`
-	WALDir    string `play:"wal_dir" doc:"The directory of the restored log."`
+	WALDir    string `play:"wal_dir" doc:"The directory of the restored WAL."`
 	Revision  int64  `play:"revision" doc:"The revision that the cluster will begin with, revision_bump included."`
 }
 
@@ -319,7 +319,7 @@ func makeDataDir(ctx context.Context, h engine.Hands, a restoreArgs, want Marker
 	if err = definiteIfAnswered(err); errors.Is(err, engine.ErrDefinite) {
 		// A failed restore may have left an incomplete directory.
 		if rerr := removeLeft(ctx, h, build, q.StagingLog); rerr != nil {
-			err = fmt.Errorf("%w; also, what it left could not be removed: %w", err, rerr)
+			err = fmt.Errorf("%w; also, the leftover files could not be removed: %w", err, rerr)
 		}
 	}
 	return made, err

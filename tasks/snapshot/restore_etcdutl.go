@@ -96,7 +96,7 @@ func (m *Marker) checkWithEtcdutl(ctx context.Context, r conn.Reader, q restoreR
 func runProgram(ctx context.Context, argv []string, run func(context.Context, conn.Command) (conn.Result, error)) ([]byte, error) {
 	res, err := run(ctx, conn.Command{Argv: argv})
 	if err == nil && res.ExitCode != 0 {
-		err = &onhost.Error{Text: fmt.Sprintf("%s ended with exit code %d: %s", strings.Join(argv[:min(3, len(argv))], " "), res.ExitCode, failureIn(res.Stderr))}
+		err = &onhost.Error{Text: fmt.Sprintf("%s exited with code %d: %s", strings.Join(argv[:min(3, len(argv))], " "), res.ExitCode, failureIn(res.Stderr))}
 	}
 	return res.Stdout, err
 }

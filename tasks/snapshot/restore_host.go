@@ -199,7 +199,7 @@ func (m *Marker) checkDatabase(db string, q restoreRequest) error {
 	err = b.View(func(tx *bbolt.Tx) error {
 		keys := tx.Bucket([]byte("key"))
 		if keys == nil || tx.Bucket([]byte("meta")) == nil {
-			return dbfile.Refuse(dbfile.CodeFormat, "%s is a database, but not of etcd", m.Snapshot)
+			return dbfile.Refuse(dbfile.CodeFormat, "%s is a database, but not an etcd database", m.Snapshot)
 		}
 		m.Revision = dbfile.LeastRevision(tx)
 		if k, _ := keys.Cursor().Last(); len(k) >= 8 {

@@ -53,7 +53,7 @@ type saveResults struct {
 	MemberID  string `play:"member_id" doc:"The ID of the member, hex."`
 
 	AuthEnabled bool `play:"auth_enabled" doc:"Whether authentication is enabled in the snapshot."`
-	Kubernetes  bool `play:"kubernetes" doc:"Whether the snapshot has keys of Kubernetes, under any prefix."`
+	Kubernetes  bool `play:"kubernetes" doc:"Whether the snapshot has Kubernetes keys, under any prefix."`
 }
 
 type saveState struct {
@@ -220,7 +220,7 @@ func applySave(ctx context.Context, h engine.Hands, a saveArgs, s saveState) (sa
 			return saveResults{}, engine.Definite(err)
 		}
 		if err := t.Fits(); err != nil {
-			return saveResults{}, engine.Definite(fmt.Errorf("%w. Or remove on, to save to the machine that etcdplay runs on", err))
+			return saveResults{}, engine.Definite(fmt.Errorf("%w. Or remove the task's argument on, to save to the machine that etcdplay runs on", err))
 		}
 		if err := t.Provide(ctx, h.Host, h.Progress); err != nil {
 			return saveResults{}, engine.Definite(err)

@@ -227,6 +227,6 @@ func (s source) explainNoLeader(ctx context.Context, dial func(ctx context.Conte
 	if st, serr := c.Status(ctx, s.Endpoint); serr != nil || st.Leader != 0 {
 		return err
 	}
-	return fmt.Errorf("cannot take a snapshot: authentication is enabled, but a login requires a quorum, which the cluster has lost (%w). "+
+	return fmt.Errorf("cannot take a snapshot: authentication is enabled, but authenticating requires a quorum, which the cluster has lost (%w). "+
 		"To continue with the data of a member, run recover-quorum-v3. To restore an earlier snapshot, run restore-v3 with --var snapshot=/PATH", err)
 }

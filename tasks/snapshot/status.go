@@ -42,13 +42,13 @@ type statusResults struct {
 	Hashed       bool     `play:"hashed" doc:"Whether the file has a checksum."`
 	Checksum     string   `play:"checksum" doc:"The checksum at the end of the file; empty if it has none."`
 	Alarms       []string `play:"alarms" doc:"The alarms in the snapshot. The restored cluster raises them again; a NOSPACE alarm blocks all writes until it is disarmed."`
-	AuthEnabled  bool     `play:"auth_enabled" doc:"Whether authentication is enabled, so that clients must log in as a user in the snapshot."`
+	AuthEnabled  bool     `play:"auth_enabled" doc:"Whether authentication is enabled, so that clients must authenticate as a user in the snapshot."`
 	LoginProblem string   `play:"login_problem" doc:"Why a cluster restored from the snapshot would refuse the inventory's user and password; empty if it would not."`
 	LoginUnused  bool     `play:"login_unused" doc:"Whether the inventory has a user, while authentication is off in the snapshot."`
 	Users        int64    `play:"users" doc:"The number of etcd users in the snapshot."`
-	Leases       int64    `play:"leases" doc:"The number of leases in the snapshot. After a restore they start again with their full time."`
+	Leases       int64    `play:"leases" doc:"The number of leases in the snapshot. After a restore they start again with their full TTL."`
 	MemberIDs    []string `play:"member_ids" doc:"The IDs of the members of the snapshot's cluster, hex."`
-	Kubernetes   bool     `play:"kubernetes" doc:"Whether the snapshot has keys of Kubernetes, under any prefix. A restore has to raise the revision of such a snapshot, since Kubernetes components continue to watch from the last revision that they saw."`
+	Kubernetes   bool     `play:"kubernetes" doc:"Whether the snapshot has Kubernetes keys, under any prefix. A restore has to raise the revision of such a snapshot, since Kubernetes components continue to watch from the last revision that they saw."`
 
 	Members []MemberURLs `play:"members" doc:"The peer_urls and client_urls of each member of the snapshot's cluster."`
 }
@@ -146,13 +146,13 @@ func listWarnings(c Contents) []string {
 		ws = append(ws, "it has no checksum: its pages are valid, but its content cannot be verified")
 	}
 	if len(c.Alarms) > 0 {
-		ws = append(ws, "it has alarms: "+strings.Join(c.Alarms, ", ")+"; a restore ends well only with --var even_if_alarm=true, and "+advice.Inline("repair")+" then ends them")
+		ws = append(ws, "it has alarms: "+strings.Join(c.Alarms, ", ")+"; a restore succeeds only with --var even_if_alarm=true, and "+advice.Inline("repair")+" then clears them")
 	}
 	if c.Auth {
-		ws = append(ws, fmt.Sprintf("authentication is enabled: clients must log in as one of its %d users", c.Users))
+		ws = append(ws, fmt.Sprintf("authentication is enabled: clients must authenticate as one of its %d users", c.Users))
 	}
 	if c.Kubernetes {
-		ws = append(ws, "it has keys of Kubernetes, whose components continue to watch from the last revision that they saw: "+
+		ws = append(ws, "it has Kubernetes keys, and Kubernetes components continue to watch from the last revision that they saw: "+
 			"a restore has to raise the revision, as restore-v3 does by default")
 	}
 	return ws

@@ -15,9 +15,9 @@ import (
 func Survivor() *engine.Type {
 	return engine.Define(engine.Spec[survivorArgs, survivorState, survivorResults]{
 		Name: "etcd_survivor",
-		Doc: "Chooses the member whose data to continue with if the quorum is lost and there is no snapshot. Of the whole databases " +
-			"it takes the one with the highest revision, and of these one that most agree with. It fails if they are of different " +
-			"clusters, or differ without a majority. Without databases it takes the undamaged data directory with the longest log " +
+		Doc: "Chooses the member whose data to continue with if the quorum is lost and there is no snapshot. Of the intact databases " +
+			"it takes the one with the highest revision, and in a tie the one that most others agree with. It fails if they belong to different " +
+			"clusters, or differ without a majority. Without databases it takes the undamaged data directory with the longest WAL " +
 			"(highest term, then highest index). Another host is refused unless even_if_behind is set. Data of another " +
 			"cluster than the inventory's id, or than that of the given host, is ignored.",
 		Effect: engine.Read, Where: engine.Controller, Usual: engine.Usual{Seconds: 0.05},
@@ -27,7 +27,7 @@ func Survivor() *engine.Type {
 
 type survivorArgs struct {
 	Remains      []hostData              `play:"remains,required" doc:"The data of each host, from the results of etcd_data_dir."`
-	Databases    map[string]hostDatabase `play:"databases" doc:"The database of each host, by its name, from the results of etcd_data_dir." default:"only the logs are compared"`
+	Databases    map[string]hostDatabase `play:"databases" doc:"The database of each host, by its name, from the results of etcd_data_dir." default:"only the WALs are compared"`
 	Host         *string                 `play:"host" doc:"The name of the host to use." default:"the one with the most data"`
 	EvenIfBehind bool                    `play:"even_if_behind" doc:"Use that host even if another one has more data, or its member was a learner." default:"false"`
 }
@@ -52,7 +52,7 @@ type hostDatabase struct {
 
 type survivorResults struct {
 	Host  string `play:"host" doc:"The name of the chosen host."`
-	Term  uint64 `play:"term" doc:"The term of the last entry of its log."`
+	Term  uint64 `play:"term" doc:"The term of the last entry of its WAL."`
 	Index uint64 `play:"index" doc:"The index of that entry."`
 	Why   string `play:"why" doc:"The reason for the choice."`
 }
@@ -88,7 +88,7 @@ func dropOthers(all []world.Remains, id, chosen string) {
 	}
 	for i, r := range all {
 		if world.IsOtherCluster(r.Cluster, id) {
-			all[i].Readable, all[i].Why = false, fmt.Sprintf("it is of cluster %s, not of %s", r.Cluster, id)
+			all[i].Readable, all[i].Why = false, fmt.Sprintf("it belongs to cluster %s, not to %s", r.Cluster, id)
 		}
 	}
 }

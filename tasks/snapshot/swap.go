@@ -23,7 +23,7 @@ func Swap() *engine.Type {
 		Name: "etcd_data_swap", Purpose: engine.MovesData,
 		Doc: "Replaces a member's data directory with a restored one, and keeps the old data aside. This step replaces the old " +
 			"cluster with a new one, so it is refused unless no member of the old cluster runs or can start: on each host of " +
-			"the cluster, etcd must be stopped and masked, or the host must be listed as lost and not answer. A log outside the " +
+			"the cluster, etcd must be stopped and masked, or the host must be listed as lost and not answer. A WAL outside the " +
 			"data directory is replaced too. If the data directory is a mount point, which cannot be renamed, or a symbolic link, restore into " +
 			"DATA_DIR/member.NAME: then only its directory member is replaced.",
 		Effect: engine.Change, Where: engine.OnHost, Surveyed: true,
@@ -39,7 +39,7 @@ type swapArgs struct {
 	Aside          string   `play:"aside,required,abspath,nosecret" doc:"The path to move the old data to. It must not exist."`
 	InitialCluster string   `play:"initial_cluster,required,nosecret" doc:"All members of the new cluster, as in etcd_snapshot_restore."`
 	DataDir        *string  `play:"data_dir,abspath,nosecret" doc:"The member's data directory." default:"cluster.data_dir"`
-	WALDir         *string  `play:"wal_dir,abspath,nosecret" doc:"The directory of the member's log, if etcd runs with --wal-dir, as in etcd_snapshot_restore." default:"member/wal in the data directory"`
+	WALDir         *string  `play:"wal_dir,abspath,nosecret" doc:"The directory of the member's WAL, if etcd runs with --wal-dir, as in etcd_snapshot_restore." default:"member/wal in the data directory"`
 	Endpoints      []string `play:"endpoints,url" doc:"Client URLs of the new cluster, if they differ from the inventory's, as during a quarantine." default:"those of the inventory"`
 	Lost           []string `play:"lost" doc:"Names of hosts that are permanently lost. They need not be stopped, but no member may answer there." default:"none"`
 }
@@ -47,7 +47,7 @@ type swapArgs struct {
 type swapResults struct {
 	DataDir  string  `play:"data_dir" doc:"The data directory."`
 	Aside    *string `play:"aside" doc:"The path of the old data; null if there was none."`
-	AsideLog *string `play:"aside_log" doc:"The path of the old log; null if there was none, or if it is in the old data."`
+	AsideLog *string `play:"aside_log" doc:"The path of the old WAL; null if there was none, or if it is in the old data."`
 }
 
 type swapState struct {
@@ -214,9 +214,9 @@ func guardSwap(host string, a swapArgs, s swapState, w *world.World) (v world.Ve
 	if s.Log != nil {
 		v.Checks = append(v.Checks,
 			plans.Check("log-is-restored", s.Log.Restored.Exists || s.Log.Data.Exists && s.Log.Aside.Exists,
-				"restore the snapshot there first (etcd_snapshot_restore), with the same wal_dir", "the restored log for %s %s", ptr.Or(a.WALDir, ""), s.Log.Restored.Describe()),
+				"restore the snapshot there first (etcd_snapshot_restore), with the same wal_dir", "the restored WAL for %s %s", ptr.Or(a.WALDir, ""), s.Log.Restored.Describe()),
 			plans.Check("old-log-is-kept", !s.Log.Restored.Exists || !s.Log.Data.Exists || !s.Log.Aside.Exists,
-				"move away what is there; it is never overwritten", "the path to which the old log %s would be moved %s", ptr.Or(a.WALDir, ""), s.Log.Aside.Describe()))
+				"move away what is there; it is never overwritten", "the path to which the old WAL %s would be moved %s", ptr.Or(a.WALDir, ""), s.Log.Aside.Describe()))
 	}
 	return world.Verdict{Checks: append(v.Checks, world.SameRestore(s.Restorings, nil).Checks...)}
 }
@@ -271,10 +271,10 @@ func verifySwap(ctx context.Context, l engine.Look, a swapArgs, r swapResults) e
 	}
 	if a.WALDir != nil {
 		if _, err := l.Host.Stat(ctx, *a.WALDir); err != nil {
-			return fmt.Errorf("the restored log is missing at %s: %w", *a.WALDir, err)
+			return fmt.Errorf("the restored WAL is missing at %s: %w", *a.WALDir, err)
 		}
 	}
-	for what, aside := range map[string]*string{"data": r.Aside, "log": r.AsideLog} {
+	for what, aside := range map[string]*string{"data": r.Aside, "WAL": r.AsideLog} {
 		if aside == nil {
 			continue
 		}

@@ -18,7 +18,7 @@ import (
 func Trial() *engine.Type {
 	return engine.Define(engine.Spec[trialArgs, trialState, trialResults]{
 		Name: "etcd_snapshot_trial",
-		Doc: "Tests a snapshot before anything depends on it. It restores the snapshot into a temporary directory, starts a real etcd " +
+		Doc: "Verifies a snapshot with a test restore, before anything depends on it. It restores the snapshot into a temporary directory, starts a real etcd " +
 			"there, with its own token and on loopback only, reads revision, number of keys and HashKV, and removes the directory. " +
 			"The cluster is not affected. The result is written to PATH.trial.json next to the snapshot.",
 		Effect: engine.Change, Where: engine.Either, Independent: true, Timeout: defaultTimeout,
@@ -30,7 +30,7 @@ func Trial() *engine.Type {
 
 type trialArgs struct {
 	Path          string  `play:"path,required,abspath,nosecret" doc:"The path of the snapshot."`
-	Etcd          *string `play:"etcd,abspath,nosecret" doc:"The etcd program to test with." default:"the etcd in the search path if it is new enough, else the one built into etcdplay"`
+	Etcd          *string `play:"etcd,abspath,nosecret" doc:"The etcd binary to test with." default:"the etcd in the search path if it is new enough, else the one built into etcdplay"`
 	Scratch       *string `play:"scratch,abspath,nosecret" doc:"The temporary directory to restore into, which is removed afterwards. It must not exist." default:"one next to the snapshot"`
 	ServerVersion *string `play:"server_version,nosecret" doc:"The version of etcd that will use the snapshot, such as 3.6. A snapshot from a later minor version is refused." default:"any"`
 	SkipHashCheck bool    `play:"skip_hash_check" doc:"Accept a file without a checksum, such as the db of a data directory." default:"false"`
@@ -130,7 +130,7 @@ func observeTrial(ctx context.Context, l engine.Look, a trialArgs) (s trialState
 
 func planTrial(p engine.Planning, a trialArgs, s trialState) (engine.Planned, trialResults) {
 	if p.Observed && s.Record != nil {
-		return engine.Planned{Summary: fmt.Sprintf("%q: already tested", a.Path)}, s.results(a)
+		return engine.Planned{Summary: fmt.Sprintf("%q: already verified", a.Path)}, s.results(a)
 	}
 	planned := engine.Planned{
 		Needed: true, Summary: plans.ShowArg(p, "path", a.Path) + ": test-restore in a temporary directory",

@@ -33,7 +33,7 @@ func undoType() *engine.Type {
 type undoArgs struct {
 	Run           string   `play:"run,required,nosecret" doc:"The ID of the run that has made the restore."`
 	Lost          []string `play:"lost" doc:"Names of hosts that are permanently lost. No member may answer there." default:"none"`
-	EvenIfWritten bool     `play:"even_if_written" doc:"Go back although clients have written to the restored cluster, or may have. The old cluster does not have these writes." default:"false"`
+	EvenIfWritten bool     `play:"even_if_written" doc:"Undo the restore even if clients have written to the restored cluster, or may have. The old cluster does not have these writes." default:"false"`
 }
 
 type undoResults struct {

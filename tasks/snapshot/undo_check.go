@@ -18,9 +18,9 @@ import (
 func undoCheckType() *engine.Type {
 	return engine.Define(engine.Spec[undoCheckArgs, undoCheckResults, undoCheckResults]{
 		Name: "etcd_restore_check",
-		Doc: "Finds out how far a restore has come on the hosts of all members, and whether it can be undone. It reads the restore " +
+		Doc: "Finds out how far a restore has progressed on the hosts of all members, and whether it can be undone. It reads the restore " +
 			"points, and every WAL entry of the new data. Changes of keys, users and roles, and new leases, count as writes. " +
-			"Logins, compactions and the end of a lease do not. The answer is final only while all members are stopped and masked.",
+			"Authentication requests, compactions and the end of a lease do not. The answer is final only while all members are stopped and masked.",
 		Effect: engine.Read, Where: engine.Controller, Retryable: true, Timeout: defaultTimeout, Usual: engine.Usual{Seconds: 0.75},
 		Check:   func(a undoCheckArgs) error { return checkRunID(a.Run) },
 		Observe: observeUndoCheck, Plan: planUndoCheck,
@@ -141,7 +141,7 @@ func planUndoCheck(p engine.Planning, a undoCheckArgs, r undoCheckResults) (engi
 	case !r.Replaced:
 		planned.Summary = "the old data is in place"
 	case len(r.Writes) > 0:
-		planned.Summary = "going back may lose writes"
+		planned.Summary = "undoing the restore may lose writes"
 	default:
 		planned.Summary = "all hosts answer, and no client has written to the restored cluster"
 	}

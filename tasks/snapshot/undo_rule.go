@@ -83,7 +83,7 @@ func (all restoredHosts) listWrites() (found []string) {
 			found = append(found, fmt.Sprintf("%s is listed as lost, so its data cannot be checked for writes", h.Host))
 		case u == nil, h.unread != "":
 		case u.Writes > 0:
-			found = append(found, fmt.Sprintf("the new data on %s has %s of clients", h.Host, prose.Count(int(u.Writes), "write")))
+			found = append(found, fmt.Sprintf("the new data on %s has %s from clients", h.Host, prose.Count(int(u.Writes), "write")))
 		case u.Unknown != "":
 			found = append(found, fmt.Sprintf("the new data on %s cannot be checked for writes: %s", h.Host, u.Unknown))
 		case !h.isRestored():

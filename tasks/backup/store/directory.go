@@ -196,9 +196,9 @@ func (d *directory) explain(err error) error {
 	case errors.Is(err, syscall.ENOSPC) || strings.Contains(err.Error(), "No space left"):
 		remedy = "; " + adviseOnSpace()
 	case errors.Is(err, syscall.EROFS): // also what the service of a timer gets for a directory that is missing
-		remedy = "; see that the directory exists, and that its disk is mounted for writing"
+		remedy = "; check that the directory exists, and that its disk is mounted read-write"
 	case errors.Is(err, fs.ErrPermission):
-		remedy = "; give the user that etcdplay has there the permission to read and write this directory"
+		remedy = "; give the user that etcdplay runs as on that machine read and write permission on this directory"
 	}
 	return fmt.Errorf("%s: %w%s", describe(d.place), err, remedy)
 }

@@ -59,7 +59,7 @@ func (b *bucket) adviseOn(err error) (remedy string, kind error) {
 	case minio.NoSuchKey, minio.NoSuchUpload:
 		return "", fs.ErrNotExist
 	case "InvalidObjectState":
-		return "the object is archived: have the storage bring it back (aws s3api restore-object), and leave backups out of rules that archive objects", ErrArchived
+		return "the object is archived: restore it from the archive (aws s3api restore-object), and exclude backups from lifecycle rules that archive objects", ErrArchived
 	case minio.NoSuchBucket:
 		return "create the bucket, or correct its name, the region or the endpoint", nil
 	case minio.InvalidAccessKeyID, "InvalidToken", "XAdminUserNotFound":
@@ -70,28 +70,28 @@ func (b *bucket) adviseOn(err error) (remedy string, kind error) {
 		return "correct the clock of this machine", conn.ErrRefused
 	case minio.AuthorizationHeaderMalformed, minio.InvalidRegion, "PermanentRedirect", "TemporaryRedirect", "IllegalLocationConstraintException":
 		if r.Region != "" {
-			return fmt.Sprintf("write region = %q", r.Region), nil
+			return fmt.Sprintf("set region = %q", r.Region), nil
 		}
 		return "correct the region", nil
 	case "InsufficientStorage", "QuotaExceeded", "XMinioStorageFull", "XMinioAdminBucketQuotaExceeded":
-		return "the storage has no space left; " + adviseOnSpace() + ". A bucket with versions also needs a rule that expires old ones", nil
+		return "the storage has no space left; " + adviseOnSpace() + ". A versioned bucket also needs a lifecycle rule that expires old versions", nil
 	}
 	switch {
 	case hasExpired(err):
-		return "the keys from " + describeLogin(b.place.S3) + " have expired: renew them, or name a program that prints new ones in credentials_command", conn.ErrRefused
+		return "the keys from " + describeLogin(b.place.S3) + " have expired: renew them, or set credentials_command to a command that prints new keys", conn.ErrRefused
 	case r.StatusCode == http.StatusInsufficientStorage:
-		return "the storage has no space left; " + adviseOnSpace() + ". A bucket with versions also needs a rule that expires old ones", nil
+		return "the storage has no space left; " + adviseOnSpace() + ". A versioned bucket also needs a lifecycle rule that expires old versions", nil
 	case r.StatusCode == http.StatusForbidden || r.StatusCode == http.StatusUnauthorized:
 		return "the credentials from " + describeLogin(b.place.S3) +
 			" need permission to list the bucket (s3:ListBucket), and to read, write and delete the objects that begin with the prefix (s3:GetObject, s3:PutObject, s3:DeleteObject)", conn.ErrRefused
 	case isDamaged(err):
 		return "check the network and the disks of the storage", nil
 	case isTemporary(err) && r.StatusCode != 0:
-		return "the storage has a fault or too much to do; try again later", nil
+		return "the storage is failing or overloaded; try again later", nil
 	case errors.As(err, new(*loginError)):
 		return "", conn.ErrRefused
 	case isUntrusted(err):
-		return "if the storage has a CA of its own, name its certificate in ca_file", conn.ErrRefused
+		return "if the storage uses a private CA, set ca_file to the CA certificate", conn.ErrRefused
 	case isNetwork(err):
 		return "check the endpoint, and whether this machine can reach it", conn.ErrUnreachable
 	}

@@ -35,7 +35,7 @@ func logIn(s *engine.S3) *credentials.Credentials {
 	default: // without a name: the files of AWS
 		p = &loginFile{credentials.FileAWSCredentials{Filename: s.CredentialsFile, Profile: s.Profile}}
 	}
-	remedy := "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or write credentials_file or credentials_command in the inventory"
+	remedy := "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or set credentials_file or credentials_command in the inventory"
 	if s.Profile != "" {
 		remedy = "put the keys into that profile, or correct profile in the inventory. A profile that assumes a role needs credentials_command"
 	}
@@ -125,7 +125,7 @@ func (f *loginFile) RetrieveWithCredContext(cc *credentials.CredContext) (creden
 	if !strings.Contains(string(text), profile+"]") {
 		return v, fmt.Errorf("it has no profile %q", profile)
 	}
-	return v, errors.New("it cannot be read as a credentials file of AWS, or its credential_process has failed")
+	return v, errors.New("it cannot be read as an AWS credentials file, or its credential_process has failed")
 }
 
 // findKeys returns the access keys that are written in a profile of a credentials file.

@@ -57,7 +57,7 @@ func (o *object) open(context.Context) error {
 	}
 	if o.at > 0 && (info.ETag != o.etag || header.Get("Content-Range") == "") {
 		body.Close()
-		return errors.New("the connection broke, and the storage cannot send the rest of the object alone; read it again")
+		return errors.New("the connection broke, and the storage cannot resume the download; read it again")
 	}
 	if o.at == 0 {
 		o.size, o.etag = info.Size, info.ETag

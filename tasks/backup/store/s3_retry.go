@@ -17,7 +17,7 @@ import (
 )
 
 // errDamaged says that the storage received or has other bytes than were sent.
-var errDamaged = errors.New("the data was changed on its way to the storage, or by it")
+var errDamaged = errors.New("the data was corrupted in transit, or by the storage")
 
 // maxDamaged is how often data is sent that arrives damaged.
 const maxDamaged = 3

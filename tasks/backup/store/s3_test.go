@@ -101,7 +101,7 @@ func TestS3Lasting(t *testing.T) {
 		says  string
 		tries int
 	}{
-		"busy":     {s3test.Fault{Status: 503, Code: "SlowDown"}, nil, "too much to do", 2},
+		"busy":     {s3test.Fault{Status: 503, Code: "SlowDown"}, nil, "failing or overloaded", 2},
 		"full":     {s3test.Full(), nil, "no space left", 1},
 		"quota":    {s3test.Fault{Requests: "^PUT", Status: 403, Code: "QuotaExceeded"}, nil, "no space left", 1},
 		"denied":   {s3test.Fault{Requests: "^PUT", Status: 403, Code: "AccessDenied"}, conn.ErrRefused, "need permission", 1},
@@ -114,7 +114,7 @@ func TestS3Lasting(t *testing.T) {
 				defer s.Heal()
 				s.Requests()
 				err := w.Write(t.Context(), "demo/file", content(noise(1, size)))
-				if err == nil || !strings.Contains(err.Error(), c.says) || !strings.HasPrefix(err.Error(), `backup place "remote" (bucket backups`) || c.kind != nil && !errors.Is(err, c.kind) {
+				if err == nil || !strings.Contains(err.Error(), c.says) || !strings.HasPrefix(err.Error(), `backup destination "remote" (bucket backups`) || c.kind != nil && !errors.Is(err, c.kind) {
 					t.Errorf("got %v, want %q", err, c.says)
 				}
 				t.Log(err)

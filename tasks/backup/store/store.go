@@ -113,7 +113,7 @@ func describe(p engine.BackupPlace) string {
 	case p.Host != "":
 		where += " on " + p.Host
 	}
-	return fmt.Sprintf("backup place %q (%s)", p.Name, where)
+	return fmt.Sprintf("backup destination %q (%s)", p.Name, where)
 }
 
 // adviseOnSpace says what to do about a full place. A backup removes old ones only after it has stored its own.
@@ -126,7 +126,7 @@ func adviseOnSpace() string {
 func checkName(name string) error {
 	folder, file, _ := strings.Cut(name, "/")
 	if !fs.ValidPath(name) || file == "" || strings.Contains(file, "/") || folder[0] == '.' || file[0] == '.' || strings.ContainsRune(name, 0) {
-		return fmt.Errorf("%q is not a name of a file: FOLDER/FILE is expected", name)
+		return fmt.Errorf("%q is not a valid file name: expected DIRECTORY/FILE", name)
 	}
 	return nil
 }

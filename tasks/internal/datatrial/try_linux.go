@@ -55,7 +55,7 @@ func Try(ctx context.Context, root onhost.Root, q Request, explain func(output [
 	defer s.remove()
 	r := s.try(ctx, binary, q.Commit, explain)
 	if r.Outcome == NotTried && ctx.Err() != nil {
-		return Result{Unfinished, fmt.Sprintf("the test has not ended within %s", q.Timeout.Round(time.Second))}
+		return Result{Unfinished, fmt.Sprintf("the test did not finish within %s", q.Timeout.Round(time.Second))}
 	}
 	return r
 }

@@ -125,7 +125,7 @@ func (h *Host) listOpenFiles() (all []*openFile) {
 	}
 	for i, f := range p.Logs {
 		if f.Inode != 0 && (f.Hidden || i == len(p.Logs)-1) {
-			add("log", f, func(s etcdunit.Start, dir string) string {
+			add("WAL", f, func(s etcdunit.Start, dir string) string {
 				outside, _ := s.LogOutside(dir)
 				if !s.ShowsAll() && outside.Value == "" {
 					return ""
@@ -172,7 +172,7 @@ func (h *Host) compareFile(ctx context.Context, f *openFile) {
 		h.Displaced, h.Lost = true, cmp.Or(h.Lost, fmt.Sprintf("%s was moved from %s to %s", its, f.now.Path, f.own.Path))
 	case isOther(f.next):
 		set, _ := h.Next.Setting("wal-dir")
-		if f.what != "log" || set.Value == "" {
+		if f.what != "WAL" || set.Value == "" {
 			set, _ = h.Next.DataDir()
 		}
 		h.Abandoned = cmp.Or(h.Abandoned, fmt.Sprintf("%s is %s, but the next start would look for %s (%s)", its, f.own.Path, f.next.Path, cmp.Or(set.At, "etcd's default")))

@@ -118,7 +118,7 @@ func (h *Host) WhyUncontrolled() string {
 	case h.Listing.Immutable && etcdunit.TraitsOf(h.cluster.Unit).IsUnit:
 		return "/etc/systemd/system is read-only, so playbooks cannot mask " + h.cluster.Unit + " or change its files"
 	case h.Listing.Concealed && h.Process == nil && h.IsStopped():
-		return "/proc hides the processes of other users from this login (hidepid), so etcd may still run outside " + h.cluster.Unit + "; connect as root or with become"
+		return "/proc hides the processes of other users from the login user (hidepid), so etcd may still run outside " + h.cluster.Unit + "; connect as root or with become"
 	}
 	return ""
 }

@@ -115,18 +115,18 @@ func TestRead(t *testing.T) {
 		"in a volume that the mounts do not show": {func(h *host) { h.process += "\ncontained" }, "/srv/kv"},
 		"in no volume": {
 			func(h *host) { h.process += "\ncontained"; h.inodes[db] = 2 },
-			"/srv/kv; ephemeral: etcd runs in a container as process 7, and its file " + db + " is in no volume of the host",
+			"/srv/kv; ephemeral: etcd runs in a container as process 7, and its file " + db + " is not on a host volume",
 		},
 		"in an anonymous volume": {
 			func(h *host) {
 				h.process += "\ncontained\nvolume /srv /var/lib/docker/volumes/" + strings.Repeat("a", 64) + "/_data"
 				h.inodes[db] = 2
 			},
-			"/srv/kv; ephemeral: etcd runs in a container as process 7, and its file " + db + " is in no volume of the host",
+			"/srv/kv; ephemeral: etcd runs in a container as process 7, and its file " + db + " is not on a host volume",
 		},
 		"only its WAL is in no volume": {
 			func(h *host) { h.process += "\ncontained\nvolume /srv /srv\nlink 6 /wal/0.wal" },
-			"/srv/kv; ephemeral: etcd runs in a container as process 7, and its file /wal/0.wal is in no volume of the host",
+			"/srv/kv; ephemeral: etcd runs in a container as process 7, and its file /wal/0.wal is not on a host volume",
 		},
 		"the unit has a root directory": {
 			func(h *host) {

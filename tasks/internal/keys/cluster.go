@@ -62,7 +62,7 @@ func explainDenial(err error, what string) error {
 	if !errors.Is(err, rpctypes.ErrPermissionDenied) {
 		return err
 	}
-	err = fmt.Errorf("the inventory's user of etcd may not %s. Give one of its roles readwrite on the prefix, or name a longer prefix", what)
+	err = fmt.Errorf("the inventory's etcd user is not permitted to %s. Grant one of its roles readwrite on the prefix, or use a longer prefix", what)
 	return engine.Tag(engine.Tag(err, conn.ErrRefused), conn.ErrNotPermitted)
 }
 
@@ -166,7 +166,7 @@ func (c liveKeys) replayEvents(ctx context.Context, cc *grpc.ClientConn, after, 
 		case answer.CompactRevision != 0:
 			return rpctypes.ErrGRPCCompacted
 		case answer.Canceled:
-			return fmt.Errorf("etcd has ended the watch on its history: %s", answer.CancelReason)
+			return fmt.Errorf("etcd cancelled the watch on its history: %s", answer.CancelReason)
 		case answer.Created:
 			quiet++
 			engine.Sleep(ctx, replayPause)

@@ -25,7 +25,7 @@ func compareType() *engine.Type {
 		Name: "etcd_keys_compare",
 		Doc: "Reads the keys below a prefix from the cluster's history, a backup or a snapshot, and compares the cluster with them. " +
 			"It does so once for the same arguments: the run uses what its plan has shown. The values to restore are kept in etcdplay's " +
-			"own folder, with mode 0600, until the run has ended. They are neither shown nor recorded.",
+			"state directory, with mode 0600, until the run has ended. They are neither shown nor recorded.",
 		Effect: engine.Read, Where: engine.Controller, Timeout: 2 * time.Hour,
 		Usual: engine.Usual{Seconds: 0.1}, Purpose: engine.FetchesBackup,
 		Check: checkCompare, Observe: observeCompare, Report: reportCompare, Plan: planCompare,
@@ -33,22 +33,22 @@ func compareType() *engine.Type {
 }
 
 type compareArgs struct {
-	Prefix    string `play:"prefix,required,nosecret" doc:"What the keys begin with; empty for all. One in double quotes may have Go's escapes for any bytes, as a plan shows them."`
+	Prefix    string `play:"prefix,required,nosecret" doc:"The key prefix; empty for all keys. A prefix in double quotes may use Go escapes for arbitrary bytes, as a plan shows them."`
 	From      string `play:"from,nosecret" doc:"A revision of the cluster, a backup as etcd_backup_fetch names it, or the absolute path of a snapshot on this machine. The last two may end with @REVISION." default:"the state before the largest recent deletion, or else the newest backup that has missing keys"`
 	Overwrite bool   `play:"overwrite" doc:"Whether the keys that differ are to be restored too." default:"false"`
 }
 
 type compareResults struct {
-	Comparison string `play:"comparison" doc:"Its ID, for etcd_keys_restore. It differs if other keys would be written."`
+	Comparison string `play:"comparison" doc:"The ID of the comparison, for etcd_keys_restore. It differs if other keys would be written."`
 	Source     string `play:"source" doc:"The source, in words."`
 	Revision   int64  `play:"revision" doc:"The revision of the source."`
 	Missing    int    `play:"missing" doc:"The number of keys that only the source has."`
-	Differing  int    `play:"differing" doc:"The number of keys that have another value now."`
+	Differing  int    `play:"differing" doc:"The number of keys that have a different value now."`
 	Same       int    `play:"same" doc:"The number of keys that have the same value."`
 	New        int    `play:"new" doc:"The number of keys that only the cluster has."`
 	Leased     int    `play:"leased" doc:"The number of keys that are left out because of a lease."`
 	Summary    string `play:"summary" doc:"What a restore would do, in words."`
-	Answer     string `play:"answer" doc:"What to have typed before that, such as: overwrite 3 keys. Empty if no key would be overwritten."`
+	Answer     string `play:"answer" doc:"The confirmation that the operator must type before the restore, such as: overwrite 3 keys. Empty if no key would be overwritten."`
 }
 
 // comparison is what a plan has found. Its entries are in the run's file with the name ID.
@@ -66,7 +66,7 @@ func checkCompare(a compareArgs) error {
 
 func observeCompare(ctx context.Context, l engine.Look, a compareArgs) (comparison, error) {
 	if !filepath.IsAbs(l.StateDir) {
-		return comparison{}, errors.New("this command has no folder to keep the values in")
+		return comparison{}, errors.New("this command has no state directory to keep the values in")
 	}
 	job := makeID(l.Cluster.Name, a.Prefix, a.From, fmt.Sprint(a.Overwrite))
 	prefix, choice := parseKey(a.Prefix), locateFile(l, job)
@@ -125,9 +125,8 @@ func reportCompare(a compareArgs, c comparison) compareResults {
 // mostShown is how many deletions, folders and keys with a lease a plan names in short.
 const mostShown = 10
 
-const kubernetesWarning = "a controller may delete again an object whose owner is gone or has a new UID, one that was already being deleted, " +
-	"all in a namespace that is terminating, a Pod whose node is gone, and the token of a ServiceAccount that is gone. " +
-	"First create a deleted namespace with kubectl, and restore owners before what they own"
+const kubernetesWarning = "a controller may delete restored objects again: an object whose owner is gone or has a new UID, an object that was already being deleted, everything in a terminating namespace, a Pod whose node is gone, and the token of a deleted ServiceAccount. " +
+	"First recreate a deleted namespace with kubectl, and restore owners before their dependents"
 
 func planCompare(p engine.Planning, a compareArgs, c comparison) (engine.Planned, compareResults) {
 	if !p.Observed {

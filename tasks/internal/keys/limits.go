@@ -39,7 +39,7 @@ func guardRestore(_ string, _ restoreArgs, s restoreState, _ *world.World) (v wo
 	if len(s.Alarms) > 0 {
 		return world.Verdict{Checks: []world.Check{{
 			ID: "no-alarm", Text: "the cluster has the alarm " + s.Alarms[0] + ", and accepts no writes",
-			Help: advice.Inline("repair") + " ends it",
+			Help: advice.Inline("repair") + " clears the alarm",
 		}}}
 	}
 	var largest int64
@@ -52,7 +52,7 @@ func guardRestore(_ string, _ restoreArgs, s restoreState, _ *world.World) (v wo
 			v.Checks = append(v.Checks, world.Check{
 				ID: "fits-quota", Holds: after < m.Quota,
 				Text: fmt.Sprintf("with these keys, %s needs about %s, and its quota is %s", m.Name, size.Format(after), size.Format(m.Quota)),
-				Help: "Name a longer prefix, or raise the quota: " + advice.Run("configure", fmt.Sprintf("set=quota-backend-bytes=%dGiB", largest>>30+2)),
+				Help: "Use a longer prefix, or raise the quota: " + advice.Run("configure", fmt.Sprintf("set=quota-backend-bytes=%dGiB", largest>>30+2)),
 			})
 		}
 	}

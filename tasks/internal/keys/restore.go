@@ -27,9 +27,9 @@ import (
 func restoreType() *engine.Type {
 	return engine.Define(engine.Spec[restoreArgs, restoreState, progress]{
 		Name: "etcd_keys_restore",
-		Doc: "Writes the keys that etcd_keys_compare has found, while the cluster serves. A key is written only if it is still as the " +
-			"comparison saw it, and none is deleted. The plan checks the quota. It tries the user's rights and etcd's limit on " +
-			"requests with transactions whose condition never holds.",
+		Doc: "Writes the keys that etcd_keys_compare has found, while the cluster serves. " +
+			"A key is written only if it is still as the comparison saw it, and none is deleted. The plan checks the quota. " +
+			"It tests the user's permissions and etcd's request size limit with transactions whose condition is never true.",
 		Example: `task "etcd_keys_compare" "flags" {
   prefix = "/flags/"
   from   = "latest"
@@ -52,14 +52,14 @@ task "etcd_keys_restore" "back" {
 }
 
 type restoreArgs struct {
-	Comparison string `play:"comparison,required,filename,nosecret" doc:"That result of etcd_keys_compare."`
-	Overwrite  bool   `play:"overwrite" doc:"Allows a comparison that overwrites keys. Have its answer typed first." default:"false"`
+	Comparison string `play:"comparison,required,filename,nosecret" doc:"The result comparison of etcd_keys_compare."`
+	Overwrite  bool   `play:"overwrite" doc:"Allows a comparison that overwrites keys. Ask the operator to type the comparison's answer first." default:"false"`
 }
 
 // progress counts the wanted entries that are done, from the first.
 type progress struct {
-	Restored int `play:"restored" doc:"The number of keys that have got the source's value."`
-	Newer    int `play:"newer" doc:"The number of keys that are left as a client has changed them since the comparison."`
+	Restored int `play:"restored" doc:"The number of keys that were set to the source's value."`
+	Newer    int `play:"newer" doc:"The number of keys that were skipped, because a client changed them after the comparison."`
 }
 
 // progressFormat has a fixed length, so that one write replaces the file's content.
@@ -85,7 +85,7 @@ func (a restoreArgs) readLeft(l engine.Look) (done progress, left iter.Seq2[entr
 		for e, err := range keyset.Read[entry](locateFile(l, a.Comparison)) {
 			switch {
 			case errors.Is(err, fs.ErrNotExist):
-				return fmt.Errorf("the values of this comparison are not on this machine (%w). Abort the run, and begin a new one", err)
+				return fmt.Errorf("the values of this comparison are not on this machine (%w). Abort the run, and start a new one", err)
 			case err != nil:
 				return err
 			case !e.Wanted:

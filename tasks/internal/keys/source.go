@@ -49,7 +49,7 @@ func parseFrom(from string) (name string, revision int64, err error) {
 		name = from[:max(at, 0)]
 	}
 	if err == nil && revision < 1 || name != "" && !filepath.IsAbs(name) && !backup.IsChoice(name) {
-		return "", 0, &engine.ArgError{Arg: "from", Text: fmt.Sprintf("%q is not a source. Give a revision above 0, latest, a name from %s, "+
+		return "", 0, &engine.ArgError{Arg: "from", Text: fmt.Sprintf("%q is not a source. Use a revision above 0, latest, a name from %s, "+
 			"a time such as 2026-12-24 or 2026-12-24T02:00Z, or the absolute path of a snapshot.", from, advice.Inline("backups"))}
 	}
 	return name, revision, nil
@@ -99,7 +99,7 @@ func (s *search) compareHistory(ctx context.Context, revision int64) error {
 		}
 		searched := fmt.Sprintf("after revision %d", since)
 		if since > oldest {
-			searched += fmt.Sprintf(" (from can name older ones, down to %d)", oldest)
+			searched += fmt.Sprintf(" (set from to use an older revision, down to %d)", oldest)
 		}
 		if len(s.Source.Deletions) == 0 {
 			if s.compareKept(ctx) {
@@ -113,7 +113,7 @@ func (s *search) compareHistory(ctx context.Context, revision int64) error {
 		if s.compareKept(ctx) {
 			return nil
 		}
-		return fmt.Errorf("the cluster's history has the revisions %d to %d, and not %d. For a compacted one, name a backup; %s lists them",
+		return fmt.Errorf("the cluster's history has revisions %d to %d, but not %d. For a compacted revision, use a backup; %s lists them",
 			oldest, newest, revision, advice.Inline("backups"))
 	}
 	return s.compare(ctx, s.live.readKeys(ctx, s.Source.Revision))
@@ -156,7 +156,7 @@ func (s *search) searchBackups(ctx context.Context, why string) error {
 		if s.Source.Why = why; s.Source.Revision == 1 && unread == nil { // the whole history is known
 			return s.compare(ctx, s.live.readKeys(ctx, 1))
 		}
-		return errors.Join(fmt.Errorf("%s, and no backup with this cluster's ID was found. Check the prefix, or name a snapshot or another backup in from", why), unread)
+		return errors.Join(fmt.Errorf("%s, and no backup with this cluster's ID was found. Check the prefix, or set from to a snapshot or another backup", why), unread)
 	}
 	for _, name := range names {
 		path, err := s.compareBackup(ctx, name, 0)
@@ -189,7 +189,7 @@ func (s *search) compareBackup(ctx context.Context, name string, revision int64)
 		return "", err
 	}
 	if b.Name != name && len(backup.OfCluster([]backup.Backup{b}, l.Cluster.ID)) == 0 {
-		return "", fmt.Errorf("%s. To use it, give its name in from", strings.Join(notes, "; "))
+		return "", fmt.Errorf("%s. To use this backup, set from to its name", strings.Join(notes, "; "))
 	}
 	s.Source = source{Name: b.Name, Title: fmt.Sprintf("backup %s, taken %s", b.Name, b.Taken.UTC().Format(time.RFC3339)), Notes: notes}
 	return path, s.compareSnapshot(ctx, keyset.Request{Snapshot: path, Checked: true, Revision: revision})

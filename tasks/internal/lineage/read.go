@@ -48,7 +48,7 @@ func Compare(ctx context.Context, l engine.Look, c world.Cluster, host conn.Read
 		return unknown("its WAL has no entries to compare")
 	}
 	first, last := own.Entries[0], own.Entries[len(own.Entries)-1]
-	found := unknown("the WAL of no serving member could be read")
+	found := unknown("no serving member's WAL could be read")
 	for _, voter := range c.Complete() {
 		theirs, err := readCommitted(ctx, l, voter, first.Index, last.Index)
 		if err != nil {

@@ -42,7 +42,7 @@ func ParseMessage(raw []byte) Message {
 }
 
 // ErrDamaged is the error of a log that cannot be read to its end.
-var ErrDamaged = errors.New("this is not a log of etcd, or it is damaged")
+var ErrDamaged = errors.New("this is not an etcd WAL, or it is damaged")
 
 // maxRecord is the largest accepted record. etcd accepts requests up to 1.5 MiB by default,
 // and a setting of 64 MiB would be unreasonable.

@@ -45,7 +45,7 @@ func OpenTree(file io.ReaderAt, largest int64) (Tree, error) {
 	}
 	invalid := "the database is damaged: neither of its meta pages is valid"
 	if t.pageSize = int64(t.order.Uint32(raw[header+8:])); t.order.Uint32(raw[header:]) != Magic || t.pageSize < Block || t.pageSize > 1<<16 || t.pageSize%Block != 0 {
-		t.pageSize, invalid = int64(os.Getpagesize()), "this is not a database of etcd"
+		t.pageSize, invalid = int64(os.Getpagesize()), "this is not an etcd database"
 	}
 	if t.pageSize != Block {
 		if _, err := file.ReadAt(raw[Block:], t.pageSize); err != nil {

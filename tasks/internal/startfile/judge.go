@@ -73,7 +73,7 @@ func (s *Set) findUnusable() (problems []string) {
 			add(d.verifier.Role+"-crl-file", f.Problem)
 		}
 		if flag := d.findListOfNames(); flag != "" && takesOneName.MatchString(s.Version) {
-			add(flag, "etcd "+s.Version+" takes the whole list for one name, and would refuse every certificate; lists need etcd 3.5.15 or later")
+			add(flag, "etcd "+s.Version+" treats the whole list as one name, and would refuse every certificate; lists need etcd 3.5.15 or later")
 		}
 	}
 	return problems
@@ -97,10 +97,10 @@ func (s *Set) judgeTokenKey() []string {
 		return nil
 	}
 	if have := signing.KindLike(f.Public); have.Algorithm != want.Algorithm || want.Bits != 0 && have != want {
-		return []string{fmt.Sprintf("%s has a key of %s, but %s needs one of %s", f.Path, have, options["sign-method"], want)}
+		return []string{fmt.Sprintf("%s has a key of type %s, but %s needs type %s", f.Path, have, options["sign-method"], want)}
 	}
 	if key, ok := f.Public.(*rsa.PublicKey); ok && key.N.BitLen() < 1024 {
-		return []string{fmt.Sprintf("%s has only %d bits, with which etcd signs no token; use 2048", f.Path, key.N.BitLen())}
+		return []string{fmt.Sprintf("%s has only %d bits, too few for etcd to sign tokens; use 2048", f.Path, key.N.BitLen())}
 	}
 	return nil
 }

@@ -46,22 +46,22 @@ func (s *Set) judgeClients(l engine.Look, own clientcert.Found) (problems []stri
 			names = []string{l.Cluster.TLS.ServerName}
 		}
 		problems = pki.Demand{Names: names, Roles: []string{pki.Server}, Verifiers: []pki.Verifier{
-			{Role: pki.Server, Name: "this program", Authorities: own.Authorities, AnyIssuer: own.Authorities == nil},
+			{Role: pki.Server, Name: "etcdplay", Authorities: own.Authorities, AnyIssuer: own.Authorities == nil},
 		}}.Explain(d.Cert.Path, c)
 		needs := map[bool]string{true: "_RSA_", false: "_ECDSA_"}[c[0].PublicKeyAlgorithm == x509.RSA]
 		if suites := s.Start.Value("cipher-suites"); strings.Contains(suites, "_WITH_") && !strings.Contains(suites, needs) {
-			problems = append(problems, fmt.Sprintf("%s needs one of cipher-suites with %s, or all clients with TLS 1.2 are locked out", d.Cert.Path, needs))
+			problems = append(problems, fmt.Sprintf("%s needs a suite with %s in cipher-suites, or all clients with TLS 1.2 are locked out", d.Cert.Path, needs))
 		}
 	}
 	if s.Start.Value("trusted-ca-file") == "" && s.Start.Value("client-cert-auth") != "true" {
 		return problems
 	}
 	if l.Cluster.TLS.CertFile == "" && !l.Cluster.TLS.OnHosts {
-		return append(problems, "the member would demand certificates of its clients, and this program has none; first add cert_file and key_file to the inventory's tls block")
+		return append(problems, "the member would require client certificates, and etcdplay has none; first add cert_file and key_file to the inventory's tls block")
 	}
 	v := d.Verifier("the member")
 	v.AnyIssuer = v.AnyIssuer && s.Start.Value("trusted-ca-file") != "" // else it trusts the roots of its system
-	return append(problems, pki.Demand{Roles: []string{pki.Client}, Verifiers: []pki.Verifier{v}}.Explain("the certificate of this program", own.Chain)...)
+	return append(problems, pki.Demand{Roles: []string{pki.Client}, Verifiers: []pki.Verifier{v}}.Explain("etcdplay's client certificate", own.Chain)...)
 }
 
 // judgePeers judges the member's certificates as the others do, and theirs as it does.
@@ -77,14 +77,14 @@ func (d Side) judgePeers(ctx context.Context, l engine.Look, hosts []string, oth
 	}
 	for i, o := range others {
 		if o.Peers.IsAutomatic && (!d.IsAutomatic || d.Authorities != nil) {
-			return []string{"the member would refuse its peers, whose certificates etcd has made itself (peer-auto-tls); members cannot leave that one at a time"}
+			return []string{"the member would refuse its peers, whose certificates etcd generated itself (peer-auto-tls); members cannot switch from peer-auto-tls one at a time"}
 		}
 		judge(d, name, o.Peers.Verifier("other members"))
 		judge(o.Peers, hosts[i], d.Verifier(name))
 		if c := d.DialsWith().Certificates(); c != nil && problems == nil && !l.Began.IsZero() { // a plan may restart them first
 			for _, a := range (pki.Caller{Dial: l.Host.Dial}).Shake(ctx, pki.SecureURLs(l.Cluster.PeerURLs[hosts[i]])...) {
 				if a.Accepts.Exclude(c) {
-					problems = append(problems, fmt.Sprintf("%s has not loaded the authority %q yet; restart it first", hosts[i], c.IssuerName()))
+					problems = append(problems, fmt.Sprintf("%s has not loaded the CA %q yet; restart it first", hosts[i], c.IssuerName()))
 				}
 			}
 		}

@@ -36,7 +36,7 @@ func (c *Change) try(ctx context.Context, h engine.Hands, staged []string) error
 	if s.Start.InContainer() || path.Base(s.Start.Program()) != "etcd" {
 		return nil
 	}
-	h.Say("trying %s with %s", c.path, s.Start.Program())
+	h.Say("testing %s with %s", c.path, s.Start.Program())
 	why, err := s.start(ctx, h.Host, staged)
 	if why == "" {
 		return err
@@ -44,7 +44,7 @@ func (c *Change) try(ctx context.Context, h engine.Hands, staged []string) error
 	if also, err := s.start(ctx, h.Host, nil); also != "" || err != nil { // so the new files are not the cause
 		return err
 	}
-	return errors.New("a trial of etcd does not start with it: " + why)
+	return errors.New("a test start of etcd with the new file failed: " + why)
 }
 
 // start runs the trial, and returns why etcd has ended; "" if it has not.

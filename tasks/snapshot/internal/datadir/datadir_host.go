@@ -110,7 +110,7 @@ func readParts(ctx context.Context, root onhost.Root, q Request) (Observation, e
 	var problems []string
 	for _, part := range []struct{ verb, path, damaged string }{
 		{"data-dir-database", filepath.Join(snapDir, "db"), "the database is damaged"},
-		{"data-dir-log", walDir, "cannot read the log"},
+		{"data-dir-log", walDir, "cannot read the WAL"},
 	} {
 		var more Observation
 		err := onhost.Here(ctx, part.verb, partRequest{Path: part.path, SnapDir: snapDir, SkipPages: q.SkipPages, Known: h}, &more)
@@ -131,11 +131,11 @@ func readParts(ctx context.Context, root onhost.Root, q Request) (Observation, e
 	case h.Whole && h.Applied < h.Snap:
 		// At its start, etcd takes the database that the leader has sent with the snapshot.
 		if _, err := os.Stat(filepath.Join(snapDir, receivedName(h.Snap))); errors.Is(err, fs.ErrNotExist) {
-			problems = append(problems, fmt.Sprintf("entries are missing: the database ends at index %d, but the log begins after the snapshot at %d", h.Applied, h.Snap))
+			problems = append(problems, fmt.Sprintf("entries are missing: the database ends at index %d, but the WAL begins after the snapshot at %d", h.Applied, h.Snap))
 		}
 		h.Whole = h.Applied > 0 // etcd replaces a missing database by an empty one
 	case h.Whole && h.LogReadable && h.Index < h.Applied:
-		problems = append(problems, fmt.Sprintf("the log is cut: it ends at index %d, but the database at %d", h.Index, h.Applied))
+		problems = append(problems, fmt.Sprintf("the WAL is truncated: it ends at index %d, but the database is at index %d", h.Index, h.Applied))
 		h.LogReadable, h.Ahead = false, -1
 	}
 	h.Problem = strings.Join(problems, "; ")

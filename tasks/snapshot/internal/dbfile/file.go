@@ -79,7 +79,7 @@ func detectFormat(f *os.File, name string, size int64) (hashed bool, err error) 
 	}
 	hashed = size%Sector == SumSize
 	if !hashed && !hasMagic(head) {
-		return false, Refuse(CodeFormat, "%s is not a snapshot of etcd: it does not begin with the header of a database", name)
+		return false, Refuse(CodeFormat, "%s is not an etcd snapshot: it does not begin with a database header", name)
 	}
 	return hashed, nil
 }

@@ -33,9 +33,8 @@ func (f Snapshot) Inspect(ctx context.Context, path string, unhashed bool) (Cont
 		return Contents{}, err
 	}
 	if !hashed && !unhashed {
-		return Contents{}, Refuse(CodeNoHash, "%s does not end with a checksum: it was copied from a data directory, or is incomplete. "+
-			"So damage cannot be detected. Use a complete snapshot. If there is no other, give restore-v3 --var snapshot_from_data_dir=true, "+
-			"or a task of your own skip_hash_check = true", path)
+		return Contents{}, Refuse(CodeNoHash, "%s does not end with a checksum: it was copied from a data directory, or is incomplete. So damage cannot be detected. "+
+			"Use a complete snapshot. If there is no other, run restore-v3 with --var snapshot_from_data_dir=true, or set skip_hash_check = true in your own task", path)
 	}
 	whole, pages, said, err := ComputeSums(ctx, f.File, f.Size, hashed)
 	if err != nil {
@@ -63,7 +62,7 @@ func (c *Contents) ReadDatabase(file, path string) error {
 	c.Alarms = []string{}
 	db, err := bbolt.Open(file, 0o400, &bbolt.Options{ReadOnly: true, MmapFlags: onhost.MapAll, Timeout: time.Second})
 	if errors.Is(err, bolterrors.ErrTimeout) {
-		return fmt.Errorf("%s is in use by an etcd that runs: stop that first", path)
+		return fmt.Errorf("%s is in use by a running etcd: stop etcd first", path)
 	} else if err != nil {
 		return Refuse(CodeCorrupt, "%s is damaged: %v", path, err)
 	}
@@ -71,7 +70,7 @@ func (c *Contents) ReadDatabase(file, path string) error {
 	err = db.View(func(tx *bbolt.Tx) error {
 		for _, name := range []string{"key", "meta"} {
 			if tx.Bucket([]byte(name)) == nil {
-				return Refuse(CodeFormat, "%s is a database, but not of etcd: it has no bucket %q", path, name)
+				return Refuse(CodeFormat, "%s is a database, but not an etcd database: it has no bucket %q", path, name)
 			}
 		}
 		return nil

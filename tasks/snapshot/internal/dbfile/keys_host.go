@@ -75,7 +75,7 @@ func copyKeys(tx *bbolt.Tx, q keyset.Request) (keyset.Answer, error) {
 	last = max(last, oldest)
 	a := keyset.Answer{Revision: cmp.Or(q.Revision, last), Keys: len(found), Deletions: history.ListDeletions(oldest)}
 	if a.Revision < oldest || a.Revision > last {
-		return a, fmt.Errorf("the snapshot has the revisions %d to %d, and not %d", oldest, last, a.Revision)
+		return a, fmt.Errorf("the snapshot has revisions %d to %d, but not %d", oldest, last, a.Revision)
 	}
 	return a, keyset.Write(q.To, func(yield func(keyset.Key, error) bool) {
 		for _, name := range slices.Sorted(maps.Keys(found)) {

@@ -61,7 +61,7 @@ func Open(ctx context.Context, root onhost.Root, path, temp string) (p Snapshot,
 	case err != nil:
 		return p, err
 	case info.IsDir():
-		return p, Refuse(CodeFormat, "%s is a directory: a backup of API 2 or a data directory, not a snapshot. Use a file that etcdctl snapshot save has written", path)
+		return p, Refuse(CodeFormat, "%s is a directory: a v2 API backup or a data directory, not a snapshot. Use a file that etcdctl snapshot save has written", path)
 	case !info.Mode().IsRegular():
 		return p, Refuse(CodeFormat, "%s is not a file", path)
 	}
@@ -215,15 +215,15 @@ func (u *unpacker) explain(err error, path, temp string) error {
 	case u.ctx.Err() != nil:
 		return u.ctx.Err()
 	case errors.As(err, &disk) && disk.Op == "write":
-		return fmt.Errorf("cannot unpack %s in %s: %w. Make room there, or unpack it elsewhere", path, temp, disk.Err)
+		return fmt.Errorf("cannot unpack %s in %s: %w. Free up space there, or unpack it elsewhere", path, temp, disk.Err)
 	case disk != nil:
 		return err
 	case err != nil:
-		return Refuse(CodeFormat, "%s cannot be unpacked, because it is cut off or damaged (%v). Copy it again, or use another one", path, err)
+		return Refuse(CodeFormat, "%s cannot be unpacked, because it is truncated or damaged (%v). Copy it again, or use another snapshot", path, err)
 	case len(u.found) == 0:
-		return Refuse(CodeFormat, "%s is an archive or compressed, but has no snapshot of etcd in it", path)
+		return Refuse(CodeFormat, "%s is an archive or compressed, but contains no etcd snapshot", path)
 	case len(u.found) > 1:
-		return Refuse(CodeFormat, "%s has %d snapshots in it: %s. Unpack the one that you want, and give its path", path, len(u.found), strings.Join(u.found, ", "))
+		return Refuse(CodeFormat, "%s has %d snapshots in it: %s. Unpack the one that you want, and pass its path", path, len(u.found), strings.Join(u.found, ", "))
 	}
 	return nil
 }
