@@ -429,7 +429,7 @@ func TestJudge(t *testing.T) {
 					f.Cluster.Members[i].Version, f.Hosts[i].Manager = "3.6.4", "kubeadm"
 				}
 			},
-			want: "warning version-loses-data cluster", cause: "It cannot be upgraded to 3.7 safely: Members of an older 3.6", command: "",
+			want: "warning version-loses-data cluster", cause: "It cannot be upgraded to 3.7 safely: Members that run an older 3.6", command: "",
 		},
 		"unused space": {change: func(f *Facts) { f.Members[0].InUse = 200 << 20 }, want: "note database-fragmented a", cause: "400 MiB", command: "etcdplay run defrag"},
 		"near the quota, much unused": {
