@@ -121,7 +121,7 @@ locals {
   size            = length(cluster.members)
   names           = cluster.members[*].name
   initial_cluster = etcd::initial_cluster(cluster.members)
-  token           = coalesce(var.token, "${cluster.token}-${run.id}")
+  token           = coalesce(var.token, etcd::new_token(cluster.token, run.id))
   above           = dirname(cluster.data_dir)
   others          = [for h in values(host) : h if !contains(concat(local.names, ["localhost"]), h.name)]
 

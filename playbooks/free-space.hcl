@@ -66,7 +66,7 @@ phase "survey" {
 
   task "assert" "learners_have_room" {
     condition     = length(local.stuck) == 0
-    error_message = "The database of ${join(", ", local.stuck)} is full, and etcd cannot defragment it, because it is a learner. Promote it with `etcdplay run promote-member --var member=${join(",", local.stuck)}`, or remove it with remove-member, then start a new run."
+    error_message = "The database of ${join(", ", local.stuck)} is full, and etcd cannot defragment it, because it is a learner. Promote each learner with `etcdplay run promote-member --var member=HOST`, or remove it with remove-member, then start a new run."
   }
 
   # While writes are refused, this waits until they are accepted again.
@@ -98,7 +98,7 @@ phase "free" {
 
   task "assert" "has_room" {
     condition     = length(local.still) == 0
-    error_message = "The history is removed and the members are defragmented, but the current data still fills the quota on ${join(", ", local.still[*].name)}. The largest prefixes are ${join(", ", local.fillers)}. Raise the quota with `etcdplay run configure --var set=quota-backend-bytes=8GiB`, or delete keys that are not needed. Then start a new run with `etcdplay run free-space`."
+    error_message = "The history is removed and the members are defragmented, but the current data still fills the quota on ${join(", ", local.still[*].name)}. The largest prefixes are ${join(", ", local.fillers)}. Raise the quota, for example with `etcdplay run configure --var set=quota-backend-bytes=8GiB`, or delete keys that are not needed. Then start a new run with `etcdplay run free-space`."
   }
 
   # Also proves that a write is accepted.

@@ -32,7 +32,7 @@ locals {
   joining  = var.grow ? slice(local.hosts, 1, length(local.hosts)) : slice(local.hosts, 0, 0)
 
   initial_cluster = etcd::initial_cluster(local.restored)
-  token           = "${cluster.token}-${run.id}"
+  token           = etcd::new_token(cluster.token, run.id)
   file            = "${cluster.data_dir}.snapshot-${run.id}.db"
   new_data        = "${cluster.data_dir}.restored-${run.id}"
   old_data        = "${cluster.data_dir}.before-${run.id}"

@@ -26,6 +26,12 @@ func decisionFunctions() []Function {
 			Yields:  `["b", "a", "d"]`, Impl: typedFunction(listHosts, "listed", "present"),
 		},
 		{
+			Name: "etcd::new_token", Group: "etcd::", Signature: "etcd::new_token(token string, run string) string",
+			Doc:     "An initial cluster token that no earlier cluster had: token with the ID of this run at its end. The IDs of earlier runs are removed, so the token does not grow with each restore.",
+			Example: `etcd::new_token("prod-20261224T020000Z-1a2b", "20261231T120000Z-3c4d")`,
+			Yields:  `"prod-20261231T120000Z-3c4d"`, Impl: typedFunction(renewToken, "token", "run"),
+		},
+		{
 			Name: "etcd::reach", Group: "etcd::", Signature: "etcd::reach(data list or map of objects, running object) object",
 			Doc: "Estimates the highest revision that a cluster can have reached. " +
 				"data is the results of etcd_data_dir on its hosts, and running is the results of etcd_remains. " +

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
@@ -78,4 +79,10 @@ func listHosts(listed, present []string) (hosts []string) {
 		}
 	}
 	return hosts
+}
+
+var trailingRunIDs = lazyregexp.New(`(-\d{8}T\d{6}Z-[0-9a-f]{4})+$`)
+
+func renewToken(token, run string) string {
+	return trailingRunIDs.ReplaceAllString(token, "") + "-" + run
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mitchellh/go-wordwrap"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/prose"
 	"github.com/etcdplay/etcdplay/tasks/check"
 )
@@ -35,10 +36,14 @@ func (p Paint) Check(r check.Report, width int) string {
 		b.WriteString("\n" + p.finding(f, width))
 	}
 	if notes > 0 {
+		hidden := "note"
 		if notes < len(r.Findings) {
 			b.WriteString("\n")
 		}
-		b.WriteString(p.faint(prose.Count(notes, "note")+", shown with --verbose.") + "\n")
+		if notes < lists.Count(r.Findings, func(f check.Finding) bool { return f.Level <= check.Note }) {
+			hidden = "more note"
+		}
+		b.WriteString(p.faint(prose.Count(notes, hidden)+", shown with --verbose.") + "\n")
 	}
 	if p.Verbose && len(r.Cluster.Members) > 0 {
 		b.WriteString("\n" + p.memberTable(r))

@@ -45,6 +45,9 @@ type RepairEnd struct {
 	Result string
 	Steps  int             // that were run
 	Faults []check.Finding // that are left
+
+	// Refused and Tried are the commands that Faults advise although their plan was refused, or although they have run.
+	Refused, Tried []string
 }
 
 // needs says what a person has to do for each need.
@@ -75,11 +78,23 @@ func (e RepairEnd) describe() string {
 	case e.Result == RepairPerson:
 		return "Manual action needed: " + strings.Join(todo, ", and ") + ". See above for details, then run the same command again."
 	case e.Result == RepairStuck:
-		return "The cluster is not repaired: etcdplay has no further step that it may take automatically. The findings above say what is left."
+		return "The cluster is not repaired: etcdplay has no further step that it may take automatically. " + e.describeSpentAdvice()
 	case e.Steps == 0:
 		return "There is nothing to repair."
 	}
 	return "Repaired in " + prose.Count(e.Steps, "step") + "."
+}
+
+// describeSpentAdvice keeps the operator from typing a command of the findings that cannot help.
+func (e RepairEnd) describeSpentAdvice() string {
+	switch {
+	case len(e.Refused) > 0:
+		return "The plan of `" + e.Refused[0] + "` was refused, and will be refused again if you type that command. " +
+			"Fix the cause that its error above names, then run repair again."
+	case len(e.Tried) > 0:
+		return "`" + e.Tried[0] + "` has already run and did not help. Fix the cause that its output above names, then run repair again."
+	}
+	return "The findings above say what is left."
 }
 
 // RepairEnd returns the last sentence of a repair.

@@ -31,7 +31,7 @@ type Reporter struct {
 	Numbers map[string]int
 	// Role returns the role of a task type, for events that have only the type's name.
 	Role func(typeName string) engine.Role
-	// Fold shows a phase that has succeeded as one line, and no output that is null, for a terminal.
+	// Fold shows a phase that has succeeded as one line, for a terminal.
 	Fold bool
 	// Below returns lines to show below the running task; it may be nil.
 	Below func(now time.Time) []string
@@ -97,7 +97,8 @@ func (r *Reporter) Event(ev runs.Event) {
 		}
 		s.Tell("The run waits for an answer: " + ev.Message + "\n")
 	case runs.OutputsKnown:
-		if r.outputs = ev.Outputs; r.Fold {
+		r.outputs = ev.Outputs
+		if !r.Screen.Paint.Verbose {
 			r.outputs = slices.DeleteFunc(slices.Clone(r.outputs), isNullOutput)
 		}
 	case runs.Summary:

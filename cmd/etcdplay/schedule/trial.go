@@ -33,7 +33,7 @@ unit=%[1]s-trial-$$ result=success
 if [ "$result" != success ]; then
   journalctl --sync
   error=$(journalctl --quiet --output=cat --identifier="$unit" | sed -n '/^Error/,$p' |
-    sed -E '/^ +on .* line |^ *[0-9]* [|]/d; /^ +(The [0-9]+ changes? |Nothing was changed|Fix the cause)/,$d' | head -n 12)
+    sed -E '/^ +on .* line |^ *[0-9]* [|]/d; /^ +(The ([0-9]+ )?changes? |Nothing (else )?was changed|Fix the cause)/,$d' | head -n 12)
   set -f
   echo $error "(journalctl -u $unit)" >&2
   exit 1

@@ -363,7 +363,7 @@ setattr() {
 		# Without a descriptor, another user could replace the file by a link between the
 		# check and the change. For a user other than root that is no risk.
 		exists "$t"
-		[ "$me" != 0 ] || die unsafe "$t is no file or folder, or was swapped"
+		[ "$me" != 0 ] || die unsafe "$t is not a file or directory, or was swapped"
 		attributes "$t" "$3" "$4" "$5" || exit 120
 	fi
 	sync . 2>/dev/null || :
@@ -425,7 +425,7 @@ move() {
 rename_to() {
 	if [ ! -d "$2" ] || [ -L "$2" ]; then
 		s=$(exec 2>&1 3<&- 6<&- && ulimit -n 4 && exec mv -nT -- "$2" "$1") && return
-		case $s in *'Too many open files') die xdev "$2 cannot be renamed to that folder" ;; esac
+		case $s in *'Too many open files') die xdev "$2 cannot be renamed to that directory" ;; esac
 		printf '%s\n' "$s" >&2
 	elif command -v perl >/dev/null; then
 		perl -e '

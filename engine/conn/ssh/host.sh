@@ -77,10 +77,10 @@ safe() {
 		fi
 		a=${s##*:} g=${s#*:}
 		g=${g%%:*}
-		[ "${s%%:*}" = 0 ] || die unsafe "a folder above $written belongs to another user than root"
+		[ "${s%%:*}" = 0 ] || die unsafe "a directory above $written belongs to another user than root"
 		case $a in [1357]???) continue ;; esac
-		case $a in *[2367]) die unsafe "a folder above $written may be written by everybody" ;; esac
-		case $a in *[2367]?) [ "$g" = 0 ] || die unsafe "a folder above $written may be written by a group" ;; esac
+		case $a in *[2367]) die unsafe "a directory above $written may be written by everybody" ;; esac
+		case $a in *[2367]?) [ "$g" = 0 ] || die unsafe "a directory above $written may be written by a group" ;; esac
 	done
 }
 
@@ -269,7 +269,7 @@ lease() {
 	if [ -z "$1" ] || [ -e "$R" ]; then
 		room
 		exec 9<"$R"
-		flock -w 5 9 || die busy "the lease of the host is locked"
+		flock -w 5 9 || die busy "the run lock of the host is busy"
 	fi
 	read -r b </proc/sys/kernel/random/boot_id
 	read -r u _ </proc/uptime
@@ -318,7 +318,7 @@ take() {
 	head -c "$1" <&3 >"$2"
 	[ "$(stat -c %s -- "$2")" = "$1" ] && return
 	rm -f -- "$2"
-	die short "the input did not come whole"
+	die short "the input is incomplete"
 }
 
 # run INPUT FOLDER …: runs a program as a change. Its stdin is the file INPUT, which is

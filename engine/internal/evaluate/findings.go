@@ -29,7 +29,7 @@ func TaskFinding(t *engine.Task, code, summary, detail, address string, e engine
 
 // conditionFinding is the finding about a condition that does not hold.
 func conditionFinding(t *engine.Task, code, summary string, c engine.Condition, address string, s *engine.Scope) engine.Diagnostic {
-	text := "The condition does not hold."
+	text := "The condition is false."
 	if v, ds := plainValue(c.Message, s, cty.String); v != cty.NilVal && !ds.HasErrors() {
 		text = v.AsString()
 	}
@@ -69,7 +69,7 @@ func ArgumentFinding(t *engine.Task, err error, address string) engine.Diagnosti
 // AssertFinding is the finding about an assertion that does not hold.
 func AssertFinding(t *engine.Task, args cty.Value, address string, s *engine.Scope) engine.Diagnostic {
 	at := t.Args.Expr("condition")
-	text := "The condition does not hold."
+	text := "The condition is false."
 	if m, _ := args.GetAttr("error_message").Unmark(); m.IsKnown() && !m.IsNull() {
 		text = m.AsString()
 	}

@@ -21,12 +21,12 @@ func sitting(typed io.Reader) (*Console, *bytes.Buffer) {
 
 func TestQuestions(t *testing.T) {
 	ctx := t.Context()
-	ui, shown := sitting(strings.NewReader("no\nYES\ndemo\nyes\nlose 70 revisions\nlose 7 revisions\n"))
+	ui, shown := sitting(strings.NewReader("no\ny\nYES\ndemo\nyes\nlose 70 revisions\nlose 7 revisions\n"))
 	if code := ui.ReportError(ui.Confirm(ctx, "Do this?", "Nothing was done.")); code != runs.ExitInterrupted {
 		t.Errorf("no: got exit code %d", code)
 	}
 	if err := ui.Confirm(ctx, "Do this?", ""); err != nil {
-		t.Errorf("YES: got %v", err)
+		t.Errorf("y, and then YES: got %v", err)
 	}
 	if typed, ok, err := ui.askTask(ctx, runs.Question{Text: "Stop etcd?"}); typed != "demo" || ok || err != nil {
 		t.Errorf("demo: got %q, %v, %v", typed, ok, err)

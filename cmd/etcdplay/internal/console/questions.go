@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"golang.org/x/term"
@@ -38,9 +39,15 @@ func (ui *Console) askTask(ctx context.Context, q runs.Question) (string, bool, 
 	q.Text = ui.Screen.Warn.Wrap(ui.Selection().Complete(q.Text))
 	if q.Typed != "" {
 		typed, err := ui.askLine(ctx, fmt.Sprintf("%s\nTo continue, type %s: ", q.Text, q.Typed))
+		if err == nil && slices.Contains([]string{"y", "yes"}, strings.ToLower(typed)) && typed != q.Typed {
+			ui.Screen.Tell(fmt.Sprintf("That is not a confirmation: this step accepts only the exact text %q.\n", q.Typed))
+		}
 		return typed, typed == q.Typed, err
 	}
 	typed, err := ui.askLine(ctx, ui.Screen.Warn.Wrap(q.Text+" Type yes to continue:")+" ")
+	if err == nil && strings.EqualFold(typed, "y") {
+		typed, err = ui.askLine(ctx, "Type the whole word yes to continue, or no to cancel: ")
+	}
 	return typed, strings.EqualFold(typed, "yes"), err
 }
 

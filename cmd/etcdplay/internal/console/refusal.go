@@ -24,7 +24,7 @@ func (ui *Console) PrintRefusal(failed engine.Diagnostics, sources map[string][]
 // isCheck reports whether a finding is a condition of the playbook that does not hold, and has a message. Without
 // one, only the source says what is wrong.
 func isCheck(d *engine.Diagnostic) bool {
-	return (d.Code == runs.CodeAssert || d.Code == runs.CodeCondition) && d.Detail != "The condition does not hold."
+	return (d.Code == runs.CodeAssert || d.Code == runs.CodeCondition) && d.Detail != "The condition is false."
 }
 
 // isShippedRefusal reports whether a safety rule refuses a task whose source the operator has not written.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/site"
 	"github.com/etcdplay/etcdplay/engine/advice"
 )
 
@@ -14,7 +15,7 @@ func adviseCommand(name string) string {
 	case "apply", "play", "playbook":
 		return "To apply a playbook or a saved plan, use run."
 	case "restore":
-		return "To restore a cluster: " + advice.Run("restore-v3", "snapshot=latest")
+		return site.DescribeRestores()
 	case "snapshot":
 		return "To take a snapshot: " + advice.Run("snapshot-v3")
 	case "restart":

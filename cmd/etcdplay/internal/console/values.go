@@ -28,8 +28,6 @@ func (ui *Console) PlayTyped(req operation.Request, out PlanOutput) error {
 	return ui.PlayTo(req, out)
 }
 
-func takesHosts(v hcl.Variable) bool { return v.Type == "host" || v.Type == "list(host)" }
-
 func listHosts(m *operation.Missing) string {
 	text := "Members: " + strings.Join(m.Members, ", ") + "."
 	if len(m.Spares) > 0 {
@@ -50,12 +48,12 @@ func describeMissing(m *operation.Missing, req operation.Request, out PlanOutput
 		}
 		lines = append(lines, strings.TrimSpace(line))
 	}
-	if slices.ContainsFunc(m.Variables, takesHosts) {
+	if slices.ContainsFunc(m.Variables, operation.TakesHosts) {
 		lines = append(lines, listHosts(m)+" "+advice.Inline("check")+" shows which members do not serve.")
 	}
 	command := req.FormatCommand(m.Public, values) + out.formatFlags()
-	if !req.Dry {
-		command += " --yes" // nobody could be asked for that either
+	if req.Yes && !req.Dry {
+		command += " --yes"
 	}
 	lines = append(lines, "The full command:\n`"+command+"`")
 	return exit.CheckFindings(engine.Diagnostics{{Severity: engine.Error, Code: string(diag.MissingValue), Summary: "Missing value", Detail: strings.Join(lines, "\n\n")}}, nil)
@@ -66,20 +64,20 @@ func (ui *Console) askValues(m *operation.Missing) (values []string, err error) 
 	in := ui.CatchSignals()
 	defer in.Stop()
 	var down []string
-	if slices.ContainsFunc(m.Variables, takesHosts) {
+	if slices.ContainsFunc(m.Variables, operation.TakesHosts) {
 		ui.Screen.Show("  asking the members")
 		down = m.FindDown(in.Ctx)
 		ui.Screen.Show()
 	}
 	for _, v := range m.Variables {
 		intro, offer := cmp.Or(v.Description, "The playbook needs a "+v.Type+"."), ""
-		if takesHosts(v) {
+		if operation.TakesHosts(v) {
 			intro += "\n" + listHosts(m)
 		}
-		if takesHosts(v) && len(down) > 0 {
+		if operation.TakesHosts(v) && len(down) > 0 {
 			intro += "\nNot serving: " + strings.Join(down, ", ") + "."
 		}
-		if v.Name == "failed" && takesHosts(v) && len(down) == 1 {
+		if v.Name == "failed" && operation.TakesHosts(v) && len(down) == 1 {
 			offer = down[0]
 		}
 		ui.Screen.Tell(ui.Screen.Warn.Wrap(intro) + "\n")

@@ -36,8 +36,9 @@ type Source struct {
 	job       *Job
 	askValues func(*Missing) ([]string, error)
 
-	skipsHooks    bool
-	leavesCluster bool // the playbook changes hosts, but not the cluster, so it has no hooks
+	takesMemberIDs bool // in place of hosts, for which the cluster has to be asked
+	skipsHooks     bool
+	leavesCluster  bool // the playbook changes hosts, but not the cluster, so it has no hooks
 }
 
 // Binding is a playbook bound to a cluster, with the connections to its hosts. It can be planned;
@@ -88,7 +89,7 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 	}
 	b.values = hcl.Values{Files: b.Invocation.VarsFiles, Env: s.Environ, Vars: src.Vars, Cluster: src.Cluster, SecretsLater: src.WithoutSecrets}
 	b.makePathsAbsolute(&src)
-	program, ds := b.playbook.Bind(b.Bound, b.values, b.Identity)
+	program, ds := b.bindValues(&src)
 	if ds.HasErrors() && src.askValues != nil {
 		if missing := b.findMissing(); missing != nil {
 			values, err := src.askValues(missing)
@@ -96,7 +97,7 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 				return nil, err
 			}
 			b.values.Vars = slices.Concat(b.values.Vars, values)
-			program, ds = b.playbook.Bind(b.Bound, b.values, b.Identity)
+			program, ds = b.bindValues(&src)
 		}
 	}
 	maps.Copy(b.Sources, b.playbook.Sources()) // Bind has read the variable files too
@@ -123,6 +124,18 @@ func Bind(s site.Site, src Source) (_ *Binding, err error) {
 		}
 	}
 	return b, nil
+}
+
+// bindValues binds the playbook to its values, with the hosts of any member IDs among them.
+func (b *Binding) bindValues(src *Source) (*engine.Program, engine.Diagnostics) {
+	if src.takesMemberIDs {
+		vars, ds := b.resolveMemberIDs(b.values.Vars)
+		if ds.HasErrors() {
+			return nil, ds
+		}
+		b.values.Vars = vars
+	}
+	return b.playbook.Bind(b.Bound, b.values, b.Identity)
 }
 
 // makePathsAbsolute makes path.playbook absolute, except in a run or a saved plan that has it relative.

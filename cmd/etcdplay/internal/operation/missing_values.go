@@ -48,21 +48,29 @@ func (b *Binding) findMissing() *Missing {
 
 // Check says what is wrong with a value, given as NAME=VALUE.
 func (m *Missing) Check(value string) engine.Diagnostics {
-	_, found := m.binding.playbook.Inputs(m.binding.Bound, hcl.Values{Vars: []string{value}, Cluster: m.cluster.Name})
+	vars, found := m.binding.resolveMemberIDs([]string{value})
+	if found.HasErrors() {
+		return found
+	}
+	_, found = m.binding.playbook.Inputs(m.binding.Bound, hcl.Values{Vars: vars, Cluster: m.cluster.Name})
 	return found
 }
 
 // FindDown asks the cluster for the hosts of the members that do not serve. It returns none if no member answers.
 func (m *Missing) FindDown(ctx context.Context) (hosts []string) {
-	b, inv := *m.binding, m.binding.Bound
-	b.Hosts = b.site.NewPool(inv.Hosts(m.cluster), b.Scrub)
-	defer b.Hosts.Close()
-	inv, c, _ := site.CompleteCluster(ctx, b.Hosts, inv, m.cluster) // findMissing has chosen it
-	look := runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: inv.Hosts(c)}, b.Env())
-	for _, member := range tasks.Survey(ctx, look, c.Endpoints).Members {
+	for _, member := range m.binding.surveyUnbound(ctx, m.cluster).Members {
 		if member.Health != world.Healthy && !member.Refused && member.Host != "" {
 			hosts = append(hosts, member.Host)
 		}
 	}
 	return hosts
+}
+
+// surveyUnbound surveys a cluster of the inventory before the playbook has its values, with connections of its own.
+func (b Binding) surveyUnbound(ctx context.Context, cluster engine.Cluster) world.Cluster {
+	b.Hosts = b.site.NewPool(b.Bound.Hosts(cluster), b.Scrub)
+	defer b.Hosts.Close()
+	inv, c, _ := site.CompleteCluster(ctx, b.Hosts, b.Bound, cluster) // the inventory has that cluster
+	look := runs.ReadOnlyLook(&engine.Program{Cluster: c, Hosts: inv.Hosts(c)}, b.Env())
+	return tasks.Survey(ctx, look, c.Endpoints)
 }

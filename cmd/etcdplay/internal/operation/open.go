@@ -32,7 +32,7 @@ type Operation struct {
 	stopOnce  sync.Once
 }
 
-// Open reads and checks all that the request names. It contacts no host. The caller has to call Close.
+// Open reads and checks all that the request names. It contacts hosts only to look up a member ID. The caller has to call Close.
 func Open(s site.Site, req Request) (_ *Operation, err error) {
 	op := &Operation{Request: req, stop: make(chan struct{})}
 	if req.Job != nil {
@@ -68,6 +68,7 @@ func (op *Operation) openNew(s site.Site) (err error) {
 	case op.Job == nil:
 		op.Saved, err = ReadPlan(op.Playbook)
 		op.signed = op.Saved
+		src.takesMemberIDs = true
 	case op.Job.Saved != nil:
 		err = op.openPlanOfJob()
 	default:

@@ -126,6 +126,7 @@ func rehearsePlaybook(ui *console.Console, ref string, r rehearsing) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
+	r.snapshot = cmp.Or(r.snapshot, r.findNamedBackup(pb, ui.Site.Environ))
 	if r.snapshot != "" {
 		if err := beginWithSnapshot(in.Ctx, ui, &r, dir, &r.options); err != nil {
 			return err

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn/sandbox"
 	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/engine/size"
+	"github.com/etcdplay/etcdplay/hcl"
 	"github.com/etcdplay/etcdplay/tasks/backup"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
@@ -80,4 +81,21 @@ func findSnapshot(ctx context.Context, ui *console.Console, r *rehearsing, dir s
 		ui.Notice("rehearsal", "", "Backup "+b.Name+": "+n+".")
 	}
 	return file, "backup " + b.Name + " from " + b.Place, nil
+}
+
+// findNamedBackup returns the backup that the playbook is told to restore; "" if there is none.
+func (r *rehearsing) findNamedBackup(pb *hcl.Playbook, environ []string) string {
+	inputs, _ := pb.Inputs(nil, hcl.Values{Files: r.VarsFiles, Env: environ, Vars: r.Vars}) // the run reports wrong values
+	for _, in := range inputs {
+		if namesBackup(pb, in) {
+			return in.Value.AsString()
+		}
+	}
+	return ""
+}
+
+// namesBackup reports whether the value of a variable chooses one of the cluster's backups.
+func namesBackup(pb *hcl.Playbook, in engine.Input) bool {
+	isSource := in.Name == site.ShippedVariable(pb, "snapshot") || in.Name == site.ShippedVariable(pb, "from")
+	return isSource && pb.Serves(engine.FetchesBackup) && isBackup(in.Value)
 }

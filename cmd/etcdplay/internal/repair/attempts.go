@@ -62,8 +62,12 @@ func (a *attempts) followsRefusedStart(report check.Report, remedy check.Remedy)
 // wasTried reports whether the remedy was run, or cannot be run as the cluster is now. To resume a step
 // that has failed would be to try it again.
 func (a *attempts) wasTried(remedy check.Remedy) bool {
-	return slices.ContainsFunc(a.ran, func(ran check.Remedy) bool { return isSameStep(ran, remedy) }) ||
-		slices.Contains(a.refused, remedy.Command) || remedy.Verb == "resume" && !a.open[remedy.RunID]
+	resumesOwnStep := remedy.Verb == "resume" && !a.open[remedy.RunID]
+	return a.hasRun(remedy) || slices.Contains(a.refused, remedy.Command) || resumesOwnStep
+}
+
+func (a *attempts) hasRun(remedy check.Remedy) bool {
+	return slices.ContainsFunc(a.ran, func(ran check.Remedy) bool { return isSameStep(ran, remedy) })
 }
 
 // isSameStep reports whether two remedies do the same to the same hosts.

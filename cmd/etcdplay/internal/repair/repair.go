@@ -78,7 +78,7 @@ func Run(cluster Cluster, view View, ask Ask, common operation.Request) (render.
 		case isRun && common.Dry:
 			return render.RepairEnd{Result: render.RepairPlanned, Faults: report.Faults()}, nil
 		case !isRun && len(l.refused) == refused: // else a plan has failed, perhaps since the cluster has changed
-			return conclude(report, len(l.ran)), nil
+			return l.conclude(report), nil
 		}
 	}
 }
@@ -154,8 +154,18 @@ func endsRepair(err error) bool {
 }
 
 // conclude says how a repair has ended that has no further step.
-func conclude(last check.Report, steps int) render.RepairEnd {
-	end := render.RepairEnd{Result: render.RepairStuck, Steps: steps, Faults: last.Faults()}
+func (l *loop) conclude(last check.Report) render.RepairEnd {
+	end := render.RepairEnd{Result: render.RepairStuck, Steps: len(l.ran), Faults: last.Faults()}
+	for _, f := range end.Faults {
+		for _, remedy := range f.Remedies {
+			switch {
+			case slices.Contains(l.refused, remedy.Command):
+				end.Refused = append(end.Refused, remedy.Command)
+			case l.hasRun(remedy):
+				end.Tried = append(end.Tried, remedy.Command)
+			}
+		}
+	}
 	switch {
 	case len(end.Faults) == 0:
 		end.Result = render.RepairHealthy

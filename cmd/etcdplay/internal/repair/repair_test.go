@@ -299,3 +299,13 @@ func TestView(t *testing.T) {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }
+
+func TestEndNamesSpentAdvice(t *testing.T) {
+	for want, failure := range map[string]error{"was refused": errPlan, "has already run": errRun} {
+		s := &script{checks: checks{{fault(start)}}, fails: map[string]error{start: failure}}
+		end, err := Run(s, s, nil, unattended)
+		if got := end.Record().Message; err != nil || !strings.Contains(got, "`"+start+"` "+want) {
+			t.Errorf("got %q, %v; want that the start %s", got, err, want)
+		}
+	}
+}

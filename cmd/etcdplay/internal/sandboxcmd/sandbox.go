@@ -86,9 +86,9 @@ that it writes.`,
 	cmd.PersistentFlags().StringVar(&p.dir, "dir", "", "`DIR` of the sandbox, instead of a name")
 	cmd.AddCommand(
 		sandboxUpCommand(ui, &p), sandboxDownCommand(ui, &p), sandboxListCommand(ui, &p), sandboxExecCommand(ui, &p),
-		sandboxHostCommand(ui, &p, "kill HOST", "kill the etcd process on a host; it is restarted", "killed", (*sandbox.Sandbox).Kill),
+		sandboxHostCommand(ui, &p, "kill HOST[,HOST…]", "kill the etcd process on a host; it is restarted", "killed", (*sandbox.Sandbox).Kill),
 		sandboxWreckCommand(ui, &p),
-		sandboxHostCommand(ui, &p, "stop HOST", "power off a host", "stopped", (*sandbox.Sandbox).StopHost),
+		sandboxHostCommand(ui, &p, "stop HOST[,HOST…]", "power off a host", "stopped", (*sandbox.Sandbox).StopHost),
 		sandboxStartCommand(ui, &p),
 		sandboxSuperviseCommand(ui), sandboxEtcdCommand(), sandboxListenCommand(), replay,
 	)
@@ -223,14 +223,14 @@ func sandboxDownCommand(ui *console.Console, p *sandboxFlags) *cobra.Command {
 
 func sandboxStartCommand(ui *console.Console, p *sandboxFlags) *cobra.Command {
 	return &cobra.Command{
-		Use:   "start [HOST]",
+		Use:   "start [HOST[,HOST…]]",
 		Short: "start a stopped host; without HOST, the sandbox and all its stopped hosts",
-		Args:  console.Takes(0, 1, "one host"),
+		Args:  console.Takes(0, 1, "one host, or a comma-separated list"),
 		RunE: p.onSandbox(ui, func(ctx context.Context, s *sandbox.Sandbox, args []string) error {
 			if len(args) == 0 {
 				return startSandbox(ctx, ui, s)
 			}
-			return changeSandboxHost(ctx, ui, s, args[0], "started", (*sandbox.Sandbox).StartHost)
+			return changeSandboxHosts(ctx, ui, s, args[0], "started", (*sandbox.Sandbox).StartHost)
 		}),
 	}
 }
@@ -248,7 +248,7 @@ func startSandbox(ctx context.Context, ui *console.Console, s *sandbox.Sandbox) 
 		if h.On {
 			continue
 		}
-		if err := changeSandboxHost(ctx, ui, s, h.Name, "started", (*sandbox.Sandbox).StartHost); err != nil {
+		if err := changeSandboxHosts(ctx, ui, s, h.Name, "started", (*sandbox.Sandbox).StartHost); err != nil {
 			return err
 		}
 	}

@@ -18,26 +18,32 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
-// sandboxHostCommand returns a command that calls do for one host.
+// sandboxHostCommand returns a command that calls do for each host that is named.
 func sandboxHostCommand(ui *console.Console, p *sandboxFlags, use, short, done string, do func(*sandbox.Sandbox, context.Context, string) error) *cobra.Command {
 	return &cobra.Command{
 		Use:   use,
 		Short: short,
-		Args:  console.Takes(1, 1, "one host"),
+		Args:  console.Takes(1, 1, "one host, or a comma-separated list"),
 		RunE: p.onSandbox(ui, func(ctx context.Context, s *sandbox.Sandbox, args []string) error {
-			return changeSandboxHost(ctx, ui, s, args[0], done, do)
+			return changeSandboxHosts(ctx, ui, s, args[0], done, do)
 		}),
 	}
 }
 
-func changeSandboxHost(ctx context.Context, ui *console.Console, s *sandbox.Sandbox, host, done string, do func(*sandbox.Sandbox, context.Context, string) error) error {
-	if err := checkSandboxHost(s, host); err != nil {
-		return err
+// changeSandboxHosts calls do for each host of a comma-separated list. If a name is wrong, it changes nothing.
+func changeSandboxHosts(ctx context.Context, ui *console.Console, s *sandbox.Sandbox, list, done string, do func(*sandbox.Sandbox, context.Context, string) error) error {
+	hosts := strings.Split(list, ",")
+	for _, host := range hosts {
+		if err := checkSandboxHost(s, host); err != nil {
+			return err
+		}
 	}
-	if err := do(s, ctx, host); err != nil {
-		return err
+	for _, host := range hosts {
+		if err := do(s, ctx, host); err != nil {
+			return err
+		}
+		ui.PrintText("sandbox", host, host+" is "+done+".\n")
 	}
-	ui.PrintText("sandbox", host, host+" is "+done+".\n")
 	return nil
 }
 

@@ -76,12 +76,7 @@ func wreck(ctx context.Context, ui *console.Console, s *sandbox.Sandbox, hosts [
 		}
 	}
 	if kind == "" && !undo {
-		for _, host := range hosts {
-			if err := changeSandboxHost(ctx, ui, s, host, "wrecked", (*sandbox.Sandbox).Wreck); err != nil {
-				return err
-			}
-		}
-		return nil
+		return changeSandboxHosts(ctx, ui, s, strings.Join(hosts, ","), "wrecked", (*sandbox.Sandbox).Wreck)
 	}
 	const hint = "etcdplay sandbox wreck --list lists the kinds."
 	all := fault.All()

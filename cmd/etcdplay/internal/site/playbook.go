@@ -73,6 +73,9 @@ func (s *Site) FindPlaybook(ref string) (path string, read func(string) ([]byte,
 
 // suggestPlaybook names the playbook that is spelled like name, or those whose names have it, or are a part of it.
 func suggestPlaybook(name string, names []string) string {
+	if name == "restore" || name == "recover" {
+		return " " + DescribeRestores()
+	}
 	if near := diag.DidYouMean(name, names); near != "" || len(name) < 4 {
 		return near
 	}
@@ -123,3 +126,11 @@ func UnitName(ref string) string { return strings.TrimSuffix(filepath.Base(ref),
 
 // FitsUnit matches the names of playbooks that units can have.
 var FitsUnit = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{0,99}$`)
+
+// DescribeRestores lists the ways to get data back, the least destructive first.
+func DescribeRestores() string {
+	return "Choose by what has happened:" +
+		"\nThe cluster is down or broken: " + advice.Inline("repair") +
+		"\nKeys were deleted: " + advice.Run("restore-keys", "prefix=PREFIX") +
+		"\nAll data is to be replaced by a backup: " + advice.Run("restore-v3", "snapshot=latest")
+}

@@ -4,6 +4,7 @@ import (
 	"encoding/xml"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/etcdplay/etcdplay/cmd/etcdplay/internal/console"
@@ -37,10 +38,26 @@ func printResult(ui *console.Console, r result, verbose bool) {
 	if r.Status == failed {
 		record.Level = "error"
 	}
-	if (r.Status != passed || verbose) && r.Log != "" {
-		text += "    " + strings.ReplaceAll(r.Log, "\n", "\n    ") + "\n"
+	log := r.Log
+	if !verbose {
+		log = shortenLog(log)
+	}
+	if (r.Status != passed || verbose) && log != "" {
+		text += "    " + strings.ReplaceAll(log, "\n", "\n    ") + "\n"
 	}
 	ui.Result(text, record)
+}
+
+// shortenLog returns the reason of a failure, followed by the end of a log that would not fit on a screen.
+func shortenLog(log string) string {
+	const mostLines = 30
+	lines := strings.Split(log, "\n")
+	reason := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "FAIL: ") })
+	if reason <= mostLines {
+		return log
+	}
+	heading := fmt.Sprintf("The last %d of %d lines before the failure (--verbose shows all):", mostLines, reason)
+	return strings.Join(slices.Concat(lines[reason:], []string{"", heading}, lines[reason-mostLines:reason]), "\n")
 }
 
 func printSummary(ui *console.Console, results []result) {
