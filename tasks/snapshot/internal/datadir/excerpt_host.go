@@ -5,15 +5,12 @@ package datadir
 import (
 	"context"
 	"errors"
-	"fmt"
 	"hash/crc32"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 
-	"go.etcd.io/etcd/client/pkg/v3/fileutil"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
@@ -28,21 +25,17 @@ const excerptEntries = 2000
 
 // ReadExcerpt reads entries of a WAL, including those before its newest raft snapshot. etcd may be running.
 func ReadExcerpt(_ context.Context, root onhost.Root, q lineage.Request) (lineage.Excerpt, error) {
-	names, err := listExcerptFiles(root.Path(q.WAL), q)
+	segments, err := listSegments(root.Path(q.WAL))
 	if err != nil {
 		return lineage.Excerpt{}, err
 	}
-	var files []fileutil.FileReader
-	for _, name := range names {
-		f, err := os.Open(name)
-		if err != nil {
-			return lineage.Excerpt{}, err
-		}
-		defer f.Close() // nothing was written
-		files = append(files, fileutil.NewFileReader(f))
+	w, err := openSegments(chooseSegments(segments, q))
+	if err != nil {
+		return lineage.Excerpt{}, err
 	}
+	defer w.close()
 	var x excerpt
-	if err := x.decode(wal.NewDecoder(files...), q.Last); err != nil {
+	if err := x.decode(w, q.Last); err != nil {
 		return lineage.Excerpt{}, err
 	}
 	if q.Last != 0 {
@@ -65,47 +58,26 @@ func isAbsent(file string) bool {
 	return errors.Is(err, fs.ErrNotExist) || (err == nil && info.Size() == 0)
 }
 
-// listExcerptFiles returns the files of a WAL from the one with the first wanted entry on.
-func listExcerptFiles(dir string, q lineage.Request) (names []string, err error) {
-	files, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, err
+// chooseSegments returns the segments from the one with the first wanted entry on.
+func chooseSegments(all []segment, q lineage.Request) []segment {
+	if q.Last == 0 { // the last segment may have only just begun
+		return all[max(0, len(all)-2):]
 	}
-	for _, f := range files {
-		var sequence, first uint64
-		_, err := fmt.Sscanf(f.Name(), "%016x-%016x.wal", &sequence, &first)
-		if err != nil || filepath.Ext(f.Name()) != ".wal" {
-			continue
+	for i, s := range slices.Backward(all) {
+		if s.first <= q.First {
+			return all[i:]
 		}
-		if first <= q.First {
-			names = nil
-		}
-		names = append(names, filepath.Join(dir, f.Name()))
 	}
-	if len(names) == 0 {
-		return nil, wal.ErrFileNotFound
-	}
-	if q.Last == 0 { // the last file may have only just begun
-		names = names[max(0, len(names)-2):]
-	}
-	return names, nil
+	return all
 }
 
 // excerpt collects the entries of a WAL as raft would have them.
 type excerpt struct{ lineage.Excerpt }
 
 // decode reads records until the entries up to last are final; with 0, to the end.
-func (x *excerpt) decode(d recordDecoder, last uint64) error {
-	for r := new(walpb.Record); ; {
-		switch err := d.Decode(r); {
-		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-			return nil
-		case err != nil:
-			return err
-		}
+func (x *excerpt) decode(w *walReader, last uint64) error {
+	return w.walk(wal.NewDecoder(w.rewind()...), func(r *walpb.Record) error {
 		switch r.GetType() {
-		case wal.CrcType:
-			d.UpdateCRC(r.GetCrc())
 		case wal.StateType:
 			x.Commit = wal.MustUnmarshalState(r.Data).GetCommit()
 		case wal.SnapshotType:
@@ -121,10 +93,11 @@ func (x *excerpt) decode(d recordDecoder, last uint64) error {
 			}
 			x.addEntry(identify(&e))
 			if last != 0 && x.Commit >= last {
-				return nil
+				return errEnough
 			}
 		}
-	}
+		return nil
+	})
 }
 
 func identify(e *raftpb.Entry) lineage.Entry {

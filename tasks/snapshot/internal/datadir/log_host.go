@@ -3,15 +3,10 @@
 package datadir
 
 import (
-	"bufio"
 	"bytes"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 
 	"go.etcd.io/etcd/client/pkg/v3/fileutil"
@@ -45,59 +40,19 @@ type logEntry struct {
 	putKey      uint32 // the checksum of its key, if it is a put outside a transaction; else 0
 }
 
-// logFile is a file of the log. It notes in current that it is being read.
-type logFile struct {
-	fileutil.FileReader
-	position int32
-	first    uint64 // the index in its name
-	current  *int32
-	ahead    *bufio.Reader // of all files: the decoder itself reads 4 KiB at a time
-}
-
-func (f logFile) Read(b []byte) (int, error) {
-	if *f.current != f.position {
-		*f.current = f.position
-		f.ahead.Reset(f.FileReader)
-	}
-	return f.ahead.Read(b)
-}
-
 // readRaftLog verifies the checksums of all files of a log. Its last record may be incomplete.
 func readRaftLog(dir string) (l raftLog, err error) {
-	names, err := os.ReadDir(dir)
+	segments, err := listSegments(dir)
 	if err != nil {
 		return l, err
 	}
-	var files []fileutil.FileReader
-	var opened []*os.File
-	current, ahead := int32(-1), bufio.NewReaderSize(nil, 64<<10)
-	for _, name := range names {
-		var sequence, first uint64
-		if _, err := fmt.Sscanf(name.Name(), "%016x-%016x.wal", &sequence, &first); err != nil || filepath.Ext(name.Name()) != ".wal" {
-			continue
-		}
-		f, err := os.Open(filepath.Join(dir, name.Name()))
-		if errors.Is(err, fs.ErrNotExist) && len(files) == 0 {
-			continue // a running etcd removes the oldest
-		}
-		if err != nil {
-			return l, err
-		}
-		defer f.Close() // nothing was written
-		opened = append(opened, f)
-		files = append(files, logFile{fileutil.NewFileReader(f), int32(len(files)), first, &current, ahead})
+	reader, err := openSegments(segments)
+	if err != nil {
+		return l, err
 	}
-	if len(files) == 0 {
-		return l, wal.ErrFileNotFound
-	}
-	if l.decode(&intactLog{files: files}, &current) != nil { // etcd's decoder tells a torn end from damage
-		for _, f := range opened {
-			if _, err := f.Seek(0, io.SeekStart); err != nil {
-				return l, err
-			}
-		}
-		l, current = raftLog{}, -1
-		if err := l.decode(wal.NewDecoder(files...), &current); err != nil {
+	defer reader.close()
+	if l.decode(reader, &intactLog{files: reader.rewind()}) != nil { // etcd's decoder tells a torn end from damage
+		if err := l.decode(reader, wal.NewDecoder(reader.rewind()...)); err != nil {
 			return l, err
 		}
 	}
@@ -113,9 +68,9 @@ func readRaftLog(dir string) (l raftLog, err error) {
 		return l, err
 	}
 	var begin int32 // etcd reads from this file on
-	for _, f := range files {
-		if f := f.(logFile); f.first <= l.from.GetIndex() {
-			begin = f.position
+	for i, s := range reader.segments {
+		if s.first <= l.from.GetIndex() {
+			begin = int32(i)
 		}
 	}
 	return l, l.dropReplaced(begin)
@@ -166,16 +121,10 @@ func unmarshalInPlace(b []byte, m proto.Message, field protowire.Number, data *[
 	return err
 }
 
-// decode reads all records. file is the position of the file that the last one came from.
-func (l *raftLog) decode(d recordDecoder, file *int32) error {
-	l.changes, l.names = map[logEntry][]byte{}, map[string]string{}
-	for r := new(walpb.Record); ; {
-		switch err := d.Decode(r); {
-		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-			return nil
-		case err != nil:
-			return err
-		}
+// decode replaces l by what the records say.
+func (l *raftLog) decode(w *walReader, d recordDecoder) error {
+	*l = raftLog{changes: map[logEntry][]byte{}, names: map[string]string{}}
+	return w.walk(d, func(r *walpb.Record) error {
 		switch r.GetType() {
 		case wal.EntryType:
 			const dataField = 4
@@ -183,7 +132,7 @@ func (l *raftLog) decode(d recordDecoder, file *int32) error {
 			if err := unmarshalInPlace(r.Data, e, dataField, &e.Data); err != nil {
 				return err
 			}
-			entry := logEntry{term: e.GetTerm(), index: e.GetIndex(), file: *file}
+			entry := logEntry{term: e.GetTerm(), index: e.GetIndex(), file: w.current}
 			if e.GetType() == raftpb.EntryNormal {
 				entry.mayWrite, entry.putKey = mayRaiseRevision(e.GetData()), sumPutKey(e.GetData())
 			}
@@ -207,15 +156,11 @@ func (l *raftLog) decode(d recordDecoder, file *int32) error {
 				return wal.ErrMetadataConflict
 			}
 			l.metadata = bytes.Clone(r.Data)
-		case wal.CrcType:
-			if last := d.LastCRC(); last != 0 && r.Validate(last) != nil {
-				return wal.ErrCRCMismatch
-			}
-			d.UpdateCRC(r.GetCrc())
 		default:
 			return fmt.Errorf("unexpected block type %d", r.GetType())
 		}
-	}
+		return nil
+	})
 }
 
 // advance makes the log begin at the newest snapshot that is committed.

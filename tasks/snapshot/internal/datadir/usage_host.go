@@ -7,15 +7,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/client/pkg/v3/fileutil"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
@@ -41,62 +37,52 @@ func ReadUsage(_ context.Context, root onhost.Root, q Request) (u Usage, err err
 }
 
 func (u *Usage) readWAL(dir string) error {
-	names, err := os.ReadDir(dir)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	var files []fileutil.FileReader
-	for _, name := range names {
-		if filepath.Ext(name.Name()) != ".wal" {
-			continue
-		}
-		u.HasWAL = true
-		if !strings.HasPrefix(name.Name(), fmt.Sprintf("%016x-", len(files))) {
-			return fmt.Errorf("the WAL segments before %s are gone", name.Name())
-		}
-		f, err := os.Open(filepath.Join(dir, name.Name()))
-		if err != nil {
-			return err
-		}
-		defer f.Close() // nothing was written
-		files = append(files, fileutil.NewFileReader(f))
-	}
-	if !u.HasWAL {
+	segments, err := listSegments(dir)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, wal.ErrFileNotFound) {
 		return nil
 	}
-	return u.decode(wal.NewDecoder(files...))
+	if err != nil {
+		return err
+	}
+	u.HasWAL = true
+	w, err := openSegments(segments)
+	if err != nil {
+		return err
+	}
+	defer w.close()
+	for i, s := range w.segments {
+		if s.sequence != uint64(i) {
+			return fmt.Errorf("the WAL segments before %s are gone", filepath.Base(s.path))
+		}
+	}
+	return u.decode(w)
 }
 
-// decode counts the entries. The last record may be incomplete: etcd has not acknowledged it then.
-func (u *Usage) decode(d wal.Decoder) error {
-	hasMetadata := false
-	for {
-		var r walpb.Record
-		err := d.Decode(&r)
-		hasEnded := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
-		switch {
-		case hasEnded && !hasMetadata:
-			return errors.New("the WAL is empty")
-		case hasEnded:
-			return nil
-		case err != nil:
-			return fmt.Errorf("the WAL is damaged: %w", err)
-		}
+// decode counts the entries.
+func (u *Usage) decode(w *walReader) error {
+	hasBeginning := false
+	err := w.walk(wal.NewDecoder(w.rewind()...), func(r *walpb.Record) error {
 		switch r.GetType() {
-		case wal.CrcType:
-			d.UpdateCRC(r.GetCrc())
 		case wal.MetadataType:
-			hasMetadata = true
+			hasBeginning = hasBeginning || w.current == 0
 		case wal.EntryType:
 			var e raftpb.Entry
 			if err := proto.Unmarshal(r.Data, &e); err != nil {
-				return fmt.Errorf("the WAL is damaged: %w", err)
+				return err
 			}
 			if e.GetType() == raftpb.EntryNormal {
 				u.count(e.GetData())
 			}
 		}
+		return nil
+	})
+	switch {
+	case err != nil:
+		return fmt.Errorf("the WAL is damaged: %w", err)
+	case !hasBeginning:
+		return errors.New("the first WAL segment is empty")
 	}
+	return nil
 }
 
 // harmlessFields are the fields of InternalRaftRequest that store nothing for a client. Any other field

@@ -78,3 +78,20 @@ func TestUsageNeedsAllOfTheWAL(t *testing.T) {
 		t.Errorf("got %v, want that segments are gone", err)
 	}
 }
+
+func TestTruncatedSegmentHidesNoWrites(t *testing.T) {
+	dir := writeWAL(t, "e1/1 e2/1 e3/1", 1).WAL
+	first := filepath.Join(dir, "0000000000000000-0000000000000000.wal")
+	info, err := os.Stat(first)
+	if err := errors.Join(err, new(Usage).readWAL(dir)); err != nil {
+		t.Fatal(err)
+	}
+	for size := info.Size() - 1; size > 40; size-- {
+		if err := os.Truncate(first, size); err != nil {
+			t.Fatal(err)
+		}
+		if err := new(Usage).readWAL(dir); err == nil {
+			t.Fatalf("got no error for %d of %d bytes", size, info.Size())
+		}
+	}
+}
