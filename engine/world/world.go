@@ -109,6 +109,7 @@ type Member struct {
 	StorageVersion string        // of its data, for example "3.6.0"; "" before etcd 3.6
 	Revision       int64         // of its key space
 	Applied        uint64        // raft applied index
+	Term           uint64        // raft term of the last entry that it has applied; zero if not known
 	Lag            uint64        // entries behind the leader
 	Lacks          int64         // revisions that it has lost, and that another member has; see Lacking
 	Leader         string        // ID of the leader that it knows; "" if it knows none

@@ -47,7 +47,7 @@ func TestWhenDataIsCopied(t *testing.T) {
 		allowed, copies, fails bool
 	}{
 		"not known":             {others: world.Healthy, copies: true},
-		"diverged":              {history: lineage.Diverged, others: world.Healthy, copies: true},
+		"diverged":              {history: lineage.Diverged, others: world.Healthy, allowed: true, fails: true},
 		"only behind":           {history: lineage.Prefix, others: world.Healthy},
 		"no quorum":             {others: world.Unhealthy},
 		"no quorum and no room": {others: world.Unhealthy, obstacle: "full"},

@@ -21,6 +21,9 @@ import (
 // When a member starts beside a quorum, the leader may replace its database by a snapshot. So its data is copied
 // first, unless its history is shown to be a prefix of the cluster's. Without a quorum nothing is compared or copied,
 // because the start may be what brings the quorum back.
+//
+// A member that is shown to have diverged is not started at all. A copy would save its writes, but not the cluster:
+// raft trusts terms and indexes, so the member may serve its own data, or even be elected.
 
 // compareTimeout limits the comparison of histories, so that a slow host leaves time for the copy and the start.
 const compareTimeout = 30 * time.Second
@@ -82,7 +85,7 @@ func (r *overwriteRisk) assess(ctx context.Context, l engine.Look, c *world.Clus
 	limited, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
 	r.assessed, r.history = true, lineage.Compare(limited, l, *c, r.host, r.copy.of)
-	if r.history.Relation == lineage.Prefix {
+	if r.history.Relation != lineage.Unknown {
 		return
 	}
 	if unread != nil {
@@ -155,7 +158,7 @@ func whyNoCopy(ctx context.Context, l engine.Look, c *world.Cluster, start etcdu
 
 // warn adds the risk and the copy to the plan of a start. r may be nil.
 func (r *overwriteRisk) warn(c *world.Cluster, planned *engine.Planned) {
-	if !r.threatensInModel(c) {
+	if !r.threatensInModel(c) || r.history.Relation != lineage.Unknown {
 		return
 	}
 	outcome := "Its data is first copied to " + r.copy.path + "."
@@ -172,8 +175,15 @@ func (r *overwriteRisk) warn(c *world.Cluster, planned *engine.Planned) {
 	})
 }
 
-// check refuses a start whose copy cannot be made.
+// check refuses the start of a member that has diverged, and a start whose copy cannot be made.
 func (r *overwriteRisk) check(a unitArgs) []world.Check {
+	if r.history.Relation == lineage.Diverged {
+		return []world.Check{{
+			ID:   "same-history",
+			Text: fmt.Sprintf("the data on %s has diverged from the cluster's: %s. If it is started, it may serve other data than the rest, or become their leader", r.host.Name(), r.history.Why),
+			Help: advice.Inline("check") + " shows how to continue with either history. A replacement keeps the member's data on its host",
+		}}
+	}
 	if r.obstacle == "" || a.AllowNoCopy {
 		return nil
 	}
@@ -192,16 +202,14 @@ func (r *overwriteRisk) keepCopy(ctx context.Context, h engine.Hands, a unitArgs
 	c := recallCluster(ctx, h.Look)
 	r.host = h.Host
 	r.assess(ctx, h.Look, c) // the quorum may have come back since the observation
-	switch {
-	case !r.threatens(c):
+	if !r.threatens(c) {
 		return "", nil
-	case r.existing != "":
+	}
+	if err := (world.Verdict{Checks: r.check(a)}).Err(); err != nil {
+		return "", engine.Definite(err)
+	}
+	if r.existing != "" || r.obstacle != "" {
 		return r.existing, nil
-	case r.obstacle != "":
-		if err := (world.Verdict{Checks: r.check(a)}).Err(); err != nil {
-			return "", engine.Definite(err)
-		}
-		return "", nil
 	}
 	h.Say("copying the data to %s", r.copy.path)
 	err := r.copy.write(ctx, h.Host) // before any stop, which would wake a frozen process

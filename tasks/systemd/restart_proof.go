@@ -186,6 +186,9 @@ const reconnectFor = 4 * time.Second
 // checkPeers waits until the member has its connections again. Only those count that two readings show, since a
 // connection whose TLS handshake fails is open for a moment, too.
 func (r restartProof) checkPeers(ctx context.Context, _ conn.Unit, last proc.Process) error {
+	if r.before.Database == "" {
+		return unproved("the process could not be read before the restart, so its peer connections cannot be compared")
+	}
 	lost := r.before.Peers.listLost(peerLinks{})
 	surveyed, timesServing := time.Now(), 0
 	for pause := 20 * time.Millisecond; len(lost) > 0; pause = min(2*pause, steadyFor) {

@@ -16,7 +16,7 @@ type Relation int
 const (
 	Unknown  Relation = iota // the member may have writes that the cluster lacks
 	Prefix                   // the cluster has all that the member has
-	Diverged                 // the member has a committed write where the cluster has other entries
+	Diverged                 // the member has a committed write where the cluster has other entries, or entries of a later term
 )
 
 // Comparison is the result of comparing two histories.

@@ -59,10 +59,23 @@ func Compare(ctx context.Context, l engine.Look, c world.Cluster, host conn.Read
 			break
 		}
 	}
+	if found.Relation == Unknown && isOfLaterTerm(last, c) {
+		found = Comparison{Relation: Diverged, Why: fmt.Sprintf("its WAL has entries of raft term %d, which the cluster has not reached", last.Term)}
+	}
 	if !own.DatabaseUnread {
 		found.Stamp = fmt.Sprint(last, own.Applied, own.Revision)
 	}
 	return found
+}
+
+// isOfLaterTerm reports whether no member of the cluster has reached the term of an entry. A majority has elected the
+// leader that wrote the entry, so that majority has since gone back to older data.
+func isOfLaterTerm(e Entry, c world.Cluster) bool {
+	var term uint64
+	for _, m := range c.Members {
+		term = max(term, m.Term)
+	}
+	return term != 0 && e.Term > term
 }
 
 // readCommitted returns the committed entries from first to last that a serving voter still has.

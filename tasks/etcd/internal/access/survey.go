@@ -393,6 +393,7 @@ func fillMembers(c *world.Cluster, states map[string]*memberAnswer) {
 		}
 		m.Endpoint = f.endpoint
 		m.Version, m.StorageVersion, m.Applied = f.status.Version, f.status.StorageVersion, f.status.RaftAppliedIndex
+		m.Term = f.status.RaftTerm
 		m.Size, m.InUse, m.Quota = f.status.DbSize, f.status.DbSizeInUse, max(f.status.DbSizeQuota, 0)
 		if f.status.Leader != 0 {
 			m.Leader = memberlist.HexID(f.status.Leader)
