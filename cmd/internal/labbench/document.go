@@ -59,14 +59,29 @@ func (s setup) record(part string, m measured) error {
 	if text, err = json.MarshalIndent(all, "", " "); err != nil {
 		return err
 	}
-	return errors.Join(os.WriteFile(s.Results, append(text, '\n'), 0o644), os.WriteFile(s.Document, []byte(document(all)), 0o644))
+	return errors.Join(os.WriteFile(s.Results, append(text, '\n'), 0o644), writeDocument(s.Document, document(all)))
+}
+
+// otherMeasurements begins the part of the document that is not generated.
+const otherMeasurements = "\n## Other measurements\n"
+
+// writeDocument replaces the generated part of the document.
+func writeDocument(path, generated string) error {
+	old, err := os.ReadFile(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if _, rest, found := strings.Cut(string(old), otherMeasurements); found {
+		generated += otherMeasurements + rest
+	}
+	return os.WriteFile(path, []byte(generated), 0o644)
 }
 
 const method = `# Benchmarks
 
 etcdplay beside bash scripts that do the same job. The scripts are what somebody writes who knows etcd
 and ssh well: one connection to each host, all hosts at once, and no checks but exit codes and health.
-etcdplay also plans, checks the quorum before each change, keeps a journal, and reads back what it has done.
+etcdplay also plans, checks the quorum before each change, keeps a run journal, and reads back what it has done.
 
 ## Method
 
@@ -74,14 +89,14 @@ etcdplay also plans, checks the quorum before each change, keeps a journal, and 
   with the operator's side, so a job that is bound by these takes less time on machines of their own.
 - Each cluster has a history of more than 300 writes. Values have 3 KB, and a database of them compresses
   about 12 to 1, unless the job says otherwise.
-- A line with a round trip time is shared by all hosts and carries only SSH. The scripts use ` + "`ssh -C`" + ` on it.
+- A network link with a round trip time is shared by all hosts and carries only SSH. The scripts use ` + "`ssh -C`" + ` on it.
 - etcdplay and the script take turns, each from the same state. No host has a copy of etcdplay at the
   beginning. The time is that of the whole command, as the mean of its rounds.
 - In a restore, all members are stopped and have their old data, and the snapshot is on the operator's machine.
 
 ## Times
 
-| job | line | etcdplay | script | ratio | bytes, etcdplay | bytes, script | rounds |
+| job | link | etcdplay | script | ratio | bytes, etcdplay | bytes, script | rounds |
 |---|---|--:|--:|--:|--:|--:|--:|
 `
 
@@ -153,7 +168,7 @@ func writeNoSpare(b *strings.Builder, jobs []job) {
 A member that joins a cluster with a history often waits seven seconds before it serves. The script waits
 with it. The time without a spare is from the removal of the failed member until the new one votes and serves.
 
-| line | without a spare, etcdplay | its longest | without a spare, script | rounds in which the script waited | script without that wait | etcdplay beside that |
+| link | without a spare, etcdplay | its longest | without a spare, script | rounds in which the script waited | script without that wait | etcdplay beside that |
 |---|--:|--:|--:|--:|--:|--:|
 `)
 	for _, j := range jobs {
@@ -171,10 +186,10 @@ func writeMemory(b *strings.Builder, jobs []job) {
 	b.WriteString(`
 ## Memory
 
-The highest sum of etcdplay's processes on one machine, without mapped files. The trial of a snapshot runs an
+The highest sum of etcdplay's processes on one machine, without mapped files. The test restore of a snapshot runs an
 etcd, which needs as much memory for its keys as a member does.
 
-| job | line | operator's machine | a host | the trial's etcd |
+| job | link | operator's machine | a host | etcd of the test restore |
 |---|---|--:|--:|--:|
 `)
 	for _, j := range jobs {
