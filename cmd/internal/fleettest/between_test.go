@@ -88,5 +88,5 @@ hook "run" "fails" {
 	a.machine.writeFile("signers", signers)
 	s.run(0, "2 ok", "fleet", "resume", id, "--wait")
 	s.wantLogs(once, once)
-	s.run(runs.ExitInput, `carried\s+out\s+once`, "fleet", "run", "fleet.json", "--yes")
+	s.run(runs.ExitInput, `can\s+be\s+run\s+only\s+once`, "fleet", "run", "fleet.json", "--yes")
 }

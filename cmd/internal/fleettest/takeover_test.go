@@ -32,7 +32,7 @@ type repair struct {
 
 func beginRepair(t *testing.T, server *temporal, env ...string) *repair {
 	r := prepareRepair(t, server, env...)
-	r.id = r.begin(0, "is with the workers", "replace-member", "--var", "failed=pg-etcd-2")
+	r.id = r.begin(0, "was handed to the workers", "replace-member", "--var", "failed=pg-etcd-2")
 	return r
 }
 

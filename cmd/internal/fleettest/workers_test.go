@@ -121,7 +121,7 @@ hook "run" "note" {
 	must(t, os.RemoveAll(s.dir))
 	s.dir = t.TempDir()
 	s.startWorker("b", nil)
-	s.run(0, `(?s)those that were sent.*7 ok`, "fleet", "resume", "--wait")
+	s.run(0, `(?s)those\s+that\s+were\s+sent.*7 ok`, "fleet", "resume", "--wait")
 	s.wantLogs(once, once, once, once+" second", once, once, once)
 	if got := s.readClusters(id)[3]; got.Run != failed.Run || got.Worker != "b" {
 		t.Errorf("got %+v, want run %s on b", got, failed.Run)

@@ -66,7 +66,7 @@ func killEnableAuth(t *testing.T, etcd string, aborts bool) {
 		if verb == "abort" {
 			args = []string{verb, "--yes", "--var", passwords, filepath.Base(filepath.Dir(s.runs()[before]))}
 		}
-		if code, out := s.etcdplay(nil, args...); code != 0 && strings.Contains(out, "was never begun") {
+		if code, out := s.etcdplay(nil, args...); code != 0 && strings.Contains(out, "was never started:") {
 			continue
 		} else if code != 0 && n <= lastChange {
 			t.Fatalf("%s: exit code %d\n%s", s.during(), code, out)

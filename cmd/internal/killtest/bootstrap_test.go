@@ -83,7 +83,7 @@ func killBootstrap(t *testing.T, aborts bool) {
 				t.Fatalf("point %d (%s): not at an end after %d resumes:\n%s", n, names[n-1], try, strings.Join(history, "\n----\n"))
 			}
 			again := []string{"resume", "--yes"}
-			if len(s.runs()) == len(before) || strings.Contains(out, "was never begun") {
+			if len(s.runs()) == len(before) || strings.Contains(out, "was never started:") {
 				again = run
 			}
 			code, out = s.etcdplay(nil, again...)

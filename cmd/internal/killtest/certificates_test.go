@@ -62,7 +62,7 @@ func (s *signing) killAtPoints(aborts bool) {
 		} else if aborts {
 			s.finish(nil, "abort", s.lastRun(), "--yes")
 			s.finish(nil, run...)
-		} else if out := s.finish(nil, "resume", "--yes", "--confirm", clientsAreReady); strings.Contains(out, "was never begun") {
+		} else if out := s.finish(nil, "resume", "--yes", "--confirm", clientsAreReady); strings.Contains(out, "was never started:") {
 			s.finish(nil, run...)
 		}
 		s.expectEnd(fmt.Sprintf("point %d (%s)", n, names[n-1]))
@@ -140,7 +140,7 @@ func (s *signing) lastRun() string { return filepath.Base(filepath.Dir(slices.Ma
 func (s *signing) finish(env []string, args ...string) string {
 	s.t.Helper()
 	code, out := s.etcdplay(env, args...)
-	if s.printed += out; code != 0 && !strings.Contains(out, "was never begun") {
+	if s.printed += out; code != 0 && !strings.Contains(out, "was never started:") {
 		s.t.Fatalf("etcdplay %s: exit code %d\n%s", strings.Join(args, " "), code, out)
 	}
 	return out

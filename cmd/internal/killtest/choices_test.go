@@ -46,7 +46,7 @@ func (s *scenario) abortNewRun(before []string) (out string) {
 			continue
 		}
 		var code int
-		if code, out = s.etcdplay(nil, "abort", "--yes", filepath.Base(filepath.Dir(journal))); code != 0 && !strings.Contains(out, "was never begun") {
+		if code, out = s.etcdplay(nil, "abort", "--yes", filepath.Base(filepath.Dir(journal))); code != 0 && !strings.Contains(out, "was never started:") {
 			s.t.Errorf("abort: exit code %d\n%s", code, out)
 		}
 	}

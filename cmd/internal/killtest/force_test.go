@@ -177,7 +177,7 @@ func (v *v2) toItsEnd(point int, env []string) (string, bool) {
 			return strings.Join(history, "\n----\n"), false
 		}
 		command := []string{"resume", "--yes", confirm}
-		if len(v.s.runs()) == 0 || strings.Contains(out, "was never begun") {
+		if len(v.s.runs()) == 0 || strings.Contains(out, "was never started:") {
 			command = run
 		}
 		again := []string(nil)

@@ -112,7 +112,7 @@ func (c hooked) runKilled(t *testing.T, point int, command string) {
 		}
 		code, out = s.etcdplay(nil, args...)
 		history += "\n----\n" + out
-		if len(b.calls) == 0 && (strings.Contains(out, "was never begun") || strings.Contains(out, "no run")) {
+		if len(b.calls) == 0 && (strings.Contains(out, "was never started:") || strings.Contains(out, "no run")) {
 			break
 		}
 	}

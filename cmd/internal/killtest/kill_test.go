@@ -165,7 +165,7 @@ func (s *scenario) kill(n int, name string, want ending) {
 			s.t.Fatalf("point %d (%s): not at an end after %d resumes:\n%s", n, name, try, strings.Join(history, "\n----\n"))
 		}
 		command := []string{"resume", "--yes"}
-		if len(s.runs()) == len(before) || strings.Contains(out, "was never begun") {
+		if len(s.runs()) == len(before) || strings.Contains(out, "was never started:") {
 			command = append([]string{"run", "--yes"}, s.args...)
 		}
 		env := []string(nil)

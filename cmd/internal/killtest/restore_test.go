@@ -233,7 +233,7 @@ func (r *restoring) toItsEnd(name string, point int, env []string) (string, bool
 			return strings.Join(history, "\n----\n"), false
 		}
 		command := []string{"resume", "--yes", agreed}
-		if len(r.s.runs()) == before || strings.Contains(out, "was never begun") {
+		if len(r.s.runs()) == before || strings.Contains(out, "was never started:") {
 			command = run
 		}
 		again := []string(nil)

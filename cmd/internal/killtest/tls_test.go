@@ -136,7 +136,7 @@ func (s tlsScenario) killTLS(point int, aborts bool, args []string) {
 	}
 	for _, command := range commands {
 		code, out := s.etcdplay(nil, command...)
-		if strings.Contains(out, "was never begun") {
+		if strings.Contains(out, "was never started:") {
 			code, out = s.etcdplay(nil, args...)
 		}
 		if history += "\n----\n" + out; code != 0 {

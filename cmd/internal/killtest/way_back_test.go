@@ -92,7 +92,7 @@ func (r *restoring) finishWayBack(command, id string) string {
 	code, out := r.s.etcdplay(nil, command, "--yes", id)
 	isFinished := code == 0
 	if command == "resume" {
-		isFinished = code == 1 && strings.Contains(out, "has taken its way back")
+		isFinished = code == 1 && strings.Contains(out, "was rolled back")
 	}
 	if !isFinished {
 		r.s.t.Fatalf("%s exits with code %d:\n%s", command, code, out)

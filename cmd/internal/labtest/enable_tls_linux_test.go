@@ -16,7 +16,7 @@ func TestEnableTLS(t *testing.T) {
 	clients := l.useMembers(3)
 	out := l.etcdplay(0, "run", "enable-tls", "-i", inventory, "--yes", "--var", "ca_file="+ca, "--var", "ca_key_file="+key, "--var", "client_cert_auth=true")
 	report, err := clients.Stop()
-	if t.Log(report); err != nil || !strings.Contains(out, "Connected when this run began") {
+	if t.Log(report); err != nil || !strings.Contains(strings.Join(strings.Fields(out), " "), "Connected when this run started") {
 		t.Fatalf("clients: %v\n%s", err, out)
 	}
 	_, block, _ := strings.Cut(out, "  tls {\n")

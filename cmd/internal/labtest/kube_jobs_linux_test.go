@@ -93,7 +93,7 @@ func (k kube) startParkedByHand() {
 	id := k.members(1)[hostName(3)].ID
 	k.shell(3, "cd "+manifests+" && mv etcd.yaml .etcd.yaml")
 	k.eventually("kubelet stops etcd", func() bool { return k.process(3) == "" })
-	k.expect(k.etcdplay(1, "check", "--no-color"), "parked as "+manifests+"/.etcd.yaml")
+	k.expect(k.etcdplay(1, "check", "--no-color"), "was moved to "+manifests+"/.etcd.yaml")
 	k.atTerminal("repair")
 	k.shell(3, "rm -f "+manifests+"/.etcd.yaml")
 	if got := k.members(1)[hostName(3)].ID; got != id {

@@ -16,7 +16,7 @@ func (k kube) restoreNamespace() {
 	k.kubectl(1, "create", "namespace", "shop")
 	for _, kind := range []string{"secrets", "configmaps"} {
 		out := k.play("restore-keys", "prefix=/registry/"+kind+"/shop/")
-		k.expect(out, "a controller may delete again", "one by one")
+		k.expect(out, "a controller may delete restored objects again", "one by one")
 	}
 	for host := 1; host <= k.hosts; host++ {
 		if got := k.kubectl(host, objects...); got != want {

@@ -110,7 +110,7 @@ func (k kube) finish(command string) {
 	if screen, _, err := k.tryAtTerminal("repair"); err != nil {
 		// A restore that is aborted after it has replaced the data leaves a new cluster. Only a person may accept it.
 		k.expect(screen, "the ID of the cluster in the inventory")
-		if stored := regexp.MustCompile(`is\s+that\s+of\s+cluster\s+([0-9a-f]+)`).FindStringSubmatch(screen); stored != nil {
+		if stored := regexp.MustCompile(`data\s+on\s[^;.]+?\sbelongs\s+to\s+cluster\s+([0-9a-f]+)`).FindStringSubmatch(screen); stored != nil {
 			k.writeClusterID(stored[1]) // its members may not run yet
 		} else {
 			k.recordClusterID()

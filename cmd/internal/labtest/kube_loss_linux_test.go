@@ -35,7 +35,7 @@ func (k kube) repairWithOneQuestion() {
 // Its etcd founds a new cluster. check warns of such manifests, and repair ends that cluster.
 func (k kube) repairFounder() {
 	out, _ := k.attempt(nil, "check", "--verbose")
-	k.expect(out, "would found a new, empty cluster") // the first node always has one
+	k.expect(out, "would bootstrap a new, empty cluster") // the first node always has one
 	k.createObject(3, "kept")
 	want := k.listObjects(2)
 	k.shell(3, fmt.Sprintf(`systemctl stop kubelet && sed -i '/--initial-cluster-state=/d; s|--initial-cluster=.*|--initial-cluster=%s=%s|' %s/etcd.yaml`,

@@ -18,7 +18,7 @@ mv /var/lib/etcd /data/etcd && ln -s /data/etcd /var/lib/etcd && chown -R etcd: 
 		"User=etcd\nProtectSystem=strict\nReadWritePaths=/data\nWorkingDirectory=/")
 	l.wreck(2)
 	l.shell(2, `systemctl stop etcd && install -d -o etcd -g etcd /data/logs && mv /data/etcd/member/wal /data/logs/wal && ln -s /data/logs/wal /data/etcd/member/wal && chown root /data/logs`)
-	l.refuses(1, "cannot create a new log in /data/logs", "replace-member", "-i", inventory, "--var", "failed="+hostName(2))
+	l.refuses(1, "cannot create a new WAL in /data/logs", "replace-member", "-i", inventory, "--var", "failed="+hostName(2))
 	l.shell(2, "chown etcd /data/logs")
 	l.replaceConfigureRestore(inventory, func() { l.shell(3, "systemctl stop etcd && rm -r /data/etcd") })
 	l.shell(2, "ls /data/etcd/member.replaced-*/snap/db /data/logs/wal.replaced-*/*.wal /data/logs/wal.before-*/*.wal /data/logs/wal/*.wal")

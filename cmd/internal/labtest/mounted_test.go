@@ -65,7 +65,7 @@ func TestLabMountedData(t *testing.T) {
 	// A mount point in the wrong place is refused before anything is changed.
 	l.shell(1, fmt.Sprintf(`systemctl stop etcd-member; cd /var/lib/etcd/member && mv wal ../kept && mkdir wal && mount -t tmpfs none wal && cp ../kept/* wal/ && chown -R etcd: wal; systemctl start --no-block %s`, "etcd-member"))
 	out := l.etcdplay(1, "plan", "restore-v3", "-i", inventory, "--var", "snapshot="+snapshot, "--var", "even_if_healthy=true")
-	if text := strings.Join(strings.Fields(out), " "); !strings.Contains(text, "the log directory /var/lib/etcd/member/wal is a mount point") {
+	if text := strings.Join(strings.Fields(out), " "); !strings.Contains(text, "the WAL directory /var/lib/etcd/member/wal is a mount point") {
 		t.Errorf("the mount point is not named:\n%s", out)
 	}
 }

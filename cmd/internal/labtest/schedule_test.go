@@ -159,7 +159,7 @@ approval {
 	if out := l.shell(2, "runuser -u nobody cat "+metrics+"/"+name+".prom"); !strings.Contains(out, `etcdplay_backup_newest_tried{cluster="lab",place="s3"} 1`) {
 		t.Errorf("metrics: %s", out)
 	}
-	if out := schedule(0, "--at=2099-01-01"); !strings.Contains(out, "change nothing") {
+	if out := schedule(0, "--at=2099-01-01"); !strings.Contains(out, "make no changes") {
 		t.Errorf("the second time: %s", out)
 	}
 

@@ -145,7 +145,7 @@ func (f *life) scale() {
 	f.whole(first(f.members)...)
 
 	out := f.etcdplay(0, grow...)
-	if !strings.Contains(out, "in order, valid until") || !strings.Contains(out, fmt.Sprintf("TLS handshake with %d peers", f.members)) {
+	if !strings.Contains(out, "OK, valid until") || !strings.Contains(out, fmt.Sprintf("TLS handshake with %d peers", f.members)) {
 		f.t.Errorf("certificates in order:\n%s", out)
 	}
 	f.members = host

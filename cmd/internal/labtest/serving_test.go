@@ -22,11 +22,12 @@ func TestLabServing(t *testing.T) {
 		}
 	}
 	const advice = "replace-member|restore-v3"
-	expect(0, "3 of 3", "no connection|process")
+	const noData = "no (member )?data|no longer has the member's data"
+	expect(0, "3 of 3", "no connection|(cannot|could not) connect|process")
 
 	const rule = " to 10.240.0.2 dport 2379 prohibit"
 	l.shell(3, "ip rule add"+rule)
-	expect(0, "demo-etcd-3 gets no connection to its client URL http://10.240.0.2:2379", advice)
+	expect(0, "demo-etcd-3 cannot connect to its client URL http://10.240.0.2:2379", advice)
 	l.shell(3, "ip rule del"+rule)
 
 	l.shell(2, "mount -t tmpfs none /var/lib/etcd")
@@ -42,9 +43,9 @@ rm /etc/systemd/system/etcd-member.service.d/*
 printf '[Service]\nType=forking\nExecStart=/usr/local/bin/launch\n[Install]\nWantedBy=multi-user.target\n' >/etc/systemd/system/etcd-member.service
 systemctl daemon-reload; systemctl start etcd-member`)
 	l.whole(1, 2, 3)
-	expect(0, "3 of 3", "no data|would not|does not belong|other settings")
+	expect(0, "3 of 3", noData+"|would not|do(es)? not belong|would change the settings")
 	l.shell(3, "systemctl stop etcd-member")
-	expect(1, "neither its settings nor the inventory .* show its data directory.*start-member", "no data")
+	expect(1, "neither its settings nor the inventory .* show its data directory.*start-member", noData)
 
 	l.shell(3, "systemd-run --unit=by-hand --service-type=forking /usr/local/bin/launch")
 	l.whole(1, 2, 3)

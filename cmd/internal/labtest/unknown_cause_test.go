@@ -16,7 +16,7 @@ func TestLabUnknownCause(t *testing.T) {
 	}{
 		"hardened": {[]int{3}, "ProtectSystem=strict", "no new member would start: .*ProtectSystem.* is read-only", true},
 		"slow":     {[]int{3}, "TimeoutStartSec=1\nExecStartPre=/bin/sleep 4", "result is timeout.*TimeoutStartSec=1 in /etc/", false},
-		"memory":   {[]int{1, 2, 3}, "LimitDATA=20M", "has changed since .* which sets LimitDATA", false},
+		"memory":   {[]int{1, 2, 3}, "LimitDATA=20M", "have changed since .* which sets LimitDATA", false},
 		"proxy":    {[]int{1, 2, 3}, "Environment=HTTP_PROXY=http://127.0.0.1:3128", `which sets \$HTTP_PROXY`, false},
 	} {
 		t.Run("unit="+name, func(t *testing.T) {

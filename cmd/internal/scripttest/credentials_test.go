@@ -157,7 +157,7 @@ func (c secured) test(t *testing.T) {
 		args := append([]string{"plan", a.playbook, "-i", box.Inventory()}, withoutConfirm(a.args)...)
 		code, said := o.run(args...)
 		// With API 2, etcd hashes the password for each request. On a busy machine that outlasts an election timeout.
-		for try := 0; try < 5 && strings.Contains(said, "because others answer slowly"); try++ {
+		for try := 0; try < 5 && strings.Contains(said, "because other members answer slowly"); try++ {
 			code, said = o.run(args...)
 		}
 		if (code != 0) != (a.clean != "") || !strings.Contains(said, a.clean) {
@@ -277,7 +277,7 @@ func unusable(t *testing.T, box *sandbox.Sandbox) map[string]fault {
 		"a password in UTF-16":    {argument: "password_file", text: wide, cause: "save it as UTF-8"},
 		"no CA file":              {argument: "ca_file", cause: "no such file or directory (ca_file)"},
 		"an empty CA":             {argument: "ca_file", text: []byte{}, cause: "(ca_file) contains no PEM certificate: it is empty"},
-		"a CA in DER":             {argument: "ca_file", text: block.Bytes, cause: "it contains one in DER"},
+		"a CA in DER":             {argument: "ca_file", text: block.Bytes, cause: "it contains a certificate in DER"},
 		"another authority":       {argument: "ca_file", text: stranger, cause: "is not trusted"},
 		"a CA instead of the key": {argument: "key_file", text: authority, cause: "(key_file) contains no PEM private key"},
 		"an encrypted key":        {argument: "key_file", text: encrypted, cause: "is encrypted"},
