@@ -82,7 +82,7 @@ func (s Selection) addFlags(command string) string {
 
 // inSentence matches a command in backquotes, and what is not etcdplay's own text: a value in double
 // quotes, and the words of a program after its exit code.
-var inSentence = lazyregexp.New("`etcdplay (?:'[^']*'|\\\\.|[^`'\\\\\n])*`" + `|"(?:\\.|[^"\\\n])*"|exit code \d+: .*`)
+var inSentence = lazyregexp.New("`etcdplay (?:'[^']*'|\\\\.|[^`'\\\\\n])*`" + `|"(?:\\.|[^"\\\n])*"|(?:exit|exited with) code \d+: .*`)
 
 // Complete returns a message with the flags in each command that is in backquotes. A second call adds
 // nothing.

@@ -56,7 +56,7 @@ func read(data []byte) (*File, error) {
 	}
 	switch v := head.Version; {
 	case v == nil:
-		return nil, errors.New("this is not an etcdplay plan, or it is damaged: it has no format version (etcdplay_plan)")
+		return nil, errors.New("this is not a saved plan of etcdplay, or it is damaged: it has no format version (etcdplay_plan)")
 	case *v > Version:
 		return nil, fmt.Errorf("the plan has format %d, and this version of etcdplay reads formats up to %d; use the version of etcdplay that made it, or make a new plan", *v, Version)
 	case *v < 1:

@@ -42,7 +42,7 @@ func Rules() []Rule {
 			"Otherwise the old cluster could keep running alongside the new one, with different data (split brain)."},
 		{"Q13", "If a cluster is recovered from the data of one member, that data must be intact, and no other member may have newer data. " +
 			"With the v3 API, the revisions of the databases are compared; with the v2 API, the WALs. " +
-			"Recovering from older data would lose more writes. even_if_behind accepts that loss, but never damaged data."},
+			"Recovering from older data would lose more writes; even_if_behind accepts that loss, but never damaged data."},
 		{"Q14", "A data directory is replaced only if the new data is complete and the old data can be kept, by a rename on the same file system. " +
 			"Nothing is overwritten, so the old data can be put back."},
 		{"Q15", "All members of a restored cluster are restored from the same snapshot, with the same initial cluster and the same token, which was never used before. " +

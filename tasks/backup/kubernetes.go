@@ -116,7 +116,7 @@ func (c *collection) add(ctx context.Context, name string, info conn.Info, depth
 	}
 	switch {
 	case depth > maxDepth:
-		return fmt.Errorf("%s is more than %d folders deep; remove the symbolic link that leads in a circle", name, maxDepth)
+		return fmt.Errorf("%s is more than %d directories deep; remove the symbolic link that leads in a circle", name, maxDepth)
 	case info.Mode.IsDir():
 		entries, err := c.from.ReadDir(ctx, info.Path)
 		for i := 0; err == nil && i < len(entries); i++ {

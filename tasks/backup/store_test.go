@@ -313,7 +313,7 @@ func TestStoreRefuses(t *testing.T) {
 	}{
 		"no snapshot": {func(t *testing.T, b *bench) { os.Remove(b.snapshot) }, []string{"demo.db does not exist"}},
 		"no record":   {func(t *testing.T, b *bench) { os.Remove(b.snapshot + ".json") }, []string{"demo.db", "has no record"}},
-		"other size":  {func(t *testing.T, b *bench) { writeFile(t, b.snapshot, b.content[1:]) }, []string{"3145727 bytes, but 3145728"}},
+		"other size":  {func(t *testing.T, b *bench) { writeFile(t, b.snapshot, b.content[1:]) }, []string{"3145727 bytes, but its record says 3145728"}},
 		"changed": {func(t *testing.T, b *bench) {
 			b.content[0]++
 			writeFile(t, b.snapshot, b.content)

@@ -253,14 +253,14 @@ func TestWrongFilesAreRefused(t *testing.T) {
 	before := enginetest.Tree(t, s.dir+"/host")
 	for want, prepare := range map[string]func(){
 		"peer.pem expired at":             edited(func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Hour) }),
-		"peer.pem expires as soon as":     edited(func(c *x509.Certificate) { c.NotAfter = time.Now().Add(time.Minute) }),
+		"peer.pem expires too soon":       edited(func(c *x509.Certificate) { c.NotAfter = time.Now().Add(time.Minute) }),
 		"peer.pem is not valid before":    edited(func(c *x509.Certificate) { c.NotBefore = time.Now().Add(time.Hour) }),
 		"localhost, not for 10.0.0.1":     edited(func(c *x509.Certificate) { c.IPAddresses = nil }),
 		"clientAuth: other members":       edited(func(c *x509.Certificate) { c.ExtKeyUsage = usages[:1] }),
 		`name "other" instead of "node1"`: edited(func(c *x509.Certificate) { c.Subject.CommonName = "other" }),
 		"lacks localhost of the old":      edited(func(c *x509.Certificate) { c.DNSNames = c.DNSNames[:1] }),
 		"begins with a CA certificate":    func() { s.ca.write(stem) },
-		`refused by ca.pem on node2: the authority "CN=acme" is not trusted`: func() {
+		`refused by ca.pem on node2: the CA "CN=acme" is not trusted`: func() {
 			pair{}.newAuthority("acme").sign(memberTemplate(), newKey()).write(stem)
 		},
 		"an intermediate certificate is missing": func() { s.ca.newAuthority("between").sign(memberTemplate(), newKey()).write(stem) },
@@ -330,14 +330,14 @@ func TestWrongSignersAreRefused(t *testing.T) {
 	pair{}.newAuthority("other").write(s.dir + "/other")
 	s.old.write(s.dir + "/leaf")
 	for want, a := range map[string]stageArgs{
-		"name a source":                       {},
-		"is not the key of a certificate":     {CAFile: new(s.dir + "/ca.pem"), CAKeyFile: new(s.dir + "/other-key.pem")},
-		"is not a CA":                         {CAFile: new(s.dir + "/leaf.pem"), CAKeyFile: new(s.dir + "/leaf-key.pem")},
-		"is refused by ca.pem on node2":       {CAFile: new(s.dir + "/other.pem"), CAKeyFile: new(s.dir + "/other-key.pem")},
-		"exit status 3: sealed":               {SignCommand: new("echo sealed >&2; exit 3")},
-		"contains no PEM certificate":         {SignCommand: new("cat")},
-		"does not match the host's key":       {SignCommand: new("cat " + s.dir + "/leaf.pem")},
-		`the authority "CN=other" is not tru`: {SignCommand: new("../../playbooks/site-example/sign/openssl.sh " + s.dir + "/other.pem " + s.dir + "/other-key.pem")},
+		"name a source":                   {},
+		"is not the key of a certificate": {CAFile: new(s.dir + "/ca.pem"), CAKeyFile: new(s.dir + "/other-key.pem")},
+		"is not a CA":                     {CAFile: new(s.dir + "/leaf.pem"), CAKeyFile: new(s.dir + "/leaf-key.pem")},
+		"is refused by ca.pem on node2":   {CAFile: new(s.dir + "/other.pem"), CAKeyFile: new(s.dir + "/other-key.pem")},
+		"exit status 3: sealed":           {SignCommand: new("echo sealed >&2; exit 3")},
+		"contains no PEM certificate":     {SignCommand: new("cat")},
+		"does not match the host's key":   {SignCommand: new("cat " + s.dir + "/leaf.pem")},
+		`the CA "CN=other" is not tru`:    {SignCommand: new("../../playbooks/site-example/sign/openssl.sh " + s.dir + "/other.pem " + s.dir + "/other-key.pem")},
 	} {
 		a.Wanted, a.TrustedBy = s.args.Wanted, s.args.TrustedBy
 		s.args = a

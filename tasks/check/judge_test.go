@@ -387,7 +387,7 @@ func TestJudge(t *testing.T) {
 		},
 		"no space, left by a removed member": {
 			change: func(f *Facts) { f.Cluster.Alarms = []world.Alarm{{Member: "99", Kind: "NOSPACE"}} },
-			want:   "critical alarm-nospace cluster", cause: "has 600 MiB", command: "etcdplay run disarm-alarm --var alarm=NOSPACE",
+			want:   "critical alarm-nospace cluster", cause: "uses 600 MiB", command: "etcdplay run disarm-alarm --var alarm=NOSPACE",
 		},
 		"corrupt": {
 			change: func(f *Facts) {

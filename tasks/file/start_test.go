@@ -110,14 +110,14 @@ func TestStartFilesAreJudged(t *testing.T) {
 		want    string
 	}{
 		{"jwt", pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY"}), "is encrypted"},
-		{"jwt", signing.EncodeKey(must(signing.TokenKeys["ES384"].Generate())), "ES256 needs one of ECDSA 256"},
+		{"jwt", signing.EncodeKey(must(signing.TokenKeys["ES384"].Generate())), "ES256 needs type ECDSA 256"},
 		{"key", certOf(s.own), "contains no PEM private key"},
 		{"ca", append(certOf(s.ca), signing.EncodeKey(s.ca.Key)...), "accepts only certificates"},
-		{"ca", certOf(stranger), "the certificate of this program is refused"},
+		{"ca", certOf(stranger), "etcdplay's client certificate is refused"},
 		{"peers", certOf(stranger), "the peer certificate of b is refused by a"},
 		{"cert", certOf(issue(stranger, "a")), "the peer certificate of a is refused by other members"},
 		{"cert", certOf(issue(s.ca, "c")), "is valid for c, not for a"},
-		{"crl", []byte("<html>"), "is not a revocation list"},
+		{"crl", []byte("<html>"), "is not a version 2 certificate revocation list"},
 		{"crl", s.revoke(s.own), "it is revoked"},
 	} {
 		a := writeArgs{Path: s.dir + "/" + c.name, Content: new(string(c.content))}

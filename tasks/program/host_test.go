@@ -188,7 +188,7 @@ func TestUndoWhileClusterCanMove(t *testing.T) {
 		{`"running": "3.6.16", "cluster": "3.5.0"`, "", "can rise at any moment"},
 		{`"running": "3.6.16", "cluster": "3.5.0"`, "3.5.35", ""},
 		{`"cluster": "3.5.0"`, "3.6.16", ""},
-		{`"storage": "3.6.0"`, "", "the cluster has the version 3.6.0"},
+		{`"storage": "3.6.0"`, "", "the cluster version is 3.6.0"},
 	} {
 		s, err := typ.State([]byte(`{"kept": [{"path": "/usr/bin/etcd", "version": "3.5.35", "run": "r"}], ` + c.state + `}`))
 		if err != nil {

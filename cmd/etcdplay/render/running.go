@@ -33,6 +33,8 @@ type Reporter struct {
 	Role func(typeName string) engine.Role
 	// Fold shows a phase that has succeeded as one line, for a terminal.
 	Fold bool
+	// ShowNull also prints the outputs that are null.
+	ShowNull bool
 	// Below returns lines to show below the running task; it may be nil.
 	Below func(now time.Time) []string
 	// Findings writes diagnostics with their source.
@@ -98,7 +100,7 @@ func (r *Reporter) Event(ev runs.Event) {
 		s.Tell("The run waits for an answer: " + ev.Message + "\n")
 	case runs.OutputsKnown:
 		r.outputs = ev.Outputs
-		if !r.Screen.Paint.Verbose {
+		if !r.ShowNull {
 			r.outputs = slices.DeleteFunc(slices.Clone(r.outputs), isNullOutput)
 		}
 	case runs.Summary:

@@ -220,9 +220,9 @@ func TestFailureAfterChanges(t *testing.T) {
 	)
 	begun := phase(runs.PhaseStart, "phase.all", "all", "")
 	for want, before := range map[string][]runs.Event{
-		"Nothing else was changed. Fix the cause,":                                                      begun,
-		"The change that the run had completed before was not undone: task.one. Mend":                   slices.Concat(begun, change("task.one", "all")),
-		"The 2 changes that the run had completed before were not undone: task.one, task.program. Mend": slices.Concat(begun, change("task.one", "all"), change("task.earlier/task.program", "change")),
+		"Nothing else was changed. Fix the cause,":                                                     begun,
+		"The change that the run had completed before was not undone: task.one. Fix":                   slices.Concat(begun, change("task.one", "all")),
+		"The 2 changes that the run had completed before were not undone: task.one, task.program. Fix": slices.Concat(begun, change("task.one", "all"), change("task.earlier/task.program", "change")),
 	} {
 		_, stderr := tell(slices.Concat(before, rescued), false)
 		for _, want := range []string{want, `starts again with phase "change"`} {
@@ -332,17 +332,17 @@ func TestCheckThatCouldNotBeRecorded(t *testing.T) {
 	}
 }
 
-// A skipped phase says so. Outputs that are null are only in a log, which scenarios read.
+// A skipped phase says so. Outputs that are null are printed only on request.
 func TestNothingToShow(t *testing.T) {
-	for _, fold := range []bool{false, true} {
+	for _, show := range []bool{false, true} {
 		var out bytes.Buffer
-		r := &Reporter{Screen: &Screen{Out: &out, Err: &out}, Fold: fold}
+		r := &Reporter{Screen: &Screen{Out: &out, Err: &out}, ShowNull: show}
 		r.Event(runs.Event{Kind: runs.PhaseStart, Phase: "grow"})
 		r.Event(runs.Event{Kind: runs.PhaseEnd, Phase: "grow", Status: runs.Skipped})
 		r.Event(runs.Event{Kind: runs.OutputsKnown, Outputs: []runs.PlannedOutput{{Name: "a", Value: cty.NullVal(cty.String)}, {Name: "b", Value: cty.True}}})
 		r.Event(runs.Event{Kind: runs.Summary, Status: runs.OK})
-		if got := out.String(); !strings.Contains(got, "skipped") || !strings.Contains(got, "b = true") || strings.Contains(got, "a = null") == fold {
-			t.Errorf("with Fold %v: got\n%s", fold, got)
+		if got := out.String(); !strings.Contains(got, "skipped") || !strings.Contains(got, "b = true") || strings.Contains(got, "a = null") != show {
+			t.Errorf("with ShowNull %v: got\n%s", show, got)
 		}
 	}
 }

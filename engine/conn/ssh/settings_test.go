@@ -140,7 +140,7 @@ func TestClientConfigRefused(t *testing.T) {
 		{"UTF-16", "\xff\xfeh\x00o\x00s\x00t\x00", "is UTF-16"},
 		{"a byte order mark", "\ufeff" + usualHost, "byte order mark"},
 		{"an unknown keyword", usualHost + "  Prot 22\n", "line 8: Bad configuration option: prot"},
-		{"a circle", usualHost + "  ProxyJump a\nHost a\n  ProxyJump b\nHost b\n  ProxyJump a\n", "circle"},
+		{"a circle", usualHost + "  ProxyJump a\nHost a\n  ProxyJump b\nHost b\n  ProxyJump a\n", "loop"},
 		{"no usable key", strings.Replace(usualHost, "KEY", "/nonexistent/id\n  IdentityAgent none", 1), "/nonexistent/id"},
 		{"a ProxyCommand that fails", usualHost + "  ProxyCommand echo no way >&2\n", "no way"},
 	} {

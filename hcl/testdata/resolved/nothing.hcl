@@ -1,6 +1,6 @@
 # What is above the header stays.
 # Resolved from s 1.0.0 (s.hcl), which extends b 1.2.0 (b.hcl).
-# Keep it in the folder ".": its paths are relative to that.
+# Keep this file in the directory ".": its paths are relative to that directory.
 playbook "s" {
   language         = 1
   required_version = ">= 0.1.0"

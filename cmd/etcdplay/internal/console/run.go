@@ -35,6 +35,7 @@ func (ui *Console) showRun(in *Interrupts, op *operation.Operation, plan *operat
 // prints the run's events.
 func (ui *Console) NewReporter(plan *runs.Plan, sources map[string][]byte) (*render.Reporter, func(runs.Event)) {
 	r := &render.Reporter{Screen: ui.Screen, Numbers: map[string]int{}, Role: engine.RoleOf, Fold: ui.folds}
+	r.ShowNull = ui.Screen.Paint.Verbose || ui.Site.Scenario() != "" // a site's scenarios may expect these lines
 	if plan != nil {
 		for _, e := range plan.Entries {
 			r.Numbers[e.Address] = e.Number

@@ -68,7 +68,7 @@ func Status(r *runs.Record) string {
 	for _, o := range r.Overrides {
 		fmt.Fprintf(&b, "  override  %s\n", o)
 	}
-	fmt.Fprintf(&b, "  folder    %s\n", r.Dir)
+	fmt.Fprintf(&b, "  directory %s\n", r.Dir)
 	if next := whatNext(r); next != "" {
 		b.WriteString("\n" + next + "\n")
 	}

@@ -36,7 +36,7 @@ systemd-run --quiet --collect --unit="$unit" -p SyslogIdentifier="$unit" \
 if [ "$result" != success ]; then
   journalctl --sync
   error=$(journalctl --quiet --output=cat --identifier="$unit" | sed -n '/^Error/,$p' |
-    sed -E '/^ +on .* line |^ *[0-9]* [|]/d; /^ +(The [0-9]+ changes? |Nothing was changed|Mend the cause)/,$d' | head -n 12)
+    sed -E '/^ +on .* line |^ *[0-9]* [|]/d; /^ +(The ([0-9]+ )?changes? |Nothing (else )?was changed|Fix the cause)/,$d' | head -n 12)
   set -f
   echo $error "(journalctl -u $unit)" >&2
   exit 1

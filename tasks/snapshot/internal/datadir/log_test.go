@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/client/pkg/v3/fileutil"
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.uber.org/zap"
@@ -70,18 +69,14 @@ func TestLog(t *testing.T) {
 	})
 
 	t.Run("an intact log is read once", func(t *testing.T) {
-		names, _ := filepath.Glob(filepath.Join(dir, "member/wal/*.wal")) // the pattern is valid
-		var d intactLog
-		for _, name := range names {
-			f, err := os.Open(name)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer f.Close()
-			d.files = append(d.files, fileutil.NewFileReader(f))
+		segments, _ := listSegments(filepath.Join(dir, "member/wal")) // opening none fails
+		w, err := openSegments(segments)
+		if err != nil {
+			t.Fatal(err)
 		}
+		defer w.close()
 		var got raftLog
-		if err := got.decode(&d, new(int32)); err != nil || got.commit < 105 {
+		if err := got.decode(w, &intactLog{files: w.rewind()}); err != nil || got.commit < 105 {
 			t.Errorf("got commit %d, %v; want all entries without etcd's decoder", got.commit, err)
 		}
 	})
