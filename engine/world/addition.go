@@ -134,7 +134,7 @@ func wantsAllConnected(version string) bool {
 // A version that cannot be parsed is not.
 func isBefore(version string, major, minor int) bool {
 	n, ok := parseVersion(version)
-	return ok && (n[0] < major || n[0] == major && n[1] < minor)
+	return ok && (n[0] < major || (n[0] == major && n[1] < minor))
 }
 
 func parseVersion(version string) (n [3]int, ok bool) {

@@ -105,7 +105,8 @@ func (c *Cluster) AlarmAdvice(latest int64) []Advice {
 	var all []Advice
 	for _, kind := range slices.Sorted(maps.Keys(by)) {
 		a := Advice{Kind: kind, What: "makes etcd refuse writes"}
-		if slices.Sort(by[kind]); len(by[kind]) > 0 {
+		slices.Sort(by[kind])
+		if len(by[kind]) > 0 {
 			a.What = "on " + strings.Join(by[kind], ", ") + " " + a.What
 		}
 		switch kind {

@@ -43,7 +43,10 @@ func (m Member) DescribeLoss() string {
 // if the leadership can stay.
 func (c *Cluster) BetterLeader() *Member {
 	complete, lacking := c.Complete(), c.Lacking()
-	if len(complete) == 0 || len(lacking) == 0 || c.Leader != "" && complete[0].ID == c.Leader {
+	if len(complete) == 0 || len(lacking) == 0 {
+		return nil
+	}
+	if c.Leader != "" && complete[0].ID == c.Leader {
 		return nil
 	}
 	return &complete[0]

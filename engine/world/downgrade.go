@@ -57,7 +57,8 @@ func (c *Cluster) WhyNotSettled() string {
 // SetDowngrade records in the model that a downgrade to a cluster version begins, or that it is
 // cancelled, and what etcd does then by itself.
 func (c *Cluster) SetDowngrade(to string) {
-	if c.Downgrade = to; to == c.LowestRelease() {
+	c.Downgrade = to
+	if to == c.LowestRelease() {
 		c.Downgrade = "" // it is over
 	}
 	c.Version = c.SettledVersion()

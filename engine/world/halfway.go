@@ -50,7 +50,8 @@ func (w *World) HalfwayOn(begun *Cluster, setup func(host string) (unit, dataDir
 		return h
 	}
 	for _, m := range begun.Members {
-		if !slices.ContainsFunc(w.Cluster.Members, func(n Member) bool { return n.Label() == m.Label() || m.Host != "" && n.Host == m.Host }) {
+		takesItsPlace := func(n Member) bool { return n.Label() == m.Label() || (m.Host != "" && n.Host == m.Host) }
+		if !slices.ContainsFunc(w.Cluster.Members, takesItsPlace) {
 			h.Left = append(h.Left, m.Label())
 		}
 	}

@@ -128,7 +128,7 @@ func (c *Cluster) MayConfigure(state string) Verdict {
 // MayStartNew is the part of Q17 for a start without data: beside a running cluster, a
 // member that has not run yet must not create a new one. state is as for MayConfigure.
 func (c *Cluster) MayStartNew(host, unit, state string, data Data) Verdict {
-	if !data.Known || data.Present || c.Unit != "" && unit != c.UnitOn(host) {
+	if !data.Known || data.Present || c.isOtherUnit(host, unit) {
 		return Verdict{}
 	}
 	if m := c.OnHost(host); m != nil && m.Name != "" {

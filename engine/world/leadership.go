@@ -13,7 +13,7 @@ func (c *Cluster) NextLeader() *Member {
 	var best *Member
 	for i := range c.Members {
 		m := &c.Members[i]
-		if m.Learner || m.Health != Healthy || m.ID == c.Leader || m.Lacks > 0 || slices.Contains(c.AlarmsOf(m.ID), Corrupt) {
+		if m.ID == c.Leader || !c.canLead(m) {
 			continue
 		}
 		if best == nil || m.Applied > best.Applied {
@@ -21,6 +21,13 @@ func (c *Cluster) NextLeader() *Member {
 		}
 	}
 	return best
+}
+
+// canLead reports whether the member is a healthy voter whose data new members may copy.
+func (c *Cluster) canLead(m *Member) bool {
+	isHealthyVoter := !m.Learner && m.Health == Healthy
+	hasWrongData := m.Lacks > 0 || slices.Contains(c.AlarmsOf(m.ID), Corrupt)
+	return isHealthyVoter && !hasWrongData
 }
 
 // MayMoveLeader is the verdict on moving the leadership to the member with this ID, or to

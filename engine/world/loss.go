@@ -12,7 +12,8 @@ type Reach struct {
 // its database is damaged.
 func FindReach(all []Remains) (r Reach) {
 	for _, c := range all {
-		if c.Readable && (c.Revision > r.Revision || c.Revision == r.Revision && c.Applied > r.Applied) {
+		isNewer := c.Revision > r.Revision || (c.Revision == r.Revision && c.Applied > r.Applied)
+		if c.Readable && isNewer {
 			r.Revision, r.Applied = c.Revision, c.Applied
 		}
 	}

@@ -26,7 +26,7 @@ func IsOtherCluster(a, b string) bool { return a != "" && b != "" && a != b }
 // cluster. Where the cluster is not known (there is none yet, or none any more),
 // there is no check.
 func (c *Cluster) MayStart(host, unit string, data Data) Verdict {
-	if !c.Known || !data.Known || c.Unit != "" && unit != c.UnitOn(host) {
+	if !c.Known || !data.Known || c.isOtherUnit(host, unit) {
 		return Verdict{}
 	}
 	m := c.OnHost(host)
@@ -55,4 +55,9 @@ func (c *Cluster) MayStart(host, unit string, data Data) Verdict {
 // only during the run.
 func (c *Cluster) hasPlannedMember() bool {
 	return slices.ContainsFunc(c.Members, func(m Member) bool { return m.ID == "" })
+}
+
+// isOtherUnit reports whether the unit is known not to be the one that runs etcd on the host.
+func (c *Cluster) isOtherUnit(host, unit string) bool {
+	return c.Unit != "" && unit != c.UnitOn(host)
 }

@@ -29,7 +29,10 @@ func (c *Cluster) MayInstall(version string) (v Verdict) {
 		}
 	}
 	distance, ok := minorsBetween(c.OldestUsableRelease(), version)
-	if permitted, known := minorsBetween(c.Downgrade, version); ok && distance < 0 && (!known || permitted < 0) {
+	isTooOld := ok && distance < 0
+	aboveTarget, hasTarget := minorsBetween(c.Downgrade, version)
+	downgradeAllows := hasTarget && aboveTarget >= 0
+	if isTooOld && !downgradeAllows {
 		return refuse("to downgrade the whole cluster, use the downgrade playbook",
 			"all members run etcd %s or later, and etcd %s cannot read their data", c.OldestUsableRelease(), version)
 	}
