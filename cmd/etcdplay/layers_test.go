@@ -86,7 +86,8 @@ var layers = []layer{
 	{path: "tasks/systemd", ours: append([]string{"tasks/configure", "tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/fetch"},
 	{path: "tasks/internal/startfile", ours: []string{"engine", "engine/conn", "engine/world", "engine/signing", "engine/pki", "tasks/clientcert", "tasks/etcdunit", "tasks/internal"}},
-	{path: "tasks/internal/recovery", ours: []string{"engine/world", "tasks/internal"}},
+	{path: "tasks/internal/recovery", ours: []string{"engine/world", "tasks/internal", "tasks/internal/quorum"}},
+	{path: "tasks/internal/quorum", ours: []string{"engine/world"}},
 	{path: "tasks/internal/inspect", ours: []string{"engine", "engine/conn", "engine/world", "tasks/etcdunit", "tasks/internal"}},
 	{path: "tasks/internal/lineage", ours: []string{"engine", "engine/conn", "engine/world", "tasks/etcdunit", "tasks/internal", "tasks/internal/inspect", "tasks/onhost"}},
 	{path: "tasks/internal/datatrial", ours: []string{"engine", "engine/conn", "engine/size", "tasks/internal/lineage", "tasks/onhost"}},
@@ -161,7 +162,7 @@ func andLibraries(names ...string) []string {
 var (
 	libraries     = []string{"cmd", "engine", "engine/", "tasks", "tasks/", "hcl", "hcl/", "playbooks"}
 	commandsMay   = andLibraries("console", "exit", "operation", "repair", "report", "retention", "server", "site", "timers")
-	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/runs", "engine/size", "engine/world", "engine/signing", "engine/pki", "tasks/internal", "tasks/internal/inspect", "tasks/internal/lineage", "tasks/internal/datatrial", "tasks/internal/startfile", "tasks/etcd/memberlist"}
+	tasksMay      = []string{"engine", "engine/conn", "engine/etcdflags", "engine/releases", "engine/runs", "engine/size", "engine/world", "engine/signing", "engine/pki", "tasks/internal", "tasks/internal/inspect", "tasks/internal/lineage", "tasks/internal/datatrial", "tasks/internal/quorum", "tasks/internal/startfile", "tasks/etcd/memberlist"}
 	taskLibraries = []string{
 		"github.com/zclconf/go-cty", "go.etcd.io/etcd/", "google.golang.org/grpc", "google.golang.org/protobuf/encoding/protowire", "go.uber.org/zap",
 		"github.com/coreos/go-systemd/v22", "github.com/hashicorp/go-version", "github.com/prometheus/",

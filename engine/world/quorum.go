@@ -9,7 +9,7 @@ import (
 // A cluster that has lost its quorum may go through disaster recovery, which cannot
 // be undone. So the loss has to be proved: a voter of which nothing is known may
 // serve. The observations come from the members themselves (Member.Standing) and from
-// their hosts (Bystander).
+// their hosts (HostEvidence).
 
 // Standing is what is known of a voter's part in the quorum of its cluster.
 type Standing int
@@ -130,12 +130,18 @@ func (c *Cluster) StillLost() Check {
 		q.Holds = false
 		q.Text = "cannot determine whether the cluster has a quorum again: " + c.Why
 		q.Help = "fix the cause, then continue"
-	case c.Known && b.Voters > 0 && b.Healthy >= b.Quorum:
+	case c.hasHealthyQuorum():
 		q.Holds = false
 		q.Text = "the cluster has a quorum again: " + b.String()
 		q.Help = "the cluster needs no recovery: close this run with `etcdplay abort`, and replace the individual members that are down (replace-member)"
 	}
 	return q
+}
+
+// hasHealthyQuorum reports whether a majority of the voters is known to be healthy.
+func (c *Cluster) hasHealthyQuorum() bool {
+	b := c.Budget()
+	return c.Known && b.Voters > 0 && b.Healthy >= b.Quorum
 }
 
 func joinReasons(a, b string) string {

@@ -1,7 +1,6 @@
 package world
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -36,6 +35,9 @@ type HostEvidence struct {
 	Mute     bool `json:"mute,omitempty"`     // connections to its peer URLs timed out instead of being refused
 	Frozen   bool `json:"frozen,omitempty"`   // its etcd was stopped by a signal, such as SIGSTOP
 	Other    bool `json:"other,omitempty"`    // it has the data of another cluster, which the user lets be replaced
+
+	// StaleMask says that only a drop-in masks the unit, and that the unit's files have changed since systemd read them.
+	StaleMask bool `json:"stale_mask,omitempty"`
 }
 
 // MayReplace is Q12: the verdict on replacing the data of the cluster. Nothing may
@@ -47,7 +49,7 @@ func (c *Cluster) MayReplace(hosts []HostEvidence, consent bool) Verdict {
 	b := c.Budget()
 	q := Check{ID: "Q12", Holds: true, Text: "the old cluster has no quorum"}
 	switch {
-	case c.Known && b.Voters > 0 && b.Healthy >= b.Quorum:
+	case c.hasHealthyQuorum():
 		q.Holds = consent
 		q.Text = fmt.Sprintf("the cluster has a quorum: %s", b.String())
 		q.Help = "a cluster with a quorum needs no restore: replace the individual members that are down (replace-member), or confirm that this cluster may be lost"
@@ -92,6 +94,9 @@ func (h HostEvidence) checkAtRest() Check {
 	case !h.Masked:
 		q.Text = fmt.Sprintf("etcd is stopped on %s, but its unit is not masked and could be started", h.Host)
 		q.Help = "mask its unit there with a systemd_unit task, then continue"
+	case h.StaleMask:
+		q.Text = fmt.Sprintf("etcd is stopped on %s, but systemd has not read the changed files of its unit, so the mask may not hold", h.Host)
+		q.Help = "run `systemctl daemon-reload` there, then continue"
 	default:
 		q.Holds, q.Text = true, "etcd is stopped and masked on "+h.Host
 	}
@@ -136,12 +141,13 @@ func MaySurvive(chosen string, all []Remains, consent bool) Verdict {
 	}
 	c := all[i]
 	hasVoter := slices.ContainsFunc(all, func(r Remains) bool { return r.Readable && !r.Removed && !r.Learner })
+	learnerBeatsVoters := hasVoter && all[BestRemains(all)].Learner
 	switch {
 	case c.Removed:
 		q.Text = fmt.Sprintf("the member on %s was removed from its cluster", chosen)
 		q.Help = "choose another host: this member's data lacks everything that was written after its removal"
 		return Verdict{Checks: []Check{q}}
-	case c.Learner && !consent && !(hasVoter && all[BestRemains(all)].Learner):
+	case c.Learner && !consent && !learnerBeatsVoters:
 		q.Text = fmt.Sprintf("the member on %s was not a voter, so its data may lack committed entries", chosen)
 		q.Help = "choose a host whose member was a voter"
 		return Verdict{Checks: []Check{q}}
@@ -198,11 +204,16 @@ func agreeing(r Remains, all []Remains) int {
 // Revisions of different histories cannot be compared: see Rival.
 func BestRemains(all []Remains) int {
 	isBetter := func(a, b Remains) bool {
-		order := cmp.Or(cmp.Compare(a.Revision, b.Revision), agreeing(a, all)-agreeing(b, all))
-		if order == 0 && a.Learner != b.Learner {
+		if a.Revision != b.Revision {
+			return a.Revision > b.Revision
+		}
+		if agreeing(a, all) != agreeing(b, all) {
+			return agreeing(a, all) > agreeing(b, all)
+		}
+		if a.Learner != b.Learner {
 			return b.Learner
 		}
-		return order > 0 || order == 0 && a.HasLongerLog(b)
+		return a.HasLongerLog(b)
 	}
 	best := -1
 	for i, r := range all {
@@ -219,7 +230,7 @@ func BestRemains(all []Remains) int {
 // HasLongerLog reports whether the log of r goes further than that of other. Raft elects
 // leaders by this order, so the log that goes furthest has every committed entry.
 func (r Remains) HasLongerLog(other Remains) bool {
-	return r.Term > other.Term || r.Term == other.Term && r.Index > other.Index
+	return r.Term > other.Term || (r.Term == other.Term && r.Index > other.Index)
 }
 
 // Replacing describes the data directory of one host and what is to replace it.

@@ -21,13 +21,13 @@ func each(n int, f func(b []bool)) {
 // replaced only where nothing runs, answers or can be started, or where the
 // operator says that the host is gone and nothing says the contrary.
 func TestMayReplaceHost(t *testing.T) {
-	each(6, func(b []bool) {
-		h := HostEvidence{Host: "h", Looked: b[0], Running: b[1], Masked: b[2], Ours: b[4], Dead: b[5]}
+	each(7, func(b []bool) {
+		h := HostEvidence{Host: "h", Looked: b[0], Running: b[1], Masked: b[2], Ours: b[4], Dead: b[5], StaleMask: b[6]}
 		if b[3] {
 			h.Answers = "h:2379"
 		}
 		quiet := !(h.Looked && h.Running) && h.Answers == ""
-		want := h.Ours || quiet && (h.Dead || h.Looked && h.Masked)
+		want := h.Ours || quiet && (h.Dead || h.Looked && h.Masked && !h.StaleMask)
 		got := h.checkAtRest()
 		if got.Holds != want {
 			t.Errorf("%+v: got %v (%s), want %v", h, got.Holds, got.Text, want)

@@ -9,8 +9,8 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
-	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/internal/quorum"
 )
 
 // otherHostsTimeout is for checking all other hosts.
@@ -48,7 +48,7 @@ func checkOtherHosts(ctx context.Context, l engine.Look, a forceArgs) (held map[
 			case err != nil:
 				why = "the host answers, so it is not lost, but refuses the connection: " + err.Error()
 			default:
-				why = whyNotAtRest(ctx, r, l.Cluster.On(host), l.Cluster.UnitOn(host, a.Unit))
+				why = whyNotAtRest(ctx, r, host, l.Cluster.On(host), l.Cluster.UnitOn(host, a.Unit))
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -63,22 +63,17 @@ func checkOtherHosts(ctx context.Context, l engine.Look, a forceArgs) (held map[
 }
 
 // whyNotAtRest says why etcd runs or could start on a host, or "".
-func whyNotAtRest(ctx context.Context, r conn.Reader, c engine.Cluster, unit string) string {
+func whyNotAtRest(ctx context.Context, r conn.Reader, host string, c engine.Cluster, unit string) string {
 	c.Unit = unit
 	h, err := inspect.Read(ctx, r, c)
-	switch u := h.Unit; {
-	case err != nil:
+	if err != nil {
 		return err.Error()
-	case !h.IsStopped():
-		return unit + " is " + u.ActiveState
-	case h.Unowned:
-		return h.DescribeUnowned()
-	case h.NoUnit, u.LoadState == "masked", u.Held:
-		return ""
-	case u.NeedDaemonReload:
-		return "systemd has not read the changed files of " + unit
-	case etcdunit.IsMasked(u):
-		return ""
 	}
-	return unit + " is stopped but not masked, so it could start again, for example at the next boot"
+	if h.IsStopped() && h.Unowned {
+		return h.DescribeUnowned()
+	}
+	if q := quorum.CheckAtRest(h.Evidence(host, c.API)); !q.Holds {
+		return q.Text
+	}
+	return ""
 }

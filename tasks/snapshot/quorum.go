@@ -17,6 +17,7 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/etcd2"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/internal/quorum"
 )
 
 // electionTime returns how long a majority of voters must be without a leader before the
@@ -36,7 +37,8 @@ func awaitQuorumState(ctx context.Context, l engine.Look, a clusterArgs) (s obse
 		surveyed := make(chan world.Cluster, 1)
 		go func() { surveyed <- surveyCluster(ctx, l, endpointsWithout(l.Cluster, a.Lost)) }()
 		s.Hosts, s.Units, err = inspectHosts(ctx, l, a.Lost, true)
-		if s.Cluster = <-surveyed; err != nil {
+		s.Cluster = <-surveyed
+		if err != nil {
 			return s, err
 		}
 		if others := s.markOthers(l.Cluster, a); len(others) > 0 {
@@ -69,7 +71,8 @@ func awaitQuorumState(ctx context.Context, l engine.Look, a clusterArgs) (s obse
 // ended before may end again.
 func (s observation) mayBecomeClear() bool {
 	restarted := slices.ContainsFunc(s.Units, func(u unitObservation) bool { return u.Restarted })
-	return s.quorumState() == world.NoLeader || s.quorumState() == world.QuorumUnknown && restarted
+	state := s.quorumState()
+	return state == world.NoLeader || (state == world.QuorumUnknown && restarted)
 }
 
 // markUnstarted counts a member as down that has never started, is on none of the hosts that are read,
@@ -96,7 +99,7 @@ func (s observation) markStalled(ctx context.Context, l engine.Look) {
 		if d.Locked && d.LogReadable && d.Outline != nil {
 			stored := s.describeStored(l.Cluster, d.Outline, data)
 			markUnstarted(ctx, l, stored.Members)
-			s.Hosts[i].Stalled = d.IsLogCut() || world.JudgeQuorum(stored.Voters(s.Hosts)) == world.QuorumLost
+			s.Hosts[i].Stalled = d.IsLogCut() || quorum.Judge(stored, s.Hosts).State == world.QuorumLost
 		}
 	}
 }
@@ -141,7 +144,7 @@ func surveyCluster(ctx context.Context, l engine.Look, endpoints []string) world
 }
 
 func (s observation) quorumState() world.QuorumState {
-	return world.JudgeQuorum(s.Cluster.Voters(s.Hosts))
+	return quorum.Judge(&s.Cluster, s.Hosts).State
 }
 
 // packageError returns an error if etcd runs on a host as a package starts it when it is installed.
@@ -173,34 +176,24 @@ func (s observation) revision() (highest int64) {
 // if the reason is an unreachable host, or a lost host on which a member answers: these
 // are results, and the operator can correct the list of lost hosts.
 func (s observation) unclearError() error {
-	const unclear = "cannot determine whether the cluster has a quorum: "
-	if s.Cluster.Refused {
-		return engine.Tag(errors.New(unclear+s.Cluster.Why), conn.ErrRefused)
+	j := quorum.Judge(&s.Cluster, s.Hosts)
+	switch {
+	case j.Obstacle == quorum.None:
+		return nil
+	case j.Obstacle == quorum.LoginRefused:
+		return engine.Tag(errors.New(j.Why), conn.ErrRefused)
+	case j.Obstacle == quorum.VotersMayServe && s.reportsAll(j.Undecided):
+		return nil
 	}
+	return errors.New(j.Why)
+}
+
+// reportsAll reports whether the host of each voter is in the result unreachable or answering.
+func (s observation) reportsAll(voters []world.Voter) bool {
 	reported := map[string]bool{}
 	for _, h := range s.Hosts {
-		if h.Refused {
-			return engine.Tag(fmt.Errorf("cannot determine whether etcd runs on %s: the host answers, but etcdplay cannot log in: %s. Correct its connection in the inventory; a host that answers is not lost", h.Host, h.Why), conn.ErrRefused)
-		}
-		reported[h.Host] = !h.Looked && (!h.Dead || h.Answers != "")
+		isGone := h.Dead && h.Answers == ""
+		reported[h.Host] = !h.Looked && !isGone
 	}
-	if s.quorumState() != world.QuorumUnknown {
-		return nil
-	}
-	var open []string
-	known := true
-	for _, v := range s.Cluster.Voters(s.Hosts) {
-		if v.Standing == world.MayServe {
-			open = append(open, v.Name+": "+v.Why)
-			known = known && reported[v.Host]
-		}
-	}
-	if known {
-		return nil
-	}
-	text := unclear + strings.Join(open, "; ")
-	if !s.Cluster.Known {
-		text += "; " + s.Cluster.Why
-	}
-	return errors.New(text + ". Wait until they answer. If etcd hangs, stop its unit by hand: a stopped member counts as down")
+	return !slices.ContainsFunc(voters, func(v world.Voter) bool { return !reported[v.Host] })
 }

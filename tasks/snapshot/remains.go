@@ -231,7 +231,9 @@ func inspectHost(ctx context.Context, l engine.Look, name string, dead, withSett
 	if dial != nil {
 		b.Answers, b.Mute, err = inspect.FindListener(ctx, dial, l.Cluster.PeerURLs[name], dialTimeout)
 	}
-	b.Running = b.Running || u.Unowned && b.Answers == "" // else Q12 names the address
+	if u.Unowned && b.Answers == "" { // else Q12 names the address
+		b.Running = true
+	}
 	return b, u, err
 }
 
@@ -245,13 +247,13 @@ func inspectUnit(ctx context.Context, b *world.HostEvidence, r conn.Reader, l en
 	if err != nil {
 		return observation, err
 	}
-	b.Running, b.Starting, b.Failing = !h.IsStopped(), h.Unit.ActiveState == "activating", h.Restarts()
-	b.Masked, b.Frozen = h.NoUnit || etcdunit.IsMasked(h.Unit), l.Cluster.API != 2 && h.IsFrozen()
 	m, ok, err := readMarker(ctx, r, l.Cluster.DataDir)
 	if err != nil {
 		return observation, err
 	}
-	if b.Ours, b.Looked = ok && m.Run == l.RunID, true; errors.Is(h.Unread, engine.ErrImagined) {
+	*b = h.Evidence(b.Host, l.Cluster.API)
+	b.Ours = ok && m.Run == l.RunID
+	if errors.Is(h.Unread, engine.ErrImagined) {
 		return observation, h.Unread
 	}
 	if !withSettings {
@@ -264,7 +266,9 @@ func inspectUnit(ctx context.Context, b *world.HostEvidence, r conn.Reader, l en
 	observation = unitObservation{
 		LogElsewhere: log.Name != "", Unconfigured: b.Running && known && !isMember, Restarted: h.Unit.NRestarts > 0, Unowned: h.Unowned, Cluster: data.Cluster,
 	}
-	if open, why := h.Now.LogOutside(l.Cluster.DataDir); b.Running && h.Now.ShowsAll() && why == "" {
+	open, why := h.Now.LogOutside(l.Cluster.DataDir)
+	isWALKnown := h.Now.ShowsAll() && why == ""
+	if b.Running && isWALKnown {
 		observation.OpenLog = cmp.Or(open.Value, path.Join(l.Cluster.DataDir, "member/wal"))
 	}
 	return observation, nil

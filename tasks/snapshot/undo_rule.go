@@ -100,6 +100,8 @@ func (all restoredHosts) listWrites() (found []string) {
 func (all restoredHosts) mayUndo(evenIfWritten bool) world.Verdict {
 	units := lists.Map(all, func(h restoredHost) world.HostEvidence {
 		h.Ours = false // on the way back, the new members are those that must not run
+		// The way back itself changes the files of masked units, so another host may be just before its reload.
+		h.StaleMask = false
 		return h.HostEvidence
 	})
 	v := new(world.Cluster).MayReplace(units, false)

@@ -1,7 +1,5 @@
 package recovery
 
-import "slices"
-
 // Action is a kind of step. Those that lose least come first.
 type Action int
 
@@ -25,56 +23,56 @@ const (
 	Restore // make a new cluster of the backup
 )
 
-// helps is the whole choice of remedies: whether an action on a machine is of use. No line has to care about safety.
-// Whether a step may be taken is decided for all alike, by findDoubt, by the safety rules, and by the measure.
-func (v view) helps(a Action, m *Machine) bool {
-	if !v.serves {
-		switch a {
-		case Resume:
-			return m.Host == Held && v.needsRun && !v.has(isOn(Blocked))
-		case Start:
-			return v.mayElect && !v.needsAddresses && slices.Contains(v.voters.Starts, m)
-		case Restart:
-			return v.onlyWaits && slices.Contains(v.voters.Running, m) && m.Host == Usable && m.Process != Waiting
-		case Readdress:
-			return v.mayElect && v.needsAddresses && slices.Contains(v.voters.Able(), m) && m.Address != Same
-		case Recover, Restore:
-			return !v.needsRun && v.has(isReachable) && (a == Recover && (m == v.survivor || m == v.rival) || a == Restore && m.Role == Backup)
-		}
-		return false
-	}
-	mayRun := m.hasMember() && m.Host == Usable && (m.isSound() || m.Accused) && m.Address == Same && !m.Diverged && (!v.IsAhead(m) || v.canCatchUp(m))
-	mayGo := m.Data != Unsafe && !v.IsAhead(m)
-	switch a {
-	case Resume:
-		return m.Host == Held && (m.isDown() || m.Role == Missing || m.Role == Superseded)
-	case Start:
-		return mayRun && m.Process == Stopped
-	case Restart:
-		return mayRun && (m.Process == Silent || m.Process == Waiting) && !m.Apart
-	case Readdress: // one that serves with too few writes can be replaced only at its address
-		return m.Address != Same && !m.Diverged && (m.isSound() || m.Process == Serving && m.Member.Lacks > 0)
-	case MoveLeader:
-		return m == v.betterLeader
-	case Promote:
-		return isServingLearner(m) && m.isSound() && m.Member.CaughtUp().Holds
-	case Retire:
-		return m.Role == Superseded && m.Host != Held && mayGo
-	case Remove:
-		return m.Role == Unlisted && (m.isDown() || m.Member.Learner && m.Process == Serving)
-	case Replace:
-		return m.Role == Listed && mayGo && (m.MayBeLost() || m.Address == Same && (m.Data == Useless || m.isDown() && !m.Apart) || m.Diverged)
-	case Vacate: // of two learners, none can be promoted
-		return v.helps(Promote, m) && v.count(isServingLearner) > 1 ||
-			slices.Contains(v.useless, m) && mayGo && (len(v.useless) > 1 || m.Address != Same || !v.judge(Replace, m).OK())
-	case Join:
-		return m.Role == Missing && mayGo
-	case Rebuild: // of two voters, none can be replaced
-		return m.Data == Unsafe || m.Data == Useless && m.Process == Serving && m.isVoter() && v.count(isListed) <= 2
-	case Recover:
-		return m.Role != Backup && (m == v.furthest || m.Diverged && m.Copy.Readable)
-	case Restore:
-		return m.Role == Backup && m == v.furthest
-	}
-	return false
+// actions is the whole choice of remedies: for each action, the rule that says whether it helps on a machine. The
+// rules are in with_quorum.go and without_quorum.go. They say only what is of use; see ListSteps for what is safe.
+var actions = [...]struct {
+	name                      string
+	withQuorum, withoutQuorum rule
+}{
+	Resume:     {"resume the run", view.resumeForMember, view.resumeForQuorum},
+	Start:      {"start etcd", view.startMember, view.startForQuorum},
+	Restart:    {"restart etcd", view.restartMember, view.restartForQuorum},
+	Readdress:  {"change the peer URLs", view.readdressMember, view.readdressForQuorum},
+	MoveLeader: {"move the leadership", view.moveLeader, needsQuorum},
+	Promote:    {"promote the learner", view.promoteLearner, needsQuorum},
+	Retire:     {"retire the host", view.retireHost, needsQuorum},
+	Remove:     {"remove the member", view.removeMember, needsQuorum},
+	Replace:    {"replace the member", view.replaceMember, needsQuorum},
+	Vacate:     {"remove the member, to rejoin later", view.removeToRejoin, needsQuorum},
+	Join:       {"join the cluster", view.joinHost, needsQuorum},
+	Rebuild:    {"rebuild from a live snapshot", view.rebuildCluster, needsQuorum},
+	Recover:    {"recover from the database", view.recoverLostWrites, view.recoverQuorum},
+	Restore:    {"restore the backup", view.restoreLostWrites, view.restoreQuorum},
 }
+
+// A rule lists its criteria in order. The first one that applies decides.
+type rule func(view, *Machine) choice
+
+// choice is whether an action helps, with the criterion that decided.
+type choice struct {
+	helps  bool
+	reason string
+}
+
+func yes(reason string) choice { return choice{helps: true, reason: reason} }
+
+func no(reason string) choice { return choice{reason: reason} }
+
+func needsQuorum(view, *Machine) choice { return no("the cluster has no quorum") }
+
+func (v view) choose(a Action, m *Machine) choice {
+	if v.serves {
+		return actions[a].withQuorum(v, m)
+	}
+	return actions[a].withoutQuorum(v, m)
+}
+
+// String returns the action as an imperative, such as "replace the member".
+func (a Action) String() string { return actions[a].name }
+
+// MakesCluster reports whether the action replaces the whole cluster. A person confirms its loss by typing.
+func (a Action) MakesCluster() bool { return a >= Rebuild }
+
+func (a Action) canBeUndone() bool { return a < Retire }
+
+func (a Action) takesSeveralHosts() bool { return a == Start || a == Restart || a == Readdress }

@@ -7,23 +7,57 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 )
 
-// measure returns the harm in a state, the worst kind first. It is all zero for a healthy cluster. Since each
-// automatic step lowers it, no repair goes in a circle.
-func (s State) measure() []int {
-	count, serves := s.count, s.hasQuorum()
-	return []int{
-		min(1, count(func(*Machine) bool { return !serves })),
-		count(isOn(Held)),
-		count(func(m *Machine) bool { return m.Diverged || s.IsAhead(m) }),
-		count((*Machine).HasMoved),
-		count(func(m *Machine) bool { return m.hasMember() && !m.isSound() }),
-		count(func(m *Machine) bool { return m.Member.Lacks > 0 && s.listCluster().BetterLeader() != nil }),
-		count(func(m *Machine) bool { return m.hasMember() && m.Process != Serving }),
-		count(func(m *Machine) bool { return m.hasMember() && m.Process <= Stopped }),
-		count(func(m *Machine) bool { return m.hasMember() && m.Process < Waiting }),
-		count(func(m *Machine) bool { return m.Member.Learner }),
-		count(func(m *Machine) bool { return m.Role == Missing || m.Role == Superseded }),
+// harms are what can be wrong with a machine, the worst first. None applies in a healthy cluster.
+var harms = []func(State, *Machine) bool{
+	State.lacksQuorum,
+	State.isHeldByRun,
+	State.hasWritesOfItsOwn,
+	State.hasOldAddress,
+	State.hasUnusableData,
+	State.awaitsBetterLeader,
+	State.doesNotServe,
+	State.doesNotRun,
+	State.doesNotAnswer,
+	State.hasNoVote,
+	State.mustJoinOrRetire,
+}
+
+func (s State) lacksQuorum(*Machine) bool { return !s.hasQuorum() }
+
+func (State) isHeldByRun(m *Machine) bool { return m.Host == Held }
+
+func (s State) hasWritesOfItsOwn(m *Machine) bool { return m.Diverged || s.IsAhead(m) }
+
+func (State) hasOldAddress(m *Machine) bool { return m.HasMoved() }
+
+func (State) hasUnusableData(m *Machine) bool { return m.hasMember() && !m.isSound() }
+
+func (s State) awaitsBetterLeader(m *Machine) bool {
+	return m.Member.Lacks > 0 && s.findBetterLeader() != nil
+}
+
+func (State) doesNotServe(m *Machine) bool { return m.hasMember() && m.Process != Serving }
+
+func (State) doesNotRun(m *Machine) bool { return m.hasMember() && !m.runs() }
+
+func (State) doesNotAnswer(m *Machine) bool { return m.hasMember() && !m.answers() }
+
+func (State) hasNoVote(m *Machine) bool { return m.Member.Learner }
+
+func (State) mustJoinOrRetire(m *Machine) bool { return m.Role == Missing || m.Role == Superseded }
+
+// isImprovedBy reports whether, of the harms whose number of machines the step changes, the worst goes down. Since that
+// holds for each automatic step, no repair goes in a circle.
+func (s State) isImprovedBy(step Step) bool {
+	next := s.apply(step)
+	for _, harm := range harms {
+		before := s.count(func(m *Machine) bool { return harm(s, m) })
+		after := next.count(func(m *Machine) bool { return harm(next, m) })
+		if after != before {
+			return after < before
+		}
 	}
+	return false
 }
 
 // apply returns the state after a step that succeeds.
@@ -35,38 +69,56 @@ func (s State) apply(step Step) State {
 		switch step.Action {
 		case Resume:
 			m.Host = Usable
-		case Start, Restart, Readdress:
-			if m.Process != Serving {
-				m.Process = Waiting
-			}
-			if step.Action == Readdress {
-				m.Address = Same
-			}
+		case Start, Restart:
+			m.start()
+		case Readdress:
+			m.Address = Same
+			m.start()
 		case MoveLeader:
 			next.Cluster.Leader = m.Member.ID
 		case Promote:
 			m.Member.Learner = false
 		case Retire, Remove:
-			*m = Machine{Role: Retired, Member: world.Member{Host: m.Member.Host}, Host: m.Host, Process: Stopped}
+			m.retire()
 		case Vacate:
-			*m = Machine{Role: Missing, Member: world.Member{Host: m.Member.Host}, Host: m.Host, Process: Stopped, Data: Useless, Doubted: m.Doubted}
+			m.leaveToRejoin()
 		case Replace, Join:
 			m.renew(revision, applied)
-		case Recover, Restore:
-			revision = m.Copy.Revision
-			fallthrough
 		case Rebuild:
-			for _, o := range next.Machines {
-				if o.Host == Absent {
-					*o = Machine{Role: Retired, Host: Absent}
-				} else if o.Role != Backup {
-					o.renew(revision, 0)
-				}
-			}
+			next.renewAll(revision)
+		case Recover, Restore:
+			next.renewAll(m.Copy.Revision)
 		}
 	}
 	next.elect()
 	return next
+}
+
+// start lets etcd run. Whether it then serves is up to elect.
+func (m *Machine) start() {
+	m.Evidence = nil
+	if m.Process != Serving {
+		m.Process = Waiting
+	}
+}
+
+func (m *Machine) retire() {
+	*m = Machine{Role: Retired, Member: world.Member{Host: m.Member.Host}, Host: m.Host, Process: Stopped}
+}
+
+func (m *Machine) leaveToRejoin() {
+	*m = Machine{Role: Missing, Member: world.Member{Host: m.Member.Host}, Host: m.Host, Process: Stopped, Data: Useless, Doubted: m.Doubted}
+}
+
+// renewAll makes a new cluster on all hosts of the inventory.
+func (s *State) renewAll(revision int64) {
+	for _, m := range s.Machines {
+		if m.Host == Absent {
+			*m = Machine{Role: Retired, Host: Absent}
+		} else if m.Role != Backup {
+			m.renew(revision, 0)
+		}
+	}
 }
 
 // renew gives the machine a new voter that serves.
@@ -81,11 +133,10 @@ func (m *Machine) renew(revision int64, applied uint64) {
 // but those that a member has lost.
 func (s *State) elect() {
 	scattered := s.SortVoters().Scattered()
-	ready := lists.Filter(s.Machines, func(m *Machine) bool {
-		return m.hasMember() && (m.Process == Serving || m.Process == Waiting && m.isSound() && !m.Apart && !slices.Contains(scattered, m) && !m.Diverged)
-	})
+	ready := lists.Filter(s.Machines, func(m *Machine) bool { return m.canServe(scattered) })
 	served := s.hasQuorum()
-	if !served && len(lists.Filter(ready, (*Machine).isVoter)) < world.Quorum(s.count((*Machine).isVoter)) {
+	canElect := lists.Count(ready, (*Machine).isVoter) >= world.Quorum(s.count((*Machine).isVoter))
+	if !served && !canElect {
 		return
 	}
 	before, applied := s.findProgress()
@@ -98,14 +149,40 @@ func (s *State) elect() {
 	for _, m := range ready {
 		switch {
 		case m.Process == Waiting:
-			m.Process, m.Data, m.Copy, m.Unborn, m.Fails = Serving, Own, world.Remains{}, false, false
-			m.Member.Health, m.Member.Revision, m.Member.Applied, m.Member.Name = world.Healthy, revision, applied, m.Member.Label()
+			m.serve(revision, applied)
 		case served && revision > before:
-			m.Data, m.Member.Lacks = Useless, revision-m.Member.Revision
+			m.Data = Useless
+			m.Member.Lacks = revision - m.Member.Revision
 		}
 	}
 	s.Cluster.Known = true
 	if c := s.listCluster(); c.Member(c.Leader) == nil && len(c.Complete()) > 0 {
 		s.Cluster.Leader = c.Complete()[0].ID
 	}
+}
+
+// canServe reports whether the member serves once there is a quorum. For scattered, see Voters.Scattered.
+func (m *Machine) canServe(scattered []*Machine) bool {
+	if !m.hasMember() {
+		return false
+	}
+	if m.Process == Serving {
+		return true
+	}
+	hasUsableData := m.isSound() && !m.Diverged
+	reachesPeers := !m.Apart && !slices.Contains(scattered, m)
+	return m.Process == Waiting && hasUsableData && reachesPeers
+}
+
+// serve lets a waiting member catch up with the cluster.
+func (m *Machine) serve(revision int64, applied uint64) {
+	m.Process = Serving
+	m.Data = Own
+	m.Copy = world.Remains{}
+	m.Unborn = false
+	m.Fails = false
+	m.Member.Name = m.Member.Label()
+	m.Member.Health = world.Healthy
+	m.Member.Revision = revision
+	m.Member.Applied = applied
 }

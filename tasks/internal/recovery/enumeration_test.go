@@ -100,10 +100,13 @@ func describe(s State) string {
 	key := []byte(s.Cluster.Leader)
 	for _, m := range s.Machines {
 		key = append(key, byte(m.Role), byte(m.Host), byte(m.Process), byte(m.Data), byte(m.Address), byte(m.Copy.Revision), byte(m.Copy.Applied), byte(m.Member.Revision), byte(m.Member.Applied))
-		for _, is := range []bool{m.Unborn, m.Apart, m.Diverged, m.Doubted, m.Member.Learner, m.Member.Name == ""} {
+		for _, is := range []bool{m.Unborn, m.Apart, m.Diverged, m.Doubted, m.Member.Learner, m.Member.Name == "", m.Member.Leader == ""} {
 			key = strconv.AppendBool(key, is)
 		}
 		key = append(key, m.Member.Version...)
+		if m.Evidence != nil {
+			key = fmt.Append(key, *m.Evidence)
+		}
 	}
 	return string(key)
 }
@@ -128,9 +131,10 @@ func (e *explorer) explore(s State, path []string) {
 	}), path)
 	steps := lists.Filter(all, Step.IsAutomatic)
 	for _, step := range steps {
-		further := append(slices.Clip(path), fmt.Sprintf("action %d on %s", step.Action, step.On[0].Member.Host))
+		further := append(slices.Clip(path), fmt.Sprintf("%s on %s", step.Action, step.On[0].Member.Host))
 		next := s.apply(step)
 		e.checkStep(s, step, next, further)
+		e.checkPlaybook(s, step, further)
 		e.explore(next, further)
 	}
 	if len(steps) > 0 || isHealthy(s) {
@@ -216,14 +220,19 @@ func askPerson(s State, steps []Step) (next State, ok bool) {
 	if next.elect(); describe(next) != describe(s) { // time passes
 		return next, true
 	}
+	if followRefusal(&next, steps) {
+		return next, true
+	}
 	next.Machines = append(next.Machines, &Machine{Role: Backup, Host: Absent, Copy: world.Remains{Readable: true, Revision: 5}})
 	return next, !s.hasQuorum() && !s.has(func(m *Machine) bool { return m.Copy.Readable })
 }
 
 // TestEveryState has all combinations for one and three members, and some for five. The order of machines does not
 // count, but for the first, which leads.
-func TestEveryState(t *testing.T) {
-	e, all, states := &explorer{seen: map[string]bool{}, broken: map[string][]string{}}, listConditions(), 0
+func TestEveryState(t *testing.T) { exploreAll(t, listConditions()) }
+
+func exploreAll(t *testing.T, all []condition) {
+	e, states := &explorer{seen: map[string]bool{}, broken: map[string][]string{}}, 0
 	var combine func(chosen []condition, from, size, stride int)
 	combinations := 0
 	combine = func(chosen []condition, from, size, stride int) {

@@ -1,8 +1,9 @@
 // Package recovery is the model of a broken cluster: a state for each machine, the actions that change it, and a
 // measure of the harm that each step has to lower. It knows the safety rules of package world. It must not know how
-// a host is read, which playbook does an action, or any sentence.
+// a host is read, which playbook does an action, or how a finding is worded.
 //
-// Begin reading with Machine, then choices.go, which has the whole choice of remedies.
+// Begin reading with Machine, then ListSteps. choices.go has the whole choice of remedies, and doubts.go says which of
+// them repair may run without a person.
 package recovery
 
 import (
@@ -29,6 +30,10 @@ type Machine struct {
 	Address Address
 	Stored  world.Data    // whose data it has
 	Copy    world.Remains // Readable if a new cluster can be made of it; KeysHash is its Host if the keys were not read
+
+	// Evidence is the host as a recovery playbook sees it, given the lost hosts and other clusters that the step names.
+	// If it is nil, it is inferred from Host, Process and Data.
+	Evidence *world.HostEvidence
 
 	Unborn   bool // its member was added, and has never served
 	Fails    bool // the last start of etcd has failed
@@ -77,9 +82,9 @@ const (
 type Data int
 
 const (
-	NotRead Data = iota // so nothing speaks against it
+	NotRead Data = iota // it counts as usable until it is read
 	Own
-	Behind  // its own, but the log lacks entries that were committed
+	Behind  // its own, but the WAL lacks entries that were committed
 	Useless // it is shown to be missing, damaged, somebody else's, or different from the cluster's
 	Unsafe  // etcd runs on it, and the cluster can neither keep nor replace that member
 )
@@ -100,6 +105,11 @@ func (m *Machine) isVoter() bool { return m.hasMember() && !m.Member.Learner }
 // isDown reports whether the machine has a member that is known not to serve.
 func (m *Machine) isDown() bool { return m.hasMember() && m.Process != Serving && m.Process != Hidden }
 
+// runs reports whether etcd is seen to run, or may be serving others.
+func (m *Machine) runs() bool { return m.Process != Unseen && m.Process != Stopped }
+
+func (m *Machine) answers() bool { return m.Process == Waiting || m.Process == Serving }
+
 // isSound reports whether nothing is known to be wrong with the data.
 func (m *Machine) isSound() bool { return m.Data != Useless && m.Data != Unsafe }
 
@@ -116,18 +126,11 @@ func (m *Machine) MayBeLost() bool { return m.Host == Unread && m.Process == Uns
 
 func (s State) has(is func(*Machine) bool) bool { return slices.ContainsFunc(s.Machines, is) }
 
-func (s State) count(is func(*Machine) bool) (n int) {
-	for _, m := range s.Machines {
-		if is(m) {
-			n++
-		}
-	}
-	return n
-}
+func (s State) count(is func(*Machine) bool) int { return lists.Count(s.Machines, is) }
 
 // hasQuorum reports whether the cluster accepts writes. A single voter that serves proves it.
 func (s State) hasQuorum() bool {
-	return s.has(func(m *Machine) bool { return m.isVoter() && m.Process == Serving })
+	return s.has(isServingVoter)
 }
 
 // findProgress returns the highest revision and the highest applied index of the members that answer.
@@ -162,61 +165,4 @@ func (s State) listCluster(without ...*Machine) *world.Cluster {
 		}
 	}
 	return &c
-}
-
-// Voters sorts the voters of a cluster without a quorum by what they can do for a new one. Those that are in no
-// list have no data that they could start with.
-type Voters struct {
-	Count, Quorum int
-	Running       []*Machine // they wait for the others
-	Stopped       []*Machine // they can be started
-	Starts        []*Machine // those of Stopped that may be started
-	Blocked       []*Machine // they may have their data, but something else has to be done first
-}
-
-// Able returns the voters that would run after a start.
-func (v Voters) Able() []*Machine { return slices.Concat(v.Running, v.Starts) }
-
-// Scattered returns those of Able that have a new address, if the voters that have kept theirs are fewer than a quorum.
-// Otherwise the members find each other, and addresses are changed after the election.
-func (v Voters) Scattered() []*Machine {
-	if moved := lists.Filter(v.Able(), (*Machine).HasMoved); v.Count-len(moved) < v.Quorum {
-		return moved
-	}
-	return nil
-}
-
-// Suffice reports whether a start can give a quorum.
-func (v Voters) Suffice() bool { return len(v.Running)+len(v.Starts) >= v.Quorum }
-
-// AreTooFew reports whether it is shown that no quorum can come back. What is not known counts as able.
-func (v Voters) AreTooFew() bool { return len(v.Running)+len(v.Starts)+len(v.Blocked) < v.Quorum }
-
-// SortVoters is for a cluster without a quorum.
-func (s State) SortVoters() (v Voters) {
-	for _, m := range lists.Filter(s.Machines, (*Machine).isVoter) {
-		switch v.Count++; {
-		case m.Process == Waiting && (m.isSound() || m.Member.Leader == ""): // on any data it has a vote, but that gives only a leader
-			v.Running = append(v.Running, m)
-		case !m.isSound(), m.Host == Absent && m.Unborn:
-		case m.Process == Hidden, m.Process == Silent && m.Host != Blocked:
-			v.Running = append(v.Running, m)
-		case m.isStartable():
-			v.Stopped = append(v.Stopped, m)
-		default:
-			v.Blocked = append(v.Blocked, m)
-		}
-	}
-	v.Quorum = world.Quorum(v.Count)
-	// A quorum of members that are behind could elect one of them, and overwrite what was committed.
-	behind := len(lists.Filter(v.Running, func(m *Machine) bool { return m.Data == Behind }))
-	for _, m := range v.Stopped {
-		if m.Data == Behind {
-			if behind++; behind >= v.Quorum {
-				continue
-			}
-		}
-		v.Starts = append(v.Starts, m)
-	}
-	return v
 }

@@ -1,0 +1,92 @@
+package recovery
+
+import (
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/quorum"
+)
+
+// mayReplaceCluster is Q12: a cluster is replaced only if it is known whether it has a quorum.
+func (v view) mayReplaceCluster() world.Verdict {
+	if v.quorum.Obstacle != quorum.None {
+		return refuse("Q12", v.quorum.Why)
+	}
+	return world.Verdict{}
+}
+
+// mayReaddress refuses to change peer URLs without a quorum if a majority keeps its address. Without a quorum the
+// playbook has no member list, so it counts the hosts of the inventory, including those that have no voter.
+func (v view) mayReaddress() world.Verdict {
+	if v.serves {
+		return world.Verdict{}
+	}
+	hosts := v.count(isInInventory)
+	staying := hosts - len(v.voters.Scattered())
+	if staying >= world.Quorum(hosts) {
+		return refuse("Q1", "the cluster has no quorum, although most hosts in the inventory's members have kept their address. "+
+			"Take the hosts that have no voter out of members until the quorum is back")
+	}
+	return world.Verdict{}
+}
+
+func isInInventory(m *Machine) bool { return m.Host != Absent && m.Role != Unlisted }
+
+// judgeQuorum returns the judgement that a recovery playbook would reach in this state.
+func (s State) judgeQuorum() quorum.Judgement {
+	// If no member answers, the machines have the member list that is stored in the data.
+	c := world.Cluster{Known: true, Refused: s.Cluster.Refused, Split: s.Cluster.Split, Why: s.Cluster.Why}
+	var hosts []world.HostEvidence
+	for _, m := range s.Machines {
+		if m.hasMember() {
+			member := m.Member
+			member.Standing = m.findStanding()
+			c.Members = append(c.Members, member)
+		}
+		if !isInInventory(m) {
+			continue
+		}
+		host := s.findEvidence(m)
+		hosts = append(hosts, host)
+		if host.Other && host.Running { // the refusal may be that of the other cluster, which the playbook does not ask
+			c.Refused = false
+		}
+	}
+	return quorum.Judge(&c, hosts)
+}
+
+// findStanding returns what is proved about the member without reading its host.
+func (m *Machine) findStanding() world.Standing {
+	switch {
+	case m.Process == Serving:
+		return world.Serves
+	case m.Process == Waiting && m.Member.Leader == "":
+		return world.Leaderless
+	case m.Unborn && !m.runs() && !isInInventory(m):
+		return world.Down
+	}
+	return world.MayServe
+}
+
+// findEvidence returns the Evidence of the machine, or else what its state implies. The state does not say why data is
+// unusable, so an etcd that runs on such data is then taken to accept no write, as on a truncated WAL.
+func (s State) findEvidence(m *Machine) world.HostEvidence {
+	if m.Evidence != nil {
+		return *m.Evidence
+	}
+	if m.Host == Unread {
+		return world.HostEvidence{Host: m.Member.Host, Dead: m.MayBeLost(), Why: "it does not answer, or refuses the login"}
+	}
+	return world.HostEvidence{
+		Host:    m.Member.Host,
+		Looked:  true,
+		Running: m.Process != Stopped,
+		Stalled: m.runs() && m.Data == Useless,
+		Other:   s.hasOtherClustersData(m),
+	}
+}
+
+// hasOtherClustersData compares the machine's data with the databases that the cluster can be recovered from.
+func (s State) hasOtherClustersData(m *Machine) bool {
+	return s.has(func(own *Machine) bool {
+		return own.Copy.Readable && world.IsOtherCluster(m.Stored.Cluster, own.Stored.Cluster)
+	})
+}
