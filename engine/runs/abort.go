@@ -32,7 +32,8 @@ func Abort(ctx context.Context, p *engine.Program, env Env, r *Record, opts Resu
 	repetition := m.past.FindRepetition(opts.StateDir)
 	err := m.surveyAtStart(ctx)
 	if err == nil {
-		if err = errAborted; repetition == "" {
+		err = errAborted
+		if repetition == "" {
 			err = w.runPhases(ctx, evaluate.NewScope(r.Identity))
 		}
 		hooksErr = m.endHooks(ctx, err)

@@ -197,9 +197,16 @@ func mayRetry(ctx context.Context, err error) bool {
 	if ExitCode(err) == ExitLocked || isHooksDue(err) {
 		return false
 	}
+	if ctx.Err() != nil || outcome.StatusOf(err) != Failed {
+		return false
+	}
+	for _, final := range []error{ErrState, errAborted, errGone, errAnotherRun, engine.ErrOthers} {
+		if errors.Is(err, final) {
+			return false
+		}
+	}
 	var ds engine.Diagnostics
-	return ctx.Err() == nil && outcome.StatusOf(err) == Failed &&
-		!errors.Is(err, ErrState) && !errors.Is(err, errAborted) && !errors.Is(err, errGone) && !errors.Is(err, errAnotherRun) && !errors.Is(err, engine.ErrOthers) && !errors.As(err, &ds)
+	return !errors.As(err, &ds)
 }
 
 // attemptOnce makes one attempt. The function that it returns applies the effect to the
@@ -237,7 +244,8 @@ func (x *taskRun) attemptOnce(ctx context.Context) (cty.Value, func(*world.World
 	if x.attempt > 1 {
 		x.endQuiet()
 	}
-	if look.Quiet = x.quietSince(); host != nil {
+	look.Quiet = x.quietSince()
+	if host != nil {
 		defer x.endQuiet() // even a read may run a program, or wait for something
 	}
 	if x.effect == engine.Read {
@@ -423,7 +431,8 @@ func (x *taskRun) settleError(ctx context.Context, look engine.Look, state engin
 	definite := errors.Is(cause, engine.ErrDefinite)
 	if !x.t.Type.Settles() {
 		// The effect cannot be checked. It is in doubt only if the answer was lost.
-		definite = definite || !errors.Is(cause, conn.ErrOutcomeUnknown) && ctx.Err() == nil
+		wasAnswered := !errors.Is(cause, conn.ErrOutcomeUnknown) && ctx.Err() == nil
+		definite = definite || wasAnswered
 	}
 	if definite {
 		return cty.NilVal, x.recordOutcome(history.EffectNone, cause)

@@ -20,7 +20,8 @@ func (x *taskRun) checkGuard(ctx context.Context, state engine.State) (world.Ver
 	for again := 0; ; again++ {
 		verdict, budget, passing := x.askGuard(state)
 		err := verdict.Err()
-		if err == nil || !passing || !x.t.Type.Surveyed || again == observe.SurveysAgain || x.stopping() {
+		surveyMayHelp := err != nil && passing && x.t.Type.Surveyed
+		if !surveyMayHelp || again == observe.SurveysAgain || x.stopping() {
 			return verdict, budget, cmp.Or(err, x.env.Lease.Check(ctx))
 		}
 		x.emit(x.newEvent(TaskProgress, func(e *Event) {

@@ -30,7 +30,7 @@ func (r *runner) endHooks(ctx context.Context, cause error) (err error) {
 		return r.checkHooksInterrupted(ctx)
 	}
 	status := string(outcome.StatusOf(cause))
-	if errors.Is(cause, errAborted) || r.past.End != nil && r.past.End.State == RunAborted {
+	if errors.Is(cause, errAborted) || (r.past.End != nil && r.past.End.State == RunAborted) {
 		status = string(RunAborted)
 	}
 	if !errors.Is(cause, ErrUnknownEffect) || r.aborting { // else a member that serves may be about to stop
@@ -190,7 +190,8 @@ func (r *runner) finishClosedRun(ctx context.Context) Outcome {
 	if err == nil && len(o.LeftHooks) > 0 {
 		err = fmt.Errorf("the after tasks of %s are not done", o.LeftHooks[0])
 	}
-	if o.Status, o.Err = outcome.StatusOf(err), err; err != nil {
+	o.Status, o.Err = outcome.StatusOf(err), err
+	if err != nil {
 		o.Failure = r.newHookFailure(err)
 	}
 	r.emit(Event{Kind: Summary, Status: o.Status, Elapsed: end.At.Sub(r.began), Exposed: r.exposure.End(end.At), Blind: r.exposure.Blind, Failure: o.Failure})

@@ -48,10 +48,12 @@ func (r *groupedRound) finishHooks(err error) {
 	if r.isDone {
 		return
 	}
-	if r.isDone = true; r.group.err == nil {
+	r.isDone = true
+	if r.group.err == nil {
 		r.group.err = err
 	}
-	if r.group.unready--; r.group.unready == 0 {
+	r.group.unready--
+	if r.group.unready == 0 {
 		delete(r.groups.open, r.task)
 		close(r.group.ready)
 	}

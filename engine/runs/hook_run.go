@@ -116,7 +116,8 @@ func (x *taskRun) withHooks(ctx context.Context) (cty.Value, error) {
 		}
 		x.changed = false
 		err = x.beginHooks(ctx, due.host)
-		if x.round.finishHooks(err); err == nil {
+		x.round.finishHooks(err)
+		if err == nil {
 			err = x.round.awaitOthers(ctx)
 		}
 		if err != nil {
@@ -323,7 +324,7 @@ func (r *runner) mayEnd(l history.HookLine) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, begun := range r.past.Open {
-		if begun.Verdict.Interrupts == l.Host || begun.Verdict.Stops && begun.Host == l.Host {
+		if begun.Verdict.Interrupts == l.Host || (begun.Verdict.Stops && begun.Host == l.Host) {
 			return false
 		}
 	}

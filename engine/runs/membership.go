@@ -210,7 +210,8 @@ func (r *runner) listMovedVoters(c *world.Cluster) (hosts []string) {
 	for _, m := range c.Members {
 		if m.Host != "" && !m.Learner {
 			hosts = append(hosts, m.Host)
-			moved = moved || r.past.Own[m.ID] != "" && !slices.Contains(r.program.Cluster.Members, m.Host)
+			isOwnOnNewHost := r.past.Own[m.ID] != "" && !slices.Contains(r.program.Cluster.Members, m.Host)
+			moved = moved || isOwnOnNewHost
 		}
 	}
 	if !moved {

@@ -37,7 +37,7 @@ func (x *taskRun) refuseForeignMember(ctx context.Context, look engine.Look) err
 	tells, began := x.past.KnowsOwnMembers(), x.past.Began != "" && !x.past.Replaced
 	old := time.Since(x.seen) > maxage.MemberOnHost || x.suspensions.countNow() != x.seenWake
 	x.mu.Unlock()
-	if !began || x.inHook() || x.place == engine.InPhase && x.mustCheckData() {
+	if !began || x.inHook() || (x.place == engine.InPhase && x.mustCheckData()) {
 		return nil
 	}
 	if old {

@@ -46,7 +46,8 @@ func (x *taskRun) unmarkMemberStopping(err error) {
 		return
 	}
 	x.moved = time.Now()
-	if delete(x.down, x.host); err != nil {
+	delete(x.down, x.host)
+	if err != nil {
 		x.down[x.host] = true
 	}
 }

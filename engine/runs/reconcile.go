@@ -84,7 +84,9 @@ func (x *taskRun) takeRecorded(l history.DoneLine) (v cty.Value, again bool, err
 // needs the results, and has to be possible whatever was edited.
 func (x *taskRun) checkArguments() error {
 	l, ok := x.past.Args[x.address]
-	if !x.changesAccepted && !x.inventoryChanged || x.aborting || x.inHook() || !ok || len(l.Sensitive) > 0 {
+	wasEdited := x.changesAccepted || x.inventoryChanged
+	isComparable := ok && len(l.Sensitive) == 0
+	if !wasEdited || !isComparable || x.aborting || x.inHook() {
 		return nil
 	}
 	before, err := l.Decode()

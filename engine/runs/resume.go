@@ -218,7 +218,9 @@ func (r *runner) checkDoneTasks(p *engine.Program, prefix string) error {
 		}
 		i, ok := at[base]
 		switch {
-		case !inside || IsHook(rest) || aside[base] || !ok && place != engine.InPhase:
+		case !inside || IsHook(rest) || aside[base]:
+			return nil
+		case !ok && place != engine.InPhase:
 			return nil
 		case !ok:
 			return outcome.Errorf(ErrDrift, "%s was started, and the playbook no longer has it", base)

@@ -138,7 +138,8 @@ func (p *runPhase) run(ctx context.Context, s *engine.Scope) error {
 	if _, cerr := p.cleanUp(ctx, s, err); cerr != nil {
 		return cerr
 	}
-	if p.closes() && len(p.undone) == 0 || slices.ContainsFunc(p.ph.Tasks, func(t *engine.Task) bool { return t.StaysDone }) {
+	staysDone := slices.ContainsFunc(p.ph.Tasks, func(t *engine.Task) bool { return t.StaysDone })
+	if (p.closes() && len(p.undone) == 0) || staysDone {
 		p.emitEnd(Failed) // nothing was taken back
 	} else {
 		p.emitEnd(Rescued)
@@ -154,8 +155,15 @@ func (p *runPhase) mayCleanUp(ctx context.Context, err error) bool {
 	if errors.Is(err, ErrInterrupted) && len(p.ph.Always) == 0 && !slices.ContainsFunc(p.ph.Rescue, evaluate.TaskMayChange) {
 		return false
 	}
-	return p.hasCleanup() && ctx.Err() == nil && !errors.Is(err, ErrState) && !p.lostLease(ctx, err) &&
-		!errors.Is(err, ErrUnknownEffect) && !errors.Is(err, errConflict) && !errors.Is(err, errOtherPlaybook) && driftFindings(err) == nil
+	if !p.hasCleanup() || ctx.Err() != nil {
+		return false
+	}
+	if errors.Is(err, ErrState) || p.lostLease(ctx, err) {
+		return false
+	}
+	effectUnknown := errors.Is(err, ErrUnknownEffect) || errors.Is(err, errConflict)
+	hasDrifted := errors.Is(err, errOtherPlaybook) || driftFindings(err) != nil
+	return !effectUnknown && !hasDrifted
 }
 
 // checkWhen decides whether the phase is skipped. An earlier process's decision is kept.

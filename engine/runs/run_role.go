@@ -43,7 +43,9 @@ func (x *taskRun) runConfirm(ctx context.Context) (cty.Value, error) {
 	x.emitStart(engine.Planned{Summary: prose.OneLine(message)})
 	q := Question{Address: x.address, Text: x.scrub.String(message), Typed: typed}
 	a, known := x.past.Answers[x.address]
-	if !known || a.Question != q.Text || !a.Yes || typed != "" && a.Answer != typed {
+	saidYes := known && a.Question == q.Text && a.Yes
+	textMatches := typed == "" || a.Answer == typed
+	if !saidYes || !textMatches {
 		var err error
 		if a, err = x.askOperator(ctx, x.address, q); err != nil {
 			return cty.NilVal, err

@@ -99,7 +99,7 @@ func (p *runPhase) runRounds(ctx context.Context, t *engine.Task, rs []evaluate.
 			values[i] = evaluate.NullResults(t, Skipped)
 		}
 		results[r.Key] = values[i]
-		if first == nil || errs[i] != nil && isConsequence(first) && !isConsequence(errs[i]) {
+		if first == nil || (errs[i] != nil && isConsequence(first) && !isConsequence(errs[i])) {
 			first = errs[i]
 		}
 	}
@@ -313,7 +313,9 @@ func (x *taskRun) bindArguments() error {
 // ones: the arguments, and, if given, the results that the type predicts now.
 func (x *taskRun) checkAgainstPlan(predicted *cty.Value) error {
 	e := x.planned[x.address]
-	if e == nil || x.acceptDrift || e.Perhaps || x.place != engine.InPhase || x.inHook() {
+	isFirmlyPlanned := e != nil && !e.Perhaps
+	isPhaseTask := x.place == engine.InPhase && !x.inHook()
+	if !isFirmlyPlanned || !isPhaseTask || x.acceptDrift {
 		return nil
 	}
 	if x.t.Type.Waits(x.plain) {

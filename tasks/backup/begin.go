@@ -53,7 +53,8 @@ func observeBegin(_ context.Context, l engine.Look, a beginArgs) (s beginState, 
 		return s, err
 	}
 	_, err = os.Stat(filepath.Join(s.Folder, s.Run))
-	if s.Exists = err == nil; err != nil && !errors.Is(err, fs.ErrNotExist) {
+	s.Exists = err == nil
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return s, err
 	}
 	all, err := localSnapshots(s.Folder, s.Run)
@@ -98,7 +99,8 @@ func verifyBegin(_ context.Context, _ engine.Look, _ beginArgs, r beginResults) 
 func MakeRoom(stateDir string, plan *runs.Plan) {
 	begin := Begin().Name
 	if !slices.ContainsFunc(plan.Entries, func(e runs.Entry) bool {
-		return e.Type == begin && !e.Skipped && !e.Perhaps && e.Args.Type().IsObjectType() && e.Args.GetAttr("dir").IsNull()
+		willBegin := e.Type == begin && !e.Skipped && !e.Perhaps
+		return willBegin && e.Args.Type().IsObjectType() && e.Args.GetAttr("dir").IsNull()
 	}) {
 		return
 	}

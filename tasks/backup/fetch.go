@@ -143,7 +143,8 @@ func (d fetchDir) fetch(ctx context.Context, l engine.Look, places []engine.Back
 			}
 			return f, nil
 		}
-		if errs = append(errs, fmt.Errorf("backup %s in %s cannot be used: %w", b.Name, b.Place, err)); ctx.Err() != nil {
+		errs = append(errs, fmt.Errorf("backup %s in %s cannot be used: %w", b.Name, b.Place, err))
+		if ctx.Err() != nil {
 			break
 		}
 	}

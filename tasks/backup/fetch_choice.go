@@ -167,7 +167,9 @@ func listBackups(all []Backup) string {
 // withOlder adds to the error of a damaged backup which older one to use instead.
 func withOlder(err error, all []Backup, bad Backup) error {
 	for _, b := range all {
-		if b.Name != bad.Name && b.State == Complete && b.Trial != nil && b.ClusterID == bad.ClusterID && b.SmallerThan == nil && b.Taken.Before(bad.Taken) {
+		isGood := b.State == Complete && b.Trial != nil && b.SmallerThan == nil
+		isPredecessor := b.Name != bad.Name && b.ClusterID == bad.ClusterID && b.Taken.Before(bad.Taken)
+		if isGood && isPredecessor {
 			return fmt.Errorf("%w. The next older backup is %s", err, b.describe())
 		}
 	}

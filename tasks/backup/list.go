@@ -75,7 +75,7 @@ func listPlace(ctx context.Context, l engine.Look, p engine.BackupPlace, prefix 
 				return nil
 			case err != nil && (reading.Err() != nil || errors.Is(err, conn.ErrUnreachable)):
 				return err
-			case p.S3 != nil && !errors.Is(err, store.ErrArchived) || errors.Is(err, conn.ErrRefused):
+			case (p.S3 != nil && !errors.Is(err, store.ErrArchived)) || errors.Is(err, conn.ErrRefused):
 				unread[i] = err
 			}
 			b := newBackup(name, text, err)

@@ -21,7 +21,9 @@ const smallFor = 7 * 24 * time.Hour
 // are usual in a cluster that has only some.
 func isMuchSmaller(keys, before int64) bool {
 	const few = 5
-	return keys == 0 && before > 0 || 2*keys < before && before-keys >= few
+	lostAll := keys == 0 && before > 0
+	lostMost := 2*keys < before && before-keys >= few
+	return lostAll || lostMost
 }
 
 // markSmall sets SmallerThan of the backups that may be of a cluster that has lost its keys: those that

@@ -116,7 +116,7 @@ func (a DowngradeArgs) whyNotDone(c world.Cluster) string {
 
 // isAccepted reports whether etcd has accepted the request, or needs none.
 func (a DowngradeArgs) isAccepted(c world.Cluster) bool {
-	return c.Downgrade == a.target() || a.target() != "" && c.LowestRelease() == a.target()
+	return c.Downgrade == a.target() || (a.target() != "" && c.LowestRelease() == a.target())
 }
 
 // surveyKnown surveys the cluster. It is an error if that is not Known.

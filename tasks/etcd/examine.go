@@ -124,7 +124,7 @@ const certificateTimeout = time.Second
 // reads only its connections, and the certificates for other members, since these refuse an
 // expired one. It takes no longer than a request of the survey.
 func examineMember(ctx context.Context, a *access.Cluster, m world.Member) MemberFacts {
-	if m.Silent || m.Version == "" && !m.Refused {
+	if m.Silent || (m.Version == "" && !m.Refused) {
 		observation := MemberFacts{ID: m.ID}
 		var asking sync.WaitGroup
 		if m.Silent {

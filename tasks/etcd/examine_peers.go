@@ -14,7 +14,9 @@ import (
 // IsApart reports whether two members say that they have no connection to each other. The word of one is
 // not enough: etcd may count a connection as lost that works again.
 func (f MemberFacts) IsApart(other MemberFacts) bool {
-	return f.ID != other.ID && f.ConnectedKnown && other.ConnectedKnown && !slices.Contains(f.Connected, other.ID) && !slices.Contains(other.Connected, f.ID)
+	bothKnown := f.ConnectedKnown && other.ConnectedKnown
+	eitherConnected := slices.Contains(f.Connected, other.ID) || slices.Contains(other.Connected, f.ID)
+	return f.ID != other.ID && bothKnown && !eitherConnected
 }
 
 // readConnected takes the member's connections from its metrics. etcd has none of this name until it has

@@ -90,7 +90,12 @@ func (a HealthArgs) awaitServing(r HealthResults) error {
 		case before.Serves && !m.Learner && !lacks:
 			witnesses = append(witnesses, m.ID)
 		}
-		waits = waits || (all || named || before.Serves) && (!m.Serves || compares && !hadAlarm && !m.Healthy)
+		isAwaited := all || named || before.Serves
+		mustBeHealthy := compares && !hadAlarm
+		isReady := m.Serves && (m.Healthy || !mustBeHealthy)
+		if isAwaited && !isReady {
+			waits = true
+		}
 	}
 	switch {
 	case waits:

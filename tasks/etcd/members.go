@@ -22,7 +22,8 @@ func membersType() *engine.Type {
 		Retryable: true,
 		Check:     MembersArgs.CheckAPI,
 		Observe: connect.Observe(access.For, func(ctx context.Context, acc *access.Cluster, a MembersArgs) (membersState, error) {
-			if acc.RecallSurvey(); acc.Recent != nil {
+			acc.RecallSurvey()
+			if acc.Recent != nil {
 				return membersState{acc.Recent.List.Cluster(acc.Look.Cluster), true}, nil
 			}
 			list, err := acc.ReadList(ctx)

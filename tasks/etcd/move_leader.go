@@ -184,7 +184,7 @@ func applyMoveLeader(ctx context.Context, h engine.Hands, acc *access.Cluster, a
 		if first == "" {
 			first, r.From = leader.ID, c.UniqueLabel(leader)
 		}
-		if a.whyNoMove(&c, leader.ID) != "" || a.target() == "" && leader.ID != first {
+		if a.whyNoMove(&c, leader.ID) != "" || (a.target() == "" && leader.ID != first) {
 			r.Changed, r.To = leader.ID != first, c.UniqueLabel(leader)
 			return true, nil
 		}
@@ -278,7 +278,7 @@ func settleMoveLeader(ctx context.Context, acc *access.Cluster, a MoveLeaderArgs
 		if err != nil {
 			return false, err
 		}
-		if a.whyNoMove(&c, c.Leader) != "" || a.source()+a.target() == "" && c.Leader != s.Leader {
+		if a.whyNoMove(&c, c.Leader) != "" || (a.source()+a.target() == "" && c.Leader != s.Leader) {
 			found, r = engine.Done, MoveLeaderResults{Changed: c.Leader != s.Leader, From: labelOf(&c, s.Leader), To: labelOf(&c, c.Leader)}
 			return true, nil
 		}
@@ -298,7 +298,9 @@ func verifyMoveLeader(ctx context.Context, acc *access.Cluster, a MoveLeaderArgs
 		return false, err
 	}
 	leader := labelOf(&c, c.Leader)
-	if a.target() != "" && a.target() != c.Leader || a.target() == "" && leader == r.From {
+	missedTarget := a.target() != "" && a.target() != c.Leader
+	hasNotMoved := a.target() == "" && leader == r.From
+	if missedTarget || hasNotMoved {
 		return false, fmt.Errorf("%s is the leader", leader)
 	}
 	return true, nil

@@ -154,7 +154,8 @@ func (c *Configuration) IsPlanned() bool { return c.systemd.Planned }
 // meanwhile, so such a unit counts as starting once it is unmasked.
 func (c *Configuration) StartsAtBoot() bool {
 	h := Host{Unit: c.systemd, NoUnit: c.systemd.FragmentPath == ""}
-	return h.StartsAtBoot() || !h.NoUnit && strings.HasPrefix(h.Unit.UnitFileState, "masked")
+	isHiddenByMask := !h.NoUnit && strings.HasPrefix(h.Unit.UnitFileState, "masked")
+	return h.StartsAtBoot() || isHiddenByMask
 }
 
 // Start returns what etcd would start with after the edits.
@@ -314,7 +315,11 @@ func (c *Configuration) onlyChanges(r reading, flags ...string) bool {
 		return values
 	}
 	twice := slices.ContainsFunc(flags, func(flag string) bool { return r.isSetTwice(flag) && !c.now.isSetTwice(flag) })
-	return r.whyUnread == c.now.whyUnread && len(r.Argv) > 0 && r.Argv[0] == c.now.Argv[0] && !twice && maps.Equal(without(r.values), without(c.now.values))
+	if twice || r.whyUnread != c.now.whyUnread {
+		return false
+	}
+	sameBinary := len(r.Argv) > 0 && r.Argv[0] == c.now.Argv[0]
+	return sameBinary && maps.Equal(without(r.values), without(c.now.values))
 }
 
 // isSetTwice reports whether both the flag and its variable are set, which etcd refuses.

@@ -236,7 +236,8 @@ func (c *Configuration) packagedCommand(ctx context.Context) (command string) {
 		settings, _ := unittext.Parse(text) // systemd skips lines that cannot be parsed
 		for _, s := range settings {
 			if s.Section == "Service" && s.Name == "ExecStart" && s.Value != "" {
-				if command = ""; c.isPackaged(ctx, file) {
+				command = ""
+				if c.isPackaged(ctx, file) {
 					command = "ExecStart=\n" + linesOf(text, s.Line)
 				}
 			}

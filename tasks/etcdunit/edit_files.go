@@ -330,7 +330,8 @@ func ReadUnmasked(ctx context.Context, r conn.Reader, u conn.Unit, unit string) 
 // hidesStart reports whether systemd shows no settings of a masked unit, or those from before its
 // files changed.
 func hidesStart(u conn.Unit) bool {
-	return u.Name != engine.StaticPod && (u.LoadState == "masked" || u.NeedDaemonReload && IsMasked(u))
+	changedUnderMask := u.NeedDaemonReload && IsMasked(u)
+	return u.Name != engine.StaticPod && (u.LoadState == "masked" || changedUnderMask)
 }
 
 // WhyOnlyMask says that a masked unit has no file behind its mask, and what to do; "" if it has one. Without that mask,

@@ -135,5 +135,6 @@ func (p place) line() (at [2]int, whole bool) {
 	if p.form == asFlag && beforeItem.MatchString(before) {
 		return at, rest == "" || rest[0] == '#'
 	}
-	return at, p.form != asFlag && beforeName.MatchString(before) && (rest == "" || p.form == asKey && rest[0] == '#')
+	endsLine := rest == "" || (p.form == asKey && rest[0] == '#')
+	return at, p.form != asFlag && beforeName.MatchString(before) && endsLine
 }

@@ -101,7 +101,9 @@ func (p place) spellYAML(value string) []string {
 	var plain any
 	err := yaml.Unmarshal([]byte(value), &plain)
 	text, isText := plain.(string)
-	if err == nil && (isText && text == value || !isText && kind != etcdflags.Text) {
+	staysSameText := isText && text == value
+	isTypedValue := !isText && kind != etcdflags.Text
+	if err == nil && (staysSameText || isTypedValue) {
 		return []string{value, string(quoted)}
 	}
 	return []string{string(quoted)}

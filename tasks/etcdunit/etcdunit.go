@@ -56,7 +56,8 @@ func (unitRunner) Next(ctx context.Context, r conn.Reader, u conn.Unit, more ...
 	}
 	unit := process{expandVariables(argv, files.env), files.env}
 	s, err = startOf(ctx, trail{host: r, steps: []process{unit}}, program, files)
-	if s.mainPID = u.MainPID; err != nil || u.LoadState == "masked" { // its scripts lack the variables of the unit
+	s.mainPID = u.MainPID
+	if err != nil || u.LoadState == "masked" { // its scripts lack the variables of the unit
 		return s, err
 	}
 	s.whyMayForce, err = s.findForcing(ctx, func() (Start, error) {
@@ -131,7 +132,7 @@ func etcdArgs(argv, given []string) []string {
 			continue
 		}
 		flag := i > 0 && strings.HasPrefix(argv[i-1], "-") && !strings.Contains(argv[i-1], "=") // whose value this may be
-		if !flag || !path.IsAbs(w) && strings.Contains(w, "/") {
+		if !flag || (!path.IsAbs(w) && strings.Contains(w, "/")) {
 			begin = i + 1
 		}
 	}

@@ -39,7 +39,8 @@ func ReadHost(ctx context.Context, r conn.Reader, unit string, isMember func(pro
 	processes := beginListing(ctx, r)
 	defer processes()
 	u, err := r.Unit(ctx, unit)
-	if h.NoUnit = errors.Is(err, conn.ErrNoUnit); err == nil {
+	h.NoUnit = errors.Is(err, conn.ErrNoUnit)
+	if err == nil {
 		h.Unit = u
 	} else if !h.NoUnit {
 		return h, err
@@ -96,10 +97,14 @@ func (h *Host) findProcess(ctx context.Context, r conn.Reader, all []proc.Proces
 		if err != nil {
 			now = Start{}
 		}
-		if dir, _ := now.DataDir(); own != nil || dir.Value != "" && dir.Value == next.Value || isMember != nil && isMember(p, now) {
+		dir, _ := now.DataDir()
+		hasMemberData := dir.Value != "" && dir.Value == next.Value
+		if own != nil || hasMemberData || (isMember != nil && isMember(p, now)) {
 			// A daemon may run a container for the unit, and a process without a cgroup may be newer than the unit's state.
 			idle := h.Unit.ActiveState != "active" && h.Unit.MainPID == 0
-			h.Process, h.Now, h.Unowned = &p, now, own == nil && (idle || !p.Contained && p.Unit != "")
+			inOtherUnit := !p.Contained && p.Unit != ""
+			h.Process, h.Now = &p, now
+			h.Unowned = own == nil && (idle || inOtherUnit)
 			return
 		}
 	}
@@ -109,7 +114,7 @@ func (h *Host) findProcess(ctx context.Context, r conn.Reader, all []proc.Proces
 // not set, or not known.
 func (h Host) value(flag string) string {
 	set, why := h.Next.Setting(flag)
-	if why != "" || set.Name == "" && !h.Next.ShowsAll() {
+	if why != "" || (set.Name == "" && !h.Next.ShowsAll()) {
 		set, _ = h.Now.Setting(flag)
 	}
 	return set.Value
@@ -118,8 +123,10 @@ func (h Host) value(flag string) string {
 // isOwnUnit reports whether the unit is there for etcd, whatever its name. One that only happens to have started
 // it, such as that of cron or sshd, must never be stopped in its place.
 func (h Host) isOwnUnit() bool {
-	return h.Process != nil && h.Unit.Name != "rc-local.service" && h.Unit.UnitFileState != "transient" &&
-		(h.Process.PID == h.Unit.MainPID || h.Next.etcdProgram() != "")
+	if h.Process == nil || h.Unit.Name == "rc-local.service" || h.Unit.UnitFileState == "transient" {
+		return false
+	}
+	return h.Process.PID == h.Unit.MainPID || h.Next.etcdProgram() != ""
 }
 
 // StartsAtBoot reports whether the host starts the unit at each boot. A unit without section [Install] is left to

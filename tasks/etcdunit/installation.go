@@ -78,11 +78,11 @@ func FindInstallation(ctx context.Context, r conn.Reader, named string) (engine.
 		units = append(units, others...)
 	}
 	found, err := chooseInstallation(ctx, r, units)
-	if err != nil || found.Running && found.HasMember() || named != "" {
+	if err != nil || (found.Running && found.HasMember()) || named != "" {
 		return found, err
 	}
 	if !found.Running {
-		if m, err := readManaged(ctx, r); err != nil || m.Manager != "" && (m.Running || !found.HasMember()) {
+		if m, err := readManaged(ctx, r); err != nil || (m.Manager != "" && (m.Running || !found.HasMember())) {
 			return m, err
 		}
 	}
@@ -262,7 +262,7 @@ func readInstallation(ctx context.Context, r conn.Reader, u conn.Unit) (engine.I
 // describeInstallation returns what an inventory states of the host.
 func (h Host) describeInstallation(ctx context.Context, r conn.Reader) (engine.Installation, error) {
 	found := engine.Installation{
-		Unit: h.Loaded.Name, Running: isRunning(h.Unit) || h.NoUnit && h.Process != nil, Layout: "other",
+		Unit: h.Loaded.Name, Running: isRunning(h.Unit) || (h.NoUnit && h.Process != nil), Layout: "other",
 		Token: h.value("initial-cluster-token"), Member: readMember(h.value),
 	}
 	dir, _ := h.Next.DataDir()

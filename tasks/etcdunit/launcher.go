@@ -74,7 +74,7 @@ func (p process) withoutLauncher() process {
 	}
 	for i, w := range p.argv {
 		// Elsewhere it is the name of a user, as in "sudo -u etcd etcd --name=a".
-		if runs(w) && (i+1 == len(p.argv) || strings.HasPrefix(p.argv[i+1], "-") && p.argv[i+1] != "--") {
+		if runs(w) && (i+1 == len(p.argv) || (strings.HasPrefix(p.argv[i+1], "-") && p.argv[i+1] != "--")) {
 			return process{p.argv[i:], p.env}
 		}
 	}

@@ -87,5 +87,5 @@ func isProbed(listen string, probe *url.URL) bool {
 		return false
 	}
 	isLocal := func(host string) bool { return host == "localhost" || host == "127.0.0.1" || host == "::1" }
-	return slices.Contains([]string{probe.Hostname(), "0.0.0.0", "::", ""}, u.Hostname()) || isLocal(u.Hostname()) && isLocal(probe.Hostname())
+	return slices.Contains([]string{probe.Hostname(), "0.0.0.0", "::", ""}, u.Hostname()) || (isLocal(u.Hostname()) && isLocal(probe.Hostname()))
 }

@@ -68,7 +68,9 @@ func (s Start) User() string {
 // the data; "" if etcd runs as root, in a container, or as a dynamic user.
 func (s Start) UserSetting() string {
 	set := s.unit.last("User")
-	if set.Value == "" || set.Value == "root" || set.Value == "0" || strings.Contains(set.Value, "%") || s.InContainer() || s.hasDynamicUser() {
+	isRoot := set.Value == "" || set.Value == "root" || set.Value == "0"
+	hasSpecifier := strings.Contains(set.Value, "%")
+	if isRoot || hasSpecifier || s.InContainer() || s.hasDynamicUser() {
 		return ""
 	}
 	return set.String()
@@ -173,7 +175,8 @@ func (s Start) programs() (all []string) {
 		all = append(all, p.argv[0], p.launched().argv[0])
 	}
 	return slices.DeleteFunc(lists.Union(all, []string{s.etcdProgram()}), func(p string) bool {
-		return p == "" || strings.Contains(p, unknown) || strings.Contains(p, "/") && !path.IsAbs(p) // relative to where a script is by then
+		isRelative := strings.Contains(p, "/") && !path.IsAbs(p) // to where a script is by then
+		return p == "" || strings.Contains(p, unknown) || isRelative
 	})
 }
 

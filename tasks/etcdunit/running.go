@@ -55,7 +55,8 @@ func (s Start) readProcess(ctx context.Context, r conn.Reader, pid int) (*proc.P
 // listRunning returns the settings of a process in the terms of s. known is false if they cannot be compared: a
 // script or an image may give a container more than s shows.
 func (s Start) listRunning(p proc.Process) (settings map[string]string, known bool) {
-	if p.Env == nil || s.InContainer() && s.pod == nil || s.settings["config-file"].Value != "" {
+	unitRunsContainer := s.InContainer() && s.pod == nil
+	if p.Env == nil || unitRunsContainer || s.settings["config-file"].Value != "" {
 		return nil, false
 	}
 	settings = map[string]string{}

@@ -133,7 +133,7 @@ func (s *Start) locate(set Setting) string {
 				continue
 			}
 			at := fmt.Sprintf("%s:%d", text.path, n)
-			if strings.Contains(line, cmp.Or(set.written, set.Value)) || set.Value == "true" && !strings.Contains(line, "=") {
+			if strings.Contains(line, cmp.Or(set.written, set.Value)) || (set.Value == "true" && !strings.Contains(line, "=")) {
 				return at
 			}
 			named = cmp.Or(named, at)
@@ -198,7 +198,9 @@ var takesOutput = lazyregexp.New(`(^|[\s;(])(export|eval|source|\.) +"?[$<]\(`)
 // ShowsAll reports whether etcd has no other settings than those of s. A program that is not etcd may add some.
 func (s Start) ShowsAll() bool {
 	switch {
-	case len(s.Argv) == 0 || s.whyUnread != "" || s.trail.broken != "" || s.hasUnknownArgs() || takesOutput.MatchString(s.trail.code):
+	case len(s.Argv) == 0 || s.whyUnread != "" || s.trail.broken != "": // the start was not followed up to etcd
+		return false
+	case s.hasUnknownArgs() || takesOutput.MatchString(s.trail.code): // a script computes settings
 		return false
 	case s.process != nil:
 		return s.process.Env != nil

@@ -105,7 +105,8 @@ func (t *trail) followScripts(ctx context.Context, info conn.Glance) error {
 			return nil
 		}
 		t.steps = append(t.steps, *next)
-		if t.unsure++; next.mayRunEtcd() || replaces && t.unsure == 1 {
+		t.unsure++
+		if next.mayRunEtcd() || (replaces && t.unsure == 1) {
 			t.unsure = 0
 		}
 		info = conn.Glance{What: conn.Stat, Path: path.Clean(next.launched().argv[0])}
@@ -165,7 +166,7 @@ func (t *trail) readScript(ctx context.Context, p process, info conn.Glance) (na
 			option := rest[0]
 			rest = rest[1:]
 			long := strings.HasPrefix(option, "--")
-			command = command || !long && strings.Contains(option, "c")
+			command = command || (!long && strings.Contains(option, "c"))
 			if !long && strings.HasSuffix(option, "o") && len(rest) > 0 {
 				rest = rest[1:] // -o has a value
 			}
@@ -219,7 +220,8 @@ func (t *trail) interpretScript(ctx context.Context, file *syntax.File, args []s
 		shell := interp.HandlerCtx(ctx)
 		p := process{argv: lists.Map(argv, hostPaths), env: map[string]string{}}
 		shell.Env.Each(func(name string, v expand.Variable) bool {
-			if delete(p.env, name); v.Exported && v.Kind == expand.String { // the last value counts
+			delete(p.env, name) // the last value counts
+			if v.Exported && v.Kind == expand.String {
 				p.env[name] = hostPaths(v.Str)
 			}
 			return true
@@ -232,7 +234,8 @@ func (t *trail) interpretScript(ctx context.Context, file *syntax.File, args []s
 		last = &p
 		switch name := path.Base(argv[0]); {
 		case p.startsEtcd() && !slices.Contains(argv, "--version"):
-			if etcd = true; shell.Dir != "/" {
+			etcd = true
+			if shell.Dir != "/" {
 				t.dir = hostPaths(shell.Dir)
 			}
 			return errStarted

@@ -53,7 +53,9 @@ func (h *hostFiles) hostError() error {
 
 // noteHostError keeps an error that is not about the file but about the host.
 func (h *hostFiles) noteHostError(err error) error {
-	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled) {
+	isAboutFile := errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission)
+	wasInterrupted := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
+	if err != nil && !isAboutFile && !wasInterrupted {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		h.err = err

@@ -101,9 +101,9 @@ func (p printedNames) hasOutput(code syntax.Node) (has bool) {
 		case *syntax.CmdSubst, *syntax.ProcSubst:
 			has = true
 		case *syntax.ParamExp:
-			has = has || n.Param != nil && p[n.Param.Value]
+			has = has || (n.Param != nil && p[n.Param.Value])
 		case *syntax.CallExpr:
-			has = has || len(n.Args) > 0 && p[n.Args[0].Lit()]
+			has = has || (len(n.Args) > 0 && p[n.Args[0].Lit()])
 		case *syntax.BinaryCmd:
 			has = has || pipesIntoLoop(n)
 		}

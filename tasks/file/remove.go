@@ -65,8 +65,8 @@ func checkRemove(a removeArgs) error {
 
 func observeRemove(ctx context.Context, l engine.Look, a removeArgs) (removeState, error) {
 	s := removeState{Roots: append([]string{}, l.Cluster.RemoveRoots...)}
-	s.Allowed = l.RunID != "" && strings.Contains(path.Base(a.Path), l.RunID) || // only this run creates such names
-		scheduled.MatchString(a.Path)
+	isOfThisRun := l.RunID != "" && strings.Contains(path.Base(a.Path), l.RunID) // only this run creates such names
+	s.Allowed = isOfThisRun || scheduled.MatchString(a.Path)
 	if len(s.Roots) == 0 && l.Cluster.DataDir != "" {
 		s.Roots = append(s.Roots, l.Cluster.DataDir, l.Cluster.DataDir+".*")
 	}
@@ -104,7 +104,7 @@ func isLeftByRun(l engine.Look, p string) bool {
 		return false
 	}
 	r, err := runs.OpenRun(l.StateDir, id)
-	if err != nil || r.Cluster != l.Cluster.Name || r.State != runs.RunOK && r.State != runs.RunAborted {
+	if err != nil || r.Cluster != l.Cluster.Name || (r.State != runs.RunOK && r.State != runs.RunAborted) {
 		return false
 	}
 	for _, t := range r.History {

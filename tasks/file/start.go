@@ -29,7 +29,9 @@ type startFile struct {
 
 // observeStartFile calls read only for a file of etcd.
 func observeStartFile(ctx context.Context, l engine.Look, file string, read func() ([]byte, error)) (s startFile, err error) {
-	if l.Cluster.Unit == "" || l.Host.Name() == "localhost" || l.RunID != "" && strings.Contains(file, l.RunID) || scheduled.MatchString(file) {
+	mayHaveMember := l.Cluster.Unit != "" && l.Host.Name() != "localhost"
+	isOfThisRun := l.RunID != "" && strings.Contains(file, l.RunID)
+	if !mayHaveMember || isOfThisRun || scheduled.MatchString(file) {
 		return s, nil
 	}
 	l.Host = conn.Remember(l.Host)
@@ -64,7 +66,8 @@ func (s *startFile) judgeSettings(ctx context.Context, l engine.Look, c *etcduni
 	if err := cmp.Or(err, readErr, c.Put(ctx, file, string(content), files[i].Kind)); err != nil {
 		return err
 	}
-	if s.settings = &files[i]; c.Unclear() != "" {
+	s.settings = &files[i]
+	if c.Unclear() != "" {
 		if s.settings.Kind == etcdunit.ConfigFile || s.settings.Kind == etcdunit.Manifest { // a script may be right, and too hard to follow
 			s.problems = []string{c.Unclear()}
 		}
@@ -72,7 +75,8 @@ func (s *startFile) judgeSettings(ctx context.Context, l engine.Look, c *etcduni
 	}
 	was, wasErr := configure.FindStartProblems(ctx, l.Host, before)
 	next, err := configure.FindStartProblems(ctx, l.Host, c.Start())
-	if err = cmp.Or(wasErr, err); len(was.Program)+len(was.Settings) == 0 {
+	err = cmp.Or(wasErr, err)
+	if len(was.Program)+len(was.Settings) == 0 {
 		s.problems = slices.Concat(next.Program, next.Settings)
 	}
 	if len(s.problems) == 0 && err == nil {

@@ -69,7 +69,8 @@ type uploadState struct {
 }
 
 func (s uploadState) matches(a uploadArgs) bool {
-	return s.Exists && s.SHA256 != "" && string(s.SHA256) == s.Want && (a.Mode == nil || s.Mode&permissions == parseMode(a.Mode))
+	sameContent := s.Exists && s.SHA256 != "" && string(s.SHA256) == s.Want
+	return sameContent && (a.Mode == nil || s.Mode&permissions == parseMode(a.Mode))
 }
 
 func observeUpload(ctx context.Context, l engine.Look, a uploadArgs) (s uploadState, err error) {

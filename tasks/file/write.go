@@ -145,7 +145,8 @@ func planContent(p engine.Planning, a writeArgs, st writeState) (engine.Planned,
 		}
 		return planned, r
 	}
-	if st.matches(a) && st.Imagined() && (a.Mode != nil || a.Owner != nil || a.Group != nil) {
+	setsAttributes := a.Mode != nil || a.Owner != nil || a.Group != nil
+	if st.matches(a) && st.Imagined() && setsAttributes {
 		return engine.Planned{Needed: true, Summary: fmt.Sprintf("%q: mode and owner", a.Path), Unknown: []string{"changed"}}, r
 	}
 	if st.matches(a) {
@@ -177,7 +178,8 @@ func guardWrite(host string, a writeArgs, st writeState, w *world.World) (v worl
 	if st.Unread != "" {
 		v.Checks = append(v.Checks, plans.Check("takes-effect", false, "add the file to EnvironmentFile= of the service, or correct layout and env_file in the inventory", "%s", st.Unread))
 	}
-	if v = st.start.guard(host, a.Path, v); !st.Configures {
+	v = st.start.guard(host, a.Path, v)
+	if !st.Configures {
 		return v
 	}
 	vars := etcdunit.Variables(ptr.Or(a.Content, ""))
@@ -200,7 +202,8 @@ func applyWrite(ctx context.Context, h engine.Hands, a writeArgs, st writeState)
 	}
 	attr := conn.Attr{Mode: parseMode(a.Mode), Owner: ptr.Or(a.Owner, ""), Group: ptr.Or(a.Group, "")}
 	if a.Mode == nil {
-		if attr.Mode = 0o644; st.Exists {
+		attr.Mode = 0o644
+		if st.Exists {
 			attr.Mode = st.Mode & permissions
 		}
 	}

@@ -56,7 +56,8 @@ func readDataDirOnce(ctx context.Context, l engine.Look, q datadir.Request) (dat
 	switch {
 	case err != nil:
 	case a.Stamp != "" && a.Stamp == last.Stamp:
-		if a = last; q.SkipPages {
+		a = last
+		if q.SkipPages {
 			a.KeysHash = ""
 		}
 	case !q.SkipPages && !a.Locked && a.Problem == "": // a problem may pass, such as a lack of memory

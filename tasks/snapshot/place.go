@@ -121,8 +121,9 @@ func (p place) isOnOneFS(ctx context.Context, r conn.Reader, s placeState) (bool
 		}
 	}
 	device := above[0].Device
-	return device == above[1].Device && (!s.Restored.Exists || s.Restored.Device == device) &&
-		(!s.Data.Exists || s.Data.Mount || s.Data.Device == device), nil
+	restoredIsThere := !s.Restored.Exists || s.Restored.Device == device
+	dataIsThere := !s.Data.Exists || s.Data.Mount || s.Data.Device == device
+	return device == above[1].Device && restoredIsThere && dataIsThere, nil
 }
 
 // renames returns the renames that are missing. None is, if the restored directory is no
@@ -159,7 +160,9 @@ func renameAll(ctx context.Context, h conn.Host, all [][2]string) error {
 
 // settle compares the state before the renames with the one now.
 func (before placeState) settle(now placeState) engine.Settlement {
-	kept := !before.Data.Exists && isUnchanged(now.Aside, before.Aside) || before.Data.Exists && now.Aside.Same(before.Data)
+	hadNoData := !before.Data.Exists && isUnchanged(now.Aside, before.Aside)
+	dataIsAside := before.Data.Exists && now.Aside.Same(before.Data)
+	kept := hadNoData || dataIsAside
 	switch {
 	case !before.Restored.Exists && isUnchanged(now.Data, before.Data) && !now.Restored.Exists:
 		return engine.Done
@@ -174,7 +177,7 @@ func (before placeState) settle(now placeState) engine.Settlement {
 }
 
 // isUnchanged reports whether both are the same directory, or both are missing.
-func isUnchanged(a, b pathState) bool { return !a.Exists && !b.Exists || a.Same(b) }
+func isUnchanged(a, b pathState) bool { return (!a.Exists && !b.Exists) || a.Same(b) }
 
 // whyImmovable returns the reason why a member's data or its log cannot be moved aside, with
 // the remedy; "" if there is none. A data directory that is itself a mount point is none:

@@ -36,7 +36,7 @@ func restoreWithEtcdutl(ctx context.Context, h engine.Hands, q restoreRequest) (
 	argv := []string{
 		"etcdutl", "snapshot", "restore", q.Marker.Snapshot, "--data-dir", q.Staging, "--name", q.Marker.Name,
 		"--initial-advertise-peer-urls", strings.Join(q.Marker.PeerURLs, ","), "--initial-cluster", q.Marker.InitialCluster,
-		"--initial-cluster-token", q.Marker.Token, "--skip-hash-check=" + strconv.FormatBool(q.Checked || q.Marker.Sum == "" && q.Unhashed),
+		"--initial-cluster-token", q.Marker.Token, "--skip-hash-check=" + strconv.FormatBool(q.Checked || (q.Marker.Sum == "" && q.Unhashed)),
 	}
 	if q.Marker.RevisionBump > 0 {
 		argv = append(argv, "--bump-revision", strconv.FormatInt(q.Marker.RevisionBump, 10), "--mark-compacted")

@@ -82,7 +82,7 @@ func (a restoreArgs) checkLog(s restoreState) []world.Check {
 		return nil
 	}
 	return []world.Check{
-		plans.Check("log-target-is-free", !s.Log.Target.Exists || s.Staged && !s.Log.Staging.Exists,
+		plans.Check("log-target-is-free", !s.Log.Target.Exists || (s.Staged && !s.Log.Staging.Exists),
 			"move away what is there; an existing WAL is never overwritten", "the path of the new WAL for %q %s", *a.WALDir, s.Log.Target.Describe()),
 		plans.Check("log-directory-exists", s.Log.Parent.Exists && s.Log.Parent.Mode.IsDir(),
 			"correct wal_dir, or mount the file system that it is on", "%q %s", path.Dir(*a.WALDir), s.Log.Parent.Describe()),

@@ -69,8 +69,12 @@ type saveState struct {
 // isSaved reports whether this run has saved the snapshot. It compares the record and the
 // size, not the content.
 func (s saveState) isSaved(a saveArgs) bool {
-	return s.Record != nil && s.Target.Exists && s.Target.Mode.IsRegular() &&
-		s.Target.Size == s.Record.Size && s.Record.Path == a.Path && (a.Endpoint == nil || s.Record.Endpoint == *a.Endpoint)
+	if s.Record == nil {
+		return false
+	}
+	fileMatches := s.Target.Exists && s.Target.Mode.IsRegular() && s.Target.Size == s.Record.Size
+	endpointMatches := a.Endpoint == nil || s.Record.Endpoint == *a.Endpoint
+	return fileMatches && s.Record.Path == a.Path && endpointMatches
 }
 
 func (s saveState) results(a saveArgs) saveResults {
@@ -249,7 +253,7 @@ func settleSave(ctx context.Context, l engine.Look, a saveArgs, before saveState
 		var c Contents
 		err := askVerb(ctx, l, a.Path, "snapshot-status", statusRequest{Path: a.Path}, &c)
 		var said *onhost.Error
-		if errors.As(err, &said) || err == nil && c.SHA256 != s.Record.SHA256 {
+		if errors.As(err, &said) || (err == nil && c.SHA256 != s.Record.SHA256) {
 			return engine.Conflict, saveResults{}, nil
 		}
 		return engine.Done, s.results(a), err

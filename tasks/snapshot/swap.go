@@ -158,11 +158,11 @@ func (s swapState) isDone() bool { return s.Looked && s.Ours && !s.Restored.Exis
 func (a swapArgs) results(c engine.Cluster, run string, s swapState) swapResults {
 	dir := a.dataDir(c)
 	r := swapResults{DataDir: dir}
-	if s.Aside.Exists || s.Data.Exists && s.Restored.Exists {
+	if s.Aside.Exists || (s.Data.Exists && s.Restored.Exists) {
 		aside := a.dataPlace(dir).aside
 		r.Aside = &aside
 	}
-	if s.Log != nil && (s.Log.Aside.Exists || s.Log.Data.Exists && s.Log.Restored.Exists) {
+	if s.Log != nil && (s.Log.Aside.Exists || (s.Log.Data.Exists && s.Log.Restored.Exists)) {
 		log, _ := a.logPlace(dir, run)
 		r.AsideLog = &log.aside
 	}
@@ -183,7 +183,7 @@ func planSwap(p engine.Planning, a swapArgs, s swapState) (engine.Planned, swapR
 	if p.Unknown["data_dir"] {
 		live = plans.KnownLater
 	}
-	if p.Unknown["aside"] || data.live != dir && (p.Unknown["restored"] || p.Unknown["data_dir"]) {
+	if p.Unknown["aside"] || (data.live != dir && (p.Unknown["restored"] || p.Unknown["data_dir"])) {
 		aside = plans.KnownLater
 	}
 	planned := engine.Planned{
@@ -213,7 +213,7 @@ func guardSwap(host string, a swapArgs, s swapState, w *world.World) (v world.Ve
 	}
 	if s.Log != nil {
 		v.Checks = append(v.Checks,
-			plans.Check("log-is-restored", s.Log.Restored.Exists || s.Log.Data.Exists && s.Log.Aside.Exists,
+			plans.Check("log-is-restored", s.Log.Restored.Exists || (s.Log.Data.Exists && s.Log.Aside.Exists),
 				"restore the snapshot there first (etcd_snapshot_restore), with the same wal_dir", "the restored WAL for %s %s", ptr.Or(a.WALDir, ""), s.Log.Restored.Describe()),
 			plans.Check("old-log-is-kept", !s.Log.Restored.Exists || !s.Log.Data.Exists || !s.Log.Aside.Exists,
 				"move away what is there; it is never overwritten", "the path to which the old WAL %s would be moved %s", ptr.Or(a.WALDir, ""), s.Log.Aside.Describe()))

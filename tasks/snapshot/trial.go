@@ -122,7 +122,8 @@ func observeTrial(ctx context.Context, l engine.Look, a trialArgs) (s trialState
 		return s, err
 	}
 	var r TrialRecord
-	if json.Unmarshal(b, &r) == nil && r.Format == recordFormat && r.Run == l.RunID && r.Snapshot == a.Path && r.Size == s.Snapshot.Size {
+	isReadable := json.Unmarshal(b, &r) == nil && r.Format == recordFormat
+	if isReadable && r.Run == l.RunID && r.Snapshot == a.Path && r.Size == s.Snapshot.Size {
 		s.Record = &r
 	}
 	return s, nil

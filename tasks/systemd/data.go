@@ -34,7 +34,8 @@ func dataOf(ctx context.Context, l engine.Look, perhapsNew bool) (world.Data, er
 	if perhapsNew {
 		member := conn.Glance{What: conn.Stat, Path: path.Join(l.Cluster.DataDir, "member")}
 		// The model of a plan does not know what a member would find there. It asks so that the run foresees it.
-		if conn.LookAt(ctx, l.Host, &member); errors.Is(member.Err, fs.ErrNotExist) && !l.Began.IsZero() {
+		conn.LookAt(ctx, l.Host, &member)
+		if errors.Is(member.Err, fs.ErrNotExist) && !l.Began.IsZero() {
 			return world.Data{Known: true}, nil // as for every new member, without starting a program
 		}
 	}

@@ -145,8 +145,13 @@ func observeDropin(ctx context.Context, l engine.Look, a dropinArgs) (s dropinSt
 	if err != nil {
 		return s, err
 	}
-	if s, err = v.toState(l.Cluster, a); err != nil || !s.Configures || s.Load != "loaded" || a.content() == "" || s.written(a) {
+	s, err = v.toState(l.Cluster, a)
+	if err != nil {
 		return s, err
+	}
+	changesSettings := s.Configures && s.Load == "loaded" && a.content() != "" && !s.written(a)
+	if !changesSettings {
+		return s, nil
 	}
 	return s, s.readMember(ctx, l, a)
 }
@@ -197,7 +202,10 @@ func (s dropinState) written(a dropinArgs) bool {
 // loaded reports whether systemd has read the current drop-in and applies it, or need not: the
 // unit is missing, or masked until systemd has read it.
 func (s dropinState) loaded(a dropinArgs) bool {
-	return s.Load != "loaded" || s.Masked || s.Imagined || !s.NeedReload && s.NoEffect == "" && s.Loaded == !a.absent()
+	if s.Load != "loaded" || s.Masked || s.Imagined {
+		return true
+	}
+	return !s.NeedReload && s.NoEffect == "" && s.Loaded == !a.absent()
 }
 
 // loadedBefore reports whether an earlier task of the plan has systemd read its files again, so
@@ -209,7 +217,8 @@ func loadedBefore(p engine.Planning, s dropinState) bool {
 
 func planDropin(p engine.Planning, a dropinArgs, s dropinState) (engine.Planned, dropinResults) {
 	planned, r := planContent(p, a, s)
-	if secret.InFile(a.content()) || secret.InFile(s.Before) && r.SHA256 == string(s.SHA256) {
+	isSumOfOldSecret := secret.InFile(s.Before) && r.SHA256 == string(s.SHA256)
+	if secret.InFile(a.content()) || isSumOfOldSecret {
 		planned.Secrets = []string{r.SHA256}
 	}
 	return planned, r

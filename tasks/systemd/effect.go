@@ -89,7 +89,8 @@ func viewDropin(ctx context.Context, r conn.Reader, a dropinArgs) (*dropinView, 
 	var asking sync.WaitGroup
 	asking.Go(func() { v.unit, err = r.Unit(ctx, a.Unit) })
 	conn.LookAt(ctx, r, all...)
-	if asking.Wait(); errors.Is(err, conn.ErrNoUnit) {
+	asking.Wait()
+	if errors.Is(err, conn.ErrNoUnit) {
 		v.noUnit = true
 	} else if err != nil {
 		return nil, err

@@ -37,7 +37,9 @@ var restartsFrom = map[string]string{"3.4": "3.4.23", "3.5": "3.5.16", "3.6": "3
 // joins reports whether the task starts a member without data that joins a cluster, and waits for it.
 // The restart of a static pod takes longer than etcd's wait.
 func (s unitState) joins(a unitArgs) bool {
-	return s.Member && a.waits() && etcdunit.TraitsOf(a.Unit).IsUnit && s.Initial == "existing" && s.Data.Known && !s.Data.Present
+	hasNoData := s.Data.Known && !s.Data.Present
+	isNewMember := s.Member && s.Initial == "existing" && hasNoData
+	return isNewMember && a.waits() && etcdunit.TraitsOf(a.Unit).IsUnit
 }
 
 // startJoining calls start, which waits until the unit is active. If the new member is a learner that
@@ -155,7 +157,9 @@ func (j joining) mayRestart() bool {
 
 // isOver reports whether the member is not going to be restarted, whatever it logs next.
 func (j joining) isOver() bool {
-	return j.ready || j.replaced || j.version != "" && !j.mayRestart() || j.snapshot && !j.learner
+	isUnsafeVersion := j.version != "" && !j.mayRestart()
+	joinedAsVoter := j.snapshot && !j.learner
+	return j.ready || j.replaced || isUnsafeVersion || joinedAsVoter
 }
 
 // waits reports whether the member is a learner that has its data, is not ready, and may be restarted.

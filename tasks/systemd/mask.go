@@ -27,7 +27,7 @@ func MaskedBy(ctx context.Context, r conn.Reader, u conn.Unit) (run string, err 
 
 // maskUnit prevents any start of a unit, and stops it.
 func maskUnit(ctx context.Context, h engine.Hands, a unitArgs, s unitState) error {
-	if !s.Masked || s.NeedReload && !s.Held {
+	if !s.Masked || (s.NeedReload && !s.Held) {
 		if err := a.runner().Mask(ctx, h.Host, h.RunID); err != nil {
 			return err
 		}

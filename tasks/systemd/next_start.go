@@ -155,13 +155,15 @@ func (n nextStart) check(host string, a unitArgs, w *world.World) (checks []worl
 			Help: "fix this on the host first. The member would also not come back after a reboot",
 		})
 	}
-	if n.Version == "" || !restarts && from != "" || world.Release(from) == world.Release(n.Version) || w.Cluster.OnHost(host) == nil {
+	keepsRunning := !restarts && from != ""
+	changesRelease := n.Version != "" && world.Release(from) != world.Release(n.Version)
+	if keepsRunning || !changesRelease || w.Cluster.OnHost(host) == nil {
 		return checks
 	}
 	has := fmt.Sprintf("%s runs etcd %s, but would start %s", host, from, n.Version)
 	if from == "" {
 		// It may go back to the release of the cluster, which no other member runs any more.
-		isWrong := w.Cluster.IsFarRelease(n.Version) || restarts && n.isNewRelease(&w.Cluster)
+		isWrong := w.Cluster.IsFarRelease(n.Version) || (restarts && n.isNewRelease(&w.Cluster))
 		if !a.KeepRelease || !isWrong {
 			return checks
 		}

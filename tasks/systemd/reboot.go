@@ -83,7 +83,7 @@ func observeReboot(ctx context.Context, l engine.Look, a rebootArgs) (s rebootSt
 	}
 	u, err := readUnit(ctx, l.Host, l.Cluster.Unit)
 	isMember := slices.Contains(l.Cluster.Members, l.Host.Name())
-	if !isMember && (errors.Is(err, conn.ErrNoUnit) || err == nil && stateOf(u).phase() == stopped) {
+	if !isMember && (errors.Is(err, conn.ErrNoUnit) || (err == nil && stateOf(u).phase() == stopped)) {
 		return s, nil
 	}
 	if err != nil {
@@ -106,7 +106,7 @@ func readBootID(ctx context.Context, r conn.Reader) (string, error) {
 	defer cancel()
 	text, err := r.ReadFile(ctx, conn.BootIDFile)
 	id := strings.TrimSpace(string(text))
-	if errors.Is(err, fs.ErrNotExist) || err == nil && id == "" {
+	if errors.Is(err, fs.ErrNotExist) || (err == nil && id == "") {
 		return "", fmt.Errorf("%s has no boot ID in %s, so a reboot could not be verified", r.Name(), conn.BootIDFile)
 	}
 	return id, err

@@ -72,6 +72,6 @@ func watchStart(ctx context.Context, l engine.Look, a unitArgs, before string) e
 		case s.phase() == looping, s.phase() == stopped && s.Active == "failed":
 			return false, fmt.Errorf("%s is %s: %w", a.Unit, s.describe(), engine.ErrStop)
 		}
-		return s.phase() == running && s.Notifies || time.Since(begun) >= steadyFor, nil
+		return (s.phase() == running && s.Notifies) || time.Since(begun) >= steadyFor, nil
 	})
 }

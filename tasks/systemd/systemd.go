@@ -26,7 +26,7 @@ func readUnit(ctx context.Context, r conn.Reader, unit string) (conn.Unit, error
 	if help := etcdunit.TraitsOf(unit).Missing; errors.Is(err, conn.ErrNoUnit) && help != "" {
 		return u, fmt.Errorf("%w on %s: %s", conn.ErrNoUnit, r.Name(), help)
 	}
-	if errors.Is(err, conn.ErrNoUnit) || err == nil && u.LoadState == "not-found" {
+	if errors.Is(err, conn.ErrNoUnit) || (err == nil && u.LoadState == "not-found") {
 		return u, fmt.Errorf("%w on %s: %s; check the name, or install the unit there first", conn.ErrNoUnit, r.Name(), unit)
 	}
 	return u, err

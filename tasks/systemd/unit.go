@@ -125,7 +125,7 @@ func memberAction(a unitArgs, s unitState, host string) engine.Action {
 }
 
 func footprintOfUnit(_ context.Context, _ engine.Look, a unitArgs, _ unitState) engine.Footprint {
-	if a.State != "masked" && a.State != "unmasked" || !etcdunit.TraitsOf(a.Unit).IsUnit {
+	if (a.State != "masked" && a.State != "unmasked") || !etcdunit.TraitsOf(a.Unit).IsUnit {
 		return engine.Footprint{}
 	}
 	return engine.FootprintOf(etcdunit.MaskPath(a.Unit))
@@ -152,7 +152,7 @@ func guardUnit(host string, a unitArgs, s unitState, w *world.World) world.Verdi
 			Help: "check that no old data or configuration would come back with it, then run on that host: " + a.runner().DescribeUnmask(s.mask),
 		})
 	}
-	if a.State == "restarted" || a.State == "started" && s.phase() != starting { // else it has a process, and the task only waits for it
+	if a.State == "restarted" || (a.State == "started" && s.phase() != starting) { // else it has a process, and the task only waits for it
 		v.Checks = append(v.Checks, w.Cluster.MayStart(host, a.Unit, s.Data).Checks...)
 		if planned := w.Hosts[host]; s.Read && (planned == nil || planned.Files == nil) { // else the plan may change the settings first
 			v.Checks = append(v.Checks, w.Cluster.MayStartNew(host, a.Unit, s.Initial, s.Data).Checks...)

@@ -89,7 +89,8 @@ func (s unitState) describe() string {
 func (s unitState) satisfies(a unitArgs) bool {
 	switch a.State {
 	case "started":
-		return s.phase() == running && s.Sub != engine.Parked || s.phase() == starting && !a.waits()
+		runs := s.phase() == running && s.Sub != engine.Parked
+		return runs || (s.phase() == starting && !a.waits())
 	case "stopped":
 		return s.phase() == stopped
 	case "masked":
@@ -161,14 +162,15 @@ func observeStart(ctx context.Context, l engine.Look, a unitArgs) (unitState, er
 	if err == nil && a.State == "restarted" && len(s.start.Argv) > 0 { // while the data is read
 		s.Next, err = readNextStart(ctx, l.Host, a.Unit, u, s.start)
 	}
-	if reading.Wait(); err != nil || s.satisfies(a) {
+	reading.Wait()
+	if err != nil || s.satisfies(a) {
 		return s, err
 	} else if dataErr != nil {
 		return s, dataErr
 	}
 	s.Data = data
 	switch starts := len(s.start.Argv) > 0; {
-	case starts && (a.State == "started" && data.Present || a.checksUnmasked()): // without data it is a new member
+	case starts && ((a.State == "started" && data.Present) || a.checksUnmasked()): // without data it is a new member
 		s.Next, err = readNextStart(ctx, l.Host, a.Unit, u, s.start)
 	case !starts && a.State == "unmasked":
 		s.onlyMask, err = whyOnlyMask(ctx, l.Host, u, a.Unit)

@@ -58,7 +58,7 @@ type Exposure struct {
 func (x *Exposure) Note(b world.Budget, now time.Time) {
 	x.Last = b
 	x.Blind = x.Blind || !b.Known
-	x.lost = x.lost || x.Seen && !b.Known
+	x.lost = x.lost || (x.Seen && !b.Known)
 	x.Seen = x.Seen || b.Known
 	if !b.Known {
 		return
@@ -76,7 +76,7 @@ func (x *Exposure) Note(b world.Budget, now time.Time) {
 // its end. isChange is false if the budget changes nothing of what is measured.
 func (x *Exposure) DateChange(b world.Budget, began, ended time.Time) (at time.Time, isChange bool) {
 	wasExposed, hadOutage := !x.Since.IsZero(), !x.Outage.Since.IsZero()
-	if b.IsExposed() && !wasExposed || b.LacksQuorum() && !hadOutage {
+	if (b.IsExposed() && !wasExposed) || (b.LacksQuorum() && !hadOutage) {
 		return began, true
 	}
 	return ended, b.Known && (b.IsExposed() != wasExposed || b.LacksQuorum() != hadOutage)

@@ -90,7 +90,8 @@ func (ps HookPairs) FindOrNew(hook, host, task string) HookLine {
 
 // addPair reads a line of the journal. Nobody continues the tasks of a closed pair.
 func (f *State) addPair(l HookLine) {
-	if f.Pairs.Add(l); !l.IsOpen() {
+	f.Pairs.Add(l)
+	if !l.IsOpen() {
 		maps.DeleteFunc(f.Open, func(address string, _ IntentLine) bool { return strings.HasPrefix(address, l.Pair+"/") })
 	}
 }

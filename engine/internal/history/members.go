@@ -178,7 +178,7 @@ type pair struct{ journal, live *memberLine }
 
 func (p pair) label() string {
 	m := p.live
-	if m == nil || m.Name == "" && p.journal != nil {
+	if m == nil || (m.Name == "" && p.journal != nil) {
 		m = p.journal
 	}
 	if m.Name == "" {

@@ -61,7 +61,10 @@ func (f *State) KnowsOwnMembers() bool { return f.Own != nil && f.Members != nil
 // IsAnotherCluster reports whether c is another cluster than the one that the run began
 // with, unless the run itself has replaced it.
 func (f *State) IsAnotherCluster(c *world.Cluster) bool {
-	return f.Began != "" && !f.Replaced && c.Known && c.ID != "" && c.ID != f.Began
+	if f.Began == "" || f.Replaced {
+		return false
+	}
+	return c.Known && c.ID != "" && c.ID != f.Began
 }
 
 // ForeignMemberOn returns the member on the host that the run neither found nor added; nil
@@ -112,7 +115,12 @@ func (f *State) KeptVoter(c *world.Cluster, host string, ids []string) *world.Me
 		concerned = append(concerned, findMember(c, id))
 	}
 	for _, m := range concerned {
-		if m != nil && f.Own[m.ID] != "" && !m.Learner && (m.Health == world.Healthy || m.Name != "" && isChanged) {
+		isOwnVoter := m != nil && f.Own[m.ID] != "" && !m.Learner
+		if !isOwnVoter {
+			continue
+		}
+		hasStarted := m.Name != ""
+		if m.Health == world.Healthy || (hasStarted && isChanged) {
 			return m
 		}
 	}

@@ -310,6 +310,7 @@ func (f *State) MarkLost(l GoneLine) {
 // run before and its effect is lost, or the run's own rescue has changed its host.
 func (f *State) MayHaveUndone(address, host string) bool {
 	return f.gone[address] || f.IsDone(address) || slices.ContainsFunc(f.Attempts, func(a Attempt) bool {
-		return a.Done != nil && a.Done.Changed && a.Done.Place == engine.InRescue && (a.Done.Host == host || a.Done.Host == "" || host == "")
+		isChangeOfRescue := a.Done != nil && a.Done.Changed && a.Done.Place == engine.InRescue
+		return isChangeOfRescue && (a.Done.Host == host || a.Done.Host == "" || host == "")
 	})
 }

@@ -113,7 +113,7 @@ func (w *planWalk) foreignMemberReason(e *Entry, t *engine.Task, args cty.Value)
 		return history.DescribeKept(m)
 	}
 	m := cmp.Or(f.ForeignMemberOn(c, e.Host), f.ForeignMemberNamed(c, evaluate.MemberIDArguments(t, args)))
-	if m == nil || e.Place == engine.InPhase && m.Name == "" {
+	if m == nil || (e.Place == engine.InPhase && m.Name == "") {
 		return ""
 	}
 	on := prose.OnHost(m.Host)

@@ -22,7 +22,10 @@ func RefuseUnapprovedRest(approved, rest *Plan, past *history.State, format func
 	for usual := range rest.usualEntries() {
 		e := *usual
 		certain = certain && !e.Open && !(e.Later && e.Needed) && e.Doubt == ""
-		if !e.mayChange() || !e.Needed || e.Perhaps || e.Place != engine.InPhase || strings.HasSuffix(e.Address, "[*]") || evaluate.IsHook(e.Address) {
+		willChange := e.mayChange() && e.Needed && !e.Perhaps
+		isPhaseTask := e.Place == engine.InPhase && !evaluate.IsHook(e.Address)
+		hasUnknownRounds := strings.HasSuffix(e.Address, "[*]")
+		if !willChange || !isPhaseTask || hasUnknownRounds {
 			continue
 		}
 		e.Needed = certain

@@ -17,7 +17,9 @@ import (
 // data directory does. Data of a member that serves without it is only a copy.
 func (w *planWalk) planDataOwner(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope) error {
 	c := &w.world.Cluster
-	if !slices.Contains(e.Halfway.Aside, e.Host) || w.dataRead[e.Host] || w.env.Data == nil || !c.Known || c.Replaced {
+	movesDataAside := slices.Contains(e.Halfway.Aside, e.Host)
+	canFindOwner := w.env.Data != nil && c.Known && !c.Replaced
+	if !movesDataAside || !canFindOwner || w.dataRead[e.Host] {
 		return nil
 	}
 	if w.begun.OnHost(e.Host) != nil {

@@ -82,7 +82,8 @@ func (h *hookPlanner) insertAll(ctx context.Context) error {
 				last = e
 			}
 		}
-		if h.entries = append(h.entries, rounds...); last != nil {
+		h.entries = append(h.entries, rounds...)
+		if last != nil {
 			if err := h.planAfter(ctx, last.hooks.serving, last.Depth); err != nil {
 				return err
 			}

@@ -17,10 +17,10 @@ func (m *planner) warnOfLogouts(ctx context.Context) {
 	}
 	restarts := false
 	for e := range m.plan.usualEntries() {
-		if slices.ContainsFunc(e.Diffs, setsJWT) || e.Diff != nil && setsJWT(*e.Diff) {
+		if slices.ContainsFunc(e.Diffs, setsJWT) || (e.Diff != nil && setsJWT(*e.Diff)) {
 			return // the plan is the cure
 		}
-		restarts = restarts || e.Verdict.Stops && m.world.Cluster.OnHost(e.hooks.interrupts) != nil
+		restarts = restarts || (e.Verdict.Stops && m.world.Cluster.OnHost(e.hooks.interrupts) != nil)
 	}
 	if restarts && m.env.SimpleTokens(ctx, m.env.NewLook(m.plan.Program, nil), m.plan.Cluster) {
 		m.plan.Notes = append(m.plan.Notes, engine.Diagnostic{

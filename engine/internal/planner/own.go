@@ -75,7 +75,7 @@ func runsCommands(t *engine.Task, s *engine.Scope) bool {
 	inner := &engine.Scope{Run: s.Run, Tasks: map[string]cty.Value{}}
 	for _, ph := range called.Phases {
 		for _, t := range slices.Concat(ph.Tasks, ph.Always) {
-			if evaluate.RunsCommand(t.Type) || t.Call != nil && runsCommands(t, inner) {
+			if evaluate.RunsCommand(t.Type) || (t.Call != nil && runsCommands(t, inner)) {
 				return true
 			}
 			inner.Tasks[t.Name] = cty.DynamicVal
@@ -89,7 +89,7 @@ func runsCommands(t *engine.Task, s *engine.Scope) bool {
 func (w *planWalk) mayHaveMember(host string) bool {
 	isHere := func(name string) bool {
 		spec, _ := evaluate.FindHost(w.program, name)
-		return name == host || host == evaluate.Localhost && spec.Connection.Kind == "local"
+		return name == host || (host == evaluate.Localhost && spec.Connection.Kind == "local")
 	}
 	if c := &w.world.Cluster; c.Known && slices.ContainsFunc(c.Members, func(m world.Member) bool { return m.Host != "" && isHere(m.Host) }) {
 		return true

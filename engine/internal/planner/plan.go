@@ -47,7 +47,7 @@ func (p *Plan) ChangesSomething() bool {
 // nothing has to be changed now.
 func (p *Plan) MayChange() bool {
 	return slices.ContainsFunc(p.Entries, func(e Entry) bool {
-		return e.Kind == TaskEntry && e.Open || e.mayChange() && !e.Closes
+		return (e.Kind == TaskEntry && e.Open) || (e.mayChange() && !e.Closes)
 	})
 }
 
@@ -68,7 +68,8 @@ func (p *Plan) FirstObstacle() (e *Entry, why string) {
 
 // mayChange reports whether the entry is a task of this run that is there to change something.
 func (e *Entry) mayChange() bool {
-	return e.Kind == TaskEntry && !e.Skipped && !e.Recorded && (e.Effect == engine.Change || e.Effect == engine.Destroy)
+	isDue := e.Kind == TaskEntry && !e.Skipped && !e.Recorded
+	return isDue && (e.Effect == engine.Change || e.Effect == engine.Destroy)
 }
 
 // usualEntries returns the entries without those that only follow a failure: the tasks of rescue,

@@ -218,7 +218,7 @@ func (r planReader) Dial(ctx context.Context, addr string) (net.Conn, error) {
 
 func (r planReader) Unit(ctx context.Context, name string) (conn.Unit, error) {
 	u, err := r.Reader.Unit(ctx, name)
-	if errors.Is(err, conn.ErrNoUnit) || err == nil && u.LoadState == "not-found" {
+	if errors.Is(err, conn.ErrNoUnit) || (err == nil && u.LoadState == "not-found") {
 		if state, _, _ := r.lookUp("/etc/systemd/system/" + name); state == world.File {
 			return u, engine.ErrImagined // the plan writes its file first
 		}

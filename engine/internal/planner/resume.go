@@ -90,7 +90,8 @@ func (w *planWalk) planRecorded(t *engine.Task, r evaluate.Round, l history.Done
 	}
 	withheld := len(l.Results.Sensitive) > 0
 	isOutdated := t.Type.Volatile && !w.resumed.past.IsHeadingBack(w.program, w.prefix, w.resumed.closes)
-	if (isOutdated || withheld) && l.Status == outcome.OK && w.resumed.past.IsStillNeeded(w.program, w.prefix, t) && t.Type.Effect == engine.Read {
+	isFinishedRead := l.Status == outcome.OK && t.Type.Effect == engine.Read
+	if isFinishedRead && (isOutdated || withheld) && w.resumed.past.IsStillNeeded(w.program, w.prefix, t) {
 		return cty.NilVal, false
 	}
 	e := w.newEntry(t, r.Address, place)

@@ -40,7 +40,8 @@ func (w *planWalk) planLoop(ctx context.Context, t *engine.Task, s *engine.Scope
 	defer func() { w.alongside = outer }()
 	var firsts []int // the first entry of each round
 	for i, r := range rs {
-		if firsts = append(firsts, len(w.plan.Entries)); width > 1 {
+		firsts = append(firsts, len(w.plan.Entries))
+		if width > 1 {
 			w.alongside = slices.Concat(outer, listStopped(w.plan.Entries[firsts[max(i+1-width, 0)]:]))
 		}
 		v, err := w.planRound(ctx, t, r, place, perhaps)
@@ -85,7 +86,7 @@ func (w *planWalk) planUnknownRounds(t *engine.Task, s *engine.Scope, place engi
 		e.Needed, w.changed = true, true
 		w.advance(func(model *world.World) {
 			model.Cluster.Vague = model.Cluster.Vague || t.Type.Surveyed
-			model.Cluster.Uncertain = model.Cluster.Uncertain || t.Type.Surveyed && !t.Type.KeepsMembers
+			model.Cluster.Uncertain = model.Cluster.Uncertain || (t.Type.Surveyed && !t.Type.KeepsMembers)
 		})
 	}
 	if t.Call != nil {
@@ -97,7 +98,8 @@ func (w *planWalk) planUnknownRounds(t *engine.Task, s *engine.Scope, place engi
 		})
 	}
 	e.hooks.isChange = evaluate.TaskMayChange(t) && !t.Type.Independent
-	if e.Parallel = parallelRounds(t, s); t.Call != nil {
+	e.Parallel = parallelRounds(t, s)
+	if t.Call != nil {
 		w.noteOwnCall(t, e, s)
 	} else {
 		w.noteOwn(t, e)
@@ -129,7 +131,8 @@ func callKeepsMembers(t *engine.Task, s *engine.Scope) bool {
 	for _, ph := range called.Phases {
 		for _, inner := range slices.Concat(ph.Tasks, ph.Rescue, ph.Always) {
 			changes := inner.Type.Effect == engine.Change || inner.Type.Effect == engine.Destroy
-			if inner.Call != nil || changes && !inner.Type.KeepsMembers && !inner.Type.Independent {
+			mayChangeMembers := changes && !inner.Type.KeepsMembers && !inner.Type.Independent
+			if inner.Call != nil || mayChangeMembers {
 				return false
 			}
 		}

@@ -77,7 +77,8 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 				model.Host(e.Host).Write(d.Path, []byte(d.After))
 			}
 		})
-		if w.changed = true; len(w.world.Cluster.Elsewhere) == 0 { // else they are kept from their clients
+		w.changed = true
+		if len(w.world.Cluster.Elsewhere) == 0 { // else they are kept from their clients
 			e.hooks.serving = listServing(&w.world.Cluster)
 		}
 		if after, still := w.budget(); after != before && certain && still {
@@ -106,7 +107,10 @@ func (w *planWalk) planTask(ctx context.Context, t *engine.Task, e *Entry, s *en
 // after that through planReader. A state that is not Known is known only during the run.
 func (w *planWalk) observe(ctx context.Context, t *engine.Task, e *Entry, s *engine.Scope, args cty.Value, hostKnown bool) (engine.State, error) {
 	imagined := w.changed && (e.Host == "" || e.Effect == engine.Read)
-	if !args.IsWhollyKnown() || !hostKnown || evaluate.IsHook(e.Address) || imagined && !w.leavesAlone(t.Type, args) {
+	if !args.IsWhollyKnown() || !hostKnown || evaluate.IsHook(e.Address) {
+		return engine.State{}, nil
+	}
+	if imagined && !w.leavesAlone(t.Type, args) {
 		return engine.State{}, nil
 	}
 	read, found := w.observed[e.Address]
@@ -118,7 +122,7 @@ func (w *planWalk) observe(ctx context.Context, t *engine.Task, e *Entry, s *eng
 		}
 	}
 	state, err := read(ctx)
-	if errors.Is(err, engine.ErrImagined) || err != nil && imagined { // a planned change may be the cure
+	if errors.Is(err, engine.ErrImagined) || (err != nil && imagined) { // a planned change may be the cure
 		return engine.State{}, nil
 	}
 	if errors.Is(err, engine.ErrNotYet) && t.Retry != nil {
@@ -269,7 +273,9 @@ func (w *planWalk) precheck(ctx context.Context, t *engine.Task, e *Entry, s *en
 // healthy, and no change is planned before this one that the model would forget.
 func (w *planWalk) mayPass(t *engine.Task, e *Entry) bool {
 	b := w.world.Cluster.Budget()
-	return e.Verdict.Err() != nil && !e.Perhaps && t.Type.Surveyed && !w.changed && w.world.Cluster.Known && b.Healthy < b.Voters
+	isRefused := e.Verdict.Err() != nil && !e.Perhaps
+	hasUnhealthyVoter := w.world.Cluster.Known && b.Healthy < b.Voters
+	return isRefused && t.Type.Surveyed && !w.changed && hasUnhealthyVoter
 }
 
 // planPostconditions checks the postconditions. They are certain only for values that were

@@ -128,7 +128,8 @@ func (s *Scrubber) AddPlan(p *planner.Plan) {
 		s.addAll(e.Secrets)
 	}
 	for _, out := range p.Outputs {
-		if s.AddValue(out.Value); out.Sensitive && out.Value != cty.NilVal {
+		s.AddValue(out.Value)
+		if out.Sensitive && out.Value != cty.NilVal {
 			s.AddValue(out.Value.Mark(engine.Sensitive))
 		}
 	}
@@ -166,7 +167,9 @@ func (s *Scrubber) MarkSecrets(v cty.Value) cty.Value {
 		if e.Type() != cty.String || !e.IsKnown() || e.IsNull() {
 			return true, nil
 		}
-		if text := e.AsString(); s.Known(text) != text || secret.InFile(text) || text != "" && engine.NamesSecret(plain, p) {
+		text := e.AsString()
+		containsSecret := s.Known(text) != text || secret.InFile(text)
+		if containsSecret || (text != "" && engine.NamesSecret(plain, p)) {
 			marks = append(marks, cty.PathValueMarks{Path: p.Copy(), Marks: cty.NewValueMarks(engine.Sensitive)})
 		}
 		return true, nil

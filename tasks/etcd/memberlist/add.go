@@ -69,7 +69,7 @@ func (l List[M]) CheckFree(peerURLs []string, removeType string) error {
 // somebody else.
 func (l List[M]) FindAdded(before List[M], add world.Addition) *Member {
 	m, _ := l.FindByPeerURLs(add.PeerURLs)
-	if m == nil || before.Find(m.ID) != nil || m.Learner != add.Learner && m.Name == "" {
+	if m == nil || before.Find(m.ID) != nil || (m.Learner != add.Learner && m.Name == "") {
 		return nil
 	}
 	return m

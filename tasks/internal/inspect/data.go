@@ -48,11 +48,16 @@ func (h *Host) FindDataDir(ctx context.Context) {
 		h.Conflict = h.Now.DataDirConflict(c)
 	}
 	now, _ := h.Now.DataDir()
-	if h.DataDir = cmp.Or(now.Value, h.next); h.Process != nil && h.Process.Contained && !h.Unowned {
+	h.DataDir = cmp.Or(now.Value, h.next)
+	if h.Process != nil && h.Process.Contained && !h.Unowned {
 		h.DataDir = cmp.Or(h.next, now.Value) // the mounts of a container show the directory without its symbolic links
 	}
-	ofOther := c.ReadFrom["data_dir"] != "" && c.ReadFrom["data_dir"] != h.reader.Name() && h.Manager.Name == ""
-	if h.DataDir == "" && c.DataDir != "" && (!c.DataDirAssumed && !ofOther || hasData(c.DataDir)) {
+	if h.DataDir != "" || c.DataDir == "" {
+		return
+	}
+	ofOtherHost := c.ReadFrom["data_dir"] != "" && c.ReadFrom["data_dir"] != h.reader.Name() && h.Manager.Name == ""
+	isGuess := c.DataDirAssumed || ofOtherHost
+	if !isGuess || hasData(c.DataDir) {
 		h.DataDir = c.DataDir
 	}
 }
@@ -68,7 +73,8 @@ type openFile struct {
 // ReadData sets the rest of Data, after FindDataDir, in one round trip. etcd replaces its files at times, and a unit
 // its process, so a difference counts only if a second reading has it too.
 func (h *Host) ReadData(ctx context.Context) {
-	if h.compareFiles(ctx); h.Lost == "" && h.Abandoned == "" && (!h.Unowned || h.NoUnit) {
+	h.compareFiles(ctx)
+	if h.Lost == "" && h.Abandoned == "" && (!h.Unowned || h.NoUnit) {
 		return
 	}
 	ctx = conn.Afresh(ctx)
@@ -155,7 +161,10 @@ func (f *openFile) isAt(g conn.Glance) bool {
 
 func (h *Host) compareFile(ctx context.Context, f *openFile) {
 	isOther := func(g conn.Glance) bool {
-		return errors.Is(g.Err, fs.ErrNotExist) || g.Err == nil && g.Info.Inode != 0 && !f.isAt(g) && !g.Info.IsLink()
+		if g.Err != nil {
+			return errors.Is(g.Err, fs.ErrNotExist)
+		}
+		return g.Info.Inode != 0 && !f.isAt(g) && !g.Info.IsLink()
 	}
 	its := fmt.Sprintf("the %s that %s has open", f.what, h.Process)
 	switch {

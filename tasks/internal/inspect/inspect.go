@@ -41,7 +41,8 @@ func Read(ctx context.Context, r conn.Reader, c engine.Cluster) (*Host, error) {
 		dir, _ := now.DataDir()
 		advertised, _ := now.AdvertisedURLs()
 		listens := func(u string) bool { return !p.Contained && Covers(p.Listeners, u) } // a container may have its own network
-		return dir.Value != "" && dir.Value == c.DataDir || world.SharesAddress(advertised, peerURLs) || slices.ContainsFunc(peerURLs, listens)
+		hasMemberData := dir.Value != "" && dir.Value == c.DataDir
+		return hasMemberData || world.SharesAddress(advertised, peerURLs) || slices.ContainsFunc(peerURLs, listens)
 	})
 	return &Host{Host: h, reader: r, cluster: c}, err
 }
@@ -110,10 +111,11 @@ func (h *Host) DescribeUnowned() string {
 
 // WhyUncontrolled says why the unit could not stop the etcd that runs, and start it again; "" if nothing shows that.
 func (h *Host) WhyUncontrolled() string {
+	inOtherUnit := h.Unowned && etcdunit.TraitsOf(h.cluster.Unit).IsUnit && h.Process.Unit != ""
 	switch {
 	case h.Unit.UnitFileState == "transient":
 		return h.Unit.Name + " has no unit file, so it is gone after a stop"
-	case h.Unowned && etcdunit.TraitsOf(h.cluster.Unit).IsUnit && h.Process.Unit != "" && (h.NoUnit || !h.Next.InContainer()):
+	case inOtherUnit && (h.NoUnit || !h.Next.InContainer()):
 		return h.DescribeUnowned() + ", so playbooks cannot stop it"
 	case h.Listing.Immutable && etcdunit.TraitsOf(h.cluster.Unit).IsUnit:
 		return "/etc/systemd/system is read-only, so playbooks cannot mask " + h.cluster.Unit + " or change its files"
@@ -132,7 +134,7 @@ func Covers(listeners []netip.AddrPort, text string) bool {
 	}
 	address, notIP := netip.ParseAddr(u.Hostname())
 	return slices.ContainsFunc(listeners, func(l netip.AddrPort) bool {
-		fits := l.Addr() == address.Unmap().WithZone("") || notIP != nil && l.Addr().IsLoopback() == (u.Hostname() == "localhost")
+		fits := l.Addr() == address.Unmap().WithZone("") || (notIP != nil && l.Addr().IsLoopback() == (u.Hostname() == "localhost"))
 		return strconv.Itoa(int(l.Port())) == u.Port() && (fits || l.Addr().IsUnspecified())
 	})
 }
@@ -158,7 +160,7 @@ func FindListener(ctx context.Context, dial func(context.Context, string) (net.C
 		}
 		limited, cancel := context.WithTimeout(ctx, timeout)
 		c, err := dial(limited, at.Host)
-		mute = mute || err != nil && limited.Err() != nil
+		mute = mute || (err != nil && limited.Err() != nil)
 		cancel()
 		if errors.Is(err, engine.ErrImagined) {
 			return "", mute, err

@@ -81,7 +81,8 @@ func (c liveKeys) readKeys(ctx context.Context, revision int64) iter.Seq2[keyset
 			}
 			var bytes int64
 			for _, kv := range page.Kvs {
-				if bytes += int64(len(kv.Key) + len(kv.Value)); !yield(convertKey(kv)) {
+				bytes += int64(len(kv.Key) + len(kv.Value))
+				if !yield(convertKey(kv)) {
 					return nil
 				}
 			}
@@ -129,7 +130,8 @@ func (c liveKeys) findDeletions(ctx context.Context, after, until int64) ([]keys
 	seen := after
 	err := c.Send(ctx, watchTimeout, func(ctx context.Context, cc *grpc.ClientConn) error {
 		return c.replayEvents(ctx, cc, seen, until, func(e *mvccpb.Event) {
-			if seen = e.Kv.ModRevision; e.Type == mvccpb.Event_DELETE {
+			seen = e.Kv.ModRevision
+			if e.Type == mvccpb.Event_DELETE {
 				history.Delete(e.Kv.Key, seen)
 			} else {
 				history.Put(convertKey(e.Kv))

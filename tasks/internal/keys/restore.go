@@ -108,7 +108,8 @@ func observeRestore(ctx context.Context, l engine.Look, a restoreArgs) (restoreS
 		var request int64
 		for _, e := range batch {
 			request += int64(measureRequest(e)) + putOverhead
-			if s.Bytes += estimateSpace(e); e.State == missing {
+			s.Bytes += estimateSpace(e)
+			if e.State == missing {
 				s.Missing++
 			} else {
 				s.Differing++

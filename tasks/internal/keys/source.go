@@ -48,7 +48,9 @@ func parseFrom(from string) (name string, revision int64, err error) {
 	} else {
 		name = from[:max(at, 0)]
 	}
-	if err == nil && revision < 1 || name != "" && !filepath.IsAbs(name) && !backup.IsChoice(name) {
+	badRevision := err == nil && revision < 1
+	badName := name != "" && !filepath.IsAbs(name) && !backup.IsChoice(name)
+	if badRevision || badName {
 		return "", 0, &engine.ArgError{Arg: "from", Text: fmt.Sprintf("%q is not a source. Use a revision above 0, latest, a name from %s, "+
 			"a time such as 2026-12-24 or 2026-12-24T02:00Z, or the absolute path of a snapshot.", from, advice.Inline("backups"))}
 	}
@@ -153,7 +155,8 @@ func (s *search) searchBackups(ctx context.Context, why string) error {
 		}
 	}
 	if len(names) == 0 {
-		if s.Source.Why = why; s.Source.Revision == 1 && unread == nil { // the whole history is known
+		s.Source.Why = why
+		if s.Source.Revision == 1 && unread == nil { // the whole history is known
 			return s.compare(ctx, s.live.readKeys(ctx, 1))
 		}
 		return errors.Join(fmt.Errorf("%s, and no backup with this cluster's ID was found. Check the prefix, or set from to a snapshot or another backup", why), unread)
@@ -211,7 +214,7 @@ func (s *search) compareSnapshot(ctx context.Context, q keyset.Request) error {
 		return err
 	}
 	d := keyset.ChooseDeletion(found.Deletions)
-	if lost := d.Keys - d.Back; lost == 0 || (q.Checked || s.overwrite) && lost <= found.Keys {
+	if lost := d.Keys - d.Back; lost == 0 || ((q.Checked || s.overwrite) && lost <= found.Keys) {
 		return nil
 	}
 	q.Revision = d.First - 1

@@ -48,7 +48,8 @@ func sendInParts(batch []entry, send func([]entry) error) error {
 		return nil
 	}
 	err := send(batch)
-	if len(batch) == 1 || !isTooLarge(err) && !errors.Is(err, rpctypes.ErrTooManyOps) && !errors.Is(err, rpctypes.ErrPermissionDenied) {
+	smallerMayPass := isTooLarge(err) || errors.Is(err, rpctypes.ErrTooManyOps) || errors.Is(err, rpctypes.ErrPermissionDenied)
+	if len(batch) == 1 || !smallerMayPass {
 		return explainDenial(err, "write "+showKey(batch[0].Name))
 	}
 	if err := sendInParts(batch[:len(batch)/2], send); err != nil {

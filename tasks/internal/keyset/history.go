@@ -83,7 +83,8 @@ func (h *History) endRevision() {
 	}
 	d.Last, d.Keys = h.revision, d.Keys+len(h.pending)
 	for _, t := range h.pending {
-		if t.deletion = d; t.earlier != nil {
+		t.deletion = d
+		if t.earlier != nil {
 			t.earlier.Again++
 		}
 	}

@@ -110,7 +110,7 @@ func (t Tree) visitElements(page []byte, depth int, visit func(key, value []byte
 		return false, ErrMoved
 	}
 	kind, count := t.order.Uint16(page[8:]), int(t.order.Uint16(page[10:]))
-	if (1+count)*header > len(page) || kind != leafPage && kind != branchPage {
+	if (1+count)*header > len(page) || (kind != leafPage && kind != branchPage) {
 		return false, ErrMoved
 	}
 	for more = true; more && count > 0; count-- {

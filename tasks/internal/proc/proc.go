@@ -104,7 +104,8 @@ func (p Process) String() string { return "process " + strconv.Itoa(p.PID) }
 
 // BelongsTo reports whether a unit has started the process, and ends it when it is stopped.
 func (p Process) BelongsTo(u conn.Unit) bool {
-	return p.Unit != "" && p.Unit == u.Name || p.PID == u.MainPID || slices.Contains(p.Ancestors, u.MainPID)
+	inCgroup := p.Unit != "" && p.Unit == u.Name
+	return inCgroup || p.PID == u.MainPID || slices.Contains(p.Ancestors, u.MainPID)
 }
 
 // HostPath returns where the host has a file of the process; "" if only its container has it.

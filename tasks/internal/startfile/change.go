@@ -72,7 +72,8 @@ func FindChange(ctx context.Context, l engine.Look, start etcdunit.Start, runs b
 	if err := c.findHalves(ctx, l); err != nil {
 		return nil, err
 	}
-	if c.Problems = lists.AppendNew(c.Problems, lists.Without(c.after.findUnusable(), c.before.findUnusable()...)...); runs {
+	c.Problems = lists.AppendNew(c.Problems, lists.Without(c.after.findUnusable(), c.before.findUnusable()...)...)
+	if runs {
 		c.Problems = append(c.Problems, findLockedOut(ctx, l, c.before, c.after)...)
 	}
 	return c, nil
@@ -120,7 +121,8 @@ func (c *Change) findHalves(ctx context.Context, l engine.Look) error {
 			if _, err := pki.Read(ctx, l.Host, "", "", staged, kept); err != nil {
 				return err
 			}
-			if staged.Path = f.Path; staged.Exists && kept.Exists {
+			staged.Path = f.Path
+			if staged.Exists && kept.Exists {
 				*f, c.with = *staged, lists.AppendNew(c.with, f.Path)
 			} else {
 				old = f

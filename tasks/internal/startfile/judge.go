@@ -69,8 +69,11 @@ func (s *Set) findUnusable() (problems []string) {
 	add("auth-token", append(FindProblems(s.TokenPublicKey, s.TokenKey), s.judgeTokenKey()...)...)
 	for _, d := range []Side{s.Clients, s.Peers} {
 		problems = lists.AppendNew(problems, slices.Concat(FindProblems(d.Cert, d.Key), FindProblems(d.DialCert, d.DialKey), FindProblems(d.Authorities, nil))...)
-		if f := d.Revocations; f != nil && d.Authorities != nil && f.Problem != "" && (!f.Doubtful || s.Version != "" && !oldRelease.MatchString(s.Version)) {
-			add(d.verifier.Role+"-crl-file", f.Problem)
+		crl := d.Revocations
+		hasBadCRL := crl != nil && d.Authorities != nil && crl.Problem != ""
+		isStrictRelease := s.Version != "" && !oldRelease.MatchString(s.Version)
+		if hasBadCRL && (!crl.Doubtful || isStrictRelease) {
+			add(d.verifier.Role+"-crl-file", crl.Problem)
 		}
 		if flag := d.findListOfNames(); flag != "" && takesOneName.MatchString(s.Version) {
 			add(flag, "etcd "+s.Version+" treats the whole list as one name, and would refuse every certificate; lists need etcd 3.5.15 or later")
@@ -96,7 +99,7 @@ func (s *Set) judgeTokenKey() []string {
 	if !known || f == nil || f.Public == nil {
 		return nil
 	}
-	if have := signing.KindLike(f.Public); have.Algorithm != want.Algorithm || want.Bits != 0 && have != want {
+	if have := signing.KindLike(f.Public); have.Algorithm != want.Algorithm || (want.Bits != 0 && have != want) {
 		return []string{fmt.Sprintf("%s has a key of type %s, but %s needs type %s", f.Path, have, options["sign-method"], want)}
 	}
 	if key, ok := f.Public.(*rsa.PublicKey); ok && key.N.BitLen() < 1024 {

@@ -70,7 +70,8 @@ func (d Side) judgePeers(ctx context.Context, l engine.Look, hosts []string, oth
 	judge := func(shows Side, host string, v pki.Verifier) {
 		demand := pki.Demand{Names: pki.SecureURLs(l.Cluster.PeerURLs[host]), Roles: []string{pki.Peer}, Verifiers: []pki.Verifier{v}}
 		subject := "the peer certificate of " + host
-		if problems = lists.AppendNew(problems, demand.Explain(subject, shows.Cert.Certificates())...); !v.AnyIssuer {
+		problems = lists.AppendNew(problems, demand.Explain(subject, shows.Cert.Certificates())...)
+		if !v.AnyIssuer {
 			demand.Names, demand.Roles = nil, []string{pki.PeerClient}
 			problems = lists.AppendNew(problems, demand.Explain(subject, shows.DialsWith().Certificates())...)
 		}

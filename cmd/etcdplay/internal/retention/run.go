@@ -86,7 +86,9 @@ func (r *Run) addLeftovers(t runs.RecordedTask, typ *engine.Type) {
 	for _, result := range typ.Aside {
 		l := &Leftover{Host: t.Host, Path: findAside(t, typ, result), IsSnapshot: typ.Independent}
 		isOurs := path.IsAbs(l.Path) && path.Clean(l.Path) == l.Path && strings.Contains(path.Base(l.Path), r.ID)
-		if !isOurs || l.IsSnapshot && l.Host == localhost || slices.ContainsFunc(r.Left, func(o *Leftover) bool { return o.Host == l.Host && o.Path == l.Path }) {
+		isLocalSnapshot := l.IsSnapshot && l.Host == localhost
+		isListed := slices.ContainsFunc(r.Left, func(o *Leftover) bool { return o.Host == l.Host && o.Path == l.Path })
+		if !isOurs || isLocalSnapshot || isListed {
 			continue
 		}
 		if t.Results.Type().HasAttribute("size") {

@@ -24,18 +24,19 @@ func (a *Cluster) chooseCluster(clusters map[uint64][]string, hasQuorum func(id 
 	var seen []string
 	for other, endpoints := range clusters {
 		seen = append(seen, memberlist.HexID(other)+" at "+strings.Join(slices.Sorted(slices.Values(endpoints)), " and "))
-		if len(endpoints) > len(clusters[id]) || len(endpoints) == len(clusters[id]) && other < id {
+		if len(endpoints) > len(clusters[id]) || (len(endpoints) == len(clusters[id]) && other < id) {
 			id = other
 		}
 	}
 	slices.Sort(seen)
 	want, err := strconv.ParseUint(strings.TrimPrefix(a.Look.Cluster.ID, "0x"), 16, 64)
+	wantedAnswers := a.Look.Cluster.ID != "" && len(clusters[want]) > 0
 	switch {
 	case len(clusters) == 0:
 		return 0, ""
-	case a.Look.Cluster.ID != "" && err == nil && len(clusters[want]) > 0 && (len(clusters) == 1 || hasQuorum(want)):
+	case wantedAnswers && err == nil && (len(clusters) == 1 || hasQuorum(want)):
 		return want, ""
-	case a.Look.Cluster.ID != "" && len(clusters[want]) > 0:
+	case wantedAnswers:
 		return want, fmt.Sprintf("the endpoints belong to different clusters, and the inventory's cluster %s has no quorum: %s", memberlist.HexID(want), strings.Join(seen, ", "))
 	case a.Look.Cluster.ID != "" && len(clusters) == 1:
 		return id, fmt.Sprintf("the inventory expects cluster %s, but the endpoints belong to %s; after a restore, write the new ID into the inventory (id)", a.Look.Cluster.ID, seen[0])

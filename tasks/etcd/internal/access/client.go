@@ -82,7 +82,8 @@ func New(l engine.Look, r Reach) (*Cluster, error) {
 		return nil, errors.New("there are no endpoints, neither in the task nor in the inventory's cluster block")
 	}
 	if r.Via != nil {
-		if a.via = r.Via.Name; l.DialFrom == nil {
+		a.via = r.Via.Name
+		if l.DialFrom == nil {
 			return nil, fmt.Errorf("cannot reach the cluster via host %s: connections through hosts are not available here", a.via)
 		}
 	}
@@ -279,5 +280,5 @@ func DescribeConnectError(err error) string {
 // isTimeout reports whether err is a timeout, which is a weaker sign against a member
 // than a refused connection.
 func isTimeout(err error) bool {
-	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || err != nil && status.Code(err) == codes.DeadlineExceeded
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || (err != nil && status.Code(err) == codes.DeadlineExceeded)
 }

@@ -147,7 +147,7 @@ func (a *Cluster) CompareHashes(ctx context.Context, c world.Cluster) (*Hashes, 
 			h.By[got.id] = got.memberHash
 		}
 		slices.Sort(h.Missing)
-		if denied != nil || h.IsComparable() && !compacted || try == 3 {
+		if denied != nil || (h.IsComparable() && !compacted) || try == 3 {
 			return h, cmp.Or(denied, ctx.Err())
 		}
 		h.Revision = latest
@@ -187,7 +187,7 @@ func (a *Cluster) hashMember(ctx context.Context, m world.Member, revision int64
 			if present {
 				h, err = c.Maintain().HashKV(c.RequestCtx, u, 0)
 			}
-			if !present || err == nil && h.Header.Revision != revision {
+			if !present || (err == nil && h.Header.Revision != revision) {
 				h, err = hash()
 			}
 			if err == nil {

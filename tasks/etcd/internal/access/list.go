@@ -63,11 +63,15 @@ func (all *listAnswers) untilAgreed(answers <-chan listAnswer, endpoints int) it
 	return func(yield func(listAnswer) bool) {
 		agreed := false
 		for s := range answers {
-			if all.add(s); !s.linear {
+			all.add(s)
+			if !s.linear {
 				endpoints--
 			}
-			agreed = agreed || s.err == nil && s.linear
-			if s.err == nil && !yield(s) || agreed && endpoints == 0 && len(all.groupEndpoints()) == 1 && len(findApart(all.lists)) == 0 {
+			agreed = agreed || (s.err == nil && s.linear)
+			if s.err == nil && !yield(s) {
+				return
+			}
+			if agreed && endpoints == 0 && len(all.groupEndpoints()) == 1 && len(findApart(all.lists)) == 0 {
 				return
 			}
 		}
@@ -99,7 +103,7 @@ func (c *Client) readAgreedList(reads *quorumReads) (*clientv3.MemberListRespons
 func isFrom35(v string) bool {
 	var major, minor int
 	_, err := fmt.Sscanf(v, "%d.%d", &major, &minor)
-	return err == nil && (major > 3 || major == 3 && minor >= 5)
+	return err == nil && (major > 3 || (major == 3 && minor >= 5))
 }
 
 // Listing is the member list as API 3 gives it.
@@ -145,12 +149,14 @@ func (a *Cluster) readListOnce(ctx context.Context, wait time.Duration) (l Listi
 	defer cancel()
 	var heard listAnswers
 	for s := range a.askForLists(ctx) {
-		if heard.add(s); s.err != nil {
+		heard.add(s)
+		if s.err != nil {
 			continue
 		}
 		id := s.response.Header.ClusterId
 		best := heard.findBest(id, a.Leaving)
-		if best != nil && best.linear && best.memberID() != a.Leaving && a.isMajority(len(heard.groupEndpoints()[id])) && len(findApart(heard.lists)) == 0 {
+		isAuthoritative := best != nil && best.linear && best.memberID() != a.Leaving
+		if isAuthoritative && a.isMajority(len(heard.groupEndpoints()[id])) && len(findApart(heard.lists)) == 0 {
 			return listingFrom(*best), 0, nil
 		}
 	}

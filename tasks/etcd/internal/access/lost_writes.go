@@ -56,7 +56,8 @@ func findLosses(first map[string]progress, read func() map[string]progress) map[
 		for s := range suspects {
 			p, hasPoor := before[s.poor]
 			r, hasRich := now[s.rich]
-			if suspects[s] = p.lacks(r); !hasPoor || !hasRich {
+			suspects[s] = p.lacks(r)
+			if !hasPoor || !hasRich {
 				suspects[s] = 0
 			}
 		}

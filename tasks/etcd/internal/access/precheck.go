@@ -39,7 +39,8 @@ func ListLiveVoters(c world.Cluster) []world.Member {
 // user lacks the role root. c is the model of a plan.
 func RequireRoot(ctx context.Context, l engine.Look, r Reach, c world.Cluster) error {
 	voters := ListLiveVoters(c)
-	if len(voters) == 0 || l.Cluster.API == 2 || l.Cluster.Auth.Username == "" && !l.Cluster.TLS.HasCertificate() {
+	hasCredentials := l.Cluster.Auth.Username != "" || l.Cluster.TLS.HasCertificate()
+	if len(voters) == 0 || l.Cluster.API == 2 || !hasCredentials {
 		return nil // without credentials, members that serve this program have no authentication
 	}
 	return CheckOnce(l, "root", func() error {

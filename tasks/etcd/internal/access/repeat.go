@@ -44,7 +44,7 @@ func (a *Cluster) SendRepeatable(ctx context.Context, what string, send func(ctx
 func IsRefusal(err error) bool {
 	var answer rpctypes.EtcdError
 	temporary := []codes.Code{codes.Unavailable, codes.DeadlineExceeded, codes.Canceled, codes.ResourceExhausted, codes.Unknown}
-	return errors.Is(err, rpctypes.ErrNoSpace) || errors.As(err, &answer) && !slices.Contains(temporary, answer.Code())
+	return errors.Is(err, rpctypes.ErrNoSpace) || (errors.As(err, &answer) && !slices.Contains(temporary, answer.Code()))
 }
 
 // Watch observes until arrived returns true, or until a change that was sent can no longer take

@@ -116,7 +116,8 @@ func (a *Cluster) recallOrSurvey(ctx context.Context) surveyed {
 	once, began := *a, time.Now()
 	once.Reads = &quorumReads{}
 	s := once.surveyOnce(ctx)
-	if s.began, s.versions = began, a.versions; ctx.Err() == nil {
+	s.began, s.versions = began, a.versions
+	if ctx.Err() == nil {
 		a.keepSurvey(s)
 	}
 	return s
@@ -220,7 +221,9 @@ func (a *Cluster) surveyOnce(outer context.Context) surveyed {
 			perhaps++
 			s.late = s.late || f.timedOut || f.why != ""
 		}
-		if !m.Learner && f.quorumPart() == world.Serves && best.linear && len(ids) == 1 && split == "" {
+		isServingVoter := !m.Learner && f.quorumPart() == world.Serves
+		isOneCluster := len(ids) == 1 && split == ""
+		if isServingVoter && best.linear && isOneCluster {
 			s.serving = append(s.serving, endpoint)
 		}
 	}
@@ -345,7 +348,7 @@ func collectAlarms(states map[string]*memberAnswer) []world.Alarm {
 	anyServes := slices.ContainsFunc(slices.Collect(maps.Values(states)), serves)
 	var alarms []world.Alarm
 	for _, f := range states {
-		if f == nil || f.status == nil || anyServes && !serves(f) {
+		if f == nil || f.status == nil || (anyServes && !serves(f)) {
 			continue
 		}
 		for _, e := range f.status.Errors {
@@ -420,7 +423,8 @@ func fillMembers(c *world.Cluster, states map[string]*memberAnswer) {
 func downgradeTarget(states map[string]*memberAnswer) string {
 	target, known := "", false
 	for _, f := range states {
-		if f == nil || f.status == nil || f.status.DowngradeInfo == nil || known && f.why != "" {
+		tells := f != nil && f.status != nil && f.status.DowngradeInfo != nil
+		if !tells || (known && f.why != "") {
 			continue
 		}
 		if serves := f.why == ""; serves || target == "" {

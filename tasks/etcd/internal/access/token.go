@@ -162,7 +162,7 @@ func (l *sharedToken) awaitLogin(ctx context.Context, target string, hasToken fu
 			l.ended = make(chan struct{})
 		}
 		ended := l.ended
-		begins := len(l.logins) == 0 || hasWaited && !slices.Contains(l.logins, target)
+		begins := len(l.logins) == 0 || (hasWaited && !slices.Contains(l.logins, target))
 		if begins {
 			l.logins = append(l.logins, target)
 		}
@@ -195,7 +195,7 @@ func (l *sharedToken) endLogin(target string) {
 // the member list that it remembers.
 func asksMemberItself(method string, req any) bool {
 	list, ok := req.(*pb.MemberListRequest)
-	return method == pb.Maintenance_Status_FullMethodName || ok && !list.Linearizable
+	return method == pb.Maintenance_Status_FullMethodName || (ok && !list.Linearizable)
 }
 
 // isServerAnswer reports whether err is a server's answer, not a missing one.

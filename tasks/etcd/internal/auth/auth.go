@@ -120,7 +120,8 @@ func asksForLogin(c *access.Client) (bool, error) {
 
 func (s *authState) readAdmins(c *access.Client) error {
 	_, err := c.RoleGet(c.RequestCtx, root)
-	if s.HasRole, s.Admins = err == nil, nil; ignoreMissing(err) != nil {
+	s.HasRole, s.Admins = err == nil, nil
+	if ignoreMissing(err) != nil {
 		return err
 	}
 	for _, name := range lists.AppendNew([]string{root}, s.Results.Users...) {
@@ -269,7 +270,8 @@ func verifyAuth(ctx context.Context, acc *access.Cluster, _ authArgs, r authResu
 			}
 			return err
 		})
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return false, fmt.Errorf("member %s: %w", m.Name, err)
 		}
 	}

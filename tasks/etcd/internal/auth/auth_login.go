@@ -93,7 +93,8 @@ func proveLogin(ctx context.Context, a *access.Cluster, c world.Cluster) error {
 	for _, m := range access.ListLiveVoters(c) {
 		limited, cancel := context.WithTimeout(ctx, a.ReadTimeout)
 		err := a.ReadFrom(limited, m.Endpoint, func(c *access.Client) error { return errorOf(c.UserList(c.RequestCtx)) })
-		if cancel(); access.CredentialsRefused(err) {
+		cancel()
+		if access.CredentialsRefused(err) {
 			return fmt.Errorf("member %s: %w", m.Name, err)
 		}
 	}
@@ -129,7 +130,8 @@ func listServingAPI2(ctx context.Context, a *access.Cluster, c world.Cluster) (n
 		if err == nil {
 			_ = answer.Body.Close() // it was only read
 		}
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			values, _ := readSetting(ctx, a.Look, m.Host, "enable-v2") // it is off by default
 			serves = slices.ContainsFunc(values, isSet)
 		}

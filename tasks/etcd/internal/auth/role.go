@@ -143,7 +143,8 @@ func (a roleArgs) edits(s roleState) (edits []edit) {
 			continue
 		}
 		// etcd replaces only the first permission that has the same key, and adds the others a second time.
-		if len(had) > 1 || len(had) == 1 && slices.ContainsFunc(slices.Concat(s.Permissions, wanted), func(o permission) bool { return o.key == p.key && o.end != p.end }) {
+		sharesKey := func(o permission) bool { return o.key == p.key && o.end != p.end }
+		if len(had) > 1 || (len(had) == 1 && slices.ContainsFunc(slices.Concat(s.Permissions, wanted), sharesKey)) {
 			edits = append(edits, a.revoke(had[0]))
 		}
 		edits = append(edits, a.grant(p))

@@ -77,7 +77,7 @@ func (a userArgs) subject() (kind, name string) { return "user", a.Name }
 
 // losesRoot reports whether the user is declared not to have the role root.
 func (a userArgs) losesRoot() bool {
-	return a.isAbsent() || a.Roles != nil && !slices.Contains(a.Roles, root)
+	return a.isAbsent() || (a.Roles != nil && !slices.Contains(a.Roles, root))
 }
 
 func checkUser(a userArgs) error {
@@ -190,7 +190,9 @@ func guardUser(_ string, a userArgs, s userState, w *world.World) (v world.Verdi
 	refuse := func(id, text, help string) { v.Checks = append(v.Checks, world.Check{ID: id, Text: text, Help: help}) }
 	for _, role := range a.Roles {
 		exists, declared := w.Roles[role]
-		if !exists && (declared || slices.Contains(s.Missing, role) && !w.Roles[""] && !w.Cluster.Vague) {
+		planMayAddIt := w.Roles[""] || w.Cluster.Vague
+		staysMissing := slices.Contains(s.Missing, role) && !planMayAddIt
+		if !exists && (declared || staysMissing) {
 			refuse("role-exists", fmt.Sprintf("user %s would get the role %s, which does not exist", a.Name, role), "declare the role with a task of type etcd_role before this one")
 		}
 	}

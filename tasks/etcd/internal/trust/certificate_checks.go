@@ -49,7 +49,7 @@ func checkCertificates(ctx context.Context, l engine.Look, a CertificatesArgs) (
 		clients = x.nameSide(ctx, pki.Client, t.CertFile, t.KeyFile, t.CAFile)
 	}
 	// A member that is getting TLS needs its certificate for peers with https before it has such a URL itself.
-	if forPeers || t.PeerCertFile != nil && pki.SecureURLs(a.Peers) != nil {
+	if forPeers || (t.PeerCertFile != nil && pki.SecureURLs(a.Peers) != nil) {
 		peers = x.nameSide(ctx, pki.Peer, t.PeerCertFile, t.PeerKeyFile, t.PeerCAFile)
 	}
 	if err := x.readFiles(ctx); err != nil {
@@ -85,7 +85,7 @@ func (x *certificateChecker) nameSide(ctx context.Context, role string, cert, ke
 // isAutomatic asks the host's settings. A host without any gets those of the members.
 func (x *certificateChecker) isAutomatic(ctx context.Context, role string) bool {
 	if x.present.Start.HasMember() {
-		return role == pki.Peer && x.present.Peers.IsAutomatic || role == pki.Client && x.present.Clients.IsAutomatic
+		return (role == pki.Peer && x.present.Peers.IsAutomatic) || (role == pki.Client && x.present.Clients.IsAutomatic)
 	}
 	urls := x.Cluster.Endpoints
 	if role == pki.Peer {
@@ -112,7 +112,7 @@ func (x *certificateChecker) nameFile(name *string, content pki.Content) *pki.Fi
 // readFiles reads the clock and the files, and checks each by itself.
 func (x *certificateChecker) readFiles(ctx context.Context) error {
 	user, group := x.present.Start.PlainUser()
-	if user == "" && x.present.Start.User() != "root" || !x.present.Start.HasMember() {
+	if (user == "" && x.present.Start.User() != "root") || !x.present.Start.HasMember() {
 		user, group = x.Cluster.User, x.Cluster.Group
 	}
 	host, err := pki.Read(ctx, x.Host, user, group, x.files...)
@@ -163,7 +163,8 @@ func (x *certificateChecker) checkPair(side startfile.Side) bool {
 func (x *certificateChecker) judge(f *pki.File, d pki.Demand) {
 	d.Clock, d.Life = x.clock, ptr.Duration(x.args.ValidFor, 24*time.Hour)
 	problems := d.Explain(f.Path, f.Chain)
-	if x.found.Problems = lists.AppendNew(x.found.Problems, problems...); problems == nil {
+	x.found.Problems = lists.AppendNew(x.found.Problems, problems...)
+	if problems == nil {
 		x.found.Warnings = lists.AppendNew(x.found.Warnings, pki.Demand{Life: expiryWarning}.Explain(f.Path, f.Chain)...)
 	}
 }

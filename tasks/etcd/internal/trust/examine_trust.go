@@ -28,7 +28,7 @@ type CertificateFiles struct {
 // etcd listens at no URL with https, or if the files are not known.
 func ReadCertificateFiles(ctx context.Context, r conn.Reader, start etcdunit.Start) *CertificateFiles {
 	set := startfile.Find(start)
-	if !set.Clients.IsSecure && !set.Peers.IsSecure || set.Read(ctx, r) != nil {
+	if (!set.Clients.IsSecure && !set.Peers.IsSecure) || set.Read(ctx, r) != nil {
 		return nil // the other observations of the host still count
 	}
 	return &CertificateFiles{set, new(set.FindUnloaded(ctx, r))}
@@ -145,7 +145,7 @@ func (t *comparison) checkServer(h *trustee) {
 	t.judge(h, f, pki.Demand{Names: urls, Roles: []string{pki.Server}})
 	// If this program trusts no certificate of any host, its own file is the wrong one.
 	fits := slices.ContainsFunc(t.hosts, func(o *trustee) bool {
-		return trusts(t.authorities, o.Clients.Cert) || trusts(t.authorities, o.Peers.Cert) || trusts(t.authorities, o.Clients.Authorities) && distrusts(o.Clients.Authorities, f)
+		return trusts(t.authorities, o.Clients.Cert) || trusts(t.authorities, o.Peers.Cert) || (trusts(t.authorities, o.Clients.Authorities) && distrusts(o.Clients.Authorities, f))
 	})
 	if fits && distrusts(t.authorities, f) {
 		addText(&h.found.Other, "the issuer %q of %s is not trusted by %s, which etcdplay uses", f.Chain.IssuerName(), f.Path, t.authorities.Path)
@@ -163,7 +163,7 @@ func (t *comparison) checkClientAuthority(h *trustee) {
 		return
 	}
 	if slices.ContainsFunc(t.hosts, func(o *trustee) bool { return trusts(o.Clients.Authorities, t.client) }) ||
-		distrusts(ca, server) && trusts(t.authorities, server) && trusts(t.authorities, t.client) {
+		(distrusts(ca, server) && trusts(t.authorities, server) && trusts(t.authorities, t.client)) {
 		addText(&h.found.Other, "%s lacks the CA %q, which issued etcdplay's client certificate", ca.Path, t.client.Chain.IssuerName())
 	}
 }

@@ -35,7 +35,9 @@ func FindTLSProblems(ctx context.Context, l engine.Look, start etcdunit.Start, c
 		}
 	}
 	isSecure := func(urls []string) bool { return len(urls) > 0 && len(pki.SecureURLs(urls)) == len(urls) }
-	if isSecure(a.Peers) && !isSecure(a.Member.PeerURLs) || isSecure(clients) && !isSecure(a.Member.ClientURLs) {
+	lacksPeerTLS := isSecure(a.Peers) && !isSecure(a.Member.PeerURLs)
+	lacksClientTLS := isSecure(clients) && !isSecure(a.Member.ClientURLs)
+	if lacksPeerTLS || lacksClientTLS {
 		return []string{"it would use http where the members use only https; use https in the URLs of its host in the inventory"}, nil
 	}
 	if l.Host, err = l.AtNow(ctx, l.Host.Name()); err != nil {

@@ -219,7 +219,8 @@ func (h *Observation) readLog(dir, snapDir string) error {
 	h.Member, h.Cluster = strconv.FormatUint(ids.GetNodeID(), 16), strconv.FormatUint(ids.GetClusterID(), 16)
 	h.Term, h.Index, h.Commit, h.LogReadable = term, index, log.commit, true
 	// etcd ignores a snapshot that its log does not record as committed. From 3.7 on, the record alone counts.
-	if h.Snap = from.GetIndex(); h.Outline.minor() < 7 {
+	h.Snap = from.GetIndex()
+	if h.Outline.minor() < 7 {
 		h.Snap = newestSnap(snapDir, from.GetIndex())
 	}
 	lacksDatabase := h.DatabaseUnused || isAbsent(filepath.Join(snapDir, "db"))
@@ -327,7 +328,7 @@ func hashKeys(b *bbolt.Bucket) (hash string, unordered uint32) {
 // readBuckets reads index, revision, version and members from the database.
 func (h *Observation) readBuckets(tx *bbolt.Tx) error {
 	meta, keys := tx.Bucket([]byte("meta")), tx.Bucket([]byte("key"))
-	if first, _ := tx.Cursor().First(); first == nil || meta != nil && keys == nil {
+	if first, _ := tx.Cursor().First(); first == nil || (meta != nil && keys == nil) {
 		return errUnused
 	}
 	if meta == nil || keys == nil {

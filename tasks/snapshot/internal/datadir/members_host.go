@@ -107,7 +107,7 @@ func (l raftLog) listMembers(db *Outline, snapDir string, end uint64) (members [
 	for _, c := range l.listChanges(max(l.commit, db.Applied)) {
 		// The limit of learners is a setting, so only the database shows that one was refused.
 		absent := c.Learner && c.index <= db.Applied && stored[c.ID].ID == ""
-		if c.IsPromote || c.index > after && !absent {
+		if c.IsPromote || (c.index > after && !absent) {
 			all.apply(c)
 		}
 	}

@@ -58,7 +58,8 @@ func copyKeys(tx *bbolt.Tx, q keyset.Request) (keyset.Answer, error) {
 			continue
 		}
 		if mvcc.IsTombstone(revision) {
-			if history.Delete(name, last); counts {
+			history.Delete(name, last)
+			if counts {
 				delete(found, string(name))
 			}
 			continue
@@ -68,7 +69,8 @@ func copyKeys(tx *bbolt.Tx, q keyset.Request) (keyset.Answer, error) {
 			return keyset.Answer{}, Refuse(CodeCorrupt, "%s is damaged at revision %d: %v", q.Snapshot, last, err)
 		}
 		k := keyset.Key{Name: name, Value: FieldOf(entry, valueField), Created: kv.CreateRevision, Modified: last, Leased: kv.Lease != 0}
-		if history.Put(k); counts {
+		history.Put(k)
+		if counts {
 			found[string(name)] = k
 		}
 	}

@@ -65,7 +65,8 @@ func Open(ctx context.Context, root onhost.Root, path, temp string) (p Snapshot,
 	case !info.Mode().IsRegular():
 		return p, Refuse(CodeFormat, "%s is not a file", path)
 	}
-	if p.Size, p.Given = info.Size(), info.Size(); !IsPacked(f.Name()) {
+	p.Size, p.Given = info.Size(), info.Size()
+	if !IsPacked(f.Name()) {
 		return p, nil
 	}
 	temp = cmp.Or(temp, os.Getenv("TMPDIR"), "/var/tmp") // /tmp is often in memory
@@ -199,7 +200,8 @@ func (u *unpacker) take(name string, r io.Reader) error {
 	}
 	for u.ctx.Err() == nil {
 		n, err := io.CopyN(u.out, in, 16<<20)
-		if u.size += n; err == io.EOF {
+		u.size += n
+		if err == io.EOF {
 			return nil
 		} else if err != nil {
 			return err

@@ -54,7 +54,8 @@ func ReadEntries(tx *bbolt.Tx, sum io.Writer, visit func(entry []byte, deleted b
 			if len(k) < 17 || k[8] != '_' { // eight bytes, a sign, eight bytes
 				return fmt.Errorf("cannot parse the revision %.40q", k)
 			}
-			if revision = mvcc.BytesToRev(k).Main; !isMessage(v) {
+			revision = mvcc.BytesToRev(k).Main
+			if !isMessage(v) {
 				return fmt.Errorf("cannot parse the entry of revision %d", revision)
 			}
 			visit(v, mvcc.IsTombstone(k))
