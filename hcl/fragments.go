@@ -26,7 +26,7 @@ func (s *loader) readFragments(f *syntax.File) (found engine.Diagnostics) {
 func (s *loader) readFragment(f *syntax.File, include *hclsyntax.Block) engine.Diagnostics {
 	name := include.Labels[0]
 	finding := func(summary, format string, args ...any) engine.Diagnostics {
-		return engine.Diagnostics{diag.New(diag.BadFragment, summary, include.LabelRanges[0], diag.Place{In: "include " + quoteString(name)}, format, args...)}
+		return engine.Diagnostics{diag.New(diag.BadFragment, summary, include.LabelRanges[0], diag.Place{In: "include " + diag.Quote(name)}, format, args...)}
 	}
 	if !fs.ValidPath(name) || strings.HasSuffix(name, ".hcl") {
 		return finding("Invalid name of a fragment", "Write the name of a file in the fragments directory next to the playbook, without that directory and without .hcl.")

@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/hashicorp/hcl/v2/hclwrite"
-	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/hcl/diag"
@@ -56,7 +55,7 @@ func (p *Playbook) Resolve() (text []byte, dir string, found engine.Diagnostics)
 			}
 			name, ok := literalString(x.Expression)
 			if byName := p.callees[t.Task].File.Name == Shipped+"/"+name+".hcl"; ok && !byName {
-				paths[x.File] = append(paths[x.File], replaceRange(x.Range(), quoteString(relocatePath(to, name))))
+				paths[x.File] = append(paths[x.File], replaceRange(x.Range(), diag.Quote(relocatePath(to, name))))
 			}
 		}
 	}
@@ -118,8 +117,6 @@ func relocatePath(to, name string) string {
 	return path.Join(to, name)
 }
 
-func quoteString(s string) string { return string(hclwrite.TokensForValue(cty.StringVal(s)).Bytes()) }
-
 func replaceRange(r hcl.Range, text string) syntax.Edit {
 	return syntax.Edit{Start: r.Start.Byte, End: r.End.Byte, Text: text}
 }
@@ -143,7 +140,7 @@ func (m *pathMover) visitNode(n hclsyntax.Node) hcl.Diagnostics {
 			if m.borrowed[filepath.Join(m.from, name)] {
 				name = Shipped + "/" + name
 			}
-			m.edits = append(m.edits, replaceRange(n.Args[0].Range(), quoteString(relocatePath(m.to, name))))
+			m.edits = append(m.edits, replaceRange(n.Args[0].Range(), diag.Quote(relocatePath(m.to, name))))
 		}
 	case *hclsyntax.Attribute:
 		for _, x := range scope.Mentions(n.Expr) {
@@ -162,9 +159,9 @@ func (m *pathMover) movePathReference(x hclsyntax.Expression) {
 	if !ok || t.Traversal.RootName() != "path" {
 		return
 	}
-	value := quoteString(m.to)
+	value := diag.Quote(m.to)
 	if !strings.HasPrefix(m.to, Shipped) {
-		value = `"${path.playbook}/` + strings.TrimPrefix(quoteString(m.to), `"`)
+		value = `"${path.playbook}/` + strings.TrimPrefix(diag.Quote(m.to), `"`)
 		if m.here {
 			value = "trimprefix(" + value + `, "./")`
 		}

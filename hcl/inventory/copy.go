@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclwrite"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
 // Copy is what an inventory says about one cluster, to be written for another machine. The caller
@@ -68,13 +69,13 @@ func (c Copy) Write() ([]byte, error) {
 		writeHost(&b, h, c.setups[h.Name])
 	}
 	for _, g := range c.Groups {
-		fmt.Fprintf(&b, "\ngroup %s {\nhosts = %s\n}\n", quoteHCL(g.Name), quoteList(g.Hosts))
+		fmt.Fprintf(&b, "\ngroup %s {\nhosts = %s\n}\n", diag.Quote(g.Name), quoteList(g.Hosts))
 	}
 	for _, p := range c.Cluster.Backups {
 		writeBackup(&b, p)
 	}
 	for _, n := range c.Notices {
-		fmt.Fprintf(&b, "\nnotify %s {\n", quoteHCL(n.Name))
+		fmt.Fprintf(&b, "\nnotify %s {\n", diag.Quote(n.Name))
 		writeAttribute(&b, "url", n.URL)
 		writeAttribute(&b, "url_env", n.URLEnv)
 		writeAttribute(&b, "url_file", n.URLFile)
@@ -92,7 +93,7 @@ func (c Copy) Write() ([]byte, error) {
 
 func (c Copy) writeCluster(b *strings.Builder) {
 	k := c.Cluster
-	fmt.Fprintf(b, "\ncluster %s {\n", quoteHCL(k.Name))
+	fmt.Fprintf(b, "\ncluster %s {\n", diag.Quote(k.Name))
 	writeAttribute(b, "id", k.ID)
 	if k.API == 2 {
 		b.WriteString("api = 2\n")
@@ -117,10 +118,10 @@ func (c Copy) writeCluster(b *strings.Builder) {
 }
 
 func writeHost(b *strings.Builder, h engine.HostSpec, setup string) {
-	fmt.Fprintf(b, "\nhost %s {\naddress = %s\n", quoteHCL(h.Name), quoteHCL(h.Address))
+	fmt.Fprintf(b, "\nhost %s {\naddress = %s\n", diag.Quote(h.Name), diag.Quote(h.Address))
 	writeMap(b, "labels", h.Labels)
 	k := h.Connection
-	fmt.Fprintf(b, "\nconnection %s {\n", quoteHCL(k.Kind))
+	fmt.Fprintf(b, "\nconnection %s {\n", diag.Quote(k.Kind))
 	writeAttribute(b, "dir", k.Dir)
 	writeAttribute(b, "user", k.User)
 	writeAttribute(b, "known_hosts", k.KnownHosts)
@@ -164,7 +165,7 @@ func WriteBackups(places []engine.BackupPlace) []byte {
 }
 
 func writeBackup(b *strings.Builder, p engine.BackupPlace) {
-	fmt.Fprintf(b, "\nbackup %s {\n", quoteHCL(p.Name))
+	fmt.Fprintf(b, "\nbackup %s {\n", diag.Quote(p.Name))
 	writeAttribute(b, "directory", p.Directory)
 	writeAttribute(b, "host", p.Host)
 	writeList(b, "recipients", p.Recipients)
@@ -204,7 +205,7 @@ func writeMap(b *strings.Builder, name string, values map[string]string) {
 	}
 	var parts []string
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		parts = append(parts, strconv.Quote(key)+" = "+quoteHCL(values[key]))
+		parts = append(parts, strconv.Quote(key)+" = "+diag.Quote(values[key]))
 	}
 	fmt.Fprintf(b, "%s = { %s }\n", name, strings.Join(parts, ", "))
 }

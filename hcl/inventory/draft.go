@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclwrite"
-	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
 // Draft contains what is known about a running cluster, to write a first
@@ -46,9 +46,9 @@ type Route struct {
 // describeRoute returns the first lines of a host block.
 func (d Draft) describeRoute(h engine.HostSpec) string {
 	r := d.Routes[h.Name]
-	text := fmt.Sprintf("host %s {\naddress = %s\n", quoteHCL(h.Name), quoteHCL(cmp.Or(r.Address, h.Address)))
+	text := fmt.Sprintf("host %s {\naddress = %s\n", diag.Quote(h.Name), diag.Quote(cmp.Or(r.Address, h.Address)))
 	if r.ProxyJump != "" {
-		text += fmt.Sprintf("\n# It cannot be reached directly. If the jump host is down, name another one.\nconnection \"ssh\" {\nproxy_jump = %s\n}\n", quoteHCL(r.ProxyJump))
+		text += fmt.Sprintf("\n# It cannot be reached directly. If the jump host is down, name another one.\nconnection \"ssh\" {\nproxy_jump = %s\n}\n", diag.Quote(r.ProxyJump))
 	}
 	return text
 }
@@ -65,7 +65,7 @@ func (d Draft) Hosts() ([]engine.HostSpec, error) {
 
 // load returns the inventory as far as the cluster itself shows it.
 func (d Draft) load() (*Inventory, error) {
-	src := d.header() + fmt.Sprintf("cluster %s {\n members = %s\n", quoteHCL(d.Name), quoteList(d.hostNames())) + d.client() + "}\n"
+	src := d.header() + fmt.Sprintf("cluster %s {\n members = %s\n", diag.Quote(d.Name), quoteList(d.hostNames())) + d.client() + "}\n"
 	hosts := d.memberHosts()
 	for _, h := range hosts {
 		src += d.describeRoute(h) + "}\n"
@@ -96,7 +96,7 @@ func (d Draft) Write() ([]byte, error) {
 	var b strings.Builder
 	b.WriteString(d.header())
 	b.WriteString(d.describeManager(c))
-	fmt.Fprintf(&b, "cluster %s {\n", quoteHCL(d.Name))
+	fmt.Fprintf(&b, "cluster %s {\n", diag.Quote(d.Name))
 	writeAttribute(&b, "id", d.ID)
 	common := d.writeCluster(&b, c, hosts)
 	b.WriteString("}\n")
@@ -151,7 +151,7 @@ func (d Draft) header() string {
 	var b strings.Builder
 	b.WriteString("inventory {\nlanguage = 1\n}\n\n")
 	if d.Sandbox != "" {
-		fmt.Fprintf(&b, "connection \"sandbox\" {\ndir = %s\n}\n\n", quoteHCL(d.Sandbox))
+		fmt.Fprintf(&b, "connection \"sandbox\" {\ndir = %s\n}\n\n", diag.Quote(d.Sandbox))
 		return b.String()
 	}
 	b.WriteString("connection \"ssh\" {\n")
@@ -317,15 +317,10 @@ func (d Draft) hostNames() []string {
 
 func writeAttribute(b *strings.Builder, name, value string) {
 	if value != "" {
-		fmt.Fprintf(b, "%s = %s\n", name, quoteHCL(value))
+		fmt.Fprintf(b, "%s = %s\n", name, diag.Quote(value))
 	}
 }
 
-// quoteHCL returns s as a string literal of the language.
-func quoteHCL(s string) string {
-	return string(hclwrite.TokensForValue(cty.StringVal(s)).Bytes())
-}
-
 func quoteList(of []string) string {
-	return "[" + strings.Join(lists.Map(of, quoteHCL), ", ") + "]"
+	return "[" + strings.Join(lists.Map(of, diag.Quote), ", ") + "]"
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
 // editor changes values in the text of a file that was loaded. It works on the bytes as they are on
@@ -71,7 +72,7 @@ func (e *editor) correct(c Correction) error {
 			e.remove(list, gone)
 			now = slices.Delete(now, gone, gone+1)
 		case len(added) > 0:
-			e.add(list, quoteHCL(added[0]))
+			e.add(list, diag.Quote(added[0]))
 			now = append(now, added[0])
 		default:
 			return errUnusualForm
@@ -84,7 +85,7 @@ func (e *editor) replaceString(expr hclsyntax.Expression, value string) error {
 	if expr == nil || e.text[expr.Range().Start.Byte] != '"' {
 		return errUnusualForm
 	}
-	e.splice(expr.Range().Start.Byte, expr.Range().End.Byte, quoteHCL(value))
+	e.splice(expr.Range().Start.Byte, expr.Range().End.Byte, diag.Quote(value))
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
+	"github.com/etcdplay/etcdplay/hcl/diag"
 	"github.com/etcdplay/etcdplay/hcl/syntax"
 )
 
@@ -30,7 +31,7 @@ func (inv *Inventory) Excerpt(cluster string) []byte {
 			kept := slices.DeleteFunc(slices.Clone(g.Hosts), func(h string) bool { return inv.ownerOf[h] != "" && inv.ownerOf[h] != cluster })
 			if len(kept) < len(g.Hosts) {
 				if len(kept) > 0 {
-					fmt.Fprintf(&text, "group %s {\n  hosts = %s\n}\n\n", quoteHCL(g.Name), quoteList(kept))
+					fmt.Fprintf(&text, "group %s {\n  hosts = %s\n}\n\n", diag.Quote(g.Name), quoteList(kept))
 				}
 				continue
 			}

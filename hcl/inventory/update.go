@@ -11,6 +11,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/hcl/diag"
 )
 
 // Facts are what a run has made of a cluster. What is empty is not known.
@@ -56,7 +57,7 @@ func (c Correction) valueText() string {
 	case c.Values[0] == "":
 		return "null"
 	}
-	return quoteHCL(c.Values[0])
+	return diag.Quote(c.Values[0])
 }
 
 // Path names the argument with its place: "members", "tls.ca_file", "host.node1.peer_urls".

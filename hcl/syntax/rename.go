@@ -147,7 +147,7 @@ func (f *File) renameIn(body *hclsyntax.Body, names map[symbol]string) {
 		if last := len(b.Labels) - 1; last >= 0 {
 			if name, ok := names[symbol{labelKinds[b.Type], b.Labels[last]}]; ok {
 				b.Labels[last] = name
-				f.noteRename(b.LabelRanges[last], quoteString(name))
+				f.noteRename(b.LabelRanges[last], diag.Quote(name))
 			}
 		}
 		for _, a := range sortedAttributes(b.Body) {

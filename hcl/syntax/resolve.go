@@ -8,8 +8,6 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
-	"github.com/hashicorp/hcl/v2/hclwrite"
-	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/hcl/diag"
 )
@@ -108,18 +106,14 @@ func (r *resolver) playbookBlock(head []string) string {
 		b.WriteString(commentLine("%s", line))
 	}
 	h := r.p.Header
-	fmt.Fprintf(&b, "playbook %s {\nlanguage = %d\n", quoteString(h.Name), h.Language)
+	fmt.Fprintf(&b, "playbook %s {\nlanguage = %d\n", diag.Quote(h.Name), h.Language)
 	for _, a := range [][2]string{{"required_version", h.RequiredVersion}, {"version", h.Version}, {"description", h.Description}} {
 		if a[1] != "" {
-			fmt.Fprintf(&b, "%s = %s\n", a[0], quoteString(a[1]))
+			fmt.Fprintf(&b, "%s = %s\n", a[0], diag.Quote(a[1]))
 		}
 	}
 	b.WriteString("}")
 	return b.String()
-}
-
-func quoteString(s string) string {
-	return string(hclwrite.TokensForValue(cty.StringVal(s)).Bytes())
 }
 
 // commentLine returns a comment on a line of its own.

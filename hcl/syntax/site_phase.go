@@ -132,9 +132,9 @@ func (r *resolver) insertAddedPhases() {
 }
 
 func (r *resolver) addedPhase(ph *Phase) string {
-	text := commentLine("added at %s", fileAndLine(ph.Range)) + "phase " + quoteString(ph.Name) + " {\n"
+	text := commentLine("added at %s", fileAndLine(ph.Range)) + "phase " + diag.Quote(ph.Name) + " {\n"
 	if ph.Description != "" {
-		text += "description = " + quoteString(ph.Description) + "\n"
+		text += "description = " + diag.Quote(ph.Description) + "\n"
 	}
 	for _, x := range []*Expr{ph.When, ph.Hosts} {
 		if x != nil {
