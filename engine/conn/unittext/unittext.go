@@ -1,6 +1,6 @@
-// Package unittext splits the text of systemd's unit files and drop-ins into settings, and
-// their values into words, as systemd does. It must not know what a setting means, or read
-// files. Begin reading at Parse.
+// Package unittext splits the text of systemd's unit files, drop-ins and environment files into
+// settings, and their values into words, as systemd does. It must not know what a setting means,
+// or read files. Begin reading at Parse.
 package unittext
 
 import (
