@@ -49,7 +49,8 @@ func readProcesses(ctx context.Context, r conn.Reader, unit string) (conn.Unit, 
 	return u, seen, cmp.Or(err, listErr)
 }
 
-// findMemberProcess returns the etcd that the cluster's unit runs; nil if none is seen.
+// findMemberProcess returns the etcd that the cluster's unit runs; nil if none is seen. Unlike
+// etcdunit.Start.FindProcess, it relies on no file of the unit, because its callers verify what those files claim.
 func findMemberProcess(ctx context.Context, l engine.Look) (conn.Unit, *proc.Process, error) {
 	u, seen, err := readProcesses(ctx, l.Host, l.Cluster.Unit)
 	all := seen.Processes

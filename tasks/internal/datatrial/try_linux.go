@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/etcdplay/etcdplay/engine"
-	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/internal/proc"
 	"github.com/etcdplay/etcdplay/tasks/onhost"
 )
 
@@ -64,7 +64,7 @@ func Try(ctx context.Context, root onhost.Root, q Request, explain func(output [
 // start the real member.
 func isEtcdBinary(file string) bool {
 	target, err := filepath.EvalSymlinks(file)
-	if err != nil || !etcdName.MatchString(filepath.Base(target)) {
+	if err != nil || !proc.HasEtcdName(target) {
 		return false
 	}
 	f, err := os.Open(target)
@@ -76,8 +76,6 @@ func isEtcdBinary(file string) bool {
 	_, err = io.ReadFull(f, magic)
 	return err == nil && string(magic) == "\x7fELF"
 }
-
-var etcdName = lazyregexp.New(`^etcd([._-]?v?[0-9].*)?$`)
 
 func (s *scratch) try(ctx context.Context, binary string, commit uint64, explain func([]byte) string) Result {
 	if err := s.fill(ctx); err != nil {

@@ -48,6 +48,9 @@ func parseHost(printed string) Host {
 // etcdName matches the names under which etcd is installed, such as etcd3 and etcd-v3.5.9.
 var etcdName = lazyregexp.New(`^etcd([._-]?v?[0-9].*)?$`)
 
+// HasEtcdName reports whether a file is named like an etcd binary.
+func HasEtcdName(file string) bool { return etcdName.MatchString(path.Base(file)) }
+
 // parseProcess returns false for a process that is no server of etcd.
 func parseProcess(host, f observation) (p Process, ok bool) {
 	// The ID, and then the fields of proc_pid_stat(5) from the third on.
@@ -81,7 +84,7 @@ func parseProcess(host, f observation) (p Process, ok bool) {
 	isOther := func(w string) bool {
 		return w == "grpc-proxy" || w == "gateway" || strings.TrimLeft(w, "-") == "version"
 	}
-	return p, etcdName.MatchString(path.Base(p.Argv[0])) && (len(p.Argv) == 1 || !isOther(p.Argv[1]))
+	return p, HasEtcdName(p.Argv[0]) && (len(p.Argv) == 1 || !isOther(p.Argv[1]))
 }
 
 // parseNumber returns 0 for what is no number.
