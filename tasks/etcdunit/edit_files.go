@@ -13,7 +13,6 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/unittext"
-	"github.com/etcdplay/etcdplay/engine/world"
 )
 
 // fileCache is a host that is asked for each file only once: a configuration is read
@@ -295,69 +294,4 @@ func (c *Configuration) expandSpecifiers(ctx context.Context, w string) string {
 		"%%", "%", "%n", c.unit, "%N", name, "%p", prefix, "%i", instance, "%H", c.hostname, "%l", short,
 		"%m", strings.TrimSpace(string(id)), "%t", "/run", "%S", "/var/lib", "%C", "/var/cache", "%L", "/var/log", "%E", "/etc",
 	).Replace(w)
-}
-
-// IsMasked reports whether a unit is masked, by this program or by systemctl mask. The files of
-// a masked unit change without a reload of systemd: nothing can start it with what systemd has
-// read, and unmasking it makes systemd read them.
-func IsMasked(u conn.Unit) bool {
-	return u.LoadState == "masked" || u.Held || FindMask(u) != ""
-}
-
-// FindMask returns the file by which this program has masked a unit; "" if it has not.
-func FindMask(u conn.Unit) string {
-	for _, file := range u.DropInPaths {
-		if strings.TrimPrefix(path.Base(file), ".") == world.MaskDropin {
-			return file
-		}
-	}
-	return ""
-}
-
-// ReadUnmasked is Read for a unit that may be masked: the result is what it would start with once
-// it is unmasked.
-func ReadUnmasked(ctx context.Context, r conn.Reader, u conn.Unit, unit string) (Start, error) {
-	if !hidesStart(u) {
-		return Read(ctx, r, u)
-	}
-	c, err := ReadConfiguration(ctx, r, unit, "")
-	if err != nil {
-		return Start{}, err
-	}
-	return c.Start(), nil
-}
-
-// hidesStart reports whether systemd shows no settings of a masked unit, or those from before its
-// files changed.
-func hidesStart(u conn.Unit) bool {
-	changedUnderMask := u.NeedDaemonReload && IsMasked(u)
-	return u.Name != engine.StaticPod && (u.LoadState == "masked" || changedUnderMask)
-}
-
-// WhyOnlyMask says that a masked unit has no file behind its mask, and what to do; "" if it has one. Without that mask,
-// systemd may make a unit of a script in /etc/init.d, which starts an etcd that nobody has read. unmasked is from Unmasked.
-func WhyOnlyMask(masked, unmasked conn.Unit) (why, cure string) {
-	if !hidesStart(masked) || unmasked.LoadState != "" {
-		return "", ""
-	}
-	why = unmasked.Name + " has no unit file, or only an empty one or a link to /dev/null"
-	if path.Base(masked.FragmentPath) == unmasked.Name {
-		why += " (" + masked.FragmentPath + ")"
-	}
-	return why, "Put the unit file back, and run systemctl daemon-reload. If systemd generates the unit, unmask it by hand"
-}
-
-// Unmasked returns a masked unit as it will be once it is unmasked, and any other unit as it
-// is. If no file has the unit, it starts nothing.
-func Unmasked(ctx context.Context, r conn.Reader, masked conn.Unit, unit string) (conn.Unit, error) {
-	if !hidesStart(masked) {
-		return masked, nil
-	}
-	c, err := ReadConfiguration(ctx, r, unit, "")
-	if err != nil {
-		return conn.Unit{}, err
-	}
-	u, err := c.loadUnit(ctx, &editedFiles{fileCache: c.host})
-	u.Name, u.ActiveState, u.UnitFileState = unit, masked.ActiveState, masked.UnitFileState
-	return u, err
 }

@@ -72,7 +72,7 @@ func (e *Elections) Learn(ctx context.Context, l engine.Look, endpoints []string
 			if err != nil {
 				continue
 			}
-			if s, err := Read(ctx, r, u); err == nil && len(s.Argv) > 0 {
+			if s, err := ReadUnmasked(ctx, r, u, l.Cluster.On(host).Unit); err == nil && len(s.Argv) > 0 {
 				e.Note(s)
 				return // asking stays true: all members have the same timeout
 			}

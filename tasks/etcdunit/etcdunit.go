@@ -39,6 +39,8 @@ type Start struct {
 // Read determines what a unit would start with. The unit must be loaded. The result is
 // empty for a unit that starts nothing. A missing file has no settings; any other error
 // of reading a file is returned. more is read in the same round trip as the files of the unit.
+//
+// A mask hides settings from Read. For the settings of a host, use ReadHost or ReadUnmasked.
 func Read(ctx context.Context, r conn.Reader, u conn.Unit, more ...*conn.Glance) (Start, error) {
 	return RunnerOf(u.Name).Next(ctx, r, u, more...)
 }

@@ -51,9 +51,7 @@ func ReadHost(ctx context.Context, r conn.Reader, unit string, isMember func(pro
 		reading.Go(func() { h.Manager, noManager = FindManager(ctx, r) })
 	}
 	if err == nil {
-		if h.Loaded, h.Unread = Unmasked(ctx, r, u, unit); h.Unread == nil {
-			h.Next, h.Unread = Read(ctx, r, h.Loaded, more...)
-		}
+		h.Loaded, h.Next, h.Unread = readNext(ctx, r, u, unit, more...)
 	}
 	reading.Wait()
 	h.Unread = cmp.Or(h.Unread, noManager)

@@ -48,7 +48,7 @@ func listMemberDirs(ctx context.Context, r conn.Reader, c engine.Cluster) (dirs 
 		case err != nil:
 			return nil, err
 		default:
-			start, err := etcdunit.Read(ctx, r, u)
+			start, err := etcdunit.ReadUnmasked(ctx, r, u, c.Unit)
 			if err != nil {
 				return nil, err
 			}

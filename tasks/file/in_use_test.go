@@ -1,6 +1,7 @@
 package file_test
 
 import (
+	"context"
 	"errors"
 	"os"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/tasks/file"
 )
 
@@ -44,5 +46,39 @@ func TestRemoveRefusesDataInUse(t *testing.T) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
+	}
+}
+
+// maskedHost has a unit that systemctl has masked, so that only its file shows the settings.
+type maskedHost struct {
+	conn.Reader
+	unitFile string
+}
+
+func (maskedHost) Name() string { return "etcd-1" }
+
+func (maskedHost) Unit(_ context.Context, name string) (conn.Unit, error) {
+	return conn.Unit{Name: name, LoadState: "masked"}, nil
+}
+
+func (h maskedHost) ReadFile(_ context.Context, path string) ([]byte, error) {
+	if path == "/usr/lib/systemd/system/etcd.service" {
+		return []byte(h.unitFile), nil
+	}
+	return nil, os.ErrNotExist
+}
+
+func (maskedHost) Stat(context.Context, string) (conn.Info, error) {
+	return conn.Info{}, os.ErrNotExist
+}
+
+func (maskedHost) ReadDir(context.Context, string) ([]conn.Info, error) { return nil, os.ErrNotExist }
+
+func TestUseBehindMask(t *testing.T) {
+	const old = "/var/lib/etcd.before-20261122T222806Z-cb78"
+	host := maskedHost{unitFile: "[Service]\nExecStart=/usr/bin/etcd --data-dir=" + old + "\n"}
+	got, err := file.FindUse(t.Context(), host, engine.Cluster{Unit: "etcd.service", DataDir: "/var/lib/etcd"}, old)
+	if err != nil || !strings.Contains(got, old) {
+		t.Errorf("got %q, %v; want that etcd uses %s", got, err, old)
 	}
 }

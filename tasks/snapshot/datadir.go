@@ -154,7 +154,7 @@ func logOutside(ctx context.Context, l engine.Look) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	start, err := etcdunit.Read(ctx, l.Host, u)
+	start, err := etcdunit.ReadUnmasked(ctx, l.Host, u, l.Cluster.Unit)
 	if err != nil {
 		return "", err
 	}

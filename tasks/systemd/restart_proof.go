@@ -136,7 +136,7 @@ func (r restartProof) checkData(ctx context.Context, u conn.Unit, p proc.Process
 	if describeDatabase(p) == r.before.Database {
 		return nil
 	}
-	next, err := etcdunit.Read(ctx, r.Host, u)
+	next, err := etcdunit.ReadUnmasked(ctx, r.Host, u, r.Cluster.Unit)
 	if err != nil {
 		return unproved(err.Error())
 	}
@@ -156,7 +156,7 @@ func (r restartProof) checkSettings(ctx context.Context, u conn.Unit, p proc.Pro
 	if len(r.written) == 0 {
 		return nil
 	}
-	next, nextErr := etcdunit.Read(ctx, r.Host, u)
+	next, nextErr := etcdunit.ReadUnmasked(ctx, r.Host, u, r.Cluster.Unit)
 	now, nowErr := etcdunit.ReadProcess(ctx, r.Host, p)
 	if err := cmp.Or(nextErr, nowErr); err != nil {
 		return unproved(err.Error())

@@ -32,7 +32,7 @@ func observeCheck(ctx context.Context, l engine.Look, a checkArgs) (f findings, 
 			return f, err
 		}
 	}
-	start, err := etcdunit.Read(ctx, l.Host, u)
+	start, err := etcdunit.ReadUnmasked(ctx, l.Host, u, l.Cluster.Unit)
 	if err != nil {
 		return f, err
 	}

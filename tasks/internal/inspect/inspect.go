@@ -71,7 +71,7 @@ func ReadStart(ctx context.Context, l engine.Look, host string) (r conn.Reader, 
 		return nil, h, err
 	}
 	if h.Unit, err = r.Unit(ctx, l.Cluster.On(host).Unit); err == nil {
-		h.Next, err = etcdunit.Read(ctx, r, h.Unit)
+		h.Next, err = etcdunit.ReadUnmasked(ctx, r, h.Unit, l.Cluster.On(host).Unit)
 	}
 	return r, h, err
 }
