@@ -190,7 +190,7 @@ func printSandbox(ui *console.Console, s *sandbox.Sandbox) {
 			b.WriteString("After the bootstrap, create that user and enable authentication with etcdctl.\n")
 		}
 	}
-	fmt.Fprintf(&b, "\nTo use it:\n\n  export ETCDPLAY_INVENTORY=%s\n", s.Inventory())
+	fmt.Fprintf(&b, "\nTo use it from any directory:\n\n  export ETCDPLAY_INVENTORY=%s\n", s.Inventory())
 	ui.Result(report.Table(b.String()), render.Record{
 		Message: "sandbox " + s.Name() + " is up", Type: "sandbox",
 		Data: map[string]any{"folder": s.Dir, "inventory": s.Inventory(), "hosts": s.Hosts()},
