@@ -18,7 +18,8 @@ import (
 var patroniHosts = []int{4, 5}
 
 // TestPatroniRestarts holds that no rolling restart demotes PostgreSQL, if the site is set up as
-// docs/how-to/patroni.md says. Each test here prints its rows of that page's table.
+// docs/how-to/patroni.md says. Each test here prints its rows of the table in
+// docs/developers/benchmarks.md.
 func TestPatroniRestarts(t *testing.T) {
 	s := newPatroniSite(t)
 	restart := func() { s.run("rolling-restart") }
