@@ -20,16 +20,40 @@ import (
 // word or a path. A block that begins with a comment with a file's name is that file, and one that
 // begins with addToInventory is added to the inventory of the sandbox.
 func TestDocs(t *testing.T) {
-	for page, commands := range map[string]int{
-		"README.md": 6, "docs/cluster.md": 6, "docs/jobs.md": 8, "docs/emergency.md": 6, "docs/playbooks.md": 6,
-		"docs/how-to/changes.md": 6, "docs/how-to/members.md": 3, "docs/how-to/guide.md": 1,
-		"docs/how-to/backups.md": 0, "docs/how-to/hooks.md": 0, "docs/how-to/patroni.md": 0, "docs/reference/inventory.md": 0,
-	} {
-		t.Run(page, func(t *testing.T) {
+	for _, page := range typedPages {
+		t.Run(page.path, func(t *testing.T) {
 			t.Parallel()
-			typePage(t, page, commands)
+			typePage(t, page)
 		})
 	}
+}
+
+// typedPage is a page of the manual that TestDocs follows.
+type typedPage struct {
+	path string
+	// commands is the minimum number of commands in the page's console blocks.
+	commands int
+	// runShell also runs the page's sh blocks. Set it only if they need no real host and no terminal.
+	runShell bool
+}
+
+var typedPages = []typedPage{
+	{path: "README.md", commands: 6},
+	{path: "docs/cluster.md", commands: 6},
+	{path: "docs/jobs.md", commands: 8},
+	{path: "docs/emergency.md", commands: 6},
+	{path: "docs/playbooks.md", commands: 6},
+	{path: "docs/how-to/backups.md", commands: 4},
+	{path: "docs/how-to/certificates.md", commands: 8, runShell: true},
+	{path: "docs/how-to/changes.md", commands: 7},
+	{path: "docs/how-to/guide.md", commands: 1},
+	{path: "docs/how-to/hooks.md", commands: 4},
+	{path: "docs/how-to/members.md", commands: 3},
+	{path: "docs/how-to/patroni.md"},
+	{path: "docs/how-to/rehearsals.md", commands: 3},
+	{path: "docs/how-to/restore.md", commands: 8},
+	{path: "docs/how-to/testing.md", commands: 1},
+	{path: "docs/reference/inventory.md"},
 }
 
 const (
@@ -44,18 +68,22 @@ type newUser struct {
 	exe, home string
 }
 
-// typePage follows one page from top to bottom. It must have at least this many commands.
-func typePage(t *testing.T, page string, least int) {
+// typePage follows one page from top to bottom.
+func typePage(t *testing.T, page typedPage) {
 	if testing.Short() {
 		t.Skip("starts a sandbox and replaces a member")
 	}
 	r := newUser{T: t, exe: programtest.Program(t), home: t.TempDir()}
 	t.Cleanup(func() { r.run("sandbox", "down") })
 	commands := 0
-	for _, m := range regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```").FindAllStringSubmatch(readPage(t, page), -1) {
+	for _, m := range regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```").FindAllStringSubmatch(readPage(t, page.path), -1) {
 		language, block := m[1], m[2]
 		if language == "hcl" {
 			r.checkHCL(block)
+		}
+		if language == "sh" && page.runShell {
+			r.runShell(block)
+			continue
 		}
 		if language != "console" {
 			r.save(block)
@@ -65,24 +93,36 @@ func typePage(t *testing.T, page string, least int) {
 			line, want, _ := strings.Cut(part, "\n")
 			words, err := shell.Fields(line, nil)
 			if err != nil || words[0] != "etcdplay" {
-				t.Fatalf("%s types %q: %v", page, line, err)
+				t.Fatalf("%s types %q: %v", page.path, line, err)
 			}
 			commands++
 			// A failure must be shown, so that … cannot hide it.
 			got, err := r.run(words[1:]...)
 			isShown := strings.Contains(want, "Error: ") || strings.Contains(want, "is at risk")
 			if !matcher(want).MatchString(steadily(got)) || err != nil && !isShown {
-				t.Fatalf("$ %s\ngives (%v)\n%s\nand %s says\n%s", line, err, got, page, want)
+				t.Fatalf("$ %s\ngives (%v)\n%s\nand %s says\n%s", line, err, got, page.path, want)
 			}
 		}
 	}
-	if commands < least {
-		t.Errorf("%s types %d commands", page, commands)
+	if commands < page.commands {
+		t.Errorf("%s types %d commands", page.path, commands)
 	}
 }
 
 func (r newUser) run(args ...string) (string, error) {
-	command := exec.Command(r.exe, args...)
+	return r.execute(r.exe, args...)
+}
+
+// runShell runs a block of shell commands, all of which must succeed.
+func (r newUser) runShell(block string) {
+	out, err := r.execute("sh", "-ec", block)
+	if err != nil {
+		r.Fatalf("%s\ngives (%v)\n%s", block, err, out)
+	}
+}
+
+func (r newUser) execute(binary string, args ...string) (string, error) {
+	command := exec.Command(binary, args...)
 	command.Env, command.Dir = []string{"HOME=" + r.home, "PATH=" + os.Getenv("PATH"), "USER=reader"}, r.home
 	out, err := command.CombinedOutput()
 	return string(out), err
