@@ -69,7 +69,14 @@ var layers = []layer{
 	{path: "engine/enginetest", ours: []string{"engine", "engine/conn", "engine/world"}, others: []string{"github.com/zclconf/go-cty"}},
 	{path: "engine", ours: []string{"engine/journal", "engine/world", "engine/conn"}, others: []string{"github.com/rogpeppe/go-internal/diff", "github.com/zclconf/go-cty", "golang.org/x/sys"}},
 	{path: "tasks/etcd2", ours: append([]string{"tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
-	{path: "tasks/check", ours: append([]string{"tasks/internal/recovery", "tasks/staticpod", "tasks/clientcert", "tasks/backup", "tasks/configure", "tasks/etcd", "tasks/etcdunit", "tasks/snapshot", "tasks/systemd"}, tasksMay...), others: []string{"github.com/hashicorp/go-version", "mvdan.cc/sh/v3"}},
+	{path: inCheck + "facts", ours: append([]string{"tasks/backup", "tasks/configure", "tasks/etcd", "tasks/etcdunit", "tasks/snapshot"}, tasksMay...)},
+	{path: inCheck + "factstest", ours: []string{inCheck + "facts", "engine", "engine/world", "tasks/etcd"}},
+	{path: inCheck + "flaws", ours: []string{"engine/releases"}, others: []string{"github.com/hashicorp/go-version"}},
+	{path: inCheck + "probe", ours: append([]string{inCheck + "facts", "tasks/etcdunit"}, tasksMay...)},
+	{path: inCheck + "gather", ours: append([]string{inCheck + "facts", inCheck + "probe", "tasks/clientcert", "tasks/backup", "tasks/configure", "tasks/etcd", "tasks/etcdunit", "tasks/snapshot", "tasks/systemd"}, tasksMay...)},
+	{path: inCheck + "diagnose", ours: append([]string{inCheck + "facts", inCheck + "flaws", "tasks/internal/recovery", "tasks/backup", "tasks/etcd", "tasks/etcdunit", "tasks/snapshot"}, tasksMay...), others: []string{"github.com/hashicorp/go-version"}},
+	{path: inCheck + "wording", ours: []string{inCheck + "facts", inCheck + "diagnose", "engine", "engine/etcdflags", "engine/size", "engine/world", "tasks/etcd", "tasks/etcdunit", "tasks/internal/datatrial"}},
+	{path: "tasks/check", ours: append([]string{inCheck, "tasks/backup", "tasks/configure", "tasks/etcd"}, tasksMay...)},
 	{path: "tasks/bootstrap", ours: append([]string{"tasks/etcd", "tasks/etcdunit"}, tasksMay...), others: taskLibraries},
 	{path: "tasks/configure", ours: append([]string{"tasks/etcd", "tasks/etcdunit", "tasks/flags"}, tasksMay...)},
 	{path: "tasks/clients", ours: append([]string{"tasks/etcdunit"}, tasksMay...)},
@@ -137,6 +144,9 @@ var layers = []layer{
 	{path: "cmd/etcdplay/cli", ours: append([]string{inner}, libraries...), any: true},
 	{path: "cmd", ours: libraries, any: true},
 }
+
+// inCheck is the folder of the packages behind tasks/check.
+const inCheck = "tasks/check/internal/"
 
 // inner is the folder of the program's internal packages.
 const inner = "cmd/etcdplay/internal/"

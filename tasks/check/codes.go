@@ -15,8 +15,9 @@ func Codes() []Code {
 	return slices.Clone(codes)
 }
 
-// isFault reports whether a cluster with such a finding is broken. In codes, these come first.
-func (c Code) isFault() bool { return indexOfCode(c.Code) <= indexOfCode("credentials-refused") }
+func indexOfCode(code string) int {
+	return slices.IndexFunc(codes, func(c Code) bool { return c.Code == code })
+}
 
 var codes = []Code{
 	{"unreachable", "No member answers at the endpoints, so the state of the cluster is unknown.", "etcdInsufficientMembers"},

@@ -9,14 +9,13 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/backup"
-	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
-	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
 // withData is healthy for a cluster at revision 50 and index 100, whose inventory has the addresses.
-func withData(n int) Facts {
+func withData(n int) fixture {
 	f := healthy(n)
 	for i := range f.Cluster.Members {
 		m := &f.Cluster.Members[i]
@@ -27,7 +26,7 @@ func withData(n int) Facts {
 }
 
 // examine gives the host the observation of whole data, and returns that data.
-func (f *Facts) examine(i int) *snapshot.Holdings {
+func (f *fixture) examine(i int) *snapshot.Holdings {
 	d := &snapshot.Holdings{
 		Exists: true, LogReadable: true, Whole: true, Member: fmt.Sprint(i + 1), Cluster: "c1", Index: 100, Commit: 100, Applied: 100, Revision: 50,
 		Outline: &snapshot.Outline{Revision: 50, Applied: 100, Version: "3.7.0"},
@@ -35,18 +34,18 @@ func (f *Facts) examine(i int) *snapshot.Holdings {
 	for _, m := range healthy(len(f.Hosts)).Cluster.Members {
 		d.Outline.Members = append(d.Outline.Members, snapshot.OutlineMember{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs})
 	}
-	f.Hosts[i].Evidence = &Evidence{Data: d}
+	f.Hosts[i].Examined, f.Hosts[i].Evidence = true, Evidence{Data: d}
 	return d
 }
 
 // fail stops the member, and returns its data.
-func (f *Facts) fail(i int) *snapshot.Holdings {
+func (f *fixture) fail(i int) *snapshot.Holdings {
 	f.stop(i)
 	return f.examine(i)
 }
 
 // cutPower lets no member answer, and returns the data of all.
-func (f *Facts) cutPower() (data []*snapshot.Holdings) {
+func (f *fixture) cutPower() (data []*snapshot.Holdings) {
 	for i := range f.Hosts {
 		data = append(data, f.fail(i))
 	}
@@ -55,14 +54,14 @@ func (f *Facts) cutPower() (data []*snapshot.Holdings) {
 }
 
 // wait lets etcd run on the host, and wait for a quorum.
-func (f *Facts) wait(i int) {
-	h := &f.Hosts[i]
+func (f *fixture) wait(i int) {
+	h := f.Hosts[i]
 	h.State, h.Evidence.Listening = "activating", "its address"
 	h.Evidence.Data.Locked, h.Evidence.Data.Whole, h.Evidence.Data.Revision, h.Evidence.Data.Applied = true, false, 0, 0
 }
 
 // moveMember replaces the member by one that serves on a spare host.
-func (f *Facts) moveMember(i int) {
+func (f *fixture) moveMember(i int) {
 	well := healthy(1)
 	m := well.Cluster.Members[0]
 	m.ID, m.Name, m.Host, m.PeerURLs, m.Revision, m.Applied = "9", "new", "new", []string{"https://10.0.0.9:2380"}, 50, 100
@@ -70,20 +69,19 @@ func (f *Facts) moveMember(i int) {
 	f.Members[i].ID = m.ID
 }
 
-func (f *Facts) addBackup(revision int64) {
+func (f *fixture) addBackup(revision int64) {
 	record := backup.Record{Name: "night", ClusterID: "c1", Revision: revision, Taken: now.Add(-time.Hour)}
-	f.Backups = []backup.Contents{{Backups: []backup.Backup{{State: backup.Complete, Record: record}}}}
+	f.Backups = []facts.Destination{{Backups: []backup.Backup{{State: backup.Complete, Record: record}}}}
 }
 
-// tie lets the keys of a and b have the sums 1 and 2. c has a damaged log, and a database with this sum.
-func (f *Facts) tie(sum uint32) {
-	d := f.fail(2)
-	d.Problem, d.KeysSum, f.Data = "cannot read the log", sum, &etcd.Comparison{Revision: 50, Missing: []string{"3"}}
-	breakTie(f.Examination, f.Hosts, func(m world.Member, _ int64) (uint32, error) { return uint32(m.ID[0] - '0'), nil })
+// tie lets a and b have different data. c has a damaged WAL, and its database has outvoted these members.
+func (f *fixture) tie(outvoted ...string) {
+	f.fail(2).Problem = "cannot read the log"
+	f.Data = &etcd.Comparison{Revision: 50, Missing: []string{"3"}, Different: outvoted}
 }
 
 // electOnOldData stops all members. a has the log of term 2. b and c have older copies, which go on in term 3.
-func (f *Facts) electOnOldData(writeTerm uint64) {
+func (f *fixture) electOnOldData(writeTerm uint64) {
 	data := f.cutPower()
 	data[0].Term, data[0].WriteTerm = 2, 2
 	for _, d := range data[1:] {
@@ -104,57 +102,58 @@ func setProgress(d *snapshot.Holdings, index uint64, revision int64) {
 func TestDiagnosis(t *testing.T) {
 	for name, c := range map[string]struct {
 		members int // 3 if zero
-		change  func(f *Facts)
+		change  func(f *fixture)
 		want    string
 	}{
-		"healthy":                       {change: func(*Facts) {}},
-		"stopped":                       {change: func(f *Facts) { f.fail(1) }, want: "start-member hosts=b"},
-		"damaged, whatever it says":     {change: func(f *Facts) { damage(f.fail(1)) }, want: "replace-member failed=b"},
-		"data of another member":        {change: func(f *Facts) { f.fail(1).Member = "3" }, want: "replace-member failed=b"},
-		"it acts as another member":     {change: func(f *Facts) { f.fail(1).Member = "1"; f.wait(1) }, want: "restore-v3 snapshot_on=c even_if_healthy=true"},
-		"its program cannot be run":     {change: func(f *Facts) { f.fail(1); f.Hosts[1].exitCode = 203 }, want: "start-member hosts=b; program b"},
-		"it waits on a log that is cut": {members: 1, change: func(f *Facts) { f.cutPower()[0].Index = 60; f.wait(0) }, want: "recover-quorum-v3"},
+		"healthy":                       {change: func(*fixture) {}},
+		"stopped":                       {change: func(f *fixture) { f.fail(1) }, want: "start-member hosts=b"},
+		"damaged, whatever it says":     {change: func(f *fixture) { damage(f.fail(1)) }, want: "replace-member failed=b"},
+		"data of another member":        {change: func(f *fixture) { f.fail(1).Member = "3" }, want: "replace-member failed=b"},
+		"it acts as another member":     {change: func(f *fixture) { f.fail(1).Member = "1"; f.wait(1) }, want: "restore-v3 snapshot_on=c even_if_healthy=true"},
+		"its program cannot be run":     {change: func(f *fixture) { f.fail(1); f.Hosts[1].ExitCode = 203 }, want: "start-member hosts=b; program b"},
+		"it waits on a log that is cut": {members: 1, change: func(f *fixture) { f.cutPower()[0].Index = 60; f.wait(0) }, want: "recover-quorum-v3"},
 		"it serves as another cluster": {
-			members: 1, change: func(f *Facts) { f.examine(0).Cluster, f.Cluster.ID = "c2", "c2"; f.addBackup(30) }, want: "data",
+			members: 1, change: func(f *fixture) { f.examine(0).Cluster, f.Cluster.ID = "c2", "c2"; f.addBackup(30) }, want: "data",
 		},
 		"it serves after a restore": {
-			members: 1, change: func(f *Facts) {
+			members: 1, change: func(f *fixture) {
 				d := f.examine(0)
 				d.Cluster, f.Hosts[0].Evidence.RestoredBy, f.Cluster.ID = "c2", "r0", "c2"
 				f.addBackup(30)
 			},
 		},
 		"restored without two hosts, and the inventory has the old ID": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				d := f.cutPower()
 				d[0].Cluster, f.Hosts[0].Evidence.RestoredBy, f.Client.ID = "c2", "r0", "c1"
 			},
 			want: "data",
 		},
 		"its log has lost entries": {
-			change: func(f *Facts) { f.fail(1); f.Hosts[1].Failure = "tocommit(120) is out of range [lastIndex(100)]" }, want: "replace-member failed=b",
+			change: func(f *fixture) { f.fail(1); f.Hosts[1].Failure = "tocommit(120) is out of range [lastIndex(100)]" }, want: "replace-member failed=b",
 		},
 		"etcd has ended on another log than it has now": {
-			change: func(f *Facts) { f.fail(1); f.Hosts[1].Failure = "tocommit(100) is out of range [lastIndex(0)]" },
+			change: func(f *fixture) { f.fail(1); f.Hosts[1].Failure = "tocommit(100) is out of range [lastIndex(0)]" },
 			want:   "start-member hosts=b; replace-member failed=b",
 		},
 		"it runs on another cluster's directory, and the setting was corrected": {
-			change: func(f *Facts) {
-				f.fail(1).Cluster, f.Hosts[1].details().seen = "c2", &inspect.Host{Data: inspect.Data{Abandoned: "x"}}
+			change: func(f *fixture) {
+				f.fail(1).Cluster, f.Hosts[1].Abandoned = "c2", "x"
 				f.wait(1)
 			},
 			want: "settings b",
 		},
 		"it has begun a log in a directory that only its own settings name": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				setProgress(f.fail(1), 0, 1)
-				f.Hosts[1].Failure, f.Hosts[0].details().setup = "tocommit(100) is out of range [lastIndex(0)]", probe.Setup{"--data-dir": {Value: "/srv/HOST"}}
-				f.Hosts[1].details().probed = probed{setup: probe.Setup{"--data-dir": {Value: "/srv/new"}}, otherLogs: []string{"/srv/b/member/wal"}}
+				f.Hosts[1].Failure, f.Hosts[0].Setup = "tocommit(100) is out of range [lastIndex(0)]", facts.Setup{"--data-dir": {Value: "/srv/HOST"}}
+				f.Hosts[1].Setup = facts.Setup{"--data-dir": {Value: "/srv/new"}}
+				f.Hosts[1].OtherWALs = []string{"/srv/b/member/wal"}
 			},
 			want: "settings b",
 		},
 		"two survivors have different values": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				d := f.cutPower()
 				damage(d[0])
 				d[1].Problem, d[1].KeysHash, d[2].KeysHash = "cannot read the log", "x", "y"
@@ -163,72 +162,72 @@ func TestDiagnosis(t *testing.T) {
 			want: "data",
 		},
 		"two voters differ, and the third database decides": {
-			change: func(f *Facts) { f.tie(2) }, want: "restore-v3 snapshot_on=b even_if_healthy=true",
+			change: func(f *fixture) { f.tie("1") }, want: "restore-v3 snapshot_on=b even_if_healthy=true",
 		},
-		"two voters differ, and the third database is like neither": {change: func(f *Facts) { f.tie(9) }, want: "replace-member failed=c; data"},
+		"two voters differ, and the third database is like neither": {change: func(f *fixture) { f.tie() }, want: "replace-member failed=c; data"},
 		"its log needs a raft snapshot that is gone": {
-			members: 1, change: func(f *Facts) { f.cutPower(); f.Hosts[0].Failure = "failed to open WAL: wal: file not found" }, want: "recover-quorum-v3",
+			members: 1, change: func(f *fixture) { f.cutPower(); f.Hosts[0].Failure = "failed to open WAL: wal: file not found" }, want: "recover-quorum-v3",
 		},
 		"frozen": {
-			change: func(f *Facts) { f.fail(1); f.wait(1); f.Hosts[1].State, f.Hosts[1].Evidence.Frozen = "active", true },
+			change: func(f *fixture) { f.fail(1); f.wait(1); f.Hosts[1].State, f.Hosts[1].Evidence.Frozen = "active", true },
 			want:   "start-member hosts=b restart=true",
 		},
 		"wrong owner": {
-			change: func(f *Facts) { f.fail(1); f.Hosts[1].Evidence.Unowned = "x" }, want: "start-member hosts=b own_data=true",
+			change: func(f *fixture) { f.fail(1); f.Hosts[1].Evidence.Unowned = "x" }, want: "start-member hosts=b own_data=true",
 		},
-		"damaged, on a full disk": {change: func(f *Facts) { damage(f.fail(1)); f.Hosts[1].Free = 0 }, want: "disk b"},
-		"read-only":               {change: func(f *Facts) { f.fail(1); f.Hosts[1].Evidence.ReadOnly = true }, want: "disk b"},
-		"an older release":        {change: func(f *Facts) { f.fail(1); f.Hosts[1].Evidence.Version = "3.6.16" }, want: "program b"},
-		"its port is taken":       {change: func(f *Facts) { f.fail(1); f.Hosts[1].Evidence.Listening = "x" }, want: "network b"},
+		"damaged, on a full disk": {change: func(f *fixture) { damage(f.fail(1)); f.Hosts[1].Free = 0 }, want: "disk b"},
+		"read-only":               {change: func(f *fixture) { f.fail(1); f.Hosts[1].Evidence.ReadOnly = true }, want: "disk b"},
+		"an older release":        {change: func(f *fixture) { f.fail(1); f.Hosts[1].Evidence.Version = "3.6.16" }, want: "program b"},
+		"its port is taken":       {change: func(f *fixture) { f.fail(1); f.Hosts[1].Evidence.Listening = "x" }, want: "network b"},
 		"etcd names a setting": {
-			change: func(f *Facts) { f.fail(1); f.Hosts[1].Failure = "failed to verify flags" }, want: "start-member hosts=b; settings b",
+			change: func(f *fixture) { f.fail(1); f.Hosts[1].Failure = "failed to verify flags" }, want: "start-member hosts=b; settings b",
 		},
 		"cut off": {
-			change: func(f *Facts) { f.fail(1); f.wait(1); f.Hosts[1].Evidence.Unreached = []string{"a", "c"} }, want: "network b",
+			change: func(f *fixture) { f.fail(1); f.wait(1); f.Hosts[1].Evidence.Unreached = []string{"a", "c"} }, want: "network b",
 		},
 		"damaged, and cut off": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				damage(f.fail(1))
-				f.Hosts[1].Evidence.Unreached, f.Hosts[1].details().mayDial = []string{"a", "c"}, true
+				f.Hosts[1].Evidence.Unreached, f.Hosts[1].MayDial = []string{"a", "c"}, true
 			},
 			want: "network b",
 		},
 		"damaged, and sshd forwards nothing": {
-			change: func(f *Facts) { damage(f.fail(1)); f.Hosts[1].Evidence.Unreached = []string{"a", "c"} }, want: "replace-member failed=b",
+			change: func(f *fixture) { damage(f.fail(1)); f.Hosts[1].Evidence.Unreached = []string{"a", "c"} }, want: "replace-member failed=b",
 		},
 		"a new address": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				f.examine(1)
 				f.Cluster.Members[1].Host, f.InventoryHosts[1].Member.PeerURLs = "", []string{"https://10.0.0.12:2380"}
-				f.Hosts[1].details().advertised = f.InventoryHosts[1].Member.PeerURLs
+				f.Hosts[1].Start.PeerURLs = f.InventoryHosts[1].Member.PeerURLs
 			},
 			want: "change-address hosts=b",
 		},
 		"a new address that only the inventory has": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				f.examine(1)
 				f.Cluster.Members[1].Host, f.InventoryHosts[1].Member.PeerURLs = "", []string{"https://10.0.0.12:2380"}
 			},
 			want: "settings b",
 		},
-		"the cluster has gone on without its last write": {change: func(f *Facts) { f.fail(1); f.Hosts[1].Evidence.Forked = true }, want: "data b"},
+		"the cluster has gone on without its last write": {change: func(f *fixture) { f.fail(1); f.Hosts[1].Evidence.Forked = true }, want: "data b"},
 		"another cluster serves on a listed host": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				f.examine(2).Cluster, f.Client.ID, f.Cluster.Members = "c2", "c1", f.Cluster.Members[:2]
 			}, want: "data c",
 		},
 		"two hosts serve alone under the same ID, and the third is no member of either": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				o := f.examine(1).Outline
 				f.fail(2)
 				o.Members, f.Cluster.Members = o.Members[1:2], f.Cluster.Members[:1]
 			}, want: "data b",
 		},
 		"the survivor has an alarm": {
-			change: func(f *Facts) { d := f.cutPower(); damage(d[0]); damage(d[1]); d[2].Outline.HasAlarm = true }, want: "recover-quorum-v3 even_if_alarm=true",
+			change: func(f *fixture) { d := f.cutPower(); damage(d[0]); damage(d[1]); d[2].Outline.HasAlarm = true }, want: "recover-quorum-v3 even_if_alarm=true",
 		},
 		"the only whole database is that of a member that began anew": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				d := f.cutPower()
 				damage(d[0])
 				damage(d[1])
@@ -239,14 +238,14 @@ func TestDiagnosis(t *testing.T) {
 			want: "restore-v3 snapshot=latest",
 		},
 		"it serves from an empty directory, beside its data": {
-			members: 1, change: func(f *Facts) { f.Hosts[0].otherDataDir, f.Hosts[0].leftData = "x", true }, want: "settings a",
+			members: 1, change: func(f *fixture) { f.Hosts[0].OtherDataDir, f.Hosts[0].LeftData = "x", true }, want: "settings a",
 		},
-		"only the inventory has another data directory": {change: func(f *Facts) { f.Hosts[0].otherDataDir = "x" }},
+		"only the inventory has another data directory": {change: func(f *fixture) { f.Hosts[0].OtherDataDir = "x" }},
 		"the same, and a member is damaged": {
-			change: func(f *Facts) { f.Hosts[0].otherDataDir = "x"; damage(f.fail(1)) }, want: "replace-member failed=b; settings a",
+			change: func(f *fixture) { f.Hosts[0].OtherDataDir = "x"; damage(f.fail(1)) }, want: "replace-member failed=b; settings a",
 		},
 		"two logs are damaged, one of them at a new address": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				for _, d := range f.cutPower()[1:] {
 					d.Problem, d.LogReadable, d.Member, d.Cluster = "cannot read the log", false, "", ""
 				}
@@ -255,7 +254,7 @@ func TestDiagnosis(t *testing.T) {
 			want: "recover-quorum-v3",
 		},
 		"it leads on a cut log, and accepts no login": {
-			members: 1, change: func(f *Facts) {
+			members: 1, change: func(f *fixture) {
 				f.examine(0).Index = 5
 				f.wait(0)
 				f.leaderless(0)
@@ -263,10 +262,10 @@ func TestDiagnosis(t *testing.T) {
 			},
 			want: "recover-quorum-v3",
 		},
-		"two have elected a leader on old data": {change: func(f *Facts) { f.electOnOldData(2) }, want: "recover-quorum-v3"},
-		"two have accepted writes on old data":  {change: func(f *Facts) { f.electOnOldData(3) }, want: "start-member hosts=a,b"},
+		"two have elected a leader on old data": {change: func(f *fixture) { f.electOnOldData(2) }, want: "recover-quorum-v3"},
+		"two have accepted writes on old data":  {change: func(f *fixture) { f.electOnOldData(3) }, want: "start-member hosts=a,b"},
 		"of two voters, one has lost writes, and the third was removed": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				f.fail(2)
 				f.Cluster.Members, f.Hosts[2].AtBoot = f.Cluster.Members[:2], true
 				f.Cluster.Members[1].Lacks, f.Cluster.Members[1].Revision = 20, 30
@@ -274,68 +273,68 @@ func TestDiagnosis(t *testing.T) {
 			want: "restore-v3 even_if_healthy=true; join-member new=c set_old_data_aside=true",
 		},
 		"all have moved, and their program cannot be run": {
-			members: 1, change: func(f *Facts) {
+			members: 1, change: func(f *fixture) {
 				f.cutPower()
-				f.Hosts[0].exitCode, f.InventoryHosts[0].Member.PeerURLs = 126, []string{"https://10.0.0.12:2380"}
+				f.Hosts[0].ExitCode, f.InventoryHosts[0].Member.PeerURLs = 126, []string{"https://10.0.0.12:2380"}
 			},
 			want: "change-address hosts=a; program a",
 		},
 		"a member is damaged, and the log of the leader was cut": {
-			change: func(f *Facts) { damage(f.fail(1)); f.Hosts[0].logLacksWrites = true }, want: "restore-v3 even_if_healthy=true",
+			change: func(f *fixture) { damage(f.fail(1)); f.Hosts[0].WALLacksWrites = true }, want: "restore-v3 even_if_healthy=true",
 		},
 		"a listed host is off, and has no member": {
-			change: func(f *Facts) { f.Cluster.Members, f.Hosts[2].Why = f.Cluster.Members[:2], noAnswer }, want: "host c",
+			change: func(f *fixture) { f.Cluster.Members, f.Hosts[2].Why = f.Cluster.Members[:2], noAnswer }, want: "host c",
 		},
 		"restored by a run, which could not write the inventory": {
-			members: 1, change: func(f *Facts) {
+			members: 1, change: func(f *fixture) {
 				f.cutPower()[0].Cluster, f.Client.ID = "c2", "c1"
 				f.Hosts[0].Evidence.RestoredBy, f.Runs = "r1", []RunFacts{{ID: "r1", Succeeded: true}}
 			},
 			want: "settings",
 		},
 		"one stopped and one damaged": {
-			members: 5, change: func(f *Facts) { damage(f.fail(1)); f.fail(3) },
+			members: 5, change: func(f *fixture) { damage(f.fail(1)); f.fail(3) },
 			want: "start-member hosts=d; replace-member failed=b",
 		},
 		"the same with a release that adds no member while a voter is down": {
-			members: 5, change: func(f *Facts) { damage(f.fail(1)); f.fail(3); f.Cluster.Members[0].Version = "3.5.16" }, want: "start-member hosts=d",
+			members: 5, change: func(f *fixture) { damage(f.fail(1)); f.fail(3); f.Cluster.Members[0].Version = "3.5.16" }, want: "start-member hosts=d",
 		},
 		"two are damaged with that release": {
-			members: 5, change: func(f *Facts) { damage(f.fail(1)); damage(f.fail(3)); f.Cluster.Members[0].Version = "3.5.16" },
+			members: 5, change: func(f *fixture) { damage(f.fail(1)); damage(f.fail(3)); f.Cluster.Members[0].Version = "3.5.16" },
 			want: "remove-member id=2 rejoin=true allow_no_tolerance=true; remove-member id=4 rejoin=true allow_no_tolerance=true",
 		},
 		"damaged, at a new address": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				damage(f.fail(1))
 				f.Cluster.Members[1].Host, f.InventoryHosts[1].Member.PeerURLs = "", []string{"https://10.0.0.2:2381"}
 			},
 			want: "remove-member id=2 rejoin=true allow_no_tolerance=true",
 		},
 		"one of two lacks writes": {
-			members: 2, change: func(f *Facts) { f.Cluster.Members[1].Lacks = 5 }, want: "restore-v3 even_if_healthy=true",
+			members: 2, change: func(f *fixture) { f.Cluster.Members[1].Lacks = 5 }, want: "restore-v3 even_if_healthy=true",
 		},
 		"removed by hand, and its data cannot be read": {
-			change: func(f *Facts) { f.stop(2); f.Cluster.Members = f.Cluster.Members[:2] }, want: "data c",
+			change: func(f *fixture) { f.stop(2); f.Cluster.Members = f.Cluster.Members[:2] }, want: "data c",
 		},
 		"masked by an open run": {
-			change: func(f *Facts) { f.fail(1); f.Hosts[1].HeldBy, f.Runs = "r1", []RunFacts{{ID: "r1", Open: true}} }, want: "resume r1; abort r1",
+			change: func(f *fixture) { f.fail(1); f.Hosts[1].HeldBy, f.Runs = "r1", []RunFacts{{ID: "r1", Open: true}} }, want: "resume r1; abort r1",
 		},
 		"masked by a closed run": {
-			change: func(f *Facts) { f.fail(1); f.Hosts[1].HeldBy, f.Runs = "r1", []RunFacts{{ID: "r1"}} },
+			change: func(f *fixture) { f.fail(1); f.Hosts[1].HeldBy, f.Runs = "r1", []RunFacts{{ID: "r1"}} },
 			want:   "start-member hosts=b",
 		},
 		"removed by hand": {
-			change: func(f *Facts) { f.fail(2).Removed = true; f.Cluster.Members = f.Cluster.Members[:2] },
+			change: func(f *fixture) { f.fail(2).Removed = true; f.Cluster.Members = f.Cluster.Members[:2] },
 			want:   "join-member new=c set_old_data_aside=true",
 		},
 		"removed by a run": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				f.fail(2)
 				f.Cluster.Members, f.Hosts[2].HeldBy, f.Runs = f.Cluster.Members[:2], "r1", []RunFacts{{ID: "r1", Succeeded: true}}
 			},
 		},
 		"removed by an earlier repair, which then needed a person": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				f.stop(2)
 				f.Hosts[2].NoData = true
 				f.Cluster.Members, f.Hosts[2].HeldBy, f.Runs = f.Cluster.Members[:2], "r1", []RunFacts{{ID: "r1", Succeeded: true, Rejoins: true}}
@@ -343,14 +342,14 @@ func TestDiagnosis(t *testing.T) {
 			want: "join-member new=c",
 		},
 		"its program cannot be run, at a new address": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				f.fail(1)
-				f.Hosts[1].exitCode, f.Cluster.Members[1].Host, f.InventoryHosts[1].Member.PeerURLs = 203, "", []string{"https://10.0.0.12:2380"}
+				f.Hosts[1].ExitCode, f.Cluster.Members[1].Host, f.InventoryHosts[1].Member.PeerURLs = 203, "", []string{"https://10.0.0.12:2380"}
 			},
 			want: "change-address hosts=b; program b",
 		},
 		"two have moved, and the third has begun a cluster of its own": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				f.cutPower()[2].Cluster = "c2"
 				for i := range f.Hosts {
 					f.wait(i)
@@ -359,24 +358,24 @@ func TestDiagnosis(t *testing.T) {
 			},
 			want: "change-address hosts=a,b even_if_other=true survivor=a",
 		},
-		"two voters and a spare": {members: 2, change: func(f *Facts) { f.Spares = []string{"s"} }, want: "host"},
+		"two voters and a spare": {members: 2, change: func(f *fixture) { f.Spares = []string{"s"} }, want: "host"},
 		"only a stranger answers": {
-			change: func(f *Facts) { f.fail(1); f.fail(2); f.Cluster.ID, f.Cluster.Members = "c2", f.Cluster.Members[:1] }, want: "data b; data c",
+			change: func(f *fixture) { f.fail(1); f.fail(2); f.Cluster.ID, f.Cluster.Members = "c2", f.Cluster.Members[:1] }, want: "data b; data c",
 		},
 		"the member that is down has more": {
-			change: func(f *Facts) { setProgress(f.fail(1), 120, 70) },
+			change: func(f *fixture) { setProgress(f.fail(1), 120, 70) },
 			want:   "restore-v3 snapshot=/var/lib/etcd/member/snap/db snapshot_on=b snapshot_from_data_dir=true even_if_healthy=true",
 		},
-		"it has more, and can catch up": {change: func(f *Facts) { setProgress(f.fail(1), 100, 70) }, want: "start-member hosts=b"},
-		"the backup has more":           {change: func(f *Facts) { f.addBackup(70) }, want: "restore-v3 snapshot=night even_if_healthy=true"},
+		"it has more, and can catch up": {change: func(f *fixture) { setProgress(f.fail(1), 100, 70) }, want: "start-member hosts=b"},
+		"the backup has more":           {change: func(f *fixture) { f.addBackup(70) }, want: "restore-v3 snapshot=night even_if_healthy=true"},
 
-		"a power cut":              {change: func(f *Facts) { f.cutPower() }, want: "start-member hosts=a,b,c"},
-		"a power cut, one damaged": {change: func(f *Facts) { damage(f.cutPower()[1]) }, want: "start-member hosts=a,c"},
+		"a power cut":              {change: func(f *fixture) { f.cutPower() }, want: "start-member hosts=a,b,c"},
+		"a power cut, one damaged": {change: func(f *fixture) { damage(f.cutPower()[1]) }, want: "start-member hosts=a,c"},
 		"two old copies": {
-			change: func(f *Facts) { d := f.cutPower(); setProgress(d[0], 20, 10); setProgress(d[1], 20, 10) }, want: "start-member hosts=a,c",
+			change: func(f *fixture) { d := f.cutPower(); setProgress(d[0], 20, 10); setProgress(d[1], 20, 10) }, want: "start-member hosts=a,c",
 		},
 		"two old copies, and the log of the third is damaged": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				d := f.cutPower()
 				setProgress(d[0], 20, 10)
 				setProgress(d[1], 20, 10)
@@ -385,16 +384,16 @@ func TestDiagnosis(t *testing.T) {
 			want: "recover-quorum-v3",
 		},
 		"the survivor waits": {
-			change: func(f *Facts) { d := f.cutPower(); damage(d[0]); damage(d[1]); f.wait(2); f.addBackup(30) },
+			change: func(f *fixture) { d := f.cutPower(); damage(d[0]); damage(d[1]); f.wait(2); f.addBackup(30) },
 			want:   "recover-quorum-v3",
 		},
 		"the survivor has less than the backup": {
-			change: func(f *Facts) { d := f.cutPower(); damage(d[0]); damage(d[1]); f.wait(2); f.addBackup(70) },
+			change: func(f *fixture) { d := f.cutPower(); damage(d[0]); damage(d[1]); f.wait(2); f.addBackup(70) },
 			want:   "restore-v3 snapshot=latest",
 		},
 		"the backup is too new for a program": {
 			members: 1, want: "program a",
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				damage(f.cutPower()[0])
 				f.addBackup(30)
 				f.Backups[0].Backups[0].Version, f.Hosts[0].Evidence.Version = "3.6.0", "3.5.16"
@@ -402,21 +401,21 @@ func TestDiagnosis(t *testing.T) {
 		},
 		"the backup has an alarm": {
 			members: 1, want: "restore-v3 snapshot=latest even_if_alarm=true",
-			change: func(f *Facts) { damage(f.cutPower()[0]); f.addBackup(30); f.Backups[0].Backups[0].HasAlarm = true },
+			change: func(f *fixture) { damage(f.cutPower()[0]); f.addBackup(30); f.Backups[0].Backups[0].HasAlarm = true },
 		},
-		"the only member is damaged": {members: 1, change: func(f *Facts) { damage(f.cutPower()[0]); f.addBackup(30) }, want: "restore-v3 snapshot=latest"},
-		"and there is no backup":     {members: 1, change: func(f *Facts) { damage(f.cutPower()[0]) }, want: "data"},
+		"the only member is damaged": {members: 1, change: func(f *fixture) { damage(f.cutPower()[0]); f.addBackup(30) }, want: "restore-v3 snapshot=latest"},
+		"and there is no backup":     {members: 1, change: func(f *fixture) { damage(f.cutPower()[0]) }, want: "data"},
 		"one damaged and one off": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				damage(f.cutPower()[0])
-				f.Hosts[1] = HostFacts{Host: "b", Why: noAnswer, unread: timedOut}
+				f.Hosts[1] = &facts.Host{Name: "b", Why: noAnswer, Unread: facts.TimedOut}
 			}, want: "host b",
 		},
 		"two damaged, and a disk is full": {
-			change: func(f *Facts) { d := f.cutPower(); damage(d[0]); damage(d[1]); f.Hosts[0].Free = 0 }, want: "disk a",
+			change: func(f *fixture) { d := f.cutPower(); damage(d[0]); damage(d[1]); f.Hosts[0].Free = 0 }, want: "disk a",
 		},
 		"two have data of other clusters": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				d := f.cutPower()
 				d[0].Cluster, d[1].Cluster, f.Client.ID = "c2", "c3", "c1"
 				f.wait(0)
@@ -424,10 +423,10 @@ func TestDiagnosis(t *testing.T) {
 			want: "recover-quorum-v3 even_if_other=true survivor=c",
 		},
 		"the inventory has the ID from before a restore": {
-			change: func(f *Facts) { d := f.cutPower(); d[0].Cluster, d[1].Cluster, f.Client.ID = "c2", "c2", "c1" }, want: "data",
+			change: func(f *fixture) { d := f.cutPower(); d[0].Cluster, d[1].Cluster, f.Client.ID = "c2", "c2", "c1" }, want: "data",
 		},
 		"all have moved": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				f.cutPower()
 				for i := range f.Hosts {
 					f.wait(i)
@@ -437,37 +436,37 @@ func TestDiagnosis(t *testing.T) {
 			want: "change-address hosts=a,b,c",
 		},
 		"the last member with the old release is down": {
-			change: func(f *Facts) { f.fail(1); f.Hosts[1].Evidence.Version, f.Cluster.Version = "3.6.16", "3.6.0" }, want: "start-member hosts=b",
+			change: func(f *fixture) { f.fail(1); f.Hosts[1].Evidence.Version, f.Cluster.Version = "3.6.16", "3.6.0" }, want: "start-member hosts=b",
 		},
-		"its program is older than the cluster": {change: func(f *Facts) { f.fail(1); f.Hosts[1].Evidence.Version = "3.6.16" }, want: "program b"},
+		"its program is older than the cluster": {change: func(f *fixture) { f.fail(1); f.Hosts[1].Evidence.Version = "3.6.16" }, want: "program b"},
 		"all wait, and are cut apart": {
-			members: 2, change: func(f *Facts) { f.cutPower(); f.wait(0); f.wait(1); f.Hosts[0].Evidence.Unreached = []string{"b"} }, want: "network b a",
+			members: 2, change: func(f *fixture) { f.cutPower(); f.wait(0); f.wait(1); f.Hosts[0].Evidence.Unreached = []string{"b"} }, want: "network b a",
 		},
 		"a power cut during a replacement": {
-			change: func(f *Facts) { f.cutPower(); f.Hosts[1].HeldBy, f.Runs = "r1", []RunFacts{{ID: "r1", Open: true}} }, want: "start-member hosts=a,c",
+			change: func(f *fixture) { f.cutPower(); f.Hosts[1].HeldBy, f.Runs = "r1", []RunFacts{{ID: "r1", Open: true}} }, want: "start-member hosts=a,c",
 		},
 		"a restore has failed at the start of etcd": {
-			members: 1, change: func(f *Facts) {
+			members: 1, change: func(f *fixture) {
 				f.cutPower()[0].Cluster, f.Client.ID = "c2", "c1"
-				f.Hosts[0].Evidence.RestoredBy, f.Hosts[0].exitCode, f.Runs = "r1", 126, []RunFacts{{ID: "r1", Open: true}}
+				f.Hosts[0].Evidence.RestoredBy, f.Hosts[0].ExitCode, f.Runs = "r1", 126, []RunFacts{{ID: "r1", Open: true}}
 			},
 			want: "resume r1; program a",
 		},
 		"a member has moved, and the old host still has its data": {
-			change: func(f *Facts) { f.fail(1); f.moveMember(1) }, want: "stop-stray hosts=b",
+			change: func(f *fixture) { f.fail(1); f.moveMember(1) }, want: "stop-stray hosts=b",
 		},
 		"a member has moved, and the run was aborted": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				f.stop(1)
 				f.moveMember(1)
 				f.Hosts[1].HeldBy, f.Hosts[1].NoData, f.Runs = "r1", true, []RunFacts{{ID: "r1"}}
 			},
 		},
 		"all are on spares": {
-			members: 1, change: func(f *Facts) { f.fail(0); f.moveMember(0); f.Move.Hosts = []string{"new"} }, want: "settings",
+			members: 1, change: func(f *fixture) { f.fail(0); f.moveMember(0); f.Move.Hosts = []string{"new"} }, want: "settings",
 		},
 		"all are on spares, and the run is open": {
-			members: 1, change: func(f *Facts) {
+			members: 1, change: func(f *fixture) {
 				f.fail(0)
 				f.moveMember(0)
 				f.Move.Hosts, f.Runs = []string{"new"}, []RunFacts{{ID: "r1", Open: true, ClusterID: "c1"}}
@@ -475,10 +474,10 @@ func TestDiagnosis(t *testing.T) {
 			want: "resume r1; abort r1",
 		},
 		"all are on spares, and are down": {
-			change: func(f *Facts) { f.cutPower(); f.addBackup(30); f.Move = Move{Hosts: []string{"new"}, IsWhole: true} }, want: "settings",
+			change: func(f *fixture) { f.cutPower(); f.addBackup(30); f.Move = Move{Hosts: []string{"new"}, IsWhole: true} }, want: "settings",
 		},
 		"the quorum is lost for good during a replacement": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				d := f.cutPower()
 				damage(d[0])
 				d[1].Removed, f.Hosts[1].HeldBy, f.Runs = true, "r1", []RunFacts{{ID: "r1", Open: true}}
@@ -486,7 +485,7 @@ func TestDiagnosis(t *testing.T) {
 			want: "recover-quorum-v3",
 		},
 		"a restore is half done": {
-			change: func(f *Facts) {
+			change: func(f *fixture) {
 				f.cutPower()
 				f.Hosts[1].HeldBy, f.Hosts[2].HeldBy, f.Runs = "r1", "r1", []RunFacts{{ID: "r1", Open: true}}
 			},
@@ -499,7 +498,7 @@ func TestDiagnosis(t *testing.T) {
 				f = withData(c.members)
 			}
 			c.change(&f)
-			r := Judge(f)
+			r := judge(f.Facts)
 			var got, tried []string
 			for {
 				_, next, ok := r.ChooseRemedy(func(r Remedy) bool { return slices.Contains(tried, r.Command) })
@@ -529,8 +528,8 @@ func TestMovedBesideLostHost(t *testing.T) {
 		f.wait(i)
 		f.InventoryHosts[i].Member.PeerURLs = []string{fmt.Sprintf("https://10.0.1.%d:2380", i)}
 	}
-	f.Hosts[2] = HostFacts{Host: "c", Why: noAnswer, unread: timedOut}
-	got := Judge(f).Faults()[0].Remedies
+	f.Hosts[2] = &facts.Host{Name: "c", Why: noAnswer, Unread: facts.TimedOut}
+	got := judge(f.Facts).Faults()[0].Remedies
 	if len(got) != 1 || !got[0].Manual || got[0].Command != "etcdplay run recover-quorum-v3 --var lost=c" {
 		t.Errorf("got %+v", got)
 	}
@@ -544,7 +543,7 @@ func TestCostOfMoveBesideOtherCluster(t *testing.T) {
 			f.wait(i)
 			f.InventoryHosts[i].Member.PeerURLs = []string{fmt.Sprintf("https://10.0.1.%d:2380", i)}
 		}
-		_, got, _ := Judge(f).ChooseRemedy(func(Remedy) bool { return false })
+		_, got, _ := judge(f.Facts).ChooseRemedy(func(Remedy) bool { return false })
 		if got.Playbook != "change-address" || !strings.Contains(got.Cost, want) {
 			t.Errorf("with data of %s on c: got %+v, want the cost %q", cluster, got, want)
 		}
@@ -558,7 +557,7 @@ func TestOneHasMoved(t *testing.T) {
 		f.wait(i)
 	}
 	f.InventoryHosts[0].Member.PeerURLs = []string{"https://10.0.1.1:2380"}
-	r := Judge(f)
+	r := judge(f.Facts)
 	if _, step, ok := r.ChooseRemedy(func(Remedy) bool { return false }); ok || !r.Faults()[0].Passing {
 		t.Errorf("got %q for %+v, want to wait for an election", step.Command, r.Faults())
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
@@ -22,20 +23,20 @@ type hostState struct {
 	whole    bool  // etcd could start with its data
 	runs     bool
 	blocked  bool // a person has to see to the host
-	change   func(h *HostFacts, d *snapshot.Holdings)
+	change   func(h *facts.Host, d *snapshot.Holdings)
 }
 
 func listHostStates() []hostState {
 	all := []hostState{
-		{name: "database damaged", change: func(_ *HostFacts, d *snapshot.Holdings) { damage(d) }},
-		{name: "no data", change: func(h *HostFacts, d *snapshot.Holdings) { *d, h.NoData = snapshot.Holdings{}, true }},
-		{name: "removed", change: func(_ *HostFacts, d *snapshot.Holdings) { d.Removed = true }},
-		{name: "off", blocked: true, change: func(h *HostFacts, _ *snapshot.Holdings) {
-			*h = HostFacts{Host: h.Host, Why: noAnswer, unread: timedOut}
+		{name: "database damaged", change: func(_ *facts.Host, d *snapshot.Holdings) { damage(d) }},
+		{name: "no data", change: func(h *facts.Host, d *snapshot.Holdings) { *d, h.NoData = snapshot.Holdings{}, true }},
+		{name: "removed", change: func(_ *facts.Host, d *snapshot.Holdings) { d.Removed = true }},
+		{name: "off", blocked: true, change: func(h *facts.Host, _ *snapshot.Holdings) {
+			*h = facts.Host{Name: h.Name, Why: noAnswer, Unread: facts.TimedOut}
 		}},
-		{name: "disk full", revision: 50, whole: true, blocked: true, change: func(h *HostFacts, _ *snapshot.Holdings) { h.Free = 0 }},
+		{name: "disk full", revision: 50, whole: true, blocked: true, change: func(h *facts.Host, _ *snapshot.Holdings) { h.Free = 0 }},
 	}
-	damageLog := func(_ *HostFacts, d *snapshot.Holdings) {
+	damageLog := func(_ *facts.Host, d *snapshot.Holdings) {
 		d.Problem, d.LogReadable, d.Member, d.Cluster = "cannot read the log", false, "", ""
 	}
 	for _, revision := range []int64{10, 50, 70} {
@@ -48,13 +49,13 @@ func listHostStates() []hostState {
 }
 
 // apply gives the state to a host whose member has failed.
-func (s hostState) apply(f *Facts, i int) {
+func (s hostState) apply(f *fixture, i int) {
 	d := f.Hosts[i].Evidence.Data
 	if s.revision > 0 {
 		setProgress(d, uint64(2*s.revision), s.revision)
 	}
 	if s.change != nil {
-		s.change(&f.Hosts[i], d)
+		s.change(f.Hosts[i], d)
 	}
 	if s.runs {
 		f.wait(i)
@@ -85,11 +86,11 @@ type incident struct {
 	steps  []Remedy // that repair would try if none helped
 }
 
-func judgeIncident(f Facts, hosts []hostState, backup int64) incident {
+func judgeIncident(f fixture, hosts []hostState, backup int64) incident {
 	if backup > 0 {
 		f.addBackup(backup)
 	}
-	report := Judge(f)
+	report := judge(f.Facts)
 	c := incident{hosts: hosts, backup: backup, faults: report.Faults()}
 	for {
 		_, next, ok := report.ChooseRemedy(func(r Remedy) bool {
@@ -227,7 +228,7 @@ func TestEveryPowerCut(t *testing.T) {
 }
 
 // loseLeader lets the first members answer at these revisions, without a leader. Their data is not read.
-func (f *Facts) loseLeader(revisions []int64) (hosts []hostState) {
+func (f *fixture) loseLeader(revisions []int64) (hosts []hostState) {
 	f.Cluster.Leader = ""
 	for i, revision := range revisions {
 		m := &f.Cluster.Members[i]

@@ -3,19 +3,17 @@ package check
 import (
 	"slices"
 	"testing"
-
-	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
 )
 
 func TestEphemeralData(t *testing.T) {
-	for name, change := range map[string]func(f *Facts){
-		"it serves":         func(*Facts) {},
-		"it does not serve": func(f *Facts) { f.fail(1); f.wait(1) },
+	for name, change := range map[string]func(f *fixture){
+		"it serves":         func(*fixture) {},
+		"it does not serve": func(f *fixture) { f.fail(1); f.wait(1) },
 	} {
 		f := withData(3)
 		change(&f)
-		f.Hosts[1].details().seen = &inspect.Host{Data: inspect.Data{Ephemeral: "its database is in no volume"}}
-		got := Judge(f).Faults()
+		f.Hosts[1].Ephemeral = "its database is in no volume"
+		got := judge(f.Facts).Faults()
 		if !slices.ContainsFunc(got, func(f Finding) bool { return f.Code == "data-ephemeral" && f.Level == Critical && f.About == "b" }) {
 			t.Errorf("%s: got %+v, want a critical finding", name, got)
 		}

@@ -8,13 +8,13 @@ import (
 )
 
 func TestCostOfStart(t *testing.T) {
-	stop := func(f *Facts) { f.fail(1) }
-	move := func(f *Facts) {
+	stop := func(f *fixture) { f.fail(1) }
+	move := func(f *fixture) {
 		f.fail(1)
 		f.Cluster.Members[1].Host, f.InventoryHosts[1].Member.PeerURLs = "", []string{"https://10.0.0.12:2380"}
 	}
 	for name, c := range map[string]struct {
-		change       func(f *Facts)
+		change       func(f *fixture)
 		history      lineage.Relation
 		playbook     string // that repair runs by itself
 		losesNothing bool
@@ -22,16 +22,16 @@ func TestCostOfStart(t *testing.T) {
 		"only behind":                  {stop, lineage.Prefix, "start-member", true},
 		"not known":                    {stop, lineage.Unknown, "start-member", false},
 		"not known, at a new address":  {move, lineage.Unknown, "change-address", false},
-		"no quorum":                    {func(f *Facts) { f.cutPower() }, lineage.Unknown, "start-member", true},
+		"no quorum":                    {func(f *fixture) { f.cutPower() }, lineage.Unknown, "start-member", true},
 		"diverged":                     {stop, lineage.Diverged, "", false},
 		"diverged, at a new address":   {move, lineage.Diverged, "", false},
-		"diverged, and damaged":        {func(f *Facts) { damage(f.fail(1)) }, lineage.Diverged, "", false},
-		"diverged, with fewer entries": {func(f *Facts) { setProgress(f.fail(1), 90, 70) }, lineage.Diverged, "", false},
-		"the cluster went back":        {func(f *Facts) { setProgress(f.fail(1), 120, 70) }, lineage.Diverged, "restore-v3", false},
+		"diverged, and damaged":        {func(f *fixture) { damage(f.fail(1)) }, lineage.Diverged, "", false},
+		"diverged, with fewer entries": {func(f *fixture) { setProgress(f.fail(1), 90, 70) }, lineage.Diverged, "", false},
+		"the cluster went back":        {func(f *fixture) { setProgress(f.fail(1), 120, 70) }, lineage.Diverged, "restore-v3", false},
 	} {
 		f := withData(3)
 		c.change(&f)
-		f.Hosts[1].Evidence.history.Relation = c.history
+		f.Hosts[1].Lineage.Relation = c.history
 		got := firstRemedy(f)
 		if got.Playbook != c.playbook || strings.Contains(got.Cost, "Nothing is lost") != c.losesNothing {
 			t.Errorf("%s: got %+v, want playbook %q and a promise of no loss %t", name, got, c.playbook, c.losesNothing)

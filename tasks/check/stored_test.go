@@ -7,8 +7,8 @@ import (
 	"github.com/etcdplay/etcdplay/tasks/snapshot"
 )
 
-func firstRemedy(f Facts) Remedy {
-	_, r, _ := Judge(f).ChooseRemedy(func(Remedy) bool { return false })
+func firstRemedy(f fixture) Remedy {
+	_, r, _ := judge(f.Facts).ChooseRemedy(func(Remedy) bool { return false })
 	return r
 }
 
@@ -39,16 +39,19 @@ func TestDatabaseAheadOfLog(t *testing.T) {
 		}
 	}
 	for name, c := range map[string]struct {
-		change func(f *Facts)
+		change func(f *fixture)
 		want   string
 	}{
-		"the others serve":           {func(f *Facts) { trail(f.fail(1)) }, "start-member hosts=b"},
-		"its pages are damaged":      {func(f *Facts) { d := f.fail(1); trail(d); d.Whole = false }, "replace-member failed=b"},
-		"it had acknowledged more":   {func(f *Facts) { trail(f.fail(1)); f.Hosts[1].Failure = "tocommit(100) is out of range [lastIndex(90)]" }, "replace-member failed=b"},
-		"one has the entries":        {func(f *Facts) { d := f.cutPower(); trail(d[0]); damage(d[2]) }, "start-member hosts=a,b"},
-		"a quorum lacks them":        {func(f *Facts) { trail(f.cutPower()[:2]...) }, "start-member hosts=a,c"},
-		"all lack them":              {func(f *Facts) { trail(f.cutPower()...) }, "recover-quorum-v3"},
-		"only damaged data has them": {func(f *Facts) { d := f.cutPower(); trail(d[:2]...); damage(d[2]) }, "recover-quorum-v3"},
+		"the others serve":      {func(f *fixture) { trail(f.fail(1)) }, "start-member hosts=b"},
+		"its pages are damaged": {func(f *fixture) { d := f.fail(1); trail(d); d.Whole = false }, "replace-member failed=b"},
+		"it had acknowledged more": {func(f *fixture) {
+			trail(f.fail(1))
+			f.Hosts[1].Failure = "tocommit(100) is out of range [lastIndex(90)]"
+		}, "replace-member failed=b"},
+		"one has the entries":        {func(f *fixture) { d := f.cutPower(); trail(d[0]); damage(d[2]) }, "start-member hosts=a,b"},
+		"a quorum lacks them":        {func(f *fixture) { trail(f.cutPower()[:2]...) }, "start-member hosts=a,c"},
+		"all lack them":              {func(f *fixture) { trail(f.cutPower()...) }, "recover-quorum-v3"},
+		"only damaged data has them": {func(f *fixture) { d := f.cutPower(); trail(d[:2]...); damage(d[2]) }, "recover-quorum-v3"},
 	} {
 		f := withData(3)
 		c.change(&f)

@@ -26,11 +26,11 @@ func TestMissingDatabase(t *testing.T) {
 		d := f.cutPower()[0]
 		damage(d)
 		d.Rebuildable, d.DatabaseUnused = true, c.unused
-		f.Hosts[0].Evidence.trial.Outcome, f.Hosts[0].Failure = c.trial, c.failure
+		f.Hosts[0].Trial.Outcome, f.Hosts[0].Failure = c.trial, c.failure
 		if got := firstRemedy(f).Playbook; got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
-		if got := Judge(f).HasUnfinishedTrial(); got != (c.trial == datatrial.Unfinished) {
+		if got := judge(f.Facts).HasUnfinishedTrial(); got != (c.trial == datatrial.Unfinished) {
 			t.Errorf("%s: HasUnfinishedTrial is %t", name, got)
 		}
 	}
@@ -57,7 +57,7 @@ func TestOwnBinaryJudgesTrailingWAL(t *testing.T) {
 		d := f.fail(1)
 		d.Index, d.Commit, d.LogTrails, d.LogReadable, d.Problem = 90, 90, true, false, "the log is cut"
 		f.Cluster.Version, d.Outline.Version = "3.5.0", "3.5.0"
-		f.Hosts[1].Evidence.trial.Outcome, f.Hosts[1].Evidence.Version = c.trial, c.binary
+		f.Hosts[1].Trial.Outcome, f.Hosts[1].Evidence.Version = c.trial, c.binary
 		if got := firstRemedy(f).Playbook; got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
@@ -68,7 +68,7 @@ func TestTrailingWALNeedsAnotherVoter(t *testing.T) {
 	f := withData(1)
 	d := f.cutPower()[0]
 	d.Index, d.Commit, d.LogTrails, d.LogReadable, d.Problem = 90, 90, true, false, "the log is cut"
-	f.Hosts[0].Evidence.trial.Outcome = datatrial.Starts
+	f.Hosts[0].Trial.Outcome = datatrial.Starts
 	if got := firstRemedy(f).Playbook; got != "recover-quorum-v3" {
 		t.Errorf("got %q, want a new cluster although etcd would start", got)
 	}

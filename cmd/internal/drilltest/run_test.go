@@ -35,7 +35,7 @@ func newBench(t *testing.T) bench {
 	for _, release := range releases {
 		programtest.Etcd(t, release)
 	}
-	b := bench{program: programtest.Program(t)}
+	b := bench{program: buildProgram(t)}
 	// The test's own folder may have a version in its name, which a sandbox would replace too.
 	folder, err := os.MkdirTemp("", "etcds")
 	if err != nil {
@@ -51,9 +51,21 @@ func newBench(t *testing.T) bench {
 	return b
 }
 
+// recordVariable names a directory that gets the facts of all checks, in one file for each drill.
+const recordVariable = "ETCDPLAY_RECORD"
+
+// buildProgram returns etcdplay as it is released, or the test build if facts are to be recorded.
+func buildProgram(t *testing.T) string {
+	t.Helper()
+	if os.Getenv(recordVariable) != "" {
+		return programtest.Program(t, "faultinject")
+	}
+	return programtest.Program(t)
+}
+
 func readCatalogue(t *testing.T) []kind {
 	t.Helper()
-	all, err := readRecords[kind](exec.Command(programtest.Program(t), "sandbox", "wreck", "--list", "--json"))
+	all, err := readRecords[kind](exec.Command(buildProgram(t), "sandbox", "wreck", "--list", "--json"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,6 +156,9 @@ func (b bench) run(d draw, catalogue []kind, kills int) (o outcome) {
 		if o.err = s.cutPower(ctx); o.err != nil {
 			return o
 		}
+	}
+	if dir := os.Getenv(recordVariable); dir != "" {
+		s.factsFile = filepath.Join(dir, o.draw.String())
 	}
 	judge.Kills = kills
 	o.Result, o.err = judge.Judge(ctx, faults)

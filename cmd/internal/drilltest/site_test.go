@@ -28,10 +28,11 @@ import (
 
 // site is a sandbox as a drill.Site. It is made and broken with commands, as a person does it.
 type site struct {
-	program  string
-	impostor string // if not "", a shell script that the judge runs in its place
-	dir      string // has the sandbox, the backups and the runs
-	dataDir  string // on each host
+	program   string
+	impostor  string // if not "", a shell script that the judge runs in its place
+	dir       string // has the sandbox, the backups and the runs
+	dataDir   string // on each host
+	factsFile string // if not "", each check appends its facts
 }
 
 func (s *site) path(parts ...string) string {
@@ -42,6 +43,9 @@ func (s *site) command(ctx context.Context, program string, args ...string) *exe
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir = s.dir
 	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+s.dir, "ETCDPLAY_INVENTORY="+s.path("inventory.hcl"))
+	if s.factsFile != "" {
+		cmd.Env = append(cmd.Env, "ETCDPLAY_FACTS="+s.factsFile)
+	}
 	return cmd
 }
 

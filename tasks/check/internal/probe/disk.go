@@ -7,18 +7,12 @@ import (
 	"strings"
 
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 )
 
 // nearest begins a script. It sets $d to the folder $1, or to the nearest one above that exists.
 const nearest = `d=$SANDBOX_ROOT$1; while [ ! -e "$d" ] && [ "${#d}" -gt 1 ]; do d=$(dirname "$d"); done
 `
-
-// Mount is a file system that is configured for the data or the log, and is not mounted.
-type Mount struct {
-	Dir    string
-	At     string // the file and line that name it
-	AtBoot bool   // else somebody may have left it there on purpose
-}
 
 // mountScript prints such a mount for the folders $1 and $2 in three lines: whether it belongs to a boot, its place,
 // and its folder. The other arguments are the files of the unit. An entry above a mount that has the folder does not count.
@@ -40,12 +34,12 @@ done | while read -r boot at dir; do
 done`
 
 // FindMissingMount returns the first; zero if there is none.
-func (h Host) FindMissingMount(ctx context.Context) Mount {
+func (h Host) FindMissingMount(ctx context.Context) facts.Mount {
 	lines := h.query(ctx, mountScript, append([]string{h.DataDir, h.LogDir(), h.Unit.FragmentPath}, h.Unit.DropInPaths...)...)
 	if len(lines) < 3 || h.DataDir == "" {
-		return Mount{}
+		return facts.Mount{}
 	}
-	return Mount{AtBoot: lines[0] == "1", At: lines[1], Dir: lines[2]}
+	return facts.Mount{AtBoot: lines[0] == "1", At: lines[1], Dir: lines[2]}
 }
 
 // LacksInodes reports whether the disk of the data or the log cannot have the files of a member. Some file

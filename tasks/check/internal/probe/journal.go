@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/secret"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 )
 
 // LastStart returns a host whose journal lacks what a unit has said in earlier starts. While a process of the unit
@@ -42,17 +43,8 @@ func dropEarlierStarts(entries []conn.JournalEntry, invocation string) []conn.Jo
 	return entries
 }
 
-// History is what the journal and the times of files show.
-type History struct {
-	Errors  []string  // the last different ones of this start, the newest first
-	Result  string    // what systemd says of the last end, if that was a failure
-	Served  time.Time // when etcd last began to serve; zero if the journal does not go back so far
-	Missing []string  // the environment files that systemd skips, since they do not exist
-	Changed []string  // the files that have changed since; without that time, the one that has changed last
-}
-
 // ReadHistory reads the journal, and the times of the files that the start depends on.
-func (h Host) ReadHistory(ctx context.Context) (found History) {
+func (h Host) ReadHistory(ctx context.Context) (found facts.Journal) {
 	entries, _ := h.Reader.Journal(ctx, conn.JournalQuery{Unit: h.Unit.Name, Lines: 2000}) // then there are none
 	for _, e := range entries {
 		if strings.Contains(e.Message, "ready to serve client requests") {
@@ -77,7 +69,8 @@ func listErrors(entries []conn.JournalEntry) (texts []string) {
 			}
 		}
 		isEffect := strings.Contains(line.Error, "context ") || strings.Contains(line.Error, "request timed out") || strings.Contains(line.Error, "use of closed")
-		if line.Error != "" && line.Level != "info" && !isEffect && len(texts) < 3 && !slices.Contains(seen, line.Msg) {
+		isCause := line.Error != "" && line.Level != "info" && !isEffect
+		if isCause && len(texts) < 3 && !slices.Contains(seen, line.Msg) {
 			seen, texts = append(seen, line.Msg), append(texts, fmt.Sprintf("%.250s", secret.Mask(line.Msg+": "+line.Error)))
 		}
 	}

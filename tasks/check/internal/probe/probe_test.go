@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/secret"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -53,17 +54,17 @@ func TestFindMissingMount(t *testing.T) {
 	const fstab, unit = "etc/fstab", "etc/systemd/system/d.mount"
 	for _, c := range []struct {
 		files []string
-		want  Mount
+		want  facts.Mount
 	}{
 		{},
 		{files: []string{fstab, "a / ext4 rw\n#b /var/lib/etcd ext4 rw\nc /var/lib/etcd2 ext4 rw\nd /var/lib/etcd/backups nfs rw\ne none swap sw\n"}},
 		{files: []string{fstab, "proc /var/lib proc rw\n", "var/lib", "->/proc"}}, // which is mounted
-		{[]string{fstab, "\r\n\tLABEL=d\t/var/lib/etcd/ ext4 nofail"}, Mount{"/var/lib/etcd/", "/etc/fstab:2", true}},
-		{[]string{fstab, "d /var/lib/etcd/member/wal xfs noauto\n"}, Mount{"/var/lib/etcd/member/wal", "/etc/fstab:1", false}},
-		{[]string{fstab, `d /a\040b ext4 rw`, "var/lib/etcd", "->../../a b/etcd"}, Mount{"/a b", "/etc/fstab:1", true}},
-		{[]string{unit, "[Mount]\r\nWhere=/var\r\n"}, Mount{"/var", "/" + unit + ":2", false}},
-		{[]string{unit, "Where=/var", "etc/systemd/system/a.wants/d.mount", "->../d.mount"}, Mount{"/var", "/etc/systemd/system/a.wants/d.mount:1", true}},
-		{[]string{"etcd.service", "[Unit]\nAssertPathIsMountPoint=/var/lib\n"}, Mount{"/var/lib", "/etcd.service:2", true}},
+		{[]string{fstab, "\r\n\tLABEL=d\t/var/lib/etcd/ ext4 nofail"}, facts.Mount{"/var/lib/etcd/", "/etc/fstab:2", true}},
+		{[]string{fstab, "d /var/lib/etcd/member/wal xfs noauto\n"}, facts.Mount{"/var/lib/etcd/member/wal", "/etc/fstab:1", false}},
+		{[]string{fstab, `d /a\040b ext4 rw`, "var/lib/etcd", "->../../a b/etcd"}, facts.Mount{"/a b", "/etc/fstab:1", true}},
+		{[]string{unit, "[Mount]\r\nWhere=/var\r\n"}, facts.Mount{"/var", "/" + unit + ":2", false}},
+		{[]string{unit, "Where=/var", "etc/systemd/system/a.wants/d.mount", "->../d.mount"}, facts.Mount{"/var", "/etc/systemd/system/a.wants/d.mount:1", true}},
+		{[]string{"etcd.service", "[Unit]\nAssertPathIsMountPoint=/var/lib\n"}, facts.Mount{"/var/lib", "/etcd.service:2", true}},
 	} {
 		if got := newHost(t, c.files...).FindMissingMount(t.Context()); got != c.want {
 			t.Errorf("%q: got %v, want %v", c.files, got, c.want)
@@ -129,7 +130,7 @@ func TestListClosedFiles(t *testing.T) {
 }
 
 func TestSetupHasNoSecretsAndNoNames(t *testing.T) {
-	read := func(name, more string, env ...string) Setup {
+	read := func(name, more string, env ...string) facts.Setup {
 		h := newHost(t, "etcd.service", "[Service]\nSyslogIdentifier="+name+"\n"+more)
 		h.Names, h.Unit.Environment, h.Unit.ExecStart = []string{name}, env, [][]string{{"/nowhere/etcd"}}
 		var err error
@@ -139,7 +140,7 @@ func TestSetupHasNoSecretsAndNoNames(t *testing.T) {
 		return h.ReadSetup(t.Context())
 	}
 	down := read("db1", "Environment=X=hunter2\nExecStartPre=/bin/login hunter2\nTasksMax=1\n", "X=hunter2", "ETCD_LOGIN=hunter2")
-	has, lacks := down.Compare([]Setup{read("db2", "User=etcd\n")})
+	has, lacks := down.Compare([]facts.Setup{read("db2", "User=etcd\n")})
 	if got := fmt.Sprint(has, lacks); got != "[the variable X in /etcd.service:3 ETCD_LOGIN="+secret.Masked+" ExecStartPre in /etcd.service:4 TasksMax=1 in /etcd.service:5] [User]" {
 		t.Errorf("got %s", got)
 	}

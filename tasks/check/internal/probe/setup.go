@@ -2,7 +2,7 @@
 // host differs from others, what has changed, what etcd says, and whether a process gets anywhere under its
 // unit. It knows units, mounts and the journal. It must not know members, findings or remedies.
 //
-// What cannot be read is left out, and proves nothing. Begin reading with ReadSetup and Compare.
+// What cannot be read is left out, and proves nothing. Begin reading with ReadSetup.
 package probe
 
 import (
@@ -17,8 +17,8 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/conn/unittext"
 	"github.com/etcdplay/etcdplay/engine/etcdflags"
-	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/secret"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
@@ -66,38 +66,26 @@ func (h Host) readDirectives(ctx context.Context) (all []directive) {
 	return all
 }
 
-// Setup is what etcd starts with on a host, by names such as "TimeoutStartSec", "--name" and "$HTTP_PROXY".
-type Setup map[string]Item
-
-// Item is one part of a Setup.
-type Item struct {
-	Value string // to be compared, and never shown
-	Text  string // with its place, and without secrets
-	File  string // "" if it is not known
-}
-
-const mountItem = "mount"
-
 // unlike are the settings that differ between good members, or that are compared in their parts.
 var unlike = []string{
 	"Description", "Documentation", "Environment", "ExecStart", "--initial-cluster", "--initial-cluster-state", "--initial-cluster-token",
 }
 
 // ReadSetup reads the unit, the environment, the settings, the program and the mount of the log.
-func (h Host) ReadSetup(ctx context.Context) Setup {
-	s, directives := Setup{}, h.readDirectives(ctx)
+func (h Host) ReadSetup(ctx context.Context) facts.Setup {
+	s, directives := facts.Setup{}, h.readDirectives(ctx)
 	for _, d := range directives {
 		text := d.Name + "=" + d.Value
 		if strings.HasPrefix(d.Name, "Exec") || strings.Contains(d.Name, "Credential") { // which may have any secret
 			text = d.Name
 		}
-		s[d.Name] = Item{s[d.Name].Value + " " + d.Value, fmt.Sprintf("%s in %s:%d", text, d.file, d.Line), d.file}
+		s[d.Name] = facts.Item{Value: s[d.Name].Value + " " + d.Value, Text: fmt.Sprintf("%s in %s:%d", text, d.file, d.Line), File: d.file}
 	}
 	for _, file := range h.Unit.DropInPaths {
-		s["file "+file] = Item{Text: "the file " + file} // only its absence is a difference; its lines are compared
+		s["file "+file] = facts.Item{Text: "the file " + file} // only its absence is a difference; its lines are compared
 	}
 	for name, value := range h.Start.Env {
-		item := Item{Value: value, Text: "the variable " + name}
+		item := facts.Item{Value: value, Text: "the variable " + name}
 		for _, d := range directives {
 			if d.Name == "Environment" && strings.Contains(d.Value, name+"=") {
 				item.Text, item.File = fmt.Sprintf("the variable %s in %s:%d", name, d.file, d.Line), d.file
@@ -114,18 +102,18 @@ func (h Host) ReadSetup(ctx context.Context) Setup {
 			set.Value = secret.Masked
 		}
 		file, _, _ := strings.Cut(set.At, ":")
-		s["--"+flag] = Item{value, set.String(), file}
+		s["--"+flag] = facts.Item{Value: value, Text: set.String(), File: file}
 	}
 	if version, _, _ := h.Start.Version(ctx, h.Reader, nil); version != "" {
-		s["binary that reports its version"] = Item{Value: h.Start.Program() + version, Text: "etcd " + version + " in " + h.Start.Program()}
+		s["binary that reports its version"] = facts.Item{Value: h.Start.Program() + version, Text: "etcd " + version + " in " + h.Start.Program()}
 	}
 	for _, line := range h.query(ctx, nearest+`findmnt -rno TARGET,FSTYPE -T "$d" | tail -n 1`, h.LogDir()) {
 		target, kind, _ := strings.Cut(line, " ")
-		s[mountItem] = Item{Value: line, Text: fmt.Sprintf("its WAL on the mount %s (%s)", target, kind)}
+		s[facts.MountItem] = facts.Item{Value: line, Text: fmt.Sprintf("its WAL on the mount %s (%s)", target, kind)}
 	}
-	maps.DeleteFunc(s, func(name string, _ Item) bool { return slices.Contains(unlike, name) })
+	maps.DeleteFunc(s, func(name string, _ facts.Item) bool { return slices.Contains(unlike, name) })
 	for name, item := range s {
-		s[name] = Item{hideNames(item.Value, h.Names), secret.Mask(item.Text), item.File}
+		s[name] = facts.Item{Value: hideNames(item.Value, h.Names), Text: secret.Mask(item.Text), File: item.File}
 	}
 	return s
 }
@@ -138,35 +126,4 @@ func hideNames(value string, names []string) string {
 		}
 	}
 	return value
-}
-
-// Compare returns what a host has and none of the others, and what all of these have and it lacks. So what works
-// on one host is no suspect on another.
-func (s Setup) Compare(others []Setup) (has, lacks []string) {
-	if len(others) == 0 || s == nil {
-		return nil, nil
-	}
-	for _, name := range slices.Sorted(maps.Keys(s)) {
-		if !slices.ContainsFunc(others, func(o Setup) bool { return o[name].Value == s[name].Value }) {
-			has = append(has, s[name].Text)
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(others[0])) {
-		if s[name].Text == "" && !slices.ContainsFunc(others, func(o Setup) bool { return o[name].Text == "" }) {
-			lacks = append(lacks, name)
-		}
-	}
-	return has, lacks
-}
-
-// HasOtherPlace reports whether there are others, and something that says where the data is differs from each of them.
-func (s Setup) HasOtherPlace(others []Setup) bool {
-	return s != nil && len(others) > 0 && slices.ContainsFunc([]string{mountItem, "--data-dir", "--wal-dir", "--name", "WorkingDirectory"}, func(name string) bool {
-		return !slices.ContainsFunc(others, func(o Setup) bool { return o[name].Value == s[name].Value })
-	})
-}
-
-// ListFrom returns what a file of the unit sets.
-func (s Setup) ListFrom(file string) []string {
-	return lists.Filter(slices.Sorted(maps.Keys(s)), func(name string) bool { return s[name].File == file })
 }

@@ -1,0 +1,52 @@
+package diagnose
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+)
+
+// This file has all that is concluded from etcd's own words at its last exit. They count only where the host and the
+// data show nothing.
+
+// damageWords match what etcd says at its end if its data is damaged or not its own.
+var damageWords = lazyregexp.New(`crc mismatch|cannot be repaired|tocommit\(\d+\) is out of range|invalid database|checksum error|` +
+	`failed to recover v3 backend|page \d+ already freed|permanently removed|must be removed|Page expected to be|fatal error: fault|` +
+	`cannot use none as id|failed to get all reachable pages|max entry size limit exceeded|illegal wireType|snapshot file doesn't exist`)
+
+// missingSnapWords match what etcd up to 3.6 says if it has no raft snapshot, and a log that does not go back to index 0.
+var missingSnapWords = lazyregexp.New(`wal: (file not found|slice bounds out of range)`)
+
+// settingWords match what etcd says at its end if it refuses its settings.
+var settingWords = lazyregexp.New(`verify(ing)? flags|flag provided but not defined|invalid value|conflicting environment variable|cannot assign requested address`)
+
+func exitedOnDamage(h *facts.Host) bool { return damageWords.MatchString(h.Failure) }
+
+func exitedOnMissingSnapshot(h *facts.Host) bool { return missingSnapWords.MatchString(h.Failure) }
+
+func exitedOnSettings(h *facts.Host) bool { return settingWords.MatchString(h.Failure) }
+
+func exitedOnTakenPort(h *facts.Host) bool {
+	return strings.Contains(h.Failure, "address already in use")
+}
+
+// exitedOnThisWAL reports whether etcd has named the index at which the WAL still ends. It does so when the leader
+// knows that the WAL has lost entries.
+func exitedOnThisWAL(h *facts.Host) bool {
+	return strings.Contains(h.Failure, fmt.Sprintf("lastIndex(%d)", h.Data.Index))
+}
+
+// suspectNeed returns what the last exit points to; "" if nothing. The cause may have been fixed since, so it counts
+// only if another start fails.
+func suspectNeed(h *facts.Host) Need {
+	switch {
+	case slices.Contains([]int{126, 127, 203}, h.ExitCode): // a shell, or systemd, could not run a binary
+		return NeedProgram
+	case exitedOnSettings(h):
+		return NeedSettings
+	}
+	return ""
+}

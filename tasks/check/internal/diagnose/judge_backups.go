@@ -1,0 +1,44 @@
+package diagnose
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/etcdplay/etcdplay/tasks/backup"
+)
+
+// Overdue is a backup destination whose newest good backup is too old.
+type Overdue struct {
+	Name        string
+	Age, MaxAge time.Duration
+}
+
+// judgeBackups has one finding for all destinations whose backups are old, since one run makes a backup
+// for all of them.
+func (j *judge) judgeBackups() {
+	old := BackupsOld{ClusterID: cmp.Or(j.Cluster.ID, j.Client.ID)}
+	var small *backup.Backup
+	for _, d := range j.Backups {
+		newest := backup.NewestGood(backup.OfCluster(d.Backups, old.ClusterID), j.Now)
+		if small == nil && newest != nil && newest.SizeWarning() != "" {
+			small = newest
+		}
+		switch {
+		case d.Unread != "":
+			j.add(Warning, "backups-unread", wholeCluster, BackupsUnread{d.Unread})
+		case d.MaxAge == 0:
+		case newest == nil && backup.NewestGood(d.Backups, j.Now) != nil:
+			old.Foreign = append(old.Foreign, d.Name)
+		case newest == nil:
+			old.Empty = append(old.Empty, d.Name)
+		case j.Now.Sub(newest.Taken) > d.MaxAge:
+			old.Overdue = append(old.Overdue, Overdue{Name: d.Name, Age: j.Now.Sub(newest.Taken), MaxAge: d.MaxAge})
+		}
+	}
+	if small != nil {
+		j.add(Warning, "backup-small", wholeCluster, BackupSmall{small})
+	}
+	if len(old.Overdue) > 0 || len(old.Empty) > 0 || len(old.Foreign) > 0 {
+		j.add(Warning, "backup-old", wholeCluster, old).show(j.newRemedy(LosesNothing, "backup"))
+	}
+}

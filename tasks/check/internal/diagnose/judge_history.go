@@ -1,0 +1,60 @@
+package diagnose
+
+import (
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
+)
+
+// A cluster can serve and have lost writes: a majority of its members has started on old copies of
+// their data, or on none. A member that is down, or a backup, then has a higher revision than the cluster.
+
+// judgeHistory finds the database or the backup that has the most writes that the cluster lacks.
+func (j *judge) judgeHistory() {
+	if !j.HasQuorum() {
+		return
+	}
+	j.judgeOrigin()
+	j.judgeLeaderWAL()
+	for _, s := range j.listSteps(nil, recovery.Recover, recovery.Restore) {
+		m := s.On[0]
+		if !j.state.IsAhead(m) {
+			continue
+		}
+		p := DataWentBack{Host: m.Member.Host, Revision: m.Copy.Revision}
+		if m.Role == recovery.Backup {
+			p.Backup = j.findBackup()
+		}
+		j.offerSteps(j.add(Critical, "data-went-back", wholeCluster, p), []recovery.Step{s})
+	}
+}
+
+// judgeLeaderWAL is for a leader that was started on a WAL that had lost entries, beside an intact database.
+func (j *judge) judgeLeaderWAL() {
+	for _, m := range j.members {
+		if h := j.Host(m.Host); h.WALLacksWrites {
+			f := j.addOn(Critical, "log-incomplete", h, LeaderWALIncomplete{})
+			j.offerSteps(f, j.listSteps(findMachine(j.state, m), recovery.Rebuild))
+		}
+	}
+}
+
+// hasOtherBackup reports whether the newest backup is of another cluster than the one that answers, and the
+// inventory does not say that this one is right.
+func (j *judge) hasOtherBackup() bool {
+	if !j.Cluster.Known || j.PinnedID() != "" {
+		return false
+	}
+	b := j.findNewestBackup("")
+	return b != nil && b.ClusterID != "" && j.findNewestBackup(j.Cluster.ID) == nil
+}
+
+// judgeOrigin is for members that serve on the data of a cluster that no backup is of, and no restore has made.
+func (j *judge) judgeOrigin() {
+	mayBeRestored := j.anyHost(func(h *facts.Host) bool { return !h.Examined || h.IsRestored() })
+	if !j.hasOtherBackup() || mayBeRestored {
+		return
+	}
+	b := j.findNewestBackup("")
+	restore := j.newRestore(SetsClusterAside, b, "latest", "even_if_healthy=true").only(IfBackupIsRight)
+	j.add(Warning, "wrong-cluster", wholeCluster, UnexplainedID{b.ClusterID}).require(NeedData).offer(restore)
+}

@@ -1,0 +1,80 @@
+package diagnose
+
+import (
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
+)
+
+// judgeMoved is for members that have another peer URL in the inventory than in the member list.
+func (j *judge) judgeMoved() {
+	for _, s := range j.listSteps(nil, recovery.Readdress) {
+		f := j.add(Warning, "address-changed", prose.List(hostsOn(s.On)), AddressesChanged{membersOf(s.On)})
+		j.offerSteps(f, []recovery.Step{s})
+		if s.Doubt == recovery.Mistyped {
+			f.advise(CorrectTypo).require(NeedSettings, hostsOn(s.On)...)
+		}
+	}
+}
+
+// judgeInventory is for hosts that the inventory lists as members, and that have none.
+func (j *judge) judgeInventory() {
+	if len(j.Move.Hosts) > 0 {
+		return // see judgeUnlisted: no playbook works until the inventory is corrected
+	}
+	var retired []string
+	for _, name := range j.listNonMembers() {
+		m := findMachine(j.state, world.Member{Host: name})
+		if m.Role == recovery.Retired {
+			retired = append(retired, name)
+		} else {
+			j.judgeNonMember(m, j.Host(name))
+		}
+	}
+	if len(retired) == 0 {
+		return
+	}
+	f := j.add(Note, "not-a-member", prose.List(retired), HostsRetired{Replaced: j.hasSuccessors()})
+	if !j.hasSuccessors() {
+		f.show(j.newRemedy(AddsVoter, "join-member", "new="+retired[0]))
+	}
+}
+
+func (j *judge) judgeNonMember(m *recovery.Machine, h *facts.Host) {
+	f := j.addOn(Warning, "not-a-member", h, HostWithoutMember{})
+	j.adviseOn(f, m)
+	switch {
+	case m.Host == recovery.Unread:
+		f.Problem = HostWithoutMember{Unread: true}
+	case m.Host == recovery.Blocked && m.Role == recovery.Missing:
+		down := j.explain(m.Member)
+		f.Problem = HostWithoutMember{Blocked: &down}
+	case f.Need == NeedData && j.findDivergence(h) == NotDiverged && j.mayBeRightCluster(h):
+		f.Problem = HostWithoutMember{OtherID: h.Data.Cluster}
+		f.advise(PinRightCluster)
+	}
+}
+
+// judgeUnlisted is for voters on hosts that the inventory does not list as members. It is a fault if the
+// inventory's endpoints no longer lead to the cluster.
+func (j *judge) judgeUnlisted() {
+	unlisted := j.listUnlisted()
+	if len(unlisted) == 0 {
+		return
+	}
+	voters := hostsOf(lists.Filter(j.members, func(m world.Member) bool { return m.Host != "" && !m.Learner }))
+	f := j.add(Note, "not-in-inventory", prose.List(unlisted), MembersOnSpares{voters})
+	if len(j.Move.Hosts) == 0 {
+		return
+	}
+	f.Level = Warning
+	run := lists.Find(j.Runs, func(r facts.Run) bool { return r.Open && r.ClusterID == j.Cluster.ID })
+	if run == nil {
+		f.require(NeedSettings)
+		return
+	}
+	f.Cure = Cure{Kind: ResumeMove, RunID: run.ID}
+	f.offer(j.continueRun(*run)...)
+}

@@ -1,0 +1,72 @@
+package diagnose
+
+import (
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
+)
+
+func (j *judge) judgeMembers() {
+	for _, m := range j.members {
+		isDown := m.Health != world.Healthy
+		switch {
+		case j.isUnasked(m): // has a finding of its own
+		case m.Refused:
+			j.judgeRefused(m)
+		case isDown && !j.HasQuorum(): // the finding on the quorum names it
+		case isDown && j.explainsSilence(j.MemberFacts(m.ID).Certificates): // the finding on the certificate says why
+		case isDown:
+			j.judgeDown(m)
+		case m.Lag > world.MaxLag:
+			j.add(Warning, "member-behind", j.LabelOf(m), MemberBehind{m.Lag}).offer(j.replaceMember(SetsCopyAside, m))
+		case m.Learner:
+			j.judgeLearner(m)
+		default:
+			j.judgeName(m)
+		}
+		if j.HasInventory() && m.Host == "" {
+			j.add(Note, "not-in-inventory", j.LabelOf(m), MemberWithoutHost{m.PeerURLs})
+		}
+	}
+	if j.HasQuorum() {
+		j.judgeMoved()
+	}
+}
+
+// judgeRefused leaves the member to the finding on its certificates, if they explain the refusal.
+func (j *judge) judgeRefused(m world.Member) {
+	h := j.Host(m.Host)
+	switch {
+	case j.explainsRefusal(j.MemberFacts(m.ID).Certificates), h.HasCertificateProblems():
+	case h.IsObserved() && j.hasDataFault(m) && j.HasQuorum():
+		f := j.add(Warning, "credentials-refused", j.LabelOf(m), MemberRefusesOnBadData{j.explain(m)})
+		j.adviseOn(f, findMachine(j.state, m))
+	default:
+		j.add(Warning, "credentials-refused", j.LabelOf(m), MemberRefuses{m})
+	}
+}
+
+// judgeLearner is for a learner that serves. The inventory says whether it is meant to be a member.
+func (j *judge) judgeLearner(m world.Member) {
+	machine := findMachine(j.state, m)
+	f := j.add(Warning, "learner-left", j.LabelOf(m), LearnerLeft{})
+	j.offerSteps(f, j.listSteps(machine, recovery.Promote, recovery.Remove, recovery.Vacate))
+	if machine.Role == recovery.Listed {
+		return
+	}
+	f.advise(RemoveUnlistedLearner)
+	if host := j.hostOf(m); host != "" {
+		f.offer(j.newRemedy(AddsVoter, "promote-member", "member="+host).leaveToPerson())
+	}
+}
+
+// judgeName is for a member that is listed under the name of another host, which has run on a copy of its
+// data. A member publishes its name and its client URLs at each start.
+func (j *judge) judgeName(m world.Member) {
+	for _, other := range j.InventoryHosts {
+		isOtherHost := m.Host != "" && other.Name != m.Host
+		if isOtherHost && other.Member.Name == m.Name && sharesURL(other.Member.ClientURLs, m.ClientURLs) {
+			restart := j.newRemedy(RestartsMember, "restart-member", j.withDowntime("member="+m.Host)...)
+			j.add(Warning, "address-changed", m.Host, NameTaken{other.Name}).offer(restart)
+		}
+	}
+}

@@ -1,0 +1,212 @@
+package diagnose
+
+import (
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
+)
+
+// judgeOutage is for a cluster without a quorum, also if no member answers. Its finding names all voters
+// that are down, so that these have findings of their own only for what a person has to do.
+func (j *judge) judgeOutage() {
+	v := j.state.SortVoters()
+	blocked := j.judgeObstacles()
+	steps := j.listOutageSteps(v)
+	begins := func(a recovery.Action) bool { return len(steps) > 0 && steps[0].Action == a }
+	f := j.addOutage(v, begins(recovery.Readdress))
+	switch {
+	case !j.HasInventory():
+		j.adviseOutageWithoutHosts(f, v)
+		return
+	case begins(recovery.Resume):
+		j.adviseResume(f, steps[0], blocked)
+	case begins(recovery.Readdress):
+		f.advise(MoveAddresses)
+	case begins(recovery.Start):
+		f.advise(StartMembers)
+	case v.Suffice() && len(v.Scattered()) == 0:
+		j.adviseElection(f, v)
+	case len(blocked) > 0 || !v.AreTooFew():
+		j.adviseBlocked(f, v, blocked)
+	default:
+		j.adviseRecovery(f, steps)
+	}
+	if begins(recovery.Start) || begins(recovery.Readdress) { // both start etcd
+		for _, host := range hostsOn(v.Starts) {
+			f.requireSuspected(j.Host(host))
+		}
+	}
+	j.offerSteps(f, steps)
+}
+
+// listOutageSteps returns the steps that are worth naming. While a start may do, a new cluster is named only once
+// something speaks against the start.
+func (j *judge) listOutageSteps(v recovery.Voters) []recovery.Step {
+	hasFailed := slices.ContainsFunc(v.Starts, func(m *recovery.Machine) bool { return m.Fails })
+	startMayFail := hasFailed || slices.ContainsFunc(v.Able(), (*recovery.Machine).HasMoved)
+	return lists.Filter(j.steps, func(s recovery.Step) bool {
+		switch s.Doubt {
+		case recovery.HostFirst:
+			return false
+		case recovery.IsLost:
+			return !v.Suffice() || startMayFail
+		case recovery.Unproven:
+			return v.Suffice() && startMayFail
+		}
+		return true
+	})
+}
+
+// addOutage adds the finding, with what is known of the voters.
+func (j *judge) addOutage(v recovery.Voters, needsAddresses bool) *Finding {
+	p := Outage{Voters: v.Count, Running: len(v.Running), Quorum: v.Quorum, Leader: findLeader(v)}
+	for _, m := range j.members {
+		onlyWaits := j.Cluster.Known && slices.Contains(v.Running, findMachine(j.state, m))
+		if !m.Learner && !onlyWaits {
+			p.Down = append(p.Down, j.explain(m))
+		}
+	}
+	if needsAddresses {
+		p.Moved = hostsOn(v.Scattered())
+	}
+	code, suspects := "no-leader", j.members
+	if p.Running < p.Quorum {
+		code = "no-quorum"
+		suspects = membersOf(slices.Concat(v.Stopped, v.Blocked))
+	}
+	if !j.Cluster.Known {
+		code = "unreachable"
+	}
+	f := j.add(Critical, code, wholeCluster, p)
+	f.Clues = j.listClues(suspects...)
+	return f
+}
+
+// findLeader returns the member that a quorum names as its leader, and that does so itself; nil if there is none.
+func findLeader(v recovery.Voters) *world.Member {
+	running := membersOf(v.Running)
+	return lists.Find(running, func(m world.Member) bool {
+		return m.Leader == m.ID && len(lists.Filter(running, func(r world.Member) bool { return r.Leader == m.ID })) >= v.Quorum
+	})
+}
+
+// judgeObstacles returns the hosts on which no etcd can serve. Each that was read gets a finding, unless it has one.
+func (j *judge) judgeObstacles() (blocked []string) {
+	for _, h := range j.Hosts {
+		o := j.findObstacle(h)
+		if o == nil {
+			continue
+		}
+		blocked = append(blocked, h.Name)
+		if h.WasRead() && !o.hasOwnFinding() {
+			j.addOn(Critical, "member-down", h, HostBlocked{j.explain(world.Member{Host: h.Name})}).adviseFix(o)
+		}
+	}
+	return blocked
+}
+
+// adviseOutageWithoutHosts is for a check without an inventory.
+func (j *judge) adviseOutageWithoutHosts(f *Finding, v recovery.Voters) {
+	switch {
+	case !j.Cluster.Known:
+		f.advise(CheckEndpoints)
+		return
+	case v.Suffice():
+		j.adviseElection(f, v)
+		return
+	case slices.ContainsFunc(v.Blocked, func(m *recovery.Machine) bool { return m.Member.Silent }):
+		f.advise(PowerOnWithoutInventory)
+	default:
+		f.advise(StartWithoutInventory)
+	}
+	if slices.ContainsFunc(j.members, j.hasNeverServed) {
+		f.Cure.Members = j.members
+	}
+}
+
+// adviseResume is for a cluster that a run has stopped, and not started again.
+func (j *judge) adviseResume(f *Finding, s recovery.Step, blocked []string) {
+	f.Cure = Cure{Kind: ResumeOutage, RunID: j.findHolder(j.Host(s.On[0].Member.Host)).ID}
+	for _, h := range j.Hosts {
+		f.requireSuspected(h)
+	}
+	if len(blocked) > 0 && f.Need == "" { // the run may have been told that they are lost
+		f.require(NeedHost, blocked...)
+	}
+}
+
+// adviseElection is for enough voters that run and have no leader.
+func (j *judge) adviseElection(f *Finding, v recovery.Voters) {
+	var cuts []Cut
+	var ends, silent []string
+	for _, m := range v.Running {
+		h := j.Host(m.Member.Host)
+		if others := j.findCutHosts(h); len(others) > 0 {
+			cuts = append(cuts, Cut{From: h.Name, To: others})
+			ends = lists.AppendNew(ends, others...)
+			ends = lists.AppendNew(ends, h.Name)
+		}
+		if h.IsObserved() && m.Process != recovery.Waiting {
+			silent = append(silent, h.Name)
+		}
+	}
+	if len(cuts) > 0 {
+		f.Cure = Cure{Kind: ReconnectVoters, Cuts: cuts}
+		f.require(NeedNetwork, ends...)
+		return
+	}
+	f.Passing = true
+	f.Logs = silent
+	switch {
+	case !j.Cluster.Known:
+		f.advise(AwaitAnswers)
+	case findLeader(v) != nil:
+		f.advise(AwaitReads)
+	default:
+		f.advise(AwaitLeader)
+	}
+}
+
+// adviseBlocked is for a cluster that needs a person before anything else, since hosts cannot be read or cannot run etcd.
+func (j *judge) adviseBlocked(f *Finding, v recovery.Voters, blocked []string) {
+	unread := lists.Filter(blocked, func(host string) bool { return !j.Host(host).WasRead() })
+	switch {
+	case len(unread) > 0:
+		f.advise(PowerOnHosts, unread...).require(NeedHost, unread...)
+	case len(blocked) > 0:
+		f.advise(FixHostsFirst, blocked...)
+	case j.ManagedHost().IsObserved():
+		f.advise(FixAllUnderManager)
+		f.Logs = []string{j.ManagedHost().Name}
+	default:
+		f.Cure = Cure{Kind: StartAndAddHosts, Members: membersOf(v.Blocked)}
+		f.require(NeedHost)
+	}
+}
+
+// adviseRecovery is for a cluster of which too few members have data for a quorum.
+func (j *judge) adviseRecovery(f *Finding, steps []recovery.Step) {
+	restore := j.newRemedy(LosesNothing, "restore-v3", "snapshot=/PATH").asPlan()
+	switch {
+	case j.isManagersJob(etcdunit.Recover) && etcdunit.TraitsOf(j.Client.Unit).IsUnit:
+		f.advise(RecoverWithManager)
+	case j.Client.API == 2:
+		f.advise(RecoverV2).show(j.newRemedy(LosesNothing, "force-new-cluster-v2", "survivor="+someHost).asPlan())
+	case len(steps) > 0:
+		f.advise(RecoverFromBestData)
+	case j.allHosts(func(h *facts.Host) bool { return h.NoData }):
+		f.advise(BootstrapOrRestore).show(j.newRemedy(LosesNothing, "bootstrap").asPlan(), restore)
+	default:
+		f.advise(RestoreFromElsewhere).show(restore)
+	}
+	hasBestData := func(s recovery.Step) bool {
+		return s.Refusal.ID == "" && s.Doubt != recovery.Older && s.Doubt != recovery.Rival
+	}
+	if !slices.ContainsFunc(steps, hasBestData) {
+		f.require(NeedData)
+	}
+}

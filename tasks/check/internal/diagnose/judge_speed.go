@@ -1,0 +1,106 @@
+package diagnose
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+)
+
+// Limits of the figures that members publish. Above the advised ones, writes are slow;
+// above the others, etcd's own rules for Prometheus raise an alert.
+const (
+	fsyncAdvised, fsyncAlert, fsyncCritical = 10 * time.Millisecond, 500 * time.Millisecond, time.Second
+	commitAdvised, commitAlert              = 25 * time.Millisecond, 250 * time.Millisecond
+	peersAlert                              = 150 * time.Millisecond
+	enoughMeasured                          = 1000 // so that a few slow ones at the start do not count
+)
+
+// judgeSpeed is for disks, the network, and elections.
+func (j *judge) judgeSpeed() {
+	var unread []string
+	why := ""
+	for _, m := range j.Members {
+		if m.NoMetrics != "" {
+			unread = append(unread, j.Label(m.ID))
+			why = m.NoMetrics
+			continue
+		}
+		j.judgeDiskSpeed(m)
+		for _, to := range slices.Sorted(maps.Keys(m.Peers)) {
+			if l := m.Peers[to]; l.P99 > peersAlert && l.Count >= enoughMeasured {
+				j.add(Warning, "peers-slow", j.Label(m.ID), PeerSlow{m, to})
+			}
+		}
+	}
+	if len(unread) > 0 {
+		j.addShared(Note, "figures-unread", unread, MetricsUnread{why})
+	}
+	j.judgeElections()
+}
+
+func (j *judge) judgeDiskSpeed(m etcd.MemberFacts) {
+	var remedies []Remedy
+	if j.Cluster.Leader == m.ID && len(j.Cluster.Members) > 1 {
+		remedies = append(remedies, j.newRemedy(LosesNothing, "move-leader").leaveToPerson())
+	}
+	fsync := rateLatency(m.Fsync, fsyncAdvised, fsyncAlert, fsyncCritical)
+	commit := min(rateLatency(m.Commit, commitAdvised, commitAlert, commitAlert), Warning)
+	if fsync > Fine {
+		j.add(fsync, "fsync-slow", j.Label(m.ID), FsyncSlow{m}).offer(remedies...)
+	} else if commit > Fine {
+		j.add(commit, "commit-slow", j.Label(m.ID), CommitSlow{m}).offer(remedies...)
+	}
+}
+
+func rateLatency(l etcd.Latency, advised, alert, critical time.Duration) Level {
+	switch {
+	case l.Count < enoughMeasured || l.P99 <= advised:
+		return Fine
+	case l.P99 <= alert:
+		return Note
+	case l.P99 <= critical:
+		return Warning
+	}
+	return Critical
+}
+
+// judgeElections is for a leader that changes often. Every member counts each change, so
+// the one that has seen most of them per hour is reported. A few changes are those of
+// restarts and defragmentations, which move the leader on purpose.
+func (j *judge) judgeElections() {
+	var worst etcd.MemberFacts
+	perHour := func(f etcd.MemberFacts) float64 { return float64(f.LeaderChanges) / max(f.Running.Hours(), 1) }
+	for _, f := range j.Members {
+		if perHour(f) > perHour(worst) {
+			worst = f
+		}
+	}
+	if worst.LeaderChanges >= 10 && perHour(worst) >= 1 {
+		j.add(Warning, "leader-changes", wholeCluster, LeaderChanges{worst})
+	}
+}
+
+// judgeClocks compares the clocks of the members. Each is only known to lie between two
+// limits, so the difference is the least that is certain.
+func (j *judge) judgeClocks() {
+	var first, last etcd.MemberFacts // the clock that is furthest behind, and ahead
+	known := 0
+	for _, f := range j.Members {
+		if f.ClockMin == 0 && f.ClockMax == 0 {
+			continue
+		}
+		if known == 0 || f.ClockMax < first.ClockMax {
+			first = f
+		}
+		if known == 0 || f.ClockMin > last.ClockMin {
+			last = f
+		}
+		known++
+	}
+	if apart := last.ClockMin - first.ClockMax; known > 1 && apart >= time.Second {
+		p := ClocksDiffer{Ahead: j.Label(last.ID), Behind: j.Label(first.ID), By: apart}
+		j.add(Warning, "clocks-differ", p.Ahead+", "+p.Behind, p)
+	}
+}

@@ -1,0 +1,15 @@
+package diagnose
+
+// judgeTokens is for authentication that is off against the inventory, or has etcd's default tokens.
+func (j *judge) judgeTokens() {
+	if j.LoginUnused {
+		j.add(Note, "auth-off", wholeCluster, AuthOff{}).show(j.newRemedy(LosesNothing, "enable-auth"))
+	}
+	if !j.SimpleTokens {
+		return
+	}
+	f := j.add(Note, "simple-tokens", wholeCluster, SimpleTokens{})
+	if !j.ManagedHost().IsObserved() {
+		f.show(j.upkeep("enable-jwt", "key=jwt.key", "ttl=87600h"))
+	}
+}

@@ -1,0 +1,296 @@
+package diagnose
+
+import (
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/flaws"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+)
+
+// Problem is one of the types in this file. A test holds that package wording describes each of them.
+type Problem any
+
+// Problems of the quorum, and of the cluster's identity.
+type (
+	// Outage is a cluster without a quorum.
+	Outage struct {
+		Voters, Running, Quorum int
+		Down                    []Down
+		Leader                  *world.Member // that a quorum names, although reads time out
+		Moved                   []string      // the hosts whose new addresses keep the members from finding each other
+	}
+	// HostBlocked is an obstacle during an outage.
+	HostBlocked struct{ Down Down }
+	// LockedOut is a cluster that refuses etcdplay.
+	LockedOut struct{}
+	// TwoVoters tolerate no failure.
+	TwoVoters struct{}
+	// SingleVoter tolerates no failure.
+	SingleVoter struct{}
+	// EvenVoters tolerate no more failures than one voter less.
+	EvenVoters struct{}
+	// OtherClusters is hosts with the data of other clusters than the inventory means.
+	OtherClusters struct{ HostsByID map[string][]string }
+	// OutdatedID is an inventory with the cluster ID from before a restore.
+	OutdatedID struct{ RunID, NewID string }
+	// UnexplainedID is a cluster with another ID than its backups, although no restore has made it.
+	UnexplainedID struct{ BackupID string }
+	// MovedAway is a cluster that a run has moved, and that does not answer on its new hosts.
+	MovedAway struct{}
+	// StrayEtcd runs where the cluster has no member.
+	StrayEtcd struct {
+		ClusterID string
+		WasMember bool
+		State     StrayState
+	}
+)
+
+// Problems of members.
+type (
+	// MemberDown does not serve.
+	MemberDown struct {
+		Down          Down
+		EndsTolerance bool // no further voter may fail
+	}
+	// MemberNotStarted was added, and has never served.
+	MemberNotStarted struct{ EndsTolerance bool }
+	// MemberInOtherCluster runs on the data of another cluster.
+	MemberInOtherCluster struct{ ClusterID string }
+	// MemberHidden does not answer here, but the cluster could have no quorum without such members.
+	MemberHidden struct{ Down Down }
+	// MemberRefuses does not accept etcdplay, or the other way round.
+	MemberRefuses struct{ Member world.Member }
+	// MemberRefusesOnBadData has the users of data that it should not run on.
+	MemberRefusesOnBadData struct{ Down Down }
+	// MemberBehind lags by so many entries.
+	MemberBehind struct{ Lag uint64 }
+	// LearnerLeft serves, and was not promoted.
+	LearnerLeft struct{}
+	// MemberWithoutHost belongs to no host of the inventory.
+	MemberWithoutHost struct{ PeerURLs []string }
+	// MembersOnSpares are voters on hosts that the inventory does not list as members.
+	MembersOnSpares struct{ AllVoters []string }
+	// AddressesChanged is members with other peer URLs in the inventory than in the member list.
+	AddressesChanged struct{ Members []world.Member }
+	// NameTaken is a member that is listed under the name of another host.
+	NameTaken struct{ Other string }
+	// HostWithoutMember is among the inventory's members, and has no member.
+	HostWithoutMember struct {
+		Unread  bool
+		Blocked *Down  // why it cannot join
+		OtherID string // the cluster of its data, if that may be the right one
+	}
+	// HostsRetired are among the inventory's members, but etcd was stopped there on purpose.
+	HostsRetired struct{ Replaced bool }
+	// PeersDisconnected answer, and do not reach each other.
+	PeersDisconnected struct {
+		Cuts       []Cut
+		URLs       []string // of the members that are probably the cause
+		HostsCut   bool     // a connection between their hosts has failed
+		HostsReach bool     // all connections between their hosts were tried, and work
+	}
+	// AdvertisesLocalhost is members that could not be asked at their client URL.
+	AdvertisesLocalhost struct{ URL string }
+)
+
+// Problems of the data.
+type (
+	// NoSpaceAlarm remains until it is disarmed, also if there is room again.
+	NoSpaceAlarm struct {
+		RaisedBy []string
+		Fullest  etcd.MemberFacts
+	}
+	// CorruptAlarm says that etcd has found members with different data.
+	CorruptAlarm struct {
+		RaisedBy []string
+		IsOver   bool // all voters have the same data now
+	}
+	// UnknownAlarm is of a kind that etcdplay does not know.
+	UnknownAlarm struct {
+		Kind     string
+		RaisedBy []string
+	}
+	// LacksWrites is a member that serves with fewer writes than another.
+	LacksWrites struct {
+		Member     world.Member
+		VotersDown bool
+	}
+	// DataDiffers is a member with other data than the majority.
+	DataDiffers struct{}
+	// NoMajority is voters with different data, of which no majority agrees.
+	NoMajority struct{}
+	// HashDenied is a comparison that etcd's user may not make.
+	HashDenied struct{}
+	// HashMissing is members that gave no hash.
+	HashMissing struct{}
+	// DataWentBack is a cluster with a lower revision than a backup, or than the database on a host.
+	DataWentBack struct {
+		Backup   *backup.Backup
+		Host     string
+		Revision int64
+	}
+	// LeaderWALIncomplete is a leader whose WAL lacks writes of its database.
+	LeaderWALIncomplete struct{}
+	// Fragmented is databases with so many unused bytes.
+	Fragmented struct{ Unused int64 }
+	// NearQuota is the fullest database.
+	NearQuota struct {
+		Member  etcd.MemberFacts
+		Percent int64
+		Mostly  Content
+	}
+)
+
+// Problems of hosts.
+type (
+	// ForcesNewCluster is a next start that removes all other members.
+	ForcesNewCluster struct{}
+	// DataEphemeral would not survive a stop.
+	DataEphemeral struct{}
+	// DataDeleted is a member that serves from files that were deleted or moved.
+	DataDeleted struct{}
+	// DataDirDiffers between the settings and the inventory.
+	DataDirDiffers struct{}
+	// ServesWithoutDisk is a member that serves although its disk is not mounted.
+	ServesWithoutDisk struct{ Obstacle *Obstacle }
+	// DiskNearlyFull is that of the data.
+	DiskNearlyFull struct{}
+	// NotAtBoot is units that are not enabled.
+	NotAtBoot struct{}
+	// HostsUnread have members that serve.
+	HostsUnread struct {
+		Why    string
+		Cause  facts.UnreadCause
+		Partly bool // only some probes have timed out
+	}
+	// InitialStateNew is settings that still call the cluster new.
+	InitialStateNew struct{}
+	// PodsWouldBootstrap a cluster of their own if they lost their data.
+	PodsWouldBootstrap struct{}
+	// SecondManifest is one more for the same pod.
+	SecondManifest struct{}
+	// ManifestParked is not where kubelet reads it.
+	ManifestParked struct{}
+	// NextStartFails is a member that would not come back.
+	NextStartFails struct{}
+	// NextVersionDiffers from the version that runs.
+	NextVersionDiffers struct {
+		Running                  string
+		Incompatible, OtherMinor bool
+	}
+	// NextSettingsDiffer from the settings that are in use.
+	NextSettingsDiffer struct{}
+	// Differences is those that have the same cure.
+	Differences struct{ All []Difference }
+)
+
+// Problems of TLS and authentication.
+type (
+	// CertificatesExpire soon, or have expired.
+	CertificatesExpire struct {
+		Count int
+		First etcd.Certificate
+	}
+	// AutomaticCertificateExpires is one that etcd has generated itself.
+	AutomaticCertificateExpires struct{ Certificate etcd.Certificate }
+	// CAExpires soon, or has expired.
+	CAExpires struct {
+		Name  string
+		Until time.Time
+	}
+	// ClientCertificateExpires is etcdplay's own.
+	ClientCertificateExpires struct {
+		File  string
+		Until time.Time
+	}
+	// CertificateMisnamed is not valid for these URLs.
+	CertificateMisnamed struct {
+		URLs     []string
+		ValidFor string
+	}
+	// TLSFilesUnusable has what is wrong with the files, by host.
+	TLSFilesUnusable struct{ ByHost map[string][]string }
+	// CANotLoaded is a member that was started before its CA file changed.
+	CANotLoaded struct{}
+	// TLSPartlyEnabled has the members for which a step of enable-tls is left.
+	TLSPartlyEnabled struct{ PlainClients, PlainPeers, StalePeerURLs, StaleEndpoints []string }
+	// HTTPPartlyClosed has the members that still serve http.
+	HTTPPartlyClosed struct{ Open []string }
+	// HTTPInInventory has the members that have closed a client URL of the inventory.
+	HTTPInInventory struct{ Members []string }
+	// HTTPOpen is members that serve both http and https.
+	HTTPOpen struct{}
+	// AuthOff is an inventory with credentials that the cluster does not ask for.
+	AuthOff struct{}
+	// SimpleTokens do not survive a restart.
+	SimpleTokens struct{}
+)
+
+// Problems of speed.
+type (
+	// FsyncSlow is the disk of the WAL.
+	FsyncSlow struct{ Member etcd.MemberFacts }
+	// CommitSlow is the disk of the database.
+	CommitSlow struct{ Member etcd.MemberFacts }
+	// PeerSlow is the round trip to the member with the ID To.
+	PeerSlow struct {
+		Member etcd.MemberFacts
+		To     string
+	}
+	// LeaderChanges has the member that has seen most of them.
+	LeaderChanges struct{ Member etcd.MemberFacts }
+	// MetricsUnread is members whose speed is not known.
+	MetricsUnread struct{ Why string }
+	// ClocksDiffer by at least so much.
+	ClocksDiffer struct {
+		Ahead, Behind string
+		By            time.Duration
+	}
+)
+
+// Problems of upkeep.
+type (
+	// VersionFlawed has known bugs, the worst first.
+	VersionFlawed struct {
+		Version string
+		Flaws   []flaws.Flaw
+		Target  string // the version to upgrade to; "" if none can be reached
+	}
+	// VersionsDiffer between the members.
+	VersionsDiffer struct {
+		Versions []string            // the oldest first
+		Members  map[string][]string // by version
+		Target   string
+	}
+	// DowngradeEnabled has the members that already run the lower version.
+	DowngradeEnabled struct {
+		Version string
+		Members []string
+	}
+	// BackupsUnread is a destination that could not be read.
+	BackupsUnread struct{ Why string }
+	// BackupSmall is much smaller than the backup before it.
+	BackupSmall struct{ Backup *backup.Backup }
+	// BackupsOld has the destinations without a recent backup of the cluster.
+	BackupsOld struct {
+		ClusterID      string
+		Overdue        []Overdue
+		Empty, Foreign []string
+	}
+	// TimerOutdated has an old copy of the inventory.
+	TimerOutdated struct{ Timer facts.Timer }
+	// TimerOff is not active.
+	TimerOff struct{ Timer facts.Timer }
+	// TimerFailed in its last run.
+	TimerFailed struct{ Timer facts.Timer }
+	// RunAtWork may explain why members are down.
+	RunAtWork struct{ Run facts.Run }
+	// RunOpen was interrupted.
+	RunOpen struct{ Run facts.Run }
+	// HooksLeft were not finished by their run.
+	HooksLeft struct{ Hooks runs.LeftHooks }
+)

@@ -1,0 +1,106 @@
+package diagnose
+
+import (
+	"path"
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/backup"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
+)
+
+// remedyForNewCluster is remedyFor for the actions that replace the whole cluster.
+func (j *judge) remedyForNewCluster(s recovery.Step) Remedy {
+	var vars []string
+	if lost := j.listLost(); len(lost) > 0 {
+		vars = append(vars, "lost="+listHosts(lost))
+	}
+	b := j.findBackup()
+	switch {
+	case s.Action == recovery.Rebuild:
+		if host := j.chooseSnapshotHost(); host != "" {
+			vars = append(vars, "snapshot_on="+host)
+		}
+		return j.restorePresent(vars...)
+	case j.HasQuorum() && s.Action == recovery.Restore:
+		return j.newRestore(LosesWritesSinceRollback, b, b.Name, append(vars, "even_if_healthy=true")...)
+	case j.HasQuorum():
+		h := j.Host(s.On[0].Member.Host)
+		vars = append(vars, "snapshot="+path.Join(h.DataDir, "member/snap/db"), "snapshot_on="+h.Name, "snapshot_from_data_dir=true", "even_if_healthy=true")
+		return j.newRecovery(LosesWritesSinceRollback, "restore-v3", vars...)
+	}
+	vars = append(vars, j.listChoicesOfData(s)...)
+	if s.Action == recovery.Restore {
+		return j.newRestore(LosesWritesSinceBackup, b, "latest", vars...)
+	}
+	return j.newRecovery(LosesWritesBeyondDatabase, "recover-quorum-v3", vars...)
+}
+
+// chooseSnapshotHost returns a host with the right data, if not all members have that; else "".
+func (j *judge) chooseSnapshotHost() string {
+	isUnsuitable := func(m world.Member) bool { return j.differs(m) || j.isDuplicated(m) }
+	if !slices.ContainsFunc(j.members, isUnsuitable) {
+		return ""
+	}
+	for _, m := range j.Cluster.Complete() {
+		if j.Host(m.Host).IsObserved() && !isUnsuitable(m) {
+			return m.Host
+		}
+	}
+	return ""
+}
+
+// isDuplicated reports whether another host runs on a copy of the member's data. The member then exits whenever the leader
+// counts on entries that only the other has stored.
+func (j *judge) isDuplicated(m world.Member) bool {
+	return j.anyHost(func(h *facts.Host) bool {
+		hasItsData := h.Data != nil && h.Data.Cluster == j.ID && h.Data.Member == m.ID
+		return h.Name != m.Host && h.Runs() && hasItsData
+	})
+}
+
+// listChoicesOfData returns the variables that a new cluster needs in place of one without a quorum, if the hosts have
+// data of several clusters or histories.
+func (j *judge) listChoicesOfData(s recovery.Step) (vars []string) {
+	foreign := lists.Filter(j.Hosts, j.hasForeignDatabase)
+	if slices.ContainsFunc(foreign, (*facts.Host).Runs) {
+		vars = append(vars, "even_if_other=true")
+	}
+	if s.Action == recovery.Recover && (len(foreign) > 0 || s.Doubt == recovery.Rival) {
+		vars = append(vars, "survivor="+s.On[0].Member.Host)
+	}
+	return vars
+}
+
+// listLost returns the hosts that a new cluster would have to do without.
+func (j *judge) listLost() []string {
+	return hostsOn(lists.Filter(j.state.Machines, (*recovery.Machine).MayBeLost))
+}
+
+// restorePresent returns the remedy that makes a new cluster of a snapshot of the one that serves.
+func (j *judge) restorePresent(vars ...string) Remedy {
+	return j.newRecovery(LosesWritesSinceSnapshot, "restore-v3", append(vars, "even_if_healthy=true")...)
+}
+
+// newRestore is newRemedy for the restore of a backup, which the playbook finds by name. See newRecovery.
+func (j *judge) newRestore(cost Cost, b *backup.Backup, name string, vars ...string) Remedy {
+	vars = append([]string{"snapshot=" + name}, vars...)
+	if b.HasAlarm {
+		vars = append(vars, "even_if_alarm=true")
+	}
+	r := j.newRemedy(cost, "restore-v3", vars...)
+	r.Backup = b
+	return r
+}
+
+// newRecovery is newRemedy for a playbook that makes a new cluster of present data. An alarm in that data
+// is left to a later step, which needs the new ID in the inventory, and so a run that has succeeded.
+func (j *judge) newRecovery(cost Cost, playbook string, vars ...string) Remedy {
+	hasStoredAlarm := j.anyHost(func(h *facts.Host) bool { return h.Outline() != nil && h.Outline().HasAlarm })
+	if len(j.Cluster.Alarms) > 0 || hasStoredAlarm {
+		vars = append(vars, "even_if_alarm=true")
+	}
+	return j.newRemedy(cost, playbook, vars...)
+}

@@ -1,0 +1,241 @@
+package facts
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/etcdplay/etcdplay/tasks/configure"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/datatrial"
+	"github.com/etcdplay/etcdplay/tasks/internal/lineage"
+	"github.com/etcdplay/etcdplay/tasks/snapshot"
+)
+
+// Host is all that was read on a host of the inventory. What could not be read is zero.
+type Host struct {
+	Name     string
+	Why      string      // why it could not be read; "" if it was
+	Unread   UnreadCause // the kind of Why
+	CutShort bool        // some probes have timed out, so a probe that has found nothing proves nothing
+
+	// The unit.
+	Manager               string // the tool that runs etcd instead of a unit: kubeadm, k3s or rke2
+	Unit                  string // that the inventory names
+	NoUnit                bool   // the unit has no file
+	State                 string // such as "active" or "failed"; "" if the host has no such unit
+	Loops                 bool   // etcd exits soon after each start, and systemd starts it again
+	AtBoot                bool   // the host starts the unit when it boots
+	Masked                string // "masked", or "masked-runtime" until the next boot, if nothing can start the unit
+	HeldBy                string // the run of etcdplay that has masked the unit
+	Failure               string // what etcd logged when it exited, if it does not run
+	ExitCode              int    // of the last process
+	OnlyMask, OnlyMaskFix string // see etcdunit.WhyOnlyMask
+	Uncontrolled          string // why playbooks could not stop etcd, or determine its settings
+	Pod                   Pod
+
+	// The etcd that runs.
+	Process     *Process // nil if none is seen
+	OutsideUnit string   // which process runs etcd, if the unit has not started it
+
+	// The next start.
+	Start      Start
+	NewCluster string               // the setting that calls the cluster new, with its file and line
+	Alone      bool                 // the initial cluster has no other member
+	ForcesNew  string               // the setting that would remove all other members
+	Next       *configure.NextStart // how it differs from the etcd that runs; nil if that is not known
+	Changes    []Change             // the values of Next.Settings
+
+	// The data and its disk.
+	DataDir, WALDir string
+	NoData          bool  // DataDir is shown to have no data of a member
+	Free            int64 // bytes on the disk of DataDir
+	FreeKnown       bool
+	Unmounted       Mount
+	OtherDataDir    string // how the settings differ from the inventory in the data directory
+	LeftData        bool   // they differ, and the inventory's data directory has data
+	Ephemeral       string // why a stop would delete the data
+	Lost            string // which of the files that etcd has open are gone
+	Abandoned       string // how the next start would use another directory than the etcd that runs
+	Denied          string // why the next start could not open the data
+	Displaced       bool   // other files are now where etcd has opened its own
+	WALLacksWrites  bool   // see snapshot.Holdings; read only of the leader, and only if there is a reason
+
+	// TLS and the network.
+	Certificates   etcd.CertificateProblems
+	ClientFile     string    // the client certificate that etcdplay uses from this host
+	ClientUntil    time.Time // when that expires
+	Reach          Reach
+	AskedElsewhere bool // its member was asked at another address than it advertises
+
+	Setup Setup // read on all hosts if any of them is examined or disconnected
+
+	// Examined is set if no member serves on the host, or with Focus.AllHosts. The fields below are read only then,
+	// except that a disconnected host also has Journal, BrokenCommand and MayDial.
+	Examined bool
+	Evidence
+	Lineage       lineage.Comparison // of Data with the cluster, if that has a quorum
+	Trial         datatrial.Result   // see NeedsTrial
+	Journal       Journal
+	OtherWALs     []string // directories with a WAL at which etcd does not look
+	StrayWALFiles []string // what etcd takes for WAL segments, and did not write
+	IdleDisks     []string // devices with a file system that nothing has mounted
+	ClosedFiles   []string // data files that even their owner cannot use
+	Confined      string   // why no etcd can work under the limits and the hardening of the unit
+	BrokenCommand string   // the file that the unit starts, if it cannot be run
+	LacksInodes   bool
+	MayDial       bool // sshd lets etcdplay connect from there, so Unreached can be trusted
+}
+
+// UnreadCause is the kind of reason for which a host was not read.
+type UnreadCause int
+
+const (
+	OtherCause  UnreadCause = iota // also if it was read
+	TimedOut                       // it has not answered at all
+	Unreachable                    // the connection has failed
+)
+
+// Evidence is what a host shows of why no member serves there. What could not be read is zero.
+type Evidence struct {
+	configure.StartProblems
+	Data *snapshot.Holdings // nil if it was not read
+
+	RestoredBy string   // the run that has made the data from a snapshot
+	Forked     bool     // the cluster lacks the last write in Data; unless a member runs on it, only if it has passed that revision
+	ReadOnly   bool     // the file system of the data is mounted so
+	Unowned    string   // a file of the data that belongs to another user than etcd's
+	Frozen     bool     // the process was stopped by a signal, and has not ended
+	Listening  string   // an address of its member at which something accepts connections
+	Unreached  []string // the other hosts at whose peer URLs it gets no connection
+}
+
+// Process is an etcd that runs.
+type Process struct {
+	PID                              int
+	Unit                             string // to which it belongs
+	Contained                        bool   // it runs in a container
+	ShowsFiles                       bool   // the SSH user can see which database it has open
+	Listeners                        []netip.AddrPort
+	ListenClientURLs, ListenPeerURLs Setting
+}
+
+// Start is the settings of the next start, as far as a diagnosis needs them.
+type Start struct {
+	Known              bool // false if the unit starts nothing
+	InContainer        bool
+	PeerURLs           []string // that it advertises
+	ListenClientURLs   []string
+	ListenPeerURLs     Setting
+	PeerListeners      []netip.AddrPort
+	PeerListenersKnown bool
+	PeerCertFile       string
+	HasClientCA        bool
+}
+
+// Setting is the value of a flag, with secrets masked.
+type Setting struct {
+	IsSet bool
+	Value string
+	At    string // file and line
+}
+
+// Change is a flag that a restart would change.
+type Change struct {
+	Flag      string
+	Now, Next Setting
+}
+
+// Pod is the manifests of a static pod; zero for a unit.
+type Pod struct {
+	Dir          string   // kubelet's manifest directory
+	Path         string   // where etcd's manifest belongs
+	File         string   // where it is; "" if it is missing
+	Parked       bool     // kubelet does not see it
+	ParkedServer string   // the manifest of the API server, if a run has moved it away
+	Rivals       []string // further manifests for the same pods
+}
+
+// Reach is what connections between a host and the others have shown.
+type Reach struct {
+	// CutOff are the hosts at whose peer URLs it gets no connection. If packets are dropped, etcd reports a peer
+	// as connected for about three more minutes. They are tried only if a connection of the host is stalled.
+	CutOff []string
+
+	Reached   []string // its URLs at which another machine has a connection
+	Unreached []string // those at which the host From gets none
+	From      string
+}
+
+// Mount is a file system that is configured for the data or the log, and is not mounted.
+type Mount struct {
+	Dir    string
+	At     string // the file and line that name it
+	AtBoot bool   // else somebody may have left it there on purpose
+}
+
+// Journal is what the journal and the times of files show.
+type Journal struct {
+	Errors  []string  // the last different ones of this start, the newest first
+	Result  string    // what systemd says of the last end, if that was a failure
+	Served  time.Time // when etcd last began to serve; zero if the journal does not go back so far
+	Missing []string  // the environment files that systemd skips, since they do not exist
+	Changed []string  // the files that have changed since; without that time, the one that has changed last
+}
+
+// IsObserved is false for the empty Host that stands for a name outside the inventory's members.
+func (h *Host) IsObserved() bool { return h.Name != "" }
+
+// WasRead reports whether the host has answered.
+func (h *Host) WasRead() bool { return h.IsObserved() && h.Why == "" }
+
+// IsIdle reports whether the host shows that no etcd runs there.
+func (h *Host) IsIdle() bool {
+	showsUnit := h.WasRead() && h.Manager == "" && h.State != ""
+	return showsUnit && !h.Runs() && h.OutsideUnit == ""
+}
+
+// Runs reports whether the unit has a process that does not end by itself.
+func (h *Host) Runs() bool { return h.State == "active" || h.IsStarting() }
+
+// IsStarting reports whether etcd runs and has not said yet that it is ready.
+func (h *Host) IsStarting() bool { return h.State == "activating" && !h.Loops }
+
+// IsFull reports whether etcd cannot write its log: it creates files of 64 MB for that.
+func (h *Host) IsFull() bool { return h.FreeKnown && h.Free < 64e6 }
+
+// IsPod reports whether the inventory names a static pod for the host, and not a unit.
+func (h *Host) IsPod() bool { return !etcdunit.TraitsOf(h.Unit).IsUnit }
+
+// IsRestored reports whether this program has restored the data on the host.
+func (h *Host) IsRestored() bool { return h.RestoredBy != "" }
+
+// LacksData reports whether the data directory is shown to have no data of a member.
+func (h *Host) LacksData() bool {
+	d := h.Data
+	return h.NoData || (d != nil && !d.Exists)
+}
+
+// NeedsTrial reports whether only etcd can tell if it starts with the data.
+func (h *Host) NeedsTrial() bool {
+	d := h.Data
+	return d != nil && (d.Rebuildable || (d.LogTrails && d.Whole))
+}
+
+// Outline returns what the database on the host says; nil if that is not known.
+func (h *Host) Outline() *snapshot.Outline {
+	if d := h.Data; d != nil {
+		return d.Outline
+	}
+	return nil
+}
+
+// ListCertificateProblems returns what in the TLS files keeps the member from starting, from joining or from serving
+// clients, now or after its next start.
+func (h *Host) ListCertificateProblems() []string {
+	return slices.Concat(h.Certificates.Other, h.Certificates.Expired, h.Certificates.Names)
+}
+
+// HasCertificateProblems reports whether ListCertificateProblems has any.
+func (h *Host) HasCertificateProblems() bool { return len(h.ListCertificateProblems()) > 0 }

@@ -1,0 +1,158 @@
+package gather
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/world"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
+	"github.com/etcdplay/etcdplay/tasks/configure"
+	"github.com/etcdplay/etcdplay/tasks/snapshot"
+)
+
+const (
+	// suspectTimeout limits the observation of the hosts on which no member serves.
+	suspectTimeout = 18 * time.Second
+	// mostPageBytes is the size of the largest database whose pages can be read in that time.
+	mostPageBytes = 3 << 30
+)
+
+// examineHosts takes the closer look. In a healthy cluster, it reads at most the WAL of the leader.
+func (g *Reading) examineHosts(ctx context.Context, focus facts.Focus) {
+	ctx, cancel := context.WithTimeout(ctx, suspectTimeout)
+	defer cancel()
+	var all sync.WaitGroup
+	defer all.Wait()
+	isDown := func(h *hostReader) bool { return !g.Facts.Cluster.Known || g.Facts.ServingOn(h.Name) == nil }
+	needsSetups := focus.AllHosts || len(focus.Disconnected) > 0 || slices.ContainsFunc(g.hosts, isDown)
+	for _, h := range g.hosts {
+		needsWAL := !isDown(h) && g.needsWALOf(*g.Facts.ServingOn(h.Name))
+		canProbe := h.WasRead() && h.Manager == "" && h.Start.Known
+		if !canProbe || (!needsSetups && !needsWAL) {
+			continue
+		}
+		r, err := g.look.At(ctx, h.Name)
+		if err != nil {
+			continue // it was read a moment ago, and the next check says why
+		}
+		h.Examined = isDown(h) || focus.AllHosts
+		if needsSetups {
+			isDisconnected := slices.Contains(focus.Disconnected, h.Name)
+			all.Go(func() { h.runProbes(ctx, r, func(r conn.Reader) { h.readClues(ctx, r, isDisconnected) }) })
+		}
+		if needsWAL && h.DataDir != "" {
+			all.Go(func() { h.WALLacksWrites = lacksWritesInLog(ctx, r, h) })
+		}
+		if h.Examined && h.DataDir != "" {
+			all.Go(func() { h.RestoredBy, _ = snapshot.FindRestorer(ctx, r, h.DataDir) }) // an error proves nothing
+		}
+		if isDown(h) {
+			all.Go(func() { g.examineDown(ctx, r, h) })
+		}
+	}
+}
+
+// needsWALOf reports whether the WAL of a member that serves has to be read. Entries that are not writes can hide that
+// it is too short, so a check of all data reads the leader's WAL in any case.
+func (g *Reading) needsWALOf(m world.Member) bool {
+	if m.ID != g.Facts.Cluster.Leader || g.options.SkipData {
+		return false
+	}
+	memberMayJoin := g.Facts.Cluster.Budget().Healthy < len(g.hosts)
+	isTooShort := uint64(m.Revision) > m.Applied
+	return g.options.Hash || memberMayJoin || isTooShort
+}
+
+// examineDown is for a host on which no member serves. What cannot be read proves nothing, and the rest still counts.
+func (g *Reading) examineDown(ctx context.Context, r conn.Reader, h *hostReader) {
+	var all sync.WaitGroup
+	defer all.Wait()
+	h.Frozen = h.seen.IsFrozen()
+	all.Go(func() {
+		h.runProbes(ctx, r, func(r conn.Reader) { h.StartProblems, _ = configure.FindStartProblems(ctx, r, h.seen.Next) })
+	})
+	all.Go(func() { h.Listening, h.Unreached = dialMembers(ctx, r, g.options.Hosts, 3*dialTimeout) }) // a busy host is not cut off
+	if h.DataDir == "" {
+		return
+	}
+	all.Go(func() { h.runProbes(ctx, r, func(r conn.Reader) { h.readPermissions(ctx, r) }) })
+	if !g.options.SkipData {
+		h.Data = readData(ctx, r, h)
+		h.Forked = h.isForked(ctx, g.look, g.Facts.Cluster)
+		h.Lineage = h.compareHistory(ctx, g.look, g.Facts.Cluster, r)
+	}
+}
+
+// runProbes is probe.Run, and sets CutShort.
+func (h *hostReader) runProbes(ctx context.Context, r conn.Reader, probes func(conn.Reader)) {
+	if probe.Run(ctx, r, probes) {
+		h.noteCut.Do(func() { h.CutShort = true })
+	}
+}
+
+func (h *hostReader) newProbe(r conn.Reader) probe.Host {
+	return probe.Host{Reader: r, Unit: h.seen.Loaded, Start: h.seen.Next, DataDir: h.DataDir}
+}
+
+// readClues reads the setup of a host, and more if it is examined or disconnected.
+func (h *hostReader) readClues(ctx context.Context, r conn.Reader, isDisconnected bool) {
+	p := h.newProbe(conn.Remember(r))
+	p.Names = []string{h.spec.Name, h.spec.Address, h.spec.Member.Name}
+	for _, text := range slices.Concat(h.spec.Member.PeerURLs, h.spec.Member.ClientURLs) {
+		if u, err := url.Parse(text); err == nil {
+			p.Names = append(p.Names, u.Hostname())
+		}
+	}
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	reading.Go(func() { h.Setup = p.ReadSetup(ctx) })
+	if !h.Examined && !isDisconnected {
+		return
+	}
+	reading.Go(func() {
+		h.Journal = p.ReadHistory(ctx)
+		h.BrokenCommand = p.FindBrokenCommand(ctx)
+	})
+	reading.Go(func() { h.MayDial = mayDial(ctx, r, h.spec.Member.PeerURLs) })
+	if h.DataDir == "" || !h.Examined {
+		return
+	}
+	reading.Go(func() { h.Confined = p.TryUnit(ctx) })
+	reading.Go(func() {
+		h.StrayWALFiles = p.FindStrayLogs(ctx)
+		h.ClosedFiles = p.ListClosedFiles(ctx)
+	})
+	h.LacksInodes = p.LacksInodes(ctx)
+	h.IdleDisks = p.ListIdleDisks(ctx)
+	h.OtherWALs = p.FindOtherLogs(ctx)
+}
+
+// hostScript prints two lines: the options of the file system of the data directory $1, and a file of the data
+// that does not belong to the user $2.
+const hostScript = `d=$SANDBOX_ROOT$1
+echo "$(findmnt -no OPTIONS -T "$d" 2>/dev/null | tail -n 1)"
+[ -n "$SANDBOX_ROOT" ] || [ -z "$2" ] || find -H "$d" -maxdepth 3 \( -path "$d" -o -path "$d/member" -o -path "$d/member/*" \) ! -user "$2" -print 2>/dev/null | head -n 1`
+
+// readPermissions reads the disk and the owner of the data.
+func (h *hostReader) readPermissions(ctx context.Context, r conn.Reader) {
+	user := h.seen.Next.User()
+	if user == "root" || user == "0" { // who may use all files
+		user = ""
+	}
+	said, err := r.Query(ctx, conn.Command{Argv: []string{"sh", "-c", hostScript, "sh", h.DataDir, user}})
+	lines := strings.Split(string(said.Stdout), "\n")
+	if err != nil || len(lines) < 2 {
+		return
+	}
+	h.ReadOnly = slices.Contains(strings.Split(lines[0], ","), "ro")
+	if lines[1] != "" {
+		h.Unowned = fmt.Sprintf("%s does not belong to the user %s", lines[1], user)
+	}
+}

@@ -1,0 +1,226 @@
+package gather
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"path"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lazyregexp"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
+	"github.com/etcdplay/etcdplay/tasks/configure"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/inspect"
+	"github.com/etcdplay/etcdplay/tasks/systemd"
+)
+
+// hostReader fills one facts.Host. Its other fields serve further reads, may hold secrets, and never leave this package.
+type hostReader struct {
+	*facts.Host
+	spec     engine.HostSpec
+	seen     *inspect.Host // empty if the host was not read
+	tlsFiles *etcd.CertificateFiles
+	noteCut  sync.Once // sets CutShort, since probes run side by side
+}
+
+// noAnswer is why a host could not be read that is switched off, or cut off from the network.
+const noAnswer = "it does not answer"
+
+// hostTimeout limits the first answers of a host, with the time to log in there. A host that has given them gets as
+// much again for the rest.
+const hostTimeout = 5 * time.Second
+
+// readHosts reads all hosts at once.
+func (g *Reading) readHosts(ctx context.Context, l engine.Look) {
+	first, cancel := context.WithTimeout(ctx, hostTimeout)
+	defer cancel()
+	network := newNetwork(l, g.options.Hosts)
+	var all sync.WaitGroup
+	for i, spec := range g.options.Hosts {
+		c := l.Cluster.On(spec.Name)
+		h := &hostReader{Host: &facts.Host{Name: spec.Name, Unit: c.Unit, DataDir: c.DataDir}, spec: spec, seen: &inspect.Host{}}
+		g.hosts = append(g.hosts, h)
+		g.Facts.Hosts = append(g.Facts.Hosts, h.Host)
+		all.Go(func() {
+			r, seen, err := inspectHost(first, l, spec.Name, c)
+			network.arrive(i, r, seen)
+			if err == nil {
+				var trying sync.WaitGroup
+				trying.Go(func() { h.Reach = network.try(first, i) })
+				err = h.read(ctx, r, seen, c)
+				trying.Wait()
+			}
+			h.Unread = classifyUnread(err)
+			h.Why = describeUnread(spec.Name, err)
+		})
+	}
+	all.Wait()
+}
+
+// ReadEphemeral reads only whether a stop would delete the data on these hosts.
+func ReadEphemeral(ctx context.Context, l engine.Look, hosts []string) []*facts.Host {
+	ctx, cancel := context.WithTimeout(ctx, 2*hostTimeout)
+	defer cancel()
+	return lists.MapParallel(hosts, func(host string) *facts.Host {
+		_, seen, err := inspectHost(ctx, l, host, l.Cluster.On(host))
+		if err != nil {
+			return &facts.Host{Name: host, Why: describeUnread(host, err)}
+		}
+		return &facts.Host{Name: host, Ephemeral: seen.Ephemeral}
+	})
+}
+
+func classifyUnread(err error) facts.UnreadCause {
+	late, isNetwork := errors.AsType[net.Error](err) // also context.DeadlineExceeded
+	switch {
+	case isNetwork && late.Timeout():
+		return facts.TimedOut
+	case errors.Is(err, conn.ErrUnreachable):
+		return facts.Unreachable
+	}
+	return facts.OtherCause
+}
+
+// describeUnread returns the Why of a host.
+func describeUnread(host string, err error) string {
+	if classifyUnread(err) == facts.TimedOut {
+		return noAnswer
+	} else if err != nil {
+		return strings.TrimPrefix(strings.TrimPrefix(strings.TrimSuffix(err.Error(), "."), "host "), host+": ")
+	}
+	return ""
+}
+
+func openHost(ctx context.Context, l engine.Look, host string) (conn.Reader, error) {
+	if l.At == nil {
+		return nil, errors.New("connections to hosts are not available here")
+	}
+	return l.At(ctx, host)
+}
+
+// inspectHost returns what runs on a host and what would start, and a reader that remembers its answers.
+func inspectHost(ctx context.Context, l engine.Look, host string, c engine.Cluster) (conn.Reader, *inspect.Host, error) {
+	r, err := openHost(ctx, l, host)
+	if err != nil {
+		return nil, nil, err
+	}
+	r = conn.Remember(r) // so that what is needed later can be asked for at once
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	reading.Go(func() { etcdunit.ReadUsualFiles(ctx, r) }) // while systemd answers
+	seen, err := inspect.Read(ctx, r, c)
+	err = cmp.Or(err, seen.Unread)
+	if err != nil {
+		return nil, nil, err
+	}
+	if seen.Unit.ActiveState == "active" && seen.Unit.NeedDaemonReload { // a boot reads the files
+		if files, err := etcdunit.ReadConfiguration(ctx, r, c.Unit, ""); err == nil && files.Starts() {
+			seen.Next = files.Start()
+		}
+	}
+	seen.FindDataDir(ctx)
+	return r, seen, nil
+}
+
+// read takes what was seen on a host, and reads the rest in the same round trips.
+func (h *hostReader) read(ctx context.Context, r conn.Reader, seen *inspect.Host, c engine.Cluster) error {
+	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
+	defer cancel()
+	h.seen = seen
+	h.Manager = seen.Manager.Name
+	h.DataDir = seen.DataDir
+	h.OtherDataDir = seen.Conflict
+	withData := *seen // a copy, since the other reads use seen meanwhile
+	var reading sync.WaitGroup
+	reading.Go(func() { withData.ReadData(ctx) })
+	if h.OtherDataDir != "" {
+		reading.Go(func() {
+			_, err := r.Stat(ctx, path.Join(c.DataDir, "member"))
+			h.LeftData = err == nil
+		})
+	}
+	if len(seen.Next.Argv) > 0 {
+		noteStart(h.Host, seen.Next)
+		reading.Go(func() { h.runProbes(ctx, r, func(r conn.Reader) { h.readStart(ctx, r) }) })
+	}
+	var noSpace error
+	if h.DataDir != "" {
+		reading.Go(func() {
+			var free uint64
+			free, noSpace = r.FreeBytes(ctx, h.DataDir)
+			h.Free = int64(free)
+			h.FreeKnown = noSpace == nil
+		})
+	}
+	err := h.readUnit(ctx, r, seen)
+	reading.Wait()
+	h.CutShort = h.CutShort || ctx.Err() != nil
+	h.DataDir = withData.DataDir
+	h.NoData = withData.NoData
+	h.FreeKnown = h.FreeKnown && h.DataDir != ""
+	noteInspection(h.Host, &withData)
+	return cmp.Or(err, noSpace)
+}
+
+// refusedFlag matches what etcd says of a flag that it does not know, or whose value it cannot
+// parse.
+var refusedFlag = lazyregexp.New(`^(?:flag provided but not defined:|invalid .* for(?: flag)?) -+([a-z0-9-]+)`)
+
+// manyRestarts is how often systemd has started a unit again if it probably fails each time.
+// Fewer restarts can be those after single crashes.
+const manyRestarts = 3
+
+// readUnit sets the state of the unit. If that does not run, it reads why.
+func (h *hostReader) readUnit(ctx context.Context, r conn.Reader, seen *inspect.Host) (err error) {
+	u := seen.Unit
+	h.State, h.ExitCode = u.ActiveState, u.ExecMainStatus
+	// The log also has the former failures of a unit that was just started by hand.
+	if u.ActiveState == "failed" || seen.Restarts() {
+		if h.Failure, err = systemd.LastFailure(ctx, probe.LastStart(r, u), h.Unit); err != nil {
+			return err
+		}
+	}
+	hasExited := u.SubState == "auto-restart" && u.Result == "exit-code" // a program that cannot be run says nothing
+	h.Loops = u.ActiveState == "activating" && (h.Failure != "" || hasExited || u.NRestarts >= manyRestarts)
+	if refused := refusedFlag.FindStringSubmatch(h.Failure); refused != nil {
+		if set, _ := seen.Next.Setting(refused[1]); set.At != "" {
+			h.Failure += ", in " + set.At
+		}
+	}
+	if strings.HasPrefix(u.UnitFileState, "masked") {
+		h.Masked = u.UnitFileState
+	}
+	h.AtBoot = seen.StartsAtBoot()
+	h.HeldBy, err = systemd.MaskedBy(ctx, r, u)
+	return err
+}
+
+// readStart reads what the next start of the unit depends on: its TLS files, its mounts, and, if it runs,
+// what has changed since its last start.
+func (h *hostReader) readStart(ctx context.Context, r conn.Reader) {
+	start, u := h.seen.Next, h.seen.Unit
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	reading.Go(func() { h.tlsFiles = etcd.ReadCertificateFiles(ctx, r, start) })
+	p := h.newProbe(r)
+	h.WALDir = p.LogDir()
+	reading.Go(func() { h.Unmounted = p.FindMissingMount(ctx) })
+	if u.ActiveState != "active" {
+		return
+	}
+	// r remembers these answers, and whoever needs them gets their errors.
+	reading.Go(func() { _, _ = start.FindObstacles(ctx, r) })
+	reading.Go(func() { _, _, _ = start.Version(ctx, r, nil) })
+	if next, err := configure.ReadNextStart(ctx, r, start, u.MainPID); err == nil { // else the other observations still count
+		h.Next = &next
+	}
+}

@@ -1,0 +1,68 @@
+package gather
+
+import (
+	"slices"
+
+	"github.com/etcdplay/etcdplay/engine"
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/runs"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
+)
+
+// RecentRuns is the runs of this machine that are at work or were interrupted, of all clusters.
+type RecentRuns struct {
+	going       []string
+	interrupted map[string]*runs.Record
+}
+
+// ReadRecentRuns reads them from a state folder, which may be "".
+func ReadRecentRuns(stateDir string) *RecentRuns {
+	if stateDir == "" {
+		return &RecentRuns{}
+	}
+	going, _ := runs.FindGoing(stateDir) // a folder that cannot be read shows no runs
+	return &RecentRuns{going, runs.FindAllInterrupted(stateDir)}
+}
+
+// mayHave reports whether the cluster has a recent run; true if r is nil.
+func (r *RecentRuns) mayHave(cluster string) bool {
+	if r == nil {
+		return true
+	}
+	_, has := r.interrupted[cluster]
+	return has
+}
+
+// readRuns returns the runs that are at work on the cluster, the last one if it was interrupted, and those
+// that have masked a unit or restored data.
+func readRuns(l engine.Look, hosts []*facts.Host, working *runs.Holder, recent *RecentRuns) (found []facts.Run) {
+	if working != nil {
+		found = append(found, facts.Run{ID: working.RunID, Going: true, By: working.String()})
+	}
+	if l.StateDir == "" {
+		return found
+	}
+	if recent == nil {
+		recent = ReadRecentRuns(l.StateDir)
+	}
+	ids := slices.Clone(recent.going)
+	if r := recent.interrupted[l.Cluster.Name]; r != nil {
+		ids = append(ids, r.Identity.ID)
+	}
+	for _, h := range hosts {
+		ids = append(ids, h.HeldBy, h.RestoredBy)
+	}
+	for _, id := range lists.Without(lists.Union(ids), "") {
+		isListed := working != nil && id == working.RunID
+		r, err := runs.OpenRun(l.StateDir, id)
+		if err != nil || r.Apart || r.Cluster != l.Cluster.Name || isListed {
+			continue
+		}
+		found = append(found, facts.Run{
+			ID: id, Playbook: r.Playbook.Name, Going: r.State == runs.RunGoing, Succeeded: r.State == runs.RunOK, ClusterID: r.ClusterID, PeerURLs: r.PeerURLs,
+			Open:    slices.Contains([]runs.RunState{runs.RunFailed, runs.RunStopped, runs.RunUnknown, runs.RunRefused}, r.State),
+			Rejoins: r.HasTrueVariable("rejoin"),
+		})
+	}
+	return found
+}

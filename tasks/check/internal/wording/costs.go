@@ -1,0 +1,133 @@
+package wording
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
+)
+
+const (
+	nothingLost = "Nothing is lost."
+	typed       = " You must type a confirmation."
+)
+
+// costs has those that name no host or figure. One in lower case always follows a condition.
+var costs = map[diagnose.Cost]string{
+	diagnose.LosesNothing: nothingLost,
+	diagnose.MovesOrRecovers: "Each of these members is restarted. " +
+		"If they do not reach a quorum, the cluster is recovered from one member's data, and the other data is set aside. " +
+		"You must type a confirmation for that.",
+	diagnose.SetsCopyAside:            "Nothing is lost, and the host's old data is set aside.",
+	diagnose.RemovesMember:            "Nothing is lost: the cluster continues without that member.",
+	diagnose.RemovesUntilJoin:         "Nothing is lost. The host joins again in a later step.",
+	diagnose.RemovesLostMember:        "the cluster continues without that member.",
+	diagnose.ReplacesLostMember:       "a new member on another host gets the data of the others.",
+	diagnose.ReplacesLostHost:         "the spare becomes a member.",
+	diagnose.AddsSpare:                "The spare becomes a member.",
+	diagnose.AddsVoter:                "The cluster gets one more voter.",
+	diagnose.StopsStray:               "The cluster loses nothing: that etcd is stopped, and its data is set aside.",
+	diagnose.StopsUsedStray:           "Its clients lose their service. Its data is set aside.",
+	diagnose.LosesWritesSinceSnapshot: "The cluster is unavailable during the restore, and anything written after the snapshot is lost. You must type a confirmation.",
+	diagnose.LosesWritesSinceRollback: "The cluster is unavailable during the restore, and everything written since the data loss is discarded. You must type a confirmation.",
+	diagnose.SetsClusterAside:         "the current data is set aside. You must type a confirmation.",
+	diagnose.CompactsHistory:          "Old revisions are compacted. Current keys are kept.",
+	diagnose.RaisesQuota:              "Use this if current keys fill the database. Each member is restarted with a higher quota.",
+	diagnose.RenewsFiles:              "Nothing is lost, and the old files are kept.",
+	diagnose.ResumesRun:               "This runs the remaining steps of the run's plan.",
+	diagnose.ResumesElsewhere:         "The run journal is not on this machine. Run the command on the machine where the run was started.",
+	diagnose.AbortsRun:                "The run is closed, and its unfinished changes are rolled back as far as possible.",
+}
+
+// CostOf says when a remedy is right, and what it stops or loses.
+func (w Writer) CostOf(r diagnose.Remedy) string {
+	condition, cost := w.describeCondition(r)
+	text := condition + cost
+	if r.Waits {
+		text = fmt.Sprintf("Blocked for now by safety rule %s: %s. %s", r.Refusal.ID, r.Refusal.Text, text)
+	}
+	if len(r.Emptied) > 0 {
+		text += " Find out first why " + prose.List(r.Emptied) + " lost their data at the same time."
+	}
+	return text
+}
+
+func (w Writer) describeCost(r diagnose.Remedy) string {
+	switch r.Cost {
+	case diagnose.RestartsMember:
+		return nothingLost + w.pause()
+	case diagnose.CompactsForAlarm:
+		return "All keys are kept, and their old revisions are compacted." + w.pause()
+	case diagnose.StartsMembers:
+		return describeStartCost(r.AtRisk)
+	case diagnose.MovesMembers:
+		return describeStartCost(r.AtRisk) + " Each of these members is restarted."
+	case diagnose.SetsUniqueDataAside:
+		return "The cluster keeps its data. Data that exists only on " + r.Host + " is set aside."
+	case diagnose.SetsDoubtedDataAside:
+		return "The data on " + r.Host + " is set aside."
+	case diagnose.LosesWritesSinceBackup:
+		return fmt.Sprintf("You lose all writes that are not in the backup of %s, which has revision %d.", r.Backup.Taken.UTC().Format(time.DateTime), r.Backup.Revision) + typed
+	case diagnose.LosesWritesBeyondDatabase:
+		return "You lose all writes that are not in the database on " + r.Host + when(r.Revision > 0, fmt.Sprint(", which has revision ", r.Revision)) + "." + typed
+	}
+	return costs[r.Cost]
+}
+
+func describeStartCost(atRisk []string) string {
+	if len(atRisk) == 0 {
+		return nothingLost
+	}
+	return "The cluster may lack some writes of " + prose.List(atRisk) + ", and the leader may overwrite them. " +
+		"Unless the run can rule that out, it first keeps a copy of the data."
+}
+
+// describeCondition returns what only a person can know, and the cost as it continues that.
+func (w Writer) describeCondition(r diagnose.Remedy) (condition, rest string) {
+	const (
+		ifCause    = "Only if you know that the data is the cause (the check found no evidence)"
+		mayNotHelp = ": the data is set aside, and a new member may not start either."
+	)
+	cost := w.describeCost(r)
+	switch r.Condition {
+	case diagnose.IfClusterHasRightData:
+		return "Only if the cluster has the right data", ": data that exists only on " + r.Host + " is set aside, and clients can no longer read it."
+	case diagnose.IfHostHasRightData:
+		return "Only if " + r.Host + " has the right data", ". " + cost
+	case diagnose.IfVoterHasRightData:
+		return "Only if the data on " + r.Host + " is right", ": all members get that data. " + cost
+	case diagnose.IfRivalHasWrongData:
+		return "Only if " + r.Host + " has the right data", ": another database has different values at the same revision. " + cost
+	case diagnose.IfWritesAreUnneeded:
+		return "Only if you do not need the writes that a host has and the cluster lacks", ". " + cost
+	case diagnose.IfHostsAreLost:
+		return "Only if " + prose.List(r.Lost) + " will never come back", ": " + strings.ToLower(cost[:1]) + cost[1:]
+	case diagnose.IfMachineIsLost:
+		return "Only if the machine is permanently lost", ": " + cost
+	case diagnose.IfHostsAreFixed:
+		return "Only once the hosts can be read, and can run etcd", ". " + cost
+	case diagnose.IfNoUniqueWrites:
+		return "Only if its data has no writes that the cluster lacks", ": the data could not be compared, and is set aside."
+	case diagnose.IfDataIsCause:
+		return ifCause, mayNotHelp
+	case diagnose.IfDataIsCauseOfOutage:
+		return ifCause, mayNotHelp + " " + cost
+	case diagnose.IfIntended:
+		return "Only if the state described above is intended", ". " + cost
+	case diagnose.IfNewerDataIsUnusable:
+		return "Only if the newer data cannot be used", ". " + cost
+	case diagnose.IfInventoryIsRight:
+		return "Only if the inventory is right", ": the member is restarted at that address."
+	case diagnose.IfNoOtherClients:
+		return "Only if these members serve no other client either", ": etcd is restarted on their hosts."
+	case diagnose.IfStrayIsUnneeded:
+		return "Only if nobody needs that cluster", ": its data is set aside."
+	case diagnose.IfBackupIsRight:
+		return "Only if the backup is from the right cluster", ": " + cost
+	case diagnose.IfClusterIDIsRight:
+		return "Only if cluster " + w.ID + " is the right one", ": the other cluster is stopped, and its data is set aside. " + cost
+	}
+	return "", cost
+}

@@ -1,0 +1,74 @@
+package wording
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/engine/size"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
+)
+
+// dataProblem returns nil for a problem of another subject.
+func (w Writer) dataProblem(f *diagnose.Finding) *Text {
+	switch p := f.Problem.(type) {
+	case diagnose.NoSpaceAlarm:
+		cause := fmt.Sprintf("The cluster refuses writes because of the alarm NOSPACE%s", onMembers(p.RaisedBy))
+		if m := p.Fullest; m.Quota > 0 {
+			cause += fmt.Sprintf(": the fullest database, on %s, uses %s, and its quota is %s", w.Label(m.ID), size.Format(m.Size), size.Format(m.Quota))
+		}
+		return say(cause+".", "Free up space. This command compacts the history, defragments the members and disarms the alarm.")
+	case diagnose.CorruptAlarm:
+		cause := fmt.Sprintf("The cluster refuses writes because of the alarm CORRUPT%s: members were found with different data.", onMembers(p.RaisedBy))
+		if p.IsOver {
+			return say(fmt.Sprintf("%s All voters have the same data now, at revision %d.", cause, w.Data.Revision), "Disarm the alarm.")
+		}
+		return say(cause, "First replace the members with wrong data, then disarm the alarm.")
+	case diagnose.UnknownAlarm:
+		return say(fmt.Sprintf("The cluster has the alarm %s%s.", p.Kind, onMembers(p.RaisedBy)),
+			"Find out why it was raised, fix the cause, then disarm the alarm.", w.etcdctl("alarm list"), w.etcdctl("alarm disarm"))
+	case diagnose.LacksWrites:
+		return say("Member "+f.About+" "+p.Member.DescribeLoss()+". Its clients read old data.", "Replace the member: it then gets the leader's data.")
+	case diagnose.DataDiffers:
+		return say(fmt.Sprintf("Member %s has different data from the majority of the voters, at revision %d.", f.About, w.Data.Revision), cureReplace)
+	case diagnose.NoMajority:
+		return say(fmt.Sprintf("The voters have different data at revision %d, and no majority of them agrees.", w.Data.Revision),
+			"Stop all clients that write. Save the data of each member, then choose the one that is right, and replace the others.", w.etcdctl("endpoint hashkv --cluster"))
+	case diagnose.HashDenied:
+		return say("The data was not compared: "+w.Data.Denied+".", "Compare again with a user that has the role root.")
+	case diagnose.HashMissing:
+		return say(fmt.Sprintf("No hash of the data at revision %d came from %s.", w.Data.Revision, w.names(f.Names)), "Compare again when the write load is lower.")
+	case diagnose.DataWentBack:
+		revision, _ := w.Progress()
+		newer := "the database on " + p.Host
+		if p.Backup != nil {
+			newer = "its backup of " + p.Backup.Taken.UTC().Format(time.DateTime)
+		}
+		return say(fmt.Sprintf("The cluster has lost writes: it is at revision %d, but %s has revision %d.", revision, newer, p.Revision),
+			"Restore the cluster from that newer data. If the cluster was rolled back on purpose, take a new backup, and replace the members that are down.")
+	case diagnose.LeaderWALIncomplete:
+		return say("The WAL of the leader, on "+f.About+", lacks writes that its database has. A member that joins would not get them.",
+			"Rebuild the cluster from its current data.")
+	case diagnose.Fragmented:
+		return say(fmt.Sprintf("%s of the database files of %s is unused.", size.Format(p.Unused), w.names(f.Names)),
+			"Defragment them when the load is low."+w.pause())
+	case diagnose.NearQuota:
+		return say(describeNearQuota(f.About, p), "")
+	}
+	return nil
+}
+
+func onMembers(names []string) string { return when(len(names) > 0, " on "+prose.List(names)) }
+
+func describeNearQuota(about string, p diagnose.NearQuota) string {
+	m := p.Member
+	cause := fmt.Sprintf("The database of %s uses %s, which is %d %% of its quota of %s. When it is full, the cluster refuses writes.",
+		about, size.Format(m.Size), p.Percent, size.Format(m.Quota))
+	switch p.Mostly {
+	case diagnose.UnusedPages:
+		return fmt.Sprintf("%s Only %s is in use.", cause, size.Format(m.InUse))
+	case diagnose.OldRevisions:
+		return fmt.Sprintf("%s It has %d old revisions for %d keys.", cause, m.Revisions, m.Keys)
+	}
+	return cause + " Nearly all of it is current data."
+}

@@ -1,0 +1,93 @@
+package wording
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/etcdplay/etcdplay/engine/prose"
+	"github.com/etcdplay/etcdplay/tasks/check/internal/diagnose"
+)
+
+// tlsProblem returns nil for a problem of another subject.
+func (w Writer) tlsProblem(f *diagnose.Finding) *Text {
+	switch p := f.Problem.(type) {
+	case diagnose.CertificatesExpire:
+		if p.Count == 1 {
+			return say(fmt.Sprintf("The certificate at %s %s.", p.First.URL, w.expiry(p.First.Until)), "Renew it.")
+		}
+		end := "expire soon"
+		if p.First.Until.Before(w.Now) {
+			end = "have expired, or will soon"
+		}
+		return say(fmt.Sprintf("%d certificates of %s %s: the first, at %s, %s.", p.Count, w.names(f.Names), end, p.First.URL, w.expiry(p.First.Until)), "Renew them.")
+	case diagnose.AutomaticCertificateExpires:
+		return say(fmt.Sprintf("The certificate at %s, which etcd generated itself, %s. The members do not verify it.", p.Certificate.URL, w.expiry(p.Certificate.Until)),
+			"To generate a new certificate, remove the subdirectory fixtures from the data directory, and restart the member immediately.")
+	case diagnose.CAExpires:
+		return say(fmt.Sprintf("The CA %s %s. All certificates that it issued are refused from then on.", p.Name, w.expiry(p.Until)),
+			"Create a new CA, and rotate to it. The run prints what clients need at each step."+w.pause())
+	case diagnose.ClientCertificateExpires:
+		return say(fmt.Sprintf("etcdplay's client certificate, %s, %s.", p.File+when(len(f.Names) > 0, " on "+w.names(f.Names)), w.expiry(p.Until)), "Renew it.")
+	case diagnose.CertificateMisnamed:
+		return say(fmt.Sprintf("The certificate at %s is not valid for that address, only for %s.", strings.Join(p.URLs, ", "), p.ValidFor),
+			"Issue a certificate whose subject alternative names include the address.")
+	case diagnose.TLSFilesUnusable:
+		var problems groups
+		for _, host := range f.Names {
+			for _, text := range p.ByHost[host] {
+				problems.add(text, host)
+			}
+		}
+		return say(strings.Join(problems.format("On %s, %s.", w.names), " "), "Renew the certificates.")
+	case diagnose.CANotLoaded:
+		if refused := f.Host.Certificates.Refuses; len(refused) > 0 {
+			return say(fmt.Sprintf("etcd on %s refuses the certificate of %s. Its CA file contains the issuer, but etcd reads that file only at startup.",
+				f.About, prose.List(refused)), "Restart the member.")
+		}
+		return say(fmt.Sprintf("etcd on %s was started before %s changed. It still trusts the previous CA certificates, and only until they expire.",
+			f.About, prose.List(f.Host.Certificates.Unloaded)), "Restart the member.")
+	case diagnose.TLSPartlyEnabled:
+		step := func(format string, members []string) string {
+			return when(len(members) > 0, " "+fmt.Sprintf(format, w.names(members)))
+		}
+		return say("TLS is only partly enabled."+
+			step("Clients cannot use https with %s.", p.PlainClients)+
+			step("The member list has a peer URL with http for %s.", p.PlainPeers)+
+			step("The inventory lacks https in the peer URLs of %s.", p.StalePeerURLs)+
+			step("The inventory does not use https with %s yet.", p.StaleEndpoints),
+			"Finish enabling TLS, then update the inventory with the lines that the run prints. Completed steps are kept."+w.pause())
+	case diagnose.HTTPPartlyClosed:
+		return say("Clients that use http are served only by "+prose.List(p.Open)+".", "Turn off http on these members too."+w.pause())
+	case diagnose.HTTPInInventory:
+		return say(fmt.Sprintf("The inventory has client URLs with http for %s, which the members have closed. Playbooks would use them.", w.names(p.Members)),
+			"Run this command, and update the inventory with the lines that it prints. Members that serve only https are not restarted.")
+	case diagnose.HTTPOpen:
+		return say("The members serve clients with http as well as with https.", "When all clients use https, turn off http."+w.pause())
+	case diagnose.AuthOff:
+		return say("The inventory has credentials, but authentication is off. Every client can read and write everything.",
+			"If that is intended, remove the auth block. Otherwise enable authentication once all clients have credentials.")
+	case diagnose.SimpleTokens:
+		const cause = "etcd uses simple auth tokens, so each restart of a member invalidates its clients' tokens. Patroni may then demote PostgreSQL."
+		if h := w.ManagedHost(); h.IsObserved() {
+			return say(cause, "Switch to JWTs, which stay valid: set etcd's auth-token in the configuration of "+h.Manager+".")
+		}
+		return say(cause, "Switch to JWTs, which stay valid. That restarts each member once."+w.pause()+
+			" From then on, a change of users or roles invalidates the clients' tokens, and Patroni before 3.2 needs a restart after it.",
+			command("openssl", "genrsa", "-out", "jwt.key", "2048"))
+	}
+	return nil
+}
+
+// expiry is when something expires, as a predicate.
+func (w Writer) expiry(until time.Time) string {
+	day := until.UTC().Format(time.DateOnly)
+	switch left := diagnose.DaysLeft(until, w.Now); {
+	case left < 0:
+		return "expired on " + day
+	case left == 0:
+		return "expires within a day"
+	default:
+		return fmt.Sprintf("expires in %s, on %s", prose.Count(left, "day"), day)
+	}
+}
