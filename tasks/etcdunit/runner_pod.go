@@ -13,7 +13,7 @@ import (
 )
 
 // NoPod says of a host of a cluster under kubeadm that it has no pod of etcd, and what to do.
-const NoPod = "kubeadm has not created a member there. A new node joins with kubeadm join --control-plane, which adds its member itself"
+const NoPod = "kubeadm has not made a member there. A new node joins with kubeadm join --control-plane, which adds its member itself"
 
 // podRunner is the Runner for kubeadm's static pod.
 type podRunner struct{}
