@@ -19,7 +19,7 @@ import (
 // file that the unit names: if it does not exist, the unit's file is read.
 func (s *Start) readConfig(ctx context.Context, file Setting) (content []byte, read Setting, err error) {
 	file.At = s.locate(file)
-	for _, read := range []Setting{file, settingsOf(s.trail.steps[0].env, s.Argv[1:])["config-file"]} {
+	for _, read := range []Setting{file, settingsOf(s.chain.steps[0].env, s.Argv[1:])["config-file"]} {
 		if read.Value == "" || strings.Contains(read.Value, unknown) {
 			continue
 		}
@@ -28,7 +28,7 @@ func (s *Start) readConfig(ctx context.Context, file Setting) (content []byte, r
 		} else if s.pod != nil {
 			read.Value = cmp.Or(s.onVolume(read.Value), read.Value)
 		}
-		if content, err = s.trail.host.ReadFile(ctx, s.absolutePath(read.Value)); !errors.Is(err, fs.ErrNotExist) {
+		if content, err = s.chain.host.ReadFile(ctx, s.absolutePath(read.Value)); !errors.Is(err, fs.ErrNotExist) {
 			read.At = s.locate(read)
 			return content, read, err
 		}
@@ -62,7 +62,7 @@ func (s *Start) absolutePath(name string) string {
 	if path.IsAbs(name) {
 		return path.Clean(name)
 	}
-	work := cmp.Or(s.trail.dir, strings.TrimPrefix(s.unit.last("WorkingDirectory").Value, "-"))
+	work := cmp.Or(s.chain.dir, strings.TrimPrefix(s.unit.last("WorkingDirectory").Value, "-"))
 	if s.process != nil {
 		work = cmp.Or(s.process.Dir, "/"+unknown)
 	}

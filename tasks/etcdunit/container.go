@@ -34,7 +34,7 @@ func containerCommand(argv []string) []string {
 // findContainerEnv sets t.inside to the variables that etcd gets in a container of docker, podman
 // or nerdctl. It returns why the settings cannot be determined, or "". A script may give its
 // variables to the container in a way that cannot be seen here; then t.inside stays nil.
-func (t *trail) findContainerEnv(ctx context.Context) (why string, err error) {
+func (t *chain) findContainerEnv(ctx context.Context) (why string, err error) {
 	p := t.steps[len(t.steps)-1].launched()
 	command := containerCommand(p.argv)
 	if len(command) == 0 || !slices.Contains([]string{"docker", "podman", "nerdctl"}, path.Base(command[0])) {

@@ -205,7 +205,7 @@ func (c *Configuration) kindOf(path string) FileKind {
 		return Dropin
 	case path == c.configFile():
 		return ConfigFile
-	case slices.ContainsFunc(c.now.trail.scripts, func(s source) bool { return s.path == path }):
+	case slices.ContainsFunc(c.now.chain.scripts, func(s source) bool { return s.path == path }):
 		return Script
 	case slices.ContainsFunc(c.now.sources, func(s source) bool { return s.path == path }):
 		return EnvironmentFile

@@ -99,7 +99,7 @@ func foreignVariables(readings ...reading) (names []string) {
 // overrideTag sets the variable with the version in the drop-in, which takes precedence over a
 // packaged unit file.
 func (c *Configuration) overrideTag(ctx context.Context, tag, want string) (bool, error) {
-	env := c.now.trail.steps[0].env
+	env := c.now.chain.steps[0].env
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		if env[name] != tag && env[name] != versionTag.FindStringSubmatch(tag)[1] {
 			continue

@@ -28,7 +28,7 @@ type Start struct {
 	mainPID   int           // of the unit when it was read; 0 if it had none
 	pod       *podStart     // nil unless a static pod runs etcd
 	process   *proc.Process // nil unless this is the start of a process that runs: see ReadProcess
-	trail     trail
+	chain     chain
 	sources   []source // texts that may have settings; the last takes precedence
 	settings  map[string]Setting
 	whyUnread string // why the settings cannot be determined; "" if they can
@@ -57,13 +57,13 @@ func (unitRunner) Next(ctx context.Context, r conn.Reader, u conn.Unit, more ...
 		return s, err
 	}
 	unit := process{expandVariables(argv, files.env), files.env}
-	s, err = startOf(ctx, trail{host: r, steps: []process{unit}}, program, files)
+	s, err = startOf(ctx, chain{host: r, steps: []process{unit}}, program, files)
 	s.mainPID = u.MainPID
 	if err != nil || u.LoadState == "masked" { // its scripts lack the variables of the unit
 		return s, err
 	}
 	s.whyMayForce, err = s.findForcing(ctx, func() (Start, error) {
-		return startOf(ctx, trail{host: r, steps: []process{unit}, failing: true}, program, files)
+		return startOf(ctx, chain{host: r, steps: []process{unit}, failing: true}, program, files)
 	})
 	return s, err
 }
@@ -82,8 +82,8 @@ func commandOfEtcd(commands [][]string) (argv []string) {
 	return nil
 }
 
-// startOf follows the trail to its end and returns the start of etcd there.
-func startOf(ctx context.Context, t trail, program conn.Glance, files unitFiles) (Start, error) {
+// startOf follows the chain to its end and returns the start of etcd there.
+func startOf(ctx context.Context, t chain, program conn.Glance, files unitFiles) (Start, error) {
 	if err := t.followScripts(ctx, program); err != nil {
 		return Start{}, err
 	}
@@ -98,7 +98,7 @@ func startOf(ctx context.Context, t trail, program conn.Glance, files unitFiles)
 	}
 	s := Start{
 		Argv: unit.argv, Env: end.env, Args: etcdArgs(end.argv, unit.argv[1:]),
-		unit: files, trail: t, sources: slices.Concat(files.sources, t.scripts, t.given),
+		unit: files, chain: t, sources: slices.Concat(files.sources, t.scripts, t.given),
 		whyUnread: unread,
 	}
 	if unread != "" {
@@ -179,7 +179,7 @@ func (s Start) imageTag() (tag, source string) {
 // runsImage reports whether the version of etcd is that of a container's image.
 func (s Start) runsImage() bool {
 	tag, _ := s.imageTag()
-	return tag != "" && (len(s.trail.scripts) > 0 || s.etcdProgram() == "")
+	return tag != "" && (len(s.chain.scripts) > 0 || s.etcdProgram() == "")
 }
 
 // Version returns the version of the etcd that will run, and its source. If the version

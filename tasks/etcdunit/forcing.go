@@ -33,7 +33,7 @@ func (s Start) ForcesNewCluster() (by, why string) {
 // findForcing returns why the scripts may force a new cluster on another way than the one that the
 // interpreter has taken; "" if they cannot. startFailing reads the start again, with programs that fail.
 func (s Start) findForcing(ctx context.Context, startFailing func() (Start, error)) (why string, err error) {
-	t := s.trail
+	t := s.chain
 	texts := slices.Concat(t.scripts, t.opened)
 	doubted, doubt := texts, "cannot be evaluated: "+t.broken
 	if t.broken == "" {

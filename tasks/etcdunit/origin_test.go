@@ -7,11 +7,11 @@ import (
 )
 
 func TestOrigin(t *testing.T) {
-	plain := Start{trail: trail{steps: []process{{argv: []string{"/usr/bin/etcd"}}}}}
+	plain := Start{chain: chain{steps: []process{{argv: []string{"/usr/bin/etcd"}}}}}
 	for _, value := range []string{"peer.pem:/etc/pki/a.pem", "tls:/etc/pki/all"} {
 		plain.unit.settings = append(plain.unit.settings, unitSetting{Setting: unittext.Setting{Section: "Service", Name: "LoadCredential", Value: value}})
 	}
-	container := Start{trail: trail{steps: []process{{argv: []string{"docker", "run", "-v", "/etc/pki:/pki:ro", "-v", "/etc/a.pem:/tls/a.pem", "etcd"}}}}}
+	container := Start{chain: chain{steps: []process{{argv: []string{"docker", "run", "-v", "/etc/pki:/pki:ro", "-v", "/etc/a.pem:/tls/a.pem", "etcd"}}}}}
 	for _, c := range []struct {
 		start        Start
 		file, origin string

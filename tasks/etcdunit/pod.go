@@ -35,7 +35,7 @@ func readPodStart(ctx context.Context, r conn.Reader, p staticpod.Pod, manifest 
 	}
 	s := Start{
 		Argv: argv, Env: m.Env, Args: etcdArgs(argv, nil), pod: &podStart{p, m},
-		trail: trail{host: r, steps: []process{{argv, m.Env}}}, sources: []source{manifest},
+		chain: chain{host: r, steps: []process{{argv, m.Env}}}, sources: []source{manifest},
 	}
 	switch {
 	case p.File == "":

@@ -17,10 +17,10 @@ import (
 
 // lastStep returns the last process that is known: etcd, or a program that starts it.
 func (s Start) lastStep() process {
-	if len(s.trail.steps) == 0 {
+	if len(s.chain.steps) == 0 {
 		return process{}
 	}
-	return s.trail.steps[len(s.trail.steps)-1].launched()
+	return s.chain.steps[len(s.chain.steps)-1].launched()
 }
 
 // etcdProgram returns the program to ask for its version: the last one called etcd that
@@ -29,7 +29,7 @@ func (s Start) etcdProgram() string {
 	if s.pod != nil {
 		return "" // only its image has it
 	}
-	for _, p := range slices.Backward(s.trail.steps) {
+	for _, p := range slices.Backward(s.chain.steps) {
 		if program := path.Clean(p.launched().argv[0]); path.IsAbs(program) && path.Base(program) == "etcd" {
 			return program
 		}
@@ -43,7 +43,7 @@ func (s Start) Program() string {
 	if len(s.Argv) == 0 {
 		return ""
 	}
-	return cmp.Or(s.etcdProgram(), s.trail.steps[0].launched().argv[0])
+	return cmp.Or(s.etcdProgram(), s.chain.steps[0].launched().argv[0])
 }
 
 // User returns the user that etcd runs as; "" if this cannot be determined, as for a container.
@@ -54,7 +54,7 @@ func (s Start) User() string {
 	if s.process != nil {
 		return s.process.User
 	}
-	started := s.trail.steps[len(s.trail.steps)-1].withoutEnv()
+	started := s.chain.steps[len(s.chain.steps)-1].withoutEnv()
 	switch set := s.unit.last("User"); {
 	case s.InContainer(), set.Value == "" && path.Base(started.argv[0]) != "etcd":
 		return s.Env["ETCD_USER"] // of Container Linux's wrapper
@@ -88,7 +88,7 @@ func (s Start) mentionsEtcd() bool {
 			return true
 		}
 	}
-	return s.trail.broken != "" || strings.Contains(s.trail.code, "etcd") || slices.ContainsFunc(s.trail.steps, func(p process) bool {
+	return s.chain.broken != "" || strings.Contains(s.chain.code, "etcd") || slices.ContainsFunc(s.chain.steps, func(p process) bool {
 		return slices.ContainsFunc(p.argv, func(w string) bool { return strings.Contains(w, "etcd") }) || strings.Contains(p.argv[0], unknown)
 	})
 }
@@ -136,7 +136,7 @@ func (s Start) FindObstacles(ctx context.Context, r conn.Reader) (obstacles []st
 	if s.hasDynamicUser() || strings.Contains(name, "%") || strings.Trim(name, "0123456789") == "" {
 		name = "" // systemd makes the user, or needs none of that name
 	}
-	search := cmp.Or(s.trail.steps[0].env["PATH"], SystemdPath)
+	search := cmp.Or(s.chain.steps[0].env["PATH"], SystemdPath)
 	result, err := r.Query(ctx, conn.Command{Argv: append([]string{"sh", "-c", missingScript, "sh", name, search}, s.programs()...), Brief: true})
 	if errors.Is(err, engine.ErrImagined) {
 		// A plan can read files only.
@@ -171,7 +171,7 @@ func isMissing(ctx context.Context, r conn.Reader, program string) bool {
 
 // programs returns the programs that have to exist on the host, from the unit's to etcd.
 func (s Start) programs() (all []string) {
-	for _, p := range s.trail.steps {
+	for _, p := range s.chain.steps {
 		all = append(all, p.argv[0], p.launched().argv[0])
 	}
 	return slices.DeleteFunc(lists.Union(all, []string{s.etcdProgram()}), func(p string) bool {

@@ -13,7 +13,7 @@ import (
 // line of its configuration file as that is now. Only for such a file is the host asked.
 func ReadProcess(ctx context.Context, r conn.Reader, p proc.Process) (Start, error) {
 	argv := append([]string{cmp.Or(p.Program.Path, p.Argv[0])}, p.Argv[1:]...)
-	s := Start{Argv: argv, Env: p.Env, Args: argv[1:], process: &p, trail: trail{host: r, steps: []process{{argv, p.Env}}}}
+	s := Start{Argv: argv, Env: p.Env, Args: argv[1:], process: &p, chain: chain{host: r, steps: []process{{argv, p.Env}}}}
 	return s, s.readSettings(ctx)
 }
 

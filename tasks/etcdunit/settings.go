@@ -72,8 +72,8 @@ func (s *Start) readSettings(ctx context.Context) error {
 // directory that is on no volume is removed.
 func (s *Start) useHostPaths() {
 	ofUnit := map[string]Setting{}
-	if len(s.trail.steps) > 1 {
-		ofUnit = settingsOf(s.trail.steps[0].env, s.Argv[1:])
+	if len(s.chain.steps) > 1 {
+		ofUnit = settingsOf(s.chain.steps[0].env, s.Argv[1:])
 	}
 	for _, flag := range []string{"data-dir", "wal-dir"} {
 		set, ok := ofUnit[flag]
@@ -175,8 +175,8 @@ func (s Start) Value(flag string) string {
 
 // Unclear returns why the settings cannot be determined; "" if they can.
 func (s Start) Unclear() string {
-	if s.whyUnread == "" && s.trail.broken != "" {
-		return "the settings of etcd depend on a script that cannot be evaluated: " + s.trail.broken
+	if s.whyUnread == "" && s.chain.broken != "" {
+		return "the settings of etcd depend on a script that cannot be evaluated: " + s.chain.broken
 	}
 	return s.whyUnread
 }
@@ -198,9 +198,9 @@ var takesOutput = lazyregexp.New(`(^|[\s;(])(export|eval|source|\.) +"?[$<]\(`)
 // ShowsAll reports whether etcd has no other settings than those of s. A program that is not etcd may add some.
 func (s Start) ShowsAll() bool {
 	switch {
-	case len(s.Argv) == 0 || s.whyUnread != "" || s.trail.broken != "": // the start was not followed up to etcd
+	case len(s.Argv) == 0 || s.whyUnread != "" || s.chain.broken != "": // the start was not followed up to etcd
 		return false
-	case s.hasUnknownArgs() || takesOutput.MatchString(s.trail.code): // a script computes settings
+	case s.hasUnknownArgs() || takesOutput.MatchString(s.chain.code): // a script computes settings
 		return false
 	case s.process != nil:
 		return s.process.Env != nil
@@ -210,13 +210,13 @@ func (s Start) ShowsAll() bool {
 
 // GuessesDataDir reports whether DataDir is a default or a relative path, which a script may have changed.
 func (s Start) GuessesDataDir() bool {
-	return !path.IsAbs(s.Value("data-dir")) && (len(s.trail.scripts) > 0 || !s.ShowsAll())
+	return !path.IsAbs(s.Value("data-dir")) && (len(s.chain.scripts) > 0 || !s.ShowsAll())
 }
 
 // lastScript returns the last script that runs before etcd.
 func (s Start) lastScript() string {
-	if n := len(s.trail.scripts); n > 0 && s.trail.scripts[n-1].path != "" {
-		return s.trail.scripts[n-1].path
+	if n := len(s.chain.scripts); n > 0 && s.chain.scripts[n-1].path != "" {
+		return s.chain.scripts[n-1].path
 	}
 	return "ExecStart= of the unit"
 }
@@ -236,7 +236,7 @@ func (s Start) DataDir() (dir Setting, why string) {
 	case dir.Value != "":
 		dir.Value = misread(s.outsideUnit(s.absolutePath(dir.Value)))
 		return dir, ""
-	case s.InContainer() || s.trail.broken != "" || path.Base(s.lastStep().argv[0]) != "etcd":
+	case s.InContainer() || s.chain.broken != "" || path.Base(s.lastStep().argv[0]) != "etcd":
 		return Setting{Flag: "data-dir"}, ""
 	}
 	return Setting{Flag: "data-dir", Value: s.outsideUnit(s.absolutePath(cmp.Or(s.Value("name"), "default") + ".etcd"))}, ""

@@ -50,9 +50,9 @@ const (
 // hostPaths replaces the paths in a script's text by those of the host.
 func hostPaths(text string) string { return strings.ReplaceAll(text, sandboxRoot, "") }
 
-// trail is the sequence of processes from a unit's command to etcd.
-type trail struct {
-	course
+// chain is the sequence of processes from a unit's command to etcd.
+type chain struct {
+	execution
 	host    conn.Reader
 	failing bool              // programs are assumed to fail instead of to succeed
 	steps   []process         // the first is the unit's, the last runs etcd
@@ -72,8 +72,8 @@ type source struct{ path, text string }
 // followScripts evaluates one script after the other until one starts another program.
 // info describes the unit's program on the host. It returns an error only if the host
 // cannot be read.
-func (t *trail) followScripts(ctx context.Context, info conn.Glance) error {
-	t.course = course{map[syntax.Pos]bool{}, map[string]string{}}
+func (t *chain) followScripts(ctx context.Context, info conn.Glance) error {
+	t.execution = execution{map[syntax.Pos]bool{}, map[string]string{}}
 	for range maxScripts {
 		p := t.steps[len(t.steps)-1].launched()
 		if slices.Contains(containerPrograms, path.Base(p.argv[0])) {
@@ -120,9 +120,9 @@ func (t *trail) followScripts(ctx context.Context, info conn.Glance) error {
 
 const startsNothing = " does not start any binary that etcdplay can identify"
 
-// dropUnsureSteps ends the trail at a script that has not reached etcd, with the variables that it
+// dropUnsureSteps ends the chain at a script that has not reached etcd, with the variables that it
 // has exported so far. The options of its last program, such as id or mkdir, are not etcd's.
-func (t *trail) dropUnsureSteps() {
+func (t *chain) dropUnsureSteps() {
 	if t.unsure == 0 {
 		return
 	}
@@ -158,7 +158,7 @@ var shells = []string{"sh", "bash", "dash", "ash"}
 
 // readScript returns the shell script that a process runs, and its arguments; "" if it
 // runs none.
-func (t *trail) readScript(ctx context.Context, p process, info conn.Glance) (name, text string, args []string, err error) {
+func (t *chain) readScript(ctx context.Context, p process, info conn.Glance) (name, text string, args []string, err error) {
 	file, rest := path.Clean(p.argv[0]), p.argv[1:]
 	if slices.Contains(shells, path.Base(file)) {
 		command := false
@@ -209,7 +209,7 @@ var errStarted = errors.New("etcd is started")
 // interpretScript runs a script in the interpreter. It returns the first program called
 // etcd that the script starts, else the last program, or nil if there is none. It also
 // reports whether the script runs that with exec.
-func (t *trail) interpretScript(ctx context.Context, file *syntax.File, args []string, env map[string]string) (*process, bool, error) {
+func (t *chain) interpretScript(ctx context.Context, file *syntax.File, args []string, env map[string]string) (*process, bool, error) {
 	run, cancel := context.WithTimeout(ctx, scriptTimeout)
 	defer cancel()
 	var mu sync.Mutex // a pipe runs several programs at once

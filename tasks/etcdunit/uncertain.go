@@ -7,8 +7,8 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// course is what the interpreter has done in the scripts of a trail.
-type course struct {
+// execution is what the interpreter has done in the scripts of a chain.
+type execution struct {
 	calls  map[syntax.Pos]bool // where it has run a command
 	values map[string]string   // of the variables, at the end
 }
@@ -17,7 +17,7 @@ type course struct {
 // first line in which the output of a program decides something; nothing if there is no such line. If output has
 // no part in a branch or loop, and the interpreter has come to it, it has followed it as the host will. Then only
 // the values that it has left are uncertain.
-func (c course) findUncertain(texts []source) (uncertain []source, at string) {
+func (c execution) findUncertain(texts []source) (uncertain []source, at string) {
 	printed := printedNames{}
 	for _, s := range texts {
 		file, err := syntax.NewParser().Parse(strings.NewReader(s.text), s.path)
@@ -53,7 +53,7 @@ func (c course) findUncertain(texts []source) (uncertain []source, at string) {
 }
 
 // findLastCall returns the position of the last command of a file that the interpreter has run.
-func (c course) findLastCall(file *syntax.File) (last syntax.Pos) {
+func (c execution) findLastCall(file *syntax.File) (last syntax.Pos) {
 	for n := range syntax.Preorder(file) {
 		if call, ok := n.(*syntax.CallExpr); ok && len(call.Args) > 0 && c.calls[call.Args[0].Pos()] {
 			last = call.Args[0].Pos()
@@ -63,7 +63,7 @@ func (c course) findLastCall(file *syntax.File) (last syntax.Pos) {
 }
 
 // listValues returns the variables that a statement may set, with their values, in one line.
-func (c course) listValues(s *syntax.Stmt) (line string) {
+func (c execution) listValues(s *syntax.Stmt) (line string) {
 	for n := range syntax.Preorder(s) {
 		if a, ok := n.(*syntax.Assign); ok && a.Name != nil {
 			line += a.Name.Value + "=" + strings.Join(strings.Fields(c.values[a.Name.Value]), " ") + " "
