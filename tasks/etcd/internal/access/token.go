@@ -85,7 +85,17 @@ func (a *Cluster) addToken(ctx context.Context, method string, req, reply any, c
 		return &withheldError{}
 	}
 	for try := 1; err == nil; try++ {
-		if err = invoke(WithToken(ctx, token), method, req, reply, cc, opts...); !isTokenRejected(err) {
+		err = invoke(WithToken(ctx, token), method, req, reply, cc, opts...)
+		if token == "" && borrowed && isUserRefused(err) {
+			// An etcd of another cluster may have said that authentication is off. Without a token, this member has
+			// taken the name in the client certificate for the user.
+			own, _, loginErr := a.logIn(ctx, cc)
+			if loginErr == nil && own != "" {
+				token = own
+				err = invoke(WithToken(ctx, token), method, req, reply, cc, opts...)
+			}
+		}
+		if !isTokenRejected(err) {
 			return err
 		}
 		a.SharedToken.dropOwn(cc, token)
@@ -213,6 +223,11 @@ func WithToken(ctx context.Context, token string) context.Context {
 // isTokenRejected reports whether etcd refused an invalid or missing token.
 func isTokenRejected(err error) bool {
 	return slices.Contains([]error{rpctypes.ErrInvalidAuthToken, rpctypes.ErrAuthOldRevision, rpctypes.ErrUserEmpty}, rpctypes.Error(err))
+}
+
+// isUserRefused reports whether etcd does not know a user, or the user lacks a permission.
+func isUserRefused(err error) bool {
+	return slices.Contains([]error{rpctypes.ErrUserNotFound, rpctypes.ErrPermissionDenied}, rpctypes.Error(err))
 }
 
 // obtainToken returns a token other than not: the shared one or, after a login, a new
