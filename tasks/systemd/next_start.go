@@ -16,6 +16,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/releases"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/configure"
+	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 	"github.com/etcdplay/etcdplay/tasks/internal/plans"
 	"github.com/etcdplay/etcdplay/tasks/internal/ptr"
@@ -24,7 +25,7 @@ import (
 // What a member runs and what its unit would start are two things: a package or a person may have
 // changed program and settings since. A start names what differs. A restart is refused if the
 // member would not come back, or if the step to the other release is not safe. With keep_release, a
-// start is refused if its release is more than one away from that of another member.
+// start is refused if its release is more than one away from that of another member, or below the cluster version.
 
 // nextStart is what the unit of a member would start.
 type nextStart struct {
@@ -32,6 +33,8 @@ type nextStart struct {
 	Image bool `json:"image,omitempty"` // Version is that of a container's image
 	// Early says that a plan changes the host first. The program was asked as it is now.
 	Early bool `json:"early,omitempty"`
+
+	clusterVersion string // see readClusterVersion
 }
 
 // present is a host that answers questions also after a plan has changed it.
@@ -71,6 +74,27 @@ func readNextStart(ctx context.Context, r conn.Reader, unit string, u conn.Unit,
 		return nextStart{}, plans.IgnoreImagined(err)
 	}
 	return n, nil
+}
+
+// readClusterVersion asks for the version that the members have agreed on, if all that answer are newer than n. It does
+// not ask without a quorum: the answer would be a guess, and could refuse the start that a half-upgraded cluster needs.
+func (n *nextStart) readClusterVersion(ctx context.Context, l engine.Look) {
+	if n.Version == "" || l.Cluster.API == 2 {
+		return
+	}
+	c := recallCluster(ctx, l)
+	if c.Budget().Healthy > 0 && isOlder(world.Release(n.Version), c.LowestRelease()) {
+		n.clusterVersion = etcd.ClusterVersion(ctx, l)
+	}
+}
+
+// isIncompatible reports whether a member that is down is known to be unable to run n in this cluster.
+func (n nextStart) isIncompatible(c world.Cluster) bool {
+	if n.clusterVersion == "" {
+		return c.IsFarRelease(n.Version)
+	}
+	c.Version = n.clusterVersion
+	return !c.MayInstall(n.Version).OK()
 }
 
 // after returns n with the changes that a plan makes on the host before.
@@ -163,7 +187,7 @@ func (n nextStart) check(host string, a unitArgs, w *world.World) (checks []worl
 	has := fmt.Sprintf("%s runs etcd %s, but would start %s", host, from, n.Version)
 	if from == "" {
 		// It may go back to the release of the cluster, which no other member runs any more.
-		isWrong := w.Cluster.IsFarRelease(n.Version) || (restarts && n.isNewRelease(&w.Cluster))
+		isWrong := n.isIncompatible(w.Cluster) || (restarts && n.isNewRelease(&w.Cluster))
 		if !a.KeepRelease || !isWrong {
 			return checks
 		}

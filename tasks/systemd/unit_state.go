@@ -179,6 +179,9 @@ func observeStart(ctx context.Context, l engine.Look, a unitArgs) (unitState, er
 	if err == nil {
 		err = s.observeRisk(ctx, l, a)
 	}
+	if err == nil && a.KeepRelease {
+		s.Next.readClusterVersion(ctx, l)
+	}
 	return s, err
 }
 
