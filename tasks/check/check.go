@@ -83,7 +83,7 @@ func listFindings(d *diagnose.Diagnosis) (all []Finding) {
 		text := w.Describe(f)
 		found := Finding{
 			Code: f.Code, Level: f.Level, About: f.About, Need: f.Need, Hosts: f.Hosts, Passing: f.Passing,
-			Cause: text.Cause, Cure: text.Cure, Clues: text.Clues, Commands: text.Commands,
+			Cause: text.Cause, Cure: text.Cure, Clues: text.Clues, Commands: text.Commands, Reasons: text.Reasons,
 			Alert: codes[indexOfCode(f.Code)].Alert,
 		}
 		for _, r := range f.Remedies {

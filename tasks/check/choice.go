@@ -1,23 +1,38 @@
 package check
 
-import "slices"
+import (
+	"cmp"
+	"slices"
 
-// order is the order in which the remedies of different findings are run. What brings members back comes
-// first: they may have more data, and later steps need their votes. A new cluster comes before the mending
-// of single members, which it makes needless. etcd adds no member while a dead one is listed.
-var order = []string{
-	"resume", "abort", "renew-certificates", "start-member", "recover-quorum-v3", "restore-v3", "stop-stray", "end-downgrade", "remove-member", "change-address",
-	"promote-member", "move-leader", "restart-member", "replace-member", "join-member", "free-space", "disarm-alarm",
+	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
+)
+
+// priorities has the priority of each playbook, and of the verbs for an open run.
+var priorities = map[string]recovery.Priority{
+	"resume":             recovery.ResumingRun,
+	"abort":              recovery.AbortingRun,
+	"renew-certificates": recovery.RenewingCertificates,
+	"start-member":       recovery.Starting,
+	"recover-quorum-v3":  recovery.Recovering,
+	"restore-v3":         recovery.Restoring,
+	"stop-stray":         recovery.Retiring,
+	"end-downgrade":      recovery.EndingDowngrade,
+	"remove-member":      recovery.Removing,
+	"change-address":     recovery.Readdressing,
+	"promote-member":     recovery.Promoting,
+	"move-leader":        recovery.MovingLeader,
+	"restart-member":     recovery.Restarting,
+	"replace-member":     recovery.Replacing,
+	"join-member":        recovery.Joining,
+	"disarm-alarm":       recovery.Disarming,
+	"free-space":         recovery.FreeingSpace,
 }
 
-func (r Remedy) rank() int {
+func (r Remedy) rank() recovery.Priority {
 	if r.Verb != "run" {
-		return slices.Index(order, r.Verb)
+		return priorities[r.Verb]
 	}
-	if i := slices.Index(order, r.Playbook); i >= 0 {
-		return i
-	}
-	return len(order)
+	return cmp.Or(priorities[r.Playbook], recovery.Last)
 }
 
 // Faults returns the findings because of which the cluster has to be repaired.

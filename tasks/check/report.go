@@ -46,6 +46,9 @@ type Finding struct {
 	Need     Need     // what a person has to do first; "" if nothing
 	Hosts    []string // where
 	Passing  bool     // it may end by itself within seconds, as after a restart
+
+	// Reasons are sentences that say why remedies were chosen, and why others were not.
+	Reasons []string
 }
 
 // IsFault reports whether the cluster has to be repaired because of the finding. Other findings are

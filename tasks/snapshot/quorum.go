@@ -12,6 +12,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine"
 	"github.com/etcdplay/etcdplay/engine/advice"
 	"github.com/etcdplay/etcdplay/engine/conn"
+	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcd2"
@@ -87,21 +88,13 @@ func markUnstarted(ctx context.Context, l engine.Look, members []world.Member) {
 	}
 }
 
-// markStalled judges each etcd that runs by its data, if nothing else decides. With authentication, etcd reports its
-// state only after a login, which is a write. It accepts none if too many of the voters in its data are down, or while
-// its log ends before its database. That may pass, so a stalled member counts like one without a leader.
+// markStalled judges each etcd that runs by its data, if nothing else decides.
 func (s observation) markStalled(ctx context.Context, l engine.Look) {
 	if l.Cluster.API == 2 || s.Cluster.Refused || s.quorumState() != world.QuorumUnknown {
 		return
 	}
-	data := s.readOpenData(ctx, l)
-	for i, d := range data {
-		if d.Locked && d.LogReadable && d.Outline != nil {
-			stored := s.describeStored(l.Cluster, d.Outline, data)
-			markUnstarted(ctx, l, stored.Members)
-			s.Hosts[i].Stalled = d.IsLogCut() || quorum.Judge(stored, s.Hosts).State == world.QuorumLost
-		}
-	}
+	data := lists.Map(s.readOpenData(ctx, l), func(d Holdings) quorum.OpenData { return d.ForQuorum() })
+	quorum.MarkStalled(s.Hosts, data, l.Cluster.PeerURLs, func(members []world.Member) { markUnstarted(ctx, l, members) })
 }
 
 // readOpenData reads, in parallel, the data of each host on which etcd runs. It is zero where that is not possible.
@@ -119,20 +112,6 @@ func (s observation) readOpenData(ctx context.Context, l engine.Look) []Holdings
 	}
 	wg.Wait()
 	return data
-}
-
-// describeStored returns the cluster that a database lists. A member is on the host that runs with its data, since it
-// may have moved, or else on the one with its peer URLs.
-func (s observation) describeStored(inventory engine.Cluster, o *Outline, data []Holdings) *world.Cluster {
-	c := &world.Cluster{Known: true, Inventory: inventory.PeerURLs}
-	for _, m := range o.Members {
-		host := c.HostOf(m.PeerURLs)
-		if at := slices.IndexFunc(data, func(d Holdings) bool { return d.Member == m.ID }); at >= 0 {
-			host = s.Hosts[at].Host
-		}
-		c.Members = append(c.Members, world.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, Learner: m.Learner, Host: host})
-	}
-	return c
 }
 
 // surveyCluster reads the state of the cluster, over the API that the inventory names.

@@ -1,12 +1,10 @@
 package snapshot
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/url"
-	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -191,7 +189,7 @@ func describeHost(h world.HostEvidence) string {
 }
 
 // dialTimeout limits the connection to a member's port.
-const dialTimeout = 3 * time.Second
+const dialTimeout = inspect.PeerPortTimeout
 
 // inspectHosts inspects the hosts of all members in parallel. Without withSettings, units has only Unowned.
 func inspectHosts(ctx context.Context, l engine.Look, lost []string, withSettings bool) (hosts []world.HostEvidence, units []unitObservation, err error) {
@@ -228,12 +226,7 @@ func inspectHost(ctx context.Context, l engine.Look, name string, dead, withSett
 			dial = l.Dial
 		}
 	}
-	if dial != nil {
-		b.Answers, b.Mute, err = inspect.FindListener(ctx, dial, l.Cluster.PeerURLs[name], dialTimeout)
-	}
-	if u.Unowned && b.Answers == "" { // else Q12 names the address
-		b.Running = true
-	}
+	err = inspect.ProbePeerPort(ctx, &b, dial, l.Cluster.PeerURLs[name], u.Unowned)
 	return b, u, err
 }
 
@@ -266,10 +259,6 @@ func inspectUnit(ctx context.Context, b *world.HostEvidence, r conn.Reader, l en
 	observation = unitObservation{
 		LogElsewhere: log.Name != "", Unconfigured: b.Running && known && !isMember, Restarted: h.Unit.NRestarts > 0, Unowned: h.Unowned, Cluster: data.Cluster,
 	}
-	open, why := h.Now.LogOutside(l.Cluster.DataDir)
-	isWALKnown := h.Now.ShowsAll() && why == ""
-	if b.Running && isWALKnown {
-		observation.OpenLog = cmp.Or(open.Value, path.Join(l.Cluster.DataDir, "member/wal"))
-	}
+	observation.OpenLog = h.FindOpenWAL()
 	return observation, nil
 }

@@ -84,6 +84,11 @@ func (p Paint) finding(f check.Finding, width int) string {
 		}
 		text += checkMargin + p.faint(wrap(r.Cost)) + "\n"
 	}
+	if p.Verbose {
+		for _, reason := range f.Reasons {
+			text += checkMargin + p.faint(wrap(reason)) + "\n"
+		}
+	}
 	return text
 }
 

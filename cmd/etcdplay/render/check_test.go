@@ -138,3 +138,13 @@ func TestCheckNamesOpenRun(t *testing.T) {
 		t.Errorf("got %q, want the run in it", got)
 	}
 }
+
+func TestCheckShowsReasonsIfVerbose(t *testing.T) {
+	const reason = "Why not start etcd (b): the data is unusable."
+	r := check.Report{Findings: []check.Finding{{Level: check.Critical, Reasons: []string{reason}}}}
+	for _, verbose := range []bool{false, true} {
+		if got := (Paint{Verbose: verbose}).Check(r, 80); strings.Contains(got, reason) != verbose {
+			t.Errorf("verbose %t: got %q", verbose, got)
+		}
+	}
+}

@@ -70,6 +70,13 @@ var fixed = []string{
 	"seed=103188120 members=3 release=3.7 debian=false tls=true auth=false id=false cut=false faults=data-missing@3+all-addresses-changed@1",
 	"seed=642765 members=1 release=3.6 debian=true tls=false auth=true id=true cut=true faults=voter-never-started@1",
 	"seed=31405 members=1 release=3.5.16 promoted=0 debian=false tls=true auth=true id=true cut=false faults=log-missing@1",
+	"seed=126352042 members=3 release=3.6 promoted=3 debian=false tls=false auth=false id=true cut=true faults=database-full@1+alarm-corrupt@1,2",
+	"seed=16989708 members=5 release=3.7 promoted=4 debian=false tls=true auth=false id=false cut=true faults=replace-killed@4+force-new-cluster@1,2,3,4,5",
+	"seed=236240080 members=3 release=3.7 promoted=1 debian=false tls=false auth=false id=true cut=false faults=replace-killed@3+data-missing@1,2",
+	"seed=270137018 members=3 release=3.6 promoted=0 debian=true tls=false auth=true id=true cut=false faults=value-changed@1,3+address-changed@1,2,3",
+	"seed=426215723 members=3 release=3.5.16 promoted=0 debian=false tls=false auth=false id=true cut=false faults=frozen@1,3+program-newer@3",
+	"seed=516692744 members=3 release=3.5 promoted=0 debian=false tls=true auth=true id=true cut=true faults=learner-left@1+program-damaged@1",
+	"seed=889096654 members=3 release=3.5.16 promoted=1 debian=false tls=true auth=true id=true cut=false faults=data-of-other-cluster@1+program-damaged@3",
 }
 
 // TestSample: all rules hold in the fixed drills, or in the one drill that $ETCDPLAY_DRILL describes.

@@ -42,8 +42,8 @@ func (h *Host) FindDataDir(ctx context.Context) {
 		_, err := h.reader.Stat(ctx, path.Join(dir, "member"))
 		return err == nil
 	}
-	if next, _ := h.Next.DataDir(); next.Value != "" && (!h.Next.GuessesDataDir() || hasData(next.Value)) {
-		h.next, h.Conflict = next.Value, h.Next.DataDirConflict(c)
+	if next, _ := h.BootSettings().DataDir(); next.Value != "" && (!h.BootSettings().GuessesDataDir() || hasData(next.Value)) {
+		h.next, h.Conflict = next.Value, h.BootSettings().DataDirConflict(c)
 	} else if !c.DataDirAssumed && h.Process != nil && !h.Process.Contained {
 		h.Conflict = h.Now.DataDirConflict(c)
 	}
@@ -80,7 +80,8 @@ func (h *Host) ReadData(ctx context.Context) {
 	ctx = conn.Afresh(ctx)
 	again, err := Read(ctx, h.reader, h.cluster)
 	if err == nil {
-		again.Next, again.DataDir, again.next = h.Next, h.DataDir, h.next
+		again.Next, again.AfterReload = h.Next, h.AfterReload
+		again.DataDir, again.next = h.DataDir, h.next
 		again.compareFiles(ctx)
 	}
 	h.Lost, h.Displaced, h.Abandoned, h.Unowned = again.Lost, again.Displaced, again.Abandoned, h.Unowned && again.Unowned
@@ -122,7 +123,7 @@ func (h *Host) listOpenFiles() (all []*openFile) {
 			o.now = stat(place(h.Now, now.Value))
 		}
 		if next != "" {
-			o.next = stat(place(h.Next, next))
+			o.next = stat(place(h.BootSettings(), next))
 		}
 		all = append(all, o)
 	}
@@ -180,9 +181,9 @@ func (h *Host) compareFile(ctx context.Context, f *openFile) {
 	case isOther(f.now):
 		h.Displaced, h.Lost = true, cmp.Or(h.Lost, fmt.Sprintf("%s was moved from %s to %s", its, f.now.Path, f.own.Path))
 	case isOther(f.next):
-		set, _ := h.Next.Setting("wal-dir")
+		set, _ := h.BootSettings().Setting("wal-dir")
 		if f.what != "WAL" || set.Value == "" {
-			set, _ = h.Next.DataDir()
+			set, _ = h.BootSettings().DataDir()
 		}
 		h.Abandoned = cmp.Or(h.Abandoned, fmt.Sprintf("%s is %s, but the next start would look for %s (%s)", its, f.own.Path, f.next.Path, cmp.Or(set.At, "etcd's default")))
 	}
@@ -190,12 +191,12 @@ func (h *Host) compareFile(ctx context.Context, f *openFile) {
 
 // whyDenied says why the user of the next start could not write a file.
 func (h *Host) whyDenied(ctx context.Context, file conn.Info) string {
-	user, _ := h.Next.PlainUser()
+	user, _ := h.BootSettings().PlainUser()
 	if user == "" || h.Process.Unit == "" || file.Mode&0o066 != 0 { // a sandbox has only one user
 		return ""
 	}
 	if file.Mode&0o600 == 0o600 && etcdunit.IsSameUser(ctx, h.reader, user, file.Owner) {
 		return ""
 	}
-	return fmt.Sprintf("%s belongs to %s with the mode %04o, but etcd would run as %s (%s)", file.Path, file.Owner, file.Mode.Perm(), user, cmp.Or(h.Next.UserSetting(), "ETCD_USER"))
+	return fmt.Sprintf("%s belongs to %s with the mode %04o, but etcd would run as %s (%s)", file.Path, file.Owner, file.Mode.Perm(), user, cmp.Or(h.BootSettings().UserSetting(), "ETCD_USER"))
 }

@@ -1,12 +1,18 @@
 package inspect
 
 import (
+	"cmp"
+	"context"
+	"net"
+	"path"
+	"time"
+
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
 )
 
 // Evidence returns what the unit and its process prove, for package quorum. name is the host's name, and api the
-// inventory's. The caller adds what the peer port and the data show.
+// inventory's. ProbePeerPort and quorum.MarkStalled add the rest.
 func (h *Host) Evidence(name string, api int) world.HostEvidence {
 	cannotStart := h.NoUnit || h.Unit.LoadState == "masked" || h.Unit.Held
 	onlyByDropin := !cannotStart && etcdunit.IsMasked(h.Unit)
@@ -20,4 +26,28 @@ func (h *Host) Evidence(name string, api int) world.HostEvidence {
 		Masked:    cannotStart || onlyByDropin,
 		StaleMask: onlyByDropin && h.Unit.NeedDaemonReload,
 	}
+}
+
+// PeerPortTimeout limits the connection to a member's peer port.
+const PeerPortTimeout = 3 * time.Second
+
+// ProbePeerPort adds to e whether something listens at the host's peer URLs. dial connects from that host if it was read,
+// and may be nil. unowned is Host.Unowned. The only error is that of FindListener.
+func ProbePeerPort(ctx context.Context, e *world.HostEvidence, dial func(context.Context, string) (net.Conn, error), peerURLs []string, unowned bool) (err error) {
+	if dial != nil {
+		e.Answers, e.Mute, err = FindListener(ctx, dial, peerURLs, PeerPortTimeout)
+	}
+	if unowned && e.Answers == "" { // else Q12 names the address
+		e.Running = true
+	}
+	return err
+}
+
+// FindOpenWAL returns the WAL directory of the etcd that the unit runs; "" if that is not known.
+func (h *Host) FindOpenWAL() string {
+	outside, why := h.Now.LogOutside(h.cluster.DataDir)
+	if h.IsStopped() || !h.Now.ShowsAll() || why != "" {
+		return ""
+	}
+	return cmp.Or(outside.Value, path.Join(h.cluster.DataDir, "member/wal"))
 }

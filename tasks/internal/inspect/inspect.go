@@ -29,6 +29,9 @@ type Host struct {
 	etcdunit.Host
 	Data // see FindDataDir and ReadData
 
+	// AfterReload is what the unit's files would start, if systemd has not read them yet; else nil. See ReadPendingReload.
+	AfterReload *etcdunit.Start
+
 	reader  conn.Reader
 	cluster engine.Cluster
 }
@@ -74,6 +77,25 @@ func ReadStart(ctx context.Context, l engine.Look, host string) (r conn.Reader, 
 		h.Next, err = etcdunit.ReadUnmasked(ctx, r, h.Unit, l.Cluster.On(host).Unit)
 	}
 	return r, h, err
+}
+
+// ReadPendingReload sets AfterReload for a unit that is active. Files that cannot be read leave it nil.
+func (h *Host) ReadPendingReload(ctx context.Context) {
+	if h.Unit.ActiveState != "active" || !h.Unit.NeedDaemonReload {
+		return
+	}
+	files, err := etcdunit.ReadConfiguration(ctx, h.reader, h.cluster.Unit, "")
+	if err == nil && files.Starts() {
+		h.AfterReload = new(files.Start())
+	}
+}
+
+// BootSettings returns AfterReload, since a boot reads the unit's files, or else Next.
+func (h *Host) BootSettings() etcdunit.Start {
+	if h.AfterReload != nil {
+		return *h.AfterReload
+	}
+	return h.Next
 }
 
 // IsStopped reports whether the unit has no process, and is not about to get one.

@@ -13,14 +13,14 @@ const (
 
 	// The rest cannot be undone.
 
-	Retire  // end etcd on a machine without a member, and set its data aside
-	Remove  // a member that should be none
-	Replace // the member by a new one, and set its data aside
-	Vacate  // remove the member now, so that the machine can join later
-	Join    // give the machine a member, and set its data aside
-	Rebuild // make a new cluster of the data that is served
-	Recover // make a new cluster of the machine's database
-	Restore // make a new cluster of the backup
+	Retire         // end etcd on a machine without a member, and set its data aside
+	Remove         // a member that should be none
+	Replace        // the member by a new one, and set its data aside
+	RemoveToRejoin // remove the member now, so that the machine can join later
+	Join           // give the machine a member, and set its data aside
+	Rebuild        // make a new cluster of the data that is served
+	Recover        // make a new cluster of the machine's database
+	Restore        // make a new cluster of the backup
 )
 
 // actions is the whole choice of remedies: for each action, the rule that says whether it helps on a machine. The
@@ -29,20 +29,20 @@ var actions = [...]struct {
 	name                      string
 	withQuorum, withoutQuorum rule
 }{
-	Resume:     {"resume the run", view.resumeForMember, view.resumeForQuorum},
-	Start:      {"start etcd", view.startMember, view.startForQuorum},
-	Restart:    {"restart etcd", view.restartMember, view.restartForQuorum},
-	Readdress:  {"change the peer URLs", view.readdressMember, view.readdressForQuorum},
-	MoveLeader: {"move the leadership", view.moveLeader, needsQuorum},
-	Promote:    {"promote the learner", view.promoteLearner, needsQuorum},
-	Retire:     {"retire the host", view.retireHost, needsQuorum},
-	Remove:     {"remove the member", view.removeMember, needsQuorum},
-	Replace:    {"replace the member", view.replaceMember, needsQuorum},
-	Vacate:     {"remove the member, to rejoin later", view.removeToRejoin, needsQuorum},
-	Join:       {"join the cluster", view.joinHost, needsQuorum},
-	Rebuild:    {"rebuild from a live snapshot", view.rebuildCluster, needsQuorum},
-	Recover:    {"recover from the database", view.recoverLostWrites, view.recoverQuorum},
-	Restore:    {"restore the backup", view.restoreLostWrites, view.restoreQuorum},
+	Resume:         {"resume the run", view.resumeForMember, view.resumeForQuorum},
+	Start:          {"start etcd", view.startMember, view.startForQuorum},
+	Restart:        {"restart etcd", view.restartMember, view.restartForQuorum},
+	Readdress:      {"change the peer URLs", view.readdressMember, view.readdressForQuorum},
+	MoveLeader:     {"move the leadership", view.moveLeader, needsQuorum},
+	Promote:        {"promote the learner", view.promoteLearner, needsQuorum},
+	Retire:         {"retire the host", view.retireHost, needsQuorum},
+	Remove:         {"remove the member", view.removeMember, needsQuorum},
+	Replace:        {"replace the member", view.replaceMember, needsQuorum},
+	RemoveToRejoin: {"remove the member, to rejoin later", view.removeToRejoin, needsQuorum},
+	Join:           {"join the cluster", view.joinHost, needsQuorum},
+	Rebuild:        {"rebuild from a live snapshot", view.rebuildCluster, needsQuorum},
+	Recover:        {"recover from the database", view.recoverLostWrites, view.recoverQuorum},
+	Restore:        {"restore the backup", view.restoreLostWrites, view.restoreQuorum},
 }
 
 // A rule lists its criteria in order. The first one that applies decides.

@@ -15,7 +15,7 @@ const (
 	IsLost                    // whether a machine that does not answer is gone for good
 	HostFirst                 // a host has to be fixed first
 	Unproven                  // whether the data is the cause
-	Elsewhere                 // see Machine.Doubted
+	Elsewhere                 // see Machine.NeedsInspection
 	Older                     // whether the backup or database that has more cannot be used
 	Rival                     // which of two databases with the same revision is right
 	Mistyped                  // whether the inventory is right
@@ -31,6 +31,8 @@ func (v view) findDoubt(a Action, m *Machine) (Doubt, string) {
 	switch {
 	case a == Restart && !v.Cluster.Known:
 		return ServesOthers, "no member answers here, but the members may serve other clients"
+	case a == Resume && v.has(runsOtherClusterOutsideRun):
+		return OtherHistory, "a second cluster runs, and may be the right one"
 	case a == Readdress:
 		return v.doubtAddress(m)
 	case a.canBeUndone():
@@ -50,6 +52,8 @@ func (v view) doubtAddress(m *Machine) (Doubt, string) {
 		return HostFirst, "the host cannot be read, or cannot run etcd now"
 	case !v.serves && anyHostUnusable:
 		return HostFirst, "the change may end in a recovery, which needs all hosts"
+	case v.rival != nil:
+		return Rival, "the change may end in a recovery, and two databases conflict"
 	}
 	return Shown, ""
 }
@@ -69,7 +73,7 @@ func (v view) doubtMemberChange(a Action, m *Machine) (Doubt, string) {
 		return HostFirst, "the host cannot be read, or cannot run etcd now"
 	case !isProvedExpendable(a, m):
 		return Unproven, "the data is not proved to be unusable"
-	case m.Doubted:
+	case m.NeedsInspection:
 		return Elsewhere, "the right data may be elsewhere on the host, or a new member would not run there"
 
 	// If the live cluster is the wrong one, the right data would not know the changed members.
@@ -90,7 +94,7 @@ func isProvedExpendable(a Action, m *Machine) bool {
 		return m.Data != NotRead
 	case m.Data == Useless:
 		return true
-	case m.Unborn && !m.runs():
+	case m.NeverServed && !m.runs():
 		return true
 	case m.Member.Learner: // it can leave without harm, but nothing shows that a new member would do better
 		return a != Replace
@@ -114,7 +118,7 @@ func (v view) doubtNewCluster(a Action, source *Machine) (Doubt, string) {
 		return HostFirst, "a host cannot be read, or cannot run etcd now"
 	case !v.serves && !v.voters.AreTooFew():
 		return Unproven, "enough voters may still have their data for a quorum"
-	case anyHost(func(m *Machine) bool { return m.Doubted }):
+	case anyHost(func(m *Machine) bool { return m.NeedsInspection }):
 		return Elsewhere, "the right data may be elsewhere on a host, or a new member would not run there"
 	case a == Recover && v.isBackupNewer():
 		return Older, "the backup is newer than the best database"
@@ -128,4 +132,6 @@ func (v view) doubtNewCluster(a Action, source *Machine) (Doubt, string) {
 
 func needsHostFixed(m *Machine) bool { return m.Host != Usable && m.Host != Absent }
 
-func servesTrustedData(m *Machine) bool { return m.Process == Serving && !m.Doubted }
+func servesTrustedData(m *Machine) bool { return m.Process == Serving && !m.NeedsInspection }
+
+func runsOtherClusterOutsideRun(m *Machine) bool { return runsOtherCluster(m) && m.Host != Held }

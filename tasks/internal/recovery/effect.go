@@ -62,7 +62,8 @@ func (s State) isImprovedBy(step Step) bool {
 
 // apply returns the state after a step that succeeds.
 func (s State) apply(step Step) State {
-	next := State{Cluster: s.Cluster, Machines: lists.Map(s.Machines, func(m *Machine) *Machine { return new(*m) })}
+	next := s
+	next.Machines = lists.Map(s.Machines, func(m *Machine) *Machine { return new(*m) })
 	revision, applied := s.findProgress()
 	for _, on := range step.On {
 		m := next.Machines[slices.Index(s.Machines, on)]
@@ -80,7 +81,7 @@ func (s State) apply(step Step) State {
 			m.Member.Learner = false
 		case Retire, Remove:
 			m.retire()
-		case Vacate:
+		case RemoveToRejoin:
 			m.leaveToRejoin()
 		case Replace, Join:
 			m.renew(revision, applied)
@@ -96,7 +97,7 @@ func (s State) apply(step Step) State {
 
 // start lets etcd run. Whether it then serves is up to elect.
 func (m *Machine) start() {
-	m.Evidence = nil
+	m.Evidence = world.HostEvidence{}
 	if m.Process != Serving {
 		m.Process = Waiting
 	}
@@ -107,7 +108,7 @@ func (m *Machine) retire() {
 }
 
 func (m *Machine) leaveToRejoin() {
-	*m = Machine{Role: Missing, Member: world.Member{Host: m.Member.Host}, Host: m.Host, Process: Stopped, Data: Useless, Doubted: m.Doubted}
+	*m = Machine{Role: Missing, Member: world.Member{Host: m.Member.Host}, Host: m.Host, Process: Stopped, Data: Useless, NeedsInspection: m.NeedsInspection}
 }
 
 // renewAll makes a new cluster on all hosts of the inventory.
@@ -170,7 +171,7 @@ func (m *Machine) canServe(scattered []*Machine) bool {
 		return true
 	}
 	hasUsableData := m.isSound() && !m.Diverged
-	reachesPeers := !m.Apart && !slices.Contains(scattered, m)
+	reachesPeers := !m.Disconnected && !slices.Contains(scattered, m)
 	return m.Process == Waiting && hasUsableData && reachesPeers
 }
 
@@ -179,7 +180,7 @@ func (m *Machine) serve(revision int64, applied uint64) {
 	m.Process = Serving
 	m.Data = Own
 	m.Copy = world.Remains{}
-	m.Unborn = false
+	m.NeverServed = false
 	m.Fails = false
 	m.Member.Name = m.Member.Label()
 	m.Member.Health = world.Healthy

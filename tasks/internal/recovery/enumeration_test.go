@@ -50,19 +50,19 @@ func listConditions() []condition {
 		{"silent", at(Silent, Own, served)},
 		{"waits behind", at(Waiting, Behind, 10)},
 		{"has a leader, and a cut log", with(at(Waiting, Useless, served), func(m *Machine) { m.Member.Leader = "a" })},
-		{"apart", with(at(Waiting, Own, served), func(m *Machine) { m.Apart = true })},
+		{"apart", with(at(Waiting, Own, served), func(m *Machine) { m.Disconnected = true })},
 		{"moved", with(stopped, func(m *Machine) { m.Address = Moved })},
 		{"damaged", damaged},
 		{"log damaged", at(Stopped, Useless, served)},
 		{"log damaged, and ahead", at(Stopped, Useless, 70)},
 		{"damaged, and moved", with(damaged, func(m *Machine) { m.Address = Moved })},
-		{"damaged, and doubted", with(damaged, func(m *Machine) { m.Doubted = true })},
+		{"damaged, and doubted", with(damaged, func(m *Machine) { m.NeedsInspection = true })},
 		{"damaged, and blocked", with(damaged, func(m *Machine) { m.Host = Blocked })},
 		{"blocked, and ahead", with(at(Stopped, Own, 70), func(m *Machine) { m.Host = Blocked })},
 		{"held", with(stopped, func(m *Machine) { m.Host = Held })},
 		{"off", func(m *Machine) { m.Host = Unread }},
-		{"never started", with(at(Stopped, Own, 0), func(m *Machine) { m.Unborn, m.Member.Name = true, "" })},
-		{"never started, on other data", with(damaged, func(m *Machine) { m.Unborn, m.Member.Name = true, "" })},
+		{"never started", with(at(Stopped, Own, 0), func(m *Machine) { m.NeverServed, m.Member.Name = true, "" })},
+		{"never started, on other data", with(damaged, func(m *Machine) { m.NeverServed, m.Member.Name = true, "" })},
 		{"no member", with(at(Stopped, Useless, 10), func(m *Machine) { m.Role = Missing })},
 		{"a second cluster", with(at(Silent, Useless, 40), func(m *Machine) { m.Role, m.Diverged = Missing, true })},
 	}
@@ -100,12 +100,12 @@ func describe(s State) string {
 	key := []byte(s.Cluster.Leader)
 	for _, m := range s.Machines {
 		key = append(key, byte(m.Role), byte(m.Host), byte(m.Process), byte(m.Data), byte(m.Address), byte(m.Copy.Revision), byte(m.Copy.Applied), byte(m.Member.Revision), byte(m.Member.Applied))
-		for _, is := range []bool{m.Unborn, m.Apart, m.Diverged, m.Doubted, m.Member.Learner, m.Member.Name == "", m.Member.Leader == ""} {
+		for _, is := range []bool{m.NeverServed, m.Disconnected, m.Diverged, m.NeedsInspection, m.Member.Learner, m.Member.Name == "", m.Member.Leader == ""} {
 			key = strconv.AppendBool(key, is)
 		}
 		key = append(key, m.Member.Version...)
-		if m.Evidence != nil {
-			key = fmt.Append(key, *m.Evidence)
+		if m.Evidence.Host != "" {
+			key = fmt.Append(key, m.Evidence)
 		}
 	}
 	return string(key)
@@ -125,7 +125,7 @@ func (e *explorer) explore(s State, path []string) {
 	}
 	e.seen[key] = true
 	defer func() { e.seen[key] = false }()
-	all := s.ListSteps()
+	all := listSteps(s)
 	e.forbid("a person is advised to replace the member with the newest data", slices.ContainsFunc(all, func(step Step) bool {
 		return step.Action == Replace && step.On[0].Copy.Revision > findRevision(s)
 	}), path)
@@ -186,8 +186,8 @@ func (e *explorer) checkStep(s State, step Step, next State, path []string) {
 		if m.Role == Backup || m != on && !step.Action.MakesCluster() {
 			continue
 		}
-		e.forbid("a host is given up that needs a person", m.Host != Usable || m.Doubted || m.Diverged, path)
-		e.forbid("data is given up without proof", !step.Action.MakesCluster() && m.Data != Useless && !m.Unborn && !(m.Member.Learner && m.Process == Serving), path)
+		e.forbid("a host is given up that needs a person", m.Host != Usable || m.NeedsInspection || m.Diverged, path)
+		e.forbid("data is given up without proof", !step.Action.MakesCluster() && m.Data != Useless && !m.NeverServed && !(m.Member.Learner && m.Process == Serving), path)
 	}
 	if step.Action.MakesCluster() && !serves {
 		whole := lists.Filter(s.Machines, func(m *Machine) bool { return m.isVoter() && m.Data != Useless && m.Data != Behind })
@@ -201,15 +201,15 @@ func (e *explorer) checkStep(s State, step Step, next State, path []string) {
 // askPerson mends one thing that only a person can mend, or chooses between histories. With no data at all, the person
 // finds a snapshot.
 func askPerson(s State, steps []Step) (next State, ok bool) {
-	next = State{s.Cluster, lists.Map(s.Machines, func(m *Machine) *Machine { return new(*m) })}
+	next = State{Cluster: s.Cluster, Machines: lists.Map(s.Machines, func(m *Machine) *Machine { return new(*m) })}
 	for _, m := range next.Machines {
 		switch {
 		case m.Host == Unread:
 			m.Host, m.Process, m.Data, m.Copy.Readable, m.Copy.Revision = Usable, Stopped, Own, true, 40
 		case m.Host == Blocked:
 			m.Host = Usable
-		case m.Doubted || m.Apart:
-			m.Doubted, m.Apart = false, false
+		case m.NeedsInspection || m.Disconnected:
+			m.NeedsInspection, m.Disconnected = false, false
 		case m.Diverged && slices.ContainsFunc(steps, func(s Step) bool { return s.Doubt == OtherHistory }):
 			m.Diverged, m.Data = false, Useless
 		default:

@@ -30,10 +30,10 @@ func (v view) mayReaddress() world.Verdict {
 
 func isInInventory(m *Machine) bool { return m.Host != Absent && m.Role != Unlisted }
 
-// judgeQuorum returns the judgement that a recovery playbook would reach in this state.
-func (s State) judgeQuorum() quorum.Judgement {
-	// If no member answers, the machines have the member list that is stored in the data.
-	c := world.Cluster{Known: true, Refused: s.Cluster.Refused, Split: s.Cluster.Split, Why: s.Cluster.Why}
+// JudgeQuorum returns the judgement that a recovery playbook would reach in this state.
+func (s State) JudgeQuorum() quorum.Judgement {
+	// If no member answers, the playbook has no member list, and takes each host of the inventory for a voter.
+	c := world.Cluster{Known: s.Cluster.Known, Refused: s.Cluster.Refused, Split: s.Cluster.Split, Why: s.Cluster.Why}
 	var hosts []world.HostEvidence
 	for _, m := range s.Machines {
 		if m.hasMember() {
@@ -44,7 +44,7 @@ func (s State) judgeQuorum() quorum.Judgement {
 		if !isInInventory(m) {
 			continue
 		}
-		host := s.findEvidence(m)
+		host := m.Evidence
 		hosts = append(hosts, host)
 		if host.Other && host.Running { // the refusal may be that of the other cluster, which the playbook does not ask
 			c.Refused = false
@@ -60,33 +60,8 @@ func (m *Machine) findStanding() world.Standing {
 		return world.Serves
 	case m.Process == Waiting && m.Member.Leader == "":
 		return world.Leaderless
-	case m.Unborn && !m.runs() && !isInInventory(m):
+	case m.NeverServed && !m.runs() && !isInInventory(m):
 		return world.Down
 	}
 	return world.MayServe
-}
-
-// findEvidence returns the Evidence of the machine, or else what its state implies. The state does not say why data is
-// unusable, so an etcd that runs on such data is then taken to accept no write, as on a truncated WAL.
-func (s State) findEvidence(m *Machine) world.HostEvidence {
-	if m.Evidence != nil {
-		return *m.Evidence
-	}
-	if m.Host == Unread {
-		return world.HostEvidence{Host: m.Member.Host, Dead: m.MayBeLost(), Why: "it does not answer, or refuses the login"}
-	}
-	return world.HostEvidence{
-		Host:    m.Member.Host,
-		Looked:  true,
-		Running: m.Process != Stopped,
-		Stalled: m.runs() && m.Data == Useless,
-		Other:   s.hasOtherClustersData(m),
-	}
-}
-
-// hasOtherClustersData compares the machine's data with the databases that the cluster can be recovered from.
-func (s State) hasOtherClustersData(m *Machine) bool {
-	return s.has(func(own *Machine) bool {
-		return own.Copy.Readable && world.IsOtherCluster(m.Stored.Cluster, own.Stored.Cluster)
-	})
 }

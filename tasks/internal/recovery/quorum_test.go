@@ -24,11 +24,10 @@ func observe(s State) (*world.Cluster, []world.HostEvidence) {
 		if m.hasMember() {
 			c.Members = append(c.Members, member)
 		}
-		if m.Evidence != nil {
-			hosts = append(hosts, *m.Evidence)
+		if m.Evidence.Host != "" {
+			hosts = append(hosts, m.Evidence)
 		} else if m.Host != Absent && m.Role != Unlisted {
-			runs := m.Process > Stopped
-			hosts = append(hosts, world.HostEvidence{Host: member.Host, Looked: m.Host != Unread, Running: runs, Stalled: runs && m.Data == Useless})
+			hosts = append(hosts, impliedEvidence(m))
 		}
 	}
 	if quorum.Judge(c, hosts).State == world.QuorumLost { // by the member list in the data of each etcd that runs
@@ -70,7 +69,7 @@ func followRefusal(s *State, steps []Step) bool {
 		case step.Action.MakesCluster() && step.Refusal.ID == "Q12":
 			for _, m := range lists.Filter(s.Machines, isReachable) {
 				m.Process = Stopped
-				m.Evidence = nil
+				m.Evidence = world.HostEvidence{}
 			}
 			return true
 		case step.Action == Readdress && step.Refusal.ID == "Q1":
@@ -92,7 +91,7 @@ func pickConditions(names ...string) []condition {
 func TestEveryEvidence(t *testing.T) {
 	damaged := func(process Process, evidence world.HostEvidence) func(*Machine) {
 		return func(m *Machine) {
-			m.Process, m.Data, m.Evidence = process, Useless, new(evidence)
+			m.Process, m.Data, m.Evidence = process, Useless, evidence
 			m.Evidence.Host, m.Evidence.Looked = m.Member.Host, true
 		}
 	}
@@ -110,9 +109,28 @@ func TestRefusedLoginProvesNoLoss(t *testing.T) {
 	for refused, want := range map[bool]string{false: "", true: "Q12"} {
 		s, _ := newState(pickConditions("silent", "damaged", "damaged"), 0, "3.7.3")
 		s.Cluster = world.Cluster{Refused: refused}
-		steps := s.ListSteps()
+		steps := listSteps(s)
 		if len(steps) != 1 || steps[0].Action != Recover || steps[0].Refusal.ID != want {
 			t.Errorf("refused %t: got %+v, want a recovery with the refusal %q", refused, steps, want)
 		}
 	}
+}
+
+func impliedEvidence(m *Machine) world.HostEvidence {
+	runs := m.Process > Stopped
+	return world.HostEvidence{Host: m.Member.Host, Looked: m.Host != Unread, Running: runs, Stalled: runs && m.Data == Useless}
+}
+
+// listSteps is ListSteps for machines that may have no Evidence of their own.
+func listSteps(s State) Steps {
+	implied := lists.Filter(s.Machines, func(m *Machine) bool { return m.Evidence.Host == "" })
+	for _, m := range implied {
+		m.Evidence = impliedEvidence(m)
+		m.Evidence.Dead = m.MayBeLost()
+	}
+	steps := s.ListSteps()
+	for _, m := range implied {
+		m.Evidence = world.HostEvidence{}
+	}
+	return steps
 }

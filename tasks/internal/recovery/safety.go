@@ -33,7 +33,7 @@ func (v view) judge(a Action, m *Machine) world.Verdict {
 		return c.MayRemove(id, false)
 	case Replace:
 		return allOf(c.MayRemove(id, true), c.MayStop(host, c.Unit, false), v.mayAdd(m.Member.Name, m))
-	case Vacate: // only if that leads to an addition, once no learner is left
+	case RemoveToRejoin: // only if that leads to an addition, once no learner is left
 		gone := lists.Filter(v.Machines, func(o *Machine) bool { return o.Member.Learner || isDownOnUselessData(o) })
 		return allOf(c.MayRemove(id, false), v.mayAdd("", gone...))
 	case Join:

@@ -3,7 +3,7 @@
 // a host is read, which playbook does an action, or how a finding is worded.
 //
 // Begin reading with Machine, then ListSteps. choices.go has the whole choice of remedies, and doubts.go says which of
-// them repair may run without a person.
+// them repair may run without a person. offers.go selects the steps for one fault, and priority.go orders the faults.
 package recovery
 
 import (
@@ -17,6 +17,8 @@ import (
 type State struct {
 	Cluster  world.Cluster // its Members are taken from Machines
 	Machines []*Machine
+
+	SparesAreGone bool // the inventory has spare hosts, and none of them can get a member
 }
 
 // Machine is a host, a member, or both. The zero value of Host, Process and Data is "not known". A backup counts
@@ -32,15 +34,15 @@ type Machine struct {
 	Copy    world.Remains // Readable if a new cluster can be made of it; KeysHash is its Host if the keys were not read
 
 	// Evidence is the host as a recovery playbook sees it, given the lost hosts and other clusters that the step names.
-	// If it is nil, it is inferred from Host, Process and Data.
-	Evidence *world.HostEvidence
+	// Its zero value proves nothing.
+	Evidence world.HostEvidence
 
-	Unborn   bool // its member was added, and has never served
-	Fails    bool // the last start of etcd has failed
-	Accused  bool // its data is Useless only by what etcd said then, so another start has to confirm that
-	Apart    bool // etcd runs, and gets no connection to other members
-	Diverged bool // its data may have writes that are in no other history
-	Doubted  bool // the true data may be elsewhere on the host, or a trial shows that no new member would run there
+	NeverServed       bool // its member was added, and has never served
+	Fails             bool // the last start of etcd has failed
+	DamageUnconfirmed bool // its data is Useless only by what etcd said then, so another start has to confirm that
+	Disconnected      bool // etcd runs, and gets no connection to other members
+	Diverged          bool // its data may have writes that are in no other history
+	NeedsInspection   bool // the true data may be elsewhere on the host, or a trial shows that no new member would run there
 }
 
 // Role says whether a machine has a member, and whether it should have one.

@@ -13,6 +13,8 @@ type Step struct {
 	Action Action
 	On     []*Machine // several only for Start, Restart and Readdress
 	Reason string     // why the action helps, as a clause; different reasons of several machines are joined by "; "
+	// Survivor is the machine whose database is kept if a Readdress with the Doubt Rival ends in a recovery; else nil.
+	Survivor *Machine
 	// Loss is how many revisions are lost at most, of those that the machines show; -1 if that cannot be counted.
 	Loss        int64
 	Doubt       Doubt
@@ -29,7 +31,7 @@ func (s Step) IsAutomatic() bool { return s.Doubt == Shown && s.Refusal.ID == ""
 //  2. It leaves nothing for a person to decide (doubts.go).
 //  3. No safety rule refuses it (safety.go, quorum.go).
 //  4. It lowers the harm (effect.go). A step that fails only this test is not listed.
-func (s State) ListSteps() (steps []Step) {
+func (s State) ListSteps() (steps Steps) {
 	v := s.view()
 	for a := range Action(len(actions)) {
 		for _, m := range s.Machines {
@@ -45,7 +47,18 @@ func (s State) ListSteps() (steps []Step) {
 	for i, step := range steps {
 		steps[i].Reason = v.joinReasons(step)
 	}
-	return steps
+	return lists.FlatMap(steps, v.splitBySurvivor)
+}
+
+// splitBySurvivor returns a step for each database between which a person has to choose.
+func (v view) splitBySurvivor(step Step) []Step {
+	if step.Action != Readdress || step.Doubt != Rival {
+		return []Step{step}
+	}
+	other := step
+	step.Survivor = v.survivor
+	other.Survivor = v.rival
+	return []Step{step, other}
 }
 
 func (v view) addStep(steps []Step, step Step) []Step {
@@ -77,24 +90,37 @@ func (v view) joinReasons(step Step) string {
 // Rejection is an action that was not chosen for a machine.
 type Rejection struct {
 	Action Action
+	On     *Machine
 	Reason string // a clause, such as "the data has writes that the cluster lacks"
 }
 
-// ListRejections returns why each action is not among the steps for m, which must be one of the Machines. The only
-// action for a backup is Restore, and a host has all the others.
-func (s State) ListRejections(m *Machine) (rejections []Rejection) {
-	v, steps := s.view(), s.ListSteps()
-	for a := range Action(len(actions)) {
-		applies := (a == Restore) == (m.Role == Backup)
-		isChosen := slices.ContainsFunc(steps, func(step Step) bool { return step.Action == a && slices.Contains(step.On, m) })
-		if !applies || isChosen {
-			continue
+// ListRejections returns why actions on these machines are not among steps, which is the result of ListSteps. It has
+// the actions that an operator would think of first.
+func (s State) ListRejections(steps Steps, machines ...*Machine) (rejections []Rejection) {
+	v := s.view()
+	for _, m := range machines {
+		for _, a := range v.listObviousActions(m) {
+			if len(steps.Select(m, a)) > 0 {
+				continue
+			}
+			c := v.choose(a, m)
+			if c.helps {
+				c = no("the cluster would be no healthier afterwards")
+			}
+			rejections = append(rejections, Rejection{Action: a, On: m, Reason: c.reason})
 		}
-		c := v.choose(a, m)
-		if c.helps {
-			c = no("the cluster would be no healthier afterwards")
-		}
-		rejections = append(rejections, Rejection{Action: a, Reason: c.reason})
 	}
 	return rejections
+}
+
+func (v view) listObviousActions(m *Machine) []Action {
+	switch {
+	case m.Role == Backup:
+		return []Action{Restore}
+	case !m.hasMember():
+		return []Action{Join}
+	case v.serves:
+		return []Action{Start, Replace}
+	}
+	return []Action{Start, Recover}
 }

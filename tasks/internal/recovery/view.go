@@ -38,7 +38,7 @@ func isReachable(m *Machine) bool { return m.Role != Backup && m.Host != Unread 
 
 func isServingVoter(m *Machine) bool { return m.isVoter() && m.Process == Serving }
 
-func isApart(m *Machine) bool { return m.Apart }
+func isDisconnected(m *Machine) bool { return m.Disconnected }
 
 // isDownOnUselessData reports whether the member has to be replaced, and its host is ready for that.
 func isDownOnUselessData(m *Machine) bool {
@@ -46,7 +46,7 @@ func isDownOnUselessData(m *Machine) bool {
 }
 
 func (s State) view() view {
-	v := view{State: s, quorum: s.judgeQuorum()}
+	v := view{State: s, quorum: s.JudgeQuorum()}
 	v.serves = v.quorum.State == world.QuorumServes
 	if v.serves {
 		v.betterLeader = s.findBetterLeader()

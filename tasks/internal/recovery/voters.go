@@ -48,7 +48,7 @@ func (s State) SortVoters() (v Voters) {
 		case m.findStanding() == world.Leaderless: // it can vote on any data, which helps until there is a leader
 			v.Running = append(v.Running, m)
 		case !m.isSound(): // it has no data to start with
-		case m.Host == Absent && m.Unborn: // it never had any
+		case m.Host == Absent && m.NeverServed: // it never had any
 		case m.Process == Hidden:
 			v.Running = append(v.Running, m)
 		case m.Process == Silent && m.Host != Blocked:

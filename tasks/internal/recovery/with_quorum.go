@@ -29,7 +29,7 @@ func (v view) restartMember(m *Machine) choice {
 		return no(why)
 	}
 	switch {
-	case m.Apart:
+	case m.Disconnected:
 		return no("etcd cannot connect to its peers, which a restart does not fix")
 	case m.Process == Silent:
 		return yes("etcd runs, but does not answer")
@@ -46,7 +46,7 @@ func (v view) whyCannotRun(m *Machine) string {
 		return "the host has no member"
 	case m.Host != Usable:
 		return "the host cannot be read, or cannot run etcd now"
-	case !m.isSound() && !m.Accused:
+	case !m.isSound() && !m.DamageUnconfirmed:
 		return "the data is unusable"
 	case m.HasMoved():
 		return "the peer URLs have to be changed first"
@@ -107,7 +107,24 @@ func (v view) retireHost(m *Machine) choice {
 	return yes("another host has taken over, and this host still has data")
 }
 
+// whyNoSuccessor returns why the member of a host that may be lost cannot be replaced now. It is "" if the member can be
+// replaced, and for all other hosts.
+func (v view) whyNoSuccessor(m *Machine) string {
+	switch {
+	case m.Role != Listed || !m.MayBeLost():
+		return ""
+	case v.SparesAreGone:
+		return "the host does not answer, and no spare host is left"
+	case v.findRefusal(Replace, m).ID == "Q9":
+		return "the host does not answer, and etcd adds no member while another member is down"
+	}
+	return ""
+}
+
 func (v view) removeMember(m *Machine) choice {
+	if why := v.whyNoSuccessor(m); why != "" {
+		return yes(why)
+	}
 	switch {
 	case m.Role != Unlisted:
 		return no("the host has no member that the inventory lacks")
@@ -122,6 +139,9 @@ func (v view) removeMember(m *Machine) choice {
 // replaceMember says when a replacement is advised. repair runs it without a person only if the data is proved to be
 // unusable, or the member has never served: see findDoubt.
 func (v view) replaceMember(m *Machine) choice {
+	if why := v.whyNoSuccessor(m); why != "" {
+		return no(why)
+	}
 	if why := v.whyDataMustStay(m); why != "" {
 		return no(why)
 	}
@@ -138,7 +158,7 @@ func (v view) replaceMember(m *Machine) choice {
 		return yes("the data is missing, damaged, or not that of this member and cluster")
 	case !m.isDown():
 		return no("the member is not known to be down")
-	case m.Apart:
+	case m.Disconnected:
 		return no("etcd cannot connect to its peers, and a new member could not either")
 	}
 	return yes("the member is down")

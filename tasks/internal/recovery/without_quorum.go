@@ -40,7 +40,7 @@ func (v view) restartForQuorum(m *Machine) choice {
 		return no("the voters would not find each other at their old peer URLs")
 	case len(v.voters.Starts) > 0:
 		return no("the stopped voters are started first")
-	case slices.ContainsFunc(v.voters.Running, isApart):
+	case slices.ContainsFunc(v.voters.Running, isDisconnected):
 		return no("a voter cannot connect to its peers, which a restart does not fix")
 	case !slices.Contains(v.voters.Running, m):
 		return no("the host has no voter that runs on usable data")

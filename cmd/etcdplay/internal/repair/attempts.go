@@ -1,9 +1,12 @@
 package repair
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
+	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/runs"
 	"github.com/etcdplay/etcdplay/tasks/check"
 )
 
@@ -14,15 +17,31 @@ const (
 	mostRefusals = 100
 	// mostReplans is how many steps may be planned anew because the cluster has changed since their plan.
 	mostReplans = 3
+	// mostRuns is how often the same step may run.
+	mostRuns = 2
 )
 
 // attempts is what a repair has tried.
 type attempts struct {
-	ran     []check.Remedy
+	ran     []attempt
+	faults  []faultID // of the last check
 	replans int
 	// refused has the commands whose plan has failed since the last step. With one more permission, it may hold.
 	refused []string
 	open    map[string]bool // the runs that were open at the first check
+}
+
+// attempt is a step that has run.
+type attempt struct {
+	Step
+	failed bool
+	faults []faultID // of the check that has advised it
+}
+
+type faultID struct{ code, about string }
+
+func (a *attempts) noteFaults(report check.Report) {
+	a.faults = lists.Map(report.Faults(), func(f check.Finding) faultID { return faultID{f.Code, f.About} })
 }
 
 func (a *attempts) mayTryMore() bool { return len(a.ran) < mostSteps && len(a.refused) < mostRefusals }
@@ -42,12 +61,14 @@ func (a *attempts) noteOpenRuns(report check.Report) {
 
 // noteRun records a step. It has changed the cluster, so the plans that have failed may hold now. A new run that has
 // stopped since its plan was outdated was not tried: members that end after each start come and go within seconds.
-func (a *attempts) noteRun(remedy check.Remedy, wasOutdated bool) {
-	if a.refused = nil; wasOutdated && remedy.RunID == "" && a.replans < mostReplans {
+func (a *attempts) noteRun(step Step, err error) {
+	a.refused = nil
+	wasOutdated := errors.Is(err, runs.ErrDrift) && step.Remedy.RunID == ""
+	if wasOutdated && a.replans < mostReplans {
 		a.replans++
 		return
 	}
-	a.ran = append(a.ran, remedy)
+	a.ran = append(a.ran, attempt{Step: step, failed: err != nil, faults: a.faults})
 }
 
 // followsRefusedStart reports whether the report advises the remedy after a start whose plan fails. A member is not
@@ -63,11 +84,38 @@ func (a *attempts) followsRefusedStart(report check.Report, remedy check.Remedy)
 // that has failed would be to try it again.
 func (a *attempts) wasTried(remedy check.Remedy) bool {
 	resumesOwnStep := remedy.Verb == "resume" && !a.open[remedy.RunID]
-	return a.hasRun(remedy) || slices.Contains(a.refused, remedy.Command) || resumesOwnStep
+	isSpent := a.hasRun(remedy) && !a.mayRepeat(remedy)
+	return isSpent || slices.Contains(a.refused, remedy.Command) || resumesOwnStep
 }
 
-func (a *attempts) hasRun(remedy check.Remedy) bool {
-	return slices.ContainsFunc(a.ran, func(ran check.Remedy) bool { return isSameStep(ran, remedy) })
+func (a *attempts) hasRun(remedy check.Remedy) bool { return len(a.listRuns(remedy)) > 0 }
+
+// listRuns returns the indexes in ran.
+func (a *attempts) listRuns(remedy check.Remedy) (indexes []int) {
+	for i, ran := range a.ran {
+		if isSameStep(ran.Remedy, remedy) {
+			indexes = append(indexes, i)
+		}
+	}
+	return indexes
+}
+
+// mayRepeat reports whether a step that has run has failed for a reason that may have gone since.
+func (a *attempts) mayRepeat(remedy check.Remedy) bool {
+	indexes := a.listRuns(remedy)
+	at := indexes[len(indexes)-1]
+	last, later := a.ran[at], a.ran[at+1:]
+	switch {
+	case len(indexes) >= mostRuns:
+		return false
+	case !last.failed: // it has done all that it can
+		return false
+	case last.Finding.Need != "": // the likely reason is one that only a person can fix
+		return false
+	}
+	anotherStepSucceeded := slices.ContainsFunc(later, func(l attempt) bool { return !l.failed })
+	aFaultHasGone := slices.ContainsFunc(last.faults, func(f faultID) bool { return !slices.Contains(a.faults, f) })
+	return anotherStepSucceeded && aFaultHasGone
 }
 
 // isSameStep reports whether two remedies do the same to the same hosts.

@@ -68,6 +68,7 @@ func Run(cluster Cluster, view View, ask Ask, common operation.Request) (render.
 		}
 		view.ShowReport(report)
 		l.noteOpenRuns(report)
+		l.noteFaults(report)
 		if slices.ContainsFunc(report.Findings, func(f check.Finding) bool { return f.Code == "run-at-work" && f.Level > check.Note }) {
 			return render.RepairEnd{}, ErrBusy
 		}
@@ -125,7 +126,7 @@ func (l *loop) runStep(report check.Report) (isRun bool, err error) {
 		case exit.FindRefusal(err) != nil:
 			l.refused = append(l.refused, remedy.Command)
 		default:
-			l.noteRun(remedy, errors.Is(err, runs.ErrDrift))
+			l.noteRun(step, err)
 			l.view.EndStep(err)
 			return true, nil
 		}

@@ -309,3 +309,33 @@ func TestEndNamesSpentAdvice(t *testing.T) {
 		}
 	}
 }
+
+func TestRepeatsFailedStep(t *testing.T) {
+	const join, space = "join-member new=c", "free-space"
+	down, missing, full, needy := fault(replace), fault(join), fault(space), fault(replace)
+	missing.Code, full.Code, needy.Need = "not-a-member", "alarm-nospace", check.NeedProgram
+	fails := map[string]error{replace: errRun}
+	cured := checks{{down, missing}, {down, missing}, {down}}
+	for name, c := range map[string]struct {
+		checks checks
+		fails  map[string]error
+		played []string
+	}{
+		"another fault has gone": {cured, fails, []string{replace, join, replace}},
+		"it had succeeded":       {cured, nil, []string{replace, join}},
+		"no fault has gone":      {checks{{down, missing}}, fails, []string{replace, join}},
+		"no step has succeeded":  {checks{{down, missing}, {down}}, fails, []string{replace}},
+		"it needs a person":      {checks{{needy, missing}, {needy, missing}, {needy}}, fails, []string{replace, join}},
+		"only once": {
+			checks{{down, missing, full}, {down, missing, full}, {down, full}, {down, full}, {down}},
+			fails,
+			[]string{replace, join, replace, space},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := &script{checks: c.checks, fails: c.fails}
+			s.repair(t, unattended)
+			s.wantPlayed(t, c.played...)
+		})
+	}
+}

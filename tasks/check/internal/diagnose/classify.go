@@ -12,7 +12,8 @@ import (
 
 // classify puts the facts into the terms of package recovery. The hosts come in the order of the inventory.
 func (j *judge) classify() recovery.State {
-	s := recovery.State{Cluster: j.Cluster}
+	_, hasSpare := j.findSpare()
+	s := recovery.State{Cluster: j.Cluster, SparesAreGone: len(j.Spares) > 0 && !hasSpare}
 	for _, h := range j.InventoryHosts {
 		if m := j.memberOn(h.Name); m != nil {
 			s.Machines = append(s.Machines, j.classifyMember(*m))
@@ -38,6 +39,7 @@ func (j *judge) classify() recovery.State {
 		}
 	}
 	j.addDoubts(s)
+	j.addEvidence(s)
 	return s
 }
 
@@ -94,7 +96,7 @@ func (j *judge) classifyCopy(h *facts.Host) world.Remains {
 		c.Applied = d.Outline.Applied
 		c.Learner = d.Learner
 		c.Removed = d.Removed
-		c.KeysHash = cmp.Or(d.KeysHash, c.KeysHash)
+		c.KeysHash = cmp.Or(d.KeysHash, d.Outline.KeysHash, c.KeysHash)
 	}
 	if d.LogReadable {
 		c.Term = d.Term
@@ -107,8 +109,8 @@ func (j *judge) classifyMember(member world.Member) *recovery.Machine {
 	h := j.Host(member.Host)
 	serves := member.Health == world.Healthy
 	m := j.classifyHost(member)
-	m.Unborn = j.hasNeverServed(member)
-	m.Accused = j.mayBeFixed(member)
+	m.NeverServed = j.hasNeverServed(member)
+	m.DamageUnconfirmed = j.mayBeFixed(member)
 	m.Process = j.classifyProcess(member, m.Process)
 	m.Data = j.classifyData(member)
 	m.Address = j.classifyAddress(member)
@@ -120,7 +122,7 @@ func (j *judge) classifyMember(member world.Member) *recovery.Machine {
 	}
 
 	isCutOff := len(j.findCutHosts(h)) > 0 || (j.HasQuorum() && j.isDisconnected(member))
-	m.Apart = !serves && isCutOff
+	m.Disconnected = !serves && isCutOff
 
 	hasUnreadData := h.WasRead() && !m.Stored.Known && m.Data != recovery.Useless
 	if hasUnreadData && !j.HasQuorum() && j.Client.API != 2 { // a recovery will read it

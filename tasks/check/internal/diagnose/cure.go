@@ -36,6 +36,7 @@ const (
 	ReconnectMember
 	ReconnectHost // Hosts
 	ResumeStop    // RunID
+	AbortOutdatedRun
 	StartMember
 	StartMasked
 	StartAfterError
@@ -64,6 +65,7 @@ const (
 	// For an outage.
 	ResumeOutage // RunID
 	MoveAddresses
+	ChooseDataThenMove
 	StartMembers
 	StartWithoutInventory   // Members has all of them if one has never served
 	PowerOnWithoutInventory // the same
@@ -79,6 +81,7 @@ const (
 	RecoverWithManager
 	RecoverV2
 	RecoverFromBestData
+	ProveQuorumLost
 	BootstrapOrRestore
 	RestoreFromElsewhere
 

@@ -69,12 +69,28 @@ func (j *judge) findStoredFault(m world.Member, h *facts.Host) DataFault {
 		return RaftSnapshotMissing
 	case j.wasElectedOnOldWAL(d):
 		return ElectedOnOldWAL
-	case d.Removed:
+	case d.Removed, j.wasRemovedByRun(m, h):
 		return DataOfRemovedMember
 	case d.Member != "" && m.ID != "" && d.Member != m.ID:
 		return DataOfOtherMember
 	}
 	return NoDataFault
+}
+
+// wasRemovedByRun reports whether the run that has stopped a voter has then removed it. The voter's own data cannot show
+// that, and it is the source of the member list if the other members have lost theirs.
+func (j *judge) wasRemovedByRun(m world.Member, h *facts.Host) bool {
+	run := j.FindRun(h.HeldBy)
+	switch {
+	case j.Cluster.Known, m.Learner, len(m.PeerURLs) == 0:
+		return false
+	case run == nil || !run.Open:
+		return false
+	case run.ClusterID != j.ID || len(run.PeerURLs) == 0:
+		return false
+	}
+	oldAndNewURLs := slices.Concat(m.PeerURLs, j.Spec(h.Name).Member.PeerURLs)
+	return !world.SharesAddress(run.PeerURLs, oldAndNewURLs)
 }
 
 // mayBeFixed reports whether etcd's last exit may have been on other data, as before a disk was mounted.

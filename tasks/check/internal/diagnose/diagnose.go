@@ -44,7 +44,7 @@ type judge struct {
 	members []world.Member       // see listMembers
 	doubts  map[string]*Obstacle // by host; see findDoubt
 	state   recovery.State
-	steps   []recovery.Step // all that may help
+	steps   recovery.Steps // all that may help
 }
 
 // Judge finds what is wrong. The same facts always have the same diagnosis.

@@ -23,10 +23,10 @@ func (j *judge) addDoubts(s recovery.State) {
 		j.doubts[h.Name] = cmp.Or(j.findDoubt(h, wentBack || j.hasSuspiciousLoss(h)), j.findOldBinary(s, h))
 	}
 	for _, m := range s.Machines {
-		m.Doubted = j.doubts[m.Member.Host] != nil || j.Host(m.Member.Host).LeftData
+		m.NeedsInspection = j.doubts[m.Member.Host] != nil || j.Host(m.Member.Host).LeftData
 		if host := j.findSuccessor(m.Member); host != "" {
 			next := findMachine(s, world.Member{Host: host})
-			m.Doubted = j.doubts[host] != nil || next.Host != recovery.Usable || next.Data == recovery.NotRead
+			m.NeedsInspection = j.doubts[host] != nil || next.Host != recovery.Usable || next.Data == recovery.NotRead
 		}
 	}
 }

@@ -22,7 +22,8 @@ type Finding struct {
 	Clues      []Clue
 
 	Cure      Cure
-	Remedies  []Remedy    // the one that loses least first
+	Remedies  []Remedy // the one that loses least first
+	Reasons   []Reason
 	Shown     []Remedy    // runs and plans to print as commands; repair does not choose from these
 	Logs      []string    // the hosts whose logs a person should read
 	Delegated *Delegation // set if the tool that runs the cluster has to do the job

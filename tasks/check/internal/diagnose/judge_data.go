@@ -52,7 +52,7 @@ func (j *judge) judgeLostWrites() {
 	b := j.Cluster.Budget()
 	for _, m := range j.Cluster.Lacking() {
 		f := j.add(Critical, "data-differs", j.LabelOf(m), LacksWrites{Member: m, VotersDown: b.Healthy < b.Voters})
-		j.offerSteps(f, j.listSteps(nil, recovery.MoveLeader))
+		j.offerSteps(f, j.steps.Select(nil, recovery.MoveLeader))
 		j.offerReplacement(f, m.ID)
 		if better := j.Cluster.BetterLeader(); better != nil {
 			f.Cure = Cure{Kind: MoveLeaderThenReplace, Members: []world.Member{*better}, Hosts: strings.Fields(j.hostOf(*better))}
@@ -63,10 +63,8 @@ func (j *judge) judgeLostWrites() {
 // offerReplacement is for a member that serves on useless data. If the inventory has no host for it, a person removes it.
 func (j *judge) offerReplacement(f *Finding, id string) {
 	m := findMachine(j.state, *j.memberWith(id))
-	steps := j.listSteps(m, recovery.Rebuild)
-	if len(steps) == 0 {
-		steps = j.listSteps(m, recovery.Replace)
-	} else {
+	steps := j.steps.ForWrongData(m)
+	if len(steps.Select(m, recovery.Rebuild)) > 0 {
 		f.advise(RebuildForIndispensable)
 	}
 	j.offerSteps(f, steps)

@@ -1,9 +1,6 @@
 package diagnose
 
 import (
-	"slices"
-
-	"github.com/etcdplay/etcdplay/engine/lists"
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
@@ -42,25 +39,12 @@ func (j *judge) judgeDown(m world.Member) {
 	}
 }
 
-// listHostSteps returns the steps that are worth naming for one host. Of the two ways to a new member, one that is
-// refused is named only if both are.
-func (j *judge) listHostSteps(m *recovery.Machine) []recovery.Step {
-	steps := j.listSteps(m, recovery.Resume, recovery.Start, recovery.Restart, recovery.Retire, recovery.Replace, recovery.Vacate, recovery.Join, recovery.Rebuild)
-	mayRemoveFirst := slices.ContainsFunc(j.listSteps(m, recovery.Vacate), func(s recovery.Step) bool { return s.Refusal.ID == "" })
-	return lists.Filter(steps, func(s recovery.Step) bool {
-		waitsForHost := s.Doubt == recovery.HostFirst && m.Host != recovery.Usable
-		hasAlternative := len(steps) > 1 && (s.Action == recovery.Vacate || mayRemoveFirst)
-		isNeedless := s.Refusal.ID != "" && hasAlternative
-		return !waitsForHost && !isNeedless
-	})
-}
-
 // adviseOn gives a finding the steps for a host in a cluster with a quorum. The cure is the first of them if
 // repair could take it, and else what a person has to do.
 func (j *judge) adviseOn(f *Finding, m *recovery.Machine) {
 	h := j.Host(m.Member.Host)
 	f.Host = h
-	steps := j.listHostSteps(m)
+	steps := j.steps.ForHost(m)
 	obstacle := j.findObstacle(h)
 	switch {
 	case h.Manager != "":
@@ -68,7 +52,6 @@ func (j *judge) adviseOn(f *Finding, m *recovery.Machine) {
 		f.Logs = []string{h.Name}
 	case obstacle != nil && m.Role != recovery.Superseded:
 		f.adviseFix(obstacle)
-		steps = lists.Filter(steps, func(s recovery.Step) bool { return s.Doubt == recovery.IsLost })
 	case m.Diverged && m.Host != recovery.Held:
 		f.Divergence = j.findDivergence(h)
 		f.advise(ChooseData).require(NeedData, h.Name)
@@ -76,7 +59,6 @@ func (j *judge) adviseOn(f *Finding, m *recovery.Machine) {
 		if h.Runs() && h.Forked && cannotServeAlone {
 			f.advise(ChooseDataAndStop)
 		}
-		steps = append(steps, j.listSteps(m, recovery.Recover)...)
 	case len(steps) > 0:
 		j.adviseStep(f, steps[0], h)
 	case j.state.IsAhead(m):
@@ -89,6 +71,7 @@ func (j *judge) adviseOn(f *Finding, m *recovery.Machine) {
 		f.advise(ReconnectHost, j.findCutHosts(h)...).require(NeedNetwork, h.Name)
 	}
 	j.offerSteps(f, steps)
+	j.noteRejections(f, m)
 }
 
 // adviseStep makes a step the cure of a finding.
@@ -96,6 +79,9 @@ func (j *judge) adviseStep(f *Finding, s recovery.Step, h *facts.Host) {
 	switch s.Action {
 	case recovery.Resume:
 		f.Cure = Cure{Kind: ResumeStop, RunID: j.findHolder(h).ID}
+		if j.hasLostVotersSince(*j.findHolder(h)) {
+			f.advise(AbortOutdatedRun)
+		}
 	case recovery.Start:
 		f.advise(chooseStart(h)).requireSuspected(h)
 	case recovery.Restart: // as after each restart
@@ -112,7 +98,7 @@ func (j *judge) adviseStep(f *Finding, s recovery.Step, h *facts.Host) {
 		if s.On[0].Member.Foreign != "" {
 			f.advise(ReplaceIfClusterIsRight)
 		}
-	case recovery.Vacate:
+	case recovery.RemoveToRejoin:
 		f.advise(RemoveThenJoin)
 	case recovery.Join:
 		f.advise(JoinHost).requireSuspected(h)
@@ -139,13 +125,13 @@ func chooseStart(h *facts.Host) CureKind {
 // adviseWithoutHost is for a member whose host was not read, since the inventory has none or there is no inventory.
 func (j *judge) adviseWithoutHost(f *Finding, machine *recovery.Machine) {
 	m := machine.Member
-	joins := machine.Unborn || m.Learner
+	joins := machine.NeverServed || m.Learner
 	switch {
 	case !j.HasInventory() && joins:
 		f.Cure = Cure{Kind: AwaitOrRemove, Members: []world.Member{m}}
 	case !j.HasInventory() && m.Foreign != "":
 		f.advise(ReplaceIfClusterIsRight)
-		j.offerSteps(f, j.listSteps(machine, recovery.Replace))
+		j.offerSteps(f, j.steps.Select(machine, recovery.Replace))
 	case !j.HasInventory():
 		f.advise(StartAndWriteInventory)
 	case joins:
@@ -157,5 +143,5 @@ func (j *judge) adviseWithoutHost(f *Finding, machine *recovery.Machine) {
 	default:
 		f.advise(StartAndAddHost).require(NeedHost)
 	}
-	j.offerSteps(f, j.listSteps(machine, recovery.Remove))
+	j.offerSteps(f, j.steps.Select(machine, recovery.Remove))
 }

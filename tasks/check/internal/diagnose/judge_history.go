@@ -15,7 +15,7 @@ func (j *judge) judgeHistory() {
 	}
 	j.judgeOrigin()
 	j.judgeLeaderWAL()
-	for _, s := range j.listSteps(nil, recovery.Recover, recovery.Restore) {
+	for _, s := range j.steps.Select(nil, recovery.Recover, recovery.Restore) {
 		m := s.On[0]
 		if !j.state.IsAhead(m) {
 			continue
@@ -33,7 +33,7 @@ func (j *judge) judgeLeaderWAL() {
 	for _, m := range j.members {
 		if h := j.Host(m.Host); h.WALLacksWrites {
 			f := j.addOn(Critical, "log-incomplete", h, LeaderWALIncomplete{})
-			j.offerSteps(f, j.listSteps(findMachine(j.state, m), recovery.Rebuild))
+			j.offerSteps(f, j.steps.Select(findMachine(j.state, m), recovery.Rebuild))
 		}
 	}
 }

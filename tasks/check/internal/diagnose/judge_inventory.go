@@ -10,7 +10,7 @@ import (
 
 // judgeMoved is for members that have another peer URL in the inventory than in the member list.
 func (j *judge) judgeMoved() {
-	for _, s := range j.listSteps(nil, recovery.Readdress) {
+	for _, s := range j.steps.Select(nil, recovery.Readdress) {
 		f := j.add(Warning, "address-changed", prose.List(hostsOn(s.On)), AddressesChanged{membersOf(s.On)})
 		j.offerSteps(f, []recovery.Step{s})
 		if s.Doubt == recovery.Mistyped {

@@ -49,7 +49,7 @@ func (j *judge) judgeRefused(m world.Member) {
 func (j *judge) judgeLearner(m world.Member) {
 	machine := findMachine(j.state, m)
 	f := j.add(Warning, "learner-left", j.LabelOf(m), LearnerLeft{})
-	j.offerSteps(f, j.listSteps(machine, recovery.Promote, recovery.Remove, recovery.Vacate))
+	j.offerSteps(f, j.steps.Select(machine, recovery.Promote, recovery.Remove, recovery.RemoveToRejoin))
 	if machine.Role == recovery.Listed {
 		return
 	}

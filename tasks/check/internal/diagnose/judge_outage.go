@@ -7,6 +7,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
+	"github.com/etcdplay/etcdplay/tasks/internal/quorum"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 )
 
@@ -15,7 +16,7 @@ import (
 func (j *judge) judgeOutage() {
 	v := j.state.SortVoters()
 	blocked := j.judgeObstacles()
-	steps := j.listOutageSteps(v)
+	steps := j.steps.ForOutage(v)
 	begins := func(a recovery.Action) bool { return len(steps) > 0 && steps[0].Action == a }
 	f := j.addOutage(v, begins(recovery.Readdress))
 	switch {
@@ -24,6 +25,8 @@ func (j *judge) judgeOutage() {
 		return
 	case begins(recovery.Resume):
 		j.adviseResume(f, steps[0], blocked)
+	case begins(recovery.Readdress) && steps[0].Doubt == recovery.Rival:
+		f.advise(ChooseDataThenMove).require(NeedData)
 	case begins(recovery.Readdress):
 		f.advise(MoveAddresses)
 	case begins(recovery.Start):
@@ -41,24 +44,7 @@ func (j *judge) judgeOutage() {
 		}
 	}
 	j.offerSteps(f, steps)
-}
-
-// listOutageSteps returns the steps that are worth naming. While a start may do, a new cluster is named only once
-// something speaks against the start.
-func (j *judge) listOutageSteps(v recovery.Voters) []recovery.Step {
-	hasFailed := slices.ContainsFunc(v.Starts, func(m *recovery.Machine) bool { return m.Fails })
-	startMayFail := hasFailed || slices.ContainsFunc(v.Able(), (*recovery.Machine).HasMoved)
-	return lists.Filter(j.steps, func(s recovery.Step) bool {
-		switch s.Doubt {
-		case recovery.HostFirst:
-			return false
-		case recovery.IsLost:
-			return !v.Suffice() || startMayFail
-		case recovery.Unproven:
-			return v.Suffice() && startMayFail
-		}
-		return true
-	})
+	j.noteRejections(f, j.state.Machines...)
 }
 
 // addOutage adds the finding, with what is known of the voters.
@@ -203,10 +189,27 @@ func (j *judge) adviseRecovery(f *Finding, steps []recovery.Step) {
 	default:
 		f.advise(RestoreFromElsewhere).show(restore)
 	}
-	hasBestData := func(s recovery.Step) bool {
-		return s.Refusal.ID == "" && s.Doubt != recovery.Older && s.Doubt != recovery.Rival
-	}
-	if !slices.ContainsFunc(steps, hasBestData) {
+	ofBestData := lists.Filter(steps, func(s recovery.Step) bool { return s.Doubt != recovery.Older && s.Doubt != recovery.Rival })
+	switch {
+	case slices.ContainsFunc(ofBestData, func(s recovery.Step) bool { return s.Refusal.ID == "" }):
+	case slices.ContainsFunc(ofBestData, func(s recovery.Step) bool { return s.Refusal.ID == "Q12" }):
+		j.adviseProof(f)
+	default:
 		f.require(NeedData)
+	}
+}
+
+// adviseProof is for a recovery that has its data, and lacks the proof that the quorum is lost.
+func (j *judge) adviseProof(f *Finding) {
+	judgement := j.state.JudgeQuorum()
+	f.advise(ProveQuorumLost)
+	switch judgement.Obstacle {
+	case quorum.SplitBrain:
+		f.require(NeedData)
+	case quorum.LoginRefused:
+		f.require(NeedSettings)
+	default:
+		hosts := lists.Map(judgement.Undecided, func(v world.Voter) string { return v.Host })
+		f.require(NeedHost, lists.Without(hosts, "")...)
 	}
 }

@@ -3,6 +3,7 @@ package diagnose
 import (
 	"slices"
 
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 )
@@ -34,7 +35,9 @@ func (j *judge) judgeSize() {
 	case b.Voters == b.Healthy && b.Voters == 2:
 		scale := j.newRemedy(AddsSpare, "scale", "new="+spare).leaveToPerson()
 		f := j.add(Warning, "no-tolerance", wholeCluster, TwoVoters{}).show(scale)
-		if hasSpare && len(j.listNonMembers()) == 0 { // as after a recovery without a lost machine
+		awaitsPromotion := slices.ContainsFunc(j.members, func(m world.Member) bool { return m.Learner && j.Spec(m.Host) != nil })
+		awaitsJoin := len(j.listNonMembers()) > 0
+		if hasSpare && !awaitsPromotion && !awaitsJoin { // as after a recovery without a lost machine
 			f.require(NeedHost).offer(scale)
 		}
 	case b.Voters == b.Healthy && b.Voters == 1:
@@ -60,7 +63,7 @@ func (j *judge) judgeLockedOut() {
 		switch {
 		case down.Obstacle != nil:
 			f.adviseFix(down.Obstacle)
-		case systemctlCanStart && len(j.listSteps(machine, recovery.Start)) > 0:
+		case systemctlCanStart && len(j.steps.Select(machine, recovery.Start)) > 0:
 			f.advise(StartManually)
 		default:
 			f.advise(CorrectCredentials)
@@ -103,7 +106,7 @@ func (j *judge) judgeOtherClusters() {
 		return
 	}
 	f := j.add(Critical, "wrong-cluster", wholeCluster, p).advise(CheckPinnedID).require(NeedData)
-	for _, s := range j.listSteps(nil, recovery.Recover, recovery.Restore) {
+	for _, s := range j.steps.Select(nil, recovery.Recover, recovery.Restore) {
 		f.offer(j.remedyFor(s).only(IfClusterIDIsRight))
 	}
 }

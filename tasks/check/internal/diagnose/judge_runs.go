@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/internal/recovery"
 )
@@ -41,8 +42,20 @@ func (j *judge) continueRun(run facts.Run) []Remedy {
 		return []Remedy{resume.leaveToPerson()}
 	case !j.HasQuorum():
 		return []Remedy{resume, abort.leaveToPerson()}
+	case j.hasLostVotersSince(run):
+		return []Remedy{abort}
 	}
 	return []Remedy{resume, abort}
+}
+
+// hasLostVotersSince reports whether resume would refuse the run, because something else has removed voters. The task
+// at which the run has stopped may have removed or moved one voter, or all but one in a v2 recovery.
+func (j *judge) hasLostVotersSince(run facts.Run) bool {
+	if run.ClusterID != j.Cluster.ID || j.Client.API == 2 {
+		return false
+	}
+	wasVoter := func(host string) bool { return world.SharesAddress(run.PeerURLs, j.Spec(host).Member.PeerURLs) }
+	return lists.Count(j.listNonMembers(), wasVoter) > 1
 }
 
 // isObsolete reports whether only a new cluster can help, and the open run is not making one: that masks all hosts

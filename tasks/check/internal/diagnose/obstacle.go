@@ -35,6 +35,7 @@ const (
 	DiskFull
 	BinaryBroken
 	BinaryIncompatible
+	RestartWouldUpgrade
 	TLSFilesBroken
 	WouldForceNewCluster
 	SettingsInvalid
@@ -99,6 +100,8 @@ func (j *judge) findObstacle(h *facts.Host) *Obstacle {
 		return newObstacle(h, BinaryBroken, NeedProgram)
 	case incompatible != nil:
 		return incompatible
+	case j.wouldUpgradeByRestart(h):
+		return &Obstacle{Kind: RestartWouldUpgrade, Need: NeedProgram, Host: h, Installed: h.Version, Required: j.Cluster.LowestRelease()}
 	case h.HasCertificateProblems():
 		return newObstacle(h, TLSFilesBroken, NeedCertificate)
 	case h.ForcesNew != "":
@@ -145,6 +148,18 @@ func (j *judge) findIncompatibleBinary(h *facts.Host) *Obstacle {
 		return nil
 	}
 	return &Obstacle{Kind: BinaryIncompatible, Need: NeedProgram, Host: h, Installed: h.Version, Required: c.OldestUsableRelease()}
+}
+
+// wouldUpgradeByRestart reports whether a frozen etcd would come back with a later minor version than all members that
+// answer. start-member refuses that restart, and with it the start of all other hosts of the run.
+func (j *judge) wouldUpgradeByRestart(h *facts.Host) bool {
+	if !h.Frozen || h.Version == "" || j.Cluster.LowestRelease() == "" {
+		return false
+	}
+	return !slices.ContainsFunc(j.Cluster.Members, func(m world.Member) bool {
+		isAsNew := world.CheckReadable(m.Version, h.Version).Holds
+		return m.Version != "" && isAsNew
+	})
 }
 
 // listStoredVersions returns a cluster whose members have the versions in their databases. In a downgrade, the data is

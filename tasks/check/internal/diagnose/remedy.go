@@ -44,7 +44,7 @@ const (
 	MovesOrRecovers
 	SetsCopyAside // the cluster has all of that data
 	SetsUniqueDataAside
-	SetsDoubtedDataAside
+	SetsUninspectedDataAside
 	RemovesMember
 	RemovesUntilJoin
 	RemovesLostMember

@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/etcdplay/etcdplay/engine/lists"
@@ -11,18 +12,16 @@ import (
 
 // Package recovery chooses the steps. This file gives each its playbook and variables.
 
-// listSteps returns the steps with these actions on a machine, or with nil on any.
-func (j *judge) listSteps(on *recovery.Machine, actions ...recovery.Action) []recovery.Step {
-	return lists.Filter(j.steps, func(s recovery.Step) bool {
-		return slices.Contains(actions, s.Action) && (on == nil || slices.Contains(s.On, on))
-	})
-}
-
 // offerSteps gives the finding their remedies. It is the only way to one that cannot be undone, and is not Manual.
 func (j *judge) offerSteps(f *Finding, steps []recovery.Step) {
 	for _, s := range steps {
 		if s.Action == recovery.Resume {
-			f.offer(j.continueRun(*j.findHolder(j.Host(s.On[0].Member.Host)))...)
+			j.noteChoice(f, s)
+			remedies := j.continueRun(*j.findHolder(j.Host(s.On[0].Member.Host)))
+			if s.Doubt != recovery.Shown {
+				remedies = lists.Map(remedies, Remedy.leaveToPerson)
+			}
+			f.offer(remedies...)
 			return
 		}
 		r := j.remedyFor(s)
@@ -31,7 +30,7 @@ func (j *judge) offerSteps(f *Finding, steps []recovery.Step) {
 		}
 		r.Condition = findCondition(s)
 		r.Manual = s.Doubt != recovery.Shown
-		r.Waits = !r.Manual && s.Refusal.ID != ""
+		r.Waits = s.Refusal.ID != ""
 		r.Refusal = s.Refusal
 		r.LostRevisions = max(s.Loss, 0)
 		emptied := j.hostsThat(lacksWAL)
@@ -39,6 +38,7 @@ func (j *judge) offerSteps(f *Finding, steps []recovery.Step) {
 			r.Emptied = emptied
 		}
 		f.offer(r)
+		j.noteChoice(f, s)
 		if s.Doubt == recovery.Elsewhere {
 			j.noteDoubts(f, s)
 		}
@@ -87,13 +87,13 @@ func findCondition(s recovery.Step) Condition {
 
 // remedyFor returns a Remedy without a playbook if none can take the step.
 func (j *judge) remedyFor(s recovery.Step) (r Remedy) {
-	m := s.On[0]
+	m := cmp.Or(s.Survivor, s.On[0])
 	host := j.hostOf(m.Member)
 	switch s.Action {
 	case recovery.Start, recovery.Restart:
 		r = j.startMembers(hostsOn(s.On)...)
 	case recovery.Readdress:
-		r = j.changeAddresses(hostsOn(s.On))
+		r = j.changeAddresses(hostsOn(s.On), s.Survivor)
 	case recovery.MoveLeader:
 		if host != "" {
 			r = j.newRemedy(LosesNothing, "move-leader", "to="+host)
@@ -103,11 +103,8 @@ func (j *judge) remedyFor(s recovery.Step) (r Remedy) {
 	case recovery.Retire:
 		r = j.newRemedy(StopsStray, "stop-stray", "hosts="+host)
 	case recovery.Remove:
-		r = j.removeMember(RemovesMember, m.Member)
-		if s.Doubt == recovery.IsLost {
-			r.Cost = RemovesLostMember
-		}
-	case recovery.Vacate:
+		r = j.remedyForRemove(s, host)
+	case recovery.RemoveToRejoin:
 		r = j.removeMember(RemovesUntilJoin, m.Member, "rejoin=true")
 		r.Rejoins = []string{host}
 	case recovery.Replace:
@@ -123,16 +120,22 @@ func (j *judge) remedyFor(s recovery.Step) (r Remedy) {
 	return r
 }
 
+func (j *judge) remedyForRemove(s recovery.Step, host string) Remedy {
+	m := s.On[0]
+	switch {
+	case m.MayBeLost():
+		return j.newRemedy(RemovesLostMember, "remove-member", "member="+host, "lost=true", "allow_no_tolerance=true")
+	case s.Doubt == recovery.IsLost:
+		return j.removeMember(RemovesLostMember, m.Member)
+	}
+	return j.removeMember(RemovesMember, m.Member)
+}
+
 func (j *judge) remedyForReplace(s recovery.Step, host string) Remedy {
 	if s.Doubt != recovery.IsLost {
 		return j.replaceMember(j.findCostOfNewMember(s), s.On[0].Member)
 	}
-	spare, hasSpare := j.findSpare()
-	sparesAreGone := len(j.Spares) > 0 && !hasSpare
-	etcdAddsNoMember := s.Refusal.ID == "Q9"
-	if sparesAreGone || etcdAddsNoMember {
-		return j.newRemedy(RemovesLostMember, "remove-member", "member="+host, "lost=true", "allow_no_tolerance=true")
-	}
+	spare, _ := j.findSpare()
 	return j.newRemedy(ReplacesLostMember, "replace-member", "failed="+host, "replacement="+spare)
 }
 
@@ -156,7 +159,7 @@ func (j *judge) findCostOfNewMember(s recovery.Step) Cost {
 	case m.Member.Foreign != "", world.IsOtherCluster(m.Stored.Cluster, j.ID), j.differs(m.Member): // revisions do not compare these
 		return SetsUniqueDataAside
 	case s.Doubt == recovery.Elsewhere:
-		return SetsDoubtedDataAside
+		return SetsUninspectedDataAside
 	}
 	return SetsCopyAside
 }
@@ -178,9 +181,10 @@ func (j *judge) startMembers(names ...string) Remedy {
 }
 
 // changeAddresses returns the remedy for members that have moved. Without a quorum, it may end in a recovery.
-func (j *judge) changeAddresses(hosts []string) Remedy {
+// survivor may be nil.
+func (j *judge) changeAddresses(hosts []string, survivor *recovery.Machine) Remedy {
 	var choices []string
-	recoveries := j.listSteps(nil, recovery.Recover)
+	recoveries := j.steps.Select(survivor, recovery.Recover)
 	if !j.HasQuorum() && len(recoveries) == 1 {
 		choices = j.listChoicesOfData(recoveries[0])
 	}

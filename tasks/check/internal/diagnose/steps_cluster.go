@@ -65,10 +65,11 @@ func (j *judge) isDuplicated(m world.Member) bool {
 // data of several clusters or histories.
 func (j *judge) listChoicesOfData(s recovery.Step) (vars []string) {
 	foreign := lists.Filter(j.Hosts, j.hasForeignDatabase)
-	if slices.ContainsFunc(foreign, (*facts.Host).Runs) {
+	if j.runsOtherCluster() {
 		vars = append(vars, "even_if_other=true")
 	}
-	if s.Action == recovery.Recover && (len(foreign) > 0 || s.Doubt == recovery.Rival) {
+	hasRival := len(j.steps.Select(nil, recovery.Recover)) > 1
+	if s.Action == recovery.Recover && (len(foreign) > 0 || hasRival) {
 		vars = append(vars, "survivor="+s.On[0].Member.Host)
 	}
 	return vars

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/configure"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
 	"github.com/etcdplay/etcdplay/tasks/etcdunit"
@@ -38,6 +39,10 @@ type Host struct {
 	// The etcd that runs.
 	Process     *Process // nil if none is seen
 	OutsideUnit string   // which process runs etcd, if the unit has not started it
+
+	// For the judgement of the quorum. They are read only if no voter serves.
+	Activity       *world.HostEvidence // what the unit and the peer port show; see ActivityOrState
+	OpenWALUnknown bool                // the process does not show where its WAL is
 
 	// The next start.
 	Start      Start
@@ -201,6 +206,22 @@ func (h *Host) Runs() bool { return h.State == "active" || h.IsStarting() }
 
 // IsStarting reports whether etcd runs and has not said yet that it is ready.
 func (h *Host) IsStarting() bool { return h.State == "activating" && !h.Loops }
+
+// ActivityOrState returns Activity. Facts that lack it, such as those that a caller of check.Judge has made, show only
+// the state of the unit.
+func (h *Host) ActivityOrState() world.HostEvidence {
+	if h.Activity != nil {
+		return *h.Activity
+	}
+	return world.HostEvidence{
+		Host:     h.Name,
+		Looked:   h.WasRead(),
+		Running:  h.Runs() || h.Loops || h.OutsideUnit != "",
+		Starting: h.State == "activating",
+		Failing:  h.Loops,
+		Frozen:   h.Frozen,
+	}
+}
 
 // IsFull reports whether etcd cannot write its log: it creates files of 64 MB for that.
 func (h *Host) IsFull() bool { return h.FreeKnown && h.Free < 64e6 }

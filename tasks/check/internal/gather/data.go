@@ -33,7 +33,7 @@ func (h *hostReader) findDirs() lineage.Dirs {
 	if now := h.seen.Now; now.ShowsAll() && !now.InContainer() {
 		return lineage.FindDirs(now, h.DataDir)
 	}
-	return lineage.FindDirs(h.seen.Next, h.DataDir)
+	return lineage.FindDirs(h.seen.BootSettings(), h.DataDir)
 }
 
 // lacksWritesInLog reads the data of a leader, unless it has a raft snapshot. Until the first one, a new member

@@ -76,7 +76,7 @@ func (g *Reading) examineDown(ctx context.Context, r conn.Reader, h *hostReader)
 	defer all.Wait()
 	h.Frozen = h.seen.IsFrozen()
 	all.Go(func() {
-		h.runProbes(ctx, r, func(r conn.Reader) { h.StartProblems, _ = configure.FindStartProblems(ctx, r, h.seen.Next) })
+		h.runProbes(ctx, r, func(r conn.Reader) { h.StartProblems, _ = configure.FindStartProblems(ctx, r, h.seen.BootSettings()) })
 	})
 	all.Go(func() { h.Listening, h.Unreached = dialMembers(ctx, r, g.options.Hosts, 3*dialTimeout) }) // a busy host is not cut off
 	if h.DataDir == "" {
@@ -98,7 +98,7 @@ func (h *hostReader) runProbes(ctx context.Context, r conn.Reader, probes func(c
 }
 
 func (h *hostReader) newProbe(r conn.Reader) probe.Host {
-	return probe.Host{Reader: r, Unit: h.seen.Loaded, Start: h.seen.Next, DataDir: h.DataDir}
+	return probe.Host{Reader: r, Unit: h.seen.Loaded, Start: h.seen.BootSettings(), DataDir: h.DataDir}
 }
 
 // readClues reads the setup of a host, and more if it is examined or disconnected.
@@ -142,7 +142,7 @@ echo "$(findmnt -no OPTIONS -T "$d" 2>/dev/null | tail -n 1)"
 
 // readPermissions reads the disk and the owner of the data.
 func (h *hostReader) readPermissions(ctx context.Context, r conn.Reader) {
-	user := h.seen.Next.User()
+	user := h.seen.BootSettings().User()
 	if user == "root" || user == "0" { // who may use all files
 		user = ""
 	}

@@ -122,6 +122,11 @@ func (g *Reading) Finish(ctx context.Context, focus facts.Focus) error {
 	if mayNeedSpare {
 		all.Go(func() { f.LostSpares = findLostSpares(ctx, l, o.SpareHosts) })
 	}
+	if !f.HasQuorum() {
+		for _, h := range g.hosts {
+			all.Go(func() { h.readActivity(ctx, l) })
+		}
+	}
 	g.examineHosts(ctx, focus)
 	hideSetupValues(f.Hosts)
 	tryData(ctx, l, g.hosts, o.TrialTime)

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdplay/etcdplay/engine/conn"
 	"github.com/etcdplay/etcdplay/engine/lazyregexp"
 	"github.com/etcdplay/etcdplay/engine/lists"
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/facts"
 	"github.com/etcdplay/etcdplay/tasks/check/internal/probe"
 	"github.com/etcdplay/etcdplay/tasks/configure"
@@ -28,6 +29,7 @@ type hostReader struct {
 	*facts.Host
 	spec     engine.HostSpec
 	seen     *inspect.Host // empty if the host was not read
+	reader   conn.Reader   // nil if the host was not read
 	tlsFiles *etcd.CertificateFiles
 	noteCut  sync.Once // sets CutShort, since probes run side by side
 }
@@ -122,11 +124,7 @@ func inspectHost(ctx context.Context, l engine.Look, host string, c engine.Clust
 	if err != nil {
 		return nil, nil, err
 	}
-	if seen.Unit.ActiveState == "active" && seen.Unit.NeedDaemonReload { // a boot reads the files
-		if files, err := etcdunit.ReadConfiguration(ctx, r, c.Unit, ""); err == nil && files.Starts() {
-			seen.Next = files.Start()
-		}
-	}
+	seen.ReadPendingReload(ctx)
 	seen.FindDataDir(ctx)
 	return r, seen, nil
 }
@@ -136,6 +134,7 @@ func (h *hostReader) read(ctx context.Context, r conn.Reader, seen *inspect.Host
 	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
 	defer cancel()
 	h.seen = seen
+	h.reader = r
 	h.Manager = seen.Manager.Name
 	h.DataDir = seen.DataDir
 	h.OtherDataDir = seen.Conflict
@@ -148,8 +147,8 @@ func (h *hostReader) read(ctx context.Context, r conn.Reader, seen *inspect.Host
 			h.LeftData = err == nil
 		})
 	}
-	if len(seen.Next.Argv) > 0 {
-		noteStart(h.Host, seen.Next)
+	if len(seen.BootSettings().Argv) > 0 {
+		noteStart(h.Host, seen.BootSettings())
 		reading.Go(func() { h.runProbes(ctx, r, func(r conn.Reader) { h.readStart(ctx, r) }) })
 	}
 	var noSpace error
@@ -192,7 +191,7 @@ func (h *hostReader) readUnit(ctx context.Context, r conn.Reader, seen *inspect.
 	hasExited := u.SubState == "auto-restart" && u.Result == "exit-code" // a program that cannot be run says nothing
 	h.Loops = u.ActiveState == "activating" && (h.Failure != "" || hasExited || u.NRestarts >= manyRestarts)
 	if refused := refusedFlag.FindStringSubmatch(h.Failure); refused != nil {
-		if set, _ := seen.Next.Setting(refused[1]); set.At != "" {
+		if set, _ := seen.BootSettings().Setting(refused[1]); set.At != "" {
 			h.Failure += ", in " + set.At
 		}
 	}
@@ -207,7 +206,7 @@ func (h *hostReader) readUnit(ctx context.Context, r conn.Reader, seen *inspect.
 // readStart reads what the next start of the unit depends on: its TLS files, its mounts, and, if it runs,
 // what has changed since its last start.
 func (h *hostReader) readStart(ctx context.Context, r conn.Reader) {
-	start, u := h.seen.Next, h.seen.Unit
+	start, u := h.seen.BootSettings(), h.seen.Unit
 	var reading sync.WaitGroup
 	defer reading.Wait()
 	reading.Go(func() { h.tlsFiles = etcd.ReadCertificateFiles(ctx, r, start) })
@@ -223,4 +222,18 @@ func (h *hostReader) readStart(ctx context.Context, r conn.Reader) {
 	if next, err := configure.ReadNextStart(ctx, r, start, u.MainPID); err == nil { // else the other observations still count
 		h.Next = &next
 	}
+}
+
+// readActivity reads what a recovery playbook reads to judge the quorum.
+func (h *hostReader) readActivity(ctx context.Context, l engine.Look) {
+	ctx, cancel := context.WithTimeout(ctx, suspectTimeout)
+	defer cancel()
+	activity, dial := world.HostEvidence{Host: h.Name}, l.Dial
+	if h.WasRead() {
+		activity = h.seen.Evidence(h.Name, l.Cluster.API)
+		dial = h.reader.Dial
+		h.OpenWALUnknown = h.seen.FindOpenWAL() == ""
+	}
+	_ = inspect.ProbePeerPort(ctx, &activity, dial, h.spec.Member.PeerURLs, h.seen.Unowned) // only a plan gets an error
+	h.Activity = &activity
 }

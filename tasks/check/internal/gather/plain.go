@@ -54,7 +54,7 @@ func noteInspection(h *facts.Host, seen *inspect.Host) {
 	h.NoUnit = seen.NoUnit
 	h.OnlyMask, h.OnlyMaskFix = etcdunit.WhyOnlyMask(seen.Unit, seen.Loaded)
 	h.OutsideUnit = seen.DescribeUnowned()
-	h.Uncontrolled = cmp.Or(seen.WhyUncontrolled(), seen.Next.Unclear())
+	h.Uncontrolled = cmp.Or(seen.WhyUncontrolled(), seen.BootSettings().Unclear())
 	h.Ephemeral = seen.Ephemeral
 	h.Lost = seen.Lost
 	h.Abandoned = seen.Abandoned
@@ -73,7 +73,7 @@ func noteInspection(h *facts.Host, seen *inspect.Host) {
 	}
 	if h.Next != nil {
 		h.Changes = lists.Map(h.Next.Settings, func(flag string) facts.Change {
-			return facts.Change{Flag: flag, Now: maskSetting(seen.Now, flag), Next: maskSetting(seen.Next, flag)}
+			return facts.Change{Flag: flag, Now: maskSetting(seen.Now, flag), Next: maskSetting(seen.BootSettings(), flag)}
 		})
 	}
 }

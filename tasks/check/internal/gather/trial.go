@@ -40,13 +40,13 @@ func tryData(ctx context.Context, l engine.Look, hosts []*hostReader, limit time
 }
 
 func (h *hostReader) runTrial(ctx context.Context, l engine.Look, q datatrial.Request) datatrial.Result {
-	if _, isImage := h.seen.Next.Image(); isImage {
+	if _, isImage := h.seen.BootSettings().Image(); isImage {
 		return datatrial.Result{Why: "its etcd binary is in a container image"}
 	}
 	r, err := l.At(ctx, h.Name)
 	if err != nil {
 		return datatrial.Result{Outcome: datatrial.Unfinished, Why: err.Error()}
 	}
-	q.Dirs, q.Binary, q.Commit = h.findDirs(), h.seen.Next.Program(), h.Data.Commit
+	q.Dirs, q.Binary, q.Commit = h.findDirs(), h.seen.BootSettings().Program(), h.Data.Commit
 	return datatrial.Ask(ctx, r, q)
 }

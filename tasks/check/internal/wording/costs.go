@@ -66,7 +66,7 @@ func (w Writer) describeCost(r diagnose.Remedy) string {
 		return describeStartCost(r.AtRisk) + " Each of these members is restarted."
 	case diagnose.SetsUniqueDataAside:
 		return "The cluster keeps its data. Data that exists only on " + r.Host + " is set aside."
-	case diagnose.SetsDoubtedDataAside:
+	case diagnose.SetsUninspectedDataAside:
 		return "The data on " + r.Host + " is set aside."
 	case diagnose.LosesWritesSinceBackup:
 		return fmt.Sprintf("You lose all writes that are not in the backup of %s, which has revision %d.", r.Backup.Taken.UTC().Format(time.DateTime), r.Backup.Revision) + typed

@@ -25,6 +25,7 @@ type Text struct {
 	Cause, Cure string
 	Clues       []string
 	Commands    []string
+	Reasons     []string
 }
 
 func say(cause, cure string, commands ...string) *Text {
@@ -45,7 +46,18 @@ func (w Writer) Describe(f *diagnose.Finding) Text {
 	t.Cure += afterCure(f) + w.describeDelegation(f.Delegated)
 	t.Clues = w.describeClues(f.Clues)
 	t.Commands = w.listCommands(f, t.Commands)
+	for _, r := range f.Reasons {
+		t.Reasons = append(t.Reasons, describeReason(r))
+	}
 	return *t
+}
+
+func describeReason(r diagnose.Reason) string {
+	action := r.Action + when(len(r.On) > 0, " ("+strings.Join(r.On, ", ")+")")
+	if !r.IsChosen {
+		return "Why not " + action + ": " + r.Why + "."
+	}
+	return "Why " + action + ": " + r.Why + "." + when(r.WhyManual != "", " You have to decide, because "+r.WhyManual+".")
 }
 
 // Verdict is the state of the cluster in one line.

@@ -138,6 +138,10 @@ func readParts(ctx context.Context, root onhost.Root, q Request) (Observation, e
 		problems = append(problems, fmt.Sprintf("the WAL is truncated: it ends at index %d, but the database is at index %d", h.Index, h.Applied))
 		h.LogReadable, h.Ahead = false, -1
 	}
+	mayHash := !q.SkipPages && h.Size <= mostLockedBytes
+	if h.Locked && h.Outline != nil && mayHash {
+		h.Outline.KeysHash = hashLockedKeys(filepath.Join(snapDir, "db"))
+	}
 	h.Problem = strings.Join(problems, "; ")
 	return h, nil
 }
@@ -314,16 +318,33 @@ func (h *Observation) readDB(file string, skipPages bool) error {
 // hashKeys returns a hash of the present keys, with their values and revisions. Unlike HashKV, it
 // does not depend on how far a compaction has come.
 func hashKeys(b *bbolt.Bucket) (hash string, unordered uint32) {
-	sum, seen := crc32.New(crc32.MakeTable(crc32.Castagnoli)), dbfile.KeySet{}
+	h := newKeyHasher()
 	c := b.Cursor()
 	for rev, v := c.Last(); rev != nil; rev, v = c.Prev() {
-		if seen.Add(dbfile.FieldOf(v, dbfile.KeyField)) && !mvcc.IsTombstone(rev) {
-			sum.Write(v)
-			unordered += crc32.ChecksumIEEE(v)
-		}
+		h.add(rev, v)
 	}
-	return fmt.Sprintf("%08x", sum.Sum32()), unordered
+	return h.String(), h.unordered
 }
+
+// keyHasher takes the entries of the bucket "key", the newest first.
+type keyHasher struct {
+	seen               dbfile.KeySet
+	table              *crc32.Table
+	ordered, unordered uint32
+}
+
+func newKeyHasher() *keyHasher {
+	return &keyHasher{seen: dbfile.KeySet{}, table: crc32.MakeTable(crc32.Castagnoli)}
+}
+
+func (h *keyHasher) add(revision, value []byte) {
+	if h.seen.Add(dbfile.FieldOf(value, dbfile.KeyField)) && !mvcc.IsTombstone(revision) {
+		h.ordered = crc32.Update(h.ordered, h.table, value)
+		h.unordered += crc32.ChecksumIEEE(value)
+	}
+}
+
+func (h *keyHasher) String() string { return fmt.Sprintf("%08x", h.ordered) }
 
 // readBuckets reads index, revision, version and members from the database.
 func (h *Observation) readBuckets(tx *bbolt.Tx) error {

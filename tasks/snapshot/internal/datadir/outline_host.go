@@ -21,6 +21,9 @@ import (
 // lock. bbolt never changes a page that its newest two transactions refer to, and without a quorum
 // there are no others.
 
+// mostLockedBytes is the size of the largest page that is read without the lock, and of the largest database that is hashed.
+const mostLockedBytes = 64 << 20
+
 // ReadOutline reads revision and members of a database. It returns nil if that is not possible.
 func ReadOutline(file string) (o *Outline) {
 	f, err := os.Open(file)
@@ -33,7 +36,7 @@ func ReadOutline(file string) (o *Outline) {
 			o = nil
 		}
 	}()
-	db, err := ondisk.OpenTree(f, 64<<20)
+	db, err := ondisk.OpenTree(f, mostLockedBytes)
 	if err != nil {
 		return nil
 	}
@@ -86,4 +89,31 @@ func ReadOutline(file string) (o *Outline) {
 		return true
 	})
 	return o
+}
+
+// hashLockedKeys is hashKeys without the lock. It returns "" if the keys cannot be read.
+func hashLockedKeys(file string) string {
+	f, err := os.Open(file)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()                  // nothing was written
+	defer func() { _ = recover() }() // damaged pages have no hash
+	db, err := ondisk.OpenTree(f, mostLockedBytes)
+	if err != nil {
+		return ""
+	}
+	buckets, err := db.ReadBuckets()
+	if err != nil {
+		return ""
+	}
+	h := newKeyHasher()
+	err = db.Visit(buckets["key"], func(revision, value []byte) bool {
+		h.add(revision, value)
+		return true
+	})
+	if err != nil {
+		return ""
+	}
+	return h.String()
 }

@@ -4,7 +4,9 @@
 package datadir
 
 import (
+	"github.com/etcdplay/etcdplay/engine/world"
 	"github.com/etcdplay/etcdplay/tasks/etcd"
+	"github.com/etcdplay/etcdplay/tasks/internal/quorum"
 )
 
 // Observation is what was read of a member's data directory.
@@ -68,6 +70,19 @@ func (o *Observation) IsLogCut() bool {
 	return o.LogReadable && o.Outline != nil && o.Index < o.Outline.Applied
 }
 
+// ForQuorum returns what the data of a running etcd shows about its quorum.
+func (o *Observation) ForQuorum() quorum.OpenData {
+	data := quorum.OpenData{Member: o.Member}
+	if !o.Locked || !o.LogReadable || o.Outline == nil {
+		return data
+	}
+	data.IsWALCut = o.IsLogCut()
+	for _, m := range o.Outline.Members {
+		data.Members = append(data.Members, world.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, Learner: m.Learner})
+	}
+	return data
+}
+
 // Outline is what can be read of a database even while etcd has it locked. Its members are corrected
 // by raft's snapshot and log, where these can be read.
 type Outline struct {
@@ -77,6 +92,8 @@ type Outline struct {
 	Members  []OutlineMember `json:"members"`
 	LastPut  *etcd.Write     `json:"last_put,omitempty"` // nil if it has no key
 	HasAlarm bool            `json:"has_alarm,omitempty"`
+	// KeysHash is Observation.KeysHash for a small database that etcd has locked. It is reliable only without a quorum.
+	KeysHash string `json:"keys_hash,omitempty"`
 }
 
 // OutlineMember is an entry of the member list in a database, with the names that it has there.
