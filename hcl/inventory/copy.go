@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -205,7 +204,7 @@ func writeMap(b *strings.Builder, name string, values map[string]string) {
 	}
 	var parts []string
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		parts = append(parts, strconv.Quote(key)+" = "+diag.Quote(values[key]))
+		parts = append(parts, diag.Quote(key)+" = "+diag.Quote(values[key]))
 	}
 	fmt.Fprintf(b, "%s = { %s }\n", name, strings.Join(parts, ", "))
 }

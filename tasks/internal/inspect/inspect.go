@@ -137,7 +137,7 @@ func (h *Host) WhyUncontrolled() string {
 	switch {
 	case h.Unit.UnitFileState == "transient":
 		return h.Unit.Name + " has no unit file, so it is gone after a stop"
-	case inOtherUnit && (h.NoUnit || !h.Next.InContainer()):
+	case inOtherUnit && (h.NoUnit || !h.BootSettings().InContainer()):
 		return h.DescribeUnowned() + ", so playbooks cannot stop it"
 	case h.Listing.Immutable && etcdunit.TraitsOf(h.cluster.Unit).IsUnit:
 		return "/etc/systemd/system is read-only, so playbooks cannot mask " + h.cluster.Unit + " or change its files"

@@ -27,8 +27,9 @@ asks, runs it, and checks again. It continues until the cluster is healthy, or u
 manual action is needed, such as freeing disk space. Run it again after that.
 
 Each step is an ordinary run. A step that loses data needs a typed confirmation, which
---yes does not give. No step is run twice. After a restore, the new cluster ID is
-written into the inventory. Maintenance, such as an upgrade, is left to you.
+--yes does not give. A step that has failed is run once more only if a later step has
+fixed another fault. After a restore, the new cluster ID is written into the inventory.
+Maintenance, such as an upgrade, is left to you.
 
 To renew expired certificates, repair needs a source of new ones: pass ca_file and
 ca_key_file, sign_command, or certificates with --var. Under kubeadm it needs none.

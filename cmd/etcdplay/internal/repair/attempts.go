@@ -113,9 +113,19 @@ func (a *attempts) mayRepeat(remedy check.Remedy) bool {
 	case last.Finding.Need != "": // the likely reason is one that only a person can fix
 		return false
 	}
-	anotherStepSucceeded := slices.ContainsFunc(later, func(l attempt) bool { return !l.failed })
-	aFaultHasGone := slices.ContainsFunc(last.faults, func(f faultID) bool { return !slices.Contains(a.faults, f) })
-	return anotherStepSucceeded && aFaultHasGone
+	return slices.ContainsFunc(later, func(other attempt) bool { return a.hasClearedWay(other, last) })
+}
+
+// hasClearedWay reports whether a later step has fixed a fault that was there when another step failed. What the failed
+// step has changed itself does not count, and neither does the abort of a run that this repair has started.
+func (a *attempts) hasClearedWay(later, failed attempt) bool {
+	abortsOwnRun := later.Remedy.Verb == "abort" && !a.open[later.Remedy.RunID]
+	if later.failed || abortsOwnRun {
+		return false
+	}
+	return slices.ContainsFunc(failed.faults, func(f faultID) bool {
+		return slices.Contains(later.faults, f) && !slices.Contains(a.faults, f)
+	})
 }
 
 // isSameStep reports whether two remedies do the same to the same hosts.

@@ -321,11 +321,13 @@ func TestRepeatsFailedStep(t *testing.T) {
 		fails  map[string]error
 		played []string
 	}{
-		"another fault has gone": {cured, fails, []string{replace, join, replace}},
-		"it had succeeded":       {cured, nil, []string{replace, join}},
-		"no fault has gone":      {checks{{down, missing}}, fails, []string{replace, join}},
-		"no step has succeeded":  {checks{{down, missing}, {down}}, fails, []string{replace}},
-		"it needs a person":      {checks{{needy, missing}, {needy, missing}, {needy}}, fails, []string{replace, join}},
+		"another fault has gone":        {cured, fails, []string{replace, join, replace}},
+		"it had succeeded":              {cured, nil, []string{replace, join}},
+		"no fault has gone":             {checks{{down, missing}}, fails, []string{replace, join}},
+		"no step has succeeded":         {checks{{down, missing}, {down}}, fails, []string{replace}},
+		"it needs a person":             {checks{{needy, missing}, {needy, missing}, {needy}}, fails, []string{replace, join}},
+		"it has changed a fault itself": {checks{{down, full}, {down, missing}}, fails, []string{replace, join}},
+		"only its own run was aborted":  {checks{{down, full}, {fault("abort r9"), {Level: full.Level, Code: full.Code}}, {down}}, fails, []string{replace, "abort r9"}},
 		"only once": {
 			checks{{down, missing, full}, {down, missing, full}, {down, full}, {down, full}, {down}},
 			fails,

@@ -24,7 +24,7 @@ type Cut struct {
 type CureKind int
 
 const (
-	usualCure CureKind = iota // it follows from the problem
+	UsualCure CureKind = iota // it follows from the problem
 
 	// For one member.
 	FixObstacle // Obstacle

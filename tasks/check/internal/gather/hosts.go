@@ -163,6 +163,7 @@ func (h *hostReader) read(ctx context.Context, r conn.Reader, seen *inspect.Host
 	err := h.readUnit(ctx, r, seen)
 	reading.Wait()
 	h.CutShort = h.CutShort || ctx.Err() != nil
+	h.seen = &withData
 	h.DataDir = withData.DataDir
 	h.NoData = withData.NoData
 	h.FreeKnown = h.FreeKnown && h.DataDir != ""

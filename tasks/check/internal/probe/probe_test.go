@@ -59,12 +59,12 @@ func TestFindMissingMount(t *testing.T) {
 		{},
 		{files: []string{fstab, "a / ext4 rw\n#b /var/lib/etcd ext4 rw\nc /var/lib/etcd2 ext4 rw\nd /var/lib/etcd/backups nfs rw\ne none swap sw\n"}},
 		{files: []string{fstab, "proc /var/lib proc rw\n", "var/lib", "->/proc"}}, // which is mounted
-		{[]string{fstab, "\r\n\tLABEL=d\t/var/lib/etcd/ ext4 nofail"}, facts.Mount{"/var/lib/etcd/", "/etc/fstab:2", true}},
-		{[]string{fstab, "d /var/lib/etcd/member/wal xfs noauto\n"}, facts.Mount{"/var/lib/etcd/member/wal", "/etc/fstab:1", false}},
-		{[]string{fstab, `d /a\040b ext4 rw`, "var/lib/etcd", "->../../a b/etcd"}, facts.Mount{"/a b", "/etc/fstab:1", true}},
-		{[]string{unit, "[Mount]\r\nWhere=/var\r\n"}, facts.Mount{"/var", "/" + unit + ":2", false}},
-		{[]string{unit, "Where=/var", "etc/systemd/system/a.wants/d.mount", "->../d.mount"}, facts.Mount{"/var", "/etc/systemd/system/a.wants/d.mount:1", true}},
-		{[]string{"etcd.service", "[Unit]\nAssertPathIsMountPoint=/var/lib\n"}, facts.Mount{"/var/lib", "/etcd.service:2", true}},
+		{[]string{fstab, "\r\n\tLABEL=d\t/var/lib/etcd/ ext4 nofail"}, facts.Mount{Dir: "/var/lib/etcd/", At: "/etc/fstab:2", AtBoot: true}},
+		{[]string{fstab, "d /var/lib/etcd/member/wal xfs noauto\n"}, facts.Mount{Dir: "/var/lib/etcd/member/wal", At: "/etc/fstab:1", AtBoot: false}},
+		{[]string{fstab, `d /a\040b ext4 rw`, "var/lib/etcd", "->../../a b/etcd"}, facts.Mount{Dir: "/a b", At: "/etc/fstab:1", AtBoot: true}},
+		{[]string{unit, "[Mount]\r\nWhere=/var\r\n"}, facts.Mount{Dir: "/var", At: "/" + unit + ":2", AtBoot: false}},
+		{[]string{unit, "Where=/var", "etc/systemd/system/a.wants/d.mount", "->../d.mount"}, facts.Mount{Dir: "/var", At: "/etc/systemd/system/a.wants/d.mount:1", AtBoot: true}},
+		{[]string{"etcd.service", "[Unit]\nAssertPathIsMountPoint=/var/lib\n"}, facts.Mount{Dir: "/var/lib", At: "/etcd.service:2", AtBoot: true}},
 	} {
 		if got := newHost(t, c.files...).FindMissingMount(t.Context()); got != c.want {
 			t.Errorf("%q: got %v, want %v", c.files, got, c.want)

@@ -45,7 +45,7 @@ func (w Writer) describeObstacle(o *diagnose.Obstacle) *Text {
 		return say(fmt.Sprintf("its binary is etcd %s, which is incompatible with cluster version %s", o.Installed, strings.TrimSuffix(o.Required, ".0")),
 			"Install the cluster's etcd version on that host.")
 	case diagnose.RestartWouldUpgrade:
-		return say(fmt.Sprintf("a restart would upgrade it to etcd %s, but the other members run %s", o.Installed, strings.TrimSuffix(o.Required, ".0")),
+		return say(fmt.Sprintf("a restart would start etcd %s, but the other members run %s", o.Installed, strings.TrimSuffix(o.Required, ".0")),
 			"Install the cluster's etcd version on that host.")
 	case diagnose.TLSFilesBroken:
 		return say("its TLS files do not work", "Fix the TLS files.")
