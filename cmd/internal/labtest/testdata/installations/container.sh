@@ -1,5 +1,5 @@
 # As under Compose: a daemon runs etcd with a root directory of its own, and the data on a volume.
-unit=engine data=/srv/volume refused='No unit of systemd runs'
+unit=engine data=/srv/volume refused='No systemd unit runs'
 folder $data root
 mkdir -p /srv/image/{data,bin}
 put /srv/job <<END
