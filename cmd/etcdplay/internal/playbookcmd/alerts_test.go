@@ -22,20 +22,21 @@ func TestAdvisedCommands(t *testing.T) {
 			advised = append(advised, strings.Fields(c)[1:])
 		}
 	}
-	files, err := filepath.Glob(filepath.Join("..", "..", "..", "..", "tasks", "check", "judge*.go"))
+	files, err := filepath.Glob(filepath.Join("..", "..", "..", "..", "tasks", "check", "internal", "diagnose", "*.go"))
 	if err != nil || len(files) == 0 {
 		t.Fatal(files, err)
 	}
-	call := regexp.MustCompile(`\b(?:etcdplay|upkeep)\("(run|plan)"((?:, ["` + "`" + `][^,)]*)*)`)
+	call := regexp.MustCompile(`\bupkeep\("([\w-]+)"([^)]*)`)
+	variable := regexp.MustCompile(`"(\w+=)`)
 	for _, file := range files {
 		src, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, found := range call.FindAllStringSubmatch(string(src), -1) {
-			words := []string{found[1]}
-			for word := range strings.SplitSeq(strings.TrimPrefix(found[2], ", "), ", ") {
-				words = append(words, strings.Trim(word, "\"`"))
+			words := []string{"run", found[1]}
+			for _, v := range variable.FindAllStringSubmatch(found[2], -1) {
+				words = append(words, "--var", v[1])
 			}
 			advised = append(advised, words)
 		}

@@ -24,7 +24,7 @@ type Cut struct {
 type CureKind int
 
 const (
-	UsualCure CureKind = iota // it follows from the problem
+	_ CureKind = iota // the zero value: the cure follows from the problem
 
 	// For one member.
 	FixObstacle // Obstacle
